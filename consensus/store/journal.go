@@ -92,7 +92,7 @@ func (j *Journal) try(ctx context.Context, f func(context.Context, *sql.Tx) erro
 	if err != nil {
 		_ = tx.Rollback()
 	}
-	return err
+	return j.diagnose(ctx, err)
 }
 
 // Keep adds certificates, in one transaction. "For a pair and round the first certificate that a node has counts": it
@@ -147,7 +147,8 @@ func (j *Journal) insert(ctx context.Context, tx *sql.Tx, term keptTerm, c *cons
 		return err
 	}
 	j.remember(c.Report)
-	_, err = tx.ExecContext(ctx, "INSERT INTO reports (number, report) VALUES (?, ?)",
+	// A report that has this number already belongs to no certificate: the disk has changed its number.
+	_, err = tx.ExecContext(ctx, "INSERT OR REPLACE INTO reports (number, report) VALUES (?, ?)",
 		number, j.encoder.EncodeAll(report, nil))
 	return err
 }
@@ -223,6 +224,22 @@ const lostQuorum = -1
 // maxTerms bounds the terms in memory, the earlier ones, and those in the file that no certificate has any more.
 const maxTerms = 100
 
+// parseTerm returns the term that a text of the file stands for. Certificates with the same text share it.
+func (j *Journal) parseTerm(text []byte) (*keptTerm, error) {
+	if known := j.terms[string(text)]; known != nil {
+		return known, nil
+	}
+	term := &keptTerm{Term: Term{Quorum: lostQuorum}}
+	if err := parse(text, term); err != nil {
+		return nil, err
+	}
+	if j.terms == nil || len(j.terms) >= maxTerms {
+		j.terms = map[string]*keptTerm{}
+	}
+	j.terms[string(text)] = term
+	return term, nil
+}
+
 // head is a certificate without its report.
 type head struct {
 	*keptTerm
@@ -248,15 +265,11 @@ func (j *Journal) heads(ctx context.Context, tx *sql.Tx, where string, arguments
 		if err := rows.Scan(&h.number, &h.round, &root, &completed, &h.waiting, &marks, &term); err != nil {
 			return nil, err
 		}
-		if h.keptTerm = j.terms[string(term)]; h.keptTerm == nil {
-			h.keptTerm = &keptTerm{Term: Term{Quorum: lostQuorum}}
-			err = parse(term, h.keptTerm)
-			if j.terms == nil || len(j.terms) >= maxTerms {
-				j.terms = map[string]*keptTerm{}
-			}
-			j.terms[string(term)] = h.keptTerm
+		h.keptTerm, err = j.parseTerm(term)
+		if err != nil {
+			return nil, err
 		}
-		if err = errors.Join(err, parse(marks, &h.marks)); err != nil {
+		if err := parse(marks, &h.marks); err != nil {
 			return nil, err
 		}
 		copy(h.root[:], root)

@@ -23,7 +23,7 @@ const (
 )
 
 var (
-	// errDamaged is returned for JSON in the journal that can't be read.
+	// errDamaged is returned for content of the journal that no program wrote.
 	errDamaged = errors.New("damaged")
 	// errDisk is returned while the disk can't read the journal.
 	errDisk = errors.New("the disk can't read the file")
@@ -41,6 +41,22 @@ func seemsDamaged(err error) bool {
 	return errors.Is(err, errDamaged) || file.HasCode(err,
 		sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_IOERR_READ, sqlite3.SQLITE_IOERR_SHORT_READ,
 		sqlite3.SQLITE_IOERR_DATA, sqlite3.SQLITE_IOERR_CORRUPTFS)
+}
+
+// diagnose adds errDamaged to the error of a broken constraint, if the file is damaged. The cause may as well be
+// a statement that does not fit the tables, so SQLite has to find the damage.
+func (j *Journal) diagnose(ctx context.Context, seen error) error {
+	if !file.HasCode(seen, sqlite3.SQLITE_CONSTRAINT) {
+		return seen
+	}
+	var finding string
+	if err := j.db.QueryRowContext(ctx, "PRAGMA integrity_check(1)").Scan(&finding); err != nil {
+		return fmt.Errorf("check integrity: %w, after: %w", err, seen)
+	}
+	if finding == "ok" {
+		return seen
+	}
+	return fmt.Errorf("%w (%s): %w", errDamaged, finding, seen)
 }
 
 // tryOrReplace runs f in one transaction. It replaces a file that turns out to be damaged, and runs f on the

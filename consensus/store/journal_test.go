@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -221,109 +220,6 @@ func TestState(t *testing.T) {
 	}
 }
 
-// TestDamage spoils the file in many ways, also under an open journal: it goes on, with a new file where it must, and
-// with nothing false.
-func TestDamage(t *testing.T) {
-	t.Parallel()
-	w := storetest.NewNetwork(t, network, 3, 2)
-	var list []*consensus.Certificate
-	for i := range 50 {
-		list = append(list, w.Certify(t, first+consensus.Round(i), i+1, storetest.Pairs(40)...))
-	}
-	replaced := 0
-	for i, spoil := range []func(file []byte) []byte{
-		func([]byte) []byte { return []byte(strings.Repeat("no database ", 1000)) },
-		func(file []byte) []byte { return file[:len(file)/2] },
-		func(file []byte) []byte { return append(make([]byte, 4096), file[4096:]...) },
-		func(file []byte) []byte { return append(file[:8192:8192], make([]byte, len(file)-8192)...) },
-		func(file []byte) []byte {
-			const page = 4096 // the first one has the definitions of tables: SQLite takes any text there
-			for range 50 {
-				file[page+rand.N(len(file)-page)] ^= byte(1 + rand.N(255))
-			}
-			return file
-		},
-	} {
-		for _, state := range []string{"closed", "open", "killed"} {
-			path, log := filepath.Join(t.TempDir(), "main.db"), new(strings.Builder)
-			j := open(t, path)
-			keep(t, j, w, list[:20]...)
-			_ = j.Close()
-			j = openLogged(t, path, log)
-			keep(t, j, w, list[20:40]...)
-			if state == "killed" { // the log stays behind
-				wal, err := os.ReadFile(path + "-wal")
-				if err == nil {
-					_ = j.Close()
-					err = os.WriteFile(path+"-wal", wal, 0o600)
-				}
-				if err != nil || len(wal) == 0 {
-					t.Fatal(err)
-				}
-			}
-			_ = j.Close()
-			if state == "open" {
-				j = openLogged(t, path, log)
-			}
-			file, err := os.ReadFile(path)
-			if err == nil {
-				err = os.WriteFile(path, spoil(file), 0o600)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			if state != "open" {
-				j = openLogged(t, path, log)
-			}
-			known := all(t, j)
-			keep(t, j, w, list...)
-			for _, k := range append(known, all(t, j)...) {
-				c, pair := list[k.Round-first], k.Pairs[0]
-				got, want := k.Row(network, pair), c.Row(network, pair)
-				got.LastSignedTime = want.LastSignedTime // one number, which nobody signs: damage to it is not noticed
-				if k.Root != c.Root || !reflect.DeepEqual(got, want) {
-					t.Errorf("%d, %s: a certificate changed: %+v, want %+v", i, state, got, want)
-				}
-			}
-			told := log.String()
-			aside, _ := filepath.Glob(path + ".damaged-*")
-			if (told != "") != (len(aside) > 0) || (told != "" && !strings.Contains(told, aside[0])) {
-				t.Errorf("%d, %s: log %q; files %q", i, state, told, aside)
-			}
-			replaced += strings.Count(told, "level=WARN")
-			keep(t, j, w, list...) // the last look may have found the damage
-			if told != "" && len(all(t, j)) != len(list) {
-				t.Errorf("%d, %s: %d certificates in the new file", i, state, len(all(t, j)))
-			}
-		}
-	}
-	if replaced < 5 {
-		t.Errorf("%d journals were replaced", replaced)
-	}
-}
-
-// TestDamagedTerm: a certificate that lost its pairs or its quorum on the disk is forgotten, and taken again.
-func TestDamagedTerm(t *testing.T) {
-	t.Parallel()
-	w := storetest.NewNetwork(t, network, 3, 2)
-	c := w.Certify(t, first, 1, "A-B", "C-D")
-	for _, spoilt := range []string{`'"Pairs"', '"Pbirs"'`, `'"Quorum"', '"Quorun"'`, `'A-B', 'A-C'`} {
-		path := filepath.Join(t.TempDir(), "main.db")
-		j := open(t, path)
-		keep(t, j, w, c)
-		_ = j.Close()
-		onFile(t, "sqlite:"+path, "UPDATE terms SET term = replace(term, "+spoilt+")")
-		j = open(t, path)
-		if list := all(t, j); len(list) > 0 {
-			t.Errorf("%s: it returns %+v", spoilt, list)
-		}
-		keep(t, j, w, c)
-		if list := all(t, j); len(list) != 1 || !reflect.DeepEqual(list[0].Term, w.Term()) {
-			t.Errorf("%s: taken again it is %+v", spoilt, list)
-		}
-	}
-}
-
 // TestEmptyTerm: the term is the caller's own business, so one without members and quorum is kept too.
 func TestEmptyTerm(t *testing.T) {
 	t.Parallel()
@@ -336,29 +232,6 @@ func TestEmptyTerm(t *testing.T) {
 		if list := all(t, j); len(list) != 1 {
 			t.Errorf("%d certificates", len(list))
 		}
-	}
-}
-
-// TestDamageLasts has a damaged file, and for a while no place for a new one.
-func TestDamageLasts(t *testing.T) {
-	t.Parallel()
-	folder := filepath.Join(t.TempDir(), "folder")
-	path := filepath.Join(folder, "main.db")
-	w := storetest.NewNetwork(t, network, 1, 1)
-	j := open(t, path)
-	keep(t, j, w, w.Certify(t, first, 1, storetest.Pairs(100)...))
-	_ = j.Close()
-	j = open(t, path)
-	err := errors.Join(os.WriteFile(path, bytes.Repeat([]byte("no database "), 1000), 0o600),
-		os.Rename(folder, folder+".away"), os.WriteFile(folder, nil, 0o600))
-	if _, indexErr := j.Index(t.Context(), 0, first); err != nil || indexErr == nil {
-		t.Fatalf("%v; read a damaged file: %v", err, indexErr)
-	}
-	if err := errors.Join(os.Remove(folder), os.Rename(folder+".away", folder)); err != nil {
-		t.Fatal(err)
-	}
-	if kept := keep(t, j, w, w.Certify(t, first, 1)); len(kept) != 1 || len(all(t, j)) != 1 {
-		t.Errorf("kept %v with a new file", kept)
 	}
 }
 

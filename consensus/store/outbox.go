@@ -123,7 +123,9 @@ func (j *Journal) DueAgain(ctx context.Context) error {
 	return j.do(ctx, "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `DELETE FROM state WHERE name = 'newest';
 			UPDATE certificates SET refused = 0, due = completed, marks = '{}',
-				waiting = (SELECT json_array_length(term, '$.Pairs') FROM terms WHERE terms.number = certificates.term)`)
+				waiting = coalesce(
+					(SELECT json_array_length(term, '$.Pairs') FROM terms WHERE terms.number = certificates.term),
+					0) -- the disk has lost its pairs`)
 		return err
 	})
 }

@@ -22,12 +22,25 @@ type Network struct {
 // NewNetwork returns a network of n members with fresh keys, rounds of a second and one pair.
 func NewNetwork(t testing.TB, name string, n, quorum int) *Network {
 	t.Helper()
+	return newNetwork(t, name, n, quorum, func(int) (signing.Key, error) { return signing.GenerateKey() })
+}
+
+// FixedNetwork is NewNetwork with the same keys each time, so its certificates have the same bytes in each run.
+func FixedNetwork(t testing.TB, name string, n, quorum int) *Network {
+	t.Helper()
+	return newNetwork(t, name, n, quorum, func(member int) (signing.Key, error) {
+		return signing.ParseKey(fmt.Sprintf("%064x", member+1))
+	})
+}
+
+func newNetwork(t testing.TB, name string, n, quorum int, keyOf func(int) (signing.Key, error)) *Network {
+	t.Helper()
 	w := &Network{Policy: consensus.Policy{
 		Network: name, Pairs: []price.Pair{"ETH-USD"}, Interval: time.Second, Quorum: quorum,
 		MaxDeviation: 10_000, ClockSkew: time.Second,
 	}}
-	for range n {
-		key, err := signing.GenerateKey()
+	for member := range n {
+		key, err := keyOf(member)
 		if err != nil {
 			t.Fatal(err)
 		}
