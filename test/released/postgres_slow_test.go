@@ -18,7 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/released"
 )
 
-// TestDatabase restores a database of the first release. The migration of today has nothing to do there,
+// TestDatabase restores a database of the first release. Today's migration leaves its decimals as they are,
 // nodes with the roles of then use it, and the first release goes on with it afterwards.
 func TestDatabase(t *testing.T) {
 	t.Parallel()
@@ -35,9 +35,17 @@ func TestDatabase(t *testing.T) {
 	if _, err := connection.PgConn().Exec(t.Context(), roles+dump).ReadAll(); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := migrations.Apply(t.Context(), owner, ""); err != nil {
+		t.Fatal(err)
+	}
 	statements, err := migrations.Apply(t.Context(), owner, "")
 	if err != nil || len(statements) > 0 {
-		t.Errorf("the migration ran %q, %v", statements, err)
+		t.Errorf("a second migration ran %q, %v", statements, err)
+	}
+	var decimals int
+	err = connection.QueryRow(t.Context(), "SELECT min(scale(price)) FROM public.prices").Scan(&decimals)
+	if err != nil || decimals != 18 {
+		t.Errorf("prices have %d decimals, %v", decimals, err)
 	}
 	address, err := url.Parse(owner)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -33,16 +34,17 @@ import (
 	"github.com/gossip-price/gossip-price/test/released"
 )
 
-// TestRecord runs the first release and writes what it leaves behind to testdata:
+// TestRecord runs the first release and writes what it leaves behind to a new folder:
 //
-//	go test -tags record -run TestRecord ./test/released
+//	go test -tags record -run TestRecord ./test/released -args /tmp/recorded
 //
-// What is there stays true for ever, so it is only needed for a new kind of thing.
+// What is in testdata stays true for ever: copy only a new kind of thing there.
 func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of some seconds
-	r := recorder{T: t, program: released.Build(t), folder: filepath.Join("testdata", released.Commit)}
-	if err := os.RemoveAll(r.folder); err != nil {
-		t.Fatal(err)
+	folder := flag.Arg(0)
+	if err := os.Mkdir(folder, 0o755); err != nil {
+		t.Fatalf("name a new folder after -args: %v", err)
 	}
+	r := recorder{T: t, program: released.Build(t), folder: folder}
 	r.commands()
 	r.organisation()
 	r.contracts()

@@ -5,6 +5,7 @@ package released_test
 import (
 	"fmt"
 	"maps"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -40,35 +41,28 @@ func upgrade(t *testing.T, old, address string) {
 	today := c.Nodes[1].Program
 	c.Settings = append(c.Settings, "GP_DATABASEURL="+address, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval),
 		"GP_SETTLEPERIOD=3s", "GP_FLUSHINTERVAL=3s")
+	bootstrap := c.Nodes[0]
 	for _, p := range c.Nodes[:3] {
 		p.Program = old
 	}
-	if !strings.HasPrefix(address, "sqlite:") {
-		c.Run("migrate")
-	}
+	migrate(t, old, address)
+	migrate(t, today, address)
 	c.StartAll()
-	ready := func(p *cluster.Process) func() bool {
-		return func() bool { _, ok := p.Get("/readyz"); return ok }
-	}
 	for _, p := range c.Nodes[1:] {
-		cluster.Eventually(t, time.Minute, "the nodes are ready", ready(p))
+		awaitReady(t, p)
 	}
 	first := time.Now().Add(interval).Truncate(interval)
-	upgraded, back := c.Nodes[:3], c.Nodes
-	for _, step := range []struct {
-		nodes   []*cluster.Process
-		program string
-	}{{upgraded, today}, {back, old}} {
-		for _, p := range step.nodes {
-			p.Stop()
-			p.Program = step.program
-			p.Start()
-			what := fmt.Sprintf("node %d is ready with %s", p.Number, filepath.Base(p.Program))
-			cluster.Eventually(t, time.Minute, what, ready(p))
-			<-time.After(interval) // the others have had a round with it
-		}
-	}
-	last := time.Now().Truncate(interval).Add(-interval)
+	<-time.After(interval) // a round of two old nodes and two new ones
+
+	restart(t, today, c.Nodes[1], c.Nodes[2], bootstrap)
+	migrate(t, today, address, "--decimals", "signed")
+
+	restart(t, old, c.Nodes[1:]...)
+	restart(t, old, bootstrap)
+	migrate(t, today, address, "--decimals", "18") // so late that old nodes alone have had both forms
+	migrate(t, old, address)
+
+	last := time.Now().Truncate(interval).Add(interval)
 	rows := make(map[time.Time]int)
 	cluster.Eventually(t, time.Minute, "all rounds are stored", func() bool {
 		rows = count(t, address, first, last)
@@ -78,10 +72,44 @@ func upgrade(t *testing.T, old, address string) {
 		p.Stop()
 	}
 	rows = count(t, address, first, last)
-	t.Logf("%d rounds with %d rows while 7 programs changed", len(rows), sum(rows))
+	t.Logf("%d rounds with %d rows", len(rows), sum(rows))
 	if sum(rows) != len(rows) {
 		t.Errorf("rounds with several rows: %v", rows)
 	}
+}
+
+// migrate runs the command of a program on a store in Postgres. A file needs none.
+func migrate(t *testing.T, program, address string, flags ...string) {
+	t.Helper()
+	if strings.HasPrefix(address, "sqlite:") {
+		return
+	}
+	command := exec.CommandContext(t.Context(), program, append([]string{"migrate"}, flags...)...)
+	command.Env = []string{"HOME=" + t.TempDir(), "GP_DATABASEURL=" + address}
+	if out, err := command.CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, out)
+	}
+}
+
+// restart starts one node after the other with a program.
+func restart(t *testing.T, program string, nodes ...*cluster.Process) {
+	t.Helper()
+	for _, p := range nodes {
+		p.Stop()
+		p.Program = program
+		p.Start()
+		awaitReady(t, p)
+		<-time.After(interval) // the others have had a round with it
+	}
+}
+
+func awaitReady(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	what := fmt.Sprintf("node %d is ready with %s", p.Number, filepath.Base(p.Program))
+	cluster.Eventually(t, time.Minute, what, func() bool {
+		_, ready := p.Get("/readyz")
+		return ready
+	})
 }
 
 // count returns how many rows each round has.
