@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Fails if an exported Go name of the released commit is gone or changed: programs of others may use it.
+# Fails if an exported Go name of a release is gone or changed: programs of others may use it.
+# It compares with the first release, and with the latest tag.
 # Names below test/, docs/ and internal/ may change.
 # usage: scripts/api.sh
 set -euo pipefail
@@ -12,24 +13,32 @@ readonly RELEASED=64e38ebfbfc3
 # here runs git in this folder, also as root in a folder of another user, as CI does.
 here() { git -c safe.directory="$PWD" "$@"; }
 
-main() {
-  local folder apidiff module changes
-  here cat-file -e "$RELEASED^{commit}" 2>/dev/null ||
-    die "this clone lacks the released commit $RELEASED: run git fetch --unshallow"
-  folder=$(mktemp -d)
-  # shellcheck disable=SC2064
-  trap "rm -rf '$folder'" EXIT
-  mkdir "$folder/released"
-  here archive "$RELEASED" | tar -x -C "$folder/released"
+folder=$(mktemp -d)
+trap 'rm -rf "$folder"' EXIT
+
+# compare fails if a name of a release is gone or changed: compare COMMIT
+compare() {
+  local release=$1 apidiff module changes
+  mkdir "$folder/$release"
+  here archive "$release" | tar -x -C "$folder/$release"
   apidiff=$(go tool -modfile=scripts/tools/apidiff.mod -n apidiff)
   module=$(go list -m)
-  (cd "$folder/released" && "$apidiff" -m -w "$folder/names" "$module")
+  (cd "$folder/$release" && "$apidiff" -m -w "$folder/names" "$module")
   changes=$("$apidiff" -m -incompatible "$folder/names" "$module")
   changes=$(grep -vE '^- \./(test|docs)/' <<<"$changes" || true)
-  [ -z "$changes" ] || die "exported names of $RELEASED are gone or changed:
+  [ -z "$changes" ] || die "exported names of $release are gone or changed:
 $changes
 Keep the old name as one line that calls the new one, marked with a comment \"Deprecated: use NEW.\"
 An interface can't get a method, because others may implement it: put the method into a second interface."
+}
+
+main() {
+  local latest
+  here cat-file -e "$RELEASED^{commit}" 2>/dev/null ||
+    die "this clone lacks the released commit $RELEASED: run git fetch --unshallow"
+  compare "$RELEASED"
+  latest=$(here describe --tags --abbrev=0 --match='v[01].*.*' --exclude='*-*' 2>/dev/null) || return 0
+  compare "$latest"
 }
 
 main

@@ -35,7 +35,9 @@ linked() {
   for target in "${TARGETS[@]}"; do
     GOOS=${target%/*} GOARCH=${target#*/} go list -deps -f "$format" ./cmd/gossip-price
   done | sort -u | while read -r module version package root; do
-    while echo "$module $version $package" && [ "$package" != "$root" ]; do
+    echo "$module $version $root"
+    while [ "$package" != "$root" ]; do
+      echo "$module $version $package"
       package=$(dirname "$package")
     done
   done | sort -u
@@ -109,6 +111,8 @@ release() {
   # Go would name the version by it, and scripts/version.sh can't.
   [ -z "$annotated" ] ||
     die "the tag $annotated is annotated; make a plain one: git tag -f $annotated $annotated^{}"
+  [[ $(sh scripts/version.sh) == v* ]] ||
+    say "this commit has no tag v0.x.y or v1.x.y: the binaries will name their version by the commit"
   rm -rf dist
   mkdir dist
   linked | licences >dist/LICENSES.txt
