@@ -195,7 +195,7 @@ groups:
 
       - alert: VersionSkew
         expr: >-
-          count(count by (version) (gossip_price_build_info)) > 1 or max(gossip_price_findings{kind="version"}) > 0
+          count(count by (version) (gossip_price_build_info)) > 1 or max(gossip_price_findings{kind=~"version|protocol"}) > 0
         for: 6h
         labels: {severity: info}
         annotations:

@@ -407,6 +407,15 @@ tests:
         eval_time: 6h
         exp_samples:
           - {labels: '{}', value: 1}
+  - name: 'a bootstrap node that is not scraped speaks another protocol'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_findings{job="gossip-price", instance="a", kind="protocol"}', values: '1x400'}
+    promql_expr_test:
+      - expr: 'count by (instance, member, kind, name) (ALERTS{alertname="VersionSkew", alertstate="firing"})'
+        eval_time: 6h
+        exp_samples:
+          - {labels: '{}', value: 1}
   - name: 'a check fails; a warning is no failure'
     interval: 1m
     input_series:
