@@ -32,6 +32,7 @@ type ForeignError struct {
 	own     string // the name of this node's network
 }
 
+// Error says what differs, and for another protocol which node to upgrade.
 func (e *ForeignError) Error() string { return e.About("the peer") }
 
 // OtherNetwork reports whether the peer is in another network. Otherwise only its version of the protocol
@@ -75,12 +76,20 @@ func foreignError(h host.Host, id peer.ID, network string) *ForeignError {
 		if !e.OtherNetwork() && version == ownVersion() {
 			return nil
 		}
-		// Prefer an entry of this node's network, and there the latest version.
-		if found == nil || !e.OtherNetwork() && (found.OtherNetwork() || version > found.Version) {
+		if found == nil || e.outranks(found) {
 			found = e
 		}
 	}
 	return found
+}
+
+// outranks reports whether e says more of a peer than other does: this node's network comes first, and there
+// the latest version.
+func (e *ForeignError) outranks(other *ForeignError) bool {
+	if e.OtherNetwork() {
+		return false
+	}
+	return other.OtherNetwork() || e.Version > other.Version
 }
 
 // foreignPeers remembers the peers that can't take part: they are disconnected after a while, and come again.
@@ -110,7 +119,7 @@ func (f *foreignPeers) note(err *ForeignError, now time.Time) {
 	p.last = now
 }
 
-// forget ends what is known of a peer that speaks this node's protocol now.
+// forget removes a peer that speaks this node's protocol.
 func (f *foreignPeers) forget(id peer.ID) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -14,7 +14,7 @@ import (
 // write to both.
 const (
 	signedDecimals = "signed" // numeric, with digitsCheck: 3192.43, as it was signed
-	allDecimals    = "18"     // numeric(38,18): 3192.430000000000000000, as in tables of earlier versions
+	allDecimals    = "18"     // numeric(38,18): 3192.430000000000000000, as in tables of the first release
 
 	fixedType   = "numeric(38,18)"
 	digitsCheck = "prices_digits"
@@ -22,7 +22,7 @@ const (
 
 func priceColumns() []string { return []string{"price", "lowest", "highest"} }
 
-// keepDecimals leaves a table of an earlier version as it is: its owner decides when to write all of it.
+// keepDecimals leaves a table of the first release as it is: its owner decides when to write all of it.
 func keepDecimals(current, wanted *schema.Table) {
 	fixed := 0
 	for _, name := range priceColumns() {
@@ -68,7 +68,9 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 	if err != nil {
 		return err
 	}
-	if checked { // also where it is added again: by a change of types Postgres may have emptied it
+	// The check is made anew even where it stays. On a column of fixedType Postgres drops its casts as needless,
+	// and what is left of it would take 1e30.
+	if checked {
 		changes = append(changes, "DROP CONSTRAINT "+digitsCheck)
 	}
 	if decimals == signedDecimals {
@@ -97,7 +99,7 @@ func (m *migration) showsDecimals(ctx context.Context, decimals string) (bool, e
 	if len(columns) > 0 {
 		return false, nil
 	}
-	// Rows that were copied from a table of an earlier version still have all decimals.
+	// Rows that were copied from a table of the first release still have all decimals.
 	const long = `SELECT id FROM prices WHERE scale(price) > min_scale(price)
 		OR scale(lowest) > min_scale(lowest) OR scale(highest) > min_scale(highest) LIMIT 1`
 	rows, err := m.texts(ctx, long)

@@ -46,7 +46,7 @@ func readFills(text []byte, wanted *schema.Schema) ([]fill, error) {
 					return nil, fmt.Errorf("column %s: %w", column.Name, err)
 				}
 				fills = append(fills, f)
-			case table.Name == "prices" && !optional(column):
+			case table.Name == "prices" && !allNodesCanInsert(column):
 				return nil, fmt.Errorf("column %s: older nodes insert rows without it; "+
 					"give it fill = sql(\"..\"), a default, or null = true", column.Name)
 			}
@@ -67,8 +67,8 @@ func newFill(table *schema.Table, column *schema.Column, value schema.Expr) (fil
 	return fill{table.Name, column.Name, kind, expression.X}, err
 }
 
-// optional reports whether nodes of every version can insert rows into a table with this column.
-func optional(column *schema.Column) bool {
+// allNodesCanInsert reports whether nodes of every version can insert rows into a table with this column.
+func allNodesCanInsert(column *schema.Column) bool {
 	if column.Type.Null || column.Default != nil {
 		return true
 	}

@@ -39,8 +39,8 @@ type Options struct {
 	DatabaseURL string // of the owner of the tables
 	NodeURL     string // of a role for nodes, which is made or mended; may be empty
 	// Decimals is how the table shows prices: "signed" as 3192.43, "18" as 3192.430000000000000000, which is
-	// what versions before had. Both are the same numbers. Empty: it stays as it is. A change writes the whole
-	// table.
+	// what the first release has. Both are the same numbers. Empty: it stays as it is. A change writes the
+	// whole table.
 	Decimals string
 	PlanOnly bool // change nothing
 	// Progress is called from time to time while a statement takes long, with the time since it began. It may be
@@ -125,7 +125,10 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if o.PlanOnly {
 		return m.ran, tx.Rollback()
 	}
-	return m.ran, tx.Commit()
+	if err := tx.Commit(); err != nil {
+		return nil, fmt.Errorf("commit migration: %w", err)
+	}
+	return m.ran, nil
 }
 
 // prepare sets the limits of the transaction, and waits until no other migration runs.

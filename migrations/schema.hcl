@@ -8,16 +8,17 @@
 #   fill    = sql("highest - lowest")    a value from the other columns of the row, never null
 #
 # With fill, `migrate` adds the column and fills the rows that are there. A trigger fills the rows that older
-# nodes insert.
+# nodes insert. It is compared by name: a changed fill does not reach a database that has the column.
 #
 # If nodes write the column, more has to follow:
 #
-#   grants/grants.go                   Written; `migrate` then gives the roles of all nodes the right
+#   grants/grants.go                   a longer list beside Written, which is released and keeps its value. Use
+#                                      it in Written's place: `migrate` then gives all nodes' roles the right
 #   consensus/row.go                   the field of Row
 #   consensus/store/prices.go          encoder and decoder
 #   consensus/store/postgres.go        the cast in insert
-#   consensus/store/internal/file      a step for the SQLite store
-#   cmd/gossip-price/prices.go         the column of CSV
+#   consensus/store/internal/file      a step for the SQLite store. It has no fill: write an UPDATE and a trigger
+#   cmd/gossip-price/prices.go         the column of CSV, as the last one
 
 schema "public" {}
 
@@ -38,7 +39,7 @@ table "prices" {
     type = text
     null = false
   }
-  # Without a scale, a price is shown as it was signed: 3192.43. In tables of earlier versions price, lowest
+  # Without a scale, a price is shown as it was signed: 3192.43. In tables of the first release price, lowest
   # and highest have numeric(38, 18), until the owner runs `gossip-price migrate --decimals signed`.
   column "price" {
     type = numeric

@@ -169,7 +169,7 @@ func (n *Node) snapshot() health.Snapshot {
 	state, peers := n.writer.State(), n.peers.members()
 	s := health.Snapshot{
 		Now: n.now(), Policy: n.policy, Self: n.key.Address(), Flush: n.cfg.FlushInterval, Peers: len(peers),
-		Network: n.networkState(peers), LastRounds: n.history.LastRounds(), Own: n.history.Own(),
+		Network: n.surveyNetwork(peers), LastRounds: n.history.LastRounds(), Own: n.history.Own(),
 		Sources: n.history.Sources(), Journal: n.keeper.err(), FalseRows: state.False, Machine: *n.machine.Load(),
 		Backlog: health.Backlog{Waiting: state.Backlog.Waiting, Refused: state.Backlog.Refused, Reason: state.Backlog.Reason},
 	}
@@ -207,4 +207,4 @@ func (n *Node) oldestWaiting() time.Time {
 }
 
 // Network returns what the node knows of the members of its network.
-func (n *Node) Network() members.Network { return n.networkState(n.peers.members()) }
+func (n *Node) Network() members.Network { return n.surveyNetwork(n.peers.members()) }

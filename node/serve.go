@@ -89,7 +89,7 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	if err == nil {
 		// Without a roster: no heartbeats come to a bootstrap node, so it can't say which members are silent.
 		b.members = members.New(consensus.Policy{Network: cfg.Network}, b.Address())
-		b.problems = problemLog{network: func() members.Network { return b.networkState(nil) }, log: b.log}
+		b.problems = problemLog{network: func() members.Network { return b.surveyNetwork(nil) }, log: b.log}
 		err = b.join(gossip.Config{}, parts.Metrics)
 	}
 	if err != nil {
@@ -98,7 +98,7 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	b.watch(func() health.Snapshot {
 		return health.Snapshot{
 			Now: b.now(), Policy: b.policy, Self: b.Address(), Peers: len(b.network.Peers()),
-			Network: b.networkState(nil), Machine: *b.machine.Load(),
+			Network: b.surveyNetwork(nil), Machine: *b.machine.Load(),
 		}
 	}, parts.Metrics)
 	b.page = dashboard.NewBootstrap(b, parts.Version, func() []string {
@@ -256,23 +256,6 @@ func (c *common) join(network gossip.Config, metrics prometheus.Registerer) erro
 		c.close.later(c.network.Close)
 	}
 	return err
-}
-
-// networkState returns what is known of the network, with the members that are connected. Before that it
-// tells members which peers can't take part at present.
-func (c *common) networkState(connected []signing.Address) members.Network {
-	var foreign []members.Foreign
-	for _, err := range c.network.Foreign() {
-		if c.policy.Open() && err.OtherNetwork() {
-			continue // anybody can come, and be wrong
-		}
-		a := c.addresses.address(err.Peer)
-		foreign = append(foreign, members.Foreign{
-			Address: a, Protocol: err.Version, OtherNetwork: err.OtherNetwork(), Text: err.About(a.Short()),
-		})
-	}
-	c.members.SetForeign(foreign)
-	return c.members.Network(c.now(), connected)
 }
 
 // watch makes the checks, and logs what is wrong with the settings.

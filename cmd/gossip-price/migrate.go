@@ -21,7 +21,7 @@ func (p *program) migrateCommand() *cobra.Command {
 GP_NODEDATABASEURL it makes such a role, or sets its password. It never drops or changes columns.
 A new one may block a large table for a while: look at the plan first.
 
-New tables show a price as it was signed, 3192.43. Those of earlier versions show 18 decimals,
+New tables show a price as it was signed, 3192.43. Those of the first release show 18 decimals,
 3192.430000000000000000. '--decimals signed' and '--decimals 18' change a table to the one or the other.
 This writes the whole table, and nobody can use it in that time: nodes keep their prices and store them
 afterwards. Start no pg_dump in that time: it would save an empty table. Look at the plan first.`,

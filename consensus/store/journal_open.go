@@ -40,6 +40,7 @@ func OpenJournal(ctx context.Context, path, network string, log *slog.Logger) (*
 	if errors.Is(err, errDisk) {
 		log.Warn("the disk does not read the journal: trying again", "for", readPatience, "err", err)
 	}
+	// For readPatience at most: then checkDisk calls it damage.
 	for errors.Is(err, errDisk) && global.Wait(ctx, readRetry) {
 		err = j.do(ctx, "open", nothing)
 	}
@@ -90,7 +91,7 @@ func (j *Journal) explain(action string, err error) error {
 		err = fmt.Errorf("%w, stop that one first: %w", global.ErrInUse, err)
 	}
 	if file.HasCode(err, sqlite3.SQLITE_ERROR) {
-		err = fmt.Errorf("%w: the file lacks a table or column of its version: %w", global.ErrSchema, err)
+		err = fmt.Errorf("%w: a statement does not fit the file's tables: %w", global.ErrSchema, err)
 	}
 	return fmt.Errorf("%s %w %s: %w", action, ErrJournal, j.path, err)
 }

@@ -80,7 +80,7 @@ func (e *examination) alone(i int, store string) {
 	x, w := &e.network.Members[i], e.words[i]
 	a, name := x.Address, x.Address.Short()
 	if _, foreign := e.members.foreign[a]; foreign {
-		return // that is why the member is silent, and what it said last may be different now
+		return // that is why the member is silent, and what it said last may be out of date
 	}
 	add := func(kind Kind, format string, args ...any) { e.add(kind, a, signing.Address{}, format, args...) }
 	if a != e.members.self && !e.members.fresh(e.network.Time.Time, w) {
@@ -89,7 +89,7 @@ func (e *examination) alone(i int, store string) {
 		} else if !e.members.policy.Open() {
 			add(Silent, "%s was last heard of at %s", name, w.at.UTC().Format(time.TimeOnly))
 		}
-		return // what it said last may be different now
+		return // what it said last may be out of date
 	}
 	if w == nil {
 		return

@@ -178,15 +178,16 @@ func (e *examination) files(ctx context.Context) []health.Check {
 		return checks
 	}
 	err = store.CheckJournal(ctx, e.cfg.JournalPath())
-	return append(checks, ofVersion("journal", err, "the journal can be used")...)
+	return append(checks, fileCheck("journal", err, "the journal can be used")...)
 }
 
-// ofVersion is one for a file that may have the tables of a later version.
-func ofVersion(name string, err error, format string, args ...any) []health.Check {
+// fileCheck returns the check of a file that a later version, or another program, may have written.
+func fileCheck(name string, err error, format string, args ...any) []health.Check {
 	checks := one(name, err, format, args...)
 	if err != nil {
 		checks[0].Meaning = "A node does not start with a file that it can't use."
-		checks[0].Remedy = "Install the version of gossip-price that wrote the file."
+		checks[0].Remedy = "Install the version of gossip-price that wrote the file. " +
+			"Move the file of another program away."
 	}
 	return checks
 }

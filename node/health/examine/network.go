@@ -83,8 +83,8 @@ func (e *examination) source(ctx context.Context) []health.Check {
 func (e *examination) store(ctx context.Context) []health.Check {
 	url := e.cfg.StoreURL()
 	if file, embedded := config.EmbeddedStore(url); embedded {
-		if err := store.CheckFile(ctx, file); err != nil {
-			return ofVersion("store", err, "")
+		if err := store.CheckPriceFile(ctx, file); err != nil {
+			return fileCheck("store", err, "")
 		}
 		_, err := writable(filepath.Dir(file))
 		return one("store", err, "the prices are in a file of this node, %s", file)

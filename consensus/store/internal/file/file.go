@@ -9,6 +9,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -22,10 +23,10 @@ import (
 func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.DB, error) {
 	path, err := resolve(path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("resolve path: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("make folder: %w", err)
 	}
 	if err := kind.Check(ctx, path); err != nil {
 		return nil, err
@@ -41,7 +42,7 @@ func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.
 		"_pragma": pragmas, "_journal_mode": {"WAL"}, "_synchronous": {"FULL"}, "_txlock": {"immediate"},
 	}))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open file: %w", err)
 	}
 	if err := kind.update(ctx, db); err != nil {
 		return nil, errors.Join(err, db.Close())

@@ -18,12 +18,16 @@ import (
 // There is a folder for each kind of file, and in it a step for each version: 000 makes the tables of the
 // first release, 001 leads from there to version 1, and so on. A released step never changes.
 //
-// To change the tables, add a step. It only adds: earlier programs go on reading and writing the file, so
-// that the owner of a node can go back to them. The step says so with the value of oldest that the step
-// before has. If the program can't do without what the step adds, set needs of the kind to its number.
+// To change the tables, add a step, such as journal/002_note.sql:
 //
 //	ALTER TABLE certificates ADD COLUMN note TEXT NOT NULL DEFAULT '';
-//	INSERT INTO gossip_price_versions VALUES (2, 0);
+//	INSERT INTO gossip_price_versions (number, oldest) VALUES (2, 0);
+//
+// These are its rules:
+//
+//   - It only adds, so oldest is 0. Owners may go back to the first release, which uses a file of any version.
+//   - It runs once. Rows that an earlier program writes afterwards get the default.
+//   - If a query uses what it adds, set needs to its number, in Journal or Prices below.
 //
 //go:embed journal/*.sql prices/*.sql
 var steps embed.FS
@@ -39,6 +43,7 @@ type Kind struct {
 // Journal returns the kind of a node's journal.
 func Journal() Kind {
 	k := newKind(0x67506a32, "journal")
+	k.needs = 0
 	k.remedy = "start that version again; " +
 		"or move the file away, and the node starts a new one with what its peers have"
 	return k
@@ -47,6 +52,7 @@ func Journal() Kind {
 // Prices returns the kind of a price store.
 func Prices() Kind {
 	k := newKind(0x67507232, "prices")
+	k.needs = 0
 	k.remedy = "start that version again"
 	return k
 }
@@ -77,7 +83,7 @@ func (k Kind) usableVersion(ctx context.Context, file querier) (int, error) {
 	err := file.QueryRowContext(ctx, `SELECT application_id, user_version, (SELECT count(*) FROM sqlite_schema)
 		FROM pragma_application_id, pragma_user_version`).Scan(&applicationID, &version, &tables)
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("read version: %w", err)
 	}
 	if tables == 0 {
 		return empty, nil
@@ -108,7 +114,10 @@ func (k Kind) isAllowed(ctx context.Context, file querier, version int) (bool, e
 	if errors.Is(err, sql.ErrNoRows) || HasCode(err, sqlite3.SQLITE_ERROR) { // no such line, or no such table
 		return false, nil
 	}
-	return err == nil && oldest <= k.latest(), err
+	if err != nil {
+		return false, fmt.Errorf("read what version %d allows: %w", version, err)
+	}
+	return oldest <= k.latest(), nil
 }
 
 // update brings a file to the version of this program, all or nothing. If the disk does not take that, the
@@ -116,7 +125,7 @@ func (k Kind) isAllowed(ctx context.Context, file querier, version int) (bool, e
 func (k Kind) update(ctx context.Context, db *sql.DB) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return err
+		return fmt.Errorf("lock file: %w", err)
 	}
 	defer func() { _ = tx.Rollback() }() // without effect after Commit
 	version, err := k.usableVersion(ctx, tx)
@@ -139,9 +148,12 @@ func (k Kind) runSteps(ctx context.Context, tx *sql.Tx, version int) error {
 	}
 	finish := fmt.Sprintf("PRAGMA application_id = %d; PRAGMA user_version = %d", k.applicationID, k.latest())
 	if _, err := tx.ExecContext(ctx, finish); err != nil {
-		return err
+		return fmt.Errorf("set version %d: %w", k.latest(), err)
 	}
-	return tx.Commit()
+	if err := tx.Commit(); err != nil {
+		return fmt.Errorf("commit version %d: %w", k.latest(), err)
+	}
+	return nil
 }
 
 // HasCode reports whether an error is SQLite's with one of these result codes, primary or extended.

@@ -117,10 +117,9 @@ func TestEachVersion(t *testing.T) {
 	for name, k := range map[string]Kind{"journal": Journal(), "prices": Prices()} {
 		file := open(t, filepath.Join(t.TempDir(), "new.db"), k)
 		for step := 1; step <= k.latest(); step++ {
-			const lines = "SELECT count(*) FROM gossip_price_versions WHERE number = %d AND oldest < number"
+			const lines = "SELECT count(*) FROM gossip_price_versions WHERE number = %d AND oldest = 0"
 			if ask(t, file, fmt.Sprintf(lines, step)) != "1" {
-				t.Fatalf("%s: step %d adds no line (%[2]d, OLDEST) to gossip_price_versions, "+
-					"or shuts out the version before", name, step)
+				t.Fatalf("%s: step %d adds no line (%[2]d, 0) to gossip_price_versions", name, step)
 			}
 		}
 		latest := objects(t, file)
@@ -236,9 +235,10 @@ func TestKilledStep(t *testing.T) {
 	whole := upgrade(t, done, time.Minute)
 	before, after := objects(t, open(t, origin, Journal())), objects(t, open(t, done, slow()))
 	interrupted := 0
+	random := rand.New(rand.NewPCG(1, 1))
 	for range 10 {
 		path := copyFolder(t, origin)
-		took := upgrade(t, path, rand.N(whole))
+		took := upgrade(t, path, time.Duration(random.Float64()*float64(whole)))
 		db := open(t, path, Journal()) // the program of the version before
 		if ask(t, db, "SELECT count(*) FROM certificates") != fmt.Sprint(certificates) {
 			t.Error("certificates are lost")
@@ -294,6 +294,7 @@ func upgrade(t *testing.T, path string, most time.Duration) time.Duration {
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	k := Journal()
+	k.needs = 0
 	path := filepath.Join(t.TempDir(), "file.db")
 	_ = open(t, path, without(k, k.latest())).Close()
 	const full = "max_page_count(1)"
