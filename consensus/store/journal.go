@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 	"sync"
@@ -34,10 +35,11 @@ type Journal struct {
 	recent  *lru.Cache[signing.Digest, *consensus.Report] // the last reports; at most maxRecent
 	readAll func(path string) error                       // tests replace it by a disk that fails
 
-	mu    sync.Mutex           // held through each transaction; guards what follows
-	db    *sql.DB              // nil while the file can't be opened
-	fault time.Time            // since when the disk can't read the whole file; zero: it can
-	terms map[string]*keptTerm // by their text in the file; at most maxTerms
+	mu     sync.Mutex           // held through each transaction; guards what follows
+	closed bool                 // by Close
+	db     *sql.DB              // nil while the file can't be opened
+	fault  time.Time            // when the disk failed to read the file; zero: no fault waits for recheckDisk
+	terms  map[string]*keptTerm // by their text in the file; at most maxTerms
 }
 
 // Term says whose signatures counted, and how many were needed, when a certificate was taken.
@@ -68,6 +70,9 @@ type Kept struct {
 func (j *Journal) do(ctx context.Context, action string, f func(context.Context, *sql.Tx) error) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if j.closed {
+		return j.explain(action, fs.ErrClosed)
+	}
 	err := ctx.Err()
 	if err == nil {
 		err = j.tryOrReplace(ctx, f)

@@ -3,25 +3,25 @@ package store_test
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-var flips = flag.Int("flips", 100, "how many bits TestFlippedBit tries, at most")
-
-// TestFlippedBit flips one bit of a journal at a time, and does with it what a node does. The journal goes on,
-// with a new file where it must, and gives nothing false. To try all bits:
+// TestFlippedBit flips one bit of a journal at a time, and does with it what a node does. The journal goes
+// on, with a new file where it must, and gives nothing false. To try all bits:
 //
-//	go test ./consensus/store -run TestFlippedBit -timeout 1h -flips 100000
+//	TEST_ALLBITS=1 go test ./consensus/store -run TestFlippedBit -timeout 1h
 func TestFlippedBit(t *testing.T) {
 	t.Parallel()
 	w := storetest.FixedNetwork(t, network, 3, 2)
@@ -32,7 +32,10 @@ func TestFlippedBit(t *testing.T) {
 	whole := usedJournal(t, w, list[:3])
 	bits := usedBits(whole)
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(bits), reflect.Swapper(bits))
-	for _, bit := range bits[:min(*flips, len(bits))] {
+	if os.Getenv("TEST_ALLBITS") == "" {
+		bits = bits[:100]
+	}
+	for _, bit := range bits {
 		t.Run(fmt.Sprintf("byte %d bit %d", bit/8, bit%8), func(t *testing.T) {
 			t.Parallel()
 			spoilt := bytes.Clone(whole)
@@ -45,6 +48,39 @@ func TestFlippedBit(t *testing.T) {
 			useAsNode(t, j, w, list)
 			checkTrue(t, all(t, j), list)
 		})
+	}
+}
+
+// TestFlippedHeader flips bits of the file's header, where its version stands. The journal goes on, or it
+// refuses the file and says what to do.
+func TestFlippedHeader(t *testing.T) {
+	t.Parallel()
+	w := storetest.FixedNetwork(t, network, 3, 2)
+	list := []*consensus.Certificate{w.Certify(t, first, 1, "A-B", "C-D")}
+	whole := usedJournal(t, w, list)
+	for name, c := range map[string]struct {
+		place   int
+		bit     byte
+		refused bool
+	}{
+		"SQLite's format":    {47, 0x08, false},
+		"version below zero": {60, 0x80, true},
+		"later version":      {62, 0x01, true},
+	} {
+		spoilt := bytes.Clone(whole)
+		spoilt[c.place] ^= c.bit
+		path := filepath.Join(t.TempDir(), "main.db")
+		if err := os.WriteFile(path, spoilt, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if !c.refused {
+			useAsNode(t, open(t, path), w, list)
+			continue
+		}
+		_, err := store.OpenJournal(t.Context(), path, network, slog.New(slog.DiscardHandler))
+		if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "move the file away") {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

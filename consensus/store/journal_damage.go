@@ -29,22 +29,23 @@ var (
 	errDisk = errors.New("the disk can't read the file")
 )
 
-// seemsDamaged reports whether an error may come from a damaged file. SQLITE_ERROR does not, but for JSON: it
+// seemsDamaged reports whether an error may come from a damaged file. SQLITE_ERROR mostly does not: it
 // says that a statement and the tables don't fit.
 func seemsDamaged(err error) bool {
 	if err != nil && strings.Contains(err.Error(), "sql: Scan error") { // a value that this program never writes
 		return true
 	}
 	if file.HasCode(err, sqlite3.SQLITE_ERROR) {
-		return strings.Contains(err.Error(), "malformed JSON")
+		return strings.Contains(err.Error(), "malformed JSON") ||
+			strings.Contains(err.Error(), "unsupported file format")
 	}
 	return errors.Is(err, errDamaged) || file.HasCode(err,
 		sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_IOERR_READ, sqlite3.SQLITE_IOERR_SHORT_READ,
 		sqlite3.SQLITE_IOERR_DATA, sqlite3.SQLITE_IOERR_CORRUPTFS)
 }
 
-// diagnose adds errDamaged to the error of a broken constraint, if the file is damaged. The cause may as well be
-// a statement that does not fit the tables, so SQLite has to find the damage.
+// diagnose adds errDamaged to the error of a broken constraint, if the file is damaged. The cause may as
+// well be a statement that does not fit the tables, so SQLite has to find the damage.
 func (j *Journal) diagnose(ctx context.Context, seen error) error {
 	if !file.HasCode(seen, sqlite3.SQLITE_CONSTRAINT) {
 		return seen
@@ -62,6 +63,9 @@ func (j *Journal) diagnose(ctx context.Context, seen error) error {
 // tryOrReplace runs f in one transaction. It replaces a file that turns out to be damaged, and runs f on the
 // new one.
 func (j *Journal) tryOrReplace(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
+	if err := j.recheckDisk(); err != nil {
+		return err
+	}
 	err := j.try(ctx, f)
 	if !seemsDamaged(err) {
 		return err
@@ -72,7 +76,6 @@ func (j *Journal) tryOrReplace(ctx context.Context, f func(context.Context, *sql
 	if !seemsDamaged(damage) {
 		return damage
 	}
-	j.release()
 	if err := j.checkDisk(damage); err != nil {
 		return err
 	}
@@ -82,24 +85,39 @@ func (j *Journal) tryOrReplace(ctx context.Context, f func(context.Context, *sql
 	return j.try(ctx, f)
 }
 
-// checkDisk returns an error if the disk can't read the file, which to SQLite mostly looks like damage. After
-// readPatience it is damage.
+// checkDisk returns an error if the disk can't read the file, which to SQLite mostly looks like damage. It
+// leaves the rest to recheckDisk.
 func (j *Journal) checkDisk(seen error) error {
-	err := errors.Join(j.readAll(j.path), j.readAll(j.path+"-wal"))
+	err := j.readWhole()
 	if err == nil && file.HasCode(seen, sqlite3.SQLITE_IOERR_READ) {
 		err = seen
 	}
 	if err == nil {
-		j.fault = time.Time{}
 		return nil
 	}
 	if j.fault.IsZero() {
 		j.fault = time.Now()
 	}
-	if time.Since(j.fault) >= readPatience {
+	return fmt.Errorf("%w: %w", errDisk, err)
+}
+
+// recheckDisk reads the file again, readPatience after a fault of the disk. Then the fault has passed, or the
+// file counts as damaged.
+func (j *Journal) recheckDisk() error {
+	if j.fault.IsZero() || time.Since(j.fault) < readPatience {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", errDisk, err)
+	j.fault = time.Time{}
+	if err := j.readWhole(); err != nil {
+		return j.replace(err)
+	}
+	return nil
+}
+
+// readWhole closes the file, and has the disk read all of it and of its log.
+func (j *Journal) readWhole() error {
+	j.release()
+	return errors.Join(j.readAll(j.path), j.readAll(j.path+"-wal"))
 }
 
 // readAll reads a file to its end, if it is there. SQLite must not have it open: to close it here would

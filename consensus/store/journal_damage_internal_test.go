@@ -108,17 +108,59 @@ func TestFailingDisk(t *testing.T) {
 			return j.do(t.Context(), "ask", fails)
 		}
 		j.readAll = func(string) error { return syscall.EIO }
-		for range 59 {
+		for range 60 {
 			if err := ask(); !errors.Is(err, errDisk) || !errors.Is(err, syscall.EIO) {
 				t.Fatalf("ask = %v", err)
 			}
 		}
-		_, _ = ask(), ask()
+		global.Wait(t.Context(), time.Second)
+		peers, err := j.Peers(t.Context())
 		aside, _ := filepath.Glob(path + ".damaged-*")
-		if peers, err := j.Peers(t.Context()); err != nil || peers != nil || len(aside) != 1 {
+		if err != nil || peers != nil || len(aside) != 1 {
 			t.Errorf("a new journal has peers %s, %v; set aside: %q", peers, err, aside)
 		}
 	})
+}
+
+// failOnce has the disk fail for one call.
+func failOnce(t *testing.T, j *Journal) {
+	t.Helper()
+	j.readAll = func(string) error { return syscall.EIO }
+	err := j.do(t.Context(), "ask", func(context.Context, *sql.Tx) error { return errDamaged })
+	j.readAll = readAll
+	if !errors.Is(err, errDisk) {
+		t.Errorf("with a disk that fails: %v", err)
+	}
+}
+
+// TestShortFaults: faults of the disk that have passed don't add up to damage.
+func TestShortFaults(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		log := new(strings.Builder)
+		j, _ := journalWithPeers(t, log)
+		for _, pause := range []time.Duration{time.Second, time.Minute, time.Hour, 720 * time.Hour, 0} {
+			failOnce(t, j)
+			global.Wait(t.Context(), pause)
+			peers, err := j.Peers(t.Context())
+			if err != nil || string(peers) != "1" || log.Len() > 0 {
+				t.Fatalf("after %v: peers %s, %v; log %s", pause, peers, err, log)
+			}
+		}
+	})
+}
+
+// TestCloseDuringFault: a journal that was closed does not take its file again.
+func TestCloseDuringFault(t *testing.T) {
+	t.Parallel()
+	j, _ := journalWithPeers(t, new(strings.Builder))
+	failOnce(t, j)
+	if err := j.Close(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := j.Peers(t.Context()); err == nil {
+		t.Error("it reads after Close")
+	}
 }
 
 // TestMalformedJSON: SQLite calls it an error in SQL, but no program wrote it.

@@ -14,8 +14,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// TestDamage spoils the file in many ways, also under an open journal: it goes on, with a new file where it must, and
-// with nothing false.
+// TestDamage spoils the file in many ways, also under an open journal: it goes on, with a new file where
+// it must, and with nothing false.
 func TestDamage(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/klauspost/compress/zstd"
@@ -40,8 +41,8 @@ func OpenJournal(ctx context.Context, path, network string, log *slog.Logger) (*
 	if errors.Is(err, errDisk) {
 		log.Warn("the disk does not read the journal: trying again", "for", readPatience, "err", err)
 	}
-	// For readPatience at most: then checkDisk calls it damage.
-	for errors.Is(err, errDisk) && global.Wait(ctx, readRetry) {
+	deadline := time.Now().Add(2 * readPatience) // recheckDisk has decided by then
+	for errors.Is(err, errDisk) && time.Now().Before(deadline) && global.Wait(ctx, readRetry) {
 		err = j.do(ctx, "open", nothing)
 	}
 	if err != nil {
@@ -76,6 +77,7 @@ func (j *Journal) open(ctx context.Context) error {
 func (j *Journal) Close() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.closed = true
 	if j.db == nil {
 		return nil
 	}
@@ -91,7 +93,8 @@ func (j *Journal) explain(action string, err error) error {
 		err = fmt.Errorf("%w, stop that one first: %w", global.ErrInUse, err)
 	}
 	if file.HasCode(err, sqlite3.SQLITE_ERROR) {
-		err = fmt.Errorf("%w: a statement does not fit the file's tables: %w", global.ErrSchema, err)
+		err = fmt.Errorf("%w: a statement does not fit the file's tables (%w): "+
+			"move the file away, and the node starts a new one with what its peers have", global.ErrSchema, err)
 	}
 	return fmt.Errorf("%s %w %s: %w", action, ErrJournal, j.path, err)
 }

@@ -46,8 +46,8 @@ func openSQLite(ctx context.Context, path string) (database, error) {
 	}
 }
 
-// CheckPriceFile returns an error that wraps global.ErrSchema if this program can't use the SQLite price store
-// at a path, such as that of a later version. It changes nothing, and finds no fault with a missing file.
+// CheckPriceFile returns an error that wraps global.ErrSchema if this program can't use the SQLite price
+// store at a path, such as that of a later version. It changes nothing. A missing file is no error.
 func CheckPriceFile(ctx context.Context, path string) error {
 	if err := file.Prices().Check(ctx, path); err != nil {
 		return fmt.Errorf("check price store %s: %w", path, err)

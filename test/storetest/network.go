@@ -25,7 +25,7 @@ func NewNetwork(t testing.TB, name string, n, quorum int) *Network {
 	return newNetwork(t, name, n, quorum, func(int) (signing.Key, error) { return signing.GenerateKey() })
 }
 
-// FixedNetwork is NewNetwork with the same keys each time, so its certificates have the same bytes in each run.
+// FixedNetwork is NewNetwork with the same keys each time, so its certificates have the same bytes too.
 func FixedNetwork(t testing.TB, name string, n, quorum int) *Network {
 	t.Helper()
 	return newNetwork(t, name, n, quorum, func(member int) (signing.Key, error) {

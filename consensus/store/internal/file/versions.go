@@ -25,7 +25,7 @@ import (
 //
 // These are its rules:
 //
-//   - It only adds, so oldest is 0. Owners may go back to the first release, which uses a file of any version.
+//   - It only adds, so oldest is 0. Owners may go back to the first release, which ignores versions.
 //   - It runs once. Rows that an earlier program writes afterwards get the default.
 //   - If a query uses what it adds, set needs to its number, in Journal or Prices below.
 //
@@ -91,6 +91,10 @@ func (k Kind) usableVersion(ctx context.Context, file querier) (int, error) {
 	if applicationID != k.applicationID {
 		return 0, fmt.Errorf("%w: the file belongs to another program, or to another part of this one",
 			global.ErrSchema)
+	}
+	if version < 0 {
+		return 0, fmt.Errorf("%w: the file has version %d, which no program writes: "+
+			"restore a backup, or move the file away", global.ErrSchema, version)
 	}
 	if version <= k.latest() {
 		return version, nil

@@ -244,6 +244,12 @@ func TestKilledStep(t *testing.T) {
 			t.Error("certificates are lost")
 		}
 		form := objects(t, db)
+		if ask(t, db, "PRAGMA user_version") != ask(t, db, "SELECT max(number) FROM gossip_price_versions") {
+			t.Error("the version is not that of the tables")
+		}
+		if !maps.Equal(objects(t, open(t, copyFolder(t, path), slow())), after) {
+			t.Error("the next start does not finish the step")
+		}
 		if maps.Equal(form, before) {
 			interrupted++
 			continue
@@ -259,6 +265,21 @@ func TestKilledStep(t *testing.T) {
 	t.Logf("%d of 10 steps were interrupted", interrupted)
 	if interrupted == 0 {
 		t.Error("no step was interrupted")
+	}
+}
+
+// TestFailedStep: if the second of two steps fails, the first has changed nothing either.
+func TestFailedStep(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "file.db")
+	db := open(t, path, Journal())
+	before := objects(t, db)
+	if _, err := Open(t.Context(), path, with(slow(), "DROP TABLE missing")); err == nil {
+		t.Fatal("the step did not fail")
+	}
+	version := ask(t, db, "PRAGMA user_version")
+	if version != fmt.Sprint(Journal().latest()) || !maps.Equal(objects(t, db), before) {
+		t.Errorf("the file has version %s with %v", version, objects(t, db))
 	}
 }
 
