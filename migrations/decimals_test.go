@@ -39,6 +39,8 @@ func TestDecimals(t *testing.T) {
 		"length":                    decimalsLength,
 		"views":                     decimalsViews,
 		"view edited in the wait":   decimalsEditedView,
+		"reader of nested views":    decimalsNestedReader,
+		"right that was passed on":  decimalsPassedRight,
 		"users' things":             decimalsUsersThings,
 		"refused":                   decimalsRefused,
 		"partitions":                decimalsPartitions,
@@ -454,14 +456,7 @@ func decimalsEditedView(t *testing.T, address string) {
 		_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address, Decimals: "signed"})
 		done <- err
 	}()
-	const waits = "SELECT count(*) FROM pg_locks WHERE relation = 'latest'::regclass AND NOT granted"
-	for ask(t, address, waits) == "0" {
-		select {
-		case err := <-done:
-			t.Fatalf("the migration did not wait: %v", err)
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
+	awaitEvent(t, address, "relation", done)
 	if _, err := owner.Exec(t.Context(), "COMMIT"); err != nil {
 		t.Fatal(err)
 	}
@@ -478,22 +473,57 @@ func decimalsEditedView(t *testing.T, address string) {
 func decimalsInterrupted(t *testing.T, address string) {
 	released(t, address)
 	do(t, address, `CREATE VIEW latest AS SELECT * FROM prices;
-		ALTER TABLE prices ADD CONSTRAINT slow CHECK (price > length(pg_sleep(0.5)::text) - 1)`)
+		ALTER TABLE prices ADD CONSTRAINT slow CHECK (price > length(pg_sleep(1)::text) - 1)`)
 	for _, id := range []string{"'1'", "'2'", "'3'", "'4'"} {
 		do(t, address, newRow(id))
 	}
 	before := everything(t, address)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	_, err := migrations.Run(ctx, migrations.Options{DatabaseURL: address, Decimals: "signed"})
-	if !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Run = %v", err)
-	}
+	interrupt(t, migrations.Options{DatabaseURL: address, Decimals: "signed"}, migrations.Schema())
 	if after := everything(t, address); after != before {
 		t.Errorf("changed from\n%s\nto\n%s", before, after)
 	}
 	do(t, address, "ALTER TABLE prices DROP CONSTRAINT slow")
 	show(t, address, "signed")
+}
+
+// decimalsNestedReader has a reader of a view of a view, who has locked the outer one and needs the inner one
+// next. The migration must not hold that one while it waits: Postgres would end one of the two.
+func decimalsNestedReader(t *testing.T, address string) {
+	released(t, address)
+	do(t, address, "CREATE VIEW below AS SELECT price FROM prices; CREATE VIEW above AS SELECT * FROM below")
+	reader, err := pgx.Connect(t.Context(), address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = reader.Close(t.Context()) }()
+	const lockOuter = "BEGIN; COMMENT ON VIEW above IS 'in use'" // LOCK would take both
+	if _, err := reader.Exec(t.Context(), lockOuter); err != nil {
+		t.Fatal(err)
+	}
+	done := make(chan error, 1)
+	go func() {
+		_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address, Decimals: "signed"})
+		done <- err
+	}()
+	awaitEvent(t, address, "relation", done)
+	_, err = reader.Exec(t.Context(), "SELECT FROM above; COMMIT")
+	if err := errors.Join(err, <-done); err != nil {
+		t.Error(err)
+	}
+}
+
+// decimalsPassedRight has a right on a view that is not from its owner. Given again by the owner, it would
+// outlast a REVOKE .. CASCADE of the role that passed it on.
+func decimalsPassedRight(t *testing.T, address string) {
+	released(t, address)
+	do(t, address, `CREATE VIEW latest AS SELECT price FROM prices;
+		GRANT SELECT ON latest TO pg_monitor WITH GRANT OPTION;
+		SET ROLE pg_monitor;
+		GRANT SELECT ON latest TO PUBLIC`)
+	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address, Decimals: "signed"})
+	if err == nil || !strings.Contains(err.Error(), "view public.latest has rights that pg_monitor passed on") {
+		t.Errorf("Run = %v", err)
+	}
 }
 
 // decimalsPlanBesideReader has a long report that reads the table: a change would have to wait for it, a plan

@@ -251,13 +251,8 @@ func fillInterrupted(t *testing.T, address string) {
 	released(t, address)
 	manyPrices(t, address)
 	before := everything(t, address)
-	ctx, cancel := context.WithCancel(t.Context())
 	column := strings.Replace(spread, "highest - lowest", "highest - lowest + length(pg_sleep(0.001)::text)", 1)
-	time.AfterFunc(time.Second, cancel)
-	_, err := migrations.RunSchema(ctx, migrations.Options{DatabaseURL: address}, withColumn(column))
-	if !errors.Is(err, context.Canceled) {
-		t.Errorf("Run = %v", err)
-	}
+	interrupt(t, migrations.Options{DatabaseURL: address}, withColumn(column))
 	if after := everything(t, address); after != before {
 		t.Errorf("changed from\n%s\nto\n%s", before, after)
 	}
@@ -285,4 +280,34 @@ func TestFillRoles(t *testing.T) {
 		t.Errorf("the column has %s", got)
 	}
 	upToDate(t, owner, node)
+}
+
+// interrupt ends a migration while it writes a table, which pg_sleep slows down.
+func interrupt(t *testing.T, o migrations.Options, schema string) {
+	t.Helper()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	done := make(chan error, 1)
+	go func() {
+		_, err := migrations.RunSchema(ctx, o, schema)
+		done <- err
+	}()
+	awaitEvent(t, o.DatabaseURL, "PgSleep", done)
+	cancel()
+	if err := <-done; !errors.Is(err, context.Canceled) {
+		t.Errorf("Run = %v", err)
+	}
+}
+
+// awaitEvent returns when a migration waits for one of Postgres's wait events. It must not end before.
+func awaitEvent(t *testing.T, address, event string, done <-chan error) {
+	t.Helper()
+	const waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event = "
+	for ask(t, address, waiting+"'"+event+"'") == "0" {
+		select {
+		case err := <-done:
+			t.Fatalf("the migration did not wait for %s: %v", event, err)
+		case <-time.After(10 * time.Millisecond):
+		}
+	}
 }

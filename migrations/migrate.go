@@ -122,13 +122,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err := m.grantToNodes(ctx); err != nil {
 		return nil, err
 	}
-	if o.PlanOnly {
-		return m.ran, tx.Rollback()
-	}
-	if err := tx.Commit(); err != nil {
-		return nil, fmt.Errorf("commit migration: %w", err)
-	}
-	return m.ran, nil
+	return m.ran, m.finish()
 }
 
 // prepare sets the limits of the transaction, and waits until no other migration runs.

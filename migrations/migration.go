@@ -27,15 +27,21 @@ func (m *migration) run(ctx context.Context, statement string) error {
 	stop := m.report(statement)
 	_, err := m.tx.ExecContext(ctx, statement)
 	stop()
-	if answer, is := errors.AsType[*pgconn.PgError](err); is && answer.Code == lockTimeout {
-		err = fmt.Errorf("%w; others have used the table for %s, such as a report or pg_dump. "+
-			"Nothing was changed: try again later", err, lockWait)
-	}
 	if err != nil {
-		return fmt.Errorf("run %q: %w", statement, err)
+		return fmt.Errorf("run %q: %w", statement, explainWait(err))
 	}
 	m.ran = append(m.ran, statement)
 	return nil
+}
+
+// explainWait adds what to do to the error of a statement that waited for a lock too long.
+func explainWait(err error) error {
+	answer, is := errors.AsType[*pgconn.PgError](err)
+	if !is || answer.Code != lockTimeout {
+		return err
+	}
+	return fmt.Errorf("%w; others have used the table for %s, such as a report or pg_dump. "+
+		"Nothing was changed: try again later", err, lockWait)
 }
 
 // rewrite runs a statement that writes a whole table. A plan only shows it: the work would be for nothing.
@@ -45,6 +51,18 @@ func (m *migration) rewrite(ctx context.Context, statement string) error {
 		return nil
 	}
 	return m.run(ctx, statement)
+}
+
+// finish commits the statements, or takes back those of a plan.
+func (m *migration) finish() error {
+	end := m.tx.Commit
+	if m.planOnly {
+		end = m.tx.Rollback
+	}
+	if err := end(); err != nil {
+		return fmt.Errorf("finish migration: %w", err)
+	}
+	return nil
 }
 
 // firstReport is how long a statement runs before it is reported. Each later report comes after twice the

@@ -112,6 +112,7 @@ func allRolesOthers(t *testing.T, owner, node string) {
 		CREATE ROLE %_reader; GRANT SELECT ON prices TO %_reader;
 		CREATE ROLE %_column; GRANT SELECT (id), UPDATE (id), REFERENCES (id), INSERT (pair) ON prices TO %_column;
 		CREATE ROLE %_writer; GRANT INSERT, DELETE ON prices TO %_writer;
+		CREATE ROLE %_blind; GRANT INSERT (id, pair) ON prices TO %_blind;
 		CREATE ROLE %_super SUPERUSER; GRANT INSERT (id) ON prices TO %_super;
 		CREATE ROLE %_owner; GRANT INSERT (id) ON prices TO %_owner; GRANT INSERT (id) ON prices TO PUBLIC`,
 		"%", strings.Trim(user(t, node), `"`)))

@@ -12,12 +12,12 @@
 #
 # If nodes write the column, more has to follow:
 #
-#   grants/grants.go                   a longer list beside Written, which is released and keeps its value. Use
+#   grants/grants.go                   a longer list beside Written, whose released value stays. Use
 #                                      it in Written's place: `migrate` then gives all nodes' roles the right
 #   consensus/row.go                   the field of Row
 #   consensus/store/prices.go          encoder and decoder
 #   consensus/store/postgres.go        the cast in insert
-#   consensus/store/internal/file      a step for the SQLite store. It has no fill: write an UPDATE and a trigger
+#   consensus/store/internal/file      a step for SQLite. It has no fill: write an UPDATE and a trigger
 #   cmd/gossip-price/prices.go         the column of CSV, as the last one
 
 schema "public" {}

@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
 // withoutViews makes a change of the type of the prices, which Postgres refuses while a view uses them. It
@@ -13,19 +16,22 @@ func (m *migration) withoutViews(ctx context.Context, change func() error) error
 	if err != nil {
 		return err
 	}
-	for _, name := range views {
+	for _, name := range slices.Backward(views) { // in the order of readers, or each would wait for the other
 		if err := m.lockView(ctx, name); err != nil {
 			return err
 		}
 	}
 	saved := make([]view, len(views))
 	for i, name := range views {
+		if err := m.checkGrantors(ctx, name); err != nil {
+			return err
+		}
 		saved[i], err = m.readView(ctx, name)
 		if err != nil {
 			return err
 		}
 	}
-	for _, v := range slices.Backward(saved) { // a reader locks them in this order too
+	for _, v := range slices.Backward(saved) {
 		if err := m.run(ctx, "DROP VIEW "+v.name); err != nil {
 			return err
 		}
@@ -51,10 +57,30 @@ func (m *migration) lockView(ctx context.Context, name string) error {
 		return fmt.Errorf("read owner of view %s: %w", name, err)
 	}
 	for _, statement := range statements {
-		if _, err := m.tx.ExecContext(ctx, statement); err != nil {
-			return fmt.Errorf("lock view %s: %w; "+
-				"a superuser, or a member of the role that owns the view, may change it", name, err)
+		_, err := m.tx.ExecContext(ctx, statement)
+		if grants.Denied(err) {
+			err = fmt.Errorf("%w; a superuser, or a member of the role that owns the view, may change it", err)
 		}
+		if err != nil {
+			return fmt.Errorf("lock view %s: %w", name, explainWait(err))
+		}
+	}
+	return nil
+}
+
+// checkGrantors refuses a view with rights that are not from its owner. Only the role that gave them could
+// give them again, so that they end with its own.
+func (m *migration) checkGrantors(ctx context.Context, name string) error {
+	const query = `SELECT DISTINCT pg_get_userbyid(grantor) AS role
+		FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid, aclexplode(nullif(relacl || attacl, '{}'))
+		WHERE pg_class.oid = $1::regclass AND grantor <> relowner ORDER BY role`
+	roles, err := m.texts(ctx, query, name)
+	if err != nil {
+		return fmt.Errorf("read who gave rights on view %s: %w", name, err)
+	}
+	if len(roles) > 0 {
+		return fmt.Errorf("view %s has rights that %s passed on: revoke them before, and give them again after",
+			name, strings.Join(roles, ", "))
 	}
 	return nil
 }
