@@ -356,7 +356,7 @@ func (l *lines) wait(t *testing.T, pattern string) string {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(10 * time.Second); ; {
+	for deadline := time.After(time.Minute); ; { // some lines come with the next heartbeat
 		l.mu.Lock()
 		found := regexp.MustCompile(pattern).FindStringSubmatch(l.text.String())
 		l.mu.Unlock()

@@ -17,6 +17,7 @@ func Build(t testing.TB) string {
 	folder := t.TempDir()
 	program := filepath.Join(folder, "gossip-price-"+Commit)
 	const script = `set -eu
+git() { command git -c safe.directory='*' "$@"; } # root in a container has the checkout of another user
 cd "$(git rev-parse --show-toplevel)"
 git archive --prefix=source/ "$1" | tar -x -C "$2"
 cd "$2/source"
