@@ -285,7 +285,8 @@ func ReadWant(data []byte) (*Want, error) {
 	}
 	interval, from, until := m.GetInterval(), m.GetFrom(), m.GetUntil()
 	if interval == 0 || interval > maxRound || from > until || until > maxRound || from%interval != 0 ||
-		until%interval != 0 || len(m.GetPairs()) == 0 || !slices.IsSorted(m.GetPairs()) {
+		until%interval != 0 || len(m.GetPairs()) == 0 || !slices.IsSorted(m.GetPairs()) ||
+		len(slices.Compact(slices.Clone(m.GetPairs()))) != len(m.GetPairs()) {
 		return nil, rejected("form of a request for certificates")
 	}
 	// The bits bound the work of answering.

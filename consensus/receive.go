@@ -125,7 +125,7 @@ func (e *Engine) wants(r *Report) error {
 	return nil
 }
 
-// check has the checks that reports of gossip and certificates of peers have in common.
+// check checks the content of a report that came by gossip.
 func (e *Engine) check(r *Report) error {
 	if !e.policy.Open() { // "its observers are observers of the attempt"
 		observers := e.policy.Observers(r.Attempt)
@@ -140,6 +140,10 @@ func (e *Engine) check(r *Report) error {
 			return ignored("report with a pair that too few support")
 		}
 	}
+	return e.verifySignatures(r)
+}
+
+func (e *Engine) verifySignatures(r *Report) error {
 	// "every signature, unless the same bytes were verified for the same signer and digest before"
 	for _, o := range r.unverified {
 		if err := o.verify(); err != nil {
@@ -232,8 +236,7 @@ func (e *Engine) holdEarly(a signedRoot) {
 	e.early = append(e.early, a)
 }
 
-// ReceiveCertificate takes a report that a peer answered to a Want. "Certificates are checked like gossip, but for
-// time, for the number of attestations and for being their proposer's first report". The caller keeps the certificate
+// ReceiveCertificate takes a report that a peer answered to a Want. The caller keeps the certificate
 // in its journal, which decides which of its pairs are open, and then calls Certified.
 func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate, error) {
 	if proto.Size(m) > MaxReport {
@@ -243,7 +246,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if err != nil {
 		return nil, err
 	}
-	// "one without a quorum of members, or of a round that has not begun, is ignored"
+	// "round and attempt exist with this node's interval, and the round has begun"
 	if _, _, exists := e.policy.Times(r.Attempt); !exists || now.Before(r.Round.Start()) {
 		return nil, ignored("certificate of another time")
 	}
@@ -255,9 +258,20 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if len(pairs) == 0 {
 		return nil, ignored("certificate of other pairs")
 	}
-	if err := e.check(r); err != nil {
+	for _, o := range r.Observations {
+		if !e.policy.Member(o.Observer) {
+			return nil, ignored("report with the observation of a non-member")
+		}
+	}
+	if slices.ContainsFunc(r.Answers, func(a Answer) bool { return a.Observers < e.policy.Quorum }) {
+		return nil, ignored("report with a pair that too few support")
+	}
+	if err := e.verifySignatures(r); err != nil {
 		return nil, err
 	}
-	// "They are due as if signed now."
+	// "A fetched certificate counts as signed when it arrives, at the latest when its attempt ended"
+	if _, end, _ := e.policy.Times(r.Attempt); end.Before(now) {
+		now = end
+	}
 	return &Certificate{Report: r, Pairs: pairs, Completed: now.UTC().Truncate(time.Millisecond)}, nil
 }

@@ -1,0 +1,131 @@
+package consensus_test
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/test/forge"
+)
+
+// A 41st member joins. A node that has the new roster must take the certificates of the last day.
+func TestRosterGrows(t *testing.T) {
+	t.Parallel()
+	const rounds, quorum = 60, 21
+	keys := forge.Keys(t, 41)
+	f := forge.New(t, "sim")
+	old := append(append([]signing.Key{}, keys[:17]...), keys[18:]...)
+	policy := consensus.Policy{
+		Network: "sim", Pairs: newGroup(t, 4, 3).policy.Pairs, Roster: forge.Addresses(old),
+		Interval: 10 * time.Minute, Quorum: quorum, MaxDeviation: 10_000, ClockSkew: skew,
+	}
+	grown := policy
+	grown.Roster = forge.Addresses(keys)
+	byAddress := map[signing.Address]signing.Key{}
+	for _, k := range keys {
+		byAddress[k.Address()] = k
+	}
+	before, after := 0, 0
+	for i := range rounds {
+		a := consensus.Attempt{Round: round - consensus.Round(i*600)}
+		var list []*wire.Observation
+		var signers []signing.Key
+		for _, o := range policy.Observers(a) {
+			list = append(list, f.Observation(byAddress[o], a, a.Round.Start(), usual))
+			if len(signers) < quorum {
+				signers = append(signers, byAddress[o])
+			}
+		}
+		m := f.Report([]string{"BTC-USD", "ETH-USD"}, list, signers...)
+		if _, err := consensus.NewEngine(policy, old[0]).ReceiveCertificate(start(), m); err == nil {
+			before++
+		}
+		if _, err := consensus.NewEngine(grown, keys[17]).ReceiveCertificate(start(), m); err == nil {
+			after++
+		}
+	}
+	if before != rounds || after != rounds {
+		t.Errorf("of %d certificates %d are taken with the old roster, and %d with one member more", rounds, before, after)
+	}
+}
+
+// A Want names each pair once.
+func TestWantNamesPairOnce(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	data := g.Encode(&wire.Want{Interval: 60, From: uint64(round), Until: uint64(round), Pairs: []string{"BTC-USD", "BTC-USD"}, Have: []byte{0}})
+	if _, err := consensus.ReadWant(data); err == nil {
+		t.Error("a Want with a pair twice is taken")
+	}
+}
+
+// A clock that is ahead must not date a certificate in the future: its prices would wait for that date.
+func TestFetchedCertificateDate(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 3, 3)
+	for _, c := range []struct {
+		attempt     uint64
+		clock, want time.Duration // after the start of the round
+	}{
+		{0, 10 * time.Second, 10 * time.Second},
+		{0, 31 * time.Second, 30 * time.Second},
+		{0, 9 * time.Hour, 30 * time.Second},
+		{1, 31 * time.Second, 31 * time.Second},
+		{1, 9 * time.Hour, time.Minute},
+	} {
+		var list []*wire.Observation
+		for _, key := range g.keys {
+			list = append(list, g.Observation(key, consensus.Attempt{Round: round, Number: c.attempt}, start(), usual))
+		}
+		got, err := g.engine(0).ReceiveCertificate(start().Add(c.clock), g.Report([]string{"ETH-USD"}, list, g.keys...))
+		g.take(err)
+		if date := got.Completed.Sub(start()); date != c.want {
+			t.Errorf("attempt %d, fetched after %v: dated %v, want %v", c.attempt, c.clock, date, c.want)
+		}
+	}
+}
+
+// The quorum checked the prices by the GP_MAXDEVIATION of its day.
+func TestDeviationShrinks(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 3, 3)
+	list := append(g.observations(0, 1), g.observation(2, "ETH-USD 3020\n"))
+	g.policy.MaxDeviation = 1_000
+	if _, err := g.engine(0).ReceiveCertificate(start(), g.Report([]string{"ETH-USD"}, list, g.keys...)); err != nil {
+		t.Error(err)
+	}
+}
+
+// The root covers neither the name nor the signature of an observation, so a single peer can replace both.
+func TestPlantedObservation(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	g.dismiss(3)
+	damaged := g.observation(2, usual)
+	damaged.Signature[9] ^= 1
+	for name, c := range map[string]struct {
+		third *wire.Observation
+		want  string
+	}{
+		"the true one":      {g.observation(2, usual), "taken"},
+		"a false signature": {damaged, "rejected"},
+		"a stranger's name": {g.observation(3, usual), "ignored"},
+	} {
+		m := g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[:3]...)
+		root := g.Root(m)
+		m.Observations = append(g.observations(0, 1), c.third)
+		slices.SortFunc(m.GetObservations(), func(a, b *wire.Observation) int {
+			return bytes.Compare(a.GetObserver(), b.GetObserver())
+		})
+		if g.Root(m) != root {
+			t.Fatalf("%s: the root has changed", name)
+		}
+		if _, err := g.engine(0).ReceiveCertificate(start(), m); verdict(err) != c.want {
+			t.Errorf("%s: %v, want %s", name, err, c.want)
+		}
+	}
+}
