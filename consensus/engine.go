@@ -56,8 +56,9 @@ type attempt struct {
 // proposal is a report that has no quorum yet, or a certificate.
 type proposal struct {
 	ProposalState
-	size  int       // of its message, in bytes
-	ready time.Time // since when this node would co-sign it, but for its place; zero: it would not
+	arrival int       // how many proposals came before it
+	size    int       // of its message, in bytes
+	ready   time.Time // since when this node would co-sign it, but for its place; zero: it would not
 }
 
 func (p *proposal) signed(by signing.Address) bool {
@@ -77,7 +78,7 @@ func NewEngine(policy Policy, key signing.Key) *Engine {
 func (e *Engine) ToObserve(a Attempt) []price.Pair {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, t := range e.attempts {
+	for _, t := range e.sortedAttempts() {
 		if t.Round == a.Round && t.Number < a.Number {
 			e.finish(t)
 		}
@@ -86,6 +87,10 @@ func (e *Engine) ToObserve(a Attempt) []price.Pair {
 		_, decided := e.decided[roundPair{a.Round, pair}]
 		return decided
 	})
+}
+
+func (e *Engine) sortedAttempts() []*attempt {
+	return slices.SortedFunc(maps.Values(e.attempts), func(a, b *attempt) int { return a.start.Compare(b.start) })
 }
 
 // openPairs returns the open pairs of a round: those "of GP_PAIRS for which the node has no certificate of the round".
@@ -243,10 +248,11 @@ func (t *attempt) observations() []*Observation {
 
 func (t *attempt) state() AttemptState {
 	s := AttemptState{Attempt: t.Attempt, Observations: t.observations(), Quiet: t.quiet}
-	for _, p := range t.proposals {
+	byArrival := func(a, b *proposal) int { return a.arrival - b.arrival }
+	for _, p := range slices.SortedFunc(maps.Values(t.proposals), byArrival) {
 		s.Proposals = append(s.Proposals, ProposalState{p.Report, slices.Clone(p.Signed)})
 	}
-	slices.SortFunc(s.Proposals, func(a, b ProposalState) int { return a.Signed[0].At.Compare(b.Signed[0].At) })
+	slices.SortStableFunc(s.Proposals, func(a, b ProposalState) int { return a.Signed[0].At.Compare(b.Signed[0].At) })
 	return s
 }
 

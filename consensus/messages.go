@@ -190,8 +190,7 @@ func heartbeatDigest(domain signing.Domain, clock uint64, status []byte) signing
 
 // NewHeartbeat signs a status and returns the message to publish.
 func NewHeartbeat(domain signing.Domain, key signing.Key, now time.Time, status *wire.Status) ([]byte, error) {
-	// The order of a map's entries is random, but the bytes are signed as they are.
-	encoded, err := proto.Marshal(status)
+	encoded, err := proto.MarshalOptions{Deterministic: true}.Marshal(status)
 	if err != nil {
 		return nil, err
 	}

@@ -89,7 +89,7 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	for _, o := range r.Observations {
 		e.hold(now, t, o)
 	}
-	p := &proposal{ProposalState: ProposalState{Report: r}, size: len(data)}
+	p := &proposal{ProposalState: ProposalState{Report: r}, size: len(data), arrival: len(t.proposals)}
 	t.proposals[r.Proposer] = p
 	e.sign(now, p, r.Attestations[0])
 	for _, a := range e.early { // "if its signature is good it is held for that report"

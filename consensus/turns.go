@@ -32,7 +32,7 @@ func (e *Engine) Step(now time.Time, writable bool) (Step, error) {
 	defer e.mu.Unlock()
 	var s Step
 	e.forget(now, &s)
-	for _, t := range e.attempts {
+	for _, t := range e.sortedAttempts() {
 		// "A node without an observation of its own neither proposes nor co-signs", and "After an attempt's end nobody
 		// proposes or co-signs in it."
 		if t.held[e.self] == nil || t.timer.IsZero() || !now.Before(t.end) {
@@ -43,8 +43,9 @@ func (e *Engine) Step(now time.Time, writable bool) (Step, error) {
 				return s, err
 			}
 		}
-		for _, p := range t.proposals {
-			if writable && s.isTime(now, e.cosigns(now, t, p)) { // "its journal takes certificates"
+		for _, proposer := range t.order {
+			p := t.proposals[proposer]
+			if p != nil && writable && s.isTime(now, e.cosigns(now, t, p)) { // "its journal takes certificates"
 				if err := e.cosign(now, p, &s); err != nil {
 					return s, err
 				}
@@ -66,7 +67,8 @@ func (s *Step) isTime(now, at time.Time) bool {
 // forget judges attempts that are over, and later drops them with what was decided in their rounds.
 func (e *Engine) forget(now time.Time, s *Step) {
 	rounds := map[Round]bool{e.policy.RoundAt(now): true} // that are still needed
-	for a, t := range e.attempts {
+	for _, t := range e.sortedAttempts() {
+		a := t.Attempt
 		if s.isTime(now, t.end) {
 			e.finish(t)
 		}
@@ -138,7 +140,7 @@ func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 	if err != nil {
 		return err
 	}
-	p := &proposal{ProposalState: ProposalState{Report: r}, size: len(data)}
+	p := &proposal{ProposalState: ProposalState{Report: r}, size: len(data), arrival: len(t.proposals)}
 	t.proposals[e.self] = p
 	e.sign(now, p, r.Attestations[0]) // "with a quorum of 1 the proposal itself"
 	s.Reports = append(s.Reports, data)
