@@ -272,6 +272,11 @@ func (e *Engine) ReportSize() int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, t := range e.attempts {
+		held := 0
+		for _, o := range t.held {
+			held += perObserver + len(o.message.GetPrices())
+		}
+		size = max(size, held)
 		for _, p := range t.proposals {
 			size = max(size, p.size)
 		}

@@ -18,8 +18,8 @@ type Quiet struct {
 
 // judge returns those of an attempt's open pairs "that are supported and due", and those that are not due: "by the
 // answer if it is supported, else by the price that it saw itself". Both ascend.
-func (e *Engine) judge(t *attempt) (due []price.Pair, quiet []Quiet) {
-	r := &Report{Observations: t.observations()}
+func (e *Engine) judge(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
+	r := &Report{Observations: observations}
 	for pair, seen := range r.seen(e.openPairs(t.Round)) {
 		last, known := e.last[pair]
 		q := Quiet{Pair: pair, Quorum: e.policy.supports(seen), Last: last}
@@ -44,7 +44,7 @@ func (e *Engine) finish(t *attempt) {
 		return
 	}
 	t.finished = true
-	_, t.quiet = e.judge(t)
+	_, t.quiet = e.judge(t, t.observations())
 	for _, q := range t.quiet {
 		e.decided[roundPair{t.Round, q.Pair}] = false
 	}

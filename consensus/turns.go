@@ -124,10 +124,11 @@ func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 	t.proposed = true
 	// "The report has all observations that it holds"
 	r := &Report{Attempt: t.Attempt, Proposer: e.self, Observations: t.observations()}
-	pairs, _ := e.judge(t) // "and its open pairs that are supported and due"
-	if len(pairs) == 0 {   // "None: no report."
+	pairs, _ := e.judge(t, r.Observations) // "and its open pairs that are supported and due"
+	if len(pairs) == 0 {                   // "None: no report."
 		return nil
 	}
+	r.Observations = e.withoutOversized(t, r.Observations, pairs)
 	if err := r.compute(e.domain, pairs); err != nil {
 		return err
 	}
@@ -145,6 +146,27 @@ func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 	e.sign(now, p, r.Attestations[0]) // "with a quorum of 1 the proposal itself"
 	s.Reports = append(s.Reports, data)
 	return nil
+}
+
+// withoutOversized leaves out the oversized observations that none of the pairs needs.
+func (e *Engine) withoutOversized(t *attempt, observations []*Observation, pairs []price.Pair) []*Observation {
+	limit := 1 << 10
+	for _, pair := range e.policy.Pairs {
+		limit += 2 * (len(pair) + 30)
+	}
+	size := func(o *Observation) int { return len(o.message.GetPrices()) }
+	longestFirst := func(a, b *Observation) int { return size(b) - size(a) }
+	for _, long := range slices.SortedStableFunc(slices.Values(observations), longestFirst) {
+		if size(long) <= limit || long.Observer == e.self {
+			continue
+		}
+		rest := slices.DeleteFunc(slices.Clone(observations), func(o *Observation) bool { return o == long })
+		due, _ := e.judge(t, rest)
+		if !slices.ContainsFunc(pairs, func(pair price.Pair) bool { return !slices.Contains(due, pair) }) {
+			observations = rest
+		}
+	}
+	return observations
 }
 
 // cosigns returns when this node co-signs a report, or zero.
