@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -24,7 +25,8 @@ const MaxBytes = 32 << 20
 type History struct {
 	policy consensus.Policy
 	self   signing.Address
-	began  consensus.Round // in which the node started: it does not know whether that was quiet
+	now    func() time.Time // nil without a clock
+	began  consensus.Round  // in which the node started: it does not know whether that was quiet
 
 	mu       sync.Mutex                     // guards what follows
 	attempts []*attempt                     // ascending; together at most MaxBytes
@@ -64,11 +66,29 @@ type StoredPrice struct {
 	Row   *consensus.Row  // the row that was seen, if it is not that of the node's own certificate
 }
 
-// New returns the history of a node that starts in a round, and has seen nothing yet.
+// NewWithClock returns the empty history of a node that is starting. now is the node's wall clock; it must
+// not call the History. If the clock is set back, the rounds of the future give way to those of the present.
+func NewWithClock(policy consensus.Policy, self signing.Address, now func() time.Time) *History {
+	return newHistory(policy, self, policy.RoundAt(now()), now)
+}
+
+// New returns the empty history of a node that starts in the round began. It has no clock, so the highest
+// round always counts as the newest. A running node needs NewWithClock.
 func New(policy consensus.Policy, self signing.Address, began consensus.Round) *History {
+	return newHistory(policy, self, began, nil)
+}
+
+func newHistory(
+	policy consensus.Policy, self signing.Address, began consensus.Round, now func() time.Time,
+) *History {
 	return &History{
-		policy: policy, self: self, newest: map[price.Pair]consensus.Round{}, rows: map[price.Pair]answer{},
-		quiet: map[price.Pair]consensus.Round{}, began: began,
+		policy: policy,
+		self:   self,
+		now:    now,
+		began:  began,
+		newest: map[price.Pair]consensus.Round{},
+		rows:   map[price.Pair]answer{},
+		quiet:  map[price.Pair]consensus.Round{},
 	}
 }
 
@@ -77,11 +97,15 @@ func New(policy consensus.Policy, self signing.Address, began consensus.Round) *
 func (h *History) Certified(list []*consensus.Certificate) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.forgetFutureAttempts()
 	for _, c := range list {
-		a := h.attempt(c.Attempt)
-		if slices.ContainsFunc(a.certificates, func(known *consensus.Certificate) bool { return known.Root == c.Root }) {
+		if h.hasCertificate(c) {
 			continue
 		}
+		if h.confirmsClock(c) {
+			h.forgetFuturePrices(c)
+		}
+		a := h.attempt(c.Attempt)
 		a.certificates = append(a.certificates, c)
 		for _, pair := range h.policy.Pairs {
 			if _, found := slices.BinarySearch(c.Pairs, pair); found {
@@ -92,10 +116,22 @@ func (h *History) Certified(list []*consensus.Certificate) {
 	}
 }
 
+// hasCertificate reports whether a certificate was added before.
+func (h *History) hasCertificate(c *consensus.Certificate) bool {
+	i, found := slices.BinarySearchFunc(h.attempts, c.Attempt, compareAttempt)
+	return found && h.attempts[i].certifies(c.Root)
+}
+
+// certifies reports whether the attempt has a certificate for the report with a root.
+func (a *attempt) certifies(root signing.Digest) bool {
+	return slices.ContainsFunc(a.certificates, func(c *consensus.Certificate) bool { return c.Root == root })
+}
+
 // Ended adds what the node saw of attempts that are over, as Engine.Step returns them.
 func (h *History) Ended(list []consensus.AttemptState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.forgetFutureAttempts()
 	for _, state := range list {
 		a := h.attempt(state.Attempt)
 		a.state = state
@@ -235,18 +271,22 @@ func (h *History) fit(changed ...*attempt) {
 		h.bytes += a.bytes
 	}
 	for h.bytes > MaxBytes {
-		oldest := h.attempts[0]
-		for _, c := range oldest.certificates {
-			for _, pair := range c.Pairs {
-				if h.newest[pair] == oldest.Round { // the pair still has its price
-					h.rows[pair] = oldest.answer(h.policy.Network, pair)
-				}
-			}
-		}
-		h.bytes -= oldest.bytes
+		h.release(h.attempts[0])
 		h.attempts[0] = nil // the array lives on until it is full
 		h.attempts = h.attempts[1:]
 	}
+}
+
+// release prepares the removal of an attempt. It saves the rows that are the latest of their pairs.
+func (h *History) release(a *attempt) {
+	for _, c := range a.certificates {
+		for _, pair := range c.Pairs {
+			if h.newest[pair] == a.Round {
+				h.rows[pair] = a.answer(h.policy.Network, pair)
+			}
+		}
+	}
+	h.bytes -= a.bytes
 }
 
 // What parts of an attempt take in memory, in bytes and rounded up.

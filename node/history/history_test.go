@@ -390,3 +390,36 @@ func TestMemory(t *testing.T) { //nolint:paralleltest // it measures the heap
 		t.Errorf("the first round's price: %t %+v", ok, latest)
 	}
 }
+
+// A fetched certificate may have observers, and a proposer, that are not in this node's roster. The node has
+// ignored their messages, but the round shows all observations that its price was computed from.
+func TestObserversOutsideRoster(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, eth)
+	state, certificates := n.run(t, first, n.all("3000")...)
+	stranger := certificates[0].Proposer
+	policy := n.policy
+	policy.Roster = slices.DeleteFunc(slices.Clone(n.nodes), func(a signing.Address) bool { return a == stranger })
+	state.Proposals = nil
+	state.Observations = slices.DeleteFunc(slices.Clone(state.Observations), func(o *consensus.Observation) bool {
+		return o.Observer == stranger
+	})
+	h := history.New(policy, policy.Roster[0], 0)
+	h.Certified(certificates)
+	h.Ended([]consensus.AttemptState{state})
+
+	attempt := h.Rounds(nil, history.Query{}, at(first, time.Minute))[0].Attempts[0]
+	var observers []signing.Address
+	for _, o := range attempt.Observations {
+		observers = append(observers, o.Observer)
+	}
+	if !slices.Equal(observers, n.nodes) {
+		t.Errorf("shows %d observations of 4: %v", len(observers), observers)
+	}
+	if p := attempt.Proposals[0]; p.Proposer != stranger || !p.Certified {
+		t.Errorf("proposal: %+v", p)
+	}
+	if _, received := h.Received(); received[stranger] != 0 {
+		t.Error("a fetched observation counts as received")
+	}
+}

@@ -75,7 +75,7 @@ func (h *History) NextCertified(after consensus.Round) consensus.Round {
 }
 
 // LastRounds returns the newest round of each pair of GP_PAIRS that has a certificate, or in which a quorum saw that
-// none was needed.
+// none was needed. It leaves out a pair whose newest round lies in the future.
 func (h *History) LastRounds() map[price.Pair]consensus.Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -83,6 +83,8 @@ func (h *History) LastRounds() map[price.Pair]consensus.Round {
 	for pair, round := range h.quiet {
 		last[pair] = max(last[pair], round)
 	}
+	lastBegun := h.lastBegun()
+	maps.DeleteFunc(last, func(_ price.Pair, round consensus.Round) bool { return round > lastBegun })
 	return last
 }
 

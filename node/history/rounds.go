@@ -157,12 +157,15 @@ func (a *attempt) hasID(prefix []byte) bool {
 	})
 }
 
-// observations returns what the node saw, or if it saw nothing itself what the certificates have.
+// observations returns one observation of each observer, by address: the one that the node received, or else
+// the one in a certificate. A fetched certificate may have observers that are not in this node's roster.
 func (a *attempt) observations() []*consensus.Observation {
-	if len(a.state.Observations) > 0 || len(a.certificates) == 0 {
-		return a.state.Observations
+	list := slices.Clone(a.state.Observations)
+	for _, c := range a.certificates {
+		list = append(list, c.Observations...)
 	}
-	return a.certificates[0].Observations
+	slices.SortStableFunc(list, func(x, y *consensus.Observation) int { return x.Observer.Compare(y.Observer) })
+	return slices.CompactFunc(list, func(x, y *consensus.Observation) bool { return x.Observer == y.Observer })
 }
 
 // describe returns a round in the words of the API. pair is the only one that is wanted; empty: all.

@@ -71,6 +71,7 @@ type SourceState struct {
 func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.forgetFutureAttempts()
 	a := h.attempt(wanted)
 	a.quotes = quotes
 	h.fit(a)
