@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -97,7 +98,7 @@ func (s *peerStore) entry(id peer.ID) *entry {
 		var worst *entry
 		for _, e := range s.entries {
 			absent := !e.bootstrap && e.connected.IsZero() && !e.dialing
-			if absent && (worst == nil || e.failures > worst.failures) {
+			if absent && (worst == nil || e.worseThan(worst)) {
 				worst = e
 			}
 		}
@@ -109,6 +110,15 @@ func (s *peerStore) entry(id peer.ID) *entry {
 	e := &entry{id: id}
 	s.entries[id] = e
 	return e
+}
+
+// worseThan reports whether e has failed more often than other, or as often and was seen longer ago.
+func (e *entry) worseThan(other *entry) bool {
+	return cmp.Or(
+		cmp.Compare(e.failures, other.failures),
+		other.seen.Compare(e.seen),
+		cmp.Compare(e.id, other.id),
+	) > 0
 }
 
 // change is a peer that came or went.
@@ -223,7 +233,7 @@ func (s *peerStore) announced(id peer.ID) []multiaddr.Multiaddr {
 	return nil
 }
 
-// known returns all peers that have an address.
+// known returns all peers that have an address, ordered by ID.
 func (s *peerStore) known() (infos []peer.AddrInfo) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -232,6 +242,7 @@ func (s *peerStore) known() (infos []peer.AddrInfo) {
 			infos = append(infos, e.info())
 		}
 	}
+	slices.SortFunc(infos, func(a, b peer.AddrInfo) int { return cmp.Compare(a.ID, b.ID) })
 	return infos
 }
 

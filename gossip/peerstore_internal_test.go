@@ -233,3 +233,19 @@ func TestPeerStoreFullOfMembers(t *testing.T) {
 		t.Error("an absent peer did not make room")
 	}
 }
+
+// The same peers in the same order leave the same list for the next run, also if some have to make room.
+func TestSamePeersSameList(t *testing.T) {
+	t.Parallel()
+	list := func() string {
+		s := newPeerStore()
+		for i := range maxEntries + 10 {
+			s.add(testPeer(i), false)
+		}
+		return fmt.Sprint(s.known())
+	}
+	first := list()
+	if list() != first {
+		t.Error("two runs leave different lists")
+	}
+}

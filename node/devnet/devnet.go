@@ -3,6 +3,7 @@
 package devnet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,13 +64,23 @@ func (o *Options) check() error {
 	if o.Nodes < MinNodes || o.Nodes > MaxNodes {
 		return fmt.Errorf("%w: --nodes %d, want %d to %d", global.ErrUsage, o.Nodes, MinNodes, MaxNodes)
 	}
-	for name, d := range map[string]time.Duration{"--interval": o.Interval, "--flush": o.Flush, "--settle": o.Settle} {
-		if d < time.Second || d%time.Second != 0 || d > time.Hour {
-			return fmt.Errorf("%w: %s %s, want whole seconds, at most an hour", global.ErrUsage, name, d)
-		}
+	err := cmp.Or(
+		checkSeconds("--interval", o.Interval),
+		checkSeconds("--flush", o.Flush),
+		checkSeconds("--settle", o.Settle),
+	)
+	if err != nil {
+		return err
 	}
 	if o.Duration < 0 {
 		return fmt.Errorf("%w: --duration %s is negative", global.ErrUsage, o.Duration)
+	}
+	return nil
+}
+
+func checkSeconds(flag string, d time.Duration) error {
+	if d < time.Second || d%time.Second != 0 || d > time.Hour {
+		return fmt.Errorf("%w: %s %s, want whole seconds, at most an hour", global.ErrUsage, flag, d)
 	}
 	return nil
 }

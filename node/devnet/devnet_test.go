@@ -160,3 +160,14 @@ func TestRunEnds(t *testing.T) {
 		})
 	}
 }
+
+// Of several wrong options the same one is named each time.
+func TestFirstWrongOption(t *testing.T) {
+	t.Parallel()
+	for range 100 {
+		err := devnet.Run(t.Context(), devnet.Options{Nodes: devnet.MinNodes})
+		if err == nil || !strings.Contains(err.Error(), "--interval") {
+			t.Fatalf("%v, want an error about --interval", err)
+		}
+	}
+}

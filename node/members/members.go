@@ -116,6 +116,8 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	}
 	if last := m.heard[h.Signer]; last != nil {
 		w.passed = last.passed
+	} else if m.full() {
+		delete(m.heard, m.longestSilent(now).Signer)
 	}
 	m.heard[h.Signer] = w
 	// "It is passed on if it is alive, two an interval."
@@ -126,24 +128,31 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	return nil
 }
 
-// takes reports whether a heartbeat replaces the last one of its signer. In a full open network it drops a member that
-// is not alive.
+// takes reports whether a heartbeat replaces the last one of its signer.
 func (m *Members) takes(now time.Time, w *word) bool {
 	last := m.heard[w.Signer]
 	if last != nil {
 		// "A heartbeat replaces the last one of its signer if its clock is later, or if it is alive and the last one is not"
 		return w.Clock.After(last.Clock) || m.alive(now, w) && !m.alive(now, last)
 	}
-	if !m.policy.Open() || len(m.heard) < maxOpen {
-		return true
-	}
-	for a, other := range m.heard {
-		if !m.alive(now, other) {
-			delete(m.heard, a)
-			return true
+	return !m.full() || m.longestSilent(now) != nil
+}
+
+// full reports whether a new member needs the place of another one.
+func (m *Members) full() bool { return m.policy.Open() && len(m.heard) >= maxOpen }
+
+// longestSilent returns the first received of the heartbeats that are not alive, or nil if all are alive.
+func (m *Members) longestSilent(now time.Time) *word {
+	var oldest *word
+	for _, w := range m.heard {
+		if m.alive(now, w) {
+			continue
+		}
+		if oldest == nil || cmp.Or(w.at.Compare(oldest.at), w.Signer.Compare(oldest.Signer)) < 0 {
+			oldest = w
 		}
 	}
-	return false
+	return oldest
 }
 
 // Own is what a node says of itself in its heartbeats.

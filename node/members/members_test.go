@@ -415,3 +415,80 @@ func TestOwnClockIsWrong(t *testing.T) {
 		t.Errorf("problems: %+v", network.Problems)
 	}
 }
+
+// fullOpenNetwork returns an open network whose first node has no room for the last one. Members 1 to 256
+// have long been silent: 100 to 199 for the longest time.
+func fullOpenNetwork(t *testing.T) *testNetwork {
+	t.Helper()
+	n := newNetwork(t, 258, true)
+	for i := 1; i <= 256; i++ {
+		heard := n.now
+		if i/100 == 1 {
+			heard = heard.Add(-time.Second)
+		}
+		if err := n.Receive(heard, n.heartbeat(i, 0, nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	n.now = n.now.Add(time.Hour)
+	return n
+}
+
+func TestLongestSilentMemberMakesRoom(t *testing.T) {
+	t.Parallel()
+	n := fullOpenNetwork(t)
+	n.want(n.heartbeat(257, 0, nil), nil)
+	list := n.Network(n.now, nil).Members
+	for i := range n.keys {
+		held := slices.ContainsFunc(list, func(m members.Member) bool { return m.Address == n.address(i) })
+		if held != (i != 100) {
+			t.Errorf("member %d is held: %t", i, held)
+		}
+	}
+}
+
+func TestForgedHeartbeatDisplacesNobody(t *testing.T) {
+	t.Parallel()
+	n := fullOpenNetwork(t)
+	forged := n.heartbeat(257, 0, nil)
+	forged[len(forged)-1] ^= 1
+	n.want(forged, consensus.ErrRejected)
+	if held := len(n.Network(n.now, nil).Members); held != 257 {
+		t.Errorf("holds %d members, want 256 and itself", held)
+	}
+}
+
+// Of more problems than are shown, each call finds the same ones. Otherwise some never last long enough.
+func TestTooManyProblems(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 31, false)
+	n.beat(func(i int, o *members.Own) {
+		if i < 14 {
+			o.Received = nil
+		}
+	})
+	for range 20 {
+		n.Network(n.now, nil)
+	}
+	if problems := n.Network(n.now.Add(15*time.Second), nil).Problems; len(problems) != 256 {
+		t.Errorf("%d problems have lasted, want 256", len(problems))
+	}
+}
+
+// Two peers may have the same short name, and so the same text.
+func TestOrderOfEqualProblems(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 20, false)
+	var foreign []members.Foreign
+	for _, a := range n.policy.Roster[1:] {
+		foreign = append(foreign, members.Foreign{Address: a, Protocol: 3, Text: "speaks protocol 3"})
+	}
+	n.SetForeign(foreign)
+	var got []signing.Address
+	for _, p := range n.Network(n.now, nil).Problems {
+		got = append(got, p.Members...)
+	}
+	if !slices.Equal(got, n.policy.Roster[1:]) {
+		t.Errorf("problems are not ordered by address: %v", got)
+	}
+}

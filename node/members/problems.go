@@ -118,7 +118,8 @@ func (e *examination) receivers(place int) {
 	if len(rates) < 3 { // of two, nobody is most
 		return
 	}
-	for i, rate := range rates {
+	for _, i := range slices.Sorted(maps.Keys(rates)) {
+		rate := rates[i]
 		x, from := &e.network.Members[i], e.network.Members[place].Address
 		if 2*rate < most && (most-rate)*float64(x.Rounds) >= fewMissing {
 			e.add(Receives, x.Address, from, "%s receives %.0f %% of the observations of %s", x.Address.Short(),
@@ -174,7 +175,8 @@ func (m *Members) lasting(now time.Time, found map[issue]string) []Problem {
 		problems = append(problems, p)
 	}
 	slices.SortFunc(problems, func(a, b Problem) int {
-		return cmp.Or(a.Since.Compare(b.Since.Time), cmp.Compare(a.Text, b.Text))
+		return cmp.Or(a.Since.Compare(b.Since.Time), cmp.Compare(a.Text, b.Text),
+			slices.CompareFunc(a.Members, b.Members, signing.Address.Compare))
 	})
 	return problems
 }
