@@ -22,7 +22,7 @@ type Alive struct {
 	Version string `json:"version"`
 }
 
-func (s *Server) alive(context.Context, Checker, query) (Alive, error) {
+func (s *Server) alive(context.Context, Checker, *request) (Alive, error) {
 	return Alive{"ok", s.options.Version}, nil
 }
 
@@ -32,7 +32,7 @@ type Readiness struct {
 	Problems []health.Check `json:"problems"` // the failing checks
 }
 
-func ready(_ context.Context, n Checker, _ query) (Readiness, error) {
+func ready(_ context.Context, n Checker, _ *request) (Readiness, error) {
 	problems := n.Ready()
 	return Readiness{len(problems) == 0, append([]health.Check{}, problems...)}, nil
 }
@@ -42,11 +42,16 @@ type Checks struct {
 	Checks []health.Check `json:"checks"`
 }
 
-func checks(_ context.Context, n Checker, _ query) (Checks, error) {
+func checks(_ context.Context, n Checker, _ *request) (Checks, error) {
 	return Checks{append([]health.Check{}, n.Checks()...)}, nil
 }
 
-func network(_ context.Context, n Node, _ query) (members.Network, error) { return n.Network(), nil }
+func network(ctx context.Context, n Node, q *request) (members.Network, error) {
+	if err := q.waitFor(ctx, q.queues.memory); err != nil {
+		return members.Network{}, err
+	}
+	return n.Network(), nil
+}
 
 // replay marks answers of a node whose source replays recorded prices: they are not live.
 const replay = "replay"
@@ -75,7 +80,7 @@ type Verified struct {
 }
 
 // verifier returns what checks rows if the request asks for it, and nil otherwise.
-func verifier(n Node, q query) func(*consensus.Row) *Verified {
+func verifier(n Node, q *request) func(*consensus.Row) *Verified {
 	if !q.verify {
 		return func(*consensus.Row) *Verified { return nil }
 	}
@@ -98,7 +103,10 @@ type Prices struct {
 	Next   *store.Cursor  `json:"next"`           // the parameter cursor for the next page; null: this is the last one
 }
 
-func prices(ctx context.Context, n Node, q query) (Prices, error) {
+func prices(ctx context.Context, n Node, q *request) (Prices, error) {
+	if err := q.waitFor(ctx, q.queues.store); err != nil {
+		return Prices{}, err
+	}
 	page, err := n.StoredPrices(ctx, store.Query{
 		Pair: q.pair, Since: q.since, Until: q.until, Below: q.below, Limit: q.limit,
 	})
@@ -119,9 +127,12 @@ func prices(ctx context.Context, n Node, q query) (Prices, error) {
 	return answer, nil
 }
 
-func onePrice(ctx context.Context, n Node, q query) (Price, error) {
+func onePrice(ctx context.Context, n Node, q *request) (Price, error) {
 	if len(q.id) != len(signing.Digest{}) {
 		return Price{}, faultf(http.StatusBadRequest, "an id has 64 hex digits; /v1/rounds?id= finds the beginning of one")
+	}
+	if err := q.waitFor(ctx, q.queues.store); err != nil {
+		return Price{}, err
 	}
 	row, stored, err := n.Price(ctx, signing.Digest(q.id))
 	if err != nil {
@@ -137,8 +148,13 @@ type Latest struct {
 	Verified *Verified `json:"verified,omitempty"`
 }
 
-func latest(ctx context.Context, n Node, q query) (Latest, error) {
+func latest(ctx context.Context, n Node, q *request) (Latest, error) {
 	if q.at.IsZero() {
+		if q.verify {
+			if err := q.waitFor(ctx, q.queues.memory); err != nil {
+				return Latest{}, err
+			}
+		}
 		l, err := n.Latest(q.pair)
 		if err != nil {
 			return Latest{}, err
@@ -148,6 +164,9 @@ func latest(ctx context.Context, n Node, q query) (Latest, error) {
 	policy := n.Policy()
 	if q.pair == "" {
 		q.pair = policy.Pairs[0]
+	}
+	if err := q.waitFor(ctx, q.queues.store); err != nil {
+		return Latest{}, err
 	}
 	row, err := n.PriceAt(ctx, q.pair, q.at)
 	if err != nil {
@@ -164,8 +183,8 @@ type Rounds struct {
 	Rounds []history.Round `json:"rounds"`
 }
 
-func rounds(ctx context.Context, n Node, q query) (Rounds, error) {
-	list, err := n.Rounds(ctx, history.Query{Pair: q.pair, ID: q.id, Limit: q.limit})
+func rounds(ctx context.Context, n Node, q *request) (Rounds, error) {
+	list, err := findRounds(ctx, n, q, history.Query{Pair: q.pair, ID: q.id, Limit: q.limit})
 	return Rounds{source(n.Recorded()), append([]history.Round{}, list...)}, err
 }
 
@@ -178,12 +197,12 @@ type Round struct {
 	Source string `json:"source,omitempty"`
 }
 
-func oneRound(ctx context.Context, n Node, q query) (Round, error) {
+func oneRound(ctx context.Context, n Node, q *request) (Round, error) {
 	step := consensus.Round(n.Policy().Interval / time.Second)
 	if before := q.round / step * step; before != q.round {
 		return Round{}, faultf(http.StatusBadRequest, "no round starts then: the nearest are %d and %d", before, before+step)
 	}
-	list, err := n.Rounds(ctx, history.Query{Pair: q.pair, Round: &q.round, Limit: 1})
+	list, err := findRounds(ctx, n, q, history.Query{Pair: q.pair, Round: &q.round, Limit: 1})
 	if err == nil && len(list) == 0 {
 		err = fmt.Errorf("%w: this node saw nothing of the round %d", ErrNotFound, q.round)
 	}
@@ -191,4 +210,32 @@ func oneRound(ctx context.Context, n Node, q query) (Round, error) {
 		return Round{}, err
 	}
 	return Round{list[0], source(n.Recorded())}, nil
+}
+
+// findRounds searches the node's memory first, and queues for a database only if that finds nothing.
+func findRounds(ctx context.Context, n Node, r *request, q history.Query) ([]history.Round, error) {
+	if err := r.waitFor(ctx, r.queues.memory); err != nil {
+		return nil, err
+	}
+	wholeID := len(q.ID) == len(signing.Digest{})
+	if q.Round == nil && !wholeID {
+		return n.Rounds(ctx, q) // the databases are searched only for a round or a whole id
+	}
+
+	// A context that has ended keeps the node from waiting for a database.
+	memoryOnly, cancel := context.WithCancel(ctx)
+	cancel()
+	rounds, err := n.Rounds(memoryOnly, q)
+	if err == nil && len(rounds) > 0 {
+		return rounds, nil
+	}
+
+	queue := r.queues.journal
+	if wholeID {
+		queue = r.queues.store // only the price store knows the round of an old id
+	}
+	if err := r.waitFor(ctx, queue); err != nil {
+		return nil, err
+	}
+	return n.Rounds(ctx, q)
 }

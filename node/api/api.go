@@ -57,6 +57,7 @@ type Node interface {
 	// Price returns one price, of the price store or, if it is not stored yet, of the journal. Errors wrap ErrNotFound.
 	Price(ctx context.Context, id signing.Digest) (row consensus.Row, stored bool, err error)
 	// Rounds returns rounds, the newest first: from memory, and those that only the journal has if the query names them.
+	// With a ctx that has ended it must not wait, and should still return what is in memory.
 	Rounds(ctx context.Context, q history.Query) ([]history.Round, error)
 	// Network returns what the node knows of the members.
 	Network() members.Network
@@ -96,6 +97,7 @@ type Server struct {
 	metrics  *prometheus.Registry
 	streams  prometheus.Gauge
 	dropped  prometheus.Counter
+	queues   *queues
 	pending  *semaphore.Weighted
 	node     atomic.Pointer[Checker] // never nil
 	ended    chan struct{}           // closed when the server stops: streams end then
@@ -109,7 +111,7 @@ func Listen(ctx context.Context, o Options) (*Server, error) {
 	}
 	s := &Server{
 		options: o, listener: listener, metrics: prometheus.NewRegistry(), pending: semaphore.NewWeighted(maxPending),
-		ended: make(chan struct{}),
+		queues: newQueues(), ended: make(chan struct{}),
 	}
 	s.metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	with := promauto.With(s.metrics)

@@ -14,35 +14,32 @@ import (
 
 	"github.com/klauspost/compress/gzhttp"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-	"golang.org/x/sync/semaphore"
 )
 
 // routes is everything that the server answers, but for the page at / and /assets/. To add a route, add an entry: ask
 // makes one that a function of answers.go answers with JSON. Parameters are in openapi.go.
 func (s *Server) routes() []route {
-	database := semaphore.NewWeighted(3) // one connection to the price store is left to the writer
-	memory := semaphore.NewWeighted(4)   // an answer may copy a few MiB
 	exposition := promhttp.HandlerFor(s.metrics, promhttp.HandlerOpts{DisableCompression: true})
 	metrics := func(w http.ResponseWriter, r *http.Request, _ query) error { exposition.ServeHTTP(w, r); return nil }
 	return []route{
-		ask(s, "/healthz", "The process is running.", nil, s.alive),
-		ask(s, "/readyz", "Whether prices reach their quorum and are stored; 503 with the reasons if not.", nil, ready),
+		ask(s, "/healthz", "The process is running.", s.alive),
+		ask(s, "/readyz", "Whether prices reach their quorum and are stored; 503 with the reasons if not.", ready),
 		{path: "/metrics", summary: "Prometheus metrics.", media: "text/plain", handle: metrics},
 		{path: "/v1/openapi.json", summary: "This description, OpenAPI 3.1.", media: mediaJSON, handle: s.openapi()},
-		ask(s, "/v1/checks", "What this node finds when it looks at itself, what it means and what to do.", nil, checks),
+		ask(s, "/v1/checks", "What this node finds when it looks at itself, what it means and what to do.", checks),
 		ask(s, "/v1/prices", "Stored prices with their proofs, the newest rounds first, page by page.",
-			database, prices, "pair", "since", "until", "limit", "cursor", "verify"),
+			prices, "pair", "since", "until", "limit", "cursor", "verify"),
 		ask(s, "/v1/prices/latest", "The price of a pair at present, or at another time: that of the newest round with one.",
-			database, latest, "pair", "at", "verify"),
-		ask(s, "/v1/prices/{id}", "One price with its proof, stored or on its way.", database, onePrice, "id", "verify"),
+			latest, "pair", "at", "verify"),
+		ask(s, "/v1/prices/{id}", "One price with its proof, stored or on its way.", onePrice, "id", "verify"),
 		{
 			path: "/v1/stream", summary: "Prices when a quorum has signed them, and when they are stored: Server-Sent Events.",
 			params: []string{"pair"}, media: mediaStream, handle: s.stream(),
 		},
 		ask(s, "/v1/rounds", "The last rounds, newest first: who saw which price, who proposed and signed, what is stored.",
-			memory, rounds, "id", "pair", "limit"),
-		ask(s, "/v1/rounds/{round}", "One round, by the unix second at which it starts.", memory, oneRound, "round", "pair"),
-		ask(s, "/v1/network", "The members as this node knows them, and what is wrong with them.", memory, network),
+			rounds, "id", "pair", "limit"),
+		ask(s, "/v1/rounds/{round}", "One round, by the unix second at which it starts.", oneRound, "round", "pair"),
+		ask(s, "/v1/network", "The members as this node knows them, and what is wrong with them.", network),
 	}
 }
 
@@ -64,23 +61,19 @@ const (
 	mediaProblem = "application/problem+json"
 )
 
-// ask returns a route that is answered with the JSON of an A, by a node of the kind N: Checker, or Node. Requests wait
-// for a place in limit, up to answerTimeout. names are those of the parameters.
-func ask[N Checker, A any](s *Server, path, summary string, limit *semaphore.Weighted,
-	f func(context.Context, N, query) (A, error), names ...string,
+// ask returns a route that is answered with the JSON of an A, by a node of the kind N: Checker, or Node.
+// names are those of the parameters.
+func ask[N Checker, A any](s *Server, path, summary string,
+	f func(context.Context, N, *request) (A, error), names ...string,
 ) route {
 	answer := func(ctx context.Context, q query) (answer A, text []byte, err error) {
 		node, err := nodeOf[N](s)
 		if err != nil {
 			return answer, nil, err
 		}
-		if limit != nil {
-			if err := limit.Acquire(ctx, 1); err != nil {
-				return answer, nil, err
-			}
-			defer limit.Release(1)
-		}
-		if answer, err = f(ctx, node, q); err == nil {
+		r := &request{query: q, queues: s.queues}
+		defer r.leaveQueue()
+		if answer, err = f(ctx, node, r); err == nil {
 			text, err = json.Marshal(answer)
 		}
 		return answer, text, err
