@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -9,10 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
@@ -21,9 +17,6 @@ const (
 	chartWidth, chartHeight = 1000, 240
 	// chartRounds is how many rounds the chart of the latest prices has.
 	chartRounds = 60
-	// A chart of the price store has at most so many points, made of at most so many rounds: the store reads those alone,
-	// however many rows it has.
-	chartPoints, chartRows = 120, 480
 	// quietMarket is what part of a price the axis spans at least: a quiet market is to look quiet.
 	quietMarket = 2000
 )
@@ -177,97 +170,4 @@ func (c *chart) scale(lowest, highest float64) (low, high float64) {
 		c.Grid, c.Levels = append(c.Grid, chartHeight*i/levels), append(c.Levels, thousands(whole)+fraction)
 	}
 	return low, high
-}
-
-// period is a choice of the reader: how far back the chart goes.
-type period struct {
-	Name, Key string // Key stands in the page's URL
-	length    time.Duration
-}
-
-func periods() []period {
-	const day = 24 * time.Hour
-	return []period{
-		{Name: "Latest"}, {"Hour", "hour", time.Hour}, {"Day", "day", day}, {"Week", "week", 7 * day}, {"Month", "month", 30 * day},
-	}
-}
-
-// storedCharts has charts of the price store, which is asked once a minute for each. The board calls it under its lock.
-type storedCharts struct {
-	node  api.Node
-	known map[view]storedChart // at most maxViews
-	away  time.Time            // the store could not be read: no chart asks it until then
-}
-
-type storedChart struct {
-	chart *chart
-	until time.Time
-}
-
-const (
-	chartAge     = time.Minute
-	chartTimeout = 2 * time.Second
-)
-
-// chart returns the chart of a period; nil if the store has too few prices, or can't be read.
-func (s *storedCharts) chart(ctx context.Context, v view, now time.Time, policy *consensus.Policy) *chart {
-	if known := s.known[v]; time.Now().Before(known.until) {
-		return known.chart
-	}
-	if time.Now().Before(s.away) {
-		return nil
-	}
-	if len(s.known) >= maxViews {
-		clear(s.known)
-	}
-	ctx, cancel := context.WithTimeout(ctx, chartTimeout)
-	defer cancel()
-	list := periods()
-	chosen := slices.IndexFunc(list, func(p period) bool { return p.Key == v.period })
-	length, shorter := list[chosen].length, list[chosen-1]
-	since := now.Add(-length)
-	step := multiple(policy.Interval, length/chartRows)
-	width := multiple(step, length/chartPoints)
-	q, gap := store.Query{Pair: v.pair, Since: since, Step: step}, width*3/2
-	if policy.DeviationThreshold > 0 { // rows are few, and come when the price moves; the first one goes on into the period
-		q.Since, q.Step, gap = since.Add(-policy.Heartbeat), 0, policy.Heartbeat+width*3/2
-	}
-	page, err := s.node.StoredPrices(ctx, q)
-	if err != nil {
-		s.away = time.Now().Add(chartAge)
-		return nil
-	}
-	points := merge(page.Rows, since, width)
-	if last := len(points) - 1; policy.DeviationThreshold > 0 && last >= 0 && now.Sub(points[last].round) <= gap {
-		p := points[last].price
-		points = append(points, point{now, p, p, p})
-	}
-	made := storedChart{newChart(points, gap, now.Add(-2*policy.Interval)), time.Now().Add(chartAge)}
-	if shorter.length > 0 && (len(points) == 0 || points[0].round.After(now.Add(-shorter.length))) {
-		made.chart = s.chart(ctx, view{v.pair, shorter.Key}, now, policy) // a young network: this has all, in more detail
-	}
-	s.known[v] = made
-	return made.chart
-}
-
-// merge makes a point of the rows of each width of time. The rows come newest first, as Prices.List returns them.
-func merge(rows []consensus.Row, since time.Time, width time.Duration) (points []point) {
-	for _, r := range slices.Backward(rows) { // of several rows for a round the first counts, which is the last here
-		p := point{r.RoundTime.Time, r.Price, r.Lowest, r.Highest}
-		if p.round.Before(since) {
-			p.round = since
-		}
-		if last := len(points) - 1; last >= 0 && points[last].round.Truncate(width).Equal(p.round.Truncate(width)) {
-			p.cover(points[last])
-			points[last] = p
-		} else {
-			points = append(points, p)
-		}
-	}
-	return points
-}
-
-// multiple returns the lowest multiple of a step that is at least as long as wanted.
-func multiple(step, wanted time.Duration) time.Duration {
-	return max(step, (wanted + step - 1).Truncate(step))
 }

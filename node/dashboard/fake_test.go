@@ -34,6 +34,8 @@ type fake struct {
 	err      error // of rounds and rows
 	listed   int   // how often rows were asked for
 	hangs    bool  // the price store does not answer
+
+	delay time.Duration // of each answer of the price store
 }
 
 func (f *fake) Checks() []health.Check   { return f.checks }
@@ -54,6 +56,7 @@ func (f *fake) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 		<-ctx.Done()
 		return store.Page{}, ctx.Err()
 	}
+	<-time.After(f.delay)
 	var rows []consensus.Row
 	for _, r := range f.rows {
 		if r.RoundTime.Unix()%max(1, int64(q.Step/time.Second)) == 0 && !r.RoundTime.Before(q.Since) && r.Pair == q.Pair {

@@ -52,8 +52,9 @@ const (
 // board serves the page and its assets.
 type board struct {
 	kit    func() kit // read at the first request: most nodes of a simulation are never looked at
+	charts *storedCharts
 	choose func(query url.Values) view
-	render func(ctx context.Context, k kit, v view) ([]byte, error)
+	render func(ctx context.Context, k kit, v view, stored storedChart) ([]byte, error)
 
 	mu    sync.Mutex // held while a page is made: others who ask wait for it
 	pages map[view]made
@@ -72,8 +73,7 @@ type made struct {
 
 // New returns what serves the page of a gossip node at /, and its assets under /assets/.
 func New(n api.Node, version string) http.Handler {
-	charts := storedCharts{node: n, known: map[view]storedChart{}}
-	return newBoard(func(query url.Values) view {
+	return newBoard(newStoredCharts(n), func(query url.Values) view {
 		v, pairs := view{price.Pair(query.Get("pair")), query.Get("chart")}, n.Policy().Pairs
 		if !slices.Contains(pairs, v.pair) {
 			v.pair = pairs[0]
@@ -82,15 +82,15 @@ func New(n api.Node, version string) http.Handler {
 			v.period = ""
 		}
 		return v
-	}, func(ctx context.Context, k kit, v view) ([]byte, error) {
-		return k.execute("node.html", newPage(ctx, n, version, v, &charts, k.links))
+	}, func(ctx context.Context, k kit, v view, stored storedChart) ([]byte, error) {
+		return k.execute("node.html", newPage(ctx, n, version, v, stored, k.links))
 	})
 }
 
 // NewBootstrap returns what serves the page of a bootstrap node: its checks, and the paragraphs that text returns.
 func NewBootstrap(n api.Checker, version string, text func() []string) http.Handler {
 	choose := func(url.Values) view { return view{} }
-	return newBoard(choose, func(_ context.Context, k kit, _ view) ([]byte, error) {
+	return newBoard(nil, choose, func(_ context.Context, k kit, _ view, _ storedChart) ([]byte, error) {
 		now := time.Now().UTC()
 		return k.execute("bootstrap.html", struct {
 			frame
@@ -100,8 +100,8 @@ func NewBootstrap(n api.Checker, version string, text func() []string) http.Hand
 	})
 }
 
-func newBoard(choose func(url.Values) view, render func(context.Context, kit, view) ([]byte, error)) *board {
-	return &board{kit: sync.OnceValue(load), choose: choose, render: render, pages: map[view]made{}}
+func newBoard(charts *storedCharts, choose func(url.Values) view, render func(context.Context, kit, view, storedChart) ([]byte, error)) *board {
+	return &board{charts: charts, kit: sync.OnceValue(load), choose: choose, render: render, pages: map[view]made{}}
 }
 
 // ServeHTTP serves / and /assets/.
@@ -158,6 +158,10 @@ func (c *content) send(w http.ResponseWriter, r *http.Request) {
 
 // page returns the last page while it is fresh, and otherwise makes one.
 func (b *board) page(ctx context.Context, k kit, v view) (content, error) {
+	var stored storedChart
+	if v.period != "" {
+		stored = b.charts.fetch(ctx, v) // before the lock: other pages need no database
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	began := time.Now()
@@ -167,7 +171,7 @@ func (b *board) page(ctx context.Context, k kit, v view) (content, error) {
 	// The reader who asked first may go away: the page is for all.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renderTimeout)
 	defer cancel()
-	body, err := b.render(ctx, k, v)
+	body, err := b.render(ctx, k, v, stored)
 	if err != nil {
 		return content{}, err
 	}
@@ -243,7 +247,7 @@ func (p *page) Node(a signing.Address) node { return node{a, a == p.Network.Self
 
 // newPage asks the node for everything.
 func newPage(
-	ctx context.Context, n api.Node, version string, v view, stored *storedCharts, links map[string]string,
+	ctx context.Context, n api.Node, version string, v view, stored storedChart, links map[string]string,
 ) *page {
 	network, policy := n.Network(), n.Policy()
 	now := network.Time.Time
@@ -260,8 +264,8 @@ func newPage(
 	if v.period == "" {
 		p.Chart = newChart(pointsOf(rounds, v.pair, p.Price.Price), policy.Interval*3/2, now.Add(-2*policy.Interval))
 	} else {
-		p.Chart = stored.chart(ctx, v, now, &policy)
-		p.Away = p.Chart == nil && time.Now().Before(stored.away)
+		p.Chart = stored.chart
+		p.Away = stored.away
 	}
 	p.Title = fmt.Sprintf("%s %s · %s", v.pair, group(p.Price.Price), network.Name)
 	if p.Recorded {

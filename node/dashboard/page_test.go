@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -227,6 +228,54 @@ func TestStoreHangs(t *testing.T) {
 		<-time.After(time.Minute)
 		if !strings.Contains(get(t, h, "/?chart=month").Body.String(), `class="line"`) {
 			t.Error("no chart when the store is back")
+		}
+	})
+}
+
+// While one reader waits for the price store, pages that don't need it are served at once. If they wait for a
+// mutex instead, virtual time stands still and the test runs into its timeout.
+func TestPagesBesideHangingStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(t, 4, 2)
+		h := dashboard.New(f, "v2.0.0")
+		get(t, h, "/?chart=hour")
+		<-time.After(15 * time.Second) // the page is old, its chart is not
+		f.hangs = true
+		var readers sync.WaitGroup
+		for _, target := range []string{"/?chart=day", "/?chart=day", "/?chart=week"} {
+			readers.Go(func() { get(t, h, target) })
+		}
+		synctest.Wait()
+		began := time.Now()
+		for _, target := range []string{"/", "/?chart=hour"} {
+			html := get(t, h, target).Body.String()
+			if waited := time.Since(began); waited > 0 || !strings.Contains(html, `class="line"`) {
+				t.Errorf("%s waited %s, or has no chart", target, waited)
+			}
+		}
+		readers.Wait()
+		if f.listed != 2 {
+			t.Errorf("the price store was asked %d times, want once before it hung and once after", f.listed)
+		}
+	})
+}
+
+// A price store that is slow, but answers, keeps no reader waiting for the charts of all the others.
+func TestSlowStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(t, 4, 20)
+		f.delay = 1900 * time.Millisecond
+		h := dashboard.New(f, "v2.0.0")
+		began := time.Now()
+		var readers sync.WaitGroup
+		for _, pair := range f.policy.Pairs {
+			readers.Go(func() { get(t, h, "/?chart=hour&pair="+string(pair)) })
+		}
+		readers.Wait()
+		if waited := time.Since(began); waited > 7*time.Second {
+			t.Errorf("the last reader waited %s", waited)
 		}
 	})
 }
