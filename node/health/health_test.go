@@ -227,6 +227,20 @@ func TestMissingPeersOfAnotherProtocol(t *testing.T) {
 	}
 }
 
+// Free space does not help a disk that hangs, so the remedy must name that cause too.
+func TestDiskHangs(t *testing.T) {
+	t.Parallel()
+	s := well()
+	s.Journal = errors.New("the disk does not answer")
+	s.Outbox = s.Journal
+	for _, name := range []string{"journal", "outbox"} {
+		c := health.Judge(name, s)
+		if c.State != health.Failing || !strings.HasSuffix(c.Detail, s.Journal.Error()) || !strings.Contains(c.Remedy, "hangs") {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
 // Some things are no fault.
 func TestNoFault(t *testing.T) {
 	t.Parallel()

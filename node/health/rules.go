@@ -127,10 +127,11 @@ func storeRules() []Rule {
 	return []Rule{
 		rule("journal", Failing, judgeError("the journal can't be written", func(s *Snapshot) error { return s.Journal }),
 			"This node can't save signed prices, so it co-signs nothing.",
-			"Make space on the disk of GP_DATADIR, and check that the node may write there."),
+			"Check that the disk of GP_DATADIR has space, and that the node may write there. "+
+				"If the disk hangs, check its device or mount (dmesg)."),
 		rule("outbox", Failing, judgeError("the journal can't be read", func(s *Snapshot) error { return s.Outbox }),
 			"This node can't read which prices wait to be stored. None is lost.",
-			"Check the disk of GP_DATADIR."),
+			"Check the disk of GP_DATADIR. If the disk hangs, check its device or mount (dmesg)."),
 		rule("store", Failing, judgeStore,
 			"Signed prices wait on this node's disk until the database takes them. None is lost.",
 			"Check that the database of GP_DATABASEURL runs and lets this node in. 'gossip-price migrate' makes tables "+
