@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
@@ -43,8 +44,28 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 	return &postgres{pool}, err
 }
 
-func (p *postgres) in(column string, parameter int, kind string) string {
-	return column + " = ANY($" + strconv.Itoa(parameter) + "::" + kind + "[])"
+// readStatement looks up each pair in its own round. LATERAL makes that one probe of an index for each,
+// whatever the planner believes about the table.
+func (p *postgres) readStatement(own []consensus.Row, also []string) statement {
+	ids := make([]string, len(own))
+	rounds := make([]string, len(own))
+	pairs := make([]string, len(own))
+	for i := range own {
+		ids[i] = own[i].ID.String()
+		rounds[i] = timeText(own[i].RoundTime.Time)
+		pairs[i] = string(own[i].Pair)
+	}
+	text := fmt.Sprintf(`(SELECT %[1]s
+		FROM unnest($2::text[], $3::timestamptz[], $4::text[]) AS own (own_id, own_round, own_pair),
+		LATERAL (
+			SELECT %[1]s, row_number() OVER (ORDER BY id = own_id DESC, created_time, id) AS rank_in_place
+			FROM prices WHERE network = $1 AND round_time = own_round AND pair = own_pair
+		) AS found
+		ORDER BY rank_in_place LIMIT %[2]d)
+		UNION ALL
+		(SELECT %[1]s FROM prices WHERE id = ANY($5::text[]) LIMIT %[3]d)`,
+		rowColumns, 2*len(own), len(also))
+	return statement{text, []any{networkOf(own), ids, rounds, pairs, also}}
 }
 
 func (p *postgres) query(

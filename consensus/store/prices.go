@@ -122,10 +122,24 @@ type database interface {
 	insert(ctx context.Context, take func([][]byte) error, rows [][]string) error
 	// refused reports whether an error of insert is about a row, not about the store.
 	refused(err error) bool
-	// in returns the condition that a column, of this type in Postgres, has one of the values of a parameter.
-	in(column string, parameter int, kind string) string
+	// readStatement returns the SELECT of Read.
+	readStatement(own []consensus.Row, also []string) statement
 	Rights(ctx context.Context) (excess, missing []string, err error)
 	Close() error
+}
+
+// statement is SQL with the parameters $1, $2 .. and their values.
+type statement struct {
+	text      string
+	arguments []any
+}
+
+// networkOf returns the network of a writer's rows, which all have the same one.
+func networkOf(rows []consensus.Row) string {
+	if len(rows) == 0 {
+		return ""
+	}
+	return rows[0].Network
 }
 
 // prices implements Prices for all kinds of store.
@@ -161,23 +175,13 @@ func (p *prices) Price(ctx context.Context, id signing.Digest) (row *consensus.R
 }
 
 func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) (list []Found, err error) {
-	var network string
-	var ids, rounds, pairs []string
-	for i := range own {
-		network, ids = own[i].Network, append(ids, own[i].ID.String())
-		rounds, pairs = append(rounds, timeText(own[i].RoundTime.Time)), append(pairs, string(own[i].Pair))
-	}
-	once := func(values []string) []string { return slices.Compact(slices.Sorted(slices.Values(values))) }
-	statement := "SELECT * FROM (SELECT " + rowColumns + " FROM prices WHERE network = $1 AND " +
-		p.in("round_time", 2, "timestamptz") + " AND " + p.in("pair", 3, "text") + " ORDER BY " + p.in("id", 4, "text") +
-		" DESC LIMIT " + strconv.Itoa(2*len(own)) + ") AS due UNION ALL SELECT * FROM (SELECT " + rowColumns +
-		" FROM prices WHERE " + p.in("id", 5, "text") + " LIMIT " + strconv.Itoa(len(also)) + ") AS others"
+	read := p.readStatement(own, also)
 	var d decoder
 	err = p.query(ctx, func(columns [][]byte) error {
 		row, _ := d.row(columns)
 		list = append(list, Found{string(columns[0]), row})
 		return nil
-	}, statement, network, once(rounds), once(pairs), ids, also)
+	}, read.text, read.arguments...)
 	if err != nil {
 		return nil, fmt.Errorf("read back prices: %w", err)
 	}

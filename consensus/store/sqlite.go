@@ -6,14 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store/internal/file"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 const (
@@ -55,8 +56,27 @@ func CheckPriceFile(ctx context.Context, path string) error {
 	return nil
 }
 
-func (s *sqliteFile) in(column string, parameter int, _ string) string {
-	return column + " IN (SELECT value FROM json_each($" + strconv.Itoa(parameter) + "))"
+// readStatement looks up each pair in its own round. CROSS JOIN makes that one probe of an index for each.
+func (s *sqliteFile) readStatement(own []consensus.Row, also []string) statement {
+	places := map[string]map[price.Pair]string{} // own ids by round and pair
+	for i := range own {
+		round := timeText(own[i].RoundTime.Time)
+		if places[round] == nil {
+			places[round] = map[price.Pair]string{}
+		}
+		places[round][own[i].Pair] = own[i].ID.String()
+	}
+	text := fmt.Sprintf(`SELECT %[1]s FROM prices WHERE rowid IN (
+			SELECT prices.rowid
+			FROM json_each($2) AS rounds CROSS JOIN json_each(rounds.value) AS pairs CROSS JOIN prices
+			WHERE network = $1 AND round_time = rounds.key AND pair = pairs.key
+			ORDER BY row_number() OVER (
+				PARTITION BY pair, round_time ORDER BY prices.id = pairs.value DESC, created_time, prices.id)
+			LIMIT %[2]d)
+		UNION ALL
+		SELECT %[1]s FROM prices WHERE id IN (SELECT value FROM json_each($3))`,
+		rowColumns, 2*len(own))
+	return statement{text, []any{networkOf(own), jsonText(places), jsonText(also)}}
 }
 
 func (s *sqliteFile) query(

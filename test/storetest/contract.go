@@ -30,6 +30,7 @@ func Run(t *testing.T, fresh func(t *testing.T) string, exec func(t *testing.T, 
 	for name, test := range map[string]func(*testing.T, store.Prices, func(statement string)){
 		"empty": empty, "exact": exact, "insert": insert, "refused": refused, "list": list, "two rows": twoRows,
 		"read": read, "junk": junk, "follow": follow, "several writers": severalWriters, "cancelled": cancelled,
+		"many rounds": manyRounds, "crowded place": crowdedPlace,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -81,7 +82,8 @@ func all(t *testing.T, prices store.Prices, q store.Query) (list []consensus.Row
 			t.Fatal(err)
 		}
 		list, junk = append(list, page.Rows...), junk+page.Junk
-		if q.Below = page.Next; page.Next == "" {
+		q.Below = page.Next
+		if page.Next == "" {
 			return list, junk
 		}
 	}
@@ -257,6 +259,58 @@ func read(t *testing.T, prices store.Prices, exec func(string)) {
 	exec("UPDATE prices SET id = '" + odd + "' WHERE id = '" + later.ID.String() + "'")
 	if found, err := prices.Read(t.Context(), nil, []string{odd}); err != nil || len(found) != 1 || found[0].ID != odd {
 		t.Errorf("%v, %v; want the row with an odd id", found, err)
+	}
+}
+
+// manyRounds has one waiting price in each of ten rounds, and rows of other certificates for all pairs.
+// The writer would add a second row for each price that Read misses.
+func manyRounds(t *testing.T, prices store.Prices, _ func(string)) {
+	w := NewNetwork(t, network, 1, 1)
+	pairs := Pairs(10)
+	var own, want []consensus.Row
+	for i, pair := range pairs {
+		round := consensus.Round(firstRound + i)
+		stored := w.Certify(t, round, 100, pairs...)
+		mustInsert(t, prices, Rows(stored, network))
+		want = append(want, stored.Row(network, pair))
+		own = append(own, w.Certify(t, round, 1, pair).Row(network, pair))
+	}
+	mustInsert(t, prices, Rows(NewNetwork(t, "other", 1, 1).Certify(t, firstRound, 1, pairs...), "other"))
+	mustFind(t, prices, own, want, len(want))
+}
+
+// crowdedPlace has many false rows for the first and the last of ten pairs, and a few for another one.
+// They are older than the true rows, and must not hide those of other pairs or the writer's own.
+func crowdedPlace(t *testing.T, prices store.Prices, exec func(string)) {
+	w := NewNetwork(t, network, 1, 1)
+	own := Rows(w.Certify(t, firstRound, 1, Pairs(10)...), network)
+	rivals := Rows(w.Certify(t, firstRound, 100, Pairs(10)...), network)
+	var crowd []consensus.Row
+	for pair, count := range []int{0: 50, 4: 2, 9: 50} {
+		for i := range count {
+			row := rivals[pair]
+			row.ID = signing.Digest{30: byte(pair), 31: byte(i)}
+			crowd = append(crowd, row)
+		}
+	}
+	mustInsert(t, prices, crowd)
+	exec("UPDATE prices SET proof = '[1]' WHERE pair = '" + string(own[9].Pair) + "'")
+	want := slices.Concat(own[:1], rivals[1:9])
+	mustInsert(t, prices, want)
+	mustFind(t, prices, own, want, 2*len(own))
+}
+
+// mustFind checks that Read returns count entries for own, and that the wanted rows are among them.
+func mustFind(t *testing.T, prices store.Prices, own, want []consensus.Row, count int) {
+	t.Helper()
+	found, err := prices.Read(t.Context(), own, nil)
+	if err != nil || len(found) != count {
+		t.Errorf("%d entries, %v; want %d", len(found), err, count)
+	}
+	for _, row := range want {
+		if !slices.ContainsFunc(found, func(f store.Found) bool { return f.ID == row.ID.String() }) {
+			t.Errorf("the row of %s in round %d was not read", row.Pair, row.Round())
+		}
 	}
 }
 
