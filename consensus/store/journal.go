@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"slices"
 	"sync"
@@ -17,29 +16,38 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // ErrJournal is wrapped by all errors of a Journal.
 var ErrJournal = errors.New("journal")
 
-// Journal is what a node keeps for itself: the certificates that it has, which of their prices wait for the price
-// store, and the peers that it knows. It is safe for concurrent use; calls take turns. Every call that changes
-// something is on disk, synced, when it returns. The file may be lost: peers give what they have.
+// Journal is what a node keeps for itself: its certificates, which of their prices wait for the price store,
+// and the peers that it knows. Every change is on disk, synced, when its call returns without an error. The
+// file may be lost: the node then fetches certificates from its peers.
+//
+// A Journal is safe for concurrent use; calls take turns. A call gives up when its context ends, when the
+// disk has not answered for 4 s, and in any case after a minute. Begin, DueAgain and each step of Prune wait
+// up to 5 minutes instead. The change of a call that gave up may still be made, whole, when the disk answers.
 type Journal struct {
 	path    string
 	log     *slog.Logger
 	domain  signing.Domain
-	encoder *zstd.Encoder
-	decoder *zstd.Decoder
-	recent  *lru.Cache[signing.Digest, *consensus.Report] // the last reports; at most maxRecent
-	readAll func(path string) error                       // tests replace it by a disk that fails
+	queue   *disk.Queue             // all work on the file is a job of it
+	readAll func(path string) error // tests replace it by a disk that fails
+	commit  func(*sql.Tx) error     // tests replace it by a disk that is slow
 
-	mu     sync.Mutex           // held through each transaction; guards what follows
-	closed bool                 // by Close
-	db     *sql.DB              // nil while the file can't be opened
-	fault  time.Time            // when the disk failed to read the file; zero: no fault waits for recheckDisk
-	terms  map[string]*keptTerm // by their text in the file; at most maxTerms
+	// The running job of the queue owns the fields below.
+	mu         sync.Mutex // held through each transaction; tests lock it to make the journal hang
+	db         *sql.DB    // nil while the file can't be opened
+	fault      time.Time  // when the disk failed to read the file; zero: no fault waits for recheckDisk
+	encoder    *zstd.Encoder
+	decoder    *zstd.Decoder
+	unreturned []*consensus.Certificate // on disk, but not yet returned by Keep; see maxUnreturned
+
+	recent *lru.Cache[signing.Digest, *consensus.Report] // the last reports; at most maxRecent
+	terms  map[string]*keptTerm                          // by their text in the file; at most maxTerms
 }
 
 // Term says whose signatures counted, and how many were needed, when a certificate was taken.
@@ -65,72 +73,81 @@ type Kept struct {
 	Waiting                []price.Pair                  // the others, but for those that the store refused lately
 }
 
-// do runs f in one transaction, which an error rolls back. f may run several times. The context can't stop it
-// once it has begun: that would close the connection, and release the lock.
-func (j *Journal) do(ctx context.Context, action string, f func(context.Context, *sql.Tx) error) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if j.closed {
-		return j.explain(action, fs.ErrClosed)
-	}
-	err := ctx.Err()
-	if err == nil {
-		err = j.tryOrReplace(ctx, f)
-	}
-	return j.explain(action, err)
-}
+// maxUnreturned bounds the certificates that earlier calls of Keep leave to a later one. Beyond it the oldest
+// stay in the file without being returned.
+const maxUnreturned = 4096
 
-func (j *Journal) try(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
-	ctx = context.WithoutCancel(ctx)
-	if j.db == nil {
-		if err := j.open(ctx); err != nil {
-			return err
-		}
-	}
-	tx, err := j.db.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	if err = f(ctx, tx); err == nil {
-		err = tx.Commit()
-	}
-	if err != nil {
-		_ = tx.Rollback()
-	}
-	return j.diagnose(ctx, err)
-}
-
-// Keep adds certificates, in one transaction. "For a pair and round the first certificate that a node has counts": it
-// returns them with Pairs cut down to those that are new, without those that bring nothing.
+// Keep adds certificates, in one transaction. It returns them with Pairs cut down to those that are new,
+// without those that bring nothing.
+//
+// If Keep gives up and its transaction commits later, the next Keep that succeeds returns those certificates,
+// once, before its own. Repeat a failed call with the same list, or an empty one: that needs no further sync,
+// so it succeeds even on a disk whose syncs all take too long.
 func (j *Journal) Keep(
 	ctx context.Context, term Term, list []*consensus.Certificate,
 ) (kept []*consensus.Certificate, err error) {
-	err = j.do(ctx, "write certificates to", func(ctx context.Context, tx *sql.Tx) error {
-		kept = nil
+	// The job may outlive this call.
+	term.Roster = slices.Clone(term.Roster)
+	copies := make([]consensus.Certificate, len(list))
+	for i, c := range list {
+		copies[i] = *c
+		copies[i].Pairs = slices.Clone(c.Pairs)
+	}
+	err = j.queue.Run(ctx, disk.Job{
+		Limit: callLimit(),
+		Work:  func() error { return j.commitCertificates(ctx, term, copies) },
+		Collect: func() {
+			kept = j.unreturned
+			j.unreturned = nil
+		},
+	})
+	return kept, j.explain("write certificates to", err)
+}
+
+// commitCertificates puts the certificates with new pairs on disk, and then appends them to j.unreturned.
+func (j *Journal) commitCertificates(ctx context.Context, term Term, list []consensus.Certificate) error {
+	var added []*consensus.Certificate
+	err := j.transactOrRepair(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
+		added = nil
 		for _, c := range list {
-			heads, err := j.heads(ctx, tx, "WHERE round = ?", c.Round)
+			c.Pairs, err = j.newPairs(ctx, tx, &c)
 			if err != nil {
 				return err
 			}
-			pairs := c.Pairs
-			for _, h := range heads {
-				pairs = slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool {
-					_, has := slices.BinarySearch(h.Pairs, pair)
-					return has
-				})
-			}
-			if len(pairs) == 0 {
+			if len(c.Pairs) == 0 {
 				continue
 			}
-			c = &consensus.Certificate{Report: c.Report, Pairs: pairs, Completed: c.Completed}
-			if err := j.insert(ctx, tx, keptTerm{term, pairs}, c); err != nil {
+			if err := j.insert(ctx, tx, keptTerm{term, c.Pairs}, &c); err != nil {
 				return err
 			}
-			kept = append(kept, c)
+			added = append(added, &c)
+			j.queue.NoteProgress()
 		}
 		return nil
 	})
-	return kept, err
+	if err != nil {
+		return err
+	}
+	excess := max(0, len(j.unreturned)-maxUnreturned)
+	j.unreturned = slices.Concat(j.unreturned[excess:], added)
+	return nil
+}
+
+// newPairs returns the pairs of a certificate that the journal lacks in its round.
+func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certificate) ([]price.Pair, error) {
+	earlier, err := j.heads(ctx, tx, "WHERE round = ?", c.Round)
+	if err != nil {
+		return nil, err
+	}
+	pairs := slices.Clone(c.Pairs)
+	for _, r := range earlier {
+		// "For a pair and round the first certificate that a node has counts"
+		pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool {
+			_, found := slices.BinarySearch(r.Pairs, pair)
+			return found
+		})
+	}
+	return pairs, nil
 }
 
 func (j *Journal) insert(ctx context.Context, tx *sql.Tx, term keptTerm, c *consensus.Certificate) error {
@@ -159,8 +176,9 @@ func (j *Journal) insert(ctx context.Context, tx *sql.Tx, term keptTerm, c *cons
 }
 
 // Index returns what the journal has of some rounds, the last one included, the oldest first.
-func (j *Journal) Index(ctx context.Context, from, until consensus.Round) (list []Entry, err error) {
-	err = j.do(ctx, "list certificates of", func(ctx context.Context, tx *sql.Tx) error {
+func (j *Journal) Index(ctx context.Context, from, until consensus.Round) ([]Entry, error) {
+	var list []Entry
+	err := j.call(ctx, "list certificates of", func(ctx context.Context, tx *sql.Tx) error {
 		list = nil
 		heads, err := j.heads(ctx, tx, "WHERE round BETWEEN ? AND ? ORDER BY round, certificates.number", from, until)
 		for _, h := range heads {
@@ -168,25 +186,34 @@ func (j *Journal) Index(ctx context.Context, from, until consensus.Round) (list 
 		}
 		return err
 	})
-	return list, err
+	if err != nil {
+		return nil, err
+	}
+	return list, nil
 }
 
 // Certificates returns the certificates of some rounds, the last one included, the newest first, at most limit.
-func (j *Journal) Certificates(ctx context.Context, from, until consensus.Round, limit int) (list []Kept, err error) {
-	err = j.do(ctx, "read certificates of", func(ctx context.Context, tx *sql.Tx) error {
+func (j *Journal) Certificates(ctx context.Context, from, until consensus.Round, limit int) ([]Kept, error) {
+	var list []Kept
+	err := j.call(ctx, "read certificates of", func(ctx context.Context, tx *sql.Tx) error {
 		heads, err := j.heads(ctx, tx, "WHERE round BETWEEN ? AND ? ORDER BY round DESC LIMIT ?", from, until, limit)
 		if err == nil {
 			list, err = j.read(ctx, tx, heads, time.Now(), false)
 		}
 		return err
 	})
-	return list, err
+	if err != nil {
+		return nil, err
+	}
+	return list, nil
 }
 
 // Reports returns the encoded wire.Report of these roots, in their order, as far as they take at most limit bytes
 // together.
-func (j *Journal) Reports(ctx context.Context, roots []signing.Digest, limit int) (reports [][]byte, err error) {
-	err = j.do(ctx, "read reports of", func(ctx context.Context, tx *sql.Tx) error {
+func (j *Journal) Reports(ctx context.Context, roots []signing.Digest, limit int) ([][]byte, error) {
+	roots = slices.Clone(roots)
+	var reports [][]byte
+	err := j.call(ctx, "read reports of", func(ctx context.Context, tx *sql.Tx) error {
 		reports = nil
 		room := limit
 		for _, root := range roots {
@@ -201,7 +228,10 @@ func (j *Journal) Reports(ctx context.Context, roots []signing.Digest, limit int
 		}
 		return nil
 	})
-	return reports, err
+	if err != nil {
+		return nil, err
+	}
+	return reports, nil
 }
 
 // report returns an encoded report: nothing if it is gone, or damaged on the disk.
@@ -211,6 +241,7 @@ func (j *Journal) report(ctx context.Context, tx *sql.Tx, number string, argumen
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return nil, err
 	}
+	j.queue.NoteProgress()
 	if data, err = j.decoder.DecodeAll(data, nil); err != nil { // it has a checksum
 		return nil, nil //nolint:nilerr // the caller that needs the content forgets it
 	}
@@ -264,6 +295,7 @@ func (j *Journal) heads(ctx context.Context, tx *sql.Tx, where string, arguments
 	}
 	defer func() { err = errors.Join(err, rows.Close()) }()
 	for rows.Next() {
+		j.queue.NoteProgress()
 		var h head
 		var root, marks, term sql.RawBytes
 		var completed int64

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io"
@@ -60,19 +59,21 @@ func (j *Journal) diagnose(ctx context.Context, seen error) error {
 	return fmt.Errorf("%w (%s): %w", errDamaged, finding, seen)
 }
 
-// tryOrReplace runs f in one transaction. It replaces a file that turns out to be damaged, and runs f on the
+// transactOrRepair runs f in one transaction. It replaces a file that turns out to be damaged, and runs f on the
 // new one.
-func (j *Journal) tryOrReplace(ctx context.Context, f func(context.Context, *sql.Tx) error) error {
+func (j *Journal) transactOrRepair(ctx context.Context, body statements) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
 	if err := j.recheckDisk(); err != nil {
 		return err
 	}
-	err := j.try(ctx, f)
+	err := j.transact(ctx, body)
 	if !seemsDamaged(err) {
 		return err
 	}
 	// One failed read proves nothing: the file is opened again, and read again.
 	j.release()
-	damage := j.try(ctx, f)
+	damage := j.transact(ctx, body)
 	if !seemsDamaged(damage) {
 		return damage
 	}
@@ -82,7 +83,7 @@ func (j *Journal) tryOrReplace(ctx context.Context, f func(context.Context, *sql
 	if err := j.replace(damage); err != nil {
 		return err
 	}
-	return j.try(ctx, f)
+	return j.transact(ctx, body)
 }
 
 // checkDisk returns an error if the disk can't read the file, which to SQLite mostly looks like damage. It
@@ -154,6 +155,7 @@ func (j *Journal) replace(damage error) error {
 			return fmt.Errorf("set damaged file aside: %w", err)
 		}
 	}
+	j.unreturned = nil // lost with the file; Keep returns them when it gets them again
 	j.log.Warn("the journal was damaged: a new one begins, and peers give what they have. Look after the disk",
 		"err", damage, "damaged", aside)
 	return nil

@@ -105,7 +105,7 @@ func TestFailingDisk(t *testing.T) {
 			if err != nil || string(peers) != "1" || log.Len() > 0 {
 				t.Fatalf("peers %s, %v; log %s", peers, err, log)
 			}
-			return j.do(t.Context(), "ask", fails)
+			return j.call(t.Context(), "ask", fails)
 		}
 		j.readAll = func(string) error { return syscall.EIO }
 		for range 60 {
@@ -126,7 +126,7 @@ func TestFailingDisk(t *testing.T) {
 func failOnce(t *testing.T, j *Journal) {
 	t.Helper()
 	j.readAll = func(string) error { return syscall.EIO }
-	err := j.do(t.Context(), "ask", func(context.Context, *sql.Tx) error { return errDamaged })
+	err := j.call(t.Context(), "ask", func(context.Context, *sql.Tx) error { return errDamaged })
 	j.readAll = readAll
 	if !errors.Is(err, errDisk) {
 		t.Errorf("with a disk that fails: %v", err)
@@ -169,7 +169,7 @@ func TestMalformedJSON(t *testing.T) {
 	log := new(strings.Builder)
 	j, _ := journalWithPeers(t, log)
 	run := func(statement string) error {
-		return j.do(t.Context(), "run", func(ctx context.Context, tx *sql.Tx) error {
+		return j.call(t.Context(), "run", func(ctx context.Context, tx *sql.Tx) error {
 			_, err := tx.ExecContext(ctx, statement)
 			return err
 		})
@@ -185,7 +185,7 @@ func TestImpossibleRound(t *testing.T) {
 	t.Parallel()
 	log := new(strings.Builder)
 	j, _ := journalWithPeers(t, log)
-	err := j.do(t.Context(), "read", func(ctx context.Context, tx *sql.Tx) error {
+	err := j.call(t.Context(), "read", func(ctx context.Context, tx *sql.Tx) error {
 		var round consensus.Round
 		return tx.QueryRowContext(ctx, "SELECT json_extract(value, '$') - 2 FROM state").Scan(&round)
 	})
@@ -203,7 +203,7 @@ func TestSQLErrorIsNoDamage(t *testing.T) {
 		_, err := tx.ExecContext(ctx, "ALTER TABLE certificates RENAME COLUMN marks TO marls")
 		return err
 	}
-	if err := j.do(t.Context(), "change", drop); err != nil {
+	if err := j.call(t.Context(), "change", drop); err != nil {
 		t.Fatal(err)
 	}
 	_, err := j.Index(t.Context(), 0, 1)

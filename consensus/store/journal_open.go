@@ -11,10 +11,10 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/klauspost/compress/zstd"
-	sqlite3 "modernc.org/sqlite/lib"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 	"github.com/gossip-price/gossip-price/consensus/store/internal/file"
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -24,44 +24,70 @@ import (
 // earlier version is brought up to this one. A file that is something else, or of a later version that this
 // one can't follow, stays as it is: the error wraps global.ErrSchema. A damaged file is set aside with its
 // -wal and -shm, and a new one begins, also while it is in use: log gets a warning.
+//
+// OpenJournal gives up when ctx ends, or after about 5 minutes on a disk that hangs.
 func OpenJournal(ctx context.Context, path, network string, log *slog.Logger) (*Journal, error) {
-	encoder, encoderErr := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest),
-		zstd.WithWindowSize(consensus.MaxReport))
-	decoder, decoderErr := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
-	recent, recentErr := lru.New[signing.Digest, *consensus.Report](maxRecent)
-	if err := errors.Join(encoderErr, decoderErr, recentErr); err != nil {
+	j, err := newJournal(path, network, log)
+	if err != nil {
 		return nil, fmt.Errorf("open %w: %w", ErrJournal, err)
 	}
-	j := &Journal{
-		path: path, log: log, domain: signing.NewDomain(network), encoder: encoder, decoder: decoder, recent: recent,
-		readAll: readAll,
-	}
-	nothing := func(context.Context, *sql.Tx) error { return nil }
-	err := j.do(ctx, "open", nothing)
-	if errors.Is(err, errDisk) {
-		log.Warn("the disk does not read the journal: trying again", "for", readPatience, "err", err)
-	}
-	deadline := time.Now().Add(2 * readPatience) // recheckDisk has decided by then
-	for errors.Is(err, errDisk) && time.Now().Before(deadline) && global.Wait(ctx, readRetry) {
-		err = j.do(ctx, "open", nothing)
-	}
-	if err != nil {
+	if err := j.awaitFile(ctx); err != nil {
+		_ = j.queue.Close(ctx, callLimit(), j.closeFile) // a disk that hangs may still open the file
 		return nil, err
 	}
 	return j, nil
 }
 
-// CheckJournal returns an error that wraps global.ErrSchema if this program can't use the journal at a path,
-// such as that of a later version. It changes nothing. It finds no fault with a journal that is missing or in
-// use.
-func CheckJournal(ctx context.Context, path string) error {
-	if err := file.Journal().Check(ctx, path); err != nil {
-		return fmt.Errorf("check %w %s: %w", ErrJournal, path, err)
+// newJournal returns a journal whose first transaction opens the file.
+func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
+	encoder, encoderErr := zstd.NewWriter(nil,
+		zstd.WithEncoderConcurrency(1),
+		zstd.WithEncoderLevel(zstd.SpeedFastest),
+		zstd.WithWindowSize(consensus.MaxReport))
+	decoder, decoderErr := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
+	recent, recentErr := lru.New[signing.Digest, *consensus.Report](maxRecent)
+	if err := errors.Join(encoderErr, decoderErr, recentErr); err != nil {
+		return nil, err
 	}
-	return nil
+	return &Journal{
+		path:    path,
+		log:     log,
+		domain:  signing.NewDomain(network),
+		queue:   disk.NewQueue(),
+		readAll: readAll,
+		commit:  (*sql.Tx).Commit,
+		encoder: encoder,
+		decoder: decoder,
+		recent:  recent,
+	}, nil
 }
 
-func (j *Journal) open(ctx context.Context) error {
+// awaitFile runs the first transaction, and repeats it while the disk fails to read the file.
+func (j *Journal) awaitFile(ctx context.Context) error {
+	nothing := func(context.Context, *sql.Tx) error { return nil }
+	err := j.callWithin(ctx, bulkLimit(), "open", nothing)
+	if errors.Is(err, errDisk) {
+		j.log.Warn("the disk does not read the journal: trying again", "for", readPatience, "err", err)
+	}
+	deadline := time.Now().Add(2 * readPatience) // enough for recheckDisk to decide
+	for errors.Is(err, errDisk) && time.Now().Before(deadline) && global.Wait(ctx, readRetry) {
+		err = j.callWithin(ctx, bulkLimit(), "open", nothing)
+	}
+	return err
+}
+
+// CheckJournal returns an error that wraps global.ErrSchema if this program can't use the journal at a path,
+// such as that of a later version. It changes nothing. It finds no fault with a journal that is missing or in
+// use. It gives up as OpenJournal does.
+func CheckJournal(ctx context.Context, path string) error {
+	err := disk.NewQueue().Run(ctx, disk.Job{
+		Limit: bulkLimit(),
+		Work:  func() error { return file.Journal().Check(ctx, path) },
+	})
+	return explainJournalError("check", path, err)
+}
+
+func (j *Journal) openFile(ctx context.Context) error {
 	db, err := file.Open(ctx, j.path, file.Journal(), "locking_mode(EXCLUSIVE)")
 	if err != nil {
 		return err
@@ -73,28 +99,18 @@ func (j *Journal) open(ctx context.Context) error {
 	return nil
 }
 
-// Close gives the file back. It waits for calls that are under way.
+// Close gives the file back, after the calls that are under way. It gives up on a disk that hangs, as other
+// calls do. The file is then closed when the disk answers, and nothing is lost if the process ends before.
 func (j *Journal) Close() error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.closed = true
+	return j.explain("close", j.queue.Close(context.Background(), callLimit(), j.closeFile))
+}
+
+// closeFile closes the file, if it is open. The next transaction opens it again.
+func (j *Journal) closeFile() error {
 	if j.db == nil {
 		return nil
 	}
-	return j.db.Close()
-}
-
-// explain names the action and the file, and says what helps.
-func (j *Journal) explain(action string, err error) error {
-	if err == nil {
-		return nil
-	}
-	if file.HasCode(err, sqlite3.SQLITE_BUSY) {
-		err = fmt.Errorf("%w, stop that one first: %w", global.ErrInUse, err)
-	}
-	if file.HasCode(err, sqlite3.SQLITE_ERROR) {
-		err = fmt.Errorf("%w: a statement does not fit the file's tables (%w): "+
-			"move the file away, and the node starts a new one with what its peers have", global.ErrSchema, err)
-	}
-	return fmt.Errorf("%s %w %s: %w", action, ErrJournal, j.path, err)
+	err := j.db.Close()
+	j.db = nil
+	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 )
 
 // The journal also keeps some single values, each under its name: the terms before the present one, the peers
@@ -27,9 +28,52 @@ type Newest struct {
 	Created time.Time
 }
 
-// load reads one of the single values, if it is there.
-func (j *Journal) load(ctx context.Context, name string, value any) error {
-	return j.do(ctx, "read "+name+" of", func(ctx context.Context, tx *sql.Tx) error {
+// maxEras bounds the earlier terms that the journal remembers.
+const maxEras = 100
+
+// Begin remembers which term counts from a round on, and returns the terms before it, the oldest first, at
+// most 100. It returns them with the error if it can read but not write, as on a full disk.
+func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (earlier []Era, err error) {
+	eras, err := loadState[[]Era](ctx, j, bulkLimit(), "eras")
+	if err != nil {
+		return nil, err
+	}
+	if len(eras) > 0 {
+		last := &eras[len(eras)-1]
+		if last.Quorum == now.Quorum && slices.Equal(last.Roster, now.Roster) {
+			return eras[:len(eras)-1], nil
+		}
+		last.Until = round
+	}
+	earlier = eras[max(0, len(eras)-maxEras):]
+	return earlier, j.saveState(ctx, bulkLimit(), "eras", append(earlier, Era{Term: now}))
+}
+
+// SavePeers remembers the peers that the node knows. The journal does not interpret the JSON.
+func (j *Journal) SavePeers(ctx context.Context, peers json.RawMessage) error {
+	return j.saveState(ctx, callLimit(), "peers", peers)
+}
+
+// Peers returns what SavePeers was last given, or nil.
+func (j *Journal) Peers(ctx context.Context) (peers json.RawMessage, err error) {
+	return loadState[json.RawMessage](ctx, j, callLimit(), "peers")
+}
+
+// SetNewest remembers the newest row that the node saw.
+func (j *Journal) SetNewest(ctx context.Context, newest Newest) error {
+	return j.saveState(ctx, callLimit(), "newest", newest)
+}
+
+// Newest returns what SetNewest was last given, or the zero value. DueAgain clears it.
+func (j *Journal) Newest(ctx context.Context) (newest Newest, err error) {
+	return loadState[Newest](ctx, j, callLimit(), "newest")
+}
+
+// loadState returns the value of a name, or the zero value if there is none.
+func loadState[T any](ctx context.Context, j *Journal, limit disk.Limit, name string) (T, error) {
+	var value, nothing T
+	err := j.callWithin(ctx, limit, "read "+name+" of", func(ctx context.Context, tx *sql.Tx) error {
+		value = nothing // an earlier run may have read half of a damaged value
 		var text []byte
 		err := tx.QueryRowContext(ctx, "SELECT value FROM state WHERE name = ?", name).Scan(&text)
 		if errors.Is(err, sql.ErrNoRows) {
@@ -38,52 +82,18 @@ func (j *Journal) load(ctx context.Context, name string, value any) error {
 		if err != nil {
 			return err
 		}
-		return parse(text, value)
+		return parse(text, &value)
 	})
+	if err != nil {
+		return nothing, err // the transaction may still be writing value
+	}
+	return value, nil
 }
 
-func (j *Journal) save(ctx context.Context, name string, value any) error {
-	return j.do(ctx, "write "+name+" to", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO state (name, value) VALUES (?, ?)", name, jsonText(value))
+func (j *Journal) saveState(ctx context.Context, limit disk.Limit, name string, value any) error {
+	text := jsonText(value)
+	return j.callWithin(ctx, limit, "write "+name+" to", func(ctx context.Context, tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO state (name, value) VALUES (?, ?)", name, text)
 		return err
 	})
-}
-
-// Begin remembers which term counts from a round on, and returns those before it, the oldest first, at most maxTerms.
-func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (earlier []Era, err error) {
-	var eras []Era
-	if err := j.load(ctx, "eras", &eras); err != nil {
-		return nil, err
-	}
-	last := len(eras) - 1
-	if last >= 0 && eras[last].Quorum == now.Quorum && slices.Equal(eras[last].Roster, now.Roster) {
-		return eras[:last], nil
-	}
-	if last >= 0 {
-		eras[last].Until = round
-	}
-	earlier = eras[max(0, len(eras)-maxTerms):]
-	return earlier, j.save(ctx, "eras", append(earlier, Era{Term: now}))
-}
-
-// SavePeers remembers the peers that the node knows, in a form of its own.
-func (j *Journal) SavePeers(ctx context.Context, peers json.RawMessage) error {
-	return j.save(ctx, "peers", peers)
-}
-
-// Peers returns what SavePeers was last given; nil: nothing.
-func (j *Journal) Peers(ctx context.Context) (peers json.RawMessage, err error) {
-	err = j.load(ctx, "peers", &peers)
-	return peers, err
-}
-
-// Newest returns what SetNewest was last given.
-func (j *Journal) Newest(ctx context.Context) (newest Newest, err error) {
-	err = j.load(ctx, "newest", &newest)
-	return newest, err
-}
-
-// SetNewest remembers the newest row that the node saw.
-func (j *Journal) SetNewest(ctx context.Context, newest Newest) error {
-	return j.save(ctx, "newest", newest)
 }

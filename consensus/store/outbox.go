@@ -43,11 +43,11 @@ func (j *Journal) Due(
 	if below == 0 {
 		below = 1 << 62
 	}
-	err = j.do(ctx, "read due prices of", func(ctx context.Context, tx *sql.Tx) error {
+	return queryJournal(ctx, j, "read due prices of", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
 		heads, err := j.heads(ctx, tx, "WHERE waiting > 0 AND round < ? AND due <= ? ORDER BY round DESC LIMIT ?",
 			below, before.UnixMilli(), limit+1)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for i, left := 0, limit; i < len(heads); i++ {
 			if left <= 0 && heads[i].round != heads[i-1].round {
@@ -56,10 +56,8 @@ func (j *Journal) Due(
 			}
 			left -= heads[i].waiting
 		}
-		list, err = j.read(ctx, tx, heads, before, true)
-		return err
+		return j.read(ctx, tx, heads, before, true)
 	})
-	return list, err
 }
 
 // Mark remembers how the price store took prices. Refused ones are "tried again each hour".
@@ -69,13 +67,16 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 		if rounds[o.Round] == nil {
 			rounds[o.Round] = map[price.Pair]mark{}
 		}
-		m := mark{Row: o.Row, Reason: o.Refused}
+		m := mark{Reason: o.Refused}
+		if o.Row != nil {
+			m.Row = new(*o.Row)
+		}
 		if o.Refused != "" {
 			m.Retry = now.Add(time.Hour)
 		}
 		rounds[o.Round][o.Pair] = m
 	}
-	return j.do(ctx, "mark prices of", func(ctx context.Context, tx *sql.Tx) error {
+	return j.call(ctx, "mark prices of", func(ctx context.Context, tx *sql.Tx) error {
 		for round, news := range rounds {
 			heads, err := j.heads(ctx, tx, "WHERE round = ? AND waiting > 0", round)
 			if err != nil {
@@ -120,7 +121,7 @@ func markCertificate(ctx context.Context, tx *sql.Tx, h head, news map[price.Pai
 
 // DueAgain says that "the store was set back: all that the journal has is due again".
 func (j *Journal) DueAgain(ctx context.Context) error {
-	return j.do(ctx, "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
+	return j.callWithin(ctx, bulkLimit(), "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `DELETE FROM state WHERE name = 'newest';
 			UPDATE certificates SET refused = 0, due = completed, marks = '{}',
 				waiting = coalesce(
@@ -131,9 +132,10 @@ func (j *Journal) DueAgain(ctx context.Context) error {
 }
 
 // Backlog returns what waits for the price store.
-func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
+func (j *Journal) Backlog(ctx context.Context) (Backlog, error) {
+	var b Backlog
 	var since int64
-	err = j.do(ctx, "count prices of", func(ctx context.Context, tx *sql.Tx) error {
+	err := j.call(ctx, "count prices of", func(ctx context.Context, tx *sql.Tx) error {
 		return tx.QueryRowContext(ctx, `
 			SELECT coalesce(sum(waiting), 0), coalesce(sum(refused), 0), coalesce(min(completed), 0),
 				coalesce((SELECT json_extract(value, '$.Reason') FROM certificates, json_each(marks)
@@ -142,6 +144,9 @@ func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
 					coalesce((SELECT min(round) FROM certificates WHERE waiting > 0), 9e18)), 0)
 			FROM certificates WHERE waiting > 0`).Scan(&b.Waiting, &b.Refused, &since, &b.Reason, &b.Stored)
 	})
+	if err != nil {
+		return Backlog{}, err
+	}
 	if since > 0 {
 		b.Since = time.UnixMilli(since).UTC()
 	}
@@ -153,8 +158,8 @@ const pruneStep = 500
 
 // Prune deletes the certificates of rounds before one whose prices are all stored.
 func (j *Journal) Prune(ctx context.Context, before consensus.Round) (err error) {
-	for gone := int64(pruneStep); gone == pruneStep && err == nil; {
-		err = j.do(ctx, "prune", func(ctx context.Context, tx *sql.Tx) (err error) {
+	for gone := int64(pruneStep); err == nil && gone == pruneStep; {
+		err = j.callWithin(ctx, bulkLimit(), "prune", func(ctx context.Context, tx *sql.Tx) (err error) {
 			gone, err = forget(ctx, tx, "round < ? AND waiting = 0 ORDER BY round LIMIT ?", before, pruneStep)
 			if err != nil {
 				return err

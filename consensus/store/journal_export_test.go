@@ -1,0 +1,31 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+)
+
+// DelaySyncs has each commit that changes the file call wait first, as if the disk took that long to sync.
+func (j *Journal) DelaySyncs(wait func()) {
+	const query = "SELECT total_changes()"
+	var synced int
+	_ = j.db.QueryRowContext(context.Background(), query).Scan(&synced)
+	j.commit = func(tx *sql.Tx) error {
+		before := synced
+		if err := tx.QueryRowContext(context.Background(), query).Scan(&synced); err != nil {
+			return err
+		}
+		if synced != before {
+			wait()
+		}
+		return tx.Commit()
+	}
+}
+
+// DelayCommits has each transaction call wait at its end, even one that only reads.
+func (j *Journal) DelayCommits(wait func()) {
+	j.commit = func(tx *sql.Tx) error {
+		wait()
+		return tx.Commit()
+	}
+}
