@@ -32,7 +32,8 @@ func TestDiskFull(t *testing.T) { //nolint:paralleltest // see simulate
 		for err == nil {
 			_, err = ballast.Write(make([]byte, 512))
 		}
-		if _ = ballast.Close(); !errors.Is(err, syscall.ENOSPC) {
+		_ = ballast.Close()
+		if !errors.Is(err, syscall.ENOSPC) {
 			t.Fatal(err)
 		}
 		for range 5 {

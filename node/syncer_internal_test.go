@@ -79,7 +79,8 @@ func TestKeeperStops(t *testing.T) {
 	cancel()
 	k.add([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
 	k.Run(ctx)
-	if k.flush(ctx); kept != 1 || k.err() != nil {
+	k.flush(ctx)
+	if kept != 1 || k.err() != nil {
 		t.Errorf("%d certificates kept, fault: %v", kept, k.err())
 	}
 }

@@ -92,7 +92,8 @@ func (s *sharedStore) rows(t *testing.T) (all []consensus.Row) {
 			t.Fatal(err)
 		}
 		all = append(all, page.Rows...)
-		if q.Below = page.Next; page.Next == "" {
+		q.Below = page.Next
+		if page.Next == "" {
 			return all
 		}
 	}
@@ -187,7 +188,8 @@ func TestWriterStatements(t *testing.T) {
 				t.Errorf("node %d was told of %+v", i, s)
 			}
 		}
-		if w.turn(t); prices.statements.Load()-before > 2 {
+		w.turn(t)
+		if prices.statements.Load()-before > 2 {
 			t.Errorf("node %d asks without a need", i)
 		}
 	}
@@ -230,7 +232,8 @@ func TestWriterRun(t *testing.T) {
 		wait(time.Minute, 1) // it is another one's turn
 		w.writes.Store(true)
 		cancel()
-		if <-done; len(prices.rows(t)) != 2 {
+		<-done
+		if len(prices.rows(t)) != 2 {
 			t.Errorf("%d rows after the stop", len(prices.rows(t)))
 		}
 		_ = w.journal.Close()
@@ -291,7 +294,8 @@ func TestWriterFalseRows(t *testing.T) {
 	w.turn(t)
 	state := w.turn(t)
 	want := []string{own[0].ID.String(), own[1].ID.String(), own[2].ID.String(), own[3].ID.String(), forged.ID.String()}
-	if slices.Sort(want); len(state.False) != 5 || !slices.Equal(slices.Sorted(slices.Values(state.False)), want) {
+	slices.Sort(want)
+	if len(state.False) != 5 || !slices.Equal(slices.Sorted(slices.Values(state.False)), want) {
 		t.Errorf("false rows %v, want %v", state.False, want)
 	}
 	if state.Backlog.Waiting != 4 || len(w.told) != 4 {
@@ -327,7 +331,8 @@ func TestWriterFalseRowInOutage(t *testing.T) {
 	w.keep(t, c)
 	calls := 0
 	prices.fail = func() error {
-		if calls++; calls > 2 { // after the rows were read
+		calls++
+		if calls > 2 { // after the rows were read
 			return errors.New("read-only")
 		}
 		return nil
@@ -350,7 +355,8 @@ func TestWriterOfNonMember(t *testing.T) {
 	w.keep(t, c)
 	w.writes.Store(false)
 	for range len(network.Roster) { // and the settle period
-		if w.turn(t); prices.statements.Load() > 0 {
+		w.turn(t)
+		if prices.statements.Load() > 0 {
 			t.Fatal("it asks while others may have written")
 		}
 	}
@@ -403,7 +409,8 @@ func TestWriterSetBack(t *testing.T) {
 	newest := prices.rows(t)[0]
 	prices.exec(t, "DELETE FROM prices WHERE round_time > '"+prices.rows(t)[3].RoundTime.Format(consensus.TimeFormat)+"'")
 	w.keep(t, network.Certify(t, writeRound+5, 1))
-	if w.turn(t); len(prices.rows(t)) != 3 {
+	w.turn(t)
+	if len(prices.rows(t)) != 3 {
 		t.Errorf("%d rows after one turn: a lagging replica is no loss", len(prices.rows(t)))
 	}
 	if _, err := prices.Prices.Insert(t.Context(), []consensus.Row{newest}); err != nil { // it came back
@@ -411,7 +418,8 @@ func TestWriterSetBack(t *testing.T) {
 	}
 	w.turn(t)
 	w.keep(t, network.Certify(t, writeRound+6, 1))
-	if w.turn(t); len(prices.rows(t)) != 5 {
+	w.turn(t)
+	if len(prices.rows(t)) != 5 {
 		t.Errorf("%d rows, want 5", len(prices.rows(t)))
 	}
 	prices.exec(t, "DELETE FROM prices; UPDATE price_store SET id = 'another'") // between two windows, unnoticed

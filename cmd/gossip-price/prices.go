@@ -156,7 +156,8 @@ func (l *listing) run(ctx context.Context, prices store.Lister) error {
 		shown = append(shown, rows...)
 		return nil
 	})
-	if slices.Reverse(shown); err == nil {
+	slices.Reverse(shown)
+	if err == nil {
 		err = l.write(shown)
 	}
 	if err != nil {
@@ -175,7 +176,8 @@ func (l *listing) pages(ctx context.Context, prices store.Lister, take func([]co
 		}
 	}()
 	for {
-		if q.Limit = store.MaxRows; l.limit > 0 {
+		q.Limit = store.MaxRows
+		if l.limit > 0 {
 			q.Limit = min(l.limit-count, store.MaxRows)
 		}
 		page, err := prices.List(ctx, q)
@@ -196,7 +198,8 @@ func (l *listing) pages(ctx context.Context, prices store.Lister, take func([]co
 			return err
 		}
 		count, junk = count+len(page.Rows), junk+page.Junk
-		if q.Below = page.Next; page.Next == "" || (l.limit > 0 && count == l.limit) {
+		q.Below = page.Next
+		if page.Next == "" || (l.limit > 0 && count == l.limit) {
 			return nil
 		}
 	}
@@ -211,7 +214,8 @@ const (
 func (l *listing) news(ctx context.Context, follower *store.Follower) error {
 	for wait := time.Duration(0); global.Wait(ctx, wait); {
 		rows, err := follower.Next(ctx)
-		if wait = followPeriod; err != nil && ctx.Err() == nil {
+		wait = followPeriod
+		if err != nil && ctx.Err() == nil {
 			wait = followRetry
 			fmt.Fprintf(l.notes, "the price store can't be read, next try in %s, no price will be missed: %v\n", wait, err)
 		}

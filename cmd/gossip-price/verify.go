@@ -299,7 +299,8 @@ func rowsIn(text json.RawMessage) (rows []json.RawMessage, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if rows = answer.Prices; bytes.HasPrefix(answer.Proof, []byte{'{'}) {
+	rows = answer.Prices
+	if bytes.HasPrefix(answer.Proof, []byte{'{'}) {
 		rows, err = append(rows, answer.Proof), json.Unmarshal(answer.Proof, &proven)
 	} else if rows == nil {
 		return []json.RawMessage{text}, nil

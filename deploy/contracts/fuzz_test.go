@@ -107,7 +107,8 @@ func mutate(r, other *contracts.Report, what byte, i, j int) {
 // edit deletes an element, exchanges two, or inserts or replaces one by that of another list.
 func edit[E any](list, other []E, i, j int) []E {
 	how := i % 4
-	if i /= 4; how == 0 && len(other) > 0 {
+	i /= 4
+	if how == 0 && len(other) > 0 {
 		return slices.Insert(list, i%(len(list)+1), other[j%len(other)])
 	}
 	if len(list) == 0 {

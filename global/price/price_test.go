@@ -178,7 +178,8 @@ func TestWithin(t *testing.T) {
 		edge.Mul(edge, big.NewInt(rapid.SampledFrom([]int64{-1, 1}).Draw(t, "side")))
 		edge.Add(edge, big.NewInt(rapid.Int64Range(-1, 1).Draw(t, "beside")))
 		p := prices().Draw(t, "other")
-		if edge.Add(edge, scaled(seen)); edge.Sign() > 0 && edge.Cmp(power(38)) < 0 {
+		edge.Add(edge, scaled(seen))
+		if edge.Sign() > 0 && edge.Cmp(power(38)) < 0 {
 			p = unscaled(t, edge)
 		}
 		difference := new(big.Int).Sub(scaled(p), scaled(seen))

@@ -156,7 +156,8 @@ func (r *Relay) look(ctx context.Context) error {
 	var failed error
 	for _, group := range ByCertificate(due) {
 		sent, err := r.push(ctx, group)
-		if failed = errors.Join(failed, err); sent {
+		failed = errors.Join(failed, err)
+		if sent {
 			break
 		}
 	}

@@ -293,7 +293,8 @@ func (f *faulty) EstimateGas(ctx context.Context, call ethereum.CallMsg) (uint64
 
 func (f *faulty) SendTransaction(ctx context.Context, tx *types.Transaction) error {
 	f.sent = append(f.sent, tx)
-	if f.lose--; f.lose >= 0 {
+	f.lose--
+	if f.lose >= 0 {
 		return f.answer
 	}
 	return f.Chain.SendTransaction(ctx, tx)
@@ -685,7 +686,8 @@ func TestRun(t *testing.T) {
 			var running sync.WaitGroup
 			running.Go(func() { r.Run(ctx) })
 			for range 100 {
-				if c.backend.Commit(); c.has() == "3000.00" && len(r.Ready()) == 0 {
+				c.backend.Commit()
+				if c.has() == "3000.00" && len(r.Ready()) == 0 {
 					break
 				}
 				global.Wait(ctx, 100*time.Millisecond)

@@ -80,7 +80,8 @@ func (p *Proxy) Cut(cut bool) { p.cut(0, cut) }
 func (p *Proxy) cut(dialler int, cut bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if delete(p.held, dialler); cut {
+	delete(p.held, dialler)
+	if cut {
 		p.held[dialler] = struct{}{}
 	}
 }

@@ -81,7 +81,8 @@ func blocks(document string) (list []string) {
 		if code && !inside {
 			list, indent = append(list, ""), len(line)-len(strings.TrimLeft(line, " "))
 		}
-		if inside = code; code {
+		inside = code
+		if code {
 			list[len(list)-1] += line[min(indent, len(line)-1):]
 		}
 	}

@@ -63,7 +63,8 @@ func TestExamples(t *testing.T) {
 		<-r.Context().Done()
 	}))
 	defer silent.Close()
-	if _ = command(root, "timeout", "40", "follow", silent.URL, "ETH-USD", "devnet", "3", "0x").Run(); asked.Load() < 2 {
+	_ = command(root, "timeout", "40", "follow", silent.URL, "ETH-USD", "devnet", "3", "0x").Run()
+	if asked.Load() < 2 {
 		t.Error("the example in Go waits for a silent node for ever")
 	}
 	node, members := network(t, folder)

@@ -150,7 +150,8 @@ func (f fault) judge(n *simulation.Network, first consensus.Round, rounds int) {
 				}
 			}
 		}
-		if missing += len(n.Settings.Pairs) - len(found); len(found) == 0 {
+		missing += len(n.Settings.Pairs) - len(found)
+		if len(found) == 0 {
 			empty++
 		}
 		took = append(took, quickest)

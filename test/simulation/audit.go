@@ -38,7 +38,8 @@ func (n *Network) finish() {
 	verifier := consensus.NewVerifier(policy.Member, policy.Quorum)
 	for _, r := range n.Rows() {
 		p := place{r.Round(), r.Pair}
-		if rows[p]++; rows[p] > 1 {
+		rows[p]++
+		if rows[p] > 1 {
 			n.T.Errorf("%s has %d rows in round %d", r.Pair, rows[p], r.Round())
 		}
 		if err := verifier.Verify(&r); err != nil {
