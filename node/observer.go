@@ -2,93 +2,107 @@ package node
 
 import (
 	"context"
-	"log/slog"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// observer fetches and publishes the node's own prices, once an attempt.
+// observer fetches the node's own prices once an attempt, and gossips them as an observation. Each peer
+// gives that to its Engine.ReceiveObservation, and wakes its signer.
 type observer struct {
-	policy consensus.Policy
-	self   signing.Address
-	engine *consensus.Engine
-	source Source
-	// history remembers what each price source answered.
-	history *history.History
-	// ask asks peers for a round's certificates.
-	ask func(ctx context.Context, round consensus.Round)
-	// observed is called after each fetch.
-	observed func(a consensus.Attempt, quotes []price.Quote, took time.Duration)
-
-	now          func() time.Time
-	log          *slog.Logger
-	observations publisher
-	changed      chan struct{} // the signer's
-
-	last atomic.Pointer[health.Source] // how the last fetch ended; nil: there was none
+	identity
+	source        Source // a source.Market, unless Parts has another
+	engine        *consensus.Engine
+	engineChanged chan struct{} // wakes the signer
+	link          *link
+	syncer        *syncer
+	announcer     *announcer
 }
 
-// startPoll is how often a node that has just started looks whether enough members have come.
+// startPoll is how often a node that has just started counts its peers.
 const startPoll = 100 * time.Millisecond
+
+func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *announcer) *observer {
+	return &observer{
+		identity:      self,
+		source:        source,
+		engine:        m.engine,
+		engineChanged: m.engineChanged,
+		link:          l,
+		syncer:        s,
+		announcer:     a,
+	}
+}
 
 // Run observes in each attempt until ctx ends.
 func (o *observer) Run(ctx context.Context) {
-	// "A node that has just started does the same as soon as quorum - 1 other members are on the topic, or when the next
-	// attempt begins."
-	began := o.policy.AttemptAt(o.now())
-	for o.observations.Peers() < o.policy.Quorum-1 && o.policy.AttemptAt(o.now()) == began {
+	o.waitForPeers(ctx)
+	justStarted := true
+	for ctx.Err() == nil {
+		attempt := o.runningAttempt()
+		deadline := o.fetchDeadline(attempt)
+		if attempt.Number > 0 || justStarted {
+			o.askForCertificates(ctx, attempt)
+		}
+		o.observe(ctx, attempt, deadline)
+		o.waitForEnd(ctx, attempt)
+		justStarted = false
+	}
+}
+
+// waitForPeers lets a node begin "as soon as quorum - 1 other members are on the topic, or when the next
+// attempt begins".
+func (o *observer) waitForPeers(ctx context.Context) {
+	first := o.runningAttempt()
+	for len(o.link.topicPeers()) < o.policy.Quorum-1 && o.runningAttempt() == first {
 		if !global.Wait(ctx, startPoll) {
 			return
 		}
 	}
-	started := true
-	for ctx.Err() == nil {
-		a := o.policy.AttemptAt(o.now())
-		o.attempt(ctx, a, started)
-		started = false
-		for o.policy.AttemptAt(o.now()) == a { // also if the clock was set
-			_, end, _ := o.policy.Times(a)
-			if !global.Wait(ctx, min(end.Sub(o.now()), longestWait)) {
-				return
-			}
-		}
-	}
 }
 
-// attempt fetches the open pairs and publishes their prices.
-func (o *observer) attempt(ctx context.Context, a consensus.Attempt, started bool) {
-	start, end, _ := o.policy.Times(a)
-	deadline := time.Now().Add(end.Sub(o.now()) * 3 / 4) // by the process's own clock: the wall clock may be set
-	if open := o.engine.ToObserve(a); len(open) > 0 && (a.Number > 0 || started) {
-		// "At the start of a later attempt each node with open pairs first asks two peers for certificates, for a tenth of
-		// the attempt at most."
-		asking, cancel := context.WithTimeout(ctx, end.Sub(start)/10)
-		o.ask(asking, a.Round)
-		cancel()
-	}
-	open := o.engine.ToObserve(a)
-	if len(open) == 0 || !o.policy.Open() && !slices.Contains(o.policy.Observers(a), o.self) {
+func (o *observer) runningAttempt() consensus.Attempt { return o.policy.AttemptAt(o.now()) }
+
+// fetchDeadline ends a fetch "at the latest when a quarter of the attempt is left". It is a time of the
+// process's own clock, because the wall clock may be set.
+func (o *observer) fetchDeadline(attempt consensus.Attempt) time.Time {
+	_, end, _ := o.policy.Times(attempt)
+	left := end.Sub(o.now())
+	return time.Now().Add(left * 3 / 4)
+}
+
+// askForCertificates saves work that others have done: "At the start of a later attempt each node with open
+// pairs first asks two peers for certificates, for a tenth of the attempt at most."
+func (o *observer) askForCertificates(ctx context.Context, attempt consensus.Attempt) {
+	if len(o.engine.ToObserve(attempt)) == 0 {
 		return
 	}
-	a.SortPairs(open) // "so that no pair is always the last"
-	quotes, observedAt := o.fetch(ctx, a, open, deadline)
-	data, err := o.engine.Observe(o.now(), observedAt, a, quotes)
+	start, end, _ := o.policy.Times(attempt)
+	ctx, cancel := context.WithTimeout(ctx, end.Sub(start)/10)
+	defer cancel()
+	o.syncer.fetchRound(ctx, attempt.Round)
+}
+
+// observe fetches the open pairs, and publishes their prices.
+func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) {
+	open := o.engine.ToObserve(attempt)
+	if len(open) == 0 || !o.mayObserve(attempt) {
+		return
+	}
+	attempt.SortPairs(open) // "so that no pair is always the last"
+	quotes := o.fetchPrices(ctx, attempt, open, deadline)
+	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), attempt, quotes)
 	if err != nil {
 		o.log.Error("sign observation", "err", err)
 	}
-	if data == nil {
+	if signed == nil { // there is no price, or the attempt is over
 		return
 	}
-	global.Notify(o.changed)
-	o.observations.send(ctx, "observation", data)
+	global.Notify(o.engineChanged)
+	o.link.publish(ctx, observationMessage, signed)
 	if len(quotes) == 1 {
 		o.log.Info("price observed", "pair", quotes[0].Pair, "price", quotes[0].Price)
 	} else {
@@ -96,39 +110,66 @@ func (o *observer) attempt(ctx context.Context, a consensus.Attempt, started boo
 	}
 }
 
-// fetch returns the prices of pairs "when its sources have answered for all pairs (be it with "unknown"), or half a
-// second after enough of them have, at the latest when a quarter of the attempt is left", and when the first one came.
-func (o *observer) fetch(
-	ctx context.Context, a consensus.Attempt, pairs []price.Pair, deadline time.Time,
-) (quotes []price.Quote, observedAt time.Time) {
+func (o *observer) mayObserve(attempt consensus.Attempt) bool {
+	return o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
+}
+
+// fetchResult is what one call of Source.Fetch brought.
+type fetchResult struct {
+	attempt consensus.Attempt
+	pairs   []price.Pair  // that were asked for
+	answers []price.Quote // with or without a price
+	quotes  []price.Quote // the answers with a price
+	took    time.Duration
+	err     error
+}
+
+// fetchPrices returns the prices that the source gives until the deadline.
+func (o *observer) fetchPrices(
+	ctx context.Context, attempt consensus.Attempt, pairs []price.Pair, deadline time.Time,
+) []price.Quote {
 	fetching, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	answers := make([]price.Quote, 0, len(pairs)) // also those without a price
+	answers := make([]price.Quote, 0, len(pairs))
+	quotes := make([]price.Quote, 0, len(pairs))
 	began := time.Now()
-	err := o.source.Fetch(fetching, pairs, func(q price.Quote) { answers = append(answers, q) })
-	quotes = slices.DeleteFunc(slices.Clone(answers), func(q price.Quote) bool { return q.Price.IsZero() })
+	err := o.source.Fetch(fetching, pairs, func(answer price.Quote) {
+		answers = append(answers, answer)
+		if !answer.Price.IsZero() {
+			quotes = append(quotes, answer)
+		}
+	})
+	if ctx.Err() != nil && len(quotes) == 0 { // the node stops: the source is not at fault
+		return nil
+	}
+	o.announcer.announceFetch(fetchResult{
+		attempt: attempt,
+		pairs:   pairs,
+		answers: answers,
+		quotes:  quotes,
+		took:    time.Since(began),
+		err:     err,
+	})
+	return quotes
+}
+
+// firstArrival dates an observation: "observedAt is when the first price came".
+func firstArrival(quotes []price.Quote) (first time.Time) {
 	for i := range quotes {
-		if at := quotes[i].At; i == 0 || at.Before(observedAt) {
-			observedAt = at
+		if i == 0 || quotes[i].At.Before(first) {
+			first = quotes[i].At
 		}
 	}
-	if ctx.Err() != nil && len(quotes) == 0 { // the node stops
-		return nil, observedAt
-	}
-	o.history.Fetched(a, answers)
-	before, result := o.last.Load(), health.SourceOf(&o.policy, o.now(), pairs, answers, err)
-	if len(answers) == 0 && before != nil {
-		result.Recorded = before.Recorded
-	}
-	if len(result.Missing) > 0 {
-		level := slog.LevelWarn
-		if before != nil && len(before.Missing) > 0 {
-			level = slog.LevelDebug // it was said before
+	return first
+}
+
+// waitForEnd waits until the clock shows another attempt: the next one, or an earlier one if it is set back.
+func (o *observer) waitForEnd(ctx context.Context, attempt consensus.Attempt) {
+	_, end, _ := o.policy.Times(attempt)
+	for o.runningAttempt() == attempt {
+		left := end.Sub(o.now())
+		if !global.Wait(ctx, min(left, longestWait)) {
+			return
 		}
-		o.log.Log(ctx, level, "prices missing",
-			"missing", len(result.Missing), "first", result.Missing[0], "err", result.Err)
 	}
-	o.last.Store(&result)
-	o.observed(a, quotes, time.Since(began))
-	return quotes, observedAt
 }

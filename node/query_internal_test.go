@@ -13,7 +13,7 @@ func TestPriceByEarlierMembers(t *testing.T) {
 	t.Parallel()
 	founder, members, prices := storetest.NewNetwork(t, "write", 1, 1), writeNetwork(t), newSharedStore(t)
 	w := newTestWriter(t, members, prices)
-	n := &Node{prices: prices}
+	n := &Node{stores: stores{prices: prices}}
 	n.cfg.Network, n.policy = "write", members.Policy
 	for i, term := range []store.Term{founder.Term(), members.Term(), members.Term()} { // starts of the node
 		var err error

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -47,9 +46,9 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &syncer{policy: network.Policy, journal: journal}
+		s := &syncServer{policy: network.Policy, journal: journal}
 		s.policy.Roster, s.policy.Quorum = test.now.Roster, test.now.Quorum
-		answer, err := s.serve(t.Context(), "", want)
+		answer, err := s.answerWant(t.Context(), "", want)
 		found := new(wire.Found)
 		if err == nil && len(answer) > 0 {
 			err = consensus.Decode(answer, found, consensus.MaxFound)
@@ -58,29 +57,5 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 			t.Errorf("%s: %d certificates, %v; want %d", name, len(found.GetReports()), err, test.given)
 		}
 		_ = journal.Close()
-	}
-}
-
-// A certificate that is complete when the node is told to stop is still kept, and the journal is not called faulty.
-func TestKeeperStops(t *testing.T) {
-	t.Parallel()
-	network := storetest.NewNetwork(t, "write", 5, 3)
-	journal, err := store.OpenJournal(t.Context(), filepath.Join(t.TempDir(), "j.db"), "write", slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer journal.Close()
-	kept := 0
-	k := &keeper{
-		journal: journal, term: network.Term(), log: slog.New(slog.DiscardHandler), waiting: make(chan *consensus.Certificate, 1),
-		kept: func(list []*consensus.Certificate, _ bool) { kept += len(list) },
-	}
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	k.add([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
-	k.Run(ctx)
-	k.flush(ctx)
-	if kept != 1 || k.err() != nil {
-		t.Errorf("%d certificates kept, fault: %v", kept, k.err())
 	}
 }

@@ -3,348 +3,225 @@ package node
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// writing decides who writes.
-type writing interface {
-	// Writes reports whether this node writes in the window of a time, if it uses the store with this id.
-	Writes(now time.Time, store string, window time.Duration) bool
-}
-
-// WriterState is how the writing of prices stands.
-type WriterState struct {
-	Store   string // id of the price store; empty: it was not reached yet
-	Backlog store.Backlog
-	Err     error    // why the last turn failed, or nil
-	False   []string // ids of the false rows that are known, at most maxFalse
-}
-
-const (
-	// writeBatch bounds the prices that one turn has in hand at once. A round is not parted.
-	writeBatch = 4000
-	// maxFalse bounds the false rows that are looked at again in each turn, until somebody deletes them.
-	maxFalse = 100
-	// firstTurn is when a node that starts may write. It knows the others by their second heartbeats.
-	firstTurn = secondHeartbeat + 3*time.Second
-	// lastTurn bounds the turn of a node that stops.
-	lastTurn = 5 * time.Second
-)
-
-// writer brings certified prices to the price store: "In each window of GP_FLUSHINTERVAL one node writes".
+// writer brings the prices that wait in the journal to the price store. In its turn it reads which rows are
+// there, inserts the missing ones, and marks both as stored in the journal.
+//
+// writer_schedule.go says when it has a turn, writer_verify.go which rows count, writer_setback.go how lost
+// rows are noticed, and writer_state.go what other parts see of it.
 type writer struct {
-	policy  consensus.Policy
-	settle  time.Duration // GP_SETTLEPERIOD
-	flush   time.Duration // GP_FLUSHINTERVAL, whole seconds
-	journal *store.Journal
-	prices  store.Prices
-	members writing
-	member  bool                                   // this node is one
-	now     func() time.Time                       // the wall clock
-	stored  func(list []store.Outcome, wrote bool) // called with prices that are stored; wrote: by this node
-	log     *slog.Logger
+	identity
+	stores
+	rota      rota
+	announcer storedAnnouncer
 
-	gone  int      // turns in a row in which the newest row that the node knows was gone
-	again []string // ids of rows to look at in the next turn: false ones, and those in the way of an own one
+	// Only Run's goroutine uses these.
+	recheck      []string // ids of suspect rows, which the next turn reads again; at most 2 * maxFalse
+	markerMissed int      // turns in a row in which the marker was gone
 
 	mu    sync.Mutex // guards state
 	state WriterState
 }
 
-// State returns how the writing stands.
-func (w *writer) State() WriterState {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.state
+// storedAnnouncer is the part of the announcer that the writer uses.
+type storedAnnouncer interface {
+	announceStored(found, written []store.Outcome)
 }
 
-func (w *writer) set(change func(*WriterState)) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	change(&w.state)
+// writeBatch bounds the prices that a turn holds in memory. A round is never split.
+const writeBatch = 4000
+
+func newWriter(self identity, s stores, r rota, a storedAnnouncer) *writer {
+	return &writer{identity: self, stores: s, rota: r, announcer: a}
 }
 
-func (w *writer) window(now time.Time) int64 { return now.Unix() / int64(w.flush/time.Second) }
-
-// Run writes in this node's turns until ctx ends, and then once more if it is its turn.
-func (w *writer) Run(ctx context.Context) {
-	w.look(ctx, w.connect) // heartbeats need the store's id
-	last := w.window(w.now())
-	// "A node writes nothing in its first 5 s", or nodes that start together would all write
-	if !global.Wait(ctx, firstTurn) {
-		return
-	}
-	for ; ctx.Err() == nil; global.Wait(ctx, w.wait()) {
-		if window := w.window(w.now()); window != last {
-			last = window
-			w.look(ctx, w.write)
-		}
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTurn)
-	defer cancel()
-	w.look(ctx, w.write)
+// turn is the work of a writer in one flush window.
+type turn struct {
+	*writer
+	mode     turnMode
+	verifier *rowVerifier
+	marker   *marker
 }
 
-// wait returns the time until the next window, at most a minute: the clock may be set.
-func (w *writer) wait() time.Duration {
-	now := w.now()
-	next := time.Unix((w.window(now)+1)*int64(w.flush/time.Second), 0)
-	return min(next.Sub(now), time.Minute)
-}
+// turnMode says what a turn does with the prices that the store lacks.
+type turnMode int
 
-// look does something with the price store, and notes how it went and what waits.
-func (w *writer) look(ctx context.Context, do func(context.Context) error) {
-	err := do(ctx)
-	if ctx.Err() != nil {
-		return // the node stops
-	}
-	backlog, backlogErr := w.journal.Backlog(ctx)
-	before := w.State()
-	if err = errors.Join(err, backlogErr); err != nil && before.Err == nil {
-		w.log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
-	} else if err == nil && before.Err != nil {
-		w.log.Info("the price store takes prices again", "waiting", backlog.Waiting)
-	}
-	w.set(func(s *WriterState) {
-		s.Backlog, s.Err = backlog, err
-		if err != nil {
-			s.Store = "" // it may be another one that comes back
-		}
-	})
-}
+const (
+	insertMissing turnMode = iota
+	leaveMissing
+)
 
-// connect checks the store and asks for its id, unless all was well the last time.
-func (w *writer) connect(ctx context.Context) error {
-	if w.State().Store != "" {
-		return nil
-	}
-	id, err := w.prices.Check(ctx)
-	w.set(func(s *WriterState) { s.Store = id })
-	return err
-}
-
-// write takes a turn if it is this node's. A node that is no member, which never has one beside members, "looks its prices
-// up when they are due for as many windows as there are members": otherwise its journal would grow for ever.
-func (w *writer) write(ctx context.Context) error {
-	now := w.now()
-	if err := w.connect(ctx); err != nil {
-		return err
-	}
-	if w.members.Writes(now, w.State().Store, w.flush) {
-		return w.take(ctx, now, false)
-	}
-	late, since := w.settle+time.Duration(len(w.policy.Roster))*w.flush, w.State().Backlog.Since
-	if w.member || since.IsZero() || now.Sub(since) < late {
-		return nil
-	}
-	return w.take(ctx, now, true)
-}
-
-// take takes a turn. reads: it writes nothing.
-func (w *writer) take(ctx context.Context, now time.Time, reads bool) error {
-	newest, err := w.journal.Newest(ctx)
+// runTurn stores the prices that are due. Run calls it in this node's windows of GP_FLUSHINTERVAL.
+func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
+	marker, err := w.loadMarker(ctx)
 	if err != nil {
 		return err
 	}
-	t := &turn{writer: w, newest: newest, reads: reads, verifier: consensus.NewVerifier(w.policy.Member, w.policy.Quorum)}
-	also := append([]string{newest.ID.String()}, w.again...)
-	// A turn ends with its window. What is left waits for the next one.
-	for below := consensus.Round(0); below == 0 || w.window(w.now()) == w.window(now); also = nil {
-		due, err := w.journal.Due(ctx, now.Add(-w.settle), below, writeBatch)
-		if err == nil && (len(due) > 0 || (below == 0 && (w.gone > 0 || len(w.again) > 0))) {
-			err = t.batch(ctx, due, also)
-		}
-		if err != nil {
+	t := turn{writer: w, mode: mode, verifier: newRowVerifier(&w.policy), marker: marker}
+	if err := t.storeDuePrices(ctx); err != nil {
+		w.recheck = addIDs(w.recheck, t.verifier.falseIDs...)
+		return err
+	}
+	w.recheck = slices.Concat(t.verifier.falseIDs, t.verifier.occupiedIDs)
+	w.recordFalseRows(t.verifier.falseIDs)
+	return w.checkSetBack(ctx, marker)
+}
+
+// storeDuePrices works through the due prices in batches, the newest rounds first, until the window ends.
+func (t *turn) storeDuePrices(ctx context.Context) error {
+	window := t.runningWindow()
+	settled := t.now().Add(-t.cfg.SettlePeriod) // "A price is due GP_SETTLEPERIOD after its last attestation."
+	due, err := t.journal.Due(ctx, settled, 0, writeBatch)
+	if err != nil {
+		return err
+	}
+	if len(due) == 0 && len(t.recheck) == 0 && t.markerMissed == 0 {
+		return nil // there is no reason to ask the store
+	}
+	extraIDs := append([]string{t.marker.id}, t.recheck...) // they ride along with the first batch
+	for {
+		if err := t.storeBatch(ctx, due, extraIDs); err != nil {
 			return err
 		}
-		if len(due) == 0 {
-			break
+		if len(due) == 0 || t.runningWindow() != window {
+			return nil
 		}
-		below = due[len(due)-1].Round
+		extraIDs = nil
+		oldest := due[len(due)-1].Round
+		due, err = t.journal.Due(ctx, settled, oldest, writeBatch)
+		if err != nil || len(due) == 0 {
+			return err
+		}
 	}
-	return t.end(ctx)
 }
 
-// turn is what a writer does in one window.
-type turn struct {
-	*writer
-	reads    bool                // it writes nothing
-	verifier *consensus.Verifier // by the members and quorum of now
-	newest   store.Newest        // the row with the highest created_time that the node saw before
-	later    store.Newest        // and in this turn
-	missing  bool                // newest is gone
-	wrong    []string            // ids of false rows
-	taken    []string            // ids of own rows that are there and were not read
+// storeBatch costs "one SELECT and one INSERT".
+func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
+	b := newBatch(t.policy.Network, due)
+	entries, err := t.prices.Read(ctx, b.rows, extraIDs)
+	if err != nil {
+		return err
+	}
+	t.marker.searchIn(entries)
+	found := t.matchRows(b, entries)
+	var written, refused []store.Outcome
+	var insertErr error
+	if t.mode == insertMissing {
+		written, refused, insertErr = t.insertRows(ctx, b.missingRows())
+	}
+	// An insert that failed may have written some rows.
+	outcomes := slices.Concat(found, written, refused)
+	if len(outcomes) == 0 {
+		return insertErr
+	}
+	markErr := t.journal.Mark(ctx, t.now(), outcomes)
+	t.announcer.announceStored(found, written)
+	return errors.Join(insertErr, markErr)
 }
 
-// duePrice is a price that waits to be written.
-type duePrice struct {
-	*store.Kept
-	row    *consensus.Row // of the node's own certificate
-	stored bool
+// matchRows "takes a price as stored if a row for its pair and round holds, of whatever certificate". Of
+// several such rows the first counts, as it does for readers.
+func (t *turn) matchRows(b batch, entries []store.Found) (found []store.Outcome) {
+	for _, entry := range entries {
+		if entry.Row == nil { // it does not even have the form of a row
+			t.verifier.reportFalse(entry.ID)
+			continue
+		}
+		due := b.prices[slotOf(entry.Row)] // nil for a row of extraIDs
+		verdict := t.verifier.verifyRow(entry.Row, due)
+		if verdict == rowIsFalse {
+			t.verifier.reportFalse(entry.ID)
+		}
+		if verdict != rowHolds || due == nil || due.stored {
+			continue
+		}
+		due.stored = true
+		outcome := store.Outcome{Round: entry.Row.Round(), Pair: entry.Row.Pair}
+		if entry.Row.ID != due.row.ID {
+			outcome.Row = entry.Row // the node shows this price instead of its own
+		}
+		found = append(found, outcome)
+		t.marker.noteRow(entry.Row.ID, entry.Row.CreatedTime.Time)
+	}
+	return found
 }
 
-type place struct {
+// insertRows adds rows to the store, and returns which it took and which it refused.
+func (t *turn) insertRows(
+	ctx context.Context, rows []consensus.Row,
+) (written, refused []store.Outcome, err error) {
+	result, err := t.prices.Insert(ctx, rows)
+	added := make(map[signing.Digest]bool, len(result.New))
+	for _, id := range result.New {
+		added[id] = true
+		t.marker.noteRow(id, result.Created)
+	}
+	for i := range rows {
+		row := &rows[i]
+		outcome := store.Outcome{Round: row.Round(), Pair: row.Pair}
+		switch {
+		case added[row.ID]:
+			written = append(written, outcome)
+		case result.Refused[row.ID] != "":
+			outcome.Refused = result.Refused[row.ID]
+			refused = append(refused, outcome)
+		case err == nil: // another node was faster, or a false row has this id
+			t.verifier.reportOccupied(row.ID.String())
+		}
+	}
+	if len(written) > 0 {
+		t.log.Info("prices written to the price store", "prices", len(written))
+	}
+	return written, refused, err
+}
+
+// batch is the due prices of some rounds.
+type batch struct {
+	rows   []consensus.Row // as this node would write them, the newest rounds first
+	prices map[slot]*duePrice
+}
+
+// slot is a pair in a round. The store should have one row for it.
+type slot struct {
 	round consensus.Round
 	pair  price.Pair
 }
 
-// batch reads what the store has for some prices, and for some ids, and adds what is missing.
-func (t *turn) batch(ctx context.Context, due []store.Kept, also []string) error {
+// duePrice is a price that waits for the store.
+type duePrice struct {
+	certificate *store.Kept
+	row         *consensus.Row // of that certificate
+	stored      bool           // the store has a row that holds
+}
+
+func newBatch(network string, due []store.Kept) batch {
 	count := 0
 	for i := range due {
 		count += len(due[i].Waiting)
 	}
-	own := make([]consensus.Row, 0, count) // the newest rounds first
-	prices, signed := make(map[place]*duePrice, count), map[signing.Digest][]consensus.Attestation{}
+	rows := make([]consensus.Row, 0, count)
+	prices := make(map[slot]*duePrice, count)
 	for i := range due {
-		signed[due[i].Root] = due[i].Attestations // this node verified them
 		for _, pair := range due[i].Waiting {
-			own = append(own, due[i].Row(t.policy.Network, pair))
-			prices[place{due[i].Round, pair}] = &duePrice{Kept: &due[i], row: &own[len(own)-1]}
+			rows = append(rows, due[i].Row(network, pair))
+			row := &rows[len(rows)-1]
+			prices[slotOf(row)] = &duePrice{certificate: &due[i], row: row}
 		}
 	}
-	found, err := t.prices.Read(ctx, own, also)
-	if err != nil {
-		return err
-	}
-	if len(also) > 0 && t.newest.ID != (signing.Digest{}) {
-		newest := t.newest.ID.String()
-		t.missing = !slices.ContainsFunc(found, func(f store.Found) bool { return f.ID == newest })
-	}
-	var seen []store.Outcome
-	for _, f := range found {
-		if p := t.judge(f, prices, signed); p != nil && !p.stored {
-			p.stored = true
-			o := store.Outcome{Round: f.Row.Round(), Pair: f.Row.Pair}
-			if f.Row.ID != p.row.ID {
-				o.Row = f.Row
-			}
-			seen = append(seen, o)
-			t.saw(f.Row.ID, f.Row.CreatedTime.Time)
-		}
-	}
-	missing := slices.DeleteFunc(own, func(r consensus.Row) bool {
-		return t.reads || prices[place{r.Round(), r.Pair}].stored
-	})
-	wrote, refused, insertErr := t.insert(ctx, missing)
-	if all := slices.Concat(seen, wrote, refused); len(all) > 0 {
-		err = t.journal.Mark(ctx, t.now(), all)
-		t.stored(seen, false)
-		t.stored(wrote, true)
-	}
-	return errors.Join(insertErr, err)
+	return batch{rows: rows, prices: prices}
 }
 
-// insert adds rows that the store lacks. Where one is there nevertheless, another node was faster, or the row is false
-// and was not found by its content: the next turn looks at it.
-func (t *turn) insert(
-	ctx context.Context, rows []consensus.Row,
-) (wrote, refused []store.Outcome, err error) {
-	done, err := t.prices.Insert(ctx, rows)
-	added := map[signing.Digest]bool{}
-	for _, id := range done.New {
-		added[id] = true
-		t.saw(id, done.Created)
-	}
-	for i := range rows {
-		id, round, pair := rows[i].ID, rows[i].Round(), rows[i].Pair
-		if added[id] {
-			wrote = append(wrote, store.Outcome{Round: round, Pair: pair})
-		} else if reason := done.Refused[id]; reason != "" {
-			refused = append(refused, store.Outcome{Round: round, Pair: pair, Refused: reason})
-		} else if err == nil && len(t.taken) < maxFalse {
-			t.taken = append(t.taken, id.String())
-		}
-	}
-	if len(wrote) > 0 {
-		t.log.Info("prices written to the price store", "prices", len(wrote))
-	}
-	return wrote, refused, err
+func (b batch) missingRows() []consensus.Row {
+	isStored := func(row consensus.Row) bool { return b.prices[slotOf(&row)].stored }
+	return slices.DeleteFunc(slices.Clone(b.rows), isStored)
 }
 
-// judge returns the due price that a row stands for, if the row holds. It remembers false rows.
-func (t *turn) judge(
-	f store.Found, prices map[place]*duePrice, signed map[signing.Digest][]consensus.Attestation,
-) *duePrice {
-	if f.Row == nil {
-		t.alarm(f.ID)
-		return nil
-	}
-	p := prices[place{f.Row.Round(), f.Row.Pair}]
-	own := p != nil && f.Row.ID == p.row.ID
-	same := own && sameContent(f.Row, p.row)
-	// The rows of a certificate share their signatures: they are verified once.
-	if same && slices.Equal(f.Row.SignData, signed[p.Root]) {
-		return p
-	}
-	// "by the members and quorum of now, or by those kept with its own certificate"
-	err := t.verifier.Verify(f.Row)
-	if errors.Is(err, global.ErrQuorum) && p != nil {
-		then := consensus.Policy{Roster: p.Term.Roster}
-		err = consensus.NewVerifier(then.Member, p.Term.Quorum).Verify(f.Row)
-	}
-	switch {
-	case err == nil:
-		if same {
-			signed[p.Root] = f.Row.SignData
-		}
-		return p
-	// "good signatures, but of no quorum that the node knows": "no alarm", unless the row takes the place of a whole one
-	case own || !errors.Is(err, global.ErrQuorum):
-		t.alarm(f.ID)
-	}
-	return nil
-}
-
-// sameContent reports whether a row says what the node's own says, and is proven by the same root.
-func sameContent(a, b *consensus.Row) bool {
-	return a.Network == b.Network && a.Pair == b.Pair && a.Price == b.Price && a.FirstSigner == b.FirstSigner &&
-		a.RoundTime.Equal(b.RoundTime.Time) && a.ObservedTime.Equal(b.ObservedTime.Time) && slices.Equal(a.Proof, b.Proof)
-}
-
-func (t *turn) alarm(id string) {
-	if !slices.Contains(t.wrong, id) && len(t.wrong) < maxFalse {
-		t.wrong = append(t.wrong, id)
-	}
-	if !slices.Contains(t.again, id) && len(t.again) < maxFalse { // the turn may fail before its end
-		t.again = append(t.again, id)
-	}
-}
-
-func (t *turn) saw(id signing.Digest, created time.Time) {
-	if created.After(t.later.Created) {
-		t.later = store.Newest{ID: id, Created: created}
-	}
-}
-
-// end remembers what the turn saw.
-func (t *turn) end(ctx context.Context) error {
-	t.set(func(s *WriterState) { s.False = t.wrong })
-	t.again = slices.Concat(t.wrong, t.taken)
-	if !t.missing {
-		t.gone = 0
-		if t.later.Created.After(t.newest.Created) {
-			return t.journal.SetNewest(ctx, t.later)
-		}
-		return nil
-	}
-	// "the row with the highest created_time that the node saw is gone in two of its turns in a row"
-	if t.gone++; t.gone < 2 {
-		return nil
-	}
-	t.gone = 0
-	t.set(func(s *WriterState) { s.Store = "" }) // it may be another one
-	t.log.Warn("the price store was set back: all prices of the journal are checked, and written where they are missing",
-		"missing", t.newest.ID, "created", t.newest.Created)
-	return t.journal.DueAgain(ctx)
-}
+func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }

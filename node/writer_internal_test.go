@@ -15,7 +15,9 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -134,14 +136,33 @@ func (w *testWriter) start(t *testing.T, prices store.Prices) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w.writer = &writer{
-		policy: w.network.Policy, settle: writeSettle, flush: writeFlush, journal: journal, prices: prices, members: w,
-		now: func() time.Time { return w.now }, log: slog.New(slog.DiscardHandler),
-		stored: func(list []store.Outcome, wrote bool) {
-			for _, o := range list {
-				w.told = append(w.told, toldPrice{o, wrote})
-			}
-		},
+	self := testIdentity(t, w.network)
+	self.now = func() time.Time { return w.now }
+	w.writer = newWriter(self, stores{journal: journal, prices: prices}, w, w)
+}
+
+// testIdentity returns a node of a network that is no member.
+func testIdentity(t *testing.T, network *storetest.Network) identity {
+	t.Helper()
+	key, err := signing.GenerateKey()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return identity{
+		cfg:    config.Config{SettlePeriod: writeSettle, FlushInterval: writeFlush},
+		policy: network.Policy,
+		key:    key,
+		now:    time.Now,
+		log:    slog.New(slog.DiscardHandler),
+	}
+}
+
+func (w *testWriter) announceStored(found, written []store.Outcome) {
+	for _, outcome := range found {
+		w.told = append(w.told, toldPrice{outcome, false})
+	}
+	for _, outcome := range written {
+		w.told = append(w.told, toldPrice{outcome, true})
 	}
 }
 
@@ -156,7 +177,7 @@ func (w *testWriter) keep(t *testing.T, list ...*consensus.Certificate) {
 func (w *testWriter) turn(t *testing.T) WriterState {
 	t.Helper()
 	w.now = w.now.Add(writeFlush)
-	w.look(t.Context(), w.write)
+	w.flush(t.Context())
 	return w.State()
 }
 
@@ -369,7 +390,7 @@ func TestWriterOfNonMember(t *testing.T) {
 	if state := w.turn(t); state.Backlog.Waiting > 0 || len(w.told) != 1 || w.told[0].wrote {
 		t.Errorf("%+v, told of %+v", state, w.told)
 	}
-	w.writer.member = true // has its turn later
+	w.policy.Roster = []signing.Address{w.Address()} // a member has its turn later
 	w.keep(t, network.Certify(t, writeRound+1, 1))
 	for range 20 {
 		w.turn(t)
@@ -467,10 +488,15 @@ func TestWriterLosesNothing(t *testing.T) {
 	t.Parallel()
 	for _, atOnce := range []bool{false, true} {
 		network, prices := writeNetwork(t), newSharedStore(t)
+		var drawing sync.Mutex // writers draw their faults at the same time
+		faults := rand.New(rand.NewPCG(1, 1))
+		random := rand.New(rand.NewPCG(2, 2))
 		var failing atomic.Bool
 		failing.Store(true)
 		prices.fail = func() error {
-			if failing.Load() && rand.N(5) == 0 {
+			drawing.Lock()
+			defer drawing.Unlock()
+			if failing.Load() && faults.IntN(5) == 0 {
 				return errors.New("cut")
 			}
 			return nil
@@ -484,7 +510,7 @@ func TestWriterLosesNothing(t *testing.T) {
 			for i, w := range nodes {
 				w.writes.Store(writes(i))
 				w.now = w.now.Add(writeFlush)
-				wg.Go(func() { w.look(t.Context(), w.write) })
+				wg.Go(func() { w.flush(t.Context()) })
 			}
 			wg.Wait()
 		}
@@ -492,19 +518,19 @@ func TestWriterLosesNothing(t *testing.T) {
 		pairs := []price.Pair{"A-B", "C-D", "E-F"}
 		for i := range rounds {
 			one := network.Certify(t, writeRound+consensus.Round(i), 1, pairs...)
-			two := network.Certify(t, writeRound+consensus.Round(i), 2, pairs[rand.N(3):]...)
+			two := network.Certify(t, writeRound+consensus.Round(i), 2, pairs[random.IntN(3):]...)
 			for _, w := range nodes {
-				for _, c := range [][]*consensus.Certificate{{one}, {two, one}, {one, two}}[rand.N(3)] {
+				for _, c := range [][]*consensus.Certificate{{one}, {two, one}, {one, two}}[random.IntN(3)] {
 					w.keep(t, c)
 				}
 			}
-			if rand.N(4) == 0 {
-				w := nodes[rand.N(len(nodes))]
+			if random.IntN(4) == 0 {
+				w := nodes[random.IntN(len(nodes))]
 				_ = w.journal.Close()
 				w.start(t, prices)
 			}
-			turn := rand.N(len(nodes) + 1)
-			window(func(i int) bool { return i == turn || (atOnce && rand.N(2) == 0) })
+			turn := random.IntN(len(nodes) + 1)
+			window(func(i int) bool { return i == turn || (atOnce && random.IntN(2) == 0) })
 		}
 		failing.Store(false)
 		for range 2 {
@@ -512,12 +538,12 @@ func TestWriterLosesNothing(t *testing.T) {
 				window(func(i int) bool { return i == turn })
 			}
 		}
-		verifier, count := consensus.NewVerifier(network.Member, network.Quorum), map[place]int{}
+		verifier, count := consensus.NewVerifier(network.Member, network.Quorum), map[slot]int{}
 		for _, row := range prices.rows(t) {
 			if err := verifier.Verify(&row); err != nil {
 				t.Error(err)
 			}
-			count[place{row.Round(), row.Pair}]++
+			count[slotOf(&row)]++
 		}
 		for p, n := range count {
 			if n > 2 || (n > 1 && !atOnce) {

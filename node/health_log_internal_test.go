@@ -28,16 +28,13 @@ func TestProblemsInLog(t *testing.T) {
 		})
 	}
 	var log bytes.Buffer
-	l := &problemLog{
-		log:     slog.New(slog.NewTextHandler(&log, nil)),
-		network: func() members.Network { return network },
-	}
-	l.report()
-	l.report()
+	l := &problemLog{log: slog.New(slog.NewTextHandler(&log, nil))}
+	l.logChanges(network.Problems)
+	l.logChanges(network.Problems)
 	began := log.String()
 	log.Reset()
 	network.Problems = nil
-	l.report()
+	l.logChanges(network.Problems)
 	if strings.Count(began, "\n") != maxLogged || strings.Count(log.String(), "\n") != maxLogged {
 		t.Errorf("began:\n%sover:\n%s", began, log.String())
 	}
@@ -55,9 +52,7 @@ func TestReadinessInLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		var full atomic.Bool
-		c := common{log: slog.New(slog.NewTextHandler(&log, nil)), now: time.Now}
-		c.machine.Store(new(health.Machine))
-		c.Board = health.NewBoard(func() health.Snapshot {
+		board := health.NewBoard(func() health.Snapshot {
 			s := health.Snapshot{Now: time.Now(), Policy: consensus.Policy{Interval: time.Minute, Quorum: 1}}
 			s.Network.Members = []members.Member{{Alive: true}}
 			if full.Load() {
@@ -67,7 +62,7 @@ func TestReadinessInLog(t *testing.T) {
 		}, time.Now, false)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go c.look(ctx, func(context.Context) {})
+		go logReadiness(ctx, board, slog.New(slog.NewTextHandler(&log, nil)))
 		for _, step := range []struct {
 			full   bool
 			lasts  time.Duration

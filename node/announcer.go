@@ -1,0 +1,187 @@
+package node
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/history"
+)
+
+// EventKind is a kind of Event.
+type EventKind string
+
+// The kinds of events.
+const (
+	Observed  EventKind = "observed"  // the node has fetched its own prices: Attempt, Quotes
+	Certified EventKind = "certified" // a certificate is on disk: Certificate
+	Stored    EventKind = "stored"    // rows are known to be in the price store: Rows, By
+)
+
+// Event is something that has happened on a node, for devnets and tests.
+type Event struct {
+	Kind        EventKind
+	Attempt     consensus.Attempt
+	Quotes      []price.Quote
+	Certificate *consensus.Certificate
+	Rows        []consensus.Row
+	By          signing.Address // of Stored: the member that says so; zero: the node has seen the rows itself
+}
+
+// announcer passes the results of the parts on to the node's memory, to the log and to Parts.Observe. It
+// decides nothing, and is safe for concurrent use.
+type announcer struct {
+	identity
+	memory
+	emit       func(Event)
+	certifying sync.Mutex                // certificates are announced one call at a time
+	lastStored atomic.Pointer[time.Time] // when the writer last saw a price in the store; nil: never
+}
+
+func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
+	if emit == nil {
+		emit = func(Event) {}
+	}
+	return &announcer{identity: self, memory: m, emit: emit}
+}
+
+// announceFetch tells how a fetch of the node's own prices went.
+func (a *announcer) announceFetch(f fetchResult) {
+	a.history.Fetched(f.attempt, f.answers)
+	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.answers, f.err)
+	a.lastFetch.recordFetch(result, len(f.answers))
+	if len(f.quotes) == 0 {
+		return
+	}
+	a.metrics.fetchSeconds.Observe(f.took.Seconds())
+	for i := range f.quotes {
+		a.metrics.recordStep(stepFetched, f.attempt.Round, f.quotes[i].Pair)
+	}
+	a.emit(Event{Kind: Observed, Attempt: f.attempt, Quotes: f.quotes})
+}
+
+// announceEnded tells of attempts that are over.
+func (a *announcer) announceEnded(attempts []consensus.AttemptState) {
+	if len(attempts) == 0 {
+		return
+	}
+	a.history.Ended(attempts)
+	for _, attempt := range attempts {
+		for _, observation := range attempt.Observations {
+			a.metrics.countObservation(observation.Observer)
+		}
+		for _, quiet := range attempt.Quiet {
+			if quiet.Quorum {
+				a.recordQuietRound(attempt.Round, quiet.Pair)
+			}
+		}
+	}
+}
+
+// recordQuietRound counts a round that needed no certificate like one that has it, so no alert fires.
+func (a *announcer) recordQuietRound(round consensus.Round, pair price.Pair) {
+	latest, known := a.history.Latest(pair, a.now())
+	if !known {
+		return
+	}
+	a.metrics.recordStep(stepVerified, round, pair)
+	if latest.Stored {
+		a.metrics.recordStep(stepStored, round, pair)
+	}
+}
+
+// announceCertificates tells of certificates that are on disk. Only those that the node saw being signed get
+// a line in the log: it may fetch thousands at once.
+func (a *announcer) announceCertificates(kept, witnessed []*consensus.Certificate) {
+	if len(kept) == 0 {
+		return
+	}
+	a.certifying.Lock()
+	defer a.certifying.Unlock()
+	a.history.Certified(kept)
+	for _, c := range kept {
+		a.engine.Certified(c)
+		a.metrics.countCertificate(c)
+		sameRoot := func(other *consensus.Certificate) bool { return other.Root == c.Root }
+		if slices.ContainsFunc(witnessed, sameRoot) {
+			a.announceQuorum(c)
+		}
+		if a.feed.Used() { // rows are costly, and most nodes have no subscriber
+			for _, pair := range c.Pairs {
+				a.feed.Certified(c.Row(a.policy.Network, pair))
+			}
+		}
+		a.emit(Event{Kind: Certified, Certificate: c})
+	}
+}
+
+// announceQuorum logs a certificate, and measures how long its quorum took.
+func (a *announcer) announceQuorum(c *consensus.Certificate) {
+	start, _, _ := a.policy.Times(c.Attempt)
+	took := max(0, c.Completed.Sub(start))
+	a.metrics.quorumSeconds.Observe(took.Seconds())
+	round := c.Round.Start().Format(time.TimeOnly)
+	if len(c.Pairs) == 1 {
+		a.log.Info("price signed by a quorum", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
+			"round", round, "signers", len(c.Attestations), "ms", took.Milliseconds())
+		return
+	}
+	a.log.Info("prices signed by a quorum", "prices", len(c.Pairs),
+		"round", round, "signers", len(c.Attestations), "ms", took.Milliseconds())
+}
+
+// announceStored tells of the prices that the writer found in the price store, and of those that it wrote.
+func (a *announcer) announceStored(found, written []store.Outcome) {
+	var nobody signing.Address // the node has seen the rows itself
+	foundRows := a.recordStored(found)
+	a.announceRows(foundRows, nobody)
+	writtenRows := a.recordStored(written)
+	a.announceRows(writtenRows, nobody)
+	for i := range writtenRows {
+		waited := a.now().Sub(writtenRows[i].LastSignedTime.Time)
+		a.metrics.storeSeconds.Observe(max(0, waited).Seconds())
+	}
+}
+
+// recordStored marks prices as stored in the history, and returns the rows for which that is news.
+func (a *announcer) recordStored(outcomes []store.Outcome) []consensus.Row {
+	if len(outcomes) == 0 {
+		return nil
+	}
+	a.lastStored.Store(new(a.now()))
+	prices := make([]history.StoredPrice, len(outcomes))
+	for i, outcome := range outcomes {
+		prices[i] = history.StoredPrice{Round: outcome.Round, Pair: outcome.Pair, Row: outcome.Row}
+	}
+	return a.history.Stored(prices)
+}
+
+// announceStoredByOthers tells of the prices that are in this node's store if a member's heartbeat is true.
+func (a *announcer) announceStoredByOthers(storeID string) {
+	if storeID == "" { // this node has not reached its store
+		return
+	}
+	until, by := a.members.StoredUntil(storeID, 1)
+	rows := a.history.StoredUntil(until, by)
+	if len(rows) > 0 {
+		a.log.Info("prices stored", "prices", len(rows), "by", by.Short())
+	}
+	a.announceRows(rows, by)
+}
+
+func (a *announcer) announceRows(rows []consensus.Row, by signing.Address) {
+	if len(rows) == 0 {
+		return
+	}
+	a.metrics.countStored(rows)
+	for i := range rows {
+		a.feed.Stored(rows[i], by)
+	}
+	a.emit(Event{Kind: Stored, Rows: rows, By: by})
+}

@@ -1,0 +1,95 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// heartbeater tells the other members how this node is, and logs what is wrong with the network.
+type heartbeater struct {
+	identity
+	started  time.Time
+	version  string
+	settings map[string]string
+	members  *members.Members
+	history  *history.History
+	link     *link
+	writer   *writer
+}
+
+// secondHeartbeat is when a node sends its second heartbeat. The first one may have found no peers.
+const secondHeartbeat = 2 * time.Second
+
+func newHeartbeater(self identity, m memory, l *link, w *writer, version string) *heartbeater {
+	return &heartbeater{
+		identity: self,
+		started:  self.now(),
+		version:  version,
+		settings: sharedSettings(self.cfg),
+		members:  m.members,
+		history:  m.history,
+		link:     l,
+		writer:   w,
+	}
+}
+
+// sharedSettings returns the settings on which the nodes of a network must agree, by name.
+func sharedSettings(cfg config.Config) map[string]string {
+	list := func(items any) string { return strings.Trim(fmt.Sprint(items), "[]") }
+	return map[string]string{
+		"GP_SIGNERS":            list(cfg.Signers),
+		"GP_PAIRS":              list(cfg.Pairs),
+		"GP_MINIMUMSIGNERCOUNT": strconv.Itoa(cfg.MinimumSignerCount),
+		"GP_MAXDEVIATION":       strconv.FormatUint(cfg.MaxDeviation, 10) + " ppm",
+		"GP_DEVIATIONTHRESHOLD": strconv.FormatUint(cfg.DeviationThreshold, 10) + " ppm",
+		"GP_HEARTBEAT":          cfg.Heartbeat.String(),
+		"GP_FETCHPRICEINTERVAL": cfg.FetchPriceInterval.String(),
+		"GP_CLOCKSKEW":          cfg.ClockSkew.String(),
+		"GP_SETTLEPERIOD":       cfg.SettlePeriod.String(),
+		"GP_FLUSHINTERVAL":      cfg.FlushInterval.String(),
+	}
+}
+
+// Run sends heartbeats until ctx ends.
+func (h *heartbeater) Run(ctx context.Context) {
+	problems := problemLog{log: h.log}
+	h.send(ctx)
+	pause := secondHeartbeat
+	for global.Wait(ctx, pause) {
+		h.send(ctx)
+		problems.logChanges(h.link.survey().Problems)
+		pause = h.members.Interval()
+	}
+}
+
+func (h *heartbeater) send(ctx context.Context) {
+	writing := h.writer.State()
+	rounds, received := h.history.Received()
+	signed, err := h.members.Heartbeat(h.now(), h.key, &members.Own{
+		Started:      h.started,
+		Version:      h.version,
+		Settings:     h.settings,
+		Connected:    h.link.connected(),
+		Rounds:       rounds,
+		Received:     received,
+		Store:        writing.Store,
+		StoredUntil:  writing.Backlog.Stored,
+		Waiting:      writing.Backlog.Waiting,
+		WaitingSince: writing.Backlog.Since,
+	})
+	if err != nil {
+		h.log.Error("make heartbeat", "err", err)
+		return
+	}
+	if h.isMember() { // peers ignore the heartbeats of other nodes
+		h.link.publish(ctx, heartbeatMessage, signed)
+	}
+}

@@ -1,0 +1,126 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/gossip"
+)
+
+// identity is what never changes while a node runs: its settings, key, clock and log.
+type identity struct {
+	cfg    config.Config
+	policy consensus.Policy
+	key    signing.Key
+	now    func() time.Time // the wall clock
+	log    *slog.Logger
+}
+
+// longestWait bounds a timer for a time of the wall clock. The wait is then computed again, so a clock that
+// was set is noticed.
+const longestWait = time.Minute
+
+func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
+	key, err := loadKey(cfg, parts.Log)
+	if err != nil {
+		return identity{}, err
+	}
+	policy := Policy(cfg)
+	cfg.Signers = policy.Roster // sorted: nodes may name the members in different orders
+	return identity{
+		cfg:    cfg,
+		policy: policy,
+		key:    key,
+		now:    parts.Now,
+		log:    parts.Log.With("node", key.Address().Short()),
+	}, nil
+}
+
+// loadKey returns the node's key: from the settings, from the key file, or a new one if neither exists.
+func loadKey(cfg config.Config, log *slog.Logger) (signing.Key, error) {
+	if !cfg.PrivateKey.IsZero() {
+		return cfg.PrivateKey, nil
+	}
+	if cfg.KeyFile != "" {
+		return signing.LoadKey(cfg.KeyFile)
+	}
+	if keyIsLost(cfg) { // a new key would make it another node
+		return signing.Key{}, errors.New("load key: this folder was used with a key that is not named any more: " +
+			"set GP_PRIVATEKEY or GP_KEYFILE as before, or take a new GP_DATADIR")
+	}
+	key, created, err := signing.LoadOrCreateKey(cfg.KeyPath())
+	if created {
+		log.Info("key made", "file", cfg.KeyPath(), "address", key.Address())
+	}
+	return key, err
+}
+
+// keyIsLost reports whether GP_DATADIR has the files of an earlier run, but no key.
+func keyIsLost(cfg config.Config) bool {
+	files, _ := fs.Glob(os.DirFS(cfg.DataDir), "*.db") // fails only for a bad pattern
+	_, err := os.Stat(cfg.KeyPath())
+	return len(files) > 0 && errors.Is(err, fs.ErrNotExist)
+}
+
+// Policy returns the settings that decide about prices.
+func Policy(cfg config.Config) consensus.Policy {
+	return consensus.Policy{
+		Network:            cfg.Network,
+		Pairs:              cfg.Pairs,
+		Interval:           cfg.FetchPriceInterval,
+		Quorum:             cfg.MinimumSignerCount,
+		Roster:             slices.SortedFunc(slices.Values(cfg.Signers), signing.Address.Compare),
+		MaxDeviation:       cfg.MaxDeviation,
+		ClockSkew:          cfg.ClockSkew,
+		DeviationThreshold: cfg.DeviationThreshold,
+		Heartbeat:          cfg.Heartbeat,
+	}
+}
+
+// Address returns the node's signer address.
+func (i *identity) Address() signing.Address { return i.key.Address() }
+
+func (i *identity) isMember() bool { return i.policy.Member(i.Address()) }
+
+// term returns whose signatures count at present, and how many are needed.
+func (i *identity) term() store.Term {
+	return store.Term{Roster: i.policy.Roster, Quorum: i.policy.Quorum}
+}
+
+func (i *identity) runningRound() consensus.Round { return i.policy.RoundAt(i.now()) }
+
+// roundAgo returns the running round less a duration. It stops at 1970, where a clock without a battery
+// starts.
+func (i *identity) roundAgo(d time.Duration) consensus.Round {
+	running := i.runningRound()
+	return running - min(running, consensus.Round(d/time.Second))
+}
+
+// PeerID returns the libp2p peer ID of a key: the same public key that the address stands for.
+func PeerID(key signing.Key) (peer.ID, error) {
+	hostKey, err := gossip.IdentityKey(key.Secret())
+	if err != nil {
+		return "", fmt.Errorf("derive peer ID: %w", err)
+	}
+	return peer.IDFromPrivateKey(hostKey)
+}
+
+// PeerAddress returns the signer address that a peer ID stands for: both are the same public key.
+func PeerAddress(id peer.ID) (signing.Address, error) {
+	public, err := gossip.PublicKey(id)
+	if err != nil {
+		return signing.Address{}, err
+	}
+	return signing.PublicKeyAddress(public)
+}

@@ -1,0 +1,123 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// keeper puts each certificate into the journal, and only then announces it: "It is on disk, synced, before
+// log, API or sync tell of it." In the journal its prices wait for the writer.
+type keeper struct {
+	journal   *store.Journal
+	term      store.Term
+	announcer *announcer
+	log       *slog.Logger
+	wake      chan struct{} // of capacity 1: Run has work
+
+	mu      sync.Mutex               // guards what follows; never held while the journal works
+	waiting []*consensus.Certificate // not on disk yet; at most maxUnkept
+	fault   error                    // why the journal did not take them
+}
+
+const (
+	// maxUnkept bounds the certificates that wait while the journal takes none. Dropped certificates are
+	// fetched again from peers.
+	maxUnkept = 64
+	// keepRetry is the pause after the journal took nothing.
+	keepRetry = 5 * time.Second
+)
+
+func newKeeper(self identity, journal *store.Journal, a *announcer) *keeper {
+	return &keeper{
+		journal:   journal,
+		term:      self.term(),
+		announcer: a,
+		log:       self.log,
+		wake:      make(chan struct{}, 1),
+	}
+}
+
+// enqueue hands the signer's certificates to Run. It does not wait for the disk.
+func (k *keeper) enqueue(list []*consensus.Certificate) {
+	if len(list) == 0 {
+		return
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	room := maxUnkept - len(k.waiting)
+	k.waiting = append(k.waiting, list[:min(len(list), room)]...)
+	global.Notify(k.wake)
+}
+
+// Run keeps the enqueued certificates until ctx ends.
+func (k *keeper) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-k.wake:
+		}
+		k.keepWaiting(ctx)
+		if k.err() != nil {
+			global.Wait(ctx, keepRetry)
+			global.Notify(k.wake)
+		}
+	}
+}
+
+// keepWaiting writes all waiting certificates in one transaction, even if ctx has ended. Only Run calls it,
+// and the node once more after Run has returned.
+func (k *keeper) keepWaiting(ctx context.Context) {
+	k.mu.Lock()
+	batch := slices.Clone(k.waiting)
+	k.mu.Unlock()
+
+	kept, err := k.journal.Keep(context.WithoutCancel(ctx), k.term, batch)
+	k.recordFault(err)
+	if err != nil {
+		return
+	}
+	k.mu.Lock()
+	k.waiting = slices.Delete(k.waiting, 0, len(batch))
+	k.mu.Unlock()
+	k.announcer.announceCertificates(kept, batch)
+}
+
+// keepFetched writes the syncer's certificates at once, and returns how many of them brought something new.
+func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
+	kept, err := k.journal.Keep(ctx, k.term, list)
+	if err != nil {
+		return 0, err
+	}
+	k.announcer.announceCertificates(kept, nil)
+	return len(kept), nil
+}
+
+// recordFault remembers how the last write ended, and logs when a fault begins or ends.
+func (k *keeper) recordFault(err error) {
+	k.mu.Lock()
+	before := k.fault
+	k.fault = err
+	k.mu.Unlock()
+
+	if err != nil && before == nil {
+		k.log.Error("the journal takes no certificates; this node co-signs nothing until it does", "err", err)
+	}
+	if err == nil && before != nil {
+		k.log.Info("the journal takes certificates again")
+	}
+}
+
+// err returns why the journal takes no certificates, or nil.
+func (k *keeper) err() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.fault
+}

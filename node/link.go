@@ -1,0 +1,180 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// link is a node's connection to its network. It knows the peers by their signer addresses.
+type link struct {
+	policy    consensus.Policy
+	now       func() time.Time
+	log       *slog.Logger
+	host      *gossip.Host
+	network   *gossip.Network
+	members   *members.Members
+	addresses *lru.Cache[peer.ID, signing.Address] // to derive one takes tens of microseconds
+}
+
+// maxNodes is the size of the largest roster. It bounds the connections of a bootstrap node, and the
+// addresses that a link remembers.
+const maxNodes = 1024
+
+// joinNetwork starts the host, unless parts has one, and joins the network with the topics, services and
+// peers of role.
+func joinNetwork(
+	self identity, parts Parts, heard *members.Members, opened *closer, role gossip.Config,
+) (*link, error) {
+	addresses, err := lru.New[peer.ID, signing.Address](maxNodes)
+	if err != nil {
+		return nil, fmt.Errorf("make cache of addresses: %w", err)
+	}
+	host := parts.Host
+	if host == nil {
+		host, err = startHost(self, parts.Metrics)
+		if err != nil {
+			return nil, err
+		}
+		opened.add(host.Close)
+	}
+	role.Network = self.cfg.Network
+	role.Bootstrap = self.cfg.BootstrapAddr
+	role.Log = self.log
+	network, err := gossip.New(host, role)
+	if err != nil {
+		return nil, err
+	}
+	opened.add(network.Close)
+	return &link{
+		policy:    self.policy,
+		now:       self.now,
+		log:       self.log,
+		host:      host,
+		network:   network,
+		members:   heard,
+		addresses: addresses,
+	}, nil
+}
+
+// startHost starts the host of the settings. Without a registerer libp2p counts nothing.
+func startHost(self identity, registerer prometheus.Registerer) (*gossip.Host, error) {
+	key, err := gossip.IdentityKey(self.key.Secret())
+	if err != nil {
+		return nil, fmt.Errorf("make identity: %w", err)
+	}
+	maxPeers := 0 // the default
+	if self.cfg.Bootstrap {
+		maxPeers = maxNodes
+	}
+	host, err := gossip.NewHost(gossip.HostConfig{
+		Key:        key,
+		Listen:     self.cfg.ConnectionAddr,
+		External:   self.cfg.ExternalAddr,
+		NetworkKey: self.cfg.NetworkKey,
+		Allow:      admission(self.cfg),
+		MaxPeers:   maxPeers,
+		Metrics:    registerer,
+	})
+	if err != nil {
+		return nil, err
+	}
+	self.log.Info("host started", "peer_id", host.ID().String(), "announced", host.Addrs())
+	return host, nil
+}
+
+// admission returns the test of who may connect: the roster, the bootstrap nodes and the allowed peers.
+// Without a roster it returns nil, which lets in everybody.
+func admission(cfg config.Config) func(peer.ID) bool {
+	if len(cfg.Signers) == 0 {
+		return nil
+	}
+	guests := slices.Clone(cfg.AllowedPeers)
+	for _, info := range cfg.BootstrapAddr {
+		guests = append(guests, info.ID)
+	}
+	return func(id peer.ID) bool {
+		if slices.Contains(guests, id) {
+			return true
+		}
+		address, err := PeerAddress(id)
+		return err == nil && slices.Contains(cfg.Signers, address)
+	}
+}
+
+// publish gossips a message. A failure is only logged, because "nothing is ever sent again": the next attempt
+// makes up for it.
+func (l *link) publish(ctx context.Context, kind messageKind, data []byte) {
+	err := l.network.Topic(kind.topic(l.policy.Network)).Publish(ctx, data)
+	if err == nil || errors.Is(err, gossip.ErrClosed) {
+		return
+	}
+	if errors.Is(err, gossip.ErrNoPeers) {
+		l.log.Debug("no peers for "+string(kind), "bytes", len(data))
+		return
+	}
+	l.log.Warn("publish "+string(kind), "err", err)
+}
+
+// topicPeers returns the connected peers that take part in the topics. A bootstrap node has none.
+func (l *link) topicPeers() []peer.ID {
+	topic := l.network.Topic(observationMessage.topic(l.policy.Network))
+	if topic == nil {
+		return nil
+	}
+	return topic.PeerIDs()
+}
+
+// connected returns the signer addresses of topicPeers.
+func (l *link) connected() (list []signing.Address) {
+	for _, id := range l.topicPeers() {
+		list = append(list, l.addressOf(id))
+	}
+	return list
+}
+
+// addressOf returns the signer address that a peer ID stands for, or zero if it stands for none.
+func (l *link) addressOf(id peer.ID) signing.Address {
+	address, known := l.addresses.Get(id)
+	if !known {
+		address, _ = PeerAddress(id)
+		l.addresses.Add(id, address)
+	}
+	return address
+}
+
+// survey returns all that heartbeats and connections tell of the network.
+func (l *link) survey() members.Network {
+	l.members.SetForeign(l.foreignPeers())
+	return l.members.Network(l.now(), l.connected())
+}
+
+// foreignPeers returns the peers of another protocol or network that the operator should hear of.
+func (l *link) foreignPeers() (foreign []members.Foreign) {
+	for _, err := range l.network.Foreign() {
+		if l.policy.Open() && err.OtherNetwork() {
+			continue // anybody can connect to an open network, also by mistake
+		}
+		address := l.addressOf(err.Peer)
+		foreign = append(foreign, members.Foreign{
+			Address:      address,
+			Protocol:     err.Version,
+			OtherNetwork: err.OtherNetwork(),
+			Text:         err.About(address.Short()),
+		})
+	}
+	return foreign
+}

@@ -1,0 +1,59 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gossip-price/gossip-price/consensus/store"
+)
+
+// WriterState is how the writing of prices stands.
+type WriterState struct {
+	Store   string        // id of the price store; empty: it was not reached yet
+	Backlog store.Backlog // the prices that wait for it
+	Err     error         // why the last turn failed, or nil
+	False   []string      // ids of the false rows that are known, at most 100
+}
+
+// State returns how the writing stands. It waits for no disk and no database.
+func (w *writer) State() WriterState {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.state
+}
+
+// recordResult remembers how a use of the store ended and what still waits. It logs when a fault begins or
+// ends.
+func (w *writer) recordResult(ctx context.Context, err error) {
+	backlog, backlogErr := w.journal.Backlog(ctx)
+	if ctx.Err() != nil {
+		return // the node stops
+	}
+	err = errors.Join(err, backlogErr)
+	before := w.State()
+	if err != nil && before.Err == nil {
+		w.log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
+	}
+	if err == nil && before.Err != nil {
+		w.log.Info("the price store takes prices again", "waiting", backlog.Waiting)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.Backlog = backlog
+	w.state.Err = err
+	if err != nil {
+		w.state.Store = "" // the store that comes back may be another one
+	}
+}
+
+func (w *writer) recordStoreID(id string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.Store = id
+}
+
+func (w *writer) recordFalseRows(ids []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.False = ids
+}
