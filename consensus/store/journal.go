@@ -360,7 +360,7 @@ func (h *head) kept(report *consensus.Report, now time.Time) (k Kept, whole bool
 		}
 		if h.waiting == 0 || (marked && m.Reason == "") {
 			k.Stored = append(k.Stored, pair)
-		} else if !m.Retry.After(now) {
+		} else if !m.Retry.After(now) || m.Retry.Sub(now) > maxLead+retryPeriod {
 			k.Waiting = append(k.Waiting, pair)
 		}
 	}

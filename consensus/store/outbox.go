@@ -34,6 +34,16 @@ type mark struct {
 	Retry  time.Time      `json:",omitzero"` // when to try a refused price again
 }
 
+const (
+	// retryPeriod is how long a price waits after the store has refused it.
+	retryPeriod = time.Hour
+	// clockSlack is how far a date may lie in the future without counting as wrong.
+	clockSlack = time.Minute
+	// maxLead is how far a right date can lie after the time that Due is given. That time is the present less
+	// GP_SETTLEPERIOD, which is an hour at most.
+	maxLead = time.Hour + clockSlack
+)
+
 // Due returns certificates of rounds below one (0: from the newest on) that were completed at or before a time and have
 // prices Waiting. The newest rounds come first, whole, until they have limit such prices. The certificates may lack
 // their observations.
@@ -44,8 +54,10 @@ func (j *Journal) Due(
 		below = 1 << 62
 	}
 	return queryJournal(ctx, j, "read due prices of", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
-		heads, err := j.heads(ctx, tx, "WHERE waiting > 0 AND round < ? AND due <= ? ORDER BY round DESC LIMIT ?",
-			below, before.UnixMilli(), limit+1)
+		heads, err := j.heads(ctx, tx, `WHERE waiting > 0 AND round < ?1 AND (due <= ?2
+			OR round * 1000 <= ?2 AND (due > ?2 + ?3 + ?4 OR refused < waiting AND completed > ?2 + ?3))
+			ORDER BY round DESC LIMIT ?5`,
+			below, before.UnixMilli(), maxLead.Milliseconds(), retryPeriod.Milliseconds(), limit+1)
 		if err != nil {
 			return nil, err
 		}
@@ -72,7 +84,7 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 			m.Row = new(*o.Row)
 		}
 		if o.Refused != "" {
-			m.Retry = now.Add(time.Hour)
+			m.Retry = now.Add(retryPeriod)
 		}
 		rounds[o.Round][o.Pair] = m
 	}
@@ -137,12 +149,13 @@ func (j *Journal) Backlog(ctx context.Context) (Backlog, error) {
 	var since int64
 	err := j.call(ctx, "count prices of", func(ctx context.Context, tx *sql.Tx) error {
 		return tx.QueryRowContext(ctx, `
-			SELECT coalesce(sum(waiting), 0), coalesce(sum(refused), 0), coalesce(min(completed), 0),
+			SELECT coalesce(sum(waiting), 0), coalesce(sum(refused), 0),
+				coalesce(min(iif(completed > ?1 AND round * 1000 <= ?1, round * 1000, completed)), 0),
 				coalesce((SELECT json_extract(value, '$.Reason') FROM certificates, json_each(marks)
 					WHERE waiting > 0 AND refused > 0 AND json_extract(value, '$.Reason') > '' LIMIT 1), ''),
 				coalesce((SELECT max(round) FROM certificates WHERE round <
 					coalesce((SELECT min(round) FROM certificates WHERE waiting > 0), 9e18)), 0)
-			FROM certificates WHERE waiting > 0`).Scan(&b.Waiting, &b.Refused, &since, &b.Reason, &b.Stored)
+			FROM certificates WHERE waiting > 0`, time.Now().Add(clockSlack).UnixMilli()).Scan(&b.Waiting, &b.Refused, &since, &b.Reason, &b.Stored)
 	})
 	if err != nil {
 		return Backlog{}, err
