@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
@@ -19,14 +20,11 @@ import (
 )
 
 const (
-	// maxConns bounds a node's connections: one writes, the others read.
-	maxConns = 4
-	// callTimeout bounds a statement, with connecting and a network that hangs.
-	callTimeout = 20 * time.Second
-	// maxConflicts bounds how often a statement is repeated because another writer was faster.
-	maxConflicts = 10
-	// maxAnswer bounds a row in bytes. The table's check "prices_length" has a quarter of it, but an owner can drop it.
+	// maxAnswer bounds a row in bytes. The table's check "prices_length" allows a quarter of it, but an owner
+	// can drop that check.
 	maxAnswer = 64 << 10
+	// postgresCloseTimeout bounds the wait of Close for a server that does not answer.
+	postgresCloseTimeout = time.Second
 )
 
 // postgres is a Postgres database. All values are sent and read as text: that needs no prepared statements.
@@ -65,30 +63,13 @@ func (p *postgres) readStatement(own []consensus.Row, also []string) statement {
 		UNION ALL
 		(SELECT %[1]s FROM prices WHERE id = ANY($5::text[]) LIMIT %[3]d)`,
 		rowColumns, 2*len(own), len(also))
-	return statement{text, []any{networkOf(own), ids, rounds, pairs, also}}
+	return statement{text: text, arguments: []any{networkOf(own), ids, rounds, pairs, also}}
 }
 
-func (p *postgres) query(
-	ctx context.Context, take func([][]byte) error, statement string, arguments ...any,
-) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	rows, err := p.pool.Query(ctx, statement, arguments...)
-	if err != nil {
-		return p.explain(err)
-	}
-	defer rows.Close()
-	for rows.Next() {
-		if err := take(rows.RawValues()); err != nil {
-			return err
-		}
-	}
-	return p.explain(rows.Err())
-}
-
-func (p *postgres) insert(ctx context.Context, take func([][]byte) error, rows [][]string) error {
+func (p *postgres) insertStatement(rows [][]string) statement {
 	names := strings.Split(written, ", ")
-	arrays, arguments := make([]string, len(names)), make([]any, len(names))
+	arrays := make([]string, len(names))
+	arguments := make([]any, len(names))
 	for column := range names {
 		values := make([]string, len(rows))
 		for i, row := range rows {
@@ -98,47 +79,63 @@ func (p *postgres) insert(ctx context.Context, take func([][]byte) error, rows [
 		arrays[column] = "string_to_array($" + strconv.Itoa(column+1) + ", E'\\n')"
 		arguments[column] = strings.Join(values, "\n")
 	}
-	statement := `INSERT INTO prices (` + written + `) SELECT id, network, pair, price::numeric, first_signer,
+	text := `INSERT INTO prices (` + written + `) SELECT id, network, pair, price::numeric, first_signer,
 			sign_data::jsonb, proof::jsonb, lowest::numeric, highest::numeric, observers::int, round_time::timestamptz,
 			observed_time::timestamptz, lastsigned_time::timestamptz
 		FROM unnest(` + strings.Join(arrays, ", ") + `) AS r (` + written + `)
 		ON CONFLICT DO NOTHING RETURNING id, created_time`
-	err := p.query(ctx, take, statement, arguments...)
-	// With "serializable" as default isolation, rows that another writer adds at the same time are an error.
-	for try := 0; code(err) == "40001" && try < maxConflicts; try++ {
-		err = p.query(ctx, take, statement, arguments...)
+	return statement{text: text, arguments: arguments, writes: true}
+}
+
+// query relies on pgx to cancel the statement on the server when ctx ends. Otherwise the locks of an
+// abandoned INSERT would block the next try.
+func (p *postgres) query(ctx context.Context, st statement, visit visitor) error {
+	rows, err := p.pool.Query(ctx, st.text, st.arguments...)
+	if err == nil {
+		err = visitPostgresRows(rows, visit)
+	}
+	switch sqlState(err) {
+	case "42P01", "42703": // undefined table, undefined column
+		return fmt.Errorf("%w: %w; run: gossip-price migrate", global.ErrSchema, err)
+	case "25006": // read-only transaction
+		p.pool.Reset() // new connections may find the server that writes
+		return fmt.Errorf("the database takes no writes: with several hosts in the URL, "+
+			"target_session_attrs=read-write finds the one that does: %w", err)
 	}
 	return err
 }
 
-// code returns the SQLSTATE of an error (PostgreSQL documentation, appendix A).
-func code(err error) string {
-	var answer *pgconn.PgError
-	if errors.As(err, &answer) && len(answer.Code) == 5 {
+func visitPostgresRows(rows pgx.Rows, visit visitor) error {
+	defer rows.Close()
+	for rows.Next() {
+		if err := visit(rows.RawValues()); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+func (p *postgres) classify(err error) errorKind {
+	state := sqlState(err)
+	switch state {
+	case "40001": // only where the default isolation is stricter than "read committed"
+		return writersConflict
+	}
+	switch class := state[:2]; class {
+	case "22", "23", "54", "P0": // a value, a constraint, a limit such as that of an index entry, a trigger
+		return rowRefused
+	}
+	return otherError
+}
+
+// sqlState returns the code of a server's error (PostgreSQL documentation, appendix A), or else that of
+// success.
+func sqlState(err error) string {
+	answer, ok := errors.AsType[*pgconn.PgError](err)
+	if ok && len(answer.Code) == 5 {
 		return answer.Code
 	}
 	return "00000"
-}
-
-func (p *postgres) refused(err error) bool {
-	switch code(err)[:2] {
-	case "22", "23", "54", "P0": // a value, a constraint, a limit such as that of an index entry, a trigger
-		return true
-	}
-	return false
-}
-
-// explain says what helps.
-func (p *postgres) explain(err error) error {
-	switch code(err) {
-	case "42P01", "42703": // undefined table, undefined column
-		return fmt.Errorf("%w: %w; run: gossip-price migrate", global.ErrSchema, err)
-	case "25006":
-		p.pool.Reset() // new connections may find the server that writes
-		return fmt.Errorf("the database takes no writes: with several hosts in the URL, target_session_attrs=read-write "+
-			"finds the one that does: %w", err)
-	}
-	return err
 }
 
 func (p *postgres) Rights(ctx context.Context) (excess, missing []string, err error) {
@@ -149,14 +146,15 @@ func (p *postgres) Rights(ctx context.Context) (excess, missing []string, err er
 	return grants.Compare(ctx, db, "")
 }
 
-// Close leaves a server that does not answer after a second.
 func (p *postgres) Close() error {
-	closed := make(chan struct{})
-	go func() { p.pool.Close(); close(closed) }()
-	select {
-	case <-closed:
+	ctx, cancel := context.WithTimeout(context.Background(), postgresCloseTimeout)
+	defer cancel()
+	err := runDetached(ctx, func() error {
+		p.pool.Close()
 		return nil
-	case <-time.After(time.Second):
+	})
+	if err != nil {
 		return errors.New("close price store: the server does not answer")
 	}
+	return nil
 }

@@ -57,6 +57,16 @@ const (
 	MaxRows = 1000
 	// MaxInsert bounds the rows of a statement that inserts.
 	MaxInsert = 1000
+
+	// maxConns bounds a node's connections: one writes, the others read.
+	maxConns = 4
+	// callTimeout bounds a statement, including the wait for a connection, a network or a disk.
+	callTimeout = 20 * time.Second
+	// maxConflicts bounds how often a statement is repeated because another writer was faster.
+	maxConflicts = 10
+	// maxRefused bounds the rows that an Insert tries one by one while the store refuses them all.
+	// Beyond that the store is at fault, not the rows.
+	maxRefused = 100
 )
 
 // Query says which rows are asked for.
@@ -87,6 +97,14 @@ type Found struct {
 	Row *consensus.Row // nil: it is no row
 }
 
+// created returns the created_time of the row, or the zero time for an entry that is no row.
+func (f Found) created() time.Time {
+	if f.Row == nil {
+		return time.Time{}
+	}
+	return f.Row.CreatedTime.Time
+}
+
 // Inserted says what an Insert did.
 type Inserted struct {
 	New     []signing.Digest          // ids of the rows that were not there before
@@ -94,36 +112,175 @@ type Inserted struct {
 	Refused map[signing.Digest]string // rows that the store does not take, with its reason
 }
 
-// Open returns the price store that a URL names: postgres://.. (or postgresql://..) or sqlite:FILE. A Postgres server
-// need not be there yet. An SQLite file is made where there is none, with its folder. Errors wrap global.ErrMalformed
-// for the URL and never show its secrets, or global.ErrSchema for a file that is something else.
+// Open returns the price store that a URL names: postgres://.. (or postgresql://..) or sqlite:FILE.
+// A Postgres server need not be there yet. A missing SQLite file is made, with its folder.
+// Errors wrap global.ErrMalformed for a bad URL, and never show its secrets. They wrap global.ErrSchema for a
+// file that is no price store.
 func Open(ctx context.Context, databaseURL string) (Prices, error) {
-	var d database
-	err := fmt.Errorf("%w: want a URL postgres://USER:PASSWORD@HOST:PORT/NAME or sqlite:FILE", global.ErrMalformed)
-	scheme, rest, _ := strings.Cut(databaseURL, ":")
-	switch {
-	case scheme == "postgres" || scheme == "postgresql":
-		d, err = openPostgres(ctx, databaseURL)
-	case scheme == "sqlite" && rest != "" && !strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, ":"):
-		d, err = openSQLite(ctx, rest)
-	}
+	db, err := openDatabase(ctx, databaseURL)
 	if err != nil {
 		return nil, fmt.Errorf("open price store: %w", err)
 	}
-	return &prices{d}, nil
+	return newPrices(db, callTimeout), nil
+}
+
+func openDatabase(ctx context.Context, databaseURL string) (database, error) {
+	scheme, rest, _ := strings.Cut(databaseURL, ":")
+	namesFile := rest != "" && !strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, ":")
+	switch {
+	case scheme == "postgres" || scheme == "postgresql":
+		return openPostgres(ctx, databaseURL)
+	case scheme == "sqlite" && namesFile:
+		return openSQLite(ctx, rest)
+	}
+	const want = "want a URL postgres://USER:PASSWORD@HOST:PORT/NAME or sqlite:FILE"
+	return nil, fmt.Errorf("%w: %s", global.ErrMalformed, want)
+}
+
+// prices implements Prices for both databases.
+type prices struct {
+	database
+	timeout time.Duration // of one statement
+}
+
+func newPrices(db database, timeout time.Duration) *prices {
+	return &prices{database: db, timeout: timeout}
+}
+
+func (p *prices) Check(ctx context.Context) (string, error) {
+	id, err := p.readStoreID(ctx)
+	if err != nil {
+		return "", fmt.Errorf("check price store: %w", err)
+	}
+	// An INSERT of no rows needs the same columns and rights as any other.
+	text := fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices WHERE false", written)
+	if err := p.run(ctx, statement{text: text}, nil); err != nil {
+		return "", fmt.Errorf("check price store: %w", err)
+	}
+	return id, nil
+}
+
+func (p *prices) readStoreID(ctx context.Context) (id string, err error) {
+	err = p.run(ctx, statement{text: "SELECT id FROM price_store"}, func(values [][]byte) error {
+		id = string(values[0])
+		return nil
+	})
+	if err == nil && id == "" {
+		return "", fmt.Errorf("%w: the table price_store is empty, or row level security hides its row from "+
+			"this user; run: gossip-price migrate, or turn row level security off", global.ErrSchema)
+	}
+	return id, err
+}
+
+func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
+	found, err := p.readBatch(ctx, own, also)
+	if err != nil {
+		return nil, fmt.Errorf("read back prices: %w", err)
+	}
+	slices.SortFunc(found, func(a, b Found) int {
+		return cmp.Or(a.created().Compare(b.created()), cmp.Compare(a.ID, b.ID))
+	})
+	return found, nil
+}
+
+// readBatch runs one SELECT.
+func (p *prices) readBatch(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
+	var found []Found
+	var d decoder
+	err := p.run(ctx, p.readStatement(own, also), func(values [][]byte) error {
+		row, _ := d.row(values) // the writer reports an entry that is no row
+		found = append(found, Found{ID: string(values[0]), Row: row})
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return found, nil
+}
+
+func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
+	done := Inserted{Refused: map[signing.Digest]string{}}
+	for batch := range slices.Chunk(rows, MaxInsert) {
+		if err := p.insertBatch(ctx, batch, &done); err != nil {
+			return done, fmt.Errorf("insert prices: %w", err)
+		}
+	}
+	return done, nil
+}
+
+// insertBatch adds the rows that the database accepts, and records the outcome in done.
+func (p *prices) insertBatch(ctx context.Context, rows []consensus.Row, done *Inserted) error {
+	// All writers lock rows in the same order. Otherwise two of them could deadlock.
+	rows = slices.Clone(rows)
+	slices.SortFunc(rows, func(a, b consensus.Row) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	err := p.insertAllOrNone(ctx, rows, done)
+	if p.classify(err) != rowRefused {
+		return err
+	}
+	if len(rows) == 1 {
+		done.Refused[rows[0].ID] = err.Error()
+		if len(done.Refused) >= maxRefused && len(done.New) == 0 {
+			return err
+		}
+		return nil
+	}
+	// "they are tried one by one"
+	for one := range slices.Chunk(rows, 1) {
+		if err := p.insertBatch(ctx, one, done); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// insertAllOrNone runs one INSERT, and repeats it after a conflict with another writer.
+func (p *prices) insertAllOrNone(ctx context.Context, rows []consensus.Row, done *Inserted) error {
+	var e encoder
+	texts := make([][]string, len(rows))
+	for i := range rows {
+		texts[i] = e.row(&rows[i])
+	}
+	insert := p.insertStatement(texts)
+	for conflicts := 0; ; conflicts++ {
+		var added []signing.Digest
+		var created time.Time
+		err := p.run(ctx, insert, func(values [][]byte) error {
+			id, err := signing.ParseDigest(string(values[0]))
+			if err == nil {
+				created, err = parseTime(string(values[1]))
+			}
+			added = append(added, id)
+			return err
+		})
+		if p.classify(err) == writersConflict && conflicts < maxConflicts {
+			continue
+		}
+		if err == nil && len(added) > 0 {
+			done.New = append(done.New, added...)
+			done.Created = created
+		}
+		return err
+	}
+}
+
+// run runs a statement within its time limit.
+func (p *prices) run(ctx context.Context, st statement, visit visitor) error {
+	limited, cancel := context.WithTimeout(ctx, p.timeout)
+	defer cancel()
+	return p.query(limited, st, visit)
 }
 
 // database is what differs between Postgres and SQLite.
 type database interface {
-	// query runs a statement with parameters $1, $2 .., each a string or a []string, and calls take with the columns of
-	// each row, as text. They are valid until take returns.
-	query(ctx context.Context, take func([][]byte) error, statement string, arguments ...any) error
-	// insert runs one statement that adds rows, and calls take with the id and created_time of each new one.
-	insert(ctx context.Context, take func([][]byte) error, rows [][]string) error
-	// refused reports whether an error of insert is about a row, not about the store.
-	refused(err error) bool
-	// readStatement returns the SELECT of Read.
+	// readStatement returns the SELECT of Read. A place is a pair in a round. The statement ranks the entries
+	// of each place, the own id first, and its limit cuts the highest ranks: a crowded place hides no other.
 	readStatement(own []consensus.Row, also []string) statement
+	// insertStatement returns the INSERT of at least one row. It yields id and created_time of each new row.
+	insertStatement(rows [][]string) statement
+	// query runs a statement, and calls visit for each row of its result. It returns when ctx ends.
+	query(ctx context.Context, st statement, visit visitor) error
+	// classify says what an error of query means. For nil it returns otherError.
+	classify(err error) errorKind
 	Rights(ctx context.Context) (excess, missing []string, err error)
 	Close() error
 }
@@ -132,7 +289,20 @@ type database interface {
 type statement struct {
 	text      string
 	arguments []any
+	writes    bool // it adds rows
 }
+
+// visitor receives one row of a result, which is valid until the visitor returns.
+type visitor func(values [][]byte) error
+
+// errorKind tells the errors of a database apart by what helps against them.
+type errorKind int
+
+const (
+	otherError      errorKind = iota
+	rowRefused                // one of the rows is at fault, not the database
+	writersConflict           // another writer added rows at the same time
+)
 
 // networkOf returns the network of a writer's rows, which all have the same one.
 func networkOf(rows []consensus.Row) string {
@@ -142,109 +312,16 @@ func networkOf(rows []consensus.Row) string {
 	return rows[0].Network
 }
 
-// prices implements Prices for all kinds of store.
-type prices struct{ database }
-
-func (p *prices) Check(ctx context.Context) (id string, err error) {
-	err = p.query(ctx, func(columns [][]byte) error {
-		id = string(columns[0])
-		return nil
-	}, "SELECT id FROM price_store")
-	if err == nil && id == "" {
-		err = fmt.Errorf("%w: the table price_store is empty, or row level security hides its row from this user; "+
-			"run: gossip-price migrate, or turn row level security off", global.ErrSchema)
-	}
-	if err == nil { // adding no rows is refused where adding some would be
-		err = p.query(ctx, nil, "INSERT INTO prices ("+written+") SELECT "+written+" FROM prices WHERE false")
-	}
-	if err != nil {
-		return "", fmt.Errorf("check price store: %w", err)
-	}
-	return id, nil
-}
-
-func (p *prices) Price(ctx context.Context, id signing.Digest) (row *consensus.Row, err error) {
-	err = p.query(ctx, func(columns [][]byte) error {
-		row, err = new(decoder).row(columns)
+// runDetached runs work in a new goroutine, and leaves that goroutine behind if ctx ends first.
+func runDetached(ctx context.Context, work func() error) error {
+	result := make(chan error, 1)
+	go func() { result <- work() }()
+	select {
+	case err := <-result:
 		return err
-	}, "SELECT "+rowColumns+" FROM prices WHERE id = $1", id.String())
-	if err != nil {
-		return nil, fmt.Errorf("read price: %w", err)
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	return row, nil
-}
-
-func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) (list []Found, err error) {
-	read := p.readStatement(own, also)
-	var d decoder
-	err = p.query(ctx, func(columns [][]byte) error {
-		row, _ := d.row(columns)
-		list = append(list, Found{string(columns[0]), row})
-		return nil
-	}, read.text, read.arguments...)
-	if err != nil {
-		return nil, fmt.Errorf("read back prices: %w", err)
-	}
-	created := func(f Found) (at time.Time) {
-		if f.Row != nil {
-			at = f.Row.CreatedTime.Time
-		}
-		return at
-	}
-	slices.SortFunc(list, func(a, b Found) int {
-		return cmp.Or(created(a).Compare(created(b)), cmp.Compare(a.ID, b.ID))
-	})
-	return list, nil
-}
-
-func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
-	done := Inserted{Refused: map[signing.Digest]string{}}
-	var e encoder
-	for some := range slices.Chunk(rows, MaxInsert) {
-		texts := make([][]string, len(some))
-		for i := range some {
-			texts[i] = e.row(&some[i])
-		}
-		// In the same order everywhere, or two writers could wait for each other.
-		slices.SortFunc(texts, func(a, b []string) int { return cmp.Compare(a[0], b[0]) })
-		if err := p.put(ctx, texts, &done); err != nil {
-			return done, fmt.Errorf("insert prices: %w", err)
-		}
-	}
-	return done, nil
-}
-
-// maxRefused bounds the rows that an Insert tries one by one while the store refuses each: then no single row is at fault.
-const maxRefused = 100
-
-func (p *prices) put(ctx context.Context, rows [][]string, done *Inserted) error {
-	var added []signing.Digest
-	var created time.Time
-	err := p.insert(ctx, func(columns [][]byte) (err error) {
-		id, err := signing.ParseDigest(string(columns[0]))
-		if err == nil {
-			created, err = parseTime(string(columns[1]))
-		}
-		added = append(added, id)
-		return err
-	}, rows)
-	switch {
-	case err == nil && len(added) > 0:
-		done.New, done.Created = append(done.New, added...), created
-	case p.refused(err) && len(rows) == 1:
-		id, _ := signing.ParseDigest(rows[0][0]) // the encoder wrote it
-		if done.Refused[id] = err.Error(); len(done.Refused) < maxRefused || len(done.New) > 0 {
-			return nil
-		}
-	case p.refused(err): // "they are tried one by one"
-		for i := range rows {
-			if err := p.put(ctx, rows[i:i+1], done); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	return err
 }
 
 const (

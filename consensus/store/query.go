@@ -81,6 +81,19 @@ func cursorOf(columns [][]byte) Cursor {
 	return Cursor(base64.RawURLEncoding.EncodeToString([]byte(place)))
 }
 
+func (p *prices) Price(ctx context.Context, id signing.Digest) (*consensus.Row, error) {
+	text := "SELECT " + rowColumns + " FROM prices WHERE id = $1"
+	var row *consensus.Row
+	err := p.run(ctx, statement{text: text, arguments: []any{id.String()}}, func(values [][]byte) (err error) {
+		row, err = new(decoder).row(values)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("read price: %w", err)
+	}
+	return row, nil
+}
+
 // maxStatements bounds the statements of one List, which reads on where it finds junk.
 const maxStatements = 10
 
@@ -90,13 +103,15 @@ func (p *prices) List(ctx context.Context, q Query) (page Page, err error) {
 		limit = MaxRows
 	}
 	var d decoder
-	for statement, most := 1, limit; ; statement, most = statement+1, MaxRows {
+	for count, most := 1, limit; ; count, most = count+1, MaxRows {
 		where, arguments, err := q.condition()
 		if err != nil {
 			return Page{}, fmt.Errorf("list prices: %w", err)
 		}
 		got := 0
-		err = p.query(ctx, func(columns [][]byte) error {
+		text := "SELECT " + rowColumns + " FROM prices WHERE " + where +
+			" ORDER BY round_time DESC, pair, created_time, id LIMIT " + strconv.Itoa(most)
+		err = p.run(ctx, statement{text: text, arguments: arguments}, func(columns [][]byte) error {
 			if got++; len(page.Rows) == limit {
 				return nil // it comes with the next page
 			}
@@ -109,13 +124,12 @@ func (p *prices) List(ctx context.Context, q Query) (page Page, err error) {
 				q.Below = cursorOf(columns)
 			}
 			return nil
-		}, "SELECT "+rowColumns+" FROM prices WHERE "+where+
-			" ORDER BY round_time DESC, pair, created_time, id LIMIT "+strconv.Itoa(most), arguments...)
+		})
 		if err != nil {
 			return Page{}, fmt.Errorf("list prices: %w", err)
 		}
 		switch {
-		case len(page.Rows) == limit, got == most && statement == maxStatements:
+		case len(page.Rows) == limit, got == most && count == maxStatements:
 			page.Next = q.Below
 			return page, nil
 		case got < most:
