@@ -120,6 +120,8 @@ func (p *postgres) classify(err error) errorKind {
 	switch state {
 	case "40001": // only where the default isolation is stricter than "read committed"
 		return writersConflict
+	case "57014", "25P04": // statement_timeout, transaction_timeout
+		return serverTimeout
 	}
 	switch class := state[:2]; class {
 	case "22", "23", "54", "P0": // a value, a constraint, a limit such as that of an index entry, a trigger

@@ -26,6 +26,42 @@ func TestPostgres(t *testing.T) {
 	storetest.Run(t, func(t *testing.T) string { return migrated(t, server) }, run)
 }
 
+// TestSlowDatabase has databases that can't finish a statement of 30 rows within half a second.
+func TestSlowDatabase(t *testing.T) {
+	t.Parallel()
+	const (
+		trigger = `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN %s; RETURN NEW; END $$;
+			CREATE TRIGGER slow BEFORE INSERT ON prices FOR EACH ROW EXECUTE FUNCTION slow()`
+		serverLimit = `DO $$ BEGIN
+			EXECUTE format('ALTER DATABASE %I SET statement_timeout = 500', current_database()); END $$`
+	)
+	server := postgrestest.Start(t)
+	for name, slowDown := range map[string]string{
+		"insert": fmt.Sprintf(trigger, "PERFORM pg_sleep(0.025)"),
+		// The first 20 rows stay locked for an hour, unless the statement is cancelled on the server.
+		"locks": fmt.Sprintf(trigger, `PERFORM pg_sleep(3600)
+			WHERE (SELECT count(*) FROM prices WHERE created_time = NEW.created_time) >= 20`),
+		"read": `ALTER TABLE prices RENAME TO stored;
+			CREATE FUNCTION slow(text) RETURNS boolean STABLE COST 10000 LANGUAGE plpgsql AS
+				$$ BEGIN PERFORM pg_sleep(0.025); RETURN true; END $$;
+			CREATE VIEW prices AS SELECT * FROM stored WHERE slow(id)`,
+	} {
+		t.Run(name+", the node's limit", func(t *testing.T) {
+			t.Parallel()
+			address := migrated(t, server)
+			run(t, address, slowDown)
+			catchUp(t, store.OpenWithTimeout(t, address, 500*time.Millisecond), 30)
+		})
+		t.Run(name+", the server's limit", func(t *testing.T) {
+			t.Parallel()
+			address := migrated(t, server)
+			run(t, address, slowDown)
+			run(t, address, serverLimit)
+			catchUp(t, store.OpenWithTimeout(t, address, time.Minute), 30)
+		})
+	}
+}
+
 // TestHugeRow has an owner who drops a check to make nodes run out of memory.
 func TestHugeRow(t *testing.T) {
 	t.Parallel()

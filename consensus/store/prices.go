@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -141,10 +142,17 @@ func openDatabase(ctx context.Context, databaseURL string) (database, error) {
 type prices struct {
 	database
 	timeout time.Duration // of one statement
+	reads   *batcher
+	inserts *batcher
 }
 
 func newPrices(db database, timeout time.Duration) *prices {
-	return &prices{database: db, timeout: timeout}
+	return &prices{
+		database: db,
+		timeout:  timeout,
+		reads:    newBatcher(math.MaxInt, timeout), // the writer bounds what it asks for
+		inserts:  newBatcher(MaxInsert, timeout),
+	}
 }
 
 func (p *prices) Check(ctx context.Context) (string, error) {
@@ -173,7 +181,15 @@ func (p *prices) readStoreID(ctx context.Context) (id string, err error) {
 }
 
 func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
-	found, err := p.readBatch(ctx, own, also)
+	var found []Found
+	// The batcher counts through own, and then through also.
+	err := p.reads.split(len(own)+len(also), func(from, to int) error {
+		ownPart := own[min(from, len(own)):min(to, len(own))]
+		alsoPart := also[max(0, from-len(own)):max(0, to-len(own))]
+		batch, err := p.readBatch(ctx, ownPart, alsoPart)
+		found = append(found, batch...)
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("read back prices: %w", err)
 	}
@@ -200,10 +216,11 @@ func (p *prices) readBatch(ctx context.Context, own []consensus.Row, also []stri
 
 func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
 	done := Inserted{Refused: map[signing.Digest]string{}}
-	for batch := range slices.Chunk(rows, MaxInsert) {
-		if err := p.insertBatch(ctx, batch, &done); err != nil {
-			return done, fmt.Errorf("insert prices: %w", err)
-		}
+	err := p.inserts.split(len(rows), func(from, to int) error {
+		return p.insertBatch(ctx, rows[from:to], &done)
+	})
+	if err != nil {
+		return done, fmt.Errorf("insert prices: %w", err)
 	}
 	return done, nil
 }
@@ -267,7 +284,15 @@ func (p *prices) insertAllOrNone(ctx context.Context, rows []consensus.Row, done
 func (p *prices) run(ctx context.Context, st statement, visit visitor) error {
 	limited, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
-	return p.query(limited, st, visit)
+	began := time.Now()
+	err := p.query(limited, st, visit)
+	if err == nil || ctx.Err() != nil {
+		return err // a caller that gives up says nothing about the database
+	}
+	if limited.Err() != nil || p.classify(err) == serverTimeout {
+		return &statementTimeoutError{error: err, after: time.Since(began)}
+	}
+	return err
 }
 
 // database is what differs between Postgres and SQLite.
@@ -302,6 +327,7 @@ const (
 	otherError      errorKind = iota
 	rowRefused                // one of the rows is at fault, not the database
 	writersConflict           // another writer added rows at the same time
+	serverTimeout             // the server has ended the statement
 )
 
 // networkOf returns the network of a writer's rows, which all have the same one.

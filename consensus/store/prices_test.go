@@ -5,7 +5,9 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -55,4 +57,41 @@ func onFile(t *testing.T, address, statement string) {
 		t.Fatal(err)
 	}
 	_ = db.Close()
+}
+
+// TestSlowFile has a trigger that never ends in a statement of more than 20 rows. Such a statement holds the
+// write lock unless it is interrupted.
+func TestSlowFile(t *testing.T) {
+	t.Parallel()
+	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
+	prices := store.OpenWithTimeout(t, address, 500*time.Millisecond)
+	onFile(t, address, `CREATE TRIGGER slow AFTER INSERT ON prices
+		WHEN (SELECT count(*) FROM prices WHERE created_time = NEW.created_time) > 20 BEGIN
+			SELECT count(*) FROM (WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n FROM s) SELECT n FROM s);
+		END`)
+	catchUp(t, prices, 24)
+}
+
+// catchUp takes turns as a writer does, until Read finds all of count prices.
+func catchUp(t *testing.T, prices store.Prices, count int) {
+	t.Helper()
+	certificate := storetest.NewNetwork(t, network, 1, 1).Certify(t, first, 1, storetest.Pairs(count)...)
+	own := storetest.Rows(certificate, network)
+	const turns = 30 // three are enough unless the machine is busy
+	var found []store.Found
+	var err error
+	for range turns {
+		found, err = prices.Read(t.Context(), own[2:], []string{own[0].ID.String(), own[1].ID.String()})
+		if err != nil {
+			continue
+		}
+		missing := slices.DeleteFunc(slices.Clone(own), func(row consensus.Row) bool {
+			return slices.ContainsFunc(found, func(f store.Found) bool { return f.ID == row.ID.String() })
+		})
+		if len(missing) == 0 && len(found) == count {
+			return
+		}
+		_, err = prices.Insert(t.Context(), missing)
+	}
+	t.Errorf("%d of %d rows after %d turns: %v", len(found), count, turns, err)
 }
