@@ -85,8 +85,17 @@ func (j *Journal) transact(ctx context.Context, body statements) error {
 	}
 	if err != nil {
 		_ = tx.Rollback()
+		j.dropCaches()
 	}
 	return j.diagnose(ctx, err)
+}
+
+// dropCaches forgets what is known about the rows of the file. It may be untrue after a rollback, or when the
+// file is opened again.
+func (j *Journal) dropCaches() {
+	j.scopes.removeAll()
+	j.waiting.removeAll()
+	j.usedScopes = 0
 }
 
 // explain names the action and the file, and says what helps.

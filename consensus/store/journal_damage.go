@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,36 @@ var (
 	// errDisk is returned while the disk can't read the journal.
 	errDisk = errors.New("the disk can't read the file")
 )
+
+// transactOrRepair runs statements in one transaction. If the file turns out to be damaged, it sets the file
+// aside and runs them on a new one. It has no time limit, so a hang never looks like damage.
+func (j *Journal) transactOrRepair(ctx context.Context, body statements) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if err := j.recheckDisk(); err != nil {
+		return err
+	}
+	err := j.transact(ctx, body)
+	if !seemsDamaged(err) {
+		return err
+	}
+	// One failed read proves nothing: the file is opened again, and read again.
+	_ = j.closeFile() // what it fails to write stays in the log
+	damage := j.transact(ctx, body)
+	if !seemsDamaged(damage) {
+		return damage
+	}
+	if err := j.checkDisk(damage); err != nil {
+		if j.fault.IsZero() {
+			j.fault = time.Now() // recheckDisk decides later
+		}
+		return err
+	}
+	if err := j.setAside(damage); err != nil {
+		return err
+	}
+	return j.transact(ctx, body)
+}
 
 // seemsDamaged reports whether an error may come from a damaged file. SQLITE_ERROR mostly does not: it
 // says that a statement and the tables don't fit.
@@ -59,35 +90,15 @@ func (j *Journal) diagnose(ctx context.Context, seen error) error {
 	return fmt.Errorf("%w (%s): %w", errDamaged, finding, seen)
 }
 
-// transactOrRepair runs f in one transaction. It replaces a file that turns out to be damaged, and runs f on the
-// new one.
-func (j *Journal) transactOrRepair(ctx context.Context, body statements) error {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	if err := j.recheckDisk(); err != nil {
-		return err
+// unmarshalStored reads JSON that this package wrote, so an error means damage.
+func unmarshalStored(text []byte, value any) error {
+	if err := json.Unmarshal(text, value); err != nil {
+		return fmt.Errorf("%w: %w", errDamaged, err)
 	}
-	err := j.transact(ctx, body)
-	if !seemsDamaged(err) {
-		return err
-	}
-	// One failed read proves nothing: the file is opened again, and read again.
-	j.release()
-	damage := j.transact(ctx, body)
-	if !seemsDamaged(damage) {
-		return damage
-	}
-	if err := j.checkDisk(damage); err != nil {
-		return err
-	}
-	if err := j.replace(damage); err != nil {
-		return err
-	}
-	return j.transact(ctx, body)
+	return nil
 }
 
-// checkDisk returns an error if the disk can't read the file, which to SQLite mostly looks like damage. It
-// leaves the rest to recheckDisk.
+// checkDisk returns an error if the disk can't read the file, which to SQLite mostly looks like damage.
 func (j *Journal) checkDisk(seen error) error {
 	err := j.readWhole()
 	if err == nil && file.HasCode(seen, sqlite3.SQLITE_IOERR_READ) {
@@ -95,9 +106,6 @@ func (j *Journal) checkDisk(seen error) error {
 	}
 	if err == nil {
 		return nil
-	}
-	if j.fault.IsZero() {
-		j.fault = time.Now()
 	}
 	return fmt.Errorf("%w: %w", errDisk, err)
 }
@@ -110,14 +118,14 @@ func (j *Journal) recheckDisk() error {
 	}
 	j.fault = time.Time{}
 	if err := j.readWhole(); err != nil {
-		return j.replace(err)
+		return j.setAside(err)
 	}
 	return nil
 }
 
 // readWhole closes the file, and has the disk read all of it and of its log.
 func (j *Journal) readWhole() error {
-	j.release()
+	_ = j.closeFile() // what it fails to write stays in the log
 	return errors.Join(j.readAll(j.path), j.readAll(j.path+"-wal"))
 }
 
@@ -136,17 +144,9 @@ func readAll(path string) error {
 	return err
 }
 
-// release closes the file. The next transaction opens it again.
-func (j *Journal) release() {
-	if j.db != nil {
-		_ = j.db.Close() // what it could not write is lost with the damaged file, or still in the log beside it
-	}
-	j.db = nil
-}
-
-// replace sets a damaged file aside. The next transaction makes a new one.
-func (j *Journal) replace(damage error) error {
-	j.release()
+// setAside renames a damaged file. The next transaction makes a new one.
+func (j *Journal) setAside(damage error) error {
+	_ = j.closeFile() // what it fails to write stays in the log
 	j.fault = time.Time{}
 	aside := j.path + ".damaged-" + time.Now().UTC().Format("20060102T150405.000Z")
 	for _, suffix := range []string{"-wal", "-shm", ""} {

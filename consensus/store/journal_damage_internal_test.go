@@ -200,14 +200,14 @@ func TestSQLErrorIsNoDamage(t *testing.T) {
 	log := new(strings.Builder)
 	j, path := journalWithPeers(t, log)
 	drop := func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, "ALTER TABLE certificates RENAME COLUMN marks TO marls")
+		_, err := tx.ExecContext(ctx, "ALTER TABLE certificates RENAME COLUMN root TO boot")
 		return err
 	}
 	if err := j.call(t.Context(), "change", drop); err != nil {
 		t.Fatal(err)
 	}
 	_, err := j.Index(t.Context(), 0, 1)
-	if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "no such column: marks") {
+	if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "no such column: root") {
 		t.Errorf("Index = %v", err)
 	}
 	aside, _ := filepath.Glob(path + ".damaged-*")

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"database/sql"
+	"errors"
 )
 
 // DelaySyncs has each commit that changes the file call wait first, as if the disk took that long to sync.
@@ -27,5 +28,13 @@ func (j *Journal) DelayCommits(wait func()) {
 	j.commit = func(tx *sql.Tx) error {
 		wait()
 		return tx.Commit()
+	}
+}
+
+// FailNextCommit has one transaction fail at its end.
+func (j *Journal) FailNextCommit() {
+	j.commit = func(*sql.Tx) error {
+		j.commit = (*sql.Tx).Commit
+		return errors.New("disk full")
 	}
 }

@@ -59,6 +59,9 @@ func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
 		encoder: encoder,
 		decoder: decoder,
 		recent:  recent,
+		terms:   newSizedCache[string, Term](maxTermBytes),
+		scopes:  newSizedCache[int64, *scope](maxScopeBytes),
+		waiting: newSizedCache[int64, waitingList](maxWaitingBytes),
 	}, nil
 }
 
@@ -87,13 +90,14 @@ func CheckJournal(ctx context.Context, path string) error {
 	return explainJournalError("check", path, err)
 }
 
+// openFile opens and locks the file, and brings it to the version of this program.
 func (j *Journal) openFile(ctx context.Context) error {
 	db, err := file.Open(ctx, j.path, file.Journal(), "locking_mode(EXCLUSIVE)")
 	if err != nil {
 		return err
 	}
-	db.SetMaxOpenConns(1) // it has the lock
-	// The first look at a killed process's log left this file. With an exclusive lock SQLite uses none.
+	db.SetMaxOpenConns(1) // that connection holds the lock
+	// Checking the log of a killed process leaves this file. With an exclusive lock SQLite uses none.
 	_ = os.Remove(j.path + "-shm")
 	j.db = db
 	return nil
@@ -112,5 +116,6 @@ func (j *Journal) closeFile() error {
 	}
 	err := j.db.Close()
 	j.db = nil
+	j.dropCaches()
 	return err
 }

@@ -82,7 +82,7 @@ func loadState[T any](ctx context.Context, j *Journal, limit disk.Limit, name st
 		if err != nil {
 			return err
 		}
-		return parse(text, &value)
+		return unmarshalStored(text, &value)
 	})
 	if err != nil {
 		return nothing, err // the transaction may still be writing value

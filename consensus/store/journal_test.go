@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -209,7 +208,8 @@ func TestState(t *testing.T) {
 	// To another network, whose file may have the same name on some disks, its certificates would be false ones.
 	j = open(t, path)
 	other := storetest.NewNetwork(t, "other", 1, 1)
-	if keep(t, j, other, other.Certify(t, first, 1)); len(all(t, j)) > 0 {
+	keep(t, j, other, other.Certify(t, first, 1))
+	if len(all(t, j)) > 0 {
 		t.Error("it takes a certificate of another network for its own")
 	}
 	if got, err := j.Peers(t.Context()); err != nil || !reflect.DeepEqual(got, peers) {
@@ -239,7 +239,7 @@ func TestEmptyTerm(t *testing.T) {
 func TestKill(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "main.db")
-	for range 3 {
+	for _, told := range []int{101, 192, 283} {
 		child := exec.CommandContext(t.Context(), os.Args[0])
 		child.Env = append(os.Environ(), keeper+"="+path)
 		out, err := child.StdoutPipe()
@@ -249,9 +249,11 @@ func TestKill(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		lines, last, told := bufio.NewScanner(out), "", 100+rand.N(200)
+		lines := bufio.NewScanner(out)
+		last := ""
 		for i := 0; lines.Scan(); i++ {
-			if last = lines.Text(); i == 10 {
+			last = lines.Text()
+			if i == 10 {
 				if _, err := store.OpenJournal(t.Context(), path, network, slog.New(slog.DiscardHandler)); !errors.Is(err, global.ErrInUse) {
 					t.Errorf("a second process: %v", err)
 				}

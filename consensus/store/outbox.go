@@ -3,18 +3,21 @@ package store
 import (
 	"context"
 	"database/sql"
-	"maps"
+	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
+// The outbox is the part of the journal that tracks prices on their way to the price store. The writer gets
+// them from Due, and reports the store's answers to Mark.
+
 // Outcome is how the price store took a price.
 type Outcome struct {
 	Round   consensus.Round
 	Pair    price.Pair
-	Row     *consensus.Row // the store has this row, of another certificate than the node's own
+	Row     *consensus.Row // the stored row, if it comes from another certificate than the node's own
 	Refused string         // why the store does not take the price; empty: it is stored
 }
 
@@ -27,13 +30,6 @@ type Backlog struct {
 	Stored  consensus.Round // the last round up to which all prices of the journal are stored; 0: none
 }
 
-// mark is an Outcome in the journal.
-type mark struct {
-	Row    *consensus.Row `json:",omitempty"`
-	Reason string         `json:",omitempty"`
-	Retry  time.Time      `json:",omitzero"` // when to try a refused price again
-}
-
 const (
 	// retryPeriod is how long a price waits after the store has refused it.
 	retryPeriod = time.Hour
@@ -44,58 +40,66 @@ const (
 	maxLead = time.Hour + clockSlack
 )
 
-// Due returns certificates of rounds below one (0: from the newest on) that were completed at or before a time and have
-// prices Waiting. The newest rounds come first, whole, until they have limit such prices. The certificates may lack
-// their observations.
+// Due returns the certificates that were completed at or before a time and have prices Waiting, from the
+// rounds below one (0: all rounds). The newest rounds come first, whole, until they have limit such prices.
+// The certificates have no Rows, and may lack their observations.
+//
+// The time must be at most an hour before the present. A completion or a refusal that is dated later still
+// comes from a clock that was ahead, and holds no price back.
 func (j *Journal) Due(
 	ctx context.Context, before time.Time, below consensus.Round, limit int,
 ) (list []Kept, err error) {
 	if below == 0 {
 		below = 1 << 62
 	}
+	const condition = `waiting > 0 AND round < ?1 AND (
+			due <= ?2
+			OR round * 1000 <= ?2 AND (                -- a quorum signed the round, so its date is right
+				completed > ?3 AND waiting > refused   -- completed in the future
+				OR due > ?3 + ?4))                     -- refused in the future
+		ORDER BY round DESC LIMIT ?5`
+	future := before.Add(maxLead)
 	return queryJournal(ctx, j, "read due prices of", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
-		heads, err := j.heads(ctx, tx, `WHERE waiting > 0 AND round < ?1 AND (due <= ?2
-			OR round * 1000 <= ?2 AND (due > ?2 + ?3 + ?4 OR refused < waiting AND completed > ?2 + ?3))
-			ORDER BY round DESC LIMIT ?5`,
-			below, before.UnixMilli(), maxLead.Milliseconds(), retryPeriod.Milliseconds(), limit+1)
+		records, err := j.selectRecords(ctx, tx, condition,
+			below, before.UnixMilli(), future.UnixMilli(), retryPeriod.Milliseconds(), limit+1)
 		if err != nil {
 			return nil, err
 		}
-		for i, left := 0, limit; i < len(heads); i++ {
-			if left <= 0 && heads[i].round != heads[i-1].round {
-				heads = heads[:i]
-				break
-			}
-			left -= heads[i].waiting
-		}
-		return j.read(ctx, tx, heads, before, true)
+		return j.loadCertificates(ctx, tx, firstRounds(records, limit), before, pricesOnly)
 	})
 }
 
-// Mark remembers how the price store took prices. Refused ones are "tried again each hour".
+// firstRounds cuts records off after the round in which their waiting prices reach a limit.
+func firstRounds(records []record, limit int) []record {
+	prices := 0
+	for i, r := range records {
+		startsRound := i == 0 || r.round != records[i-1].round
+		if startsRound && prices >= limit {
+			return records[:i]
+		}
+		prices += r.waiting
+	}
+	return records
+}
+
+// Mark remembers how the price store took prices, in one transaction. Refused prices are due again an hour
+// after now. Mark ignores prices that the journal lacks, and certificates whose prices are all stored.
 func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error {
-	rounds := map[consensus.Round]map[price.Pair]mark{}
+	rounds := map[consensus.Round]marks{}
 	for _, o := range list {
 		if rounds[o.Round] == nil {
-			rounds[o.Round] = map[price.Pair]mark{}
+			rounds[o.Round] = marks{}
 		}
-		m := mark{Reason: o.Refused}
-		if o.Row != nil {
-			m.Row = new(*o.Row)
-		}
-		if o.Refused != "" {
-			m.Retry = now.Add(retryPeriod)
-		}
-		rounds[o.Round][o.Pair] = m
+		rounds[o.Round][o.Pair] = newMark(o, now)
 	}
 	return j.call(ctx, "mark prices of", func(ctx context.Context, tx *sql.Tx) error {
-		for round, news := range rounds {
-			heads, err := j.heads(ctx, tx, "WHERE round = ? AND waiting > 0", round)
+		for round, ofRound := range rounds {
+			records, err := j.selectRecords(ctx, tx, "round = ? AND waiting > 0", round)
 			if err != nil {
 				return err
 			}
-			for _, h := range heads {
-				if err := markCertificate(ctx, tx, h, news); err != nil {
+			for _, r := range records {
+				if err := j.markCertificate(ctx, tx, r, ofRound); err != nil {
 					return err
 				}
 			}
@@ -104,83 +108,76 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 	})
 }
 
-func markCertificate(ctx context.Context, tx *sql.Tx, h head, news map[price.Pair]mark) error {
-	waiting, refused, due := 0, 0, time.Time{}
-	for _, pair := range h.Pairs {
-		if m, is := news[pair]; is {
-			h.marks[pair] = m
-		}
-		m, marked := h.marks[pair]
-		switch {
-		case !marked:
-			m.Retry = h.completed
-		case m.Reason != "":
-			refused++
-		default:
-			continue
-		}
-		if waiting++; due.IsZero() || m.Retry.Before(due) {
-			due = m.Retry
-		}
+// newMark returns the mark of an outcome. It copies the row, because the transaction may outlive Mark.
+func newMark(o Outcome, now time.Time) mark {
+	m := mark{Reason: o.Refused}
+	if o.Refused != "" {
+		// "tried again each hour": by the wall clock, in memory as in the file
+		m.Retry = now.Add(retryPeriod).Round(0)
 	}
-	if waiting == 0 { // it says the same without them
-		maps.DeleteFunc(h.marks, func(_ price.Pair, m mark) bool { return m.Row == nil })
+	if o.Row != nil {
+		m.Row = new(*o.Row)
+		m.Row.SignData = slices.Clone(o.Row.SignData)
+		m.Row.Proof = slices.Clone(o.Row.Proof)
 	}
-	_, err := tx.ExecContext(ctx, "UPDATE certificates SET waiting = ?, refused = ?, due = ?, marks = ? WHERE number = ?",
-		waiting, refused, due.UnixMilli(), jsonText(h.marks), h.number)
-	return err
+	return m
 }
 
-// DueAgain says that "the store was set back: all that the journal has is due again".
+// DueAgain forgets all marks and the Newest row: "the store was set back: all that the journal has is due
+// again".
 func (j *Journal) DueAgain(ctx context.Context) error {
 	return j.callWithin(ctx, bulkLimit(), "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `DELETE FROM state WHERE name = 'newest';
 			UPDATE certificates SET refused = 0, due = completed, marks = '{}',
 				waiting = coalesce(
-					(SELECT json_array_length(term, '$.Pairs') FROM terms WHERE terms.number = certificates.term),
+					(SELECT json_array_length(term, '$.Pairs') FROM terms WHERE number = certificates.term),
 					0) -- the disk has lost its pairs`)
 		return err
 	})
 }
 
-// Backlog returns what waits for the price store.
-func (j *Journal) Backlog(ctx context.Context) (Backlog, error) {
-	var b Backlog
-	var since int64
-	err := j.call(ctx, "count prices of", func(ctx context.Context, tx *sql.Tx) error {
-		return tx.QueryRowContext(ctx, `
-			SELECT coalesce(sum(waiting), 0), coalesce(sum(refused), 0),
-				coalesce(min(iif(completed > ?1 AND round * 1000 <= ?1, round * 1000, completed)), 0),
-				coalesce((SELECT json_extract(value, '$.Reason') FROM certificates, json_each(marks)
-					WHERE waiting > 0 AND refused > 0 AND json_extract(value, '$.Reason') > '' LIMIT 1), ''),
-				coalesce((SELECT max(round) FROM certificates WHERE round <
-					coalesce((SELECT min(round) FROM certificates WHERE waiting > 0), 9e18)), 0)
-			FROM certificates WHERE waiting > 0`, time.Now().Add(clockSlack).UnixMilli()).Scan(&b.Waiting, &b.Refused, &since, &b.Reason, &b.Stored)
+// Backlog returns what waits for the price store. A certificate that is dated in the future, by the clock of
+// the system, counts from the start of its round.
+func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
+	const query = `SELECT
+			coalesce(sum(waiting), 0),
+			coalesce(sum(refused), 0),
+			coalesce(min(iif(completed > ?1 AND round * 1000 <= ?1, round * 1000, completed)), 0),
+			coalesce((SELECT max(round) FROM certificates WHERE round <
+				coalesce((SELECT min(round) FROM certificates WHERE waiting > 0), 9e18)), 0)
+		FROM certificates WHERE waiting > 0`
+	return queryJournal(ctx, j, "count prices of", func(ctx context.Context, tx *sql.Tx) (Backlog, error) {
+		var b Backlog
+		var since int64
+		future := time.Now().Add(clockSlack)
+		err := tx.QueryRowContext(ctx, query, future.UnixMilli()).Scan(&b.Waiting, &b.Refused, &since, &b.Stored)
+		if err != nil {
+			return Backlog{}, err
+		}
+		if since > 0 {
+			b.Since = time.UnixMilli(since).UTC()
+		}
+		if b.Refused > 0 {
+			b.Reason, err = j.loadReason(ctx, tx)
+		}
+		return b, err
 	})
-	if err != nil {
-		return Backlog{}, err
-	}
-	if since > 0 {
-		b.Since = time.UnixMilli(since).UTC()
-	}
-	return b, err
 }
 
-// pruneStep bounds the certificates that one transaction deletes: Keep waits for it.
-const pruneStep = 500
-
-// Prune deletes the certificates of rounds before one whose prices are all stored.
-func (j *Journal) Prune(ctx context.Context, before consensus.Round) (err error) {
-	for gone := int64(pruneStep); err == nil && gone == pruneStep; {
-		err = j.callWithin(ctx, bulkLimit(), "prune", func(ctx context.Context, tx *sql.Tx) (err error) {
-			gone, err = forget(ctx, tx, "round < ? AND waiting = 0 ORDER BY round LIMIT ?", before, pruneStep)
-			if err != nil {
-				return err
-			}
-			_, err = tx.ExecContext(ctx, `DELETE FROM terms WHERE (SELECT count(*) FROM terms) > ?
-				AND number NOT IN (SELECT term FROM certificates)`, maxTerms)
-			return err
-		})
+// loadReason returns why the store refused the oldest of the refused prices.
+func (j *Journal) loadReason(ctx context.Context, tx *sql.Tx) (string, error) {
+	records, err := j.selectRecords(ctx, tx, "waiting > 0 AND refused > 0 ORDER BY round LIMIT 1")
+	if err != nil || len(records) == 0 {
+		return "", err
 	}
-	return err
+	waiting, err := j.loadWaiting(ctx, tx, records[0])
+	if err != nil {
+		return "", err
+	}
+	for _, p := range waiting {
+		if p.refusal != nil {
+			return p.refusal.Reason, nil
+		}
+	}
+	return "", nil
 }

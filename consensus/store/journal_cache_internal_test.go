@@ -1,0 +1,19 @@
+package store
+
+import "testing"
+
+// TestSizedCache passes twice over slightly more than the cache holds: it stays bounded, and still helps.
+func TestSizedCache(t *testing.T) {
+	t.Parallel()
+	cache := newSizedCache[int, int](1000 << 20)
+	hits := 0
+	for i := range 2200 {
+		if _, found := cache.get(i % 1100); found {
+			hits++
+		}
+		cache.put(i%1100, i, 1<<20)
+	}
+	if len(cache.entries) != 999 || hits < 100 {
+		t.Errorf("%d entries, %d hits", len(cache.entries), hits)
+	}
+}

@@ -1,0 +1,115 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// scope says what a certificate counts for: its term and its pairs. The table terms has each scope once, as
+// JSON. An honest network has few, but a proposer that leaves out pairs can cause a new one in each round. So
+// a scope has to be cheap to read.
+type scope struct {
+	Term
+	Pairs []price.Pair // ascending
+}
+
+const (
+	// maxScopeBytes bounds the scopes in memory: about 1,000 with 1,000 pairs each.
+	maxScopeBytes = 32 << 20
+	// maxTermBytes bounds the terms in memory. Only a change of the settings makes a new one.
+	maxTermBytes = 1 << 20
+	// spareScopes is how many scopes the file may have before Prune searches for unused ones.
+	spareScopes = 100
+	// lostQuorum stands for a quorum that is missing in the file. This program always writes one.
+	lostQuorum = -1
+)
+
+// insertScope returns the number of a scope, and adds the scope if it is new.
+func insertScope(ctx context.Context, tx *sql.Tx, s scope) (number int64, err error) {
+	const statement = `INSERT INTO terms (term) VALUES (?)
+		ON CONFLICT DO UPDATE SET term = term RETURNING number`
+	err = tx.QueryRowContext(ctx, statement, jsonText(s)).Scan(&number)
+	return number, err
+}
+
+// loadScope returns the scope of a record. Records share it, so it must not be changed.
+func (j *Journal) loadScope(ctx context.Context, tx *sql.Tx, r record) (*scope, error) {
+	if s, found := j.scopes.get(r.scopeNumber); found {
+		return s, nil
+	}
+	var text string
+	err := tx.QueryRowContext(ctx, "SELECT term FROM terms WHERE number = ?", r.scopeNumber).Scan(&text)
+	if errors.Is(err, sql.ErrNoRows) { // selectRecords has just seen it
+		return nil, fmt.Errorf("%w: term %d is missing", errDamaged, r.scopeNumber)
+	}
+	if err != nil {
+		return nil, err
+	}
+	j.queue.NoteProgress()
+	s, err := j.parseScope(text)
+	if err != nil {
+		return nil, err
+	}
+	const stringHeader = 16
+	j.scopes.put(r.scopeNumber, s, len(text)+stringHeader*len(s.Pairs))
+	return s, nil
+}
+
+// parseScope gives the same result as unmarshalScope, but parses each roster only once, and allocates nothing
+// for a pair.
+func (j *Journal) parseScope(text string) (*scope, error) {
+	termText, pairs, plain := splitScope(text)
+	if !plain {
+		return unmarshalScope(text)
+	}
+	term, found := j.terms.get(termText)
+	if !found {
+		s, err := unmarshalScope(termText)
+		if err != nil {
+			return nil, err
+		}
+		term = s.Term
+		j.terms.put(termText, term, 2*len(termText))
+	}
+	return &scope{Term: term, Pairs: pairs}, nil
+}
+
+// splitScope returns the JSON of a scope's term, and its pairs. It reports false unless the text ends in a
+// plain list of pairs, as insertScope writes it.
+func splitScope(text string) (termText string, pairs []price.Pair, plain bool) {
+	termText, list, _ := strings.Cut(text, `,"Pairs":["`)
+	list, plain = strings.CutSuffix(list, `"]}`)
+	if !plain || strings.Contains(list, `\`) {
+		return "", nil, false
+	}
+	count := 1 + strings.Count(list, `"`)/2
+	pairs = make([]price.Pair, 0, count)
+	for pair := range strings.SplitSeq(list, `","`) {
+		if strings.Contains(pair, `"`) {
+			return "", nil, false
+		}
+		pairs = append(pairs, price.Pair(pair))
+	}
+	return termText + "}", pairs, true
+}
+
+func unmarshalScope(text string) (*scope, error) {
+	s := &scope{Term: Term{Quorum: lostQuorum}}
+	if err := unmarshalStored([]byte(text), s); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// fits reports whether a scope is intact, and the report answers each of its pairs.
+func (s *scope) fits(report *consensus.Report) bool {
+	unanswered := func(pair price.Pair) bool { return report.Answer(pair) == nil }
+	return len(s.Pairs) > 0 && s.Quorum != lostQuorum && !slices.ContainsFunc(s.Pairs, unanswered)
+}

@@ -1,0 +1,248 @@
+package store
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// The column marks of a certificate is a JSON object with a mark for each price that the store has answered.
+// If the store has the rows of another certificate, the marks hold those rows: megabytes with 1,000 pairs.
+// One member that signs two reports can cause that in each round. So only loadMarkedRows decodes rows, and the
+// outbox works on a waitingList.
+
+// mark is an Outcome in the file.
+type mark struct {
+	Row    *consensus.Row `json:",omitempty"`
+	Reason string         `json:",omitempty"` // why the store refused the price; empty: it is stored
+	Retry  time.Time      `json:",omitzero"`  // when to try a refused price again
+}
+
+// marks are the marks of a certificate, or of a round.
+type marks map[price.Pair]mark
+
+// waitingList has the prices of a certificate that are not stored, in the order of its pairs.
+type waitingList []waitingPrice
+
+type waitingPrice struct {
+	pair    price.Pair
+	refusal *mark // nil: the store has not answered
+}
+
+// maxWaitingBytes bounds the waiting lists in memory.
+const maxWaitingBytes = 16 << 20
+
+// markCertificate adds to a certificate the marks that concern its pairs.
+func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, ofRound marks) error {
+	s, err := j.loadScope(ctx, tx, r)
+	if err != nil {
+		return err
+	}
+	isMarked := func(pair price.Pair) bool {
+		_, marked := ofRound[pair]
+		return marked
+	}
+	if !slices.ContainsFunc(s.Pairs, isMarked) {
+		return nil
+	}
+	waiting, err := j.loadWaiting(ctx, tx, r)
+	if err != nil {
+		return err
+	}
+	waiting = waiting.withMarks(s.Pairs, ofRound)
+
+	added := marks{}
+	for _, pair := range s.Pairs {
+		m, marked := ofRound[pair]
+		// A mark without a row is redundant once nothing is waiting.
+		if marked && (len(waiting) > 0 || m.Row != nil) {
+			added[pair] = m
+		}
+	}
+	value := mergedMarks
+	if r.isUnmarked(s) {
+		value = "?4"
+	}
+	_, err = tx.ExecContext(ctx,
+		"UPDATE certificates SET waiting = ?1, refused = ?2, due = ?3, marks = "+value+" WHERE number = ?5",
+		len(waiting), waiting.countRefused(), waiting.firstDue(r.completed).UnixMilli(), jsonText(added), r.number)
+	if err != nil {
+		return err
+	}
+	j.queue.NoteProgress()
+	j.cacheWaiting(r, waiting)
+	return nil
+}
+
+// mergedMarks is SQL for the added marks (?4), with the earlier marks of other pairs unless they are
+// redundant. SQLite copies the rows without decoding them.
+const mergedMarks = `(SELECT json_group_object(key, json(value)) FROM (
+	SELECT key, value FROM json_each(?4)
+	UNION ALL
+	SELECT key, value FROM json_each(marks)
+	WHERE key NOT IN (SELECT key FROM json_each(?4)) AND (?1 > 0 OR json_type(value, '$.Row') IS NOT NULL)))`
+
+// isUnmarked reports whether the store has answered none of a certificate's prices.
+func (r record) isUnmarked(s *scope) bool {
+	return r.waiting == len(s.Pairs) && r.refused == 0
+}
+
+// loadWaiting returns the waiting prices of a record. It reads marks only for a certificate that is partly
+// marked and not in the cache, as after a start.
+func (j *Journal) loadWaiting(ctx context.Context, tx *sql.Tx, r record) (waitingList, error) {
+	if r.waiting == 0 {
+		return nil, nil
+	}
+	s, err := j.loadScope(ctx, tx, r)
+	if err != nil {
+		return nil, err
+	}
+	// This comes before the cache, so an entry that outlives its marks does no harm: markCertificate replaces
+	// the entry when the number has marks again.
+	if r.isUnmarked(s) {
+		return allWaiting(s.Pairs), nil
+	}
+	if waiting, found := j.waiting.get(r.number); found {
+		return waiting, nil
+	}
+	const withoutRows = "(SELECT json_group_object(key, json_remove(value, '$.Row')) FROM json_each(marks))"
+	marked, err := loadMarks(ctx, tx, r, withoutRows)
+	if err != nil {
+		return nil, err
+	}
+	j.queue.NoteProgress()
+	waiting := allWaiting(s.Pairs).withMarks(s.Pairs, marked)
+	j.cacheWaiting(r, waiting)
+	return waiting, nil
+}
+
+func (j *Journal) cacheWaiting(r record, waiting waitingList) {
+	if len(waiting) == 0 {
+		j.waiting.remove(r.number)
+		return
+	}
+	const priceBytes = 64
+	const refusalBytes = 256
+	j.waiting.put(r.number, waiting, priceBytes*len(waiting)+refusalBytes*waiting.countRefused())
+}
+
+// loadMarkedRows returns the rows of other certificates that the store has for some pairs of a record.
+func loadMarkedRows(
+	ctx context.Context, tx *sql.Tx, r record, pairs []price.Pair,
+) (map[price.Pair]*consensus.Row, error) {
+	marked, err := loadMarks(ctx, tx, r, "marks")
+	if err != nil {
+		return nil, err
+	}
+	rows := map[price.Pair]*consensus.Row{}
+	for _, pair := range pairs {
+		if row := marked[pair].Row; row != nil {
+			rows[pair] = row
+		}
+	}
+	return rows, nil
+}
+
+// loadMarks returns the marks that an SQL expression yields for a record.
+func loadMarks(ctx context.Context, tx *sql.Tx, r record, expression string) (marked marks, err error) {
+	var text []byte
+	query := "SELECT " + expression + " FROM certificates WHERE number = ?"
+	err = tx.QueryRowContext(ctx, query, r.number).Scan(&text)
+	if errors.Is(err, sql.ErrNoRows) { // selectRecords has just seen it
+		return nil, fmt.Errorf("%w: certificate %d is missing", errDamaged, r.number)
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = unmarshalStored(text, &marked)
+	return marked, err
+}
+
+func allWaiting(pairs []price.Pair) waitingList {
+	list := make(waitingList, len(pairs))
+	for i, pair := range pairs {
+		list[i].pair = pair
+	}
+	return list
+}
+
+// withMarks returns the list that results when a certificate with these pairs gets more marks.
+func (l waitingList) withMarks(pairs []price.Pair, added marks) (result waitingList) {
+	for _, pair := range pairs {
+		m, marked := added[pair]
+		waits := l.startsWith(pair)
+		// The copies keep a cached list from holding on to the text of its whole scope.
+		switch {
+		case m.Reason != "":
+			refusal := &mark{Reason: m.Reason, Retry: m.Retry}
+			result = append(result, waitingPrice{pair: clonePair(pair), refusal: refusal})
+		case waits && !marked:
+			result = append(result, waitingPrice{pair: clonePair(pair), refusal: l[0].refusal})
+		}
+		if waits {
+			l = l[1:]
+		}
+	}
+	return result
+}
+
+func clonePair(pair price.Pair) price.Pair {
+	return price.Pair(strings.Clone(string(pair)))
+}
+
+// storedOf returns those of the certificate's pairs that are not in the list.
+func (l waitingList) storedOf(pairs []price.Pair) (stored []price.Pair) {
+	for _, pair := range pairs {
+		if l.startsWith(pair) {
+			l = l[1:]
+		} else {
+			stored = append(stored, pair)
+		}
+	}
+	return stored
+}
+
+func (l waitingList) startsWith(pair price.Pair) bool {
+	return len(l) > 0 && l[0].pair == pair
+}
+
+// dueAt returns the pairs that no refusal holds back at a time.
+func (l waitingList) dueAt(at time.Time) (pairs []price.Pair) {
+	latest := at.Add(maxLead + retryPeriod) // a later retry was dated by a clock that was ahead
+	for _, p := range l {
+		if p.refusal == nil || !p.refusal.Retry.After(at) || p.refusal.Retry.After(latest) {
+			pairs = append(pairs, p.pair)
+		}
+	}
+	return pairs
+}
+
+// firstDue returns when the first price may be written, apart from the settle period.
+func (l waitingList) firstDue(completed time.Time) (first time.Time) {
+	for i, p := range l {
+		due := completed
+		if p.refusal != nil {
+			due = p.refusal.Retry
+		}
+		if i == 0 || due.Before(first) {
+			first = due
+		}
+	}
+	return first
+}
+
+func (l waitingList) countRefused() (count int) {
+	for _, p := range l {
+		if p.refusal != nil {
+			count++
+		}
+	}
+	return count
+}
