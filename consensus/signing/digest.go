@@ -1,11 +1,9 @@
 package signing
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
-	"math/bits"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -61,7 +59,8 @@ func AddressWord(a Address) Word {
 	return w
 }
 
-// Domain is the EIP-712 domain separator of one network. Signatures made in one domain are worthless in another.
+// Domain is the EIP-712 domain separator of one network. Signatures made in one domain are worthless in
+// another.
 type Domain struct{ separator [32]byte }
 
 // NewDomain returns the domain of a network: EIP712Domain(string name,string version,bytes32 salt) with name
@@ -71,18 +70,21 @@ func NewDomain(network string) Domain {
 		StringWord(global.Name), StringWord(global.Version), StringWord(network))}
 }
 
-// Digest returns the signing hash of a struct in this domain: keccak256(0x1901 || separator || hashStruct). The type is
-// written as EIP-712 encodes it, such as "Price(string pair,uint256 price)".
+// Digest returns the signing hash of a struct in this domain: keccak256(0x1901 || separator || hashStruct).
+// The type is written as EIP-712 encodes it, such as "Price(string pair,uint256 price)".
 func (d Domain) Digest(encodeType string, fields ...Word) Digest {
 	structHash := hashStruct(encodeType, fields...)
 	message := make([]byte, 0, 2+2*len(structHash))
-	message = append(append(append(message, 0x19, 0x01), d.separator[:]...), structHash[:]...)
+	message = append(message, 0x19, 0x01)
+	message = append(message, d.separator[:]...)
+	message = append(message, structHash[:]...)
 	return Digest(crypto.Keccak256Hash(message))
 }
 
 func hashStruct(encodeType string, fields ...Word) [32]byte {
 	typeHash := StringWord(encodeType)
-	buf := append(make([]byte, 0, 32*(1+len(fields))), typeHash[:]...)
+	buf := make([]byte, 0, 32*(1+len(fields)))
+	buf = append(buf, typeHash[:]...)
 	for _, f := range fields {
 		buf = append(buf, f[:]...)
 	}
@@ -99,91 +101,4 @@ func decodeHex(dst []byte, s string) error {
 		}
 	}
 	return fmt.Errorf("%w: want 0x and %d lower-case hex digits", global.ErrMalformed, 2*len(dst))
-}
-
-// Tree is a Merkle tree of hashes, in the shape of OpenZeppelin's MerkleProof: an array of 2n - 1 places in which hash
-// i stands at place 2n - 2 - i, and each node is the hash of its two children, the smaller one first.
-type Tree []Digest
-
-// NewTree returns the tree of at least one hash.
-func NewTree(leaves []Digest) Tree {
-	n := len(leaves)
-	t := make(Tree, 2*n-1)
-	for i, leaf := range leaves {
-		t[2*n-2-i] = leaf
-	}
-	hasher := crypto.NewKeccakState()
-	for i := n - 2; i >= 0; i-- {
-		t[i] = hashPair(hasher, t[2*i+1], t[2*i+2])
-	}
-	return t
-}
-
-// Root returns what a signature covers: all hashes of the tree.
-func (t Tree) Root() Digest { return t[0] }
-
-// Proof returns the hashes that lead from hash i, counted from 0, to the root.
-func (t Tree) Proof(i int) []Digest {
-	proof := make([]Digest, 0, bits.Len(uint(len(t)))) // as many as the tree is high
-	for at := len(t) - 1 - i; at > 0; at = (at - 1) / 2 {
-		sibling := at + 1
-		if at%2 == 0 {
-			sibling = at - 1
-		}
-		proof = append(proof, t[sibling])
-	}
-	return proof
-}
-
-// RootOf returns the root that a proof leads to from a hash.
-func RootOf(leaf Digest, proof []Digest) Digest {
-	hasher := crypto.NewKeccakState()
-	for _, sibling := range proof {
-		leaf = hashPair(hasher, leaf, sibling)
-	}
-	return leaf
-}
-
-// Multiproof joins the proofs of several hashes of one tree. What it returns is what MerkleProof.processMultiProof of
-// OpenZeppelin takes with the same hashes. They must be in the order of the tree, as the pairs of a round are, and each
-// there once; proofs has the proof of each. Otherwise, and if they are of different trees, the error wraps
-// global.ErrMalformed.
-func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []bool, err error) {
-	type node struct {
-		hash  Digest
-		proof []Digest // from here to the root
-	}
-	queue := make([]node, 0, 2*len(leaves))
-	for i := range leaves {
-		queue = append(queue, node{leaves[i], proofs[i]})
-	}
-	hasher := crypto.NewKeccakState()
-	for len(queue) > 0 && len(queue[0].proof) > 0 { // each step takes a hash of one proof at least
-		first := queue[0]
-		queue = queue[1:]
-		sibling := first.proof[0]
-		known := len(queue) > 0 && queue[0].hash == sibling
-		if known {
-			queue = queue[1:]
-		} else {
-			proof = append(proof, sibling)
-		}
-		flags = append(flags, known)
-		queue = append(queue, node{hashPair(hasher, first.hash, sibling), first.proof[1:]})
-	}
-	if len(queue) != 1 {
-		return nil, nil, fmt.Errorf("%w: the hashes are not of one tree, or not in its order", global.ErrMalformed)
-	}
-	return proof, flags, nil
-}
-
-func hashPair(hasher crypto.KeccakState, a, b Digest) (parent Digest) {
-	if bytes.Compare(a[:], b[:]) > 0 {
-		a, b = b, a
-	}
-	hasher.Reset()
-	hasher.Write(a[:])
-	hasher.Write(b[:])
-	_, _ = hasher.Read(parent[:]) // a hash never fails
-	return parent
 }

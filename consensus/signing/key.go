@@ -1,6 +1,6 @@
-// Package signing is the cryptography of the protocol: keys and addresses, EIP-712 digests, signatures and their
-// recovery. All of it is frozen with the stored proofs: any tool that knows EIP-712 and secp256k1 recovery can check
-// what this package made.
+// Package signing is the cryptography of the protocol: keys and addresses, EIP-712 digests, signatures and
+// their recovery. All of it is frozen with the stored proofs: any tool that knows EIP-712 and secp256k1
+// recovery can check what this package made.
 package signing
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Key is a node's secp256k1 key: its libp2p identity and its Ethereum signer. It never prints its secret. The zero
-// value is no key.
+// Key is a node's secp256k1 key: its libp2p identity and its Ethereum signer. It never prints its secret. The
+// zero value is no key.
 type Key struct {
 	secret  *ecdsa.PrivateKey
 	address Address
@@ -31,8 +31,8 @@ func GenerateKey() (Key, error) {
 	return newKey(secret), nil
 }
 
-// ParseKey reads 64 hex digits with or without 0x before them. Errors wrap global.ErrMalformed and never show the
-// input.
+// ParseKey reads 64 hex digits with or without 0x before them. Errors wrap global.ErrMalformed and never show
+// the input.
 func ParseKey(s string) (Key, error) {
 	b, err := hex.DecodeString(strings.TrimPrefix(s, "0x"))
 	if err != nil || len(b) != 32 {
@@ -78,8 +78,8 @@ func (k Key) GoString() string { return "signing.Key(" + k.String() + ")" }
 // Address names a signer: the last 20 bytes of the keccak256 of its public key, as Ethereum has it.
 type Address [20]byte
 
-// ParseAddress reads 0x and 40 hex digits. Digits of mixed case must carry the right EIP-55 checksum, which catches
-// typing errors; all-lower and all-upper ones carry none. Errors wrap global.ErrMalformed.
+// ParseAddress reads 0x and 40 hex digits. Digits of mixed case must carry the right EIP-55 checksum, which
+// catches typing errors; all-lower and all-upper ones carry none. Errors wrap global.ErrMalformed.
 func ParseAddress(s string) (Address, error) {
 	lower := strings.ToLower(s)
 	var a Address
@@ -93,8 +93,8 @@ func ParseAddress(s string) (Address, error) {
 	return a, nil
 }
 
-// PublicKeyAddress returns the address of a compressed secp256k1 public key of 33 bytes, as libp2p peer IDs carry it.
-// Errors wrap global.ErrMalformed.
+// PublicKeyAddress returns the address of a compressed secp256k1 public key of 33 bytes, as libp2p peer IDs
+// carry it. Errors wrap global.ErrMalformed.
 func PublicKeyAddress(compressed []byte) (Address, error) {
 	public, err := crypto.DecompressPubkey(compressed)
 	if err != nil {
@@ -121,8 +121,8 @@ func (a *Address) UnmarshalText(text []byte) (err error) {
 // Compare orders addresses by their bytes; it returns -1, 0 or 1.
 func (a Address) Compare(b Address) int { return common.Address(a).Cmp(common.Address(b)) }
 
-// Signature is r || s || v with v 27 or 28 and s in the lower half of the group order (EIP-2): Verify refuses every
-// other form of the same signature, so that a signature has one spelling.
+// Signature is r || s || v with v 27 or 28 and s in the lower half of the group order (EIP-2): Verify refuses
+// every other form of the same signature, so that a signature has one spelling.
 type Signature [65]byte
 
 // String returns 0x and 130 lower-case hex digits.
@@ -139,15 +139,17 @@ func (s *Signature) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// halfOrder is half the group order of secp256k1 (SEC 2, section 2.4.1), rounded down, as big-endian bytes, which
-// compare as the numbers do. big.Int would take as long as all other work on a report's attestation.
+// halfOrder is half the group order of secp256k1 (SEC 2, section 2.4.1), rounded down, as big-endian bytes,
+// which compare as the numbers do. big.Int would take as long as all other work on a report's attestation.
 const halfOrder = "\x7f\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff" +
 	"\x5d\x57\x6e\x73\x57\xa4\x50\x1d\xdf\xe9\x2f\x46\x68\x1b\x20\xa0"
 
 // Verify checks that signer made the signature over the digest. Errors wrap global.ErrSignature.
 func Verify(d Digest, signer Address, s Signature) error {
-	// go-ethereum's recovery takes high s in all builds, and further values of v without cgo.
-	if v := s[64]; (v != 27 && v != 28) || string(s[32:64]) > halfOrder {
+	// go-ethereum's recovery accepts high s in all builds, and further values of v without cgo.
+	v := s[64]
+	highS := string(s[32:64]) > halfOrder
+	if (v != 27 && v != 28) || highS {
 		return fmt.Errorf("verify signature: %w: v is %d, want 27 or 28, or s is not low", global.ErrSignature, v)
 	}
 	s[64] -= 27 // go-ethereum counts the recovery id from 0

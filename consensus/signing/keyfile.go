@@ -15,9 +15,9 @@ import (
 // maxKeyFile bounds a key file, in bytes: 64 hex digits, 0x and white space.
 const maxKeyFile = 256
 
-// LoadKey reads a key file: 64 hex digits, with or without 0x and white space around them. A file that others can read
-// is refused, see ErrExposed. Errors wrap what os returns, fs.ErrNotExist among it, ErrExposed or global.ErrMalformed,
-// and never show the content.
+// LoadKey reads a key file: 64 hex digits, with or without 0x and white space around them. A file that others
+// can read is refused, see ErrExposed. Errors wrap what os returns, fs.ErrNotExist among it, ErrExposed or
+// global.ErrMalformed, and never show the content.
 func LoadKey(path string) (Key, error) {
 	if err := CheckKeyFile(path); err != nil {
 		return Key{}, err
@@ -26,26 +26,35 @@ func LoadKey(path string) (Key, error) {
 	if err != nil {
 		return Key{}, fmt.Errorf("load key: %w", err)
 	}
-	k, err := ParseKey(strings.TrimSpace(strings.TrimPrefix(string(content), "\ufeff"))) // some editors write that
+	text := strings.TrimPrefix(string(content), "\ufeff") // some editors write a byte order mark
+	k, err := ParseKey(strings.TrimSpace(text))
 	if err != nil {
 		return Key{}, fmt.Errorf("load key %s: %w", path, err)
 	}
 	return k, nil
 }
 
-// LoadOrCreateKey reads the key file, or makes a key and writes it there with mode 0600 if there is no file: then
-// created is true. An existing file is never overwritten: if several processes make a key at the same time, one of them
-// wins, and the others load its key. Only access by the group is removed, which Kubernetes gives at each mount of a
-// volume (fsGroup). Errors are those of LoadKey and of os.
+// LoadOrCreateKey reads the key file. If there is none, it writes a new key with mode 0600 and reports
+// created. It never overwrites a file: if several processes race, one wins and the others load its key.
+//
+// It removes the group's access to an existing file, because Kubernetes grants that at each mount of a volume
+// (fsGroup). Errors are those of LoadKey and of os.
 func LoadOrCreateKey(path string) (k Key, created bool, err error) {
 	k, err = LoadKey(path)
-	if errors.Is(err, ErrExposed) && removeGroupAccess(path) {
+	if errors.Is(err, ErrExposed) {
+		removeGroupAccess(path)
 		k, err = LoadKey(path)
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return k, false, err
 	}
-	if k, err = GenerateKey(); err != nil {
+	return createKey(path)
+}
+
+// createKey writes a new key, or loads the key of a process that was faster.
+func createKey(path string) (k Key, created bool, err error) {
+	k, err = GenerateKey()
+	if err != nil {
 		return Key{}, false, err
 	}
 	switch err := createKeyFile(path, k); {
@@ -61,8 +70,8 @@ func LoadOrCreateKey(path string) (k Key, created bool, err error) {
 	return k, true, nil
 }
 
-// createKeyFile writes a temporary file and links it to its place, so that a crash leaves no half key and a file that
-// appears at the same time is kept.
+// createKeyFile writes a temporary file and links it to its place, so that a crash leaves no half key and a
+// file that appears at the same time is kept.
 func createKeyFile(path string, k Key) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -80,22 +89,22 @@ func createKeyFile(path string, k Key) error {
 	return os.Link(tmp.Name(), path)
 }
 
-// ErrExposed is wrapped by the error of LoadKey for a key file that somebody else can read or write. The rule is that
-// of PostgreSQL for its key files: a file of the running user's own has no bit for group and others; root may lend one
-// to another user by the group's read bit (a Kubernetes secret with fsGroup); a file of anybody else's is no secret of
-// ours.
+// ErrExposed is wrapped by the error of LoadKey for a key file that somebody else can read or write. The rule
+// is PostgreSQL's. A file of the running user grants nothing to group and others. A file of root may be
+// readable by its group, like a Kubernetes secret with fsGroup. A file of any other user is refused.
 var ErrExposed = errors.New("key file is exposed")
 
-// CheckKeyFile checks that a key file can be read by this process and by nobody else, and reads nothing of it. Links
-// are followed: Kubernetes makes secrets available as links. Errors wrap what os returns, ErrExposed or
-// global.ErrMalformed.
+// CheckKeyFile checks that a key file can be read by this process and by nobody else, and reads nothing of
+// it. Links are followed: Kubernetes makes secrets available as links. Errors wrap what os returns,
+// ErrExposed or global.ErrMalformed.
 func CheckKeyFile(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return fmt.Errorf("check key file: %w", err)
 	}
 	if !info.Mode().IsRegular() || info.Size() > maxKeyFile {
-		return fmt.Errorf("check key file %s: %w: not a file of up to %d bytes", path, global.ErrMalformed, maxKeyFile)
+		return fmt.Errorf("check key file %s: %w: not a file of up to %d bytes",
+			path, global.ErrMalformed, maxKeyFile)
 	}
 	if owner, known := ownerOf(info); known {
 		return checkAccess(info.Mode().Perm(), owner, os.Geteuid(), path)
@@ -103,15 +112,16 @@ func CheckKeyFile(path string) error {
 	return nil
 }
 
-// removeGroupAccess makes a file of the running user private, unless the world has access too: then the key may be
-// known.
-func removeGroupAccess(path string) bool {
+// removeGroupAccess makes a file of the running user private. It leaves a file alone that the world has
+// access to, because that key may have leaked.
+func removeGroupAccess(path string) {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() || info.Mode()&modeWorld != 0 {
-		return false
+		return
 	}
-	owner, known := ownerOf(info)
-	return known && owner == os.Geteuid() && os.Chmod(path, info.Mode().Perm()&^modeOthers) == nil
+	if owner, known := ownerOf(info); known && owner == os.Geteuid() {
+		_ = os.Chmod(path, info.Mode().Perm()&^modeOthers) // if this fails, LoadKey still refuses the file
+	}
 }
 
 // Bits of a file's mode.
@@ -122,7 +132,7 @@ const (
 	root           = 0     // user id
 )
 
-// checkAccess applies the rule. Its error names the way out.
+// checkAccess applies the rule of ErrExposed. Its error names the remedy.
 func checkAccess(mode fs.FileMode, owner, user int, path string) error {
 	switch {
 	case owner == user && mode&modeOthers != 0:

@@ -52,7 +52,11 @@ func (f Forger) Observation(key signing.Key, a consensus.Attempt, at time.Time, 
 	f.t.Helper()
 	self := key.Address()
 	m := &wire.Observation{
-		Observer: self[:], Round: uint64(a.Round), Attempt: a.Number, ObservedAt: uint64(at.UnixMilli()), Prices: prices,
+		Observer:   self[:],
+		Round:      uint64(a.Round),
+		Attempt:    a.Number,
+		ObservedAt: uint64(at.UnixMilli()),
+		Prices:     prices,
 	}
 	m.Signature = f.sign(key, f.domain.Digest(
 		"Observation(uint64 round,uint64 attempt,uint64 observedAt,string prices)",
@@ -61,8 +65,8 @@ func (f Forger) Observation(key signing.Key, a consensus.Attempt, at time.Time, 
 	return m
 }
 
-// Report returns a report with the attestations of some keys, the proposer's first among them. It sorts the
-// observations.
+// Report returns a report with the attestations of the signers. The first signer is the proposer. It sorts
+// the observations.
 func (f Forger) Report(pairs []string, observations []*wire.Observation, signers ...signing.Key) *wire.Report {
 	f.t.Helper()
 	proposer := signers[0].Address()
