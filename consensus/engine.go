@@ -1,36 +1,68 @@
+// Package consensus is the protocol of gossip-price as a pure state machine. It does no I/O and has no clock:
+// every call gets the time. docs/protocol.md is the specification; comments in quotation marks quote it.
+//
+// A round reads downwards through two files. In receive.go prices and messages enter the [Engine]. In
+// turns.go the node proposes and co-signs, and a quorum of attestations makes a [Certificate]. In catchup.go
+// a node fetches the certificates that it missed.
 package consensus
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Engine is the protocol of one node: what it holds of the attempts of the present, and what follows from it. It is
-// safe for concurrent use. Signatures are verified outside its lock.
+// Engine runs the protocol for one node. It is safe for concurrent use.
 //
-// The Receive methods take messages of other nodes, Observe takes prices that this node fetched. After each of them,
-// and at the time that the last Step named, Step returns what to publish and which certificates are complete.
+// Observe adds the prices that this node fetched, and the Receive methods add messages of other nodes. Call
+// Step after each of them, and at the time that the last Step named. It returns the messages to publish and
+// the new certificates. The same calls in the same order give the same results.
 type Engine struct {
 	policy Policy
 	domain signing.Domain
 	key    signing.Key
 	self   signing.Address
 
-	mu       sync.Mutex // guards what follows
-	attempts map[Attempt]*attempt
-	// decided has pairs with a certificate (true) and pairs that are not due (false). Step keeps only the running round
-	// and the rounds of attempts.
-	decided  map[roundPair]bool
-	last     map[price.Pair]LastPrice // of pairs with a certificate: those that are or were in GP_PAIRS
-	early    []signedRoot             // came before their reports; at most maxEarly, and 4 of each signer
-	complete []*Certificate           // not returned by Step yet; bounded by the proposals of attempts
+	// mu guards the fields below, and every attempt and proposal. It is never held while a signature is
+	// verified. Unexported methods that use these fields expect it to be held, unless they say otherwise.
+	mu sync.Mutex
+	// attempts ascend. Step drops those that are further than GP_CLOCKSKEW from the present.
+	attempts []*attempt
+	// outcomes covers the running round and the rounds of attempts. Step drops the rest.
+	outcomes map[roundPair]outcome
+	// lastPrices has at most one entry for each pair that is or was in GP_PAIRS.
+	lastPrices map[price.Pair]LastPrice
+	// early has attestations that came before their reports, the oldest first; at most maxEarly.
+	early []signedRoot
+	// completed has the certificates for the next Step; at most one for each proposal.
+	completed []*Certificate
+}
+
+// attempt is what the node holds of one attempt.
+type attempt struct {
+	Attempt
+	start, end time.Time
+	observers  []signing.Address // ascending; none in an open network
+
+	held      map[signing.Address]*Observation // verified; at most MaxSigners
+	turns     []signing.Address                // the observers of held, by place
+	firstTurn time.Time                        // when held reached the quorum; zero until then
+	turnUsed  bool                             // this node has proposed, or found nothing to propose
+	proposals []*proposal                      // in order of arrival; at most MaxSigners and this node's own
+	finished  bool                             // the attempt is over, and quiet is final
+	quiet     []Quiet                          // ascending by pair
+}
+
+// proposal is a report with the attestations that it has collected.
+type proposal struct {
+	ProposalState
+	size       int       // of its message, in bytes
+	readySince time.Time // when this node first could have co-signed it; zero until then
 }
 
 type roundPair struct {
@@ -38,248 +70,153 @@ type roundPair struct {
 	pair  price.Pair
 }
 
-// attempt is what the node holds of one attempt. Its bound is time: the Receive methods take nothing of attempts that
-// are further away than GP_CLOCKSKEW, and Step forgets those that are.
-type attempt struct {
-	Attempt
-	start, end time.Time
-	observers  []signing.Address                // ascending; none in an open network
-	held       map[signing.Address]*Observation // at most MaxSigners
-	order      []signing.Address                // the observers of held by place: the order of their turns
-	timer      time.Time                        // since when it holds observations of quorum observers; zero: it does not
-	proposed   bool
-	proposals  map[signing.Address]*proposal // the first report of each proposer; at most MaxSigners of others
-	finished   bool                          // it is over, and quiet is known
-	quiet      []Quiet                       // ascending by pair
-}
+// outcome is what has become of a pair in a round.
+type outcome uint8
 
-// proposal is a report that has no quorum yet, or a certificate.
-type proposal struct {
-	ProposalState
-	arrival int       // how many proposals came before it
-	size    int       // of its message, in bytes
-	ready   time.Time // since when this node would co-sign it, but for its place; zero: it would not
-}
-
-func (p *proposal) signed(by signing.Address) bool {
-	return slices.ContainsFunc(p.Signed, func(s Signed) bool { return s.Signer == by })
-}
+const (
+	undecided outcome = iota
+	notDue            // still open, but not observed again
+	certified
+)
 
 // NewEngine returns the engine of a node that has seen nothing yet.
 func NewEngine(policy Policy, key signing.Key) *Engine {
 	return &Engine{
-		policy: policy, domain: signing.NewDomain(policy.Network), key: key, self: key.Address(),
-		attempts: map[Attempt]*attempt{}, decided: map[roundPair]bool{}, last: map[price.Pair]LastPrice{},
+		policy:     policy,
+		domain:     signing.NewDomain(policy.Network),
+		key:        key,
+		self:       key.Address(),
+		outcomes:   map[roundPair]outcome{},
+		lastPrices: map[price.Pair]LastPrice{},
 	}
 }
 
-// ToObserve returns the pairs that a node observes in an attempt: the open ones that no earlier attempt of the round
-// has shown not to be due.
-func (e *Engine) ToObserve(a Attempt) []price.Pair {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, t := range e.sortedAttempts() {
-		if t.Round == a.Round && t.Number < a.Number {
-			e.finish(t)
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(e.policy.Pairs), func(pair price.Pair) bool {
-		_, decided := e.decided[roundPair{a.Round, pair}]
-		return decided
-	})
-}
-
-func (e *Engine) sortedAttempts() []*attempt {
-	return slices.SortedFunc(maps.Values(e.attempts), func(a, b *attempt) int { return a.start.Compare(b.start) })
-}
-
-// openPairs returns the open pairs of a round: those "of GP_PAIRS for which the node has no certificate of the round".
-func (e *Engine) openPairs(r Round) []price.Pair {
-	return slices.DeleteFunc(slices.Clone(e.policy.Pairs), func(pair price.Pair) bool { return e.decided[roundPair{r, pair}] })
-}
-
-// anyOpen reports whether one of a report's pairs is open.
-func (e *Engine) anyOpen(r *Report) bool {
-	return slices.ContainsFunc(e.policy.Pairs, func(pair price.Pair) bool {
-		return !e.decided[roundPair{r.Round, pair}] && r.Answer(pair) != nil
-	})
-}
-
-// Certified adds a certificate that did not come by gossip, but from the journal or from a peer.
-func (e *Engine) Certified(c *Certificate) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.certify(c.Report, c.Pairs)
-}
-
-// certify notes for which pairs there is a certificate, and their prices unless it knows newer ones.
-func (e *Engine) certify(r *Report, pairs []price.Pair) {
-	for _, pair := range pairs {
-		e.decided[roundPair{r.Round, pair}] = true
-		if r.Round > e.last[pair].Round {
-			e.last[pair] = LastPrice{r.Round, r.Answer(pair).Price}
-		}
-	}
-}
-
-// attempt returns what the node holds of an attempt. That is kept as soon as there is an observation.
-func (e *Engine) attempt(a Attempt) *attempt {
-	if t := e.attempts[a]; t != nil {
-		return t
+// attemptOrEmpty returns what the node holds of an attempt. An empty attempt is not stored until it gets an
+// observation, so unverified messages cost no memory.
+func (e *Engine) attemptOrEmpty(a Attempt) *attempt {
+	if i, found := e.searchAttempts(a); found {
+		return e.attempts[i]
 	}
 	start, end, _ := e.policy.Times(a)
 	return &attempt{
-		Attempt: a, start: start, end: end, observers: e.policy.Observers(a),
-		held: map[signing.Address]*Observation{}, proposals: map[signing.Address]*proposal{},
+		Attempt:   a,
+		start:     start,
+		end:       end,
+		observers: e.policy.Observers(a),
+		held:      map[signing.Address]*Observation{},
 	}
 }
 
-// Observe takes the prices that this node fetched in an attempt, and returns the message to publish: once an attempt
-// "and never after its end", otherwise nil. observedAt is when the first of them came.
-func (e *Engine) Observe(now, observedAt time.Time, a Attempt, quotes []price.Quote) ([]byte, error) {
-	if _, end, exists := e.policy.Times(a); !exists || !now.Before(end) || len(quotes) == 0 {
-		return nil, nil
-	}
-	o, err := newObservation(e.domain, e.key, a, observedAt, quotes)
-	if err != nil {
-		return nil, err
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if !e.hold(now, e.attempt(a), o) {
-		return nil, nil
-	}
-	return proto.Marshal(o.message)
+// searchAttempts returns the index at which an attempt is, or belongs.
+func (e *Engine) searchAttempts(a Attempt) (index int, found bool) {
+	return slices.BinarySearchFunc(e.attempts, a, func(t *attempt, a Attempt) int {
+		return cmp.Or(cmp.Compare(t.Round, a.Round), cmp.Compare(t.Number, a.Number))
+	})
 }
 
-// takes reports whether the node would hold an observation of an observer.
-func (e *Engine) takes(t *attempt, observer signing.Address) bool {
-	if t.held[observer] != nil { // "observation: of an observer of the attempt, and its first"
-		return false
-	}
-	if !e.policy.Open() {
-		return contains(t.observers, observer)
-	}
-	// "in an open network everybody, and a node holds its own observation and the first 30 others"
-	others := len(t.held)
-	if t.held[e.self] != nil {
-		others--
-	}
-	return observer == e.self || others < MaxSigners-1
+// openPairs returns the pairs "of GP_PAIRS for which the node has no certificate of the round", ascending.
+func (e *Engine) openPairs(round Round) []price.Pair {
+	return slices.DeleteFunc(slices.Clone(e.policy.Pairs), func(pair price.Pair) bool {
+		return e.outcomes[roundPair{round, pair}] == certified
+	})
 }
 
-// hold keeps an observation whose signature was verified. It returns false if the node has no use for it.
-func (e *Engine) hold(now time.Time, t *attempt, o *Observation) bool {
-	if !e.takes(t, o.Observer) {
-		return false
-	}
-	e.attempts[t.Attempt] = t
-	t.held[o.Observer] = o
-	t.order = append(t.order, o.Observer)
-	t.sortByPlace(t.order)
-	// "In each attempt a node starts a timer when it holds observations of quorum observers; its own counts"
-	if t.timer.IsZero() && len(t.held) >= e.policy.Quorum {
-		t.timer = now
-	}
-	return true
+func (e *Engine) hasOpenPair(r *Report) bool {
+	return slices.ContainsFunc(e.policy.Pairs, func(pair price.Pair) bool {
+		return e.outcomes[roundPair{r.Round, pair}] != certified && r.Answer(pair) != nil
+	})
 }
 
-// sign adds a signature to a proposal, which it completes with a "Quorum [of] attestations".
-func (e *Engine) sign(now time.Time, p *proposal, a Attestation) {
-	p.Signed = append(p.Signed, Signed{a, now.UTC().Truncate(time.Millisecond)})
-	if len(p.Signed) != e.policy.Quorum {
-		return
-	}
-	// "of another one it takes only pairs that are open"
-	pairs := p.answered(e.openPairs(p.Round))
-	if len(pairs) == 0 {
-		return
-	}
-	e.certify(p.Report, pairs)
-	e.complete = append(e.complete, p.certificate(pairs))
+// observations returns the held observations, ascending by observer.
+func (t *attempt) observations() []*Observation {
+	return slices.SortedFunc(maps.Values(t.held), func(a, b *Observation) int {
+		return a.Observer.Compare(b.Observer)
+	})
 }
 
-func (p *proposal) certificate(pairs []price.Pair) *Certificate {
-	report := *p.Report
-	report.Attestations = make([]Attestation, len(p.Signed))
-	for i, s := range p.Signed {
-		report.Attestations[i] = s.Attestation
+// proposalOf returns the proposal of a proposer, or nil.
+func (t *attempt) proposalOf(proposer signing.Address) *proposal {
+	for _, p := range t.proposals {
+		if p.Proposer == proposer {
+			return p
+		}
 	}
-	slices.SortFunc(report.Attestations, func(a, b Attestation) int { return a.Signer.Compare(b.Signer) })
-	return &Certificate{Report: &report, Pairs: pairs, Completed: p.Signed[len(p.Signed)-1].At}
+	return nil
 }
 
-// AttemptState is what a node saw of an attempt.
+// forgetOtherTimes drops everything that is too far from the present. That includes the future, because the
+// clock may have been set back.
+func (e *Engine) forgetOtherTimes(now time.Time) {
+	e.attempts = slices.DeleteFunc(e.attempts, func(t *attempt) bool {
+		return !e.policy.timely(now, t.Attempt)
+	})
+
+	// "A node whose clock was set forgets what it observed for attempts that have not begun"
+	for _, t := range e.attempts {
+		if now.Before(t.start) {
+			delete(t.held, e.self)
+			t.turns = slices.DeleteFunc(t.turns, func(a signing.Address) bool { return a == e.self })
+		}
+	}
+
+	needed := map[Round]bool{e.policy.RoundAt(now): true}
+	for _, t := range e.attempts {
+		needed[t.Round] = true
+	}
+	maps.DeleteFunc(e.outcomes, func(key roundPair, _ outcome) bool { return !needed[key.round] })
+
+	// A pair is due if its last price is of a round "that begins later than in GP_CLOCKSKEW, as when clocks
+	// were set back".
+	horizon := now.Add(e.policy.ClockSkew)
+	maps.DeleteFunc(e.lastPrices, func(_ price.Pair, last LastPrice) bool {
+		return last.Round.Start().After(horizon)
+	})
+}
+
+// AttemptState is a snapshot of what a node saw of an attempt.
 type AttemptState struct {
 	Attempt
-	Observations []*Observation // ascending by observer
-	Proposals    []ProposalState
-	Quiet        []Quiet // ascending by pair; none before the attempt is over
+	Observations []*Observation  // ascending by observer
+	Proposals    []ProposalState // by the time of their arrival
+	Quiet        []Quiet         // ascending by pair; none before the attempt is over
 }
 
-// ProposalState is what a node saw of a report.
+// ProposalState is a report with the attestations that a node saw for it.
 type ProposalState struct {
 	*Report
-	Signed []Signed // in the order in which they came; at most the quorum
+	Signed []Signed // in order of arrival; at most the quorum
 }
 
-// Signed is a signature of a report.
+// Signed is an attestation with the time of its arrival.
 type Signed struct {
 	Attestation
-	At time.Time // when it came, by this node's clock: UTC, whole milliseconds
+	At time.Time // by this node's clock: UTC, whole milliseconds
 }
 
-// Attempts returns what the node holds of the attempts of the present, in their order.
+// Attempts returns snapshots of the attempts that the node holds, the oldest first.
 func (e *Engine) Attempts() []AttemptState {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	states := make([]AttemptState, 0, len(e.attempts))
 	for _, t := range e.attempts {
-		states = append(states, t.state())
+		states = append(states, t.snapshot())
 	}
-	slices.SortFunc(states, AttemptState.compare)
 	return states
 }
 
-// observations returns those that the node holds, ascending by observer.
-func (t *attempt) observations() []*Observation {
-	return slices.SortedFunc(maps.Values(t.held), func(a, b *Observation) int { return a.Observer.Compare(b.Observer) })
-}
-
-func (t *attempt) state() AttemptState {
-	s := AttemptState{Attempt: t.Attempt, Observations: t.observations(), Quiet: t.quiet}
-	byArrival := func(a, b *proposal) int { return a.arrival - b.arrival }
-	for _, p := range slices.SortedFunc(maps.Values(t.proposals), byArrival) {
-		s.Proposals = append(s.Proposals, ProposalState{p.Report, slices.Clone(p.Signed)})
+func (t *attempt) snapshot() AttemptState {
+	var proposals []ProposalState
+	for _, p := range t.proposals {
+		proposals = append(proposals, ProposalState{Report: p.Report, Signed: slices.Clone(p.Signed)})
 	}
-	slices.SortStableFunc(s.Proposals, func(a, b ProposalState) int { return a.Signed[0].At.Compare(b.Signed[0].At) })
-	return s
-}
-
-// ReportSize returns how long reports of the present may be, in bytes: those held, or what this node's pairs make of
-// all observers. It is for limits on what peers send.
-func (e *Engine) ReportSize() int {
-	const perPair, perObserver = 30, 150 // a price and a line's end; the rest of an observation and an attestation
-	observation := perObserver
-	for _, pair := range e.policy.Pairs {
-		observation += len(pair) + perPair
+	// Callers read the clock before they get the lock, so the times can be out of order.
+	slices.SortStableFunc(proposals, func(a, b ProposalState) int {
+		return a.Signed[0].At.Compare(b.Signed[0].At)
+	})
+	return AttemptState{
+		Attempt:      t.Attempt,
+		Observations: t.observations(),
+		Proposals:    proposals,
+		Quiet:        t.quiet,
 	}
-	observers := min(MaxSigners, len(e.policy.Roster))
-	if e.policy.Open() {
-		observers = MaxSigners
-	}
-	size := observation * observers
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	for _, t := range e.attempts {
-		held := 0
-		for _, o := range t.held {
-			held += perObserver + len(o.message.GetPrices())
-		}
-		size = max(size, held)
-		for _, p := range t.proposals {
-			size = max(size, p.size)
-		}
-	}
-	return min(MaxReport, size)
 }

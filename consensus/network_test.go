@@ -315,7 +315,8 @@ func (n *network) propose(by signing.Key, to []*node) {
 			}
 		}
 	}
-	if victim := n.honest[n.random.IntN(len(n.honest))].key.Address(); n.random.IntN(6) == 0 {
+	victim := n.honest[n.random.IntN(len(n.honest))].key.Address()
+	if n.random.IntN(6) == 0 {
 		forged := n.Observation(by, n.policy.AttemptAt(n.now), n.now, text)
 		forged.Observer = victim[:]
 		chosen[victim] = forged
@@ -326,7 +327,8 @@ func (n *network) propose(by signing.Key, to []*node) {
 		observations = append(observations, o)
 	}
 	for line := range strings.Lines(text) {
-		if pair, _, _ := strings.Cut(line, " "); n.random.IntN(5) > 0 {
+		pair, _, _ := strings.Cut(line, " ")
+		if n.random.IntN(5) > 0 {
 			pairs = append(pairs, pair)
 		}
 	}

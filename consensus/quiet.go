@@ -1,51 +1,75 @@
 package consensus
 
-import "github.com/gossip-price/gossip-price/global/price"
+import (
+	"github.com/gossip-price/gossip-price/global/price"
+)
 
-// LastPrice is what the newest certificate of a pair says.
+// This file decides which prices are due. With GP_DEVIATIONTHRESHOLD, a pair that has hardly moved is quiet.
+
+// LastPrice is the price in the newest certificate of a pair.
 type LastPrice struct {
 	Round Round
 	Price price.Price
 }
 
-// Quiet is a pair that needed no certificate in an attempt: its price was not due.
+// Quiet is a pair that needed no certificate in an attempt, because its price was not due.
 type Quiet struct {
 	Pair   price.Pair
-	Price  price.Price // the answer; without a quorum what this node saw itself
-	Quorum bool        // a quorum saw it alike
-	Last   LastPrice   // from which it did not move
+	Price  price.Price // the answer; without a quorum, the price that this node saw
+	Quorum bool        // a quorum supports the answer
+	Last   LastPrice   // the price that it stayed close to
 }
 
-// judge returns those of an attempt's open pairs "that are supported and due", and those that are not due: "by the
-// answer if it is supported, else by the price that it saw itself". Both ascend.
-func (e *Engine) judge(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
-	r := &Report{Observations: observations}
-	for pair, seen := range r.seen(e.openPairs(t.Round)) {
-		last, known := e.last[pair]
-		q := Quiet{Pair: pair, Quorum: e.policy.supports(seen), Last: last}
-		if q.Quorum {
-			q.Price = price.LowerMedian(seen)
-		} else if own := t.held[e.self]; own != nil {
-			q.Price, _ = own.Price(pair)
+// recordQuietPairs runs once for an attempt that is over: "Pairs that were not due then are not observed
+// again in the round."
+func (e *Engine) recordQuietPairs(t *attempt) {
+	if t.finished {
+		return
+	}
+	t.finished = true
+	_, t.quiet = e.dueAndQuietPairs(t, t.observations())
+	for _, q := range t.quiet {
+		e.outcomes[roundPair{t.Round, q.Pair}] = notDue
+	}
+}
+
+// dueAndQuietPairs returns the "open pairs that are supported and due" by some observations of an attempt,
+// and the open pairs that are not due. Both lists ascend. A due pair without support is in neither.
+func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
+	own := t.held[e.self]
+	for pair, seen := range pricesByPair(observations, e.openPairs(t.Round)) {
+		// "by the answer if it is supported, else by the price that it saw itself"
+		supported := e.policy.supported(seen)
+		var current price.Price
+		if supported {
+			current = price.LowerMedian(seen)
+		} else if own != nil {
+			current, _ = own.Price(pair)
 		}
-		if e.policy.DeviationThreshold > 0 && known && t.Round.Start().Sub(last.Round.Start()) < e.policy.Heartbeat &&
-			q.Price.Within(last.Price, e.policy.DeviationThreshold) {
-			quiet = append(quiet, q)
-		} else if q.Quorum {
+
+		if !e.isDue(t.Round, pair, current) {
+			quiet = append(quiet, Quiet{Pair: pair, Price: current, Quorum: supported, Last: e.lastPrices[pair]})
+		} else if supported {
 			due = append(due, pair)
 		}
 	}
 	return due, quiet
 }
 
-// finish judges an attempt that is over: "Pairs that were not due then are not observed again in the round."
-func (e *Engine) finish(t *attempt) {
-	if t.finished {
-		return
+func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
+	// "Unless GP_DEVIATIONTHRESHOLD is set, every open pair is due in every round."
+	if e.policy.DeviationThreshold == 0 {
+		return true
 	}
-	t.finished = true
-	_, t.quiet = e.judge(t, t.observations())
-	for _, q := range t.quiet {
-		e.decided[roundPair{t.Round, q.Pair}] = false
+	// "if the node has no certificate for the pair"
+	last, known := e.lastPrices[pair]
+	if !known {
+		return true
 	}
+	// "or if its newest one is of a round that began GP_HEARTBEAT or longer before this one"
+	if round.Start().Sub(last.Round.Start()) >= e.policy.maxQuiet() {
+		return true
+	}
+	// "or if the price is further than GP_DEVIATIONTHRESHOLD from that certificate's"
+	return !current.Within(last.Price, e.policy.DeviationThreshold)
 }

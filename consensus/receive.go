@@ -9,17 +9,63 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/global/price"
 )
+
+// This file is the first half of a round: prices and messages enter the engine. turns.go is the second half.
+//
+// Signatures are expensive, so each Receive method first checks that the node needs the message. It then
+// verifies the signatures without the lock, and checks the need again: a rival message may have come first.
 
 const (
-	maxDelay = 5 * time.Second // that an observation may take, beside GP_CLOCKSKEW
+	// maxDelay is how old an observation may be on arrival, on top of GP_CLOCKSKEW.
+	maxDelay = 5 * time.Second
 
-	// "the last 4 of each member, 124 in all"
-	maxEarlyEach = 4
-	maxEarly     = maxEarlyEach * MaxSigners
+	// Of attestations that come before their reports a node holds "the last 4 of each member, 124 in all".
+	maxEarlyPerSigner = 4
+	maxEarly          = maxEarlyPerSigner * MaxSigners
 )
 
-// ReceiveObservation takes a message of the topic observations. A nil error says to pass it on.
+// ToObserve begins an attempt: it finishes the earlier attempts of the round, and returns the pairs to fetch.
+// These are the open pairs, except those that were not due in an earlier attempt.
+func (e *Engine) ToObserve(a Attempt) []price.Pair {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, t := range e.attempts {
+		if t.Round == a.Round && t.Number < a.Number {
+			e.recordQuietPairs(t)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(e.policy.Pairs), func(pair price.Pair) bool {
+		return e.outcomes[roundPair{a.Round, pair}] != undecided
+	})
+}
+
+// Observe signs the prices that this node fetched in an attempt, and returns the message to publish.
+// observedAt is when the first price came. The message is nil if there is nothing to publish: only an
+// observer publishes, "once an attempt and never after its end".
+func (e *Engine) Observe(now, observedAt time.Time, a Attempt, quotes []price.Quote) ([]byte, error) {
+	_, end, exists := e.policy.Times(a)
+	if !exists || !now.Before(end) || len(quotes) == 0 {
+		return nil, nil
+	}
+	o, err := signObservation(e.domain, e.key, a, observedAt, quotes)
+	if err != nil {
+		return nil, err
+	}
+
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	t := e.attemptOrEmpty(a)
+	if !e.needsObservation(t, e.self) {
+		return nil, nil
+	}
+	e.addObservation(now, t, o)
+	return proto.Marshal(o.message)
+}
+
+// ReceiveObservation checks and holds a message of the topic observations. A nil error says to pass it on;
+// other errors wrap ErrRejected or ErrIgnored.
 func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	m := new(wire.Observation)
 	if err := Decode(data, m, MaxObservation); err != nil {
@@ -32,34 +78,71 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	if !e.policy.timely(now, o.Attempt) {
 		return ignored("observation of another time")
 	}
+
 	e.mu.Lock()
-	takes := e.takes(e.attempt(o.Attempt), o.Observer)
+	needed := e.needsObservation(e.attemptOrEmpty(o.Attempt), o.Observer)
 	e.mu.Unlock()
-	if !takes {
+	if !needed {
 		return ignored("observation of a non-member, or not the first")
 	}
 	// "abs(now - observedAt) <= GP_CLOCKSKEW + 5 s"
 	if now.Sub(o.ObservedAt).Abs() > e.policy.ClockSkew+maxDelay {
 		return ignored("observation by a wrong clock")
 	}
-	if err := o.verify(); err != nil {
+	if err := o.verifySignature(); err != nil {
 		return err
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !e.hold(now, e.attempt(o.Attempt), o) { // another one came while this one was verified
+	t := e.attemptOrEmpty(o.Attempt)
+	if !e.needsObservation(t, o.Observer) {
 		return ignored("observation that is not the first")
 	}
+	e.addObservation(now, t, o)
 	return nil
 }
 
-// ReceiveReport takes a message of the topic reports. A nil error says to pass it on.
+func (e *Engine) needsObservation(t *attempt, observer signing.Address) bool {
+	// "observation: of an observer of the attempt, and its first"
+	if t.held[observer] != nil {
+		return false
+	}
+	if !e.policy.Open() {
+		return contains(t.observers, observer)
+	}
+	// "in an open network everybody, and a node holds its own observation and the first 30 others"
+	others := len(t.held)
+	if t.held[e.self] != nil {
+		others--
+	}
+	return observer == e.self || others < MaxSigners-1
+}
+
+// addObservation holds a needed and verified observation, and gives its observer a turn.
+func (e *Engine) addObservation(now time.Time, t *attempt, o *Observation) {
+	if i, found := e.searchAttempts(t.Attempt); !found {
+		e.attempts = slices.Insert(e.attempts, i, t)
+	}
+	t.held[o.Observer] = o
+	// "All observers of whom it holds one have turns in the order of their places"
+	t.turns = append(t.turns, o.Observer)
+	t.sortByPlace(t.turns)
+	// "In each attempt a node starts a timer when it holds observations of quorum observers; its own counts"
+	if t.firstTurn.IsZero() && len(t.held) >= e.policy.Quorum {
+		t.firstTurn = now
+	}
+}
+
+// ReceiveReport checks and holds a message of the topic reports. A nil error says to pass it on; other errors
+// wrap ErrRejected or ErrIgnored.
 func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	m := new(wire.Report)
 	if err := Decode(data, m, MaxReport); err != nil {
 		return err
 	}
-	r, err := e.readReport(m)
+	verified := e.verifiedObservations(m)
+	r, err := readReport(e.domain, m, verified)
 	if err != nil {
 		return err
 	}
@@ -70,113 +153,121 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	if !e.policy.timely(now, r.Attempt) {
 		return ignored("report of another time")
 	}
+
 	e.mu.Lock()
-	err = e.wants(r)
+	err = e.checkReportNeeded(r)
 	e.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	if err := e.check(r); err != nil {
+	if err := e.policy.checkSupport(r); err != nil {
 		return err
 	}
+	if err := r.verifySignatures(e.domain, verified); err != nil {
+		return err
+	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if err := e.wants(r); err != nil { // another one came while this one was checked
+	if err := e.checkReportNeeded(r); err != nil {
 		return err
 	}
-	t := e.attempt(r.Attempt)
-	// "An observation inside a report is held like one that came alone, whatever its age"
-	for _, o := range r.Observations {
-		e.hold(now, t, o)
-	}
-	p := &proposal{ProposalState: ProposalState{Report: r}, size: len(data), arrival: len(t.proposals)}
-	t.proposals[r.Proposer] = p
-	e.sign(now, p, r.Attestations[0])
-	for _, a := range e.early { // "if its signature is good it is held for that report"
-		if a.root == r.Root && !p.signed(a.Signer) && len(p.Signed) < e.policy.Quorum {
-			e.sign(now, p, a.Attestation)
-		}
-	}
+	e.addReceivedReport(now, r, len(data))
 	return nil
 }
 
-// readReport reads a report. Observations that the node holds need no check of their signatures any more.
-func (e *Engine) readReport(m *wire.Report) (*Report, error) {
-	var held map[signing.Address]*Observation
-	if list := m.GetObservations(); len(list) > 0 {
-		e.mu.Lock()
-		if t := e.attempts[Attempt{Round(list[0].GetRound()), list[0].GetAttempt()}]; t != nil {
-			held = maps.Clone(t.held)
-		}
-		e.mu.Unlock()
+// verifiedObservations returns the observations that the node holds of a report's attempt. The report mostly
+// repeats them, and they need not be parsed and verified again. It locks e.mu itself.
+func (e *Engine) verifiedObservations(m *wire.Report) map[signing.Address]*Observation {
+	if len(m.GetObservations()) == 0 {
+		return nil
 	}
-	return readReport(e.domain, m, held)
+	first := m.GetObservations()[0]
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	i, found := e.searchAttempts(Attempt{Round(first.GetRound()), first.GetAttempt()})
+	if !found {
+		return nil
+	}
+	return maps.Clone(e.attempts[i].held)
 }
 
-// wants checks that the node has a use for a report.
-func (e *Engine) wants(r *Report) error {
-	// "the first of its proposer in the attempt". In an open network, where everybody may propose, a node holds 31.
-	if t := e.attempt(r.Attempt); t.proposals[r.Proposer] != nil || len(t.proposals) >= MaxSigners {
+func (e *Engine) checkReportNeeded(r *Report) error {
+	t := e.attemptOrEmpty(r.Attempt)
+	// "the first of its proposer in the attempt, of which the node holds fewer than 31 reports"
+	if t.proposalOf(r.Proposer) != nil || len(t.proposals) >= MaxSigners {
 		return ignored("second report of a proposer")
 	}
-	if !e.anyOpen(r) { // "one of its pairs is open"
+	// "one of its pairs is open"
+	if !e.hasOpenPair(r) {
 		return ignored("report without an open pair")
 	}
 	return nil
 }
 
-// check checks the content of a report that came by gossip.
-func (e *Engine) check(r *Report) error {
-	if !e.policy.Open() { // "its observers are observers of the attempt"
-		observers := e.policy.Observers(r.Attempt)
-		for _, o := range r.Observations {
-			if !contains(observers, o.Observer) {
-				return ignored("report with the observation of a non-member")
-			}
+// checkSupport checks that a quorum of the attempt's observers saw each price of a report. This rule keeps
+// false prices out.
+func (p *Policy) checkSupport(r *Report) error {
+	// "its observers are observers of the attempt"
+	observers := p.Observers(r.Attempt)
+	for _, o := range r.Observations {
+		if !p.Open() && !contains(observers, o.Observer) {
+			return ignored("report with the observation of a non-member")
 		}
 	}
-	for _, seen := range r.seen(r.pairs()) { // "and all are *supported*"
-		if !e.policy.supports(seen) {
+	for _, seen := range pricesByPair(r.Observations, r.pairs()) {
+		if !p.supported(seen) {
 			return ignored("report with a pair that too few support")
-		}
-	}
-	return e.verifySignatures(r)
-}
-
-func (e *Engine) verifySignatures(r *Report) error {
-	// "every signature, unless the same bytes were verified for the same signer and digest before"
-	for _, o := range r.unverified {
-		if err := o.verify(); err != nil {
-			return err
-		}
-	}
-	digest := PricesDigest(e.domain, r.Root)
-	for _, a := range r.Attestations {
-		if signing.Verify(digest, a.Signer, a.Signature) != nil {
-			return rejected("signature of a report")
 		}
 	}
 	return nil
 }
 
-// ReceiveAttestation takes a message of the topic attestations. A nil error says to pass it on.
+// supported reports for the prices seen of one pair whether "at least quorum of the report's observations lie
+// within GP_MAXDEVIATION of its price".
+func (p *Policy) supported(seen []price.Price) bool {
+	answer := price.LowerMedian(seen)
+	near := 0
+	for _, s := range seen {
+		// "|price - seen| x 10^6 <= seen x ppm"
+		if answer.Within(s, p.MaxDeviation) {
+			near++
+		}
+	}
+	return near >= p.Quorum
+}
+
+// addReceivedReport holds a needed and verified report, whose message has size bytes.
+func (e *Engine) addReceivedReport(now time.Time, r *Report, size int) {
+	t := e.attemptOrEmpty(r.Attempt)
+	// "An observation inside a report is held like one that came alone, whatever its age"
+	for _, o := range r.Observations {
+		if e.needsObservation(t, o.Observer) {
+			e.addObservation(now, t, o)
+		}
+	}
+	p := e.addProposal(now, t, r, size)
+	// "An attestation may arrive before its report"
+	for _, a := range e.early {
+		if a.root == r.Root && e.needsAttestation(p, a.Signer) {
+			e.addAttestation(now, p, a.Attestation)
+		}
+	}
+}
+
+// ReceiveAttestation checks and holds a message of the topic attestations. A nil error says to pass it on;
+// other errors wrap ErrRejected or ErrIgnored.
 func (e *Engine) ReceiveAttestation(now time.Time, data []byte) error {
-	m := new(wire.Attestation)
-	if err := Decode(data, m, MaxAttestation); err != nil {
+	a, err := readSignedRoot(data)
+	if err != nil {
 		return err
 	}
-	if len(m.GetSigner()) != len(signing.Address{}) || len(m.GetSignature()) != len(signing.Signature{}) ||
-		len(m.GetRoot()) != len(signing.Digest{}) {
-		return rejected("form of an attestation")
-	}
-	a := signedRoot{
-		Attestation{signing.Address(m.GetSigner()), signing.Signature(m.GetSignature())}, signing.Digest(m.GetRoot()),
-	}
-	if !e.policy.Member(a.Signer) { // "a member's"
+	if !e.policy.Member(a.Signer) {
 		return ignored("attestation of a non-member")
 	}
+
 	e.mu.Lock()
-	_, err := e.needs(now, a)
+	err = e.checkAttestationNeeded(now, a)
 	e.mu.Unlock()
 	if err != nil {
 		return err
@@ -184,94 +275,87 @@ func (e *Engine) ReceiveAttestation(now time.Time, data []byte) error {
 	if signing.Verify(PricesDigest(e.domain, a.root), a.Signer, a.Signature) != nil {
 		return rejected("signature of an attestation")
 	}
+
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	p, err := e.needs(now, a)
-	if err != nil {
+	if err := e.checkAttestationNeeded(now, a); err != nil {
 		return err
 	}
-	if p == nil { // "it is held for that report [..], but not passed on"
-		e.holdEarly(a)
+	p := e.proposalWithRoot(a.root)
+	if p == nil {
+		// "if its signature is good it is held for that report [..], but not passed on"
+		e.addEarlyAttestation(a)
 		return ignored("attestation before its report")
 	}
-	e.sign(now, p, a.Attestation)
+	e.addAttestation(now, p, a.Attestation)
 	return nil
 }
 
-// needs returns the proposal that an attestation is for, nil if its report has not come. The error says that it is not
-// needed: "and new; the node holds its report, without a quorum".
-func (e *Engine) needs(now time.Time, a signedRoot) (*proposal, error) {
-	for _, t := range e.attempts {
-		for _, p := range t.proposals {
-			if p.Root != a.root {
-				continue
-			}
-			if !e.policy.timely(now, t.Attempt) {
-				return nil, ignored("attestation of another time")
-			}
-			if p.signed(a.Signer) || len(p.Signed) >= e.policy.Quorum {
-				return nil, ignored("attestation that is not needed")
-			}
-			return p, nil
-		}
-	}
-	if slices.Contains(e.early, a) {
-		return nil, ignored("attestation that is known")
-	}
-	return nil, nil
+// signedRoot is an attestation that travels alone, with the root that it signs.
+type signedRoot struct {
+	Attestation
+	root signing.Digest
 }
 
-func (e *Engine) holdEarly(a signedRoot) {
-	var same []int // places of those of its signer
-	for i, b := range e.early {
-		if b.Signer == a.Signer {
-			same = append(same, i)
+func readSignedRoot(data []byte) (signedRoot, error) {
+	m := new(wire.Attestation)
+	if err := Decode(data, m, MaxAttestation); err != nil {
+		return signedRoot{}, err
+	}
+	if !isAddress(m.GetSigner()) || !isSignature(m.GetSignature()) || !isDigest(m.GetRoot()) {
+		return signedRoot{}, rejected("form of an attestation")
+	}
+	return signedRoot{
+		Attestation: Attestation{signing.Address(m.GetSigner()), signing.Signature(m.GetSignature())},
+		root:        signing.Digest(m.GetRoot()),
+	}, nil
+}
+
+func (e *Engine) checkAttestationNeeded(now time.Time, a signedRoot) error {
+	p := e.proposalWithRoot(a.root)
+	if p == nil {
+		if slices.Contains(e.early, a) {
+			return ignored("attestation that is known")
+		}
+		return nil
+	}
+	if !e.policy.timely(now, p.Attempt) {
+		return ignored("attestation of another time")
+	}
+	// "and new; the node holds its report, without a quorum"
+	if !e.needsAttestation(p, a.Signer) {
+		return ignored("attestation that is not needed")
+	}
+	return nil
+}
+
+// proposalWithRoot returns nil if no report with that root has come.
+func (e *Engine) proposalWithRoot(root signing.Digest) *proposal {
+	for _, t := range e.attempts {
+		for _, p := range t.proposals {
+			if p.Root == root {
+				return p
+			}
 		}
 	}
-	if len(same) >= maxEarlyEach {
-		e.early = slices.Delete(e.early, same[0], same[0]+1)
-	} else if len(e.early) >= maxEarly {
+	return nil
+}
+
+// addEarlyAttestation holds an attestation until its report comes. A signer at its limit loses its own oldest
+// attestation, so one member can't push out those of the others.
+func (e *Engine) addEarlyAttestation(a signedRoot) {
+	var ofSigner []int // indexes into e.early
+	for i, held := range e.early {
+		if held.Signer == a.Signer {
+			ofSigner = append(ofSigner, i)
+		}
+	}
+	switch {
+	case len(ofSigner) >= maxEarlyPerSigner:
+		oldest := ofSigner[0]
+		e.early = slices.Delete(e.early, oldest, oldest+1)
+	case len(e.early) >= maxEarly:
 		e.early = slices.Delete(e.early, 0, 1)
 	}
 	e.early = append(e.early, a)
-}
-
-// ReceiveCertificate takes a report that a peer answered to a Want. The caller keeps the certificate
-// in its journal, which decides which of its pairs are open, and then calls Certified.
-func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate, error) {
-	if proto.Size(m) > MaxReport {
-		return nil, rejected("length of a certificate")
-	}
-	r, err := e.readReport(m)
-	if err != nil {
-		return nil, err
-	}
-	// "round and attempt exist with this node's interval, and the round has begun"
-	if _, _, exists := e.policy.Times(r.Attempt); !exists || now.Before(r.Round.Start()) {
-		return nil, ignored("certificate of another time")
-	}
-	r.Attestations = slices.DeleteFunc(r.Attestations, func(a Attestation) bool { return !e.policy.Member(a.Signer) })
-	if len(r.Attestations) < e.policy.Quorum {
-		return nil, ignored("certificate without a quorum")
-	}
-	pairs := r.answered(e.policy.Pairs)
-	if len(pairs) == 0 {
-		return nil, ignored("certificate of other pairs")
-	}
-	for _, o := range r.Observations {
-		if !e.policy.Member(o.Observer) {
-			return nil, ignored("report with the observation of a non-member")
-		}
-	}
-	if slices.ContainsFunc(r.Answers, func(a Answer) bool { return a.Observers < e.policy.Quorum }) {
-		return nil, ignored("report with a pair that too few support")
-	}
-	if err := e.verifySignatures(r); err != nil {
-		return nil, err
-	}
-	// "A fetched certificate counts as signed when it arrives, at the latest when its attempt ended"
-	if _, end, _ := e.policy.Times(r.Attempt); end.Before(now) {
-		now = end
-	}
-	return &Certificate{Report: r, Pairs: pairs, Completed: now.UTC().Truncate(time.Millisecond)}, nil
 }

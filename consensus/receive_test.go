@@ -382,3 +382,20 @@ func TestReportSize(t *testing.T) {
 		t.Errorf("a report may have %d bytes after the long one is forgotten, want %d", size, usually)
 	}
 }
+
+// The signature of a held observation does not vouch for another observation of the same observer.
+func TestForgedBesideHeld(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	e := g.engine(0)
+	g.observe(e, start(), 1, 2)
+	list := g.observations(0, 1, 2)
+	list[2].Prices = "ETH-USD 3001\n"
+	pairs := []string{"ETH-USD"}
+	if err := e.ReceiveReport(start(), g.Encode(g.Report(pairs, list, g.keys[1]))); verdict(err) != "rejected" {
+		t.Errorf("report: %v", err)
+	}
+	if _, err := e.ReceiveCertificate(start(), g.Report(pairs, list, g.keys...)); verdict(err) != "rejected" {
+		t.Errorf("certificate: %v", err)
+	}
+}

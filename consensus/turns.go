@@ -1,8 +1,6 @@
 package consensus
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"time"
 
@@ -10,215 +8,278 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// turnLength is how long a turn lasts, in stages: "turn k, from 0, begins 4 k S later".
-const turnLength = 4
+// This file is the second half of a round. The observers take turns to propose a report, the others co-sign
+// it, and a quorum of attestations makes it a certificate. S in the quotes is Policy.stage.
 
-// Step is what follows from what the node holds.
+// Step is the result of [Engine.Step]: the work that the caller must do.
 type Step struct {
 	Reports      [][]byte       // to publish on the topic reports
 	Attestations [][]byte       // to publish on the topic attestations
-	Certificates []*Certificate // complete since the last Step: to be kept on disk before they are reported
-	Ended        []AttemptState // attempts that the engine has just forgotten
-	Next         time.Time      // when to call Step again if nothing is received or observed before; zero: only then
+	Certificates []*Certificate // completed since the last Step; to write to disk before they are announced
+	Ended        []AttemptState // attempts that the engine has just forgotten, the oldest first
+	Next         time.Time      // when to call Step again at the latest; zero if nothing is scheduled
 }
 
-// Step proposes and co-signs if it is time. writable says that the journal takes certificates; without it the node does
-// not co-sign.
+// wakeAt schedules the next Step, unless an earlier one is scheduled.
+func (s *Step) wakeAt(at time.Time) {
+	if s.Next.IsZero() || at.Before(s.Next) {
+		s.Next = at
+	}
+}
+
+// Step ends old attempts, proposes and co-signs, as far as the time for each has come. writable says that the
+// journal takes certificates; otherwise the node does not co-sign. With an error, the result still has the
+// work from before it.
 func (e *Engine) Step(now time.Time, writable bool) (Step, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var s Step
-	e.forget(now, &s)
-	for _, t := range e.sortedAttempts() {
-		// "A node without an observation of its own neither proposes nor co-signs", and "After an attempt's end nobody
-		// proposes or co-signs in it."
-		if t.held[e.self] == nil || t.timer.IsZero() || !now.Before(t.end) {
+	e.endAttempts(now, &s)
+	e.forgetOtherTimes(now)
+	for _, t := range e.attempts {
+		if !e.maySignIn(now, t) {
 			continue
 		}
-		if s.isTime(now, e.proposes(t)) {
-			if err := e.propose(now, t, &s); err != nil {
+		if err := e.proposeInTurn(now, t, &s); err != nil {
+			return s, err
+		}
+		if !writable {
+			continue
+		}
+		// "If several are ready at once, it signs in the order of their proposers' places."
+		for _, proposer := range t.turns {
+			if err := e.cosignInTurn(now, t, proposer, &s); err != nil {
 				return s, err
 			}
 		}
-		for _, proposer := range t.order {
-			p := t.proposals[proposer]
-			if p != nil && writable && s.isTime(now, e.cosigns(now, t, p)) { // "its journal takes certificates"
-				if err := e.cosign(now, p, &s); err != nil {
-					return s, err
-				}
-			}
-		}
 	}
-	s.Certificates, e.complete = e.complete, nil
+	s.Certificates = e.completed
+	e.completed = nil
 	return s, nil
 }
 
-// isTime reports whether it is time for something. If that comes later, Next is then at the latest. Zero: never.
-func (s *Step) isTime(now, at time.Time) bool {
-	if now.Before(at) && (s.Next.IsZero() || at.Before(s.Next)) {
-		s.Next = at
+// endAttempts records the quiet pairs of attempts that are over. An attempt accepts late messages for another
+// GP_CLOCKSKEW, and is then reported as ended.
+func (e *Engine) endAttempts(now time.Time, s *Step) {
+	for _, t := range e.attempts {
+		if now.Before(t.end) {
+			s.wakeAt(t.end)
+			continue
+		}
+		e.recordQuietPairs(t)
+		expiry := t.end.Add(e.policy.ClockSkew + time.Nanosecond)
+		if now.Before(expiry) {
+			s.wakeAt(expiry)
+			continue
+		}
+		s.Ended = append(s.Ended, t.snapshot())
 	}
-	return !at.IsZero() && !now.Before(at)
 }
 
-// forget judges attempts that are over, and later drops them with what was decided in their rounds.
-func (e *Engine) forget(now time.Time, s *Step) {
-	rounds := map[Round]bool{e.policy.RoundAt(now): true} // that are still needed
-	for _, t := range e.sortedAttempts() {
-		a := t.Attempt
-		if s.isTime(now, t.end) {
-			e.finish(t)
-		}
-		if s.isTime(now, t.end.Add(e.policy.ClockSkew+1)) {
-			s.Ended = append(s.Ended, t.state())
-		}
-		if e.policy.timely(now, a) {
-			rounds[a.Round] = true
-		} else {
-			delete(e.attempts, a)
-		}
-		// "A node whose clock was set forgets what it observed for attempts that have not begun"
-		if now.Before(t.start) {
-			delete(t.held, e.self)
-			t.order = slices.DeleteFunc(t.order, func(a signing.Address) bool { return a == e.self })
-		}
+func (e *Engine) maySignIn(now time.Time, t *attempt) bool {
+	// "A node without an observation of its own neither proposes nor co-signs"
+	if t.held[e.self] == nil {
+		return false
 	}
-	slices.SortFunc(s.Ended, AttemptState.compare)
-	maps.DeleteFunc(e.decided, func(at roundPair, _ bool) bool { return !rounds[at.round] })
-	// "or that begins later than in GP_CLOCKSKEW, as when clocks were set back"
-	maps.DeleteFunc(e.last, func(_ price.Pair, l LastPrice) bool { return l.Round.Start().After(now.Add(e.policy.ClockSkew)) })
+	// Turns begin once a quorum has observed.
+	if t.firstTurn.IsZero() {
+		return false
+	}
+	// "After an attempt's end nobody proposes or co-signs in it."
+	return now.Before(t.end)
 }
 
-func (a AttemptState) compare(b AttemptState) int {
-	return cmp.Or(cmp.Compare(a.Round, b.Round), cmp.Compare(a.Number, b.Number))
-}
-
-// turn returns when an observer's turn begins. "All observers of whom it holds one have turns in the order of their
-// places". It is zero for the others.
-func (e *Engine) turn(t *attempt, observer signing.Address) time.Time {
-	k := slices.Index(t.order, observer)
-	if k < 0 {
-		return time.Time{}
+// proposeInTurn proposes, or schedules a Step for the time to do so.
+func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
+	// "In its turn a node with open pairs proposes, once an attempt". After a restart the node may know its
+	// own report only from a peer.
+	proposed := t.turnUsed || t.proposalOf(e.self) != nil
+	if proposed || len(e.openPairs(t.Round)) == 0 {
+		return nil
 	}
-	return t.timer.Add(time.Duration(k) * turnLength * e.policy.stage())
-}
-
-// proposes returns when this node proposes, or zero: "In its turn a node with open pairs proposes, once an attempt".
-func (e *Engine) proposes(t *attempt) time.Time {
-	// Its report of before a restart may come back to it.
-	if t.proposed || t.proposals[e.self] != nil || len(e.openPairs(t.Round)) == 0 {
-		return time.Time{}
-	}
-	// "as soon as it holds an observation of every observer, at the latest (in an open network always) S after its turn
-	// began"
+	// "as soon as it holds an observation of every observer, at the latest (in an open network always) S
+	// after its turn began"
+	at := e.turnStart(t, e.self)
 	if e.policy.Open() || len(t.held) < len(t.observers) {
-		return e.turn(t, e.self).Add(e.policy.stage())
+		at = at.Add(e.policy.stage())
 	}
-	return e.turn(t, e.self)
+	if now.Before(at) {
+		s.wakeAt(at)
+		return nil
+	}
+	t.turnUsed = true
+	return e.propose(now, t, s)
+}
+
+// turnStart returns when the turn of an observer in t.turns begins: "turn k, from 0, begins 4 k S later".
+func (e *Engine) turnStart(t *attempt, observer signing.Address) time.Time {
+	const stagesPerTurn = 4
+	k := slices.Index(t.turns, observer)
+	return t.firstTurn.Add(time.Duration(k) * stagesPerTurn * e.policy.stage())
 }
 
 func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
-	t.proposed = true
-	// "The report has all observations that it holds"
-	r := &Report{Attempt: t.Attempt, Proposer: e.self, Observations: t.observations()}
-	pairs, _ := e.judge(t, r.Observations) // "and its open pairs that are supported and due"
-	if len(pairs) == 0 {                   // "None: no report."
+	// "The report has all observations that it holds, and its open pairs that are supported and due."
+	observations := t.observations()
+	pairs, _ := e.dueAndQuietPairs(t, observations)
+	if len(pairs) == 0 {
 		return nil
 	}
-	r.Observations = e.withoutOversized(t, r.Observations, pairs)
-	if err := r.compute(e.domain, pairs); err != nil {
-		return err
-	}
-	signature, err := e.key.Sign(PricesDigest(e.domain, r.Root))
+	observations = e.withoutOversized(t, observations, pairs)
+	unsigned, err := computeReport(e.domain, e.self, observations, pairs)
 	if err != nil {
 		return err
 	}
-	r.Attestations = []Attestation{{e.self, signature}}
+	own, err := e.attest(unsigned.Root)
+	if err != nil {
+		return err
+	}
+	r := unsigned.withAttestations([]Attestation{own})
 	data, err := r.Encode()
 	if err != nil {
 		return err
 	}
-	p := &proposal{ProposalState: ProposalState{Report: r}, size: len(data), arrival: len(t.proposals)}
-	t.proposals[e.self] = p
-	e.sign(now, p, r.Attestations[0]) // "with a quorum of 1 the proposal itself"
+	e.addProposal(now, t, r, len(data))
 	s.Reports = append(s.Reports, data)
 	return nil
 }
 
-// withoutOversized leaves out the oversized observations that none of the pairs needs.
-func (e *Engine) withoutOversized(t *attempt, observations []*Observation, pairs []price.Pair) []*Observation {
-	limit := 1 << 10
-	for _, pair := range e.policy.Pairs {
-		limit += 2 * (len(pair) + 30)
-	}
-	size := func(o *Observation) int { return len(o.message.GetPrices()) }
-	longestFirst := func(a, b *Observation) int { return size(b) - size(a) }
-	for _, long := range slices.SortedStableFunc(slices.Values(observations), longestFirst) {
-		if size(long) <= limit || long.Observer == e.self {
-			continue
-		}
-		rest := slices.DeleteFunc(slices.Clone(observations), func(o *Observation) bool { return o == long })
-		due, _ := e.judge(t, rest)
-		if !slices.ContainsFunc(pairs, func(pair price.Pair) bool { return !slices.Contains(due, pair) }) {
-			observations = rest
-		}
-	}
-	return observations
+// addProposal starts to collect attestations for a report, whose message has size bytes. The proposer's
+// attestation is the first.
+func (e *Engine) addProposal(now time.Time, t *attempt, r *Report, size int) *proposal {
+	p := &proposal{ProposalState: ProposalState{Report: r}, size: size}
+	t.proposals = append(t.proposals, p)
+	e.addAttestation(now, p, r.Attestations[0])
+	return p
 }
 
-// cosigns returns when this node co-signs a report, or zero.
-func (e *Engine) cosigns(now time.Time, t *attempt, p *proposal) time.Time {
-	if len(p.Signed) >= e.policy.Quorum || p.signed(e.self) {
-		return time.Time{}
+// cosignInTurn co-signs the report of a proposer, or schedules a Step for the time to do so. The numbers in
+// the comments are those of the conditions under Co-sign in docs/protocol.md.
+func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Address, s *Step) error {
+	p := t.proposalOf(proposer)
+	if p == nil || !e.needsAttestation(p, e.self) || !e.approves(t, p.Report) {
+		return nil
 	}
-	// "the node has observed in this attempt, and disagrees (beyond GP_MAXDEVIATION) with at most half of the prices
-	// that it has seen too"
-	if p.Disagrees(t.held[e.self], e.policy.MaxDeviation) {
-		return time.Time{}
+	// 3: "the proposer's turn has begun"
+	if turn := e.turnStart(t, proposer); now.Before(turn) {
+		s.wakeAt(turn)
+		return nil
 	}
-	// "one of the pairs is open, and observedAt lies in the attempt, give or take GP_CLOCKSKEW"
-	if !e.anyOpen(p.Report) || p.ObservedAt.Before(t.start.Add(-e.policy.ClockSkew)) ||
-		p.ObservedAt.After(t.end.Add(e.policy.ClockSkew)) {
-		return time.Time{}
+	if p.readySince.IsZero() {
+		p.readySince = now
 	}
-	begins := e.turn(t, p.Proposer)
-	if begins.IsZero() || now.Before(begins) { // "the proposer's turn has begun"
-		return begins
+	// 4: Just enough nodes sign at once. The others step in when "S has passed since 1 to 3 held".
+	at := p.readySince
+	if !e.followsProposer(p.Report) {
+		at = at.Add(e.policy.stage())
 	}
-	if p.ready.IsZero() {
-		p.ready = now
+	if now.Before(at) {
+		s.wakeAt(at)
+		return nil
 	}
-	if e.follows(p) {
-		return p.ready
-	}
-	return p.ready.Add(e.policy.stage()) // "or S has passed since 1 to 3 held"
+	return e.cosign(now, p, s)
 }
 
-// follows is the first half of condition 4: "of the report's observers that do not disagree in the sense of 1, the node
-// is among the quorum - 1 that follow the proposer by place (after the last comes the first)".
-func (e *Engine) follows(p *proposal) bool {
-	order := make([]signing.Address, 0, len(p.Observations))
-	for _, o := range p.Observations {
-		if o.Observer == p.Proposer || !p.Disagrees(o, e.policy.MaxDeviation) {
-			order = append(order, o.Observer)
+// approves reports whether this node would sign the content of a report. That a quorum saw its prices was
+// checked when the report arrived.
+func (e *Engine) approves(t *attempt, r *Report) bool {
+	// 1: "the node has observed in this attempt, and disagrees (beyond GP_MAXDEVIATION) with at most half of
+	// the prices that it has seen too"
+	if r.Disagrees(t.held[e.self], e.policy.MaxDeviation) {
+		return false
+	}
+	// 2: "one of the pairs is open, and observedAt lies in the attempt, give or take GP_CLOCKSKEW"
+	return e.hasOpenPair(r) && e.policy.timely(r.ObservedAt, r.Attempt)
+}
+
+// followsProposer reports whether, "of the report's observers that do not disagree in the sense of 1, the
+// node is among the quorum - 1 that follow the proposer by place (after the last comes the first)".
+func (e *Engine) followsProposer(r *Report) bool {
+	ring := make([]signing.Address, 0, len(r.Observations))
+	for _, o := range r.Observations {
+		if o.Observer == r.Proposer || !r.Disagrees(o, e.policy.MaxDeviation) {
+			ring = append(ring, o.Observer)
 		}
 	}
-	p.sortByPlace(order)
-	proposer, self := slices.Index(order, p.Proposer), slices.Index(order, e.self)
-	return self >= 0 && (self-proposer+len(order))%len(order) < e.policy.Quorum
+	r.sortByPlace(ring)
+	self := slices.Index(ring, e.self)
+	if self < 0 {
+		return false
+	}
+	proposer := slices.Index(ring, r.Proposer)
+	distance := (self - proposer + len(ring)) % len(ring)
+	return distance < e.policy.Quorum
 }
 
 func (e *Engine) cosign(now time.Time, p *proposal, s *Step) error {
-	signature, err := e.key.Sign(PricesDigest(e.domain, p.Root))
+	own, err := e.attest(p.Root)
 	if err != nil {
 		return err
 	}
-	e.sign(now, p, Attestation{e.self, signature})
 	// "It publishes its attestation alone."
-	data, err := proto.Marshal(&wire.Attestation{Signer: e.self[:], Signature: signature[:], Root: p.Root[:]})
+	m := &wire.Attestation{Signer: own.Signer[:], Signature: own.Signature[:], Root: p.Root[:]}
+	data, err := proto.Marshal(m)
+	if err != nil {
+		return err
+	}
+	e.addAttestation(now, p, own)
 	s.Attestations = append(s.Attestations, data)
-	return err
+	return nil
+}
+
+// attest signs a root with this node's key.
+func (e *Engine) attest(root signing.Digest) (Attestation, error) {
+	signature, err := e.key.Sign(PricesDigest(e.domain, root))
+	return Attestation{Signer: e.self, Signature: signature}, err
+}
+
+// needsAttestation reports whether a proposal lacks both a quorum and the attestation of a signer.
+func (e *Engine) needsAttestation(p *proposal, signer signing.Address) bool {
+	if len(p.Signed) >= e.policy.Quorum {
+		return false
+	}
+	return !slices.ContainsFunc(p.Signed, func(s Signed) bool { return s.Signer == signer })
+}
+
+// addAttestation counts a needed and verified attestation, this node's or a peer's.
+func (e *Engine) addAttestation(now time.Time, p *proposal, a Attestation) {
+	p.Signed = append(p.Signed, Signed{Attestation: a, At: wholeMillis(now)})
+	// "Quorum attestations make a report complete, with a quorum of 1 the proposal itself"
+	if len(p.Signed) == e.policy.Quorum {
+		e.completeCertificate(now, p)
+	}
+}
+
+// completeCertificate turns a proposal with a quorum into a certificate, for Step to return.
+func (e *Engine) completeCertificate(now time.Time, p *proposal) {
+	// "For a pair and round the first certificate that a node has counts; of another one it takes only pairs
+	// that are open."
+	pairs := p.answeredAmong(e.openPairs(p.Round))
+	if len(pairs) == 0 {
+		return
+	}
+	attestations := make([]Attestation, len(p.Signed))
+	for i, s := range p.Signed {
+		attestations[i] = s.Attestation
+	}
+	slices.SortFunc(attestations, func(a, b Attestation) int { return a.Signer.Compare(b.Signer) })
+	c := &Certificate{
+		Report:    p.withAttestations(attestations),
+		Pairs:     pairs,
+		Completed: wholeMillis(now),
+	}
+	e.closePairs(c)
+	e.completed = append(e.completed, c)
+}
+
+// closePairs marks the pairs of a certificate as certified, and remembers their newest prices.
+func (e *Engine) closePairs(c *Certificate) {
+	for _, pair := range c.Pairs {
+		e.outcomes[roundPair{c.Round, pair}] = certified
+		if c.Round > e.lastPrices[pair].Round {
+			e.lastPrices[pair] = LastPrice{Round: c.Round, Price: c.Answer(pair).Price}
+		}
+	}
 }

@@ -1,0 +1,118 @@
+package consensus
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// This file has what every node derives from the clock alone: rounds, attempts, and the places in an attempt.
+
+// Round names a round by the unix second at which it starts, a multiple of the interval.
+type Round uint64
+
+// maxRound bounds rounds, so that arithmetic on their times does not overflow: the year 36812.
+const maxRound = 1 << 40
+
+// Start returns when the round starts, in UTC.
+func (r Round) Start() time.Time { return time.Unix(int64(r), 0).UTC() }
+
+// Attempt names an attempt by its round and its number in it, counted from 0.
+type Attempt struct {
+	Round  Round
+	Number uint64
+}
+
+// AttemptLength is how long an attempt lasts, unless the round is shorter or the attempt is the last one of
+// its round.
+const AttemptLength = 30 * time.Second
+
+// RoundAt returns the round of a time.
+func (p *Policy) RoundAt(now time.Time) Round {
+	seconds := now.Unix()
+	return Round(seconds - seconds%int64(p.roundLength()))
+}
+
+// roundLength is the difference between two consecutive rounds.
+func (p *Policy) roundLength() Round { return Round(p.Interval / time.Second) }
+
+// AttemptAt returns the attempt of a time: "30 s of a round, counted from 0. A remainder below 30 s belongs
+// to the last one; a shorter round has one".
+func (p *Policy) AttemptAt(now time.Time) Attempt {
+	round := p.RoundAt(now)
+	number := uint64(now.Sub(round.Start()) / AttemptLength)
+	return Attempt{round, min(number, p.lastAttempt())}
+}
+
+func (p *Policy) lastAttempt() uint64 { return max(1, uint64(p.Interval/AttemptLength)) - 1 }
+
+// Times returns when an attempt starts and ends. exists is false if no round with this node's interval has
+// it.
+func (p *Policy) Times(a Attempt) (start, end time.Time, exists bool) {
+	if a.Round > maxRound || a.Round%p.roundLength() != 0 || a.Number > p.lastAttempt() {
+		return time.Time{}, time.Time{}, false
+	}
+	start = a.Round.Start().Add(time.Duration(a.Number) * AttemptLength)
+	if a.Number == p.lastAttempt() {
+		return start, a.Round.Start().Add(p.Interval), true
+	}
+	return start, start.Add(AttemptLength), true
+}
+
+// timely checks that "round and attempt exist with this node's interval; the attempt's start - GP_CLOCKSKEW
+// <= now <= its end + GP_CLOCKSKEW".
+func (p *Policy) timely(now time.Time, a Attempt) bool {
+	start, end, exists := p.Times(a)
+	return exists && !now.Before(start.Add(-p.ClockSkew)) && !now.After(end.Add(p.ClockSkew))
+}
+
+// Observers returns who may observe in an attempt, ascending by address: "all of them; of a roster above 31
+// the first 31 by place". It returns none in an open network, where everybody may.
+func (p *Policy) Observers(a Attempt) []signing.Address {
+	if len(p.Roster) <= MaxSigners {
+		return p.Roster
+	}
+	first := slices.Clone(p.Roster)
+	a.sortByPlace(first)
+	first = first[:MaxSigners]
+	slices.SortFunc(first, signing.Address.Compare)
+	return first
+}
+
+// stage is S, the unit in which turns are measured: "500 ms, at most a fifteenth of a round".
+func (p *Policy) stage() time.Duration { return min(500*time.Millisecond, p.Interval/15) }
+
+// sortByPlace sorts addresses by "the order by keccak256(round, attempt, address), 8 + 8 + 20 bytes,
+// big-endian; the lowest hash comes first".
+func (a Attempt) sortByPlace(addresses []signing.Address) {
+	sortByHash(a, addresses, func(address signing.Address) []byte { return address[:] })
+}
+
+// SortPairs sorts pairs by keccak256(round, attempt, pair): the order in which they are fetched if that takes
+// several requests, "so that no pair is always the last".
+func (a Attempt) SortPairs(pairs []price.Pair) {
+	sortByHash(a, pairs, func(pair price.Pair) []byte { return []byte(pair) })
+}
+
+func sortByHash[T any](a Attempt, items []T, bytesOf func(T) []byte) {
+	type hashed struct {
+		hash []byte
+		item T
+	}
+	prefix := binary.BigEndian.AppendUint64(nil, uint64(a.Round))
+	prefix = binary.BigEndian.AppendUint64(prefix, a.Number)
+	order := make([]hashed, len(items))
+	for i, item := range items {
+		order[i] = hashed{crypto.Keccak256(prefix, bytesOf(item)), item}
+	}
+	slices.SortFunc(order, func(x, y hashed) int { return bytes.Compare(x.hash, y.hash) })
+	for i := range order {
+		items[i] = order[i].item
+	}
+}
