@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -35,10 +36,6 @@ type ForeignError struct {
 // Error says what differs, and for another protocol which node to upgrade.
 func (e *ForeignError) Error() string { return e.About("the peer") }
 
-// OtherNetwork reports whether the peer is in another network. Otherwise only its version of the protocol
-// differs.
-func (e *ForeignError) OtherNetwork() bool { return e.Network != e.own }
-
 // About returns the text of the error with a name that people know the peer by.
 func (e *ForeignError) About(name string) string {
 	if e.OtherNetwork() {
@@ -51,9 +48,26 @@ func (e *ForeignError) About(name string) string {
 	return fmt.Sprintf("%s speaks protocol %d, this node %d: upgrade %s", name, e.Version, ownVersion(), older)
 }
 
-func ownVersion() int {
-	version, _ := strconv.Atoi(global.Version) // a number
-	return version
+// OtherNetwork reports whether the peer is in another network. Otherwise only its version of the protocol
+// differs.
+func (e *ForeignError) OtherNetwork() bool { return e.Network != e.own }
+
+// Foreign returns the peers that run gossip-price but can't take part in this network, the longest known
+// first. There are at most 1024. Each is remembered until it speaks this node's protocol, or was not
+// connected for ten minutes.
+func (n *Network) Foreign() []*ForeignError { return n.foreign.list() }
+
+// updateForeign records which connected peers are foreign. A peer that has not announced any protocol yet
+// keeps its state.
+func (n *Network) updateForeign(now time.Time) {
+	n.foreign.forgetAbsent(now)
+	for _, id := range n.host.Network().Peers() {
+		if n.inNetwork(id) {
+			n.foreign.forget(id)
+		} else if err := foreignError(n.host, id, n.name); err != nil {
+			n.foreign.remember(err, now)
+		}
+	}
 }
 
 // protocolName matches the protocols of all versions and networks. A hostile peer can announce any text: only
@@ -92,31 +106,34 @@ func (e *ForeignError) outranks(other *ForeignError) bool {
 	return other.OtherNetwork() || e.Version > other.Version
 }
 
-// foreignPeers remembers the peers that can't take part: they are disconnected after a while, and come again.
+func ownVersion() int {
+	version, _ := strconv.Atoi(global.Version) // a number
+	return version
+}
+
+// foreignPeers remembers the peers that can't take part, also in the pauses between their connections.
 type foreignPeers struct {
-	mu    sync.Mutex // guards peers
-	peers map[peer.ID]*foreignPeer
+	mu    sync.Mutex              // guards peers
+	peers map[peer.ID]foreignPeer // at most maxForeign
 }
 
 type foreignPeer struct {
-	err         *ForeignError
-	first, last time.Time // when the peer was seen connected
+	err       *ForeignError
+	firstSeen time.Time
+	lastSeen  time.Time
 }
 
-// note remembers a connected peer.
-func (f *foreignPeers) note(err *ForeignError, now time.Time) {
+func newForeignPeers() *foreignPeers { return &foreignPeers{peers: make(map[peer.ID]foreignPeer)} }
+
+// remember records that a foreign peer is connected.
+func (f *foreignPeers) remember(err *ForeignError, now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	p := f.peers[err.Peer]
-	if p == nil {
-		if len(f.peers) >= maxForeign {
-			return
-		}
-		p = &foreignPeer{first: now}
-		f.peers[err.Peer] = p
+	previous, known := f.peers[err.Peer]
+	if !known && len(f.peers) >= maxForeign {
+		return
 	}
-	p.err = err
-	p.last = now
+	f.peers[err.Peer] = foreignPeer{err: err, firstSeen: cmp.Or(previous.firstSeen, now), lastSeen: now}
 }
 
 // forget removes a peer that speaks this node's protocol.
@@ -126,20 +143,19 @@ func (f *foreignPeers) forget(id peer.ID) {
 	delete(f.peers, id)
 }
 
-// list returns the peers, the longest known first. It forgets those that have stayed away.
-func (f *foreignPeers) list(now time.Time) []*ForeignError {
+// forgetAbsent removes the peers that have stayed away for foreignFor.
+func (f *foreignPeers) forgetAbsent(now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	var peers []*foreignPeer
-	for id, p := range f.peers {
-		if now.Sub(p.last) >= foreignFor {
-			delete(f.peers, id)
-			continue
-		}
-		peers = append(peers, p)
-	}
-	slices.SortFunc(peers, func(a, b *foreignPeer) int {
-		return cmp.Or(a.first.Compare(b.first), cmp.Compare(a.err.Peer, b.err.Peer))
+	maps.DeleteFunc(f.peers, func(_ peer.ID, p foreignPeer) bool { return now.Sub(p.lastSeen) >= foreignFor })
+}
+
+// list returns the peers, the longest known first.
+func (f *foreignPeers) list() []*ForeignError {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	peers := slices.SortedFunc(maps.Values(f.peers), func(a, b foreignPeer) int {
+		return cmp.Or(a.firstSeen.Compare(b.firstSeen), cmp.Compare(a.err.Peer, b.err.Peer))
 	})
 	errs := make([]*ForeignError, len(peers))
 	for i, p := range peers {
@@ -147,20 +163,3 @@ func (f *foreignPeers) list(now time.Time) []*ForeignError {
 	}
 	return errs
 }
-
-// updateForeign looks at the protocols of the connected peers. A peer that has not announced any yet stays
-// what it was.
-func (n *Network) updateForeign(now time.Time) {
-	for _, id := range n.host.Network().Peers() {
-		if n.speaks(id, n.kad, n.mesh) {
-			n.foreign.forget(id)
-		} else if err := foreignError(n.host, id, n.name); err != nil {
-			n.foreign.note(err, now)
-		}
-	}
-}
-
-// Foreign returns the peers that run gossip-price but can't take part in this network, the longest known
-// first. There are at most 1024. Each is remembered until it speaks this node's protocol, or was not
-// connected for ten minutes.
-func (n *Network) Foreign() []*ForeignError { return n.foreign.list(time.Now()) }

@@ -11,17 +11,18 @@ import (
 // A flood of identities, which an open network lets in, neither grows the memory nor displaces what is known.
 func TestForeignPeersAreBounded(t *testing.T) {
 	t.Parallel()
-	f := foreignPeers{peers: make(map[peer.ID]*foreignPeer)}
+	f := newForeignPeers()
 	now := time.Now()
 	for i := range 2 * maxForeign {
-		f.note(&ForeignError{Peer: peer.ID(strconv.Itoa(i)), Network: "test", Version: 3, own: "test"}, now)
+		f.remember(&ForeignError{Peer: peer.ID(strconv.Itoa(i)), Network: "test", Version: 3, own: "test"}, now)
 		now = now.Add(time.Millisecond)
 	}
-	list := f.list(now)
+	list := f.list()
 	if len(list) != maxForeign || list[0].Peer != "0" {
 		t.Errorf("%d foreign peers, want %d with the first one first", len(list), maxForeign)
 	}
-	if left := len(f.list(now.Add(foreignFor))); left > 0 || len(f.peers) > 0 {
+	f.forgetAbsent(now.Add(foreignFor))
+	if left := len(f.list()); left > 0 || len(f.peers) > 0 {
 		t.Errorf("%d foreign peers that stayed away are still known", left)
 	}
 }

@@ -9,9 +9,7 @@ import (
 	"slices"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/libp2p/go-libp2p"
-	"github.com/libp2p/go-libp2p/core/control"
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -32,23 +30,27 @@ import (
 )
 
 const (
-	// defaultMaxPeers is the number of connections above which some are closed. Up to that size a network is a full
-	// mesh.
+	// defaultMaxPeers is the number of connections above which some are closed. Up to that size a network is
+	// a full mesh.
 	defaultMaxPeers = 256
-	// trimGrace is the age below which a connection is not closed for that reason.
+	// trimGrace is how long a new connection is safe from being closed for that reason.
 	trimGrace = 30 * time.Second
 
-	// maxPerAddress bounds the connections of one IP address: 1000 nodes behind it, twice if both sides dial at once.
+	// maxPerAddress bounds the connections of one IP address. It allows 1000 nodes behind the address, with
+	// two connections each if both sides dial at once.
 	maxPerAddress = 2048
-	// maxConns bounds all connections, and maxHandshakes those whose peer has not proven its identity yet. One address
-	// alone can't fill the latter: it gets connBurst, and connRate for the 15 s that a handshake may take.
-	maxConns      = 2 * maxPerAddress
+	// maxConns bounds all connections.
+	maxConns = 2 * maxPerAddress
+	// maxHandshakes bounds the connections whose peer has not proven its identity yet. One address can't use
+	// them all: it gets connBurst, plus connRate for the 15 s that a handshake may take.
 	maxHandshakes = 2048
 	connBurst     = 1024
 	connRate      = 32 // a second
-	// maxPeerConns bounds the connections with one peer: both sides may dial at once, and old ones take a while to end.
+	// maxPeerConns bounds the connections with one peer. Both sides may dial at once, and old connections
+	// take a while to end.
 	maxPeerConns = 16
-	// maxPeerStreams bounds the streams that one peer may open: ten times those of identify, DHT and gossipsub.
+	// maxPeerStreams bounds the streams that one peer may open: ten times what identify, DHT and gossipsub
+	// need.
 	maxPeerStreams = 64
 )
 
@@ -58,57 +60,39 @@ type HostConfig struct {
 	Key crypto.PrivKey
 	// Listen are the addresses to listen on: TCP, or QUIC without a NetworkKey.
 	Listen []multiaddr.Multiaddr
-	// External, if set, is announced to peers instead of the listen addresses: the public addresses of a node in a
-	// container or behind NAT.
+	// External, if set, is announced to peers instead of the listen addresses: the public addresses of a node
+	// in a container or behind NAT.
 	External []multiaddr.Multiaddr
-	// NetworkKey makes the network private: 32 bytes without which not even the handshake succeeds. Nil leaves it open.
+	// NetworkKey makes the network private: 32 bytes without which not even the handshake succeeds. Nil
+	// leaves it open.
 	NetworkKey []byte
-	// Allow reports whether a peer may connect. Other peers are not dialled, and are disconnected once the handshake
-	// has proven their identity. It is called concurrently and must be quick. Nil allows each peer with a secp256k1
-	// identity.
+	// Allow reports whether a peer may connect. Other peers are not dialled, and are disconnected once the
+	// handshake has proven their identity. It is called concurrently and must be quick. Nil allows each peer
+	// with a secp256k1 identity.
 	Allow func(peer.ID) bool
-	// MaxPeers is the number of connections above which some are closed; zero is 256. A bootstrap node needs room for
-	// all nodes of its network.
+	// MaxPeers is the number of connections above which some are closed; zero is 256. A bootstrap node needs
+	// room for all nodes of its network.
 	MaxPeers int
-	// Metrics registers libp2p's metrics of connections and streams (libp2p_swarm_, libp2p_rcmgr_); nil leaves them
-	// out.
+	// Metrics registers libp2p's metrics of connections and streams (libp2p_swarm_, libp2p_rcmgr_); nil
+	// leaves them out.
 	Metrics prometheus.Registerer
 	// Options are applied last: simulated transports in tests.
 	Options []libp2p.Option
 }
 
-// Host is a libp2p host that refuses banned peers. It dials a peer only at the addresses that the peer announced to it.
-// Those from the DHT are used only while there are none: they may be wrong or hostile.
+// Host is a libp2p host that refuses banned peers. It dials a peer at the addresses that the peer itself
+// announced. Addresses from the DHT may be wrong or hostile, so they are only a fallback.
 type Host struct {
 	host.Host
 	bans  bans
 	peers *peerStore
 }
 
-// Connect is also how the DHT dials.
-func (h *Host) Connect(ctx context.Context, info peer.AddrInfo) error {
-	if own := h.peers.announced(info.ID); own != nil && h.Network().Connectedness(info.ID) != network.Connected {
-		h.Peerstore().ClearAddrs(info.ID)
-		info.Addrs = own
-	}
-	return h.Host.Connect(ctx, info)
-}
-
-// NewStream connects first if it has to, as the library does, but by the Connect above.
-func (h *Host) NewStream(ctx context.Context, id peer.ID, protocols ...protocol.ID) (network.Stream, error) {
-	if noDial, _ := network.GetNoDial(ctx); !noDial {
-		if err := h.Connect(ctx, peer.AddrInfo{ID: id}); err != nil {
-			return nil, err
-		}
-	}
-	return h.Host.NewStream(ctx, id, protocols...)
-}
-
-// NewHost starts a libp2p host: TCP with noise and yamux, and QUIC if there is no network key. Relays, NAT traversal
-// and address discovery are off: a node is where its operator says it is. It returns the library's error if it can't
-// listen on one of the addresses. The caller closes the host.
+// NewHost starts a libp2p host: TCP with noise and yamux, and QUIC if there is no network key. Relays, NAT
+// traversal and address discovery are off: a node is where its operator says it is. It returns the library's
+// error if it can't listen on one of the addresses. The caller closes the host.
 func NewHost(cfg HostConfig) (*Host, error) {
-	// libp2p takes an empty key for none: anybody could connect.
+	// libp2p treats an empty key as no key, so anybody could connect.
 	if cfg.NetworkKey != nil && len(cfg.NetworkKey) != 32 {
 		return nil, errors.New("start host: network key must have 32 bytes")
 	}
@@ -116,14 +100,17 @@ func NewHost(cfg HostConfig) (*Host, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start host: make resource manager: %w", err)
 	}
-	most := cmp.Or(cfg.MaxPeers, defaultMaxPeers)
-	conns, err := connmgr.NewConnManager(most*3/4, most, connmgr.WithGracePeriod(trimGrace))
+	maxPeers := cmp.Or(cfg.MaxPeers, defaultMaxPeers)
+	conns, err := connmgr.NewConnManager(maxPeers*3/4, maxPeers, connmgr.WithGracePeriod(trimGrace))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start host: make connection manager: %w", err), resources.Close())
 	}
 	bans := newBans()
-	options := append(cfg.options(), libp2p.ConnectionGater(gater{allow: cfg.Allow, bans: bans}),
-		libp2p.ResourceManager(resources), libp2p.ConnectionManager(conns))
+	options := append(cfg.options(),
+		libp2p.ConnectionGater(gater{allow: cfg.Allow, bans: bans}),
+		libp2p.ResourceManager(resources),
+		libp2p.ConnectionManager(conns),
+	)
 	h, err := libp2p.New(append(options, cfg.Options...)...)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start host: %w", err), conns.Close(), resources.Close())
@@ -137,6 +124,7 @@ func NewHost(cfg HostConfig) (*Host, error) {
 	return &Host{Host: h, bans: bans, peers: newPeerStore()}, nil
 }
 
+// options returns the libp2p options that need no cleanup.
 func (cfg HostConfig) options() []libp2p.Option {
 	options := []libp2p.Option{
 		libp2p.Identity(cfg.Key),
@@ -158,8 +146,8 @@ func (cfg HostConfig) options() []libp2p.Option {
 	}
 	if cfg.Metrics != nil {
 		rcmgr.MustRegisterWith(cfg.Metrics) // the resource manager updates its metrics itself
-		options = append(options, libp2p.SwarmOpts(
-			swarm.WithMetricsTracer(swarm.NewMetricsTracer(swarm.WithRegisterer(cfg.Metrics)))))
+		metrics := swarm.NewMetricsTracer(swarm.WithRegisterer(cfg.Metrics))
+		options = append(options, libp2p.SwarmOpts(swarm.WithMetricsTracer(metrics)))
 	}
 	if cfg.NetworkKey != nil {
 		return append(options, libp2p.PrivateNetwork(pnet.PSK(cfg.NetworkKey)))
@@ -167,7 +155,8 @@ func (cfg HostConfig) options() []libp2p.Option {
 	return append(options, libp2p.Transport(libp2pquic.NewTransport))
 }
 
-// announced returns the addresses that peers get: the external ones if there are any, else the listen addresses.
+// announced returns the addresses that peers get: the external ones if there are any, else the listen
+// addresses.
 func (cfg HostConfig) announced(listen []multiaddr.Multiaddr) []multiaddr.Multiaddr {
 	if len(cfg.External) > 0 {
 		return slices.Clone(cfg.External)
@@ -179,8 +168,8 @@ func (cfg HostConfig) announced(listen []multiaddr.Multiaddr) []multiaddr.Multia
 	return listen
 }
 
-// newResourceManager replaces the library's limits. Those allow eight connections and one new connection in five
-// seconds for an IP address: too little for a cluster behind one address.
+// newResourceManager replaces the library's limits. Those allow eight connections and one new connection in
+// five seconds for an IP address: too little for a cluster behind one address.
 func newResourceManager(metrics bool) (network.ResourceManager, error) {
 	limits := rcmgr.PartialLimitConfig{
 		System:      rcmgr.ResourceLimits{Conns: maxConns},
@@ -210,8 +199,29 @@ func newResourceManager(metrics bool) (network.ResourceManager, error) {
 	return rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(limits), options...)
 }
 
-// IdentityKey makes the libp2p identity of a node from the 32 bytes of its secp256k1 secret, which also signs its
-// prices.
+// Connect makes sure that there is a connection to a peer. If the peer has announced addresses, they replace
+// those of info. The DHT dials through this method too.
+func (h *Host) Connect(ctx context.Context, info peer.AddrInfo) error {
+	announced := h.peers.announced(info.ID)
+	if announced != nil && h.Network().Connectedness(info.ID) != network.Connected {
+		h.Peerstore().ClearAddrs(info.ID)
+		info.Addrs = announced
+	}
+	return h.Host.Connect(ctx, info)
+}
+
+// NewStream opens a stream to a peer. Like the library it connects first if necessary, but with Host.Connect.
+func (h *Host) NewStream(ctx context.Context, id peer.ID, protocols ...protocol.ID) (network.Stream, error) {
+	if noDial, _ := network.GetNoDial(ctx); !noDial {
+		if err := h.Connect(ctx, peer.AddrInfo{ID: id}); err != nil {
+			return nil, err
+		}
+	}
+	return h.Host.NewStream(ctx, id, protocols...)
+}
+
+// IdentityKey makes the libp2p identity of a node from the 32 bytes of its secp256k1 secret, which also signs
+// its prices.
 func IdentityKey(secret [32]byte) (crypto.PrivKey, error) {
 	key, err := crypto.UnmarshalSecp256k1PrivateKey(secret[:])
 	if err != nil {
@@ -220,9 +230,9 @@ func IdentityKey(secret [32]byte) (crypto.PrivKey, error) {
 	return key, nil
 }
 
-// PublicKey returns the 33 bytes of the compressed secp256k1 public key that a peer ID contains. It needs no network
-// and takes tens of microseconds: cache the result. It returns an error for a key of another type, with which a node
-// could never sign a price, and for an ID without a key.
+// PublicKey returns the 33 bytes of the compressed secp256k1 public key that a peer ID contains. It needs no
+// network and takes tens of microseconds: cache the result. It returns an error for a key of another type,
+// with which a node could never sign a price, and for an ID without a key.
 func PublicKey(id peer.ID) ([]byte, error) {
 	key, err := id.ExtractPublicKey()
 	if err != nil {
@@ -232,65 +242,4 @@ func PublicKey(id peer.ID) ([]byte, error) {
 		return nil, fmt.Errorf("read public key of %s: not a secp256k1 key", id)
 	}
 	return key.Raw()
-}
-
-// gater refuses connections with peers that are not allowed or are banned.
-type gater struct {
-	allow func(peer.ID) bool // nil allows each secp256k1 identity
-	bans  bans
-}
-
-func (g gater) allowed(id peer.ID) bool {
-	if g.bans.has(id, time.Now()) {
-		return false
-	}
-	if _, err := PublicKey(id); err != nil {
-		return false
-	}
-	return g.allow == nil || g.allow(id)
-}
-
-// InterceptPeerDial applies to all dials, also to those of the DHT.
-func (g gater) InterceptPeerDial(id peer.ID) bool { return g.allowed(id) }
-
-func (gater) InterceptAddrDial(peer.ID, multiaddr.Multiaddr) bool { return true }
-
-// InterceptAccept lets the handshake begin: the peer's identity is not known yet.
-func (gater) InterceptAccept(network.ConnMultiaddrs) bool { return true }
-
-// InterceptSecured is called when the handshake has proven the peer's identity, before any protocol is spoken.
-func (g gater) InterceptSecured(_ network.Direction, id peer.ID, _ network.ConnMultiaddrs) bool {
-	return g.allowed(id)
-}
-
-func (gater) InterceptUpgraded(network.Conn) (bool, control.DisconnectReason) { return true, 0 }
-
-const (
-	// banTime is how long a banned peer is refused.
-	banTime = 10 * time.Minute
-	// maxBans bounds the banned peers; the oldest ban is lifted for a new one. In an open network anybody has any
-	// number of identities, and a new one costs no more than a handshake.
-	maxBans = 1024
-)
-
-// bans are the peers that are refused, with the end of their ban.
-type bans struct{ *lru.Cache[peer.ID, time.Time] }
-
-func newBans() bans {
-	cache, _ := lru.New[peer.ID, time.Time](maxBans) // fails for a size below 1 only
-	return bans{cache}
-}
-
-// add returns false if the peer is banned already.
-func (b bans) add(id peer.ID, now time.Time) bool {
-	if !b.has(id, now) {
-		b.Remove(id)
-	}
-	banned, _ := b.ContainsOrAdd(id, now.Add(banTime))
-	return !banned
-}
-
-func (b bans) has(id peer.ID, now time.Time) bool {
-	end, _ := b.Peek(id)
-	return now.Before(end)
 }

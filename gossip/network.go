@@ -1,8 +1,14 @@
-// Package gossip carries bytes between the nodes of one network over libp2p: a host whose identity is the node's
-// signing key, a gater that lets only members in, discovery by a private DHT, gossipsub topics with one validator each,
-// and requests from peer to peer. It knows no price and no signer address.
+// Package gossip carries bytes between the nodes of one network over libp2p. It knows nothing about prices or
+// signer addresses.
 //
-// The order of use is NewHost, New, Network.Run until its context ends, Network.Close, and last the host's own Close.
+// Call NewHost, New, Network.Run until its context ends, Network.Close, and last the host's own Close.
+//
+// To read the code, start with topic.go, which follows a message from Publish to the Validator of a peer, and
+// requests.go, which follows a request to its response. connections.go has the loop that keeps peers
+// connected.
+//
+// A member, in this package, is a connected peer that speaks the network's protocols and is not banned.
+// Bootstrap nodes are members too.
 package gossip
 
 import (
@@ -17,20 +23,15 @@ import (
 	"time"
 
 	dht "github.com/libp2p/go-libp2p-kad-dht"
-	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/gossip-price/gossip-price/global"
 )
 
-const (
-	// minTick and maxTick are how often the network looks after its connections: often after a change, rarely later.
-	minTick = time.Second
-	maxTick = 5 * time.Second
-	// lastMessages is how long Close waits after the last published message: closing discards what is not sent yet.
-	lastMessages = 500 * time.Millisecond
-)
+// sendGrace is how long Close waits after the last Publish, because closing discards unsent messages.
+const sendGrace = 500 * time.Millisecond
 
 // Config is what New needs to join a network.
 type Config struct {
@@ -40,11 +41,11 @@ type Config struct {
 	Bootstrap []peer.AddrInfo
 	// Known are peers of earlier runs, dialled at the start and until they are missed for a month.
 	Known []peer.AddrInfo
-	// Static leaves out discovery: only Bootstrap and Known are dialled, and there is no DHT. It is for simulations of
-	// networks so large that a DHT in each node would cost too much.
+	// Static leaves out discovery: only Bootstrap and Known are dialled, and there is no DHT. It is for
+	// simulations of networks so large that a DHT in each node would cost too much.
 	Static bool
-	// Topics are the gossip topics. A node without topics runs no gossipsub and only helps others find each other: a
-	// bootstrap node.
+	// Topics are the gossip topics. A node without topics runs no gossipsub and only helps others find each
+	// other: a bootstrap node.
 	Topics []TopicConfig
 	// Serve are the protocols by which members send each other requests.
 	Serve []ServeConfig
@@ -52,127 +53,126 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// Network is a host's membership in one network: discovery, topics and requests.
+// Network is a host's membership in one network: discovery, topics and requests. It is safe for concurrent
+// use.
 type Network struct {
-	name    string
-	host    *Host
-	log     *slog.Logger
-	kad     protocol.ID  // the network's DHT
-	mesh    protocol.ID  // the network's gossipsub
-	dht     *dht.IpfsDHT // nil without discovery
-	topics  map[string]*Topic
-	serve   map[string]ServeConfig // by protocol
-	slots   chan struct{}          // taken by the requests that are answered, of capacity maxAnswering
+	// These fields do not change after New.
+	name           string
+	host           *Host
+	log            *slog.Logger
+	dhtProtocol    protocol.ID
+	gossipProtocol protocol.ID
+	dht            *dht.IpfsDHT           // nil without discovery
+	topics         map[string]*Topic      // by name
+	services       map[string]ServeConfig // by protocol
+	cancel         context.CancelFunc     // stops gossipsub and the running Handlers
+
+	// Each of these has its own lock.
 	limiter *limiter
 	stats   *stats
-	changed chan struct{}         // of capacity 1: peers came, went or were banned, so Run looks after the connections
-	idle    map[peer.ID]time.Time // connected peers that are of no use, with when that was noticed; used by Run alone
-	foreign foreignPeers
+	foreign *foreignPeers
 
-	// running is read-locked by each Validator, Handler and Publish. Close locks it for ever.
+	answering   chan struct{} // one token for each request that is being answered; at most maxAnswering
+	changed     chan struct{} // wakes Run after a dial, a disconnect or a ban; capacity 1
+	lastPublish atomic.Int64  // in unix nanoseconds
+
+	// running is read-locked during each Validator, Handler and Publish. Close locks it for good.
 	running   sync.RWMutex
-	published atomic.Int64 // the time of the last Publish, in unix nanoseconds
-	close     func() error
+	closeOnce sync.Once // guards closeErr
+	closeErr  error
 }
 
 // New joins the host to a network: it serves the network's DHT, topics and requests. It dials nobody before
-// Network.Run. In a synctest bubble call synctest.Wait between NewHost and New: a host subscribes to its own events in
-// a goroutine, and gossipsub must start after it. The caller calls Network.Close and then closes the host.
+// Network.Run. The caller calls Network.Close and then closes the host.
+//
+// In a synctest bubble call synctest.Wait between NewHost and New: a host subscribes to its own events in a
+// goroutine, and gossipsub must start after that.
 func New(h *Host, cfg Config) (*Network, error) {
 	prefix := protocol.ID(global.DHTPrefix(cfg.Network))
-	n := &Network{
-		name: cfg.Network, host: h, log: cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
-		kad: prefix + kadSuffix, mesh: prefix + meshSuffix,
-		topics: make(map[string]*Topic), serve: make(map[string]ServeConfig), slots: make(chan struct{}, maxAnswering),
-		limiter: newLimiter(cfg.Topics), stats: newStats(cfg.Topics), changed: make(chan struct{}, 1),
-		foreign: foreignPeers{peers: make(map[peer.ID]*foreignPeer)},
-	}
 	ctx, cancel := context.WithCancel(context.Background())
-	n.close = sync.OnceValue(func() error {
-		unsent := lastMessages - time.Since(time.Unix(0, n.published.Load()))
-		<-time.After(min(unsent, lastMessages)) // the clock may have been set back
-		for name := range n.serve {
-			n.host.RemoveStreamHandler(protocol.ID(name))
-		}
-		cancel()
-		n.running.Lock()
-		if n.dht == nil {
-			return nil
-		}
-		return n.dht.Close()
-	})
-	if err := errors.Join(n.serveDHT(cfg), n.joinTopics(ctx, cfg.Topics)); err != nil {
-		return nil, errors.Join(fmt.Errorf("join network %s: %w", cfg.Network, err), n.close())
+	n := &Network{
+		name:           cfg.Network,
+		host:           h,
+		log:            cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
+		dhtProtocol:    prefix + dhtSuffix,
+		gossipProtocol: prefix + gossipSuffix,
+		services:       byProtocol(cfg.Serve),
+		cancel:         cancel,
+		limiter:        newLimiter(cfg.Topics),
+		stats:          newStats(cfg.Topics),
+		foreign:        newForeignPeers(),
+		answering:      make(chan struct{}, maxAnswering),
+		changed:        make(chan struct{}, 1),
 	}
-	for _, s := range cfg.Serve {
-		n.serve[s.Protocol] = s
-		n.host.SetStreamHandler(protocol.ID(s.Protocol), func(stream network.Stream) { n.handle(ctx, s, stream) })
+
+	// The DHT and gossipsub call back into n, so they can only start once it exists.
+	var dhtErr, topicsErr error
+	if !cfg.Static {
+		n.dht, dhtErr = n.startDHT(prefix)
 	}
+	n.topics, topicsErr = n.joinTopics(ctx, cfg.Topics)
+	if err := errors.Join(dhtErr, topicsErr); err != nil {
+		return nil, errors.Join(fmt.Errorf("join network %s: %w", cfg.Network, err), n.Close())
+	}
+	n.serveRequests(ctx)
+
 	for i, info := range slices.Concat(cfg.Bootstrap, cfg.Known) {
+		isBootstrap := i < len(cfg.Bootstrap)
 		if info.ID != h.ID() {
-			h.peers.add(info, i < len(cfg.Bootstrap))
+			h.peers.add(info, isBootstrap)
 		}
 	}
 	return n, nil
 }
 
-// Run finds members, keeps them connected and disconnects banned peers, until ctx ends, and then returns nil. It is
-// called once.
-func (n *Network) Run(ctx context.Context) error {
-	var tasks sync.WaitGroup // dials, lookups and disconnects
-	defer tasks.Wait()
-	lost := &network.NotifyBundle{DisconnectedF: func(network.Network, network.Conn) { global.Notify(n.changed) }}
-	n.host.Network().Notify(lost)
-	defer n.host.Network().StopNotify(lost)
-	var lookups schedule
-	for pause := minTick; ctx.Err() == nil; pause = min(pause*3/2, maxTick) {
-		now := time.Now()
-		members := n.Peers()
-		changed := n.updatePeers(ctx, members, now)
-		if changed {
-			pause = minTick
-		}
-		n.updateForeign(now)
-		n.disconnect(ctx, &tasks, n.unwanted(now))
-		n.redial(ctx, &tasks, len(members), now)
-		if n.dht != nil && lookups.due(now, len(members), changed) {
-			tasks.Go(func() { n.lookup(ctx) })
-		}
-		select {
-		case <-ctx.Done():
-		case <-n.changed:
-		case <-time.After(pause):
-		}
-	}
-	return nil
-}
-
-// Topic returns a topic of the configuration, or nil.
-func (n *Network) Topic(name string) *Topic { return n.topics[name] }
-
-// Peers returns the members that are connected, bootstrap nodes among them, in no order. Each has the addresses that it
+// Peers returns the connected members, including bootstrap nodes, in no order. Each has the addresses that it
 // announces, at most 32.
 func (n *Network) Peers() []peer.AddrInfo {
 	var members []peer.AddrInfo
 	for _, id := range n.host.Network().Peers() {
-		if n.speaks(id, n.kad, n.mesh) && !n.host.bans.has(id, time.Now()) {
-			members = append(members, peer.AddrInfo{ID: id, Addrs: bounded(n.host.Peerstore().Addrs(id))})
+		if n.inNetwork(id) && !n.host.bans.has(id, time.Now()) {
+			addrs := mergeAddrs(n.host.Peerstore().Addrs(id))
+			members = append(members, peer.AddrInfo{ID: id, Addrs: addrs})
 		}
 	}
 	return members
 }
 
-// Known returns the peers that the next run needs: the connected members, and those that this run dials again. So a
-// node that stops while it is cut off forgets nobody. There are at most 1024, with 32 addresses each.
-func (n *Network) Known() []peer.AddrInfo { return n.host.peers.known() }
+// inNetwork reports whether a peer has announced this network's DHT or gossipsub.
+func (n *Network) inNetwork(id peer.ID) bool {
+	return speaks(n.host, id, n.dhtProtocol, n.gossipProtocol)
+}
 
 // speaks reports whether a peer has announced one of the protocols.
-func (n *Network) speaks(id peer.ID, protocols ...protocol.ID) bool {
-	spoken, err := n.host.Peerstore().SupportsProtocols(id, protocols...)
+func speaks(h host.Host, id peer.ID, protocols ...protocol.ID) bool {
+	spoken, err := h.Peerstore().SupportsProtocols(id, protocols...)
 	return err == nil && len(spoken) > 0
 }
 
-// Close leaves the topics and the DHT; end Network.Run before. When it returns, no Validator or Handler is running and
-// none will be called again. Messages of the last moment get half a second to leave, for gossipsub sends them in its
-// own time. The host stays open: the caller closes it next. Further calls return what the first returned.
-func (n *Network) Close() error { return n.close() }
+// Known returns the peers for Config.Known of the next run, ordered by ID. It includes absent peers that are
+// still being redialled, so a node that stops while it is cut off forgets nobody. There are at most 1024,
+// with 32 addresses each.
+func (n *Network) Known() []peer.AddrInfo { return n.host.peers.known() }
+
+// Close leaves the topics and the DHT. End Network.Run first. When Close returns, no Validator or Handler is
+// running and none will be called again. The last published message gets half a second to leave, because
+// gossipsub sends in the background. The host stays open: the caller closes it next. Further calls return the
+// result of the first.
+func (n *Network) Close() error {
+	n.closeOnce.Do(func() { n.closeErr = n.leave() })
+	return n.closeErr
+}
+
+func (n *Network) leave() error {
+	sincePublish := time.Since(time.Unix(0, n.lastPublish.Load()))
+	<-time.After(sendGrace - max(0, sincePublish)) // negative if the clock was set back
+	for name := range n.services {
+		n.host.RemoveStreamHandler(protocol.ID(name))
+	}
+	n.cancel()
+	n.running.Lock()
+	if n.dht == nil {
+		return nil
+	}
+	return n.dht.Close()
+}

@@ -74,7 +74,8 @@ func (b *inbox) validate(data []byte) error {
 		b.first, b.times = make(map[string]time.Time), make(map[string]int)
 	}
 	text := string(data)
-	if b.times[text]++; b.times[text] == 1 {
+	b.times[text]++
+	if b.times[text] == 1 {
 		b.first[text] = time.Now()
 	}
 	switch {

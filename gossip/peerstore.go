@@ -12,62 +12,57 @@ import (
 )
 
 const (
-	// maxEntries bounds the peers that are remembered, and maxAddrs the addresses of each.
+	// maxEntries bounds the remembered peers.
 	maxEntries = 1024
-	maxAddrs   = 32 // a machine with many containers has as many interfaces
+	// maxAddrs bounds the addresses of a peer. A machine with many containers has as many interfaces.
+	maxAddrs = 32
 
-	// firstRetry and lastRetry are the shortest and the longest pause before a peer is dialled again, plus or minus 30
-	// %. The pause doubles in between.
+	// The pause before a peer is dialled again doubles from firstRetry to lastRetry, with 30 % of jitter.
 	firstRetry = time.Second
 	lastRetry  = 30 * time.Second
-	// steady is how long a connection must last to count as a success: a peer that accepts and then disconnects fails.
-	steady = lastRetry
-	// maxDials bounds the dials under way at once. Bootstrap nodes don't wait for the others.
+	// steadyAfter is how long a connection must last to count as a success. Otherwise a peer that accepts and
+	// then disconnects would be redialled without a pause.
+	steadyAfter = lastRetry
+	// maxDials bounds the dials in progress. Bootstrap nodes are exempt.
 	maxDials = 32
-
-	// roomForLost is the number of connected members up to which a node dials the peers that it lost. It is below the
+	// enoughMembers is the number of connected members at which a node stops redialling. It is below the
 	// limit of the connection manager, which would close the new connections again.
-	roomForLost = defaultMaxPeers * 3 / 4
+	enoughMembers = defaultMaxPeers * 3 / 4
 
-	// missedFor is how long a peer may be away until it is forgotten.
-	missedFor = 30 * 24 * time.Hour
-	// outdatedAfter is how long a peer must be unreachable until other addresses than its own are tried.
+	// outdatedAfter is how long a peer must be unreachable before addresses from the DHT are tried.
 	outdatedAfter = 10 * time.Minute
+	// forgetAfter is how long a peer must be unreachable before it is forgotten.
+	forgetAfter = 30 * 24 * time.Hour
 )
+
+// peerStore remembers peers and when to dial them. It does no I/O and reads no clock.
+type peerStore struct {
+	mu      sync.Mutex         // guards entries and their fields
+	entries map[peer.ID]*entry // at most maxEntries
+}
 
 // entry is one remembered peer: a bootstrap node, or a peer that was connected in this run or an earlier one.
 type entry struct {
 	id         peer.ID
-	bootstrap  bool                  // dialled for ever, whatever else is under way
+	bootstrap  bool                  // never forgotten, and exempt from the limits on dials
 	configured []multiaddr.Multiaddr // by the operator, for a bootstrap node
 	addrs      []multiaddr.Multiaddr // the configured ones, and those that the peer announced
 	announced  bool                  // the peer announced addrs in this run, and they are not outdated
 
-	connected time.Time // since when; zero if it is not connected
-	seen      time.Time // the last update that saw the connection
+	connectedSince time.Time // zero if it is not connected
+	seen           time.Time // the last update that saw the connection
 
-	dialing  bool
-	due      time.Time // not dialled before
-	failures int       // in a row
-	missed   time.Time // the first of them
+	dialing          bool
+	nextDial         time.Time
+	failures         int       // in a row
+	unreachableSince time.Time // the first failed dial since the last connection, or zero
 }
+
+func (e *entry) connected() bool { return !e.connectedSince.IsZero() }
+
+func (e *entry) unreachable() bool { return !e.unreachableSince.IsZero() }
 
 func (e *entry) info() peer.AddrInfo { return peer.AddrInfo{ID: e.id, Addrs: slices.Clone(e.addrs)} }
-
-// fail notes a failed dial, or a connection that did not last, and sets when to dial again.
-func (e *entry) fail(now time.Time) time.Duration {
-	e.failures++
-	pause := min(firstRetry<<min(e.failures-1, 10), lastRetry)
-	pause = pause*7/10 + rand.N(pause*6/10)
-	e.due = now.Add(pause)
-	return pause
-}
-
-// peerStore remembers peers and when to dial them. It does no I/O and reads no clock.
-type peerStore struct {
-	mu      sync.Mutex // guards entries and what they contain
-	entries map[peer.ID]*entry
-}
 
 func newPeerStore() *peerStore { return &peerStore{entries: make(map[peer.ID]*entry)} }
 
@@ -75,155 +70,172 @@ func newPeerStore() *peerStore { return &peerStore{entries: make(map[peer.ID]*en
 func (s *peerStore) add(info peer.AddrInfo, bootstrap bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.entry(info.ID)
+	e := s.ensureEntry(info.ID)
 	if e == nil {
 		return
 	}
 	if bootstrap { // one node may be configured with several addresses, one by one
 		e.bootstrap = true
-		e.configured = bounded(e.configured, info.Addrs)
+		e.configured = mergeAddrs(e.configured, info.Addrs)
 	}
 	if !e.announced {
-		e.addrs = bounded(e.configured, e.addrs, info.Addrs)
+		e.addrs = mergeAddrs(e.configured, e.addrs, info.Addrs)
 	}
 }
 
-// entry returns the entry of a peer and makes one if there is room. If the store is full, the absent peer that failed
-// most often makes room. Called with mu held.
-func (s *peerStore) entry(id peer.ID) *entry {
-	if e, ok := s.entries[id]; ok {
-		return e
-	}
-	if len(s.entries) >= maxEntries {
-		var worst *entry
-		for _, e := range s.entries {
-			absent := !e.bootstrap && e.connected.IsZero() && !e.dialing
-			if absent && (worst == nil || e.worseThan(worst)) {
-				worst = e
-			}
-		}
-		if worst == nil {
-			return nil
-		}
-		delete(s.entries, worst.id)
-	}
-	e := &entry{id: id}
-	s.entries[id] = e
-	return e
-}
-
-// worseThan reports whether e has failed more often than other, or as often and was seen longer ago.
-func (e *entry) worseThan(other *entry) bool {
-	return cmp.Or(
-		cmp.Compare(e.failures, other.failures),
-		other.seen.Compare(e.seen),
-		cmp.Compare(e.id, other.id),
-	) > 0
-}
-
-// change is a peer that came or went.
+// change says that a member came or went.
 type change struct {
 	id        peer.ID
 	bootstrap bool
 	connected bool
 }
 
-// update takes the members that are connected now, with the addresses that they announce, and returns what changed.
-func (s *peerStore) update(members []peer.AddrInfo, now time.Time) (changes []change) {
+// update records which members are connected, with the addresses that they announce. It returns the changes.
+func (s *peerStore) update(members []peer.AddrInfo, now time.Time) []change {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var changes []change
 	healed := false
 	for _, m := range members {
-		e := s.entry(m.ID)
+		e := s.ensureEntry(m.ID)
 		if e == nil {
 			continue
 		}
-		e.seen = now
-		// Until a reconnected peer has announced its addresses, the host may list some that others gave.
-		if len(m.Addrs) > 0 && (!e.announced || !e.connected.IsZero()) {
-			e.addrs, e.announced = bounded(e.configured, m.Addrs), true
+		if !e.connected() {
+			healed = healed || e.unreachable()
+			changes = append(changes, change{id: e.id, bootstrap: e.bootstrap, connected: true})
 		}
-		if e.connected.IsZero() {
-			healed = healed || !e.missed.IsZero()
-			e.connected, e.missed = now, time.Time{}
-			changes = append(changes, change{m.ID, e.bootstrap, true})
-		}
+		e.markConnected(m.Addrs, now)
 	}
 	for _, e := range s.entries {
 		switch {
-		case !e.connected.IsZero() && e.seen.Before(now):
-			if now.Sub(e.connected) < steady {
-				e.fail(now)
-			} else {
-				e.failures, e.due = 0, now
-			}
-			e.connected = time.Time{}
-			changes = append(changes, change{e.id, e.bootstrap, false})
-		case healed && !e.missed.IsZero():
-			// A peer is back that could not be reached: the network may have healed, so try the others too.
-			e.due = now
+		case e.connected() && e.seen.Before(now):
+			e.markDisconnected(now)
+			changes = append(changes, change{id: e.id, bootstrap: e.bootstrap, connected: false})
+		case healed && e.unreachable():
+			// Another unreachable peer is back, so the network may have healed.
+			e.nextDial = now
 		}
 	}
 	return changes
 }
 
-// dial returns the peers to dial now, and marks them until dialled is called. members is the number of those connected.
-func (s *peerStore) dial(now time.Time, members int, banned func(peer.ID, time.Time) bool) (infos []peer.AddrInfo) {
+func (e *entry) markConnected(addrs []multiaddr.Multiaddr, now time.Time) {
+	// Right after a reconnect, the host may still list addresses that other peers gave.
+	reconnected := e.announced && !e.connected()
+	if len(addrs) > 0 && !reconnected {
+		e.addrs = mergeAddrs(e.configured, addrs)
+		e.announced = true
+	}
+	if !e.connected() {
+		e.connectedSince = now
+		e.unreachableSince = time.Time{}
+	}
+	e.seen = now
+}
+
+func (e *entry) markDisconnected(now time.Time) {
+	if now.Sub(e.connectedSince) < steadyAfter {
+		e.backOff(now)
+	} else {
+		e.failures = 0
+		e.nextDial = now
+	}
+	e.connectedSince = time.Time{}
+}
+
+// beginDials marks the peers that are due as being dialled, and returns them. The caller ends each dial with
+// dialSucceeded or dialFailed. members is the number of connected members.
+func (s *peerStore) beginDials(
+	now time.Time, members int, banned func(peer.ID, time.Time) bool,
+) []peer.AddrInfo {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	dialing := 0
+	var due []*entry
 	for _, e := range s.entries {
 		if e.dialing {
 			dialing++
+		} else if !e.connected() && !now.Before(e.nextDial) && !banned(e.id, now) {
+			due = append(due, e)
 		}
 	}
-	for _, e := range s.entries {
-		switch {
-		case e.dialing || !e.connected.IsZero() || now.Before(e.due) || banned(e.id, now):
-		case !e.bootstrap && (dialing >= maxDials || members >= roomForLost):
-		case !e.bootstrap && members > 0 && !e.missed.IsZero() && now.Sub(e.missed) >= missedFor:
-			delete(s.entries, e.id) // without members it is this node that is cut off
-		default:
-			e.dialing = true
-			dialing++
-			infos = append(infos, e.info())
+	// In a fixed order, all nodes of a large network would connect to the same few peers.
+	rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
+
+	var infos []peer.AddrInfo
+	for _, e := range due {
+		noRoom := dialing >= maxDials || members >= enoughMembers
+		if noRoom && !e.bootstrap {
+			continue
 		}
+		// A node without members may itself be cut off, so it forgets nobody.
+		if members > 0 && e.expired(now) {
+			delete(s.entries, e.id)
+			continue
+		}
+		e.dialing = true
+		dialing++
+		infos = append(infos, e.info())
 	}
 	return infos
 }
 
-// dialled notes the end of a dial. A peer that is not allowed is forgotten. It returns the failures in a row, the pause
-// before the next dial, and whether the peer is a bootstrap node.
-func (s *peerStore) dialled(id peer.ID, ok, allowed bool, now time.Time) (
-	failures int, pause time.Duration, isBootstrap bool,
-) {
+func (e *entry) expired(now time.Time) bool {
+	return !e.bootstrap && e.unreachable() && now.Sub(e.unreachableSince) >= forgetAfter
+}
+
+// dialSucceeded ends a dial that reached a member.
+func (s *peerStore) dialSucceeded(id peer.ID, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e, exists := s.entries[id]; exists {
+		e.dialing = false
+		e.nextDial = now.Add(firstRetry) // time for the next update to see the connection
+	}
+}
+
+// retry describes the state of a peer after a failed dial, for the log.
+type retry struct {
+	failures  int           // in a row
+	pause     time.Duration // before the next dial
+	bootstrap bool
+}
+
+// dialFailed ends a dial and schedules the next one. It forgets a peer that the gater does not allow.
+func (s *peerStore) dialFailed(id peer.ID, allowed bool, now time.Time) retry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e, exists := s.entries[id]
 	if !exists {
-		return 0, 0, false
+		return retry{}
+	}
+	if !allowed && !e.bootstrap {
+		delete(s.entries, id)
+		return retry{failures: 1}
 	}
 	e.dialing = false
-	switch {
-	case ok:
-		e.due = now.Add(firstRetry) // the next update sees the connection
-		return 0, 0, false
-	case !allowed && !e.bootstrap:
-		delete(s.entries, id)
-		return 1, 0, false
+	if !e.unreachable() {
+		e.unreachableSince = now
 	}
-	if e.missed.IsZero() {
-		e.missed = now
-	}
-	if now.Sub(e.missed) >= outdatedAfter {
+	if now.Sub(e.unreachableSince) >= outdatedAfter {
 		e.announced = false
 	}
-	pause = e.fail(now)
-	return e.failures, pause, e.bootstrap
+	e.backOff(now)
+	return retry{failures: e.failures, pause: e.nextDial.Sub(now), bootstrap: e.bootstrap}
 }
 
-// announced returns the addresses that a peer announced to this node itself: only these are dialled. It returns nil for
-// a peer that announced none in this run, or none that still work.
+// backOff counts a failed dial or a short-lived connection, and schedules the next dial.
+func (e *entry) backOff(now time.Time) {
+	doublings := min(e.failures, 10) // enough to reach lastRetry, and no overflow
+	pause := min(firstRetry<<doublings, lastRetry)
+	jittered := pause*7/10 + rand.N(pause*6/10)
+	e.nextDial = now.Add(jittered)
+	e.failures++
+}
+
+// announced returns the addresses that a peer announced to this node itself: only these are dialled. It
+// returns nil for a peer that announced none in this run, or none that still work.
 func (s *peerStore) announced(id peer.ID) []multiaddr.Multiaddr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -246,8 +258,48 @@ func (s *peerStore) known() (infos []peer.AddrInfo) {
 	return infos
 }
 
-// bounded returns at most maxAddrs different addresses, in the order given.
-func bounded(lists ...[]multiaddr.Multiaddr) []multiaddr.Multiaddr {
+// ensureEntry returns the entry of a peer, and creates it if necessary. In a full store it replaces the worst
+// absent peer, or returns nil if there is none. The caller holds s.mu.
+func (s *peerStore) ensureEntry(id peer.ID) *entry {
+	if e, ok := s.entries[id]; ok {
+		return e
+	}
+	if len(s.entries) >= maxEntries {
+		worst := s.worstAbsent()
+		if worst == nil {
+			return nil
+		}
+		delete(s.entries, worst.id)
+	}
+	e := &entry{id: id}
+	s.entries[id] = e
+	return e
+}
+
+func (s *peerStore) worstAbsent() *entry {
+	var worst *entry
+	for _, e := range s.entries {
+		if e.bootstrap || e.connected() || e.dialing {
+			continue
+		}
+		if worst == nil || e.worseThan(worst) {
+			worst = e
+		}
+	}
+	return worst
+}
+
+// worseThan reports whether e has failed more often than other, or as often and was seen longer ago.
+func (e *entry) worseThan(other *entry) bool {
+	return cmp.Or(
+		cmp.Compare(e.failures, other.failures),
+		other.seen.Compare(e.seen),
+		cmp.Compare(e.id, other.id),
+	) > 0
+}
+
+// mergeAddrs returns at most maxAddrs different addresses, in the order given.
+func mergeAddrs(lists ...[]multiaddr.Multiaddr) []multiaddr.Multiaddr {
 	var out []multiaddr.Multiaddr
 	for _, a := range slices.Concat(lists...) {
 		if len(out) < maxAddrs && !slices.ContainsFunc(out, a.Equal) {

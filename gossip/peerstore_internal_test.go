@@ -29,26 +29,27 @@ func TestRetriesGrowToTheirCap(t *testing.T) {
 	s, now, id := newPeerStore(), epoch(), testPeer(0).ID
 	s.add(testPeer(0), true)
 	for try := 1; try < 200; try++ {
-		if due := s.dial(now, 0, nobody); len(due) != 1 || len(due[0].Addrs) != 1 {
+		if due := s.beginDials(now, 0, nobody); len(due) != 1 || len(due[0].Addrs) != 1 {
 			t.Fatalf("try %d: due %v", try, due)
 		}
-		if again := s.dial(now, 0, nobody); len(again) > 0 {
+		if again := s.beginDials(now, 0, nobody); len(again) > 0 {
 			t.Fatal("dialled twice at once")
 		}
-		failures, pause, isBootstrap := s.dialled(id, false, true, now)
-		if failures != try || !isBootstrap {
-			t.Fatalf("try %d: %d failures, bootstrap %v", try, failures, isBootstrap)
+		next := s.dialFailed(id, true, now)
+		pause := next.pause
+		if next.failures != try || !next.bootstrap {
+			t.Fatalf("try %d: %d failures, bootstrap %v", try, next.failures, next.bootstrap)
 		}
 		want := min(firstRetry<<min(try-1, 10), lastRetry)
 		if pause < want*7/10 || pause > want*13/10 {
 			t.Fatalf("try %d: pause %v, want about %v", try, pause, want)
 		}
-		if early := s.dial(now.Add(pause-1), 0, nobody); len(early) > 0 {
+		if early := s.beginDials(now.Add(pause-1), 0, nobody); len(early) > 0 {
 			t.Fatalf("try %d: dialled too early", try)
 		}
 		now = now.Add(pause)
 	}
-	if banned := s.dial(now, 0, func(peer.ID, time.Time) bool { return true }); len(banned) > 0 {
+	if banned := s.beginDials(now, 0, func(peer.ID, time.Time) bool { return true }); len(banned) > 0 {
 		t.Error("dialled a banned peer")
 	}
 }
@@ -64,11 +65,11 @@ func TestPeerThatDisconnectsAtOnceKeepsItsPause(t *testing.T) {
 	for range 10 {
 		meet(time.Second)
 	}
-	if due := s.dial(now.Add(10*time.Second), 0, nobody); len(due) > 0 {
+	if due := s.beginDials(now.Add(10*time.Second), 0, nobody); len(due) > 0 {
 		t.Error("a peer that disconnects at once is dialled within 10 s")
 	}
-	meet(steady)
-	if due := s.dial(now, 0, nobody); len(due) != 1 {
+	meet(steadyAfter)
+	if due := s.beginDials(now, 0, nobody); len(due) != 1 {
 		t.Error("a peer that was lost after a steady connection is not dialled at once")
 	}
 }
@@ -79,17 +80,17 @@ func TestDialsAreBounded(t *testing.T) {
 	for i := range 2 * maxDials {
 		s.add(testPeer(i), false)
 	}
-	if due := s.dial(epoch(), 0, nobody); len(due) != maxDials {
+	if due := s.beginDials(epoch(), 0, nobody); len(due) != maxDials {
 		t.Errorf("%d dials at once, want %d", len(due), maxDials)
 	}
 	s.add(testPeer(1000), true)
-	if due := s.dial(epoch(), 0, nobody); len(due) != 1 || due[0].ID != testPeer(1000).ID {
+	if due := s.beginDials(epoch(), 0, nobody); len(due) != 1 || due[0].ID != testPeer(1000).ID {
 		t.Errorf("the bootstrap node waits for other dials: %v", due)
 	}
 	s = newPeerStore()
 	s.add(testPeer(0), false)
 	s.add(testPeer(1), true)
-	if due := s.dial(epoch(), roomForLost, nobody); len(due) != 1 || due[0].ID != testPeer(1).ID {
+	if due := s.beginDials(epoch(), enoughMembers, nobody); len(due) != 1 || due[0].ID != testPeer(1).ID {
 		t.Errorf("dials %v with enough members, want the bootstrap node alone", due)
 	}
 }
@@ -99,7 +100,7 @@ func TestWhichFailedPeersAreForgotten(t *testing.T) {
 	s := newPeerStore()
 	for i := range 4 {
 		s.add(testPeer(i), i%2 == 1)
-		s.dialled(testPeer(i).ID, false, i < 2, epoch()) // the last two are not allowed
+		s.dialFailed(testPeer(i).ID, i < 2, epoch()) // the last two are not allowed
 	}
 	if infos := s.known(); len(infos) != 3 || contains(infos, 2) {
 		t.Errorf("known are %v, want all but the third", infos)
@@ -138,11 +139,11 @@ func TestAddresses(t *testing.T) {
 	}
 
 	s.update(nil, now.Add(time.Hour))
-	s.dialled("k", false, true, now.Add(time.Hour))
+	s.dialFailed("k", true, now.Add(time.Hour))
 	if s.announced("k") == nil {
 		t.Error("the own addresses are doubted after one failure")
 	}
-	s.dialled("k", false, true, now.Add(time.Hour+outdatedAfter))
+	s.dialFailed("k", true, now.Add(time.Hour+outdatedAfter))
 	if s.announced("k") != nil {
 		t.Error("the own addresses are never doubted")
 	}
@@ -155,15 +156,15 @@ func TestHealedNetwork(t *testing.T) {
 	for i := range 5 {
 		s.add(testPeer(i), false)
 		for range 10 {
-			s.dialled(testPeer(i).ID, false, true, now)
+			s.dialFailed(testPeer(i).ID, true, now)
 		}
 	}
 	s.update([]peer.AddrInfo{testPeer(9)}, now)
-	if due := s.dial(now, 1, nobody); len(due) > 0 {
+	if due := s.beginDials(now, 1, nobody); len(due) > 0 {
 		t.Errorf("a new peer has %d missed peers dialled", len(due))
 	}
 	s.update([]peer.AddrInfo{testPeer(9), testPeer(0)}, now)
-	if due := s.dial(now, 2, nobody); len(due) != 4 {
+	if due := s.beginDials(now, 2, nobody); len(due) != 4 {
 		t.Errorf("%d of 4 missed peers are dialled when one is back", len(due))
 	}
 }
@@ -174,13 +175,13 @@ func TestMissedPeersAreForgotten(t *testing.T) {
 	for _, c := range []struct {
 		after         time.Duration
 		members, want int
-	}{{missedFor - 1, 1, 2}, {missedFor, 0, 2}, {missedFor, 1, 1}} {
+	}{{forgetAfter - 1, 1, 2}, {forgetAfter, 0, 2}, {forgetAfter, 1, 1}} {
 		s := newPeerStore()
 		for i := range 2 {
 			s.add(testPeer(i), i == 0)
-			s.dialled(testPeer(i).ID, false, true, epoch())
+			s.dialFailed(testPeer(i).ID, true, epoch())
 		}
-		due, infos := s.dial(epoch().Add(c.after), c.members, nobody), s.known()
+		due, infos := s.beginDials(epoch().Add(c.after), c.members, nobody), s.known()
 		if len(due) != c.want || len(infos) != c.want || !contains(infos, 0) {
 			t.Errorf("after %v with %d members: dials %v, knows %v", c.after, c.members, due, infos)
 		}
@@ -207,7 +208,7 @@ func TestPeerStoreStaysBounded(t *testing.T) {
 			case 2:
 				members = nil
 			case 3:
-				s.dialled(p.ID, false, true, now)
+				s.dialFailed(p.ID, true, now)
 			}
 			s.update(members, now)
 		}

@@ -24,7 +24,7 @@ func TestHonestPeersAreNotLimited(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l, now := newLimiter([]TopicConfig{testTopic()}), epoch()
 		send := func(n int) {
-			if within, _ := l.take("peer", load{messages: n, control: n, bytes: n * (100 + overhead)}, now); !within {
+			if within, _ := l.spend("peer", cost{messages: n, control: n, bytes: n * (100 + overhead)}, now); !within {
 				t.Fatalf("%d messages are beyond the budget", n)
 			}
 		}
@@ -48,15 +48,15 @@ func TestExcess(t *testing.T) {
 	t.Parallel()
 	b := newBudget([]TopicConfig{testTopic()})
 	for name, c := range map[string]struct {
-		load  load
+		cost  cost
 		burst float64
 	}{
-		"messages": {load{messages: 1}, b.messages.burst}, "control": {load{control: 1}, b.control.burst},
-		"bytes": {load{bytes: 100}, b.bytes.burst / 100},
+		"messages": {cost{messages: 1}, b.messages.burst}, "control": {cost{control: 1}, b.control.burst},
+		"bytes": {cost{bytes: 100}, b.bytes.burst / 100},
 	} {
 		l := newLimiter([]TopicConfig{testTopic()})
 		for i := range 2*int(c.burst) + 2 {
-			within, flood := l.take("peer", c.load, epoch())
+			within, flood := l.spend("peer", c.cost, epoch())
 			if within != (i < int(c.burst)) || flood && i < 2*int(c.burst)-1 || !flood && i > 2*int(c.burst) {
 				t.Fatalf("%s: number %d of %v: within %v, flood %v", name, i, c.burst, within, flood)
 			}
@@ -74,12 +74,12 @@ func TestLimitChanges(t *testing.T) {
 	small := l.budget
 	messages = 1000
 	l.refresh()
-	if l.budget.messages != (rateLimit{repeats * 1000, periods * 1000}) {
+	if l.budget.messages != (rateLimit{repeats * 1000, burstPeriods * 1000}) {
 		t.Errorf("raised to %+v", l.budget)
 	}
 	messages = 10
 	l.refresh()
-	if got := l.budget.messages.burst; got < 0.99*periods*1000 {
+	if got := l.budget.messages.burst; got < 0.99*burstPeriods*1000 {
 		t.Errorf("sank to %v at once", got)
 	}
 	for range 2 * 60 * 60 {
@@ -89,7 +89,7 @@ func TestLimitChanges(t *testing.T) {
 		t.Errorf("sank to %+v, want %+v", l.budget, small)
 	}
 	unset := newBudget([]TopicConfig{{MaxBytes: 1}})
-	if unset.messages != (rateLimit{repeats * 1024, periods * 1024}) || unset.bytes.rate < repeats*8<<20 {
+	if unset.messages != (rateLimit{repeats * 1024, burstPeriods * 1024}) || unset.bytes.rate < repeats*8<<20 {
 		t.Errorf("without a limit: %+v", unset)
 	}
 }
@@ -99,12 +99,12 @@ func TestInvalidMessagesAreForgiven(t *testing.T) {
 	t.Parallel()
 	l := newLimiter(nil)
 	for i := range 100 {
-		if l.invalid("seldom", epoch().Add(time.Duration(i)*invalidMemory)) {
+		if l.countInvalid("seldom", epoch().Add(time.Duration(i)*invalidMemory)) {
 			t.Fatalf("banned after %d", i)
 		}
 	}
 	for i := range maxInvalid {
-		if got := l.invalid("often", epoch().Add(time.Duration(i)*time.Minute)); got != (i == maxInvalid-1) {
+		if got := l.countInvalid("often", epoch().Add(time.Duration(i)*time.Minute)); got != (i == maxInvalid-1) {
 			t.Errorf("number %d: banned %v", i, got)
 		}
 	}

@@ -1,23 +1,18 @@
 package gossip
 
 import (
-	"context"
 	"errors"
-	"log/slog"
 	"maps"
 	"sync"
 
-	golog "github.com/ipfs/go-log/v2"
 	pubsub "github.com/libp2p/go-libp2p-pubsub"
 	pb "github.com/libp2p/go-libp2p-pubsub/pb"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
-	"github.com/libp2p/go-libp2p/gologshim"
-	"go.uber.org/zap/zapcore"
 )
 
-// Counts are what became of the messages and requests of peers since the start. Each message ends in exactly one cause;
-// those that a validator still judges are in Received only.
+// Counts says what became of the messages and requests of peers since the start. Each message ends in exactly
+// one of the causes from Limited to Accepted. A message that is still being validated is only in Received.
 type Counts struct {
 	Received uint64 // all messages, copies of the same one too
 
@@ -29,9 +24,9 @@ type Counts struct {
 	QueueFull uint64 // came while the validation queue was full
 	Throttled uint64 // came while too many validators ran
 	Oversize  uint64 // longer than the topic's MaxBytes; that counts against the sender
-	Ignored   uint64 // by the Validator, as the next two
-	Rejected  uint64 // that counts against the sender
-	Accepted  uint64
+	Ignored   uint64 // by the Validator
+	Rejected  uint64 // by the Validator; that counts against the sender
+	Accepted  uint64 // by the Validator
 
 	Outbound uint64 // RPCs that were not sent because a peer's queue was full
 	Banned   uint64 // how often a peer was banned
@@ -39,13 +34,61 @@ type Counts struct {
 	RequestsAnswered, RequestsRefused uint64 // requests of peers
 }
 
-// Causes returns the ways a received message can end, by name, with how many ended so.
+// Causes returns the number of received messages that ended in each cause, by the cause's name.
 func (c Counts) Causes() map[string]uint64 {
 	return map[string]uint64{
-		"limited": c.Limited, "refused": c.Refused, "foreign": c.Foreign, "duplicate": c.Duplicate,
-		"authored": c.Authored, "queue_full": c.QueueFull, "throttled": c.Throttled, "oversize": c.Oversize,
-		"ignored": c.Ignored, "rejected": c.Rejected, "accepted": c.Accepted,
+		"limited":    c.Limited,
+		"refused":    c.Refused,
+		"foreign":    c.Foreign,
+		"duplicate":  c.Duplicate,
+		"authored":   c.Authored,
+		"queue_full": c.QueueFull,
+		"throttled":  c.Throttled,
+		"oversize":   c.Oversize,
+		"ignored":    c.Ignored,
+		"rejected":   c.Rejected,
+		"accepted":   c.Accepted,
 	}
+}
+
+// Counts returns what became of the messages and requests of peers since the start.
+func (n *Network) Counts() Counts {
+	n.stats.mu.Lock()
+	defer n.stats.mu.Unlock()
+	return n.stats.counts
+}
+
+// Meshes returns the size of each topic's mesh, by the topic's name. The mesh is the peers to which the node
+// relays messages at once.
+func (n *Network) Meshes() map[string]int {
+	n.stats.mu.Lock()
+	defer n.stats.mu.Unlock()
+	sizes := make(map[string]int, len(n.topics))
+	for topic := range n.topics {
+		sizes[topic] = 0
+	}
+	for p := range n.stats.mesh {
+		sizes[p.topic]++
+	}
+	return sizes
+}
+
+// LowestScore returns the lowest score of any peer, including recently disconnected ones. It is at most a few
+// seconds old. An honest peer's score is 0; a peer with -5 or less is banned.
+func (n *Network) LowestScore() float64 {
+	n.stats.mu.Lock()
+	defer n.stats.mu.Unlock()
+	return n.stats.lowestScore
+}
+
+// stats holds the figures for the metrics. No decision depends on them.
+type stats struct {
+	topics map[string]bool // the names of the joined topics; never changes
+
+	mu          sync.Mutex // guards the fields below; gossipsub calls with its own locks held
+	counts      Counts
+	mesh        map[meshPeer]struct{} // bounded by gossipsub: about 12 peers a topic
+	lowestScore float64
 }
 
 // meshPeer is a peer in the mesh of a topic.
@@ -54,32 +97,23 @@ type meshPeer struct {
 	id    peer.ID
 }
 
-// stats are the counts and meshes.
-type stats struct {
-	topics map[string]bool
-
-	mu     sync.Mutex // guards all below; gossipsub calls with its own locks held
-	counts Counts
-	mesh   map[meshPeer]struct{} // bounded by gossipsub: about 12 peers a topic
-}
-
 func newStats(topics []TopicConfig) *stats {
-	s := &stats{topics: make(map[string]bool), mesh: make(map[meshPeer]struct{})}
+	names := make(map[string]bool)
 	for _, t := range topics {
-		s.topics[t.Name] = true
+		names[t.Name] = true
 	}
-	return s
+	return &stats{topics: names, mesh: make(map[meshPeer]struct{})}
 }
 
-// note changes the counts.
-func (s *stats) note(f func(*Counts)) {
+// count calls increment with the lock held.
+func (s *stats) count(increment func(*Counts)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	f(&s.counts)
+	increment(&s.counts)
 }
 
-// arrived counts the messages of an RPC. err is why they are dropped unread, if they are.
-func (s *stats) arrived(messages []*pb.Message, err error) {
+// countArrived counts the messages of an RPC. err is why they are dropped unread, if they are.
+func (s *stats) countArrived(messages []*pb.Message, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.counts.Received += uint64(len(messages))
@@ -97,48 +131,33 @@ func (s *stats) arrived(messages []*pb.Message, err error) {
 	}
 }
 
-// Counts returns what became of the messages and requests of peers since the start.
-func (n *Network) Counts() Counts {
-	n.stats.mu.Lock()
-	defer n.stats.mu.Unlock()
-	return n.stats.counts
+func (s *stats) setLowestScore(score float64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lowestScore = score
 }
 
-// Meshes returns, by the topic's name, how many peers are in its mesh: those to which the node relays messages at once.
-func (n *Network) Meshes() map[string]int {
-	n.stats.mu.Lock()
-	defer n.stats.mu.Unlock()
-	sizes := make(map[string]int, len(n.topics))
-	for topic := range n.topics {
-		sizes[topic] = 0
-	}
-	for p := range n.stats.mesh {
-		sizes[p.topic]++
-	}
-	return sizes
-}
-
-// tracer gets gossipsub's events. Verdicts are counted by the validator.
+// tracer counts the events that only gossipsub sees.
 type tracer struct{ *Network }
 
 // RejectMessage is called for each message that is not relayed.
 func (t tracer) RejectMessage(m *pubsub.Message, reason string) {
 	switch reason {
-	case pubsub.RejectValidationFailed, pubsub.RejectValidationIgnored:
+	case pubsub.RejectValidationFailed, pubsub.RejectValidationIgnored: // validate has counted it
 	case pubsub.RejectValidationQueueFull:
-		t.stats.note(func(c *Counts) { c.QueueFull++ })
+		t.stats.count(func(c *Counts) { c.QueueFull++ })
 	case pubsub.RejectValidationThrottled:
-		t.stats.note(func(c *Counts) { c.Throttled++ })
+		t.stats.count(func(c *Counts) { c.Throttled++ })
 	default: // it has an author, a signature or a sequence number
-		t.stats.note(func(c *Counts) { c.Authored++ })
+		t.stats.count(func(c *Counts) { c.Authored++ })
 		t.Penalize(m.ReceivedFrom)
 	}
 }
 
-func (t tracer) DuplicateMessage(*pubsub.Message) { t.stats.note(func(c *Counts) { c.Duplicate++ }) }
+func (t tracer) DuplicateMessage(*pubsub.Message) { t.stats.count(func(c *Counts) { c.Duplicate++ }) }
 
 // DropRPC is called if a peer's outbound queue is full.
-func (t tracer) DropRPC(*pubsub.RPC, peer.ID) { t.stats.note(func(c *Counts) { c.Outbound++ }) }
+func (t tracer) DropRPC(*pubsub.RPC, peer.ID) { t.stats.count(func(c *Counts) { c.Outbound++ }) }
 
 func (t tracer) Graft(id peer.ID, topic string) {
 	t.stats.mu.Lock()
@@ -168,27 +187,3 @@ func (tracer) ThrottlePeer(peer.ID)                     {}
 func (tracer) RecvRPC(*pubsub.RPC)                      {}
 func (tracer) SendRPC(*pubsub.RPC, peer.ID)             {}
 func (tracer) UndeliverableMessage(*pubsub.Message)     {}
-
-// RouteLogs sends the errors of libp2p and of its DHT to h. It changes state of the whole process: call it once, before
-// the first host is made. Lower levels are left out: libp2p logs each message.
-func RouteLogs(h slog.Handler) {
-	gologshim.SetDefaultHandler(errorsOnly{h})
-	// The DHT still logs through zap.
-	encoder := zapcore.NewConsoleEncoder(zapcore.EncoderConfig{
-		NameKey: "logger", MessageKey: "msg", ConsoleSeparator: ": ",
-	})
-	golog.SetPrimaryCore(zapcore.NewCore(encoder, zapcore.AddSync(slog.NewLogLogger(h, slog.LevelError).Writer()), zapcore.ErrorLevel))
-}
-
-// errorsOnly drops what is no error: libp2p warns of each peer that disconnects.
-type errorsOnly struct{ slog.Handler }
-
-func (h errorsOnly) Enabled(ctx context.Context, level slog.Level) bool {
-	return level >= slog.LevelError && h.Handler.Enabled(ctx, level)
-}
-
-func (h errorsOnly) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return errorsOnly{h.Handler.WithAttrs(attrs)}
-}
-
-func (h errorsOnly) WithGroup(name string) slog.Handler { return errorsOnly{h.Handler.WithGroup(name)} }
