@@ -9,7 +9,6 @@ import (
 
 // A History prefers higher rounds everywhere. After a clock was set back, the highest rounds lie in the
 // future, and would hide the present until the clock reaches them again. This file keeps them out of the way.
-// All its methods need h.mu.
 
 // lastBegun returns the last round that may have begun, give or take GP_CLOCKSKEW. Later rounds lie in the
 // future. Without a clock none does.

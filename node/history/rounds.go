@@ -1,8 +1,6 @@
 package history
 
 import (
-	"bytes"
-	"fmt"
 	"slices"
 	"time"
 
@@ -15,8 +13,8 @@ import (
 type Query struct {
 	Pair  price.Pair       // only this pair; empty: all
 	Round *consensus.Round // only this round
-	ID    []byte           // only rounds with a price whose id begins so
-	Limit int              // at most so many rounds; 0: no limit
+	ID    []byte           // only rounds with a price whose id has this prefix
+	Limit int              // the most rounds to return; 0: no limit
 }
 
 // Round is what this node saw of a round.
@@ -26,34 +24,8 @@ type Round struct {
 	Running   bool            `json:"running"`           // it is not over
 	Quorum    int             `json:"quorum"`            // signatures that a price needs
 	Prices    []Price         `json:"prices"`            // by pair: those of GP_PAIRS and of certificates
-	Attempts  []Attempt       `json:"attempts"`          // those of which this node saw something, the first one first
+	Attempts  []Attempt       `json:"attempts"`          // those that this node knows of, ascending
 	Sources   []PairSources   `json:"sources,omitempty"` // what this node's price sources answered, by pair
-}
-
-// State is how far the price of a pair and round has come.
-type State string
-
-// The states.
-const (
-	Stored    State = "stored"    // its row is in the price store
-	Certified State = "certified" // a quorum signed it; it waits to be stored
-	Open      State = "open"      // there is none yet, but the round is not over
-	Quiet     State = "quiet"     // none was needed: the price did not move since the last certificate
-	Missing   State = "missing"   // there is none
-)
-
-// Price is the answer of a round for a pair. Price, Lowest, Highest and ID are nil if there is none.
-type Price struct {
-	Pair      price.Pair       `json:"pair"`
-	Price     *price.Price     `json:"price"`
-	Lowest    *price.Price     `json:"lowest"` // of the observations, as Highest
-	Highest   *price.Price     `json:"highest"`
-	ID        *signing.Digest  `json:"id"`
-	Observers int              `json:"observers"` // observations that had the pair
-	Signers   int              `json:"signers"`
-	State     State            `json:"state"`
-	StoredBy  *signing.Address `json:"stored_by,omitempty"` // who says so; absent: this node saw the row itself
-	Reason    string           `json:"reason,omitempty"`    // why there is no price, in plain words
 }
 
 // Attempt is what this node saw of an attempt.
@@ -89,15 +61,15 @@ type Proposal struct {
 // Signature says who signed a proposal, and when.
 type Signature struct {
 	Signer signing.Address `json:"signer"`
-	After  *int64          `json:"after"` // milliseconds from the attempt's start until it came here; null: not known
+	After  *int64          `json:"after"` // arrival, in milliseconds into the attempt; null: unknown
 }
 
-// maxObserved bounds an answer: no further round is added to one that has so many observed prices, which are about 3
-// MiB of JSON.
+// maxObserved bounds the result of Rounds: once it has this many observed prices, about 3 MiB of JSON, no
+// further round is added.
 const maxObserved = 40_000
 
-// FromCertificates returns the rounds, newest first, of which only the journal's certificates are left. The policy
-// has the roster and quorum of that time.
+// FromCertificates describes rounds from their certificates alone, the newest first. It is for rounds that
+// only the journal still has. The policy has the roster and quorum of that time.
 func FromCertificates(
 	policy consensus.Policy, list []*consensus.Certificate, stored []StoredPrice, now time.Time,
 ) []Round {
@@ -107,73 +79,103 @@ func FromCertificates(
 	return h.Rounds(nil, Query{}, now)
 }
 
-// Rounds returns the rounds of a query, the newest first. live are the attempts of the present, as Engine.Attempts
-// returns them.
+// Rounds returns the rounds that a query selects, the newest first. live are the running attempts, as
+// Engine.Attempts returns them.
 func (h *History) Rounds(live []consensus.AttemptState, q Query, now time.Time) []Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	all := slices.Clone(h.attempts)
-	for _, state := range live {
-		i, held := slices.BinarySearchFunc(all, state.Attempt, compareAttempt)
-		if !held {
-			all = slices.Insert(all, i, &attempt{Attempt: state.Attempt})
+	rounds := []Round{}
+	observed := 0
+	remaining := h.attemptsWith(live)
+	for len(remaining) > 0 && observed < maxObserved {
+		if q.Limit != 0 && len(rounds) >= q.Limit {
+			break
 		}
-		running := *all[i]
-		running.state = state
-		all[i] = &running
-	}
-	rounds, observed := []Round{}, 0
-	for len(all) > 0 && (q.Limit == 0 || len(rounds) < q.Limit) && observed < maxObserved {
-		round := inRound(all, all[len(all)-1].Round)
-		all = all[:len(all)-len(round)]
-		if !q.matches(round) {
+		newest := remaining[len(remaining)-1].Round
+		attempts := inRound(remaining, newest)
+		remaining = remaining[:len(remaining)-len(attempts)]
+		if !q.matches(attempts) {
 			continue
 		}
-		r := h.describe(round, q.Pair, now)
-		rounds, observed = append(rounds, r), observed+len(r.Sources)
-		for _, a := range r.Attempts {
-			for _, o := range a.Observations {
-				observed += len(o.Prices)
-			}
-		}
+		round := h.describeRound(attempts, q.Pair, now)
+		rounds = append(rounds, round)
+		observed += round.observedPrices()
 	}
 	return rounds
 }
 
-func (q *Query) matches(round []*attempt) bool {
-	return (q.Round == nil || *q.Round == round[0].Round) &&
-		(len(q.ID) == 0 || slices.ContainsFunc(round, func(a *attempt) bool { return a.hasID(q.ID) }))
+// attemptsWith returns the remembered attempts merged with the running ones. The History does not change.
+func (h *History) attemptsWith(live []consensus.AttemptState) []*attempt {
+	all := slices.Clone(h.attempts)
+	for _, state := range live {
+		i, found := slices.BinarySearchFunc(all, state.Attempt, compareAttempt)
+		if !found {
+			all = slices.Insert(all, i, &attempt{Attempt: state.Attempt, state: state})
+			continue
+		}
+		copied := *all[i]
+		copied.state = state
+		all[i] = &copied
+	}
+	return all
 }
 
-// hasID reports whether a price of the attempt has an id that begins so.
-func (a *attempt) hasID(prefix []byte) bool {
-	for _, s := range a.stored {
-		if s.Row != nil && bytes.HasPrefix(s.Row.ID[:], prefix) {
-			return true
+// matches reports whether the query selects the round that has these attempts.
+func (q *Query) matches(attempts []*attempt) bool {
+	if q.Round != nil && *q.Round != attempts[0].Round {
+		return false
+	}
+	if len(q.ID) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(attempts, func(a *attempt) bool { return a.hasID(q.ID) })
+}
+
+// observedPrices returns how much the round counts towards maxObserved.
+func (r *Round) observedPrices() int {
+	count := len(r.Sources)
+	for _, a := range r.Attempts {
+		for _, o := range a.Observations {
+			count += len(o.Prices)
 		}
 	}
-	return slices.ContainsFunc(a.proposals(), func(p consensus.ProposalState) bool {
-		return slices.ContainsFunc(p.Answers, func(a consensus.Answer) bool { return bytes.HasPrefix(a.ID[:], prefix) })
-	})
+	return count
 }
 
-// observations returns one observation of each observer, by address: the one that the node received, or else
-// the one in a certificate. A fetched certificate may have observers that are not in this node's roster.
-func (a *attempt) observations() []*consensus.Observation {
-	list := slices.Clone(a.state.Observations)
-	for _, c := range a.certificates {
-		list = append(list, c.Observations...)
+// describeRound turns the attempts of one round into a Round. If only is set, other pairs are left out.
+func (h *History) describeRound(attempts []*attempt, only price.Pair, now time.Time) Round {
+	round := attempts[0].Round
+	running := now.Before(round.Start().Add(h.policy.Interval))
+
+	prices := []Price{}
+	answers := map[price.Pair]price.Price{}
+	for _, pair := range h.pairsOf(attempts) {
+		if only != "" && pair != only {
+			continue
+		}
+		p := h.describePrice(attempts, pair, running)
+		prices = append(prices, p)
+		if p.Price != nil {
+			answers[pair] = *p.Price
+		}
 	}
-	slices.SortStableFunc(list, func(x, y *consensus.Observation) int { return x.Observer.Compare(y.Observer) })
-	return slices.CompactFunc(list, func(x, y *consensus.Observation) bool { return x.Observer == y.Observer })
+	var described []Attempt
+	for _, a := range attempts {
+		described = append(described, h.describeAttempt(a, only, answers))
+	}
+	return Round{
+		Round:     round,
+		RoundTime: consensus.Time{Time: round.Start()},
+		Running:   running,
+		Quorum:    h.policy.Quorum,
+		Prices:    prices,
+		Attempts:  described,
+		Sources:   h.describeSources(attempts, only),
+	}
 }
 
-// describe returns a round in the words of the API. pair is the only one that is wanted; empty: all.
-func (h *History) describe(attempts []*attempt, pair price.Pair, now time.Time) Round {
-	r := Round{
-		Round: attempts[0].Round, RoundTime: consensus.Time{Time: attempts[0].Round.Start()}, Quorum: h.policy.Quorum,
-		Running: now.Before(attempts[0].Round.Start().Add(h.policy.Interval)), Prices: []Price{},
-	}
+// pairsOf returns the pairs of GP_PAIRS and of the attempts' certificates, ascending.
+func (h *History) pairsOf(attempts []*attempt) []price.Pair {
 	pairs := slices.Clone(h.policy.Pairs)
 	for _, a := range attempts {
 		for _, c := range a.certificates {
@@ -181,138 +183,56 @@ func (h *History) describe(attempts []*attempt, pair price.Pair, now time.Time) 
 		}
 	}
 	slices.Sort(pairs)
-	answers := map[price.Pair]price.Price{}
-	for _, p := range slices.Compact(pairs) {
-		if pair != "" && p != pair {
-			continue
-		}
-		shown := h.price(attempts, p, r.Running)
-		if shown.Price != nil {
-			answers[p] = *shown.Price
-		}
-		r.Prices = append(r.Prices, shown)
-	}
-	for _, a := range attempts {
-		start, _, _ := h.policy.Times(a.Attempt)
-		shown := Attempt{
-			Number: a.Number, Start: consensus.Time{Time: start}, Observations: []Observation{}, Proposals: h.proposals(a, start),
-		}
-		for _, o := range a.observations() {
-			shown.Observations = append(shown.Observations, h.observation(o, pair, answers))
-		}
-		r.Attempts = append(r.Attempts, shown)
-	}
-	r.Sources = h.pairSources(attempts, pair)
-	return r
+	return slices.Compact(pairs)
 }
 
-// price returns how far a pair has come in a round.
-func (h *History) price(attempts []*attempt, pair price.Pair, running bool) Price {
-	i := slices.IndexFunc(attempts, func(a *attempt) bool { return a.certificate(pair) != nil })
-	if i < 0 {
-		p := Price{Pair: pair, State: Missing, Reason: h.reason(attempts, pair)}
-		if running {
-			p.State = Open
-		}
-		for _, a := range attempts {
-			if i := slices.IndexFunc(a.state.Quiet, func(q consensus.Quiet) bool { return q.Pair == pair }); i >= 0 {
-				last := a.state.Quiet[i].Last
-				p.State, p.Reason = Quiet, fmt.Sprintf("within %g %% of %s, signed at %s",
-					float64(h.policy.DeviationThreshold)/1e4, last.Price, last.Round.Start().Format(time.TimeOnly))
-			}
-		}
-		return p
+// describeAttempt says who observed, proposed and signed. answers has the certified prices of the round.
+func (h *History) describeAttempt(a *attempt, only price.Pair, answers map[price.Pair]price.Price) Attempt {
+	start, _, _ := h.policy.Times(a.Attempt)
+	observations := []Observation{}
+	for _, o := range a.observations() {
+		observations = append(observations, h.describeObservation(o, only, answers))
 	}
-	answer := attempts[i].answer(h.policy.Network, pair)
-	row := &answer.row
-	p := Price{
-		Pair: pair, Price: &row.Price, Lowest: &row.Lowest, Highest: &row.Highest, ID: &row.ID, Observers: row.Observers,
-		Signers: len(row.SignData), State: Certified,
-	}
-	if answer.stored {
-		s := attempts[i].stored[pair]
-		p.State = Stored
-		if s.By != (signing.Address{}) {
-			p.StoredBy = &s.By
-		}
-	}
-	return p
-}
-
-// reason says why a pair has no certificate, by the last attempt in which somebody observed the pair.
-func (h *History) reason(attempts []*attempt, pair price.Pair) string {
-	for _, a := range slices.Backward(attempts) {
-		var seen []price.Price
-		for _, o := range a.state.Observations {
-			if p, has := o.Price(pair); has {
-				seen = append(seen, p)
-			}
-		}
-		if len(seen) > 0 {
-			return h.shortage(a, pair, seen)
-		}
-	}
-	return "no node saw a price, as far as this node knows"
-}
-
-// shortage says what an attempt lacked for a certificate of a pair. seen are the prices that were observed.
-func (h *History) shortage(a *attempt, pair price.Pair, seen []price.Price) string {
-	quorum, median, agree, signed := h.policy.Quorum, price.LowerMedian(seen), 0, 0
-	for _, p := range seen {
-		if median.Within(p, h.policy.MaxDeviation) {
-			agree++
-		}
-	}
-	for _, p := range a.state.Proposals {
-		if p.Answer(pair) != nil {
-			signed = max(signed, len(p.Signed))
-		}
-	}
-	switch {
-	case len(seen) < quorum:
-		return fmt.Sprintf("only %d of the nodes saw a price, %d are needed", len(seen), quorum)
-	case agree < quorum:
-		return fmt.Sprintf("%d of %d observations agree, %d are needed", agree, len(seen), quorum)
-	case signed == 0:
-		return fmt.Sprintf("%d of %d observations agree, but no node has proposed it", agree, len(seen))
-	case signed >= quorum:
-		return "a quorum signed it, but this node has not saved it"
-	}
-	return fmt.Sprintf("only %d of the %d needed signatures came", signed, quorum)
-}
-
-// observation returns what a node saw. answers has the prices of the round.
-func (h *History) observation(
-	o *consensus.Observation, pair price.Pair, answers map[price.Pair]price.Price,
-) Observation {
-	shown := Observation{Observer: o.Observer, ObservedTime: consensus.Time{Time: o.ObservedAt}, Prices: []ObservedPrice{}}
-	for i, p := range o.Pairs {
-		if pair != "" && p != pair {
-			continue
-		}
-		answer, has := answers[p]
-		far := has && !answer.Within(o.Prices[i], h.policy.MaxDeviation)
-		shown.Prices = append(shown.Prices, ObservedPrice{Pair: p, Price: o.Prices[i], Far: far})
-	}
-	return shown
-}
-
-// proposals returns what was proposed in an attempt.
-func (h *History) proposals(a *attempt, start time.Time) []Proposal {
 	proposals := []Proposal{}
 	for _, p := range a.proposals() {
-		certified := slices.ContainsFunc(a.certificates, func(c *consensus.Certificate) bool { return c.Root == p.Root })
-		shown := Proposal{
-			Proposer: p.Proposer, Pairs: len(p.Answers), Certified: certified || len(p.Signed) >= h.policy.Quorum,
-		}
-		for _, s := range p.Signed {
-			signature := Signature{Signer: s.Signer}
-			if !s.At.IsZero() {
-				signature.After = new(s.At.Sub(start).Milliseconds())
-			}
-			shown.Signatures = append(shown.Signatures, signature)
-		}
-		proposals = append(proposals, shown)
+		proposals = append(proposals, Proposal{
+			Proposer:   p.Proposer,
+			Pairs:      len(p.Answers),
+			Signatures: describeSignatures(p.Signed, start),
+			Certified:  a.certifies(p.Root) || len(p.Signed) >= h.policy.Quorum,
+		})
 	}
-	return proposals
+	return Attempt{
+		Number:       a.Number,
+		Start:        consensus.Time{Time: start},
+		Observations: observations,
+		Proposals:    proposals,
+	}
+}
+
+func (h *History) describeObservation(
+	o *consensus.Observation, only price.Pair, answers map[price.Pair]price.Price,
+) Observation {
+	prices := []ObservedPrice{}
+	for i, pair := range o.Pairs {
+		if only != "" && pair != only {
+			continue
+		}
+		answer, has := answers[pair]
+		far := has && !answer.Within(o.Prices[i], h.policy.MaxDeviation)
+		prices = append(prices, ObservedPrice{Pair: pair, Price: o.Prices[i], Far: far})
+	}
+	return Observation{Observer: o.Observer, ObservedTime: consensus.Time{Time: o.ObservedAt}, Prices: prices}
+}
+
+func describeSignatures(signed []consensus.Signed, start time.Time) []Signature {
+	var signatures []Signature
+	for _, s := range signed {
+		var after *int64
+		if !s.At.IsZero() {
+			after = new(s.At.Sub(start).Milliseconds())
+		}
+		signatures = append(signatures, Signature{Signer: s.Signer, After: after})
+	}
+	return signatures
 }

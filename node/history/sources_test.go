@@ -104,7 +104,8 @@ func TestSourceStates(t *testing.T) {
 		h.Fetched(a, []price.Quote{answers(t, "NONE-USD", "- - - -")})
 		got := []string{}
 		for _, s := range h.Sources() {
-			if name := map[string]string{far: "far", lost: "lost", silent: "silent"}[s.Problem]; s.Rounds > 0 {
+			name := map[string]string{far: "far", lost: "lost", silent: "silent"}[s.Problem]
+			if s.Rounds > 0 {
 				got = append(got, fmt.Sprintf("%s %d", cmp.Or(name, s.Problem[len("no price of "):][:3]), s.Rounds))
 			}
 			if want := strings.Contains(round.eth, "3100") && s.Source == "source1"; want != (s.Distance == 33_333) {

@@ -1,0 +1,141 @@
+package history
+
+import (
+	"slices"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+const (
+	maxTallies   = 16   // "observations that came in the last 16 rounds"
+	maxObservers = 1024 // the largest roster
+)
+
+// tally says whose observations arrived in a round, and how this node's own observation fared.
+type tally struct {
+	round     consensus.Round
+	observers map[signing.Address]bool // at most maxObservers
+	compared  bool                     // an attempt in which this node observed had an answer
+	included  bool                     // such an answer used this node's observation
+	far       []price.Pair             // pairs whose price this node saw too far from the answer
+}
+
+// addToTally counts an attempt that is over.
+func (h *History) addToTally(a *attempt) {
+	t := h.ensureTally(a.Round)
+	for _, o := range a.state.Observations {
+		if len(t.observers) < maxObservers {
+			t.observers[o.Observer] = true
+		}
+	}
+	own := h.ownObservation(a.state.Observations)
+	if own == nil {
+		return
+	}
+	for _, c := range a.certificates {
+		t.compared = true
+		// In an open network a report may have no room for all observations.
+		if h.policy.Open() || h.ownObservation(c.Observations) != nil {
+			t.included = true
+		}
+		for _, pair := range c.Pairs {
+			h.countIfFar(t, own, pair, c.Answer(pair).Price)
+		}
+	}
+	for _, q := range a.state.Quiet {
+		if !q.Quorum {
+			continue
+		}
+		if !t.compared { // there is no certificate that could lack the observation
+			t.compared = true
+			t.included = true
+		}
+		h.countIfFar(t, own, q.Pair, q.Price)
+	}
+}
+
+// ensureTally returns the tally of a round, and creates it if necessary.
+func (h *History) ensureTally(round consensus.Round) *tally {
+	for _, t := range h.tallies {
+		if t.round == round {
+			return t
+		}
+	}
+	if len(h.tallies) == maxTallies {
+		h.tallies = slices.Delete(h.tallies, 0, 1)
+	}
+	t := &tally{round: round, observers: map[signing.Address]bool{}}
+	h.tallies = append(h.tallies, t)
+	return t
+}
+
+// ownObservation returns this node's observation in a list, or nil.
+func (h *History) ownObservation(list []*consensus.Observation) *consensus.Observation {
+	for _, o := range list {
+		if o.Observer == h.self {
+			return o
+		}
+	}
+	return nil
+}
+
+// countIfFar counts a disagreement if the price that this node saw is too far from the answer.
+func (h *History) countIfFar(t *tally, own *consensus.Observation, pair price.Pair, answer price.Price) {
+	seen, has := own.Price(pair)
+	if has && !answer.Within(seen, h.policy.MaxDeviation) {
+		t.far = append(t.far, pair)
+		h.disagreements++
+	}
+}
+
+// Received returns the figures for a heartbeat. rounds is how many rounds they cover, at most the last 16.
+// counts says for each observer in how many of those rounds its observation arrived.
+func (h *History) Received() (rounds int, counts map[signing.Address]int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	counts = map[signing.Address]int{}
+	for _, t := range h.tallies {
+		for observer := range t.observers {
+			counts[observer]++
+		}
+	}
+	return len(h.tallies), counts
+}
+
+// Own is how this node's own observations compare with the answers of the last 16 rounds.
+type Own struct {
+	Rounds  int          // rounds with a certificate of an attempt in which this node observed
+	Missing int          // of them, those whose certificates lack this node's observation
+	Far     []price.Pair // pairs whose price was too far from the answer in more than half of them, ascending
+	// Disagreements counts the prices since the start that were too far from the answer.
+	Disagreements uint64
+}
+
+// Own returns how this node's own observations compare with the answers.
+func (h *History) Own() Own {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	own := Own{Disagreements: h.disagreements}
+	far := map[price.Pair]int{}
+	for _, t := range h.tallies {
+		if !t.compared {
+			continue
+		}
+		own.Rounds++
+		if !t.included {
+			own.Missing++
+		}
+		for _, pair := range t.far {
+			far[pair]++
+		}
+	}
+	for pair, rounds := range far {
+		if 2*rounds > own.Rounds {
+			own.Far = append(own.Far, pair)
+		}
+	}
+	slices.Sort(own.Far)
+	return own
+}
