@@ -4,11 +4,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/wire"
 )
+
+// maxProtocols bounds the versions of the protocol that are shown for a member.
+const maxProtocols = 8
 
 // Network is what a node knows of the members of its network. Lengths of time are milliseconds.
 type Network struct {
@@ -22,94 +28,216 @@ type Network struct {
 
 // Clock compares this node's clock with those of the others.
 type Clock struct {
-	Offset   *int64 `json:"offset"`   // this node's clock less the median of the others'; nil: too few were heard of
-	Compared int    `json:"compared"` // how many others
+	// Offset is this node's clock minus the median of the others'. It is nil if too few sent a heartbeat.
+	Offset *int64 `json:"offset"`
+	// Compared is the number of other clocks.
+	Compared int `json:"compared"`
 }
 
-// Member is what a node knows of a member, itself among them, by its last heartbeat.
+// Member describes a member, which may be this node, by its last heartbeat.
 type Member struct {
 	Address     signing.Address `json:"address"`
 	Alive       bool            `json:"alive"`
 	Connected   bool            `json:"connected"`    // to this node
 	LastHeard   consensus.Time  `json:"last_heard"`   // by this node's clock; zero: never
-	ClockOffset *int64          `json:"clock_offset"` // the member's clock less this node's, when it was last heard of
-	Started     consensus.Time  `json:"started,omitzero"`
-	Version     string          `json:"version,omitempty"`
-	Protocols   []uint32        `json:"protocols,omitempty"`       // versions of the protocol that it speaks; none: not known
-	Differs     []string        `json:"settings_differ,omitempty"` // such as "GP_FLUSHINTERVAL is 1m0s, here 30s"
-	Store       string          `json:"store,omitempty"`           // the price store's ID
-	StoredUntil consensus.Time  `json:"stored_until,omitzero"`     // round up to which it has seen all its prices there
-	Waiting     uint64          `json:"waiting"`                   // prices that wait to be stored
-	WaitingFor  int64           `json:"waiting_for"`               // since the oldest of them was signed
-	ConnectedTo []int           `json:"connected_to"`              // places in Network.Members; none in an open network
-	Rounds      int             `json:"rounds"`                    // of the last 16 rounds, how many the member ran
-	Received    []int           `json:"received"`                  // observations that came to it in them, by place
+	ClockOffset *int64          `json:"clock_offset"` // the member's clock minus this node's, at LastHeard
+
+	Started consensus.Time `json:"started,omitzero"`
+	Version string         `json:"version,omitempty"`
+	// Protocols are the versions of the protocol that the member speaks; empty if unknown.
+	Protocols []uint32 `json:"protocols,omitempty"`
+	// Differs lists settings that differ from this node's, such as "GP_FLUSHINTERVAL is 1m0s, here 30s".
+	Differs []string `json:"settings_differ,omitempty"`
+
+	Store       string         `json:"store,omitempty"`       // the price store's ID
+	StoredUntil consensus.Time `json:"stored_until,omitzero"` // it saw all its prices there up to this round
+	Waiting     uint64         `json:"waiting"`               // prices that wait to be stored
+	WaitingFor  int64          `json:"waiting_for"`           // since the oldest of them was signed
+
+	ConnectedTo []int `json:"connected_to"` // indexes into Network.Members; empty in an open network
+	Rounds      int   `json:"rounds"`       // how many of the last 16 rounds the member ran
+	Received    []int `json:"received"`     // observations that it got in them, indexed like Network.Members
 }
 
-// Kind is a kind of problem. The list is closed.
-type Kind string
-
-// The kinds of problems.
-const (
-	Silent       Kind = "silent"        // a member of the roster is not heard of
-	Disconnected Kind = "not_connected" // two members are not connected to each other
-	WrongClock   Kind = "clock"         // a clock is further from the median than GP_CLOCKSKEW
-	Settings     Kind = "settings"      // a setting that must agree does not
-	Version      Kind = "version"       // a member runs another version of the program
-	Protocol     Kind = "protocol"      // a peer speaks another version of the protocol, so it can't take part
-	Store        Kind = "store"         // most members share a price store, this one has another
-	Receives     Kind = "receives"      // fewer observations of one member reach another one than the rest
-)
-
-// Kinds returns all kinds.
-func Kinds() []Kind {
-	return []Kind{Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives}
-}
-
-// Problem is something that is wrong with the network, in plain words.
-type Problem struct {
-	Kind    Kind              `json:"kind"`
-	Members []signing.Address `json:"members"` // one or two; a peer that can't take part may be no member
-	Text    string            `json:"text"`
-	Since   consensus.Time    `json:"since"` // when it was first seen
-}
-
-// Network returns what is known now. connected are the members with a connection to this node. A problem is reported
-// once it has lasted for an interval of heartbeats, so call Network at least that often.
+// Network describes the members and their problems. connected are the members with a connection to this node.
+//
+// It also records when each problem was first seen, and reports a problem only after it has lasted for an
+// interval of heartbeats. So call it at least that often.
 func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	n := Network{Time: consensus.Time{Time: now}, Name: m.policy.Network, Self: m.self}
-	addresses := m.policy.Roster
-	if m.policy.Open() {
-		addresses = append(slices.Collect(maps.Keys(m.heard)), m.self)
-		slices.SortFunc(addresses, signing.Address.Compare)
+	var list []Member
+	for _, a := range m.addresses() {
+		list = append(list, m.describeMember(now, a, slices.Contains(connected, a)))
 	}
-	e := examination{members: m, network: &n, found: map[issue]string{}}
-	for _, a := range addresses {
-		w := m.heard[a]
-		if a == m.self {
-			w = m.own
-		}
-		e.words = append(e.words, w)
-		n.Members = append(n.Members, m.member(now, a, w, slices.Contains(connected, a)))
+	n := Network{
+		Time:    consensus.Time{Time: now},
+		Name:    m.policy.Network,
+		Self:    m.self,
+		Members: list,
+		Clock:   m.compareClocks(now),
 	}
-	median, compared := m.clock(now)
-	n.Clock.Compared = compared
-	if compared >= max(2, m.policy.Quorum-1) {
-		n.Clock.Offset = new((-median).Milliseconds())
-	}
-	e.examine(commonStore(n.Members))
-	n.Problems = m.lasting(now, e.found)
+	found := m.findProblems(&n)
+	m.updateFirstSeen(now, found)
+	n.Problems = m.lastingProblems(now, found)
 	return n
 }
 
-// Reception returns how many observations a round of the member at a place reach each other one, by place, and how many
-// reach most. Members who have not said so lately are left out.
+// addresses returns the members to show, ascending.
+func (m *Members) addresses() []signing.Address {
+	if !m.policy.Open() {
+		return m.policy.Roster
+	}
+	addresses := append(slices.Collect(maps.Keys(m.heard)), m.self)
+	slices.SortFunc(addresses, signing.Address.Compare)
+	return addresses
+}
+
+func (m *Members) describeMember(now time.Time, a signing.Address, connected bool) Member {
+	h := m.lastHeartbeat(a)
+	if h == nil {
+		return Member{
+			Address:     a,
+			Alive:       a == m.self,
+			Connected:   connected,
+			Protocols:   m.protocols(a, nil),
+			ConnectedTo: []int{},
+			Received:    []int{},
+		}
+	}
+	status := h.Status
+	var storedUntil time.Time
+	if round := consensus.Round(status.GetStored()); round > 0 {
+		storedUntil = round.Start()
+	}
+	var waitingFor int64
+	if status.GetWaiting() > 0 {
+		waitingFor = max(0, h.Clock.UnixMilli()-int64(status.GetWaitingSince()))
+	}
+	connectedTo, received := m.decodeLinks(status)
+	return Member{
+		Address:     a,
+		Alive:       a == m.self || m.alive(now, h),
+		Connected:   connected,
+		LastHeard:   consensus.Time{Time: h.arrived},
+		ClockOffset: new(h.clockOffset().Milliseconds()),
+		Started:     consensus.Time{Time: time.UnixMilli(int64(status.GetStart()))},
+		Version:     printable(status.GetVersion()),
+		Protocols:   m.protocols(a, h),
+		Differs:     m.differences(h),
+		Store:       printable(status.GetStore()),
+		StoredUntil: consensus.Time{Time: storedUntil},
+		Waiting:     status.GetWaiting(),
+		WaitingFor:  waitingFor,
+		ConnectedTo: connectedTo,
+		Rounds:      int(status.GetRounds()),
+		Received:    received,
+	}
+}
+
+// lastHeartbeat returns the last heartbeat of a member or of this node, or nil.
+func (m *Members) lastHeartbeat(a signing.Address) *heartbeat {
+	if a == m.self {
+		return m.own
+	}
+	return m.heard[a]
+}
+
+// decodeLinks returns what a status says about the other members. Both lists are empty if the sender has
+// another roster, because its indexes then mean other members.
+func (m *Members) decodeLinks(status *wire.Status) (connectedTo, received []int) {
+	connectedTo = []int{}
+	received = []int{}
+	if m.own == nil || status.GetSettings()["GP_SIGNERS"] != m.own.Status.GetSettings()["GP_SIGNERS"] {
+		return connectedTo, received
+	}
+	bits := status.GetConnected()
+	counts := status.GetReceived()
+	for i := range m.policy.Roster {
+		if i/8 < len(bits) && bits[i/8]&(1<<(i%8)) != 0 {
+			connectedTo = append(connectedTo, i)
+		}
+		if i < len(counts) {
+			received = append(received, int(counts[i]))
+		}
+	}
+	return connectedTo, received
+}
+
+// protocols returns the versions of the protocol that a member speaks; none if that is not known.
+func (m *Members) protocols(a signing.Address, h *heartbeat) []uint32 {
+	foreign, isForeign := m.foreign[a]
+	if isForeign && !foreign.OtherNetwork { // its last heartbeat is from before it changed its version
+		return []uint32{uint32(foreign.Protocol)}
+	}
+	if h == nil {
+		return nil
+	}
+	named := h.Status.GetProtocols()
+	if len(named) == 0 { // "A member that names none speaks 2."
+		return []uint32{2}
+	}
+	return named[:min(len(named), maxProtocols)]
+}
+
+// differences lists the settings that differ from this node's. It skips those that only one side names.
+func (m *Members) differences(h *heartbeat) (texts []string) {
+	if m.own == nil || maps.Equal(m.own.Status.GetSettings(), h.Status.GetSettings()) {
+		return nil
+	}
+	ours := m.own.Status.GetSettings()
+	for _, name := range slices.Sorted(maps.Keys(ours)) {
+		theirs, said := h.Status.GetSettings()[name]
+		switch {
+		case !said || theirs == ours[name]:
+		case len(theirs) > maxText || len(ours[name]) > maxText: // hashes
+			texts = append(texts, name+" is not the same as here")
+		default:
+			texts = append(texts, fmt.Sprintf("%s is %s, here %s", name, printable(theirs), ours[name]))
+		}
+	}
+	return texts
+}
+
+// printable shortens a text from another member and makes it safe to print.
+func printable(s string) string {
+	s = s[:min(len(s), maxText+2)] // room for a hash with its 0x
+	return strings.Map(func(r rune) rune {
+		if r > unicode.MaxASCII || !unicode.IsPrint(r) {
+			return '?'
+		}
+		return r
+	}, s)
+}
+
+// compareClocks compares this node's clock with the median of the other members' clocks.
+func (m *Members) compareClocks(now time.Time) Clock {
+	var offsets []time.Duration
+	for _, h := range m.heard {
+		if m.arrivedLately(now, h) {
+			offsets = append(offsets, h.clockOffset())
+		}
+	}
+	if len(offsets) < max(2, m.policy.Quorum-1) {
+		return Clock{Compared: len(offsets)}
+	}
+	slices.Sort(offsets)
+	lower := offsets[(len(offsets)-1)/2]
+	upper := offsets[len(offsets)/2]
+	// Any value between the two is a median. The one nearest to zero avoids blaming this node in a tie.
+	median := max(lower, min(upper, 0))
+	return Clock{Offset: new((-median).Milliseconds()), Compared: len(offsets)}
+}
+
+// Reception says how well the observations of Members[from] reach the other members. rates has the
+// observations per round for each receiver, by its index in Members, and most is their median. Members
+// without recent figures are left out.
 func (n *Network) Reception(from int) (rates map[int]float64, most float64) {
 	rates = map[int]float64{}
 	for to := range n.Members {
-		if m := &n.Members[to]; to != from && m.Alive && m.Rounds > 0 && from < len(m.Received) {
+		m := &n.Members[to]
+		hasFigures := m.Alive && m.Rounds > 0 && from < len(m.Received)
+		if to != from && hasFigures {
 			rates[to] = float64(m.Received[from]) / float64(m.Rounds)
 		}
 	}
@@ -136,94 +264,4 @@ func (n *Network) OtherProtocol(a signing.Address) uint32 {
 		return 0
 	}
 	return theirs[0]
-}
-
-// member returns what is shown of a member by its last heartbeat.
-func (m *Members) member(now time.Time, a signing.Address, w *word, connected bool) Member {
-	shown := Member{Address: a, Alive: a == m.self, Connected: connected, ConnectedTo: []int{}, Received: []int{}}
-	shown.Protocols = m.protocols(a, w)
-	if w == nil {
-		return shown
-	}
-	status := w.Status
-	shown.Alive = shown.Alive || m.alive(now, w)
-	shown.LastHeard.Time, shown.ClockOffset = w.at, new(w.Clock.Sub(w.at).Milliseconds())
-	shown.Started.Time = time.UnixMilli(int64(status.GetStart()))
-	shown.Version, shown.Store, shown.Differs = clean(status.GetVersion()), clean(status.GetStore()), m.differences(w)
-	if until := consensus.Round(status.GetStored()); until > 0 {
-		shown.StoredUntil.Time = until.Start()
-	}
-	if shown.Waiting = status.GetWaiting(); shown.Waiting > 0 {
-		shown.WaitingFor = max(0, w.Clock.UnixMilli()-int64(status.GetWaitingSince()))
-	}
-	shown.Rounds = int(status.GetRounds())
-	// Places mean the same only if the rosters are the same.
-	if m.own != nil && status.GetSettings()["GP_SIGNERS"] == m.own.Status.GetSettings()["GP_SIGNERS"] {
-		for place := range m.policy.Roster {
-			if bits := status.GetConnected(); place/8 < len(bits) && bits[place/8]&(1<<(place%8)) != 0 {
-				shown.ConnectedTo = append(shown.ConnectedTo, place)
-			}
-			if place < len(status.GetReceived()) {
-				shown.Received = append(shown.Received, int(status.GetReceived()[place]))
-			}
-		}
-	}
-	return shown
-}
-
-// protocols returns the versions of the protocol that a member speaks; none if that is not known.
-func (m *Members) protocols(a signing.Address, w *word) []uint32 {
-	foreign, isForeign := m.foreign[a]
-	if isForeign && !foreign.OtherNetwork { // its last heartbeat is from before it changed its version
-		return []uint32{uint32(foreign.Protocol)}
-	}
-	if w == nil {
-		return nil
-	}
-	named := w.Status.GetProtocols()
-	if len(named) == 0 { // "A member that names none speaks 2."
-		return []uint32{2}
-	}
-	return named[:min(len(named), maxProtocols)]
-}
-
-// differences says which settings differ from this node's. What one of both does not say is left out.
-func (m *Members) differences(w *word) (texts []string) {
-	if m.own == nil || maps.Equal(m.own.Status.GetSettings(), w.Status.GetSettings()) {
-		return nil
-	}
-	ours := m.own.Status.GetSettings()
-	for _, name := range slices.Sorted(maps.Keys(ours)) {
-		theirs, said := w.Status.GetSettings()[name]
-		switch {
-		case !said || theirs == ours[name]:
-		case len(theirs) > maxText || len(ours[name]) > maxText: // hashes
-			texts = append(texts, name+" is not the same as here")
-		default:
-			texts = append(texts, fmt.Sprintf("%s is %s, here %s", name, clean(theirs), ours[name]))
-		}
-	}
-	return texts
-}
-
-// fresh reports whether a member was heard of lately, whatever its clock.
-func (m *Members) fresh(now time.Time, w *word) bool {
-	return w != nil && now.Sub(w.at).Abs() <= aliveIntervals*m.interval()
-}
-
-// clock returns the median of the others' clocks less this node's. Of two in the middle, and all between them, it is
-// the nearest to zero.
-func (m *Members) clock(now time.Time) (median time.Duration, compared int) {
-	var offsets []time.Duration
-	for _, w := range m.heard {
-		if m.fresh(now, w) {
-			offsets = append(offsets, w.Clock.Sub(w.at))
-		}
-	}
-	if len(offsets) == 0 {
-		return 0, 0
-	}
-	slices.Sort(offsets)
-	low, high := offsets[(len(offsets)-1)/2], offsets[len(offsets)/2]
-	return max(low, min(high, 0)), len(offsets)
 }
