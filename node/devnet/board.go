@@ -12,8 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// board writes what the nodes report: a line for each round, and one each time that prices are saved. All nodes
-// report the same prices; the first report counts. Nodes also report what an earlier run has left; that is not shown.
+// board writes what the nodes report: a line for each round, and one each time that prices are saved. All
+// nodes report the same prices; the first report counts. Nodes also report what an earlier run has left; that
+// is not shown.
 type board struct {
 	out      io.Writer
 	began    time.Time // of this run
@@ -38,7 +39,7 @@ type seen struct {
 // maxRecent is far more than the prices that nodes report again later.
 const maxRecent = 100 * MaxPairs
 
-// add reports whether a price is new.
+// add counts a price. It returns false if the price was counted before.
 func (s *seen) add(k key) bool {
 	if s.recent[k] {
 		return false
@@ -51,26 +52,17 @@ func (s *seen) add(k key) bool {
 	return true
 }
 
-// observe takes an event of any node.
+// observe prints what is new in an event. All nodes call it concurrently.
 func (b *board) observe(e node.Event) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch e.Kind {
 	case node.Certified:
 		if !e.Certificate.ObservedAt.Before(b.began) {
-			b.certified(e.Certificate)
+			b.printCertified(e.Certificate)
 		}
 	case node.Stored:
-		saved := 0
-		for i := range e.Rows {
-			r := &e.Rows[i]
-			if !r.ObservedTime.Before(b.began) && b.saved.add(key{r.Round(), r.Pair}) {
-				saved++
-			}
-		}
-		if saved > 0 {
-			fmt.Fprintf(b.out, "%s  %s saved\n", time.Now().Format(time.TimeOnly), count(saved, "price"))
-		}
+		b.printStored(e.Rows)
 	case node.Observed: // its report follows
 	}
 }
@@ -78,23 +70,24 @@ func (b *board) observe(e node.Event) {
 // maxNamed bounds the prices that a line names.
 const maxNamed = 3
 
-func (b *board) certified(c *consensus.Certificate) {
-	var names []string
-	prices := 0
+func (b *board) printCertified(c *consensus.Certificate) {
+	var fresh []*consensus.Answer
 	for i := range c.Answers {
 		a := &c.Answers[i]
-		if !b.signed.add(key{c.Round, a.Pair}) {
-			continue
-		}
-		if prices++; prices <= maxNamed {
-			names = append(names, fmt.Sprintf("%s %s", a.Pair, a.Price))
+		isNew := b.signed.add(key{c.Round, a.Pair})
+		if isNew {
+			fresh = append(fresh, a)
 		}
 	}
-	if prices == 0 {
+	if len(fresh) == 0 {
 		return
 	}
-	if prices > maxNamed {
-		names = append(names, fmt.Sprintf("and %d more", prices-maxNamed))
+	var names []string
+	for _, a := range fresh[:min(len(fresh), maxNamed)] {
+		names = append(names, fmt.Sprintf("%s %s", a.Pair, a.Price))
+	}
+	if len(fresh) > maxNamed {
+		names = append(names, fmt.Sprintf("and %d more", len(fresh)-maxNamed))
 	}
 	note := ""
 	if b.recorded {
@@ -104,6 +97,20 @@ func (b *board) certified(c *consensus.Certificate) {
 		strings.Join(names, "  "), len(c.Observations), len(c.Attestations), note)
 }
 
+func (b *board) printStored(rows []consensus.Row) {
+	before := b.saved.total
+	for i := range rows {
+		r := &rows[i]
+		if !r.ObservedTime.Before(b.began) {
+			b.saved.add(key{r.Round(), r.Pair})
+		}
+	}
+	if saved := b.saved.total - before; saved > 0 {
+		fmt.Fprintf(b.out, "%s  %s saved\n", time.Now().Format(time.TimeOnly), count(saved, "price"))
+	}
+}
+
+// count returns a number with its noun, in the plural if necessary.
 func count(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun

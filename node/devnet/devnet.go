@@ -1,5 +1,5 @@
-// Package devnet runs a whole network in one process: a bootstrap node and gossip nodes as real libp2p hosts on
-// loopback, each with its own key and journal, with nothing to install.
+// Package devnet runs a whole network in one process: a bootstrap node and gossip nodes as real libp2p hosts
+// on loopback, each with its own key and journal, with nothing to install.
 package devnet
 
 import (
@@ -51,13 +51,13 @@ type Options struct {
 // Bounds of the options.
 const (
 	MinNodes = 3  // fewer have no quorum
-	MaxNodes = 32 // more are for a machine each
+	MaxNodes = 32 // larger networks need several machines
 	MaxPairs = 1000
 )
 
 const network = "devnet" // GP_NETWORK
 
-// quorumOf returns the quorum of so many nodes: two thirds plus one.
+// quorumOf returns the quorum for a number of nodes: two thirds plus one.
 func quorumOf(nodes int) int { return 2*nodes/3 + 1 }
 
 func (o *Options) check() error {
@@ -85,49 +85,68 @@ func checkSeconds(flag string, d time.Duration) error {
 	return nil
 }
 
-// pairs returns the pairs that the options name. made reports whether they are made up.
-func (o *Options) pairs() (pairs []price.Pair, made bool, err error) {
-	n, notNumber := strconv.Atoi(o.Pairs)
-	if notNumber == nil {
-		pairs = append(pairs, "ETH-USD")
-		for i := 1; i < min(n, MaxPairs+1); i++ {
-			pairs = append(pairs, price.Pair(fmt.Sprintf("TEST%03d-USD", i)))
-		}
+// parsePairs reads --pairs, which is a list of names or a number. madeUp reports whether some of the pairs
+// exist on no exchange.
+func (o *Options) parsePairs() (pairs []price.Pair, madeUp bool, err error) {
+	if n, numberErr := strconv.Atoi(o.Pairs); numberErr == nil {
+		pairs = makeUpPairs(min(n, MaxPairs+1))
+		madeUp = n > 1
 	} else {
-		for name := range strings.SplitSeq(o.Pairs, ",") {
-			pair, err := price.ParsePair(strings.TrimSpace(name))
-			if err != nil {
-				return nil, false, fmt.Errorf("%w: --pairs: %w", global.ErrUsage, err)
-			}
-			pairs = append(pairs, pair)
+		pairs, err = parsePairNames(o.Pairs)
+		if err != nil {
+			return nil, false, err
 		}
-		slices.Sort(pairs)
-		pairs = slices.Compact(pairs)
 	}
-	if made = n > 1; made && o.Prices == "live" || len(pairs) > MaxPairs || notNumber == nil && n < 1 {
-		return nil, false, fmt.Errorf("%w: --pairs %.40s, want 1 to %d, names for live prices", global.ErrUsage, o.Pairs, MaxPairs)
+	if len(pairs) == 0 || len(pairs) > MaxPairs || (madeUp && o.Prices == "live") {
+		return nil, false, fmt.Errorf("%w: --pairs %.40s, want 1 to %d, names for live prices",
+			global.ErrUsage, o.Pairs, MaxPairs)
 	}
-	return pairs, made, nil
+	return pairs, madeUp, nil
+}
+
+// makeUpPairs returns n pairs, of which only the first is real.
+func makeUpPairs(n int) []price.Pair {
+	if n < 1 {
+		return nil
+	}
+	pairs := []price.Pair{"ETH-USD"}
+	for i := 1; i < n; i++ {
+		pairs = append(pairs, price.Pair(fmt.Sprintf("TEST%03d-USD", i)))
+	}
+	return pairs
+}
+
+// parsePairNames returns the pairs of a comma list, ascending and each once.
+func parsePairNames(list string) ([]price.Pair, error) {
+	var pairs []price.Pair
+	for name := range strings.SplitSeq(list, ",") {
+		pair, err := price.ParsePair(strings.TrimSpace(name))
+		if err != nil {
+			return nil, fmt.Errorf("%w: --pairs: %w", global.ErrUsage, err)
+		}
+		pairs = append(pairs, pair)
+	}
+	slices.Sort(pairs)
+	return slices.Compact(pairs), nil
 }
 
 // devnet is a running network.
 type devnet struct {
 	Options
 	pairs     []price.Pair
-	sourceURL string // GP_PRICEURL; empty: live prices
-	recorded  bool   // a server of this process replays recorded prices
+	sourceURL string // GP_PRICEURL of the server that replays recorded prices; empty: live prices
 	roster    []signing.Address
 	board     *board // nil: the network did not start
 }
 
-// Run runs a network until ctx ends or its duration is over, and writes a line for each round and each time that
-// prices are saved. Errors wrap global.ErrUsage, global.ErrInUse when another devnet runs on the same folder, or what a
-// node could not do.
+// Run runs a network until ctx ends or its duration is over, and writes a line for each round and each time
+// that prices are saved. Errors wrap global.ErrUsage, global.ErrInUse when another devnet runs on the same
+// folder, or what a node could not do.
 func Run(ctx context.Context, o Options) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	pairs, made, err := o.pairs()
+	pairs, madeUp, err := o.parsePairs()
 	if err != nil {
 		return err
 	}
@@ -145,7 +164,7 @@ func Run(ctx context.Context, o Options) error {
 	g, running := errgroup.WithContext(ctx)
 	g.Go(func() error { return server.Run(running) })
 	g.Go(func() error {
-		if err := d.openSource(running, g, made); err != nil {
+		if err := d.openSource(running, g, madeUp); err != nil {
 			return err
 		}
 		return d.start(running, g, server)
@@ -155,7 +174,7 @@ func Run(ctx context.Context, o Options) error {
 		err = nil
 	}
 	if d.board != nil {
-		d.summary()
+		d.printSummary()
 	}
 	return err
 }
@@ -176,7 +195,7 @@ func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Serve
 		return err
 	}
 	g.Go(func() error { return bootstrap.Run(ctx) })
-	board := &board{out: d.Out, began: time.Now(), recorded: d.recorded}
+	board := &board{out: d.Out, began: time.Now(), recorded: d.sourceURL != ""}
 	for i := range d.Nodes {
 		cfg := d.config(d.folder(i))
 		cfg.BootstrapAddr = []peer.AddrInfo{{ID: bootstrap.Host().ID(), Addrs: bootstrap.Host().Addrs()}}
@@ -214,14 +233,20 @@ func (d *devnet) storeURL() string {
 	return "sqlite:" + filepath.Join(d.Data, "prices.db")
 }
 
-// config returns the settings of one node: the defaults of all nodes, but for what the options say.
+// config returns the settings of one node: the defaults, overridden by the options.
 func (d *devnet) config(folder string) config.Config {
 	c := config.Default()
 	c.ConnectionAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
-	c.Network, c.Signers, c.MinimumSignerCount = network, d.roster, quorumOf(d.Nodes)
-	c.DataDir, c.DatabaseURL = folder, d.storeURL()
-	c.PriceURL, c.Pairs = d.sourceURL, d.pairs
-	c.FetchPriceInterval, c.SettlePeriod, c.FlushInterval = d.Interval, d.Settle, d.Flush
+	c.Network = network
+	c.Signers = d.roster
+	c.MinimumSignerCount = quorumOf(d.Nodes)
+	c.DataDir = folder
+	c.DatabaseURL = d.storeURL()
+	c.PriceURL = d.sourceURL
+	c.Pairs = d.pairs
+	c.FetchPriceInterval = d.Interval
+	c.SettlePeriod = d.Settle
+	c.FlushInterval = d.Flush
 	return c
 }
 
@@ -242,26 +267,32 @@ func (d *devnet) writeRoster() error {
 		}
 		fmt.Fprintf(&b, "%s # %s\n", key.Address(), nodeName(i))
 	}
-	if err := os.WriteFile(d.rosterFile(), []byte(b.String()), 0o644); err != nil { //nolint:gosec // addresses are public
+	err := os.WriteFile(d.rosterFile(), []byte(b.String()), 0o644) //nolint:gosec // addresses are public
+	if err != nil {
 		return fmt.Errorf("write roster: %w", err)
 	}
 	return nil
 }
 
-// summary says what came of it, and how to see and check the prices.
-func (d *devnet) summary() {
+// printSummary prints the totals, and the commands to see and check the prices.
+func (d *devnet) printSummary() {
 	show := fmt.Sprintf("%s prices --network %s", d.Program, network)
-	signed, saved := d.board.signed.total, d.board.saved.total
-	fmt.Fprintf(d.Out, "\n%s signed: %d saved, %d left for the next start to save.\n", count(signed, "price"), saved, max(0, signed-saved))
+	signed := d.board.signed.total
+	saved := d.board.saved.total
+	fmt.Fprintf(d.Out, "\n%s signed: %d saved, %d left for the next start to save.\n",
+		count(signed, "price"), saved, max(0, signed-saved))
 	switch url := d.storeURL(); {
 	case url == os.Getenv("GP_DATABASEURL"):
 	case config.RedactURL(url) == url:
 		show += " --database " + ShellWord(url)
 	default:
-		fmt.Fprintln(d.Out, "First set GP_DATABASEURL to the URL that --database had. It has a password, so it is not shown here.")
+		fmt.Fprintln(d.Out, "First set GP_DATABASEURL to the URL that --database had. "+
+			"It has a password, so it is not shown here.")
 	}
-	fmt.Fprintf(d.Out, "See them:     %s\nVerify them:  %[1]s --all --json | %s verify --signers %s --quorum %d\n",
-		show, d.Program, ShellWord(d.rosterFile()), quorumOf(MinNodes)) // earlier runs may have had fewer nodes
+	quorum := quorumOf(MinNodes) // earlier runs may have had fewer nodes
+	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", d.Program, ShellWord(d.rosterFile()), quorum)
+	fmt.Fprintf(d.Out, "See them:     %s\n", show)
+	fmt.Fprintf(d.Out, "Verify them:  %s --all --json | %s\n", show, verify)
 }
 
 // ShellWord returns a text as one word of the shell's command line, for commands that people copy.

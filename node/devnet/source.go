@@ -17,14 +17,15 @@ import (
 
 const probeTimeout = 4 * time.Second // twice what Coinbase gets to show that it can be reached
 
-// openSource chooses where prices come from, and says so unless they are live. made: the pairs are made up.
-func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, made bool) error {
+// openSource chooses where prices come from, and says so unless they are live. Made-up pairs have no live
+// prices.
+func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool) error {
 	csv := source.Recorded()
 	why := "Recorded prices of November 2025 are replayed: they are not live."
 	switch {
 	case d.Prices == "live":
 		return nil
-	case d.Prices == "auto" && !made:
+	case d.Prices == "auto" && !madeUp:
 		err := d.probe(ctx)
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
@@ -36,7 +37,8 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, made bool) e
 			return fmt.Errorf("%w: --prices takes auto, live or a CSV file: %w", global.ErrUsage, err)
 		}
 		defer func() { _ = file.Close() }()
-		csv, why = file, fmt.Sprintf("The prices of %s are replayed: they are not live.", d.Prices)
+		csv = file
+		why = fmt.Sprintf("The prices of %s are replayed: they are not live.", d.Prices)
 	}
 	replay, err := source.NewReplay(csv, append([]price.Pair{"ETH-USD"}, d.pairs...), d.Interval, time.Now)
 	if err != nil {
@@ -47,7 +49,7 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, made bool) e
 		return fmt.Errorf("listen for the replay: %w", err)
 	}
 	g.Go(func() error { return api.Serve(ctx, listener, replay) })
-	d.sourceURL, d.recorded = "http://"+listener.Addr().String(), true
+	d.sourceURL = "http://" + listener.Addr().String()
 	fmt.Fprintln(d.Out, why)
 	return nil
 }
@@ -57,10 +59,11 @@ func (d *devnet) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var failed error
-	market := source.New(source.Config{Sources: []string{"coinbase"}, Now: time.Now, Asked: func(_ string, _ int, err error) {
+	stopAtFirstAnswer := func(_ string, _ int, err error) {
 		failed = err
 		cancel()
-	}})
+	}
+	market := source.New(source.Config{Sources: []string{"coinbase"}, Now: time.Now, Asked: stopAtFirstAnswer})
 	defer market.Close()
 	_ = market.Fetch(ctx, d.pairs[:1], func(price.Quote) {})
 	return failed

@@ -1,5 +1,5 @@
-// Package org makes a new organisation: its keys, its roster, the settings of each node and a compose file that runs
-// them, all in one folder.
+// Package org makes a new organisation: its keys, its roster, the settings of each node and a compose file
+// that runs them, all in one folder.
 package org
 
 import (
@@ -29,9 +29,9 @@ type Options struct {
 
 // Bounds of the number of nodes.
 const (
-	// MinNodes is the smallest roster in which three can sign. Only four go on when one is down.
+	// MinNodes is the smallest roster in which three can sign. It takes four to survive an outage.
 	MinNodes = 3
-	// MaxNodes is as many as one signature of each fits into a price. Larger networks live on many machines.
+	// MaxNodes is the most signatures that a price can have. Larger networks need several machines.
 	MaxNodes = 31
 )
 
@@ -44,18 +44,18 @@ type Organisation struct {
 	Bootstrap string            `json:"bootstrap_peer_id"` // of the bootstrap node
 }
 
-// New makes an organisation: its whole folder or, after an error, nothing. An existing folder is never touched. The
-// folder has mode 0700, every file in it 0600. The quorum is two thirds of the nodes plus one: then any two quorums
-// share an honest node while less than a third of the nodes lie. Errors wrap global.ErrUsage, fs.ErrExist, or what os
-// returns.
+// New makes an organisation: its whole folder or, after an error, nothing. An existing folder is never
+// touched. The folder has mode 0700, every file in it 0600. The quorum is two thirds of the nodes plus one:
+// then any two quorums share an honest node while less than a third of the nodes lie. Errors wrap
+// global.ErrUsage, fs.ErrExist, or what os returns.
 func New(o Options) (Organisation, error) {
 	if err := o.check(); err != nil {
 		return Organisation{}, err
 	}
 	made := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: 2*o.Nodes/3 + 1}
-	files, err := made.fill(o.Nodes)
+	files, err := made.generateFiles(o.Nodes)
 	if err == nil {
-		err = write(made.Dir, files)
+		err = writeFolder(made.Dir, files)
 	}
 	if err != nil {
 		return Organisation{}, fmt.Errorf("make organisation: %w", err)
@@ -80,8 +80,8 @@ func (o Options) check() error {
 	return nil
 }
 
-// page is what the templates show. Passwords have at least 128 bits in letters and digits, which need no escape in a
-// URL, a shell or a settings file.
+// page is what the templates show. Passwords have at least 128 bits in letters and digits, which need no
+// escape in a URL, a shell or a settings file.
 type page struct {
 	*Organisation
 	Project       string // of compose
@@ -100,8 +100,8 @@ type member struct{ Name, Key, Address string }
 //go:embed template
 var templates embed.FS
 
-// fill draws keys and passwords and returns the files by name.
-func (o *Organisation) fill(nodes int) (map[string]string, error) {
+// generateFiles generates keys and passwords, sets o.Signers and o.Bootstrap, and returns the files by name.
+func (o *Organisation) generateFiles(nodes int) (map[string]string, error) {
 	p := page{Organisation: o, OwnerPassword: rand.Text(), NodePassword: rand.Text()}
 	var networkKey [32]byte
 	_, _ = rand.Read(networkKey[:]) // never fails: crypto/rand ends the program instead
@@ -114,18 +114,22 @@ func (o *Organisation) fill(nodes int) (map[string]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Bootstrap, p.BootstrapKey = id.String(), secret(bootstrap)
+	o.Bootstrap = id.String()
+	p.BootstrapKey = secret(bootstrap)
 	var addresses []string
 	for i := range nodes {
 		key, err := signing.GenerateKey()
 		if err != nil {
 			return nil, err
 		}
-		m := member{fmt.Sprintf("node%d", i+1), secret(key), key.Address().String()}
-		o.Signers, p.Members, addresses = append(o.Signers, key.Address()), append(p.Members, m), append(addresses, m.Address)
+		m := member{Name: fmt.Sprintf("node%d", i+1), Key: secret(key), Address: key.Address().String()}
+		o.Signers = append(o.Signers, key.Address())
+		p.Members = append(p.Members, m)
+		addresses = append(addresses, m.Address)
 	}
 	p.Roster = strings.Join(addresses, ",")
-	// Unlike the name and the folder, this is never that of another organisation, whose volumes would be taken over.
+	// The address makes the project unique. Otherwise compose could reuse the volumes of another organisation
+	// with the same name.
 	p.Project = o.Name + "-" + strings.ToLower(addresses[0][2:10])
 	return p.render()
 }
@@ -136,7 +140,7 @@ func secret(k signing.Key) string {
 	return hex.EncodeToString(b[:])
 }
 
-// render fills in the templates. Each is one file, but for the node's, which is one for each member.
+// render fills in the templates and returns the files by name.
 func (p page) render() (map[string]string, error) {
 	parsed, err := template.ParseFS(templates, "template/*")
 	if err != nil {
@@ -144,21 +148,9 @@ func (p page) render() (map[string]string, error) {
 	}
 	files := make(map[string]string)
 	for _, t := range parsed.Templates() {
-		names, members := []string{t.Name()}, []member{{}}
-		switch t.Name() {
-		case "compose.env": // docker-compose reads it by itself
-			names[0] = ".env"
-		case "gitignore":
-			names[0] = ".gitignore"
-		case "node.env":
-			names, members = nil, p.Members
-			for _, m := range members {
-				names = append(names, m.Name+".env")
-			}
-		}
-		for i, name := range names {
+		for name, owner := range p.filesOf(t.Name()) {
 			var b strings.Builder
-			p.Member = members[i]
+			p.Member = owner
 			if err := t.Execute(&b, p); err != nil {
 				return nil, err
 			}
@@ -168,8 +160,26 @@ func (p page) render() (map[string]string, error) {
 	return files, nil
 }
 
-// write makes the folder under another name beside its place and moves it there when it is whole.
-func write(dir string, files map[string]string) error {
+// filesOf returns the names of the files that a template makes, each with its member if it has one.
+func (p page) filesOf(templateName string) map[string]member {
+	switch templateName {
+	case "compose.env": // docker-compose reads .env automatically
+		return map[string]member{".env": {}}
+	case "gitignore":
+		return map[string]member{".gitignore": {}}
+	case "node.env":
+		files := map[string]member{}
+		for _, m := range p.Members {
+			files[m.Name+".env"] = m
+		}
+		return files
+	default:
+		return map[string]member{templateName: {}}
+	}
+}
+
+// writeFolder fills a temporary folder and renames it, so that a failure leaves nothing behind.
+func writeFolder(dir string, files map[string]string) error {
 	tmp, err := os.MkdirTemp(filepath.Dir(dir), ".org-*") // of mode 0700
 	if err != nil {
 		return err
