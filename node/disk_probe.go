@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -16,6 +18,9 @@ type diskProbe struct {
 	last    atomic.Pointer[health.Machine]
 }
 
+// probeLimit is how long an inspection may take until the disk counts as hanging.
+const probeLimit = 4 * time.Second
+
 func newDiskProbe(cfg config.Config) *diskProbe {
 	p := &diskProbe{inspect: func() health.Machine { return inspectDisk(cfg) }}
 	p.last.Store(new(p.inspect()))
@@ -25,7 +30,28 @@ func newDiskProbe(cfg config.Config) *diskProbe {
 // Run inspects the disk every few seconds until ctx ends.
 func (p *diskProbe) Run(ctx context.Context) {
 	for global.Wait(ctx, health.Period) {
-		p.last.Store(new(p.inspect()))
+		// Nothing interrupts a call to a disk that hangs, so a node that stops leaves this goroutine behind.
+		result := make(chan health.Machine, 1)
+		go func() { result <- p.inspect() }()
+		p.await(ctx, result)
+	}
+}
+
+// await publishes a result when it comes. While it is late, the checks learn that the disk does not answer.
+func (p *diskProbe) await(ctx context.Context, result <-chan health.Machine) {
+	late := time.After(probeLimit)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case machine := <-result:
+			p.last.Store(&machine)
+			return
+		case <-late:
+			machine := p.lastResult()
+			machine.FreeErr = errors.New("the disk does not answer")
+			p.last.Store(&machine)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -94,6 +95,8 @@ func (k *keeper) keepWaiting(ctx context.Context) {
 func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
 	kept, err := k.journal.Keep(ctx, k.term, list)
 	if err != nil {
+		// A slow disk may still commit them. Then the next Keep returns them, and Run announces them.
+		global.Notify(k.wake)
 		return 0, err
 	}
 	k.announcer.announceCertificates(kept, nil)
@@ -115,9 +118,9 @@ func (k *keeper) recordFault(err error) {
 	}
 }
 
-// err returns why the journal takes no certificates, or nil.
+// err returns why the journal takes no certificates, or nil. It does not wait for the disk.
 func (k *keeper) err() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.fault
+	return cmp.Or(k.fault, k.journal.Stalled())
 }

@@ -3,10 +3,15 @@ package node
 import (
 	"context"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -47,4 +52,96 @@ func TestKeeperStops(t *testing.T) {
 	if len(k.announced) != 1 || k.err() != nil {
 		t.Errorf("%d certificates kept, fault: %v", len(k.announced), k.err())
 	}
+}
+
+// A question ends by its deadline while the disk hangs, and the keeper knows of the hang before it has a
+// certificate to write.
+func TestDiskHangs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := writeNetwork(t)
+		k := newTestKeeper(t, network)
+		free := hangDisk(k.journal)
+		defer free()
+		s := &syncer{identity: testIdentity(t, network), journal: k.journal}
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		defer cancel()
+		began := time.Now()
+		_, err := s.makeWant(ctx, writeRound, writeRound)
+		if took := time.Since(began); err == nil || took > 100*time.Millisecond {
+			t.Errorf("a question that may take 100 ms took %v (%v)", took, err)
+		}
+		<-time.After(5 * time.Second)
+		if k.err() == nil {
+			t.Error("the disk has hung for 5 s, and the node goes on signing")
+		}
+	})
+}
+
+func TestKeeperSeesHang(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := writeNetwork(t)
+		k := newTestKeeper(t, network)
+		free := hangDisk(k.journal)
+		go k.Run(t.Context())
+		for i := range consensus.Round(maxUnkept + 1) {
+			k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound+i, 1)})
+		}
+		<-time.After(5 * time.Second)
+		if k.err() == nil || len(k.announced) > 0 {
+			t.Errorf("after a hang of 5 s: fault %v, %d announced", k.err(), len(k.announced))
+		}
+		free()
+		<-time.After(2 * keepRetry)
+		if k.err() != nil || len(k.announced) != maxUnkept {
+			t.Errorf("after the hang: fault %v, %d announced, want %d", k.err(), len(k.announced), maxUnkept)
+		}
+	})
+}
+
+// A fetched certificate reaches the disk after the syncer gave up. No peer is asked for it again, so the
+// keeper must announce it.
+func TestLateFetchedCertificate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := writeNetwork(t)
+		k := newTestKeeper(t, network)
+		time.AfterFunc(time.Minute, hangDisk(k.journal))
+		go k.Run(t.Context())
+		_, err := k.keepFetched(t.Context(), []*consensus.Certificate{network.Certify(t, writeRound, 1)})
+		<-time.After(2 * time.Minute)
+		if err == nil || len(k.announced) != 1 || k.err() != nil {
+			t.Errorf("keepFetched: %v; %d announced, want 1; fault: %v", err, len(k.announced), k.err())
+		}
+	})
+}
+
+// The probe of free space reports a disk that hangs, asks it only once, and does not hold up a stop.
+func TestDiskProbeHangs(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		answer := make(chan health.Machine)
+		defer close(answer)
+		var calls atomic.Int32
+		probe := &diskProbe{inspect: func() health.Machine {
+			calls.Add(1)
+			return <-answer
+		}}
+		probe.last.Store(new(health.Machine))
+		ctx, cancel := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { probe.Run(ctx) })
+		<-time.After(time.Hour)
+		if probe.lastResult().FreeErr == nil || calls.Load() != 1 {
+			t.Errorf("%+v after %d calls", probe.lastResult(), calls.Load())
+		}
+		answer <- health.Machine{Free: 7}
+		<-time.After(health.Period + time.Second) // the next call hangs too
+		if got := probe.lastResult(); got.Free != 7 || got.FreeErr != nil {
+			t.Errorf("%+v after the disk has answered", got)
+		}
+		cancel()
+		running.Wait()
+	})
 }

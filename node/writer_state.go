@@ -31,6 +31,9 @@ func (w *writer) recordResult(ctx context.Context, err error) {
 	}
 	err = errors.Join(err, backlogErr)
 	before := w.State()
+	if backlogErr != nil {
+		backlog = before.Backlog // those prices wait even if the journal can't count them
+	}
 	if err != nil && before.Err == nil {
 		w.log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
 	}

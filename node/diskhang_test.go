@@ -1,0 +1,47 @@
+package node_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+)
+
+// A node whose disk hangs co-signs nothing, announces nothing, and says so. When the disk answers, the node
+// announces each certificate once.
+func TestNodeWithHangingDisk(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, 4, func(t *testing.T, s network) {
+		stuck := s.Nodes[0]
+		other := s.Nodes[1]
+		s.StartAll()
+		pass(time.Minute)
+		free := stuck.HangDisk()
+		defer free()
+		for range 6 {
+			s.NextRound()
+		}
+		pass(time.Minute)
+		wantCertificates(t, other, 7)
+		wantCertificates(t, stuck, 1)
+		for _, c := range certificates(other)[1:] {
+			signed := slices.ContainsFunc(c.Attestations, func(a consensus.Attestation) bool {
+				return a.Signer == stuck.Address()
+			})
+			if signed && c.Proposer != stuck.Address() {
+				t.Errorf("co-signed in round %s", c.Round.Start().Format(time.TimeOnly))
+			}
+		}
+		if failing := fmt.Sprint(stuck.Ready()); !strings.Contains(failing, "the disk hangs") {
+			t.Errorf("failing checks: %s", failing)
+		}
+		free()
+		pass(time.Minute)
+		wantCertificates(t, stuck, 7)
+		if failing := stuck.Ready(); len(failing) > 0 {
+			t.Errorf("not ready with a disk that answers: %v", failing)
+		}
+	})
+}
