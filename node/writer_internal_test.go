@@ -118,6 +118,8 @@ type testWriter struct {
 
 func (w *testWriter) Writes(time.Time, string, time.Duration) bool { return w.writes.Load() }
 
+func (w *testWriter) WriteDelay(time.Time, time.Duration, time.Duration) time.Duration { return 0 }
+
 func newTestWriter(t *testing.T, network *storetest.Network, prices store.Prices) *testWriter {
 	t.Helper()
 	w := &testWriter{
@@ -177,7 +179,7 @@ func (w *testWriter) keep(t *testing.T, list ...*consensus.Certificate) {
 func (w *testWriter) turn(t *testing.T) WriterState {
 	t.Helper()
 	w.now = w.now.Add(writeFlush)
-	w.flush(t.Context())
+	w.flush(t.Context(), 0)
 	return w.State()
 }
 
@@ -510,7 +512,7 @@ func TestWriterLosesNothing(t *testing.T) {
 			for i, w := range nodes {
 				w.writes.Store(writes(i))
 				w.now = w.now.Add(writeFlush)
-				wg.Go(func() { w.flush(t.Context()) })
+				wg.Go(func() { w.flush(t.Context(), 0) })
 			}
 			wg.Wait()
 		}

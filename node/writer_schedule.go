@@ -11,6 +11,8 @@ import (
 type rota interface {
 	// Writes reports whether this node writes in the window of a time, if it uses the store with this id.
 	Writes(now time.Time, store string, window time.Duration) bool
+	// WriteDelay returns how long this node waits before it writes. That is less than spread.
+	WriteDelay(now time.Time, window, spread time.Duration) time.Duration
 }
 
 const (
@@ -18,6 +20,8 @@ const (
 	firstTurn = secondHeartbeat + 3*time.Second
 	// lastTurn bounds the turn of a node that stops.
 	lastTurn = 5 * time.Second
+	// lastSpread bounds the delay before that turn.
+	lastSpread = time.Second
 )
 
 // Run writes in this node's windows until ctx ends, and then once more if the window is its own.
@@ -32,21 +36,26 @@ func (w *writer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if window := w.runningWindow(); window != flushed {
 			flushed = window
-			w.flush(ctx)
+			w.flush(ctx, w.cfg.FlushInterval/2)
 		}
 		global.Wait(ctx, min(w.untilNextWindow(), longestWait))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastTurn)
 	defer cancel()
-	w.flush(ctx)
+	w.flush(ctx, min(lastSpread, w.cfg.FlushInterval/2))
 }
 
-// flush does this node's work in the running window, and records how that went.
-func (w *writer) flush(ctx context.Context) {
+// flush does this node's work in the running window, and records how that went. spread bounds the delay that
+// keeps the writers of a cut network apart.
+func (w *writer) flush(ctx context.Context, spread time.Duration) {
 	err := w.connect(ctx)
 	switch {
 	case err != nil:
 	case w.rota.Writes(w.now(), w.State().Store, w.cfg.FlushInterval):
+		delay := w.rota.WriteDelay(w.now(), w.cfg.FlushInterval, spread)
+		if !global.Wait(ctx, delay) {
+			return
+		}
 		err = w.runTurn(ctx, insertMissing)
 	case w.mustLookUp():
 		err = w.runTurn(ctx, leaveMissing)

@@ -103,3 +103,24 @@ func TestLyingSources(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		}
 	})
 }
+
+// TestHalves: two halves, each a quorum, are cut from each other in every round, but not from the database.
+// The audit fails if a round has two rows.
+func TestHalves(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		n.Log = slog.LevelError
+		n.Settings.MinimumSignerCount = 2
+		n.Settings.FetchPriceInterval = 3 * time.Minute
+		n.StoreLatency = 10 * time.Millisecond
+		n.StartAll()
+		for range 7 {
+			n.NextRound()
+			n.Links.Cut(func(from, to int) bool { return from%2 != to%2 })
+			simulation.Pass(2 * time.Minute)
+			n.Links.Cut(nil)
+		}
+		if rows := len(n.Rows()); rows != 8 {
+			t.Errorf("%d rows for 8 rounds", rows)
+		}
+	})
+}

@@ -54,6 +54,8 @@ type Network struct {
 	// Statements counts those that nodes sent to the price store to read and write rows, and Messages what was published
 	// on the topics but for heartbeats, since CountMessages.
 	Statements, Messages atomic.Int64
+	// StoreLatency is how long the answer to a writer's SELECT is under way. Set it before the start.
+	StoreLatency time.Duration
 
 	net     *simnet.Simnet
 	folder  string

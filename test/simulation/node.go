@@ -60,7 +60,7 @@ func (n *Node) Start() {
 	n.Metrics = prometheus.NewRegistry()
 	parts := node.Parts{
 		Log: log, Now: n.Now, Source: &feed{n}, Host: w.plug(n.Number, n.key, nil),
-		Prices:  counted{w.shared, &w.Statements},
+		Prices:  counted{w.shared, &w.Statements, w.StoreLatency},
 		Version: "simulated", Observe: n.observe, Metrics: n.Metrics,
 	}
 	if w.Choose != nil {
@@ -156,12 +156,15 @@ func (n *Node) quotes(ctx context.Context, pairs []price.Pair) (quotes []price.Q
 type counted struct {
 	store.Prices
 	statements *atomic.Int64
+	latency    time.Duration
 }
 
 // Read implements store.Prices by one statement.
 func (c counted) Read(ctx context.Context, own []consensus.Row, also []string) ([]store.Found, error) {
 	c.statements.Add(1)
-	return c.Prices.Read(ctx, own, also)
+	found, err := c.Prices.Read(ctx, own, also)
+	<-time.After(c.latency)
+	return found, err
 }
 
 // Insert implements store.Prices by a statement for each 1000 rows.

@@ -1,0 +1,137 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// The halves of a cut share a database, and each has a certificate of its own. Each takes itself for the
+// writer, but the later one finds the row of the first. The nodes of an open network always do.
+func TestTwoWriters(t *testing.T) {
+	t.Parallel()
+	network := storetest.FixedNetwork(t, "write", 5, 3)
+	strangers := []signing.Address{{1}, {2}}
+	for name, c := range map[string]struct {
+		roster  []signing.Address
+		writers []signing.Address
+		window  time.Duration
+	}{
+		"two halves":       {network.Roster, network.Roster[:2], writeFlush},
+		"each one alone":   {network.Roster, network.Roster, writeFlush},
+		"short windows":    {network.Roster, network.Roster, time.Second},
+		"with non-members": {network.Roster, slices.Concat(network.Roster, strangers), writeFlush},
+		"an open network":  {nil, network.Roster[:3], writeFlush},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			prices := newSharedStore(t)
+			prices.fail = func() error { <-time.After(5 * time.Millisecond); return nil }
+			ctx, cancel := context.WithCancel(t.Context())
+			var running sync.WaitGroup
+			var writers []*testWriter
+			<-time.After(writeFlush - time.Second) // their first turns come in the middle of a window
+			for _, address := range c.writers {
+				w := newTestWriter(t, network, prices)
+				w.writer.now = time.Now
+				w.cfg.FlushInterval = c.window
+				w.rota = members.New(consensus.Policy{Roster: c.roster}, address)
+				writers = append(writers, w)
+				running.Go(func() { w.Run(ctx) })
+			}
+			certify := func() {
+				settled := network.RoundAt(time.Now().Add(-2 * writeSettle))
+				for i, w := range writers {
+					w.keep(t, network.Certify(t, settled, 1+i))
+				}
+			}
+			for range 9 {
+				certify()
+				<-time.After(writeFlush)
+			}
+			certify() // for the turns of their stop
+			cancel()
+			running.Wait()
+			if rows := prices.rows(t); len(rows) != 10 {
+				t.Errorf("%s: %d rows for 10 rounds", name, len(rows))
+			}
+		})
+	}
+}
+
+// The store has the rows of other certificates, and one price of each of ten rounds waits. The writer must
+// find each row.
+func TestWaitingPricesOfManyRounds(t *testing.T) {
+	t.Parallel()
+	prices := newSharedStore(t)
+	network := writeNetwork(t)
+	pairs := storetest.Pairs(10)
+	w := newTestWriter(t, network, prices)
+	for i, pair := range pairs {
+		round := writeRound + consensus.Round(i)
+		rival := network.Certify(t, round, 100, pairs...)
+		if _, err := prices.Prices.Insert(t.Context(), storetest.Rows(rival, "write")); err != nil {
+			t.Fatal(err)
+		}
+		w.keep(t, network.Certify(t, round, 1, pair))
+	}
+	state := w.turn(t)
+	if rows := prices.rows(t); len(rows) != 100 || state.Backlog.Waiting > 0 {
+		t.Errorf("%d rows for 100 prices, %d wait", len(rows), state.Backlog.Waiting)
+	}
+}
+
+// A machine starts with a clock that is 9 h ahead, and the node fetches what it missed. Then NTP sets the
+// clock right. The price must not wait for those 9 h.
+func TestClockAheadAtBoot(t *testing.T) {
+	t.Parallel()
+	prices := newSharedStore(t)
+	network := writeNetwork(t)
+	w := newTestWriter(t, network, prices)
+	report, err := network.Certify(t, writeRound, 1).Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &syncer{identity: w.identity, engine: consensus.NewEngine(network.Policy, w.key)}
+	s.now = func() time.Time { return w.now.Add(9 * time.Hour) }
+	missed, err := s.verifyFound(encodeFound([][]byte{report}), writeRound, writeRound)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.keep(t, missed...)
+	w.turn(t)
+	if rows := prices.rows(t); len(rows) != 1 {
+		t.Errorf("%d rows after the next turn, want 1", len(rows))
+	}
+}
+
+// The database refuses a price while the node's clock is a year ahead. Then the clock is set right, and the
+// cause is gone.
+func TestRefusedWhileClockWasWrong(t *testing.T) {
+	t.Parallel()
+	prices := newSharedStore(t)
+	network := writeNetwork(t)
+	prices.exec(t, `CREATE TRIGGER no BEFORE INSERT ON prices BEGIN SELECT RAISE(ABORT, 'no'); END`)
+	w := newTestWriter(t, network, prices)
+	w.keep(t, network.Certify(t, writeRound, 1))
+	right := w.now
+	w.now = right.Add(365 * 24 * time.Hour)
+	if state := w.turn(t); state.Backlog.Refused != 1 {
+		t.Fatalf("%+v, want a refused price", state)
+	}
+	w.now = right
+	prices.exec(t, "DROP TRIGGER no")
+	for range time.Hour / writeFlush {
+		w.turn(t)
+	}
+	if rows := prices.rows(t); len(rows) != 1 {
+		t.Errorf("not tried again for %v", w.now.Sub(right))
+	}
+}
