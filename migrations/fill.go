@@ -11,11 +11,9 @@ import (
 	"ariga.io/atlas/sql/postgres"
 	"ariga.io/atlas/sql/schema"
 	"github.com/jackc/pgx/v5"
-)
 
-// writtenByAll are the columns of prices that nodes of every version write. The oldest nodes know no others.
-const writtenByAll = "id, network, pair, price, first_signer, sign_data, proof, lowest, highest, " +
-	"observers, round_time, observed_time, lastsigned_time"
+	"github.com/gossip-price/gossip-price/migrations/grants"
+)
 
 // fill says which value a column gets in rows that were written without one.
 type fill struct {
@@ -72,7 +70,7 @@ func allNodesCanInsert(column *schema.Column) bool {
 	if column.Type.Null || column.Default != nil {
 		return true
 	}
-	if slices.Contains(strings.Split(writtenByAll, ", "), column.Name) {
+	if slices.Contains(strings.Split(grants.Written, ", "), column.Name) {
 		return true
 	}
 	identity := slices.ContainsFunc(column.Attrs, func(attribute schema.Attr) bool {

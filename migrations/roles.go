@@ -4,10 +4,11 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/gossip-price/gossip-price/migrations/grants"
+	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
 // nodeGrants writes the GRANT statements that the roles of nodes lack for the tables of this version.
+// $1 lists the columns that nodes write.
 //
 // Each node may have a role of its own. A role belongs to nodes if it was given the right to insert into the
 // column id and may read prices, as every node must. What a role has through a group is not granted again.
@@ -21,7 +22,7 @@ const nodeGrants = `WITH nodes AS (
 		AND NOT rolsuper AND role.oid <> relowner AND has_table_privilege(role.oid, 'prices', 'SELECT')
 ), lacking (oid, rolname, relation, rights) AS (
 	SELECT oid, rolname, 'prices', 'INSERT (' || string_agg(quote_ident(name), ', ' ORDER BY place) || ')'
-	FROM nodes, unnest(string_to_array('` + grants.Written + `', ', ')) WITH ORDINALITY AS written (name, place)
+	FROM nodes, unnest(string_to_array($1, ', ')) WITH ORDINALITY AS written (name, place)
 	WHERE NOT has_column_privilege(oid, 'prices', name, 'INSERT')
 	GROUP BY oid, rolname
 	UNION ALL
@@ -34,7 +35,7 @@ FROM lacking ORDER BY rolname, relation, rights`
 // grantToNodes gives the roles of all nodes what this version's nodes need of the tables. It takes nothing
 // away.
 func (m *migration) grantToNodes(ctx context.Context) error {
-	statements, err := m.texts(ctx, nodeGrants)
+	statements, err := m.texts(ctx, nodeGrants, columns.Written().String())
 	if err != nil {
 		return fmt.Errorf("read rights of the nodes' roles: %w", err)
 	}

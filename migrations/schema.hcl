@@ -10,15 +10,20 @@
 # With fill, `migrate` adds the column and fills the rows that are there. A trigger fills the rows that older
 # nodes insert. It is compared by name: a changed fill does not reach a database that has the column.
 #
-# If nodes write the column, more has to follow:
+# A new column is three edits:
 #
-#   grants/grants.go                   a longer list beside Written, whose released value stays. Use
-#                                      it in Written's place: `migrate` then gives all nodes' roles the right
-#   consensus/row.go                   the field of Row
-#   consensus/store/prices.go          encoder and decoder
-#   consensus/store/postgres.go        the cast in insert
-#   consensus/store/internal/file      a step for SQLite. It has no fill: write an UPDATE and a trigger
-#   cmd/gossip-price/prices.go         the column of CSV, as the last one
+#   this file                       the column
+#   consensus/row.go                the field of Row, with the column's name in JSON; Certificate.Row sets it
+#   migrations/columns/columns.go   a line of the table; it ends in .orNull() if the column has null = true
+#
+# Statements follow from that line, and so do the rights that `migrate` gives to the roles of all nodes.
+# SQLite files need a step in consensus/store/internal/file/prices, and its number as `needs`: see versions.go
+# there. SQLite has no fill, so write an UPDATE and a trigger. This command names what is missing:
+#
+#   go test -run TestTableMatches ./migrations/columns ./consensus/store
+#
+# The API and `prices --json` show the new field. The columns of `prices --csv` are chosen in
+# cmd/gossip-price/prices.go; a new one goes last.
 
 schema "public" {}
 

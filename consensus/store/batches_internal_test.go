@@ -11,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
 // OpenWithTimeout is Open with another time limit for statements.
@@ -33,11 +34,11 @@ type slowServer struct {
 	statements, timeouts, inserted int
 }
 
-func (*slowServer) readStatement(own []consensus.Row, also []string) statement {
+func (*slowServer) readStatement(own []consensus.Row, also []string, _ *columns.Set) statement {
 	return statement{arguments: make([]any, len(own)+len(also))}
 }
 
-func (*slowServer) insertStatement(rows [][]string) statement {
+func (*slowServer) insertStatement(rows []consensus.Row, _ *columns.Set) statement {
 	return statement{arguments: make([]any, len(rows)), writes: true}
 }
 

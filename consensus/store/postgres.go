@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
@@ -36,7 +36,7 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 		return nil, err
 	}
 	config.MaxConns = min(config.MaxConns, maxConns)
-	config.ConnConfig.RuntimeParams["timezone"] = "UTC" // for parseTime
+	config.ConnConfig.RuntimeParams["timezone"] = "UTC" // package columns reads no other zone
 	config.ConnConfig.MaxProtocolMessageBodyLen = maxAnswer
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	return &postgres{pool}, err
@@ -44,7 +44,7 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 
 // readStatement looks up each pair in its own round. LATERAL makes that one probe of an index for each,
 // whatever the planner believes about the table.
-func (p *postgres) readStatement(own []consensus.Row, also []string) statement {
+func (p *postgres) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
 	ids := make([]string, len(own))
 	rounds := make([]string, len(own))
 	pairs := make([]string, len(own))
@@ -62,28 +62,31 @@ func (p *postgres) readStatement(own []consensus.Row, also []string) statement {
 		ORDER BY rank_in_place LIMIT %[2]d)
 		UNION ALL
 		(SELECT %[1]s FROM prices WHERE id = ANY($5::text[]) LIMIT %[3]d)`,
-		rowColumns, 2*len(own), len(also))
+		selected, 2*len(own), len(also))
 	return statement{text: text, arguments: []any{networkOf(own), ids, rounds, pairs, also}}
 }
 
-func (p *postgres) insertStatement(rows [][]string) statement {
-	names := strings.Split(written, ", ")
-	arrays := make([]string, len(names))
-	arguments := make([]any, len(names))
-	for column := range names {
-		values := make([]string, len(rows))
-		for i, row := range rows {
-			values[i] = row[column]
+// insertStatement sends each column as one text with a line for each row. An array would have to escape the
+// many quotes in signatures and proofs.
+func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
+	written := columns.Written()
+	encoded := encodeByID(rows, written)
+	var arguments []any
+	var arrays, casts []string
+	for i, column := range written.Columns {
+		lines := make([]string, len(encoded))
+		for row, values := range encoded {
+			lines[row] = values[i]
 		}
-		// One text with a value per line needs no quotes, of which signatures are full.
-		arrays[column] = "string_to_array($" + strconv.Itoa(column+1) + ", E'\\n')"
-		arguments[column] = strings.Join(values, "\n")
+		arguments = append(arguments, strings.Join(lines, "\n"))
+		arrays = append(arrays, fmt.Sprintf(`string_to_array($%d, E'\n')`, len(arguments)))
+		// A single empty value splits into no lines, for which unnest returns NULL.
+		casts = append(casts, fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type))
 	}
-	text := `INSERT INTO prices (` + written + `) SELECT id, network, pair, price::numeric, first_signer,
-			sign_data::jsonb, proof::jsonb, lowest::numeric, highest::numeric, observers::int, round_time::timestamptz,
-			observed_time::timestamptz, lastsigned_time::timestamptz
-		FROM unnest(` + strings.Join(arrays, ", ") + `) AS r (` + written + `)
-		ON CONFLICT DO NOTHING RETURNING id, created_time`
+	text := fmt.Sprintf(`INSERT INTO prices (%[1]s)
+		SELECT %[2]s FROM unnest(%[3]s) AS sent (%[1]s)
+		ON CONFLICT DO NOTHING RETURNING %[4]s`,
+		written, strings.Join(casts, ", "), strings.Join(arrays, ", "), returned)
 	return statement{text: text, arguments: arguments, writes: true}
 }
 

@@ -5,8 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,78 +12,52 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// condition makes the condition of a query, with arguments that are all text.
-func (q *Query) condition() (where string, arguments []any, err error) {
-	var all []string
-	add := func(condition string, values ...string) {
-		for _, value := range values {
-			arguments = append(arguments, value)
-			condition = strings.Replace(condition, "#", "$"+strconv.Itoa(len(arguments)), 1)
-		}
-		all = append(all, condition)
-	}
-	if q.Created.IsZero() {
-		add("network = #", q.Network)
-	} else {
-		add("network || '' = #", q.Network) // without an index: that on created_time is the one to take
-	}
-	if q.Pair != "" {
-		add("pair = #", string(q.Pair))
-	}
-	// The bounds leave out infinite times.
-	since, until := q.Since, q.Until
-	if since.Before(time.Unix(0, 0)) {
-		since = time.Unix(0, 0)
-	}
-	if until.IsZero() {
-		until = time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
-	}
-	add("round_time >= # AND round_time < #", timeText(since), timeText(until))
-	if q.Step > 0 {
-		add("round_time IN (" + steps(since, until, q.Step) + ")")
-	}
-	if !q.Created.IsZero() {
-		add("created_time >= #", timeText(q.Created))
-	}
-	if q.Below != "" {
-		var place [4]string
-		text, err := base64.RawURLEncoding.DecodeString(string(q.Below))
-		if err == nil {
-			err = json.Unmarshal(text, &place)
-		}
-		if err != nil {
-			return "", nil, fmt.Errorf("read cursor: %w: %w", global.ErrMalformed, err)
-		}
-		round, pair := place[0], place[1]
-		add("round_time <= # AND (round_time < # OR pair > # OR (pair = # AND (created_time, id) > (#, #)))",
-			round, round, pair, pair, place[2], place[3])
-	}
-	return strings.Join(all, " AND "), arguments, nil
+// Lister lists prices: a price store, or a node that is asked for them.
+type Lister interface {
+	// List returns rows, the newest rounds first, and in a round by pair. Of several rows for a pair and round
+	// the first is the one that readers choose: "the lower created_time, then the lower id".
+	List(ctx context.Context, q Query) (Page, error)
 }
 
-// steps lists the first multiples of a step between two times, at most MaxRows.
-func steps(since, until time.Time, step time.Duration) string {
-	seconds := max(1, int64(step/time.Second))
-	at := time.Unix((since.Unix()+seconds-1)/seconds*seconds, 0)
-	list := []string{"'" + timeText(at) + "'"}
-	for at = at.Add(step); at.Before(until) && len(list) < MaxRows; at = at.Add(step) {
-		list = append(list, "'"+timeText(at)+"'")
-	}
-	return strings.Join(list, ", ")
+const (
+	// MaxRows bounds the rows that one List returns.
+	MaxRows = 1000
+	// maxStatements bounds the statements of one List, which reads on where it finds junk.
+	maxStatements = 10
+)
+
+// Query says which rows are asked for.
+type Query struct {
+	Network string
+	Pair    price.Pair    // empty: of all pairs
+	Since   time.Time     // rounds that start then or later; zero: all
+	Until   time.Time     // rounds that start before; zero: all
+	Step    time.Duration // only rounds that start at a multiple of it, for charts; needs Since; zero: all
+	Created time.Time     // only rows that were stored then or later; zero: all
+	Below   Cursor        // Next of the page before; empty: from the newest on
+	Limit   int           // how many rows at most; below 1 or above MaxRows it is MaxRows
 }
 
-func cursorOf(columns [][]byte) Cursor {
-	place := jsonText([]string{string(columns[10]), string(columns[2]), string(columns[13]), string(columns[0])})
-	return Cursor(base64.RawURLEncoding.EncodeToString([]byte(place)))
+// Page is an answer to a Query.
+type Page struct {
+	Rows []consensus.Row
+	Junk int    // entries of the table that were left out because they are no rows
+	Next Cursor // for Query.Below; empty: there are no more
 }
+
+// Cursor is a place in a listing, as text that can stand in a URL.
+type Cursor string
 
 func (p *prices) Price(ctx context.Context, id signing.Digest) (*consensus.Row, error) {
-	text := "SELECT " + rowColumns + " FROM prices WHERE id = $1"
+	selected := columns.All()
+	text := fmt.Sprintf("SELECT %s FROM prices WHERE id = $1", selected)
 	var row *consensus.Row
 	err := p.run(ctx, statement{text: text, arguments: []any{id.String()}}, func(values [][]byte) (err error) {
-		row, err = new(decoder).row(values)
+		row, err = selected.Decode(values)
 		return err
 	})
 	if err != nil {
@@ -94,100 +66,154 @@ func (p *prices) Price(ctx context.Context, id signing.Digest) (*consensus.Row, 
 	return row, nil
 }
 
-// maxStatements bounds the statements of one List, which reads on where it finds junk.
-const maxStatements = 10
-
-func (p *prices) List(ctx context.Context, q Query) (page Page, err error) {
-	limit := q.Limit
-	if limit < 1 || limit > MaxRows {
-		limit = MaxRows
+func (p *prices) List(ctx context.Context, q Query) (Page, error) {
+	if q.Limit < 1 || q.Limit > MaxRows {
+		q.Limit = MaxRows
 	}
-	var d decoder
-	for count, most := 1, limit; ; count, most = count+1, MaxRows {
-		where, arguments, err := q.condition()
-		if err != nil {
+	var page Page
+	entries := q.Limit
+	for range maxStatements {
+		if err := p.extendPage(ctx, &page, q, entries); err != nil {
 			return Page{}, fmt.Errorf("list prices: %w", err)
 		}
-		got := 0
-		text := "SELECT " + rowColumns + " FROM prices WHERE " + where +
-			" ORDER BY round_time DESC, pair, created_time, id LIMIT " + strconv.Itoa(most)
-		err = p.run(ctx, statement{text: text, arguments: arguments}, func(columns [][]byte) error {
-			if got++; len(page.Rows) == limit {
-				return nil // it comes with the next page
-			}
-			if row, err := d.row(columns); err == nil {
-				page.Rows = append(page.Rows, *row)
-			} else {
-				page.Junk++
-			}
-			if got == most || len(page.Rows) == limit {
-				q.Below = cursorOf(columns)
-			}
-			return nil
-		})
-		if err != nil {
-			return Page{}, fmt.Errorf("list prices: %w", err)
+		if len(page.Rows) == q.Limit || page.Next == "" {
+			break
 		}
-		switch {
-		case len(page.Rows) == limit, got == most && count == maxStatements:
-			page.Next = q.Below
-			return page, nil
-		case got < most:
-			return page, nil
-		}
+		// Junk has taken the place of rows, and there may be much more of it.
+		q.Below = page.Next
+		entries = MaxRows
 	}
+	return page, nil
 }
 
-// overlap is how far a Follower looks back: a row has the time at which its statement began, and is seen when that
-// ends.
-const overlap = callTimeout + 5*time.Second
-
-// Follower reads the rows of a store as they land, each once. It is not safe for concurrent use.
-type Follower struct {
-	prices Lister
-	query  Query
-	shown  time.Time                    // rows stored until then are not returned
-	last   time.Time                    // created_time of the newest row
-	seen   map[signing.Digest]time.Time // the rows of the overlap
-}
-
-// Follow returns a Follower of the rows that a query asks for and that land after those in shown, which List returned;
-// with none shown, of all rows.
-func Follow(prices Lister, query Query, shown []consensus.Row) *Follower {
-	f := &Follower{prices: prices, query: query, seen: map[signing.Digest]time.Time{}}
-	for _, row := range shown {
-		if row.CreatedTime.After(f.shown) {
-			f.shown, f.last = row.CreatedTime.Time, row.CreatedTime.Time
-		}
+// extendPage selects up to a number of entries, and adds them to a page until it is full.
+// It leaves page.Next empty if the listing has ended.
+func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries int) error {
+	where, err := q.conditions()
+	if err != nil {
+		return err
 	}
-	f.query.Limit, f.query.Below = MaxRows, ""
-	return f
-}
-
-// Next returns rows that have not been returned, in the order in which they were stored; none where nothing is new.
-// After an error a later call goes on where this one stood.
-func (f *Follower) Next(ctx context.Context) ([]consensus.Row, error) {
-	if !f.last.IsZero() {
-		f.query.Created = f.last.Add(-overlap)
-	}
-	var rows []consensus.Row
-	for more := true; more; more = f.query.Below != "" {
-		page, err := f.prices.List(ctx, f.query)
-		if err != nil {
-			f.query.Below = ""
-			return nil, err
+	selected := columns.All()
+	text := fmt.Sprintf(`SELECT %s FROM prices WHERE %s
+		ORDER BY round_time DESC, pair, created_time, id LIMIT %d`,
+		selected, strings.Join(where.texts, " AND "), entries)
+	page.Next = ""
+	visited := 0
+	return p.run(ctx, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
+		if len(page.Rows) == q.Limit {
+			return nil // the entry belongs to the next page
 		}
-		rows, f.query.Below = append(rows, page.Rows...), page.Next
-	}
-	rows = slices.DeleteFunc(rows, func(row consensus.Row) bool {
-		_, seen := f.seen[row.ID]
-		f.seen[row.ID] = row.CreatedTime.Time
-		if row.CreatedTime.After(f.last) {
-			f.last = row.CreatedTime.Time
+		visited++
+		row, err := selected.Decode(values)
+		if err == nil {
+			page.Rows = append(page.Rows, *row)
+		} else {
+			page.Junk++
 		}
-		return seen || !row.CreatedTime.After(f.shown)
+		if visited == entries || len(page.Rows) == q.Limit {
+			page.Next = sortKeyOf(selected, values).cursor()
+		}
+		return nil
 	})
-	maps.DeleteFunc(f.seen, func(_ signing.Digest, at time.Time) bool { return at.Before(f.last.Add(-overlap)) })
-	slices.SortStableFunc(rows, func(a, b consensus.Row) int { return a.CreatedTime.Compare(b.CreatedTime.Time) })
-	return rows, nil
+}
+
+// conditions returns the WHERE clause of a query.
+func (q *Query) conditions() (whereClause, error) {
+	var where whereClause
+	if q.Created.IsZero() {
+		where.add("network = #", q.Network)
+	} else {
+		// The expression keeps the planner off the indexes on network. That on created_time is far better.
+		where.add("network || '' = #", q.Network)
+		where.add("created_time >= #", timeText(q.Created))
+	}
+	if q.Pair != "" {
+		where.add("pair = #", string(q.Pair))
+	}
+	since, until := q.period()
+	where.add("round_time >= # AND round_time < #", timeText(since), timeText(until))
+	if q.Step > 0 {
+		where.add("round_time IN (" + stepTimes(since, until, q.Step) + ")")
+	}
+	if q.Below != "" {
+		last, err := q.Below.sortKey()
+		if err != nil {
+			return whereClause{}, fmt.Errorf("read cursor: %w: %w", global.ErrMalformed, err)
+		}
+		where.add("round_time <= #", last.round)
+		where.add("(round_time < # OR pair > # OR (pair = # AND (created_time, id) > (#, #)))",
+			last.round, last.pair, last.pair, last.created, last.id)
+	}
+	return where, nil
+}
+
+// period returns both bounds of a query, even if it names none. They keep out rows with infinite times.
+func (q *Query) period() (since, until time.Time) {
+	since = q.Since
+	if since.Before(time.Unix(0, 0)) {
+		since = time.Unix(0, 0)
+	}
+	until = q.Until
+	if until.IsZero() {
+		until = time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
+	}
+	return since, until
+}
+
+// stepTimes lists the first multiples of a step between two times for SQL: at least one, at most MaxRows.
+func stepTimes(since, until time.Time, step time.Duration) string {
+	seconds := max(1, int64(step/time.Second))
+	roundedUp := (since.Unix() + seconds - 1) / seconds * seconds
+	at := time.Unix(roundedUp, 0)
+	var list []string
+	for range MaxRows {
+		list = append(list, "'"+timeText(at)+"'")
+		at = at.Add(step)
+		if !at.Before(until) {
+			break
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// whereClause collects conditions that must all hold.
+type whereClause struct {
+	texts     []string
+	arguments []any
+}
+
+// add adds a condition in which each # stands for the next of the values.
+func (w *whereClause) add(condition string, values ...string) {
+	for _, value := range values {
+		w.arguments = append(w.arguments, value)
+		condition = strings.Replace(condition, "#", "$"+strconv.Itoa(len(w.arguments)), 1)
+	}
+	w.texts = append(w.texts, condition)
+}
+
+// sortKey is the content of a Cursor. It holds the database's own text, because the entry may be junk.
+type sortKey struct{ round, pair, created, id string }
+
+func sortKeyOf(selected *columns.Set, values [][]byte) sortKey {
+	return sortKey{
+		round:   selected.Text(values, "round_time"),
+		pair:    selected.Text(values, "pair"),
+		created: selected.Text(values, "created_time"),
+		id:      selected.Text(values, "id"),
+	}
+}
+
+func (k sortKey) cursor() Cursor {
+	text := jsonText([]string{k.round, k.pair, k.created, k.id})
+	return Cursor(base64.RawURLEncoding.EncodeToString([]byte(text)))
+}
+
+func (c Cursor) sortKey() (sortKey, error) {
+	text, err := base64.RawURLEncoding.DecodeString(string(c))
+	if err != nil {
+		return sortKey{}, err
+	}
+	var parts [4]string
+	err = json.Unmarshal(text, &parts)
+	return sortKey{round: parts[0], pair: parts[1], created: parts[2], id: parts[3]}, err
 }

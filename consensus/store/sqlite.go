@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store/internal/file"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
 const (
@@ -103,7 +104,7 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 }
 
 // readStatement looks up each pair in its own round. CROSS JOIN makes that one probe of an index for each.
-func (s *sqliteFile) readStatement(own []consensus.Row, also []string) statement {
+func (s *sqliteFile) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
 	places := map[string]map[price.Pair]string{} // own ids by round and pair
 	for i := range own {
 		round := timeText(own[i].RoundTime.Time)
@@ -121,21 +122,23 @@ func (s *sqliteFile) readStatement(own []consensus.Row, also []string) statement
 			LIMIT %[2]d)
 		UNION ALL
 		SELECT %[1]s FROM prices WHERE id IN (SELECT value FROM json_each($3))`,
-		rowColumns, 2*len(own))
+		selected, 2*len(own))
 	return statement{text: text, arguments: []any{networkOf(own), jsonText(places), jsonText(also)}}
 }
 
-func (s *sqliteFile) insertStatement(rows [][]string) statement {
+func (s *sqliteFile) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
+	written := columns.Written()
+	encoded := encodeByID(rows, written)
 	var values []any
-	for _, row := range rows {
+	for _, row := range encoded {
 		for _, text := range row {
 			values = append(values, text)
 		}
 	}
-	tuple := "(?" + strings.Repeat(", ?", len(rows[0])-1) + ")"
-	tuples := tuple + strings.Repeat(", "+tuple, len(rows)-1)
-	text := fmt.Sprintf("INSERT INTO prices (%s) VALUES %s ON CONFLICT DO NOTHING RETURNING id, created_time",
-		written, tuples)
+	tuple := "(?" + strings.Repeat(", ?", len(written.Columns)-1) + ")"
+	tuples := tuple + strings.Repeat(", "+tuple, len(encoded)-1)
+	text := fmt.Sprintf("INSERT INTO prices (%s) VALUES %s ON CONFLICT DO NOTHING RETURNING %s",
+		written, tuples, returned)
 	return statement{text: text, arguments: values, writes: true}
 }
 

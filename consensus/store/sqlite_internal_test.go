@@ -7,6 +7,7 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store/internal/file"
+	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
 // hangingDisk is an SQL driver whose calls ignore their context, as a system call does.
@@ -102,4 +105,22 @@ func TestPriceDiskHangsAtClose(t *testing.T) {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
+}
+
+func TestTableMatchesSQLite(t *testing.T) {
+	t.Parallel()
+	db, err := file.Open(t.Context(), filepath.Join(t.TempDir(), "prices.db"), file.Prices())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	var inFile string
+	const names = "SELECT group_concat(name, ', ' ORDER BY name) FROM pragma_table_xinfo('prices')"
+	if err := db.QueryRowContext(t.Context(), names).Scan(&inFile); err != nil {
+		t.Fatal(err)
+	}
+	inTable := strings.Join(slices.Sorted(strings.SplitSeq(columns.All().String(), ", ")), ", ")
+	if inFile != inTable {
+		t.Errorf("the steps in internal/file/prices make\n%s\nbut columns.go has\n%s", inFile, inTable)
+	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
 
@@ -34,7 +35,7 @@ type querier interface {
 // server.
 func Compare(ctx context.Context, db querier, role string) (excess, missing []string, err error) {
 	if excess, err = list(ctx, db, excessQuery, role); err == nil {
-		missing, err = list(ctx, db, missingQuery, role)
+		missing, err = list(ctx, db, missingQuery, role, columns.Written().String())
 	}
 	if err != nil {
 		return nil, nil, fmt.Errorf("read rights of the database user: %w", err)
@@ -59,12 +60,12 @@ func list(ctx context.Context, db querier, query string, arguments ...any) (text
 	return texts, rows.Err()
 }
 
-// Written are the columns of the table prices that a node fills. It can't fill created_time, by which readers follow the table:
-// a row from the future would hide all later ones.
+// Written are the columns of the table prices that nodes of every version fill: those of the first release.
+// A role gets the right to fill those of this version, which columns.Written returns.
 const Written = "id, network, pair, price, first_signer, sign_data, proof, lowest, highest, observers, " +
 	"round_time, observed_time, lastsigned_time"
 
-// missingQuery lists what a role lacks: $1.
+// missingQuery lists what role $1 lacks. $2 lists the columns that nodes write.
 const missingQuery = `WITH node AS (
 	SELECT oid, rolcanlogin FROM pg_roles WHERE rolname = coalesce(nullif($1, ''), current_user)
 )
@@ -78,7 +79,7 @@ SELECT what FROM node, LATERAL (
 	SELECT 'SELECT on ' || name FROM unnest(ARRAY['prices', 'price_store']) name
 	WHERE NOT has_table_privilege(oid, name, 'SELECT')
 	UNION ALL
-	SELECT 'INSERT of ' || name || ' on prices' FROM unnest(string_to_array('` + Written + `', ', ')) name
+	SELECT 'INSERT of ' || name || ' on prices' FROM unnest(string_to_array($2, ', ')) name
 	WHERE NOT has_column_privilege(oid, 'prices', name, 'INSERT')
 ) lacks (what) ORDER BY what`
 
@@ -315,7 +316,7 @@ func (r *Role) rights(ctx context.Context) error {
 	for _, statement := range append(statements,
 		"GRANT CONNECT ON DATABASE "+database+" TO "+r.name,
 		"GRANT USAGE ON SCHEMA "+schema+" TO "+r.name,
-		"GRANT SELECT, INSERT ("+Written+") ON TABLE "+prices+" TO "+r.name,
+		"GRANT SELECT, INSERT ("+columns.Written().String()+") ON TABLE "+prices+" TO "+r.name,
 		"GRANT SELECT ON TABLE "+store+" TO "+r.name,
 	) {
 		if err := r.run(ctx, statement); err != nil {

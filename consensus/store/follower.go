@@ -1,0 +1,94 @@
+package store
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// overlap is how far a Follower looks back. A row's created_time is when its statement began, but readers see
+// the row only when that statement ends.
+const overlap = callTimeout + 5*time.Second
+
+// Follower reads the rows of a store as they land, each once. It is not safe for concurrent use.
+type Follower struct {
+	prices Lister
+	query  Query
+	shown  time.Time                    // rows stored until then are not returned
+	newest time.Time                    // the highest created_time so far
+	seen   map[signing.Digest]time.Time // created_time by id, of the rows within the overlap
+}
+
+// Follow returns a Follower of the rows that match a query and land after those in shown, which List
+// returned. If shown is empty, the Follower starts with the rows that are already there.
+func Follow(prices Lister, query Query, shown []consensus.Row) *Follower {
+	query.Limit = MaxRows
+	query.Below = ""
+	newest := lastCreated(shown, time.Time{})
+	return &Follower{
+		prices: prices,
+		query:  query,
+		shown:  newest,
+		newest: newest,
+		seen:   map[signing.Digest]time.Time{},
+	}
+}
+
+// Next returns the rows that it has not returned yet, in the order in which they were stored.
+// It does not wait for any. An error loses no rows: the next call returns them.
+func (f *Follower) Next(ctx context.Context) ([]consensus.Row, error) {
+	recent, err := f.listRecent(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f.newest = lastCreated(recent, f.newest)
+	fresh := recent[:0]
+	for _, row := range recent {
+		_, seen := f.seen[row.ID]
+		if !seen && row.CreatedTime.After(f.shown) {
+			fresh = append(fresh, row)
+		}
+		f.seen[row.ID] = row.CreatedTime.Time
+	}
+	oldest := f.newest.Add(-overlap)
+	maps.DeleteFunc(f.seen, func(_ signing.Digest, created time.Time) bool { return created.Before(oldest) })
+	slices.SortStableFunc(fresh, func(a, b consensus.Row) int {
+		return a.CreatedTime.Compare(b.CreatedTime.Time)
+	})
+	return fresh, nil
+}
+
+// listRecent returns all rows from the start of the overlap on.
+func (f *Follower) listRecent(ctx context.Context) ([]consensus.Row, error) {
+	query := f.query
+	if !f.newest.IsZero() {
+		query.Created = f.newest.Add(-overlap)
+	}
+	var rows []consensus.Row
+	for {
+		page, err := f.prices.List(ctx, query)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, page.Rows...)
+		if page.Next == "" {
+			return rows, nil
+		}
+		query.Below = page.Next
+	}
+}
+
+// lastCreated returns the highest created_time of rows, or floor if that is later.
+func lastCreated(rows []consensus.Row, floor time.Time) time.Time {
+	last := floor
+	for _, row := range rows {
+		if row.CreatedTime.After(last) {
+			last = row.CreatedTime.Time
+		}
+	}
+	return last
+}

@@ -1,0 +1,121 @@
+package columns
+
+import (
+	"bytes"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// parser reads the text of a column. It must not keep the bytes.
+type parser[T any] = func(text []byte) (T, error)
+
+// uncached returns a parser for values that differ from row to row.
+func uncached[T any](parse func(string) (T, error)) parser[T] {
+	return func(text []byte) (T, error) { return parse(string(text)) }
+}
+
+// maxCached bounds the values that a cached parser remembers.
+const maxCached = 1024
+
+// cached returns a parser for values that the rows of a certificate share. It parses each text once.
+func cached[T any](parse func(string) (T, error)) parser[T] {
+	cache := map[string]T{}
+	return func(text []byte) (T, error) {
+		if value, known := cache[string(text)]; known {
+			return value, nil
+		}
+		value, err := parse(string(text))
+		if err != nil {
+			return value, err
+		}
+		if len(cache) >= maxCached {
+			clear(cache)
+		}
+		cache[string(text)] = value
+		return value, nil
+	}
+}
+
+func formatString[T ~string](value T) string { return string(value) }
+
+func parseString(text []byte) (string, error) { return string(text), nil }
+
+func formatTime(t consensus.Time) string { return t.UTC().Format(consensus.TimeFormat) }
+
+// parseTime reads a time in UTC, as Postgres or formatTime writes it.
+func parseTime(text string) (consensus.Time, error) {
+	text = strings.TrimSuffix(text, "Z")
+	text = strings.TrimSuffix(text, "+00")
+	text = strings.Replace(text, "T", " ", 1)
+	t, err := time.Parse(time.DateTime, text)
+	return consensus.Time{Time: t}, err
+}
+
+// newSignDataFormatter returns a function that writes signatures as JSON. It remembers the last ones, because
+// the rows of a certificate share them.
+func newSignDataFormatter() func([]consensus.Attestation) string {
+	var last []consensus.Attestation
+	var lastText string
+	return func(signData []consensus.Attestation) string {
+		if lastText == "" || !slices.Equal(signData, last) {
+			text, _ := json.Marshal(signData) // attestations have no value that fails
+			last = slices.Clone(signData)
+			lastText = string(text)
+		}
+		return lastText
+	}
+}
+
+// parseSignData reads sign_data by the rules of consensus.Row: no other names, and none twice.
+func parseSignData(text string) ([]consensus.Attestation, error) {
+	var row consensus.Row
+	err := json.Unmarshal([]byte(`{"sign_data":`+text+`}`), &row)
+	return row.SignData, err
+}
+
+const (
+	hashOpening = `"0x`
+	hashLength  = len(hashOpening) + 2*len(signing.Digest{}) + len(`"`)
+)
+
+// formatProof writes a JSON array of hashes. Each row has its own, and encoding/json is too slow for so many.
+func formatProof(proof []signing.Digest) string {
+	text := make([]byte, 0, len(proof)*(hashLength+len(","))+len("[]"))
+	text = append(text, '[')
+	for i := range proof {
+		if i > 0 {
+			text = append(text, ',')
+		}
+		text = append(text, hashOpening...)
+		text = hex.AppendEncode(text, proof[i][:])
+		text = append(text, '"')
+	}
+	text = append(text, ']')
+	return string(text)
+}
+
+// parseProof reads what formatProof writes, also with the spaces that Postgres adds.
+func parseProof(text []byte) ([]signing.Digest, error) {
+	text = bytes.TrimPrefix(text, []byte("["))
+	text = bytes.TrimSuffix(text, []byte("]"))
+	proof := make([]signing.Digest, 0, len(text)/hashLength)
+	for len(text) > 0 {
+		if len(text) < hashLength || !bytes.HasPrefix(text, []byte(hashOpening)) || text[hashLength-1] != '"' {
+			return nil, errors.New("proof is no list of hashes")
+		}
+		var hash signing.Digest
+		if _, err := hex.Decode(hash[:], text[len(hashOpening):hashLength-1]); err != nil {
+			return nil, err
+		}
+		proof = append(proof, hash)
+		text = bytes.TrimLeft(text[hashLength:], ", ")
+	}
+	return proof, nil
+}
