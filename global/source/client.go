@@ -20,80 +20,91 @@ import (
 )
 
 const (
-	sourceHeader = "Gossip-Price-Source" // set by a source that is not live: a Replay
+	// A Replay sets the header sourceHeader to replaySource: its prices are not live.
+	sourceHeader = "Gossip-Price-Source"
 	replaySource = "replay"
 
-	tryTimeout  = 5 * time.Second  // of one request, from the name look-up to the last byte; less in a short attempt
+	tryTimeout  = 5 * time.Second  // of one request, from the name look-up to the last byte
 	idleTimeout = 90 * time.Second // of connections that are kept for the next fetch
 	maxHeader   = 64 << 10         // bytes
 	maxBody     = 4 << 20          // bytes; all pairs of an exchange take up to 1 MB
 )
 
-var (
-	// ErrSource is wrapped by the errors of Market.Fetch: there is no price.
-	ErrSource = errors.New("no price from the sources")
-
-	errLate     = errors.New("no answer in time")
-	errDisagree = errors.New("the sources disagree")
-)
-
-// Cause is why a request brought no price.
-type Cause string
-
-// The causes.
-const (
-	CauseStatus      Cause = "status"      // the source answered with another status than 200
-	CauseMalformed   Cause = "malformed"   // the answer, or a price in it, can't be used
-	CauseTimeout     Cause = "timeout"     // no answer in time
-	CauseUnreachable Cause = "unreachable" // no connection, or it broke
-	CauseOther       Cause = "other"       // not an error of a request
-)
-
-// Causes returns all causes: there are no others.
-func Causes() []Cause {
-	return []Cause{CauseStatus, CauseMalformed, CauseTimeout, CauseUnreachable, CauseOther}
-}
-
-// CauseOf returns the cause of an error that this package has returned or given to Config.Asked.
-func CauseOf(err error) Cause {
-	if e, ok := errors.AsType[*requestError](err); ok {
-		return e.cause
+// send sends one request, and returns an answer for each of its pairs.
+func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
+	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	defer cancel()
+	get, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url+r.path, http.NoBody)
+	if err != nil { // its text may show a password
+		return nil, newRequestError(CauseUnreachable, "the source's address is not a URL")
 	}
-	return CauseOther
+	get.Header.Set("User-Agent", global.Name)
+	response, err := f.client.Do(get)
+	if err != nil {
+		return nil, transportError(ctx, err)
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody+1))
+	if err != nil {
+		return nil, transportError(ctx, fmt.Errorf("read answer: %w", err))
+	}
+	if len(body) > maxBody {
+		return nil, newRequestError(CauseMalformed, "answer of more than %d bytes", maxBody)
+	}
+	if response.Header.Get(sourceHeader) == replaySource {
+		f.recorded.Store(true)
+	}
+	answers, failure := s.readAnswer(r, response.StatusCode, body, f.Now())
+	if failure != nil {
+		failure.retryAfter = retryAfter(response.Header)
+	}
+	return answers, failure
 }
 
-// requestError is the error of a request, or of a price in its answer.
-type requestError struct {
-	error
-	cause      Cause
-	retryAfter time.Duration // what the source asks for, or 0
+// transportError returns the error of a request without a whole answer.
+func transportError(ctx context.Context, err error) *requestError {
+	if ctx.Err() != nil {
+		return newRequestError(CauseTimeout, "%w", errLate)
+	}
+	if wrapper, ok := errors.AsType[*url.Error](err); ok {
+		err = wrapper.Err // the address may have a password
+	}
+	if _, private := errors.AsType[x509.UnknownAuthorityError](err); private {
+		err = fmt.Errorf("%w; SSL_CERT_FILE names the file of a private authority's certificate", err)
+	}
+	return newRequestError(CauseUnreachable, "%w", err)
 }
 
-func (e *requestError) Unwrap() error { return e.error }
-
-func failed(cause Cause, format string, a ...any) *requestError {
-	return &requestError{error: fmt.Errorf(format, a...), cause: cause}
+// retryAfter returns how long a source wants to be left alone, at most restTime.
+func retryAfter(header http.Header) time.Duration {
+	// With its error ParseUint returns 0 for a date, and the maximum for a number that is too large.
+	seconds, _ := strconv.ParseUint(header.Get("Retry-After"), 10, 16)
+	return min(time.Duration(seconds)*time.Second, restTime)
 }
 
-// newClient returns a client for all sources. HTTP_PROXY, HTTPS_PROXY and NO_PROXY work as with http.DefaultTransport.
+// newClient returns a client for all sources.
 func newClient() *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
-			Proxy: proxy(), ForceAttemptHTTP2: true, MaxResponseHeaderBytes: maxHeader,
-			MaxIdleConnsPerHost: maxRequests, IdleConnTimeout: idleTimeout,
-			// A connection goes on being made after its request was given up: it needs bounds of its own. One that has died
-			// would be kept for the next request, if nobody pinged.
-			DialContext: (&net.Dialer{Timeout: tryTimeout}).DialContext, TLSHandshakeTimeout: tryTimeout,
+			Proxy:                  proxyFromEnvironment(),
+			ForceAttemptHTTP2:      true,
+			MaxResponseHeaderBytes: maxHeader,
+			MaxIdleConnsPerHost:    maxRequests,
+			IdleConnTimeout:        idleTimeout,
+			// Dialing goes on after its request was cancelled, so it needs limits of its own.
+			DialContext:         (&net.Dialer{Timeout: tryTimeout}).DialContext,
+			TLSHandshakeTimeout: tryTimeout,
+			// Without pings a dead connection would be used for the next request.
 			HTTP2: &http.HTTP2Config{SendPingTimeout: tryTimeout, PingTimeout: tryTimeout},
 		},
-		// A redirect leads to a source that nobody chose, or to another pair. Its status is refused like any other.
+		// A redirect leads to a source that nobody chose, or to another pair. It counts as a bad status.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// proxy returns what http.ProxyFromEnvironment does, but refuses a URL that can't be read instead of ignoring it. The
-// error does not show the URL, which may have a password.
-func proxy() func(*http.Request) (*url.URL, error) {
+// proxyFromEnvironment works like http.ProxyFromEnvironment, but refuses a malformed URL instead of ignoring
+// it. The error does not show the URL, which may have a password.
+func proxyFromEnvironment() func(*http.Request) (*url.URL, error) {
 	settings := httpproxy.FromEnvironment()
 	choose := settings.ProxyFunc()
 	return func(r *http.Request) (*url.URL, error) {
@@ -107,50 +118,4 @@ func proxy() func(*http.Request) (*url.URL, error) {
 		}
 		return choose(r.URL)
 	}
-}
-
-// get makes a request and returns the answers for its pairs.
-func (f *fetch) get(ctx context.Context, s *state, r request) ([]price.SourcePrice, *requestError) {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	ask, err := http.NewRequestWithContext(ctx, http.MethodGet, s.address+r.path, http.NoBody)
-	if err != nil { // it may show a password
-		return nil, failed(CauseUnreachable, "the source's address is not a URL")
-	}
-	ask.Header.Set("User-Agent", global.Name)
-	got, err := f.client.Do(ask)
-	if err != nil {
-		return nil, unreached(ctx, err)
-	}
-	defer got.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(got.Body, maxBody+1))
-	if err != nil {
-		return nil, unreached(ctx, fmt.Errorf("read answer: %w", err))
-	}
-	if len(body) > maxBody {
-		return nil, failed(CauseMalformed, "answer of more than %d bytes", maxBody)
-	}
-	answers, failure := s.read(r, got.StatusCode, body, f.Now())
-	if failure != nil {
-		seconds, _ := strconv.ParseUint(got.Header.Get("Retry-After"), 10, 16) // 0 for a date, the most if too large
-		failure.retryAfter = min(time.Duration(seconds)*time.Second, restTime)
-	}
-	if got.Header.Get(sourceHeader) == replaySource {
-		f.recorded.Store(true)
-	}
-	return answers, failure
-}
-
-// unreached returns the error of a request without a whole answer.
-func unreached(ctx context.Context, err error) *requestError {
-	if ctx.Err() != nil {
-		return failed(CauseTimeout, "%w", errLate)
-	}
-	if wrapper, ok := errors.AsType[*url.Error](err); ok {
-		err = wrapper.Err // the address may have a password
-	}
-	if _, private := errors.AsType[x509.UnknownAuthorityError](err); private {
-		err = fmt.Errorf("%w; SSL_CERT_FILE names the file of a private authority's certificate", err)
-	}
-	return failed(CauseUnreachable, "%w", err)
 }

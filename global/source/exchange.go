@@ -1,113 +1,235 @@
 package source
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/json"
-	"errors"
-	"maps"
-	"math/big"
-	"net/http"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // Exchange is a row of the table of sources: how an exchange is asked, and what it answers.
 //
-// Its texts may have {Base} and {Quote}, the symbols of a pair, {BASE} and {QUOTE}, the exchange's names for them, {base}
-// and {quote}, the same in small letters, and {:}, a colon if one of them has more than three.
+// Its texts may have placeholders for a pair:
+//
+//	{Base} {Quote}   the symbols of the pair
+//	{BASE} {QUOTE}   the exchange's names for them
+//	{base} {quote}   those names in lower case
+//	{:}              a colon if one of those names has more than three letters
 type Exchange struct {
-	Name, Address string
-	Quotes        string            // what its pairs are traded in, with blanks between them; empty: anything
-	Names         map[string]string // of symbols that it calls otherwise
-	Unknown       string            // a regular expression for answers that say that it does not have the pair
-	One, All      Call              // for one pair, and for all pairs or those of a quote; without Get there is none
+	Name    string            // as in GP_SOURCES
+	Address string            // the URL before the path of a call
+	Quotes  string            // the quote currencies of its pairs, separated by spaces; empty: any
+	Names   map[string]string // its own names for symbols, where they differ
+	Unknown string            // a regular expression that matches its answer for a pair that it lacks
+	One     Call              // for one pair
+	All     Call              // for all pairs, or all of one quote currency; zero: there is no such call
 }
 
-// Call is a request and its answer, as far as that matters: JSON with {BID}, {ASK} and {TIME} where these are. {BID}
-// alone is the price, {INVERSE} is what one unit of the quote costs in the base. A list with one element stands for one
-// that has such an element, "*" for the name of the only member.
-type Call struct{ Get, Answer string }
-
-// Exchanges returns the table of sources.
-func Exchanges() []Exchange {
-	return []Exchange{{
-		"coinbase", "https://api.coinbase.com", "", nil, `invalid|"currency":"{BASE}"`,
-		Call{"/v2/exchange-rates?currency={BASE}", `{"data":{"currency":"{BASE}","rates":{"{QUOTE}":"{BID}"}}}`},
-		Call{"/v2/exchange-rates?currency={QUOTE}", `{"data":{"currency":"{QUOTE}","rates":{"{BASE}":"{INVERSE}"}}}`},
-	}, { // the time in its answer is that of the last trade
-		"coinbase-exchange", "https://api.exchange.coinbase.com", dollars, nil, "NotFound",
-		Call{"/products/{BASE}-{QUOTE}/ticker", `{"bid":"{BID}","ask":"{ASK}"}`},
-		Call{},
-	}, {
-		"kraken", "https://api.kraken.com", dollars,
-		map[string]string{"BTC": "XBT", "DOGE": "XDG"},
-		"EQuery:Unknown",
-		Call{"/0/public/Ticker?pair={BASE}{QUOTE}", `{"result":{"*":{"b":["{BID}"],"a":["{ASK}"]}}}`},
-		Call{"/0/public/Ticker?assetVersion=1", `{"result":{"{Base}/{Quote}":{"b":["{BID}"],"a":["{ASK}"]}}}`},
-	}, { // for a pair that it does not have, it answers with the list of all
-		"bitstamp", "https://www.bitstamp.net", dollars, nil, "pair",
-		Call{"/api/v2/ticker/{base}{quote}/", `{"bid":"{BID}","ask":"{ASK}","timestamp":"{TIME}"}`},
-		Call{"/api/v2/ticker/", `[{"pair":"{BASE}/{QUOTE}","bid":"{BID}","ask":"{ASK}","timestamp":"{TIME}"}]`},
-	}, {
-		"gemini", "https://api.gemini.com", dollars, nil, "symbol",
-		Call{"/v1/pubticker/{base}{quote}", `{"bid":"{BID}","ask":"{ASK}","volume":{"timestamp":"{TIME}"}}`},
-		Call{},
-	}, { // the last number of its answer is the time of the first trade ever
-		"bitfinex", "https://api-pub.bitfinex.com", dollars,
-		map[string]string{"USDT": "UST", "USDC": "UDC", "UST": "-"},
-		"10020",
-		Call{"/v2/ticker/t{BASE}{:}{QUOTE}", `["{BID}",null,"{ASK}"]`},
-		Call{"/v2/tickers?symbols=ALL", `[["t{BASE}{:}{QUOTE}","{BID}",null,"{ASK}"]]`},
-	}, {
-		"cryptocom", "https://api.crypto.com", dollars, nil, "40004",
-		Call{"/exchange/v1/public/get-tickers?instrument_name={BASE}_{QUOTE}", cryptocom},
-		Call{"/exchange/v1/public/get-tickers", cryptocom},
-	}, {
-		"binance", "https://data-api.binance.vision", coins, nil, "-1121",
-		Call{"/api/v3/ticker/bookTicker?symbol={BASE}{QUOTE}", binance},
-		Call{"/api/v3/ticker/bookTicker", "[" + binance + "]"},
-	}, {
-		"okx", "https://www.okx.com", coins, nil, "51001",
-		Call{"/api/v5/market/ticker?instId={BASE}-{QUOTE}", okx},
-		Call{"/api/v5/market/tickers?instType=SPOT", okx},
-	}, {
-		"bybit", "https://api.bybit.com", coins, nil, "10001",
-		Call{"/v5/market/tickers?category=spot&symbol={BASE}{QUOTE}", bybit},
-		Call{"/v5/market/tickers?category=spot", bybit},
-	}, {
-		"kucoin", "https://api.kucoin.com", coins, nil, "200000.*null",
-		Call{"/api/v1/market/orderbook/level1?symbol={BASE}-{QUOTE}", kucoin},
-		Call{"/api/v1/market/allTickers", kucoinAll},
-	}, {
-		"gate", "https://api.gateio.ws", coins, nil, "INVALID_CURRENCY",
-		Call{"/api/v4/spot/tickers?currency_pair={BASE}_{QUOTE}", gate},
-		Call{"/api/v4/spot/tickers", gate},
-	}, {
-		"htx", "https://api.huobi.pro", coins, nil, "invalid symbol",
-		Call{"/market/detail/merged?symbol={base}{quote}", `{"tick":{"bid":["{BID}"],"ask":["{ASK}"]},"ts":"{TIME}"}`},
-		Call{"/market/tickers", `{"data":[{"symbol":"{base}{quote}","bid":"{BID}","ask":"{ASK}"}],"ts":"{TIME}"}`},
-	}}
+// Call is a request and the form of its answer.
+type Call struct {
+	// Get is the path and the query.
+	Get string
+	// Answer is a pattern: the part of the JSON answer that matters, with these placeholders.
+	//
+	//	{BID} {ASK}   the best bid and ask; without {ASK}, {BID} is the price
+	//	{INVERSE}     what one unit of the quote currency costs in the base currency
+	//	{TIME}        seconds or milliseconds since 1970
+	//
+	// A list of one element matches any list that has such an element. Longer lists match by position, and
+	// null matches anything. The name "*" matches the only member of an object.
+	Answer string
 }
 
+// Quote currencies.
 const (
 	coins   = "USDT USDC BTC ETH"
 	dollars = "USD EUR GBP " + coins
-
-	// Answers that are long, or the same for one pair and for all.
-	cryptocom = `{"result":{"data":[{"i":"{BASE}_{QUOTE}","b":"{BID}","k":"{ASK}","t":"{TIME}"}]}}`
-	binance   = `{"symbol":"{BASE}{QUOTE}","bidPrice":"{BID}","askPrice":"{ASK}"}`
-	okx       = `{"data":[{"instId":"{BASE}-{QUOTE}","bidPx":"{BID}","askPx":"{ASK}","ts":"{TIME}"}]}`
-	bybit     = `{"result":{"list":[{"symbol":"{BASE}{QUOTE}","bid1Price":"{BID}","ask1Price":"{ASK}"}]},"time":"{TIME}"}`
-	kucoin    = `{"data":{"bestBid":"{BID}","bestAsk":"{ASK}","time":"{TIME}"}}`
-	kucoinAll = `{"data":{"ticker":[{"symbol":"{BASE}-{QUOTE}","buy":"{BID}","sell":"{ASK}"}],"time":"{TIME}"}}`
-	gate      = `[{"currency_pair":"{BASE}_{QUOTE}","highest_bid":"{BID}","lowest_ask":"{ASK}"}]`
 )
+
+// Exchanges returns the table of sources.
+func Exchanges() []Exchange { //nolint:funlen // a table
+	return []Exchange{
+		{
+			Name:    "coinbase",
+			Address: "https://api.coinbase.com",
+			Unknown: `invalid|"currency":"{BASE}"`,
+			One: Call{
+				Get:    "/v2/exchange-rates?currency={BASE}",
+				Answer: `{"data":{"currency":"{BASE}","rates":{"{QUOTE}":"{BID}"}}}`,
+			},
+			All: Call{
+				Get:    "/v2/exchange-rates?currency={QUOTE}",
+				Answer: `{"data":{"currency":"{QUOTE}","rates":{"{BASE}":"{INVERSE}"}}}`,
+			},
+		},
+		{ // the time in its answer is that of the last trade
+			Name:    "coinbase-exchange",
+			Address: "https://api.exchange.coinbase.com",
+			Quotes:  dollars,
+			Unknown: "NotFound",
+			One: Call{
+				Get:    "/products/{BASE}-{QUOTE}/ticker",
+				Answer: `{"bid":"{BID}","ask":"{ASK}"}`,
+			},
+		},
+		{
+			Name:    "kraken",
+			Address: "https://api.kraken.com",
+			Quotes:  dollars,
+			Names:   map[string]string{"BTC": "XBT", "DOGE": "XDG"},
+			Unknown: "EQuery:Unknown",
+			One: Call{
+				Get:    "/0/public/Ticker?pair={BASE}{QUOTE}",
+				Answer: `{"result":{"*":{"b":["{BID}"],"a":["{ASK}"]}}}`,
+			},
+			All: Call{
+				Get:    "/0/public/Ticker?assetVersion=1",
+				Answer: `{"result":{"{Base}/{Quote}":{"b":["{BID}"],"a":["{ASK}"]}}}`,
+			},
+		},
+		{ // for a pair that it does not have, it answers with the list of all
+			Name:    "bitstamp",
+			Address: "https://www.bitstamp.net",
+			Quotes:  dollars,
+			Unknown: "pair",
+			One: Call{
+				Get:    "/api/v2/ticker/{base}{quote}/",
+				Answer: `{"bid":"{BID}","ask":"{ASK}","timestamp":"{TIME}"}`,
+			},
+			All: Call{
+				Get:    "/api/v2/ticker/",
+				Answer: `[{"pair":"{BASE}/{QUOTE}","bid":"{BID}","ask":"{ASK}","timestamp":"{TIME}"}]`,
+			},
+		},
+		{
+			Name:    "gemini",
+			Address: "https://api.gemini.com",
+			Quotes:  dollars,
+			Unknown: "symbol",
+			One: Call{
+				Get:    "/v1/pubticker/{base}{quote}",
+				Answer: `{"bid":"{BID}","ask":"{ASK}","volume":{"timestamp":"{TIME}"}}`,
+			},
+		},
+		{ // the last number of its answer is the time of the first trade ever
+			Name:    "bitfinex",
+			Address: "https://api-pub.bitfinex.com",
+			Quotes:  dollars,
+			Names:   map[string]string{"USDT": "UST", "USDC": "UDC", "UST": "-"},
+			Unknown: "10020",
+			One: Call{
+				Get:    "/v2/ticker/t{BASE}{:}{QUOTE}",
+				Answer: `["{BID}",null,"{ASK}"]`,
+			},
+			All: Call{
+				Get:    "/v2/tickers?symbols=ALL",
+				Answer: `[["t{BASE}{:}{QUOTE}","{BID}",null,"{ASK}"]]`,
+			},
+		},
+		{
+			Name:    "cryptocom",
+			Address: "https://api.crypto.com",
+			Quotes:  dollars,
+			Unknown: "40004",
+			One: Call{
+				Get:    "/exchange/v1/public/get-tickers?instrument_name={BASE}_{QUOTE}",
+				Answer: `{"result":{"data":[{"i":"{BASE}_{QUOTE}","b":"{BID}","k":"{ASK}","t":"{TIME}"}]}}`,
+			},
+			All: Call{
+				Get:    "/exchange/v1/public/get-tickers",
+				Answer: `{"result":{"data":[{"i":"{BASE}_{QUOTE}","b":"{BID}","k":"{ASK}","t":"{TIME}"}]}}`,
+			},
+		},
+		{
+			Name:    "binance",
+			Address: "https://data-api.binance.vision",
+			Quotes:  coins,
+			Unknown: "-1121",
+			One: Call{
+				Get:    "/api/v3/ticker/bookTicker?symbol={BASE}{QUOTE}",
+				Answer: `{"symbol":"{BASE}{QUOTE}","bidPrice":"{BID}","askPrice":"{ASK}"}`,
+			},
+			All: Call{
+				Get:    "/api/v3/ticker/bookTicker",
+				Answer: `[{"symbol":"{BASE}{QUOTE}","bidPrice":"{BID}","askPrice":"{ASK}"}]`,
+			},
+		},
+		{
+			Name:    "okx",
+			Address: "https://www.okx.com",
+			Quotes:  coins,
+			Unknown: "51001",
+			One: Call{
+				Get:    "/api/v5/market/ticker?instId={BASE}-{QUOTE}",
+				Answer: `{"data":[{"instId":"{BASE}-{QUOTE}","bidPx":"{BID}","askPx":"{ASK}","ts":"{TIME}"}]}`,
+			},
+			All: Call{
+				Get:    "/api/v5/market/tickers?instType=SPOT",
+				Answer: `{"data":[{"instId":"{BASE}-{QUOTE}","bidPx":"{BID}","askPx":"{ASK}","ts":"{TIME}"}]}`,
+			},
+		},
+		{
+			Name:    "bybit",
+			Address: "https://api.bybit.com",
+			Quotes:  coins,
+			Unknown: "10001",
+			One: Call{
+				Get: "/v5/market/tickers?category=spot&symbol={BASE}{QUOTE}",
+				Answer: `{"result":{"list":[{"symbol":"{BASE}{QUOTE}","bid1Price":"{BID}","ask1Price":"{ASK}"}]},` +
+					`"time":"{TIME}"}`,
+			},
+			All: Call{
+				Get: "/v5/market/tickers?category=spot",
+				Answer: `{"result":{"list":[{"symbol":"{BASE}{QUOTE}","bid1Price":"{BID}","ask1Price":"{ASK}"}]},` +
+					`"time":"{TIME}"}`,
+			},
+		},
+		{
+			Name:    "kucoin",
+			Address: "https://api.kucoin.com",
+			Quotes:  coins,
+			Unknown: "200000.*null",
+			One: Call{
+				Get:    "/api/v1/market/orderbook/level1?symbol={BASE}-{QUOTE}",
+				Answer: `{"data":{"bestBid":"{BID}","bestAsk":"{ASK}","time":"{TIME}"}}`,
+			},
+			All: Call{
+				Get: "/api/v1/market/allTickers",
+				Answer: `{"data":{"ticker":[{"symbol":"{BASE}-{QUOTE}","buy":"{BID}","sell":"{ASK}"}],` +
+					`"time":"{TIME}"}}`,
+			},
+		},
+		{
+			Name:    "gate",
+			Address: "https://api.gateio.ws",
+			Quotes:  coins,
+			Unknown: "INVALID_CURRENCY",
+			One: Call{
+				Get:    "/api/v4/spot/tickers?currency_pair={BASE}_{QUOTE}",
+				Answer: `[{"currency_pair":"{BASE}_{QUOTE}","highest_bid":"{BID}","lowest_ask":"{ASK}"}]`,
+			},
+			All: Call{
+				Get:    "/api/v4/spot/tickers",
+				Answer: `[{"currency_pair":"{BASE}_{QUOTE}","highest_bid":"{BID}","lowest_ask":"{ASK}"}]`,
+			},
+		},
+		{
+			Name:    "htx",
+			Address: "https://api.huobi.pro",
+			Quotes:  coins,
+			Unknown: "invalid symbol",
+			One: Call{
+				Get:    "/market/detail/merged?symbol={base}{quote}",
+				Answer: `{"tick":{"bid":["{BID}"],"ask":["{ASK}"]},"ts":"{TIME}"}`,
+			},
+			All: Call{
+				Get:    "/market/tickers",
+				Answer: `{"data":[{"symbol":"{base}{quote}","bid":"{BID}","ask":"{ASK}"}],"ts":"{TIME}"}`,
+			},
+		},
+	}
+}
 
 // Names returns the names of all sources.
 func Names() []string {
@@ -123,139 +245,24 @@ func (e *Exchange) trades(pair price.Pair) bool {
 	return e.Quotes == "" || slices.Contains(strings.Fields(e.Quotes), pair.Quote())
 }
 
-// fill puts a pair into a text of a call.
+// fill replaces the placeholders for a pair in one of the exchange's texts.
 func (e *Exchange) fill(text string, pair price.Pair) string {
 	if !strings.Contains(text, "{") {
 		return text
 	}
-	base, quote, colon := cmp.Or(e.Names[pair.Base()], pair.Base()), cmp.Or(e.Names[pair.Quote()], pair.Quote()), ""
-	if max(len(base), len(quote)) > 3 {
+	base := cmp.Or(e.Names[pair.Base()], pair.Base())
+	quote := cmp.Or(e.Names[pair.Quote()], pair.Quote())
+	colon := ""
+	if len(base) > 3 || len(quote) > 3 {
 		colon = ":"
 	}
-	return strings.NewReplacer("{Base}", pair.Base(), "{Quote}", pair.Quote(), "{BASE}", base, "{QUOTE}", quote,
-		"{base}", strings.ToLower(base), "{quote}", strings.ToLower(quote), "{:}", colon).Replace(text)
-}
-
-const (
-	maxSpread = 10_000          // ppm between bid and ask; a wider book has no price
-	maxAge    = 2 * time.Minute // of an answer that says its time
-	maxList   = 10_000          // elements of a list that are looked at, for each pair
-	digits    = 10              // of a price that is the inverse of a rate: more are not exact
-)
-
-// errUnknown says that an exchange does not have a pair.
-var errUnknown = errors.New("does not have the pair")
-
-// read returns what an answer says of each pair of its request, or an error if it says nothing of them.
-func (e *Exchange) read(r request, status int, body []byte, now time.Time) ([]price.SourcePrice, *requestError) {
-	answers, known := make([]price.SourcePrice, len(r.pairs)), false
-	root := decode(body)
-	for i, pair := range r.pairs {
-		answers[i].Err = errUnknown
-		found := make(map[string]string)
-		if match(decode([]byte(e.fill(r.call.Answer, pair))), root, found) {
-			if p, err := priceOf(found, now); status == http.StatusOK || err == nil { // an error's list may look like prices
-				known, answers[i].Price, answers[i].Err = true, p, err
-			}
-		}
-	}
-	// The status alone proves nothing: some exchanges send errors with 200, and 500 for a pair that they don't have.
-	unknown := regexp.MustCompile(e.fill(e.Unknown, r.pairs[0]))
-	lacks := !known && root != nil && status != http.StatusTooManyRequests && status <= 500 && unknown.Match(body)
-	switch {
-	case lacks || known && status == http.StatusOK:
-		return answers, nil
-	case status != http.StatusOK:
-		return nil, failed(CauseStatus, "status %d %s", status, http.StatusText(status))
-	}
-	return nil, failed(CauseMalformed, "no prices in the answer %.100q", body)
-}
-
-// decode returns a JSON value with its numbers as text, for money is no float, or nil if it is malformed.
-func decode(text []byte) (value any) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	if decoder.Decode(&value) != nil || decoder.More() {
-		return nil
-	}
-	return value
-}
-
-// match reports whether a JSON value has all that the answer of a Call has, and puts what stands for {BID} and the like
-// into found.
-func match(want, value any, found map[string]string) bool {
-	switch want := want.(type) {
-	case string:
-		text, isString := value.(string)
-		number, isNumber := value.(json.Number)
-		if text += number.String(); strings.HasPrefix(want, "{") {
-			found[want] = text
-			return isString || isNumber
-		}
-		return isString && text == want
-	case map[string]any:
-		object, _ := value.(map[string]any)
-		for name, want := range want {
-			if name == "*" && len(object) == 1 {
-				name = slices.Collect(maps.Keys(object))[0]
-			}
-			if !match(want, object[name], found) {
-				return false
-			}
-		}
-		return true
-	case []any:
-		list, _ := value.([]any)
-		if len(want) == 1 {
-			list = list[:min(len(list), maxList)]
-			return slices.ContainsFunc(list, func(element any) bool { return match(want[0], element, found) })
-		}
-		for i := range want {
-			if i >= len(list) || !match(want[i], list[i], found) {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-// priceOf returns the middle of bid and ask.
-func priceOf(found map[string]string, now time.Time) (price.Price, error) {
-	bid, err := parse(found["{BID}"] + found["{INVERSE}"])
-	if found["{INVERSE}"] != "" {
-		bid = bid.Inverse(digits)
-	}
-	ask := bid
-	if text, has := found["{ASK}"]; has && err == nil {
-		ask, err = parse(text)
-	}
-	switch {
-	case err != nil:
-		return price.Price{}, failed(CauseMalformed, "%w", err)
-	case bid.Compare(ask) > 0 || !ask.Within(bid, maxSpread):
-		return price.Price{}, failed(CauseMalformed, "bid %s and ask %s make no price", bid, ask)
-	case found["{TIME}"] != "" && now.Sub(timeOf(found["{TIME}"])) > maxAge:
-		return price.Price{}, failed(CauseMalformed, "the prices are of %s", timeOf(found["{TIME}"]).UTC())
-	}
-	return bid.Middle(ask), nil
-}
-
-// parse reads a price, which may have an exponent, such as "4.3E8".
-func parse(text string) (price.Price, error) {
-	// Long numbers and exponents would take long.
-	if _, exponent, has := strings.Cut(strings.ToLower(text), "e"); has && len(exponent) <= 3 && len(text) <= 100 {
-		if exact, ok := new(big.Rat).SetString(text); ok {
-			text = exact.FloatString(price.Decimals)
-		}
-	}
-	return price.Parse(text)
-}
-
-// timeOf reads the time of an answer: seconds or milliseconds since 1970.
-func timeOf(text string) time.Time {
-	number, _ := strconv.ParseInt(text, 10, 64)
-	if number < 100_000_000_000 { // milliseconds have passed that in 1973
-		return time.Unix(number, 0)
-	}
-	return time.UnixMilli(number)
+	return strings.NewReplacer(
+		"{Base}", pair.Base(),
+		"{Quote}", pair.Quote(),
+		"{BASE}", base,
+		"{QUOTE}", quote,
+		"{base}", strings.ToLower(base),
+		"{quote}", strings.ToLower(quote),
+		"{:}", colon,
+	).Replace(text)
 }

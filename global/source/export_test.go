@@ -22,6 +22,6 @@ func (m *Market) DialWith(dial func(ctx context.Context, network, addr string) (
 }
 
 // Decide is Rule.decide.
-func (r Rule) Decide(prices []price.Price, having, minimum int, ppm uint64) price.Price {
-	return r.decide(prices, having, minimum, ppm)
+func (r Rule) Decide(prices []price.Price, voters, minimum int, ppm uint64) price.Price {
+	return r.decide(prices, voters, minimum, ppm)
 }

@@ -1,5 +1,8 @@
-// Package source takes prices from exchanges: a table says how each one is asked, one reader reads their answers, and a
-// rule makes one price of several. A stand-in for all of them answers from recorded prices.
+// Package source fetches prices from exchanges.
+//
+// A fetch reads downwards from Market.Fetch: market.go plans requests and repeats them, client.go sends one,
+// answer.go finds the prices in its answer, and rule.go makes one price of those of all sources.
+// exchange.go has the table of exchanges, and replay.go a stand-in that answers from recorded prices.
 package source
 
 import (
@@ -19,17 +22,39 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
+const (
+	// grace is how long a fetch waits for the other sources once it has a price.
+	grace = 500 * time.Millisecond
+	// staleTime is the age at which a price is fetched again, because peers ignore old prices.
+	// One slow answer and the grace take less.
+	staleTime = 6 * time.Second
+	// firstDelay is the average time from the first try to the second, short enough to fit into the grace.
+	// It doubles with each try.
+	firstDelay = 250 * time.Millisecond
+	// maxFailures is after how many failed tries in a row a source rests.
+	maxFailures = 5
+	// restTime is how long a source rests, and the most that it may demand by Retry-After.
+	restTime = 5 * time.Minute
+	// unknownTime is how long a source is not asked for a pair that it did not have.
+	unknownTime = time.Hour
+	// fewRequests bounds the requests for single pairs to an exchange that has a call for all pairs.
+	fewRequests = 4
+	// maxRequests bounds the requests to one source at a time. Further pairs are left out.
+	maxRequests = 8
+)
+
 // Config says which sources to ask, and how to make one price of theirs.
 type Config struct {
 	Sources      []string // names of Names, each once; the first one is special to the rule First
 	Rule         Rule     // empty: First
 	Minimum      int      // how many sources must answer for a pair; 0: as many as the rule needs
-	MaxDeviation uint64   // ppm: how far apart prices may be that agree
-	// URL is where a stand-in answers for the exchanges: for one source at URL itself, for several at URL/NAME. Empty: each
-	// exchange is asked at its own address.
+	MaxDeviation uint64   // prices agree if they are at most so many parts per million apart
+	// URL is where a stand-in answers for the exchanges: for one source at URL itself, for several at
+	// URL/NAME. If it is empty, each exchange is asked at its own address.
 	URL string
 	Now func() time.Time // dates the quotes
-	// Asked is called after each request with the number of prices that it brought and its error, never concurrently.
+	// Asked, unless nil, is called after each request with the number of prices that it brought and its error.
+	// Calls never overlap.
 	Asked func(source string, answers int, err error)
 }
 
@@ -37,287 +62,280 @@ type Config struct {
 type Market struct {
 	Config
 	client  *http.Client
-	sources []*state
+	sources []*source
 }
 
-// state is what a Market knows of a source.
-type state struct {
+// source is an exchange, and what a Market remembers of it from one fetch to the next.
+type source struct {
 	Exchange
-	address  string
-	unknown  map[price.Pair]time.Time         // until when not to ask for pairs that it lacks; bounded by the node's pairs
-	failures int                              // in a row
-	last     error                            // the last failure
-	rest     time.Time                        // it is not asked until then
-	retry    time.Time                        // until then it has asked to be left alone
-	answers  map[price.Pair]price.SourcePrice // of the last fetch
+	url string // Exchange.Address, or that of the stand-in
+
+	// The goroutine of askSource owns these fields during a fetch.
+	failures  int       // failed tries in a row
+	restUntil time.Time // end of the rest after maxFailures
+
+	// fetch.mu guards these fields while requests to the source run.
+	lastErr      error
+	retryAt      time.Time                // as the source demanded by Retry-After
+	unknownUntil map[price.Pair]time.Time // pairs that the source lacks; bounded by the node's pairs
 }
 
-// New returns a market of sources with known names.
+// New returns a Market. It connects to nothing yet, and panics if a source is not one of Names.
 func New(c Config) *Market {
-	m := &Market{Config: c, client: newClient()}
-	for _, name := range c.Sources {
-		s := &state{Exchange: Exchanges()[slices.Index(Names(), name)], unknown: make(map[price.Pair]time.Time)}
-		s.address = cmp.Or(strings.TrimRight(c.URL, "/"), s.Address)
+	sources := make([]*source, len(c.Sources))
+	for i, name := range c.Sources {
+		exchange := Exchanges()[slices.Index(Names(), name)]
+		url := cmp.Or(strings.TrimRight(c.URL, "/"), exchange.Address)
 		if c.URL != "" && len(c.Sources) > 1 {
-			s.address += "/" + name
+			url += "/" + name
 		}
-		m.sources = append(m.sources, s)
+		sources[i] = &source{Exchange: exchange, url: url, unknownUntil: map[price.Pair]time.Time{}}
 	}
-	return m
+	return &Market{Config: c, client: newClient(), sources: sources}
 }
 
 // Address returns the URL at which the first source is asked.
-func (m *Market) Address() string { return m.sources[0].address }
+func (m *Market) Address() string { return m.sources[0].url }
 
-// Close ends the kept connections.
+// Close closes the connections that were kept for the next fetch.
 func (m *Market) Close() { m.client.CloseIdleConnections() }
 
-// Fetch asks all sources at once. When the rule has enough answers, it waits for the others for at most half a second.
-// Then it calls found once for each pair, in their order: with a price, or with "no price". Each quote has what all
-// sources said. Failed requests are repeated until then, or until ctx ends. If a price is old by then because another
-// source was late, all sources are asked again first.
+// Fetch asks all sources at once, and repeats failed requests. It stops half a second after the rule has
+// enough answers, or when ctx ends. If a late source has let a price grow old, all sources are asked again.
 //
-// Fetch returns nil if all pairs have a price. Otherwise the error wraps ErrSource and says why the first one has none.
+// Then Fetch calls found once for each pair, in their order. Each quote lists what all sources said. Its
+// price is zero if the rule gives none.
+//
+// Fetch returns nil if all pairs have a price. Otherwise the error wraps ErrSource and explains the first
+// missing price.
 func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error {
-	asking, cancel := context.WithCancel(ctx)
-	defer cancel()
-	f := &fetch{Market: m, began: time.Now(), timeout: tryTimeout, cancel: cancel}
-	if end, has := ctx.Deadline(); has { // leaves time for a second try
-		f.timeout = min(tryTimeout, time.Until(end)/2)
-	}
-	requests := make([][]request, len(m.sources))
-	for i, s := range m.sources {
-		requests[i] = s.plan(pairs)
-	}
-	var running sync.WaitGroup
-	for i, s := range m.sources {
-		running.Go(func() { f.ask(asking, s, requests[i]) })
-	}
-	running.Wait()
-	end, bounded := ctx.Deadline()
-	again := ctx.Err() == nil && (!bounded || time.Until(end) > staleTime/2) // else an old price is better than none
-	if again && slices.ContainsFunc(pairs, func(pair price.Pair) bool {
-		q, err := f.quote(pair)
-		return err == nil && f.Now().Sub(q.At) > staleTime
-	}) {
-		return m.Fetch(ctx, pairs, found)
+	f := m.askAll(ctx, pairs)
+	for hasTimeToAskAgain(ctx) && slices.ContainsFunc(pairs, f.isStale) {
+		f = m.askAll(ctx, pairs)
 	}
 	var missing []error
 	for _, pair := range pairs {
-		q, err := f.quote(pair)
-		if found(q); err != nil {
+		quote, err := f.quote(pair)
+		found(quote)
+		if err != nil {
 			missing = append(missing, fmt.Errorf("%s: %w", pair, err))
-			for _, s := range m.sources { // next time all are asked: perhaps the network was away, or one forgot the pair
-				s.rest = time.Time{}
-				delete(s.unknown, pair)
-			}
+			m.wakeSources(pair)
 		}
 	}
-	if len(missing) == 0 {
-		return nil
+	if len(missing) > 0 {
+		return fmt.Errorf("fetch prices, %d missing: %w: %w", len(missing), ErrSource, missing[0])
 	}
-	return fmt.Errorf("fetch prices, %d missing: %w: %w", len(missing), ErrSource, missing[0])
+	return nil
 }
 
-// quote returns what the sources say of a pair, and why there is no price.
-func (f *fetch) quote(pair price.Pair) (price.Quote, error) {
-	q, why, having := price.Quote{Pair: pair, At: f.Now().UTC(), Recorded: f.recorded.Load()}, errDisagree, 0
-	prices := make([]price.Price, len(f.sources))
-	for i, s := range f.sources {
-		a := s.answers[pair]
-		if a.Err != nil && errors.Is(why, errDisagree) {
-			why = fmt.Errorf("%s: %w", s.Name, a.Err)
-		}
-		if !errors.Is(a.Err, errUnknown) {
-			having++
-		}
-		prices[i], q.Sources = a.Price, append(q.Sources, a)
+// hasTimeToAskAgain is false near the deadline, where an old price is better than none.
+func hasTimeToAskAgain(ctx context.Context) bool {
+	if ctx.Err() != nil {
+		return false
 	}
-	// Who was not asked is missed only where the others differ: two liars of four must not win because of that.
-	if _, agree, answered := agreement(prices, f.MaxDeviation); agree == answered {
-		for _, a := range q.Sources {
-			if errors.Is(a.Err, price.ErrNotAsked) {
-				having--
-			}
-		}
-	}
-	if q.Price = f.Rule.decide(prices, having, f.Minimum, f.MaxDeviation); q.Price.IsZero() {
-		return q, why
-	}
-	q.At = q.At.Add(q.Sources[slices.Index(prices, q.Price)].Took - time.Since(f.began))
-	return q, nil
+	deadline, bounded := ctx.Deadline()
+	return !bounded || time.Until(deadline) > staleTime/2
 }
 
-const (
-	grace       = 500 * time.Millisecond // for the other sources, once there are enough answers
-	staleTime   = 6 * time.Second        // peers ignore old prices; one slow answer and grace take less
-	firstDelay  = 250 * time.Millisecond // before the second try, on average, so that it may be in time; then it doubles
-	maxFailures = 5                      // in a row, until a source rests
-	restTime    = 5 * time.Minute        // also the most that a source may ask for by Retry-After
-	unknownTime = time.Hour              // until a source is asked again for a pair that it did not have
-	fewRequests = 4                      // more pairs are asked for all at once, where the exchange has a call for that
-	maxRequests = 8                      // at a time to one source; further pairs are left out
-)
+// wakeSources lets the next fetch ask all sources for a pair. The node's own network may have been down, or a
+// source may have lacked the pair only for a moment.
+func (m *Market) wakeSources(pair price.Pair) {
+	for _, s := range m.sources {
+		s.restUntil = time.Time{}
+		delete(s.unknownUntil, pair)
+	}
+}
 
-// fetch is one call of Market.Fetch.
+// fetch is the state of one call of askAll.
 type fetch struct {
 	*Market
 	began    time.Time
-	timeout  time.Duration // of a request
-	cancel   context.CancelFunc
-	recorded atomic.Bool // the prices are not live, says a source
+	timeout  time.Duration      // of one request
+	cancel   context.CancelFunc // ends all requests
+	recorded atomic.Bool        // a source has said that its prices are not live
 
-	mu  sync.Mutex  // guards what follows and the sources' answers and unknown pairs, and is held while Asked runs
-	end *time.Timer // ends the fetch; nil: no pair has a price
+	mu      sync.Mutex // guards the fields below while requests run, and is held while Config.Asked runs
+	answers map[*source]answersByPair
+	inGrace bool // a pair has a price, so the fetch ends soon
 }
 
-// request asks for some pairs at once.
+// answersByPair has, for each pair of a fetch, one source's price or the reason why there is none.
+type answersByPair map[price.Pair]price.SourcePrice
+
+// request asks one source for some pairs.
 type request struct {
-	call  *Call
+	call  Call
 	path  string
 	pairs []price.Pair
 }
 
-// plan returns the requests for pairs. Those that would be the same are one.
-func (s *state) plan(pairs []price.Pair) (list []request) {
-	s.answers = make(map[price.Pair]price.SourcePrice, len(pairs))
-	now, silent, resting := time.Now(), errLate, time.Now().Before(s.rest)
-	if resting || now.Before(s.retry) {
-		silent = fmt.Errorf("%w; it is asked again in some minutes", s.last)
+// askAll asks each source in a goroutine of its own, and returns when all have ended.
+func (m *Market) askAll(ctx context.Context, pairs []price.Pair) *fetch {
+	began := time.Now()
+	timeout := tryTimeout
+	if deadline, bounded := ctx.Deadline(); bounded {
+		timeout = min(timeout, time.Until(deadline)/2) // leaves time for a second try
 	}
-	for _, c := range []*Call{&s.One, &s.All} {
-		if c.Get == "" || list != nil && len(list) <= fewRequests {
-			break
-		}
-		list = nil
-		for _, pair := range pairs {
-			a := price.SourcePrice{Source: s.Name, Err: silent}
-			if !s.trades(pair) || now.Before(s.unknown[pair]) {
-				a.Err = errUnknown
-			} else {
-				path := s.fill(c.Get, pair)
-				i := slices.IndexFunc(list, func(r request) bool { return r.path == path })
-				if i < 0 {
-					i, list = len(list), append(list, request{call: c, path: path})
-				}
-				list[i].pairs = append(list[i].pairs, pair)
-			}
-			s.answers[pair] = a
-		}
+	requests := map[*source][]request{}
+	answers := map[*source]answersByPair{}
+	for _, s := range m.sources {
+		requests[s], answers[s] = s.plan(pairs)
 	}
-	room := min(len(list), maxRequests)
-	for _, r := range list[room:] {
-		for _, pair := range r.pairs {
-			s.answers[pair] = price.SourcePrice{Source: s.Name, Err: price.ErrNotAsked}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	f := &fetch{Market: m, began: began, timeout: timeout, cancel: cancel, answers: answers}
+	var running sync.WaitGroup
+	for _, s := range m.sources {
+		running.Go(func() { f.askSource(ctx, s, requests[s]) })
+	}
+	running.Wait()
+	return f
+}
+
+// plan returns the requests for pairs, and for each pair the error that stands until an answer replaces it.
+func (s *source) plan(pairs []price.Pair) ([]request, answersByPair) {
+	now := time.Now()
+	resting := now.Before(s.restUntil)
+	unanswered := errLate
+	if resting || now.Before(s.retryAt) {
+		unanswered = fmt.Errorf("%w; it is asked again in some minutes", s.lastErr)
+	}
+	answers := make(answersByPair, len(pairs))
+	var traded []price.Pair
+	for _, pair := range pairs {
+		if !s.trades(pair) || now.Before(s.unknownUntil[pair]) {
+			answers[pair] = price.SourcePrice{Source: s.Name, Err: errUnknown}
+			continue
+		}
+		answers[pair] = price.SourcePrice{Source: s.Name, Err: unanswered}
+		traded = append(traded, pair)
+	}
+
+	requests := s.groupByPath(s.One, traded)
+	if len(requests) > fewRequests && s.All.Get != "" {
+		requests = s.groupByPath(s.All, traded)
+	}
+	sent := min(len(requests), maxRequests)
+	for _, leftOut := range requests[sent:] {
+		for _, pair := range leftOut.pairs {
+			answers[pair] = price.SourcePrice{Source: s.Name, Err: price.ErrNotAsked}
 		}
 	}
 	if resting {
-		return nil
+		return nil, answers
 	}
-	return list[:room]
+	return requests[:sent], answers
 }
 
-// ask makes requests to a source, and repeats those that fail until ctx ends.
-func (f *fetch) ask(ctx context.Context, s *state, requests []request) {
-	end, bounded := ctx.Deadline()
-	next := s.retry
+// groupByPath returns the requests of a call for pairs. Pairs with the same path share a request.
+func (s *source) groupByPath(call Call, pairs []price.Pair) []request {
+	var requests []request
+	for _, pair := range pairs {
+		path := s.fill(call.Get, pair)
+		i := slices.IndexFunc(requests, func(r request) bool { return r.path == path })
+		if i < 0 {
+			requests = append(requests, request{call: call, path: path, pairs: []price.Pair{pair}})
+		} else {
+			requests[i].pairs = append(requests[i].pairs, pair)
+		}
+	}
+	return requests
+}
+
+// askSource sends requests to a source, and repeats those that fail until ctx ends.
+func (f *fetch) askSource(ctx context.Context, s *source, requests []request) {
+	deadline, bounded := ctx.Deadline()
+	var nextTry time.Time
 	for delay := firstDelay; len(requests) > 0; delay *= 2 {
-		if bounded && next.After(end) || !global.Wait(ctx, time.Until(next)) {
+		if s.retryAt.After(nextTry) {
+			nextTry = s.retryAt
+		}
+		if bounded && nextTry.After(deadline) {
 			return
 		}
-		next = time.Now().Add(delay/2 + rand.N(delay))
-		var running sync.WaitGroup
-		var again []request // guarded by f.mu
-		for _, r := range requests {
-			running.Go(func() {
-				answers, err := f.get(ctx, s, r)
-				f.mu.Lock()
-				defer f.mu.Unlock()
-				if err != nil && ctx.Err() != nil && delay > firstDelay { // it says less than the error before
-					again = append(again, r)
-					return
-				}
-				if err != nil {
-					again, s.last, s.retry = append(again, r), err, time.Now().Add(max(err.retryAfter, time.Until(s.retry)))
-				}
-				f.note(s, r, answers, err)
-			})
+		if !global.Wait(ctx, time.Until(nextTry)) {
+			return
 		}
-		running.Wait()
-		if s.failures++; len(again) < len(requests) {
-			s.failures, s.rest = 0, time.Time{}
-		} else if s.failures >= maxFailures {
-			s.failures, s.rest = 0, time.Now().Add(restTime)
+		nextTry = time.Now().Add(delay/2 + rand.N(delay))
+		isRetry := delay > firstDelay
+		failed := f.sendAll(ctx, s, requests, isRetry)
+		if len(failed) == len(requests) {
+			s.countFailure()
+		} else {
+			s.failures = 0
+			s.restUntil = time.Time{}
 		}
-		if requests = again; s.retry.After(next) {
-			next = s.retry
-		}
+		requests = failed
 	}
 }
 
-// note keeps what came of a request: answers by pair, or an error. Once there is a price, the fetch ends soon.
-func (f *fetch) note(s *state, r request, answers []price.SourcePrice, err *requestError) {
-	brought, failure := 0, error(nil)
+// countFailure counts a try in which all requests failed, and lets the source rest after too many.
+func (s *source) countFailure() {
+	s.failures++
+	if s.failures >= maxFailures {
+		s.failures = 0
+		s.restUntil = time.Now().Add(restTime)
+	}
+}
+
+// sendAll is one try: it sends the requests at once, records their outcomes, and returns those that failed.
+func (f *fetch) sendAll(ctx context.Context, s *source, requests []request, isRetry bool) []request {
+	var failed []request // guarded by f.mu
+	var running sync.WaitGroup
+	for _, r := range requests {
+		running.Go(func() {
+			answers, err := f.send(ctx, s, r)
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if err == nil {
+				f.recordAnswers(s, r, answers)
+				return
+			}
+			failed = append(failed, r)
+			if isRetry && ctx.Err() != nil {
+				return // the end of the fetch cut the request off, so the earlier error says more
+			}
+			f.recordError(s, r, err)
+		})
+	}
+	running.Wait()
+	return failed
+}
+
+// recordError makes the error of a request the answer for each of its pairs. The caller holds f.mu.
+func (f *fetch) recordError(s *source, r request, err *requestError) {
+	s.lastErr = err
+	retryAt := time.Now().Add(err.retryAfter)
+	if retryAt.After(s.retryAt) {
+		s.retryAt = retryAt
+	}
+	f.recordAnswers(s, r, slices.Repeat([]price.SourcePrice{{Err: err}}, len(r.pairs)))
+}
+
+// recordAnswers keeps an answer for each pair of a request. The first price starts the grace.
+// The caller holds f.mu.
+func (f *fetch) recordAnswers(s *source, r request, answers []price.SourcePrice) {
+	var prices int
+	var failure error
 	for i, pair := range r.pairs {
-		a := price.SourcePrice{Err: err}
-		if err == nil {
-			a = answers[i]
-		}
+		answer := answers[i]
 		switch {
-		case a.Err == nil:
-			brought++
-		case errors.Is(a.Err, errUnknown):
-			s.unknown[pair] = time.Now().Add(unknownTime)
+		case answer.Err == nil:
+			prices++
+		case errors.Is(answer.Err, errUnknown):
+			s.unknownUntil[pair] = time.Now().Add(unknownTime)
 		default:
-			failure = a.Err
+			failure = answer.Err
 		}
-		a.Source, a.Took = s.Name, time.Since(f.began)
-		s.answers[pair] = a
+		answer.Source = s.Name
+		answer.Took = time.Since(f.began)
+		f.answers[s][pair] = answer
 	}
 	if f.Asked != nil {
-		f.Asked(s.Name, brought, failure)
+		f.Asked(s.Name, prices, failure)
 	}
-	if f.end == nil && slices.ContainsFunc(r.pairs, func(pair price.Pair) bool {
-		_, missing := f.quote(pair)
-		return missing == nil
-	}) {
-		f.end = time.AfterFunc(grace, f.cancel)
+	if !f.inGrace && slices.ContainsFunc(r.pairs, f.hasPrice) {
+		f.inGrace = true
+		time.AfterFunc(grace, f.cancel)
 	}
-}
-
-// Rule is how a node makes one price of those of its sources.
-type Rule string
-
-// The rules.
-const (
-	First  Rule = "first"  // the first source's price, unless at least two others agree that it is wrong
-	Median Rule = "median" // the median, if more than half of the sources are near it
-)
-
-// decide returns the price that follows from those of the sources, or "no price". Sources without an answer have "no
-// price". having is how many sources have the pair, minimum how many must have answered, and ppm how far apart prices
-// may be that agree.
-func (r Rule) decide(prices []price.Price, having, minimum int, ppm uint64) price.Price {
-	median, agree, answered := agreement(prices, ppm)
-	others, against, _ := agreement(prices[1:], ppm)
-	switch {
-	case answered < minimum:
-	case r == Median && 2*agree > having: // silent ones count: two liars of four must not win because a third one is down
-		return median
-	case r != Median && (against < 2 || prices[0].Within(others, ppm)):
-		return prices[0]
-	}
-	return price.Price{}
-}
-
-// agreement returns the median of the prices that there are, how many are near it, and how many there are.
-func agreement(prices []price.Price, ppm uint64) (median price.Price, agree, answered int) {
-	prices = slices.DeleteFunc(slices.Clone(prices), price.Price.IsZero)
-	median = price.LowerMedian(prices)
-	for _, p := range prices {
-		if p.Within(median, ppm) {
-			agree++
-		}
-	}
-	return median, agree, len(prices)
 }

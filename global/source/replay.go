@@ -18,20 +18,21 @@ import (
 )
 
 const (
-	million         = 1_000_000    // also the most rows of a recording: two years of minutes
+	million         = 1_000_000
+	maxRecording    = 1_000_000    // rows of a recording: two years of minutes
 	recordingHeader = "time,close" // its first line
 )
 
 //go:embed eth-usd-coinbase-1m.csv
 var recorded string
 
-// Recorded returns a recording for NewReplay: 300 one-minute closes of ETH-USD at Coinbase, from 2025-11-04 23:11 UTC
-// on.
+// Recorded returns a recording for NewReplay: 300 one-minute closes of ETH-USD at Coinbase, from
+// 2025-11-04 23:11 UTC on.
 func Recorded() io.Reader { return strings.NewReader(recorded) }
 
-// Replay is a stand-in for all exchanges: an http.Handler that answers requests of the table from recorded prices, at
-// /NAME/.. and at /... A header says that they are not live. What it answers depends on the clock alone, so several
-// replays of one recording agree.
+// Replay is a stand-in for all exchanges: an http.Handler that answers their calls from recorded prices, with
+// or without /NAME before the path. A header says that the prices are not live. They depend on the clock
+// alone, so several replays of one recording agree.
 type Replay struct {
 	// Fault returns what is wrong with an exchange now. It may be set before the first request.
 	Fault func(name string) Fault
@@ -49,38 +50,49 @@ type Fault struct {
 	Status int   // of all answers; 0: the right one
 }
 
-// NewReplay reads recorded prices of the first pair: CSV with the header "time,close", and rows of a time, which is not
-// read, and a price. Each is answered for step, at least a millisecond. The other pairs get made-up fractions of it.
+// NewReplay returns a Replay of recorded prices of the first pair. The other pairs get made-up fractions of
+// them. The recording is CSV with the header "time,close"; its times are ignored. Each price is the answer
+// for one step, which is at least a millisecond. After the last price the recording starts again.
 func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func() time.Time) (*Replay, error) {
 	if step < time.Millisecond {
 		return nil, fmt.Errorf("replay prices: step %s: want at least a millisecond", step)
 	}
-	r := &Replay{Fault: func(string) Fault { return Fault{} }, pairs: pairs, step: step, now: now}
-	text, err := global.Text(csv)
+	rows, err := readRecording(csv)
 	if err != nil {
 		return nil, fmt.Errorf("replay prices: %w", err)
 	}
+	noFault := func(string) Fault { return Fault{} }
+	return &Replay{Fault: noFault, pairs: pairs, rows: rows, step: step, now: now}, nil
+}
+
+func readRecording(csv io.Reader) ([]price.Price, error) {
+	text, err := global.Text(csv)
+	if err != nil {
+		return nil, err
+	}
 	lines := bufio.NewScanner(text) // which bounds a line to 64 KiB
 	if !lines.Scan() || lines.Text() != recordingHeader {
-		return nil, errors.Join(fmt.Errorf("replay prices: line 1: %.40q: want %q", lines.Text(), recordingHeader), lines.Err())
+		return nil, errors.Join(fmt.Errorf("line 1: %.40q: want %q", lines.Text(), recordingHeader), lines.Err())
 	}
-	for lines.Scan() && len(r.rows) <= million {
+	var rows []price.Price
+	for line := 2; lines.Scan() && len(rows) <= maxRecording; line++ {
 		_, closing, _ := strings.Cut(lines.Text(), ",")
 		p, err := price.Parse(closing)
 		if err != nil {
-			return nil, fmt.Errorf("replay prices: line %d: %w", len(r.rows)+2, err)
+			return nil, fmt.Errorf("line %d: %w", line, err)
 		}
-		r.rows = append(r.rows, p)
+		rows = append(rows, p)
 	}
-	if n := len(r.rows); n == 0 || n > million || lines.Err() != nil {
-		return nil, errors.Join(fmt.Errorf("replay prices: want 1 to %d rows", million), lines.Err())
+	if len(rows) == 0 || len(rows) > maxRecording || lines.Err() != nil {
+		return nil, errors.Join(fmt.Errorf("want 1 to %d rows", maxRecording), lines.Err())
 	}
-	return r, nil
+	return rows, nil
 }
 
 // Price returns the true price of a pair at a time.
 func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
-	p := r.rows[uint64(at.UnixNano()/int64(r.step))%uint64(len(r.rows))]
+	steps := uint64(at.UnixNano() / int64(r.step))
+	p := r.rows[steps%uint64(len(r.rows))]
 	if pair == r.pairs[0] {
 		return p
 	}
@@ -94,29 +106,37 @@ func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
 func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set(sourceHeader, replaySource)
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	for _, e := range Exchanges() {
-		path := strings.TrimPrefix(request.URL.RequestURI(), "/"+e.Name)
-		begin, _, _ := strings.Cut(e.One.Get, "{")
-		if !strings.HasPrefix(path, begin) && path != e.All.Get {
-			continue
-		}
-		fault := r.Fault(e.Name)
-		answer := r.answer(&e, path, fault.Lie)
-		switch {
-		case fault.Silent:
-			global.Wait(request.Context(), 2*tryTimeout) // longer than anybody waits
-			return
-		case fault.Status != 0:
-			w.WriteHeader(fault.Status)
-			answer = nil
-		case answer == nil:
-			w.WriteHeader(http.StatusBadRequest)
-			answer = e.Unknown
-		}
-		_ = json.NewEncoder(w).Encode(answer) // fails only if the client has gone
+	exchange, path := route(request.URL.RequestURI())
+	if exchange == nil {
+		http.NotFound(w, request)
 		return
 	}
-	http.NotFound(w, request)
+	fault := r.Fault(exchange.Name)
+	answer := r.answer(exchange, path, fault.Lie)
+	switch {
+	case fault.Silent:
+		global.Wait(request.Context(), 2*tryTimeout) // longer than any node waits
+		return
+	case fault.Status != 0:
+		w.WriteHeader(fault.Status)
+		answer = nil
+	case answer == nil:
+		w.WriteHeader(http.StatusBadRequest)
+		answer = exchange.Unknown
+	}
+	_ = json.NewEncoder(w).Encode(answer) // fails only if the client has gone
+}
+
+// route returns the exchange that has a call like uri, or nil, and uri without the exchange's name.
+func route(uri string) (*Exchange, string) {
+	for _, e := range Exchanges() {
+		path := strings.TrimPrefix(uri, "/"+e.Name)
+		beforePair, _, _ := strings.Cut(e.One.Get, "{")
+		if strings.HasPrefix(path, beforePair) || path == e.All.Get {
+			return &e, path
+		}
+	}
+	return nil, ""
 }
 
 // answer returns what an exchange answers to a request, or nil if it does not have the pair.
@@ -128,16 +148,25 @@ func (r *Replay) answer(e *Exchange, path string, lie int64) (answer any) {
 				continue
 			}
 			p := r.Price(pair, now).Times(uint64(million+lie), million)
-			answer = merge(answer, decode([]byte(strings.NewReplacer(
-				"{BID}", p.String(), "{ASK}", p.String(), "{INVERSE}", p.Inverse(price.Decimals).String(),
-				"{TIME}", strconv.FormatInt(now.UnixMilli(), 10),
-			).Replace(e.fill(strings.ReplaceAll(c.Answer, "*", "{BASE}{QUOTE}"), pair)))))
+			pattern := e.fill(strings.ReplaceAll(c.Answer, "*", "{BASE}{QUOTE}"), pair)
+			answer = merge(answer, fillPrice(pattern, p, now))
 		}
 	}
 	return answer
 }
 
-// merge returns a JSON value with the members and elements of both, which are alike.
+// fillPrice returns the JSON value that has a price and a time for the placeholders of a pattern.
+func fillPrice(pattern string, p price.Price, now time.Time) any {
+	text := strings.NewReplacer(
+		"{BID}", p.String(),
+		"{ASK}", p.String(),
+		"{INVERSE}", p.Inverse(price.Decimals).String(),
+		"{TIME}", strconv.FormatInt(now.UnixMilli(), 10),
+	).Replace(pattern)
+	return decodeJSON([]byte(text))
+}
+
+// merge returns a JSON value with the members and elements of two values of the same form. It changes a.
 func merge(a, b any) any {
 	switch a := a.(type) {
 	case map[string]any:

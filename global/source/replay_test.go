@@ -46,7 +46,8 @@ func TestReplay(t *testing.T) {
 		}
 	}
 	w := httptest.NewRecorder()
-	if replay.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/kraken/0/public/Time", nil)); w.Code != http.StatusNotFound {
+	replay.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/kraken/0/public/Time", nil))
+	if w.Code != http.StatusNotFound {
 		t.Errorf("another request has status %d", w.Code)
 	}
 }

@@ -123,7 +123,8 @@ func TestLostRequest(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, n := newSources(t, "ETH-USD"), 0
 				w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
-					if n++; n == 1 {
+					n++
+					if n == 1 {
 						hang(w, r)
 						return
 					}
@@ -169,7 +170,8 @@ func TestShortAttempt(t *testing.T) {
 		s, asked := newSources(t, "ETH-USD"), 0
 		w := newWorld(t, source.Config{Sources: defaults[:2], Minimum: 2}, func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasPrefix(r.URL.Path, "/kraken/") {
-				if asked++; asked != 2 {
+				asked++
+				if asked != 2 {
 					w.Header().Set("Retry-After", "7")
 					w.WriteHeader(http.StatusServiceUnavailable)
 					return
@@ -207,7 +209,8 @@ func TestManyPairsWithLiars(t *testing.T) {
 				if q.Price.IsZero() {
 					continue
 				}
-				if got++; !q.Price.Within(s.Price(pair, time.Now()), 10_000) {
+				got++
+				if !q.Price.Within(s.Price(pair, time.Now()), 10_000) {
 					t.Errorf("%s lie: %s of %s", liars, q.Price, pair)
 				}
 			}
