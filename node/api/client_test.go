@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net"
 	"net/http"
@@ -57,10 +58,25 @@ func TestClientList(t *testing.T) {
 		} else if !wrong && (page.Next != "next" || page.Junk != 1 || page.Rows[0].ID != node.rows[2].ID) {
 			t.Errorf("%+v: %+v", q, page)
 		}
-		if q.Limit = min(cmp.Or(q.Limit, 500), 500); node.asked.prices != q {
+		q.Limit = min(cmp.Or(q.Limit, 500), 500)
+		if node.asked.prices != q {
 			t.Errorf("%+v was asked for as %+v", q, node.asked.prices)
 		}
 	}
+}
+
+// closedAddress returns an address that refuses connections. It is the client's end of a connection, so no
+// other program gets the port while the test runs.
+func closedAddress(t *testing.T) string {
+	t.Helper()
+	server := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", server.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn.LocalAddr().String()
 }
 
 // Errors say in plain words what to do.
@@ -68,12 +84,7 @@ func TestClientErrors(t *testing.T) {
 	t.Parallel()
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	free := "http://" + listener.Addr().String()
-	_ = listener.Close()
+	free := "http://" + closedAddress(t)
 	for base, want := range map[string]string{
 		free:                     "no node answers at " + free + ": start one, or set --url",
 		other.URL:                "what answers at " + other.URL + " is no gossip-price node (404 Not Found): set --url",
@@ -104,7 +115,13 @@ func TestClientAddress(t *testing.T) {
 	}))
 	defer proxy.Close()
 	t.Setenv("HTTP_PROXY", proxy.URL)
-	if err := api.NewClient("http://node.invalid").Get(t.Context(), "/", nil, nil); err == nil {
-		t.Error("an answer of nobody")
+	client := api.NewClient("http://node.invalid")
+	var dialed string
+	client.SetDial(func(_ context.Context, _, addr string) (net.Conn, error) {
+		dialed = addr
+		return nil, net.ErrClosed
+	})
+	if err := client.Get(t.Context(), "/", nil, nil); err == nil || dialed != "node.invalid:80" {
+		t.Errorf("dialed %q: %v", dialed, err)
 	}
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"net"
 	"net/http"
 )
@@ -38,6 +39,12 @@ const (
 type transport func(*http.Request) (*http.Response, error)
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) { return t(r) }
+
+// SetDial keeps the client's transport, and replaces only how it connects.
+func (c *Client) SetDial(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
+	own, _ := c.http.Transport.(*http.Transport)
+	own.DialContext = dial
+}
 
 // SetTransport puts the client over something else than a network.
 func (c *Client) SetTransport(t func(*http.Request) (*http.Response, error)) {

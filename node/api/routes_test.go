@@ -130,7 +130,8 @@ func TestParameters(t *testing.T) {
 			t.Errorf("at %s: %d, %s was asked for", at, got.Code, node.asked.at)
 		}
 	}
-	if get("/v1/rounds?id=0x12aB&pair=ETH-USD&limit=500"); string(node.asked.rounds.ID) != "\x12\xab" ||
+	get("/v1/rounds?id=0x12aB&pair=ETH-USD&limit=500")
+	if string(node.asked.rounds.ID) != "\x12\xab" ||
 		node.asked.rounds.Limit != 500 || node.asked.rounds.Pair != "ETH-USD" {
 		t.Errorf("rounds asked for: %+v", node.asked.rounds)
 	}

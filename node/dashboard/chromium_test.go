@@ -181,7 +181,8 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	if wide := evaluate[int64](t, b, `document.documentElement.scrollWidth`); wide > width {
 		t.Errorf("%s: the page is %d wide", name, wide)
 	}
-	if b.run(t, chromedp.Evaluate(`scrollTo(0, 1e6)`, nil)); strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, barred) {
+	b.run(t, chromedp.Evaluate(`scrollTo(0, 1e6)`, nil))
+	if strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, barred) {
 		t.Errorf("%s: at the end of the page no bar says that the prices are recorded", name)
 	}
 	if found := evaluate[[]string](t, b, unreadable); len(found) > 0 {

@@ -192,7 +192,8 @@ func quiet(tb testing.TB) *fake {
 	f := healthy(tb, 4, 1)
 	f.policy.DeviationThreshold, f.policy.Heartbeat = 5000, time.Hour
 	for k := range f.rounds {
-		if p := &f.rounds[k].Prices[0]; k%7 != 3 {
+		p := &f.rounds[k].Prices[0]
+		if k%7 != 3 {
 			*p = history.Price{Pair: p.Pair, State: history.Quiet, Reason: "within 0.5 % of 93508.19, signed at 11:30:00"}
 			f.rounds[k].Attempts[0].Proposals = nil
 		}

@@ -202,7 +202,8 @@ func TestStoredChart(t *testing.T) {
 			t.Errorf("the price store was asked %d times", f.listed)
 		}
 		f.network.Time.Time = f.network.Time.Add(2 * time.Minute)
-		if get(t, h, "/?chart=day"); f.listed != 7 {
+		get(t, h, "/?chart=day")
+		if f.listed != 7 {
 			t.Errorf("after a while: asked %d times", f.listed)
 		}
 	})

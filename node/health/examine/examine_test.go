@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -45,8 +46,19 @@ func newKey(t *testing.T) signing.Key {
 	return key
 }
 
-// closed is an address at which nobody listens: port 1 is reserved.
-const closed = "127.0.0.1:1"
+// closedAddress returns an address that refuses connections. It is the client's end of a connection, so no
+// other program gets the port while the test runs.
+func closedAddress(t *testing.T) string {
+	t.Helper()
+	server := httptest.NewServer(http.NotFoundHandler())
+	t.Cleanup(server.Close)
+	conn, err := new(net.Dialer).DialContext(t.Context(), "tcp", server.Listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn.LocalAddr().String()
+}
 
 func tcp(addr string) multiaddr.Multiaddr {
 	host, port, _ := strings.Cut(addr, ":")
@@ -252,7 +264,7 @@ func ills() map[string]ill {
 		}},
 		"no source": {"price", failing, "connection refused", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
-			cfg.PriceURL = "http://" + closed
+			cfg.PriceURL = "http://" + closedAddress(t)
 		}},
 		"unknown pair": {"price", warning, "no price of BTC-USD: coinbase: does not have the pair", func(_ *testing.T, cfg *config.Config) {
 			cfg.Pairs = append(cfg.Pairs, "BTC-USD")
@@ -287,7 +299,7 @@ func ills() map[string]ill {
 		}},
 		"nobody there": {"bootstrap", failing, "0 of 1", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
-			cfg.BootstrapAddr[0].Addrs = []multiaddr.Multiaddr{tcp(closed)}
+			cfg.BootstrapAddr[0].Addrs = []multiaddr.Multiaddr{tcp(closedAddress(t))}
 		}},
 		"not let in": {"bootstrap", failing, "may not let this node in", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
@@ -312,7 +324,7 @@ func ills() map[string]ill {
 		}},
 		"no database": {"store", failing, "refused", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
-			cfg.DatabaseURL = "postgres://me:hunter2@" + closed + "/none"
+			cfg.DatabaseURL = "postgres://me:hunter2@" + closedAddress(t) + "/none"
 		}},
 		"another roster": {"membership", warning, "GP_SIGNERS", func(_ *testing.T, cfg *config.Config) {
 			cfg.Signers = cfg.Signers[1:]
