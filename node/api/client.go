@@ -33,15 +33,11 @@ type Client struct {
 	http http.Client
 }
 
-// NewClient returns a client of the node at a URL, such as http://10.0.0.7:9000, or at an address to listen on, such as
-// 0.0.0.0:9000. It uses no proxy: those of the environment are for the world outside.
+// NewClient returns a client of the node at a URL, such as http://10.0.0.7:9000, or at a listen address, such
+// as 0.0.0.0:9000. It ignores the proxies of the environment, which are meant for the internet.
 func NewClient(base string) *Client {
 	if !strings.Contains(base, "://") {
-		host, port, err := net.SplitHostPort(base)
-		if ip := net.ParseIP(host); err == nil && (host == "" || ip != nil && ip.IsUnspecified()) {
-			base = net.JoinHostPort("localhost", port)
-		}
-		base = "http://" + base
+		base = "http://" + dialAddress(base)
 	}
 	return &Client{
 		base: strings.TrimRight(base, "/"),
@@ -49,8 +45,16 @@ func NewClient(base string) *Client {
 	}
 }
 
-// URL returns the URL of the node as it may be shown: without a slash at its end, and without the password that a proxy
-// before the node may want.
+// dialAddress returns where to reach a listen address: all interfaces include localhost.
+func dialAddress(listen string) string {
+	host, port, err := net.SplitHostPort(listen)
+	if err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		return net.JoinHostPort("localhost", port)
+	}
+	return listen
+}
+
+// URL returns the node's URL for display: without a trailing slash, and with any password hidden.
 func (c *Client) URL() string {
 	if u, err := url.Parse(c.base); err == nil {
 		return u.Redacted()
@@ -58,49 +62,19 @@ func (c *Client) URL() string {
 	return c.base
 }
 
-// Get asks for a path such as /v1/checks and reads the JSON of the answer. That of /readyz is read if it is 503, too.
-// Errors are sentences that say what to do. They wrap ErrNotFound if the node does not have what was asked for, and are
-// those of ctx if it ends.
-func (c *Client) Get(ctx context.Context, path string, query url.Values, answer any) error {
-	target := c.base + path
-	if len(query) > 0 {
-		target += "?" + query.Encode()
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
-	if err != nil {
-		return fmt.Errorf("%q is no URL of a node: want one such as http://127.0.0.1:9000", c.base)
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return c.unanswered(ctx, err)
-	}
-	defer func() { _ = resp.Body.Close() }()
-	body := io.LimitReader(resp.Body, maxAnswer)
-	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
-	var problem fault
-	switch {
-	case kind == mediaJSON:
-		err = json.NewDecoder(body).Decode(answer)
-	case kind == mediaProblem && json.NewDecoder(body).Decode(&problem) == nil:
-		return problem
-	default:
-		return fmt.Errorf("what answers at %s is no gossip-price node (%s): set --url", c.URL(), resp.Status)
-	}
-	if err != nil {
-		return fmt.Errorf("read the answer of %s: %w", c.URL()+path, err)
-	}
-	return nil
-}
-
-// List implements store.Lister: the network is the node's, and Step and Created are not looked at.
+// List implements store.Lister. It lists the node's own network, and ignores the query's Step and Created.
 func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
+	limit := min(cmp.Or(q.Limit, maxLimit), maxLimit)
 	query := url.Values{
-		"pair": {string(q.Pair)}, "cursor": {string(q.Below)}, "limit": {strconv.Itoa(min(cmp.Or(q.Limit, maxLimit), maxLimit))},
+		"pair":   {string(q.Pair)},
+		"cursor": {string(q.Below)},
+		"limit":  {strconv.Itoa(limit)},
 	}
-	for name, at := range map[string]time.Time{"since": q.Since, "until": q.Until} {
-		if !at.IsZero() {
-			query.Set(name, at.Format(time.RFC3339Nano))
-		}
+	if !q.Since.IsZero() {
+		query.Set("since", q.Since.Format(time.RFC3339Nano))
+	}
+	if !q.Until.IsZero() {
+		query.Set("until", q.Until.Format(time.RFC3339Nano))
 	}
 	var answer struct {
 		Prices []consensus.Row
@@ -111,8 +85,51 @@ func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
 	return store.Page{Rows: answer.Prices, Junk: answer.Junk, Next: answer.Next}, err
 }
 
-// unanswered says in plain words why there is no answer.
-func (c *Client) unanswered(ctx context.Context, err error) error {
+// Get requests a path such as /v1/checks and decodes the JSON into answer, also for a 503 of /readyz.
+// Errors are sentences that say what to do. They wrap ErrNotFound if the node does not have what was asked
+// for. If ctx ends, its error is returned.
+func (c *Client) Get(ctx context.Context, path string, query url.Values, answer any) error {
+	target := path
+	if len(query) > 0 {
+		target += "?" + query.Encode()
+	}
+	resp, err := c.sendRequest(ctx, &c.http, target)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	decoder := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer))
+	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
+	switch media {
+	case mediaJSON:
+		if err := decoder.Decode(answer); err != nil {
+			return fmt.Errorf("read the answer of %s: %w", c.URL()+path, err)
+		}
+		return nil
+	case mediaProblem:
+		var problem problemError
+		if err := decoder.Decode(&problem); err == nil {
+			return problem
+		}
+	}
+	return fmt.Errorf("what answers at %s is no gossip-price node (%s): set --url", c.URL(), resp.Status)
+}
+
+// sendRequest sends a GET for a path with its query. The caller closes the body.
+func (c *Client) sendRequest(ctx context.Context, via *http.Client, target string) (*http.Response, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+target, http.NoBody)
+	if err != nil {
+		return nil, fmt.Errorf("%q is no URL of a node: want one such as http://127.0.0.1:9000", c.base)
+	}
+	resp, err := via.Do(req)
+	if err != nil {
+		return nil, c.explainFailure(ctx, err)
+	}
+	return resp, nil
+}
+
+// explainFailure says in plain words why there is no answer.
+func (c *Client) explainFailure(ctx context.Context, err error) error {
 	var network net.Error
 	switch {
 	case ctx.Err() != nil:

@@ -13,7 +13,7 @@ func (s *Server) Over(l net.Listener) {
 }
 
 // Handler returns what answers the requests.
-func (s *Server) Handler() http.Handler { return s.handler }
+func (s *Server) Handler() http.Handler { return s.newHandler() }
 
 // Paths returns the paths of all routes.
 func (s *Server) Paths() (paths []string) {
@@ -32,7 +32,7 @@ const (
 	MaxQuery     = maxQuery
 	MaxStreams   = maxStreams
 	MaxEvents    = maxEvents
-	Idle         = idle
+	Idle         = keepAlive
 	MaxPending   = maxPending
 )
 

@@ -18,33 +18,36 @@ const (
 	// maxMessage bounds a line of a stream, in bytes: a price with its proof has less than 8 KiB.
 	maxMessage = 1 << 20
 	// maxSilence bounds the time without a line: a node sends one each 15 s.
-	maxSilence = 3 * idle
+	maxSilence = 3 * keepAlive
 )
 
-// Follow reads /v1/stream until ctx or the stream ends, or take returns an error, and returns why it ended. opened is
-// called when the node has begun to send, and take for each price that a quorum has signed or that was stored, one call
-// at a time.
-func (c *Client) Follow(ctx context.Context, opened func() error, take func(consensus.Row) error) (err error) {
+// Follow reads /v1/stream until ctx ends, the stream ends or a callback fails, and returns the reason. It
+// calls opened when the stream has begun, and then onPrice for each price that was signed by a quorum or
+// stored. Both run on the caller's goroutine.
+func (c *Client) Follow(ctx context.Context, opened func() error, onPrice func(consensus.Row) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	silence := time.AfterFunc(maxSilence, func() {
 		cancel(fmt.Errorf("the node at %s has sent nothing for %s", c.URL(), maxSilence))
 	})
-	defer func() {
-		silence.Stop()
-		err = cmp.Or(context.Cause(ctx), err)
-		cancel(nil)
-	}()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+"/v1/stream", http.NoBody)
+	defer silence.Stop()
+	err := c.readStream(ctx, silence, opened, onPrice)
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// readStream opens the stream and passes its prices on. Each line restarts the silence timer.
+func (c *Client) readStream(
+	ctx context.Context, silence *time.Timer, opened func() error, onPrice func(consensus.Row) error,
+) error {
+	withoutTimeout := &http.Client{Transport: c.http.Transport}
+	resp, err := c.sendRequest(ctx, withoutTimeout, "/v1/stream")
 	if err != nil {
-		return fmt.Errorf("%q is no URL of a node: want one such as http://127.0.0.1:9000", c.base)
-	}
-	resp, err := (&http.Client{Transport: c.http.Transport}).Do(req) // without a timeout
-	if err != nil {
-		return c.unanswered(ctx, err)
+		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.Header.Get("Content-Type") != mediaStream {
-		return fmt.Errorf("what answers at %s has no prices (%s): it is starting, or no gossip node", c.URL(), resp.Status)
+		return fmt.Errorf("what answers at %s has no prices (%s): it is starting, or no gossip node",
+			c.URL(), resp.Status)
 	}
 	if err := opened(); err != nil {
 		return err
@@ -58,10 +61,10 @@ func (c *Client) Follow(ctx context.Context, opened func() error, take func(cons
 			continue
 		}
 		var row consensus.Row
-		if err := json.Unmarshal([]byte(data), &row); err != nil { // "missed" among them
+		if err := json.Unmarshal([]byte(data), &row); err != nil { // such as the event "missed"
 			return fmt.Errorf("the node at %s sent something else than a price: %.80s", c.URL(), data)
 		}
-		if err := take(row); err != nil {
+		if err := onPrice(row); err != nil {
 			return fmt.Errorf("the node at %s: %w", c.URL(), err)
 		}
 	}

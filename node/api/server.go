@@ -1,0 +1,147 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"golang.org/x/net/netutil"
+	"golang.org/x/sync/semaphore"
+)
+
+// Bounds of connections. No route takes a body.
+const (
+	readTimeout     = 5 * time.Second  // for sending a request
+	writeTimeout    = 10 * time.Second // for reading an answer
+	idleTimeout     = time.Minute      // between two requests
+	shutdownTimeout = time.Second      // for the answers that are under way when the server stops
+	maxHeader       = 16 << 10         // bytes
+	maxConnections  = 2 * maxStreams   // each needs a file descriptor; further ones wait
+)
+
+// Options are the settings of a Server. Addr and Log are needed.
+type Options struct {
+	Addr    string // HOST:PORT
+	Version string // of the program
+	Log     *slog.Logger
+	Origins []string // web pages whose scripts may read the answers, GP_APIORIGINS; "*": all
+}
+
+// Server answers HTTP requests for the whole life of the process, even before there is a node. It is safe for
+// concurrent use: only the attached node is ever replaced.
+type Server struct {
+	options  Options
+	listener net.Listener
+	registry *prometheus.Registry
+	queues   *queues
+	streams  *streams
+	pending  *semaphore.Weighted     // bytes of large answers that are being sent, up to maxPending
+	attached atomic.Pointer[Checker] // nil until Attach
+}
+
+// Listen opens the address. Until Attach the server says that the node is starting.
+func Listen(ctx context.Context, o Options) (*Server, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Addr)
+	if err != nil {
+		return nil, fmt.Errorf("listen for HTTP: %w", err)
+	}
+	registry := newRegistry(o.Version)
+	return &Server{
+		options:  o,
+		listener: listener,
+		registry: registry,
+		queues:   newQueues(),
+		streams:  newStreams(registry),
+		pending:  semaphore.NewWeighted(maxPending),
+	}, nil
+}
+
+// newRegistry returns a registry with the metrics of the process.
+func newRegistry(version string) *prometheus.Registry {
+	buildInfo := prometheus.NewGauge(prometheus.GaugeOpts{
+		Name:        "gossip_price_build_info",
+		Help:        "Always 1; the version is its label.",
+		ConstLabels: prometheus.Labels{"version": version},
+	})
+	buildInfo.Set(1)
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(
+		buildInfo,
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
+	return registry
+}
+
+// Attach sets the node that answers all further requests: a Node, or the Checker of a bootstrap node.
+func (s *Server) Attach(n Checker) { s.attached.Store(&n) }
+
+func (s *Server) node() Checker {
+	if n := s.attached.Load(); n != nil {
+		return *n
+	}
+	return starting{}
+}
+
+// Metrics returns the registry that /metrics shows.
+func (s *Server) Metrics() prometheus.Registerer { return s.registry }
+
+// Addr returns the address that the server listens on, HOST:PORT.
+func (s *Server) Addr() string { return s.listener.Addr().String() }
+
+// Run serves until ctx ends. It returns nil then. Call it once.
+func (s *Server) Run(ctx context.Context) error {
+	unregister := context.AfterFunc(ctx, s.streams.endAll)
+	defer unregister()
+	server := newHTTPServer(s.newHandler(), s.options.Log)
+	return serve(ctx, netutil.LimitListener(s.listener, maxConnections), server)
+}
+
+// Serve runs a handler on a listener, with the timeouts of this package, until ctx ends. It returns nil then.
+// It always closes the listener and all connections before it returns.
+func Serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
+	return serve(ctx, listener, newHTTPServer(handler, nil))
+}
+
+// newHTTPServer returns a server that logs its errors, such as the panic of a handler. If log is nil, they go
+// to the standard logger.
+func newHTTPServer(handler http.Handler, log *slog.Logger) *http.Server {
+	server := &http.Server{
+		Handler:        handler,
+		ReadTimeout:    readTimeout,
+		WriteTimeout:   writeTimeout,
+		IdleTimeout:    idleTimeout,
+		MaxHeaderBytes: maxHeader,
+	}
+	if log != nil {
+		server.ErrorLog = slog.NewLogLogger(log.Handler(), slog.LevelWarn)
+	}
+	return server
+}
+
+func serve(ctx context.Context, listener net.Listener, server *http.Server) error {
+	served := make(chan error, 1)
+	go func() { served <- server.Serve(listener) }()
+	select {
+	case err := <-served:
+		_ = server.Close() // connections and streams would live on
+		return fmt.Errorf("serve HTTP: %w", err)
+	case <-ctx.Done():
+	}
+	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	defer cancel()
+	if err := server.Shutdown(stopping); err != nil {
+		_ = server.Close() // the answers under way had their time
+	}
+	if err := <-served; !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("serve HTTP: %w", err)
+	}
+	return nil
+}

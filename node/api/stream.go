@@ -1,0 +1,127 @@
+package api
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+const (
+	mediaStream = "text/event-stream"
+	// maxStreams bounds the streams that are open at once.
+	maxStreams = 1024
+	// keepAlive is how often a stream without events gets an id, so that proxies keep it open.
+	keepAlive = 15 * time.Second
+	// batchTimeout bounds the time that a reader may take for one batch of events.
+	batchTimeout = 10 * time.Second
+	// reconnectAfter is how long a reader is asked to wait when its stream ends.
+	reconnectAfter = 2 * time.Second
+)
+
+// streams is what all readers of /v1/stream share. It is safe for concurrent use.
+type streams struct {
+	places  *semaphore.Weighted // maxStreams
+	ended   chan struct{}       // closed when the server stops
+	open    prometheus.Gauge
+	dropped prometheus.Counter
+}
+
+func newStreams(registry prometheus.Registerer) *streams {
+	return &streams{
+		places: semaphore.NewWeighted(maxStreams),
+		ended:  make(chan struct{}),
+		open: promauto.With(registry).NewGauge(prometheus.GaugeOpts{
+			Name: "gossip_price_api_streams",
+			Help: "Streams of /v1/stream that are open.",
+		}),
+		dropped: promauto.With(registry).NewCounter(prometheus.CounterOpts{
+			Name: "gossip_price_api_streams_dropped_total",
+			Help: "Streams that ended because their readers were too slow.",
+		}),
+	}
+}
+
+// endAll ends the streams, so that the server's shutdown does not wait for them. Call it once.
+func (s *streams) endAll() { close(s.ended) }
+
+// serveStream answers /v1/stream with Server-Sent Events (HTML, section 9.2).
+func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) error {
+	node, ok := s.node().(Node)
+	if !ok {
+		return noPrices()
+	}
+	if !s.streams.places.TryAcquire(1) {
+		return problemf(http.StatusServiceUnavailable, "%d streams are open, and there are no more", maxStreams)
+	}
+	defer s.streams.places.Release(1)
+	w.Header().Set("Content-Type", mediaStream)
+	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
+	if r.Method == http.MethodHead {
+		return nil
+	}
+	s.streams.open.Inc()
+	defer s.streams.open.Dec()
+	err := s.streams.sendEvents(w, r, node.Feed(), q.pair)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		s.streams.dropped.Inc()
+	}
+	return nil // the answer has begun, so no problem can be sent
+}
+
+// sendEvents writes the events of a pair until the reader goes, a write fails, or the server stops. An empty
+// pair stands for all.
+func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed, pair price.Pair) error {
+	control := http.NewResponseController(w)
+	_ = control.SetReadDeadline(time.Time{}) // a stream outlives readTimeout
+	ticker := time.NewTicker(keepAlive)
+	defer ticker.Stop()
+
+	// In this order a reader misses no event that is added once the feed is used.
+	next := feed.numberAfter(r.Header.Get("Last-Event-ID"))
+	feed.markUsed()
+
+	// notice goes out before the next batch. The first one has an id, so that a reader can resume even if the
+	// stream breaks before its first event.
+	previous := max(next, 1) - 1
+	notice := fmt.Sprintf("retry: %d\n%s\n", reconnectAfter.Milliseconds(), feed.idLine(previous))
+	for {
+		events, first, added := feed.read(next)
+		if first > next {
+			missed := newEvent("missed", "", []byte(`{"ask":"/v1/prices"}`))
+			notice += feed.idLine(first-1) + missed.text
+		}
+		_ = control.SetWriteDeadline(time.Now().Add(batchTimeout))
+		_, _ = io.WriteString(w, notice)
+		for i, e := range events {
+			if pair == "" || pair == e.pair {
+				_, _ = io.WriteString(w, feed.idLine(first+uint64(i))+e.text)
+			}
+		}
+		if err := control.Flush(); err != nil { // also reports errors of the writes above
+			return err
+		}
+		notice = ""
+		next = first + uint64(len(events))
+		if len(events) > 0 {
+			continue // the feed may have more than one batch
+		}
+		select {
+		case <-r.Context().Done():
+			return nil
+		case <-s.ended:
+			return nil
+		case <-ticker.C:
+			notice = feed.idLine(next-1) + "\n"
+		case <-added:
+		}
+	}
+}
