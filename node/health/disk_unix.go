@@ -18,7 +18,11 @@ func FreeSpace(folder string) (uint64, error) {
 
 // CheckWritable returns an error if this process can't make files in a folder. It makes none.
 func CheckWritable(folder string) error {
-	const enter, write = 1, 2 // bits of access(2)
+	// Bits of access(2).
+	const (
+		enter = 1
+		write = 2
+	)
 	if err := syscall.Access(folder, write|enter); err != nil {
 		return fmt.Errorf("write to folder %s: %w", folder, err)
 	}
