@@ -1,0 +1,111 @@
+package dashboard
+
+import (
+	"fmt"
+	"html/template"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// templateFuncs returns the functions that the templates call.
+func templateFuncs() template.FuncMap {
+	return template.FuncMap{
+		"span":        span,
+		"millis":      func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
+		"clock":       func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
+		"stamp":       func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
+		"offset":      offset,
+		"formatPrice": formatPrice,
+		"count":       count,
+		"clip":        clip,
+		"parts":       func(text string) []string { return strings.SplitN(text, ": ", 2) },
+		"join":        func(texts []string) string { return strings.Join(texts, "; ") },
+	}
+}
+
+// span says how long something is.
+func span(d time.Duration) string {
+	d = d.Abs()
+	switch {
+	case d < time.Second:
+		return fmt.Sprintf("%d ms", d.Milliseconds())
+	case d < 2*time.Minute:
+		return fmt.Sprintf("%d s", int(d.Seconds()))
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%d min", int(d.Minutes()))
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%d h", int(d.Hours()))
+	}
+	return fmt.Sprintf("%d days", int(d.Hours()/24))
+}
+
+// every says how often something comes.
+func every(d time.Duration) string {
+	switch d {
+	case time.Minute:
+		return "every minute"
+	case time.Hour:
+		return "every hour"
+	}
+	return "every " + span(d)
+}
+
+// offset says how far a clock is ahead.
+func offset(ms int64) string {
+	if -1000 < ms && ms < 1000 {
+		return minus(fmt.Sprintf("%+d ms", ms))
+	}
+	return minus(fmt.Sprintf("%+.1f s", float64(ms)/1000))
+}
+
+// minus replaces a hyphen with the minus sign, which is as wide as a plus.
+func minus(text string) string { return strings.Replace(text, "-", "−", 1) }
+
+// formatPrice sets commas between the thousands of a price, and gives it two decimals at least.
+func formatPrice(p price.Price) string {
+	if p.IsZero() {
+		return "no price yet"
+	}
+	whole, fraction, _ := strings.Cut(p.String(), ".")
+	fraction += strings.Repeat("0", max(0, 2-len(fraction)))
+	return thousands(whole) + "." + fraction
+}
+
+func thousands(whole string) string {
+	for i := len(whole) - 3; i > 0; i -= 3 {
+		whole = whole[:i] + "," + whole[i:]
+	}
+	return whole
+}
+
+// percent writes millionths as percent.
+func percent(millionths int64) string {
+	return fmt.Sprintf("%d.%04d %%", millionths/10_000, millionths%10_000)
+}
+
+// count says how many of something there are: "1 node", "3 nodes".
+func count(n int, one string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %ss", n, one)
+}
+
+// maxText bounds texts that others wrote, in bytes.
+const maxText = 400
+
+// clip makes valid UTF-8 of a text and cuts it at maxText.
+func clip(text string) string {
+	text = strings.ToValidUTF8(text, "?")
+	if len(text) <= maxText {
+		return text
+	}
+	cut := maxText
+	for !utf8.RuneStart(text[cut]) {
+		cut--
+	}
+	return text[:cut] + " .."
+}

@@ -1,0 +1,76 @@
+package dashboard
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/history"
+)
+
+// priceView is the price of a pair at present.
+type priceView struct {
+	history.Latest        // without a price if there is none yet
+	Place          int    // of the price between lowest and highest, 0 to 1000
+	Next           string // when the next price comes: "in 6 min"
+	Rule           string // "every 10 min, 3 of 4 must sign"
+}
+
+func newPriceView(latest history.Latest, policy *consensus.Policy, now time.Time) priceView {
+	return priceView{
+		Latest: latest,
+		Place:  placeInBand(&latest),
+		Next:   describeNext(policy, now),
+		Rule:   describeRule(policy),
+	}
+}
+
+func placeInBand(latest *history.Latest) int {
+	lowest := toFloat(latest.Lowest)
+	width := toFloat(latest.Highest) - lowest
+	if width <= 0 {
+		return 500
+	}
+	return int(math.Round(1000 * (toFloat(latest.Price) - lowest) / width))
+}
+
+func describeNext(policy *consensus.Policy, now time.Time) string {
+	if policy.DeviationThreshold > 0 {
+		return fmt.Sprintf("when it moves by %g %%", float64(policy.DeviationThreshold)/1e4)
+	}
+	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
+	return "in " + span(nextRound.Sub(now.Truncate(time.Second)))
+}
+
+func describeRule(policy *consensus.Policy) string {
+	when := every(policy.Interval)
+	if policy.DeviationThreshold > 0 {
+		when = "at least " + every(policy.Heartbeat)
+	}
+	if policy.Open() {
+		return fmt.Sprintf("%s, %d nodes must sign", when, policy.Quorum)
+	}
+	return fmt.Sprintf("%s, %d of %d must sign", when, policy.Quorum, len(policy.Roster))
+}
+
+// pairMenu returns the prices of the pairs that a reader can choose from. A single pair needs no menu.
+func pairMenu(n api.Node, pairs []price.Pair) []history.Latest {
+	if len(pairs) < 2 {
+		return nil
+	}
+	menu := make([]history.Latest, len(pairs))
+	for i, pair := range pairs {
+		menu[i] = latestOf(n, pair)
+	}
+	return menu
+}
+
+// latestOf returns the latest price of a pair. If there is none yet, only Pair is set.
+func latestOf(n api.Node, pair price.Pair) history.Latest {
+	latest, _ := n.Latest(pair)
+	latest.Pair = pair
+	return latest
+}

@@ -1,0 +1,150 @@
+package dashboard
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+const (
+	ringSize   = 400 // the side of the drawing
+	ringRadius = 118 // of the circle of the nodes
+	nameRadius = 130 // of the circle of their names
+	// Up to fewNodes have their names above or below them. With more nodes the names are turned to make room.
+	fewNodes = 8
+)
+
+// ring is who is connected to whom, with the nodes on a circle.
+type ring struct {
+	Box     string     // of SVG
+	Nodes   []ringNode // none in a network that is too large to be drawn
+	Lines   string     // SVG path data: the connections
+	Missing string     // the same for nodes that should be connected, and are not
+	Words   string
+}
+
+type ringNode struct {
+	Node         node
+	Alive        bool
+	X, Y         int
+	NameX, NameY int
+	Turn         int    // degrees by which the name is turned around its place
+	Anchor       string // text-anchor
+}
+
+func newRing(n *members.Network) ring {
+	if len(n.Members) > maxMatrix {
+		return ring{Words: describeConnections(n)}
+	}
+	nodes := make([]ringNode, len(n.Members))
+	var lines, missing strings.Builder
+	for i := range nodes {
+		nodes[i] = newRingNode(n, i)
+		for j := range i {
+			line := fmt.Sprintf("M%d %dL%d %d", nodes[i].X, nodes[i].Y, nodes[j].X, nodes[j].Y)
+			switch {
+			case connected(n, i, j):
+				lines.WriteString(line)
+			case reportedDisconnected(n, j, i):
+				missing.WriteString(line)
+			}
+		}
+	}
+	box := fmt.Sprintf("0 0 %d %d", ringSize, ringSize)
+	if len(nodes) <= fewNodes {
+		box = "20 50 360 300" // without the room for names all around
+	}
+	return ring{
+		Box:     box,
+		Nodes:   nodes,
+		Lines:   lines.String(),
+		Missing: missing.String(),
+		Words:   describeConnections(n),
+	}
+}
+
+// newRingNode places the member with an index on the circle, clockwise from the top.
+func newRingNode(n *members.Network, i int) ringNode {
+	angle := 2 * math.Pi * float64(i) / float64(len(n.Members))
+	sin, cos := math.Sincos(angle)
+	place := func(radius float64) (x, y int) {
+		return ringSize/2 + int(math.Round(radius*sin)), ringSize/2 - int(math.Round(radius*cos))
+	}
+	x, y := place(ringRadius)
+	nameX, nameY := place(nameRadius)
+	degrees := int(math.Round(angle * 180 / math.Pi))
+	anchor := "middle"
+	turn := 0
+	few := len(n.Members) <= fewNodes
+	switch {
+	case few && cos > 0.01: // upper half
+		nameX = x
+		nameY = y - 20
+	case few:
+		nameX = x
+		nameY = y + 20
+	case sin >= 0: // right half
+		anchor = "start"
+		turn = degrees - 90
+	default:
+		anchor = "end"
+		turn = degrees - 270
+	}
+	m := &n.Members[i]
+	return ringNode{
+		Node:   node{m.Address, m.Address == n.Self},
+		Alive:  m.Alive,
+		X:      x,
+		Y:      y,
+		NameX:  nameX,
+		NameY:  nameY,
+		Turn:   turn,
+		Anchor: anchor,
+	}
+}
+
+func describeConnections(n *members.Network) string {
+	connections := 0
+	for i := range n.Members {
+		for j := range i {
+			if connected(n, i, j) {
+				connections++
+			}
+		}
+	}
+	online := countOnline(n)
+	possible := online * (online - 1) / 2
+	switch {
+	case possible == 0:
+		return "No other node is online."
+	case connections == possible:
+		return fmt.Sprintf("All %d online nodes are connected to each other.", online)
+	}
+	return fmt.Sprintf("The online nodes have %d of %d possible connections.", connections, possible)
+}
+
+// connected reports whether two members are online, and at least one of them knows of their connection.
+func connected(n *members.Network, i, j int) bool {
+	bothOnline := n.Members[i].Alive && n.Members[j].Alive
+	return bothOnline && (knowsConnection(n, i, j) || knowsConnection(n, j, i))
+}
+
+func knowsConnection(n *members.Network, from, to int) bool {
+	if n.Members[from].Address == n.Self && n.Members[to].Connected {
+		return true
+	}
+	return slices.Contains(n.Members[from].ConnectedTo, to)
+}
+
+// reportedDisconnected reports whether a missing connection between two members is one of the network's
+// problems. The lower index comes first.
+func reportedDisconnected(n *members.Network, first, second int) bool {
+	both := []signing.Address{n.Members[first].Address, n.Members[second].Address}
+	return slices.ContainsFunc(n.Problems, func(p members.Problem) bool {
+		return p.Kind == members.Disconnected && slices.Equal(p.Members, both)
+	})
+}
