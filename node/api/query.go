@@ -3,8 +3,10 @@ package api
 import (
 	"encoding/hex"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -59,7 +61,8 @@ func parseQuery(r *http.Request, names []string, table map[string]parameter) (qu
 			return q, problemf(http.StatusBadRequest, "%s is %.80q, want %s", name, value, table[name].want)
 		}
 	}
-	for unknown := range values { // the known ones were deleted above
+	if len(values) > 0 { // the known ones were deleted above
+		unknown := slices.Sorted(maps.Keys(values))[0]
 		return q, problemf(http.StatusBadRequest, "there is no parameter %.40q here; known: %q", unknown, names)
 	}
 	return q, nil

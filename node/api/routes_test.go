@@ -151,6 +151,18 @@ func TestParameters(t *testing.T) {
 	}
 }
 
+// Of several unknown parameters the error always names the same one.
+func TestUnknownParameters(t *testing.T) {
+	t.Parallel()
+	_, get := serve(t, nil)
+	for range 20 {
+		got := get("/healthz?d=1&c=1&a=1&b=1").Body.String()
+		if !strings.Contains(got, `no parameter \"a\"`) {
+			t.Fatal(got)
+		}
+	}
+}
+
 func TestOrigins(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
