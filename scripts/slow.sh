@@ -20,6 +20,7 @@ main() {
   need ip iproute2
   need openssl openssl
   need pkill procps
+  [ "$(uname)" != Linux ] || need strace strace
   need_postgres
   if [ $# = 0 ]; then
     mapfile -t packages < <(go list ./... | grep -vE '/test/(faults|chaos|load|idle)$')

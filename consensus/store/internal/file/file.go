@@ -31,11 +31,7 @@ func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.
 	if err := kind.Check(ctx, path); err != nil {
 		return nil, err
 	}
-	// Only its owner reads it; SQLite gives the same mode to the files beside it. A file that is there must not
-	// be opened here: to close it would give back the locks that this process has on it.
-	if file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600); err == nil {
-		_ = file.Close()
-	}
+	createIfMissing(path)
 	pragmas = append(pragmas, "temp_store(MEMORY)") // containers may have no folder for temporary files
 	// The pragmas come before the modes.
 	db, err := sql.Open("sqlite", address(path, url.Values{
@@ -48,6 +44,31 @@ func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
+}
+
+// createIfMissing makes an empty file that only its owner can read. SQLite gives the same mode to the files
+// beside it, and reports the error if there is no file afterwards.
+func createIfMissing(path string) {
+	// An existing file must not be opened here: closing it would release this process's locks on it.
+	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return
+	}
+	_ = file.Close()
+	syncParents(filepath.Dir(path))
+}
+
+// syncParents syncs the folders above one. SQLite syncs only the folder of its file. If that folder is new
+// too, a loss of power could remove it with all its content. Errors are ignored, because not every system
+// lets every user sync a folder.
+func syncParents(folder string) {
+	for folder != filepath.Dir(folder) {
+		folder = filepath.Dir(folder)
+		if parent, err := os.Open(folder); err == nil {
+			_ = parent.Sync()
+			_ = parent.Close()
+		}
+	}
 }
 
 // Check returns an error that wraps global.ErrSchema if this program can't use a file. It changes nothing,
