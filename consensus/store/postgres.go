@@ -42,8 +42,8 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 	return &postgres{pool}, err
 }
 
-// readStatement looks up each pair in its own round. LATERAL makes that one probe of an index for each,
-// whatever the planner believes about the table.
+// readStatement looks up each pair in its own round, with one probe of an index for each. OFFSET 0 keeps the
+// planner from making a join of that, which might read the whole table.
 func (p *postgres) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
 	ids := make([]string, len(own))
 	rounds := make([]string, len(own))
@@ -54,20 +54,22 @@ func (p *postgres) readStatement(own []consensus.Row, also []string, selected *c
 		pairs[i] = string(own[i].Pair)
 	}
 	text := fmt.Sprintf(`(SELECT %[1]s
-		FROM unnest($2::text[], $3::timestamptz[], $4::text[]) AS own (own_id, own_round, own_pair),
+		FROM unnest(
+			string_to_array($2, E'\n'), string_to_array($3, E'\n')::timestamptz[], string_to_array($4, E'\n')
+		) WITH ORDINALITY AS own (own_id, own_round, own_pair, own_place),
 		LATERAL (
-			SELECT %[1]s, row_number() OVER (ORDER BY id = own_id DESC, created_time, id) AS rank_in_place
-			FROM prices WHERE network = $1 AND round_time = own_round AND pair = own_pair
+			SELECT %[1]s FROM prices WHERE network = $1 AND round_time = own_round AND pair = own_pair OFFSET 0
 		) AS found
-		ORDER BY rank_in_place LIMIT %[2]d)
+		ORDER BY row_number() OVER (PARTITION BY own_place ORDER BY id = own_id DESC, created_time, id)
+		LIMIT %[2]d)
 		UNION ALL
 		(SELECT %[1]s FROM prices WHERE id = ANY($5::text[]) LIMIT %[3]d)`,
 		selected, 2*len(own), len(also))
-	return statement{text: text, arguments: []any{networkOf(own), ids, rounds, pairs, also}}
+	arguments := []any{networkOf(own), joinLines(ids), joinLines(rounds), joinLines(pairs), also}
+	return statement{text: text, arguments: arguments}
 }
 
-// insertStatement sends each column as one text with a line for each row. An array would have to escape the
-// many quotes in signatures and proofs.
+// insertStatement has one parameter for each column, with a line for each row.
 func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
 	written := columns.Written()
 	encoded := encodeByID(rows, written)
@@ -78,7 +80,7 @@ func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) 
 		for row, values := range encoded {
 			lines[row] = values[i]
 		}
-		arguments = append(arguments, strings.Join(lines, "\n"))
+		arguments = append(arguments, joinLines(lines))
 		arrays = append(arrays, fmt.Sprintf(`string_to_array($%d, E'\n')`, len(arguments)))
 		// A single empty value splits into no lines, for which unnest returns NULL.
 		casts = append(casts, fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type))
@@ -89,6 +91,10 @@ func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) 
 		written, strings.Join(casts, ", "), strings.Join(arrays, ", "), returned)
 	return statement{text: text, arguments: arguments, writes: true}
 }
+
+// joinLines makes one parameter of values that have no line breaks. That is faster than an array, in which
+// the many quotes of signatures and proofs would have to be escaped.
+func joinLines(values []string) string { return strings.Join(values, "\n") }
 
 // query relies on pgx to cancel the statement on the server when ctx ends. Otherwise the locks of an
 // abandoned INSERT would block the next try.

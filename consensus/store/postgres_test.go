@@ -16,6 +16,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/migrations"
+	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -87,7 +88,7 @@ func TestLargeTable(t *testing.T) { //nolint:paralleltest // it measures
 	address := migrated(t, postgrestest.Start(t, "-c", "max_wal_size=4GB"))
 	run(t, address, "ALTER TABLE prices SET UNLOGGED")
 	largeTable(t, "Postgres", address, tableRows(t), func(rounds int) {
-		run(t, address, fmt.Sprintf(`INSERT INTO prices
+		run(t, address, fmt.Sprintf(`INSERT INTO prices (`+grants.Written+`, created_time)
 			SELECT '0x' || lpad(to_hex(n), 10, '0') || substr(id, 13), network, pair, price, first_signer, sign_data, proof, lowest,
 				highest, observers, round_time - n * interval '3 s', observed_time, lastsigned_time, created_time - n * interval '3 s'
 			FROM generate_series(1, %d) AS n, prices WHERE pair < 'COIN0009' OR n > %[1]d - 10`, rounds))
@@ -109,7 +110,7 @@ func TestLargeFile(t *testing.T) { //nolint:paralleltest // it measures
 	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
 	largeTable(t, "SQLite", address, tableRows(t), func(rounds int) {
 		for first := 1; first <= rounds; first += 50_000 { // one transaction would make a log as long as the table
-			onFile(t, address, fmt.Sprintf(`INSERT INTO prices
+			onFile(t, address, fmt.Sprintf(`INSERT INTO prices (`+grants.Written+`, created_time)
 				SELECT '0x' || printf('%%010x', n) || substr(id, 13), network, pair, price, first_signer, sign_data, proof, lowest,
 					highest, observers, strftime('%%Y-%%m-%%dT%%H:%%M:%%fZ', round_time, (-n * 3) || ' seconds'), observed_time,
 					lastsigned_time, strftime('%%Y-%%m-%%dT%%H:%%M:%%fZ', created_time, (-n * 3) || ' seconds')
