@@ -53,7 +53,7 @@ func (o *observer) Run(ctx context.Context) {
 	}
 }
 
-// waitForPeers lets a node begin "as soon as quorum - 1 other members are on the topic, or when the next
+// waitForPeers lets a node begin "as soon as quorum - 1 peers are on the topic, or when the next
 // attempt begins".
 func (o *observer) waitForPeers(ctx context.Context) {
 	first := o.runningAttempt()

@@ -20,10 +20,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 	if m.policy.Open() { // "as does every node of an open network"
 		return true
 	}
-	windowNumber := uint64(now.Unix()) / uint64(window/time.Second)
-	prefix := binary.BigEndian.AppendUint64(nil, windowNumber)
-	rank := func(a signing.Address) []byte { return crypto.Keccak256(prefix, a[:]) }
-	ownRank := rank(m.self)
+	own := writerHash(now, window, m.self)
 	isMember := m.policy.Member(m.self)
 
 	m.mu.Lock()
@@ -33,11 +30,44 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 			continue
 		}
 		// "a node that is no member writes only if no member shares its store"
-		if !isMember || bytes.Compare(rank(a), ownRank) < 0 {
+		if !isMember || bytes.Compare(writerHash(now, window, a), own) < 0 {
 			return false
 		}
 	}
 	return true
+}
+
+// maxWriteGap is the longest time between the starts of two writers. It is ample for a SELECT and an INSERT.
+const maxWriteGap = 2 * time.Second
+
+// WriteDelay returns how long this node waits before it writes in the window of now. That is less than
+// spread.
+//
+// After a cut each part of the network has a writer. The delay depends on no heartbeat, so they start one
+// after the other, and the later ones find the rows of the first.
+func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.Duration {
+	members := time.Duration(len(m.policy.Roster))
+	gap := min(maxWriteGap, spread/(members+1))
+	own := writerHash(now, window, m.self)
+	if !slices.Contains(m.policy.Roster, m.self) {
+		// Such nodes can't be counted, so their hashes scatter them over the gap after the last member.
+		share := time.Duration(binary.BigEndian.Uint16(own))
+		return members*gap + gap*share/(1<<16)
+	}
+	// "one gap for each member of the roster with a lower hash, alive or not"
+	var delay time.Duration
+	for _, member := range m.policy.Roster {
+		if bytes.Compare(writerHash(now, window, member), own) < 0 {
+			delay += gap
+		}
+	}
+	return delay
+}
+
+// writerHash orders the writers in the window of now.
+func writerHash(now time.Time, window time.Duration, writer signing.Address) []byte {
+	number := uint64(now.Unix()) / uint64(window/time.Second)
+	return crypto.Keccak256(binary.BigEndian.AppendUint64(nil, number), writer[:])
 }
 
 // StoredUntil returns the last round up to which at least voices members say that they have seen all rows in
