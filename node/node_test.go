@@ -425,3 +425,20 @@ func TestMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
 		s.Settings.Signers = all // for the simulation's look at the rows
 	})
 }
+
+// A price of the time in which all clocks were ahead does not stay the latest until that time comes.
+func TestLatestAfterClockWasAhead(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, 1, func(t *testing.T, s network) {
+		n := s.Nodes[0]
+		n.Ahead.Store(int64(9 * time.Hour))
+		n.Start()
+		pass(90 * time.Second)
+		n.Ahead.Store(0)
+		pass(5 * time.Minute)
+		latest, err := n.Latest("ETH-USD")
+		check(t, err)
+		if ahead := time.Until(latest.Proof.RoundTime.Time); ahead > 0 {
+			t.Errorf("the latest price is %v ahead", ahead)
+		}
+	})
+}

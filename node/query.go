@@ -102,31 +102,40 @@ func (n *Node) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 	return n.prices.List(ctx, q)
 }
 
-// Price returns one price, from the price store or, if it is not stored yet, from the journal. Errors wrap
-// api.ErrNotFound.
+// storePatience is how long Price waits for the store if the journal can answer instead.
+const storePatience = 2 * time.Second
+
+// Price returns one price from the price store. A recent price comes from the journal if the store lacks it
+// or does not answer. Errors wrap api.ErrNotFound.
 func (n *Node) Price(ctx context.Context, id signing.Digest) (row consensus.Row, stored bool, err error) {
-	inStore, storeErr := n.prices.Price(ctx, id)
-	if storeErr == nil && inStore != nil {
+	recent := n.history.Rounds(nil, history.Query{ID: id[:], Limit: 1}, n.now())
+	storeCtx := ctx
+	if len(recent) > 0 {
+		var cancel context.CancelFunc
+		storeCtx, cancel = context.WithTimeout(ctx, storePatience)
+		defer cancel()
+	}
+	inStore, err := n.prices.Price(storeCtx, id)
+	if err == nil && inStore != nil {
 		return *inStore, true, nil
 	}
-	inJournal, journalErr := n.priceInJournal(ctx, id)
-	if inJournal != nil {
-		return *inJournal, false, nil
+	if len(recent) > 0 {
+		inJournal, journalErr := n.priceInJournal(ctx, recent[0].Round, id)
+		if inJournal != nil {
+			return *inJournal, false, nil
+		}
+		err = errors.Join(err, journalErr)
 	}
-	err = errors.Join(storeErr, journalErr)
 	if err == nil {
 		err = fmt.Errorf("%w: neither the price store nor this node has %s", api.ErrNotFound, id)
 	}
 	return consensus.Row{}, false, err
 }
 
-// priceInJournal returns the row of a recent price, or nil. The history knows its round.
-func (n *Node) priceInJournal(ctx context.Context, id signing.Digest) (*consensus.Row, error) {
-	rounds := n.history.Rounds(nil, history.Query{ID: id[:], Limit: 1}, n.now())
-	if len(rounds) == 0 {
-		return nil, nil
-	}
-	round := rounds[0].Round
+// priceInJournal returns the row of a price, or nil.
+func (n *Node) priceInJournal(
+	ctx context.Context, round consensus.Round, id signing.Digest,
+) (*consensus.Row, error) {
 	certificates, err := n.journal.Certificates(ctx, round, round, maxRivals)
 	if err != nil {
 		return nil, err
@@ -142,7 +151,7 @@ func (n *Node) priceInJournal(ctx context.Context, id signing.Digest) (*consensu
 }
 
 // Rounds returns rounds from memory, the newest first. An older round comes from the journal, if the query
-// names it by its time or by the whole id of a price.
+// names it by its time or by the whole id of a price. Memory answers even if ctx has ended.
 func (n *Node) Rounds(ctx context.Context, q history.Query) ([]history.Round, error) {
 	rounds := n.history.Rounds(n.engine.Attempts(), q, n.now())
 	if len(rounds) > 0 {

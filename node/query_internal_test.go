@@ -1,10 +1,15 @@
 package node
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -34,4 +39,39 @@ func TestPriceByEarlierMembers(t *testing.T) {
 			t.Errorf("price at %d: %+v, %v", at-writeRound, row, err)
 		}
 	}
+}
+
+// hangingStore never answers a question for a price.
+type hangingStore struct{ store.Prices }
+
+func (hangingStore) Price(ctx context.Context, _ signing.Digest) (*consensus.Row, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+// A node gives the round and the proof of a recent price while its database hangs.
+func TestAnswersBesideHangingStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := writeNetwork(t)
+		k := newTestKeeper(t, network)
+		c := network.Certify(t, network.RoundAt(time.Now()), 1)
+		if _, err := k.keepFetched(t.Context(), []*consensus.Certificate{c}); err != nil {
+			t.Fatal(err)
+		}
+		n := &Node{
+			identity: k.announcer.identity,
+			memory:   k.announcer.memory,
+			stores:   stores{journal: k.journal, prices: hangingStore{}},
+		}
+		id := c.Answers[0].ID
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		if row, stored, err := n.Price(ctx, id); err != nil || stored || row.ID != id {
+			t.Errorf("price %s, stored %v, %v", row.ID, stored, err)
+		}
+		cancel() // the API asks this way for what is in memory
+		if rounds, err := n.Rounds(ctx, history.Query{ID: id[:]}); err != nil || len(rounds) != 1 {
+			t.Errorf("%d rounds, %v", len(rounds), err)
+		}
+	})
 }

@@ -74,7 +74,7 @@ func restoreMemory(
 		engine:        consensus.NewEngine(self.policy, self.key),
 		engineChanged: make(chan struct{}, 1),
 		members:       members.New(self.policy, self.Address()),
-		history:       history.New(self.policy, self.Address(), self.runningRound()),
+		history:       history.NewWithClock(self.policy, self.Address(), self.now),
 		lastFetch:     lastFetch,
 		feed:          api.NewFeed(self.now(), lastFetch.isReplay),
 		metrics:       newMetrics(self, registerer),
