@@ -15,8 +15,8 @@ import (
 
 // The column marks of a certificate is a JSON object with a mark for each price that the store has answered.
 // If the store has the rows of another certificate, the marks hold those rows: megabytes with 1,000 pairs.
-// One member that signs two reports can cause that in each round. So only loadMarkedRows decodes rows, and the
-// outbox works on a waitingList.
+// One member that signs two reports can cause that in each round. So only loadMarkedRows decodes rows,
+// and the outbox works on a waitingList.
 
 // mark is an Outcome in the file.
 type mark struct {
