@@ -79,7 +79,7 @@ func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
 func (t *turn) storeDuePrices(ctx context.Context) error {
 	window := t.runningWindow()
 	settled := t.now().Add(-t.cfg.SettlePeriod) // "A price is due GP_SETTLEPERIOD after its last attestation."
-	due, err := t.journal.Due(ctx, settled, 0, writeBatch)
+	due, err := t.journal.DuePrices(ctx, settled, 0, writeBatch)
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 		}
 		extraIDs = nil
 		oldest := due[len(due)-1].Round
-		due, err = t.journal.Due(ctx, settled, oldest, writeBatch)
+		due, err = t.journal.DuePrices(ctx, settled, oldest, writeBatch)
 		if err != nil || len(due) == 0 {
 			return err
 		}

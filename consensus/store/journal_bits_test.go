@@ -134,7 +134,7 @@ func useAsNode(t *testing.T, j *store.Journal, w *storetest.Network, list []*con
 	check(nil, j.Mark(ctx, later.Start(), []store.Outcome{{Round: first, Pair: "C-D"}}))
 	check(nil, j.Prune(ctx, later))
 	check(nil, j.DueAgain(ctx))
-	check(j.Due(ctx, later.Start(), 0, 100))
+	check(j.DuePrices(ctx, later.Start(), 0, 100))
 	check(j.Keep(ctx, w.Term(), list))
 }
 

@@ -120,7 +120,7 @@ func TestOutbox(t *testing.T) {
 	now := (first + 3).Start()
 	due := func(before time.Time, below consensus.Round, limit int) (found string) {
 		t.Helper()
-		list, err := j.Due(t.Context(), before, below, limit)
+		list, err := j.DuePrices(t.Context(), before, below, limit)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -157,6 +157,10 @@ func TestOutbox(t *testing.T) {
 	j = open(t, path)
 	check("marked", due(now.Add(time.Minute), 0, 100), "3:3 2:2 ")
 	check("an hour later", due(now.Add(time.Hour), 0, 100), "3:3 2:3 0:1 ")
+	withRows, err := j.Due(t.Context(), now.Add(time.Hour), first+1, 100)
+	if err != nil || len(withRows) != 1 || withRows[0].Rows[pairs[1]] == nil {
+		t.Errorf("Due lacks the row of the other certificate: %+v, %v", withRows, err)
+	}
 	backlog, err := j.Backlog(t.Context())
 	want := store.Backlog{Waiting: 7, Since: all(t, j)[3].Completed, Refused: 2, Reason: "why"}
 	if err != nil || backlog != want {

@@ -11,7 +11,7 @@ import (
 )
 
 // The outbox is the part of the journal that tracks prices on their way to the price store. The writer gets
-// them from Due, and reports the store's answers to Mark.
+// them from DuePrices, and reports the store's answers to Mark.
 
 // Outcome is how the price store took a price.
 type Outcome struct {
@@ -35,20 +35,33 @@ const (
 	retryPeriod = time.Hour
 	// clockSlack is how far a date may lie in the future without counting as wrong.
 	clockSlack = time.Minute
-	// maxLead is how far a right date can lie after the time that Due is given. That time is the present less
-	// GP_SETTLEPERIOD, which is an hour at most.
+	// maxLead is how far a right date can lie after the time that DuePrices is given. That is the present
+	// less GP_SETTLEPERIOD, which is an hour at most.
 	maxLead = time.Hour + clockSlack
 )
 
-// Due returns the certificates that were completed at or before a time and have prices Waiting, from the
-// rounds below one (0: all rounds). The newest rounds come first, whole, until they have limit such prices.
-// The certificates have no Rows, and may lack their observations.
+// DuePrices returns the certificates that were completed at or before a time and have prices Waiting, from
+// the rounds below one (0: all rounds). The newest rounds come first, whole, until they have limit such
+// prices. The certificates have no Rows, and may lack their observations.
 //
 // The time must be at most an hour before the present. A completion or a refusal that is dated later still
 // comes from a clock that was ahead, and holds no price back.
+func (j *Journal) DuePrices(
+	ctx context.Context, before time.Time, below consensus.Round, limit int,
+) (list []Kept, err error) {
+	return j.selectDue(ctx, before, below, limit, pricesOnly)
+}
+
+// Due is DuePrices with the Rows of each certificate. They can be megabytes, so the writer does not call it.
 func (j *Journal) Due(
 	ctx context.Context, before time.Time, below consensus.Round, limit int,
 ) (list []Kept, err error) {
+	return j.selectDue(ctx, before, below, limit, everything)
+}
+
+func (j *Journal) selectDue(
+	ctx context.Context, before time.Time, below consensus.Round, limit int, want detail,
+) ([]Kept, error) {
 	if below == 0 {
 		below = 1 << 62
 	}
@@ -65,7 +78,7 @@ func (j *Journal) Due(
 		if err != nil {
 			return nil, err
 		}
-		return j.loadCertificates(ctx, tx, firstRounds(records, limit), before, pricesOnly)
+		return j.loadCertificates(ctx, tx, firstRounds(records, limit), before, want)
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 // duePairs returns the pairs that Due finds waiting.
 func duePairs(t testing.TB, j *store.Journal, before time.Time) (pairs []price.Pair) {
 	t.Helper()
-	list, err := j.Due(t.Context(), before, 0, 4000)
+	list, err := j.DuePrices(t.Context(), before, 0, 4000)
 	if err != nil {
 		t.Fatal(err)
 	}
