@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
@@ -22,9 +21,11 @@ type keeper struct {
 	log       *slog.Logger
 	wake      chan struct{} // of capacity 1: Run has work
 
+	batch []*consensus.Certificate // being written; only keepWaiting uses it
+
 	mu      sync.Mutex               // guards what follows; never held while the journal works
-	waiting []*consensus.Certificate // not on disk yet; at most maxUnkept
-	fault   error                    // why the journal did not take them
+	waiting []*consensus.Certificate // for the next batch; at most maxUnkept
+	fault   error                    // why the journal did not take the last batch
 }
 
 const (
@@ -73,22 +74,39 @@ func (k *keeper) Run(ctx context.Context) {
 	}
 }
 
-// keepWaiting writes all waiting certificates in one transaction, even if ctx has ended. Only Run calls it,
-// and the node once more after Run has returned.
+// keepWaiting writes all waiting certificates, even if ctx has ended. Only Run calls it, and the node once
+// more after Run has returned.
 func (k *keeper) keepWaiting(ctx context.Context) {
-	k.mu.Lock()
-	batch := slices.Clone(k.waiting)
-	k.mu.Unlock()
-
-	kept, err := k.journal.Keep(context.WithoutCancel(ctx), k.term, batch)
-	k.recordFault(err)
-	if err != nil {
-		return
+	ctx = context.WithoutCancel(ctx)
+	var err error
+	// A batch that failed is repeated as it is. A slow disk may have committed it late, and then needs no sync.
+	if len(k.batch) > 0 {
+		err = k.keepBatch(ctx)
 	}
+	if err == nil {
+		k.batch = k.dequeueAll()
+		err = k.keepBatch(ctx)
+	}
+	k.recordFault(err)
+}
+
+func (k *keeper) dequeueAll() []*consensus.Certificate {
 	k.mu.Lock()
-	k.waiting = slices.Delete(k.waiting, 0, len(batch))
-	k.mu.Unlock()
-	k.announcer.announceCertificates(kept, batch)
+	defer k.mu.Unlock()
+	all := k.waiting
+	k.waiting = nil
+	return all
+}
+
+// keepBatch writes k.batch in one transaction, and announces it.
+func (k *keeper) keepBatch(ctx context.Context) error {
+	kept, err := k.journal.Keep(ctx, k.term, k.batch)
+	if err != nil {
+		return err
+	}
+	k.announcer.announceCertificates(kept, k.batch)
+	k.batch = nil
+	return nil
 }
 
 // keepFetched writes the syncer's certificates at once, and returns how many of them brought something new.

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"database/sql"
+	"errors"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -84,10 +86,10 @@ func TestKeeperSeesHang(t *testing.T) {
 		network := writeNetwork(t)
 		k := newTestKeeper(t, network)
 		free := hangDisk(k.journal)
-		go k.Run(t.Context())
 		for i := range consensus.Round(maxUnkept + 1) {
 			k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound+i, 1)})
 		}
+		go k.Run(t.Context())
 		<-time.After(5 * time.Second)
 		if k.err() == nil || len(k.announced) > 0 {
 			t.Errorf("after a hang of 5 s: fault %v, %d announced", k.err(), len(k.announced))
@@ -143,5 +145,37 @@ func TestDiskProbeHangs(t *testing.T) {
 		}
 		cancel()
 		running.Wait()
+	})
+}
+
+// Each commit with a new certificate takes longer than the journal waits, and rounds are short. The keeper
+// must announce certificates all the same.
+func TestKeeperOnSlowDisk(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := writeNetwork(t)
+		k := newTestKeeper(t, network)
+		synced := 0
+		replaceCommit(k.journal, func(tx *sql.Tx) error {
+			var count int
+			err := tx.QueryRowContext(t.Context(), "SELECT count(*) FROM certificates").Scan(&count)
+			if count > synced {
+				<-time.After(5 * time.Second)
+			}
+			synced = count
+			return errors.Join(err, tx.Commit())
+		})
+		go k.Run(t.Context())
+		for i := range consensus.Round(30) {
+			k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound+i, 1)})
+			<-time.After(2 * time.Second)
+		}
+		if len(k.announced) < 20 {
+			t.Errorf("%d of 30 certificates announced", len(k.announced))
+		}
+		<-time.After(time.Minute)
+		if len(k.announced) != 30 {
+			t.Errorf("%d of 30 certificates announced a minute later", len(k.announced))
+		}
 	})
 }
