@@ -46,13 +46,13 @@ const maxWriteGap = 2 * time.Second
 // After a cut each part of the network has a writer. The delay depends on no heartbeat, so they start one
 // after the other, and the later ones find the rows of the first.
 func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.Duration {
-	members := time.Duration(len(m.policy.Roster))
-	gap := min(maxWriteGap, spread/(members+1))
+	members := len(m.policy.Roster)
+	gap := min(maxWriteGap, spread/time.Duration(members+1))
 	own := writerHash(now, window, m.self)
 	if !slices.Contains(m.policy.Roster, m.self) {
 		// Such nodes can't be counted, so their hashes scatter them over the gap after the last member.
-		share := time.Duration(binary.BigEndian.Uint16(own))
-		return members*gap + gap*share/(1<<16)
+		share := gap * time.Duration(binary.BigEndian.Uint16(own)) / (1 << 16)
+		return time.Duration(members)*gap + share
 	}
 	// "one gap for each member of the roster with a lower hash, alive or not"
 	var delay time.Duration
