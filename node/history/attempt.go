@@ -74,7 +74,7 @@ func (a *attempt) certifies(root signing.Digest) bool {
 }
 
 // observations returns one observation of each observer, by address: the one that the node received, or else
-// the one in a certificate. A fetched certificate may have observers that are not in this node's roster.
+// the one in a certificate. A fetched certificate may have observations that never reached this node.
 func (a *attempt) observations() []*consensus.Observation {
 	list := slices.Clone(a.state.Observations)
 	for _, c := range a.certificates {

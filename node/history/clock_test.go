@@ -93,3 +93,29 @@ func TestClockWasBehind(t *testing.T) {
 		t.Errorf("the latest price is %s, the last certificate of %d", latest.Price, h.NextCertified(first-1))
 	}
 }
+
+// With GP_DEVIATIONTHRESHOLD no certificate may come for a long time. A quiet round confirms the clock too.
+func TestQuietAfterClocksWereAhead(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, eth)
+	n.policy.DeviationThreshold = 5_000
+	n.policy.Heartbeat = 24 * time.Hour
+	now := at(first, 0)
+	h := n.historyAt(&now)
+	n.add(t, h, first, n.all("3000")...)
+	second := n.policy.RoundAt(at(first, interval))
+	for _, round := range []consensus.Round{ahead, second} {
+		now = at(round, interval)
+		h.Ended([]consensus.AttemptState{{
+			Attempt: consensus.Attempt{Round: round},
+			Quiet:   []consensus.Quiet{{Pair: eth, Quorum: true}},
+		}})
+	}
+	if last := h.LastRounds()[eth]; last != second {
+		t.Errorf("the last round with a quorum is %d, want %d", last, second)
+	}
+	now = at(second, 4*interval)
+	if latest, _ := h.Latest(eth, now); !latest.Stale {
+		t.Error("the price is not stale after three rounds without a quorum")
+	}
+}

@@ -101,12 +101,15 @@ func (h *History) Ended(list []consensus.AttemptState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.forgetFutureAttempts()
+	lastBegun := h.lastBegun()
 	for _, state := range list {
 		a := h.ensureAttempt(state.Attempt)
 		a.state = state
 		for _, q := range state.Quiet {
-			if q.Quorum {
-				h.quiet[q.Pair] = max(h.quiet[q.Pair], a.Round)
+			last := h.quiet[q.Pair]
+			inFuture := last > lastBegun
+			if q.Quorum && (a.Round > last || inFuture) {
+				h.quiet[q.Pair] = a.Round
 			}
 		}
 		h.addToTally(a)
