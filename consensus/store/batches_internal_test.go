@@ -25,6 +25,12 @@ func OpenWithTimeout(t *testing.T, databaseURL string, timeout time.Duration) Pr
 	return newPrices(db, timeout)
 }
 
+// SetInsertSize sets the rows of the next INSERT, as a timeout does.
+func SetInsertSize(opened Prices, size int) {
+	p, _ := opened.(*prices)
+	p.inserts.size = size
+}
+
 // slowServer is a database that only takes time. Its statements have one argument for each row.
 type slowServer struct {
 	postgres

@@ -184,7 +184,11 @@ func (p *prices) readBatch(ctx context.Context, own []consensus.Row, also []stri
 func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
 	done := Inserted{Refused: map[signing.Digest]string{}}
 	err := p.inserts.split(len(rows), func(from, to int) error {
-		return p.insertBatch(ctx, rows[from:to], &done)
+		refusalLimit := maxRefused
+		if to-from < min(len(rows), MaxInsert) {
+			refusalLimit = MaxInsert // a small batch is no fair sample of the rows
+		}
+		return p.insertBatch(ctx, rows[from:to], refusalLimit, &done)
 	})
 	if err != nil {
 		return done, fmt.Errorf("insert prices: %w", err)
@@ -192,22 +196,28 @@ func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, er
 	return done, nil
 }
 
-// insertBatch adds the rows that the database accepts, and records the outcome in done.
-func (p *prices) insertBatch(ctx context.Context, rows []consensus.Row, done *Inserted) error {
+// insertBatch adds the rows that the database accepts, and records the outcome in done. It fails when
+// done has refusalLimit refused rows and no new one.
+func (p *prices) insertBatch(
+	ctx context.Context, rows []consensus.Row, refusalLimit int, done *Inserted,
+) error {
 	err := p.insertAllOrNone(ctx, rows, done)
 	if p.classify(err) != rowRefused {
 		return err
 	}
 	if len(rows) == 1 {
 		done.Refused[rows[0].ID] = err.Error()
-		if len(done.Refused) >= maxRefused && len(done.New) == 0 {
+		if len(done.Refused) >= refusalLimit && len(done.New) == 0 {
 			return err
 		}
 		return nil
 	}
+	// Ids are hashes, so their order mixes pairs and rounds: a run of refused ones does not block the others.
+	rows = slices.Clone(rows)
+	slices.SortFunc(rows, func(a, b consensus.Row) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	// "they are tried one by one"
 	for one := range slices.Chunk(rows, 1) {
-		if err := p.insertBatch(ctx, one, done); err != nil {
+		if err := p.insertBatch(ctx, one, refusalLimit, done); err != nil {
 			return err
 		}
 	}

@@ -95,3 +95,22 @@ func catchUp(t *testing.T, prices store.Prices, count int) {
 	}
 	t.Errorf("%d of %d rows after %d turns: %v", len(found), count, turns, err)
 }
+
+// TestFirstPairsRefused has a store that refuses the first half of the pairs. If Insert gave up on them, it
+// would do so in each turn, and never reach the others.
+func TestFirstPairsRefused(t *testing.T) {
+	t.Parallel()
+	certificate := storetest.FixedNetwork(t, network, 1, 1).Certify(t, first, 1, storetest.Pairs(240)...)
+	for _, batch := range []int{store.MaxInsert, 60} {
+		address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
+		prices := store.OpenWithTimeout(t, address, time.Minute)
+		store.SetInsertSize(prices, batch)
+		onFile(t, address, `CREATE TRIGGER unwanted BEFORE INSERT ON prices WHEN NEW.pair < 'COIN0120' BEGIN
+				SELECT RAISE(ABORT, 'unwanted pair');
+			END`)
+		done, err := prices.Insert(t.Context(), storetest.Rows(certificate, network))
+		if err != nil || len(done.New) != 120 || len(done.Refused) != 120 {
+			t.Errorf("batches of %d: %d rows new, %d refused, %v", batch, len(done.New), len(done.Refused), err)
+		}
+	}
+}
