@@ -113,11 +113,11 @@ func TestHangAtClose(t *testing.T) {
 	})
 }
 
-// hangingLog takes an hour for each line.
-type hangingLog struct{}
+// hangingLog takes some time for each line.
+type hangingLog time.Duration
 
-func (hangingLog) Write(line []byte) (int, error) {
-	<-time.After(time.Hour)
+func (l hangingLog) Write(line []byte) (int, error) {
+	<-time.After(time.Duration(l))
 	return len(line), nil
 }
 
@@ -130,11 +130,33 @@ func TestHangAtOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 		checkGivesUp(t, "OpenJournal", 5*time.Minute+4*time.Second, "check the disk", func() error {
-			_, err := store.OpenJournal(t.Context(), path, network, slog.New(slog.NewTextHandler(hangingLog{}, nil)))
+			log := slog.New(slog.NewTextHandler(hangingLog(time.Hour), nil))
+			_, err := store.OpenJournal(t.Context(), path, network, log)
 			return err
 		})
 		<-time.After(time.Hour)
 		open(t, path)
+	})
+}
+
+// TestCancelledOpen: on a disk that answers, OpenJournal returns only when it has given the file back.
+func TestCancelledOpen(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "main.db")
+		if err := os.WriteFile(path, bytes.Repeat([]byte("no database "), 1000), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		const repair = 2 * time.Second
+		log := slog.New(slog.NewTextHandler(hangingLog(repair), nil))
+		ctx, cancel := context.WithTimeout(t.Context(), repair/2)
+		defer cancel()
+		checkGivesUp(t, "OpenJournal", repair, "deadline", func() error {
+			_, err := store.OpenJournal(ctx, path, network, log)
+			return err
+		})
+		open(t, path)
+		<-time.After(repair) // a repair that was left behind must end within the test
 	})
 }
 

@@ -25,14 +25,15 @@ import (
 // one can't follow, stays as it is: the error wraps global.ErrSchema. A damaged file is set aside with its
 // -wal and -shm, and a new one begins, also while it is in use: log gets a warning.
 //
-// OpenJournal gives up when ctx ends, or after about 5 minutes on a disk that hangs.
+// OpenJournal gives up when ctx ends, or after about 5 minutes on a disk that hangs. It then gives the file
+// back as Close does.
 func OpenJournal(ctx context.Context, path, network string, log *slog.Logger) (*Journal, error) {
 	j, err := newJournal(path, network, log)
 	if err != nil {
 		return nil, fmt.Errorf("open %w: %w", ErrJournal, err)
 	}
 	if err := j.awaitFile(ctx); err != nil {
-		_ = j.queue.Close(ctx, callLimit(), j.closeFile) // a disk that hangs may still open the file
+		_ = j.Close() // the abandoned transaction may still open and lock the file
 		return nil, err
 	}
 	return j, nil
@@ -81,7 +82,7 @@ func (j *Journal) awaitFile(ctx context.Context) error {
 
 // CheckJournal returns an error that wraps global.ErrSchema if this program can't use the journal at a path,
 // such as that of a later version. It changes nothing. It finds no fault with a journal that is missing or in
-// use. It gives up as OpenJournal does.
+// use. It gives up when ctx ends, or after 5 minutes.
 func CheckJournal(ctx context.Context, path string) error {
 	err := disk.NewQueue().Run(ctx, disk.Job{
 		Limit: bulkLimit(),
