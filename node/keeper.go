@@ -67,10 +67,15 @@ func (k *keeper) Run(ctx context.Context) {
 		case <-k.wake:
 		}
 		k.keepWaiting(ctx)
-		if k.err() != nil {
-			global.Wait(ctx, keepRetry)
-			global.Notify(k.wake)
+		if k.err() == nil {
+			continue
 		}
+		// While the disk hangs, each try waits by itself. The keeper stays in the journal's queue, so it
+		// announces a late commit before the writer stores its prices.
+		if k.journal.Stalled() == nil {
+			global.Wait(ctx, keepRetry)
+		}
+		global.Notify(k.wake)
 	}
 }
 

@@ -179,3 +179,22 @@ func TestKeeperOnSlowDisk(t *testing.T) {
 		}
 	})
 }
+
+// A certificate that the disk commits late is due at once. The keeper must announce it before the writer can
+// store it, or the node never shows its prices as stored.
+func TestKeeperIsFirstAfterHang(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		network := writeNetwork(t)
+		k := newTestKeeper(t, network)
+		free := hangDisk(k.journal)
+		k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
+		go k.Run(t.Context())
+		<-time.After(time.Minute + time.Second)
+		free()
+		synctest.Wait()
+		if len(k.announced) != 1 {
+			t.Errorf("%d certificates announced when the disk answers, want 1", len(k.announced))
+		}
+	})
+}
