@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -24,8 +25,9 @@ type writer struct {
 	announcer storedAnnouncer
 
 	// Only Run's goroutine uses these.
-	recheck      []string // ids of suspect rows, which the next turn reads again; at most 2 * maxFalse
-	markerMissed int      // turns in a row in which the marker was gone
+	recheck      []string  // ids of suspect rows, which the next turn reads again; at most 2 * maxFalse
+	markerMissed int       // turns in a row in which the marker was gone
+	earliest     time.Time // no price has waited on this node since before that
 
 	mu    sync.Mutex // guards state
 	state WriterState

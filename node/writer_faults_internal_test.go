@@ -135,3 +135,25 @@ func TestRefusedWhileClockWasWrong(t *testing.T) {
 		t.Errorf("not tried again for %v", w.now.Sub(right))
 	}
 }
+
+// After a cut the node fetches a certificate that is dated an hour ago. Its price has only just begun to wait,
+// and the check of the backlog must not blame the database for that hour.
+func TestFetchedPriceIsNotLate(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	w := newTestWriter(t, network, newSharedStore(t))
+	w.writes.Store(false)
+	w.turn(t)
+	arrived := w.now
+	missed := network.Certify(t, writeRound, 1)
+	w.keep(t, missed)
+	for range 2 {
+		if since := w.turn(t).Backlog.Since; !since.Equal(arrived) {
+			t.Fatalf("waits since %v, want %v", since, arrived)
+		}
+	}
+	w.now = arrived.Add(-30 * time.Minute)
+	if since := w.turn(t).Backlog.Since; !since.Equal(missed.Completed) {
+		t.Errorf("after the clock was set back it waits since %v, want %v", since, missed.Completed)
+	}
+}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 )
@@ -33,6 +34,8 @@ func (w *writer) recordResult(ctx context.Context, err error) {
 	before := w.State()
 	if backlogErr != nil {
 		backlog = before.Backlog // those prices wait even if the journal can't count them
+	} else {
+		w.correctAge(&backlog)
 	}
 	if err != nil && before.Err == nil {
 		w.log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
@@ -47,6 +50,23 @@ func (w *writer) recordResult(ctx context.Context, err error) {
 	if err != nil {
 		w.state.Store = "" // the store that comes back may be another one
 	}
+}
+
+// correctAge leaves out the time before a price reached this node. A fetched certificate is dated by its
+// attempt, so the database would seem to be late after each cut.
+func (w *writer) correctAge(backlog *store.Backlog) {
+	now := w.now().UTC() // without the monotonic reading
+	if backlog.Waiting == 0 {
+		w.earliest = now
+		return
+	}
+	if w.earliest.After(now) { // the clock was set back
+		w.earliest = time.Time{}
+	}
+	if backlog.Since.Before(w.earliest) {
+		backlog.Since = w.earliest
+	}
+	w.earliest = backlog.Since
 }
 
 func (w *writer) recordStoreID(id string) {
