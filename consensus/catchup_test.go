@@ -129,3 +129,14 @@ func TestPlantedObservation(t *testing.T) {
 		}
 	}
 }
+
+// One member must not make a quorum by repeating its attestation.
+func TestRepeatedAttestation(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	m := g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
+	m.Attestations = slices.Repeat(m.GetAttestations(), 3)
+	if _, err := g.engine(1).ReceiveCertificate(start(), m); verdict(err) != "rejected" {
+		t.Errorf("%s, want rejected", verdict(err))
+	}
+}
