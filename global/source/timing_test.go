@@ -226,7 +226,11 @@ func TestRest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSources(t, "ETH-USD")
-		w := newWorld(t, source.Config{Sources: defaults}, s.ServeHTTP)
+		retryAfter := "0"
+		w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Retry-After", retryAfter)
+			s.ServeHTTP(w, r)
+		})
 		s.faults["gemini"] = source.Fault{Status: http.StatusInternalServerError}
 		asked := 0
 		for range 20 {
@@ -239,10 +243,13 @@ func TestRest(t *testing.T) {
 		if asked < 5 || asked > 7 || took != 0 || err != nil || !strings.Contains(text, "asked again in some minutes") || !strings.Contains(text, "status 500") {
 			t.Errorf("asked %d times, then it took %s: %v, %s", asked, took, err, text)
 		}
+		retryAfter = "1" // otherwise chance decides how often the next fetch fails
 		<-time.After(5 * time.Minute)
 		if _, err := w.fetch(t, "ETH-USD"); err != nil || w.asked("gemini") == 0 { // one more failure is no reason for another rest
 			t.Errorf("after its rest: %v, asked %q", err, w.requests)
 		}
+		retryAfter = "0"
+		<-time.After(time.Second)
 		s.faults["gemini"] = source.Fault{}
 		if _, err := w.fetch(t, "ETH-USD"); err != nil || w.quotes["ETH-USD"].Sources[3].Err != nil {
 			t.Errorf("after its rest: %v", w.quotes["ETH-USD"])
