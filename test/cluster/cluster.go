@@ -231,15 +231,27 @@ func (p *Process) Get(path string) (string, bool) {
 	return string(body), err == nil && response.StatusCode == http.StatusOK
 }
 
-// FreePort returns a port of loopback on which nobody listens.
+// FreePort returns a TCP port of loopback that stays free until the test ends, also while its process is down.
+// It lies below the ports that the system gives to connections and to listeners on port 0.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	const first, last = 24000, 26000
+	var system net.ListenConfig
+	for port := first; port <= last; port++ {
+		address := fmt.Sprint("127.0.0.1:", port)
+		// The UDP port of the same number is a lock against other calls, also those of other processes.
+		lock, err := system.ListenPacket(t.Context(), "udp", address)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { _ = lock.Close() })
+		listener, err := system.Listen(t.Context(), "tcp", address)
+		if err == nil && listener.Close() == nil {
+			return port
+		}
 	}
-	defer listener.Close()
-	return portOf(listener.Addr())
+	t.Fatalf("no free port from %d to %d", first, last)
+	return 0
 }
 
 // Eventually waits until something is so, or ends the test.
