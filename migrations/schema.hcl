@@ -18,7 +18,8 @@
 #
 # Statements follow from that line, and so do the rights that `migrate` gives to the roles of all nodes.
 # SQLite files need a step in consensus/store/internal/file/prices, and its number as `needs`: see versions.go
-# there. SQLite has no fill, so write an UPDATE and a trigger. This command names what is missing:
+# beside that folder. SQLite has no fill, so write an UPDATE and a trigger. docs/consuming.md describes the
+# columns. This command names what is missing in the code:
 #
 #   go test -run TestTableMatches ./migrations/columns ./consensus/store
 #

@@ -51,8 +51,8 @@ func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
 	return &announcer{identity: self, memory: m, emit: emit}
 }
 
-// announceFetch tells how a fetch of the node's own prices went.
-func (a *announcer) announceFetch(f fetchResult) {
+// announceObserved tells how a fetch of the node's own prices went.
+func (a *announcer) announceObserved(f fetchResult) {
 	a.history.Fetched(f.attempt, f.answers)
 	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.answers, f.err)
 	a.lastFetch.recordFetch(result, len(f.answers))
@@ -96,9 +96,12 @@ func (a *announcer) recordQuietRound(round consensus.Round, pair price.Pair) {
 	}
 }
 
-// announceCertificates tells of certificates that are on disk. Only those that the node saw being signed get
-// a line in the log: it may fetch thousands at once.
-func (a *announcer) announceCertificates(kept, witnessed []*consensus.Certificate) {
+// announceFetched tells of fetched certificates that are on disk. They get no lines in the log: a node may
+// fetch thousands at once.
+func (a *announcer) announceFetched(kept []*consensus.Certificate) { a.announceSigned(kept, nil) }
+
+// announceSigned tells of certificates that are on disk, and logs those that the node saw being signed.
+func (a *announcer) announceSigned(kept, witnessed []*consensus.Certificate) {
 	if len(kept) == 0 {
 		return
 	}
@@ -106,7 +109,6 @@ func (a *announcer) announceCertificates(kept, witnessed []*consensus.Certificat
 	defer a.certifying.Unlock()
 	a.history.Certified(kept)
 	for _, c := range kept {
-		a.engine.Certified(c)
 		a.metrics.countCertificate(c)
 		sameRoot := func(other *consensus.Certificate) bool { return other.Root == c.Root }
 		if slices.ContainsFunc(witnessed, sameRoot) {

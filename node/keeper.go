@@ -17,6 +17,7 @@ import (
 type keeper struct {
 	journal   *store.Journal
 	term      store.Term
+	engine    *consensus.Engine
 	announcer *announcer
 	log       *slog.Logger
 	wake      chan struct{} // of capacity 1: Run has work
@@ -36,10 +37,11 @@ const (
 	keepRetry = 5 * time.Second
 )
 
-func newKeeper(self identity, journal *store.Journal, a *announcer) *keeper {
+func newKeeper(self identity, m memory, journal *store.Journal, a *announcer) *keeper {
 	return &keeper{
 		journal:   journal,
 		term:      self.term(),
+		engine:    m.engine,
 		announcer: a,
 		log:       self.log,
 		wake:      make(chan struct{}, 1),
@@ -109,7 +111,8 @@ func (k *keeper) keepBatch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	k.announcer.announceCertificates(kept, k.batch)
+	k.closePairs(kept)
+	k.announcer.announceSigned(kept, k.batch)
 	k.batch = nil
 	return nil
 }
@@ -122,8 +125,16 @@ func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate)
 		global.Notify(k.wake)
 		return 0, err
 	}
-	k.announcer.announceCertificates(kept, nil)
+	k.closePairs(kept)
+	k.announcer.announceFetched(kept)
 	return len(kept), nil
+}
+
+// closePairs stops the engine's work on the prices that these certificates have.
+func (k *keeper) closePairs(kept []*consensus.Certificate) {
+	for _, c := range kept {
+		k.engine.Certified(c)
+	}
 }
 
 // recordFault remembers how the last write ended, and logs when a fault begins or ends.

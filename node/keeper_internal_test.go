@@ -37,7 +37,7 @@ func newTestKeeper(t *testing.T, network *storetest.Network) testKeeper {
 	}
 	announced := make(chan *consensus.Certificate, 2*maxUnkept)
 	announcer := newAnnouncer(self, memory, func(e Event) { announced <- e.Certificate })
-	return testKeeper{newKeeper(self, journal, announcer), announced}
+	return testKeeper{newKeeper(self, memory, journal, announcer), announced}
 }
 
 // A certificate that is complete when the node is told to stop is still kept, and the journal is not called

@@ -105,7 +105,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		return nil, err
 	}
 	announcer := newAnnouncer(self, memory, parts.Observe)
-	keeper := newKeeper(self, stores.journal, announcer)
+	keeper := newKeeper(self, memory, stores.journal, announcer)
 	writer := newWriter(self, stores, memory.members, announcer)
 
 	// From here on messages arrive.

@@ -142,7 +142,7 @@ func (o *observer) fetchPrices(
 	if ctx.Err() != nil && len(quotes) == 0 { // the node stops: the source is not at fault
 		return nil
 	}
-	o.announcer.announceFetch(fetchResult{
+	o.announcer.announceObserved(fetchResult{
 		attempt: attempt,
 		pairs:   pairs,
 		answers: answers,

@@ -9,6 +9,9 @@ import (
 
 // signer drives the engine. It gossips the reports that the engine proposes and the attestations that it
 // co-signs, and gives complete certificates to the keeper. It never waits for a disk.
+//
+// Messages of peers don't pass through it: gossip calls Engine.ReceiveObservation, ReceiveReport and
+// ReceiveAttestation as the validators of their topics, and each accepted message wakes the signer.
 type signer struct {
 	identity
 	engine        *consensus.Engine
@@ -44,8 +47,8 @@ func (s *signer) Run(ctx context.Context) {
 // step carries out what the engine decides. It returns how long the engine is idle if no message comes.
 func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	now := s.now()
-	mayCoSign := s.keeper.err() == nil // "its journal takes certificates"
-	step, err := s.engine.Step(now, mayCoSign)
+	writable := s.keeper.err() == nil // "its journal takes certificates"
+	step, err := s.engine.Step(now, writable)
 	if err != nil {
 		s.log.Error("sign", "err", err)
 	}

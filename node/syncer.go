@@ -146,13 +146,13 @@ func (s *syncer) makeWant(ctx context.Context, from, until consensus.Round) ([]b
 	if err != nil {
 		return nil, err
 	}
+	byRound := make(map[consensus.Round][]store.Entry, len(entries))
+	for _, entry := range entries {
+		byRound[entry.Round] = append(byRound[entry.Round], entry)
+	}
 	return s.policy.NewWant(from, until, func(round consensus.Round, pair price.Pair) bool {
-		// The entries ascend by round, and NewWant asks in that order.
-		for len(entries) > 0 && entries[0].Round < round {
-			entries = entries[1:]
-		}
-		for i := 0; i < len(entries) && entries[i].Round == round; i++ {
-			if _, found := slices.BinarySearch(entries[i].Pairs, pair); found {
+		for _, entry := range byRound[round] {
+			if _, found := slices.BinarySearch(entry.Pairs, pair); found {
 				return true
 			}
 		}

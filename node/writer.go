@@ -10,13 +10,14 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // writer brings the prices that wait in the journal to the price store. In its turn it reads which rows are
 // there, inserts the missing ones, and marks both as stored in the journal.
 //
-// writer_schedule.go says when it has a turn, writer_verify.go which rows count, writer_setback.go how lost
+// writer_schedule.go says when windows begin, writer_verify.go which rows count, writer_setback.go how lost
 // rows are noticed, and writer_state.go what other parts see of it.
 type writer struct {
 	identity
@@ -25,7 +26,7 @@ type writer struct {
 	announcer storedAnnouncer
 
 	// Only Run's goroutine uses these.
-	recheck      []string  // ids of suspect rows, which the next turn reads again; at most 2 * maxFalse
+	suspectIDs   []string  // of rows that the next turn reads again; at most 2 * maxFalse
 	markerMissed int       // turns in a row in which the marker was gone
 	earliest     time.Time // no price has waited on this node since before that
 
@@ -45,12 +46,51 @@ func newWriter(self identity, s stores, r rota, a storedAnnouncer) *writer {
 	return &writer{identity: self, stores: s, rota: r, announcer: a}
 }
 
+// Run writes in this node's windows until ctx ends, and then once more if the window is its own.
+func (w *writer) Run(ctx context.Context) {
+	err := w.connect(ctx) // heartbeats need the store's id
+	w.recordResult(ctx, err)
+	flushed := w.runningWindow()
+	// "A node writes nothing in its first 5 s". Otherwise nodes that start together would all write.
+	if !global.Wait(ctx, startDelay) {
+		return
+	}
+	for ctx.Err() == nil {
+		if window := w.runningWindow(); window != flushed {
+			flushed = window
+			w.flush(ctx, w.cfg.FlushInterval/2)
+		}
+		global.Wait(ctx, min(w.untilNextWindow(), longestWait))
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	w.flush(ctx, min(stopSpread, w.cfg.FlushInterval/2))
+}
+
+// flush does this node's work in the running window, and records how that went. spread bounds the delay that
+// keeps the writers of a cut network apart.
+func (w *writer) flush(ctx context.Context, spread time.Duration) {
+	err := w.connect(ctx)
+	switch {
+	case err != nil:
+	case w.rota.Writes(w.now(), w.State().Store, w.cfg.FlushInterval):
+		delay := w.rota.WriteDelay(w.now(), w.cfg.FlushInterval, spread)
+		if !global.Wait(ctx, delay) {
+			return
+		}
+		err = w.runTurn(ctx, insertMissing)
+	case w.mustLookUp():
+		err = w.runTurn(ctx, leaveMissing)
+	}
+	w.recordResult(ctx, err)
+}
+
 // turn is the work of a writer in one flush window.
 type turn struct {
 	*writer
 	mode     turnMode
 	verifier *rowVerifier
-	marker   *marker
+	marker   *marker // the newest row that the node has seen; if it is gone, the store has lost rows
 }
 
 // turnMode says what a turn does with the prices that the store lacks.
@@ -61,7 +101,7 @@ const (
 	leaveMissing
 )
 
-// runTurn stores the prices that are due. Run calls it in this node's windows of GP_FLUSHINTERVAL.
+// runTurn stores the prices that are due.
 func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
 	marker, err := w.loadMarker(ctx)
 	if err != nil {
@@ -69,10 +109,10 @@ func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
 	}
 	t := turn{writer: w, mode: mode, verifier: newRowVerifier(&w.policy), marker: marker}
 	if err := t.storeDuePrices(ctx); err != nil {
-		w.recheck = addIDs(w.recheck, t.verifier.falseIDs...)
+		w.suspectIDs = addIDs(w.suspectIDs, t.verifier.falseIDs...)
 		return err
 	}
-	w.recheck = slices.Concat(t.verifier.falseIDs, t.verifier.occupiedIDs)
+	w.suspectIDs = slices.Concat(t.verifier.falseIDs, t.verifier.occupiedIDs)
 	w.recordFalseRows(t.verifier.falseIDs)
 	return w.checkSetBack(ctx, marker)
 }
@@ -85,10 +125,11 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(due) == 0 && len(t.recheck) == 0 && t.markerMissed == 0 {
+	if len(due) == 0 && len(t.suspectIDs) == 0 && t.markerMissed == 0 {
 		return nil // there is no reason to ask the store
 	}
-	extraIDs := append([]string{t.marker.id}, t.recheck...) // they ride along with the first batch
+	// The first SELECT also asks whether the marker and the false rows of the last turn are still there.
+	extraIDs := append([]string{t.marker.id}, t.suspectIDs...)
 	for {
 		if err := t.storeBatch(ctx, due, extraIDs); err != nil {
 			return err

@@ -12,9 +12,9 @@ import (
 //
 // Its texts may have placeholders for a pair:
 //
-//	{Base} {Quote}   the symbols of the pair
-//	{BASE} {QUOTE}   the exchange's names for them
-//	{base} {quote}   those names in lower case
+//	{Base} {Quote}   the symbols of the pair: BTC
+//	{BASE} {QUOTE}   the exchange's names for them: XBT
+//	{base} {quote}   those names in lower case: xbt
 //	{:}              a colon if one of those names has more than three letters
 type Exchange struct {
 	Name    string            // as in GP_SOURCES

@@ -188,7 +188,7 @@ func (m *Market) askAll(ctx context.Context, pairs []price.Pair) *fetch {
 	for _, s := range m.sources {
 		running.Go(func() { f.askSource(ctx, s, requests[s]) })
 	}
-	running.Wait()
+	running.Wait() // startGraceIfPriced cancels the sources that are late
 	return f
 }
 
@@ -312,8 +312,7 @@ func (f *fetch) recordError(s *source, r request, err *requestError) {
 	f.recordAnswers(s, r, slices.Repeat([]price.SourcePrice{{Err: err}}, len(r.pairs)))
 }
 
-// recordAnswers keeps an answer for each pair of a request. The first price starts the grace.
-// The caller holds f.mu.
+// recordAnswers keeps an answer for each pair of a request. The caller holds f.mu.
 func (f *fetch) recordAnswers(s *source, r request, answers []price.SourcePrice) {
 	var prices int
 	var failure error
@@ -334,7 +333,12 @@ func (f *fetch) recordAnswers(s *source, r request, answers []price.SourcePrice)
 	if f.Asked != nil {
 		f.Asked(s.Name, prices, failure)
 	}
-	if !f.inGrace && slices.ContainsFunc(r.pairs, f.hasPrice) {
+	f.startGraceIfPriced(r.pairs)
+}
+
+// startGraceIfPriced makes the fetch end half a second after its first price. The caller holds f.mu.
+func (f *fetch) startGraceIfPriced(pairs []price.Pair) {
+	if !f.inGrace && slices.ContainsFunc(pairs, f.hasPrice) {
 		f.inGrace = true
 		time.AfterFunc(grace, f.cancel)
 	}

@@ -81,7 +81,8 @@ func (b *Board) Checks() []Check {
 	return checks
 }
 
-// Look brings the checks up to date. Call it every Period, so that changes are noticed while nobody asks.
+// Look brings the checks up to date. Checks and Ready do that too. Call one of them every Period, so that
+// changes are noticed while nobody asks.
 func (b *Board) Look() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

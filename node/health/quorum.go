@@ -48,7 +48,8 @@ func quorumRules() []Rule {
 		evaluate: checkOwnPrices,
 		Meaning:  "The network decides without this node's prices, or against them.",
 		Remedy: "'gossip-price why' shows what each source answered. " +
-			"Compare GP_SOURCES and clock with those of the other nodes, and check the connection to them.",
+			"Compare GP_SOURCES, GP_PAIRS and clock with those of the other nodes, " +
+			"and check the connection to them.",
 	}, {
 		Name:     "clock",
 		Worst:    Failing,

@@ -47,8 +47,8 @@ func (h *History) forgetFuturePrices(c *consensus.Certificate) {
 		h.attempts = slices.Delete(h.attempts, i, i+1)
 	}
 	for _, pair := range c.Pairs {
-		if h.newest[pair] > lastBegun {
-			delete(h.newest, pair)
+		if h.newestRound[pair] > lastBegun {
+			delete(h.newestRound, pair)
 		}
 		if h.quiet[pair] > lastBegun {
 			delete(h.quiet, pair)

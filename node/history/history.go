@@ -28,10 +28,10 @@ type History struct {
 	bytes    int        // the size of attempts; at most MaxBytes
 
 	// For the latest prices. The maps only have pairs of GP_PAIRS.
-	newest map[price.Pair]consensus.Round // the newest round with a certificate
-	rows   map[price.Pair]answer          // the row of that round, once its attempt is forgotten
-	quiet  map[price.Pair]consensus.Round // the newest round in which a quorum saw no move
-	began  consensus.Round                // the node's first round; earlier ones may have been quiet
+	newestRound map[price.Pair]consensus.Round // the newest round with a certificate
+	evictedRows map[price.Pair]answer          // the row of that round, once its attempt is forgotten
+	quiet       map[price.Pair]consensus.Round // the newest round in which a quorum saw no move
+	began       consensus.Round                // the node's first round; earlier ones may have been quiet
 
 	tallies       []*tally // of the last rounds that ended; at most maxTallies
 	disagreements uint64   // own prices since the start that were too far from the answer
@@ -56,13 +56,13 @@ func newHistory(
 	policy consensus.Policy, self signing.Address, began consensus.Round, now func() time.Time,
 ) *History {
 	return &History{
-		policy: policy,
-		self:   self,
-		now:    now,
-		began:  began,
-		newest: map[price.Pair]consensus.Round{},
-		rows:   map[price.Pair]answer{},
-		quiet:  map[price.Pair]consensus.Round{},
+		policy:      policy,
+		self:        self,
+		now:         now,
+		began:       began,
+		newestRound: map[price.Pair]consensus.Round{},
+		evictedRows: map[price.Pair]answer{},
+		quiet:       map[price.Pair]consensus.Round{},
 	}
 }
 
@@ -83,7 +83,7 @@ func (h *History) Certified(list []*consensus.Certificate) {
 		a.certificates = append(a.certificates, c)
 		for _, pair := range h.policy.Pairs {
 			if _, found := slices.BinarySearch(c.Pairs, pair); found {
-				h.newest[pair] = max(h.newest[pair], c.Round)
+				h.newestRound[pair] = max(h.newestRound[pair], c.Round)
 			}
 		}
 		h.trimMemory(a)

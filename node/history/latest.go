@@ -25,17 +25,20 @@ type Latest struct {
 	Proof     consensus.Row  `json:"proof"`  // what 'gossip-price verify' checks
 }
 
-// Latest returns the current price of a pair. ok is false if no round has one.
+// Latest returns the current price of a pair, from the certificates that Certified was given. ok is false if
+// no round has one.
 func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	round, found := h.newest[pair]
+	round, found := h.newestRound[pair]
 	if !found {
 		return Latest{}, false
 	}
-	newest := h.rows[pair]
+	var newest answer
 	if a := firstCertified(inRound(h.attempts, round), pair); a != nil {
 		newest = a.answer(h.policy.Network, pair)
+	} else {
+		newest = h.evictedRows[pair] // its attempt has made room for newer ones
 	}
 	latest = LatestOf(&h.policy, newest.row, now)
 	latest.Stored = newest.stored
@@ -69,7 +72,7 @@ func (h *History) unconfirmed(pair price.Pair, now time.Time) bool {
 	if h.policy.DeviationThreshold == 0 {
 		return false
 	}
-	confirmed := max(h.newest[pair], h.quiet[pair], h.began)
+	confirmed := max(h.newestRound[pair], h.quiet[pair], h.began)
 	deadline := confirmed.Start().Add(3*h.policy.Interval + h.policy.ClockSkew)
 	return !now.Before(deadline)
 }
@@ -79,7 +82,7 @@ func (h *History) unconfirmed(pair price.Pair, now time.Time) bool {
 func (h *History) LastRounds() map[price.Pair]consensus.Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	last := maps.Clone(h.newest)
+	last := maps.Clone(h.newestRound)
 	for pair, round := range h.quiet {
 		last[pair] = max(last[pair], round)
 	}

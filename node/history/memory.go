@@ -39,8 +39,8 @@ func (h *History) trimMemory(changed ...*attempt) {
 func (h *History) release(a *attempt) {
 	for _, c := range a.certificates {
 		for _, pair := range c.Pairs {
-			if h.newest[pair] == a.Round {
-				h.rows[pair] = a.answer(h.policy.Network, pair)
+			if h.newestRound[pair] == a.Round {
+				h.evictedRows[pair] = a.answer(h.policy.Network, pair)
 			}
 		}
 	}
