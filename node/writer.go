@@ -128,7 +128,7 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 	if len(due) == 0 && len(t.suspectIDs) == 0 && t.markerMissed == 0 {
 		return nil // there is no reason to ask the store
 	}
-	// The first SELECT also asks whether the marker and the false rows of the last turn are still there.
+	// The first SELECT also asks whether the marker and the suspect rows of the last turn are still there.
 	extraIDs := append([]string{t.marker.id}, t.suspectIDs...)
 	for {
 		if err := t.storeBatch(ctx, due, extraIDs); err != nil {

@@ -21,7 +21,7 @@ type Exchange struct {
 	Address string            // the URL before the path of a call
 	Quotes  string            // the quote currencies of its pairs, separated by spaces; empty: any
 	Names   map[string]string // its own names for symbols, where they differ
-	Unknown string            // a regular expression that matches its answer for a pair that it lacks
+	Unknown string            // a regular expression; an answer without a price that matches it: no such pair
 	One     Call              // for one pair
 	All     Call              // for all pairs, or all of one quote currency; zero: there is no such call
 }

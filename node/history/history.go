@@ -67,7 +67,7 @@ func newHistory(
 }
 
 // Certified adds certificates that the node has on disk: from Engine.Step, from peers, and after a start from
-// the journal. If a Step has both certificates and ended attempts, call Certified before Ended.
+// the journal. Own counts only the certificates that come before their attempt has Ended.
 func (h *History) Certified(list []*consensus.Certificate) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
