@@ -52,9 +52,10 @@ func (s *syncer) Run(ctx context.Context) {
 	for global.Wait(ctx, peerPoll) {
 		peers := s.peersToAsk()
 		for _, id := range peers {
-			welcome := !slices.Contains(before, id) && newcomers.Allow()
-			overdue := time.Since(lastAsked) >= askPeriod
-			if welcome || overdue {
+			isNew := !slices.Contains(before, id)
+			askAsNewcomer := isNew && newcomers.Allow()
+			askAsRoutine := time.Since(lastAsked) >= askPeriod // true for the first peer at most
+			if askAsNewcomer || askAsRoutine {
 				lastAsked = time.Now()
 				asking.Go(func() { s.catchUp(ctx, id) })
 			}

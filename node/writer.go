@@ -28,7 +28,7 @@ type writer struct {
 	// Only Run's goroutine uses these.
 	suspectIDs   []string  // of rows that the next turn reads again; at most 2 * maxFalse
 	markerMissed int       // turns in a row in which the marker was gone
-	earliest     time.Time // no price has waited on this node since before that
+	earliest     time.Time // no waiting price reached this node before this time
 
 	mu    sync.Mutex // guards state
 	state WriterState
@@ -71,8 +71,11 @@ func (w *writer) Run(ctx context.Context) {
 // keeps the writers of a cut network apart.
 func (w *writer) flush(ctx context.Context, spread time.Duration) {
 	err := w.connect(ctx)
+	if err != nil {
+		w.recordResult(ctx, err)
+		return
+	}
 	switch {
-	case err != nil:
 	case w.rota.Writes(w.now(), w.State().Store, w.cfg.FlushInterval):
 		delay := w.rota.WriteDelay(w.now(), w.cfg.FlushInterval, spread)
 		if !global.Wait(ctx, delay) {

@@ -151,8 +151,8 @@ func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) (
 	var found []Found
 	// The batcher counts through own, and then through also.
 	err := p.reads.split(len(own)+len(also), func(from, to int) error {
-		ownPart := own[min(from, len(own)):min(to, len(own))]
-		alsoPart := also[max(0, from-len(own)):max(0, to-len(own))]
+		ownPart := clampedRange(own, from, to)
+		alsoPart := clampedRange(also, from-len(own), to-len(own))
 		batch, err := p.readBatch(ctx, ownPart, alsoPart)
 		found = append(found, batch...)
 		return err
@@ -164,6 +164,12 @@ func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) (
 		return cmp.Or(a.created().Compare(b.created()), cmp.Compare(a.ID, b.ID))
 	})
 	return found, nil
+}
+
+// clampedRange returns list[from:to], without the part of that range that lies outside the list.
+func clampedRange[T any](list []T, from, to int) []T {
+	clamp := func(i int) int { return min(max(i, 0), len(list)) }
+	return list[clamp(from):clamp(to)]
 }
 
 // readBatch runs one SELECT.
