@@ -49,7 +49,8 @@ func TestRosterGrows(t *testing.T) {
 		}
 	}
 	if before != rounds || after != rounds {
-		t.Errorf("of %d certificates %d are taken with the old roster, and %d with one member more", rounds, before, after)
+		t.Errorf("of %d certificates %d are taken with the old roster, and %d with one member more",
+			rounds, before, after)
 	}
 }
 
@@ -57,7 +58,13 @@ func TestRosterGrows(t *testing.T) {
 func TestWantNamesPairOnce(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
-	data := g.Encode(&wire.Want{Interval: 60, From: uint64(round), Until: uint64(round), Pairs: []string{"BTC-USD", "BTC-USD"}, Have: []byte{0}})
+	data := g.Encode(&wire.Want{
+		Interval: 60,
+		From:     uint64(round),
+		Until:    uint64(round),
+		Pairs:    []string{"BTC-USD", "BTC-USD"},
+		Have:     []byte{0},
+	})
 	if _, err := consensus.ReadWant(data); err == nil {
 		t.Error("a Want with a pair twice is taken")
 	}
@@ -81,7 +88,8 @@ func TestFetchedCertificateDate(t *testing.T) {
 		for _, key := range g.keys {
 			list = append(list, g.Observation(key, consensus.Attempt{Round: round, Number: c.attempt}, start(), usual))
 		}
-		got, err := g.engine(0).ReceiveCertificate(start().Add(c.clock), g.Report([]string{"ETH-USD"}, list, g.keys...))
+		report := g.Report([]string{"ETH-USD"}, list, g.keys...)
+		got, err := g.engine(0).ReceiveCertificate(start().Add(c.clock), report)
 		g.take(err)
 		if date := got.Completed.Sub(start()); date != c.want {
 			t.Errorf("attempt %d, fetched after %v: dated %v, want %v", c.attempt, c.clock, date, c.want)
@@ -95,7 +103,8 @@ func TestDeviationShrinks(t *testing.T) {
 	g := newGroup(t, 3, 3)
 	list := append(g.observations(0, 1), g.observation(2, "ETH-USD 3020\n"))
 	g.policy.MaxDeviation = 1_000
-	if _, err := g.engine(0).ReceiveCertificate(start(), g.Report([]string{"ETH-USD"}, list, g.keys...)); err != nil {
+	report := g.Report([]string{"ETH-USD"}, list, g.keys...)
+	if _, err := g.engine(0).ReceiveCertificate(start(), report); err != nil {
 		t.Error(err)
 	}
 }

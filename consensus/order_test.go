@@ -74,7 +74,7 @@ func (g *group) replay(calls []call) string {
 	return results.String()
 }
 
-// randomCalls returns the messages of two attempts in a random order, and then Steps until both are forgotten.
+// randomCalls returns the messages of two attempts in a random order, then Steps until both are forgotten.
 func (g *group) randomCalls(random *rand.Rand) []call {
 	var calls []call
 	at := start().Add(consensus.AttemptLength)

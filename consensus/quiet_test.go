@@ -28,7 +28,8 @@ func (g *group) certify(e *consensus.Engine, before time.Duration, prices string
 	e.Certified(c)
 }
 
-// quietGroup has four members with a quorum of three, a threshold of 0.5 % and pairs that stay quiet for an hour.
+// quietGroup has four members with a quorum of three, a threshold of 0.5 % and pairs that stay quiet for an
+// hour.
 func quietGroup(t *testing.T) group {
 	t.Helper()
 	g := newGroup(t, 4, 3)
@@ -46,14 +47,16 @@ func TestDue(t *testing.T) {
 		due    string        // of both pairs
 		again  string        // what the next attempt observes if nobody proposed
 	}{
-		"no certificate":               {0, [4]string{"3000", "3000", "3000", "3000"}, "[BTC-USD ETH-USD]", "[BTC-USD ETH-USD]"},
-		"no move":                      {time.Minute, [4]string{"3000", "3001", "3000", "3000"}, "[]", "[]"},
-		"up to the threshold":          {time.Minute, [4]string{"3015", "3015", "3015", "3015"}, "[]", "[]"},
-		"beyond it":                    {time.Minute, [4]string{"3015.01", "3015.01", "3015.01", "3015.01"}, "[ETH-USD]", "[ETH-USD]"},
-		"down to it":                   {time.Minute, [4]string{"2985", "2985", "2985", "2985"}, "[]", "[]"},
-		"beyond it, down":              {time.Minute, [4]string{"2984.99", "2984.99", "2984.99", "2984.99"}, "[ETH-USD]", "[ETH-USD]"},
-		"quiet for nearly an hour":     {59 * time.Minute, [4]string{"3000", "3000", "3000", "3000"}, "[]", "[]"},
-		"quiet for an hour":            {time.Hour, [4]string{"3000", "3000", "3000", "3000"}, "[BTC-USD ETH-USD]", "[BTC-USD ETH-USD]"},
+		"no certificate":           {0, [4]string{"3000", "3000", "3000", "3000"}, "[BTC-USD ETH-USD]", "[BTC-USD ETH-USD]"},
+		"no move":                  {time.Minute, [4]string{"3000", "3001", "3000", "3000"}, "[]", "[]"},
+		"up to the threshold":      {time.Minute, [4]string{"3015", "3015", "3015", "3015"}, "[]", "[]"},
+		"beyond it":                {time.Minute, [4]string{"3015.01", "3015.01", "3015.01", "3015.01"}, "[ETH-USD]", "[ETH-USD]"},
+		"down to it":               {time.Minute, [4]string{"2985", "2985", "2985", "2985"}, "[]", "[]"},
+		"beyond it, down":          {time.Minute, [4]string{"2984.99", "2984.99", "2984.99", "2984.99"}, "[ETH-USD]", "[ETH-USD]"},
+		"quiet for nearly an hour": {59 * time.Minute, [4]string{"3000", "3000", "3000", "3000"}, "[]", "[]"},
+		"quiet for an hour": {
+			time.Hour, [4]string{"3000", "3000", "3000", "3000"}, "[BTC-USD ETH-USD]", "[BTC-USD ETH-USD]",
+		},
 		"of a clock that was set back": {-24 * time.Hour, [4]string{"3000", "3000", "3000", "3000"}, "[BTC-USD ETH-USD]", "[BTC-USD ETH-USD]"},
 		"a liar says that it moved":    {time.Minute, [4]string{"3000", "3000", "3000", "3029"}, "[]", "[]"},
 		"a liar says that it did not": {

@@ -315,7 +315,8 @@ func TestReceiveCertificate(t *testing.T) {
 		if verdict(err) != c.want {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
-		if err == nil && (len(got.Pairs) != 2 || !got.Completed.Equal(start().Add(min(c.at, consensus.AttemptLength)))) {
+		completed := start().Add(min(c.at, consensus.AttemptLength))
+		if err == nil && (len(got.Pairs) != 2 || !got.Completed.Equal(completed)) {
 			t.Errorf("%s: certificate of %s, completed %s", name, got.Pairs, got.Completed)
 		}
 	}

@@ -136,7 +136,7 @@ func TestRefusedWhileClockWasWrong(t *testing.T) {
 	}
 }
 
-// After a cut the node fetches a certificate that is dated an hour ago. Its price has only just begun to wait,
+// After a cut the node fetches a certificate dated an hour ago. Its price has only just begun to wait,
 // and the check of the backlog must not blame the database for that hour.
 func TestFetchedPriceIsNotLate(t *testing.T) {
 	t.Parallel()

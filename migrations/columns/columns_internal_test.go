@@ -43,7 +43,7 @@ func TestTableMatchesSchema(t *testing.T) {
 	wantSame(t, inTable, inSchema, "schema.hcl")
 }
 
-// TestTableMatchesRow: a row's JSON has the names of the columns, so that `verify` reads what Postgres exports.
+// TestTableMatchesRow: a row's JSON has the names of the columns, so `verify` reads what Postgres exports.
 func TestTableMatchesRow(t *testing.T) {
 	t.Parallel()
 	var inRow []string

@@ -51,7 +51,10 @@ func TestFollow(t *testing.T) {
 	if err := api.NewClient(server.Addr()).Follow(ctx, func() error { cancel(); return nil }, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("stopped: %v", err)
 	}
-	for url, want := range map[string]string{server.Addr() + "/v1": "has no prices", closedAddress(t): "no node answers"} {
+	for url, want := range map[string]string{
+		server.Addr() + "/v1": "has no prices",
+		closedAddress(t):      "no node answers",
+	} {
 		if err := api.NewClient(url).Follow(t.Context(), nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", url, err, want)
 		}

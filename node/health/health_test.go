@@ -235,7 +235,8 @@ func TestDiskHangs(t *testing.T) {
 	s.Outbox = s.Journal
 	for _, name := range []string{"journal", "outbox"} {
 		c := health.Judge(name, s)
-		if c.State != health.Failing || !strings.HasSuffix(c.Detail, s.Journal.Error()) || !strings.Contains(c.Remedy, "hangs") {
+		namesCause := strings.HasSuffix(c.Detail, s.Journal.Error())
+		if c.State != health.Failing || !namesCause || !strings.Contains(c.Remedy, "hangs") {
 			t.Errorf("%+v", c)
 		}
 	}

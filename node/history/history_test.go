@@ -399,9 +399,11 @@ func TestObserversOutsideRoster(t *testing.T) {
 	state, certificates := n.run(t, first, n.all("3000")...)
 	stranger := certificates[0].Proposer
 	policy := n.policy
-	policy.Roster = slices.DeleteFunc(slices.Clone(n.nodes), func(a signing.Address) bool { return a == stranger })
+	isStranger := func(a signing.Address) bool { return a == stranger }
+	policy.Roster = slices.DeleteFunc(slices.Clone(n.nodes), isStranger)
 	state.Proposals = nil
-	state.Observations = slices.DeleteFunc(slices.Clone(state.Observations), func(o *consensus.Observation) bool {
+	observations := slices.Clone(state.Observations)
+	state.Observations = slices.DeleteFunc(observations, func(o *consensus.Observation) bool {
 		return o.Observer == stranger
 	})
 	h := history.New(policy, policy.Roster[0], 0)

@@ -231,7 +231,7 @@ func (p *Process) Get(path string) (string, bool) {
 	return string(body), err == nil && response.StatusCode == http.StatusOK
 }
 
-// FreePort returns a TCP port of loopback that stays free until the test ends, also while its process is down.
+// FreePort returns a loopback port that stays free until the test ends, also while its process is down.
 // It lies below the ports that the system gives to connections and to listeners on port 0.
 func FreePort(t testing.TB) int {
 	t.Helper()
