@@ -60,14 +60,24 @@ func bytesRead() (count int) {
 	return count
 }
 
+// fewestAllocations returns the allocations of a call. The count is that of the whole process, where other
+// goroutines can only add to it, so the lowest of several counts is the best.
+func fewestAllocations(call func()) float64 {
+	var counts []float64
+	for range 5 {
+		counts = append(counts, testing.AllocsPerRun(1, call))
+	}
+	return slices.Min(counts)
+}
+
 // TestCostOfRivalRows counts allocations, and reads too: the memory of SQLite is not Go's.
 func TestCostOfRivalRows(t *testing.T) { //nolint:paralleltest // it counts for the whole process
 	honest := journalOfRivals(t, 500, false)
 	rivals := journalOfRivals(t, 500, true) // more than the page cache holds
 	for _, name := range []string{"Backlog", "Index", "Keep", "Due", "Prune", "Mark"} {
-		want := testing.AllocsPerRun(2, honest[name])
+		want := fewestAllocations(honest[name])
 		before := bytesRead()
-		got := testing.AllocsPerRun(2, rivals[name])
+		got := fewestAllocations(rivals[name])
 		read := bytesRead() - before
 		if got > want+100 {
 			t.Errorf("%s: %v allocations with rival rows, %v without", name, got, want)
@@ -114,13 +124,13 @@ func indexLists(t testing.TB, j *store.Journal) {
 func TestCostOfManyLists(t *testing.T) { //nolint:paralleltest // it counts for the whole process
 	count := func(lists int) (cold, warm float64) {
 		path := journalOfLists(t, lists)
-		cold = testing.AllocsPerRun(1, func() {
+		cold = fewestAllocations(func() {
 			j := open(t, path)
 			indexLists(t, j)
 			_ = j.Close()
 		})
 		j := open(t, path)
-		return cold, testing.AllocsPerRun(2, func() { indexLists(t, j) })
+		return cold, fewestAllocations(func() { indexLists(t, j) })
 	}
 	wantCold, wantWarm := count(1)
 	cold, warm := count(listRounds)
