@@ -61,9 +61,8 @@ func (r *Row) Root() signing.Digest { return signing.RootOf(r.ID, r.Proof) }
 // Verifier checks rows by their proofs and signatures alone. It remembers good signatures, because all rows
 // of a certificate have the same ones. It is not safe for concurrent use.
 type Verifier struct {
-	member func(signing.Address) bool
-	quorum int
-	good   map[signedDigest]bool // at most maxGood
+	in   func(Round) (member func(signing.Address) bool, quorum int)
+	good map[signedDigest]bool // at most maxGood
 }
 
 // signedDigest has the digest and not the root, because a signature counts for one network only.
@@ -77,9 +76,19 @@ const (
 	maxProof = 20   // hashes of a proof: no report has 2^20 leaves
 )
 
-// NewVerifier returns a Verifier for the quorum of a roster.
+// Verifier returns a Verifier that checks each row by the members and the quorum of its round.
+func (p *Policy) Verifier() *Verifier {
+	in := func(round Round) (func(signing.Address) bool, int) {
+		term := p.In(round)
+		return term.Has, term.Quorum
+	}
+	return &Verifier{in: in, good: map[signedDigest]bool{}}
+}
+
+// NewVerifier returns a Verifier for members and a quorum that are the same in all rounds.
 func NewVerifier(member func(signing.Address) bool, quorum int) *Verifier {
-	return &Verifier{member: member, quorum: quorum, good: map[signedDigest]bool{}}
+	in := func(Round) (func(signing.Address) bool, int) { return member, quorum }
+	return &Verifier{in: in, good: map[signedDigest]bool{}}
 }
 
 // Verify checks that "A row holds if its id is the digest of its content, `proof` leads from the id to a
@@ -94,14 +103,9 @@ func (v *Verifier) Verify(r *Row) error {
 	if err := v.verifySignatures(domain, r); err != nil {
 		return err
 	}
-	members := 0
-	for _, a := range r.SignData {
-		if v.member(a.Signer) {
-			members++
-		}
-	}
-	if members < v.quorum {
-		return fmt.Errorf("%w: %d of the signers are members, want %d", global.ErrQuorum, members, v.quorum)
+	member, quorum := v.in(r.Round())
+	if members := countMembers(r.SignData, member); members < quorum {
+		return fmt.Errorf("%w: %d of the signers are members, want %d", global.ErrQuorum, members, quorum)
 	}
 	return nil
 }

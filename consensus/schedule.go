@@ -39,6 +39,9 @@ func (p *Policy) RoundAt(now time.Time) Round {
 	return Round(seconds - seconds%int64(p.roundLength()))
 }
 
+// FirstRoundFrom returns the first round that begins at a time or later.
+func (p *Policy) FirstRoundFrom(date time.Time) Round { return p.RoundAt(date.Add(p.Interval - 1)) }
+
 // roundLength is the difference between two consecutive rounds.
 func (p *Policy) roundLength() Round { return Round(p.Interval / time.Second) }
 

@@ -36,7 +36,7 @@ afterwards. Start no pg_dump in that time: it would save an empty table. Look at
 	plan := c.Flags().Bool("plan", false, "print the SQL and change nothing")
 	asJSON := c.Flags().Bool("json", false, "one JSON object: the database, the SQL, and whether it was applied")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		cfg, err := config.Load()
+		cfg, err := config.LoadWithoutRoster()
 		if err != nil {
 			return err
 		}

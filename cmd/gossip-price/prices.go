@@ -117,7 +117,7 @@ func parseTime(text string) (time.Time, error) {
 // open opens the price store and chooses the network that the flags name, or those of the settings. It makes no file.
 func (l *listing) open(ctx context.Context, url string) (store.Prices, error) {
 	if url == "" || l.query.Network == "" {
-		cfg, err := config.Load()
+		cfg, err := config.LoadWithoutRoster()
 		if err != nil {
 			return nil, err
 		}

@@ -35,7 +35,7 @@ func client(flagged string) (*api.Client, error) {
 	if flagged != "" {
 		return api.NewClient(flagged), nil
 	}
-	cfg, err := config.Load()
+	cfg, err := config.LoadWithoutRoster()
 	return api.NewClient(cfg.APIAddr), err
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
@@ -53,6 +54,11 @@ type Config struct {
 	APIOrigins         []string // "*": all
 	LogLevel           slog.Level
 	LogFormat          string // auto, text or json
+
+	// SignersFile is GP_SIGNERS if that names a file. A node then follows the file, and does not use Signers.
+	SignersFile string
+	// Roster is what Load found in that file. Signers has its members at that time.
+	Roster *roster.Roster
 
 	values []Setting // in force, for Values
 }
@@ -142,9 +148,9 @@ type raw struct {
 	ExternalAddr       string `desc:"the public address of this node, if it is behind NAT or in a container; comma list of multiaddrs"`
 	Network            string `default:"gossip-price" desc:"name of the network; networks of different names never mix"`
 	NetworkKey         string `secret:"true" desc:"32 bytes hex shared by the network; nobody connects without it"`
-	Signers            string `desc:"the roster: comma list of the members' addresses; unset: an open network, everybody is a member"`
+	Signers            string `desc:"the roster: a file with members, quorum and their dates, read every 5 s, or a comma list of addresses; unset: an open network, everybody is a member"`
 	AllowedPeers       string `desc:"peer IDs that may connect besides the roster and the bootstrap nodes, comma list"`
-	MinimumSignerCount string `default:"3" desc:"quorum: how many members must sign a price, at most 31"`
+	MinimumSignerCount string `default:"3" desc:"quorum: how many members must sign a price, at most 31; not used if the file of GP_SIGNERS names a quorum"`
 	PrivateKey         string `secret:"true" desc:"the node's secp256k1 key, 64 hex digits: signer and peer identity"`
 	KeyFile            string `desc:"file with the key instead; unset: node.key in GP_DATADIR, made on the first start"`
 	DataDir            string `desc:"folder for the key, the journal and the embedded price store, an absolute path; default ~/.gossip-price"`

@@ -49,7 +49,13 @@ const (
 
 // Load reads the GP_ variables. It reports all faults at once, each on a line of its own with the variable's name, its
 // value unless that is secret, and what would be right. The error wraps ErrInvalid.
-func Load() (Config, error) {
+func Load() (Config, error) { return load((*parser).readRoster) }
+
+// LoadWithoutRoster is Load for commands that only ask a node or its database. It does not read the file that
+// GP_SIGNERS may name, so they work while that file is broken. The Config then lacks Signers and Roster.
+func LoadWithoutRoster() (Config, error) { return load(func(*parser, *Config) {}) }
+
+func load(readFiles func(*parser, *Config)) (Config, error) {
 	var r raw
 	if err := envconfig.Process(prefix, &r); err != nil {
 		return Config{}, fmt.Errorf("read environment: %w", err)
@@ -61,6 +67,7 @@ func Load() (Config, error) {
 	p := parser{faults: nameFaults(os.Environ())}
 	c := p.config(&r)
 	p.relations(&c)
+	readFiles(&p, &c)
 	if len(p.faults) > 0 {
 		return Config{}, invalid(p.faults)
 	}
@@ -209,6 +216,7 @@ func (p *parser) config(r *raw) Config {
 		APIAddr:            p.hostPort("GP_APIADDR", r.APIAddr),
 		APIOrigins:         items(p, "GP_APIORIGINS", r.APIOrigins, wantOrigin, parseOrigin),
 		LogFormat:          r.LogFormat,
+		SignersFile:        signersFile(r.Signers),
 	}
 	if !ValidNetwork(r.Network) {
 		p.fault("GP_NETWORK", r.Network, NetworkRule)
@@ -335,17 +343,6 @@ func (p *parser) privateKey(value string) signing.Key {
 		p.fault("GP_PRIVATEKEY", hidden, "a secp256k1 key as 64 hex digits; 'gossip-price keygen' makes one")
 	}
 	return key
-}
-
-func (p *parser) signers(value string) []signing.Address {
-	const want = "an address: 0x and 40 hex digits with the right checksum"
-	signers := items(p, "GP_SIGNERS", value, want, signing.ParseAddress)
-	if len(signers) > maxSigners {
-		p.fault("GP_SIGNERS", fmt.Sprintf("(%d addresses)", len(signers)), fmt.Sprintf("at most %d", maxSigners))
-		return nil
-	}
-	once(p, "GP_SIGNERS", signers)
-	return signers
 }
 
 func (p *parser) pairs(value string) []price.Pair {

@@ -18,10 +18,11 @@ func arrows() map[string][]string {
 		"global":            {},
 		"global/price":      {},
 		"global/source":     {},
-		"global/config":     {"consensus/signing", "global/source"},
+		"global/config":     {"consensus/roster", "consensus/signing", "global/source"},
 		"consensus/signing": {},
 		"consensus/wire":    {},
-		"consensus":         {"consensus/signing", "consensus/wire"},
+		"consensus/roster":  {"consensus/signing"},
+		"consensus":         {"consensus/roster", "consensus/signing", "consensus/wire"},
 		"consensus/store": {
 			"consensus", "consensus/signing", "migrations/columns", "migrations/grants", "migrations/pgurl",
 		},
@@ -30,9 +31,9 @@ func arrows() map[string][]string {
 		"migrations/grants":  {"migrations/columns", "migrations/pgurl"},
 		"migrations":         {"migrations/columns", "migrations/grants", "migrations/pgurl"},
 		"gossip":             {},
-		"node/members":       {"consensus", "consensus/signing", "consensus/wire"},
-		"node/history":       {"consensus", "consensus/signing"},
-		"node/health":        {"consensus", "consensus/signing", "node/history", "node/members"},
+		"node/members":       {"consensus", "consensus/roster", "consensus/signing", "consensus/wire"},
+		"node/history":       {"consensus", "consensus/roster", "consensus/signing"},
+		"node/health":        {"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members"},
 		"node/health/examine": {
 			"consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
 			"node/history", "node/members",
@@ -43,15 +44,16 @@ func arrows() map[string][]string {
 		},
 		"node": {
 			"consensus", "consensus/signing", "consensus/store", "consensus/wire", "global/config", "global/source", "gossip",
-			"node/api", "node/dashboard", "node/health", "node/history", "node/members",
+			"consensus/roster", "node/api", "node/dashboard", "node/health", "node/history", "node/members",
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",
 		},
-		"node/org":         {"consensus/signing", "global/config", "node"},
+		"node/org":         {"consensus", "consensus/roster", "consensus/signing", "global/config", "node"},
 		"deploy/contracts": {"consensus", "consensus/signing"},
 		"node/relay": {
-			"consensus", "consensus/signing", "deploy/contracts", "global/config", "node/api", "node/health",
+			"consensus", "consensus/roster", "consensus/signing", "deploy/contracts", "global/config",
+			"node/api", "node/health",
 		},
 		"deploy/contracts/demo": {
 			"consensus/signing", "deploy/contracts", "global/config", "node/api", "node/devnet", "node/relay",

@@ -1,0 +1,58 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// This file reads GP_SIGNERS: a comma list of addresses, or the path of a roster.
+
+// signersFile returns the path that GP_SIGNERS names. It is empty for a list.
+func signersFile(value string) string {
+	value = strings.TrimSpace(value)
+	if strings.HasPrefix(strings.ToLower(value), "0x") {
+		return ""
+	}
+	return value
+}
+
+// signers returns the addresses of a list, and none for a path.
+func (p *parser) signers(value string) []signing.Address {
+	if signersFile(value) != "" {
+		return nil
+	}
+	const want = "an address: 0x and 40 hex digits with the right checksum"
+	signers := items(p, "GP_SIGNERS", value, want, signing.ParseAddress)
+	if len(signers) > maxSigners {
+		p.fault("GP_SIGNERS", fmt.Sprintf("(%d addresses)", len(signers)), fmt.Sprintf("at most %d", maxSigners))
+		return nil
+	}
+	once(p, "GP_SIGNERS", signers)
+	return signers
+}
+
+// readRoster sets Roster and Signers from the file, if GP_SIGNERS names one.
+func (p *parser) readRoster(c *Config) {
+	if c.SignersFile == "" {
+		return
+	}
+	now := time.Now()
+	file, err := roster.Open(c.SignersFile, c.MinimumSignerCount, now)
+	if errors.Is(err, fs.ErrNotExist) {
+		p.fault("GP_SIGNERS", c.SignersFile, "a file that exists, or a comma list of addresses that begin with 0x")
+		return
+	}
+	if err != nil {
+		p.faults = append(p.faults, "GP_SIGNERS: "+err.Error())
+		return
+	}
+	c.Roster = file.Current()
+	c.Signers = slices.Clone(c.Roster.At(now).Members)
+}
