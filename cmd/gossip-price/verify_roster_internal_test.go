@@ -1,0 +1,113 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+func writeRosterText(t *testing.T, text string) (path string) {
+	t.Helper()
+	path = filepath.Join(t.TempDir(), "roster.txt")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// rowsWithQuorums returns a row a minute from 18:30 on, with so many signatures each, and the four members.
+func rowsWithQuorums(t *testing.T, quorums ...int) (rows []consensus.Row, members string) {
+	t.Helper()
+	network := storetest.FixedNetwork(t, "acme", 4, 3)
+	for i, quorum := range quorums {
+		network.Quorum = quorum
+		round := consensus.Round(first().Add(time.Duration(i) * time.Minute).Unix())
+		rows = append(rows, network.Certify(t, round, 3000).Row("acme", "ETH-USD"))
+	}
+	for _, member := range network.Roster {
+		members += member.String() + "\n"
+	}
+	return rows, members
+}
+
+func TestVerifyQuorumByRound(t *testing.T) {
+	t.Parallel()
+	rows, members := rowsWithQuorums(t, 3, 4, 3)
+	outdated := members + "quorum=3\nquorum=4 from=2026-11-27T18:31:00Z\n"
+	file := writeRosterText(t, outdated+"quorum=3 from=2026-11-27T18:32Z\nquorum=2 from=2027-01-01T00:00Z\n")
+	all := jsonOf(t, rows)
+
+	expect(t, 0, "3 ok, 0 failed (quorum 3 or 4, by round)\n", "", all, "verify", "--signers", file)
+	expect(t, 0, "1 ok, 0 failed (quorum 4)\n", "", jsonOf(t, rows[1]), "verify", "--signers", file)
+	expect(t, 0, `"quorum":3,"quorums":[3,4]}`, "", all, "verify", "--signers", file, "--json")
+	expect(t, exitFailure, `"quorum":3,"quorums":[3]}`, "", "{}", "verify", "--signers", file, "--json")
+	expect(t, 0, "3 ok", "--quorum 4 is not used", all, "verify", "--signers", file, "--quorum", "4")
+
+	const reason = "3 of the signers are members, want 4 in the round of 2026-11-27 18:32:00Z; " +
+		"your roster may be out of date\nnetwork acme: 1 checked, 0 ok, 1 failed (quorum 4)"
+	expect(t, exitFailure, reason, "", jsonOf(t, rows[2]), "verify", "--signers", writeRosterText(t, outdated))
+
+	for _, args := range [][]string{
+		{"verify", "--signers", file},
+		{"verify", "--signers", writeRosterText(t, members), "--quorum", "3"},
+	} {
+		_, _, notes := gp(t, all, args...)
+		if notes != "" {
+			t.Errorf("%s: a needless note: %s", args, notes)
+		}
+	}
+}
+
+// A reader may use rosters that no node would run by.
+func TestVerifyLenientRosters(t *testing.T) {
+	t.Parallel()
+	rows, signer := signedRows(t, "acme", 2)
+	member := signer.String()
+	all := jsonOf(t, rows)
+	var strangers strings.Builder
+	for i := range 99_999 {
+		date := first().Add(time.Duration(i) * time.Second).Format(time.RFC3339)
+		fmt.Fprintf(&strangers, "0x%040x from=%s\n", i, date)
+	}
+	for signers, want := range map[string]string{
+		member + " from=2026-11-27T18:31:00Z":            "2 ok",
+		member + " until=2026-11-27T19:31:00+01:00":      "2 ok",
+		member + " until=2026-11-27T18:31:00.001Z":       "4 ok",
+		member + " until=2020-01-01T00:00:00Z":           "0 ok",
+		member + " until=2020-01-01T00:00:00Z," + member: "4 ok",
+		member + ", ,":                                "4 ok",
+		writeRosterText(t, member):                    "4 ok",
+		writeRosterText(t, strangers.String()+member): "4 ok",
+	} {
+		_, out, notes := gp(t, all, "verify", "--signers", signers, "--quorum", "1")
+		if !strings.Contains(out, want) {
+			t.Errorf("%s: want %s: %s%s", signers, want, out, notes)
+		}
+	}
+	expect(t, exitFailure, `"quorum":32}`, "4 of 4", all, "verify", "--signers", member, "--quorum=32", "--json")
+}
+
+func TestVerifyRosterFromPipe(t *testing.T) {
+	t.Parallel()
+	if _, err := os.Stat("/dev/fd"); err != nil {
+		t.Skip("pipes have no path on this system")
+	}
+	rows, members := rowsWithQuorums(t, 3)
+	reader, writer, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = reader.Close() }()
+	_, err = writer.WriteString(members)
+	if err := errors.Join(err, writer.Close()); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, 0, "1 ok", "", jsonOf(t, rows), "verify", "--signers", fmt.Sprint("/dev/fd/", reader.Fd()))
+}
