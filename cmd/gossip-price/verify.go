@@ -122,7 +122,7 @@ func readSigners(listOrPath string, quorum int) (*roster.Roster, error) {
 	}
 	file, err := os.Open(listOrPath)
 	if err != nil {
-		return nil, err
+		return nil, errors.New(roster.HideKeys(err.Error())) // a key without 0x looks like a path
 	}
 	defer func() { _ = file.Close() }()
 	return roster.Parse(file, quorum)

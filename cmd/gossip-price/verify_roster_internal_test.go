@@ -3,6 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -110,4 +113,41 @@ func TestVerifyRosterFromPipe(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(t, 0, "1 ok", "", jsonOf(t, rows), "verify", "--signers", fmt.Sprint("/dev/fd/", reader.Fd()))
+}
+
+func TestVerifyHidesKeys(t *testing.T) {
+	t.Parallel()
+	key := strings.Repeat("5ec2e7ff", 8)
+	for _, signers := range []string{key, "0x" + key, writeRosterText(t, key+"\n")} {
+		code, _, notes := gp(t, "", "verify", "--signers", signers)
+		if code != exitUsage || strings.Contains(notes, key[:8]) {
+			t.Errorf("exit code %d: %s", code, notes)
+		}
+	}
+}
+
+// A running node survives a broken roster, so the commands that ask it must too.
+func TestCommandsWithBrokenRoster(t *testing.T) {
+	rows, _ := signedRows(t, "acme", 1)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_, _ = io.WriteString(w, `{"ready":true}`)
+	}))
+	defer node.Close()
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("GP_SIGNERS", writeRosterText(t, "quorum=many\n"))
+	t.Setenv("GP_NETWORK", "acme")
+	t.Setenv("GP_APIADDR", node.Listener.Addr().String())
+	t.Setenv("GP_PRICEURL", node.URL)
+	t.Setenv("GP_DATABASEURL", storeOf(t, rows))
+
+	expect(t, 0, `"ready":true`, "", "", "status", "--json")
+	expect(t, 0, "", "", "", "healthcheck", "--ready")
+	expect(t, 0, "3000.5", "", "", "prices")
+	expect(t, exitFailure, "", "a file needs none", "", "migrate") // so it has read GP_DATABASEURL
+
+	const fault = `roster.txt: line 1: "quorum=many"`
+	expect(t, exitFailure, "", fault, "", "config")
+	expect(t, exitFailure, fault, "", "", "doctor")
+	expect(t, exitFailure, "", fault, "", "relay")
 }

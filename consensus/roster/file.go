@@ -55,7 +55,7 @@ func (f *File) Err() error {
 // Watch reads the file every 5 s until ctx ends. It adopts a content that is valid and was the same twice,
 // and then calls changed. now is the wall clock. Call Watch once.
 func (f *File) Watch(ctx context.Context, now func() time.Time, log *slog.Logger, changed func()) {
-	var last reading
+	last := reading{text: f.inForce}
 	for global.Wait(ctx, pollPeriod) {
 		before := last
 		last = f.readPatiently(ctx, log)

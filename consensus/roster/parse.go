@@ -20,7 +20,7 @@ const (
 )
 
 // Parse reads a roster. quorum holds for all rounds unless a line names one. Errors name the line, and quote
-// the word at fault.
+// the word at fault unless it may be a secret.
 func Parse(in io.Reader, quorum int) (*Roster, error) {
 	text, err := global.Text(in)
 	if err != nil {
@@ -28,7 +28,8 @@ func Parse(in io.Reader, quorum int) (*Roster, error) {
 	}
 	var p parser
 	lines := bufio.NewScanner(text)
-	for number := 1; lines.Scan(); number++ {
+	number := 1
+	for ; lines.Scan(); number++ {
 		if number > maxLines {
 			return nil, fmt.Errorf("more than %d lines", maxLines)
 		}
@@ -37,7 +38,7 @@ func Parse(in io.Reader, quorum int) (*Roster, error) {
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("line %d: %w", number, err)
 	}
 	if len(p.members) == 0 {
 		return nil, errors.New("it names nobody")
@@ -56,6 +57,9 @@ type parser struct {
 }
 
 func (p *parser) addLine(number int, line string) error {
+	if hidesLine(line) {
+		return errors.New("it ends with a lone CR or the like: save the file with Unix line ends (LF)")
+	}
 	content, comment, _ := strings.Cut(line, "#")
 	words := strings.Fields(content)
 	switch {
@@ -68,11 +72,25 @@ func (p *parser) addLine(number int, line string) error {
 	}
 }
 
+// hidesLine reports whether an address or a quorum follows a character that editors show as a line break.
+// Behind a # it would be lost as a part of the comment.
+func hidesLine(line string) bool {
+	isBreak := func(c rune) bool { return strings.ContainsRune("\r\v\f\u0085\u2028\u2029", c) }
+	for i, part := range strings.FieldsFunc(strings.TrimSpace(line), isBreak) {
+		part = strings.TrimSpace(part)
+		if i > 0 && (strings.HasPrefix(part, "0x") || strings.HasPrefix(part, "quorum=")) {
+			return true
+		}
+	}
+	return false
+}
+
 // addQuorum reads quorum=N [from=TIME].
 func (p *parser) addQuorum(number int, words []string) error {
 	count, err := strconv.Atoi(strings.TrimPrefix(words[0], "quorum="))
 	if err != nil || count < 1 || count > maxQuorum {
-		return fmt.Errorf("%.80q: want quorum= and a number from 1 to %d, such as quorum=3", words[0], maxQuorum)
+		return fmt.Errorf("%s: want quorum= and a number from 1 to %d, such as quorum=3",
+			quote(words[0]), maxQuorum)
 	}
 	from, until, err := parseDates(words[1:])
 	if err != nil {
@@ -89,7 +107,7 @@ func (p *parser) addQuorum(number int, words []string) error {
 func (p *parser) addMember(number int, words []string, comment string) error {
 	address, err := signing.ParseAddress(words[0])
 	if err != nil {
-		return err
+		return fmt.Errorf("%s: %w", quoteFirst(words[0]), err)
 	}
 	from, until, err := parseDates(words[1:])
 	if err != nil {
@@ -111,7 +129,7 @@ func parseDates(words []string) (from, until time.Time, err error) {
 			until = date
 		default:
 			const want = "from= or until= and a time such as 2026-11-27T18:34:00Z"
-			return time.Time{}, time.Time{}, fmt.Errorf("%.80q: want %s", word, want)
+			return time.Time{}, time.Time{}, fmt.Errorf("%s: want %s", quote(word), want)
 		}
 	}
 	return from, until, nil

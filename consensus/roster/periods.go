@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -18,7 +19,7 @@ type Period struct {
 	From time.Time
 	// Remaining are the members of this period and of all later ones, ascending.
 	Remaining []signing.Address
-	// Digest is the same in two rosters if they agree up to the end of this period, however they are written.
+	// Digest is the same in two rosters if they agree on all rounds up to From, however they are written.
 	Digest signing.Digest
 }
 
@@ -80,6 +81,9 @@ func (r *Roster) Check(now time.Time) error {
 		return fmt.Errorf("%d lines with an address and %d dates, want at most %d and %d",
 			len(r.members), len(r.dates), maxNodeLines, maxDates)
 	}
+	if err := r.checkComments(); err != nil {
+		return err
+	}
 	periods := r.PeriodsFrom(now)
 	if members := len(periods[0].Remaining); members > maxMembers {
 		return fmt.Errorf("%d present and coming members, want at most %d", members, maxMembers)
@@ -94,6 +98,22 @@ func (r *Roster) Check(now time.Time) error {
 		}
 		return fmt.Errorf("%s the quorum is %d, but the members are %d: add members, or lower the quorum",
 			when, p.Quorum, len(p.Members))
+	}
+	return nil
+}
+
+// checkComments refuses a date that was added at the end of a line, behind its #. A key that the operator
+// meant to remove would go on counting.
+func (r *Roster) checkComments() error {
+	for _, member := range r.members {
+		for word := range strings.FieldsSeq(member.Comment) {
+			name, value, _ := strings.Cut(word, "=")
+			_, isDate := parseDate(value)
+			if isDate && (name == "from" || name == "until") {
+				return fmt.Errorf("line %d: %s is in the comment: move it before the #, or delete it",
+					member.Line, quote(word))
+			}
+		}
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kelseyhightower/envconfig"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -71,10 +72,9 @@ func LoadRelay() (Config, Relay, error) {
 }
 
 func (p *parser) relay(r *rawRelay) Relay {
-	const address = "an address: 0x and 40 hex digits with the right checksum"
 	contract, err := signing.ParseAddress(r.RelayContract)
 	if err != nil {
-		p.fault("GP_RELAYCONTRACT", r.RelayContract, address)
+		p.fault("GP_RELAYCONTRACT", roster.HideKeys(r.RelayContract), wantAddress)
 	}
 	if _, err := parseHTTP(r.RelayRPC); err != nil {
 		p.fault("GP_RELAYRPC", hidden, "an http or https URL")
@@ -85,7 +85,7 @@ func (p *parser) relay(r *rawRelay) Relay {
 		Contract:  contract,
 		Threshold: p.ppm("GP_RELAYTHRESHOLD", r.RelayThreshold),
 		Heartbeat: p.duration("GP_RELAYHEARTBEAT", r.RelayHeartbeat, time.Second, maxInterval),
-		Others:    items(p, "GP_RELAYOTHERS", r.RelayOthers, address, signing.ParseAddress),
+		Others:    p.addresses("GP_RELAYOTHERS", r.RelayOthers),
 		MaxFee:    p.coins("GP_RELAYMAXFEE", r.RelayMaxFee, 1e9, 1_000_000).Uint64(),
 		MaxSpend:  p.coins("GP_RELAYMAXSPEND", r.RelayMaxSpend, 1, 1_000_000),
 	}

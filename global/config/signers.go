@@ -14,6 +14,8 @@ import (
 
 // This file reads GP_SIGNERS: a comma list of addresses, or the path of a roster.
 
+const wantAddress = "an address: 0x and 40 hex digits with the right checksum"
+
 // signersFile returns the path that GP_SIGNERS names. It is empty for a list.
 func signersFile(value string) string {
 	value = strings.TrimSpace(value)
@@ -28,14 +30,18 @@ func (p *parser) signers(value string) []signing.Address {
 	if signersFile(value) != "" {
 		return nil
 	}
-	const want = "an address: 0x and 40 hex digits with the right checksum"
-	signers := items(p, "GP_SIGNERS", value, want, signing.ParseAddress)
+	signers := p.addresses("GP_SIGNERS", value)
 	if len(signers) > maxSigners {
 		p.fault("GP_SIGNERS", fmt.Sprintf("(%d addresses)", len(signers)), fmt.Sprintf("at most %d", maxSigners))
 		return nil
 	}
 	once(p, "GP_SIGNERS", signers)
 	return signers
+}
+
+// addresses parses a comma list. Its faults show no key that was pasted in place of an address.
+func (p *parser) addresses(name, value string) []signing.Address {
+	return items(p, name, roster.HideKeys(value), wantAddress, signing.ParseAddress)
 }
 
 // readRoster sets Roster and Signers from the file, if GP_SIGNERS names one.
@@ -46,11 +52,12 @@ func (p *parser) readRoster(c *Config) {
 	now := time.Now()
 	file, err := roster.Open(c.SignersFile, c.MinimumSignerCount, now)
 	if errors.Is(err, fs.ErrNotExist) {
-		p.fault("GP_SIGNERS", c.SignersFile, "a file that exists, or a comma list of addresses that begin with 0x")
+		const want = "a file that exists, or a comma list of addresses that begin with 0x"
+		p.fault("GP_SIGNERS", roster.HideKeys(c.SignersFile), want)
 		return
 	}
 	if err != nil {
-		p.faults = append(p.faults, "GP_SIGNERS: "+err.Error())
+		p.faults = append(p.faults, "GP_SIGNERS: "+roster.HideKeys(err.Error()))
 		return
 	}
 	c.Roster = file.Current()

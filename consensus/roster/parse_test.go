@@ -1,0 +1,220 @@
+package roster_test
+
+import (
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// anvilKey is the first private key of Anvil and Hardhat, which everybody knows.
+const anvilKey = "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80"
+
+// day returns a midnight of January 2000, the month in which the clock of synctest starts.
+func day(n int) time.Time { return time.Date(2000, time.January, n, 0, 0, 0, 0, time.UTC) }
+
+func address(n int) signing.Address { return signing.Address{0xab, byte(n >> 8), byte(n), 0xcd, 0xef} }
+
+// expand replaces <1> by an address and (1) by a day, up to 4.
+func expand(text string) string {
+	for n := 1; n <= 4; n++ {
+		text = strings.ReplaceAll(text, fmt.Sprintf("<%d>", n), address(n).String())
+		text = strings.ReplaceAll(text, fmt.Sprintf("(%d)", n), day(n).Format(time.RFC3339))
+	}
+	return text
+}
+
+// parse reads a valid roster, whose quorum is 1 unless it names one.
+func parse(t *testing.T, text string) *roster.Roster {
+	t.Helper()
+	r, err := roster.Parse(strings.NewReader(expand(text)), 1)
+	if err != nil {
+		t.Fatalf("%.400q: %v", text, err)
+	}
+	return r
+}
+
+func TestLines(t *testing.T) {
+	t.Parallel()
+	r := parse(t, "# acme\nquorum=2 from=(2)\n<2> until=(3) from=(2) # node #2 \n\n<1>\nquorum=1")
+	members := []roster.Member{
+		{Address: address(1), Line: 5},
+		{Address: address(2), From: day(2), Until: day(3), Comment: "node #2", Line: 3},
+	}
+	quorums := []roster.Quorum{{Count: 1, Line: 6}, {Count: 2, From: day(2), Line: 2}}
+	clear(r.MemberLines()) // callers get copies
+	clear(r.QuorumLines())
+	if !slices.Equal(r.MemberLines(), members) || !slices.Equal(r.QuorumLines(), quorums) {
+		t.Errorf("%+v, %+v", r.MemberLines(), r.QuorumLines())
+	}
+}
+
+func TestSpellings(t *testing.T) {
+	t.Parallel()
+	want := parse(t, "<1> from=(2)\n").Periods()
+	for _, text := range []string{
+		"\ufeff<1> from=(2)\r\n",
+		"<1> from=(2)\r\r\n",
+		"<1> from=(2)\r# no line is lost\r",
+		"\r<1> from=(2)\n\r",
+		"\t<1>\u00a0from=(2)#<2>",
+		"<1> from=2000-01-02T00:00Z",
+		"<1> from=2000-01-02T05:30+05:30",
+		"<1> from=2000-01-01T23:59:59.001Z",
+		"<1> from=(2)\n<2> from=(3) until=(3)\n<3> from=(4) until=(1)",
+	} {
+		if got := parse(t, text).Periods(); !reflect.DeepEqual(got, want) {
+			t.Errorf("%q: %v, want %v", text, got, want)
+		}
+	}
+}
+
+// faults returns texts that are no roster, each with a part of its error.
+func faults() map[string]string {
+	const badChecksum = "0xF39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
+	return map[string]string{
+		"":                          "names nobody",
+		"quorum=1\n# <1>":           "names nobody",
+		"\xff\xfe0\x00":             "UTF-16",
+		"<1>\n0x12":                 `line 2: "0x12"`,
+		"node1 <1>":                 `line 1: "node1"`,
+		"<1>0":                      `"<1>0"`,
+		"<1>,":                      `"<1>,"`,
+		"qorum=3":                   `"qorum=`,
+		badChecksum:                 badChecksum,
+		"<1> <2>":                   `"<2>": want from=`,
+		"<1> till=(2)":              `"till=(2)"`,
+		"<1> from=2000-01-02":       `"from=2000-01-02"`,
+		"<1> from=2000-01-02T00:00": `"from=2000-01-02T00:00"`,
+		"<1> until=":                `"until="`,
+		"quorum=0":                  `"quorum=0"`,
+		"quorum=32":                 "from 1 to 31",
+		"quorum = 3":                `"quorum"`,
+		"Quorum=3":                  `"Quorum=3"`,
+		"quorum=1 soon":             `"soon"`,
+		"quorum=1 until=(2)":        "lasts until the next",
+		"<1>\nquorum=1 from=(2)":    "line 2: no quorum is named",
+		"<1>\nquorum=1\nquorum=1":   "line 3: line 2 names",
+		"<1>\r<2>\r":                "Unix line ends",
+		"# acme\r<1>\r":             "Unix line ends",
+		"<1> # one\r<2> # two\n":    "Unix line ends",
+		"<1> # one\r quorum=2\n":    "Unix line ends",
+		"<1> # one\u2028<2>\n":      "Unix line ends",
+	}
+}
+
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	tests := faults()
+	tests["<1>\n#"+strings.Repeat("-", 64<<10)] = "line 2: "
+	tests["<1>"+strings.Repeat("\n", 100_001)] = "more than 100000 lines"
+	for text, want := range tests {
+		_, err := roster.Parse(strings.NewReader(expand(text)), 1)
+		if !strings.Contains(fmt.Sprint(err), expand(want)) {
+			t.Errorf("%.80q: %v, want %s", text, err, want)
+		}
+	}
+}
+
+// Key files and env files lie beside the roster, so somebody will name one by mistake.
+func TestFaultsHideSecrets(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		anvilKey,
+		"0x" + anvilKey,
+		strings.ToUpper(anvilKey),
+		anvilKey[:60],
+		"<1> " + anvilKey,
+		"<1>," + anvilKey,
+		"<1> until=" + anvilKey,
+		"quorum=" + anvilKey,
+		`{"key":"` + anvilKey + `"}`,
+		"GP_PRIVATEKEY=" + anvilKey,
+		"POSTGRES_PASSWORD=ac0974",
+		"postgres://me:ac0974@db/prices",
+		"\x80ac0974",
+	} {
+		_, err := roster.Parse(strings.NewReader(expand(text)), 1)
+		if err == nil || strings.Contains(strings.ToLower(err.Error()), "ac0974") {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestCheck(t *testing.T) {
+	t.Parallel()
+	members := func(count int) (text string) {
+		for n := range count {
+			text += address(n).String() + "\n"
+		}
+		return text
+	}
+	dates := func(count int) (text string) {
+		for n := range count {
+			text += "<1> from=" + day(n).Format(time.RFC3339) + "\n"
+		}
+		return text
+	}
+	const valid = "<nil>"
+	for text, want := range map[string]string{
+		"<1> from=(2)":                     valid,
+		"<1>\nquorum=2\nquorum=1 from=(2)": valid,
+		"<1>\nquorum=2":                    "at present the quorum is 2, but the members are 1",
+		"<1> from=(3)":                     "at present",
+		"<1> until=(3)":                    "from (3) the quorum is 1, but the members are 0",
+		"<1> until=(3)\n<2> from=(4)":      "from (3)",
+		"<1>\nquorum=1\nquorum=2 from=(4)": "from (4)",
+		"<1>\n<2> # node2 until=(3)":       `line 2: "until=(3)" is in the comment`,
+		"<1> # gets an until= on (3)":      valid,
+		members(1024):                      valid,
+		members(1025):                      "1025 present and coming members",
+		dates(1000):                        valid,
+		dates(1001):                        "1001 dates",
+		strings.Repeat("<1>\n", 4096):      valid,
+		strings.Repeat("<1>\n", 4097):      "4097 lines",
+	} {
+		err := parse(t, text).Check(day(2))
+		if !strings.Contains(fmt.Sprint(err), expand(want)) {
+			t.Errorf("%.80q: %v, want %s", text, err, want)
+		}
+	}
+}
+
+// FuzzParse: a roster answers as the model of its lines does, and no error shows a key.
+func FuzzParse(f *testing.F) {
+	for text := range faults() {
+		f.Add(expand(text))
+	}
+	f.Add(expand("quorum=1\nquorum=2 from=(2)\n<1> until=(3) # one\n<2> from=(2)\n<1> from=(4)\n"))
+	f.Add(expand("<1> from=0000-01-01T00:00Z until=9999-12-31T23:59:59.9-23:00\n"))
+	f.Add(expand("<1> " + anvilKey))
+	key := regexp.MustCompile(`[0-9a-fA-F]{64}`)
+	f.Fuzz(func(t *testing.T, text string) {
+		r, err := roster.Parse(strings.NewReader(text), 1)
+		if err != nil {
+			if key.MatchString(err.Error()) {
+				t.Fatal(err)
+			}
+			return
+		}
+		m := model{members: r.MemberLines(), quorums: r.QuorumLines()}
+		dates := []time.Time{day(1)}
+		for _, line := range m.members {
+			dates = append(dates, line.From, line.Until)
+		}
+		for _, line := range m.quorums {
+			dates = append(dates, line.From)
+		}
+		for _, date := range dates {
+			if date.Unix() > 0 { // there is no earlier round
+				m.compareAround(t, r, date)
+			}
+		}
+	})
+}
