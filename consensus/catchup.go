@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -135,10 +136,11 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 		return nil, ignored("certificate of another time")
 	}
 	// "quorum attestations are of members; the others are dropped"
+	term := e.policy.In(r.Round)
 	r.Attestations = slices.DeleteFunc(r.Attestations, func(a Attestation) bool {
-		return !e.policy.Member(a.Signer)
+		return !term.Has(a.Signer)
 	})
-	if len(r.Attestations) < e.policy.Quorum {
+	if len(r.Attestations) < term.Quorum {
 		return nil, ignored("certificate without a quorum")
 	}
 	// "one of its pairs is in GP_PAIRS"
@@ -146,7 +148,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if len(pairs) == 0 {
 		return nil, ignored("certificate of other pairs")
 	}
-	if err := e.policy.checkPastObservers(r); err != nil {
+	if err := checkPastObservers(r, term); err != nil {
 		return nil, err
 	}
 	// "every signature, of the observations too". The root does not cover those. A peer could damage one, and
@@ -164,15 +166,15 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 
 // checkPastObservers checks of a fetched certificate that "its observers are members, and at least quorum of
 // them have each pair". The quorum has checked the rest, by settings that may have changed since.
-func (p *Policy) checkPastObservers(r *Report) error {
+func checkPastObservers(r *Report, term roster.Term) error {
 	// The root does not cover the observers' names, so any peer could sign an observation with its own key.
 	for _, o := range r.Observations {
-		if !p.Member(o.Observer) {
+		if !term.Has(o.Observer) {
 			return ignored("report with the observation of a non-member")
 		}
 	}
 	for i := range r.Answers {
-		if r.Answers[i].Observers < p.Quorum {
+		if r.Answers[i].Observers < term.Quorum {
 			return ignored("report with a pair that too few support")
 		}
 	}
@@ -185,4 +187,17 @@ func (e *Engine) Certified(c *Certificate) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.closePairs(c)
+}
+
+// Forget undoes Certified for a certificate that lacks its quorum by a new roster. If its round still runs,
+// the next attempt works on its pairs again.
+func (e *Engine) Forget(c *Certificate) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, pair := range c.Pairs {
+		delete(e.outcomes, roundPair{c.Round, pair})
+		if e.lastPrices[pair].Round == c.Round {
+			delete(e.lastPrices, pair)
+		}
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -47,6 +48,7 @@ type Engine struct {
 type attempt struct {
 	Attempt
 	start, end time.Time
+	term       roster.Term       // by the roster that was in force at the attempt's first observation
 	observers  []signing.Address // ascending; none in an open network
 
 	held      map[signing.Address]*Observation // verified; at most MaxSigners
@@ -61,8 +63,9 @@ type attempt struct {
 // proposal is a report with the attestations that it has collected.
 type proposal struct {
 	ProposalState
-	size       int       // of its message, in bytes
-	readySince time.Time // when this node first could have co-signed it; zero until then
+	term       roster.Term // of its attempt
+	size       int         // of its message, in bytes
+	readySince time.Time   // when this node first could have co-signed it; zero until then
 }
 
 type roundPair struct {
@@ -98,11 +101,13 @@ func (e *Engine) attemptOrEmpty(a Attempt) *attempt {
 		return e.attempts[i]
 	}
 	start, end, _ := e.policy.Times(a)
+	term := e.policy.In(a.Round)
 	return &attempt{
 		Attempt:   a,
 		start:     start,
 		end:       end,
-		observers: e.policy.Observers(a),
+		term:      term,
+		observers: a.observersAmong(term.Members),
 		held:      map[signing.Address]*Observation{},
 	}
 }

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
@@ -42,40 +41,6 @@ type Policy struct {
 	Dated roster.Source `json:"-"`
 }
 
-// In returns who counts for a round, and how many are needed. Every part of a node asks it.
-func (p *Policy) In(round Round) roster.Term {
-	if p.Dated != nil {
-		return p.Dated.Current().At(round.Start())
-	}
-	return roster.Term{Members: p.Roster, Quorum: p.Quorum, Open: p.Open()}
-}
-
-// At is In for the round of a time.
-func (p *Policy) At(now time.Time) roster.Term {
-	if p.Dated == nil { // all rounds are alike, and such a Policy may lack an Interval
-		return p.In(0)
-	}
-	return p.In(p.RoundAt(now))
-}
-
-// Admitted returns whose connections and messages a node accepts at a time, ascending: present and coming
-// members, and those whose last messages may still arrive. It returns none in an open network.
-func (p *Policy) Admitted(now time.Time) []signing.Address {
-	if p.Dated == nil {
-		return p.Roster
-	}
-	oldest := p.RoundAt(now.Add(-p.ClockSkew))
-	return p.Dated.Current().PeriodsFrom(oldest.Start())[0].Remaining
-}
-
-// Admits reports whether an address is one of Admitted, or the network is open.
-func (p *Policy) Admits(a signing.Address, now time.Time) bool {
-	return p.Open() || contains(p.Admitted(now), a)
-}
-
-// Open reports whether the network has no roster. Everybody is then a member.
-func (p *Policy) Open() bool { return p.Dated == nil && len(p.Roster) == 0 }
-
 // LongestPause returns the longest time from the round of a price to that of the next one, if both are signed
 // when due.
 func (p *Policy) LongestPause() time.Duration {
@@ -87,26 +52,3 @@ func (p *Policy) LongestPause() time.Duration {
 
 // maxQuiet is the age at which a price is due even if it has not moved.
 func (p *Policy) maxQuiet() time.Duration { return p.Heartbeat }
-
-// Member reports whether an address counts by the field Roster, which has no dates. [Policy.In] knows them.
-func (p *Policy) Member(a signing.Address) bool { return p.Open() || contains(p.Roster, a) }
-
-// HasQuorum reports whether attestations name a quorum of a term's members. It verifies no signature.
-func HasQuorum(attestations []Attestation, term roster.Term) bool {
-	return countMembers(attestations, term.Has) >= term.Quorum
-}
-
-func countMembers(attestations []Attestation, member func(signing.Address) bool) (count int) {
-	for _, a := range attestations {
-		if member(a.Signer) {
-			count++
-		}
-	}
-	return count
-}
-
-// contains reports whether an address is in an ascending list.
-func contains(list []signing.Address, a signing.Address) bool {
-	_, found := slices.BinarySearchFunc(list, a, signing.Address.Compare)
-	return found
-}

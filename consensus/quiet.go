@@ -39,7 +39,7 @@ func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due 
 	own := t.held[e.self]
 	for pair, seen := range pricesByPair(observations, e.openPairs(t.Round)) {
 		// "by the answer if it is supported, else by the price that it saw itself"
-		supported := e.policy.supported(seen)
+		supported := e.policy.supported(seen, t.term.Quorum)
 		var current price.Price
 		if supported {
 			current = price.LowerMedian(seen)

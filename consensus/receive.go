@@ -129,7 +129,7 @@ func (e *Engine) addObservation(now time.Time, t *attempt, o *Observation) {
 	t.turns = append(t.turns, o.Observer)
 	t.sortByPlace(t.turns)
 	// "In each attempt a node starts a timer when it holds observations of quorum observers; its own counts"
-	if t.firstTurn.IsZero() && len(t.held) >= e.policy.Quorum {
+	if t.firstTurn.IsZero() && len(t.held) >= t.term.Quorum {
 		t.firstTurn = now
 	}
 }
@@ -209,14 +209,15 @@ func (e *Engine) checkReportNeeded(r *Report) error {
 // false prices out.
 func (p *Policy) checkSupport(r *Report) error {
 	// "its observers are observers of the attempt"
-	observers := p.Observers(r.Attempt)
+	term := p.In(r.Round)
+	observers := r.observersAmong(term.Members)
 	for _, o := range r.Observations {
 		if !p.Open() && !contains(observers, o.Observer) {
 			return ignored("report with the observation of a non-member")
 		}
 	}
 	for _, seen := range pricesByPair(r.Observations, r.pairs()) {
-		if !p.supported(seen) {
+		if !p.supported(seen, term.Quorum) {
 			return ignored("report with a pair that too few support")
 		}
 	}
@@ -225,7 +226,7 @@ func (p *Policy) checkSupport(r *Report) error {
 
 // supported reports for the prices seen of one pair whether "at least quorum of the report's observations lie
 // within GP_MAXDEVIATION of its price".
-func (p *Policy) supported(seen []price.Price) bool {
+func (p *Policy) supported(seen []price.Price, quorum int) bool {
 	answer := price.LowerMedian(seen)
 	near := 0
 	for _, s := range seen {
@@ -234,7 +235,7 @@ func (p *Policy) supported(seen []price.Price) bool {
 			near++
 		}
 	}
-	return near >= p.Quorum
+	return near >= quorum
 }
 
 // addReceivedReport holds a needed and verified report, whose message has size bytes.
@@ -262,7 +263,8 @@ func (e *Engine) ReceiveAttestation(now time.Time, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if !e.policy.Member(a.Signer) {
+	// An attestation names no round. Its report decides whether the signer counts.
+	if !e.policy.Admits(a.Signer, now) {
 		return ignored("attestation of a non-member")
 	}
 

@@ -78,10 +78,14 @@ func (p *Policy) timely(now time.Time, a Attempt) bool {
 // Observers returns who may observe in an attempt, ascending by address: "all of them; of a roster above 31
 // the first 31 by place". It returns none in an open network, where everybody may.
 func (p *Policy) Observers(a Attempt) []signing.Address {
-	if len(p.Roster) <= MaxSigners {
-		return p.Roster
+	return a.observersAmong(p.In(a.Round).Members)
+}
+
+func (a Attempt) observersAmong(members []signing.Address) []signing.Address {
+	if len(members) <= MaxSigners {
+		return members
 	}
-	first := slices.Clone(p.Roster)
+	first := slices.Clone(members)
 	a.sortByPlace(first)
 	first = first[:MaxSigners]
 	slices.SortFunc(first, signing.Address.Compare)

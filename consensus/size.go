@@ -55,11 +55,7 @@ func containsAll(ascending, wanted []price.Pair) bool {
 // ReportSize returns how long an honest peer's report may be at present, in bytes; at most MaxReport. It is
 // for rate limits. It follows from this node's pairs, and grows while the node holds longer messages.
 func (e *Engine) ReportSize() int {
-	observers := min(MaxSigners, len(e.policy.Roster))
-	if e.policy.Open() {
-		observers = MaxSigners
-	}
-	size := observers * (bytesPerObserver + e.policy.pricesSize())
+	size := e.policy.MostObservers() * (bytesPerObserver + e.policy.pricesSize())
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -67,6 +63,22 @@ func (e *Engine) ReportSize() int {
 		size = max(size, t.longestReport())
 	}
 	return min(MaxReport, size)
+}
+
+// MostObservers returns how many observers an attempt has at most, in any round.
+func (p *Policy) MostObservers() int {
+	if p.Open() {
+		return MaxSigners
+	}
+	if p.Dated == nil {
+		return min(MaxSigners, len(p.Roster))
+	}
+	most := 0
+	periods := p.Dated.Current().Periods()
+	for i := range periods {
+		most = max(most, len(periods[i].Members))
+	}
+	return min(MaxSigners, most)
 }
 
 func (t *attempt) longestReport() int {

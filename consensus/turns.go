@@ -149,7 +149,7 @@ func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 // addProposal starts to collect attestations for a report, whose message has size bytes. The proposer's
 // attestation is the first.
 func (e *Engine) addProposal(now time.Time, t *attempt, r *Report, size int) *proposal {
-	p := &proposal{ProposalState: ProposalState{Report: r}, size: size}
+	p := &proposal{ProposalState: ProposalState{Report: r}, term: t.term, size: size}
 	t.proposals = append(t.proposals, p)
 	e.addAttestation(now, p, r.Attestations[0])
 	return p
@@ -172,7 +172,7 @@ func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Addres
 	}
 	// 4: Just enough nodes sign at once. The others step in when "S has passed since 1 to 3 held".
 	at := p.readySince
-	if !e.followsProposer(p.Report) {
+	if !e.followsProposer(p.Report, p.term.Quorum) {
 		at = at.Add(e.policy.stage())
 	}
 	if now.Before(at) {
@@ -196,7 +196,7 @@ func (e *Engine) approves(t *attempt, r *Report) bool {
 
 // followsProposer reports whether, "of the report's observers that do not disagree in the sense of 1, the
 // node is among the quorum - 1 that follow the proposer by place (after the last comes the first)".
-func (e *Engine) followsProposer(r *Report) bool {
+func (e *Engine) followsProposer(r *Report, quorum int) bool {
 	ring := make([]signing.Address, 0, len(r.Observations))
 	for _, o := range r.Observations {
 		if o.Observer == r.Proposer || !r.Disagrees(o, e.policy.MaxDeviation) {
@@ -210,7 +210,7 @@ func (e *Engine) followsProposer(r *Report) bool {
 	}
 	proposer := slices.Index(ring, r.Proposer)
 	distance := (self - proposer + len(ring)) % len(ring)
-	return distance < e.policy.Quorum
+	return distance < quorum
 }
 
 func (e *Engine) cosign(now time.Time, p *proposal, s *Step) error {
@@ -235,9 +235,10 @@ func (e *Engine) attest(root signing.Digest) (Attestation, error) {
 	return Attestation{Signer: e.self, Signature: signature}, err
 }
 
-// needsAttestation reports whether a proposal lacks both a quorum and the attestation of a signer.
+// needsAttestation reports whether a proposal lacks both a quorum and the attestation of a signer who
+// counts for its round.
 func (e *Engine) needsAttestation(p *proposal, signer signing.Address) bool {
-	if len(p.Signed) >= e.policy.Quorum {
+	if len(p.Signed) >= p.term.Quorum || !p.term.Has(signer) {
 		return false
 	}
 	return !slices.ContainsFunc(p.Signed, func(s Signed) bool { return s.Signer == signer })
@@ -247,7 +248,7 @@ func (e *Engine) needsAttestation(p *proposal, signer signing.Address) bool {
 func (e *Engine) addAttestation(now time.Time, p *proposal, a Attestation) {
 	p.Signed = append(p.Signed, Signed{Attestation: a, At: wholeMillis(now)})
 	// "Quorum attestations make a report complete, with a quorum of 1 the proposal itself"
-	if len(p.Signed) == e.policy.Quorum {
+	if len(p.Signed) == p.term.Quorum {
 		e.completeCertificate(now, p)
 	}
 }
@@ -263,6 +264,9 @@ func (e *Engine) completeCertificate(now time.Time, p *proposal) {
 	attestations := make([]Attestation, len(p.Signed))
 	for i, s := range p.Signed {
 		attestations[i] = s.Attestation
+	}
+	if !HasQuorum(attestations, e.policy.In(p.Round)) { // a new roster came during the attempt
+		return
 	}
 	slices.SortFunc(attestations, func(a, b Attestation) int { return a.Signer.Compare(b.Signer) })
 	c := &Certificate{

@@ -54,7 +54,8 @@ func (n *Network) Run(ctx context.Context) error {
 		members := n.Peers()
 		changes := n.host.peers.update(members, now)
 		n.logChanges(ctx, changes)
-		if len(changes) > 0 {
+		mustSearch := n.mustSearch.Swap(false)
+		if len(changes) > 0 || mustSearch {
 			pause = minTick
 			lookups.restart(now)
 		}
@@ -80,6 +81,13 @@ func (n *Network) Run(ctx context.Context) error {
 		pause = min(pause*3/2, maxTick)
 	}
 	return nil
+}
+
+// Search makes Run look for members soon. Call it when HostConfig.Allow lets in further peers: a quiet
+// network searches only every few minutes.
+func (n *Network) Search() {
+	n.mustSearch.Store(true)
+	global.Notify(n.changed)
 }
 
 func (n *Network) logChanges(ctx context.Context, changes []change) {
@@ -121,13 +129,14 @@ func (n *Network) idlePeers(previous map[peer.ID]time.Time, now time.Time) map[p
 	return idleSince
 }
 
-// unwantedPeers returns the connected peers that are banned or have been idle for too long.
+// unwantedPeers returns the connected peers that are not allowed, banned, or idle for too long.
 func (n *Network) unwantedPeers(idleSince map[peer.ID]time.Time, now time.Time) []peer.ID {
 	var unwanted []peer.ID
 	for _, id := range n.host.Network().Peers() {
 		since, idle := idleSince[id]
 		idleTooLong := idle && now.Sub(since) >= idleFor
-		if idleTooLong || n.host.bans.has(id, now) {
+		refused := n.host.allow != nil && !n.host.allow(id)
+		if refused || idleTooLong || n.host.bans.has(id, now) {
 			unwanted = append(unwanted, id)
 		}
 	}

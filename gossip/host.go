@@ -68,7 +68,7 @@ type HostConfig struct {
 	NetworkKey []byte
 	// Allow reports whether a peer may connect. Other peers are not dialled, and are disconnected once the
 	// handshake has proven their identity. It is called concurrently and must be quick. Nil allows each peer
-	// with a secp256k1 identity.
+	// with a secp256k1 identity. If the answer changes, Network.Run disconnects the peer within 5 s.
 	Allow func(peer.ID) bool
 	// MaxPeers is the number of connections above which some are closed; zero is 256. A bootstrap node needs
 	// room for all nodes of its network.
@@ -84,6 +84,7 @@ type HostConfig struct {
 // announced. Addresses from the DHT may be wrong or hostile, so they are only a fallback.
 type Host struct {
 	host.Host
+	allow func(peer.ID) bool // nil allows each peer
 	bans  bans
 	peers *peerStore
 }
@@ -121,7 +122,7 @@ func NewHost(cfg HostConfig) (*Host, error) {
 			return nil, errors.Join(fmt.Errorf("listen on %s: %w", a, err), h.Close())
 		}
 	}
-	return &Host{Host: h, bans: bans, peers: newPeerStore()}, nil
+	return &Host{Host: h, allow: cfg.Allow, bans: bans, peers: newPeerStore()}, nil
 }
 
 // options returns the libp2p options that need no cleanup.

@@ -74,6 +74,7 @@ type Network struct {
 
 	answering   chan struct{} // one token for each request that is being answered; at most maxAnswering
 	changed     chan struct{} // wakes Run after a dial, a disconnect or a ban; capacity 1
+	mustSearch  atomic.Bool   // Search was called since the last pass of Run
 	lastPublish atomic.Int64  // in unix nanoseconds
 
 	// running is read-locked during each Validator, Handler and Publish. Close locks it for good.

@@ -74,8 +74,15 @@ const maxUnreturned = 4096
 func (j *Journal) Keep(
 	ctx context.Context, term Term, list []*consensus.Certificate,
 ) (kept []*consensus.Certificate, err error) {
+	term.Roster = slices.Clone(term.Roster) // the job may outlive this call
+	return j.KeepByRound(ctx, func(consensus.Round) Term { return term }, list)
+}
+
+// KeepByRound is Keep for certificates of several terms. termOf may be called after KeepByRound has given up.
+func (j *Journal) KeepByRound(
+	ctx context.Context, termOf func(consensus.Round) Term, list []*consensus.Certificate,
+) (kept []*consensus.Certificate, err error) {
 	// The job may outlive this call.
-	term.Roster = slices.Clone(term.Roster)
 	copies := make([]consensus.Certificate, len(list))
 	for i, c := range list {
 		copies[i] = *c
@@ -83,7 +90,7 @@ func (j *Journal) Keep(
 	}
 	err = j.queue.Run(ctx, disk.Job{
 		Limit: callLimit(),
-		Work:  func() error { return j.commitCertificates(ctx, term, copies) },
+		Work:  func() error { return j.commitCertificates(ctx, termOf, copies) },
 		Collect: func() {
 			kept = j.unreturned
 			j.unreturned = nil
@@ -93,7 +100,9 @@ func (j *Journal) Keep(
 }
 
 // commitCertificates puts the certificates with new pairs on disk, and then appends them to j.unreturned.
-func (j *Journal) commitCertificates(ctx context.Context, term Term, list []consensus.Certificate) error {
+func (j *Journal) commitCertificates(
+	ctx context.Context, termOf func(consensus.Round) Term, list []consensus.Certificate,
+) error {
 	var added []*consensus.Certificate
 	err := j.transactOrRepair(ctx, func(ctx context.Context, tx *sql.Tx) (err error) {
 		added = nil
@@ -105,7 +114,7 @@ func (j *Journal) commitCertificates(ctx context.Context, term Term, list []cons
 			if len(c.Pairs) == 0 {
 				continue
 			}
-			if err := j.insertCertificate(ctx, tx, term, &c); err != nil {
+			if err := j.insertCertificate(ctx, tx, termOf(c.Round), &c); err != nil {
 				return err
 			}
 			j.cacheReport(c.Report)

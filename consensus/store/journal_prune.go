@@ -22,6 +22,10 @@ func (j *Journal) Prune(ctx context.Context, before consensus.Round) (err error)
 		if err != nil || more {
 			return err
 		}
+		more, err = deleteShelved(ctx, tx, before)
+		if err != nil || more {
+			return err
+		}
 		return j.deleteUnusedScopes(ctx, tx)
 	}
 	for {

@@ -322,6 +322,7 @@ type Status struct {
 	Store         string                 `protobuf:"bytes,9,opt,name=store,proto3" json:"store,omitempty"`                                                                                 // id of the price store
 	Stored        uint64                 `protobuf:"varint,10,opt,name=stored,proto3" json:"stored,omitempty"`                                                                             // the last round up to which the node saw all its prices in that store, unix seconds
 	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // versions of the protocol that the node speaks; none: only 2
+	Roster        *Roster                `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // only if GP_SIGNERS names a file
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -433,6 +434,98 @@ func (x *Status) GetProtocols() []uint32 {
 	return nil
 }
 
+func (x *Status) GetRoster() *Roster {
+	if x != nil {
+		return x.Roster
+	}
+	return nil
+}
+
+// Roster sums up a roster with dates. Rounds are unix seconds; 0: there is none.
+type Roster struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Running       []byte                 `protobuf:"bytes,1,opt,name=running,proto3" json:"running,omitempty"`                          // digest of the running round's period
+	Next          []byte                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`                                // digest of the period of next_round
+	NextRound     uint64                 `protobuf:"varint,3,opt,name=next_round,json=nextRound,proto3" json:"next_round,omitempty"`    // the first round of the next change
+	NextQuorum    uint32                 `protobuf:"varint,4,opt,name=next_quorum,json=nextQuorum,proto3" json:"next_quorum,omitempty"` // of that round
+	Last          []byte                 `protobuf:"bytes,5,opt,name=last,proto3" json:"last,omitempty"`                                // digest of the last period, and so of the whole roster
+	LastRound     uint64                 `protobuf:"varint,6,opt,name=last_round,json=lastRound,proto3" json:"last_round,omitempty"`    // the first round of the last change
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Roster) Reset() {
+	*x = Roster{}
+	mi := &file_consensus_wire_wire_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Roster) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Roster) ProtoMessage() {}
+
+func (x *Roster) ProtoReflect() protoreflect.Message {
+	mi := &file_consensus_wire_wire_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Roster.ProtoReflect.Descriptor instead.
+func (*Roster) Descriptor() ([]byte, []int) {
+	return file_consensus_wire_wire_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *Roster) GetRunning() []byte {
+	if x != nil {
+		return x.Running
+	}
+	return nil
+}
+
+func (x *Roster) GetNext() []byte {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *Roster) GetNextRound() uint64 {
+	if x != nil {
+		return x.NextRound
+	}
+	return 0
+}
+
+func (x *Roster) GetNextQuorum() uint32 {
+	if x != nil {
+		return x.NextQuorum
+	}
+	return 0
+}
+
+func (x *Roster) GetLast() []byte {
+	if x != nil {
+		return x.Last
+	}
+	return nil
+}
+
+func (x *Roster) GetLastRound() uint64 {
+	if x != nil {
+		return x.LastRound
+	}
+	return 0
+}
+
 // Want asks for certificates.
 type Want struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -447,7 +540,7 @@ type Want struct {
 
 func (x *Want) Reset() {
 	*x = Want{}
-	mi := &file_consensus_wire_wire_proto_msgTypes[5]
+	mi := &file_consensus_wire_wire_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -459,7 +552,7 @@ func (x *Want) String() string {
 func (*Want) ProtoMessage() {}
 
 func (x *Want) ProtoReflect() protoreflect.Message {
-	mi := &file_consensus_wire_wire_proto_msgTypes[5]
+	mi := &file_consensus_wire_wire_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -472,7 +565,7 @@ func (x *Want) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Want.ProtoReflect.Descriptor instead.
 func (*Want) Descriptor() ([]byte, []int) {
-	return file_consensus_wire_wire_proto_rawDescGZIP(), []int{5}
+	return file_consensus_wire_wire_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Want) GetInterval() uint64 {
@@ -520,7 +613,7 @@ type Found struct {
 
 func (x *Found) Reset() {
 	*x = Found{}
-	mi := &file_consensus_wire_wire_proto_msgTypes[6]
+	mi := &file_consensus_wire_wire_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -532,7 +625,7 @@ func (x *Found) String() string {
 func (*Found) ProtoMessage() {}
 
 func (x *Found) ProtoReflect() protoreflect.Message {
-	mi := &file_consensus_wire_wire_proto_msgTypes[6]
+	mi := &file_consensus_wire_wire_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -545,7 +638,7 @@ func (x *Found) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Found.ProtoReflect.Descriptor instead.
 func (*Found) Descriptor() ([]byte, []int) {
-	return file_consensus_wire_wire_proto_rawDescGZIP(), []int{6}
+	return file_consensus_wire_wire_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Found) GetReports() []*Report {
@@ -581,7 +674,7 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x06signer\x18\x01 \x01(\fR\x06signer\x12\x14\n" +
 	"\x05clock\x18\x02 \x01(\x04R\x05clock\x12\x16\n" +
 	"\x06status\x18\x03 \x01(\fR\x06status\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\fR\tsignature\"\x94\x03\n" +
+	"\tsignature\x18\x04 \x01(\fR\tsignature\"\xc4\x03\n" +
 	"\x06Status\x12\x14\n" +
 	"\x05start\x18\x01 \x01(\x04R\x05start\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12@\n" +
@@ -594,10 +687,21 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x05store\x18\t \x01(\tR\x05store\x12\x16\n" +
 	"\x06stored\x18\n" +
 	" \x01(\x04R\x06stored\x12\x1c\n" +
-	"\tprotocols\x18\v \x03(\rR\tprotocols\x1a;\n" +
+	"\tprotocols\x18\v \x03(\rR\tprotocols\x12.\n" +
+	"\x06roster\x18\f \x01(\v2\x16.gossipprice.v2.RosterR\x06roster\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"v\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x01\n" +
+	"\x06Roster\x12\x18\n" +
+	"\arunning\x18\x01 \x01(\fR\arunning\x12\x12\n" +
+	"\x04next\x18\x02 \x01(\fR\x04next\x12\x1d\n" +
+	"\n" +
+	"next_round\x18\x03 \x01(\x04R\tnextRound\x12\x1f\n" +
+	"\vnext_quorum\x18\x04 \x01(\rR\n" +
+	"nextQuorum\x12\x12\n" +
+	"\x04last\x18\x05 \x01(\fR\x04last\x12\x1d\n" +
+	"\n" +
+	"last_round\x18\x06 \x01(\x04R\tlastRound\"v\n" +
 	"\x04Want\x12\x1a\n" +
 	"\binterval\x18\x01 \x01(\x04R\binterval\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\x04R\x04from\x12\x14\n" +
@@ -619,27 +723,29 @@ func file_consensus_wire_wire_proto_rawDescGZIP() []byte {
 	return file_consensus_wire_wire_proto_rawDescData
 }
 
-var file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_consensus_wire_wire_proto_goTypes = []any{
 	(*Observation)(nil), // 0: gossipprice.v2.Observation
 	(*Report)(nil),      // 1: gossipprice.v2.Report
 	(*Attestation)(nil), // 2: gossipprice.v2.Attestation
 	(*Heartbeat)(nil),   // 3: gossipprice.v2.Heartbeat
 	(*Status)(nil),      // 4: gossipprice.v2.Status
-	(*Want)(nil),        // 5: gossipprice.v2.Want
-	(*Found)(nil),       // 6: gossipprice.v2.Found
-	nil,                 // 7: gossipprice.v2.Status.SettingsEntry
+	(*Roster)(nil),      // 5: gossipprice.v2.Roster
+	(*Want)(nil),        // 6: gossipprice.v2.Want
+	(*Found)(nil),       // 7: gossipprice.v2.Found
+	nil,                 // 8: gossipprice.v2.Status.SettingsEntry
 }
 var file_consensus_wire_wire_proto_depIdxs = []int32{
 	0, // 0: gossipprice.v2.Report.observations:type_name -> gossipprice.v2.Observation
 	2, // 1: gossipprice.v2.Report.attestations:type_name -> gossipprice.v2.Attestation
-	7, // 2: gossipprice.v2.Status.settings:type_name -> gossipprice.v2.Status.SettingsEntry
-	1, // 3: gossipprice.v2.Found.reports:type_name -> gossipprice.v2.Report
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	8, // 2: gossipprice.v2.Status.settings:type_name -> gossipprice.v2.Status.SettingsEntry
+	5, // 3: gossipprice.v2.Status.roster:type_name -> gossipprice.v2.Roster
+	1, // 4: gossipprice.v2.Found.reports:type_name -> gossipprice.v2.Report
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_consensus_wire_wire_proto_init() }
@@ -653,7 +759,7 @@ func file_consensus_wire_wire_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_consensus_wire_wire_proto_rawDesc), len(file_consensus_wire_wire_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
