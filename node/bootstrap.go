@@ -55,12 +55,13 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 // snapshot collects the facts that the checks need.
 func (b *Bootstrap) snapshot() health.Snapshot {
 	return health.Snapshot{
-		Now:     b.now(),
-		Policy:  b.policy,
-		Self:    b.Address(),
-		Peers:   len(b.link.network.Peers()),
-		Network: b.link.survey(),
-		Machine: b.disk.lastResult(),
+		Now:        b.now(),
+		Policy:     b.policy,
+		Self:       b.Address(),
+		Peers:      len(b.link.network.Peers()),
+		Network:    b.link.survey(),
+		RosterFile: b.rosterErr(),
+		Machine:    b.disk.lastResult(),
 	}
 }
 
@@ -78,6 +79,7 @@ func (b *Bootstrap) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { b.disk.Run(ctx) })
 	running.Go(func() { logReadiness(ctx, b.Board, b.log) })
+	running.Go(func() { b.watchRoster(ctx, b.link.network.Search) })
 	running.Go(func() { b.logProblems(ctx) })
 	err := b.link.network.Run(ctx)
 	running.Wait()

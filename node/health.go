@@ -19,7 +19,7 @@ func newBoard(
 	if registerer != nil {
 		registerer.MustRegister(checkReadings(board))
 	}
-	for _, check := range health.FromSettings(self.policy, self.Address(), self.cfg.Bootstrap) {
+	for _, check := range health.FromSettingsAt(self.now(), self.policy, self.Address(), self.cfg.Bootstrap) {
 		if check.State != health.OK {
 			self.log.Warn(check.Detail, "check", check.Name, "remedy", check.Remedy)
 		}
@@ -49,6 +49,7 @@ func (n *Node) snapshot() health.Snapshot {
 		Own:        n.history.Own(),
 		Source:     n.lastFetch.result(),
 		Sources:    n.history.Sources(),
+		RosterFile: n.rosterErr(),
 		Journal:    n.keeper.err(),
 		Outbox:     outboxErr,
 		Store:      storeErr,
@@ -77,7 +78,7 @@ func (n *Node) backlog(writing WriterState) health.Backlog {
 // there is none. A price is known to be stored if this node has seen its row, or if half of a quorum say so.
 // One liar can't hide a fault that way.
 func (n *Node) oldestWaiting(writing WriterState) time.Time {
-	halfQuorum := (n.policy.Quorum + 1) / 2
+	halfQuorum := (n.runningTerm().Quorum + 1) / 2
 	saidStored, _ := n.members.StoredUntil(writing.Store, halfQuorum)
 	oldest := n.history.NextCertified(max(saidStored, writing.Backlog.Stored))
 	if oldest == 0 || writing.Backlog.Waiting == 0 {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -23,6 +22,7 @@ type heartbeater struct {
 	history  *history.History
 	link     *link
 	writer   *writer
+	wake     chan struct{} // of capacity 1: the others should hear of a new roster at once
 }
 
 // secondHeartbeat is when a node sends its second heartbeat. The first one may have found no peers.
@@ -38,10 +38,12 @@ func newHeartbeater(self identity, m memory, l *link, w *writer, version string)
 		history:  m.history,
 		link:     l,
 		writer:   w,
+		wake:     make(chan struct{}, 1),
 	}
 }
 
-// sharedSettings returns the settings on which the nodes of a network must agree, by name.
+// sharedSettings returns the settings on which the nodes of a network must agree, by name. With a roster
+// file, Members.Heartbeat puts in the members and the quorum of the running round.
 func sharedSettings(cfg config.Config) map[string]string {
 	list := func(items any) string { return strings.Trim(fmt.Sprint(items), "[]") }
 	return map[string]string{
@@ -63,7 +65,13 @@ func (h *heartbeater) Run(ctx context.Context) {
 	problems := problemLog{log: h.log}
 	h.send(ctx)
 	pause := secondHeartbeat
-	for global.Wait(ctx, pause) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-h.wake:
+		case <-time.After(pause):
+		}
 		h.send(ctx)
 		problems.logChanges(h.link.survey().Problems)
 		pause = h.members.Interval()
@@ -89,7 +97,7 @@ func (h *heartbeater) send(ctx context.Context) {
 		h.log.Error("make heartbeat", "err", err)
 		return
 	}
-	if h.isMember() { // peers ignore the heartbeats of other nodes
+	if h.policy.Admits(h.Address(), h.now()) { // peers ignore the heartbeats of other nodes
 		h.link.publish(ctx, heartbeatMessage, signed)
 	}
 }

@@ -12,19 +12,21 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// identity is what never changes while a node runs: its settings, key, clock and log.
+// identity is what all parts of a node have: its settings, key, clock and log. Only the content of the roster
+// file changes while the node runs.
 type identity struct {
-	cfg    config.Config
-	policy consensus.Policy
-	key    signing.Key
-	now    func() time.Time // the wall clock
-	log    *slog.Logger
+	cfg        config.Config
+	policy     consensus.Policy
+	rosterFile *roster.File // which policy.Dated reads; nil unless GP_SIGNERS names a file
+	key        signing.Key
+	now        func() time.Time // the wall clock
+	log        *slog.Logger
 }
 
 // longestWait bounds a timer for a time of the wall clock. The wait is then computed again, so a clock that
@@ -38,12 +40,21 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 	}
 	policy := Policy(cfg)
 	cfg.Signers = policy.Roster // sorted: nodes may name the members in different orders
+	var rosterFile *roster.File
+	if cfg.SignersFile != "" {
+		rosterFile, err = roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, parts.Now())
+		if err != nil {
+			return identity{}, err
+		}
+		policy.Dated = rosterFile
+	}
 	return identity{
-		cfg:    cfg,
-		policy: policy,
-		key:    key,
-		now:    parts.Now,
-		log:    parts.Log.With("node", key.Address().Short()),
+		cfg:        cfg,
+		policy:     policy,
+		rosterFile: rosterFile,
+		key:        key,
+		now:        parts.Now,
+		log:        parts.Log.With("node", key.Address().Short()),
 	}, nil
 }
 
@@ -75,6 +86,10 @@ func keyIsLost(cfg config.Config) bool {
 
 // Policy returns the settings that decide about prices.
 func Policy(cfg config.Config) consensus.Policy {
+	var dated roster.Source // a nil pointer in it would not be nil
+	if cfg.Roster != nil {
+		dated = cfg.Roster
+	}
 	return consensus.Policy{
 		Network:            cfg.Network,
 		Pairs:              cfg.Pairs,
@@ -85,18 +100,16 @@ func Policy(cfg config.Config) consensus.Policy {
 		ClockSkew:          cfg.ClockSkew,
 		DeviationThreshold: cfg.DeviationThreshold,
 		Heartbeat:          cfg.Heartbeat,
+		Dated:              dated,
 	}
 }
 
 // Address returns the node's signer address.
 func (i *identity) Address() signing.Address { return i.key.Address() }
 
-func (i *identity) isMember() bool { return i.policy.Member(i.Address()) }
+func (i *identity) isMember() bool { return i.runningTerm().Has(i.Address()) }
 
-// term returns whose signatures count at present, and how many are needed.
-func (i *identity) term() store.Term {
-	return store.Term{Roster: i.policy.Roster, Quorum: i.policy.Quorum}
-}
+func (i *identity) runningTerm() roster.Term { return i.policy.At(i.now()) }
 
 func (i *identity) runningRound() consensus.Round { return i.policy.RoundAt(i.now()) }
 

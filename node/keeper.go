@@ -15,12 +15,13 @@ import (
 // keeper puts each certificate into the journal, and only then announces it: "It is on disk, synced, before
 // log, API or sync tell of it." In the journal its prices wait for the writer.
 type keeper struct {
-	journal   *store.Journal
-	term      store.Term
-	engine    *consensus.Engine
-	announcer *announcer
-	log       *slog.Logger
-	wake      chan struct{} // of capacity 1: Run has work
+	journal    *store.Journal
+	policy     consensus.Policy
+	engine     *consensus.Engine
+	announcer  *announcer
+	log        *slog.Logger
+	mustReview chan struct{} // wakes the reviewer
+	wake       chan struct{} // of capacity 1: Run has work
 
 	batch []*consensus.Certificate // being written; only keepWaiting uses it
 
@@ -39,12 +40,13 @@ const (
 
 func newKeeper(self identity, m memory, journal *store.Journal, a *announcer) *keeper {
 	return &keeper{
-		journal:   journal,
-		term:      self.term(),
-		engine:    m.engine,
-		announcer: a,
-		log:       self.log,
-		wake:      make(chan struct{}, 1),
+		journal:    journal,
+		policy:     self.policy,
+		mustReview: m.mustReview,
+		engine:     m.engine,
+		announcer:  a,
+		log:        self.log,
+		wake:       make(chan struct{}, 1),
 	}
 }
 
@@ -107,19 +109,20 @@ func (k *keeper) dequeueAll() []*consensus.Certificate {
 
 // keepBatch writes k.batch in one transaction, and announces it.
 func (k *keeper) keepBatch(ctx context.Context) error {
-	kept, err := k.journal.Keep(ctx, k.term, k.batch)
+	kept, err := k.keepHolding(ctx, k.batch)
 	if err != nil {
 		return err
 	}
 	k.closePairs(kept)
 	k.announcer.announceSigned(kept, k.batch)
+	k.reviewIfNeeded(kept)
 	k.batch = nil
 	return nil
 }
 
 // keepFetched writes the syncer's certificates at once, and returns how many of them brought something new.
 func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
-	kept, err := k.journal.Keep(ctx, k.term, list)
+	kept, err := k.keepHolding(ctx, list)
 	if err != nil {
 		// A slow disk may still commit them. Then the next Keep returns them, and Run announces them.
 		global.Notify(k.wake)
@@ -127,7 +130,38 @@ func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate)
 	}
 	k.closePairs(kept)
 	k.announcer.announceFetched(kept)
+	k.reviewIfNeeded(kept)
 	return len(kept), nil
+}
+
+// keepHolding writes each certificate with the term of its round. It leaves out those that a new roster has
+// overtaken on their way here.
+func (k *keeper) keepHolding(
+	ctx context.Context, list []*consensus.Certificate,
+) ([]*consensus.Certificate, error) {
+	policy := k.policy
+	if policy.Dated != nil {
+		policy.Dated = policy.Dated.Current() // the check and the term must come from one roster
+	}
+	var holding []*consensus.Certificate
+	for _, c := range list {
+		if holds(&policy, c) {
+			holding = append(holding, c)
+		} else {
+			k.engine.Forget(c)
+		}
+	}
+	termOf := func(round consensus.Round) store.Term { return journalTerm(policy.In(round)) }
+	return k.journal.KeepByRound(ctx, termOf, holding)
+}
+
+// reviewIfNeeded wakes the reviewer if a new roster came during the write. Its review may be over by then.
+func (k *keeper) reviewIfNeeded(kept []*consensus.Certificate) {
+	for _, c := range kept {
+		if !holds(&k.policy, c) {
+			global.Notify(k.mustReview)
+		}
+	}
 }
 
 // closePairs stops the engine's work on the prices that these certificates have.

@@ -14,7 +14,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/members"
 )
@@ -27,7 +26,7 @@ type link struct {
 	host      *gossip.Host
 	network   *gossip.Network
 	members   *members.Members
-	addresses *lru.Cache[peer.ID, signing.Address] // to derive one takes tens of microseconds
+	addresses addressCache
 }
 
 // maxNodes is the size of the largest roster. It bounds the connections of a bootstrap node, and the
@@ -39,13 +38,14 @@ const maxNodes = 1024
 func joinNetwork(
 	self identity, parts Parts, heard *members.Members, opened *closer, role gossip.Config,
 ) (*link, error) {
-	addresses, err := lru.New[peer.ID, signing.Address](maxNodes)
+	cache, err := lru.New[peer.ID, signing.Address](maxNodes)
 	if err != nil {
 		return nil, fmt.Errorf("make cache of addresses: %w", err)
 	}
+	addresses := addressCache{cache}
 	host := parts.Host
 	if host == nil {
-		host, err = startHost(self, parts.Metrics)
+		host, err = startHost(self, addresses, parts.Metrics)
 		if err != nil {
 			return nil, err
 		}
@@ -71,7 +71,7 @@ func joinNetwork(
 }
 
 // startHost starts the host of the settings. Without a registerer libp2p counts nothing.
-func startHost(self identity, registerer prometheus.Registerer) (*gossip.Host, error) {
+func startHost(self identity, addresses addressCache, r prometheus.Registerer) (*gossip.Host, error) {
 	key, err := gossip.IdentityKey(self.key.Secret())
 	if err != nil {
 		return nil, fmt.Errorf("make identity: %w", err)
@@ -85,9 +85,9 @@ func startHost(self identity, registerer prometheus.Registerer) (*gossip.Host, e
 		Listen:     self.cfg.ConnectionAddr,
 		External:   self.cfg.ExternalAddr,
 		NetworkKey: self.cfg.NetworkKey,
-		Allow:      admission(self.cfg),
+		Allow:      admission(self, addresses),
 		MaxPeers:   maxPeers,
-		Metrics:    registerer,
+		Metrics:    r,
 	})
 	if err != nil {
 		return nil, err
@@ -96,22 +96,18 @@ func startHost(self identity, registerer prometheus.Registerer) (*gossip.Host, e
 	return host, nil
 }
 
-// admission returns the test of who may connect: the roster, the bootstrap nodes and the allowed peers.
-// Without a roster it returns nil, which lets in everybody.
-func admission(cfg config.Config) func(peer.ID) bool {
-	if len(cfg.Signers) == 0 {
+// admission returns the test of who may connect: present and coming members, the bootstrap nodes and the
+// allowed peers. Without a roster it returns nil, which lets in everybody.
+func admission(self identity, addresses addressCache) func(peer.ID) bool {
+	if self.policy.Open() {
 		return nil
 	}
-	guests := slices.Clone(cfg.AllowedPeers)
-	for _, info := range cfg.BootstrapAddr {
+	guests := slices.Clone(self.cfg.AllowedPeers)
+	for _, info := range self.cfg.BootstrapAddr {
 		guests = append(guests, info.ID)
 	}
 	return func(id peer.ID) bool {
-		if slices.Contains(guests, id) {
-			return true
-		}
-		address, err := PeerAddress(id)
-		return err == nil && slices.Contains(cfg.Signers, address)
+		return slices.Contains(guests, id) || self.policy.Admits(addresses.of(id), self.now())
 	}
 }
 
@@ -141,19 +137,9 @@ func (l *link) topicPeers() []peer.ID {
 // connected returns the signer addresses of topicPeers.
 func (l *link) connected() (list []signing.Address) {
 	for _, id := range l.topicPeers() {
-		list = append(list, l.addressOf(id))
+		list = append(list, l.addresses.of(id))
 	}
 	return list
-}
-
-// addressOf returns the signer address that a peer ID stands for, or zero if it stands for none.
-func (l *link) addressOf(id peer.ID) signing.Address {
-	address, known := l.addresses.Get(id)
-	if !known {
-		address, _ = PeerAddress(id)
-		l.addresses.Add(id, address)
-	}
-	return address
 }
 
 // survey returns all that heartbeats and connections tell of the network.
@@ -168,7 +154,7 @@ func (l *link) foreignPeers() (foreign []members.Foreign) {
 		if l.policy.Open() && err.OtherNetwork() {
 			continue // anybody can connect to an open network, also by mistake
 		}
-		address := l.addressOf(err.Peer)
+		address := l.addresses.of(err.Peer)
 		foreign = append(foreign, members.Foreign{
 			Address:      address,
 			Protocol:     err.Version,
@@ -177,4 +163,19 @@ func (l *link) foreignPeers() (foreign []members.Foreign) {
 		})
 	}
 	return foreign
+}
+
+// addressCache has the signer addresses of maxNodes peers. To derive one takes tens of microseconds.
+type addressCache struct {
+	*lru.Cache[peer.ID, signing.Address]
+}
+
+// of returns the signer address that a peer ID stands for, or zero if it stands for none.
+func (c addressCache) of(id peer.ID) signing.Address {
+	address, known := c.Get(id)
+	if !known {
+		address, _ = PeerAddress(id)
+		c.Add(id, address)
+	}
+	return address
 }

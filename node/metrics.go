@@ -2,8 +2,6 @@ package node
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -35,10 +33,9 @@ const (
 // event. Values that are computed at each scrape are in readings.go.
 type metrics struct {
 	prometheus.Registerer
-	now          func() time.Time
-	self         signing.Address
-	pairLabels   map[price.Pair]string      // at most maxSeries
-	memberLabels map[signing.Address]string // at most maxSeries
+	now        func() time.Time
+	self       signing.Address
+	pairLabels map[price.Pair]string // at most maxSeries
 
 	sourceAnswers *prometheus.CounterVec
 	sourceErrors  *prometheus.CounterVec
@@ -51,8 +48,9 @@ type metrics struct {
 	quorumSeconds prometheus.Histogram
 	storeSeconds  prometheus.Histogram
 
-	mu         sync.Mutex // guards lastRounds
-	lastRounds map[pairStep]consensus.Round
+	mu           sync.Mutex                 // guards what follows
+	memberLabels map[signing.Address]string // at most maxSeries
+	lastRounds   map[pairStep]consensus.Round
 }
 
 // pairStep is the label of a pair, and a step of its price.
@@ -67,15 +65,12 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 		r = prometheus.NewRegistry()
 	}
 	pairLabels := labelPairs(self.cfg.Pairs)
-	memberLabels := labelMembers(self.cfg.Signers)
-	members := append(slices.Sorted(maps.Values(memberLabels)), allOthers)
-	return &metrics{
-		Registerer:   r,
-		now:          self.now,
-		self:         self.Address(),
-		pairLabels:   pairLabels,
-		memberLabels: memberLabels,
-		lastRounds:   startRounds(self, pairLabels),
+	m := &metrics{
+		Registerer: r,
+		now:        self.now,
+		self:       self.Address(),
+		pairLabels: pairLabels,
+		lastRounds: startRounds(self, pairLabels),
 
 		sourceAnswers: newCounters(r, "source_answers_total", "Prices that a source gave.",
 			"source", self.cfg.Sources),
@@ -90,9 +85,9 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 			"Prices that have a certificate, that this node proposed of them, and that it knew to be stored.",
 			"step", []string{"price_quorum", "price_proposed", "price_stored"}),
 		observations: newCounters(r, "member_observations_total", "Observations of a member that came.",
-			"member", members),
+			"member", []string{allOthers}),
 		signatures: newCounters(r, "member_signatures_total", "Signatures of a member in certificates.",
-			"member", members),
+			"member", []string{allOthers}),
 		fetchSeconds: newHistogram(r, "fetch_seconds",
 			"How long it took to fetch the prices of an attempt.",
 			.05, .1, .25, .5, 1, 2.5, 5, 10, 30),
@@ -103,6 +98,8 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 			"From a price's last signature until this node had written its row.",
 			5, 10, 20, 30, 45, 60, 90, 120, 180, 300, 600, 3600, 6*3600, 24*3600),
 	}
+	m.labelMembers(self.policy.Admitted(self.now()))
+	return m
 }
 
 // labelPairs gives the first pairs labels of their own.
@@ -114,16 +111,27 @@ func labelPairs(pairs []price.Pair) map[price.Pair]string {
 	return labels
 }
 
-// labelMembers gives all members labels of their own, or none if they are too many.
-func labelMembers(roster []signing.Address) map[signing.Address]string {
-	if len(roster) > maxSeries {
-		return nil
+// labelMembers gives all members series of their own, or none if they are too many. The series of former
+// members end.
+func (m *metrics) labelMembers(members []signing.Address) {
+	if len(members) > maxSeries {
+		members = nil
 	}
 	labels := map[signing.Address]string{}
-	for _, member := range roster {
+	for _, member := range members {
 		labels[member] = member.Short()
+		m.observations.WithLabelValues(member.Short())
+		m.signatures.WithLabelValues(member.Short())
 	}
-	return labels
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for member, label := range m.memberLabels {
+		if labels[member] == "" {
+			m.observations.DeleteLabelValues(label)
+			m.signatures.DeleteLabelValues(label)
+		}
+	}
+	m.memberLabels = labels
 }
 
 // startRounds sets each step of each pair to the node's start, so alerts count from there.
@@ -228,5 +236,7 @@ func (m *metrics) recordStep(step string, round consensus.Round, pair price.Pair
 }
 
 func (m *metrics) memberLabel(member signing.Address) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	return cmp.Or(m.memberLabels[member], allOthers)
 }

@@ -63,6 +63,7 @@ type Node struct {
 	keeper      *keeper
 	writer      *writer
 	syncer      *syncer
+	reviewer    *reviewer
 	heartbeater *heartbeater
 	janitor     *janitor
 	disk        *diskProbe
@@ -132,6 +133,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		keeper:      keeper,
 		writer:      writer,
 		syncer:      syncer,
+		reviewer:    newReviewer(self, memory, stores.journal, keeper, syncer),
 		heartbeater: newHeartbeater(self, memory, link, writer, parts.Version),
 		janitor:     newJanitor(self, stores, link),
 		disk:        newDiskProbe(self.cfg),
@@ -147,6 +149,8 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.keeper.Run(ctx) })
 	running.Go(func() { n.writer.Run(ctx) })
 	running.Go(func() { n.syncer.Run(ctx) })
+	running.Go(func() { n.reviewer.Run(ctx) })
+	running.Go(func() { n.watchRoster(ctx, n.applyRoster) })
 	running.Go(func() { n.heartbeater.Run(ctx) })
 	running.Go(func() { n.janitor.Run(ctx) })
 	running.Go(func() { n.disk.Run(ctx) })

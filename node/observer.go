@@ -57,7 +57,7 @@ func (o *observer) Run(ctx context.Context) {
 // attempt begins".
 func (o *observer) waitForPeers(ctx context.Context) {
 	first := o.runningAttempt()
-	for len(o.link.topicPeers()) < o.policy.Quorum-1 && o.runningAttempt() == first {
+	for len(o.link.topicPeers()) < o.policy.In(first.Round).Quorum-1 && o.runningAttempt() == first {
 		if !global.Wait(ctx, startPoll) {
 			return
 		}
@@ -89,7 +89,7 @@ func (o *observer) askForCertificates(ctx context.Context, attempt consensus.Att
 // observe fetches the open pairs, and publishes their prices.
 func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) {
 	open := o.engine.ToObserve(attempt)
-	if len(open) == 0 || !o.mayObserve(attempt) {
+	if len(open) == 0 || !o.needsPrices(attempt) {
 		return
 	}
 	attempt.SortPairs(open) // "so that no pair is always the last"
@@ -98,7 +98,7 @@ func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadl
 	if err != nil {
 		o.log.Error("sign observation", "err", err)
 	}
-	if signed == nil { // there is no price, or the attempt is over
+	if signed == nil { // there is no price, the attempt is over, or this node is no member yet
 		return
 	}
 	global.Notify(o.engineChanged)
@@ -110,8 +110,11 @@ func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadl
 	}
 }
 
-func (o *observer) mayObserve(attempt consensus.Attempt) bool {
-	return o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
+// needsPrices reports whether this node is an observer, or a coming member. A coming member signs nothing,
+// but its checks show in time whether its sources work.
+func (o *observer) needsPrices(attempt consensus.Attempt) bool {
+	isObserver := o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
+	return isObserver || o.policy.JoinsIn(o.Address(), o.now()) != 0
 }
 
 // fetchResult is what one call of Source.Fetch brought.

@@ -20,8 +20,15 @@ import (
 
 var _ api.Node = (*Node)(nil)
 
-// Policy returns the settings that decide about prices.
-func (n *Node) Policy() consensus.Policy { return n.policy }
+// Policy returns the settings that decide about prices. Its fields Roster and Quorum are those of the running
+// round.
+func (n *Node) Policy() consensus.Policy {
+	term := n.runningTerm()
+	policy := n.policy
+	policy.Roster = term.Members
+	policy.Quorum = term.Quorum
+	return policy
+}
 
 // Feed returns what /v1/stream sends.
 func (n *Node) Feed() *api.Feed { return n.feed }
@@ -43,57 +50,6 @@ func (n *Node) Latest(pair price.Pair) (history.Latest, error) {
 		return latest, fmt.Errorf("%w: this node has no price of %s yet", api.ErrNotFound, pair)
 	}
 	return latest, nil
-}
-
-// PriceAt returns the stored price of the newest round that began at or before a time. Errors wrap
-// api.ErrNotFound.
-func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
-	signatures := consensus.NewVerifier(n.policy.Member, 0) // namesQuorum checks the quorum
-	nextSecond := at.Truncate(time.Second).Add(time.Second)
-	query := store.Query{Network: n.cfg.Network, Pair: pair, Until: nextSecond}
-	// The second page is larger: the first may be full of false rows.
-	for _, limit := range []int{maxRivals, store.MaxRows} {
-		query.Limit = limit
-		page, err := n.prices.List(ctx, query)
-		if err != nil {
-			return consensus.Row{}, err
-		}
-		for _, row := range page.Rows {
-			if n.namesQuorum(&row) && signatures.Verify(&row) == nil {
-				return row, nil
-			}
-		}
-		if page.Next == "" {
-			break
-		}
-		query.Below = page.Next
-	}
-	return consensus.Row{}, fmt.Errorf(
-		"%w: the price store has no older price of %s by members that this node knows", api.ErrNotFound, pair)
-}
-
-// namesQuorum reports whether a row names a quorum of today's members, or of the members in its round. It
-// verifies no signature, so rows of strangers cost next to nothing.
-func (n *Node) namesQuorum(row *consensus.Row) bool {
-	if countMembers(row, &n.policy) >= n.policy.Quorum {
-		return true
-	}
-	for _, era := range n.earlier {
-		then := consensus.Policy{Roster: era.Roster}
-		if row.Round() <= era.Until && !then.Open() && countMembers(row, &then) >= era.Quorum {
-			return true
-		}
-	}
-	return false
-}
-
-func countMembers(row *consensus.Row, policy *consensus.Policy) (count int) {
-	for _, attestation := range row.SignData {
-		if policy.Member(attestation.Signer) {
-			count++
-		}
-	}
-	return count
 }
 
 // StoredPrices returns a page of the price store.
@@ -175,7 +131,7 @@ func (n *Node) roundInJournal(ctx context.Context, round consensus.Round) ([]his
 	if err != nil || len(list) == 0 {
 		return nil, err
 	}
-	then := n.policy
+	then := n.policy // with a roster file it ignores the two fields
 	then.Roster = list[0].Term.Roster
 	then.Quorum = list[0].Term.Quorum
 	var certificates []*consensus.Certificate

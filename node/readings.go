@@ -92,8 +92,8 @@ func (n *Node) readSettings(s scrape) {
 		"Length of a flush window (GP_FLUSHINTERVAL).")
 	s.gauge("clock_skew_seconds", n.cfg.ClockSkew.Seconds(),
 		"How far apart the clocks of nodes may be (GP_CLOCKSKEW).")
-	s.gauge("roster_members", float64(len(n.cfg.Signers)),
-		"Members of the roster (GP_SIGNERS); 0: the network is open.")
+	s.gauge("roster_members", float64(len(n.runningTerm().Members)),
+		"Members of the running round (GP_SIGNERS); 0: the network is open.")
 }
 
 func (n *Node) readTraffic(s scrape) {
@@ -118,6 +118,12 @@ func (n *Node) readTraffic(s scrape) {
 }
 
 func (n *Node) readReadiness(s scrape) {
+	sidelined := 0.0
+	if n.Sidelined() {
+		sidelined = 1
+	}
+	s.gauge("sidelined", sidelined,
+		"1 in the first hour after this node left the network, or missed a change of the roster.")
 	var ready float64
 	if len(n.Ready()) == 0 {
 		ready = 1

@@ -19,13 +19,15 @@ import (
 type stores struct {
 	journal *store.Journal
 	prices  store.Prices
-	earlier []store.Era // the rosters and quorums before those of the settings
+	earlier []store.Era     // the plain lists and quorums of earlier runs
+	began   consensus.Round // of this run
 }
 
 // memory is what the parts of a node share in memory. Each field is safe for concurrent use.
 type memory struct {
 	engine        *consensus.Engine
 	engineChanged chan struct{} // of capacity 1; wakes the signer
+	mustReview    chan struct{} // of capacity 1; wakes the reviewer
 	members       *members.Members
 	history       *history.History
 	lastFetch     *fetchStatus
@@ -47,7 +49,12 @@ func openStores(ctx context.Context, self identity, prices store.Prices, opened 
 		return stores{}, err
 	}
 	opened.add(journal.Close)
-	earlier, err := journal.Begin(ctx, self.term(), self.runningRound())
+	var list store.Term // the era of a file names nobody, so it never counts: the file has its own dates
+	if self.policy.Dated == nil {
+		list = journalTerm(self.runningTerm())
+	}
+	began := self.runningRound()
+	earlier, err := journal.Begin(ctx, list, began)
 	if err != nil {
 		self.log.Warn("remember members", "err", err) // a node starts with a full disk too
 	}
@@ -58,7 +65,7 @@ func openStores(ctx context.Context, self identity, prices store.Prices, opened 
 		}
 		opened.add(prices.Close)
 	}
-	return stores{journal: journal, prices: prices, earlier: earlier}, nil
+	return stores{journal: journal, prices: prices, earlier: earlier, began: began}, nil
 }
 
 // restoreMemory returns a memory that knows the journal's last certificates.
@@ -73,6 +80,7 @@ func restoreMemory(
 	m := memory{
 		engine:        consensus.NewEngine(self.policy, self.key),
 		engineChanged: make(chan struct{}, 1),
+		mustReview:    make(chan struct{}, 1),
 		members:       members.New(self.policy, self.Address()),
 		history:       history.NewWithClock(self.policy, self.Address(), self.now),
 		lastFetch:     lastFetch,
@@ -80,6 +88,9 @@ func restoreMemory(
 		metrics:       newMetrics(self, registerer),
 	}
 	for _, kept := range last {
+		if !holds(&self.policy, kept.Certificate) {
+			continue
+		}
 		m.engine.Certified(kept.Certificate)
 		m.history.Certified([]*consensus.Certificate{kept.Certificate})
 		m.history.Stored(storedPrices(kept))

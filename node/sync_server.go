@@ -57,7 +57,7 @@ func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) 
 	var roots []signing.Digest
 	for _, entry := range entries {
 		lacks := func(pair price.Pair) bool { return want.Lacks(entry.Round, pair) }
-		if slices.ContainsFunc(entry.Pairs, lacks) && s.stillCounts(entry.Term) {
+		if slices.ContainsFunc(entry.Pairs, lacks) && s.stillCounts(entry) {
 			roots = append(roots, entry.Root)
 		}
 		if len(roots) == maxRoots {
@@ -71,18 +71,12 @@ func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) 
 	return encodeFound(reports), nil
 }
 
-// stillCounts reports whether each certificate of a term has a quorum today: "those that were taken when the
-// quorum was smaller, or when the roster had a member that has left, are left out".
-func (s *syncServer) stillCounts(term *store.Term) bool {
-	if term.Quorum < s.policy.Quorum {
-		return false
-	}
-	if s.policy.Open() {
-		return true
-	}
-	wasOpen := len(term.Roster) == 0
-	hasLeft := func(member signing.Address) bool { return !s.policy.Member(member) }
-	return !wasOpen && !slices.ContainsFunc(term.Roster, hasLeft)
+// stillCounts reports whether an asker with this node's roster takes a certificate: "Those that were taken by
+// a smaller quorum than their round has, or by a roster with further members, are left out".
+func (s *syncServer) stillCounts(entry store.Entry) bool {
+	then := rosterTerm(*entry.Term)
+	term := s.policy.In(entry.Round)
+	return then.Satisfies(term) && len(then.Without(term)) == 0
 }
 
 // encodeFound makes a wire.Found of reports that are encoded already.

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -27,7 +28,8 @@ type syncer struct {
 	keeper  *keeper
 	link    *link
 	metrics *metrics
-	busy    sync.Map // the IDs of the peers that are being asked: a peer answers one request at a time
+	mustAsk atomic.Bool // askSoon was called
+	busy    sync.Map    // the IDs of the peers that are being asked: a peer answers one request at a time
 }
 
 // "Asked: two of the peers that come, one peer a minute, two before each later attempt; members first."
@@ -51,11 +53,13 @@ func (s *syncer) Run(ctx context.Context) {
 	var before []peer.ID
 	for global.Wait(ctx, peerPoll) {
 		peers := s.peersToAsk()
-		for _, id := range peers {
+		mustAsk := s.mustAsk.Swap(false)
+		for i, id := range peers {
+			askAtRequest := mustAsk && i < askAtOnce
 			isNew := !slices.Contains(before, id)
 			askAsNewcomer := isNew && newcomers.Allow()
 			askAsRoutine := time.Since(lastAsked) >= askPeriod // true for the first peer at most
-			if askAsNewcomer || askAsRoutine {
+			if askAtRequest || askAsNewcomer || askAsRoutine {
 				lastAsked = time.Now()
 				asking.Go(func() { s.catchUp(ctx, id) })
 			}
@@ -64,13 +68,17 @@ func (s *syncer) Run(ctx context.Context) {
 	}
 }
 
+// askSoon makes Run ask two peers in its next pass.
+func (s *syncer) askSoon() { s.mustAsk.Store(true) }
+
 // peersToAsk returns the members in a random order, and after them the other peers.
 func (s *syncer) peersToAsk() []peer.ID {
 	peers := s.link.topicPeers()
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
+	term := s.runningTerm()
 	var members, others []peer.ID
 	for _, id := range peers {
-		if s.policy.Member(s.link.addressOf(id)) {
+		if term.Has(s.link.addresses.of(id)) {
 			members = append(members, id)
 		} else {
 			others = append(others, id)

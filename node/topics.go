@@ -44,14 +44,11 @@ func roundTopics(self identity, m memory) []gossip.TopicConfig {
 	// "In an attempt an honest peer sends at most one observation an observer, one report a proposer, and one
 	// attestation for each proposer and signer: that is its budget in messages; in bytes it is twice the
 	// longest report held for each observer."
-	observers := consensus.MaxSigners
-	if !self.policy.Open() {
-		observers = min(observers, len(self.policy.Roster))
-	}
 	onePerObserver := func() gossip.Limit {
-		return attemptBudget(&self.policy, observers, m.engine.ReportSize())
+		return attemptBudget(&self.policy, self.policy.MostObservers(), m.engine.ReportSize())
 	}
 	onePerProposerAndSigner := func() gossip.Limit {
+		observers := self.policy.MostObservers()
 		return attemptBudget(&self.policy, observers*observers, attestationBytes)
 	}
 	return []gossip.TopicConfig{
@@ -91,13 +88,13 @@ func attemptBudget(policy *consensus.Policy, messages, size int) gossip.Limit {
 
 // heartbeatTopic returns the topic of heartbeats. They tell how the members are, and what they have stored.
 func heartbeatTopic(self identity, heard *members.Members, w *writer, a *announcer) gossip.TopicConfig {
-	senders := max(consensus.MaxSigners, len(self.policy.Roster))
-	messages := 2 * senders // "two an interval"
-	size := heartbeatBytes + heartbeatBytesPerMember*senders
 	return gossip.TopicConfig{
 		Name:     heartbeatMessage.topic(self.policy.Network),
 		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
 		Limit: func() gossip.Limit {
+			senders := max(consensus.MaxSigners, len(self.policy.Admitted(self.now())))
+			messages := 2 * senders // "two an interval"
+			size := heartbeatBytes + heartbeatBytesPerMember*senders
 			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
 		},
 		Validate: func(data []byte) error {

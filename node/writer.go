@@ -76,10 +76,14 @@ func (w *writer) flush(ctx context.Context, spread time.Duration) {
 		return
 	}
 	switch {
-	case w.rota.Writes(w.now(), w.State().Store, w.cfg.FlushInterval):
+	case w.hasTurn():
+		round := w.runningRound()
 		delay := w.rota.WriteDelay(w.now(), w.cfg.FlushInterval, spread)
 		if !global.Wait(ctx, delay) {
 			return
+		}
+		if w.runningRound() != round && !w.hasTurn() { // a change of the roster may have begun
+			break
 		}
 		err = w.runTurn(ctx, insertMissing)
 	case w.mustLookUp():
@@ -151,7 +155,9 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 
 // storeBatch costs "one SELECT and one INSERT".
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
-	b := newBatch(t.policy.Network, due)
+	// "Nobody writes a certificate that lacks the quorum of its round." The reviewer soon shelves it.
+	fails := func(kept store.Kept) bool { return !holds(&t.policy, kept.Certificate) }
+	b := newBatch(t.policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
 	entries, err := t.prices.Read(ctx, b.rows, extraIDs)
 	if err != nil {
 		return err

@@ -32,6 +32,8 @@ func (w *writer) connect(ctx context.Context) error {
 	return err
 }
 
+func (w *writer) hasTurn() bool { return w.rota.Writes(w.now(), w.State().Store, w.cfg.FlushInterval) }
+
 // mustLookUp keeps the outbox of a node without turns from growing for ever: "a node that is no member looks
 // its prices up when they are due for as many windows as there are members".
 func (w *writer) mustLookUp() bool {
@@ -39,7 +41,7 @@ func (w *writer) mustLookUp() bool {
 	if w.isMember() || oldest.IsZero() {
 		return false
 	}
-	windows := time.Duration(len(w.policy.Roster)) * w.cfg.FlushInterval
+	windows := time.Duration(len(w.runningTerm().Members)) * w.cfg.FlushInterval
 	return w.now().Sub(oldest) >= w.cfg.SettlePeriod+windows
 }
 

@@ -12,7 +12,8 @@ import (
 
 // rowVerifier decides which rows of the store count, and collects the suspect ones. It lives for one turn.
 type rowVerifier struct {
-	today *consensus.Verifier
+	byRound   *consensus.Verifier
+	plainList bool // GP_SIGNERS has no dates
 	// verified has the signatures that the store's rows had for a root, at most writeBatch roots. The rows of a
 	// certificate share their signatures, so they are verified once.
 	verified    map[signing.Digest][]consensus.Attestation
@@ -35,8 +36,9 @@ const (
 
 func newRowVerifier(policy *consensus.Policy) *rowVerifier {
 	return &rowVerifier{
-		today:    consensus.NewVerifier(policy.Member, policy.Quorum),
-		verified: map[signing.Digest][]consensus.Attestation{},
+		byRound:   policy.Verifier(),
+		plainList: policy.Dated == nil,
+		verified:  map[signing.Digest][]consensus.Attestation{},
 	}
 }
 
@@ -80,15 +82,15 @@ func (v *rowVerifier) knowsSignatures(row *consensus.Row, certificate *store.Kep
 	return slices.Equal(row.SignData, known)
 }
 
-// verifyProof verifies a row "by the members and quorum of now, or by those kept with its own certificate".
+// verifyProof verifies a row "by the members and quorum of its round, with a plain list also by those kept
+// with its own certificate".
 func (v *rowVerifier) verifyProof(row *consensus.Row, due *duePrice) error {
-	err := v.today.Verify(row)
-	if due == nil || !errors.Is(err, global.ErrQuorum) {
+	err := v.byRound.Verify(row)
+	if !v.plainList || due == nil || !errors.Is(err, global.ErrQuorum) {
 		return err
 	}
-	term := due.certificate.Term
-	then := consensus.Policy{Roster: term.Roster}
-	return consensus.NewVerifier(then.Member, term.Quorum).Verify(row)
+	then := rosterTerm(due.certificate.Term)
+	return consensus.NewVerifier(then.Has, then.Quorum).Verify(row)
 }
 
 func (v *rowVerifier) rememberSignatures(row *consensus.Row, certificate *store.Kept) {

@@ -184,6 +184,9 @@ func (s *status) String() string {
 	if s.Network != nil {
 		b.WriteByte('\n')
 		s.writeMembers(&b)
+		if sentences := s.Network.Roster.Sentences(); len(sentences) > 0 {
+			fmt.Fprintf(&b, "\n%s\n", strings.Join(sentences, "\n"))
+		}
 	}
 	return b.String()
 }

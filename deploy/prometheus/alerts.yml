@@ -29,6 +29,7 @@ groups:
         expr: >-
           time() - gossip_price_last_round_timestamp_seconds{step="fetched"} > on (job, instance) group_left () 3 *
           gossip_price_round_seconds
+          unless on (job, instance) gossip_price_sidelined == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -41,6 +42,7 @@ groups:
         expr: >-
           time() - gossip_price_last_round_timestamp_seconds{step="verified"} > on (job, instance) group_left () (3 *
           gossip_price_round_seconds + gossip_price_clock_skew_seconds)
+          unless on (job, instance) gossip_price_sidelined == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -53,6 +55,7 @@ groups:
         expr: >-
           time() - gossip_price_last_round_timestamp_seconds{step="stored"} > on (job, instance) group_left () (3 *
           gossip_price_round_seconds + gossip_price_settle_seconds + 10 * gossip_price_flush_seconds)
+          unless on (job, instance) gossip_price_sidelined == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -119,6 +122,7 @@ groups:
       - alert: FewPeers
         expr: >-
           gossip_price_peers < on (job, instance) 0.67 * clamp_max(gossip_price_roster_members - 1, 192)
+          unless on (job, instance) gossip_price_sidelined == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -129,7 +133,7 @@ groups:
 
       - alert: MemberSilent
         expr: >-
-          avg by (job, member) (gossip_price_member_silent) > 0.5
+          avg by (job, member) (gossip_price_member_silent unless on (job, instance) gossip_price_sidelined == 1) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -191,6 +195,17 @@ groups:
           summary: 'Members do not agree ({{ $labels.kind }})'
           description: 'A setting that must be the same on all nodes is not, or a member writes to another price store than most.'
           action: '`gossip-price status --url http://HOST:9000` says which and whose.'
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/checks.md#alerts
+
+      - alert: RosterDiffers
+        expr: >-
+          max by (job) (gossip_price_check{name="roster"}) >= 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A node lacks the newest roster'
+          description: 'A node does not know of a change of members or quorum, or its roster file is broken.'
+          action: '`gossip-price status --url http://HOST:9000` names the node; `gossip_price_check{name="roster"}` shows where to ask. Copy the roster to it.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/checks.md#alerts
 
       - alert: VersionSkew

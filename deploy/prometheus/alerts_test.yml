@@ -442,3 +442,32 @@ tests:
         exp_samples:
           - {labels: '{instance="a"}', value: 1}
           - {labels: '{instance="b"}', value: 1}
+  - name: 'a node missed a change of the roster: one warning, and after an hour all that follows from it'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="roster"}', values: '1x80'}
+      - {series: 'gossip_price_sidelined{job="gossip-price", instance="a"}', values: '1x60 0x20'}
+      - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="fetched"}', values: '0x80'}
+      - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="verified"}', values: '0x80'}
+      - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="stored"}', values: '0x80'}
+      - {series: 'gossip_price_round_seconds{job="gossip-price", instance="a"}', values: '30x80'}
+      - {series: 'gossip_price_clock_skew_seconds{job="gossip-price", instance="a"}', values: '30x80'}
+      - {series: 'gossip_price_settle_seconds{job="gossip-price", instance="a"}', values: '30x80'}
+      - {series: 'gossip_price_flush_seconds{job="gossip-price", instance="a"}', values: '30x80'}
+      - {series: 'gossip_price_peers{job="gossip-price", instance="a"}', values: '1x80'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a"}', values: '4x80'}
+      - {series: 'gossip_price_member_silent{job="gossip-price", instance="a", member="0x01"}', values: '1x80'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 59m
+        exp_samples:
+          - {labels: '{alertname="RosterDiffers"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 75m
+        exp_samples:
+          - {labels: '{alertname="RosterDiffers"}', value: 1}
+          - {labels: '{alertname="NoOwnPrice"}', value: 1}
+          - {labels: '{alertname="NoQuorum"}', value: 1}
+          - {labels: '{alertname="PricesNotStored"}', value: 1}
+          - {labels: '{alertname="FewPeers"}', value: 1}
+          - {labels: '{alertname="MemberSilent"}', value: 1}

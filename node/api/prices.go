@@ -137,7 +137,7 @@ func priceByID(ctx context.Context, n Node, r *request) (Price, error) {
 	return answer, nil
 }
 
-// Verified is what this node found when it checked a proof by its own roster and quorum.
+// Verified is what this node found when it checked a proof by its own roster, for the round of the price.
 type Verified struct {
 	OK    bool   `json:"ok"`
 	Fault string `json:"fault,omitempty"`
@@ -145,7 +145,7 @@ type Verified struct {
 
 func newVerifier(n Node) *consensus.Verifier {
 	policy := n.Policy()
-	return consensus.NewVerifier(policy.Member, policy.Quorum)
+	return policy.Verifier()
 }
 
 func verifyRow(verifier *consensus.Verifier, row *consensus.Row) *Verified {

@@ -24,7 +24,7 @@ func newPriceView(latest history.Latest, policy *consensus.Policy, now time.Time
 		Latest: latest,
 		Place:  placeInBand(&latest),
 		Next:   describeNext(policy, now),
-		Rule:   describeRule(policy),
+		Rule:   describeRule(policy, now),
 	}
 }
 
@@ -45,15 +45,16 @@ func describeNext(policy *consensus.Policy, now time.Time) string {
 	return "in " + span(nextRound.Sub(now.Truncate(time.Second)))
 }
 
-func describeRule(policy *consensus.Policy) string {
+func describeRule(policy *consensus.Policy, now time.Time) string {
 	when := every(policy.Interval)
 	if policy.DeviationThreshold > 0 {
 		when = "at least " + every(policy.Heartbeat)
 	}
-	if policy.Open() {
-		return fmt.Sprintf("%s, %d nodes must sign", when, policy.Quorum)
+	term := policy.At(now)
+	if term.Open {
+		return fmt.Sprintf("%s, %d nodes must sign", when, term.Quorum)
 	}
-	return fmt.Sprintf("%s, %d of %d must sign", when, policy.Quorum, len(policy.Roster))
+	return fmt.Sprintf("%s, %d of %d must sign", when, term.Quorum, len(term.Members))
 }
 
 // pairMenu returns the prices of the pairs that a reader can choose from. A single pair needs no menu.

@@ -25,6 +25,7 @@ type Board struct {
 	mu        sync.Mutex // guards what follows; held while a snapshot is taken and evaluated
 	refreshed time.Time  // when the last snapshot was taken; zero: none yet
 	wasReady  bool       // the node has been ready at least once
+	sidelined bool       // by the last snapshot
 	run       run
 	entries   []entry // one for each rule of this kind of node
 }
@@ -35,6 +36,7 @@ type run struct {
 	began     time.Time // when the node started
 	// quorumExpected is the first whole round since the node last had an excuse for a missing quorum.
 	quorumExpected consensus.Round
+	outvotedSince  time.Time // zero: the node is not outvoted
 }
 
 // entry is a check as it is reported, and the state that it may change to.
@@ -81,6 +83,15 @@ func (b *Board) Checks() []Check {
 	return checks
 }
 
+// Sidelined reports whether the node left the network, or was outvoted, less than an hour ago. Its missing
+// peers and prices are then no alarm.
+func (b *Board) Sidelined() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.refresh()
+	return b.sidelined
+}
+
 // Look brings the checks up to date. Checks and Ready do that too. Call one of them every Period, so that
 // changes are noticed while nobody asks.
 func (b *Board) Look() {
@@ -98,6 +109,9 @@ func (b *Board) refresh() {
 	b.refreshed = now
 
 	s := b.snapshot()
+	b.run.recordOutvoted(&s)
+	s.run = b.run
+	b.sidelined = sidelined(&s)
 	if !b.run.bootstrap && (b.run.quorumExpected == 0 || quorumExcused(&s)) {
 		b.run.quorumExpected = s.Policy.RoundAt(s.Now) + roundLength(&s.Policy)
 	}

@@ -6,8 +6,8 @@
 //
 // To add a check:
 //
-//  1. Add a Rule to the table in the file of its subject: quorum.go, store.go, machine.go, settings.go or
-//     network.go.
+//  1. Add a Rule to the table in the file of its subject: quorum.go, store.go, machine.go, settings.go,
+//     roster.go or network.go.
 //  2. Write its function below that table.
 //  3. Run UPDATE_DOCS=1 go test ./test/docs, which writes it into the documents.
 //
@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -63,15 +64,19 @@ type Snapshot struct {
 	Source     Source
 	Sources    []history.SourceState // History.Sources
 
-	Journal   error    // why certificates can't be kept, such as a full or hanging disk; nil: they can
-	Outbox    error    // why the journal can't be read, or can't note what is stored
-	Store     error    // why the last try to reach or write the price store failed
-	FalseRows []string // ids of stored rows that are malformed, or have a wrong id, proof or signature
-	Backlog   Backlog
-	Machine   Machine
+	RosterFile error    // why the content of the file of GP_SIGNERS is not in force
+	Journal    error    // why certificates can't be kept, such as a full or hanging disk; nil: they can
+	Outbox     error    // why the journal can't be read, or can't note what is stored
+	Store      error    // why the last try to reach or write the price store failed
+	FalseRows  []string // ids of stored rows that are malformed, or have a wrong id, proof or signature
+	Backlog    Backlog
+	Machine    Machine
 
 	run run // the Board fills it in
 }
+
+// term returns the members and the quorum of the running round.
+func (s *Snapshot) term() roster.Term { return s.Policy.At(s.Now) }
 
 // Source is how the last fetch of the node's own prices ended.
 type Source struct {

@@ -160,6 +160,10 @@ func ills() []ill {
 			}
 			s.Peers = 30
 		}},
+		{"roster", warning, "roster of a member", problem(members.OtherRoster, 0, 1)},
+		{"roster", warning, "stays in force: line 3", func(s *health.Snapshot) {
+			s.RosterFile = errors.New("line 3")
+		}},
 		{"settings_agree", warning, "settings of a member", problem(members.Settings, 0, 1)},
 		{"versions_agree", warning, "version of a member", problem(members.Version, time.Hour, 1)},
 		{"versions_agree", warning, "protocol of a member", problem(members.Protocol, 0, 1)},
@@ -434,7 +438,8 @@ func TestBootstrapNode(t *testing.T) {
 		states = append(states, c.Name+" "+string(c.State))
 	}
 	want := []string{
-		"peers warning", "key_file ok", "development_key ok", "open_network warning", "settings_agree ok", "versions_agree ok",
+		"peers warning", "key_file ok", "development_key ok", "open_network warning", "roster ok",
+		"settings_agree ok", "versions_agree ok",
 	}
 	if !slices.Equal(states, want) || len(board.Ready()) > 0 {
 		t.Errorf("%q, want %q", states, want)

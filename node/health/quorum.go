@@ -23,7 +23,7 @@ func quorumRules() []Rule {
 	return []Rule{{
 		Name:        "peers",
 		Worst:       Failing,
-		evaluate:    checkPeers,
+		evaluate:    unlessSidelined(checkPeers),
 		onBootstrap: true,
 		Meaning:     "Without the others this node can't do its work.",
 		Remedy: "Check that they run, that GP_BOOTSTRAPADDR is right, and that all have the same " +
@@ -32,7 +32,7 @@ func quorumRules() []Rule {
 	}, {
 		Name:     "quorum_possible",
 		Worst:    Failing,
-		evaluate: checkQuorumPossible,
+		evaluate: unlessSidelined(checkQuorumPossible),
 		Meaning:  "No price can reach its quorum.",
 		Remedy:   "Start the missing members. 'gossip-price status' names them.",
 	}, {
@@ -81,7 +81,7 @@ func quorumRules() []Rule {
 }
 
 func checkPeers(s *Snapshot) verdict {
-	need := min(s.Policy.Quorum-1, enoughPeers)
+	need := min(s.term().Quorum-1, enoughPeers)
 	switch {
 	case s.run.bootstrap && s.Peers == 0:
 		return blameProtocol(s, warning("no node is connected"))
@@ -99,11 +99,12 @@ func checkQuorumPossible(s *Snapshot) verdict {
 			online++
 		}
 	}
-	if online < s.Policy.Quorum {
+	quorum := s.term().Quorum
+	if online < quorum {
 		return blameProtocol(s, failing(
-			"too few members are online: %d now, at least %d are needed", online, s.Policy.Quorum))
+			"too few members are online: %d now, at least %d are needed", online, quorum))
 	}
-	return ok("members online: %d, at least %d are needed", online, s.Policy.Quorum)
+	return ok("members online: %d, at least %d are needed", online, quorum)
 }
 
 // blameProtocol replaces the remedy for missing peers if some peers speak another protocol. No setting would
@@ -153,7 +154,8 @@ func checkQuorumReached(s *Snapshot) verdict {
 // quorumExcused reports whether another check already explains a missing quorum. checkQuorumReached does not
 // count such rounds, so that one fault is reported once.
 func quorumExcused(s *Snapshot) bool {
-	return checkJournal(s).state == Failing ||
+	return sidelined(s) ||
+		checkJournal(s).state == Failing ||
 		checkPeers(s).state == Failing ||
 		checkQuorumPossible(s).state == Failing ||
 		checkClock(s).state == Failing ||

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -29,6 +30,7 @@ func Rules() []Rule {
 		storeRules(),
 		machineRules(),
 		settingsRules(),
+		rosterRules(),
 		networkRules(),
 		examineRules(),
 	)
@@ -46,10 +48,15 @@ func Judge(name string, s Snapshot) Check {
 	return r.describe(r.evaluate(&s))
 }
 
-// FromSettings returns the checks that depend only on the settings. At its start a node logs those that are
-// not ok.
+// FromSettings is FromSettingsAt for the present.
 func FromSettings(policy consensus.Policy, self signing.Address, bootstrap bool) []Check {
-	s := &Snapshot{Policy: policy, Self: self}
+	return FromSettingsAt(time.Now(), policy, self, bootstrap)
+}
+
+// FromSettingsAt returns the checks that depend only on the settings and the time. At its start a node logs
+// those that are not ok.
+func FromSettingsAt(now time.Time, policy consensus.Policy, self signing.Address, bootstrap bool) []Check {
+	s := &Snapshot{Now: now, Policy: policy, Self: self}
 	var checks []Check
 	for _, r := range settingsRules() {
 		if r.runsOn(bootstrap) {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"slices"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -10,7 +11,7 @@ import (
 // largeReports is how many bytes the reports of a quorum may have together without a warning.
 const largeReports = 4 << 20
 
-// settingsRules read only the Policy and Self of a snapshot, so FromSettings can run them.
+// settingsRules read only Now, Policy and Self of a snapshot, so FromSettings can run them.
 func settingsRules() []Rule {
 	return []Rule{{
 		Name:        "development_key",
@@ -29,7 +30,7 @@ func settingsRules() []Rule {
 	}, {
 		Name:     "membership",
 		Worst:    Warning,
-		evaluate: checkMembership,
+		evaluate: unlessSidelined(checkMembership),
 		Meaning:  "The node passes prices on and stores them, but its signature does not count.",
 		Remedy:   "Put its address into GP_SIGNERS of every node, or give it the key of a member.",
 	}, {
@@ -37,8 +38,8 @@ func settingsRules() []Rule {
 		Worst:    Warning,
 		evaluate: checkQuorumSize,
 		Meaning:  "With a small quorum fewer dishonest members are enough to bend a price.",
-		Remedy: "Set GP_MINIMUMSIGNERCOUNT on every node to more than two thirds of the members; 21 is " +
-			"always enough.",
+		Remedy: "Raise the quorum to more than two thirds of the members; 21 is always enough. It stands in " +
+			"the file of GP_SIGNERS, or in GP_MINIMUMSIGNERCOUNT.",
 	}, {
 		Name:     "report_size",
 		Worst:    Warning,
@@ -71,22 +72,30 @@ func checkOpenNetwork(s *Snapshot) verdict {
 	if s.Policy.Open() {
 		return warning("GP_SIGNERS is unset")
 	}
-	return ok("GP_SIGNERS has %d members", len(s.Policy.Roster))
+	return ok("GP_SIGNERS has %d members", len(s.term().Members))
 }
 
 func checkMembership(s *Snapshot) verdict {
-	if !s.Policy.Member(s.Self) {
+	if first := s.Policy.JoinsIn(s.Self, s.Now); first != 0 {
+		return ok("the signature of %s counts from %s", s.Self, first.Start().Format(time.RFC3339))
+	}
+	if left := s.Policy.LeftIn(s.Self, s.Now); left != 0 {
+		v := warning("%s, this node, left the network at %s", s.Self, left.Start().Format(time.RFC3339))
+		v.remedy = "Stop the node, and delete its key."
+		return v
+	}
+	if !s.term().Has(s.Self) {
 		return warning("GP_SIGNERS does not have this node's address, %s", s.Self)
 	}
 	return ok("the signature of %s counts", s.Self)
 }
 
 func checkQuorumSize(s *Snapshot) verdict {
-	observers := min(len(s.Policy.Roster), consensus.MaxSigners)
+	observers := min(len(s.term().Members), consensus.MaxSigners)
 	safe := 2*observers/3 + 1
-	quorum := s.Policy.Quorum
+	quorum := s.term().Quorum
 	if !s.Policy.Open() && quorum < safe {
-		return warning("the quorum is %d, for %d members it should be %d", quorum, len(s.Policy.Roster), safe)
+		return warning("the quorum is %d, for %d members it should be %d", quorum, len(s.term().Members), safe)
 	}
 	return ok("the quorum is %d", quorum)
 }
@@ -95,9 +104,9 @@ func checkReportSize(s *Snapshot) verdict {
 	const kib = 1 << 10
 	size := consensus.NewEngine(s.Policy, signing.Key{}).ReportSize()
 	size += kib - 1 // so that the division rounds up
-	if s.Policy.Quorum*size > largeReports {
+	if s.term().Quorum*size > largeReports {
 		return warning("a report with %d pairs has up to %d KiB, and in a bad attempt %d are sent",
-			len(s.Policy.Pairs), size/kib, s.Policy.Quorum)
+			len(s.Policy.Pairs), size/kib, s.term().Quorum)
 	}
 	return ok("a report has up to %d KiB", size/kib)
 }

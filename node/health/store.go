@@ -106,7 +106,7 @@ const minDelay = 30 * time.Second
 func normalDelay(s *Snapshot) time.Duration {
 	turns := 1 // in an open network every node writes in each window
 	if !s.Policy.Open() {
-		turns = len(s.Policy.Roster)
+		turns = len(s.term().Members)
 	}
 	return max(time.Duration(turns+2)*s.Flush, minDelay)
 }

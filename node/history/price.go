@@ -108,7 +108,7 @@ func (h *History) whyMissing(attempts []*attempt, pair price.Pair) string {
 
 // whyFailed names the first step at which an attempt failed to certify a pair. seen are the observed prices.
 func (h *History) whyFailed(a *attempt, pair price.Pair, seen []price.Price) string {
-	quorum := h.policy.Quorum
+	quorum := h.policy.In(a.Round).Quorum
 	median := price.LowerMedian(seen)
 	agree := 0
 	for _, p := range seen {

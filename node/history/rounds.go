@@ -167,7 +167,7 @@ func (h *History) describeRound(attempts []*attempt, only price.Pair, now time.T
 		Round:     round,
 		RoundTime: consensus.Time{Time: round.Start()},
 		Running:   running,
-		Quorum:    h.policy.Quorum,
+		Quorum:    h.policy.In(round).Quorum,
 		Prices:    prices,
 		Attempts:  described,
 		Sources:   h.describeSources(attempts, only),
@@ -199,7 +199,7 @@ func (h *History) describeAttempt(a *attempt, only price.Pair, answers map[price
 			Proposer:   p.Proposer,
 			Pairs:      len(p.Answers),
 			Signatures: describeSignatures(p.Signed, start),
-			Certified:  a.certifies(p.Root) || len(p.Signed) >= h.policy.Quorum,
+			Certified:  a.certifies(p.Root) || len(p.Signed) >= h.policy.In(a.Round).Quorum,
 		})
 	}
 	return Attempt{

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -16,6 +17,7 @@ const (
 // tally says whose observations arrived in a round, and how this node's own observation fared.
 type tally struct {
 	round     consensus.Round
+	term      roster.Term              // as this node knew it then
 	observers map[signing.Address]bool // at most maxObservers
 	compared  bool                     // an attempt in which this node observed had an answer
 	included  bool                     // such an answer used this node's observation
@@ -37,7 +39,7 @@ func (h *History) addToTally(a *attempt) {
 	for _, c := range a.certificates {
 		t.compared = true
 		// In an open network a report may have no room for all observations.
-		if h.policy.Open() || h.ownObservation(c.Observations) != nil {
+		if h.policy.Open() || h.isNewMember(a.Round) || h.ownObservation(c.Observations) != nil {
 			t.included = true
 		}
 		for _, pair := range c.Pairs {
@@ -56,6 +58,13 @@ func (h *History) addToTally(a *attempt) {
 	}
 }
 
+// isNewMember reports whether this node joined within the tallied rounds. A proposer that got the roster late
+// leaves its observations out, which says nothing about this node.
+func (h *History) isNewMember(round consensus.Round) bool {
+	tallied := maxTallies * h.policy.Interval
+	return h.policy.Dated != nil && !h.policy.At(round.Start().Add(-tallied)).Has(h.self)
+}
+
 // ensureTally returns the tally of a round, and creates it if necessary.
 func (h *History) ensureTally(round consensus.Round) *tally {
 	for _, t := range h.tallies {
@@ -66,7 +75,7 @@ func (h *History) ensureTally(round consensus.Round) *tally {
 	if len(h.tallies) == maxTallies {
 		h.tallies = slices.Delete(h.tallies, 0, 1)
 	}
-	t := &tally{round: round, observers: map[signing.Address]bool{}}
+	t := &tally{round: round, term: h.policy.In(round), observers: map[signing.Address]bool{}}
 	h.tallies = append(h.tallies, t)
 	return t
 }
@@ -91,7 +100,8 @@ func (h *History) countIfFar(t *tally, own *consensus.Observation, pair price.Pa
 }
 
 // Received returns the figures for a heartbeat. rounds is how many rounds they cover, at most the last 16.
-// counts says for each observer in how many of those rounds its observation arrived.
+// counts says for each observer in how many of those rounds its observation arrived. Rounds before a new
+// member joined count too: nothing of it was missed in them.
 func (h *History) Received() (rounds int, counts map[signing.Address]int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -99,6 +109,9 @@ func (h *History) Received() (rounds int, counts map[signing.Address]int) {
 	for _, t := range h.tallies {
 		for observer := range t.observers {
 			counts[observer]++
+		}
+		for _, joined := range h.tallies[len(h.tallies)-1].term.Without(t.term) {
+			counts[joined]++
 		}
 	}
 	return len(h.tallies), counts

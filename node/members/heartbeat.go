@@ -3,6 +3,7 @@ package members
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -35,7 +36,13 @@ type Own struct {
 // Heartbeat signs this node's status and returns the message to publish. Network shows the node by its last
 // heartbeat. Other nodes ignore the heartbeat of a non-member.
 func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, error) {
-	status := own.status(m.policy.Roster)
+	term := m.policy.At(now)
+	status := own.status(term.Members)
+	if m.policy.Dated != nil {
+		// "GP_SIGNERS and GP_MINIMUMSIGNERCOUNT are those of the running round"
+		maps.Copy(status.GetSettings(), termSettings(term))
+		status.Roster = m.summarizeRoster(now)
+	}
 	data, err := consensus.NewHeartbeat(m.domain, key, now, status)
 	if err != nil {
 		return nil, fmt.Errorf("sign heartbeat: %w", err)
@@ -44,6 +51,8 @@ func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, e
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.own = &heartbeat{Heartbeat: sent, arrived: now}
+	m.term = term
+	maps.DeleteFunc(m.heard, func(a signing.Address, _ *heartbeat) bool { return !m.policy.Admits(a, now) })
 	return data, nil
 }
 
@@ -53,13 +62,9 @@ func (o *Own) status(roster []signing.Address) *wire.Status {
 	if o.Waiting > 0 {
 		waitingSince = uint64(o.WaitingSince.UnixMilli())
 	}
-	// "as text or its keccak256 if longer than 64 bytes"
 	settings := map[string]string{}
 	for name, value := range o.Settings {
-		if len(value) > maxText {
-			value = signing.Digest(crypto.Keccak256Hash([]byte(value))).String()
-		}
-		settings[name] = value
+		settings[name] = shorten(value)
 	}
 	// "a bit (lowest first) and [..] a number for each member, by address"
 	connected := make([]byte, (len(roster)+7)/8)
@@ -85,6 +90,14 @@ func (o *Own) status(roster []signing.Address) *wire.Status {
 	}
 }
 
+// shorten returns the value of a setting "as text or its keccak256 if longer than 64 bytes".
+func shorten(value string) string {
+	if len(value) <= maxText {
+		return value
+	}
+	return signing.Digest(crypto.Keccak256Hash([]byte(value))).String()
+}
+
 // ownProtocols returns the versions of the protocol that this program speaks.
 func ownProtocols() []uint32 {
 	version, _ := strconv.ParseUint(global.Version, 10, 32) // a number
@@ -98,7 +111,7 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if message.Signer == m.self || !m.policy.Member(message.Signer) {
+	if message.Signer == m.self || !m.policy.Admits(message.Signer, now) {
 		return ignored("heartbeat of a non-member")
 	}
 	h := &heartbeat{Heartbeat: message, arrived: now}

@@ -2,8 +2,8 @@
 // call gets the time. Comments in quotation marks quote docs/protocol.md.
 //
 // heartbeat.go makes and receives heartbeats. The other files answer questions from the last heartbeat of
-// each member: who writes to the price store (store.go), how the members are (network.go), and what is wrong
-// (problems.go).
+// each member: who writes to the price store (store.go), how the members are (network.go), who has the same
+// roster (rosters.go, change.go), and what is wrong (problems.go).
 package members
 
 import (
@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
@@ -35,7 +36,8 @@ type Members struct {
 	// mu guards the fields below. Exported methods lock it, and unexported ones expect it to be held.
 	mu        sync.Mutex
 	own       *heartbeat                     // this node's last one, or nil
-	heard     map[signing.Address]*heartbeat // the last one of each other member; the roster, or maxOpen
+	term      roster.Term                    // of the round of own; for the calls that get no time
+	heard     map[signing.Address]*heartbeat // the last one of each other member; the admitted, or maxOpen
 	foreign   map[signing.Address]Foreign    // from SetForeign; in an open network at most maxStrangers
 	firstSeen map[problemKey]time.Time       // of each current problem; at most maxProblems
 }
@@ -56,6 +58,7 @@ func New(policy consensus.Policy, self signing.Address) *Members {
 		policy:    policy,
 		domain:    signing.NewDomain(policy.Network),
 		self:      self,
+		term:      policy.In(0),
 		heard:     map[signing.Address]*heartbeat{},
 		firstSeen: map[problemKey]time.Time{},
 	}
@@ -79,7 +82,7 @@ func (m *Members) arrivedLately(now time.Time, h *heartbeat) bool {
 }
 
 func (m *Members) interval() time.Duration {
-	members := len(m.policy.Roster)
+	members := len(m.term.Members)
 	if m.policy.Open() {
 		members = len(m.heard) + 1
 	}

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
@@ -21,7 +22,8 @@ type Network struct {
 	Time     consensus.Time  `json:"time"`
 	Name     string          `json:"network"`
 	Self     signing.Address `json:"self"`
-	Members  []Member        `json:"members"` // the roster by address; of an open network those heard of
+	Members  []Member        `json:"members"` // of the running round, by address; if open, those heard of
+	Roster   Roster          `json:"roster"`
 	Clock    Clock           `json:"clock"`
 	Problems []Problem       `json:"problems"` // the oldest first
 }
@@ -66,34 +68,36 @@ type Member struct {
 func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	rosters := m.pollRosters(now)
 	var list []Member
-	for _, a := range m.addresses() {
-		list = append(list, m.describeMember(now, a, slices.Contains(connected, a)))
+	for _, a := range m.addresses(rosters.term) {
+		list = append(list, m.describeMember(now, rosters, a, slices.Contains(connected, a)))
 	}
 	n := Network{
 		Time:    consensus.Time{Time: now},
 		Name:    m.policy.Network,
 		Self:    m.self,
 		Members: list,
+		Roster:  m.describeRoster(now, rosters),
 		Clock:   m.compareClocks(now),
 	}
-	found := m.findProblems(&n)
+	found := m.findProblems(&n, rosters)
 	m.updateFirstSeen(now, found)
 	n.Problems = m.lastingProblems(now, found)
 	return n
 }
 
 // addresses returns the members to show, ascending.
-func (m *Members) addresses() []signing.Address {
-	if !m.policy.Open() {
-		return m.policy.Roster
+func (m *Members) addresses(term roster.Term) []signing.Address {
+	if !term.Open {
+		return term.Members
 	}
 	addresses := append(slices.Collect(maps.Keys(m.heard)), m.self)
 	slices.SortFunc(addresses, signing.Address.Compare)
 	return addresses
 }
 
-func (m *Members) describeMember(now time.Time, a signing.Address, connected bool) Member {
+func (m *Members) describeMember(now time.Time, rosters *poll, a signing.Address, connected bool) Member {
 	h := m.lastHeartbeat(a)
 	if h == nil {
 		return Member{
@@ -114,7 +118,7 @@ func (m *Members) describeMember(now time.Time, a signing.Address, connected boo
 	if status.GetWaiting() > 0 {
 		waitingFor = max(0, h.Clock.UnixMilli()-int64(status.GetWaitingSince()))
 	}
-	connectedTo, received := m.decodeLinks(status)
+	connectedTo, received := m.decodeLinks(status, rosters)
 	return Member{
 		Address:     a,
 		Alive:       a == m.self || m.alive(now, h),
@@ -145,15 +149,15 @@ func (m *Members) lastHeartbeat(a signing.Address) *heartbeat {
 
 // decodeLinks returns what a status says about the other members. Both lists are empty if the sender has
 // another roster, because its indexes then mean other members.
-func (m *Members) decodeLinks(status *wire.Status) (connectedTo, received []int) {
+func (m *Members) decodeLinks(status *wire.Status, rosters *poll) (connectedTo, received []int) {
 	connectedTo = []int{}
 	received = []int{}
-	if m.own == nil || status.GetSettings()["GP_SIGNERS"] != m.own.Status.GetSettings()["GP_SIGNERS"] {
+	if m.own == nil || !rosters.listsSameMembers(status) {
 		return connectedTo, received
 	}
 	bits := status.GetConnected()
 	counts := status.GetReceived()
-	for i := range m.policy.Roster {
+	for i := range rosters.term.Members {
 		if i/8 < len(bits) && bits[i/8]&(1<<(i%8)) != 0 {
 			connectedTo = append(connectedTo, i)
 		}
@@ -186,10 +190,12 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 		return nil
 	}
 	ours := m.own.Status.GetSettings()
+	dated := m.policy.Dated != nil || h.Status.GetRoster() != nil && !m.policy.Open()
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
 		theirs, said := h.Status.GetSettings()[name]
 		switch {
 		case !said || theirs == ours[name]:
+		case dated && (name == signersSetting || name == quorumSetting): // checkRosters compares these
 		case len(theirs) > maxText || len(ours[name]) > maxText: // hashes
 			texts = append(texts, name+" is not the same as here")
 		default:
@@ -218,7 +224,7 @@ func (m *Members) compareClocks(now time.Time) Clock {
 			offsets = append(offsets, h.clockOffset())
 		}
 	}
-	if len(offsets) < max(2, m.policy.Quorum-1) {
+	if len(offsets) < max(2, m.policy.At(now).Quorum-1) {
 		return Clock{Compared: len(offsets)}
 	}
 	slices.Sort(offsets)

@@ -45,11 +45,12 @@ const (
 	Protocol     Kind = "protocol"      // a peer speaks another version of the protocol, so it can't take part
 	Store        Kind = "store"         // most members share a price store, this one has another
 	Receives     Kind = "receives"      // fewer observations of one member reach another one than the rest
+	OtherRoster  Kind = "roster"        // a member lacks a change of the roster, or has another roster
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
-	return []Kind{Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives}
+	return []Kind{Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives, OtherRoster}
 }
 
 // problemKey identifies a problem over time, while its text may change.
@@ -75,17 +76,24 @@ func (f findings) addBetween(kind Kind, member, other signing.Address, format st
 }
 
 // findProblems runs all checks. Their order is fixed, so that maxProblems always cuts off the same problems.
-func (m *Members) findProblems(n *Network) findings {
+func (m *Members) findProblems(n *Network, rosters *poll) findings {
 	found := findings{}
+	if !n.Roster.Left.IsZero() { // a former member is disconnected, so it can tell nothing
+		return found
+	}
 	m.checkForeign(found)
+	m.checkRosters(found, n.Time.Time, rosters)
 	store := commonStore(n.Members)
 	expectMesh := !m.policy.Open() && len(n.Members) <= fullMesh
 	for i := range n.Members {
 		m.checkMember(found, n, &n.Members[i], store)
 		if expectMesh {
-			m.checkConnections(found, n, i)
+			m.checkConnections(found, n, rosters, i)
 			checkReception(found, n, i)
 		}
+	}
+	if n.Roster.Outvoted { // the members that it misses may have left
+		maps.DeleteFunc(found, func(key problemKey, _ string) bool { return key.kind == Silent })
 	}
 	return found
 }
@@ -180,9 +188,11 @@ func (m *Members) checkSetup(found findings, member *Member, store string) {
 }
 
 // checkConnections checks that member i is connected to each member before it. Both must say so.
-func (m *Members) checkConnections(found findings, n *Network, i int) {
-	// This node is alive even before its first heartbeat.
-	reports := func(member *Member) bool { return member.Alive && m.lastHeartbeat(member.Address) != nil }
+func (m *Members) checkConnections(found findings, n *Network, rosters *poll, i int) {
+	reports := func(member *Member) bool {
+		h := m.lastHeartbeat(member.Address) // this node is alive even before its first one
+		return member.Alive && h != nil && rosters.listsSameMembers(h.Status)
+	}
 	second := &n.Members[i]
 	if !reports(second) {
 		return

@@ -21,12 +21,18 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 		return true
 	}
 	own := writerHash(now, window, m.self)
-	isMember := m.policy.Member(m.self)
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for a, h := range m.heard {
-		if h.Status.GetStore() != store || !m.alive(now, h) {
+	rosters := m.pollRosters(now)
+	// "An outvoted node has no turn"
+	if rosters.outvoted() || m.awaitsVotes(now, rosters) {
+		return false
+	}
+	isMember := rosters.term.Has(m.self)
+	for a := range rosters.others {
+		hasTurns := rosters.term.Has(a) && !rosters.outvotes(a)
+		if !hasTurns || m.heard[a].Status.GetStore() != store {
 			continue
 		}
 		// "a node that is no member writes only if no member shares its store"
@@ -35,6 +41,17 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 		}
 	}
 	return true
+}
+
+// awaitsVotes reports whether a node has just started, and may yet hear that its file is out of date: "until
+// more than half of the members agree with it, for two intervals of heartbeats at most".
+func (m *Members) awaitsVotes(now time.Time, rosters *poll) bool {
+	if m.policy.Dated == nil || m.own == nil {
+		return false
+	}
+	started := time.UnixMilli(int64(m.own.Status.GetStart()))
+	justStarted := now.Sub(started).Abs() < 2*m.interval()
+	return justStarted && 2*rosters.same <= len(rosters.term.Members)
 }
 
 // maxWriteGap is the longest time between the starts of two writers. It is ample for a SELECT and an INSERT.
@@ -46,17 +63,17 @@ const maxWriteGap = 2 * time.Second
 // After a cut each part of the network has a writer. The delay depends on no heartbeat, so they start one
 // after the other, and the later ones find the rows of the first.
 func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.Duration {
-	members := len(m.policy.Roster)
-	gap := min(maxWriteGap, spread/time.Duration(members+1))
+	members := m.policy.At(now).Members
+	gap := min(maxWriteGap, spread/time.Duration(len(members)+1))
 	own := writerHash(now, window, m.self)
-	if !slices.Contains(m.policy.Roster, m.self) {
+	if !slices.Contains(members, m.self) {
 		// Such nodes can't be counted, so their hashes scatter them over the gap after the last member.
 		share := gap * time.Duration(binary.BigEndian.Uint16(own)) / (1 << 16)
-		return time.Duration(members)*gap + share
+		return time.Duration(len(members))*gap + share
 	}
 	// "one gap for each member of the roster with a lower hash, alive or not"
 	var delay time.Duration
-	for _, member := range m.policy.Roster {
+	for _, member := range members {
 		if bytes.Compare(writerHash(now, window, member), own) < 0 {
 			delay += gap
 		}
@@ -78,7 +95,7 @@ func (m *Members) StoredUntil(store string, voices int) (until consensus.Round, 
 	defer m.mu.Unlock()
 	var claims []*heartbeat
 	for _, h := range m.heard {
-		if h.Status.GetStore() == store {
+		if h.Status.GetStore() == store && m.term.Has(h.Signer) {
 			claims = append(claims, h)
 		}
 	}

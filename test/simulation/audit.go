@@ -35,7 +35,7 @@ func (n *Network) finish() {
 	}
 	rows := map[place]int{}
 	policy := n.Policy()
-	verifier := consensus.NewVerifier(policy.Member, policy.Quorum)
+	verifier := policy.Verifier()
 	for _, r := range n.Rows() {
 		p := place{r.Round(), r.Pair}
 		rows[p]++
@@ -57,8 +57,12 @@ func (n *Network) missing() (list []place) {
 	for _, r := range n.Rows() {
 		stored[place{r.Round(), r.Pair}] = true
 	}
+	policy := n.Policy()
 	for _, member := range n.Nodes {
 		for _, e := range member.Events(node.Certified) {
+			if !consensus.HasQuorum(e.Certificate.Attestations, policy.In(e.Certificate.Round)) {
+				continue // the node had an old roster
+			}
 			for _, pair := range e.Certificate.Pairs {
 				if p := (place{e.Certificate.Round, pair}); !stored[p] && !listed[p] {
 					list, listed[p] = append(list, p), true

@@ -29,9 +29,11 @@ type Node struct {
 	Late       atomic.Bool  // one of its sources hangs: it has its prices when the fetch must end
 	Metrics    *prometheus.Registry
 
-	network *Network
-	key     signing.Key
-	stop    func() error // nil: it does not run
+	network    *Network
+	key        signing.Key
+	rosterFile string                           // empty: it has the plain list of the settings
+	policy     atomic.Pointer[consensus.Policy] // of its last start
+	stop       func() error                     // nil: it does not run
 
 	mu     sync.Mutex // guards events
 	events []node.Event
@@ -57,9 +59,11 @@ func (n *Node) Start() {
 	settings := w.Settings
 	settings.PrivateKey, settings.DataDir = n.key, n.Folder()
 	log := slog.New(slog.NewTextHandler(w.T.Output(), &slog.HandlerOptions{Level: w.Log})).With("number", n.Number)
+	settings.Roster = nil
+	settings.SignersFile = n.rosterFile
 	n.Metrics = prometheus.NewRegistry()
 	parts := node.Parts{
-		Log: log, Now: n.Now, Source: &feed{n}, Host: w.plug(n.Number, n.key, nil),
+		Log: log, Now: n.Now, Source: &feed{n}, Host: w.plug(n.Number, n.key, n.admission()),
 		Prices:  counted{w.shared, &w.Statements, w.StoreLatency},
 		Version: "simulated", Observe: n.observe, Metrics: n.Metrics,
 	}
@@ -75,6 +79,7 @@ func (n *Node) Start() {
 	var err error
 	n.Node, err = node.New(w.T.Context(), settings, parts)
 	w.check(err)
+	n.policy.Store(new(n.Policy()))
 	ctx, cancel := context.WithCancel(context.Background())
 	stopped := make(chan error, 1)
 	go func() { stopped <- n.Run(ctx) }()
@@ -140,7 +145,7 @@ func (s *feed) Fetch(ctx context.Context, pairs []price.Pair, found func(price.Q
 
 func (n *Node) quotes(ctx context.Context, pairs []price.Pair) (quotes []price.Quote) {
 	global.Wait(ctx, time.Duration((40+80*n.network.Links.Random())*float64(time.Millisecond)))
-	policy := n.network.Policy()
+	policy := consensus.Policy{Interval: n.network.Settings.FetchPriceInterval}
 	for _, pair := range pairs {
 		if n.network.over.Load() {
 			break

@@ -111,13 +111,14 @@ func askRunningNode(ctx context.Context, cfg config.Config, self signing.Address
 }
 
 func (e *examination) checkSettings(context.Context) []health.Check {
-	checks := health.FromSettings(node.Policy(e.cfg), e.key.Address(), e.cfg.Bootstrap)
+	policy := node.Policy(e.cfg)
+	checks := health.FromSettingsAt(e.now(), policy, e.key.Address(), e.cfg.Bootstrap)
 	if e.keyErr != nil { // the check of the key says so
 		checks = slices.DeleteFunc(checks, func(c health.Check) bool {
 			return c.Name == "membership" || c.Name == "development_key"
 		})
 	}
-	if !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && e.cfg.MinimumSignerCount > 1 {
+	if !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {
 		const alone = "GP_BOOTSTRAPADDR is unset: this node finds no others, except those of its last run"
 		checks = append(checks, warned("bootstrap", alone)...)
 	}

@@ -1,0 +1,162 @@
+package members
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// This file describes the next change of the roster, and names the nodes that do not know of it.
+
+// Roster is how the roster stands in the running round.
+type Roster struct {
+	Quorum int `json:"quorum"`
+	// Outvoted says that most members have another roster, so this node writes no rows.
+	Outvoted bool `json:"outvoted"`
+	// Left is the round after this node's last one, if it is a former member.
+	Left consensus.Time `json:"left,omitzero"`
+	// Next is the next change in this node's roster, or nil.
+	Next *Change `json:"next_change,omitempty"`
+}
+
+// Change is a coming change of members or quorum. All lists ascend.
+type Change struct {
+	Round   consensus.Time    `json:"round_time"` // the first round by the new roster
+	Quorum  int               `json:"quorum"`     // from then on, as Members
+	Members int               `json:"members"`
+	Joining []signing.Address `json:"joining"`
+	Leaving []signing.Address `json:"leaving"`
+	Unaware []signing.Address `json:"unaware"` // present and joining members with another roster
+	Unheard []signing.Address `json:"unheard"` // those that are not alive, so nobody can tell
+}
+
+// Sentences describes the roster for people. There are none if no change is near.
+func (r Roster) Sentences() (list []string) {
+	if !r.Left.IsZero() {
+		list = append(list, "This node left the network at "+r.Left.Format(time.RFC3339)+". Stop it.")
+	}
+	c := r.Next
+	if c == nil {
+		return list
+	}
+	list = append(list, fmt.Sprintf("From %s, %d of %d must sign.",
+		c.Round.Format(time.RFC3339), c.Quorum, c.Members))
+	list = appendNames(list, "Joining", c.Joining)
+	list = appendNames(list, "Leaving", c.Leaving)
+	list = appendNames(list, "Without this roster", c.Unaware)
+	list = appendNames(list, "Not heard of", c.Unheard)
+	if len(c.Unaware)+len(c.Unheard) == 0 {
+		list = append(list, "All members know of it.")
+	}
+	return list
+}
+
+// maxNames bounds the addresses in a sentence.
+const maxNames = 16
+
+// appendNames appends a sentence with some addresses, unless there are none.
+func appendNames(sentences []string, label string, addresses []signing.Address) []string {
+	if len(addresses) == 0 {
+		return sentences
+	}
+	var names []string
+	for _, a := range addresses[:min(len(addresses), maxNames)] {
+		names = append(names, a.Short())
+	}
+	if more := len(addresses) - maxNames; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return append(sentences, label+": "+strings.Join(names, ", ")+".")
+}
+
+func (m *Members) describeRoster(now time.Time, p *poll) Roster {
+	var left time.Time
+	if round := m.policy.LeftIn(m.self, now); round != 0 {
+		left = round.Start()
+	}
+	return Roster{
+		Quorum:   p.term.Quorum,
+		Outvoted: p.outvoted(),
+		Left:     consensus.Time{Time: left},
+		Next:     m.describeNextChange(now, p),
+	}
+}
+
+func (m *Members) describeNextChange(now time.Time, p *poll) *Change {
+	if p.own.nextChange == 0 {
+		return nil
+	}
+	next := m.policy.In(p.own.nextChange)
+	unaware := []signing.Address{}
+	unheard := []signing.Address{}
+	for _, a := range m.policy.Admitted(now) {
+		concerned := p.term.Has(a) || next.Has(a)
+		switch view := p.others[a]; {
+		case a == m.self || !concerned:
+		case view == nil:
+			unheard = append(unheard, a)
+		case !p.own.agreesAlways(view):
+			unaware = append(unaware, a)
+		}
+	}
+	return &Change{
+		Round:   consensus.Time{Time: p.own.nextChange.Start()},
+		Quorum:  next.Quorum,
+		Members: len(next.Members),
+		Joining: next.Without(p.term),
+		Leaving: p.term.Without(next),
+		Unaware: unaware,
+		Unheard: unheard,
+	}
+}
+
+// checkRosters adds the nodes with another roster. Of two rosters, the one with the later last change counts
+// as the newer one. So all nodes name the same late node, and that node names itself.
+func (m *Members) checkRosters(found findings, now time.Time, p *poll) {
+	for _, a := range slices.SortedFunc(maps.Keys(p.others), signing.Address.Compare) {
+		view := p.others[a]
+		if p.own.agreesAlways(view) {
+			continue
+		}
+		missed := m.firstUnknownChange(now, p, view)
+		switch {
+		case view.lastChange > p.own.lastChange:
+			found.add(OtherRoster, m.self, "%s, this node, does not know of the change at %s; %s does",
+				m.self.Short(), view.lastChange.Start().Format(time.RFC3339), a.Short())
+		case missed != 0:
+			found.add(OtherRoster, a, "%s does not know of the change at %s%s",
+				a.Short(), missed.Start().Format(time.RFC3339), listHint(view))
+		default:
+			found.add(OtherRoster, a, "%s has another roster than this node%s", a.Short(), listHint(view))
+		}
+	}
+}
+
+// firstUnknownChange returns the running or coming change that another node lacks, or 0.
+func (m *Members) firstUnknownChange(now time.Time, p *poll, other *rosterView) consensus.Round {
+	if m.policy.Dated == nil {
+		return 0
+	}
+	periods := m.policy.Dated.Current().PeriodsFrom(m.policy.RoundAt(now).Start())
+	if p.own.agreesSoFar(other) {
+		periods = periods[1:]
+	}
+	for i := range periods {
+		if round := m.firstRound(&periods[i]); round > other.lastChange {
+			return round
+		}
+	}
+	return 0
+}
+
+func listHint(view *rosterView) string {
+	if view.dated {
+		return ""
+	}
+	return " (its GP_SIGNERS is a list, not a file)"
+}

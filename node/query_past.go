@@ -1,0 +1,107 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+)
+
+// PriceAt returns the stored price of the newest round that began at or before a time. Rows that lack the
+// quorum of their round are passed over. If the node can't know who counted then, it says so instead of
+// giving an older price. Errors wrap api.ErrNotFound.
+func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
+	signatures := consensus.NewVerifier(func(signing.Address) bool { return true }, 0)
+	var undecided []consensus.Row // by signers who may have been members; at most maxRivals
+	for row, err := range n.rowsUntil(ctx, pair, at) {
+		if err != nil {
+			return consensus.Row{}, err
+		}
+		if !n.namesQuorum(&row) {
+			if n.mayBeOfUnknownMembers(row.Round()) && len(undecided) < maxRivals {
+				undecided = append(undecided, row)
+			}
+			continue
+		}
+		if signatures.Verify(&row) != nil {
+			continue
+		}
+		for _, newer := range undecided {
+			if newer.Round() > row.Round() && signatures.Verify(&newer) == nil {
+				return consensus.Row{}, unknownMembersError(&newer)
+			}
+		}
+		return row, nil
+	}
+	return consensus.Row{}, fmt.Errorf(
+		"%w: the price store has no older price of %s by members that this node knows", api.ErrNotFound, pair)
+}
+
+// rowsUntil yields the rows of the rounds that began at or before a time, the newest first, of two pages.
+func (n *Node) rowsUntil(ctx context.Context, pair price.Pair, at time.Time) iter.Seq2[consensus.Row, error] {
+	nextSecond := at.Truncate(time.Second).Add(time.Second)
+	query := store.Query{Network: n.cfg.Network, Pair: pair, Until: nextSecond}
+	return func(yield func(consensus.Row, error) bool) {
+		// The second page is larger: the first may be full of false rows.
+		for _, limit := range []int{maxRivals, store.MaxRows} {
+			query.Limit = limit
+			page, err := n.prices.List(ctx, query)
+			if err != nil {
+				yield(consensus.Row{}, err)
+				return
+			}
+			for _, row := range page.Rows {
+				if !yield(row, nil) {
+					return
+				}
+			}
+			if page.Next == "" {
+				return
+			}
+			query.Below = page.Next
+		}
+	}
+}
+
+// namesQuorum reports whether a row names a quorum of its round. It verifies no signature, so rows of
+// strangers cost next to nothing.
+func (n *Node) namesQuorum(row *consensus.Row) bool {
+	if consensus.HasQuorum(row.SignData, n.policy.In(row.Round())) {
+		return true
+	}
+	if n.policy.Dated != nil {
+		return false
+	}
+	// A plain list has no dates. The lists of this node's earlier runs stand in for them.
+	return slices.ContainsFunc(n.earlier, func(era store.Era) bool {
+		then := rosterTerm(era.Term)
+		return row.Round() <= era.Until && !then.Open && consensus.HasQuorum(row.SignData, then)
+	})
+}
+
+// mayBeOfUnknownMembers reports whether a round is older than all that a node with a plain list knows of the
+// members: its first change of the list, or else its start.
+func (n *Node) mayBeOfUnknownMembers(round consensus.Round) bool {
+	if n.policy.Dated != nil {
+		return false
+	}
+	knownFrom := n.began
+	if len(n.earlier) > 0 {
+		knownFrom = n.earlier[0].Until
+	}
+	_, _, exists := n.policy.Times(consensus.Attempt{Round: round})
+	return exists && (knownFrom == 0 || round < knownFrom)
+}
+
+func unknownMembersError(row *consensus.Row) error {
+	return fmt.Errorf("%w: the price of %s at %s is not by a quorum that this node knows; if the members have "+
+		"changed, give GP_SIGNERS a roster with dates",
+		api.ErrNotFound, row.Pair, row.RoundTime.Format(time.RFC3339))
+}

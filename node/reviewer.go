@@ -1,0 +1,151 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// reviewer makes the journal agree with the roster, at the start and after each new file. A node that got the
+// file late has certificates without the quorum of their rounds. "It shelves them, and asks its peers."
+type reviewer struct {
+	identity
+	memory
+	journal *store.Journal
+	keeper  *keeper
+	syncer  *syncer
+}
+
+const (
+	// shelveBatch is about how many certificates one transaction shelves.
+	shelveBatch = 64
+	// reviewRetry is the pause after a review failed.
+	reviewRetry = time.Minute
+)
+
+func newReviewer(self identity, m memory, journal *store.Journal, k *keeper, s *syncer) *reviewer {
+	return &reviewer{identity: self, memory: m, journal: journal, keeper: k, syncer: s}
+}
+
+// Run reviews the journal at once, and whenever it is woken, until ctx ends.
+func (r *reviewer) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		err := errors.Join(r.shelveFailing(ctx), r.restoreHolding(ctx))
+		if err != nil && ctx.Err() == nil {
+			r.log.Warn("compare the journal with the roster", "err", err)
+			global.Wait(ctx, reviewRetry)
+			continue
+		}
+		if r.policy.Dated != nil {
+			r.syncer.askSoon()
+		}
+		select {
+		case <-ctx.Done():
+		case <-r.mustReview:
+		}
+	}
+}
+
+// shelveFailing shelves the certificates that lack the quorum of their rounds.
+func (r *reviewer) shelveFailing(ctx context.Context) error {
+	if r.policy.Dated == nil {
+		return nil
+	}
+	rounds, err := r.doubtfulRounds(ctx)
+	if err != nil {
+		return err
+	}
+	for batch := range slices.Chunk(rounds, shelveBatch) {
+		failing, err := r.failingCertificates(ctx, batch)
+		if err != nil {
+			return err
+		}
+		if err := r.shelve(ctx, failing); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// doubtfulRounds returns the rounds with certificates that were kept by another roster, ascending. Normally
+// there are none, and no certificate is read.
+func (r *reviewer) doubtfulRounds(ctx context.Context) ([]consensus.Round, error) {
+	entries, err := r.journal.Index(ctx, 0, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	var rounds []consensus.Round
+	for _, entry := range entries {
+		if !rosterTerm(*entry.Term).Equal(r.policy.In(entry.Round)) {
+			rounds = append(rounds, entry.Round)
+		}
+	}
+	return slices.Compact(rounds), nil
+}
+
+func (r *reviewer) failingCertificates(
+	ctx context.Context, rounds []consensus.Round,
+) (failing []*consensus.Certificate, err error) {
+	mostOfRound := maxRivals + len(r.policy.Pairs) // each has a pair of its own
+	for _, round := range rounds {
+		list, err := r.journal.Certificates(ctx, round, round, mostOfRound)
+		if err != nil {
+			return nil, err
+		}
+		for _, kept := range list {
+			if !holds(&r.policy, kept.Certificate) {
+				failing = append(failing, kept.Certificate)
+			}
+		}
+	}
+	return failing, nil
+}
+
+func (r *reviewer) shelve(ctx context.Context, failing []*consensus.Certificate) error {
+	if len(failing) == 0 {
+		return nil
+	}
+	// Memory comes first: once the journal lacks them, the syncer may bring others with the same roots.
+	r.history.Forget(failing)
+	var roots []signing.Digest
+	for _, c := range failing {
+		r.engine.Forget(c)
+		roots = append(roots, c.Root)
+	}
+	if err := r.journal.Shelve(ctx, r.runningRound(), roots); err != nil {
+		return err
+	}
+	r.log.Info("certificates shelved: by this roster they lack their quorum", "certificates", len(roots))
+	return nil
+}
+
+// restoreHolding keeps the shelved certificates again that hold by this roster: the last one was wrong.
+func (r *reviewer) restoreHolding(ctx context.Context) error {
+	var from int64
+	for {
+		page, err := r.journal.Shelved(ctx, from)
+		if err != nil || page.Next == 0 {
+			return err
+		}
+		holding := slices.DeleteFunc(page.Certificates, func(c *consensus.Certificate) bool {
+			return !consensus.HasQuorum(c.Attestations, r.policy.In(c.Round))
+		})
+		for _, c := range holding {
+			c.Pairs = slices.DeleteFunc(c.Pairs, r.lacksPair)
+		}
+		if _, err := r.keeper.keepFetched(ctx, holding); err != nil {
+			return err
+		}
+		from = page.Next
+	}
+}
+
+func (r *reviewer) lacksPair(pair price.Pair) bool { return !slices.Contains(r.policy.Pairs, pair) }

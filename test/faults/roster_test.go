@@ -1,0 +1,212 @@
+package faults_test
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/simulation"
+)
+
+// change is a change of the roster. Nodes are named by their numbers.
+type change struct {
+	name          string
+	members       int // before it: nodes 0 and on
+	quorum, after int
+	joins, leaves bool // the node after the members joins; the last member leaves
+}
+
+func changes() []change {
+	return []change{
+		{name: "added", members: 4, quorum: 3, after: 4, joins: true},
+		{name: "removed", members: 5, quorum: 4, after: 3, leaves: true},
+		{name: "replaced", members: 4, quorum: 3, after: 3, joins: true, leaves: true},
+		{name: "quorum raised", members: 5, quorum: 3, after: 4},
+		{name: "quorum lowered", members: 5, quorum: 4, after: 3},
+	}
+}
+
+// roster returns the file with the change at a time, or without the change if the time is zero.
+func (c change) roster(n *simulation.Network, at time.Time) string {
+	lines := []string{fmt.Sprint("quorum=", c.quorum)}
+	for _, member := range n.Nodes[:c.members] {
+		lines = append(lines, member.Signer().String())
+	}
+	if !at.IsZero() {
+		date := at.UTC().Format(time.RFC3339)
+		if c.leaves {
+			lines[c.members] += " until=" + date
+		}
+		if c.joins {
+			lines = append(lines, fmt.Sprintf("%s from=%s", n.Nodes[c.members].Signer(), date))
+		}
+		lines = append(lines, fmt.Sprintf("quorum=%d from=%s", c.after, date))
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
+
+// start runs the network as it is before the change, until all have heard of each other. Rows are written
+// sooner than a heartbeat comes, which is the hard case.
+func (c change) start(n *simulation.Network) {
+	n.Log = slog.LevelWarn
+	n.Discovery = true
+	n.SetPairs(5)
+	n.Settings.FetchPriceInterval = 15 * time.Second
+	n.Settings.SettlePeriod = time.Second
+	n.Settings.FlushInterval = 3 * time.Second
+	before := c.roster(n, time.Time{})
+	n.SetRoster(before)
+	for _, member := range n.Nodes[:c.members] {
+		member.CopyRoster(before)
+		member.Start()
+	}
+	simulation.Pass(time.Minute)
+}
+
+// announce gives all nodes but some the file with the change, and starts the node that joins. The date lies
+// within a round.
+func (c change) announce(n *simulation.Network, except ...*simulation.Node) (file string) {
+	file = c.roster(n, time.Now().Add(70*time.Second))
+	n.SetRoster(file)
+	for _, node := range n.Nodes {
+		if !slices.Contains(except, node) {
+			node.CopyRoster(file)
+		}
+	}
+	simulation.Pass(11 * time.Second)
+	if c.joins {
+		n.Nodes[c.members].Start()
+	}
+	simulation.Pass(20 * time.Second)
+	return file
+}
+
+// TestRosterChange: no round is lost, and nothing alarms but the fault. The audit finds second rows, and rows
+// that fail by the one file.
+func TestRosterChange(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	faults := map[string]func(*simulation.Network, change){
+		"all well": changeAllWell,
+		"one down": changeWithOneDown,
+		"one late": changeWithOneLate,
+	}
+	for _, c := range changes() { //nolint:paralleltest // as above
+		for name, run := range faults {
+			t.Run(c.name+", "+name, func(t *testing.T) {
+				simulation.Run(t, 5, func(n *simulation.Network) {
+					c.start(n)
+					first := n.NextRound()
+					run(n, c)
+					wantAllRounds(n, first)
+				})
+			})
+		}
+	}
+}
+
+func changeAllWell(n *simulation.Network, c change) {
+	c.announce(n)
+	wantUninformed(n, nil, nil)
+	wantAlarms(n, n.Nodes, 3*time.Minute, "", nil)
+	if left := n.Nodes[c.members-1]; c.leaves && len(left.Host().Network().Peers()) > 0 {
+		n.T.Error("the former member is still connected")
+	}
+}
+
+func changeWithOneDown(n *simulation.Network, c change) {
+	down := n.Nodes[1]
+	down.Stop()
+	simulation.Pass(30 * time.Second)
+	c.announce(n)
+	wantUninformed(n, nil, []signing.Address{down.Signer()})
+	running := slices.Delete(slices.Clone(n.Nodes), 1, 2)
+	wantAlarms(n, running, 2*time.Minute, "members_heard", down)
+	down.Start()
+	wantCaughtUp(n, down)
+}
+
+func changeWithOneLate(n *simulation.Network, c change) {
+	late := n.Nodes[1]
+	file := c.announce(n, late)
+	wantUninformed(n, []signing.Address{late.Signer()}, nil)
+	wantAlarms(n, n.Nodes, 30*time.Second, "roster", late) // before the change
+	wantAlarms(n, n.Nodes, 3*time.Minute, "roster", late)
+	late.CopyRoster(file)
+	wantAlarms(n, n.Nodes, 20*time.Second, "roster", late)
+	wantAlarms(n, n.Nodes, 90*time.Second, "", nil)
+	wantCaughtUp(n, late)
+}
+
+// wantUninformed checks whom node 0 names before the change.
+func wantUninformed(n *simulation.Network, unaware, unheard []signing.Address) {
+	n.T.Helper()
+	next := n.Nodes[0].Network().Roster.Next
+	if next == nil || !slices.Equal(next.Unaware, unaware) || !slices.Equal(next.Unheard, unheard) {
+		n.T.Errorf("next change %+v, want %v unaware and %v unheard", next, unaware, unheard)
+	}
+}
+
+// wantAlarms watches the checks for a while. One check must warn and name a node, unless its name is empty.
+// All others must be ok, but for those of the machine and the advice on the quorum.
+func wantAlarms(
+	n *simulation.Network, nodes []*simulation.Node, length time.Duration, name string, about *simulation.Node,
+) {
+	n.T.Helper()
+	warned := name == ""
+	for range length / time.Second {
+		simulation.Pass(time.Second)
+		for _, node := range nodes {
+			for _, check := range node.Checks() {
+				switch {
+				case check.State == health.OK, check.Name == "quorum_size", check.Name == "disk":
+				case check.Name == name && strings.HasPrefix(check.Detail, about.Signer().Short()):
+					warned = true
+				default:
+					n.T.Fatalf("%v, node %d: %s %s: %s", time.Now(), node.Number, check.Name, check.State, check.Detail)
+				}
+			}
+		}
+	}
+	if !warned {
+		n.T.Errorf("no node warned of %s", name)
+	}
+}
+
+// wantCaughtUp checks that a node has got a certificate with the right quorum for each row.
+func wantCaughtUp(n *simulation.Network, node *simulation.Node) {
+	n.T.Helper()
+	rows := n.Rows()
+	simulation.Pass(30 * time.Second)
+	policy := n.Policy()
+	holds := func(c *consensus.Certificate) bool {
+		return consensus.HasQuorum(c.Attestations, policy.In(c.Round))
+	}
+	for _, row := range rows {
+		if !slices.ContainsFunc(node.Certificates(row.Round()), holds) {
+			n.T.Fatalf("node %d lacks the certificate of %v", node.Number, row.RoundTime)
+		}
+	}
+}
+
+// wantAllRounds checks that each round from the first one up to the running one gets its rows.
+func wantAllRounds(n *simulation.Network, first consensus.Round) {
+	n.T.Helper()
+	end := n.NextRound()
+	simulation.Pass(15 * time.Second)
+	rows := map[consensus.Round]int{}
+	for _, row := range n.Rows() {
+		rows[row.Round()]++
+	}
+	length := consensus.Round(n.Settings.FetchPriceInterval / time.Second)
+	for round := first; round < end; round += length {
+		if rows[round] != len(n.Settings.Pairs) {
+			n.T.Errorf("the round of %v has %d rows", round.Start(), rows[round])
+		}
+	}
+	n.T.Logf("%d rounds", (end-first)/length)
+}
