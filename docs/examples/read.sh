@@ -1,6 +1,7 @@
 #!/bin/sh
 # Prices with curl and jq, from a node or whoever passes its answers on. It prints only what a quorum has signed.
 # usage: read.sh URL PAIR NETWORK QUORUM ROSTER     such as: read.sh http://127.0.0.1:9000 ETH-USD acme 3 roster.txt
+# QUORUM is not used if the roster has quorum lines.
 set -eu
 url=$1 pair=$2 network=$3 quorum=$4 roster=$5
 work=$(mktemp -d)

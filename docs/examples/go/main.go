@@ -1,11 +1,14 @@
 // Command go prints the price of a pair at present, and each later one, if a quorum of the members has signed it.
-// usage: go run ./docs/examples/go URL PAIR NETWORK QUORUM ADDRESS..
+// usage: go run ./docs/examples/go URL PAIR NETWORK QUORUM ROSTER|ADDRESS..
+// QUORUM is not used if the roster has quorum lines. Restart the command when you get a new roster.
 package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 	"net/http"
@@ -16,25 +19,51 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
 func main() {
 	if len(os.Args) < 6 {
-		log.Fatal("usage: URL PAIR NETWORK QUORUM ADDRESS..")
+		log.Fatal("usage: URL PAIR NETWORK QUORUM ROSTER|ADDRESS..")
 	}
 	quorum, err := strconv.Atoi(os.Args[4])
 	if err != nil || quorum < 1 {
 		log.Fatal("the quorum is a number from 1 on")
 	}
-	member := func(a signing.Address) bool { return slices.Contains(os.Args[5:], a.String()) }
-	r := reader{url: os.Args[1], pair: os.Args[2], network: os.Args[3], verifier: consensus.NewVerifier(member, quorum)}
+	verifier, err := newVerifier(os.Args[5:], quorum)
+	if err != nil {
+		log.Fatal(err)
+	}
+	r := reader{url: os.Args[1], pair: os.Args[2], network: os.Args[3], verifier: verifier}
 	for path := "/v1/prices/latest?pair="; ; path = "/v1/stream?pair=" {
 		if err := r.read(path); err != nil {
 			log.Print(err)
 		}
 		time.Sleep(time.Second) // a stream may end at any time
 	}
+}
+
+// newVerifier takes addresses, or the path of a roster.
+func newVerifier(args []string, quorum int) (*consensus.Verifier, error) {
+	isOther := func(arg string) bool { return !strings.HasPrefix(arg, "0x") }
+	if !slices.ContainsFunc(args, isOther) {
+		member := func(a signing.Address) bool { return slices.Contains(args, a.String()) }
+		return consensus.NewVerifier(member, quorum), nil
+	}
+	if len(args) > 1 { // such as the words of a roster, whose dates would be lost
+		return nil, errors.New("want only addresses, or the path of a roster")
+	}
+	text, err := os.ReadFile(args[0])
+	if err != nil {
+		return nil, err
+	}
+	dated, err := roster.Parse(bytes.NewReader(text), quorum)
+	if err != nil {
+		return nil, err
+	}
+	policy := consensus.Policy{Dated: dated}
+	return policy.Verifier(), nil
 }
 
 type reader struct {

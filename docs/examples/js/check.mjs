@@ -1,10 +1,12 @@
 // Checks prices by their signatures, a row a line on standard input, and prints those that hold.
-// usage: node check.mjs NETWORK QUORUM ADDRESS.. < rows.jsonl
+// usage: node check.mjs NETWORK QUORUM ROSTER|ADDRESS.. < rows.jsonl
+// QUORUM is not used if the roster has quorum lines.
 import { createInterface } from 'node:readline'
-import { TypedDataEncoder, concat, getAddress, id, keccak256, parseUnits, recoverAddress } from 'ethers'
+import { TypedDataEncoder, concat, id, keccak256, parseUnits, recoverAddress } from 'ethers'
+import { readRoster } from './roster.mjs'
 
-const [network, quorum, ...addresses] = process.argv.slice(2)
-const roster = new Set(addresses.map((a) => getAddress(a)))
+const [network, defaultQuorum, ...signersOrPath] = process.argv.slice(2)
+const termAt = readRoster(signersOrPath, Number(defaultQuorum))
 const domain = { name: 'gossip-price', version: '2', salt: id(network) }
 const Price = [
   { name: 'pair', type: 'string' }, { name: 'price', type: 'uint256' }, { name: 'round', type: 'uint64' },
@@ -23,7 +25,8 @@ function check(row) {
   // The proof leads to what was signed: each step hashes two hashes, the smaller one first.
   const root = row.proof.reduce((hash, next) => keccak256(concat([hash, next].sort())), digest)
   const signed = TypedDataEncoder.hash(domain, { Prices }, { root })
-  const signers = new Set(row.sign_data.map((s) => recoverAddress(signed, s.signature)).filter((a) => roster.has(a)))
+  const { members, quorum } = termAt(time.getTime())
+  const signers = new Set(row.sign_data.map((s) => recoverAddress(signed, s.signature)).filter((a) => members.has(a)))
   if (!(quorum > 0 && signers.size >= quorum)) throw new Error(`${signers.size} members have signed, want ${quorum}`)
   return `${digest} ${row.pair} ${row.price} ${time.toISOString()}`
 }
