@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"strconv"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/relay"
@@ -26,23 +28,26 @@ func (p *program) calldataCommand() *cobra.Command {
 those on stdin, as 'prices --json' writes them. Prices of several certificates need a transaction each: a line each.`,
 		Example: `  cast send CONTRACT $(gossip-price calldata latest) --rpc-url URL --private-key KEY
   gossip-price calldata 2026-11-27T18:34:00Z --pairs ETH-USD,BTC-USD --json     # for ethers: contract.update(report)
+  gossip-price calldata latest --contract-signers 0x..,0x..,0x..,0x..            # while members change
   gossip-price prices --at 2026-11-27T18:34:00Z --json | gossip-price calldata -`,
 		Args: cobra.ExactArgs(1),
 	}
 	pairs := c.Flags().StringSlice("pairs", []string{"ETH-USD"}, "`LIST` of pairs to ask the node for")
 	asJSON := c.Flags().Bool("json", false, "one JSON object a transaction: its data, and the report that it is made of")
+	list := c.Flags().String("contract-signers", "",
+		"comma `LIST` of the contract's signers: other signatures are left out, because it refuses them")
 	target := urlFlag(c)
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
+		var signers []signing.Address
+		if c.Flags().Changed("contract-signers") {
+			signers, err = parseContractSigners(*list)
+			if err != nil {
+				return err
+			}
+		}
 		var rows []consensus.Row
 		if args[0] == "-" {
-			err = readRows(p.stdin, func(line int, text []byte, err error) error {
-				var row consensus.Row
-				if err = cmp.Or(err, json.Unmarshal(text, &row)); err != nil {
-					return fmt.Errorf("line %d: %w", line, err)
-				}
-				rows = append(rows, row)
-				return nil
-			})
+			rows, err = collectRows(p.stdin)
 		} else {
 			rows, err = askPrices(c.Context(), *target, args[0], *pairs)
 		}
@@ -52,9 +57,25 @@ those on stdin, as 'prices --json' writes them. Prices of several certificates n
 		if err != nil {
 			return err
 		}
+		if err := dropStrangers(rows, signers); err != nil {
+			return err
+		}
 		return p.writeCalldata(rows, *asJSON)
 	}
 	return c
+}
+
+// collectRows returns all rows of an input, or the first fault in it.
+func collectRows(in io.Reader) (rows []consensus.Row, err error) {
+	err = readRows(in, func(line int, text []byte, err error) error {
+		var row consensus.Row
+		if err = cmp.Or(err, json.Unmarshal(text, &row)); err != nil {
+			return fmt.Errorf("line %d: %w", line, err)
+		}
+		rows = append(rows, row)
+		return nil
+	})
+	return rows, err
 }
 
 // askPrices asks a node for the prices of some pairs: those of a round, or the latest.

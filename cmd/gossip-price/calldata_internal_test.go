@@ -71,3 +71,25 @@ func TestCalldata(t *testing.T) {
 	expect(t, exitFailure, "", "no prices", "\n", "calldata", "-")
 	expect(t, exitUsage, "", "want latest, - or a round", "", "calldata", "0x12")
 }
+
+func TestCalldataDropsStrangers(t *testing.T) {
+	t.Parallel()
+	rows, members := rowsWithQuorums(t, 4)
+	all := jsonOf(t, rows)
+	rows[0].SignData = rows[0].SignData[1:]
+	want := expect(t, 0, "0x", "", jsonOf(t, rows), "calldata", "-")
+	known := strings.Fields(members)[1:]
+	absent := "0x" + strings.Repeat("1", 40)
+	for _, list := range []string{absent + "," + strings.Join(known, ","), "[" + strings.Join(known, ", ") + "]"} {
+		expect(t, 0, want, "", all, "calldata", "-", "--contract-signers", list)
+	}
+	tooFew := absent + "," + known[0]
+	expect(t, exitFailure, "", "1 of the contract's 2", all, "calldata", "-", "--contract-signers", tooFew)
+	for list, fault := range map[string]string{
+		"":                      `"": want`,
+		"roster.txt":            `"roster.txt": want`,
+		strings.Repeat("1", 64): `"(hidden`,
+	} {
+		expect(t, exitUsage, "", fault, all, "calldata", "-", "--contract-signers", list)
+	}
+}

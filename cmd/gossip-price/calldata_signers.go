@@ -1,0 +1,45 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// parseContractSigners reads a comma list of addresses. It may be in brackets, as cast prints it.
+func parseContractSigners(list string) (signers []signing.Address, err error) {
+	for word := range strings.SplitSeq(strings.Trim(list, "[] \r\n"), ",") {
+		word = strings.TrimSpace(word)
+		signer, err := signing.ParseAddress(word)
+		if err != nil {
+			return nil, fmt.Errorf("%w: --contract-signers: %.80q: want the addresses of the contract's settings(): %w",
+				global.ErrUsage, roster.HideKeys(word), err)
+		}
+		signers = append(signers, signer)
+	}
+	return signers, nil
+}
+
+// dropStrangers leaves only the signatures of the contract's signers in the rows. One other signature would
+// make the contract refuse the report. Without signers the rows stay as they are.
+func dropStrangers(rows []consensus.Row, signers []signing.Address) error {
+	if len(signers) == 0 {
+		return nil
+	}
+	isStranger := func(a consensus.Attestation) bool { return !slices.Contains(signers, a.Signer) }
+	for i := range rows {
+		row := &rows[i]
+		row.SignData = slices.DeleteFunc(row.SignData, isStranger)
+		if 3*len(row.SignData) < 2*len(signers) { // no contract has a lower quorum, so the gas would be wasted
+			return fmt.Errorf("%s of %s: %d of the contract's %d signers have signed, want two thirds or more: "+
+				"take another round, or configure the contract as docs/onchain.md says",
+				row.Pair, row.RoundTime.Format(timeFormat), len(row.SignData), len(signers))
+		}
+	}
+	return nil
+}
