@@ -30,6 +30,12 @@ type Relay struct {
 	Pairs   []price.Pair // of a node's variables, as what follows
 	APIAddr string
 	DataDir string
+
+	// SignersFile is GP_SIGNERS if that names a file. The relay then pushes only prices that hold by this
+	// roster too. It may be empty.
+	SignersFile string
+	// MinimumSignerCount is the quorum of that roster, unless the file names one.
+	MinimumSignerCount int
 }
 
 // KeyPath returns the file of the key that pays.
@@ -51,7 +57,8 @@ type rawRelay struct {
 func RelaySettings() []Setting { return settingsOf(new(rawRelay)) }
 
 // LoadRelay reads the settings of a relay, and those of a node, of which a relay uses GP_PAIRS, GP_APIADDR,
-// GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT. Errors are those of Load.
+// GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, and with a file in GP_SIGNERS that file and
+// GP_MINIMUMSIGNERCOUNT. Errors are those of Load.
 func LoadRelay() (Config, Relay, error) {
 	c, err := Load()
 	if err != nil {
@@ -65,6 +72,8 @@ func LoadRelay() (Config, Relay, error) {
 	var p parser
 	relay := p.relay(&r)
 	relay.Pairs, relay.APIAddr, relay.DataDir = c.Pairs, c.APIAddr, c.DataDir
+	relay.SignersFile = c.SignersFile
+	relay.MinimumSignerCount = c.MinimumSignerCount
 	if len(p.faults) > 0 {
 		return Config{}, Relay{}, invalid(p.faults)
 	}

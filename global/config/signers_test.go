@@ -84,3 +84,20 @@ func TestKeyInPlaceOfAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestRelayGetsSignersFile(t *testing.T) {
+	t.Setenv("HOME", home)
+	writeRoster(t, anvil+"\n")
+	for signers, want := range map[string]string{"roster.txt": "roster.txt", anvil: ""} {
+		mustLoad(t, map[string]string{
+			"GP_SIGNERS":            signers,
+			"GP_MINIMUMSIGNERCOUNT": "1",
+			"GP_RELAYRPC":           "https://rpc.example",
+			"GP_RELAYCONTRACT":      anvil2,
+		})
+		_, relay, err := config.LoadRelay()
+		if err != nil || relay.SignersFile != want || relay.MinimumSignerCount != 1 {
+			t.Errorf("%s: %+v, %v", signers, relay, err)
+		}
+	}
+}

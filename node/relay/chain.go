@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -25,6 +24,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -41,8 +41,11 @@ const (
 	maxPrices = 100
 )
 
-// begin asks the chain for what never changes, and for the contract's signers.
+// begin reads the roster, and asks the chain for what never changes, and for the contract's signers.
 func (r *Relay) begin(ctx context.Context) error {
+	if err := r.openRoster(); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	compiled, err := contracts.Read("GossipPrice")
@@ -105,10 +108,11 @@ func (r *Relay) settings(ctx context.Context) error {
 	if err := r.view(ctx, &has, "settings"); err != nil {
 		return err
 	}
+	term := roster.Term{Members: has.Signers, Quorum: int(has.Quorum)} // the contract keeps them ascending
 	r.mu.Lock()
-	changed := !slices.Equal(has.Signers, r.signers)
-	r.signers = has.Signers
-	r.verifier = consensus.NewVerifier(func(a signing.Address) bool { return slices.Contains(has.Signers, a) }, int(has.Quorum))
+	changed := !term.Equal(r.configured.Term)
+	r.configured = contractSettings{Term: term, maxAge: has.MaxAge}
+	r.verifier = consensus.NewVerifier(term.Has, term.Quorum)
 	r.mu.Unlock()
 	if changed {
 		r.Log.Info("the contract takes prices of these signers", "chain", r.id, "contract", r.Contract, "network", r.network,
@@ -137,9 +141,9 @@ func (r *Relay) look(ctx context.Context) error {
 	if err := r.settings(ctx); err != nil {
 		return err
 	}
-	r.mu.Lock()
-	rows := slices.Collect(maps.Values(r.rows))
-	r.mu.Unlock()
+	r.logMismatch(time.Now())
+	r.dropUncertified()
+	rows := r.pushableRows()
 	var due []consensus.Row
 	since, next := map[signing.Digest]uint64{}, r.head.Number.Uint64()+1 // earlier blocks may be older than the price
 	for _, row := range rows {

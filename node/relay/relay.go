@@ -1,5 +1,5 @@
 // Package relay pushes signed prices to the contract GossipPrice of a chain. It trusts no node: what it takes is signed by
-// a quorum of the signers that the contract knows.
+// a quorum of the signers that the contract knows. With a roster, a price must hold by its round too.
 package relay
 
 import (
@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
@@ -60,17 +61,19 @@ type Relay struct {
 	Options
 	streams atomic.Int32  // that are open
 	trouble atomic.Value  // string: why not all is pushed that is due
-	news    chan struct{} // capacity 1: a row came
+	news    chan struct{} // capacity 1: a row or a roster came
 
 	// Set by begin.
 	id       *big.Int // of the chain
 	contract *bind.BoundContract
 	network  string
 
-	mu       sync.Mutex        // guards what follows
-	signers  []signing.Address // of the contract
-	verifier *consensus.Verifier
-	rows     map[price.Pair]consensus.Row // the newest one of each pair of the settings
+	mu             sync.Mutex                   // guards what follows
+	configured     contractSettings             // only Run writes it, so Run may read it without mu
+	verifier       *consensus.Verifier          // by configured
+	roster         *roster.File                 // nil without SignersFile; fixed after begin
+	rosterVerifier *consensus.Verifier          // by roster
+	rows           map[price.Pair]consensus.Row // the newest one of each pair, with all its signatures
 
 	// Only Run uses what follows. Head, nonce, balance and spent are of one block.
 	head     *types.Header
@@ -81,6 +84,8 @@ type Relay struct {
 	sent     *types.Transaction        // the last one that is not mined; the next has its nonce, so one of them is mined
 	last     uint64                    // the block when it was sent
 	failures int                       // of looks, in a row
+
+	loggedCheck health.Check // the check "contract" as logMismatch last saw it
 
 	rounds                     *prometheus.GaugeVec
 	balanceMetric, spentMetric prometheus.Gauge
@@ -142,10 +147,11 @@ func (r *Relay) Run(ctx context.Context) {
 			return
 		}
 	}
-	var nodes sync.WaitGroup
-	defer nodes.Wait()
+	var followers sync.WaitGroup
+	defer followers.Wait()
+	followers.Go(func() { r.watchRoster(ctx) })
 	for _, node := range r.Nodes {
-		nodes.Go(func() { r.follow(ctx, api.NewClient(node)) })
+		followers.Go(func() { r.follow(ctx, api.NewClient(node)) })
 	}
 	for ctx.Err() == nil {
 		wait := r.report(ctx, r.look(ctx))
@@ -235,14 +241,14 @@ func (r *Relay) take(row consensus.Row) error {
 	if row.Network != r.network {
 		return fmt.Errorf("a price of network %.40q, the contract is for %q", row.Network, r.network)
 	}
-	// The contract refuses a report with a stranger's signature, which anybody can add.
-	row.SignData = slices.DeleteFunc(slices.Clone(row.SignData), func(a consensus.Attestation) bool {
-		return !slices.Contains(r.signers, a.Signer)
-	})
-	if err := r.verifier.Verify(&row); err != nil {
+	if err := r.verifyByRoster(row); err != nil {
+		return err
+	}
+	pushable := r.withoutStrangers(row)
+	if err := r.verifier.Verify(&pushable); err != nil {
 		return fmt.Errorf("by the signers of the contract a price does not hold: %w", err)
 	}
-	r.rows[row.Pair] = row
+	r.rows[row.Pair] = row // the contract may have other signers when the row is pushed
 	global.Notify(r.news)
 	return nil
 }
@@ -257,12 +263,12 @@ func (r *Relay) Checks() []health.Check {
 	if trouble := r.trouble.Load(); trouble != "" {
 		chain.State, chain.Detail = health.Failing, fmt.Sprint(trouble)
 	}
-	return []health.Check{nodes, chain}
+	return append([]health.Check{nodes, chain}, r.rosterChecks(time.Now())...)
 }
 
 // Ready implements api.Checker.
 func (r *Relay) Ready() []health.Check {
-	return slices.DeleteFunc(r.Checks(), func(c health.Check) bool { return c.State == health.OK })
+	return slices.DeleteFunc(r.Checks(), func(c health.Check) bool { return c.State != health.Failing })
 }
 
 // Page implements api.Checker.
