@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the compose cluster end to end, by the commands of README.md and docs/docker-compose.md: rows appear, each verifies, nodes can't change them, a node dies, rows go
-# on, the node comes back.
+# on, the node comes back. Then an organisation replaces a member without a restart.
 # usage: [OFFLINE=1] scripts/compose-e2e.sh
 #
 # Prices are recorded ones, so that it needs no internet. Where no image registry can be reached, or with OFFLINE=1, the base images are made
@@ -86,6 +86,36 @@ refuse_changes() {
   done
 }
 
+# starts prints when the containers of some services were started.
+starts() { docker-compose ps -q "$@" | xargs docker inspect -f '{{.Id}} {{.State.StartedAt}}' | sort; }
+
+# change_members runs an organisation in place of the cluster, and replaces node1 by node5.
+change_members() {
+  local before since
+  mkdir -p bin
+  docker cp "$(docker-compose ps -a -q bootstrap):/gossip-price" bin/
+  PATH=$PWD/bin:$PATH
+  docker-compose down -v >&2
+  gossip-price org new acme >&2
+  grep '^POSTGRES_IMAGE=' .env >>acme/.env || true
+  cd acme
+  ln -s ../docs docs
+  printf 'GP_%s\n' FETCHPRICEINTERVAL=10s SETTLEPERIOD=5s FLUSHINTERVAL=5s "PRICEURL=$GP_PRICEURL" >>network.env
+  echo "services: {replay: {image: '$GOSSIP_PRICE_IMAGE', command: [replay-prices, --addr, '0.0.0.0:8080']}}" \
+    >docker-compose.override.yaml
+  docker-compose up -d >&2
+  wait_for "$ROWS_WAIT" "the organisation has rows" rows_reach 1
+  before=$(starts bootstrap node2 node3)
+  follow docs/docker-compose.md 'gossip-price org change' >&2
+  docker-compose up -d >&2 # even this restarts no node
+  docker-compose stop node4 >&2 # so that no price comes without node5
+  since=$(sed -n 's/.* from=\([^ ]*\) # node5/\1/p' roster.txt)
+  wait_for $((60 + ROWS_WAIT)) "node5 signs" rows_reach 2 "WHERE round_time >= '$since'"
+  [ "$(starts bootstrap node2 node3)" = "$before" ] || die "the change restarted a node"
+  docker-compose exec -T node5 /gossip-price prices --json --all </dev/null |
+    gossip-price verify --signers roster.txt --network acme | tail -n 2 >&2
+}
+
 clean_up() {
   local status=$?
   trap - EXIT
@@ -145,6 +175,7 @@ main() {
   for service in node1 node2 node3 node4 bootstrap; do
     [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not stop by itself"
   done
+  change_members
   say "passed in $SECONDS s"
 }
 

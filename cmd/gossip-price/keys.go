@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/devnet"
 	"github.com/gossip-price/gossip-price/node/org"
@@ -75,7 +76,11 @@ func obtainKey(out, from string) (key signing.Key, secret string, err error) {
 func (p *program) orgCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "org",
-		Short: "Make a network of your own: keys, roster, settings, compose file",
+		Short: "Make a network of your own, or change its members",
+		// The general error would name the first command of the alphabet, which is not the one to begin with.
+		PreRunE: func(*cobra.Command, []string) error {
+			return fmt.Errorf("%w: want a command, such as: org new NAME", global.ErrUsage)
+		},
 	}
 	create := &cobra.Command{
 		Use:   "new NAME",
@@ -101,7 +106,7 @@ func (p *program) orgCommand() *cobra.Command {
 		}
 		return p.showOrg(made)
 	}
-	c.AddCommand(create)
+	c.AddCommand(create, p.orgChangeCommand())
 	return c
 }
 

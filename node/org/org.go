@@ -1,5 +1,5 @@
 // Package org makes a new organisation: its keys, its roster, the settings of each node and a compose file
-// that runs them, all in one folder.
+// that runs them, all in one folder. [New] makes the folder, and [Change] changes its members and its quorum.
 package org
 
 import (
@@ -45,14 +45,13 @@ type Organisation struct {
 }
 
 // New makes an organisation: its whole folder or, after an error, nothing. An existing folder is never
-// touched. The folder has mode 0700, every file in it 0600. The quorum is two thirds of the nodes plus one:
-// then any two quorums share an honest node while less than a third of the nodes lie. Errors wrap
-// global.ErrUsage, fs.ErrExist, or what os returns.
+// touched. The folder has mode 0700, every file in it 0600, but for the containers' copy of the roster. The
+// quorum is two thirds of the nodes plus one. Errors wrap global.ErrUsage, fs.ErrExist, or what os returns.
 func New(o Options) (Organisation, error) {
 	if err := o.check(); err != nil {
 		return Organisation{}, err
 	}
-	made := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: 2*o.Nodes/3 + 1}
+	made := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: safeQuorum(o.Nodes)}
 	files, err := made.generateFiles(o.Nodes)
 	if err == nil {
 		err = writeFolder(made.Dir, files)
@@ -62,6 +61,10 @@ func New(o Options) (Organisation, error) {
 	}
 	return made, nil
 }
+
+// safeQuorum is two thirds plus one: then any two quorums share an honest member while less than a third of
+// the members lie.
+func safeQuorum(members int) int { return 2*members/3 + 1 }
 
 func (o Options) check() error {
 	switch {
@@ -185,22 +188,15 @@ func writeFolder(dir string, files map[string]string) error {
 		return err
 	}
 	for name, content := range files {
-		if err := writeFile(filepath.Join(tmp, name), content); err != nil {
+		if err := writeFile(filepath.Join(tmp, name), content, secretMode); err != nil {
 			return errors.Join(err, os.RemoveAll(tmp))
 		}
+	}
+	if err := applyEdits(tmp, []edit{{name: mountedRoster, text: files[rosterFile]}}); err != nil {
+		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	if err := os.Rename(tmp, dir); err != nil { // it fails if a folder with files has appeared there
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	return nil
-}
-
-// writeFile makes a new file that is on the disk before its folder gets its name.
-func writeFile(path, content string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(content)
-	return errors.Join(err, f.Sync(), f.Close())
 }

@@ -34,13 +34,17 @@ func TestFilesAndModes(t *testing.T) {
 	var names []string
 	for _, e := range entries {
 		names = append(names, e.Name())
-		if info, err := e.Info(); err != nil || info.Mode() != 0o600 {
+		want := fs.FileMode(0o600)
+		if e.Name() == ".roster" {
+			want = fs.ModeDir | 0o755
+		}
+		if info, err := e.Info(); err != nil || info.Mode() != want {
 			t.Errorf("%s: %v, %v", e.Name(), info.Mode(), err)
 		}
 	}
 	want := []string{
-		".env", ".gitignore", "README.txt", "bootstrap.env", "db.env", "docker-compose.yaml", "local.sh", "migrate.env",
-		"network.env", "node1.env", "node2.env", "node3.env", "roster.txt",
+		".env", ".gitignore", ".roster", "README.txt", "bootstrap.env", "db.env", "docker-compose.yaml",
+		"local.sh", "migrate.env", "network.env", "node1.env", "node2.env", "node3.env", "roster.txt",
 	}
 	if !slices.Equal(names, want) {
 		t.Errorf("made %v, want %v", names, want)
@@ -263,6 +267,12 @@ func read(t *testing.T, dir string) map[string]string {
 	}
 	files := make(map[string]string)
 	for _, e := range entries {
+		if e.IsDir() {
+			for name, content := range read(t, filepath.Join(dir, e.Name())) {
+				files[e.Name()+"/"+name] = content
+			}
+			continue
+		}
 		content, err := os.ReadFile(filepath.Join(dir, e.Name()))
 		if err != nil {
 			t.Fatal(err)

@@ -33,6 +33,7 @@ enter() {
 prepare() {
   say "$1: $2"
   block "$1" "$2" | sed -E "s/2026-11-27([T ])18:34/$(date -u +%F)\\1$(date -u -d '1 minute' +%H:%M)/; s/2026-11-(01|27)/$(date -u -d yesterday +%F)/
+    s/2026-12-24T12:00Z/$(date -u -d '30 seconds' +%FT%TZ)/
     s/2026-(12-01|11-28)/$(date -u -d tomorrow +%F)/" >/tmp/block
 }
 
@@ -93,6 +94,21 @@ node() {
 has_prices() { gossip-price prices --network acme | grep -q ETH-USD; }
 in_sync() { [ "$(psql -Atc 'SELECT sync_state FROM pg_stat_replication')" = sync ]; }
 
+has_signed() { gossip-price prices --json | grep -i "$1" >/dev/null; }
+
+# change_members replaces node1 by node5, while the others run.
+change_members() {
+  follow docs/operations.md 'gossip-price org change' >/tmp/said
+  cp acme/roster.txt .
+  follow docs/operations.md 'install -m 0644 roster.txt'
+  grep 'GP_NODEDATABASEURL=' /tmp/said | (cd acme && bash -e)
+  ip address add 203.0.113.5/32 dev lo
+  node acme/node5.env 203.0.113.5 9004
+  wait_for 120 "node5 signs" has_signed "$(awk '/# node5/ { print $1 }' roster.txt)"
+  gossip-price prices --url http://127.0.0.1:9004 >/dev/null
+  gossip-price prices --all --json | gossip-price verify --signers roster.txt >/dev/null
+}
+
 # says_right runs the commands that a devnet printed when it ended.
 says_right() {
   sed -nE 's/^(See|Verify) them: +//p' /tmp/said >/tmp/block
@@ -124,7 +140,7 @@ main() {
   export PGDATABASE=gossip_price
   follow docs/operations.md 'export GP_DATABASEURL='
 
-  cp acme/network.env .
+  cp acme/network.env acme/roster.txt .
   cp acme/node1.env node.env
   follow docs/operations.md useradd
   follow docs/operations.md 'install -m 0644 ca.pem'
@@ -138,7 +154,6 @@ main() {
   follow docs/operations.md 'gossip-price status'
   follow docs/operations.md 'gossip-price prices --network acme'
 
-  cp acme/roster.txt .
   export GP_NETWORK=acme
   follow README.md 'gossip-price prices '
   follow docs/consuming.md "SELECT price, round_time FROM prices WHERE network = 'acme' AND pair = 'ETH-USD'"
@@ -150,8 +165,9 @@ main() {
   GP_DATABASEURL="postgres://reader:READERS@db.example/gossip_price?sslmode=verify-full&sslrootcert=ca.pem" has_prices
   follow_for 15 'event: certificate' docs/consuming.md "curl -s 'http://127.0.0.1:9000/v1/prices/latest?pair=ETH-USD'"
   follow docs/consuming.md 'curl -s http://127.0.0.1:9000/v1/prices |'
-  block docs/operations.md 0xaf8693 >>roster.txt
-  gossip-price prices --json | gossip-price verify --signers roster.txt --quorum 3 >/dev/null
+  block docs/operations.md quorum=3 | sed "s/=2026/=$(date -d '1 year' +%Y)/" >>roster.txt
+  gossip-price prices --json | gossip-price verify --signers roster.txt >/dev/null
+  change_members
 
   pkill -u gossip-price # there is nobody else on this machine
   pkill gossip-price

@@ -1,4 +1,4 @@
-# Organisation {{.Name}}: PostgreSQL, a bootstrap node and {{len .Members}} gossip nodes. Compose 1.29 and v2; README.txt says more.
+# Organisation {{.Name}}: PostgreSQL, a bootstrap node and the gossip nodes. Compose 1.29 and v2; README.txt says more.
 
 x-app: &app
   image: ${GOSSIP_PRICE_IMAGE:-gossip-price:local}
@@ -13,7 +13,7 @@ x-node: &node
   <<: *app
   restart: unless-stopped
   stop_grace_period: 10s
-  environment: {GP_APIADDR: "0.0.0.0:9000"}
+  environment: {GP_APIADDR: "0.0.0.0:9000", GP_SIGNERS: /roster/roster.txt}
   ports: ["127.0.0.1::9000"] # the engine chooses: docker-compose port node1 9000
   depends_on:
     migrate: {condition: service_completed_successfully}
@@ -38,7 +38,8 @@ services:
     restart: unless-stopped
     stop_grace_period: 10s
     env_file: [network.env, bootstrap.env]
-    volumes: ["bootstrap:/data"]
+    environment: {GP_SIGNERS: /roster/roster.txt}
+    volumes: ["bootstrap:/data", "./.roster:/roster:ro"]
 
   migrate:
     <<: *app
@@ -51,7 +52,7 @@ services:
   {{.Name}}:
     <<: *node
     env_file: [network.env, {{.Name}}.env]
-    volumes: ["{{.Name}}:/data"]
+    volumes: ["{{.Name}}:/data", "./.roster:/roster:ro"]
 {{end}}
 volumes:
   db:

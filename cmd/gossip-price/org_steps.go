@@ -1,0 +1,183 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/devnet"
+	"github.com/gossip-price/gossip-price/node/org"
+)
+
+// explainChange says what a change does, and what its operator must do next. Nothing of it is secret.
+func explainChange(options org.ChangeOptions, outcome org.Outcome, now time.Time) string {
+	s := &changeSteps{Outcome: outcome, options: options}
+	s.writeSummary()
+	s.writeCopyStep(now)
+	if s.RestartMachines || s.RestartLocal {
+		s.writeRestartStep()
+	}
+	if !options.Cancel {
+		for _, m := range s.Added {
+			s.writeStartStep(m)
+		}
+	}
+	for _, m := range s.Removed {
+		s.writeStopStep(m)
+	}
+	s.writeContract()
+	return s.text.String()
+}
+
+// changeSteps collects the text of explainChange.
+type changeSteps struct {
+	org.Outcome
+	options org.ChangeOptions
+	text    strings.Builder
+	steps   int // written so far
+}
+
+func (s *changeSteps) writeSummary() {
+	s.linef("%s: %d members, quorum %d, from the round of %s on",
+		s.Name, len(s.Members), s.Quorum, rosterDate(s.FirstRound))
+	added := "joins"
+	removed := "leaves"
+	switch {
+	case s.options.Cancel:
+		s.linef("That is without the change of %s.", rosterDate(s.At))
+		added = "stays"
+		removed = "does not join"
+	case s.options.Quorum == 0 && len(s.Added) == len(s.Removed):
+		s.linef("The quorum stays as it is; --quorum names another one.")
+	case s.options.Quorum == 0:
+		s.linef("The default quorum is two thirds plus one; --quorum names another one.")
+	}
+	s.writeMembers(s.Added, added)
+	s.writeMembers(s.Removed, removed)
+	if s.Applied {
+		s.linef("Written: %s", strings.Join(s.Files, ", "))
+	} else {
+		s.linef("Nothing is written. Without --plan: %s", strings.Join(s.Files, ", "))
+	}
+	for _, warning := range s.Warnings {
+		s.linef("WARNING: %s.", warning)
+	}
+	s.linef("\nNext, in the folder %s:", s.Dir)
+}
+
+func (s *changeSteps) writeMembers(members []org.Member, verb string) {
+	for _, m := range members {
+		address := m.Address.String()
+		if m.Address == (signing.Address{}) {
+			address = "(a new key)"
+		}
+		s.linef("  %-9s  %-42s  %s", m.Name, address, verb)
+	}
+}
+
+func (s *changeSteps) writeCopyStep(now time.Time) {
+	s.stepf("By %s (in %s), copy roster.txt to the bootstrap node first, then to all nodes,",
+		rosterDate(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second))
+	s.linef("   relays and people who verify prices. On each machine:")
+	s.linef("       install -m 0644 roster.txt /etc/gossip-price/")
+	s.linef("   'gossip-price status' names the nodes that lack it, but no bootstrap node.")
+	if !s.RestartLocal {
+		s.linef("   Nodes of this folder's docker-compose.yaml and local.sh need no copy and no restart.")
+	}
+}
+
+func (s *changeSteps) writeRestartStep() {
+	s.stepf("Once, by the same time: upgrade nodes, relays and 'verify' of the first release.")
+	if s.RestartMachines {
+		s.linef("   A machine whose GP_SIGNERS is a list needs the new network.env too, and one restart.")
+	}
+	if s.RestartLocal {
+		s.linef("   This folder's nodes run by a list: restart each 'sh local.sh', or run 'docker-compose up -d'.")
+	}
+}
+
+func (s *changeSteps) writeStartStep(m org.Member) {
+	s.stepf("Start %s before %s.", m.Name, rosterDate(s.FirstRound))
+	if m.File == "" {
+		s.linef("   Its operator needs network.env, roster.txt, the secret GP_NETWORKKEY and, to write to your")
+		s.linef("   database, a role that 'migrate' makes.")
+		return
+	}
+	if m.DatabaseRole != "" {
+		s.linef("   First make its role %s, with GP_DATABASEURL of the database's owner:", m.DatabaseRole)
+		s.linef(`       GP_NODEDATABASEURL=$(. ./%s; echo "$GP_DATABASEURL") gossip-price migrate`, m.File)
+	}
+	s.linef("   Its machine takes network.env, roster.txt, and the secret %s as node.env. Or here:", m.File)
+	s.linef("       docker-compose up -d --no-deps %s     # or: sh local.sh %[1]s", m.Name)
+}
+
+func (s *changeSteps) writeStopStep(m org.Member) {
+	name := cmp.Or(m.Name, m.Address.String())
+	if s.options.Cancel {
+		s.stepf("Stop %s if it runs. Its key and its service stay, for a later --add.", name)
+		return
+	}
+	s.stepf("After %s, stop %s and delete each copy of its key.", rosterDate(s.StopAfter), name)
+	if m.File != "" {
+		s.linef("       docker-compose rm --stop --force %s     # if it runs here", devnet.ShellWord(name))
+		s.linef("   Then delete %s, and its service in docker-compose.yaml. Keep its line in roster.txt.", m.File)
+	}
+	if m.DatabaseRole != "" {
+		s.linef("   Remove its role: DROP OWNED BY %q; DROP ROLE %[1]q", m.DatabaseRole)
+	}
+}
+
+func (s *changeSteps) writeContract() {
+	c := s.Contract
+	switch {
+	case c.Obstacle != "":
+		s.linef("\nWith a contract: %s.", c.Obstacle)
+	case s.options.Cancel:
+		s.linef("\nWith a contract that was configured for the change: send configure again")
+	default:
+		s.linef("\nWith a contract that has the members and the quorum from before the change: send configure")
+	}
+	if !c.After.IsZero() {
+		s.linef("    when it has a price of the round of %s or a later one", rosterDate(c.After))
+	}
+	if !c.Before.IsZero() {
+		s.linef("    before %s", rosterDate(c.Before))
+	}
+	var signers []string
+	for _, signer := range c.Signers {
+		signers = append(signers, signer.String())
+	}
+	s.linef("    QUORUM=%d SIGNERS=%s", c.Quorum, cmp.Or(strings.Join(signers, ","), "(known without --plan)"))
+	switch {
+	case s.options.At.IsZero() && len(s.Removed) > 0: // a second date would keep a stolen key in force
+		s.linef("If a key was stolen, send configure at once, even if the contract refuses a price.")
+	case len(c.TwoDates) > 0:
+		s.writeTwoDates()
+	}
+}
+
+func (s *changeSteps) writeTwoDates() {
+	s.linef("To lose no price there, take two dates instead, and send that configure between them:")
+	calls := s.Contract.TwoDates
+	if s.Applied {
+		calls = append([][]string{{"--cancel", rosterDate(s.At)}}, calls...)
+	}
+	for _, flags := range calls {
+		var words []string
+		for _, flag := range flags {
+			words = append(words, devnet.ShellWord(flag))
+		}
+		s.linef("    gossip-price org change . %s", strings.Join(words, " "))
+	}
+}
+
+func (s *changeSteps) stepf(format string, args ...any) {
+	s.steps++
+	s.linef("%d. %s", s.steps, fmt.Sprintf(format, args...))
+}
+
+func (s *changeSteps) linef(format string, args ...any) { fmt.Fprintf(&s.text, format+"\n", args...) }
+
+func rosterDate(date time.Time) string { return date.Format(time.RFC3339) }

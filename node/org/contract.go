@@ -1,0 +1,94 @@
+package org
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// Contract says when a contract that has the members and the quorum from before a change can get the new ones
+// by its function configure, so that it refuses no price.
+type Contract struct {
+	// Signers are the argument of configure, ascending. A plan that needs new keys has none.
+	Signers []signing.Address `json:"signers,omitempty"`
+	// Quorum is the argument of configure.
+	Quorum int `json:"quorum"`
+	// After is a round: wait until the contract has a price of it, or a later one. Zero: no need to wait.
+	After time.Time `json:"after,omitzero"`
+	// Before is when configure must be in a block. Zero: no limit.
+	Before time.Time `json:"before,omitzero"`
+	// Obstacle says why there is no such time. It is empty if there is one.
+	Obstacle string `json:"obstacle,omitempty"`
+	// TwoDates has the flags of two calls of `org change` that reach the same end without the obstacle.
+	TwoDates [][]string `json:"two_dates,omitempty"`
+}
+
+// configuringTime is the least time that TwoDates leaves for configure. A multisig may need that long.
+const configuringTime = 24 * time.Hour
+
+// planContract applies one rule: in each round the network's term must satisfy the contract's.
+func (c *change) planContract(o ChangeOptions) Contract {
+	round := c.folder.firstRoundFrom(c.date)
+	before := c.roster.PeriodsFrom(round.Add(-c.folder.interval))[0]
+	coming := c.roster.PeriodsFrom(round)
+	after := coming[0]
+	contract := Contract{Signers: slices.Clone(after.Members), Quorum: after.Quorum}
+	if o.PlanOnly && slices.ContainsFunc(c.newcomers, func(n newcomer) bool { return n.keyIsNew }) {
+		contract.Signers = nil
+	}
+	switch {
+	case 3*after.Quorum < 2*len(after.Members):
+		contract.Obstacle = "the contract refuses a quorum below two thirds of the signers"
+	case before.Satisfies(after.Term):
+		contract.Before = round
+		if !before.From.IsZero() {
+			contract.After = c.folder.firstRoundFrom(before.From)
+		}
+	case after.Satisfies(before.Term):
+		contract.After = round
+		if len(coming) > 1 {
+			contract.Before = c.folder.firstRoundFrom(coming[1].From)
+		}
+	default:
+		contract.Obstacle = "the contract may refuse prices between the change and configure, whichever comes first"
+		if len(coming) == 1 { // the second date could collide with a later change
+			contract.TwoDates = c.splitInTwo(before.Term, after.Term, o)
+		}
+	}
+	return contract
+}
+
+// splitInTwo adds at the first date and removes at the second. The quorum between them satisfies both terms.
+func (c *change) splitInTwo(before, after roster.Term, o ChangeOptions) [][]string {
+	added := c.describeAll(after.Without(before), o)
+	removed := c.describeAll(before.Without(after), o)
+	between := max(before.Quorum+len(added), after.Quorum+len(removed))
+	if between > consensus.MaxSigners {
+		return nil
+	}
+	var first, second []string
+	for _, m := range added {
+		request := m.Name
+		if !slices.Contains(o.Add, m.Name) {
+			request = cmp.Or(m.Name, "member") + "=" + m.Address.String()
+		}
+		first = append(first, "--add", request)
+	}
+	for _, m := range removed {
+		request := m.Name
+		if len(c.roster.linesOf(m.Name)) != 1 {
+			request = m.Address.String()
+		}
+		second = append(second, "--remove", request)
+	}
+	secondDate := c.date.Add(max(configuringTime, 2*c.folder.interval))
+	return [][]string{
+		append(first, "--quorum", strconv.Itoa(between), "--at", formatDate(c.date)),
+		append(second, "--quorum", strconv.Itoa(after.Quorum), "--at", formatDate(secondDate)),
+	}
+}

@@ -1,0 +1,180 @@
+package org
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+// Files of an organisation's folder.
+const (
+	rosterFile  = "roster.txt"
+	networkFile = "network.env"
+	composeFile = "docker-compose.yaml"
+	localScript = "local.sh"
+
+	// mountedRoster is the containers' copy of the roster. They must mount a folder to see a file that is
+	// replaced, and must not see the keys. It is hidden, so that a shell's * names only plain files.
+	mountedRoster = ".roster/roster.txt"
+)
+
+func envFile(node string) string { return node + ".env" }
+
+// folder is what an organisation's folder holds. It never changes.
+type folder struct {
+	files    map[string]string // by name
+	network  string
+	interval time.Duration
+	roster   rosterText
+}
+
+func readFolder(dir string, now time.Time) (*folder, error) {
+	files, err := readFiles(dir)
+	if err != nil {
+		return nil, err
+	}
+	settings := parseEnv(files[networkFile])
+	interval, err := parseInterval(settings["GP_FETCHPRICEINTERVAL"])
+	if err != nil {
+		return nil, err
+	}
+	quorum, err := parseQuorum(settings["GP_MINIMUMSIGNERCOUNT"])
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := parseRoster(files[rosterFile], quorum)
+	if err != nil {
+		return nil, err
+	}
+	f := &folder{
+		files:    files,
+		network:  cmp.Or(settings["GP_NETWORK"], config.Default().Network),
+		interval: interval,
+		roster:   parsed,
+	}
+	return f, errors.Join(f.checkList(now), f.checkMountedRoster(dir))
+}
+
+// readFiles reads the files that a change needs. People may have deleted all but roster.txt and network.env.
+func readFiles(dir string) (map[string]string, error) {
+	envFiles, err := fs.Glob(os.DirFS(dir), envFile("*"))
+	if err != nil {
+		return nil, err
+	}
+	required := []string{rosterFile, networkFile}
+	files := map[string]string{}
+	for _, name := range slices.Concat(required, []string{composeFile, localScript, mountedRoster}, envFiles) {
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		switch {
+		case err == nil:
+			files[name] = string(text)
+		case !errors.Is(err, fs.ErrNotExist):
+			return nil, err
+		case slices.Contains(required, name):
+			return nil, noOrganisation(dir, err)
+		}
+	}
+	return files, nil
+}
+
+func noOrganisation(dir string, cause error) error {
+	return fmt.Errorf("%s: want a folder that 'org new' has made: %w", dir, cause)
+}
+
+func parseInterval(value string) (time.Duration, error) {
+	if value == "" {
+		return config.Default().FetchPriceInterval, nil
+	}
+	withUnit := value
+	if strings.Trim(value, "0123456789") == "" {
+		withUnit += "s"
+	}
+	interval, err := time.ParseDuration(withUnit)
+	if err != nil || interval < time.Second || interval%time.Second != 0 {
+		return 0, fmt.Errorf("%s: GP_FETCHPRICEINTERVAL=%q, want whole seconds, such as 10m", networkFile, value)
+	}
+	return interval, nil
+}
+
+func parseQuorum(value string) (int, error) {
+	if value == "" {
+		return config.Default().MinimumSignerCount, nil
+	}
+	quorum, err := strconv.Atoi(value)
+	if err != nil || quorum < 1 || quorum > consensus.MaxSigners {
+		return 0, fmt.Errorf("%s: GP_MINIMUMSIGNERCOUNT=%q, want 1 to %d", networkFile, value, consensus.MaxSigners)
+	}
+	return quorum, nil
+}
+
+// checkList refuses a list in network.env that differs from the roster. The roster replaces that list, which
+// would change members that nobody has named.
+func (f *folder) checkList(now time.Time) error {
+	list := f.setting(networkFile, "GP_SIGNERS")
+	if !isList(list) {
+		return nil
+	}
+	var listed []signing.Address
+	for _, word := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
+		address, err := signing.ParseAddress(word)
+		if err != nil {
+			return fmt.Errorf("%s: GP_SIGNERS: %w", networkFile, err)
+		}
+		listed = append(listed, address)
+	}
+	slices.SortFunc(listed, signing.Address.Compare)
+	if slices.Equal(listed, f.roster.At(now).Members) {
+		return nil
+	}
+	return fmt.Errorf("GP_SIGNERS in %s and %s name different members: correct %[2]s or, if it is right, "+
+		"set GP_SIGNERS=%s", networkFile, rosterFile, installedRoster)
+}
+
+// checkMountedRoster refuses to write over an edit that somebody has made in the copy alone.
+func (f *folder) checkMountedRoster(dir string) error {
+	text, exists := f.files[mountedRoster]
+	if !exists || text == f.files[rosterFile] {
+		return nil
+	}
+	original, err := os.Stat(filepath.Join(dir, rosterFile))
+	if err != nil {
+		return err
+	}
+	mounted, err := os.Stat(filepath.Join(dir, mountedRoster))
+	if err != nil {
+		return err
+	}
+	if mounted.ModTime().After(original.ModTime()) {
+		return fmt.Errorf("%s was edited after %s: copy the right one over the other", mountedRoster, rosterFile)
+	}
+	return nil
+}
+
+// setting returns a variable of an env file. It is empty if the file or the variable is missing.
+func (f *folder) setting(file, name string) string { return parseEnv(f.files[file])[name] }
+
+// addressOf returns the address of the key in a node's file.
+func (f *folder) addressOf(node string) (address signing.Address, found bool) {
+	key, err := signing.ParseKey(f.setting(envFile(node), "GP_PRIVATEKEY"))
+	if err != nil {
+		return signing.Address{}, false
+	}
+	return key.Address(), true
+}
+
+// firstRoundFrom returns the start of the first round that begins at a date or later.
+func (f *folder) firstRoundFrom(date time.Time) time.Time {
+	policy := consensus.Policy{Interval: f.interval}
+	return policy.FirstRoundFrom(date).Start().UTC()
+}

@@ -1,0 +1,173 @@
+package org
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+)
+
+// rosterText is a roster with its text. An edit changes single lines and parses the result, so comments stay
+// and each rosterText is valid.
+type rosterText struct {
+	*roster.Roster
+	text string // ends with a line break
+}
+
+func parseRoster(text string, quorum int) (rosterText, error) {
+	parsed, err := roster.Parse(strings.NewReader(text), quorum)
+	if err != nil {
+		return rosterText{}, fmt.Errorf("%s: %w", rosterFile, err)
+	}
+	// A byte order mark is valid only in the first line, and an edit may put a line before it.
+	return rosterText{Roster: parsed, text: withLineBreak(strings.TrimPrefix(text, "\ufeff"))}, nil
+}
+
+// withMembers returns the roster in which some members begin at a date, and others end.
+func (r rosterText) withMembers(
+	newcomers []newcomer, leaving []signing.Address, date time.Time,
+) (rosterText, error) {
+	lines := r.lines()
+	for _, m := range r.MemberLines() {
+		if slices.Contains(leaving, m.Address) && (m.Until.IsZero() || m.Until.After(date)) {
+			lines[m.Line-1] = endLine(lines[m.Line-1], m.Until, date)
+		}
+	}
+	for _, n := range newcomers {
+		lines = append(lines, fmt.Sprintf("%s from=%s # %s\n", n.address, formatDate(date), n.name))
+	}
+	return r.withLines(lines)
+}
+
+// withQuorum returns the roster with a quorum from a date on. It names the first quorum too, so that readers
+// need nothing but the file.
+func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
+	lines := r.lines()
+	added := ""
+	if quorum != r.At(date).Quorum {
+		added = fmt.Sprintf("quorum=%d from=%s\n", quorum, formatDate(date))
+	}
+	earlier := slices.DeleteFunc(r.QuorumLines(), func(q roster.Quorum) bool { return q.From.After(date) })
+	if len(earlier) == 0 {
+		first := fmt.Sprintf("quorum=%d\n", r.firstQuorum())
+		return r.withLines(slices.Insert(lines, r.memberLinesInOrder()[0].Line-1, first, added))
+	}
+	last := earlier[len(earlier)-1]
+	if !last.From.Equal(date) {
+		return r.withLines(slices.Insert(lines, last.Line, added))
+	}
+	count := regexp.MustCompile(`^\s*\S+`)
+	lines[last.Line-1] = count.ReplaceAllString(lines[last.Line-1], fmt.Sprintf("quorum=%d", quorum))
+	return r.withLines(lines)
+}
+
+// withoutDate returns the roster in which nothing begins or ends at a date.
+func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
+	lines := r.lines()
+	for _, m := range r.MemberLines() {
+		switch {
+		case m.From.Equal(date):
+			lines[m.Line-1] = ""
+		case m.Until.Equal(date):
+			lines[m.Line-1] = restoreEnd(lines[m.Line-1])
+		}
+	}
+	for _, q := range r.QuorumLines() {
+		if q.From.Equal(date) {
+			lines[q.Line-1] = ""
+		}
+	}
+	if slices.Equal(lines, r.lines()) {
+		return rosterText{}, usagef("no change has the date %s: name a from= or until= of %s",
+			formatDate(date), rosterFile)
+	}
+	return r.withLines(lines)
+}
+
+// formerEnd marks the comment that keeps an until= which a change has brought forward. Otherwise cancelling
+// that change would let the member stay for ever.
+const formerEnd = " # was to leave at "
+
+func endLine(line string, former, date time.Time) string {
+	if !former.IsZero() {
+		line = strings.TrimRight(line, "\r\n") + formerEnd + formatDate(former) + "\n"
+	}
+	return replaceUntil(line, " until="+formatDate(date))
+}
+
+// restoreEnd undoes endLine.
+func restoreEnd(line string) string {
+	match := regexp.MustCompile(`^(.*)` + formerEnd + `(\S+)(.*\n)`).FindStringSubmatch(line)
+	if match == nil {
+		return replaceUntil(line, "")
+	}
+	return replaceUntil(match[1]+match[3], " until="+match[2])
+}
+
+func replaceUntil(line, until string) string {
+	content, _, _ := strings.Cut(line, "#")
+	words := strings.TrimRight(content, " \t\r\n")
+	return regexp.MustCompile(`\s+until=\S+`).ReplaceAllString(words, "") + until + line[len(words):]
+}
+
+func (r rosterText) lines() []string { return slices.Collect(strings.Lines(r.text)) }
+
+func (r rosterText) withLines(lines []string) (rosterText, error) {
+	return parseRoster(strings.Join(lines, ""), r.firstQuorum())
+}
+
+func (r rosterText) firstQuorum() int { return r.At(time.Time{}).Quorum }
+
+// findMembers returns the members that some names or addresses stand for, of those that count from a date on.
+func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Address, error) {
+	var members []signing.Address
+	for _, word := range words {
+		var found []signing.Address
+		for _, line := range r.linesOf(word) {
+			if slices.Contains(r.remaining(date), line.Address) && !slices.Contains(found, line.Address) {
+				found = append(found, line.Address)
+			}
+		}
+		switch {
+		case len(found) == 0:
+			return nil, usagef("%.42q is no member at that time or later: want a name or an address of %s",
+				word, rosterFile)
+		case len(found) > 1:
+			return nil, usagef("several members have the name %s: want one of %v", word, found)
+		}
+		members = append(members, found[0])
+	}
+	return members, nil
+}
+
+// linesOf returns the lines that have a name or an address.
+func (r rosterText) linesOf(word string) []roster.Member {
+	return slices.DeleteFunc(r.memberLinesInOrder(), func(m roster.Member) bool {
+		hasName := word != "" && nameOf(m) == word
+		return !hasName && !strings.EqualFold(m.Address.String(), word)
+	})
+}
+
+// nameOf returns the first word of a line's comment. It is empty if there is none.
+func nameOf(line roster.Member) string {
+	return regexp.MustCompile(`^[^\s,;:#]*`).FindString(line.Comment)
+}
+
+func (r rosterText) memberLinesInOrder() []roster.Member {
+	lines := r.MemberLines()
+	slices.SortFunc(lines, func(a, b roster.Member) int { return a.Line - b.Line })
+	return lines
+}
+
+// remaining returns the members that count at a date or later.
+func (r rosterText) remaining(date time.Time) []signing.Address { return r.PeriodsFrom(date)[0].Remaining }
+
+// digest is the same for rosters that agree on all rounds.
+func (r rosterText) digest() signing.Digest {
+	periods := r.Periods()
+	return periods[len(periods)-1].Digest
+}

@@ -1,0 +1,128 @@
+package org
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+)
+
+const (
+	secretMode fs.FileMode = 0o600
+	// The containers' user owns nothing in the folder.
+	mountedMode       fs.FileMode = 0o644
+	mountedFolderMode fs.FileMode = 0o755
+)
+
+// lockFolder keeps two changes from starting with the same roster: one of them would be lost.
+func lockFolder(dir string) (unlock func(), err error) {
+	path := filepath.Join(dir, ".change.lock")
+	err = writeFile(path, "", secretMode)
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return nil, fmt.Errorf("another change is running; if none is, delete %s: %w", path, fs.ErrExist)
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, noOrganisation(dir, fs.ErrNotExist)
+	case err != nil:
+		return nil, err
+	}
+	return func() { _ = os.Remove(path) }, nil // the next change names a lock that is left
+}
+
+// edit is the new content of a file.
+type edit struct {
+	name      string
+	text      string
+	mustBeNew bool // it has a key
+}
+
+// applyEdits writes files in their order. After an error it undoes those that it has written.
+func applyEdits(dir string, edits []edit) error {
+	var undos []func() error
+	for _, e := range edits {
+		undo, err := e.apply(dir)
+		if err != nil {
+			return errors.Join(fmt.Errorf("write %s: %w", e.name, err), undoAll(undos))
+		}
+		undos = append(undos, undo)
+	}
+	return nil
+}
+
+// undoAll stops at the first error, so that a roster which stays changed keeps its keys.
+func undoAll(undos []func() error) error {
+	for _, undo := range slices.Backward(undos) {
+		if err := undo(); err != nil {
+			return fmt.Errorf("undo the change, of which a part stays written: %w", err)
+		}
+	}
+	return nil
+}
+
+func (e edit) apply(dir string) (undo func() error, err error) {
+	path := filepath.Join(dir, e.name)
+	remove := func() error { return os.Remove(path) }
+	if e.mustBeNew {
+		return remove, writeFile(path, e.text, secretMode)
+	}
+	if e.name == mountedRoster { // always the last edit, so it is never undone
+		return remove, writeMounted(path, e.text)
+	}
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return nil, err
+	}
+	info, err := os.Stat(target)
+	if err != nil {
+		return nil, err
+	}
+	former, err := os.ReadFile(target)
+	if err != nil {
+		return nil, err
+	}
+	restore := func() error { return replaceFile(target, string(former), info.Mode()) }
+	return restore, replaceFile(target, e.text, info.Mode())
+}
+
+func writeMounted(path, text string) error {
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, mountedFolderMode); err != nil {
+		return err
+	}
+	if err := os.Chmod(dir, mountedFolderMode); err != nil { // whatever the umask is
+		return err
+	}
+	return replaceFile(path, text, mountedMode)
+}
+
+// replaceFile renames a whole file into place, so that no node reads half of it.
+func replaceFile(path, text string, mode fs.FileMode) error {
+	temporary := filepath.Join(filepath.Dir(path), ".new-"+rand.Text())
+	if err := writeFile(temporary, text, mode); err != nil {
+		return err
+	}
+	if err := os.Rename(temporary, path); err != nil {
+		return errors.Join(err, os.Remove(temporary))
+	}
+	return nil
+}
+
+// writeFile makes a new file that is whole and on the disk, or none.
+func writeFile(path, text string, mode fs.FileMode) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(text)
+	if mode != secretMode { // the umask may have taken the rights of others
+		err = errors.Join(err, f.Chmod(mode))
+	}
+	err = errors.Join(err, f.Sync(), f.Close())
+	if err != nil {
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
+}
