@@ -471,3 +471,9 @@ tests:
           - {labels: '{alertname="PricesNotStored"}', value: 1}
           - {labels: '{alertname="FewPeers"}', value: 1}
           - {labels: '{alertname="MemberSilent"}', value: 1}
+      - expr: 'count(ALERTS{alertname="RosterDiffers", alertstate="firing"})'
+        eval_time: 4m
+      - expr: 'count(ALERTS{alertname="RosterDiffers", alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{}', value: 1}
