@@ -115,7 +115,10 @@ func parseWhole(text string, quorum int, now time.Time) (*Roster, error) {
 	if !strings.HasSuffix(text, "\n") {
 		return nil, errors.New("its last line has no line break, so it may be cut off: copy it again, or add one")
 	}
-	return parsed, parsed.Check(now)
+	if err := parsed.Check(now); err != nil {
+		return nil, err
+	}
+	return parsed, nil
 }
 
 // recordFault remembers what is wrong with the file, and logs each new fault once.

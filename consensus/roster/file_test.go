@@ -58,10 +58,10 @@ func (w *watched) expectAfter(polls int, text, fault string) {
 	}
 }
 
-func (w *watched) expectCounts(changes, warnings int32) {
+func (w *watched) expectOneChange(warnings int32) {
 	w.t.Helper()
-	if w.changes.Load() != changes || w.warnings.Load() != warnings {
-		w.t.Errorf("%d changes, %d warnings, want %d, %d", w.changes.Load(), w.warnings.Load(), changes, warnings)
+	if w.changes.Load() != 1 || w.warnings.Load() != warnings {
+		w.t.Errorf("%d changes, %d warnings, want 1 and %d", w.changes.Load(), w.warnings.Load(), warnings)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestWatchSlowCopy(t *testing.T) {
 		}
 		w.expectAfter(1, newText, "")
 		w.expectAfter(10, newText, "")
-		w.expectCounts(1, 0)
+		w.expectOneChange(0)
 	})
 }
 
@@ -125,7 +125,7 @@ func TestWatchRename(t *testing.T) {
 		w := watch(t, path)
 		must(t, os.Rename(next, path))
 		w.expectAfter(2, sameSize, "")
-		w.expectCounts(1, 0)
+		w.expectOneChange(0)
 	})
 }
 
@@ -142,7 +142,7 @@ func TestWatchSymlinkSwap(t *testing.T) {
 		must(t, os.Symlink(filepath.Dir(newFile(t, newText)), data+"_tmp"))
 		must(t, os.Rename(data+"_tmp", data))
 		w.expectAfter(2, newText, "")
-		w.expectCounts(1, 0)
+		w.expectOneChange(0)
 	})
 }
 
@@ -172,7 +172,7 @@ func TestBrokenFile(t *testing.T) {
 				must(t, write(path, mended))
 				w.expectAfter(2, mended, "")
 			}
-			w.expectCounts(1, 2)
+			w.expectOneChange(2)
 		})
 	}
 }

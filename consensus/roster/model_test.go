@@ -98,7 +98,10 @@ func forEachModel(t *testing.T, test func(*testing.T, model, *rand.Rand)) {
 	t.Helper()
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { test(t, randomModel(random), random) })
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			test(t, randomModel(random), random)
+		})
 	}
 }
 
