@@ -108,6 +108,7 @@ func (s *changeSteps) writeStartStep(m org.Member) {
 	if m.DatabaseRole != "" {
 		s.linef("   First make its role %s, with GP_DATABASEURL of the database's owner:", m.DatabaseRole)
 		s.linef(`       GP_NODEDATABASEURL=$(. ./%s; echo "$GP_DATABASEURL") gossip-price migrate`, m.File)
+		s.linef("   If its URL names a file as sslrootcert, this machine needs that file too.")
 	}
 	s.linef("   Its machine takes network.env, roster.txt, and the secret %s as node.env. Or here:", m.File)
 	s.linef("       docker-compose up -d --no-deps %s     # or: sh local.sh %[1]s", m.Name)

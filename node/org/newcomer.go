@@ -128,7 +128,7 @@ func (f *folder) modelFile() (file string, found bool) {
 	return file, file != ""
 }
 
-// databaseLogin matches scheme, role and password of a URL. net/url refuses some lists of servers.
+// databaseLogin matches scheme, role and password of a URL. The rest is copied as people wrote it.
 const databaseLogin = `^(postgres(?:ql)?://)([^:@/]+)[^/]*@`
 
 // databaseFor returns the URL of another node for a new one, with a new role unless the nodes share one.

@@ -164,7 +164,9 @@ func (r rosterText) memberLinesInOrder() []roster.Member {
 }
 
 // remaining returns the members that count at a date or later.
-func (r rosterText) remaining(date time.Time) []signing.Address { return r.PeriodsFrom(date)[0].Remaining }
+func (r rosterText) remaining(date time.Time) []signing.Address {
+	return r.PeriodsFrom(date)[0].Remaining
+}
 
 // digest is the same for rosters that agree on all rounds.
 func (r rosterText) digest() signing.Digest {

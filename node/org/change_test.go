@@ -1,0 +1,392 @@
+package org_test
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/org"
+)
+
+const partner = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+
+func noon() time.Time    { return time.Date(2026, 12, 24, 12, 0, 0, 0, time.UTC) }
+func morning() time.Time { return noon().Add(-3 * time.Hour) }
+
+// request returns a change at noon. add and remove have words with blanks between them.
+func request(add, remove string, quorum int) org.ChangeOptions {
+	return org.ChangeOptions{Add: strings.Fields(add), Remove: strings.Fields(remove), Quorum: quorum, At: noon()}
+}
+
+func delayed(o org.ChangeOptions, delay time.Duration) org.ChangeOptions {
+	o.At = o.At.Add(delay)
+	return o
+}
+
+func TestChangeKeepsEdits(t *testing.T) {
+	t.Parallel()
+	o := newOrg(t, 4)
+	const before = "\ufeff%s\t# node1, Berlin\r\n\n# ours\n%s # node2\n  %s\n%s #node4"
+	write(t, o.Dir, "roster.txt", fmt.Sprintf(before, o.Signers[0], o.Signers[1], o.Signers[2], o.Signers[3]))
+	replace(t, o.Dir, "docker-compose.yaml", "\nvolumes:", "\n# ours\nnetworks:\n  ours:\nvolumes:")
+	outcome := change(t, o.Dir, request("node5 partner="+partner, "node1 "+o.Signers[2].String(), 4))
+
+	const after = "quorum=3\nquorum=4 from=T\n%s until=T\t# node1, Berlin\r\n\n# ours\n%s # node2\n" +
+		"  %s until=T\n%s #node4\n%s from=T # node5\n" + partner + " from=T # partner\n"
+	want := fmt.Sprintf(after, o.Signers[0], o.Signers[1], o.Signers[2], o.Signers[3], outcome.Added[0].Address)
+	want = strings.ReplaceAll(want, "=T", "=2026-12-24T12:00:00Z")
+	files := read(t, o.Dir)
+	if files["roster.txt"] != want || files[".roster/roster.txt"] != want {
+		t.Errorf("roster:\n%s\nwant:\n%s", files["roster.txt"], want)
+	}
+	compose := files["docker-compose.yaml"]
+	wantText(t, compose, `["node5:/data", "./.roster:/roster:ro"]`+"\n\n# ours\nnetworks:\n  ours:\n")
+	wantText(t, compose, "\n  node4:\n  node5:\n")
+	if strings.Contains(compose, "partner") || files["partner.env"] != "" {
+		t.Error("a party with its own key has got files")
+	}
+	modes := map[string]fs.FileMode{"node5.env": 0o600, "roster.txt": 0o600, ".roster/roster.txt": 0o644}
+	for name, mode := range modes {
+		info, err := os.Stat(filepath.Join(o.Dir, name))
+		if err != nil || info.Mode() != mode {
+			t.Errorf("%s: want mode %v: %v", name, mode, err)
+		}
+	}
+}
+
+// It sets the environment, so it does not run in parallel.
+func TestNewNodeLoads(t *testing.T) {
+	dir := newOrg(t, 4).Dir
+	shared := settings(t, read(t, dir)["network.env"])
+	outcome := change(t, dir, request("node5", "", 0))
+	files := read(t, dir)
+	// docker-compose restarts all nodes if a variable changes that its file does not override.
+	shared["GP_SIGNERS"] = "/etc/gossip-price/roster.txt"
+	if !maps.Equal(shared, settings(t, files["network.env"])) {
+		t.Errorf("network.env:\n%s", files["network.env"])
+	}
+	own := settings(t, files["node5.env"])
+	shown, _ := json.Marshal(outcome)
+	for name, other := range settings(t, files["node1.env"]) {
+		if (own[name] == other) == (name == "GP_PRIVATEKEY") || strings.Contains(string(shown), own[name]) {
+			t.Errorf("%s of node5 is wrong, or is shown", name)
+		}
+	}
+	maps.Copy(shared, own)
+	shared["GP_SIGNERS"] = filepath.Join(dir, "roster.txt")
+	cfg, err := load(t, shared)
+	if err != nil || !cfg.Roster.At(noon()).Has(cfg.PrivateKey.Address()) {
+		t.Errorf("node5 is no member: %v", err)
+	}
+}
+
+func TestNewNodeGetsItsOwnRole(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	const url = "'postgres://acme_node1:PASSWORD1@db1:1,db2/prices?a=b&c=d'"
+	write(t, dir, "node1.env", read(t, dir)["node1.env"]+"export GP_DATABASEURL="+url+" # ours\n")
+	outcome := change(t, dir, request("node5", "node1 node2", 0))
+	roles := []string{
+		outcome.Added[0].DatabaseRole, outcome.Removed[0].DatabaseRole, outcome.Removed[1].DatabaseRole,
+	}
+	if !slices.Equal(roles, []string{"acme_node5", "acme_node1", ""}) {
+		t.Errorf("roles %q", roles)
+	}
+	want := regexp.MustCompile(`URL='postgres://acme_node5:\w{26}@db1:1,db2/prices\?a=b&c=d'\n`)
+	if file := read(t, dir)["node5.env"]; !want.MatchString(file) {
+		t.Errorf("node5.env:\n%s", file)
+	}
+}
+
+func TestQuorumOfChange(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	for _, step := range []struct {
+		options org.ChangeOptions
+		quorum  int
+		warning string
+	}{
+		{request("a", "", 0), 4, "[]"},
+		{request("", "", 3), 3, "3 of 5: that is unsafe"},
+		{delayed(request("", "", 5), time.Hour), 5, "5 of 5: no node may be down"},
+		{delayed(request("b", "a", 0), 2*time.Hour), 5, "5 of 5"},
+		{delayed(request("", "b", 0), 3*time.Hour), 3, "[]"},
+		{request("c", "", 0), 5, "15:00:00Z the quorum is 3 of 5: that is unsafe"},
+	} {
+		outcome := change(t, dir, step.options)
+		if written := readRoster(t, dir).At(outcome.At).Quorum; written != step.quorum || outcome.Quorum != written {
+			t.Errorf("%+v: quorum %d, written %d", step, outcome.Quorum, written)
+		}
+		wantText(t, fmt.Sprint(outcome.Warnings), step.warning)
+	}
+}
+
+func TestFirstRound(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		interval string
+		at       time.Time
+		toNoon   time.Duration
+		want     string
+	}{
+		{"10m", time.Time{}, 30 * time.Second, "12:00:00"},
+		{"10m", time.Time{}, 29 * time.Second, "12:10:00"},
+		{"", noon().Add(time.Millisecond), time.Hour, "12:10:00"},
+		{`"20"`, noon().Add(time.Second), time.Hour, "12:00:20"},
+		{"1h # ours", noon(), 10 * time.Second, "12:00:00"},
+	} {
+		o := org.ChangeOptions{Dir: newOrg(t, 4).Dir, Quorum: 4, At: c.at}
+		replace(t, o.Dir, "network.env", "=10m", "="+c.interval)
+		outcome, err := org.Change(o, noon().Add(-c.toNoon))
+		if err != nil || outcome.FirstRound.Format(time.TimeOnly) != c.want {
+			t.Errorf("%+v: %s, %v", c, outcome.FirstRound, err)
+		}
+	}
+}
+
+func TestChangeRefused(t *testing.T) {
+	t.Parallel()
+	o := newOrg(t, 4)
+	write(t, o.Dir, "notes.env", "")
+	write(t, o.Dir, "copy.env", read(t, o.Dir)["node1.env"])
+	change(t, o.Dir, request("node4="+partner, "", 0))
+	for want, options := range map[string]org.ChangeOptions{
+		"want --add":           request("", "", 0),
+		"says so already":      request("", "", 4),
+		"want 1 to 31":         request("", "", 32),
+		"the members are 6":    request("a", "", 7),
+		"such as node1b":       request("node1", "node1", 0),
+		"notes.env exists":     request("notes", "", 0),
+		"copy.env exists":      request("copy", "", 0),
+		"added twice":          request("a a", "", 0),
+		"want NAME":            request("../a", "", 0),
+		"reserved":             request("db", "", 0),
+		"want an address":      request("a=0x12", "", 0),
+		"or later already":     request("a="+partner, "", 0),
+		"is no member":         request("a", "node9", 0),
+		"several members":      request("", "node4", 0),
+		"true rows would":      {Quorum: 4, At: morning().Add(-time.Second)},
+		"too soon":             {Quorum: 4, At: morning()},
+		"too late to cancel":   {Cancel: true, At: morning()},
+		"no change has":        {Cancel: true, At: noon().Add(time.Hour)},
+		"not both":             {Cancel: true, At: noon(), Quorum: 3},
+		"12:00:00Z the quorum": delayed(request("", "node1 node2", 0), -time.Hour),
+	} {
+		err := refuse(t, o.Dir, options, want)
+		if !errors.Is(err, global.ErrUsage) {
+			t.Errorf("%s: no error of usage: %v", want, err)
+		}
+	}
+}
+
+func TestFolderRefused(t *testing.T) {
+	t.Parallel()
+	for want, fault := range map[string]struct{ file, old, text string }{
+		"different members":     {"network.env", "GP_SIGNERS=", "GP_SIGNERS=" + partner + ","},
+		"GP_FETCHPRICEINTERVAL": {"network.env", "=10m", "=0"},
+		"GP_MINIMUMSIGNERCOUNT": {"network.env", "COUNT=3", "COUNT=many"},
+		"roster.txt: line 3":    {"roster.txt", "# node1", "node1"},
+		"no member's .env":      {"roster.txt", "# node", "# other"},
+		"another change":        {".change.lock", "", ""},
+		"was edited after":      {".roster/roster.txt", "# node1", "# ours"},
+	} {
+		dir := newOrg(t, 4).Dir
+		err := os.Chtimes(filepath.Join(dir, "roster.txt"), time.Time{}, time.Unix(1, 0))
+		if err != nil {
+			t.Fatal(err)
+		}
+		replace(t, dir, fault.file, fault.old, fault.text)
+		_ = refuse(t, dir, request("node5", "", 0), want)
+	}
+	_ = refuse(t, t.TempDir(), request("node5", "", 0), "want a folder that 'org new' has made")
+}
+
+// The last file can't be written, because a broken link is in the place of its folder.
+func TestFailedWriteIsUndone(t *testing.T) {
+	t.Parallel()
+	o := request("node5", "node1", 0)
+	o.Dir = releasedOrg(t)
+	before := read(t, o.Dir)
+	link := filepath.Join(o.Dir, ".roster")
+	err := os.Symlink("nowhere", link)
+	if err != nil {
+		t.Skip(err)
+	}
+	_, err = org.Change(o, morning())
+	wantText(t, fmt.Sprint(err), "write .roster/roster.txt")
+	err = os.Remove(link)
+	if err != nil || !maps.Equal(before, read(t, o.Dir)) {
+		t.Errorf("the folder has changed: %v", err)
+	}
+}
+
+func TestNoChangeIsLost(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	errs := make([]error, 8)
+	var all sync.WaitGroup
+	for i := range errs {
+		all.Go(func() {
+			o := request(fmt.Sprint("new", i), "", 0)
+			o.Dir = dir
+			_, errs[i] = org.Change(o, morning())
+		})
+	}
+	all.Wait()
+	made := len(slices.DeleteFunc(errs, func(err error) bool { return err != nil }))
+	if members := len(readRoster(t, dir).At(noon()).Members); made == 0 || members != 4+made {
+		t.Errorf("%d members after %d changes", members, made)
+	}
+}
+
+func TestPlanWritesNothing(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	before := read(t, dir)
+	o := request("node5", "", 0)
+	o.PlanOnly = true
+	outcome := change(t, dir, o)
+	shown, _ := json.Marshal(outcome)
+	if outcome.Applied || strings.Count(string(shown), `"0x`) != 4 || !maps.Equal(before, read(t, dir)) {
+		t.Errorf("it has written, or shows the address of a key that nobody has: %s", shown)
+	}
+}
+
+func TestCancel(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 5).Dir
+	change(t, dir, delayed(request("coming", "node1", 3), time.Hour))
+	before := read(t, dir)["roster.txt"]
+	o := request("node6", "node1 node2 coming", 0)
+	if removed := change(t, dir, o).Removed; len(removed) != 3 {
+		t.Errorf("removed %v", removed)
+	}
+	changed := read(t, dir)
+	change(t, dir, org.ChangeOptions{Cancel: true, At: noon()})
+	if after := read(t, dir)["roster.txt"]; after != before {
+		t.Errorf("roster:\n%s\nwant:\n%s", after, before)
+	}
+	change(t, dir, o)
+	if !maps.Equal(changed, read(t, dir)) {
+		t.Error("the same change gives another key or other files the second time")
+	}
+}
+
+// After its first change, a folder of the first release starts its nodes as a new one does.
+func TestReleasedFolder(t *testing.T) {
+	t.Parallel()
+	released := releasedOrg(t)
+	fresh := newOrg(t, 4).Dir
+	first := change(t, released, request("node5", "node1", 4))
+	second := change(t, released, request("", "", 3))
+	ofFresh := change(t, fresh, request("node5", "node1", 4))
+	if !first.RestartLocal || !first.RestartMachines || second.RestartLocal || second.RestartMachines {
+		t.Errorf("want one restart: %+v\n%+v", first, second)
+	}
+	if ofFresh.RestartLocal {
+		t.Error("a new folder needs a restart")
+	}
+	incidental := regexp.MustCompile(`#.*|image:.*|/p2p/\w+`)
+	for _, name := range []string{"docker-compose.yaml", "local.sh"} {
+		got := incidental.ReplaceAllString(read(t, released)[name], "")
+		if got != incidental.ReplaceAllString(read(t, fresh)[name], "") {
+			t.Errorf("%s:\n%s", name, got)
+		}
+	}
+}
+
+func TestUnknownComposeFileStays(t *testing.T) {
+	t.Parallel()
+	for old, edited := range map[string]string{
+		"\n  ":           "\n    ",
+		"&node":          "&ours",
+		"  db:":          "  node5:",
+		`node2:/data"]`:  `node2:/data", "a:/b"]`,
+		"node2.env]\n":   "node2.env]\n    environment: {GP_LOGLEVEL: debug}\n",
+		"\nvolumes:\n  ": "\nvolumes: &ours\n  ",
+	} {
+		dir := releasedOrg(t)
+		replace(t, dir, "docker-compose.yaml", old, edited)
+		before := read(t, dir)["docker-compose.yaml"]
+		outcome := change(t, dir, request("node5", "", 0))
+		if len(outcome.Warnings) != 1 || read(t, dir)["docker-compose.yaml"] != before {
+			t.Errorf("%q: changed, or the warnings are %q", edited, outcome.Warnings)
+		}
+	}
+}
+
+func change(t *testing.T, dir string, o org.ChangeOptions) org.Outcome {
+	t.Helper()
+	o.Dir = dir
+	outcome, err := org.Change(o, morning())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return outcome
+}
+
+// refuse checks that a change fails with a text, and leaves the folder as it is.
+func refuse(t *testing.T, dir string, o org.ChangeOptions, want string) error {
+	t.Helper()
+	before := read(t, dir)
+	o.Dir = dir
+	_, err := org.Change(o, morning())
+	wantText(t, fmt.Sprint(err), want)
+	if !maps.Equal(before, read(t, dir)) {
+		t.Errorf("%s: the folder has changed", want)
+	}
+	return err
+}
+
+func releasedOrg(t *testing.T) (dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	err := os.CopyFS(dir, os.DirFS("../../test/released/testdata/64e38eb/org"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func readRoster(t *testing.T, dir string) *roster.Roster {
+	t.Helper()
+	file, err := roster.Open(filepath.Join(dir, "roster.txt"), 1, morning())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file.Current()
+}
+
+func replace(t *testing.T, dir, name, old, edited string) {
+	t.Helper()
+	text := read(t, dir)[name]
+	wantText(t, text, old)
+	write(t, dir, name, strings.ReplaceAll(text, old, edited))
+}
+
+func write(t *testing.T, dir, name, text string) {
+	t.Helper()
+	err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantText(t *testing.T, text, part string) {
+	t.Helper()
+	if !strings.Contains(text, part) {
+		t.Errorf("want %q in:\n%s", part, text)
+	}
+}
