@@ -53,7 +53,7 @@ func (c change) roster(n *simulation.Network, at time.Time) string {
 
 // start runs the network as it is before the change, until all have heard of each other. Rows are written
 // sooner than a heartbeat comes, which is the hard case.
-func (c change) start(n *simulation.Network) {
+func (c change) start(n *simulation.Network, withList ...*simulation.Node) {
 	n.Log = slog.LevelWarn
 	n.Discovery = true
 	n.SetPairs(5)
@@ -63,7 +63,9 @@ func (c change) start(n *simulation.Network) {
 	before := c.roster(n, time.Time{})
 	n.SetRoster(before)
 	for _, member := range n.Nodes[:c.members] {
+if !slices.Contains(withList, member) {
 		member.CopyRoster(before)
+}
 		member.Start()
 	}
 	simulation.Pass(time.Minute)
@@ -95,7 +97,7 @@ func TestRosterChange(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		"one down": changeWithOneDown,
 		"one late": changeWithOneLate,
 	}
-	for _, c := range changes() { //nolint:paralleltest // as above
+	for _, c := range changesToTry() { //nolint:paralleltest // as above
 		for name, run := range faults {
 			t.Run(c.name+", "+name, func(t *testing.T) {
 				simulation.Run(t, 5, func(n *simulation.Network) {

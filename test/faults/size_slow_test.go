@@ -10,3 +10,5 @@ func seeds() uint64    { return 30 }
 func nightRounds() int { return 300 }
 
 func nights() []time.Duration { return []time.Duration{15 * time.Second, time.Minute} }
+
+func changesToTry() []change { return changes() }

@@ -12,3 +12,5 @@ func seeds() uint64    { return 3 }
 func nightRounds() int { return 20 }
 
 func nights() []time.Duration { return []time.Duration{15 * time.Second} }
+
+func changesToTry() []change { return []change{replacement()} }

@@ -1,0 +1,120 @@
+package consensus_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+)
+
+// replaceable is a roster that a test replaces, as a new file does.
+type replaceable struct{ *roster.Roster }
+
+// datedRoster returns the group's members with some words behind some of them, and further lines.
+func (g *group) datedRoster(dates map[int]string, lines ...string) *roster.Roster {
+	g.t.Helper()
+	for i, key := range g.keys {
+		lines = append(lines, key.Address().String()+" "+dates[i])
+	}
+	r, err := roster.Parse(strings.NewReader(strings.Join(lines, "\n")), g.policy.Quorum)
+	g.take(err)
+	return r
+}
+
+func date(afterStart time.Duration) string { return start().Add(afterStart).Format(time.RFC3339) }
+
+// A date within a round counts from the next round on. A member is admitted until its last messages are in.
+func TestMembersByRound(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 5, 3)
+	g.policy.Dated = g.datedRoster(map[int]string{
+		0: "until=" + date(time.Second),
+		4: "from=" + date(time.Second),
+	})
+	former := g.keys[0].Address()
+	coming := g.keys[4].Address()
+	type standing struct {
+		formerCounts, formerAdmitted, comingCounts bool
+		left, joins                                consensus.Round
+	}
+	for after, want := range map[time.Duration]standing{
+		time.Minute - 1:        {formerCounts: true, formerAdmitted: true, joins: round + 60},
+		time.Minute:            {formerAdmitted: true, comingCounts: true, left: round + 60},
+		time.Minute + skew - 1: {formerAdmitted: true, comingCounts: true, left: round + 60},
+		time.Minute + skew:     {comingCounts: true, left: round + 60},
+	} {
+		now := start().Add(after)
+		got := standing{
+			formerCounts:   g.policy.At(now).Has(former),
+			formerAdmitted: g.policy.Admits(former, now),
+			comingCounts:   g.policy.At(now).Has(coming),
+			left:           g.policy.LeftIn(former, now),
+			joins:          g.policy.JoinsIn(coming, now),
+		}
+		if got != want || !g.policy.Admits(coming, now) {
+			t.Errorf("after %v: %+v, want %+v", after, got, want)
+		}
+	}
+}
+
+// A round without members is no open network.
+func TestRoundWithoutMembers(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 1, 1)
+	g.policy.Roster = nil
+	g.policy.Dated = g.datedRoster(map[int]string{0: "from=" + date(time.Hour)})
+	report := g.Report([]string{"ETH-USD"}, g.observations(0), g.keys[0])
+	_, fetched := g.engine(0).ReceiveCertificate(start(), report)
+	gossiped := g.engine(0).ReceiveReport(start(), g.Encode(report))
+	if verdict(fetched) != "ignored" || verdict(gossiped) != "ignored" {
+		t.Errorf("fetched: %v, gossiped: %v", fetched, gossiped)
+	}
+}
+
+// Former and coming members are admitted, but their attestations neither count nor take a member's place.
+func TestAttestationsOfOtherRounds(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 6, 3)
+	g.policy.Dated = g.datedRoster(map[int]string{4: "until=" + date(0), 5: "from=" + date(time.Minute)})
+	report := g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
+	for _, early := range []int{4, 5} {
+		e := g.engine(3)
+		attest := func(i int) error {
+			return e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[i], g.Root(report))))
+		}
+		_ = attest(early)
+		g.take(e.ReceiveReport(start(), g.Encode(report)))
+		if verdict(attest(4)) != "ignored" || verdict(attest(5)) != "ignored" {
+			t.Error("the attestation of a non-member is passed on")
+		}
+		g.take(attest(1))
+		g.take(attest(2))
+		if got := len(step(t, e, start()).Certificates); got != 1 {
+			t.Errorf("%d certificates", got)
+		}
+	}
+}
+
+// Signatures that were collected by the old roster make no certificate that fails by the new one.
+func TestNewRosterInAttempt(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 5, 3)
+	for name, next := range map[string]*roster.Roster{
+		"quorum raised":  g.datedRoster(nil, "quorum=4"),
+		"signer removed": g.datedRoster(map[int]string{1: "until=" + date(0)}),
+	} {
+		file := &replaceable{g.datedRoster(nil)}
+		g.policy.Dated = file
+		e := g.engine(4)
+		report := g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
+		g.take(e.ReceiveReport(start(), g.Encode(report)))
+		g.take(e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[1], g.Root(report)))))
+		file.Roster = next
+		g.take(e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
+		if got := len(step(t, e, start()).Certificates); got != 0 {
+			t.Errorf("%s: %d certificates", name, got)
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package members_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// withFiles returns nodes that have exchanged heartbeats. Each has a file with all members, a quorum of 3,
+// and its own further lines. In these, {1} and {2} are the next two rounds.
+func (n *testNetwork) withFiles(files ...string) []*members.Members {
+	n.t.Helper()
+	dates := strings.NewReplacer(
+		"{1}", n.now.Add(5*time.Second).UTC().Format(time.RFC3339),
+		"{2}", n.now.Add(10*time.Second).UTC().Format(time.RFC3339),
+	)
+	base := "quorum=3\n" + strings.ReplaceAll(strings.Trim(fmt.Sprint(n.policy.Roster), "[]"), " ", "\n")
+	var nodes []*members.Members
+	for i, lines := range files {
+		dated, err := roster.Parse(strings.NewReader(base+"\n"+dates.Replace(lines)), 0)
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		policy := consensus.Policy{Network: "test", Interval: 5 * time.Second, Dated: dated}
+		nodes = append(nodes, members.New(policy, n.address(i)))
+	}
+	for i, sender := range nodes {
+		data, err := sender.Heartbeat(n.now, n.keys[i], new(n.own(i)))
+		if err != nil {
+			n.t.Fatal(err)
+		}
+		for _, receiver := range nodes {
+			_ = receiver.Receive(n.now, data) // it ignores its own
+		}
+	}
+	return nodes
+}
+
+// From the round of a change on, each window has one writer, and none that is outvoted. No heartbeat of that
+// round is needed.
+func TestOutvoted(t *testing.T) {
+	t.Parallel()
+	const (
+		raised  = "quorum=4 from={1}"
+		lowered = "quorum=2 from={1}"
+		back    = raised + "\nquorum=3 from={2}"
+		distant = "quorum=4 from=2100-01-01T00:00:00Z"
+	)
+	for name, test := range map[string]struct {
+		files    []string
+		outvoted []int
+	}{
+		"all know":           {[]string{back, back, back, back}, nil},
+		"not begun":          {[]string{"", distant, distant, distant}, nil},
+		"differ later":       {[]string{raised, raised + "\nquorum=2 from=2100-01-01T00:00:00Z", raised}, nil},
+		"one late":           {[]string{"", raised, raised, raised}, []int{0}},
+		"one alone knows":    {[]string{raised, "", "", ""}, []int{0}},
+		"half, raised":       {[]string{"", "", raised, raised}, []int{0, 1}},
+		"half, lowered":      {[]string{"", "", lowered, lowered}, []int{2, 3}},
+		"missed two changes": {[]string{"", back, back, back}, []int{0}},
+	} {
+		n := newNetwork(t, 4, false)
+		nodes := n.withFiles(test.files...)
+		for second := 5; second < 45; second++ {
+			now := n.now.Add(time.Duration(second) * time.Second)
+			var outvoted, writers []int
+			for i, node := range nodes {
+				if node.Network(now, nil).Roster.Outvoted {
+					outvoted = append(outvoted, i)
+				}
+				if node.Writes(now, "store", time.Second) {
+					writers = append(writers, i)
+				}
+			}
+			if !slices.Equal(outvoted, test.outvoted) || len(writers) != 1 || slices.Contains(outvoted, writers[0]) {
+				t.Fatalf("%s, after %d s: %v are outvoted, %v write", name, second, outvoted, writers)
+			}
+		}
+	}
+}
+
+// A node that has just started waits for the heartbeats of the others, but not for ever.
+func TestWaitsForVotes(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 4, false)
+	alone := n.withFiles("")[0]
+	if _, err := alone.Heartbeat(n.now, n.keys[0], &members.Own{Started: n.now}); err != nil {
+		t.Fatal(err)
+	}
+	for after, want := range map[time.Duration]bool{29 * time.Second: false, 30 * time.Second: true} {
+		if got := alone.Writes(n.now.Add(after), "store", time.Second); got != want {
+			t.Errorf("after %v it writes: %v", after, got)
+		}
+	}
+}
+
+// Long before a change, all nodes name the one that lacks it.
+func TestLateNodeIsNamed(t *testing.T) {
+	t.Parallel()
+	const change = "quorum=4 from=2100-01-01T00:00:00Z"
+	n := newNetwork(t, 5, false)
+	nodes := n.withFiles("", change, change, change)
+	late := n.address(0).Short()
+	for i, node := range nodes {
+		node.Network(n.now, nil)
+		problems := node.Network(n.now.Add(15*time.Second), nil).Problems
+		if len(problems) != 1 || !strings.HasPrefix(problems[0].Text, late) ||
+			!strings.Contains(problems[0].Text, "does not know of the change at 2100-01-01T00:00:00Z") {
+			t.Errorf("node %d: %+v", i, problems)
+		}
+	}
+	want := []string{
+		"From 2100-01-01T00:00:00Z, 4 of 5 must sign.",
+		"Without this roster: " + late + ".",
+		"Not heard of: " + n.address(4).Short() + ".",
+	}
+	if got := nodes[1].Network(n.now, nil).Roster.Sentences(); !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
