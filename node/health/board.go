@@ -37,6 +37,7 @@ type run struct {
 	// quorumExpected is the first whole round since the node last had an excuse for a missing quorum.
 	quorumExpected consensus.Round
 	outvotedSince  time.Time // zero: the node is not outvoted
+	lastSidelined  time.Time // zero: never
 }
 
 // entry is a check as it is reported, and the state that it may change to.
@@ -112,6 +113,9 @@ func (b *Board) refresh() {
 	b.run.recordOutvoted(&s)
 	s.run = b.run
 	b.sidelined = sidelined(&s)
+	if b.sidelined {
+		b.run.lastSidelined = now
+	}
 	if !b.run.bootstrap && (b.run.quorumExpected == 0 || quorumExcused(&s)) {
 		b.run.quorumExpected = s.Policy.RoundAt(s.Now) + roundLength(&s.Policy)
 	}

@@ -1,6 +1,7 @@
 package health_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,4 +32,35 @@ func TestSidelined(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A late node with a price store of its own stores nothing. That is no second alarm, nor is it right after
+// the node has got the file.
+func TestBacklogOfLateNode(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := well()
+		s.Backlog = health.Backlog{Waiting: 1, Due: now(), Stored: now()}
+		board := health.NewBoard(func() health.Snapshot { return s }, now, false)
+		alarms := func(c health.Check) bool { return c.Name == "backlog" && c.State != health.OK }
+		for i, phase := range []struct {
+			length          time.Duration
+			outvoted, alarm bool
+		}{
+			{30 * time.Minute, true, false},
+			{s.Flush, false, false},
+			{30 * time.Minute, false, true},
+			{90 * time.Minute, true, true},
+		} {
+			s.Network.Roster.Outvoted = phase.outvoted
+			for range phase.length / health.Period {
+				<-time.After(health.Period)
+				s.Now = s.Now.Add(health.Period)
+				board.Look()
+			}
+			if got := slices.ContainsFunc(board.Checks(), alarms); got != phase.alarm {
+				t.Errorf("phase %d: alarm %v", i, got)
+			}
+		}
+	})
 }
