@@ -44,6 +44,25 @@ func TestWriterFollowsRoster(t *testing.T) {
 	}
 }
 
+// A node whose clock is behind gets certificates of a round before it can know that it is outvoted in it.
+func TestWriterWaitsForRound(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	prices := newSharedStore(t)
+	w := newTestWriter(t, network, prices)
+	w.policy.Dated = raisedAt(t, network, 2*writeRound)
+	early := network.Certify(t, writeRound, 1)
+	early.Completed = writeRound.Start().Add(-time.Second - w.cfg.SettlePeriod)
+	w.keep(t, early)
+	for want, now := range []time.Time{writeRound.Start().Add(-time.Second), writeRound.Start()} {
+		w.now = now
+		w.flush(t.Context(), 0)
+		if rows := len(prices.rows(t)); rows != want {
+			t.Errorf("at %v: %d rows", now, rows)
+		}
+	}
+}
+
 // A new file may come while a certificate is on its way to the journal.
 func TestKeeperFollowsRoster(t *testing.T) {
 	t.Parallel()

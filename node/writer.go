@@ -96,6 +96,7 @@ func (w *writer) flush(ctx context.Context, spread time.Duration) {
 type turn struct {
 	*writer
 	mode     turnMode
+	below    consensus.Round // it stores only earlier rounds; 0: all
 	verifier *rowVerifier
 	marker   *marker // the newest row that the node has seen; if it is gone, the store has lost rows
 }
@@ -110,11 +111,16 @@ const (
 
 // runTurn stores the prices that are due.
 func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
+	// "A node with a file writes no round that has not begun by its own clock." It may be outvoted in it.
+	var below consensus.Round
+	if w.policy.Dated != nil {
+		below = w.runningRound() + 1
+	}
 	marker, err := w.loadMarker(ctx)
 	if err != nil {
 		return err
 	}
-	t := turn{writer: w, mode: mode, verifier: newRowVerifier(&w.policy), marker: marker}
+	t := turn{writer: w, mode: mode, below: below, verifier: newRowVerifier(&w.policy), marker: marker}
 	if err := t.storeDuePrices(ctx); err != nil {
 		w.suspectIDs = addIDs(w.suspectIDs, t.verifier.falseIDs...)
 		return err
@@ -128,7 +134,7 @@ func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
 func (t *turn) storeDuePrices(ctx context.Context) error {
 	window := t.runningWindow()
 	settled := t.now().Add(-t.cfg.SettlePeriod) // "A price is due GP_SETTLEPERIOD after its last attestation."
-	due, err := t.journal.DuePrices(ctx, settled, 0, writeBatch)
+	due, err := t.journal.DuePrices(ctx, settled, t.below, writeBatch)
 	if err != nil {
 		return err
 	}

@@ -70,7 +70,7 @@ type rosterView struct {
 }
 
 // viewOf reads a status for the round of now. The status may be of an earlier round: "If the round of its
-// next change has come, a heartbeat stands for that change".
+// next or its last change has come, a heartbeat stands for that change".
 func viewOf(status *wire.Status, now time.Time) rosterView {
 	summary := status.GetRoster()
 	quorum, _ := strconv.Atoi(status.GetSettings()[quorumSetting]) // 0 if it names none
@@ -88,6 +88,9 @@ func viewOf(status *wire.Status, now time.Time) rosterView {
 		v.quorum = int(summary.GetNextQuorum())
 		v.running = string(summary.GetNext())
 		v.nextChange = 0
+		if !now.Before(v.lastChange.Start()) {
+			v.running = v.last
+		}
 	}
 	return v
 }
@@ -138,15 +141,39 @@ func (m *Members) pollRosters(now time.Time) *poll {
 			p.count(a, new(viewOf(h.Status, now)))
 		}
 	}
+	if p.same < term.Quorum {
+		m.countSilentMajority(now, p)
+	}
 	return p
 }
 
+// countSilentMajority keeps a late node outvoted after the others have disconnected it: "If more than half of
+// the members last disagreed with it and knew of a later change, they count as alive".
+func (m *Members) countSilentMajority(now time.Time, p *poll) {
+	newer := map[signing.Address]*rosterView{}
+	for a, h := range m.heard {
+		view := new(viewOf(h.Status, now))
+		if p.term.Has(a) && view.lastChange > p.own.lastChange && !p.own.agreesSoFar(view) {
+			newer[a] = view
+		}
+	}
+	if 2*len(newer) <= len(p.term.Members) {
+		return
+	}
+	for a, view := range newer {
+		if p.others[a] == nil {
+			p.count(a, view)
+		}
+	}
+}
+
 func (m *Members) ownView(now time.Time, term roster.Term) *rosterView {
+	if m.policy.Dated == nil && m.own != nil {
+		return new(viewOf(m.own.Status, now))
+	}
 	status := &wire.Status{Settings: termSettings(term)}
 	if m.policy.Dated != nil {
 		status.Roster = m.summarizeRoster(now)
-	} else if m.own != nil {
-		status = m.own.Status
 	}
 	return new(viewOf(status, now))
 }

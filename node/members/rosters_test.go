@@ -85,6 +85,46 @@ func TestOutvoted(t *testing.T) {
 	}
 }
 
+// A heartbeat may be older than two changes. A node that knows only of the first is outvoted at the second.
+func TestOutvotedAtSecondDate(t *testing.T) {
+	t.Parallel()
+	const first = "quorum=2 from={1}"
+	const both = first + "\nquorum=4 from={2}"
+	n := newNetwork(t, 4, false)
+	late := n.withFiles(first, both, both, both)[0]
+	for after, want := range map[time.Duration]bool{9 * time.Second: false, 10 * time.Second: true} {
+		if got := late.Network(n.now.Add(after), nil).Roster.Outvoted; got != want {
+			t.Errorf("after %v it is outvoted: %v", after, got)
+		}
+	}
+}
+
+// The others disconnect a late node that the change removes. Other silent members keep no node from writing.
+func TestOutvotedBySilentMembers(t *testing.T) {
+	t.Parallel()
+	const (
+		raised  = "quorum=4 from={1}"
+		distant = "quorum=4 from=2100-01-01T00:00:00Z"
+		alone   = "quorum=1 from=2000-01-01T00:00:00Z"
+	)
+	for name, test := range map[string]struct {
+		files  []string
+		writes bool
+	}{
+		"late":            {[]string{"", raised, raised, raised}, false},
+		"only half knew":  {[]string{"", "", raised, raised}, true},
+		"not begun":       {[]string{"", distant, distant, distant}, true},
+		"they were late":  {[]string{raised, "", "", ""}, true},
+		"needs no others": {[]string{alone, raised, raised, raised}, true},
+	} {
+		n := newNetwork(t, 4, false)
+		node := n.withFiles(test.files...)[0]
+		if got := node.Writes(n.now.Add(time.Hour), "store", time.Second); got != test.writes {
+			t.Errorf("%s: it writes: %v", name, got)
+		}
+	}
+}
+
 // A node that has just started waits for the heartbeats of the others, but not for ever.
 func TestWaitsForVotes(t *testing.T) {
 	t.Parallel()

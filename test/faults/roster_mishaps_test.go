@@ -98,6 +98,18 @@ func TestRosterLateNodeRestarts(t *testing.T) { //nolint:paralleltest // see sim
 	})
 }
 
+// The member that leaves is the late one. It loses all peers, and still knows why.
+func TestRosterLateNodeLeaves(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 5, func(n *simulation.Network) {
+		c := replacement()
+		c.start(n)
+		late := n.Nodes[3]
+		c.announce(n, late)
+		wantAlarms(n, n.Nodes, 2*time.Minute, "roster", late)
+		wantAlarms(n, n.Nodes, 10*time.Second, "roster", late) // its last heartbeats of the others are old
+	})
+}
+
 // A node with a plain list works beside nodes whose file says the same. After a change it is a late node.
 func TestRosterBesidePlainList(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 5, func(n *simulation.Network) {
