@@ -36,7 +36,7 @@ func TestOrgChangeInTwoDates(t *testing.T) {
 	dir := newOrgFolder(t)
 	advice := expect(t, 0, "two dates", "", "", orgChangeArgs(dir, "--add a --remove node1 --at 2126-12-24")...)
 	last := ""
-	for _, command := range regexp.MustCompile(`org change \. (.*)`).FindAllStringSubmatch(advice, -1) {
+	for _, command := range regexp.MustCompile(`org change .*acme'? (.*)`).FindAllStringSubmatch(advice, -1) {
 		last = expect(t, 0, "send configure", "", "", orgChangeArgs(dir, command[1])...)
 	}
 	want := "2126-12-24T00:00:00Z or a later one\n    before 2126-12-25T00:00:00Z\n    QUORUM=3 SIGNERS=" +

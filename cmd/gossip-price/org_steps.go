@@ -57,14 +57,14 @@ func (s *changeSteps) writeSummary() {
 	s.writeMembers(s.Added, added)
 	s.writeMembers(s.Removed, removed)
 	if s.Applied {
-		s.linef("Written: %s", strings.Join(s.Files, ", "))
+		s.linef("Written in %s: %s", s.Dir, strings.Join(s.Files, ", "))
 	} else {
 		s.linef("Nothing is written. Without --plan: %s", strings.Join(s.Files, ", "))
 	}
 	for _, warning := range s.Warnings {
 		s.linef("WARNING: %s.", warning)
 	}
-	s.linef("\nNext, in the folder %s:", s.Dir)
+	s.linef("")
 }
 
 func (s *changeSteps) writeMembers(members []org.Member, verb string) {
@@ -107,11 +107,13 @@ func (s *changeSteps) writeStartStep(m org.Member) {
 	}
 	if m.DatabaseRole != "" {
 		s.linef("   First make its role %s, with GP_DATABASEURL of the database's owner:", m.DatabaseRole)
-		s.linef(`       GP_NODEDATABASEURL=$(. ./%s; echo "$GP_DATABASEURL") gossip-price migrate`, m.File)
+		s.linef(`       GP_NODEDATABASEURL=$(. %s/%s; echo "$GP_DATABASEURL") gossip-price migrate`,
+			s.shellDir(), m.File)
 		s.linef("   If its URL names a file as sslrootcert, this machine needs that file too.")
 	}
 	s.linef("   Its machine takes network.env, roster.txt, and the secret %s as node.env. Or here:", m.File)
-	s.linef("       docker-compose up -d --no-deps %s     # or: sh local.sh %[1]s", m.Name)
+	s.linef("       (cd %s && docker-compose up -d --no-deps %s)     # or: sh %[1]s/local.sh %[2]s",
+		s.shellDir(), m.Name)
 }
 
 func (s *changeSteps) writeStopStep(m org.Member) {
@@ -122,7 +124,8 @@ func (s *changeSteps) writeStopStep(m org.Member) {
 	}
 	s.stepf("After %s, stop %s and delete each copy of its key.", rosterDate(s.StopAfter), name)
 	if m.File != "" {
-		s.linef("       docker-compose rm --stop --force %s     # if it runs here", devnet.ShellWord(name))
+		s.linef("       (cd %s && docker-compose rm --stop --force %s)     # if it runs here",
+			s.shellDir(), devnet.ShellWord(name))
 		s.linef("   Then delete %s, and its service in docker-compose.yaml. Keep its line in roster.txt.", m.File)
 	}
 	if m.DatabaseRole != "" {
@@ -170,9 +173,11 @@ func (s *changeSteps) writeTwoDates() {
 		for _, flag := range flags {
 			words = append(words, devnet.ShellWord(flag))
 		}
-		s.linef("    gossip-price org change . %s", strings.Join(words, " "))
+		s.linef("    gossip-price org change %s %s", s.shellDir(), strings.Join(words, " "))
 	}
 }
+
+func (s *changeSteps) shellDir() string { return devnet.ShellWord(s.Dir) }
 
 func (s *changeSteps) stepf(format string, args ...any) {
 	s.steps++

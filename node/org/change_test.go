@@ -68,6 +68,7 @@ func TestChangeKeepsEdits(t *testing.T) {
 
 // It sets the environment, so it does not run in parallel.
 func TestNewNodeLoads(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
 	dir := newOrg(t, 4).Dir
 	shared := settings(t, read(t, dir)["network.env"])
 	outcome := change(t, dir, request("node5", "", 0))

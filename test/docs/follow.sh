@@ -101,7 +101,7 @@ change_members() {
   follow docs/operations.md 'gossip-price org change' >/tmp/said
   cp acme/roster.txt .
   follow docs/operations.md 'install -m 0644 roster.txt'
-  grep 'GP_NODEDATABASEURL=' /tmp/said | (cd acme && bash -e)
+  grep 'GP_NODEDATABASEURL=' /tmp/said | bash -e
   ip address add 203.0.113.5/32 dev lo
   node acme/node5.env 203.0.113.5 9004
   wait_for 120 "node5 signs" has_signed "$(awk '/# node5/ { print $1 }' roster.txt)"
