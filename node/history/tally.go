@@ -110,11 +110,19 @@ func (h *History) Received() (rounds int, counts map[signing.Address]int) {
 		for observer := range t.observers {
 			counts[observer]++
 		}
-		for _, joined := range h.tallies[len(h.tallies)-1].term.Without(t.term) {
+		for _, joined := range h.runningTerm().Without(t.term) {
 			counts[joined]++
 		}
 	}
 	return len(h.tallies), counts
+}
+
+// runningTerm returns who counts at present. Without a clock it goes by the last tally, which must exist.
+func (h *History) runningTerm() roster.Term {
+	if h.now == nil {
+		return h.tallies[len(h.tallies)-1].term
+	}
+	return h.policy.At(h.now())
 }
 
 // Own is how this node's own observations compare with the answers of the last 16 rounds.
