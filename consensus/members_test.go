@@ -118,3 +118,32 @@ func TestNewRosterInAttempt(t *testing.T) {
 		}
 	}
 }
+
+// Rate limits must have room for the largest period, which need not be the last one.
+func TestMostObservers(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 5, 3)
+	g.policy.Dated = g.datedRoster(map[int]string{0: "from=" + date(0), 1: "until=" + date(time.Hour)})
+	if got := g.policy.MostObservers(); got != 5 {
+		t.Errorf("%d observers", got)
+	}
+}
+
+// The price of a forgotten certificate keeps no pair quiet.
+func TestForgetMakesPriceDue(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 1, 1)
+	g.policy.DeviationThreshold = 10_000
+	g.policy.Heartbeat = time.Hour
+	signer := g.engine(0)
+	g.observe(signer, start())
+	c := step(t, signer, start()).Certificates[0]
+
+	e := g.engine(0)
+	e.Certified(c)
+	e.Forget(c)
+	g.observe(e, start())
+	if got := len(step(t, e, start()).Certificates); got != 1 {
+		t.Errorf("%d certificates", got)
+	}
+}

@@ -7,8 +7,14 @@ import (
 	"testing"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
+	"github.com/libp2p/go-libp2p/core/peer"
+
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -100,5 +106,95 @@ func TestPriceAtOfFormerMembers(t *testing.T) {
 	n.began = writeRound + 1
 	if row, err := n.PriceAt(t.Context(), "ETH-USD", at); err != nil || row.Round() != writeRound {
 		t.Errorf("after its start: %v, %v", row.RoundTime, err)
+	}
+}
+
+// overtakenRota ends a writer's turn, and the round, while the writer waits.
+type overtakenRota struct{ *testWriter }
+
+func (r overtakenRota) WriteDelay(time.Time, time.Duration, time.Duration) time.Duration {
+	r.now = r.now.Add(r.policy.Interval)
+	r.writes.Store(false)
+	return 0
+}
+
+// A change may begin during the delay of a writer, and outvote it.
+func TestWriterLosesTurn(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	prices := newSharedStore(t)
+	w := newTestWriter(t, network, prices)
+	w.rota = overtakenRota{w}
+	w.keep(t, network.Certify(t, writeRound, 1))
+	w.turn(t)
+	if rows := len(prices.rows(t)); rows > 0 {
+		t.Errorf("%d rows", rows)
+	}
+}
+
+// With a file, no row counts by what the journal remembers of earlier rosters.
+func TestRosterOverridesJournal(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	c := network.Certify(t, writeRound, 1)
+	row := &storetest.Rows(c, "write")[0]
+	n := &Node{stores: stores{earlier: []store.Era{{Term: network.Term(), Until: writeRound}}}}
+	n.policy = network.Policy
+	n.policy.Dated = raisedAt(t, network, writeRound)
+	if n.namesQuorum(row) {
+		t.Error("the row counts by an era")
+	}
+	due := &duePrice{certificate: &store.Kept{Certificate: c, Term: network.Term()}}
+	if err := newRowVerifier(&n.policy).verifyProof(row, due); !errors.Is(err, global.ErrQuorum) {
+		t.Errorf("by the term of a certificate: %v", err)
+	}
+}
+
+// A certificate that a new file overtakes on the disk is reviewed, and is not shown after a restart.
+func TestRosterComesDuringWrite(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	raised := raisedAt(t, network, writeRound)
+	k := newTestKeeper(t, network)
+	k.announcer.emit = func(Event) { k.policy.Dated = raised }
+	k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
+	k.keepWaiting(t.Context())
+	if len(k.mustReview) == 0 {
+		t.Error("the reviewer is not woken")
+	}
+
+	self := testIdentity(t, network)
+	self.policy.Dated = raised
+	self.now = writeRound.Start
+	restored, err := restoreMemory(t.Context(), self, k.journal, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, known := restored.history.Latest("ETH-USD", self.now()); known {
+		t.Error("its price is the latest one after a restart")
+	}
+}
+
+// The host of a node lets a member in before its first round, and not after its last.
+func TestAdmissionByDate(t *testing.T) {
+	t.Parallel()
+	self := testIdentity(t, writeNetwork(t))
+	id, err := PeerID(self.key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cache, err := lru.New[peer.ID, signing.Address](1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	self.now = writeRound.Start
+	for date, want := range map[string]bool{" from=2100-01-01T00:00Z": true, " until=2000-01-01T00:00Z": false} {
+		self.policy.Dated, err = roster.Parse(strings.NewReader(self.Address().String()+date), 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := admission(self, addressCache{cache})(id); got != want {
+			t.Errorf("%s: admitted: %v", date, got)
+		}
 	}
 }

@@ -164,3 +164,94 @@ func TestLateNodeIsNamed(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+// withDates returns node i with a quorum of 1, and with some words behind the address of node 1.
+func (n *testNetwork) withDates(i int, dates string, lines ...string) *members.Members {
+	n.t.Helper()
+	lines = append(lines, "quorum=1", n.address(0).String(), n.address(1).String()+" "+dates)
+	dated, err := roster.Parse(strings.NewReader(strings.Join(lines, "\n")), 0)
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	policy := n.policy
+	policy.Dated = dated
+	return members.New(policy, n.address(i))
+}
+
+// deliver gives a node the heartbeat of node 1, whose clock may be ahead.
+func (n *testNetwork) deliver(from, to *members.Members, ahead time.Duration) {
+	n.t.Helper()
+	data, err := from.Heartbeat(n.now.Add(ahead), n.keys[1], new(n.own(1)))
+	if err == nil {
+		err = to.Receive(n.now, data)
+	}
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// A coming member sends heartbeats, but has no turn, no vote, and no say about what is stored.
+func TestComingMemberHasNoSay(t *testing.T) {
+	t.Parallel()
+	const coming = "from=2100-01-01T00:00:00Z"
+	for _, own := range []string{"", "quorum=2 from=2000-01-01T00:00:00Z"} {
+		n := newNetwork(t, 2, false)
+		node := n.withDates(0, coming)
+		n.deliver(n.withDates(1, coming, own), node, 0)
+		for second := range time.Duration(40) {
+			if !node.Writes(n.now.Add(second*time.Second), "store", time.Second) {
+				t.Fatalf("%q: the only member has no turn after %d s", own, second)
+			}
+		}
+		if _, by := node.StoredUntil("store", 1); by == n.address(1) {
+			t.Errorf("%q: its word on the store counts", own)
+		}
+	}
+}
+
+// Nodes with the same file agree, though the change has begun by only one of their clocks.
+func TestSameFileByOtherClock(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 2, false)
+	raised := "quorum=2 from=" + n.now.UTC().Format(time.RFC3339)
+	n.now = n.now.Add(-2 * time.Second)
+	node := n.withDates(0, "", raised)
+	n.deliver(n.withDates(1, "", raised), node, 4*time.Second)
+	if node.Network(n.now, nil).Roster.Outvoted {
+		t.Error("it is outvoted")
+	}
+}
+
+// A list with the same quorum but other members is another roster.
+func TestListWithOtherMembers(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 2, false)
+	node := n.withDates(0, "")
+	sameQuorum := func(own *members.Own) { own.Settings["GP_MINIMUMSIGNERCOUNT"] = "1" }
+	if err := node.Receive(n.now, n.heartbeat(1, 0, sameQuorum)); err != nil {
+		t.Fatal(err)
+	}
+	node.Network(n.now, nil)
+	problems := node.Network(n.now.Add(15*time.Second), nil).Problems
+	if len(problems) != 1 || problems[0].Kind != members.OtherRoster {
+		t.Errorf("%+v", problems)
+	}
+}
+
+// The heartbeat of a former member is forgotten.
+func TestFormerMemberIsForgotten(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 2, false)
+	change := n.now
+	leaves := "until=" + change.UTC().Format(time.RFC3339)
+	node := n.withDates(0, leaves)
+	n.deliver(n.withDates(1, leaves), node, 0)
+	for forgotten, now := range []time.Time{change, change.Add(n.policy.ClockSkew)} {
+		if _, err := node.Heartbeat(now, n.keys[0], new(n.own(0))); err != nil {
+			t.Fatal(err)
+		}
+		if clocks := node.Network(now, nil).Clock.Compared; clocks != 1-forgotten {
+			t.Errorf("at %v it knows %d other clocks", now, clocks)
+		}
+	}
+}

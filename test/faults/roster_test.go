@@ -63,9 +63,9 @@ func (c change) start(n *simulation.Network, withList ...*simulation.Node) {
 	before := c.roster(n, time.Time{})
 	n.SetRoster(before)
 	for _, member := range n.Nodes[:c.members] {
-if !slices.Contains(withList, member) {
-		member.CopyRoster(before)
-}
+		if !slices.Contains(withList, member) {
+			member.CopyRoster(before)
+		}
 		member.Start()
 	}
 	simulation.Pass(time.Minute)
