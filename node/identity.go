@@ -40,6 +40,10 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 	}
 	policy := Policy(cfg)
 	cfg.Signers = policy.Roster // sorted: nodes may name the members in different orders
+	if cfg.UnusedRoster != "" {
+		parts.Log.Warn("GP_SIGNERS lists other members than GP_ROSTERFILE: the list counts. "+
+			"To follow the file, unset GP_SIGNERS", "file", cfg.UnusedRoster)
+	}
 	var rosterFile *roster.File
 	if cfg.SignersFile != "" {
 		rosterFile, err = roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, parts.Now())

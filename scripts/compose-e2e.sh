@@ -107,7 +107,6 @@ change_members() {
   wait_for "$ROWS_WAIT" "the organisation has rows" rows_reach 1
   before=$(starts bootstrap node2 node3)
   follow docs/docker-compose.md 'gossip-price org change' >&2
-  docker-compose up -d >&2 # even this restarts no node
   docker-compose stop node4 >&2 # so that no price comes without node5
   since=$(sed -n 's/.* from=\([^ ]*\) # node5/\1/p' roster.txt)
   wait_for $((60 + ROWS_WAIT)) "node5 signs" rows_reach 2 "WHERE round_time >= '$since'"

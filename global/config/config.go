@@ -55,10 +55,12 @@ type Config struct {
 	LogLevel           slog.Level
 	LogFormat          string // auto, text or json
 
-	// SignersFile is GP_SIGNERS if that names a file. A node then follows the file, and does not use Signers.
+	// SignersFile is the file that GP_SIGNERS or GP_ROSTERFILE names. A node follows it in place of Signers.
 	SignersFile string
 	// Roster is what Load found in that file. Signers has its members at that time.
 	Roster *roster.Roster
+	// UnusedRoster is GP_ROSTERFILE if it has given way to a list of other members.
+	UnusedRoster string
 
 	values []Setting // in force, for Values
 }
@@ -149,6 +151,7 @@ type raw struct {
 	Network            string `default:"gossip-price" desc:"name of the network; networks of different names never mix"`
 	NetworkKey         string `secret:"true" desc:"32 bytes hex shared by the network; nobody connects without it"`
 	Signers            string `desc:"the roster: a file with members, quorum and their dates, read every 5 s, or a comma list of addresses; unset: an open network, everybody is a member"`
+	RosterFile         string `desc:"for the folder of org new: a roster to follow in place of GP_SIGNERS, unless that lists other members than the file has at any time"`
 	AllowedPeers       string `desc:"peer IDs that may connect besides the roster and the bootstrap nodes, comma list"`
 	MinimumSignerCount string `default:"3" desc:"quorum: how many members must sign a price, at most 31; not used if the file of GP_SIGNERS names a quorum"`
 	PrivateKey         string `secret:"true" desc:"the node's secp256k1 key, 64 hex digits: signer and peer identity"`

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -52,10 +53,10 @@ const (
 func Load() (Config, error) { return load((*parser).readRoster) }
 
 // LoadWithoutRoster is Load for commands that only ask a node or its database. It does not read the file that
-// GP_SIGNERS may name, so they work while that file is broken. The Config then lacks Signers and Roster.
-func LoadWithoutRoster() (Config, error) { return load(func(*parser, *Config) {}) }
+// GP_SIGNERS may name, so they work while that file is broken. The Config then lacks what the file says.
+func LoadWithoutRoster() (Config, error) { return load(func(*parser, *raw, *Config) {}) }
 
-func load(readFiles func(*parser, *Config)) (Config, error) {
+func load(readFiles func(*parser, *raw, *Config)) (Config, error) {
 	var r raw
 	if err := envconfig.Process(prefix, &r); err != nil {
 		return Config{}, fmt.Errorf("read environment: %w", err)
@@ -67,7 +68,7 @@ func load(readFiles func(*parser, *Config)) (Config, error) {
 	p := parser{faults: nameFaults(os.Environ())}
 	c := p.config(&r)
 	p.relations(&c)
-	readFiles(&p, &c)
+	readFiles(&p, &r, &c)
 	if len(p.faults) > 0 {
 		return Config{}, invalid(p.faults)
 	}
@@ -216,7 +217,7 @@ func (p *parser) config(r *raw) Config {
 		APIAddr:            p.hostPort("GP_APIADDR", r.APIAddr),
 		APIOrigins:         items(p, "GP_APIORIGINS", r.APIOrigins, wantOrigin, parseOrigin),
 		LogFormat:          r.LogFormat,
-		SignersFile:        signersFile(r.Signers),
+		SignersFile:        cmp.Or(r.RosterFile, signersFile(r.Signers)),
 	}
 	if !ValidNetwork(r.Network) {
 		p.fault("GP_NETWORK", r.Network, NetworkRule)

@@ -129,7 +129,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// everything sets each variable but GP_KEYFILE to something that is not its default.
+// everything sets each variable but GP_KEYFILE and GP_ROSTERFILE to something that is not its default.
 func everything() map[string]string {
 	return map[string]string{
 		"GP_BOOTSTRAP":          "true",
@@ -234,8 +234,8 @@ func TestEverything(t *testing.T) {
 	if c = mustLoad(t, env); c.KeyPath() != "/run/secrets/key" || !c.PrivateKey.IsZero() {
 		t.Errorf("key file %s, key %s", c.KeyPath(), c.PrivateKey)
 	}
-	if names := len(config.Settings()); names != len(everything())+1 {
-		t.Errorf("%d settings, %d are tried here", names, len(everything())+1)
+	if names := len(config.Settings()); names != len(everything())+2 {
+		t.Errorf("%d settings, %d are tried here", names, len(everything())+2)
 	}
 }
 

@@ -44,13 +44,24 @@ func (p *parser) addresses(name, value string) []signing.Address {
 	return items(p, name, roster.HideKeys(value), wantAddress, signing.ParseAddress)
 }
 
-// readRoster sets Roster and Signers from the file, if GP_SIGNERS names one.
-func (p *parser) readRoster(c *Config) {
+// readRoster sets Roster and Signers from the file, if the settings name one.
+func (p *parser) readRoster(r *raw, c *Config) {
 	if c.SignersFile == "" {
 		return
 	}
 	now := time.Now()
+	// The folder of 'org new' has both a list and a file. An edit of the list must count, as it does in the
+	// first release: it may take out a stolen key.
+	if len(c.Signers) > 0 && contradicts(c.Signers, c.SignersFile, now) {
+		c.UnusedRoster = c.SignersFile
+		c.SignersFile = ""
+		return
+	}
 	file, err := roster.Open(c.SignersFile, c.MinimumSignerCount, now)
+	if err != nil && r.RosterFile != "" {
+		p.faults = append(p.faults, "GP_ROSTERFILE: "+roster.HideKeys(err.Error()))
+		return
+	}
 	if errors.Is(err, fs.ErrNotExist) {
 		const want = "a file that exists, or a comma list of addresses that begin with 0x"
 		p.fault("GP_SIGNERS", roster.HideKeys(c.SignersFile), want)
@@ -62,4 +73,16 @@ func (p *parser) readRoster(c *Config) {
 	}
 	c.Roster = file.Current()
 	c.Signers = slices.Clone(c.Roster.At(now).Members)
+}
+
+// contradicts reports whether a list differs from the members of each period of a valid file.
+func contradicts(list []signing.Address, path string, now time.Time) bool {
+	const anyQuorum = 1 // that of a longer list may be too large for the file
+	file, err := roster.Open(path, anyQuorum, now)
+	if err != nil {
+		return false
+	}
+	list = slices.SortedFunc(slices.Values(list), signing.Address.Compare)
+	hasList := func(period roster.Period) bool { return slices.Equal(period.Members, list) }
+	return !slices.ContainsFunc(file.Current().Periods(), hasList)
 }

@@ -10,7 +10,7 @@ import (
 
 const (
 	rosterMount   = `"./.roster:/roster:ro"`
-	rosterSetting = "GP_SIGNERS: /roster/roster.txt"
+	rosterSetting = "GP_ROSTERFILE: /roster/roster.txt"
 
 	serviceFormat = `
   %s:

@@ -33,8 +33,8 @@ func isList(signers string) bool {
 	return signers == "" || strings.HasPrefix(strings.ToLower(signers), "0x")
 }
 
-// pointSettingsToRoster replaces the list of members in network.env, which a change makes wrong. Nothing else
-// may change in that file: docker-compose would restart all nodes. The compose file overrides this variable.
+// pointSettingsToRoster replaces the list of members in network.env, which a change makes wrong. The compose
+// file and local.sh name their own path in GP_ROSTERFILE.
 func pointSettingsToRoster(settings string) string {
 	list := regexp.MustCompile(`(?mi)^([ \t]*(?:export +)?GP_SIGNERS=)['"]? *0x[0-9a-fx, ]*[0-9a-f,]( *['"])?`)
 	return list.ReplaceAllString(settings, "${1}"+installedRoster)
@@ -42,8 +42,8 @@ func pointSettingsToRoster(settings string) string {
 
 // pointScriptToRoster gives local.sh of the first release the line by which its nodes follow the roster.
 func pointScriptToRoster(script string) string {
-	if strings.Contains(script, "GP_SIGNERS=") {
+	if strings.Contains(script, "GP_ROSTERFILE=") {
 		return script
 	}
-	return strings.Replace(script, "\nGP_DATADIR=", "\nGP_SIGNERS=$PWD/roster.txt\nGP_DATADIR=", 1)
+	return strings.Replace(script, "\nGP_DATADIR=", "\nGP_ROSTERFILE=$PWD/roster.txt\nGP_DATADIR=", 1)
 }

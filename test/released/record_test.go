@@ -112,6 +112,9 @@ func (r *recorder) organisation() {
 	r.run(nil, "org", "new", "released", "--dir", folder)
 	names, _ := filepath.Glob(filepath.Join(folder, "*"))
 	for _, name := range names {
+		if filepath.Base(name) == ".roster" { // a folder with a copy of roster.txt
+			continue
+		}
 		data, err := os.ReadFile(name)
 		if err != nil {
 			r.Fatal(err)

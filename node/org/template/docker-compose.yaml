@@ -13,7 +13,7 @@ x-node: &node
   <<: *app
   restart: unless-stopped
   stop_grace_period: 10s
-  environment: {GP_APIADDR: "0.0.0.0:9000", GP_SIGNERS: /roster/roster.txt}
+  environment: {GP_APIADDR: "0.0.0.0:9000", GP_ROSTERFILE: /roster/roster.txt}
   ports: ["127.0.0.1::9000"] # the engine chooses: docker-compose port node1 9000
   depends_on:
     migrate: {condition: service_completed_successfully}
@@ -38,7 +38,7 @@ services:
     restart: unless-stopped
     stop_grace_period: 10s
     env_file: [network.env, bootstrap.env]
-    environment: {GP_SIGNERS: /roster/roster.txt}
+    environment: {GP_ROSTERFILE: /roster/roster.txt}
     volumes: ["bootstrap:/data", "./.roster:/roster:ro"]
 
   migrate:

@@ -10,7 +10,7 @@ case $1 in
 bootstrap) GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/$BOOTSTRAP_PORT ;;
 *) GP_BOOTSTRAPADDR=/ip4/127.0.0.1/tcp/$BOOTSTRAP_PORT/p2p/{{.Bootstrap}} ;;
 esac
-GP_SIGNERS=$PWD/roster.txt
+GP_ROSTERFILE=$PWD/roster.txt
 GP_DATADIR=$PWD/data/$1
 GP_DATABASEURL=sqlite:$PWD/data/prices.db
 GP_APIADDR=127.0.0.1:0 # the log says which port it got

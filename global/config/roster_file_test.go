@@ -1,0 +1,39 @@
+package config_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+// A script that edits the list in the folder of 'org new' gets its list. In all other cases the file counts.
+func TestRosterFileBesideList(t *testing.T) {
+	const third = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
+	path := filepath.Join(t.TempDir(), "roster.txt")
+	if err := os.WriteFile(path, []byte(anvil+"\n"+anvil2+" until=2020-01-01T00:00:00Z\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("GP_ROSTERFILE", path)
+	for name, test := range map[string]struct {
+		signers, quorum, file string
+		members               int
+	}{
+		"unset":            {"", "1", path, 1},
+		"another path":     {"elsewhere/roster.txt", "1", path, 1},
+		"the founders":     {anvil + "," + anvil2, "1", path, 1},
+		"a member removed": {anvil2, "1", "", 1},
+		"a member added":   {anvil + "," + anvil2 + "," + third, "3", "", 3},
+	} {
+		t.Setenv("GP_SIGNERS", test.signers)
+		t.Setenv("GP_MINIMUMSIGNERCOUNT", test.quorum)
+		c, err := config.Load()
+		if err != nil || c.SignersFile != test.file || len(c.Signers) != test.members {
+			t.Errorf("%s: file %q, members %v, %v", name, c.SignersFile, c.Signers, err)
+		}
+		if warns := c.UnusedRoster == path; warns != (test.file == "") {
+			t.Errorf("%s: unused roster %q", name, c.UnusedRoster)
+		}
+	}
+}
