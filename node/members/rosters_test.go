@@ -198,8 +198,8 @@ func TestComingMemberHasNoSay(t *testing.T) {
 		n := newNetwork(t, 2, false)
 		node := n.withDates(0, coming)
 		n.deliver(n.withDates(1, coming, own), node, 0)
-		for second := range time.Duration(40) {
-			if !node.Writes(n.now.Add(second*time.Second), "store", time.Second) {
+		for second := range 40 {
+			if !node.Writes(n.now.Add(time.Duration(second)*time.Second), "store", time.Second) {
 				t.Fatalf("%q: the only member has no turn after %d s", own, second)
 			}
 		}
