@@ -46,6 +46,44 @@ func TestOrgChangeInTwoDates(t *testing.T) {
 	}
 }
 
+// The configure that was printed for a pending change would bring a stolen key back into the contract.
+func TestOrgChangeRenewsLaterConfigure(t *testing.T) {
+	t.Parallel()
+	dir := newOrgFolder(t)
+	expect(t, 0, "", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24")...)
+	advice := expect(t, 0, "", "", "", orgChangeArgs(dir, "--add b --remove node1 --at now")...)
+	stolen := regexp.MustCompile(`(0x\w+) +leaves`).FindStringSubmatch(advice)[1]
+	later := regexp.MustCompile(`2126-12-24T00:00:00Z or a later one\n +QUORUM=4 SIGNERS=.*`).FindString(advice)
+	if strings.Count(later, "0x") != 5 || strings.Contains(later, stolen) {
+		t.Errorf("want the five later signers in:\n%s", advice)
+	}
+}
+
+func TestOrgChangesInARow(t *testing.T) {
+	t.Parallel()
+	const partner = "partner=0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+	dir := newOrgFolder(t)
+	for _, step := range []struct{ flags, want string }{
+		{"--add a --at 2126-02-01", "former members and quorums"},
+		{"--remove a --add " + partner + " --at 2126-01-01", "two thirds plus one"},
+		{"--remove partner --at 2126-03-01", "stop partner"},
+		{"--add " + partner + " --at 2126-04-01", "Start partner"},
+		{"--cancel 2126-04-01", "Stop partner if it runs, unless it is still a member"},
+	} {
+		expect(t, 0, step.want, "", "", orgChangeArgs(dir, step.flags)...)
+	}
+}
+
+// The operator has the stolen key at hand, and may paste it in place of its address.
+func TestOrgChangeHidesKey(t *testing.T) {
+	t.Parallel()
+	dir := newOrgFolder(t)
+	for _, flag := range []string{"--add", "--remove"} {
+		flags := flag + " " + strings.Repeat("ab", 32) + " --at now"
+		expect(t, exitUsage, "", `"(hidden: it may be a private key)"`, "", orgChangeArgs(dir, flags)...)
+	}
+}
+
 func newOrgFolder(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "acme")

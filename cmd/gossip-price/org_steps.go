@@ -49,10 +49,8 @@ func (s *changeSteps) writeSummary() {
 		s.linef("That is without the change of %s.", rosterDate(s.At))
 		added = "stays"
 		removed = "does not join"
-	case s.options.Quorum == 0 && len(s.Added) == len(s.Removed):
-		s.linef("The quorum stays as it is; --quorum names another one.")
 	case s.options.Quorum == 0:
-		s.linef("The default quorum is two thirds plus one; --quorum names another one.")
+		s.linef("Without --quorum, the same number of members keeps its quorum; another gets two thirds plus one.")
 	}
 	s.writeMembers(s.Added, added)
 	s.writeMembers(s.Removed, removed)
@@ -92,6 +90,8 @@ func (s *changeSteps) writeRestartStep() {
 	s.stepf("Once, by the same time: upgrade nodes, relays and 'verify' of the first release.")
 	if s.RestartMachines {
 		s.linef("   A machine whose GP_SIGNERS is a list needs the new network.env too, and one restart.")
+		s.linef("   If the list or the quorum was ever edited, first write the former members and quorums into")
+		s.linef("   roster.txt (docs/operations.md), or true rows fail. Then restart this folder's nodes too.")
 	}
 	if s.RestartLocal {
 		s.linef("   This folder's nodes run by a list: restart each 'sh local.sh', or run 'docker-compose up -d'.")
@@ -119,7 +119,7 @@ func (s *changeSteps) writeStartStep(m org.Member) {
 func (s *changeSteps) writeStopStep(m org.Member) {
 	name := cmp.Or(m.Name, m.Address.String())
 	if s.options.Cancel {
-		s.stepf("Stop %s if it runs. Its key and its service stay, for a later --add.", name)
+		s.stepf("Stop %s if it runs, unless it is still a member. Its files stay, for a later --add.", name)
 		return
 	}
 	s.stepf("After %s, stop %s and delete each copy of its key.", rosterDate(s.StopAfter), name)
@@ -143,6 +143,21 @@ func (s *changeSteps) writeContract() {
 	default:
 		s.linef("\nWith a contract that has the members and the quorum from before the change: send configure")
 	}
+	s.writeConfigure(c)
+	switch {
+	case s.options.At.IsZero() && len(s.Removed) > 0: // a second date would keep a stolen key in force
+		s.linef("If a key was stolen, send configure at once, even if the contract refuses a price.")
+	case len(c.TwoDates) > 0:
+		s.writeTwoDates()
+	}
+	for _, later := range c.Later {
+		s.linef("\nFor the change of %s, in place of what was printed before: %s",
+			rosterDate(later.Round), cmp.Or(later.Obstacle, "send configure"))
+		s.writeConfigure(later)
+	}
+}
+
+func (s *changeSteps) writeConfigure(c org.Contract) {
 	if !c.After.IsZero() {
 		s.linef("    when it has a price of the round of %s or a later one", rosterDate(c.After))
 	}
@@ -154,12 +169,6 @@ func (s *changeSteps) writeContract() {
 		signers = append(signers, signer.String())
 	}
 	s.linef("    QUORUM=%d SIGNERS=%s", c.Quorum, cmp.Or(strings.Join(signers, ","), "(known without --plan)"))
-	switch {
-	case s.options.At.IsZero() && len(s.Removed) > 0: // a second date would keep a stolen key in force
-		s.linef("If a key was stolen, send configure at once, even if the contract refuses a price.")
-	case len(c.TwoDates) > 0:
-		s.writeTwoDates()
-	}
 }
 
 func (s *changeSteps) writeTwoDates() {

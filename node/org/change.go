@@ -106,7 +106,7 @@ func planChange(f *folder, o ChangeOptions, now time.Time) (*change, error) {
 		return nil, err
 	}
 	if err := edited.Check(now); err != nil {
-		return nil, usagef("%v", err)
+		return nil, usagef("%v%s", err, adviseCancel(edited, date))
 	}
 	if edited.digest() == f.roster.digest() && !o.Cancel {
 		return nil, usagef("nothing to change: %s says so already", rosterFile)
@@ -157,6 +157,16 @@ func editRoster(old rosterText, o ChangeOptions, newcomers []newcomer, date time
 	default:
 		return edited.withQuorum(min(safeQuorum(members), consensus.MaxSigners), date)
 	}
+}
+
+// adviseCancel names a later change that is left with too few members. --quorum does not reach its date.
+func adviseCancel(edited rosterText, date time.Time) string {
+	for _, later := range edited.PeriodsFrom(date)[1:] {
+		if len(later.Members) < later.Quorum {
+			return "; or first take back the later change with --cancel " + formatDate(later.From)
+		}
+	}
+	return ""
 }
 
 // edits returns the files to write. The roster comes after the keys, so that even after a power cut it names

@@ -328,6 +328,26 @@ func TestUnknownComposeFileStays(t *testing.T) {
 	}
 }
 
+// network.env loses its list, so the nodes of such a script would not start again.
+func TestUnknownScriptIsNamed(t *testing.T) {
+	t.Parallel()
+	dir := releasedOrg(t)
+	replace(t, dir, "local.sh", "\nGP_DATADIR=", "\nexport GP_DATADIR=")
+	outcome := change(t, dir, request("node5", "", 0))
+	wantText(t, fmt.Sprint(outcome.Warnings), "GP_ROSTERFILE=$PWD/roster.txt")
+	if !change(t, dir, request("node6", "", 0)).RestartLocal {
+		t.Error("its nodes are said to need no restart")
+	}
+}
+
+// A change that is killed before its last file has reached roster.txt, but not the containers.
+func TestInterruptedChange(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	write(t, dir, ".change.lock", "")
+	_ = refuse(t, dir, request("", "node1", 0), "copy roster.txt to .roster/roster.txt")
+}
+
 func change(t *testing.T, dir string, o org.ChangeOptions) org.Outcome {
 	t.Helper()
 	o.Dir = dir

@@ -14,6 +14,8 @@ import (
 // Contract says when a contract that has the members and the quorum from before a change can get the new ones
 // by its function configure, so that it refuses no price.
 type Contract struct {
+	// Round is the first round with the new members and the new quorum.
+	Round time.Time `json:"round"`
 	// Signers are the argument of configure, ascending. A plan that needs new keys has none.
 	Signers []signing.Address `json:"signers,omitempty"`
 	// Quorum is the argument of configure.
@@ -26,18 +28,29 @@ type Contract struct {
 	Obstacle string `json:"obstacle,omitempty"`
 	// TwoDates has the flags of two calls of `org change` that reach the same end without the obstacle.
 	TwoDates [][]string `json:"two_dates,omitempty"`
+	// Later replaces what was planned for the roster's later changes, which may name a key that is removed.
+	Later []Contract `json:"later,omitempty"`
 }
 
 // configuringTime is the least time that TwoDates leaves for configure. A multisig may need that long.
 const configuringTime = 24 * time.Hour
 
-// planContract applies one rule: in each round the network's term must satisfy the contract's.
+// planContract plans configure for this change and for each later one.
 func (c *change) planContract(o ChangeOptions) Contract {
-	round := c.folder.firstRoundFrom(c.date)
+	contract := c.planConfigure(c.date, o)
+	for _, later := range c.roster.PeriodsFrom(contract.Round)[1:] {
+		contract.Later = append(contract.Later, c.planConfigure(later.From, o))
+	}
+	return contract
+}
+
+// planConfigure applies one rule: in each round the network's term must satisfy the contract's.
+func (c *change) planConfigure(date time.Time, o ChangeOptions) Contract {
+	round := c.folder.firstRoundFrom(date)
 	before := c.roster.PeriodsFrom(round.Add(-c.folder.interval))[0]
 	coming := c.roster.PeriodsFrom(round)
 	after := coming[0]
-	contract := Contract{Signers: slices.Clone(after.Members), Quorum: after.Quorum}
+	contract := Contract{Round: round, Signers: slices.Clone(after.Members), Quorum: after.Quorum}
 	if o.PlanOnly && slices.ContainsFunc(c.newcomers, func(n newcomer) bool { return n.keyIsNew }) {
 		contract.Signers = nil
 	}
@@ -56,7 +69,7 @@ func (c *change) planContract(o ChangeOptions) Contract {
 		}
 	default:
 		contract.Obstacle = "the contract may refuse prices between the change and configure, whichever comes first"
-		if len(coming) == 1 { // the second date could collide with a later change
+		if date.Equal(c.date) && len(coming) == 1 { // the second date could collide with a later change
 			contract.TwoDates = c.splitInTwo(before.Term, after.Term, o)
 		}
 	}

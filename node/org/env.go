@@ -42,8 +42,12 @@ func pointSettingsToRoster(settings string) string {
 
 // pointScriptToRoster gives local.sh of the first release the line by which its nodes follow the roster.
 func pointScriptToRoster(script string) string {
-	if strings.Contains(script, "GP_ROSTERFILE=") {
+	if namesRoster(script) {
 		return script
 	}
-	return strings.Replace(script, "\nGP_DATADIR=", "\nGP_ROSTERFILE=$PWD/roster.txt\nGP_DATADIR=", 1)
+	return strings.Replace(script, "\nGP_DATADIR=", "\n"+scriptSetting+"\nGP_DATADIR=", 1)
 }
+
+const scriptSetting = "GP_ROSTERFILE=$PWD/roster.txt"
+
+func namesRoster(script string) bool { return strings.Contains(script, "GP_ROSTERFILE=") }

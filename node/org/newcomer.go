@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
@@ -65,7 +66,8 @@ func (f *folder) prepareNewcomer(request string) (newcomer, error) {
 // checkName accepts names that can stand for a file, a service of compose and a database role.
 func checkName(name string) error {
 	if !regexp.MustCompile(`^[a-z][a-z0-9-]{0,29}$`).MatchString(name) {
-		return usagef("name %.32q, want NAME or NAME=0xADDRESS: a-z, then at most 29 of a-z, 0-9 and -", name)
+		return usagef("name %.42q, want NAME or NAME=0xADDRESS: a-z, then at most 29 of a-z, 0-9 and -",
+			roster.HideKeys(name))
 	}
 	const otherFiles = "bootstrap db migrate network"
 	const yamlWords = "true false yes no on off null"

@@ -55,6 +55,7 @@ func (c *change) outcome(o ChangeOptions) Outcome {
 		files = append(files, e.name)
 	}
 	compose, hasCompose := f.files[composeFile]
+	script, hasScript := f.files[localScript]
 	return Outcome{
 		Name:            f.network,
 		Dir:             filepath.Clean(o.Dir),
@@ -71,7 +72,7 @@ func (c *change) outcome(o ChangeOptions) Outcome {
 		Warnings:        append(c.quorumWarnings(), c.fileWarnings()...),
 		Contract:        c.planContract(o),
 		RestartMachines: isList(f.setting(networkFile, "GP_SIGNERS")),
-		RestartLocal:    slices.Contains(files, localScript) || hasCompose && !mountsRoster(compose),
+		RestartLocal:    hasScript && !namesRoster(script) || hasCompose && !mountsRoster(compose),
 	}
 }
 
@@ -138,6 +139,11 @@ func (c *change) fileWarnings() []string {
 		warnings = append(warnings, fmt.Sprintf("%s has a form of your own, and stays as it is. Each node needs a "+
 			"service with the volume %s and the environment %s, the bootstrap node too",
 			composeFile, rosterMount, rosterSetting))
+	}
+	script, exists := c.folder.files[localScript]
+	if exists && !namesRoster(pointScriptToRoster(script)) {
+		warnings = append(warnings, fmt.Sprintf("%s has a form of your own, and stays as it is. It must export %s",
+			localScript, scriptSetting))
 	}
 	for _, n := range c.newcomers {
 		if n.settings != "" && !n.keyIsNew {

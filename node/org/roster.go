@@ -70,10 +70,16 @@ func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 	lines := r.lines()
 	for _, m := range r.MemberLines() {
 		switch {
+		case m.From.Equal(date) && !m.Until.IsZero() && m.Until.Before(date):
+			// The key was removed before it joined, so it may be stolen. Its line keeps --add from reusing it.
+			from := regexp.MustCompile(`^([^#]*from=)[^\s#]+`)
+			lines[m.Line-1] = from.ReplaceAllString(lines[m.Line-1], "${1}"+formatDate(m.Until))
 		case m.From.Equal(date):
 			lines[m.Line-1] = ""
 		case m.Until.Equal(date):
 			lines[m.Line-1] = restoreEnd(lines[m.Line-1])
+		default: // otherwise restoreEnd could bring the cancelled date back
+			lines[m.Line-1] = strings.Replace(lines[m.Line-1], formerEnd+formatDate(date), "", 1)
 		}
 	}
 	for _, q := range r.QuorumLines() {
@@ -135,7 +141,7 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 		switch {
 		case len(found) == 0:
 			return nil, usagef("%.42q is no member at that time or later: want a name or an address of %s",
-				word, rosterFile)
+				roster.HideKeys(word), rosterFile)
 		case len(found) > 1:
 			return nil, usagef("several members have the name %s: want one of %v", word, found)
 		}

@@ -23,7 +23,8 @@ func lockFolder(dir string) (unlock func(), err error) {
 	err = writeFile(path, "", secretMode)
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return nil, fmt.Errorf("another change is running; if none is, delete %s: %w", path, fs.ErrExist)
+		return nil, fmt.Errorf("another change is running; if none is, delete %s and copy %s to %s: %w",
+			path, rosterFile, mountedRoster, fs.ErrExist)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, noOrganisation(dir, fs.ErrNotExist)
 	case err != nil:
