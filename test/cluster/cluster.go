@@ -1,5 +1,5 @@
 // Package cluster runs a network of real processes on loopback, for tests. All connections of a node go through a proxy
-// that can cut them.
+// that can cut them, unless NewDirect has made the network.
 package cluster
 
 import (
@@ -37,6 +37,7 @@ type Cluster struct {
 	t      testing.TB
 	binary string
 	folder string
+	direct bool // its nodes have no proxies
 
 	mu     sync.Mutex // guards faults
 	faults map[string]source.Fault
@@ -64,33 +65,63 @@ func Sources() []string { return []string{"coinbase", "kraken", "bitstamp", "gem
 // New builds the program, with the arguments of go build, and makes a network of n nodes. It starts none of them.
 func New(t testing.TB, n, quorum int, build ...string) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, folder: t.TempDir(), faults: make(map[string]source.Fault)}
-	c.binary = filepath.Join(c.folder, "gossip-price")
-	arguments := append(append([]string{"build", "-o", c.binary}, build...), "../../cmd/gossip-price")
+	keys := forge.Keys(t, n+1)
+	c := newCluster(t, Build(t, build...), keys[0], false)
+	c.Roster = forge.Addresses(keys[1:])
+	c.Settings = append(c.Settings,
+		fmt.Sprint("GP_MINIMUMSIGNERCOUNT=", quorum),
+		"GP_SIGNERS="+strings.Trim(strings.ReplaceAll(fmt.Sprint(c.Roster), " ", ","), "[]"))
+	for _, key := range keys[1:] {
+		c.Add(key)
+	}
+	return c
+}
+
+// Build builds the program, with the arguments of go build, and returns its path.
+func Build(t testing.TB, build ...string) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), "gossip-price")
+	arguments := slices.Concat([]string{"build", "-o", program}, build, []string{"../../cmd/gossip-price"})
 	if out, err := exec.CommandContext(t.Context(), "go", arguments...).CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
+	return program
+}
+
+// NewDirect makes a network that has only its bootstrap node, and does not start it. The caller sets
+// GP_SIGNERS. The nodes can't be cut, because they have no proxies: those are too slow for dozens of nodes.
+func NewDirect(t testing.TB, program string, bootstrapKey signing.Key) *Cluster {
+	t.Helper()
+	return newCluster(t, program, bootstrapKey, true)
+}
+
+func newCluster(t testing.TB, program string, bootstrapKey signing.Key, direct bool) *Cluster {
+	t.Helper()
+	c := &Cluster{t: t, binary: program, folder: t.TempDir(), direct: direct, faults: map[string]source.Fault{}}
 	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, time.Minute, time.Now)
 	c.check(err)
 	replay.Fault = c.fault
 	server := httptest.NewServer(replay)
 	t.Cleanup(server.Close)
 	c.Replay = replay
-	keys := forge.Keys(t, n+1)
-	c.Roster = forge.Addresses(keys[1:])
+	bootstrap := c.Add(bootstrapKey)
+	bootstrap.Set("GP_BOOTSTRAP=true")
+	id, err := node.PeerID(bootstrapKey)
+	c.check(err)
 	c.Settings = []string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + c.folder, "GP_NETWORK=" + Network, "GP_PRICEURL=" + server.URL,
-		"GP_SOURCES=" + strings.Join(Sources(), ","), fmt.Sprint("GP_MINIMUMSIGNERCOUNT=", quorum), "GP_LOGFORMAT=json",
-		"GP_SIGNERS=" + strings.Trim(strings.ReplaceAll(fmt.Sprint(c.Roster), " ", ","), "[]"),
+		"GP_SOURCES=" + strings.Join(Sources(), ","), "GP_LOGFORMAT=json",
+		fmt.Sprintf("GP_BOOTSTRAPADDR=%s/p2p/%s", bootstrap.address, id),
 	}
-	for number, key := range keys {
-		c.Nodes = append(c.Nodes, c.newProcess(number, key))
-	}
-	c.Nodes[0].settings = append(c.Nodes[0].settings, "GP_BOOTSTRAP=true")
-	id, err := node.PeerID(keys[0])
-	c.check(err)
-	c.Settings = append(c.Settings, fmt.Sprintf("GP_BOOTSTRAPADDR=%s/p2p/%s", c.Nodes[0].link.address(), id))
 	return c
+}
+
+// Add appends a node to Nodes. It neither starts the node nor makes it a member.
+func (c *Cluster) Add(key signing.Key) *Process {
+	c.t.Helper()
+	p := c.newProcess(len(c.Nodes), key)
+	c.Nodes = append(c.Nodes, p)
+	return p
 }
 
 func (c *Cluster) check(err error) {
@@ -130,7 +161,8 @@ type Process struct {
 
 	cluster  *Cluster
 	settings []string
-	link     *Proxy
+	address  string    // at which the others reach it
+	link     *Proxy    // nil in a direct network
 	command  *exec.Cmd // nil: it does not run
 }
 
@@ -139,13 +171,17 @@ func (c *Cluster) newProcess(number int, key signing.Key) *Process {
 	port, secret := FreePort(c.t), key.Secret()
 	folder := filepath.Join(c.folder, fmt.Sprint("node", number))
 	p := &Process{Program: c.binary, Number: number, Folder: folder, cluster: c}
-	p.link = NewProxy(c.t, fmt.Sprint("127.0.0.1:", port))
+	p.address = fmt.Sprint("/ip4/127.0.0.1/tcp/", port)
+	if !c.direct {
+		p.link = NewProxy(c.t, fmt.Sprint("127.0.0.1:", port))
+		p.address = p.link.address()
+	}
 	p.LogFile = p.Folder + ".log"
 	api := fmt.Sprint("127.0.0.1:", FreePort(c.t))
 	p.URL = "http://" + api
 	p.settings = []string{
 		"GP_DATADIR=" + p.Folder, fmt.Sprintf("GP_PRIVATEKEY=%x", secret[:]), "GP_APIADDR=" + api,
-		fmt.Sprint("GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/", port), "GP_EXTERNALADDR=" + p.link.address(),
+		fmt.Sprint("GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/", port), "GP_EXTERNALADDR=" + p.address,
 	}
 	c.t.Cleanup(p.Kill)
 	return p
@@ -166,6 +202,9 @@ func (p *Process) Start() {
 	p.command.Stderr = log
 	c.check(p.command.Start())
 }
+
+// Set gives the process settings of its own, as NAME=VALUE. They override others from its next start on.
+func (p *Process) Set(settings ...string) { p.settings = append(p.settings, settings...) }
 
 // Environ returns the settings with which the process starts, as NAME=VALUE.
 func (p *Process) Environ() []string { return slices.Concat(p.cluster.Settings, p.settings) }
