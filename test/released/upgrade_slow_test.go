@@ -70,6 +70,10 @@ func upgrade(t *testing.T, old, address string) {
 	})
 	for _, p := range c.Nodes {
 		p.Stop()
+		// A node is also ready with a new journal, after it has set aside one that it could not read.
+		if aside, _ := filepath.Glob(filepath.Join(p.Folder, "*.damaged-*")); len(aside) > 0 {
+			t.Errorf("node %d did not accept the journal of the other version: %s", p.Number, aside)
+		}
 	}
 	rows = count(t, address, first, last)
 	t.Logf("%d rounds with %d rows", len(rows), sum(rows))

@@ -1,0 +1,102 @@
+//go:build slow
+
+package released_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/cluster"
+	"github.com/gossip-price/gossip-price/test/released"
+)
+
+// TestListBesideFile has two nodes of the first release with a list, and two of today with a file that says
+// the same. They sign together, and neither side warns until the file says something else.
+func TestListBesideFile(t *testing.T) {
+	t.Parallel()
+	old := released.Build(t)
+	c := cluster.New(t, 4, 3)
+	c.Settings = append(c.Settings, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval))
+	file := filepath.Join(t.TempDir(), "roster.txt")
+	writeRoster(t, file, c, 3)
+	nodes := c.Nodes[1:]
+	for _, p := range nodes[:2] {
+		p.Program = old
+	}
+	for _, p := range nodes[2:] {
+		p.Set("GP_SIGNERS="+file, "GP_MINIMUMSIGNERCOUNT=2") // heartbeats must name the quorum of the file
+	}
+	c.StartAll()
+	for _, p := range nodes {
+		awaitWholeNetwork(t, p)
+	}
+
+	for range 20 { // a difference is reported when it has lasted 15 s
+		for _, p := range nodes {
+			if found := disagreements(t, p); len(found) > 0 {
+				t.Fatalf("node %d warns: %q", p.Number, found)
+			}
+		}
+		<-time.After(time.Second)
+	}
+
+	writeRoster(t, file, c, 4)
+	for _, p := range nodes {
+		cluster.Eventually(t, 2*time.Minute, fmt.Sprintf("node %d warns of the quorum", p.Number), func() bool {
+			return len(disagreements(t, p)) > 0
+		})
+		t.Logf("node %d, with another quorum in the file: %q", p.Number, disagreements(t, p))
+	}
+}
+
+// writeRoster writes the members in another order than the list has, and with a past that the list lacks.
+func writeRoster(t *testing.T, file string, c *cluster.Cluster, quorum int) {
+	t.Helper()
+	lines := []string{
+		"quorum=4",
+		fmt.Sprintf("quorum=%d from=2020-01-01T00:00:00Z", quorum),
+		"0x1111111111111111111111111111111111111111 until=2020-01-01T00:00:00Z",
+	}
+	for _, member := range slices.Backward(c.Roster) {
+		lines = append(lines, member.String())
+	}
+	if err := os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// awaitWholeNetwork waits until a node has a price, and a heartbeat of each member.
+func awaitWholeNetwork(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	isSilent := func(m members.Member) bool { return !m.Alive }
+	cluster.Eventually(t, 2*time.Minute, fmt.Sprintf("node %d has a price and hears all", p.Number), func() bool {
+		_, hasPrice := p.Get("/v1/prices/latest")
+		return hasPrice && !slices.ContainsFunc(networkOf(t, p).Members, isSilent)
+	})
+}
+
+// disagreements returns the problems behind a node's checks settings_agree and roster.
+func disagreements(t *testing.T, p *cluster.Process) (texts []string) {
+	t.Helper()
+	for _, problem := range networkOf(t, p).Problems {
+		if problem.Kind == members.Settings || problem.Kind == members.OtherRoster {
+			texts = append(texts, problem.Text)
+		}
+	}
+	return texts
+}
+
+func networkOf(t *testing.T, p *cluster.Process) (network members.Network) {
+	t.Helper()
+	if err := api.NewClient(p.URL).Get(t.Context(), "/v1/network", nil, &network); err != nil {
+		t.Fatal(err)
+	}
+	return network
+}
