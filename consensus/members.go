@@ -33,7 +33,7 @@ func (p *Policy) Admitted(now time.Time) []signing.Address {
 		return p.Roster
 	}
 	oldest := p.RoundAt(now.Add(-p.ClockSkew))
-	return p.Dated.Current().PeriodsFrom(oldest.Start())[0].Remaining
+	return p.Dated.Current().PeriodsFrom(oldest.Start())[0].PresentAndComing
 }
 
 // Admits reports whether an address is one of Admitted, or the network is open.
@@ -41,9 +41,9 @@ func (p *Policy) Admits(a signing.Address, now time.Time) bool {
 	return p.Open() || contains(p.Admitted(now), a)
 }
 
-// JoinsIn returns the first round of a coming member. It returns 0 for an address that counts at this time
+// JoinRound returns the first round of a coming member. It returns 0 for an address that counts at this time
 // already, or never will.
-func (p *Policy) JoinsIn(a signing.Address, now time.Time) Round {
+func (p *Policy) JoinRound(a signing.Address, now time.Time) Round {
 	if p.Dated == nil {
 		return 0
 	}
@@ -55,9 +55,9 @@ func (p *Policy) JoinsIn(a signing.Address, now time.Time) Round {
 	return p.FirstRoundFrom(periods[first].From)
 }
 
-// LeftIn returns the round after the last one of a former member. It returns 0 for an address that counts at
-// this time or later, or never did.
-func (p *Policy) LeftIn(a signing.Address, now time.Time) Round {
+// LeaveRound returns the round after the last one of a former member. It returns 0 for an address that counts
+// at this time or later, or never did.
+func (p *Policy) LeaveRound(a signing.Address, now time.Time) Round {
 	if p.Dated == nil {
 		return 0
 	}

@@ -50,8 +50,8 @@ func TestMembersByRound(t *testing.T) {
 			formerCounts:   g.policy.At(now).Has(former),
 			formerAdmitted: g.policy.Admits(former, now),
 			comingCounts:   g.policy.At(now).Has(coming),
-			left:           g.policy.LeftIn(former, now),
-			joins:          g.policy.JoinsIn(coming, now),
+			left:           g.policy.LeaveRound(former, now),
+			joins:          g.policy.JoinRound(coming, now),
 		}
 		if got != want || !g.policy.Admits(coming, now) {
 			t.Errorf("after %v: %+v, want %+v", after, got, want)

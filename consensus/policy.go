@@ -23,9 +23,9 @@ const (
 type Policy struct {
 	Network      string            // GP_NETWORK
 	Pairs        []price.Pair      // GP_PAIRS, ascending, each once
-	Roster       []signing.Address // GP_SIGNERS, ascending, each once; empty in an open network
+	Roster       []signing.Address // GP_SIGNERS as a plain list, ascending, each once; empty if open
 	Interval     time.Duration     // GP_FETCHPRICEINTERVAL, whole seconds
-	Quorum       int               // GP_MINIMUMSIGNERCOUNT, 1 to MaxSigners
+	Quorum       int               // GP_MINIMUMSIGNERCOUNT, 1 to MaxSigners; ask [Policy.In]
 	MaxDeviation uint64            // GP_MAXDEVIATION, in parts per million
 	ClockSkew    time.Duration     // GP_CLOCKSKEW
 

@@ -55,13 +55,13 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 // snapshot collects the facts that the checks need.
 func (b *Bootstrap) snapshot() health.Snapshot {
 	return health.Snapshot{
-		Now:        b.now(),
-		Policy:     b.policy,
-		Self:       b.Address(),
-		Peers:      len(b.link.network.Peers()),
-		Network:    b.link.survey(),
-		RosterFile: b.rosterErr(),
-		Machine:    b.disk.lastResult(),
+		Now:       b.now(),
+		Policy:    b.policy,
+		Self:      b.Address(),
+		Peers:     len(b.link.network.Peers()),
+		Network:   b.link.survey(),
+		RosterErr: b.rosterErr(),
+		Machine:   b.disk.lastResult(),
 	}
 }
 

@@ -49,7 +49,7 @@ func (n *Node) snapshot() health.Snapshot {
 		Own:        n.history.Own(),
 		Source:     n.lastFetch.result(),
 		Sources:    n.history.Sources(),
-		RosterFile: n.rosterErr(),
+		RosterErr:  n.rosterErr(),
 		Journal:    n.keeper.err(),
 		Outbox:     outboxErr,
 		Store:      storeErr,

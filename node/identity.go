@@ -40,9 +40,9 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 	}
 	policy := Policy(cfg)
 	cfg.Signers = policy.Roster // sorted: nodes may name the members in different orders
-	if cfg.UnusedRoster != "" {
+	if cfg.IgnoredRosterFile != "" {
 		parts.Log.Warn("GP_SIGNERS lists other members than GP_ROSTERFILE: the list counts. "+
-			"To follow the file, unset GP_SIGNERS", "file", cfg.UnusedRoster)
+			"To follow the file, set GP_SIGNERS to its path", "file", cfg.IgnoredRosterFile)
 	}
 	var rosterFile *roster.File
 	if cfg.SignersFile != "" {

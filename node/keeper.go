@@ -109,7 +109,7 @@ func (k *keeper) dequeueAll() []*consensus.Certificate {
 
 // keepBatch writes k.batch in one transaction, and announces it.
 func (k *keeper) keepBatch(ctx context.Context) error {
-	kept, err := k.keepHolding(ctx, k.batch)
+	kept, err := k.keepWithQuorum(ctx, k.batch)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (k *keeper) keepBatch(ctx context.Context) error {
 
 // keepFetched writes the syncer's certificates at once, and returns how many of them brought something new.
 func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
-	kept, err := k.keepHolding(ctx, list)
+	kept, err := k.keepWithQuorum(ctx, list)
 	if err != nil {
 		// A slow disk may still commit them. Then the next Keep returns them, and Run announces them.
 		global.Notify(k.wake)
@@ -134,31 +134,31 @@ func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate)
 	return len(kept), nil
 }
 
-// keepHolding writes each certificate with the term of its round. It leaves out those that a new roster has
-// overtaken on their way here.
-func (k *keeper) keepHolding(
+// keepWithQuorum writes each certificate with the term of its round. It leaves out those that a new roster
+// has overtaken on their way here.
+func (k *keeper) keepWithQuorum(
 	ctx context.Context, list []*consensus.Certificate,
 ) ([]*consensus.Certificate, error) {
 	policy := k.policy
 	if policy.Dated != nil {
 		policy.Dated = policy.Dated.Current() // the check and the term must come from one roster
 	}
-	var holding []*consensus.Certificate
+	var withQuorum []*consensus.Certificate
 	for _, c := range list {
-		if holds(&policy, c) {
-			holding = append(holding, c)
+		if hasRoundQuorum(&policy, c) {
+			withQuorum = append(withQuorum, c)
 		} else {
 			k.engine.Forget(c)
 		}
 	}
 	termOf := func(round consensus.Round) store.Term { return journalTerm(policy.In(round)) }
-	return k.journal.KeepByRound(ctx, termOf, holding)
+	return k.journal.KeepByRound(ctx, termOf, withQuorum)
 }
 
 // reviewIfNeeded wakes the reviewer if a new roster came during the write. Its review may be over by then.
 func (k *keeper) reviewIfNeeded(kept []*consensus.Certificate) {
 	for _, c := range kept {
-		if !holds(&k.policy, c) {
+		if !hasRoundQuorum(&k.policy, c) {
 			global.Notify(k.mustReview)
 		}
 	}

@@ -114,7 +114,7 @@ func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadl
 // but its checks show in time whether its sources work.
 func (o *observer) needsPrices(attempt consensus.Attempt) bool {
 	isObserver := o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
-	return isObserver || o.policy.JoinsIn(o.Address(), o.now()) != 0
+	return isObserver || o.policy.JoinRound(o.Address(), o.now()) != 0
 }
 
 // fetchResult is what one call of Source.Fetch brought.

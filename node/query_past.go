@@ -86,8 +86,8 @@ func (n *Node) namesQuorum(row *consensus.Row) bool {
 	})
 }
 
-// mayBeOfUnknownMembers reports whether a round is older than all that a node with a plain list knows of the
-// members: its first change of the list, or else its start.
+// mayBeOfUnknownMembers reports whether a round is too old for a node with a plain list to know its members.
+// The node knows them from its first change of the list on, or else from its start.
 func (n *Node) mayBeOfUnknownMembers(round consensus.Round) bool {
 	if n.policy.Dated != nil {
 		return false

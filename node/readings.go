@@ -118,11 +118,11 @@ func (n *Node) readTraffic(s scrape) {
 }
 
 func (n *Node) readReadiness(s scrape) {
-	sidelined := 0.0
-	if n.Sidelined() {
-		sidelined = 1
+	inGrace := 0.0
+	if n.InRosterGrace() {
+		inGrace = 1
 	}
-	s.gauge("sidelined", sidelined,
+	s.gauge("roster_grace", inGrace,
 		"1 in the first hour after this node left the network, or missed a change of the roster.")
 	var ready float64
 	if len(n.Ready()) == 0 {

@@ -38,7 +38,7 @@ func newReviewer(self identity, m memory, journal *store.Journal, k *keeper, s *
 // Run reviews the journal at once, and whenever it is woken, until ctx ends.
 func (r *reviewer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
-		err := errors.Join(r.shelveFailing(ctx), r.restoreHolding(ctx))
+		err := errors.Join(r.shelveWithoutQuorum(ctx), r.restoreWithQuorum(ctx))
 		if err != nil && ctx.Err() == nil {
 			r.log.Warn("compare the journal with the roster", "err", err)
 			global.Wait(ctx, reviewRetry)
@@ -54,8 +54,8 @@ func (r *reviewer) Run(ctx context.Context) {
 	}
 }
 
-// shelveFailing shelves the certificates that lack the quorum of their rounds.
-func (r *reviewer) shelveFailing(ctx context.Context) error {
+// shelveWithoutQuorum shelves the certificates that lack the quorum of their rounds.
+func (r *reviewer) shelveWithoutQuorum(ctx context.Context) error {
 	if r.policy.Dated == nil {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (r *reviewer) shelveFailing(ctx context.Context) error {
 		return err
 	}
 	for batch := range slices.Chunk(rounds, shelveBatch) {
-		failing, err := r.failingCertificates(ctx, batch)
+		failing, err := r.findWithoutQuorum(ctx, batch)
 		if err != nil {
 			return err
 		}
@@ -91,7 +91,7 @@ func (r *reviewer) doubtfulRounds(ctx context.Context) ([]consensus.Round, error
 	return slices.Compact(rounds), nil
 }
 
-func (r *reviewer) failingCertificates(
+func (r *reviewer) findWithoutQuorum(
 	ctx context.Context, rounds []consensus.Round,
 ) (failing []*consensus.Certificate, err error) {
 	mostOfRound := maxRivals + len(r.policy.Pairs) // each has a pair of its own
@@ -101,7 +101,7 @@ func (r *reviewer) failingCertificates(
 			return nil, err
 		}
 		for _, kept := range list {
-			if !holds(&r.policy, kept.Certificate) {
+			if !hasRoundQuorum(&r.policy, kept.Certificate) {
 				failing = append(failing, kept.Certificate)
 			}
 		}
@@ -127,21 +127,21 @@ func (r *reviewer) shelve(ctx context.Context, failing []*consensus.Certificate)
 	return nil
 }
 
-// restoreHolding keeps the shelved certificates again that hold by this roster: the last one was wrong.
-func (r *reviewer) restoreHolding(ctx context.Context) error {
+// restoreWithQuorum restores shelved certificates that have their quorum again: a wrong file was corrected.
+func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 	var from int64
 	for {
 		page, err := r.journal.Shelved(ctx, from)
 		if err != nil || page.Next == 0 {
 			return err
 		}
-		holding := slices.DeleteFunc(page.Certificates, func(c *consensus.Certificate) bool {
+		withQuorum := slices.DeleteFunc(page.Certificates, func(c *consensus.Certificate) bool {
 			return !consensus.HasQuorum(c.Attestations, r.policy.In(c.Round))
 		})
-		for _, c := range holding {
+		for _, c := range withQuorum {
 			c.Pairs = slices.DeleteFunc(c.Pairs, r.lacksPair)
 		}
-		if _, err := r.keeper.keepFetched(ctx, holding); err != nil {
+		if _, err := r.keeper.keepFetched(ctx, withQuorum); err != nil {
 			return err
 		}
 		from = page.Next

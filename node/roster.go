@@ -27,7 +27,7 @@ func (i *identity) rosterErr() error {
 	return i.rosterFile.Err()
 }
 
-// applyRoster tells the parts of a new file.
+// applyRoster notifies the node's parts that the file has changed.
 func (n *Node) applyRoster() {
 	n.link.network.Search() // for the members that it lets in
 	n.metrics.labelMembers(n.policy.Admitted(n.now()))
@@ -35,9 +35,9 @@ func (n *Node) applyRoster() {
 	global.Notify(n.mustReview)
 }
 
-// holds reports whether a certificate has the quorum of its round. A plain list does not say who counted in
-// the past, so a certificate that was kept goes on counting.
-func holds(policy *consensus.Policy, c *consensus.Certificate) bool {
+// hasRoundQuorum reports whether a certificate has the quorum of its round. A plain list does not say who
+// counted in the past, so a certificate that was kept goes on counting.
+func hasRoundQuorum(policy *consensus.Policy, c *consensus.Certificate) bool {
 	return policy.Dated == nil || consensus.HasQuorum(c.Attestations, policy.In(c.Round))
 }
 

@@ -49,7 +49,7 @@ func openStores(ctx context.Context, self identity, prices store.Prices, opened 
 		return stores{}, err
 	}
 	opened.add(journal.Close)
-	var list store.Term // the era of a file names nobody, so it never counts: the file has its own dates
+	var list store.Term // stays empty with a roster file, and PriceAt ignores an empty era
 	if self.policy.Dated == nil {
 		list = journalTerm(self.runningTerm())
 	}
@@ -88,7 +88,7 @@ func restoreMemory(
 		metrics:       newMetrics(self, registerer),
 	}
 	for _, kept := range last {
-		if !holds(&self.policy, kept.Certificate) {
+		if !hasRoundQuorum(&self.policy, kept.Certificate) {
 			continue
 		}
 		m.engine.Certified(kept.Certificate)

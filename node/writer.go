@@ -162,7 +162,7 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 // storeBatch costs "one SELECT and one INSERT".
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
 	// "Nobody writes a certificate that lacks the quorum of its round." The reviewer soon shelves it.
-	fails := func(kept store.Kept) bool { return !holds(&t.policy, kept.Certificate) }
+	fails := func(kept store.Kept) bool { return !hasRoundQuorum(&t.policy, kept.Certificate) }
 	b := newBatch(t.policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
 	entries, err := t.prices.Read(ctx, b.rows, extraIDs)
 	if err != nil {

@@ -80,7 +80,8 @@ func TestCalldataDropsStrangers(t *testing.T) {
 	want := expect(t, 0, "0x", "", jsonOf(t, rows), "calldata", "-")
 	known := strings.Fields(members)[1:]
 	absent := "0x" + strings.Repeat("1", 40)
-	for _, list := range []string{absent + "," + strings.Join(known, ","), "[" + strings.Join(known, ", ") + "]"} {
+	lists := []string{absent + "," + strings.Join(known, ","), "[" + strings.Join(known, ", ") + "]"}
+	for _, list := range lists {
 		expect(t, 0, want, "", all, "calldata", "-", "--contract-signers", list)
 	}
 	tooFew := absent + "," + known[0]

@@ -17,7 +17,8 @@ func parseContractSigners(list string) (signers []signing.Address, err error) {
 		word = strings.TrimSpace(word)
 		signer, err := signing.ParseAddress(word)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --contract-signers: %.80q: want the addresses of the contract's settings(): %w",
+			return nil, fmt.Errorf(
+				"%w: --contract-signers: %.80q: want the addresses of the contract's settings(): %w",
 				global.ErrUsage, roster.HideKeys(word), err)
 		}
 		signers = append(signers, signer)
@@ -26,7 +27,8 @@ func parseContractSigners(list string) (signers []signing.Address, err error) {
 }
 
 // dropStrangers leaves only the signatures of the contract's signers in the rows. One other signature would
-// make the contract refuse the report. Without signers the rows stay as they are.
+// make the contract refuse the report. It fails for a row that keeps too few. Without signers the rows stay
+// as they are.
 func dropStrangers(rows []consensus.Row, signers []signing.Address) error {
 	if len(signers) == 0 {
 		return nil

@@ -80,7 +80,7 @@ func (s *changeSteps) writeCopyStep(now time.Time) {
 		rosterDate(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second))
 	s.linef("   relays and people who verify prices. On each machine:")
 	s.linef("       install -m 0644 roster.txt /etc/gossip-price/")
-	s.linef("   'gossip-price status' names the nodes that lack it, but no bootstrap node.")
+	s.linef("   'gossip-price status' names the members that lack it. It does not check bootstrap nodes.")
 	if !s.RestartLocal {
 		s.linef("   Nodes of this folder's docker-compose.yaml and local.sh need no copy and no restart.")
 	}

@@ -16,7 +16,7 @@ func (p *program) relayCommand() *cobra.Command {
 		Short: "Push signed prices to a contract on an EVM chain",
 		Long: `Push signed prices to the contract GossipPrice of an EVM chain, when they move or are old. The relay pays with a key
 of its own, relay.key in GP_DATADIR, which it makes on its first start. docs/relay.md lists its settings.
-If GP_SIGNERS names a file, the relay follows that roster, and warns before the contract needs other settings.`,
+If GP_SIGNERS names a file, the relay follows it, and warns before the contract needs other settings.`,
 		Example: `  GP_RELAYRPC=https://RPC GP_RELAYCONTRACT=0x.. GP_RELAYNODES=http://10.0.0.7:9000 gossip-price relay`,
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {

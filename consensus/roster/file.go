@@ -58,7 +58,7 @@ func (f *File) Watch(ctx context.Context, now func() time.Time, log *slog.Logger
 	last := reading{text: f.inForce}
 	for global.Wait(ctx, pollPeriod) {
 		before := last
-		last = f.readPatiently(ctx, log)
+		last = f.readInterruptibly(ctx, log)
 		if !last.equal(before) { // somebody may be writing it
 			continue
 		}
@@ -75,8 +75,9 @@ func (f *File) Watch(ctx context.Context, now func() time.Time, log *slog.Logger
 	}
 }
 
-// readPatiently reads the file. A disk that hangs is reported, and does not keep the program from stopping.
-func (f *File) readPatiently(ctx context.Context, log *slog.Logger) reading {
+// readInterruptibly reads the file. A disk that hangs is reported, and does not keep the program from
+// stopping.
+func (f *File) readInterruptibly(ctx context.Context, log *slog.Logger) reading {
 	done := make(chan reading, 1)
 	go func() { done <- readFile(f.path) }()
 	tooLong := time.After(pollPeriod)

@@ -19,8 +19,8 @@ const lastDay = 24
 
 // model is a roster without order or cache.
 type model struct {
-	members []roster.Member
-	quorums []roster.Quorum // the earliest first
+	members []roster.MemberLine
+	quorums []roster.QuorumLine // the earliest first
 }
 
 func randomModel(random *rand.Rand) model {
@@ -30,13 +30,13 @@ func randomModel(random *rand.Rand) model {
 		}
 		return day(1 + random.IntN(lastDay))
 	}
-	members := make([]roster.Member, 1+random.IntN(24))
+	members := make([]roster.MemberLine, 1+random.IntN(24))
 	for i := range members {
-		members[i] = roster.Member{Address: address(random.IntN(8)), From: date(), Until: date()}
+		members[i] = roster.MemberLine{Address: address(random.IntN(8)), From: date(), Until: date()}
 	}
-	quorums := []roster.Quorum{{Count: 1 + random.IntN(3)}}
+	quorums := []roster.QuorumLine{{Count: 1 + random.IntN(3)}}
 	for n := 1 + random.IntN(lastDay); n <= lastDay; n += 1 + random.IntN(8) {
-		quorums = append(quorums, roster.Quorum{Count: 1 + random.IntN(3), From: day(n)})
+		quorums = append(quorums, roster.QuorumLine{Count: 1 + random.IntN(3), From: day(n)})
 	}
 	return model{members: members, quorums: quorums[:random.IntN(len(quorums)+1)]}
 }
@@ -133,8 +133,8 @@ func TestPeriods(t *testing.T) {
 			if len(periods) != changes+1 || periods[0].From.Equal(day(n)) != isChange {
 				t.Fatalf("day %d: %v, want %d later changes", n, periods, changes)
 			}
-			if !slices.Equal(periods[0].Remaining, want) {
-				t.Fatalf("day %d: %v remain, want %v", n, periods[0].Remaining, want)
+			if !slices.Equal(periods[0].PresentAndComing, want) {
+				t.Fatalf("day %d: %v remain, want %v", n, periods[0].PresentAndComing, want)
 			}
 			if isChange {
 				changes++

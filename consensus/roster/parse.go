@@ -43,7 +43,7 @@ func Parse(in io.Reader, quorum int) (*Roster, error) {
 	if len(p.members) == 0 {
 		return nil, errors.New("it names nobody")
 	}
-	slices.SortStableFunc(p.quorums, func(a, b Quorum) int { return a.From.Compare(b.From) })
+	slices.SortStableFunc(p.quorums, func(a, b QuorumLine) int { return a.From.Compare(b.From) })
 	if err := checkQuorums(p.quorums); err != nil {
 		return nil, err
 	}
@@ -52,8 +52,8 @@ func Parse(in io.Reader, quorum int) (*Roster, error) {
 
 // parser collects the lines of a roster.
 type parser struct {
-	members []Member
-	quorums []Quorum
+	members []MemberLine
+	quorums []QuorumLine
 }
 
 func (p *parser) addLine(number int, line string) error {
@@ -99,7 +99,7 @@ func (p *parser) addQuorum(number int, words []string) error {
 	if !until.IsZero() {
 		return errors.New(`"until=": a quorum lasts until the next one: give that a line with from=`)
 	}
-	p.quorums = append(p.quorums, Quorum{Count: count, From: from, Line: number})
+	p.quorums = append(p.quorums, QuorumLine{Count: count, From: from, Line: number})
 	return nil
 }
 
@@ -113,7 +113,7 @@ func (p *parser) addMember(number int, words []string, comment string) error {
 	if err != nil {
 		return err
 	}
-	member := Member{Address: address, From: from, Until: until, Comment: comment, Line: number}
+	member := MemberLine{Address: address, From: from, Until: until, Comment: comment, Line: number}
 	p.members = append(p.members, member)
 	return nil
 }
@@ -147,7 +147,7 @@ func parseDate(text string) (date time.Time, valid bool) {
 }
 
 // checkQuorums checks that each round has one quorum. The lines ascend by their dates.
-func checkQuorums(lines []Quorum) error {
+func checkQuorums(lines []QuorumLine) error {
 	if len(lines) > 0 && !lines[0].From.IsZero() {
 		return fmt.Errorf("line %d: no quorum is named for the time before it: add a line such as quorum=3",
 			lines[0].Line)

@@ -43,11 +43,11 @@ func parse(t *testing.T, text string) *roster.Roster {
 func TestLines(t *testing.T) {
 	t.Parallel()
 	r := parse(t, "# acme\nquorum=2 from=(2)\n<2> until=(3) from=(2) # node #2 \n\n<1>\nquorum=1")
-	members := []roster.Member{
+	members := []roster.MemberLine{
 		{Address: address(1), Line: 5},
 		{Address: address(2), From: day(2), Until: day(3), Comment: "node #2", Line: 3},
 	}
-	quorums := []roster.Quorum{{Count: 1, Line: 6}, {Count: 2, From: day(2), Line: 2}}
+	quorums := []roster.QuorumLine{{Count: 1, Line: 6}, {Count: 2, From: day(2), Line: 2}}
 	clear(r.MemberLines()) // callers get copies
 	clear(r.QuorumLines())
 	if !slices.Equal(r.MemberLines(), members) || !slices.Equal(r.QuorumLines(), quorums) {

@@ -17,8 +17,8 @@ type Period struct {
 	Term
 	// From is the date of the change. It is zero for the first period.
 	From time.Time
-	// Remaining are the members of this period and of all later ones, ascending.
-	Remaining []signing.Address
+	// PresentAndComing are the members of this period and of all later ones, ascending.
+	PresentAndComing []signing.Address
 	// Digest is the same in two rosters if they agree on all rounds up to From, however they are written.
 	Digest signing.Digest
 }
@@ -53,7 +53,7 @@ func (r *Roster) computePeriods() []Period {
 		remaining = slices.Concat(remaining, periods[i].Members)
 		slices.SortFunc(remaining, signing.Address.Compare)
 		remaining = slices.Compact(remaining)
-		periods[i].Remaining = remaining
+		periods[i].PresentAndComing = remaining
 	}
 	return periods
 }
@@ -85,7 +85,7 @@ func (r *Roster) Check(now time.Time) error {
 		return err
 	}
 	periods := r.PeriodsFrom(now)
-	if members := len(periods[0].Remaining); members > maxMembers {
+	if members := len(periods[0].PresentAndComing); members > maxMembers {
 		return fmt.Errorf("%d present and coming members, want at most %d", members, maxMembers)
 	}
 	for i, p := range periods {

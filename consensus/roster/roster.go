@@ -20,7 +20,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Term says whose signatures count for a round, and how many are needed. In the zero Term nobody counts.
+// Term says whose signatures count for a round, and how many are needed. It has no dates: a [Period] adds
+// them. In the zero Term nobody counts.
 type Term struct {
 	Members []signing.Address // ascending, each once; shared, so it must not be changed
 	Quorum  int
@@ -53,8 +54,8 @@ func (t Term) Satisfies(other Term) bool {
 	return t.Quorum-len(t.Without(other)) >= other.Quorum
 }
 
-// Member is a line of a roster that names an address. An address counts if one of its lines does.
-type Member struct {
+// MemberLine is a line of a roster that names an address. An address counts if one of its lines does.
+type MemberLine struct {
 	Address signing.Address
 	From    time.Time // it counts for rounds that begin at this time or later; zero: from the first round
 	Until   time.Time // and before this time; zero: without end
@@ -62,13 +63,13 @@ type Member struct {
 	Line    int       // counted from 1
 }
 
-func (m *Member) countsAt(start time.Time) bool {
+func (m *MemberLine) countsAt(start time.Time) bool {
 	hasEnded := !m.Until.IsZero() && !start.Before(m.Until)
 	return !start.Before(m.From) && !hasEnded
 }
 
-// Quorum is a line of a roster that names a quorum. It lasts until the From of the next one.
-type Quorum struct {
+// QuorumLine is a line of a roster that names a quorum. It lasts until the From of the next one.
+type QuorumLine struct {
 	Count int
 	From  time.Time // zero for the first one
 	Line  int       // counted from 1
@@ -76,10 +77,10 @@ type Quorum struct {
 
 // Roster has the members and the quorum of all rounds. It never changes, and is safe for concurrent use.
 type Roster struct {
-	members  []Member    // ascending by address
-	quorums  []Quorum    // ascending by From
-	fallback int         // the quorum if no line names one
-	dates    []time.Time // of all lines; ascending, each once
+	members  []MemberLine // ascending by address
+	quorums  []QuorumLine // ascending by From
+	fallback int          // the quorum if no line names one
+	dates    []time.Time  // of all lines; ascending, each once
 
 	terms   *lru.Cache[int, Term] // by the number of dates that have passed; at most maxTerms
 	periods func() []Period       // computes them once
@@ -88,8 +89,8 @@ type Roster struct {
 // maxTerms bounds the terms that a Roster remembers. Nearly all questions are about the last two.
 const maxTerms = 16
 
-func newRoster(members []Member, quorums []Quorum, fallback int) *Roster {
-	slices.SortStableFunc(members, func(a, b Member) int { return a.Address.Compare(b.Address) })
+func newRoster(members []MemberLine, quorums []QuorumLine, fallback int) *Roster {
+	slices.SortStableFunc(members, func(a, b MemberLine) int { return a.Address.Compare(b.Address) })
 	terms, _ := lru.New[int, Term](maxTerms) // fails for a size below 1 only
 	r := &Roster{
 		members:  members,
@@ -102,7 +103,7 @@ func newRoster(members []Member, quorums []Quorum, fallback int) *Roster {
 	return r
 }
 
-func datesOf(members []Member, quorums []Quorum) []time.Time {
+func datesOf(members []MemberLine, quorums []QuorumLine) []time.Time {
 	var dates []time.Time
 	for _, m := range members {
 		dates = append(dates, m.From, m.Until)
@@ -149,10 +150,10 @@ func (r *Roster) computeTerm(start time.Time) Term {
 }
 
 // MemberLines returns the lines that name an address, ascending by address.
-func (r *Roster) MemberLines() []Member { return slices.Clone(r.members) }
+func (r *Roster) MemberLines() []MemberLine { return slices.Clone(r.members) }
 
 // QuorumLines returns the lines that name a quorum, the earliest first. A roster may have none.
-func (r *Roster) QuorumLines() []Quorum { return slices.Clone(r.quorums) }
+func (r *Roster) QuorumLines() []QuorumLine { return slices.Clone(r.quorums) }
 
 // Source gives the roster that is in force. A File is a Source that changes, a Roster one that does not.
 type Source interface {

@@ -322,7 +322,7 @@ type Status struct {
 	Store         string                 `protobuf:"bytes,9,opt,name=store,proto3" json:"store,omitempty"`                                                                                 // id of the price store
 	Stored        uint64                 `protobuf:"varint,10,opt,name=stored,proto3" json:"stored,omitempty"`                                                                             // the last round up to which the node saw all its prices in that store, unix seconds
 	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // versions of the protocol that the node speaks; none: only 2
-	Roster        *Roster                `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // only if GP_SIGNERS names a file
+	Roster        *RosterSummary         `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // only if GP_SIGNERS names a file
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -434,15 +434,15 @@ func (x *Status) GetProtocols() []uint32 {
 	return nil
 }
 
-func (x *Status) GetRoster() *Roster {
+func (x *Status) GetRoster() *RosterSummary {
 	if x != nil {
 		return x.Roster
 	}
 	return nil
 }
 
-// Roster sums up a roster with dates. Rounds are unix seconds; 0: there is none.
-type Roster struct {
+// RosterSummary sums up a roster with dates. Rounds are unix seconds; 0: there is none.
+type RosterSummary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Running       []byte                 `protobuf:"bytes,1,opt,name=running,proto3" json:"running,omitempty"`                          // digest of the running round's period
 	Next          []byte                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`                                // digest of the period of next_round
@@ -454,20 +454,20 @@ type Roster struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Roster) Reset() {
-	*x = Roster{}
+func (x *RosterSummary) Reset() {
+	*x = RosterSummary{}
 	mi := &file_consensus_wire_wire_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Roster) String() string {
+func (x *RosterSummary) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Roster) ProtoMessage() {}
+func (*RosterSummary) ProtoMessage() {}
 
-func (x *Roster) ProtoReflect() protoreflect.Message {
+func (x *RosterSummary) ProtoReflect() protoreflect.Message {
 	mi := &file_consensus_wire_wire_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -479,47 +479,47 @@ func (x *Roster) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Roster.ProtoReflect.Descriptor instead.
-func (*Roster) Descriptor() ([]byte, []int) {
+// Deprecated: Use RosterSummary.ProtoReflect.Descriptor instead.
+func (*RosterSummary) Descriptor() ([]byte, []int) {
 	return file_consensus_wire_wire_proto_rawDescGZIP(), []int{5}
 }
 
-func (x *Roster) GetRunning() []byte {
+func (x *RosterSummary) GetRunning() []byte {
 	if x != nil {
 		return x.Running
 	}
 	return nil
 }
 
-func (x *Roster) GetNext() []byte {
+func (x *RosterSummary) GetNext() []byte {
 	if x != nil {
 		return x.Next
 	}
 	return nil
 }
 
-func (x *Roster) GetNextRound() uint64 {
+func (x *RosterSummary) GetNextRound() uint64 {
 	if x != nil {
 		return x.NextRound
 	}
 	return 0
 }
 
-func (x *Roster) GetNextQuorum() uint32 {
+func (x *RosterSummary) GetNextQuorum() uint32 {
 	if x != nil {
 		return x.NextQuorum
 	}
 	return 0
 }
 
-func (x *Roster) GetLast() []byte {
+func (x *RosterSummary) GetLast() []byte {
 	if x != nil {
 		return x.Last
 	}
 	return nil
 }
 
-func (x *Roster) GetLastRound() uint64 {
+func (x *RosterSummary) GetLastRound() uint64 {
 	if x != nil {
 		return x.LastRound
 	}
@@ -674,7 +674,7 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x06signer\x18\x01 \x01(\fR\x06signer\x12\x14\n" +
 	"\x05clock\x18\x02 \x01(\x04R\x05clock\x12\x16\n" +
 	"\x06status\x18\x03 \x01(\fR\x06status\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\fR\tsignature\"\xc4\x03\n" +
+	"\tsignature\x18\x04 \x01(\fR\tsignature\"\xcb\x03\n" +
 	"\x06Status\x12\x14\n" +
 	"\x05start\x18\x01 \x01(\x04R\x05start\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\tR\aversion\x12@\n" +
@@ -687,12 +687,12 @@ const file_consensus_wire_wire_proto_rawDesc = "" +
 	"\x05store\x18\t \x01(\tR\x05store\x12\x16\n" +
 	"\x06stored\x18\n" +
 	" \x01(\x04R\x06stored\x12\x1c\n" +
-	"\tprotocols\x18\v \x03(\rR\tprotocols\x12.\n" +
-	"\x06roster\x18\f \x01(\v2\x16.gossipprice.v2.RosterR\x06roster\x1a;\n" +
+	"\tprotocols\x18\v \x03(\rR\tprotocols\x125\n" +
+	"\x06roster\x18\f \x01(\v2\x1d.gossipprice.v2.RosterSummaryR\x06roster\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x01\n" +
-	"\x06Roster\x12\x18\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb0\x01\n" +
+	"\rRosterSummary\x12\x18\n" +
 	"\arunning\x18\x01 \x01(\fR\arunning\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\fR\x04next\x12\x1d\n" +
 	"\n" +
@@ -725,21 +725,21 @@ func file_consensus_wire_wire_proto_rawDescGZIP() []byte {
 
 var file_consensus_wire_wire_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_consensus_wire_wire_proto_goTypes = []any{
-	(*Observation)(nil), // 0: gossipprice.v2.Observation
-	(*Report)(nil),      // 1: gossipprice.v2.Report
-	(*Attestation)(nil), // 2: gossipprice.v2.Attestation
-	(*Heartbeat)(nil),   // 3: gossipprice.v2.Heartbeat
-	(*Status)(nil),      // 4: gossipprice.v2.Status
-	(*Roster)(nil),      // 5: gossipprice.v2.Roster
-	(*Want)(nil),        // 6: gossipprice.v2.Want
-	(*Found)(nil),       // 7: gossipprice.v2.Found
-	nil,                 // 8: gossipprice.v2.Status.SettingsEntry
+	(*Observation)(nil),   // 0: gossipprice.v2.Observation
+	(*Report)(nil),        // 1: gossipprice.v2.Report
+	(*Attestation)(nil),   // 2: gossipprice.v2.Attestation
+	(*Heartbeat)(nil),     // 3: gossipprice.v2.Heartbeat
+	(*Status)(nil),        // 4: gossipprice.v2.Status
+	(*RosterSummary)(nil), // 5: gossipprice.v2.RosterSummary
+	(*Want)(nil),          // 6: gossipprice.v2.Want
+	(*Found)(nil),         // 7: gossipprice.v2.Found
+	nil,                   // 8: gossipprice.v2.Status.SettingsEntry
 }
 var file_consensus_wire_wire_proto_depIdxs = []int32{
 	0, // 0: gossipprice.v2.Report.observations:type_name -> gossipprice.v2.Observation
 	2, // 1: gossipprice.v2.Report.attestations:type_name -> gossipprice.v2.Attestation
 	8, // 2: gossipprice.v2.Status.settings:type_name -> gossipprice.v2.Status.SettingsEntry
-	5, // 3: gossipprice.v2.Status.roster:type_name -> gossipprice.v2.Roster
+	5, // 3: gossipprice.v2.Status.roster:type_name -> gossipprice.v2.RosterSummary
 	1, // 4: gossipprice.v2.Found.reports:type_name -> gossipprice.v2.Report
 	5, // [5:5] is the sub-list for method output_type
 	5, // [5:5] is the sub-list for method input_type

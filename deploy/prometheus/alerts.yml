@@ -29,7 +29,7 @@ groups:
         expr: >-
           time() - gossip_price_last_round_timestamp_seconds{step="fetched"} > on (job, instance) group_left () 3 *
           gossip_price_round_seconds
-          unless on (job, instance) gossip_price_sidelined == 1
+          unless on (job, instance) gossip_price_roster_grace == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -42,7 +42,7 @@ groups:
         expr: >-
           time() - gossip_price_last_round_timestamp_seconds{step="verified"} > on (job, instance) group_left () (3 *
           gossip_price_round_seconds + gossip_price_clock_skew_seconds)
-          unless on (job, instance) gossip_price_sidelined == 1
+          unless on (job, instance) gossip_price_roster_grace == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -55,7 +55,7 @@ groups:
         expr: >-
           time() - gossip_price_last_round_timestamp_seconds{step="stored"} > on (job, instance) group_left () (3 *
           gossip_price_round_seconds + gossip_price_settle_seconds + 10 * gossip_price_flush_seconds)
-          unless on (job, instance) gossip_price_sidelined == 1
+          unless on (job, instance) gossip_price_roster_grace == 1
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -122,7 +122,7 @@ groups:
       - alert: FewPeers
         expr: >-
           gossip_price_peers < on (job, instance) 0.67 * clamp_max(gossip_price_roster_members - 1, 192)
-          unless on (job, instance) gossip_price_sidelined == 1
+          unless on (job, instance) gossip_price_roster_grace == 1
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -133,7 +133,7 @@ groups:
 
       - alert: MemberSilent
         expr: >-
-          avg by (job, member) (gossip_price_member_silent unless on (job, instance) gossip_price_sidelined == 1) > 0.5
+          avg by (job, member) (gossip_price_member_silent unless on (job, instance) gossip_price_roster_grace == 1) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -446,7 +446,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="roster"}', values: '1x80'}
-      - {series: 'gossip_price_sidelined{job="gossip-price", instance="a"}', values: '1x60 0x20'}
+      - {series: 'gossip_price_roster_grace{job="gossip-price", instance="a"}', values: '1x60 0x20'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="fetched"}', values: '0x80'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="verified"}', values: '0x80'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="stored"}', values: '0x80'}

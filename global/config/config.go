@@ -59,8 +59,8 @@ type Config struct {
 	SignersFile string
 	// Roster is what Load found in that file. Signers has its members at that time.
 	Roster *roster.Roster
-	// UnusedRoster is GP_ROSTERFILE if it has given way to a list of other members.
-	UnusedRoster string
+	// IgnoredRosterFile is GP_ROSTERFILE if it has given way to a list of other members.
+	IgnoredRosterFile string
 
 	values []Setting // in force, for Values
 }
@@ -151,7 +151,7 @@ type raw struct {
 	Network            string `default:"gossip-price" desc:"name of the network; networks of different names never mix"`
 	NetworkKey         string `secret:"true" desc:"32 bytes hex shared by the network; nobody connects without it"`
 	Signers            string `desc:"the roster: a file with members, quorum and their dates, read every 5 s, or a comma list of addresses; unset: an open network, everybody is a member"`
-	RosterFile         string `desc:"for the folder of org new: a roster to follow in place of GP_SIGNERS, unless that lists other members than the file has at any time"`
+	RosterFile         string `desc:"path of the roster, set by the compose file and local.sh of org new; overrides GP_SIGNERS, unless that is a list that matches no period of the file"`
 	AllowedPeers       string `desc:"peer IDs that may connect besides the roster and the bootstrap nodes, comma list"`
 	MinimumSignerCount string `default:"3" desc:"quorum: how many members must sign a price, at most 31; not used if the file of GP_SIGNERS names a quorum"`
 	PrivateKey         string `secret:"true" desc:"the node's secp256k1 key, 64 hex digits: signer and peer identity"`

@@ -32,8 +32,8 @@ func TestRosterFileBesideList(t *testing.T) {
 		if err != nil || c.SignersFile != test.file || len(c.Signers) != test.members {
 			t.Errorf("%s: file %q, members %v, %v", name, c.SignersFile, c.Signers, err)
 		}
-		if warns := c.UnusedRoster == path; warns != (test.file == "") {
-			t.Errorf("%s: unused roster %q", name, c.UnusedRoster)
+		if warns := c.IgnoredRosterFile == path; warns != (test.file == "") {
+			t.Errorf("%s: unused roster %q", name, c.IgnoredRosterFile)
 		}
 	}
 }

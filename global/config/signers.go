@@ -46,15 +46,9 @@ func (p *parser) addresses(name, value string) []signing.Address {
 
 // readRoster sets Roster and Signers from the file, if the settings name one.
 func (p *parser) readRoster(r *raw, c *Config) {
-	if c.SignersFile == "" {
-		return
-	}
 	now := time.Now()
-	// The folder of 'org new' has both a list and a file. An edit of the list must count, as it does in the
-	// first release: it may take out a stolen key.
-	if len(c.Signers) > 0 && contradicts(c.Signers, c.SignersFile, now) {
-		c.UnusedRoster = c.SignersFile
-		c.SignersFile = ""
+	preferEditedList(c, now)
+	if c.SignersFile == "" {
 		return
 	}
 	file, err := roster.Open(c.SignersFile, c.MinimumSignerCount, now)
@@ -75,8 +69,18 @@ func (p *parser) readRoster(r *raw, c *Config) {
 	c.Signers = slices.Clone(c.Roster.At(now).Members)
 }
 
-// contradicts reports whether a list differs from the members of each period of a valid file.
-func contradicts(list []signing.Address, path string, now time.Time) bool {
+// preferEditedList chooses between a list and a file: the folder of 'org new' has both. An edit of the
+// list must count, as it does in the first release: it may take out a stolen key.
+func preferEditedList(c *Config, now time.Time) {
+	hasBoth := len(c.Signers) > 0 && c.SignersFile != ""
+	if hasBoth && matchesNoPeriod(c.Signers, c.SignersFile, now) {
+		c.IgnoredRosterFile = c.SignersFile
+		c.SignersFile = ""
+	}
+}
+
+// matchesNoPeriod reports whether a list differs from the members of each period of a valid file.
+func matchesNoPeriod(list []signing.Address, path string, now time.Time) bool {
 	const anyQuorum = 1 // that of a longer list may be too large for the file
 	file, err := roster.Open(path, anyQuorum, now)
 	if err != nil {

@@ -25,7 +25,7 @@ type Board struct {
 	mu        sync.Mutex // guards what follows; held while a snapshot is taken and evaluated
 	refreshed time.Time  // when the last snapshot was taken; zero: none yet
 	wasReady  bool       // the node has been ready at least once
-	sidelined bool       // by the last snapshot
+	inGrace   bool       // by the last snapshot
 	run       run
 	entries   []entry // one for each rule of this kind of node
 }
@@ -84,13 +84,13 @@ func (b *Board) Checks() []Check {
 	return checks
 }
 
-// Sidelined reports whether the node left the network, or was outvoted, less than an hour ago. Its missing
-// peers and prices are then no alarm.
-func (b *Board) Sidelined() bool {
+// InRosterGrace reports whether the node left the network, or was outvoted, less than an hour ago. Its
+// missing peers and prices are then no alarm.
+func (b *Board) InRosterGrace() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.refresh()
-	return b.sidelined
+	return b.inGrace
 }
 
 // Look brings the checks up to date. Checks and Ready do that too. Call one of them every Period, so that
@@ -112,8 +112,8 @@ func (b *Board) refresh() {
 	s := b.snapshot()
 	b.run.recordOutvoted(&s)
 	s.run = b.run
-	b.sidelined = sidelined(&s)
-	if b.sidelined {
+	b.inGrace = inGrace(&s)
+	if b.inGrace {
 		b.run.lastSidelined = now
 	}
 	if !b.run.bootstrap && (b.run.quorumExpected == 0 || quorumExcused(&s)) {

@@ -162,7 +162,7 @@ func ills() []ill {
 		}},
 		{"roster", warning, "roster of a member", problem(members.OtherRoster, 0, 1)},
 		{"roster", warning, "stays in force: line 3", func(s *health.Snapshot) {
-			s.RosterFile = errors.New("line 3")
+			s.RosterErr = errors.New("line 3")
 		}},
 		{"settings_agree", warning, "settings of a member", problem(members.Settings, 0, 1)},
 		{"versions_agree", warning, "version of a member", problem(members.Version, time.Hour, 1)},

@@ -23,7 +23,7 @@ func quorumRules() []Rule {
 	return []Rule{{
 		Name:        "peers",
 		Worst:       Failing,
-		evaluate:    unlessSidelined(checkPeers),
+		evaluate:    unlessInGrace(checkPeers),
 		onBootstrap: true,
 		Meaning:     "Without the others this node can't do its work.",
 		Remedy: "Check that they run, that GP_BOOTSTRAPADDR is right, and that all have the same " +
@@ -32,7 +32,7 @@ func quorumRules() []Rule {
 	}, {
 		Name:     "quorum_possible",
 		Worst:    Failing,
-		evaluate: unlessSidelined(checkQuorumPossible),
+		evaluate: unlessInGrace(checkQuorumPossible),
 		Meaning:  "No price can reach its quorum.",
 		Remedy:   "Start the missing members. 'gossip-price status' names them.",
 	}, {
@@ -154,7 +154,7 @@ func checkQuorumReached(s *Snapshot) verdict {
 // quorumExcused reports whether another check already explains a missing quorum. checkQuorumReached does not
 // count such rounds, so that one fault is reported once.
 func quorumExcused(s *Snapshot) bool {
-	return sidelined(s) ||
+	return inGrace(s) ||
 		checkJournal(s).state == Failing ||
 		checkPeers(s).state == Failing ||
 		checkQuorumPossible(s).state == Failing ||

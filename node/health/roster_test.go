@@ -12,9 +12,9 @@ import (
 )
 
 // A change of the roster excuses a node without peers for one hour.
-func TestSidelined(t *testing.T) {
+func TestRosterGrace(t *testing.T) {
 	t.Parallel()
-	for _, state := range []members.Roster{{Outvoted: true}, {Left: consensus.Time{Time: now()}}} {
+	for _, state := range []members.RosterStatus{{Outvoted: true}, {Left: consensus.Time{Time: now()}}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := well()
 			s.Peers = 0
@@ -25,7 +25,7 @@ func TestSidelined(t *testing.T) {
 				board.Look()
 				<-time.After(health.Period)
 				excused := minute < 60
-				if ready := len(board.Ready()) == 0; ready != excused || board.Sidelined() != excused {
+				if ready := len(board.Ready()) == 0; ready != excused || board.InRosterGrace() != excused {
 					t.Fatalf("%+v, after %d minutes: %+v", state, minute, board.Ready())
 				}
 				<-time.After(time.Second)

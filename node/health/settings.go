@@ -30,7 +30,7 @@ func settingsRules() []Rule {
 	}, {
 		Name:     "membership",
 		Worst:    Warning,
-		evaluate: unlessSidelined(checkMembership),
+		evaluate: unlessInGrace(checkMembership),
 		Meaning:  "The node passes prices on and stores them, but its signature does not count.",
 		Remedy:   "Put its address into GP_SIGNERS of every node, or give it the key of a member.",
 	}, {
@@ -76,10 +76,10 @@ func checkOpenNetwork(s *Snapshot) verdict {
 }
 
 func checkMembership(s *Snapshot) verdict {
-	if first := s.Policy.JoinsIn(s.Self, s.Now); first != 0 {
+	if first := s.Policy.JoinRound(s.Self, s.Now); first != 0 {
 		return ok("the signature of %s counts from %s", s.Self, first.Start().Format(time.RFC3339))
 	}
-	if left := s.Policy.LeftIn(s.Self, s.Now); left != 0 {
+	if left := s.Policy.LeaveRound(s.Self, s.Now); left != 0 {
 		v := warning("%s, this node, left the network at %s", s.Self, left.Start().Format(time.RFC3339))
 		v.remedy = "Stop the node, and delete its key."
 		return v

@@ -85,7 +85,7 @@ func checkRows(s *Snapshot) verdict {
 func checkBacklog(s *Snapshot) verdict {
 	normal := normalDelay(s)
 	overdue := s.Now.Sub(s.Backlog.Due).Round(time.Second)
-	// The time in which the node was off or sidelined does not count.
+	// The time in which the node was off, or in its hour of grace, does not count.
 	waited := min(overdue, time.Since(s.run.began), time.Since(s.run.lastSidelined))
 	found := fmt.Sprintf("signed prices that wait to be stored: %d", s.Backlog.Waiting)
 	if s.Backlog.Due.IsZero() || waited <= normal {

@@ -16,7 +16,7 @@ func (h *History) Forget(list []*consensus.Certificate) {
 		h.removeCertificate(c)
 		for _, pair := range c.Pairs {
 			if h.newestRound[pair] == c.Round {
-				h.findNewestRound(pair)
+				h.recomputeNewestRound(pair)
 			}
 		}
 	}
@@ -36,8 +36,8 @@ func (h *History) removeCertificate(c *consensus.Certificate) {
 	h.trimMemory(a)
 }
 
-// findNewestRound sets the newest round of a pair from the attempts that are in memory.
-func (h *History) findNewestRound(pair price.Pair) {
+// recomputeNewestRound sets the newest round of a pair from the attempts that are in memory.
+func (h *History) recomputeNewestRound(pair price.Pair) {
 	delete(h.newestRound, pair)
 	for _, a := range slices.Backward(h.attempts) {
 		if a.certificate(pair) != nil {

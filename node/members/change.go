@@ -13,8 +13,8 @@ import (
 
 // This file describes the next change of the roster, and names the nodes that do not know of it.
 
-// Roster is how the roster stands in the running round.
-type Roster struct {
+// RosterStatus is how the roster stands in the running round.
+type RosterStatus struct {
 	Quorum int `json:"quorum"`
 	// Outvoted says that most members have another roster, so this node writes no rows.
 	Outvoted bool `json:"outvoted"`
@@ -35,8 +35,8 @@ type Change struct {
 	Unheard []signing.Address `json:"unheard"` // those that are not alive, so nobody can tell
 }
 
-// Sentences describes the roster for people. There are none if no change is near.
-func (r Roster) Sentences() (list []string) {
+// Sentences describes the roster for people. There are none unless a change comes, or the node has left.
+func (r RosterStatus) Sentences() (list []string) {
 	if !r.Left.IsZero() {
 		list = append(list, "This node left the network at "+r.Left.Format(time.RFC3339)+". Stop it.")
 	}
@@ -74,42 +74,42 @@ func appendNames(sentences []string, label string, addresses []signing.Address) 
 	return append(sentences, label+": "+strings.Join(names, ", ")+".")
 }
 
-func (m *Members) describeRoster(now time.Time, p *poll) Roster {
+func (m *Members) describeRoster(now time.Time, votes *vote) RosterStatus {
 	var left time.Time
-	if round := m.policy.LeftIn(m.self, now); round != 0 {
+	if round := m.policy.LeaveRound(m.self, now); round != 0 {
 		left = round.Start()
 	}
-	return Roster{
-		Quorum:   p.term.Quorum,
-		Outvoted: p.outvoted(),
+	return RosterStatus{
+		Quorum:   votes.term.Quorum,
+		Outvoted: votes.outvoted(),
 		Left:     consensus.Time{Time: left},
-		Next:     m.describeNextChange(now, p),
+		Next:     m.describeNextChange(now, votes),
 	}
 }
 
-func (m *Members) describeNextChange(now time.Time, p *poll) *Change {
-	if p.own.nextChange == 0 {
+func (m *Members) describeNextChange(now time.Time, votes *vote) *Change {
+	if votes.own.nextChange == 0 {
 		return nil
 	}
-	next := m.policy.In(p.own.nextChange)
+	next := m.policy.In(votes.own.nextChange)
 	unaware := []signing.Address{}
 	unheard := []signing.Address{}
 	for _, a := range m.policy.Admitted(now) {
-		concerned := p.term.Has(a) || next.Has(a)
-		switch view := p.others[a]; {
+		concerned := votes.term.Has(a) || next.Has(a)
+		switch view := votes.others[a]; {
 		case a == m.self || !concerned:
 		case view == nil:
 			unheard = append(unheard, a)
-		case !p.own.agreesAlways(view):
+		case !votes.own.agreesAlways(view):
 			unaware = append(unaware, a)
 		}
 	}
 	return &Change{
-		Round:   consensus.Time{Time: p.own.nextChange.Start()},
+		Round:   consensus.Time{Time: votes.own.nextChange.Start()},
 		Quorum:  next.Quorum,
 		Members: len(next.Members),
-		Joining: next.Without(p.term),
-		Leaving: p.term.Without(next),
+		Joining: next.Without(votes.term),
+		Leaving: votes.term.Without(next),
 		Unaware: unaware,
 		Unheard: unheard,
 	}
@@ -117,15 +117,15 @@ func (m *Members) describeNextChange(now time.Time, p *poll) *Change {
 
 // checkRosters adds the nodes with another roster. Of two rosters, the one with the later last change counts
 // as the newer one. So all nodes name the same late node, and that node names itself.
-func (m *Members) checkRosters(found findings, now time.Time, p *poll) {
-	for _, a := range slices.SortedFunc(maps.Keys(p.others), signing.Address.Compare) {
-		view := p.others[a]
-		if p.own.agreesAlways(view) {
+func (m *Members) checkRosters(found findings, now time.Time, votes *vote) {
+	for _, a := range slices.SortedFunc(maps.Keys(votes.others), signing.Address.Compare) {
+		view := votes.others[a]
+		if votes.own.agreesAlways(view) {
 			continue
 		}
-		missed := m.firstUnknownChange(now, p, view)
+		missed := m.firstUnknownChange(now, votes, view)
 		switch {
-		case view.lastChange > p.own.lastChange:
+		case view.lastChange > votes.own.lastChange:
 			found.add(OtherRoster, m.self, "%s, this node, does not know of the change at %s; %s does",
 				m.self.Short(), view.lastChange.Start().Format(time.RFC3339), a.Short())
 		case missed != 0:
@@ -138,12 +138,12 @@ func (m *Members) checkRosters(found findings, now time.Time, p *poll) {
 }
 
 // firstUnknownChange returns the running or coming change that another node lacks, or 0.
-func (m *Members) firstUnknownChange(now time.Time, p *poll, other *rosterView) consensus.Round {
+func (m *Members) firstUnknownChange(now time.Time, votes *vote, other *rosterView) consensus.Round {
 	if m.policy.Dated == nil {
 		return 0
 	}
 	periods := m.policy.Dated.Current().PeriodsFrom(m.policy.RoundAt(now).Start())
-	if p.own.agreesSoFar(other) {
+	if votes.own.agreesSoFar(other) {
 		periods = periods[1:]
 	}
 	for i := range periods {

@@ -23,7 +23,7 @@ type Network struct {
 	Name     string          `json:"network"`
 	Self     signing.Address `json:"self"`
 	Members  []Member        `json:"members"` // of the running round, by address; if open, those heard of
-	Roster   Roster          `json:"roster"`
+	Roster   RosterStatus    `json:"roster"`
 	Clock    Clock           `json:"clock"`
 	Problems []Problem       `json:"problems"` // the oldest first
 }
@@ -68,7 +68,7 @@ type Member struct {
 func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	rosters := m.pollRosters(now)
+	rosters := m.countVotes(now)
 	var list []Member
 	for _, a := range m.addresses(rosters.term) {
 		list = append(list, m.describeMember(now, rosters, a, slices.Contains(connected, a)))
@@ -97,7 +97,7 @@ func (m *Members) addresses(term roster.Term) []signing.Address {
 	return addresses
 }
 
-func (m *Members) describeMember(now time.Time, rosters *poll, a signing.Address, connected bool) Member {
+func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address, connected bool) Member {
 	h := m.lastHeartbeat(a)
 	if h == nil {
 		return Member{
@@ -149,7 +149,7 @@ func (m *Members) lastHeartbeat(a signing.Address) *heartbeat {
 
 // decodeLinks returns what a status says about the other members. Both lists are empty if the sender has
 // another roster, because its indexes then mean other members.
-func (m *Members) decodeLinks(status *wire.Status, rosters *poll) (connectedTo, received []int) {
+func (m *Members) decodeLinks(status *wire.Status, rosters *vote) (connectedTo, received []int) {
 	connectedTo = []int{}
 	received = []int{}
 	if m.own == nil || !rosters.listsSameMembers(status) {

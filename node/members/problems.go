@@ -76,7 +76,7 @@ func (f findings) addBetween(kind Kind, member, other signing.Address, format st
 }
 
 // findProblems runs all checks. Their order is fixed, so that maxProblems always cuts off the same problems.
-func (m *Members) findProblems(n *Network, rosters *poll) findings {
+func (m *Members) findProblems(n *Network, rosters *vote) findings {
 	found := findings{}
 	if !n.Roster.Left.IsZero() { // a former member is disconnected, so it can tell nothing
 		return found
@@ -188,7 +188,7 @@ func (m *Members) checkSetup(found findings, member *Member, store string) {
 }
 
 // checkConnections checks that member i is connected to each member before it. Both must say so.
-func (m *Members) checkConnections(found findings, n *Network, rosters *poll, i int) {
+func (m *Members) checkConnections(found findings, n *Network, rosters *vote, i int) {
 	reports := func(member *Member) bool {
 		h := m.lastHeartbeat(member.Address) // this node is alive even before its first one
 		return member.Alive && h != nil && rosters.listsSameMembers(h.Status)

@@ -30,11 +30,11 @@ func termSettings(term roster.Term) map[string]string {
 }
 
 // summarizeRoster returns what heartbeats say of this node's roster with dates.
-func (m *Members) summarizeRoster(now time.Time) *wire.Roster {
+func (m *Members) summarizeRoster(now time.Time) *wire.RosterSummary {
 	dated := m.policy.Dated.Current()
 	periods := dated.PeriodsFrom(m.policy.RoundAt(now).Start())
 	last := &periods[len(periods)-1]
-	summary := &wire.Roster{
+	summary := &wire.RosterSummary{
 		Running:   periods[0].Digest[:],
 		Last:      last.Digest[:],
 		LastRound: uint64(m.firstRound(last)),
@@ -69,8 +69,8 @@ type rosterView struct {
 	lastChange    consensus.Round
 }
 
-// viewOf reads a status for the round of now. The status may be of an earlier round: "If the round of its
-// next or its last change has come, a heartbeat stands for that change".
+// viewOf reads a status for the round of now. The status may be of an earlier round: "Once the next or the
+// last change of a heartbeat has begun, the receiver takes its digest as the sender's running one".
 func viewOf(status *wire.Status, now time.Time) rosterView {
 	summary := status.GetRoster()
 	quorum, _ := strconv.Atoi(status.GetSettings()[quorumSetting]) // 0 if it names none
@@ -115,8 +115,8 @@ func (v *rosterView) agreesAlways(other *rosterView) bool {
 	return v.agreesSoFar(other) && v.nextChange == 0 && other.nextChange == 0
 }
 
-// poll is how the rosters of the alive nodes compare with this node's, at one time.
-type poll struct {
+// vote is how the rosters of the alive nodes compare with this node's, at one time.
+type vote struct {
 	term   roster.Term // of the running round, by this node's roster
 	own    *rosterView
 	others map[signing.Address]*rosterView // coming members too
@@ -127,42 +127,42 @@ type poll struct {
 	smallerQuorum   bool // or fewer
 }
 
-func (m *Members) pollRosters(now time.Time) *poll {
+func (m *Members) countVotes(now time.Time) *vote {
 	term := m.policy.At(now)
-	p := &poll{term: term, own: m.ownView(now, term), others: map[signing.Address]*rosterView{}}
+	votes := &vote{term: term, own: m.ownView(now, term), others: map[signing.Address]*rosterView{}}
 	if term.Open { // anybody could vote
-		return p
+		return votes
 	}
 	if term.Has(m.self) {
-		p.same++
+		votes.same++
 	}
 	for a, h := range m.heard {
 		if m.alive(now, h) {
-			p.count(a, new(viewOf(h.Status, now)))
+			votes.count(a, new(viewOf(h.Status, now)))
 		}
 	}
-	if p.same < term.Quorum {
-		m.countSilentMajority(now, p)
+	if votes.same < term.Quorum {
+		m.countDisconnected(now, votes)
 	}
-	return p
+	return votes
 }
 
-// countSilentMajority keeps a late node outvoted after the others have disconnected it: "If more than half of
+// countDisconnected keeps a late node outvoted after the others have disconnected it: "If more than half of
 // the members last disagreed with it and knew of a later change, they count as alive".
-func (m *Members) countSilentMajority(now time.Time, p *poll) {
+func (m *Members) countDisconnected(now time.Time, votes *vote) {
 	newer := map[signing.Address]*rosterView{}
 	for a, h := range m.heard {
 		view := new(viewOf(h.Status, now))
-		if p.term.Has(a) && view.lastChange > p.own.lastChange && !p.own.agreesSoFar(view) {
+		if votes.term.Has(a) && view.lastChange > votes.own.lastChange && !votes.own.agreesSoFar(view) {
 			newer[a] = view
 		}
 	}
-	if 2*len(newer) <= len(p.term.Members) {
+	if 2*len(newer) <= len(votes.term.Members) {
 		return
 	}
 	for a, view := range newer {
-		if p.others[a] == nil {
-			p.count(a, view)
+		if votes.others[a] == nil {
+			votes.count(a, view)
 		}
 	}
 }
@@ -178,32 +178,32 @@ func (m *Members) ownView(now time.Time, term roster.Term) *rosterView {
 	return new(viewOf(status, now))
 }
 
-func (p *poll) count(a signing.Address, view *rosterView) {
-	p.others[a] = view
+func (v *vote) count(a signing.Address, view *rosterView) {
+	v.others[a] = view
 	switch {
-	case !p.term.Has(a):
-	case p.own.agreesSoFar(view):
-		p.same++
+	case !v.term.Has(a):
+	case v.own.agreesSoFar(view):
+		v.same++
 	default:
-		p.different++
-		p.largerQuorum = p.largerQuorum || view.quorum > p.own.quorum
-		p.smallerQuorum = p.smallerQuorum || view.quorum < p.own.quorum
+		v.different++
+		v.largerQuorum = v.largerQuorum || view.quorum > v.own.quorum
+		v.smallerQuorum = v.smallerQuorum || view.quorum < v.own.quorum
 	}
 }
 
 // outvoted reports whether "more members that are alive disagree with it than agree, or as many and one of
 // them has a larger quorum".
-func (p *poll) outvoted() bool {
-	return p.different > p.same || p.different == p.same && p.largerQuorum
+func (v *vote) outvoted() bool {
+	return v.different > v.same || v.different == v.same && v.largerQuorum
 }
 
-// outvotes reports whether another node of the poll is outvoted by those who agree with this one.
-func (p *poll) outvotes(a signing.Address) bool {
-	wins := p.same > p.different || p.same == p.different && p.smallerQuorum
-	return wins && !p.own.agreesSoFar(p.others[a])
+// outvotes reports whether another node of the vote is outvoted by those who agree with this one.
+func (v *vote) outvotes(a signing.Address) bool {
+	wins := v.same > v.different || v.same == v.different && v.smallerQuorum
+	return wins && !v.own.agreesSoFar(v.others[a])
 }
 
-// listsSameMembers reports whether the bits and numbers of a status stand for the members of p.term.
-func (p *poll) listsSameMembers(status *wire.Status) bool {
-	return status.GetSettings()[signersSetting] == p.own.signers
+// listsSameMembers reports whether the bits and numbers of a status stand for the members of v.term.
+func (v *vote) listsSameMembers(status *wire.Status) bool {
+	return status.GetSettings()[signersSetting] == v.own.signers
 }

@@ -24,7 +24,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	rosters := m.pollRosters(now)
+	rosters := m.countVotes(now)
 	// "An outvoted node has no turn"
 	if rosters.outvoted() || m.awaitsVotes(now, rosters) {
 		return false
@@ -45,7 +45,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 
 // awaitsVotes reports whether a node has just started, and may yet hear that its file is out of date: "until
 // more than half of the members agree with it, for two intervals of heartbeats at most".
-func (m *Members) awaitsVotes(now time.Time, rosters *poll) bool {
+func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
 	if m.policy.Dated == nil || m.own == nil {
 		return false
 	}

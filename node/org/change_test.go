@@ -27,7 +27,12 @@ func morning() time.Time { return noon().Add(-3 * time.Hour) }
 
 // request returns a change at noon. add and remove have words with blanks between them.
 func request(add, remove string, quorum int) org.ChangeOptions {
-	return org.ChangeOptions{Add: strings.Fields(add), Remove: strings.Fields(remove), Quorum: quorum, At: noon()}
+	return org.ChangeOptions{
+		Add:    strings.Fields(add),
+		Remove: strings.Fields(remove),
+		Quorum: quorum,
+		At:     noon(),
+	}
 }
 
 func delayed(o org.ChangeOptions, delay time.Duration) org.ChangeOptions {
@@ -127,7 +132,8 @@ func TestQuorumOfChange(t *testing.T) {
 		{request("c", "", 0), 5, "15:00:00Z the quorum is 3 of 5: that is unsafe"},
 	} {
 		outcome := change(t, dir, step.options)
-		if written := readRoster(t, dir).At(outcome.At).Quorum; written != step.quorum || outcome.Quorum != written {
+		written := readRoster(t, dir).At(outcome.At).Quorum
+		if written != step.quorum || outcome.Quorum != written {
 			t.Errorf("%+v: quorum %d, written %d", step, outcome.Quorum, written)
 		}
 		wantText(t, fmt.Sprint(outcome.Warnings), step.warning)

@@ -29,7 +29,7 @@ func (f *folder) prepareNewcomers(requests []string, date time.Time) ([]newcomer
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(f.roster.remaining(date), n.address) {
+		if slices.Contains(f.roster.presentAndComing(date), n.address) {
 			return nil, usagef("%s is a member at that time or later already", n.address)
 		}
 		repeats := func(other newcomer) bool { return other.name == n.name || other.address == n.address }
@@ -95,7 +95,7 @@ GP_DATABASEURL=%s
 
 // generateNode makes a key, and takes the network key and the database from the file of another node.
 func (f *folder) generateNode(name string) (newcomer, error) {
-	model, found := f.modelFile()
+	model, found := f.envFileToCopy()
 	if !found {
 		return newcomer{}, fmt.Errorf("no member's .env file is here to give %s the network key and the database: "+
 			"put one back, or make the key with 'keygen' and add %[1]s=0xADDRESS", name)
@@ -111,9 +111,9 @@ func (f *folder) generateNode(name string) (newcomer, error) {
 	return newcomer{name: name, address: key.Address(), settings: settings, keyIsNew: true}, nil
 }
 
-// modelFile returns the file of the first member that stays. That of a member with an end may be out of date,
-// so it is the second choice.
-func (f *folder) modelFile() (file string, found bool) {
+// envFileToCopy returns the file of the first member that stays. That of a member with an end may be out of
+// date, so it is the second choice.
+func (f *folder) envFileToCopy() (file string, found bool) {
 	var staying, leaving string
 	for _, line := range f.roster.memberLinesInOrder() {
 		candidate := envFile(nameOf(line))

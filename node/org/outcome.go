@@ -48,8 +48,8 @@ func (c *change) outcome(o ChangeOptions) Outcome {
 	f := c.folder
 	round := f.firstRoundFrom(c.date)
 	term := c.roster.At(round)
-	before := f.roster.remaining(c.date)
-	after := c.roster.remaining(c.date)
+	before := f.roster.presentAndComing(c.date)
+	after := c.roster.presentAndComing(c.date)
 	var files []string
 	for _, e := range c.edits() {
 		files = append(files, e.name)

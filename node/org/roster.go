@@ -51,7 +51,7 @@ func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
 	if quorum != r.At(date).Quorum {
 		added = fmt.Sprintf("quorum=%d from=%s\n", quorum, formatDate(date))
 	}
-	earlier := slices.DeleteFunc(r.QuorumLines(), func(q roster.Quorum) bool { return q.From.After(date) })
+	earlier := slices.DeleteFunc(r.QuorumLines(), func(q roster.QuorumLine) bool { return q.From.After(date) })
 	if len(earlier) == 0 {
 		first := fmt.Sprintf("quorum=%d\n", r.firstQuorum())
 		return r.withLines(slices.Insert(lines, r.memberLinesInOrder()[0].Line-1, first, added))
@@ -134,7 +134,7 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 	for _, word := range words {
 		var found []signing.Address
 		for _, line := range r.linesOf(word) {
-			if slices.Contains(r.remaining(date), line.Address) && !slices.Contains(found, line.Address) {
+			if slices.Contains(r.presentAndComing(date), line.Address) && !slices.Contains(found, line.Address) {
 				found = append(found, line.Address)
 			}
 		}
@@ -151,27 +151,27 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 }
 
 // linesOf returns the lines that have a name or an address.
-func (r rosterText) linesOf(word string) []roster.Member {
-	return slices.DeleteFunc(r.memberLinesInOrder(), func(m roster.Member) bool {
+func (r rosterText) linesOf(word string) []roster.MemberLine {
+	return slices.DeleteFunc(r.memberLinesInOrder(), func(m roster.MemberLine) bool {
 		hasName := word != "" && nameOf(m) == word
 		return !hasName && !strings.EqualFold(m.Address.String(), word)
 	})
 }
 
 // nameOf returns the first word of a line's comment. It is empty if there is none.
-func nameOf(line roster.Member) string {
+func nameOf(line roster.MemberLine) string {
 	return regexp.MustCompile(`^[^\s,;:#]*`).FindString(line.Comment)
 }
 
-func (r rosterText) memberLinesInOrder() []roster.Member {
+func (r rosterText) memberLinesInOrder() []roster.MemberLine {
 	lines := r.MemberLines()
-	slices.SortFunc(lines, func(a, b roster.Member) int { return a.Line - b.Line })
+	slices.SortFunc(lines, func(a, b roster.MemberLine) int { return a.Line - b.Line })
 	return lines
 }
 
-// remaining returns the members that count at a date or later.
-func (r rosterText) remaining(date time.Time) []signing.Address {
-	return r.PeriodsFrom(date)[0].Remaining
+// presentAndComing returns the members that count at a date or later.
+func (r rosterText) presentAndComing(date time.Time) []signing.Address {
+	return r.PeriodsFrom(date)[0].PresentAndComing
 }
 
 // digest is the same for rosters that agree on all rounds.

@@ -97,7 +97,8 @@ func (s contractSettings) advise(earlier []roster.Period, period roster.Period) 
 	}
 	window := "before " + date
 	if first > 0 {
-		window = fmt.Sprintf("after the first round from %s and %s", earlier[first].From.Format(time.RFC3339), window)
+		date := earlier[first].From.Format(time.RFC3339)
+		window = fmt.Sprintf("after the first round from %s and %s", date, window)
 	}
 	return fmt.Sprintf("The contract's owner sends %s %s.", s.describeCall(bridge), window)
 }

@@ -33,7 +33,9 @@ func arrows() map[string][]string {
 		"gossip":             {},
 		"node/members":       {"consensus", "consensus/roster", "consensus/signing", "consensus/wire"},
 		"node/history":       {"consensus", "consensus/roster", "consensus/signing"},
-		"node/health":        {"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members"},
+		"node/health": {
+			"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members",
+		},
 		"node/health/examine": {
 			"consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
 			"node/history", "node/members",

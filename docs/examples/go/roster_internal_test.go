@@ -44,7 +44,8 @@ quorum=4 from=1970-01-01T01:06:00+01:00
 	if err != nil {
 		t.Fatal(err)
 	}
-	for minute, holds := range map[consensus.Round]bool{1: false, 2: true, 3: true, 4: false, 5: true, 6: false} {
+	byMinute := map[consensus.Round]bool{1: false, 2: true, 3: true, 4: false, 5: true, 6: false}
+	for minute, holds := range byMinute {
 		row := network.Certify(t, 60*minute, 3000).Row("acme", "ETH-USD")
 		if err := verifier.Verify(&row); (err == nil) != holds {
 			t.Errorf("Go, minute %d: %v", minute, err)
