@@ -135,7 +135,7 @@ func (n *Network) unwantedPeers(idleSince map[peer.ID]time.Time, now time.Time) 
 	for _, id := range n.host.Network().Peers() {
 		since, idle := idleSince[id]
 		idleTooLong := idle && now.Sub(since) >= idleFor
-		refused := n.host.allow != nil && !n.host.allow(id)
+		refused := n.host.gate.allow != nil && !n.host.gate.allow(id)
 		if refused || idleTooLong || n.host.bans.has(id, now) {
 			unwanted = append(unwanted, id)
 		}

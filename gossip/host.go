@@ -84,7 +84,7 @@ type HostConfig struct {
 // announced. Addresses from the DHT may be wrong or hostile, so they are only a fallback.
 type Host struct {
 	host.Host
-	allow func(peer.ID) bool // nil allows each peer
+	gate  *gater // a pointer, so that Host stays comparable
 	bans  bans
 	peers *peerStore
 }
@@ -107,8 +107,9 @@ func NewHost(cfg HostConfig) (*Host, error) {
 		return nil, errors.Join(fmt.Errorf("start host: make connection manager: %w", err), resources.Close())
 	}
 	bans := newBans()
+	gate := &gater{allow: cfg.Allow, bans: bans}
 	options := append(cfg.options(),
-		libp2p.ConnectionGater(gater{allow: cfg.Allow, bans: bans}),
+		libp2p.ConnectionGater(gate),
 		libp2p.ResourceManager(resources),
 		libp2p.ConnectionManager(conns),
 	)
@@ -122,7 +123,7 @@ func NewHost(cfg HostConfig) (*Host, error) {
 			return nil, errors.Join(fmt.Errorf("listen on %s: %w", a, err), h.Close())
 		}
 	}
-	return &Host{Host: h, allow: cfg.Allow, bans: bans, peers: newPeerStore()}, nil
+	return &Host{Host: h, gate: gate, bans: bans, peers: newPeerStore()}, nil
 }
 
 // options returns the libp2p options that need no cleanup.

@@ -164,6 +164,9 @@ func (s *status) String() string {
 	if s.Network != nil {
 		now := s.Network.Time.Format(timeFormat)
 		fmt.Fprintf(&b, "node %s of network %s, %s\n", s.Network.Self, s.Network.Name, now)
+		for _, sentence := range s.Network.Roster.Sentences() {
+			fmt.Fprintln(&b, sentence)
+		}
 	} else if !slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == "start" }) { // it is not starting
 		b.WriteString("a bootstrap node: it has no prices\n")
 	}
@@ -184,9 +187,6 @@ func (s *status) String() string {
 	if s.Network != nil {
 		b.WriteByte('\n')
 		s.writeMembers(&b)
-		if sentences := s.Network.Roster.Sentences(); len(sentences) > 0 {
-			fmt.Fprintf(&b, "\n%s\n", strings.Join(sentences, "\n"))
-		}
 	}
 	return b.String()
 }
@@ -241,8 +241,12 @@ func (s *status) writeMembers(b *strings.Builder) {
 		if protocol := n.OtherProtocol(m.Address); protocol > 0 {
 			version = fmt.Sprint("protocol ", protocol)
 		}
-		fmt.Fprintf(tab, "%s\t%s\t%s\t%s\t%d\t%d\n",
-			m.Address.Short(), heard, clock, version, m.Waiting, len(m.ConnectedTo))
+		connections := fmt.Sprint(len(m.ConnectedTo))
+		if len(m.ConnectedTo)+len(m.Received) == 0 { // no heartbeat of it lists this node's members
+			connections = "-"
+		}
+		fmt.Fprintf(tab, "%s\t%s\t%s\t%s\t%d\t%s\n",
+			m.Address.Short(), heard, clock, version, m.Waiting, connections)
 	}
 	_ = tab.Flush() // into memory
 	if more := len(n.Members) - maxMembers; more > 0 {

@@ -137,3 +137,17 @@ func TestWhy(t *testing.T) {
 	expect(t, exitFailure, "", "has no prices", "", "why", "--url", url, "60")
 	expect(t, exitFailure, "", "SOL-USD is not in GP_PAIRS", "", "why", "--url", url, "1795804260", "--pair", "SOL-USD")
 }
+
+// A former member says so at the top, and connections that are not known are not called 0.
+func TestStatusOfFormerMember(t *testing.T) {
+	t.Parallel()
+	s := status{Ready: true, Network: &members.Network{
+		Roster:  members.RosterStatus{Left: consensus.Time{Time: first()}},
+		Members: []members.Member{{Address: signing.Address{1}}},
+	}}
+	screen := s.String()
+	lines := strings.Split(screen, "\n")
+	if !strings.HasPrefix(lines[2], "This node left") || !strings.HasSuffix(screen, " -\n") {
+		t.Error(screen)
+	}
+}

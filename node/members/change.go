@@ -48,7 +48,7 @@ func (r RosterStatus) Sentences() (list []string) {
 		c.Round.Format(time.RFC3339), c.Quorum, c.Members))
 	list = appendNames(list, "Joining", c.Joining)
 	list = appendNames(list, "Leaving", c.Leaving)
-	list = appendNames(list, "Without this roster", c.Unaware)
+	list = appendNames(list, "Not aware of it", c.Unaware)
 	list = appendNames(list, "Not heard of", c.Unheard)
 	if len(c.Unaware)+len(c.Unheard) == 0 {
 		list = append(list, "All members know of it.")

@@ -157,7 +157,7 @@ func TestLateNodeIsNamed(t *testing.T) {
 	}
 	want := []string{
 		"From 2100-01-01T00:00:00Z, 4 of 5 must sign.",
-		"Without this roster: " + late + ".",
+		"Not aware of it: " + late + ".",
 		"Not heard of: " + n.address(4).Short() + ".",
 	}
 	if got := nodes[1].Network(n.now, nil).Roster.Sentences(); !slices.Equal(got, want) {

@@ -147,7 +147,7 @@ func (n *network) awaitAnnouncement(c change, date time.Time) {
 	who := map[fault]string{
 		allWell: "All members know of it.",
 		oneDown: "Not heard of: " + n.faulty().address.Short() + ".",
-		oneLate: "Without this roster: " + n.faulty().address.Short() + ".",
+		oneLate: "Not aware of it: " + n.faulty().address.Short() + ".",
 	}[n.fault]
 	announces := func(text string) bool { return strings.Contains(text, what) && strings.Contains(text, who) }
 	n.await(fmt.Sprintf("the page and 'status' say %q and %q", what, who), func() bool {
