@@ -73,9 +73,7 @@ func TestRosterStolenKey(t *testing.T) { //nolint:paralleltest // see simulation
 				n.T.Errorf("the stolen key counts in the round of %v", row.RoundTime)
 			}
 		}
-		if peers := thief.Host().Network().Peers(); len(peers) > 0 {
-			n.T.Errorf("the thief has %d connections", len(peers))
-		}
+		wantShutOut(n, thief)
 	})
 }
 

@@ -115,8 +115,23 @@ func changeAllWell(n *simulation.Network, c change) {
 	c.announce(n)
 	wantUninformed(n, nil, nil)
 	wantAlarms(n, n.Nodes, 3*time.Minute, "", nil)
-	if left := n.Nodes[c.members-1]; c.leaves && len(left.Host().Network().Peers()) > 0 {
-		n.T.Error("the former member is still connected")
+	if c.leaves {
+		wantShutOut(n, n.Nodes[c.members-1])
+	}
+}
+
+// wantShutOut checks that no node lets a former member in, though it goes on dialling. It asks the others: to
+// the dialler, a refused connection seems open until the refusal arrives.
+func wantShutOut(n *simulation.Network, former *simulation.Node) {
+	n.T.Helper()
+	const step = 20 * time.Millisecond
+	for range time.Minute / step {
+		simulation.Pass(step)
+		for _, node := range n.Nodes {
+			if slices.Contains(node.Host().Network().Peers(), former.Host().ID()) {
+				n.T.Fatalf("node %d is connected to the former member", node.Number)
+			}
+		}
 	}
 }
 
