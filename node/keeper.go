@@ -134,8 +134,8 @@ func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate)
 	return len(kept), nil
 }
 
-// keepWithQuorum writes each certificate with the term of its round. It leaves out those that a new roster
-// has overtaken on their way here.
+// keepWithQuorum writes each certificate with the term of its round. It leaves out those that lack their
+// quorum, because a new roster came after they were completed.
 func (k *keeper) keepWithQuorum(
 	ctx context.Context, list []*consensus.Certificate,
 ) ([]*consensus.Certificate, error) {
@@ -155,7 +155,8 @@ func (k *keeper) keepWithQuorum(
 	return k.journal.KeepByRound(ctx, termOf, withQuorum)
 }
 
-// reviewIfNeeded wakes the reviewer if a new roster came during the write. Its review may be over by then.
+// reviewIfNeeded wakes the reviewer if a new roster came during the write. The review of that roster may have
+// run before the commit.
 func (k *keeper) reviewIfNeeded(kept []*consensus.Certificate) {
 	for _, c := range kept {
 		if !hasRoundQuorum(&k.policy, c) {

@@ -94,9 +94,10 @@ func (r *reviewer) doubtfulRounds(ctx context.Context) ([]consensus.Round, error
 func (r *reviewer) findWithoutQuorum(
 	ctx context.Context, rounds []consensus.Round,
 ) (failing []*consensus.Certificate, err error) {
-	mostOfRound := maxRivals + len(r.policy.Pairs) // each has a pair of its own
+	// A round has at most one certificate for each pair. maxRivals is room for pairs of an earlier GP_PAIRS.
+	limit := len(r.policy.Pairs) + maxRivals
 	for _, round := range rounds {
-		list, err := r.journal.Certificates(ctx, round, round, mostOfRound)
+		list, err := r.journal.Certificates(ctx, round, round, limit)
 		if err != nil {
 			return nil, err
 		}
@@ -139,7 +140,7 @@ func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 			return !consensus.HasQuorum(c.Attestations, r.policy.In(c.Round))
 		})
 		for _, c := range withQuorum {
-			c.Pairs = slices.DeleteFunc(c.Pairs, r.lacksPair)
+			c.Pairs = slices.DeleteFunc(c.Pairs, r.isForeignPair)
 		}
 		if _, err := r.keeper.keepFetched(ctx, withQuorum); err != nil {
 			return err
@@ -148,4 +149,4 @@ func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 	}
 }
 
-func (r *reviewer) lacksPair(pair price.Pair) bool { return !slices.Contains(r.policy.Pairs, pair) }
+func (r *reviewer) isForeignPair(pair price.Pair) bool { return !slices.Contains(r.policy.Pairs, pair) }

@@ -9,8 +9,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// This file follows the file of GP_SIGNERS. A change at a named round needs no work: each part asks
-// Policy.In. Only a new file does.
+// A change at a named round needs no work, because each part asks Policy.In. Only a new roster file needs the
+// steps below.
 
 // watchRoster calls changed after each new content of the file, until ctx ends.
 func (i *identity) watchRoster(ctx context.Context, changed func()) {

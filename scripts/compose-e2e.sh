@@ -100,7 +100,8 @@ change_members() {
   grep '^POSTGRES_IMAGE=' .env >>acme/.env || true
   cd acme
   ln -s ../docs docs
-  printf 'GP_%s\n' FETCHPRICEINTERVAL=10s SETTLEPERIOD=5s FLUSHINTERVAL=5s "PRICEURL=$GP_PRICEURL" >>network.env
+  printf 'GP_%s\n' FETCHPRICEINTERVAL=10s SETTLEPERIOD=5s FLUSHINTERVAL=5s "PRICEURL=$GP_PRICEURL" \
+    >>network.env
   echo "services: {replay: {image: '$GOSSIP_PRICE_IMAGE', command: [replay-prices, --addr, '0.0.0.0:8080']}}" \
     >docker-compose.override.yaml
   docker-compose up -d >&2

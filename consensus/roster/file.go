@@ -59,7 +59,7 @@ func (f *File) Watch(ctx context.Context, now func() time.Time, log *slog.Logger
 	for global.Wait(ctx, pollPeriod) {
 		before := last
 		last = f.readInterruptibly(ctx, log)
-		if !last.equal(before) { // somebody may be writing it
+		if !last.equal(before) { // the file may be half written
 			continue
 		}
 		if last.err == nil && last.text == f.inForce {

@@ -122,7 +122,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// Key files and env files lie beside the roster, so somebody will name one by mistake.
+// Key files and env files lie beside the roster, so one is easily named by mistake.
 func TestFaultsHideSecrets(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{

@@ -39,7 +39,8 @@ func (h *History) addToTally(a *attempt) {
 	for _, c := range a.certificates {
 		t.compared = true
 		// In an open network a report may have no room for all observations.
-		if h.policy.Open() || h.isNewMember(a.Round) || h.ownObservation(c.Observations) != nil {
+		mayBeLeftOut := h.policy.Open() || h.isNewMember(a.Round)
+		if mayBeLeftOut || h.ownObservation(c.Observations) != nil {
 			t.included = true
 		}
 		for _, pair := range c.Pairs {

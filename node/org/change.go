@@ -169,8 +169,8 @@ func adviseCancel(edited rosterText, date time.Time) string {
 	return ""
 }
 
-// edits returns the files to write. The roster comes after the keys, so that even after a power cut it names
-// no key that is lost.
+// edits returns the files to write. The roster comes after the keys, so that an interrupted change never
+// leaves a roster with a key that was not saved.
 func (c *change) edits() []edit {
 	var edits []edit
 	for _, n := range c.newcomers {

@@ -141,7 +141,7 @@ func (f *folder) checkList(now time.Time) error {
 		"set GP_SIGNERS=%s", networkFile, rosterFile, installedRoster)
 }
 
-// checkMountedRoster refuses to write over an edit that somebody has made in the copy alone.
+// checkMountedRoster refuses to write over an edit that was made only in the copy.
 func (f *folder) checkMountedRoster(dir string) error {
 	text, exists := f.files[mountedRoster]
 	if !exists || text == f.files[rosterFile] {

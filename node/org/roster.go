@@ -69,8 +69,9 @@ func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
 func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 	lines := r.lines()
 	for _, m := range r.MemberLines() {
+		endsEarlier := !m.Until.IsZero() && m.Until.Before(date)
 		switch {
-		case m.From.Equal(date) && !m.Until.IsZero() && m.Until.Before(date):
+		case m.From.Equal(date) && endsEarlier:
 			// The key was removed before it joined, so it may be stolen. Its line keeps --add from reusing it.
 			from := regexp.MustCompile(`^([^#]*from=)[^\s#]+`)
 			lines[m.Line-1] = from.ReplaceAllString(lines[m.Line-1], "${1}"+formatDate(m.Until))
@@ -130,11 +131,12 @@ func (r rosterText) firstQuorum() int { return r.At(time.Time{}).Quorum }
 
 // findMembers returns the members that some names or addresses stand for, of those that count from a date on.
 func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Address, error) {
+	counting := r.presentAndComing(date)
 	var members []signing.Address
 	for _, word := range words {
 		var found []signing.Address
 		for _, line := range r.linesOf(word) {
-			if slices.Contains(r.presentAndComing(date), line.Address) && !slices.Contains(found, line.Address) {
+			if slices.Contains(counting, line.Address) && !slices.Contains(found, line.Address) {
 				found = append(found, line.Address)
 			}
 		}

@@ -142,7 +142,7 @@ func (r *Relay) look(ctx context.Context) error {
 		return err
 	}
 	r.logMismatch(time.Now())
-	r.dropUncertified()
+	r.dropWithoutQuorum()
 	rows := r.pushableRows()
 	var due []consensus.Row
 	since, next := map[signing.Digest]uint64{}, r.head.Number.Uint64()+1 // earlier blocks may be older than the price

@@ -38,9 +38,9 @@ func (r *Relay) watchRoster(ctx context.Context) {
 	}
 }
 
-// dropUncertified forgets the rows that do not hold by a new roster. A forged row of a future round would
+// dropWithoutQuorum forgets the rows that do not hold by a new roster. A forged row of a future round would
 // otherwise keep all true rows out.
-func (r *Relay) dropUncertified() {
+func (r *Relay) dropWithoutQuorum() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for pair, row := range r.rows {

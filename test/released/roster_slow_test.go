@@ -76,7 +76,8 @@ func writeRoster(t *testing.T, file string, c *cluster.Cluster, quorum int) {
 func awaitWholeNetwork(t *testing.T, p *cluster.Process) {
 	t.Helper()
 	isSilent := func(m members.Member) bool { return !m.Alive }
-	cluster.Eventually(t, 2*time.Minute, fmt.Sprintf("node %d has a price and hears all", p.Number), func() bool {
+	goal := fmt.Sprintf("node %d has a price and hears all", p.Number)
+	cluster.Eventually(t, 2*time.Minute, goal, func() bool {
 		_, hasPrice := p.Get("/v1/prices/latest")
 		return hasPrice && !slices.ContainsFunc(networkOf(t, p).Members, isSilent)
 	})
