@@ -53,7 +53,7 @@ func (p *program) pricesCommand() *cobra.Command {
 	f := c.Flags()
 	pair := f.String("pair", "", "only this `PAIR`, such as ETH-USD")
 	f.StringVar(&l.query.Network, "network", "", "`NAME` of the network; default GP_NETWORK")
-	f.IntVar(&l.limit, "limit", 20, "at most `N` prices")
+	intFlag(f, &l.limit, "limit", 20, "at most `N` prices")
 	f.BoolVar(&l.all, "all", false, "all prices")
 	f.BoolVar(&l.follow, "follow", false, "go on with new prices as they are stored, until ctrl-C")
 	timeFlag(c, &l.at, "at", "the price at this `TIME`: the last round that began at or before it, with --pair that pair's")

@@ -46,7 +46,7 @@ func (p *program) replayCommand() *cobra.Command {
 		"recorded prices, a `CSV` file with the header time,close; default: ETH-USD at Coinbase in November 2025")
 	f.StringVar(&o.pair, "pair", "ETH-USD", "the `PAIR` that was recorded")
 	f.StringSliceVar(&o.also, "also", nil, "`LIST` of other pairs to serve, with made-up prices")
-	f.DurationVar(&o.step, "step", time.Minute, "`TIME` for which each price is served")
+	durationFlag(f, &o.step, "step", time.Minute, "`TIME` for which each price is served")
 	f.StringSliceVar(&o.lie, "lie", nil, "`NAME=PERCENT` to add to the prices of a source, such as kraken=+3%")
 	f.StringSliceVar(&o.silent, "silent", nil, "`NAME` of a source that never answers")
 	f.StringSliceVar(&o.status, "error", nil, "`NAME=STATUS` that a source answers instead of prices, such as gemini=429")

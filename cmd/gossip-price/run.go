@@ -46,11 +46,11 @@ func (p *program) devnetCommand() *cobra.Command {
 	}
 	o := devnet.Options{Version: version(), Program: calledAs()}
 	f := c.Flags()
-	f.IntVar(&o.Nodes, "nodes", 4, fmt.Sprintf("`N` gossip nodes, %d to %d", devnet.MinNodes, devnet.MaxNodes))
-	f.DurationVar(&o.Interval, "interval", 5*time.Second, "`TIME` that a round takes")
-	f.DurationVar(&o.Settle, "settle", 2*time.Second, "`TIME` after its last signature at which a price is saved")
-	f.DurationVar(&o.Flush, "flush", 2*time.Second, "`TIME` between two savings")
-	f.DurationVar(&o.Duration, "duration", 0, "stop after this `TIME`; 0: run until ctrl-C")
+	intFlag(f, &o.Nodes, "nodes", 4, fmt.Sprintf("`N` gossip nodes, %d to %d", devnet.MinNodes, devnet.MaxNodes))
+	durationFlag(f, &o.Interval, "interval", 5*time.Second, "`TIME` that a round takes")
+	durationFlag(f, &o.Settle, "settle", 2*time.Second, "`TIME` after its last signature at which a price is saved")
+	durationFlag(f, &o.Flush, "flush", 2*time.Second, "`TIME` between two savings")
+	durationFlag(f, &o.Duration, "duration", 0, "stop after this `TIME`; 0: run until ctrl-C")
 	f.StringVar(&o.Data, "data", "", "`DIR` for keys, journals, prices and roster.txt; default ~/.gossip-price/devnet")
 	f.StringVar(&o.Database, "database", "", "price store `URL`; default GP_DATABASEURL, else a file in --data")
 	f.StringVar(&o.Pairs, "pairs", "ETH-USD", "`LIST` of pairs, or how many made-up ones to try")

@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -65,15 +63,15 @@ func (v *verifyFlags) register(c *cobra.Command) {
 	f.StringVar(&v.signers, "signers", "",
 		"whose signatures count, `LIST|FILE`: a comma list of addresses, or a file with one a line; "+
 			"from=TIME and until=TIME behind an address say when it was a member")
-	f.IntVar(&v.quorum, "quorum", 3, "at least `N` of them must have signed; not used if the file has quorum=")
+	intFlag(f, &v.quorum, "quorum", 3, "at least `N` of them must have signed; not used if the file has quorum=")
 	f.StringVar(&v.network, "network", "",
 		"`NAME` of the only network to accept; needed if the rows are of several")
 	f.BoolVar(&v.json, "json", false, "one JSON object a row, and one for the summary")
 	f.BoolVar(&v.complete, "complete", false, "find rounds without a price, and with several")
 	timeFlag(c, &v.expected.from, "from", "of a complete range: the first round begins at this `TIME` or later")
 	timeFlag(c, &v.expected.to, "to", "and the last one before this `TIME`")
-	f.DurationVar(&v.expected.interval, "interval", 0, "`TIME` from a round to the next: GP_FETCHPRICEINTERVAL")
-	f.DurationVar(&v.expected.maxQuiet, "heartbeat", 0,
+	durationFlag(f, &v.expected.interval, "interval", 0, "`TIME` from a round to the next: GP_FETCHPRICEINTERVAL")
+	durationFlag(f, &v.expected.maxQuiet, "heartbeat", 0,
 		"GP_HEARTBEAT, a `TIME`, if prices that did not move are left out")
 }
 
@@ -112,18 +110,4 @@ func (v *verifyFlags) validate(given *pflag.FlagSet) error {
 	default:
 		return nil
 	}
-}
-
-// readSigners reads a comma list or a file. roster.Open would be too strict: a reader may use a pipe, or the
-// roster of a network that has ended.
-func readSigners(listOrPath string, quorum int) (*roster.Roster, error) {
-	if strings.HasPrefix(listOrPath, "0x") {
-		return roster.Parse(strings.NewReader(strings.ReplaceAll(listOrPath, ",", "\n")), quorum)
-	}
-	file, err := os.Open(listOrPath)
-	if err != nil {
-		return nil, errors.New(roster.HideKeys(err.Error())) // a key without 0x looks like a path
-	}
-	defer func() { _ = file.Close() }()
-	return roster.Parse(file, quorum)
 }

@@ -9,14 +9,15 @@ import (
 
 const module = "github.com/gossip-price/gossip-price/"
 
-// arrows lists which packages of ours each package may import, but for global and global/price, which all
-// may. Programs, and helpers of tests, may import what they like. A package below a folder "internal" belongs
-// to the package that holds the folder: it may import what that one may, and the compiler keeps all others
-// out.
+// arrows lists which packages of ours each package may import, but for global, global/price and global/input,
+// which all may. Programs, and helpers of tests, may import what they like. A package below a folder
+// "internal" belongs to the package that holds the folder: it may import what that one may, and the compiler
+// keeps all others out.
 func arrows() map[string][]string {
 	return map[string][]string{
 		"global":            {},
 		"global/price":      {},
+		"global/input":      {},
 		"global/source":     {},
 		"global/config":     {"consensus/roster", "consensus/signing", "global/source"},
 		"consensus/signing": {},
@@ -91,7 +92,8 @@ func TestArrows(t *testing.T) {
 		for _, imported := range words[1:] {
 			target, ours := strings.CutPrefix(imported, module)
 			target = owner(target)
-			free := target == name || name != "global" && (target == "global" || target == "global/price")
+			shared := slices.Contains([]string{"global", "global/price", "global/input"}, target)
+			free := target == name || name != "global" && shared
 			if ours && !free && !slices.Contains(targets, target) {
 				t.Errorf("%s imports %s: no such arrow", name, target)
 			}

@@ -1,0 +1,99 @@
+package input
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+const oneDay = 24 * time.Hour
+
+// maxSkew is how far the clock that printed a time of day may be ahead of ours.
+const maxSkew = time.Minute
+
+// TimeBefore reads a time in a question about the past: what Time reads, "now", a duration with a sign such
+// as -2h, or a time of day alone. That means the last time that the clock showed it.
+func TimeBefore(text string, now time.Time) (time.Time, error) {
+	return parseRelative(text, now, now.Add(maxSkew-oneDay))
+}
+
+// TimeAfter is TimeBefore for a plan: a time of day alone means the next time that the clock shows it.
+func TimeAfter(text string, now time.Time) (time.Time, error) { return parseRelative(text, now, now) }
+
+// parseRelative puts a time of day alone into the 24 hours that begin at earliest.
+func parseRelative(text string, now, earliest time.Time) (time.Time, error) {
+	text = Trim(text)
+	day, clock := splitClock(text)
+	switch {
+	case strings.EqualFold(text, "now"):
+		return now.UTC(), nil
+	case strings.HasPrefix(text, "+") || strings.HasPrefix(text, "-"):
+		distance, err := Duration(text)
+		if err != nil {
+			return time.Time{}, err
+		}
+		return now.Add(distance).UTC(), nil
+	case day == "" && clock != "":
+		return nextClock(clock, earliest)
+	default:
+		return Time(text)
+	}
+}
+
+// nextClock returns the first instant from earliest on that has a time of day.
+func nextClock(clock string, earliest time.Time) (time.Time, error) {
+	sinceMidnight, err := parseClock(clock)
+	if err != nil {
+		return time.Time{}, err
+	}
+	wait := earliest.Truncate(oneDay).Add(sinceMidnight).Sub(earliest) % oneDay
+	if wait < 0 {
+		wait += oneDay
+	}
+	return earliest.Add(wait).UTC(), nil
+}
+
+// Range reads the begin of a range, which is included, and its end, which is not. Both are read by
+// TimeBefore; an empty text gives the zero time. If the end names the day of the begin, the range lasts
+// through that day. A time of day alone as the end is on the day of the begin. An end before the begin is an
+// error.
+func Range(from, to string, now time.Time) (begin, end time.Time, err error) {
+	if Trim(from) != "" {
+		begin, err = TimeBefore(from, now)
+		if err != nil {
+			return time.Time{}, time.Time{}, fmt.Errorf("begin of the range: %w", err)
+		}
+	}
+	if Trim(to) == "" {
+		return begin, time.Time{}, nil
+	}
+	end, err = parseEnd(Trim(to), begin, now)
+	if err != nil {
+		return time.Time{}, time.Time{}, fmt.Errorf("end of the range: %w", err)
+	}
+	if end.Before(begin) {
+		return time.Time{}, time.Time{}, refuse("the range ends at %s, before it begins at %s: want a later end",
+			end.Format(TimeLayout), begin.Format(TimeLayout))
+	}
+	return begin, end, nil
+}
+
+func parseEnd(text string, begin, now time.Time) (time.Time, error) {
+	if begin.IsZero() {
+		return TimeBefore(text, now)
+	}
+	firstDay := begin.Truncate(oneDay)
+	end, err := parseRelative(text, now, firstDay)
+	if err == nil && end.Equal(firstDay) && IsDay(text) {
+		return end.Add(oneDay), nil
+	}
+	return end, err
+}
+
+// IsDay reports whether a text names a day without a time of day.
+func IsDay(text string) bool {
+	text = plainBlanks(Trim(text))
+	_, compactErr := time.Parse("20060102", text)
+	_, err := unknownOrder.parseDay(text)
+	return err == nil || compactErr == nil
+}

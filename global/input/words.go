@@ -1,0 +1,39 @@
+package input
+
+import (
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// Bool reads true, t, yes, on and 1, and their opposites, in any letter case.
+func Bool(text string) (bool, error) {
+	switch strings.ToLower(Trim(text)) {
+	case "true", "t", "yes", "on", "1":
+		return true, nil
+	case "false", "f", "no", "off", "0":
+		return false, nil
+	default:
+		return false, refuse("want true or false")
+	}
+}
+
+// Pair reads ETH-USD, ETH/USD or ETH_USD, in any letter case.
+func Pair(text string) (price.Pair, error) {
+	pair, err := price.ParsePair(strings.Map(pairCharacter, Trim(text)))
+	if err != nil {
+		return "", refuse("want a pair such as ETH-USD: BASE-QUOTE, 1 to 12 letters or digits each")
+	}
+	return pair, nil
+}
+
+func pairCharacter(c rune) rune {
+	switch {
+	case c == '/' || c == '_':
+		return '-'
+	case 'a' <= c && c <= 'z':
+		return c - 'a' + 'A'
+	default:
+		return c
+	}
+}
