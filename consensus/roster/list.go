@@ -1,0 +1,61 @@
+package roster
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+// IsList reports whether the value of a setting or a flag is a list of addresses, and not the path of a
+// roster: its first word begins with 0x, and is no file name such as 0xdao.txt. An empty value is an empty
+// list.
+func IsList(text string) bool {
+	firstWord := regexp.MustCompile(`^0[xX]\w*($|[^\w./-])`)
+	return input.Trim(text) == "" || firstWord.MatchString(strings.TrimLeftFunc(text, isSeparator))
+}
+
+// ParseList reads addresses between commas, semicolons or blanks, in their order and with their repetitions.
+// They may be in quotes and brackets, as JSON and cast print them. Only an empty text gives no address.
+// Errors wrap global.ErrMalformed, and quote the word at fault unless it may be a secret.
+func ParseList(text string) ([]signing.Address, error) {
+	var addresses []signing.Address
+	for i, item := range input.List(strings.ReplaceAll(text, ";", ",")) {
+		words := strings.FieldsFunc(item, isSeparator)
+		if len(words) == 0 { // often a variable that was not set
+			return nil, fmt.Errorf("%w: item %d is empty: %s", global.ErrMalformed, i+1, wantAddress)
+		}
+		for _, word := range words {
+			address, err := parseAddress(word)
+			if err != nil {
+				return nil, err
+			}
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses, nil
+}
+
+// isSeparator reports whether a character stands between words, and means nothing else.
+func isSeparator(c rune) bool {
+	switch c {
+	case ',', ';', '"', '\'', '[', ']':
+		return true
+	default:
+		return unicode.IsSpace(c) || (c > unicode.MaxASCII && unicode.In(c, unicode.Cf, unicode.Quotation_Mark))
+	}
+}
+
+const wantAddress = "want an address: 0x and 40 hex digits with the right checksum"
+
+func parseAddress(word string) (signing.Address, error) {
+	address, err := signing.ParseAddress(word)
+	if err != nil {
+		return signing.Address{}, fmt.Errorf("%s is %w: %s", quoteFirst(word), global.ErrMalformed, wantAddress)
+	}
+	return address, nil
+}
