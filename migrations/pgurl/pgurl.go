@@ -1,4 +1,5 @@
-// Package pgurl reads Postgres URLs for all that connect to the database, and keeps their secrets out of errors.
+// Package pgurl reads Postgres URLs for all that connect to the database, and keeps their secrets out of
+// errors.
 package pgurl
 
 import (
@@ -6,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // connectTimeout bounds one attempt to connect, unless the URL sets connect_timeout.
@@ -22,15 +23,15 @@ const connectTimeout = 5 * time.Second
 // Parse reads a URL postgres://USER:PASSWORD@HOST:PORT/NAME with the parameters that pgx and pgxpool know. It
 // connects to nothing. Errors wrap global.ErrMalformed and show no part of the URL, which may be a password.
 //
-// The connection works through PgBouncer in transaction mode: it prepares no statements, and sends only the startup
-// parameters that PgBouncer takes. Add no others; use SET LOCAL. Results are text.
+// The connection works through PgBouncer in transaction mode: it prepares no statements, and sends only the
+// startup parameters that PgBouncer takes. Add no others; use SET LOCAL. Results are text.
 func Parse(databaseURL string) (*pgxpool.Config, error) {
+	if err := input.CheckPostgres(databaseURL); err != nil {
+		return nil, fmt.Errorf("parse database URL: %w", err)
+	}
 	config, err := pgxpool.ParseConfig(databaseURL)
 	if err != nil {
 		return nil, fmt.Errorf("parse database URL: %w: %s", global.ErrMalformed, reason(err))
-	}
-	if misplaced(databaseURL) {
-		return nil, fmt.Errorf("parse database URL: %w: %s", global.ErrMalformed, want)
 	}
 	connection := config.ConnConfig
 	connection.DefaultQueryExecMode = pgx.QueryExecModeExec
@@ -45,32 +46,17 @@ func Parse(databaseURL string) (*pgxpool.Config, error) {
 }
 
 // want is what a broken URL should have been.
-const want = "want postgres://USER:PASSWORD@HOST:PORT/NAME, with %XX for special characters of the password"
+const want = "want postgres://USER:PASSWORD@HOST:PORT/DATABASE"
 
-// misplaced reports whether a part of an unescaped password may be where a database's or a parameter's name should be,
-// so that the server's errors would show it: after a / ? or #, and before an @.
-func misplaced(databaseURL string) bool {
-	u, err := url.Parse(databaseURL)
-	if err != nil || u.Fragment != "" || strings.Contains(u.Path, "@") {
-		return true
-	}
-	for name := range u.Query() {
-		if strings.Contains(name, "@") {
-			return true
-		}
-	}
-	return false
-}
-
-// reason says what is wrong in words that can't have a password in them. The text of pgx's own error has the URL, and
-// the cause of a broken URL quotes the broken part.
+// reason says what is wrong in words that can't have a password in them. The text of pgx's own error has the
+// URL, and the cause of a broken URL quotes the broken part.
 func reason(err error) string {
 	parse, ok := errors.AsType[*pgconn.ParseConfigError](err)
 	_, broken := errors.AsType[*url.Error](err)
 	if !ok || broken || errors.Unwrap(parse) == nil {
 		return want
 	}
-	if _, file := errors.AsType[*fs.PathError](err); file { // of sslrootcert, which is missing or not for this user
+	if _, file := errors.AsType[*fs.PathError](err); file { // of sslrootcert, missing or not for this user
 		return errors.Unwrap(parse).Error()
 	}
 	return errors.Unwrap(parse).Error() + "; " + want

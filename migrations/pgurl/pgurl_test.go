@@ -75,3 +75,11 @@ func TestReason(t *testing.T) {
 		}
 	}
 }
+
+// pgx would look up the rest of the password as a host, and show it in its error.
+func TestAtInPassword(t *testing.T) {
+	t.Parallel()
+	if _, err := pgurl.Parse("postgres://u:p@ssword@h/d"); !strings.Contains(fmt.Sprint(err), "%40 for @") {
+		t.Errorf("Parse = %v", err)
+	}
+}

@@ -1,0 +1,92 @@
+package input_test
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+func TestHTTPURL(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"http://node", "HTTPS://[::1]:9000/", "http://:9000", "https://me:p@$s@rpc/v3?key=1", "http://a:80/@b",
+	} {
+		if got, err := input.HTTPURL(" " + text + "\r\n"); got != text {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+	for text, cause := range map[string]string{
+		"":                          "http or https",
+		"10.0.0.7:9000":             "http or https",
+		"ws://node":                 "http or https",
+		"http:/node":                "http or https",
+		"http://node:90000":         "port",
+		"http://me:pw@node:x":       "no URL",
+		`"http://node"`:             "quote",
+		"http://node/ # ask a@b":    "comment",
+		"http://$HOST:9000":         "variable",
+		"http://me:/pw@node":        "%2F",
+		"http://me:12#pw@node":      "%23",
+		strings.Repeat("a", 70_000): "longer",
+	} {
+		if _, err := input.HTTPURL(text); !namesCause(err, cause) {
+			t.Errorf("%.40q: %v, want %s", text, err, cause)
+		}
+	}
+}
+
+func TestStoreURL(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		"sqlite:prices.db", "sqlite:/data/a@b.db", "postgres://", "postgresql://db", "host=/run dbname=prices",
+		"postgres://me:pa$s'w:d@a:1,b:2/prices", "postgres:///prices?host=/run&user=me@corp",
+	} {
+		if got, err := input.StoreURL(" " + text + " \n"); got != text {
+			t.Errorf("%q: %q, %v", text, got, err)
+		}
+	}
+	for text, cause := range map[string]string{
+		"prices.db":                       "sqlite:FILE",
+		"jdbc:postgresql://db/prices":     "postgres://",
+		"URL=postgres://db/prices":        "sqlite:FILE",
+		"sqlite:":                         "no file",
+		"sqlite::memory:":                 "no file",
+		"sqlite:///prices.db":             "without //",
+		"SQLite:$HOME/prices.db":          "variable",
+		`sqlite:"prices.db"`:              "quote",
+		"'postgres://db/prices'":          "quote",
+		"postgres://me:pw@db/prices # a":  "comment",
+		"postgres://me:${PASSWORD}@db/p":  "variable",
+		"postgres://me:p@ss@db/prices":    "%40",
+		"postgres://me:no #1@db/prices":   "%20",
+		"postgres://me:12/ab@db/prices":   "%2F",
+		"postgres://me:12?a%zb@db/prices": "%3F",
+	} {
+		if _, err := input.StoreURL(text); !namesCause(err, cause) {
+			t.Errorf("%q: %v, want %s", text, err, cause)
+		}
+	}
+}
+
+// A password that must be escaped gets the hint, and following the hint helps.
+func TestPasswordsInURLs(t *testing.T) {
+	t.Parallel()
+	parsers := map[string]func(string) (string, error){"https": input.HTTPURL, "postgres": input.StoreURL}
+	rapid.Check(t, func(t *rapid.T) {
+		password := rapid.StringMatching(`[a-z]{1,3}[#/?% "^ü]SECRET[#/?%@$a-z0-9]{0,4}`).Draw(t, "password")
+		for scheme, parse := range parsers {
+			_, err := parse(scheme + "://me:" + password + "@host/prices")
+			if !namesCause(err, "must be escaped") || strings.Contains(err.Error(), "SECRET") {
+				t.Fatalf("%s: %v", scheme, err)
+			}
+			escaped := scheme + "://" + url.UserPassword("me", password).String() + "@host/prices"
+			if got, err := parse(escaped); got != escaped {
+				t.Fatalf("%s: %q, %v", escaped, got, err)
+			}
+		}
+	})
+}
