@@ -1,5 +1,5 @@
 // Package global holds what all other packages share: the names of the protocol, the errors that cross package borders,
-// Notify and Wait. It imports only the standard library and holds no state.
+// Text, Notify and Wait. It imports no other package of this module and holds no state.
 package global
 
 import (

@@ -1,29 +1,154 @@
 package global_test
 
 import (
+	"bytes"
+	"compress/gzip"
+	"encoding/binary"
 	"errors"
 	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"testing/synctest"
+	"unicode/utf16"
+
+	"pgregory.net/rapid"
 
 	"github.com/gossip-price/gossip-price/global"
 )
 
+func readText(file io.Reader) (string, error) {
+	text, err := global.Text(file)
+	if err != nil {
+		return "", err
+	}
+	all, err := io.ReadAll(text)
+	return string(all), err
+}
+
+func gzipped(text string) string {
+	var file bytes.Buffer
+	w := gzip.NewWriter(&file)
+	_, _ = io.WriteString(w, text)
+	_ = w.Close()
+	return file.String()
+}
+
+func inUTF16(text string, order binary.ByteOrder) string {
+	file, _ := binary.Append(nil, order, utf16.Encode([]rune(text)))
+	return string(file)
+}
+
 func TestText(t *testing.T) {
 	t.Parallel()
-	for in, want := range map[string]string{
-		"": "", "a": "a", "time,close\r\n": "time,close\r\n", "\ufeff0x12": "0x12", "\xef\xbb": "\xef\xbb",
-		"\xff\xfe0\x00": "UTF-16", "\xfe\xff\x000": "UTF-16", "\xff": "UTF-16",
+	for file, want := range map[string]string{
+		"":                            "",
+		"a":                           "a",
+		"\xef\xbb":                    "\xef\xbb",
+		"# Z\xfcrich":                 "# Z\xfcrich",
+		"PAR1 0x12":                   "PAR1 0x12",
+		"a\rb\r\nc\r\r\nd\n\re\r\r":   "a\nb\nc\nd\n\ne\n\n",
+		gzipped("a\n") + gzipped("b"): "a\nb",
 	} {
-		text, err := global.Text(strings.NewReader(in))
-		if want == "UTF-16" {
-			if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), "want UTF-8: PowerShell") {
-				t.Errorf("%q: %v", in, err)
-			}
-			continue
-		}
-		if got, readErr := io.ReadAll(text); err != nil || readErr != nil || string(got) != want {
-			t.Errorf("%q: %q, %v", in, got, errors.Join(err, readErr))
+		if got, err := readText(strings.NewReader(file)); err != nil || got != want {
+			t.Errorf("%q: %q, %v", file, got, err)
 		}
 	}
+}
+
+func TestTextReadsWhatIsSaved(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		want := rapid.StringMatching(`[a-z#]{2}[a-c,\t\n\nü€😀]*`).Draw(t, "text")
+		want = strings.Repeat(want, rapid.IntRange(1, 1000).Draw(t, "copies"))
+		lineEnd := rapid.SampledFrom([]string{"\n", "\r", "\r\n", "\r\r\n"}).Draw(t, "line end")
+		file := rapid.SampledFrom([]string{"", "\ufeff"}).Draw(t, "mark")
+		file += strings.ReplaceAll(want, "\n", lineEnd)
+		if rapid.Bool().Draw(t, "UTF-16") {
+			orders := []binary.ByteOrder{binary.LittleEndian, binary.BigEndian}
+			file = inUTF16(file, rapid.SampledFrom(orders).Draw(t, "order"))
+		}
+		if rapid.Bool().Draw(t, "gzip") {
+			file = gzipped(file)
+		}
+		for _, r := range []io.Reader{strings.NewReader(file), iotest.OneByteReader(strings.NewReader(file))} {
+			if got, err := readText(r); err != nil || got != want {
+				t.Fatalf("%.200q, %v", got, err)
+			}
+		}
+	})
+}
+
+func TestTextRefuses(t *testing.T) {
+	t.Parallel()
+	tar := "a" + strings.Repeat("\x00", 256) + "ustar"
+	for file, want := range map[string]string{
+		"PK\x03\x04\x14\x00":         "xlsx",
+		"\xd0\xcf\x11\xe0\xa1":       "xls",
+		"PAR1\x15\x04":               "Parquet",
+		"SQLite format 3\x00":        "sqlite3 -csv",
+		"\x28\xb5\x2f\xfd\x24":       "zstd -d",
+		"\xfd7zXZ\x00":               "xz -d",
+		"BZh91AY&SY":                 "bzip2 -d",
+		"\xff\xfe\x00\x00a":          "UTF-32",
+		"\x7fELF\x02":                "binary",
+		"\x00\x00\x00\x00":           "binary",
+		gzipped(tar):                 "tar -xf",
+		gzipped(gzipped("a")):        "twice",
+		gzipped("a\nb\n")[:5]:        "cut off",
+		gzipped("a\nb\nc\nd\n")[:20]: "cut off",
+	} {
+		_, err := readText(strings.NewReader(file))
+		if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %s", file, err, want)
+		}
+	}
+}
+
+// A bufio.Reader reports an error only once, so a careless Peek loses it.
+func TestTextKeepsReadErrors(t *testing.T) {
+	t.Parallel()
+	for _, file := range []string{"a", "abc", "a\n", "a\r", "a\r\r"} {
+		_, err := readText(iotest.TimeoutReader(strings.NewReader(file)))
+		if !errors.Is(err, iotest.ErrTimeout) {
+			t.Errorf("%q: %v", file, err)
+		}
+	}
+}
+
+func TestTextDoesNotWaitForTheSecondLine(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"\n", "a\n", "a\r", "a\r\n", "\xff\xfea\x00\n\x00"} {
+		synctest.Test(t, func(t *testing.T) { // fails on a deadlock
+			r, w := io.Pipe()
+			go func() { _, _ = io.WriteString(w, line) }()
+			text, err := global.Text(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if _, err := text.ReadString('\n'); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func BenchmarkInputText(b *testing.B) {
+	const line = "2025-11-04T23:11:00Z,3270.54\r\n"
+	run := func(name string, lines int) {
+		file := gzipped(inUTF16(strings.Repeat(line, lines), binary.LittleEndian))
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				text, err := global.Text(strings.NewReader(file))
+				if err != nil {
+					b.Fatal(err)
+				}
+				if _, err := io.Copy(io.Discard, text); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+	run("usual", 10_000)
+	run("tenfold", 100_000)
 }

@@ -77,7 +77,7 @@ func TestVerifyFormats(t *testing.T) {
 		})
 	}
 	for in, want := range map[string]string{
-		"\xff\xfe{\x00": "UTF-16", "\xfe\xff\x00{": "UTF-16", "hello\n" + row: "neither JSON", table[:len(table)/2]: "line",
+		"PK\x03\x04": "xlsx", "hello\n" + row: "neither JSON", table[:len(table)/2]: "line",
 		strings.Replace(row, ",", ",\n", 1): "as jq -c does", `{"prices":[]}`: "no rows", "": "no rows", strings.Split(table, "\n")[0]: "no rows",
 	} {
 		expect(t, exitFailure, "", want, in, "verify", "--quorum", "1", "--signers", signer.String())

@@ -81,7 +81,6 @@ func faults() map[string]string {
 	return map[string]string{
 		"":                          "names nobody",
 		"quorum=1\n# <1>":           "names nobody",
-		"\xff\xfe0\x00":             "UTF-16",
 		"<1>\n0x12":                 `line 2: "0x12"`,
 		"node1 <1>":                 `line 1: "node1"`,
 		"<1>0":                      `"<1>0"`,
@@ -101,10 +100,6 @@ func faults() map[string]string {
 		"quorum=1 until=(2)":        "lasts until the next",
 		"<1>\nquorum=1 from=(2)":    "line 2: no quorum is named",
 		"<1>\nquorum=1\nquorum=1":   "line 3: line 2 names",
-		"<1>\r<2>\r":                "Unix line ends",
-		"# acme\r<1>\r":             "Unix line ends",
-		"<1> # one\r<2> # two\n":    "Unix line ends",
-		"<1> # one\r quorum=2\n":    "Unix line ends",
 		"<1> # one\u2028<2>\n":      "Unix line ends",
 	}
 }
