@@ -128,7 +128,7 @@ func (l *listing) open(ctx context.Context, url string) (store.Prices, error) {
 			return nil, fmt.Errorf("no price store: %w; name another one with --database, or a running node with --url", err)
 		}
 	}
-	return store.Open(ctx, url)
+	return store.OpenReader(ctx, url)
 }
 
 func (l *listing) run(ctx context.Context, prices store.Lister) error {

@@ -17,7 +17,7 @@ import (
 // OpenWithTimeout is Open with another time limit for statements.
 func OpenWithTimeout(t *testing.T, databaseURL string, timeout time.Duration) Prices {
 	t.Helper()
-	db, err := openDatabase(t.Context(), databaseURL)
+	db, err := openDatabase(t.Context(), databaseURL, openSQLite)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -85,21 +85,38 @@ type Inserted struct {
 // Errors wrap global.ErrMalformed for a bad URL, and never show its secrets. They wrap global.ErrSchema for a
 // file that is no price store.
 func Open(ctx context.Context, databaseURL string) (Prices, error) {
-	db, err := openDatabase(ctx, databaseURL)
+	db, err := openDatabase(ctx, databaseURL, openSQLite)
 	if err != nil {
 		return nil, fmt.Errorf("open price store: %w", err)
 	}
 	return newPrices(db, callTimeout), nil
 }
 
-func openDatabase(ctx context.Context, databaseURL string) (database, error) {
+// OpenReader is Open for a program that only reads. It needs no right to write an SQLite file or its folder,
+// and never makes, upgrades or changes the file: Insert and Check fail there. The error for a missing file
+// wraps fs.ErrNotExist.
+//
+// A process that has the same file from Open must read through that store, because file locks belong to the
+// whole process.
+func OpenReader(ctx context.Context, databaseURL string) (Prices, error) {
+	db, err := openDatabase(ctx, databaseURL, openSQLiteReader)
+	if err != nil {
+		return nil, fmt.Errorf("open price store: %w", err)
+	}
+	return newPrices(db, callTimeout), nil
+}
+
+// fileOpener opens an SQLite file, for a writer or for a reader.
+type fileOpener func(ctx context.Context, path string) (database, error)
+
+func openDatabase(ctx context.Context, databaseURL string, openFile fileOpener) (database, error) {
 	scheme, rest, _ := strings.Cut(databaseURL, ":")
 	namesFile := rest != "" && !strings.HasPrefix(rest, "//") && !strings.HasPrefix(rest, ":")
 	switch {
 	case scheme == "postgres" || scheme == "postgresql":
 		return openPostgres(ctx, databaseURL)
 	case scheme == "sqlite" && namesFile:
-		return openSQLite(ctx, rest)
+		return openFile(ctx, rest)
 	}
 	const want = "want a URL postgres://USER:PASSWORD@HOST:PORT/NAME or sqlite:FILE"
 	return nil, fmt.Errorf("%w: %s", global.ErrMalformed, want)

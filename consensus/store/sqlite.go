@@ -6,17 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store/internal/file"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
 const (
@@ -30,6 +27,8 @@ const (
 	sqliteOpenTimeout = 10 * time.Minute
 	// sqliteCloseTimeout bounds Close. Giving up loses nothing, because each commit was synced.
 	sqliteCloseTimeout = 5 * time.Second
+	// checkpointRetry is the time after which a checkpoint is repeated if another connection was in its way.
+	checkpointRetry = time.Second
 )
 
 // sqliteFile is a price store in an SQLite file, which several processes may share.
@@ -37,11 +36,13 @@ const (
 // No context ends a system call on a disk that hangs. So each use of the disk runs in a goroutine of its own,
 // which the caller can leave behind.
 type sqliteFile struct {
-	db      *sql.DB
-	path    string
-	opened  os.FileInfo   // the file that was at the path when it was opened
-	slots   chan struct{} // one entry for each goroutine that uses the disk, at most maxConns
-	closing sync.Once     // two calls of awaitIdle at once would wait for each other
+	sqliteDialect
+	db       *sql.DB
+	path     string
+	opened   os.FileInfo   // the file that was at the path when it was opened
+	slots    chan struct{} // one entry for each goroutine that uses the disk, at most maxConns
+	closing  sync.Once     // two calls of awaitIdle at once would wait for each other
+	retrying atomic.Bool   // a later checkpoint is scheduled
 }
 
 // CheckPriceFile returns an error that wraps global.ErrSchema if this program can't use the SQLite price
@@ -92,7 +93,9 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 		if err == nil {
 			db.SetMaxOpenConns(maxConns)
 			opened, _ := os.Stat(path) // checkSameFile reports an error
-			return &sqliteFile{db: db, path: path, opened: opened, slots: make(chan struct{}, maxConns)}, nil
+			s := &sqliteFile{db: db, path: path, opened: opened, slots: make(chan struct{}, maxConns)}
+			s.checkpoint(ctx) // the log has the new tables, or the rows of a killed node
+			return s, nil
 		}
 		if !file.HasCode(err, sqlite3.SQLITE_BUSY) || time.Since(began) > openWait {
 			return nil, err
@@ -101,45 +104,6 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 			return nil, err
 		}
 	}
-}
-
-// readStatement looks up each pair in its own round. CROSS JOIN makes that one probe of an index for each.
-func (s *sqliteFile) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
-	places := map[string]map[price.Pair]string{} // own ids by round and pair
-	for i := range own {
-		round := timeText(own[i].RoundTime.Time)
-		if places[round] == nil {
-			places[round] = map[price.Pair]string{}
-		}
-		places[round][own[i].Pair] = own[i].ID.String()
-	}
-	text := fmt.Sprintf(`SELECT %[1]s FROM prices WHERE rowid IN (
-			SELECT prices.rowid
-			FROM json_each($2) AS rounds CROSS JOIN json_each(rounds.value) AS pairs CROSS JOIN prices
-			WHERE network = $1 AND round_time = rounds.key AND pair = pairs.key
-			ORDER BY row_number() OVER (
-				PARTITION BY pair, round_time ORDER BY prices.id = pairs.value DESC, created_time, prices.id)
-			LIMIT %[2]d)
-		UNION ALL
-		SELECT %[1]s FROM prices WHERE id IN (SELECT value FROM json_each($3))`,
-		selected, 2*len(own))
-	return statement{text: text, arguments: []any{networkOf(own), jsonText(places), jsonText(also)}}
-}
-
-func (s *sqliteFile) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
-	written := columns.Written()
-	encoded := encodeByID(rows, written)
-	var values []any
-	for _, row := range encoded {
-		for _, text := range row {
-			values = append(values, text)
-		}
-	}
-	tuple := "(?" + strings.Repeat(", ?", len(written.Columns)-1) + ")"
-	tuples := tuple + strings.Repeat(", "+tuple, len(encoded)-1)
-	text := fmt.Sprintf("INSERT INTO prices (%s) VALUES %s ON CONFLICT DO NOTHING RETURNING %s",
-		written, tuples, returned)
-	return statement{text: text, arguments: values, writes: true}
 }
 
 func (s *sqliteFile) query(ctx context.Context, st statement, visit visitor) error {
@@ -171,35 +135,38 @@ func (s *sqliteFile) query(ctx context.Context, st statement, visit visitor) err
 }
 
 // queryOnDisk runs a statement. It blocks for as long as the disk does.
-func (s *sqliteFile) queryOnDisk(ctx context.Context, st statement, visit visitor) (err error) {
-	if st.writes {
-		if err := s.checkSameFile(); err != nil {
-			return err
-		}
+func (s *sqliteFile) queryOnDisk(ctx context.Context, st statement, visit visitor) error {
+	if !st.writes {
+		return visitRows(ctx, s.db, st, visit)
 	}
-	rows, err := s.db.QueryContext(ctx, strings.ReplaceAll(st.text, "$", "?"), st.arguments...)
-	if err != nil {
+	if err := s.checkSameFile(); err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	names, err := rows.Columns()
-	if err != nil {
+	if err := visitRows(ctx, s.db, st, visit); err != nil {
 		return err
 	}
-	values := make([][]byte, len(names))
-	targets := make([]any, len(names))
-	for i := range values {
-		targets[i] = (*sql.RawBytes)(&values[i])
+	s.checkpoint(ctx)
+	return nil
+}
+
+// checkpoint puts all rows into the file itself, because people copy that file without SQLite's log.
+func (s *sqliteFile) checkpoint(ctx context.Context) {
+	busy, _ := file.Checkpoint(ctx, s.db) // after an error the rows are safe in the log, until the next insert
+	if !busy {
+		return
 	}
-	for rows.Next() {
-		if err := rows.Scan(targets...); err != nil {
-			return err
-		}
-		if err := visit(values); err != nil {
-			return err
-		}
+	wasScheduled := s.retrying.Swap(true)
+	if !wasScheduled {
+		time.AfterFunc(checkpointRetry, func() { s.retryCheckpoint(context.WithoutCancel(ctx)) })
 	}
-	return rows.Err()
+}
+
+// retryCheckpoint does nothing after Close.
+func (s *sqliteFile) retryCheckpoint(ctx context.Context) {
+	s.slots <- struct{}{}
+	defer func() { <-s.slots }()
+	s.retrying.Store(false)
+	s.checkpoint(ctx)
 }
 
 // checkSameFile keeps rows out of a deleted file, where they would be lost when the process ends.
@@ -209,17 +176,6 @@ func (s *sqliteFile) checkSameFile() error {
 		return fmt.Errorf("%s was deleted or replaced while it is in use: start the node again", s.path)
 	}
 	return nil
-}
-
-func (s *sqliteFile) classify(err error) errorKind {
-	if file.HasCode(err, sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_TOOBIG, sqlite3.SQLITE_MISMATCH) {
-		return rowRefused
-	}
-	return otherError
-}
-
-func (s *sqliteFile) Rights(context.Context) (excess, missing []string, err error) {
-	return nil, nil, nil
 }
 
 // Close also waits for the goroutines that callers have left behind, because they hold the file open.

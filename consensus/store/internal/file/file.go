@@ -33,12 +33,16 @@ func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.
 	}
 	createIfMissing(path)
 	pragmas = append(pragmas, "temp_store(MEMORY)") // containers may have no folder for temporary files
+	if kind.hasReaders {
+		// The log outlives the node, and must be empty then: its pages would damage a backup that is restored.
+		pragmas = append(pragmas, "journal_size_limit(0)")
+	}
 	// The pragmas come before the modes.
-	db, err := sql.Open("sqlite", address(path, url.Values{
+	db, err := kind.connect(address(path, url.Values{
 		"_pragma": pragmas, "_journal_mode": {"WAL"}, "_synchronous": {"FULL"}, "_txlock": {"immediate"},
 	}))
 	if err != nil {
-		return nil, fmt.Errorf("open file: %w", err)
+		return nil, err
 	}
 	if err := kind.update(ctx, db); err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -80,7 +84,7 @@ func (k Kind) Check(ctx context.Context, path string) error {
 		return nil // there is no file
 	}
 	options := url.Values{"mode": {"ro"}}
-	log, err := os.Stat(path + "-wal")
+	log, err := os.Stat(path + logSuffix)
 	if err != nil || log.Size() == 0 {
 		options.Set("immutable", "1") // otherwise SQLite makes files beside it
 	}

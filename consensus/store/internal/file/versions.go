@@ -38,6 +38,7 @@ type Kind struct {
 	steps         []string // SQL; the last one leads to the version of this program
 	needs         int      // the earliest version with all that the program relies on
 	remedy        string   // what to do about a file of a later version
+	hasReaders    bool     // other users and programs read these files
 }
 
 // Journal returns the kind of a node's journal.
@@ -52,6 +53,7 @@ func Journal() Kind {
 // Prices returns the kind of a price store.
 func Prices() Kind {
 	k := newKind(0x67507232, "prices")
+	k.hasReaders = true
 	k.needs = 0
 	k.remedy = "start that version again"
 	return k
