@@ -1,10 +1,8 @@
 package source
 
 import (
-	"bufio"
 	_ "embed"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -15,13 +13,10 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source/internal/recording"
 )
 
-const (
-	million         = 1_000_000
-	maxRecording    = 1_000_000    // rows of a recording: two years of minutes
-	recordingHeader = "time,close" // its first line
-)
+const million = 1_000_000
 
 //go:embed eth-usd-coinbase-1m.csv
 var recorded string
@@ -51,42 +46,23 @@ type Fault struct {
 }
 
 // NewReplay returns a Replay of recorded prices of the first pair. The other pairs get made-up fractions of
-// them. The recording is CSV with the header "time,close"; its times are ignored. Each price is the answer
-// for one step, which is at least a millisecond. After the last price the recording starts again.
+// them. The recording is CSV with a column of times and one of prices; docs/input.md names its forms. The
+// times only give the order. Each price is the answer for one step, which is at least a millisecond. After
+// the last price the recording starts again.
 func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func() time.Time) (*Replay, error) {
 	if step < time.Millisecond {
 		return nil, fmt.Errorf("replay prices: step %s: want at least a millisecond", step)
 	}
-	rows, err := readRecording(csv)
+	var first price.Pair
+	if len(pairs) > 0 {
+		first = pairs[0]
+	}
+	rows, err := recording.Read(csv, first)
 	if err != nil {
 		return nil, fmt.Errorf("replay prices: %w", err)
 	}
 	noFault := func(string) Fault { return Fault{} }
 	return &Replay{Fault: noFault, pairs: pairs, rows: rows, step: step, now: now}, nil
-}
-
-func readRecording(csv io.Reader) ([]price.Price, error) {
-	text, err := global.Text(csv)
-	if err != nil {
-		return nil, err
-	}
-	lines := bufio.NewScanner(text) // which bounds a line to 64 KiB
-	if !lines.Scan() || lines.Text() != recordingHeader {
-		return nil, errors.Join(fmt.Errorf("line 1: %.40q: want %q", lines.Text(), recordingHeader), lines.Err())
-	}
-	var rows []price.Price
-	for line := 2; lines.Scan() && len(rows) <= maxRecording; line++ {
-		_, closing, _ := strings.Cut(lines.Text(), ",")
-		p, err := price.Parse(closing)
-		if err != nil {
-			return nil, fmt.Errorf("line %d: %w", line, err)
-		}
-		rows = append(rows, p)
-	}
-	if len(rows) == 0 || len(rows) > maxRecording || lines.Err() != nil {
-		return nil, errors.Join(fmt.Errorf("want 1 to %d rows", maxRecording), lines.Err())
-	}
-	return rows, nil
 }
 
 // Price returns the true price of a pair at a time.

@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 )
@@ -73,19 +72,6 @@ func TestFaults(t *testing.T) {
 func TestNewReplayRefuses(t *testing.T) {
 	t.Parallel()
 	const header, row = "time,close\n", "2025-11-04T23:11:00Z,3270.54\n"
-	for csv, want := range map[string]string{
-		"":                        `line 1: "": want "time,close"`,
-		header:                    "want 1 to 1000000 rows",
-		"time,open\n" + row:       `line 1: "time,open": want "time,close"`,
-		header + row + "2025,NaN": `line 3: parse price "NaN"`,
-		header + row + "3270.54":  `line 3: parse price ""`,
-		header + strings.Repeat("x,1\n", 1_000_001): "want 1 to 1000000 rows",
-	} {
-		_, err := source.NewReplay(strings.NewReader(csv), []price.Pair{"ETH-USD"}, time.Second, time.Now)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(want, "parse") != errors.Is(err, global.ErrMalformed) {
-			t.Errorf("NewReplay(%.60q) = %v, want %s", csv, err, want)
-		}
-	}
 	broken := errors.New("broken")
 	csv := io.MultiReader(strings.NewReader(header+row), iotest.ErrReader(broken))
 	if _, err := source.NewReplay(csv, []price.Pair{"ETH-USD"}, time.Second, time.Now); !errors.Is(err, broken) {

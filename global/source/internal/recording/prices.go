@@ -1,0 +1,82 @@
+package recording
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// parsePrices reads all prices with one decimal mark.
+func (r *recording) parsePrices() error {
+	if err := r.refuseSplitPrices(); err != nil {
+		return err
+	}
+	mark, err := r.findDecimalMark()
+	if err != nil {
+		return err
+	}
+	for _, row := range r.rows {
+		row.price, err = parsePrice(row.priceText, mark)
+		if err != nil {
+			return fmt.Errorf("line %d: price %.60q: %w; correct or remove the row", row.line, row.priceText, err)
+		}
+	}
+	return nil
+}
+
+func parsePrice(text string, mark input.DecimalMark) (price.Price, error) {
+	plain, err := mark.Decimal(trimCurrency(text))
+	if err != nil {
+		return price.Price{}, err
+	}
+	return input.Price(plain)
+}
+
+func trimCurrency(text string) string {
+	return strings.TrimFunc(text, func(c rune) bool { return unicode.Is(unicode.Sc, c) })
+}
+
+// refuseSplitPrices finds 3270,54 without quotes where the table can't: before an empty last cell. A price
+// with decimals in such a row shows that the rows only end with a needless comma.
+func (r *recording) refuseSplitPrices() error {
+	first := slices.IndexFunc(r.rows, func(row *row) bool { return row.maybeSplit })
+	isIntact := func(row *row) bool {
+		_, err := input.Comma.Decimal(trimCurrency(row.priceText) + ",5")
+		return row.maybeSplit && err != nil
+	}
+	if first < 0 || slices.ContainsFunc(r.rows, isIntact) {
+		return nil
+	}
+	const format = "price %.60q may go on behind its comma: put quotes around it, or remove the row's last comma"
+	return refuse(r.rows[first].line, format, r.rows[first].priceText)
+}
+
+// findDecimalMark returns the mark of the first price that only one mark can read.
+func (r *recording) findDecimalMark() (input.DecimalMark, error) {
+	var doubt error
+	for _, row := range r.rows {
+		byPoint, pointErr := input.Point.Decimal(trimCurrency(row.priceText))
+		byComma, commaErr := input.Comma.Decimal(trimCurrency(row.priceText))
+		switch {
+		case commaErr != nil:
+			return input.Point, nil
+		case pointErr != nil:
+			return input.Comma, nil
+		case doubt == nil && byPoint != byComma && r.mayHaveDecimalComma(row):
+			const format = "price %q may be %s or %s: write the prices with two or four decimals"
+			doubt = refuse(row.line, format, row.priceText, byPoint, byComma)
+		}
+	}
+	return input.Point, doubt
+}
+
+// mayHaveDecimalComma reports whether a row may come from a country that writes 3.270 for 3270. Spreadsheets
+// there separate cells by semicolons or tabs, and many write days as 04.11.2025.
+func (r *recording) mayHaveDecimalComma(row *row) bool {
+	hasDottedDay := strings.Count(row.timeText, ".") > 1 && !r.freeTimes
+	return r.separator == ';' || r.separator == '\t' || hasDottedDay || strings.Contains(row.priceText, ",")
+}
