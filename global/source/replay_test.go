@@ -24,7 +24,8 @@ func TestReplay(t *testing.T) {
 	t.Parallel()
 	var now time.Time // the test and one request at a time take turns with it
 	clock := func() time.Time { return now }
-	replay, err := source.NewReplay(strings.NewReader(recording), []price.Pair{"ETH-USD", "BTC-USD"}, 10*time.Second, clock)
+	pairs := []price.Pair{"ETH-USD", "BTC-USD"}
+	replay, err := source.NewReplay(strings.NewReader(recording), pairs, 10*time.Second, clock)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -39,7 +40,8 @@ func TestReplay(t *testing.T) {
 			err := market.Fetch(t.Context(), []price.Pair{"ETH-USD", "BTC-USD"}, func(q price.Quote) {
 				found = append(found, fmt.Sprint(q.Price, q.Recorded))
 			})
-			if want := fmt.Sprintf("[%d true %s true]", i%3+1, replay.Price("BTC-USD", now)); err != nil || fmt.Sprint(found) != want {
+			want := fmt.Sprintf("[%d true %s true]", i%3+1, replay.Price("BTC-USD", now))
+			if err != nil || fmt.Sprint(found) != want {
 				t.Errorf("at %s: %s, %v; want %s", now, found, err, want)
 			}
 		}
@@ -63,7 +65,8 @@ func TestFaults(t *testing.T) {
 		_, err := w.fetch(t, "ETH-USD")
 		q := w.quotes["ETH-USD"]
 		want := fmt.Sprint(q.Price.Times(103, 100), " no answer in time status 451 Unavailable For Legal Reasons")
-		if got := fmt.Sprint(q.Sources[1].Price, " ", q.Sources[2].Err, " ", q.Sources[3].Err); err != nil || got != want {
+		got := fmt.Sprint(q.Sources[1].Price, " ", q.Sources[2].Err, " ", q.Sources[3].Err)
+		if err != nil || got != want {
 			t.Errorf("%s, %v; want %s", got, err, want)
 		}
 	})

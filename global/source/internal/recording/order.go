@@ -72,7 +72,7 @@ func (r *recording) parseAmbiguousTimes(doubt error) (direction, error) {
 	case byDay != unordered && monthErr != nil:
 		return r.parseTimes(input.DayFirst.Time) // the second way has overwritten some times
 	case byMonth != unordered && (dayErr != nil || byDay == byMonth):
-		return byMonth, nil
+		return byMonth, monthErr
 	default:
 		return unordered, doubt
 	}

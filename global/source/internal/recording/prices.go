@@ -59,12 +59,12 @@ func (r *recording) refuseSplitPrices() error {
 func (r *recording) findDecimalMark() (input.DecimalMark, error) {
 	var doubt error
 	for _, row := range r.rows {
-		byPoint, pointErr := input.Point.Decimal(trimCurrency(row.priceText))
-		byComma, commaErr := input.Comma.Decimal(trimCurrency(row.priceText))
+		byPoint, fitsPoint := row.number(input.Point)
+		byComma, fitsComma := row.number(input.Comma)
 		switch {
-		case commaErr != nil:
+		case !fitsComma:
 			return input.Point, nil
-		case pointErr != nil:
+		case !fitsPoint:
 			return input.Comma, nil
 		case doubt == nil && byPoint != byComma && r.mayHaveDecimalComma(row):
 			const format = "price %q may be %s or %s: write the prices with two or four decimals"
@@ -72,6 +72,12 @@ func (r *recording) findDecimalMark() (input.DecimalMark, error) {
 		}
 	}
 	return input.Point, doubt
+}
+
+// number returns the plain form of a row's price, if the mark can read it.
+func (r *row) number(mark input.DecimalMark) (plain string, fits bool) {
+	plain, err := mark.Decimal(trimCurrency(r.priceText))
+	return plain, err == nil
 }
 
 // mayHaveDecimalComma reports whether a row may come from a country that writes 3.270 for 3270. Spreadsheets
