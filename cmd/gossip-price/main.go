@@ -1,5 +1,5 @@
-// Command gossip-price is the whole product in one binary: a gossip node, a bootstrap node, a network to try out, and
-// the tools to read and check what they wrote. See the README.
+// Command gossip-price is the whole product in one binary: a gossip node, a bootstrap node, a network to try
+// out, and the tools to read and check what they wrote. See the README.
 package main
 
 import (
@@ -8,9 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"github.com/agext/levenshtein"
 	"github.com/spf13/cobra"
@@ -21,19 +19,16 @@ import (
 )
 
 func main() {
-	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // it is under nohup
-		signals = append(signals, syscall.SIGHUP)
-	}
-	ctx, stop := signal.NotifyContext(context.Background(), signals...)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	stderr := newQueue(os.Stderr)
 	p := &program{
-		stdin: os.Stdin, stdout: plain{os.Stdout}, stderr: plain{stderr}, screen: os.Stdout,
+		stdin:       os.Stdin,
+		stdout:      plain{os.Stdout},
+		stderr:      plain{stderr},
+		screen:      os.Stdout,
 		terminal:    term.IsTerminal(int(os.Stdout.Fd())),
 		logTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 	}
-	code := p.run(ctx, os.Args[1:])
+	code := p.runUntilSignal(os.Args[1:])
 	stderr.close()
 	os.Exit(code)
 }
@@ -41,10 +36,11 @@ func main() {
 // program is the command line with its surroundings.
 type program struct {
 	stdin          io.Reader
-	stdout, stderr io.Writer // without control sequences
-	screen         io.Writer // stdout as it is
-	terminal       bool      // stdout is one
-	logTerminal    bool      // stderr is one
+	stdout, stderr io.Writer     // without control sequences
+	screen         io.Writer     // stdout as it is
+	terminal       bool          // stdout is one
+	logTerminal    bool          // stderr is one
+	stopRules      chan stopRule // takes the rule of the one command that runs
 }
 
 // Exit codes. 0 is success only.
@@ -59,6 +55,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	root.SetArgs(args)
 	parsed := false // the arguments are right
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		c.SetContext(p.adoptStopRule(ctx, c))
 		err := c.ValidateFlagGroups()
 		parsed = err == nil
 		return err
@@ -70,10 +67,17 @@ func (p *program) run(ctx context.Context, args []string) int {
 	case !parsed || errors.Is(err, global.ErrUsage):
 		fmt.Fprintf(p.stderr, "%s: %v\nSee '%[1]s --help'.\n", command.CommandPath(), err)
 		return exitUsage
+	case ctx.Err() != nil && errors.Is(err, context.Canceled):
+		return p.reportStop(stopRuleOf(command))
 	default:
-		fmt.Fprintf(p.stderr, "gossip-price: %v\n", err)
-		return exitFailure
+		return p.fail(err)
 	}
+}
+
+// fail reports an error and returns the exit code for it.
+func (p *program) fail(err error) int {
+	fmt.Fprintf(p.stderr, "gossip-price: %v\n", err)
+	return exitFailure
 }
 
 // root returns the command tree.
@@ -81,8 +85,8 @@ func (p *program) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "gossip-price",
 		Short: "A price oracle network: nodes that sign what they see",
-		Long: `Without a command, gossip-price runs a node (with GP_BOOTSTRAP=true a bootstrap node) from GP_ variables;
-'gossip-price config' lists them.
+		Long: `Without a command, gossip-price runs a node (with GP_BOOTSTRAP=true a bootstrap node) from GP_
+variables; 'gossip-price config' lists them.
 
 Results go to stdout, logs and errors to stderr. The exit code is 0 only on success, 1 if something was not
 done or is not well, 2 if the command was asked wrongly.`,
@@ -98,33 +102,36 @@ done or is not well, 2 if the command was asked wrongly.`,
 	root.SetErr(p.stderr)
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand(root))
-	for _, group := range []struct {
-		id, title string
-		commands  []*cobra.Command
-	}{
-		{"run", "Run:", []*cobra.Command{p.devnetCommand(), p.relayCommand(), p.replayCommand()}},
-		{"read", "Read:", []*cobra.Command{p.pricesCommand(), p.statusCommand(), p.whyCommand(), p.calldataCommand()}},
-		{"check", "Check:", []*cobra.Command{p.verifyCommand(), p.doctorCommand(), p.healthCommand(), p.versionCommand()}},
-		{"operate", "Operate:", []*cobra.Command{p.orgCommand(), p.keygenCommand(), p.configCommand(), p.migrateCommand()}},
-	} {
-		root.AddGroup(&cobra.Group{ID: group.id, Title: group.title})
-		for _, c := range group.commands {
-			c.GroupID = group.id
-			root.AddCommand(c)
-		}
-	}
+	addGroup(root, "run", "Run:", p.devnetCommand(), p.relayCommand(), p.replayCommand())
+	addGroup(root, "read", "Read:", p.pricesCommand(), p.statusCommand(), p.whyCommand(), p.calldataCommand())
+	addGroup(root, "check", "Check:",
+		p.verifyCommand(), p.doctorCommand(), p.healthCommand(), p.versionCommand())
+	addGroup(root, "operate", "Operate:",
+		p.orgCommand(), p.keygenCommand(), p.configCommand(), p.migrateCommand())
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
 		if c.HasSubCommands() { // cobra would show the help and end with 0, whatever follows
 			c.Args = noCommand
-			c.RunE = func(*cobra.Command, []string) error {
-				return fmt.Errorf("%w: want a command, such as: %s %s", global.ErrUsage, c.Name(), c.Commands()[0].Use)
-			}
+			c.RunE = wantCommand
 		}
 	}
 	return root
+}
+
+// addGroup adds commands that the help lists under a title.
+func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: id, Title: title})
+	for _, c := range commands {
+		c.GroupID = id
+		root.AddCommand(c)
+	}
+}
+
+// wantCommand refuses to run a command that only has subcommands.
+func wantCommand(c *cobra.Command, _ []string) error {
+	return fmt.Errorf("%w: want a command, such as: %s %s", global.ErrUsage, c.Name(), c.Commands()[0].Use)
 }
 
 // noCommand refuses arguments of a command that takes only subcommands: none has such a name.
@@ -152,14 +159,16 @@ func flagError(c *cobra.Command, err error) error {
 
 // didYouMean asks whether the name was meant that begins with the wrong one, or differs least from it.
 func didYouMean(wrong string, names []string, dashes string) string {
-	nearest, least := "", min(3, len(wrong)) // more letters are no slip of the hand
+	nearest := ""
+	least := min(3, len(wrong)) // more letters are no slip of the hand
 	for _, name := range names {
 		distance := levenshtein.Distance(wrong, name, nil)
 		if strings.HasPrefix(name, wrong) {
 			distance = 0
 		}
 		if distance < least {
-			nearest, least = name, distance
+			nearest = name
+			least = distance
 		}
 	}
 	if nearest == "" {

@@ -1,0 +1,247 @@
+//go:build slow && linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// signalCase is a command line that gets stuck. Its stdout is a full pipe, its stdin and the file "fifo" are
+// silent, and $SERVER never answers.
+type signalCase struct {
+	line    string
+	isStuck func(*stuckProcess) bool
+	code    int
+}
+
+func signalCases() []signalCase {
+	writing := (*stuckProcess).isWriting
+	reading := (*stuckProcess).isReading
+	asking := (*stuckProcess).isAsking
+	const verify = "verify --quorum 1 --signers $ADDRESS"
+	return []signalCase{
+		{"", asking, 0},
+		{"devnet --nodes 3 --api 127.0.0.1:0 --prices prices.csv", writing, 0},
+		{"relay", asking, 0},
+		{"replay-prices --addr 127.0.0.1:0 --json", writing, 0},
+		{"replay-prices --addr 127.0.0.1:0 --file fifo", reading, 0},
+		{"prices --database sqlite:prices.db --all --csv", writing, exitFailure},
+		{"prices --database sqlite:prices.db --follow", writing, 0},
+		{"prices --database postgres://u@$SERVER/d", asking, exitFailure},
+		{"prices --database postgres://u@$SERVER/d --follow", asking, 0},
+		{"prices --url http://$SERVER", asking, exitFailure},
+		{"status --url http://$SERVER", asking, exitFailure},
+		{"status --url http://$SERVER --watch", asking, 0},
+		{"why latest --url http://$SERVER", asking, exitFailure},
+		{"healthcheck --url http://$SERVER", asking, exitFailure},
+		{"calldata latest --url http://$SERVER", asking, exitFailure},
+		{"calldata -", reading, exitFailure},
+		{verify, reading, exitFailure},
+		{verify + " fifo", reading, exitFailure},
+		{"verify --signers fifo", reading, exitFailure},
+		{"doctor", asking, exitFailure},
+		{"migrate --database postgres://u@$SERVER/d", asking, exitFailure},
+		{"org new other", writing, exitFailure},
+		{"org change acme --add node5 --at +48h", writing, exitFailure},
+		{"keygen --out new.key", writing, exitFailure},
+		{"config", writing, exitFailure},
+		{"version", writing, exitFailure},
+		{"help", writing, exitFailure},
+		{"--help", writing, exitFailure},
+		{"completion bash", writing, exitFailure},
+		{"completion fish", writing, exitFailure},
+		{"completion powershell", writing, exitFailure},
+		{"completion zsh", writing, exitFailure},
+	}
+}
+
+func TestSignalCasesHaveEachCommand(t *testing.T) {
+	t.Parallel()
+	root := new(program).root()
+	root.InitDefaultHelpCmd()
+	tried := map[*cobra.Command]bool{}
+	for _, c := range signalCases() {
+		command, _, _ := root.Find(strings.Fields(c.line))
+		tried[command] = true
+	}
+	for commands := root.Commands(); len(commands) > 0; commands = commands[1:] {
+		c := commands[0]
+		if !tried[c] && !c.HasSubCommands() {
+			t.Errorf("add %q to signalCases, and to stopRuleOf if it has something to finish", c.CommandPath())
+		}
+		commands = append(commands, c.Commands()...)
+	}
+}
+
+func TestSignalEndsCommand(t *testing.T) {
+	t.Parallel()
+	for _, c := range signalCases() {
+		t.Run(strings.ReplaceAll(c.line, "$", ""), func(t *testing.T) {
+			t.Parallel()
+			var both sync.WaitGroup
+			defer both.Wait()
+			for _, sig := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
+				p := startStuck(t, c.line)
+				p.await(t, c.isStuck)
+				both.Go(func() { p.expectEnd(t, sig, c.code) })
+			}
+		})
+	}
+}
+
+// TestSignalLeavesWholeOrg sends the signal as soon as the first file is there.
+func TestSignalLeavesWholeOrg(t *testing.T) {
+	t.Parallel()
+	p := startStuck(t, "org new other --nodes 31")
+	has := func(pattern string) bool {
+		found, _ := filepath.Glob(filepath.Join(p.Dir, pattern))
+		return len(found) > 0
+	}
+	p.await(t, func(*stuckProcess) bool { return has(".org-*") || has("other") })
+	p.expectEnd(t, syscall.SIGTERM, exitFailure) // nobody reads its output
+	if has(".org-*") || !has("other/node31.env") {
+		t.Error("the folder is half written")
+	}
+}
+
+type stuckProcess struct {
+	*exec.Cmd
+	log   strings.Builder
+	fifo  *os.File
+	asked atomic.Bool
+}
+
+func mustSetUp(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startStuck starts the program with SIGINT ignored, as a script starts a background job.
+func startStuck(t *testing.T, line string) *stuckProcess {
+	t.Helper()
+	const address = "0x1111111111111111111111111111111111111111"
+	self, err := os.Executable()
+	mustSetUp(t, err)
+	p := &stuckProcess{Cmd: exec.CommandContext(t.Context(), "sh", "-c", `trap "" INT; exec "$0" `+line, self)}
+	p.makeFiles(t)
+	server := p.listen(t)
+	p.Env = []string{
+		asProgram + "=1", "HOME=" + p.Dir, "SERVER=" + server, "ADDRESS=" + address,
+		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0",
+		"GP_PRICEURL=http://" + server, "GP_SOURCES=coinbase", "GP_FETCHPRICEINTERVAL=1s",
+		"GP_RELAYRPC=http://" + server, "GP_RELAYNODES=http://" + server, "GP_RELAYCONTRACT=" + address,
+	}
+	p.Stdin = p.fifo
+	p.Stdout = fullPipe(t)
+	p.Stderr = &p.log
+	mustSetUp(t, p.Start())
+	return p
+}
+
+func (p *stuckProcess) makeFiles(t *testing.T) {
+	t.Helper()
+	p.Dir = t.TempDir()
+	in := func(name string) string { return filepath.Join(p.Dir, name) }
+	expect(t, 0, "", "", "", "org", "new", "acme", "--dir", in("acme"))
+	mustSetUp(t, os.WriteFile(in("prices.csv"), []byte("time,close\n2026-01-01T00:00:00Z,3000\n"), 0o600))
+	prices, err := store.Open(t.Context(), "sqlite:"+in("prices.db"))
+	mustSetUp(t, err)
+	mustSetUp(t, prices.Close())
+	mustSetUp(t, syscall.Mkfifo(in("fifo"), 0o600))
+	p.fifo, err = os.OpenFile(in("fifo"), os.O_RDWR, 0)
+	mustSetUp(t, err)
+	t.Cleanup(func() { _ = p.fifo.Close() })
+	_, err = p.fifo.WriteString(" ") // isReading sees it go
+	mustSetUp(t, err)
+}
+
+// listen returns the address of a server that never answers.
+func (p *stuckProcess) listen(t *testing.T) string {
+	t.Helper()
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	mustSetUp(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	go func() {
+		conn, err := listener.Accept()
+		if err == nil {
+			p.asked.Store(true)
+			context.AfterFunc(t.Context(), func() { _ = conn.Close() })
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func fullPipe(t *testing.T) *os.File {
+	t.Helper()
+	reader, writer, err := os.Pipe()
+	mustSetUp(t, err)
+	t.Cleanup(func() { _ = reader.Close() })
+	t.Cleanup(func() { _ = writer.Close() })
+	size, err := unix.FcntlInt(writer.Fd(), unix.F_GETPIPE_SZ, 0)
+	mustSetUp(t, err)
+	_, err = writer.Write(make([]byte, size))
+	mustSetUp(t, err)
+	return writer
+}
+
+func (p *stuckProcess) isAsking() bool { return p.asked.Load() }
+
+func (p *stuckProcess) isReading() bool {
+	unread, err := unix.IoctlGetInt(int(p.fifo.Fd()), unix.TIOCINQ)
+	return err == nil && unread == 0
+}
+
+func (p *stuckProcess) isWriting() bool {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/syscall", p.Process.Pid))
+	for _, thread := range threads {
+		call, _ := os.ReadFile(thread)
+		if strings.HasPrefix(string(call), fmt.Sprintf("%d 0x1 ", unix.SYS_WRITE)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *stuckProcess) await(t *testing.T, isStuck func(*stuckProcess) bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), longGrace/2)
+	defer cancel()
+	for !isStuck(p) {
+		if !global.Wait(ctx, 2*time.Millisecond) {
+			_ = p.Process.Kill()
+			_ = p.Wait()
+			t.Fatalf("the command does not get stuck:\n%s", &p.log)
+		}
+	}
+}
+
+func (p *stuckProcess) expectEnd(t *testing.T, sig syscall.Signal, code int) {
+	t.Helper()
+	kill := time.AfterFunc(longGrace/2, func() { _ = p.Process.Kill() })
+	defer kill.Stop()
+	_ = p.Process.Signal(sig)
+	_ = p.Wait()
+	saysWhy := strings.Contains(p.log.String(), errInterrupted.Error())
+	if p.ProcessState.ExitCode() != code || saysWhy != (code != 0) {
+		t.Errorf("%s: %s, want code %d\n%s", sig, p.ProcessState, code, &p.log)
+	}
+}
