@@ -5,9 +5,10 @@
 //  1. routes.go has the table of all routes, and below it the steps that they share.
 //  2. query.go parses the parameters.
 //  3. prices.go, rounds.go or status.go asks the Node. Costly work first waits in a queue (queues.go).
-//  4. response.go sends the answer, or the problem.
+//  4. response.go sends the answer, or problem.go the error.
 //
 // server.go listens and stops. stream.go sends the events of feed.go. openapi.go describes the routes.
+// cors.go lets other web pages read the answers.
 package api
 
 import (
@@ -78,7 +79,9 @@ func (s starting) Ready() []health.Check { return s.Checks() }
 
 func (starting) Page() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Refresh", "1")
+		w.Header().Set("Cache-Control", "no-store")
+		w.Header().Set("Retry-After", retryAfter)
+		w.Header().Set("Refresh", retryAfter) // browsers ignore Retry-After
 		http.Error(w, "The node is starting.", http.StatusServiceUnavailable)
 	})
 }

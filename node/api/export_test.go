@@ -31,6 +31,8 @@ const (
 	MaxHeader    = maxHeader
 	MaxQuery     = maxQuery
 	MaxStreams   = maxStreams
+	MaxReserved  = maxReserved
+	MaxOpen      = maxReserved + spareConnections
 	MaxEvents    = maxEvents
 	Idle         = keepAlive
 	MaxPending   = maxPending

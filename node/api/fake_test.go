@@ -150,6 +150,11 @@ func serve(t *testing.T, n api.Checker, origins ...string) (*api.Server, asker) 
 	t.Helper()
 	o := options()
 	o.Origins = origins
+	return serveWith(t, n, o)
+}
+
+func serveWith(t *testing.T, n api.Checker, o api.Options) (*api.Server, asker) {
+	t.Helper()
 	s, err := api.Listen(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)

@@ -46,7 +46,7 @@ func (c *Client) readStream(
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.Header.Get("Content-Type") != mediaStream {
-		return fmt.Errorf("what answers at %s has no prices (%s): it is starting, or no gossip node",
+		return fmt.Errorf("what answers at %s has no prices (%s): it is starting, full, or no gossip node",
 			c.URL(), resp.Status)
 	}
 	if err := opened(); err != nil {

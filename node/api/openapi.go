@@ -66,8 +66,8 @@ func describeParameters(r route) []object {
 			"name":        name,
 			"in":          in,
 			"required":    in == "path",
-			"description": p.want,
-			"schema":      stringSchema(p.pattern, p.want),
+			"description": p.about,
+			"schema":      stringSchema(p.pattern, p.about),
 		})
 	}
 	return described
@@ -75,7 +75,8 @@ func describeParameters(r route) []object {
 
 func describeResponses(e endpoint) object {
 	answer := describeResponse("The answer.", e.media, e.answer)
-	problem := describeResponse("What is wrong (RFC 9457).", mediaProblem, reflect.TypeFor[problemError]())
+	const wrong = "What is wrong (RFC 9457). After a 503, try again in Retry-After seconds."
+	problem := describeResponse(wrong, mediaProblem, reflect.TypeFor[problemError]())
 	responses := object{"200": answer, "default": problem}
 	if e.answer == reflect.TypeFor[Readiness]() { // see statusOf
 		responses["503"] = answer
@@ -96,12 +97,12 @@ func describeResponse(description, media string, body reflect.Type) object {
 // customSchemas returns the schemas that reflection can't find: of types that encode themselves, and of
 // enumerations.
 func customSchemas() map[reflect.Type]*jsonschema.Schema {
-	pair := parameters()["pair"]
+	pair := stringSchema(`^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$`, "a pair such as ETH-USD")
 	address := stringSchema(`^0x[0-9a-fA-F]{40}$`, "an address with its EIP-55 checksum")
 	priceState := enumSchema(history.Stored, history.Certified, history.Open, history.Quiet, history.Missing)
 	return map[reflect.Type]*jsonschema.Schema{
 		reflect.TypeFor[price.Price]():       stringSchema(`^[0-9]{1,20}(\.[0-9]{1,18})?$`, "a decimal"),
-		reflect.TypeFor[price.Pair]():        stringSchema(pair.pattern, pair.want),
+		reflect.TypeFor[price.Pair]():        pair,
 		reflect.TypeFor[signing.Address]():   address,
 		reflect.TypeFor[signing.Digest]():    stringSchema(`^0x[0-9a-f]{64}$`, "an EIP-712 digest"),
 		reflect.TypeFor[signing.Signature](): stringSchema(`^0x[0-9a-f]{130}$`, "r, s and v"),

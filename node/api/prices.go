@@ -75,7 +75,7 @@ func listPrices(ctx context.Context, n Node, r *request) (Prices, error) {
 	}
 	q := store.Query{Pair: r.pair, Since: r.since, Until: r.until, Below: r.cursor, Limit: r.limit}
 	page, err := n.StoredPrices(ctx, q)
-	if errors.Is(err, global.ErrMalformed) {
+	if r.cursor != "" && errors.Is(err, global.ErrMalformed) {
 		return Prices{}, problemf(http.StatusBadRequest, "%s", err)
 	}
 	if err != nil {

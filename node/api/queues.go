@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"golang.org/x/sync/semaphore"
+
+	"github.com/gossip-price/gossip-price/node/api/internal/conns"
 )
 
 // How many requests may work at once. The others wait for a place, up to answerTimeout.
@@ -41,6 +43,9 @@ type request struct {
 // can't block another.
 func (r *request) waitFor(ctx context.Context, queue *semaphore.Weighted) error {
 	r.leaveQueue()
+	if !conns.Reserve(ctx) {
+		return errFull
+	}
 	if err := queue.Acquire(ctx, 1); err != nil {
 		return err
 	}

@@ -119,7 +119,7 @@ func TestDatabaseHangs(t *testing.T) {
 		}
 		probe(http.StatusOK, needNothing...)
 		probe(http.StatusOK, test.free...)
-		probe(http.StatusBadRequest, "/v1/prices/0x1234", "/v1/rounds/601")
+		probe(http.StatusBadRequest, "/v1/prices/0x1234", "/v1/rounds/soon")
 	}
 }
 

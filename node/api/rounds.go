@@ -3,10 +3,7 @@ package api
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/history"
 )
@@ -34,19 +31,16 @@ type Round struct {
 // seen renames the embedded field of Round. Under its own name it would hide the field history.Round.Round.
 type seen = history.Round
 
-func roundByStart(ctx context.Context, n Node, r *request) (Round, error) {
-	interval := consensus.Round(n.Policy().Interval / time.Second)
-	if r.round%interval != 0 {
-		before := r.round - r.round%interval
-		return Round{}, problemf(http.StatusBadRequest,
-			"no round starts then: the nearest are %d and %d", before, before+interval)
-	}
-	rounds, err := findRounds(ctx, n, r, history.Query{Pair: r.pair, Round: &r.round, Limit: 1})
+// roundAtTime answers with the round that was running at a time.
+func roundAtTime(ctx context.Context, n Node, r *request) (Round, error) {
+	policy := n.Policy()
+	round := policy.RoundAt(r.at)
+	rounds, err := findRounds(ctx, n, r, history.Query{Pair: r.pair, Round: &round, Limit: 1})
 	if err != nil {
 		return Round{}, err
 	}
 	if len(rounds) == 0 {
-		return Round{}, fmt.Errorf("%w: this node saw nothing of the round %d", ErrNotFound, r.round)
+		return Round{}, fmt.Errorf("%w: this node saw nothing of the round %d", ErrNotFound, round)
 	}
 	return Round{seen: rounds[0], Source: sourceLabel(n.Recorded())}, nil
 }

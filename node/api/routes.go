@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/gzhttp"
+
+	"github.com/gossip-price/gossip-price/node/api/internal/conns"
 )
 
 // route is one path for GET and HEAD. /v1/openapi.json and the table in docs/api.md are made of the routes.
@@ -54,7 +56,7 @@ func (s *Server) gossipRoutes() []route {
 			endpoint: jsonEndpoint(s, priceByID),
 		},
 		{
-			path:     "/v1/stream",
+			path:     streamPath,
 			summary:  "Prices when a quorum has signed them, and when they are stored: Server-Sent Events.",
 			params:   []string{"pair"},
 			endpoint: endpoint{media: mediaStream, serve: s.serveStream},
@@ -67,9 +69,9 @@ func (s *Server) gossipRoutes() []route {
 		},
 		{
 			path:     "/v1/rounds/{round}",
-			summary:  "One round, by the unix second at which it starts.",
+			summary:  "One round, by the unix second at which it starts, or by any time within it.",
 			params:   []string{"round", "pair"},
-			endpoint: jsonEndpoint(s, roundByStart),
+			endpoint: jsonEndpoint(s, roundAtTime),
 		},
 		{
 			path:     "/v1/network",
@@ -114,27 +116,24 @@ func (s *Server) processRoutes() []route {
 func (s *Server) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range s.routes() {
-		mux.Handle("GET "+r.path, r.handler())
+		mux.Handle("GET "+r.path, s.routeHandler(r))
 	}
-	mux.HandleFunc("GET /{$}", s.servePage)
-	mux.HandleFunc("GET /assets/{name}", s.servePage)
+	mux.Handle("GET /{$}", s.reportErrors(s.servePage))
+	mux.Handle("GET /assets/{name}", s.reportErrors(s.servePage))
 	mux.HandleFunc("/", refuseUnknown)
 	return allowOrigins(s.options.Origins, mux)
 }
 
-// handler returns a handler that parses the route's parameters and calls its endpoint.
-func (rt route) handler() http.Handler {
+// routeHandler returns a handler that parses the route's parameters and calls its endpoint.
+func (s *Server) routeHandler(rt route) http.Handler {
 	table := parameters()
-	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	handler := s.reportErrors(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Cache-Control", "no-store")
 		q, err := parseQuery(r, rt.params, table)
 		if err != nil {
-			sendProblem(w, err)
-			return
+			return err
 		}
-		if err := rt.endpoint.serve(w, r, q); err != nil {
-			sendProblem(w, err)
-		}
+		return rt.endpoint.serve(w, r, q)
 	})
 	if rt.endpoint.media == mediaStream {
 		return handler // compression would hold events back
@@ -149,9 +148,9 @@ const answerTimeout = 5 * time.Second
 // the function needs: Node, or just Checker.
 func jsonEndpoint[N Checker, A any](s *Server, ask func(context.Context, N, *request) (A, error)) endpoint {
 	serve := func(w http.ResponseWriter, r *http.Request, q query) error {
-		node, ok := s.node().(N)
-		if !ok {
-			return noPrices()
+		node, err := nodeAs[N](s.node())
+		if err != nil {
+			return err
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
 		defer cancel()
@@ -172,12 +171,12 @@ func jsonEndpoint[N Checker, A any](s *Server, ask func(context.Context, N, *req
 	return endpoint{media: mediaJSON, answer: reflect.TypeFor[A](), serve: serve}
 }
 
-func noPrices() error {
-	return problemf(http.StatusNotFound, "this node has no prices: it is starting, or a bootstrap node")
-}
-
-func (s *Server) servePage(w http.ResponseWriter, r *http.Request) {
+func (s *Server) servePage(w http.ResponseWriter, r *http.Request) error {
+	if !conns.Reserve(r.Context()) { // a chart may wait for the price store
+		return errFull
+	}
 	s.node().Page().ServeHTTP(w, r)
+	return nil
 }
 
 // refuseUnknown answers the requests that match no route.
@@ -189,31 +188,4 @@ func refuseUnknown(w http.ResponseWriter, r *http.Request) {
 	}
 	sendProblem(w, problemf(http.StatusNotFound,
 		"nothing is served at %.80q; /v1/openapi.json lists what is", r.URL.Path))
-}
-
-// allowOrigins lets scripts of some origins read the answers (CORS: the Fetch standard, section 3.2).
-// The origin "*" stands for all.
-func allowOrigins(origins []string, h http.Handler) http.Handler {
-	if len(origins) == 0 {
-		return h
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		header := w.Header()
-		header.Add("Vary", "Origin")
-		i := slices.IndexFunc(origins, func(o string) bool { return o == "*" || o == r.Header.Get("Origin") })
-		if i < 0 {
-			h.ServeHTTP(w, r)
-			return
-		}
-		header.Set("Access-Control-Allow-Origin", origins[i])
-		header.Set("Access-Control-Expose-Headers", "Retry-After")
-		if r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "" {
-			header.Set("Access-Control-Allow-Methods", "GET, HEAD")
-			header.Set("Access-Control-Allow-Headers", "Last-Event-ID")
-			header.Set("Access-Control-Max-Age", "86400")
-			w.WriteHeader(http.StatusNoContent)
-			return
-		}
-		h.ServeHTTP(w, r)
-	})
 }

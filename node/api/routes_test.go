@@ -51,7 +51,7 @@ func TestRoutes(t *testing.T) {
 		"/v1/rounds":                                         {200, []string{`"state":"certified"`}},
 		"/v1/rounds/" + strconv.Itoa(firstRound+1200):        {200, []string{`"round":`}},
 		"/v1/rounds/" + strconv.Itoa(firstRound):             {404, []string{"saw nothing"}},
-		"/v1/rounds/601":                                     {400, []string{"600 and 1200"}},
+		"/v1/rounds/601":                                     {404, []string{"the round 600"}},
 		"/":                                                  {200, []string{"page of /"}},
 		"/assets/style.css":                                  {200, []string{"page of /assets/style.css"}},
 		"/v1/evidence":                                       {404, []string{"/v1/openapi.json"}},
@@ -82,12 +82,6 @@ func TestRoutes(t *testing.T) {
 	for target, status := range map[string]int{"/": 200, "/readyz": 200, "/v1/prices": 404, "/v1/stream": 404} {
 		if got := get(target); got.Code != status {
 			t.Errorf("%s of a bootstrap node: %d, want %d", target, got.Code, status)
-		}
-	}
-	_, get = serve(t, nil)
-	for target, status := range map[string]int{"/": 503, "/readyz": 503, "/healthz": 200, "/v1/prices": 404} {
-		if got := get(target); got.Code != status {
-			t.Errorf("%s at the start: %d, want %d", target, got.Code, status)
 		}
 	}
 }
@@ -137,7 +131,7 @@ func TestParameters(t *testing.T) {
 	}
 	for _, target := range []string{
 		"/v1/prices?limit=0", "/v1/prices?limit=501", "/v1/prices?limit=1&limit=2", "/v1/prices?limit=x",
-		"/v1/prices?nosuch=1", "/v1/prices?pair=eth-usd", "/v1/prices?verify=yes", "/v1/prices?since=yesterday",
+		"/v1/prices?nosuch=1", "/v1/prices?pair=ethusd", "/v1/prices?verify=2", "/v1/prices?since=yesterday",
 		"/v1/prices?since=-1", "/v1/prices?%zz", "/v1/prices?until=1969-01-01T00:00:00Z", "/v1/rounds?id=0x123",
 		"/v1/rounds?id=" + strings.Repeat("00", 33), "/v1/rounds/-600", "/v1/rounds/99999999999999999999",
 		"/v1/prices/xyz", "/healthz?verbose=1",

@@ -12,8 +12,10 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"golang.org/x/net/netutil"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/gossip-price/gossip-price/node/api/internal/conns"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
 // Bounds of connections. No route takes a body.
@@ -23,7 +25,10 @@ const (
 	idleTimeout     = time.Minute      // between two requests
 	shutdownTimeout = time.Second      // for the answers that are under way when the server stops
 	maxHeader       = 16 << 10         // bytes
-	maxConnections  = 2 * maxStreams   // each needs a file descriptor; further ones wait
+
+	// Each connection needs a file descriptor.
+	maxReserved      = 2 * maxStreams // for streams, pages and requests in a queue
+	spareConnections = 512            // for answers that wait for nothing, such as those to probes
 )
 
 // Options are the settings of a Server. Addr and Log are needed.
@@ -40,6 +45,7 @@ type Server struct {
 	options  Options
 	listener net.Listener
 	registry *prometheus.Registry
+	faults   *faultlog.Log
 	queues   *queues
 	streams  *streams
 	pending  *semaphore.Weighted     // bytes of large answers that are being sent, up to maxPending
@@ -57,6 +63,7 @@ func Listen(ctx context.Context, o Options) (*Server, error) {
 		options:  o,
 		listener: listener,
 		registry: registry,
+		faults:   faultlog.New(o.Log),
 		queues:   newQueues(),
 		streams:  newStreams(registry),
 		pending:  semaphore.NewWeighted(maxPending),
@@ -90,6 +97,19 @@ func (s *Server) node() Checker {
 	return starting{}
 }
 
+// nodeAs returns the attached node, if it is of the kind that a route needs.
+func nodeAs[N Checker](attached Checker) (N, error) {
+	node, fits := attached.(N)
+	_, isStarting := attached.(starting)
+	switch {
+	case fits:
+		return node, nil
+	case isStarting:
+		return node, errStarting
+	}
+	return node, problemf(http.StatusNotFound, "this node has no prices: it is a bootstrap node or a relay")
+}
+
 // Metrics returns the registry that /metrics shows.
 func (s *Server) Metrics() prometheus.Registerer { return s.registry }
 
@@ -101,7 +121,8 @@ func (s *Server) Run(ctx context.Context) error {
 	unregister := context.AfterFunc(ctx, s.streams.endAll)
 	defer unregister()
 	server := newHTTPServer(s.newHandler(), s.options.Log)
-	return serve(ctx, netutil.LimitListener(s.listener, maxConnections), server)
+	conns.Limit(ctx, server, maxReserved, spareConnections)
+	return serve(ctx, s.listener, server)
 }
 
 // Serve runs a handler on a listener, with the timeouts of this package, until ctx ends. It returns nil then.
@@ -110,7 +131,7 @@ func Serve(ctx context.Context, listener net.Listener, handler http.Handler) err
 	return serve(ctx, listener, newHTTPServer(handler, nil))
 }
 
-// newHTTPServer returns a server that logs its errors, such as the panic of a handler. If log is nil, they go
+// newHTTPServer returns a server that logs its errors, such as a failure to accept. If log is nil, they go
 // to the standard logger.
 func newHTTPServer(handler http.Handler, log *slog.Logger) *http.Server {
 	server := &http.Server{

@@ -2,9 +2,12 @@ package api
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -42,8 +45,13 @@ func listChecks(_ context.Context, n Checker, _ *request) (Checks, error) {
 	return Checks{Checks: nonNil(n.Checks())}, nil
 }
 
-// listMembers answers /v1/network.
-func listMembers(ctx context.Context, n Node, r *request) (members.Network, error) {
+// listMembers answers /v1/network. A node that is starting says 404 instead of 503: the commands status and
+// doctor, also those of the first release, show its checks only then.
+func listMembers(ctx context.Context, attached Checker, r *request) (members.Network, error) {
+	n, err := nodeAs[Node](attached)
+	if err != nil {
+		return members.Network{}, problemf(http.StatusNotFound, "%s", err)
+	}
 	if err := r.waitFor(ctx, r.queues.memory); err != nil {
 		return members.Network{}, err
 	}
@@ -52,9 +60,13 @@ func listMembers(ctx context.Context, n Node, r *request) (members.Network, erro
 
 // metricsEndpoint serves /metrics. The route's handler compresses it.
 func (s *Server) metricsEndpoint() endpoint {
-	metrics := promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{DisableCompression: true})
 	serve := func(w http.ResponseWriter, r *http.Request, _ query) error {
-		metrics.ServeHTTP(w, r)
+		families, err := s.registry.Gather() // promhttp would send the error to the reader
+		if err != nil {
+			return fmt.Errorf("gather metrics: %w", err)
+		}
+		gathered := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return families, nil })
+		promhttp.HandlerFor(gathered, promhttp.HandlerOpts{DisableCompression: true}).ServeHTTP(w, r)
 		return nil
 	}
 	return endpoint{media: "text/plain", serve: serve}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -13,9 +14,11 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api/internal/conns"
 )
 
 const (
+	streamPath  = "/v1/stream"
 	mediaStream = "text/event-stream"
 	// maxStreams bounds the streams that are open at once.
 	maxStreams = 1024
@@ -55,9 +58,12 @@ func (s *streams) endAll() { close(s.ended) }
 
 // serveStream answers /v1/stream with Server-Sent Events (HTML, section 9.2).
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) error {
-	node, ok := s.node().(Node)
-	if !ok {
-		return noPrices()
+	node, err := nodeAs[Node](s.node())
+	if err != nil {
+		return err
+	}
+	if !conns.Reserve(r.Context()) {
+		return errFull
 	}
 	if !s.streams.places.TryAcquire(1) {
 		return problemf(http.StatusServiceUnavailable, "%d streams are open, and there are no more", maxStreams)
@@ -70,11 +76,25 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	}
 	s.streams.open.Inc()
 	defer s.streams.open.Dec()
-	err := s.streams.sendEvents(w, r, node.Feed(), q.pair)
+	err = s.streams.sendEvents(w, r, node.Feed(), q.pair)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.streams.dropped.Inc()
 	}
 	return nil // the answer has begun, so no problem can be sent
+}
+
+// isEventSource reports whether a request asks for the stream as browsers do.
+func isEventSource(r *http.Request) bool {
+	accepted := strings.ToLower(strings.Join(r.Header.Values("Accept"), ","))
+	return r.Method == http.MethodGet && r.URL.Path == streamPath && strings.Contains(accepted, mediaStream)
+}
+
+// askToReconnect sends a stream that ends at once, in place of a 503. An EventSource gives up for good at any
+// status but 200. The stream has no empty line, which could reset the reader's last event id.
+func askToReconnect(w http.ResponseWriter, reason string) {
+	w.Header().Set("Retry-After", retryAfter)
+	body := fmt.Appendf(nil, ": %s\nretry: %d", reason, reconnectAfter.Milliseconds())
+	send(w, mediaStream, http.StatusOK, body)
 }
 
 // sendEvents writes the events of a pair until the reader goes, a write fails, or the server stops. An empty
@@ -118,7 +138,8 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed,
 		case <-r.Context().Done():
 			return nil
 		case <-s.ended:
-			return nil
+			// The last deadline may have passed, and the end of the answer is still to be written.
+			return control.SetWriteDeadline(time.Now().Add(batchTimeout))
 		case <-ticker.C:
 			notice = feed.idLine(next-1) + "\n"
 		case <-added:

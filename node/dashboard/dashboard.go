@@ -9,19 +9,21 @@
 package dashboard
 
 import (
-	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
 // New returns the handler of a gossip node's page at /, and of its assets under /assets/.
 func New(n api.Node, version string) http.Handler {
+	n = discreetNode{n}
 	charts := newStoredCharts(n)
 	cache := newPageCache()
 	return newHandler(func(r *http.Request, f *files) (content, error) {
@@ -56,11 +58,11 @@ type view struct {
 
 // parseView reads the reader's choices. An unknown pair or period gives the first one.
 func parseView(query url.Values, pairs []price.Pair) view {
-	pair := price.Pair(query.Get("pair"))
-	if !slices.Contains(pairs, pair) {
+	pair, err := input.Pair(query.Get("pair"))
+	if err != nil || !slices.Contains(pairs, pair) {
 		pair = pairs[0]
 	}
-	period := query.Get("chart")
+	period := strings.ToLower(input.Trim(query.Get("chart")))
 	if periodIndex(period) < 0 {
 		period = ""
 	}
@@ -101,7 +103,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	page, err := h.page(r, f)
 	if err != nil {
-		http.Error(w, fmt.Sprintf("the page can't be made: %v", err), http.StatusInternalServerError)
+		faultlog.Record(r.Context(), "the page can't be made", err)
+		header.Set("Retry-After", "1")
+		http.Error(w, "The page can't be made; the node's log has the cause.", http.StatusServiceUnavailable)
 		return
 	}
 	page.send(w, r)

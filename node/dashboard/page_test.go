@@ -77,7 +77,7 @@ func TestPage(t *testing.T) {
 		}, []string{"All is well"}},
 		"new":    {fresh(t), "/", []string{"There is no price yet.", "no price yet", "This node has seen no round yet", "never heard"}, nil},
 		"replay": {replayed, "/", []string{"Recorded prices, not live.", "All is well"}, []string{"live_prices"}},
-		"broken": {broken, "/?chart=day", []string{"Not to be read: disk on fire", "The price store can't be read"}, nil},
+		"broken": {broken, "/?chart=day", []string{"log has the cause", "The price store can't be read"}, nil},
 		"quiet": {quiet(t), "/", []string{
 			"when it moves by 0.5 % at least every hour, 3 of 4 must sign", "did not move", "within 0.5 % of 93508.19",
 		}, []string{"missing", "no price"}},
@@ -86,6 +86,7 @@ func TestPage(t *testing.T) {
 		"protocol": {protocol, "/", []string{"never heard – – – – protocol 3"}, nil},
 		"open":     {open, "/", []string{"every 10 min, 3 nodes must sign"}, nil},
 		"many":     {healthy(t, 31, 100), "/?pair=C07-USD", []string{"100 pairs", "Last rounds C07-USD"}, nil},
+		"typed":    {healthy(t, 4, 2), "/?pair=+c01/usd", []string{"Last rounds C01-USD"}, nil},
 		"no pair":  {healthy(t, 4, 2), "/?pair=XRP-USD&chart=century", []string{"Last rounds BTC-USD"}, []string{"XRP"}},
 		"too many": {healthy(t, 49, 1), "/", []string{"The network is too large for a table"}, nil},
 	} {

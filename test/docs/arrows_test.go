@@ -41,8 +41,13 @@ func arrows() map[string][]string {
 			"consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
 			"node/history", "node/members",
 		},
-		"node/api": {"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members"},
+		"node/internal/faultlog": {},
+		"node/api": {
+			"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members",
+			"node/internal/faultlog",
+		},
 		"node/dashboard": {
+			"node/internal/faultlog",
 			"consensus", "consensus/signing", "consensus/store", "node/api", "node/health", "node/history", "node/members",
 		},
 		"node": {
@@ -64,8 +69,12 @@ func arrows() map[string][]string {
 	}
 }
 
-// owner returns the package that an internal package belongs to, and every other package itself.
+// owner returns the package that an internal package belongs to, unless it has arrows of its own, and every
+// other package itself.
 func owner(name string) string {
+	if _, listed := arrows()[name]; listed {
+		return name
+	}
 	holder, _, _ := strings.Cut(name, "/internal")
 	return holder
 }

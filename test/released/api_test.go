@@ -77,6 +77,12 @@ func TestMissing(t *testing.T) {
 // words are the parts of an OpenAPI description that people read.
 func words() []string { return []string{"summary", "description", "title", "version"} }
 
+// isParameterPattern reports whether a path leads to the pattern of a parameter. That may go: the parameter
+// then takes more values.
+func isParameterPattern(path string) bool {
+	return strings.HasSuffix(path, "/parameters/schema/pattern")
+}
+
 // missing lists what a JSON value had and today's lacks. Lists may get more elements, in any order.
 func missing(path string, old, today any) (lost []string) {
 	switch old := old.(type) {
@@ -88,7 +94,7 @@ func missing(path string, old, today any) (lost []string) {
 			}
 			if other, has := object[name]; has {
 				lost = append(lost, missing(path+"/"+name, value, other)...)
-			} else {
+			} else if !isParameterPattern(path + "/" + name) {
 				lost = append(lost, path+"/"+name+" is gone")
 			}
 		}
