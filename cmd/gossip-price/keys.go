@@ -9,8 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/devnet"
 	"github.com/gossip-price/gossip-price/node/org"
@@ -29,7 +31,7 @@ func (p *program) keygenCommand() *cobra.Command {
 	asJSON := c.Flags().Bool("json", false, "one JSON object")
 	c.MarkFlagsMutuallyExclusive("out", "from")
 	c.RunE = func(*cobra.Command, []string) error {
-		key, secret, err := obtainKey(*out, *from)
+		key, err := obtainKey(*out, *from)
 		if err != nil {
 			return err
 		}
@@ -37,40 +39,74 @@ func (p *program) keygenCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		shown := shownKey{Address: key.Address(), PeerID: id.String()}
+		if *out == "" && *from == "" {
+			secret := key.Secret()
+			shown.PrivateKey = hex.EncodeToString(secret[:])
+		}
 		if *asJSON {
-			return json.NewEncoder(p.stdout).Encode(struct {
-				PrivateKey string          `json:"private_key,omitempty"`
-				Address    signing.Address `json:"address"`
-				PeerID     string          `json:"peer_id"`
-			}{secret, key.Address(), id.String()})
+			return json.NewEncoder(p.stdout).Encode(shown)
 		}
-		if secret != "" {
-			fmt.Fprintf(p.stdout, "private key  %s\n", secret)
-		}
-		_, err = fmt.Fprintf(p.stdout, "address      %s\npeer ID      %s\n", key.Address(), id)
-		return err
+		return p.showKey(shown)
 	}
 	return c
 }
 
-// obtainKey reads or makes a key. secret is empty if the key is in a file.
-func obtainKey(out, from string) (key signing.Key, secret string, err error) {
+// shownKey is the output of keygen. signing.LoadKey reads both of its forms.
+type shownKey struct {
+	PrivateKey string          `json:"private_key,omitempty"` // empty if the key is in a file
+	Address    signing.Address `json:"address"`
+	PeerID     string          `json:"peer_id"`
+}
+
+func (p *program) showKey(key shownKey) error {
+	if key.PrivateKey != "" {
+		fmt.Fprintf(p.stdout, "private key  %s\n", key.PrivateKey)
+	}
+	_, err := fmt.Fprintf(p.stdout, "address      %s\npeer ID      %s\n", key.Address, key.PeerID)
+	return err
+}
+
+// obtainKey reads or makes a key.
+func obtainKey(out, from string) (signing.Key, error) {
 	switch {
 	case from != "":
-		key, err = signing.LoadKey(from)
+		return readKey(from)
 	case out != "":
-		var created bool
-		key, created, err = signing.LoadOrCreateKey(out)
-		if err == nil && !created {
-			err = fmt.Errorf("write key: %w: %s", os.ErrExist, out)
-		}
+		return writeNewKey(out)
 	default:
-		if key, err = signing.GenerateKey(); err == nil {
-			bytes := key.Secret()
-			secret = hex.EncodeToString(bytes[:])
-		}
+		return signing.GenerateKey()
 	}
-	return key, secret, err
+}
+
+func readKey(from string) (signing.Key, error) {
+	path, err := keyPath("--from", from)
+	if err != nil {
+		return signing.Key{}, err
+	}
+	return signing.LoadKey(path)
+}
+
+func writeNewKey(out string) (signing.Key, error) {
+	path, err := keyPath("--out", out)
+	if err != nil {
+		return signing.Key{}, err
+	}
+	key, created, err := signing.LoadOrCreateKey(path)
+	if err == nil && !created {
+		return signing.Key{}, fmt.Errorf("write key: %w: %s", os.ErrExist, path)
+	}
+	return key, err
+}
+
+// keyPath reads a flag that says where keys are. An error of pflag would show a key that was given in its
+// place.
+func keyPath(flag, text string) (string, error) {
+	path, err := input.Path(text)
+	if err != nil {
+		return "", fmt.Errorf("%s %q: %w", flag, roster.HideKeys(text), err)
+	}
+	return path, nil
 }
 
 func (p *program) orgCommand() *cobra.Command {
@@ -82,22 +118,25 @@ func (p *program) orgCommand() *cobra.Command {
 			return fmt.Errorf("%w: want a command, such as: org new NAME", global.ErrUsage)
 		},
 	}
-	create := &cobra.Command{
+	c.AddCommand(p.orgNewCommand(), p.orgChangeCommand())
+	return c
+}
+
+func (p *program) orgNewCommand() *cobra.Command {
+	c := &cobra.Command{
 		Use:   "new NAME",
 		Short: "Make a folder with keys, roster, settings of each node, and a compose file that runs them",
 		Example: `  gossip-price org new acme
   gossip-price org new acme --nodes 7 --dir /srv/acme`,
 		Args: cobra.ExactArgs(1),
 	}
-	nodes := create.Flags().Int("nodes", 4,
+	var nodes int
+	intFlag(c.Flags(), &nodes, "nodes", 4,
 		fmt.Sprintf("`N` gossip nodes, %d to %d; the quorum is two thirds plus one", org.MinNodes, org.MaxNodes))
-	dir := create.Flags().String("dir", "", "new folder `DIR` for all of it; default ./NAME")
-	asJSON := create.Flags().Bool("json", false, "one JSON object of what was made, without secrets")
-	create.RunE = func(_ *cobra.Command, args []string) error {
-		if *dir == "" {
-			*dir = args[0]
-		}
-		made, err := org.New(org.Options{Name: args[0], Nodes: *nodes, Dir: *dir})
+	dir := c.Flags().String("dir", "", "new folder `DIR` for all of it; default ./NAME")
+	asJSON := c.Flags().Bool("json", false, "one JSON object of what was made, without secrets")
+	c.RunE = func(_ *cobra.Command, args []string) error {
+		made, err := newOrg(args[0], nodes, *dir)
 		if err != nil {
 			return err
 		}
@@ -106,8 +145,18 @@ func (p *program) orgCommand() *cobra.Command {
 		}
 		return p.showOrg(made)
 	}
-	c.AddCommand(create, p.orgChangeCommand())
 	return c
+}
+
+func newOrg(name string, nodes int, dir string) (org.Organisation, error) {
+	if dir == "" {
+		return org.New(org.Options{Name: name, Nodes: nodes, Dir: name})
+	}
+	path, err := keyPath("--dir", dir)
+	if err != nil {
+		return org.Organisation{}, err
+	}
+	return org.New(org.Options{Name: name, Nodes: nodes, Dir: path})
 }
 
 // showOrg says what was made and how to go on. Nothing of it is secret.
@@ -118,12 +167,14 @@ func (p *program) showOrg(o org.Organisation) error {
 		fmt.Fprintf(p.stdout, "%-9s  %s\n", fmt.Sprintf("node%d", i+1), a)
 	}
 	compose := "docker-compose -f " + devnet.ShellWord(filepath.Join(o.Dir, "docker-compose.yaml"))
+	signers := devnet.ShellWord(filepath.Join(o.Dir, "roster.txt"))
+	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", calledAs(), signers, o.Quorum)
 	_, err := fmt.Fprintf(p.stdout, `
 Start it:         %s up -d
 See its prices:   %[1]s exec node1 /gossip-price prices
-Verify them:      %[1]s exec -T node1 /gossip-price prices --all --json | %s verify --signers %s --quorum %d
+Verify them:      %[1]s exec -T node1 /gossip-price prices --all --json | %s
 
 The keys and passwords are in the .env files there, and nowhere else. README.txt says which to guard.
-`, compose, calledAs(), devnet.ShellWord(filepath.Join(o.Dir, "roster.txt")), o.Quorum)
+`, compose, verify)
 	return err
 }

@@ -5,7 +5,6 @@ package signing
 
 import (
 	"crypto/ecdsa"
-	"encoding/hex"
 	"fmt"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // Key is a node's secp256k1 key: its libp2p identity and its Ethereum signer. It never prints its secret. The
@@ -31,12 +31,12 @@ func GenerateKey() (Key, error) {
 	return newKey(secret), nil
 }
 
-// ParseKey reads 64 hex digits with or without 0x before them. Errors wrap global.ErrMalformed and never show
-// the input.
+// ParseKey reads 64 hex digits with or without 0x before them and blanks around them. Errors wrap
+// global.ErrMalformed and never show the input.
 func ParseKey(s string) (Key, error) {
-	b, err := hex.DecodeString(strings.TrimPrefix(s, "0x"))
-	if err != nil || len(b) != 32 {
-		return Key{}, fmt.Errorf("parse key: %w: want 64 hex digits", global.ErrMalformed)
+	b, err := input.Key(s)
+	if err != nil {
+		return Key{}, fmt.Errorf("parse key: %w", err)
 	}
 	secret, err := crypto.ToECDSA(b)
 	if err != nil {

@@ -32,7 +32,7 @@ func TestParseKeyRefuses(t *testing.T) {
 	n := crypto.S256().Params().N
 	for name, in := range map[string]string{
 		"empty": "", "prefix alone": "0x", "short": anvilSecret[:62], "odd": anvilSecret[:63], "long": anvilSecret + "00",
-		"not hex": strings.Repeat("xy", 32), "two prefixes": "0x0x" + anvilSecret, "space": " " + anvilSecret,
+		"not hex": strings.Repeat("xy", 32), "two prefixes": "0x0x" + anvilSecret, "comment": anvilSecret + " #",
 		"zero": strings.Repeat("00", 32), "n": hexOf(n.Bytes()),
 		"n + 1": hexOf(new(big.Int).Add(n, big.NewInt(1)).Bytes()), "2^256 - 1": hexOf(ones(32)),
 	} {

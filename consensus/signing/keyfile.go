@@ -7,17 +7,16 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxKeyFile bounds a key file, in bytes: 64 hex digits, 0x and white space.
-const maxKeyFile = 256
+// maxKeyFile bounds a key file, in bytes. The output of keygen in UTF-16 has about 400.
+const maxKeyFile = 1024
 
-// LoadKey reads a key file: 64 hex digits, with or without 0x and white space around them. A file that others
-// can read is refused, see ErrExposed. Errors wrap what os returns, fs.ErrNotExist among it, ErrExposed or
-// global.ErrMalformed, and never show the content.
+// LoadKey reads a key file: what ParseKey reads, or the saved output of keygen, in UTF-8 or UTF-16. A file
+// that others can read is refused, see ErrExposed. Errors wrap what os returns, fs.ErrNotExist among it,
+// ErrExposed or global.ErrMalformed, and never show the content.
 func LoadKey(path string) (Key, error) {
 	if err := CheckKeyFile(path); err != nil {
 		return Key{}, err
@@ -26,8 +25,7 @@ func LoadKey(path string) (Key, error) {
 	if err != nil {
 		return Key{}, fmt.Errorf("load key: %w", err)
 	}
-	text := strings.TrimPrefix(string(content), "\ufeff") // some editors write a byte order mark
-	k, err := ParseKey(strings.TrimSpace(text))
+	k, err := parseKeyFile(content)
 	if err != nil {
 		return Key{}, fmt.Errorf("load key %s: %w", path, err)
 	}

@@ -72,7 +72,7 @@ func TestLoadKeyOfSpecialFiles(t *testing.T) {
 func TestLoadKeyErrorsHideContent(t *testing.T) {
 	t.Parallel()
 	for _, content := range []string{
-		anvilSecret + "0", anvilSecret[:63], "0X" + anvilSecret, `"` + anvilSecret + `"`, "key=" + anvilSecret,
+		anvilSecret + "0", anvilSecret[:63], "0Y" + anvilSecret, `"` + anvilSecret + `"`, "key=" + anvilSecret,
 		anvilSecret + " " + anvilSecret, anvilSecret[:32] + "\n" + anvilSecret[32:], anvilSecret[:63] + "g",
 	} {
 		for _, mode := range []fs.FileMode{0o600, 0o644} {

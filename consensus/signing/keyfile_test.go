@@ -52,7 +52,7 @@ func TestLoadKeyForms(t *testing.T) {
 	for name, content := range map[string]string{
 		"bare": anvilSecret, "prefix": "0x" + anvilSecret, "line feed": anvilSecret + "\n", "upper": strings.ToUpper(anvilSecret),
 		"byte order mark": "\ufeff" + anvilSecret + "\r\n",
-		"white space":     " \t\r\n" + anvilSecret + "\r\n\r\n", "longest": anvilSecret + strings.Repeat(" ", 256-64),
+		"white space":     " \t\r\n" + anvilSecret + "\r\n\r\n", "longest": anvilSecret + strings.Repeat(" ", 1024-64),
 	} {
 		k, err := signing.LoadKey(write(t, content))
 		if err != nil || k.Address().String() != anvilAddress {
@@ -66,7 +66,7 @@ func TestLoadKeyRefuses(t *testing.T) {
 	for name, content := range map[string]string{
 		"empty": "", "white space": "\n \n", "short": anvilSecret[:62], "two keys": anvilSecret + "\n" + anvilSecret,
 		"text": "this is no key at all", "zero": strings.Repeat("0", 64), "binary": string(ones(32)),
-		"too long": anvilSecret + strings.Repeat(" ", 257-64), "endless": strings.Repeat(anvilSecret, 1<<14),
+		"too long": anvilSecret + strings.Repeat(" ", 1025-64), "endless": strings.Repeat(anvilSecret, 1<<14),
 		"PEM": "-----BEGIN EC PRIVATE KEY-----\n" + anvilSecret,
 	} {
 		path := write(t, content)

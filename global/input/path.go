@@ -13,6 +13,9 @@ import (
 // maxPath bounds a path, in bytes, as Linux does.
 const maxPath = 4096
 
+// pastedSecret matches a key, a URL, and the keywords of libpq with a password.
+const pastedSecret = `^(0[xX])?[[:xdigit:]]{48,}$|^\w{2,}://|\bpassword=`
+
 // Path reads the path of a file or a folder. It refuses what a shell would have removed or expanded: quotes,
 // variables, ~ and a comment. Otherwise a node would begin in a folder of that odd name, with a new key.
 //
@@ -29,6 +32,10 @@ func Path(text string) (string, error) {
 	withBlanks := strings.TrimRight(text, "\r\n")
 	if _, err := os.Lstat(withBlanks); err == nil {
 		return withBlanks, nil
+	}
+	// The error of opening it would show the secret.
+	if regexp.MustCompile(pastedSecret).MatchString(path) {
+		return "", refuse("it looks like a key or a URL: want a path")
 	}
 	if err := checkNewNames(missingPart(path)); err != nil {
 		return "", err

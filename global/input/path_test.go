@@ -66,7 +66,12 @@ func TestPathNamesCause(t *testing.T) {
 			}
 		}
 	})
-	for path, cause := range map[string]string{" ": "empty", strings.Repeat("a/", 3000): "at most"} {
+	for path, cause := range map[string]string{
+		" ":                              "empty",
+		strings.Repeat("a/", 3000):       "at most",
+		strings.Repeat("5e", 32):         "key",
+		"https://example.com/roster.txt": "URL",
+	} {
 		if _, err := input.Path(path); !namesCause(err, cause) {
 			t.Errorf("%v, want %s", err, cause)
 		}

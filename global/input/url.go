@@ -117,6 +117,8 @@ func parseURL(text, want string) (*url.URL, error) {
 	}
 	u, err := url.Parse(text)
 	switch {
+	case regexp.MustCompile(`[\s;]https?://`).MatchString(text):
+		return nil, refuse("it has several URLs: want one, or commas between those of a list")
 	case err == nil && !strings.Contains(u.Host, "$"):
 		return u, nil
 	case regexp.MustCompile(`\$\{\w+\}|\$[A-Za-z_(][^@]*$`).MatchString(text):

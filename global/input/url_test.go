@@ -22,6 +22,7 @@ func TestHTTPURL(t *testing.T) {
 	for text, cause := range map[string]string{
 		"":                          "http or https",
 		"10.0.0.7:9000":             "http or https",
+		"http://a/ http://b/":       "several",
 		"ws://node":                 "http or https",
 		"http:/node":                "http or https",
 		"http://node:90000":         "port",

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func saveKeyFile(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "node.key")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// asPowerShellSaves returns ASCII as UTF-16 with CRLF.
+func asPowerShellSaves(text string) string {
+	characters := strings.Split(strings.ReplaceAll(text, "\n", "\r\n"), "")
+	return "\xff\xfe" + strings.Join(characters, "\x00") + "\x00"
+}
+
+func TestSavedOutputOfKeygen(t *testing.T) {
+	t.Parallel()
+	for _, form := range []string{"--json=false", "--json"} {
+		_, output, _ := gp(t, "", "keygen", form)
+		address := regexp.MustCompile(`0x\w{40}`).FindString(output)
+		for _, saved := range []string{output, asPowerShellSaves(output)} {
+			public := expect(t, 0, address, "", "", "keygen", form, "--from", saveKeyFile(t, saved))
+			expect(t, 1, "", "keygen --out", "", "keygen", "--from", saveKeyFile(t, public))
+		}
+		expect(t, 1, "", "2 keys", "", "keygen", "--from", saveKeyFile(t, output+output))
+	}
+}
+
+func TestPathsOfKeys(t *testing.T) {
+	t.Parallel()
+	odd := filepath.Join(t.TempDir(), "$USER")
+	expect(t, 1, "", "a variable", "", "keygen", "--out", odd)
+	expect(t, 1, "", "a variable", "", "org", "new", "acme", "--dir", odd)
+
+	key := strings.Repeat("5e", 32)
+	_, _, stderr := gp(t, "", "keygen", "--from", key)
+	if strings.Contains(stderr, key) || !strings.Contains(stderr, "want a path") {
+		t.Errorf("a key in place of its file: %s", stderr)
+	}
+}

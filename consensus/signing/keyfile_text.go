@@ -1,0 +1,45 @@
+package signing
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// labelledKey finds the key in the output of keygen, with or without --json.
+const labelledKey = `(?im)(?:^\s*private key:?\s+|"private_key"\s*:\s*")(\w+)`
+
+func parseKeyFile(content []byte) (Key, error) {
+	text, err := decodeKeyFile(content)
+	if err != nil {
+		return Key{}, fmt.Errorf("%w: it is no short text: want a key of 64 hex digits", global.ErrMalformed)
+	}
+	keys := regexp.MustCompile(labelledKey).FindAllStringSubmatch(text, -1)
+	switch {
+	case len(keys) == 1:
+		return ParseKey(keys[0][1])
+	case len(keys) > 1:
+		return Key{}, fmt.Errorf("%w: it has %d keys: want one", global.ErrMalformed, len(keys))
+	case strings.Contains(text, "address"):
+		const want = "want the file that 'gossip-price keygen --out FILE' writes"
+		return Key{}, fmt.Errorf("%w: it has an address, but no plain key: %s", global.ErrMalformed, want)
+	default:
+		return ParseKey(text)
+	}
+}
+
+func decodeKeyFile(content []byte) (string, error) {
+	reader, err := global.Text(bytes.NewReader(content))
+	if err != nil {
+		return "", err
+	}
+	text, err := io.ReadAll(io.LimitReader(reader, maxKeyFile+1))
+	if len(text) > maxKeyFile { // it was packed
+		return "", global.ErrMalformed
+	}
+	return string(text), err
+}
