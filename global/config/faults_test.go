@@ -26,34 +26,34 @@ func wrong() map[string]struct {
 	for i := range manyPairs {
 		manyPairs[i] = fmt.Sprintf("P%d-USD", i)
 	}
-	duration := []string{"0", "-1", "-5s", "1.5", "ten", "1 s", "99999999999999999999", "1e3", "25h"}
+	duration := []string{"0", "-1", "-5s", "1:30", "ten", "1M", "99999999999999999999", "1e3", "25h"}
 	return map[string]faults{
-		"GP_BOOTSTRAP":          {[]string{"yes", "2", " "}, "true or false"},
+		"GP_BOOTSTRAP":          {[]string{"maybe", "2"}, "true or false"},
 		"GP_BOOTSTRAPADDR":      {[]string{"/ip4/1.2.3.4/tcp/1", "/p2p/" + peerID, "1.2.3.4:8000", "/ip4/1.2.3.4/tcp/1/p2p/x"}, "peer ID"},
-		"GP_CONNECTIONADDR":     {[]string{"0.0.0.0:8000", "/ip4/1.2.3/tcp/1", "/ip4/1.2.3.4/tcp/70000", "/ip4/1.2.3.4/tcp/1,", " "}, "multiaddr"},
+		"GP_CONNECTIONADDR":     {[]string{"0.0.0.0:8000", "/ip4/1.2.3/tcp/1", "/ip4/1.2.3.4/tcp/70000", "/ip4/1.2.3.4"}, "multiaddr"},
 		"GP_EXTERNALADDR":       {[]string{"example.com", "/nothing"}, "multiaddr"},
 		"GP_NETWORK":            {[]string{"Net", "-net", "a_b", "ü", "a b", "../a", strings.Repeat("a", 33), "prices"}, "1 to 32"},
-		"GP_SIGNERS":            {[]string{anvil[:41], strings.Replace(anvil, "F", "f", 1), "0x", anvil + ",", anvil + "," + strings.ToLower(anvil), strings.Join(manyAddresses, ",")}, ""},
+		"GP_SIGNERS":            {[]string{anvil[:41], strings.Replace(anvil, "F", "f", 1), "0x", anvil + ",,", ",", "[]", anvil + "," + strings.ToLower(anvil), strings.Join(manyAddresses, ",")}, ""},
 		"GP_ALLOWEDPEERS":       {[]string{"nobody", anvil, peerID + ";"}, "peer ID"},
 		"GP_MINIMUMSIGNERCOUNT": {[]string{"0", "-1", "three", "1.5", "32", "99999999999999999999"}, "whole number from 1 to 31"},
 		"GP_DATADIR":            {[]string{"data", "~/data", "/data # mine", "/~/data", `/my"data`}, "a"},
-		"GP_PAIRS":              {[]string{"eth-usd", "ETH/USD", "ETH", "ETH-USD,ETH-USD", "ETH-USD,", "ABCDEFGHIJKLM-USD", " ", strings.Join(manyPairs, ",")}, ""},
-		"GP_SOURCES":            {[]string{"cracken", "Kraken", "coinbase,coinbase", "coinbase,", " "}, ""},
-		"GP_PRICERULE":          {[]string{"mean", "First"}, "first or median"},
+		"GP_PAIRS":              {[]string{"ETH", "ETH-USD,eth/usd", ",", "ABCDEFGHIJKLM-USD", strings.Join(manyPairs, ",")}, ""},
+		"GP_SOURCES":            {[]string{"cracken", "coinbase,Coinbase", ","}, ""},
+		"GP_PRICERULE":          {[]string{"mean"}, "first or median"},
 		"GP_MINIMUMSOURCES":     {[]string{"0", "-1", "two", "5", "99"}, "want a"},
 		"GP_PRICEURL":           {[]string{"api.coinbase.com", "ftp://x", "http://", "https:/x", "http://[::1", "http://a/?b=c"}, "http"},
-		"GP_APIORIGINS":         {[]string{"example.com", "https://example.com/", "https://a.example,x", "ftp://a.example", "https://", "**", "https://a.example,"}, "an origin such as"},
+		"GP_APIORIGINS":         {[]string{"example.com", "https://example.com/app", "https://a.example,x", "ftp://a.example", "https://", "**", "https://*.a.example"}, "an origin such as"},
 		"GP_FETCHPRICEINTERVAL": {append(duration, "1500ms"), ""},
 		"GP_SETTLEPERIOD":       {append(duration, "1500ms", "3601"), ""},
 		"GP_FLUSHINTERVAL":      {append(duration, "1ns", "61m"), ""},
 		"GP_CLOCKSKEW":          {append(duration[1:], "61"), "duration"},
-		"GP_ARCHIVE":            {append(duration[:8:8], "23h59m", "2d", "87601h"), "duration from 24h"},
+		"GP_ARCHIVE":            {append(duration[:8:8], "23h59m", "0.5d", "87601h"), "duration from 24h"},
 		"GP_DEVIATIONTHRESHOLD": {[]string{"0%", "0.5", "101%"}, ""},
 		"GP_HEARTBEAT":          {[]string{"0s", "25h", "x"}, ""},
-		"GP_MAXDEVIATION":       {[]string{"0%", "1", "101%", "-1%", "1.00001%", "0.0000%", ".5%", "1,5%", "%", "1%%", "9999%"}, ""},
+		"GP_MAXDEVIATION":       {[]string{"0%", "1", "101%", "-1%", "0.00001%", "0.0000%", "1,500%", "%", "1%%", "9999%"}, ""},
 		"GP_APIADDR":            {[]string{"9000", "localhost", "127.0.0.1:", "127.0.0.1:http", "127.0.0.1:65536", "::1:x"}, "HOST:PORT"},
 		"GP_LOGLEVEL":           {[]string{"loud", "trace"}, "debug"},
-		"GP_LOGFORMAT":          {[]string{"xml", "JSON"}, "auto, text or json"},
+		"GP_LOGFORMAT":          {[]string{"xml"}, "auto, text or json"},
 	}
 }
 
@@ -79,11 +79,15 @@ func TestWrongValues(t *testing.T) {
 func TestValuesAreNamed(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, in := range map[string][2]string{
-		"GP_SIGNERS":            {anvil + ", nonsense ," + anvil2, "GP_SIGNERS=nonsense: want an address"},
-		"GP_PAIRS":              {"ETH-USD,btc", "GP_PAIRS=btc: want BASE-QUOTE"},
-		"GP_FETCHPRICEINTERVAL": {"1500ms", "GP_FETCHPRICEINTERVAL=1500ms: want whole seconds"},
-		"GP_DATABASEURL":        {"sqlite:~/prices.db", "GP_DATABASEURL=sqlite:~/prices.db: want sqlite:FILE without ~"},
-		"GP_MAXDEVIATION":       {"101%", "GP_MAXDEVIATION=101%: want more than 0% and at most 100%"},
+		"GP_SIGNERS":            {anvil + ", nonsense ," + anvil2, `: "nonsense" `},
+		"GP_PAIRS":              {"ETH-USD,btc", `GP_PAIRS="btc": want a pair`},
+		"GP_FETCHPRICEINTERVAL": {"1500ms", `GP_FETCHPRICEINTERVAL="1500ms": want whole seconds`},
+		"GP_DATABASEURL":        {"sqlite:~/prices.db", `GP_DATABASEURL="sqlite:~/prices.db": it has a ~`},
+		"GP_CONNECTIONADDR":     {":8001", "such as /ip4/0.0.0.0/tcp/8001"},
+		"GP_EXTERNALADDR":       {"[2001:db8::1]:8001", "such as /ip6/2001:db8::1/tcp/8001"},
+		"GP_BOOTSTRAPADDR":      {"boot.example:8001", "such as /dns4/boot.example/tcp/8001/p2p/ID"},
+		"GP_SOURCES":            {"kraken\ngemini", "want commas"},
+		"GP_MAXDEVIATION":       {"101%", `GP_MAXDEVIATION="101%": want from 0.0001% to 100%`},
 	} {
 		if _, err := load(t, map[string]string{name: in[0]}); err == nil || !strings.Contains(err.Error(), in[1]) {
 			t.Errorf("%s=%s: %v, want %s", name, in[0], err, in[1])
@@ -160,30 +164,6 @@ func TestServiceLinks(t *testing.T) {
 	}
 }
 
-// TestFileFaults has what editors of other systems put into a file of variables.
-func TestFileFaults(t *testing.T) {
-	t.Setenv("HOME", home)
-	for entry, want := range map[string]string{ //nolint:paralleltest // a process has one environment
-		"GP_DATADIR=/data\r":                                              "GP_DATADIR: ends with a carriage return: save its file with Unix line ends (LF)",
-		"GP_MINIMUMSIGNERCOUNT=2\r":                                       "GP_MINIMUMSIGNERCOUNT: ends with a carriage return",
-		"GP_PRIVATEKEY=" + secretKey + "\n":                               `GP_PRIVATEKEY: has a control character, '\n'`,
-		"\ufeffGP_NETWORK=acme":                                           "GP_NETWORK: its file begins with a byte order mark",
-		"GP_DATABASEURL=" + secretPassword + "\r":                         "GP_DATABASEURL: ends with a carriage return",
-		"GP_DATABASEURL='postgres://me:" + secretPassword + "@db/prices'": "GP_DATABASEURL: begins with a quote",
-		`GP_PRIVATEKEY="` + secretKey + `"`:                               "GP_PRIVATEKEY: begins with a quote, which only a shell removes",
-		`GP_KEYFILE="/keys/node.key"`:                                     "GP_KEYFILE: begins with a quote",
-	} {
-		t.Run(strings.Trim(entry[:10], "\ufeff"), func(t *testing.T) {
-			name, value, _ := strings.Cut(entry, "=")
-			_, err := load(t, map[string]string{name: value})
-			if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), want) || strings.Count(err.Error(), "\n") != 1 {
-				t.Errorf("%q: %v", entry, err)
-			}
-			noSecrets(t, fmt.Sprint(err))
-		})
-	}
-}
-
 func TestRelations(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, c := range map[string]struct {
@@ -193,21 +173,20 @@ func TestRelations(t *testing.T) {
 		"quorum of all": {map[string]string{"GP_SIGNERS": anvil + "," + anvil2, "GP_MINIMUMSIGNERCOUNT": "2"}, ""},
 		"quorum larger than the roster": {
 			map[string]string{"GP_SIGNERS": anvil + "," + anvil2},
-			"GP_MINIMUMSIGNERCOUNT=3: want at most the 2 members in GP_SIGNERS",
+			`GP_MINIMUMSIGNERCOUNT="3": want at most the 2 members in GP_SIGNERS`,
 		},
 		"QUIC": {map[string]string{"GP_CONNECTIONADDR": "/ip4/0.0.0.0/udp/8000/quic-v1"}, ""},
 		"QUIC with a network key": {map[string]string{
 			"GP_CONNECTIONADDR": "/ip4/0.0.0.0/tcp/1,/ip4/0.0.0.0/udp/8000/quic-v1", "GP_NETWORKKEY": networkKey,
-		}, "GP_CONNECTIONADDR=/ip4/0.0.0.0/udp/8000/quic-v1: want TCP only"},
+		}, `GP_CONNECTIONADDR="/ip4/0.0.0.0/udp/8000/quic-v1": want TCP only`},
 		"WebRTC with a network key": {map[string]string{
 			"GP_CONNECTIONADDR": "/ip4/0.0.0.0/udp/8000/webrtc-direct", "GP_NETWORKKEY": networkKey,
 		}, "want TCP only"},
 		"TCP with a network key": {map[string]string{"GP_NETWORKKEY": networkKey}, ""},
 		"key and key file": {
 			map[string]string{"GP_PRIVATEKEY": secretKey, "GP_KEYFILE": "/key"},
-			"GP_KEYFILE=/key: want GP_KEYFILE or GP_PRIVATEKEY, not both",
+			`GP_KEYFILE="/key": want GP_KEYFILE or GP_PRIVATEKEY, not both`,
 		},
-		"nothing to listen on":  {map[string]string{"GP_CONNECTIONADDR": " "}, "GP_CONNECTIONADDR=: want at least one"},
 		"a roster of one, open": {map[string]string{"GP_SIGNERS": anvil, "GP_MINIMUMSIGNERCOUNT": "1"}, ""},
 	} {
 		_, err := load(t, c.env)
@@ -222,7 +201,7 @@ func TestRelations(t *testing.T) {
 
 func TestNoHome(t *testing.T) {
 	t.Setenv("HOME", "")
-	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), "GP_DATADIR=: want a folder") {
+	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), `GP_DATADIR="": want a folder`) {
 		t.Errorf("without a folder: %v", err)
 	}
 	if c := mustLoad(t, map[string]string{"GP_DATADIR": "/data"}); c.KeyPath() != "/data/node.key" {

@@ -38,8 +38,14 @@ const home = "/home/someone"
 // run in parallel: a process has one environment.
 func load(t *testing.T, env map[string]string) (config.Config, error) {
 	t.Helper()
+	setEnv(t, env)
+	return config.Load()
+}
+
+func setEnv(t *testing.T, env map[string]string) {
+	t.Helper()
 	for _, entry := range os.Environ() {
-		if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "GP_") {
+		if name, value, _ := strings.Cut(entry, "="); strings.Contains(name, "GP_") {
 			t.Setenv(name, value) // restores it after the test
 			if err := os.Unsetenv(name); err != nil {
 				t.Fatal(err)
@@ -49,7 +55,6 @@ func load(t *testing.T, env map[string]string) (config.Config, error) {
 	for name, value := range env {
 		t.Setenv(name, value)
 	}
-	return config.Load()
 }
 
 func mustLoad(t *testing.T, env map[string]string) config.Config {
@@ -277,6 +282,9 @@ func TestManyPairs(t *testing.T) {
 // A stand-in is asked alone, unless sources are named too.
 func TestStandIn(t *testing.T) {
 	t.Setenv("HOME", home)
+	if c := mustLoad(t, map[string]string{"GP_PRICEURL": "http://127.0.0.1:8080"}); len(c.Sources) != 1 {
+		t.Errorf("without GP_SOURCES: %v", c.Sources)
+	}
 	for sources, want := range map[string][]string{"": {"coinbase"}, "kraken,gemini": {"kraken", "gemini"}} {
 		c := mustLoad(t, map[string]string{"GP_PRICEURL": "http://127.0.0.1:8080", "GP_SOURCES": sources})
 		if !slices.Equal(c.Sources, want) || value(t, c, "GP_SOURCES") != strings.Join(want, ",") {

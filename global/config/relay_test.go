@@ -27,14 +27,14 @@ func TestRelay(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	for name, values := range map[string][]string{
-		"GP_RELAYNODES":     {"10.0.0.7:9000", "http://a,", "ftp://a", "ftp://me:" + secretPassword + "@a"},
+		"GP_RELAYNODES":     {"10.0.0.7:9000", ",", "ftp://a", "ftp://me:" + secretPassword + "@a"},
 		"GP_RELAYRPC":       {"", "rpc.example/" + secretPassword, "ws://" + secretPassword},
 		"GP_RELAYCONTRACT":  {"", "0x12"},
 		"GP_RELAYTHRESHOLD": {"0%", "1"},
 		"GP_RELAYHEARTBEAT": {"0", "25h"},
 		"GP_RELAYOTHERS":    {"0x12", anvil + "," + anvil},
 		"GP_RELAYMAXFEE":    {"0", "-1", "much", "1000001"},
-		"GP_RELAYMAXSPEND":  {"0", "1e3", "1000001"},
+		"GP_RELAYMAXSPEND":  {"0", "1,000", "1000001"},
 	} {
 		for _, bad := range values {
 			env := map[string]string{name: bad}

@@ -27,21 +27,21 @@ func noSecrets(t *testing.T, shown string) {
 func TestFaultsHideSecrets(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, values := range map[string][]string{
-		"GP_PRIVATEKEY": {secretKey + "0", secretKey[:62], "0x0x" + secretKey, " " + secretKey},
+		"GP_PRIVATEKEY": {secretKey + "0", secretKey[:62], "0x0x" + secretKey},
 		"GP_NETWORKKEY": {networkKey + "00", networkKey[:62], "psk:" + networkKey},
 		"GP_DATABASEURL": {
 			"host=db password=" + secretPassword, "mysql://me:" + secretPassword + "@db/prices", "me:" + secretPassword + "@db/prices",
 			"postgres://me:" + secretPassword + "@db", "postgres://me:" + secretPassword + "@db/", "postgres://me:%zz" + secretPassword + "@db/x",
-			"postgres://me:1#" + secretPassword + "@db/prices", "postgres:", "sqlite:",
+			"postgres://me:1#" + secretPassword + "@db/prices", "postgres:",
 		},
 		"GP_NODEDATABASEURL": {
-			"host=db password=" + secretPassword, "postgres://me:" + secretPassword + "@db/", "sqlite:prices.db", "nodes",
+			"host=db password=" + secretPassword, "postgres://me:" + secretPassword + "@db/", "nodes",
 		},
 		"GP_PRICEURL": {"ftp://me:" + secretPassword + "@mirror", "me:" + secretPassword + "@mirror", "http://me:%" + secretPassword + "@mirror"},
 	} {
 		for _, in := range values {
 			_, err := load(t, map[string]string{name: in})
-			if err == nil || !strings.Contains(err.Error(), "\n  "+name+"=(hidden): want ") {
+			if !isFault(err, name, fmt.Sprintf("=(hidden, %d characters): ", len(in))) {
 				t.Errorf("%s=%s: %v", name, in, err)
 				continue
 			}
@@ -84,6 +84,8 @@ func TestRedactURL(t *testing.T) {
 		"postgres://db/prices?password=pw":   "postgres://db/prices?(hidden)",
 		"postgres://db/p?sslpassword=pw":     "postgres://db/p?(hidden)",
 		"postgres://db/p?pass%77ord=pw":      "postgres://db/p?(hidden)",
+		"https://token@mirror/":              "https://xxxxx@mirror/",
+		"https://mirror/v1/" + secretKey:     "https://mirror/v1/xxxxx",
 		"me:pw@db/prices":                    "(hidden)",
 		"postgres://me:pw@db/p?user=a&port=": "postgres://me:xxxxx@db/p?user=a&port=",
 	} {

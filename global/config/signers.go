@@ -5,43 +5,41 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
+	"syscall"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // This file reads GP_SIGNERS: a comma list of addresses, or the path of a roster.
 
-const wantAddress = "an address: 0x and 40 hex digits with the right checksum"
+// maxSigners bounds a list of members.
+const maxSigners = 1024
 
-// signersFile returns the path that GP_SIGNERS names. It is empty for a list.
-func signersFile(value string) string {
-	value = strings.TrimSpace(value)
-	if strings.HasPrefix(strings.ToLower(value), "0x") {
-		return ""
+// signers returns either the addresses of a list or a path.
+func (p *parser) signers(v *variable) (members []signing.Address, path string) {
+	if !roster.IsList(v.text) {
+		return nil, p.path(v, input.Path)
 	}
-	return value
+	members = p.addresses(v)
+	if len(members) > maxSigners {
+		p.refuse(v, fmt.Errorf("it has %d addresses: want at most %d", len(members), maxSigners))
+		return nil, ""
+	}
+	return members, ""
 }
 
-// signers returns the addresses of a list, and none for a path.
-func (p *parser) signers(value string) []signing.Address {
-	if signersFile(value) != "" {
-		return nil
+func (p *parser) addresses(v *variable) []signing.Address {
+	parse := func(text string) ([]signing.Address, error) {
+		addresses, err := roster.ParseList(text)
+		if err != nil && v.mayHoldSecret() { // the error quotes a word of it
+			return nil, errors.New("it may hold a key or a password: " + wantAddress)
+		}
+		return addresses, err
 	}
-	signers := p.addresses("GP_SIGNERS", value)
-	if len(signers) > maxSigners {
-		p.fault("GP_SIGNERS", fmt.Sprintf("(%d addresses)", len(signers)), fmt.Sprintf("at most %d", maxSigners))
-		return nil
-	}
-	once(p, "GP_SIGNERS", signers)
-	return signers
-}
-
-// addresses parses a comma list. Its faults show no key that was pasted in place of an address.
-func (p *parser) addresses(name, value string) []signing.Address {
-	return items(p, name, roster.HideKeys(value), wantAddress, signing.ParseAddress)
+	return distinct(p, v, one(p, v, parse))
 }
 
 // readRoster sets Roster and Signers from the file, if the settings name one.
@@ -51,22 +49,22 @@ func (p *parser) readRoster(r *raw, c *Config) {
 	if c.SignersFile == "" {
 		return
 	}
+	v := &r.Signers
+	wantFile := "want a file that exists, or a comma list of addresses that begin with 0x"
+	if c.SignersFile == r.RosterFile.text {
+		v = &r.RosterFile
+		wantFile = "want a file that exists"
+	}
 	file, err := roster.Open(c.SignersFile, c.MinimumSignerCount, now)
-	if err != nil && r.RosterFile != "" {
-		p.faults = append(p.faults, "GP_ROSTERFILE: "+roster.HideKeys(err.Error()))
-		return
+	switch {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENAMETOOLONG):
+		p.refuse(v, errors.New(wantFile))
+	case err != nil:
+		p.faults = append(p.faults, fmt.Sprintf("%s: %v", v.name, err)) // the error has the path
+	default:
+		c.Roster = file.Current()
+		c.Signers = slices.Clone(c.Roster.At(now).Members)
 	}
-	if errors.Is(err, fs.ErrNotExist) {
-		const want = "a file that exists, or a comma list of addresses that begin with 0x"
-		p.fault("GP_SIGNERS", roster.HideKeys(c.SignersFile), want)
-		return
-	}
-	if err != nil {
-		p.faults = append(p.faults, "GP_SIGNERS: "+roster.HideKeys(err.Error()))
-		return
-	}
-	c.Roster = file.Current()
-	c.Signers = slices.Clone(c.Roster.At(now).Members)
 }
 
 // preferEditedList chooses between a list and a file: the folder of 'org new' has both. An edit of the

@@ -45,8 +45,8 @@ func TestSignersFile(t *testing.T) {
 func TestSignersFileFaults(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, test := range []struct{ path, text, want string }{
-		{"missing.txt", "", "GP_SIGNERS=missing.txt: want a file that exists"},
-		{anvil[2:], "", anvil[2:] + ": want a file that exists, or a comma list"},
+		{"missing.txt", "", `GP_SIGNERS="missing.txt": want a file that exists`},
+		{anvil[2:], "", anvil[2:] + `": want a file that exists, or a comma list`},
 		{".", "", "want a plain file"},
 		{"roster.txt", "", "names nobody"},
 		{"roster.txt", anvil, "no line break"},

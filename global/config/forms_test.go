@@ -1,0 +1,265 @@
+package config_test
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+// isFault reports whether an error is one fault of a variable, and has a word in it.
+func isFault(err error, name, word string) bool {
+	lines := strings.Split(fmt.Sprint(err), "\n  ")
+	isOne := errors.Is(err, config.ErrInvalid) && len(lines) == 2
+	return isOne && strings.HasPrefix(lines[1], name) && strings.Contains(lines[1], word)
+}
+
+// outcome is all that a node and a relay make of an environment.
+type outcome struct {
+	node  config.Config
+	relay config.Relay
+	err   error
+}
+
+func (o outcome) equal(other outcome) bool {
+	sameError := fmt.Sprint(o.err) == fmt.Sprint(other.err)
+	return sameError && reflect.DeepEqual(o.node, other.node) && reflect.DeepEqual(o.relay, other.relay)
+}
+
+// loadWith reads a copy of an environment in which a variable has another value.
+func loadWith(t *testing.T, env map[string]string, name, value string) outcome {
+	env = maps.Clone(env)
+	env[name] = value
+	return loadRelay(t, env)
+}
+
+func loadRelay(t *testing.T, env map[string]string) outcome {
+	setEnv(t, env)
+	node, relay, err := config.LoadRelay()
+	node.Roster = nil // its function can't be compared; Signers has its members
+	return outcome{node, relay, err}
+}
+
+func leastRelay() map[string]string {
+	return map[string]string{
+		"GP_RELAYRPC":           "https://rpc.example",
+		"GP_RELAYCONTRACT":      anvil,
+		"GP_MINIMUMSIGNERCOUNT": "1",
+	}
+}
+
+// examples returns a valid value of every variable of a node and a relay.
+func examples(t *testing.T) map[string]string {
+	writeRoster(t, anvil+"\n")
+	env := everything()
+	maps.Copy(env, leastRelay())
+	env["GP_KEYFILE"] = "/run/secrets/key"
+	env["GP_ROSTERFILE"] = "roster.txt"
+	env["GP_RELAYOTHERS"] = anvil2
+	for _, s := range append(config.Settings(), config.RelaySettings()...) {
+		env[s.Name] = cmp.Or(env[s.Name], s.Default)
+		if env[s.Name] == "" {
+			t.Fatalf("%s has no example", s.Name)
+		}
+	}
+	return env
+}
+
+// A default may depend on other variables, so each variable is tried among few and among many.
+func TestEmptyIsUnset(t *testing.T) {
+	t.Setenv("HOME", home)
+	many := everything()
+	maps.Copy(many, leastRelay())
+	for name := range examples(t) {
+		for _, env := range []map[string]string{leastRelay(), maps.Clone(many)} {
+			delete(env, name)
+			unset := loadRelay(t, env)
+			for _, empty := range []string{"", " \r"} {
+				if got := loadWith(t, env, name, empty); !got.equal(unset) {
+					t.Errorf("%s=%q differs from unset: %v, %v", name, empty, got.err, unset.err)
+				}
+			}
+		}
+	}
+}
+
+func TestBlanksDoNotMatter(t *testing.T) {
+	t.Setenv("HOME", home)
+	for name, value := range examples(t) {
+		want := loadWith(t, leastRelay(), name, value)
+		got := loadWith(t, leastRelay(), name, "\ufeff \t"+value+"\u00a0 \r\n")
+		if got.err != nil || !got.equal(want) {
+			t.Errorf("%s differs with blanks: %v", name, got.err)
+		}
+	}
+}
+
+func TestShellSyntaxIsNamed(t *testing.T) {
+	t.Setenv("HOME", home)
+	for name, value := range examples(t) {
+		for text, cause := range map[string]string{
+			`"` + value + `"`: "a quote",
+			"''":              "a quote",
+			value + " # old":  "a comment",
+			"# none yet":      "a comment",
+			"${VALUE}":        "a variable",
+		} {
+			if err := loadWith(t, leastRelay(), name, text).err; !isFault(err, name, cause) {
+				t.Errorf("%s=%s: %v, want %s", name, text, err, cause)
+			}
+		}
+	}
+}
+
+func TestPastedSecretsStayHidden(t *testing.T) {
+	t.Setenv("HOME", home)
+	for name := range examples(t) {
+		for _, secret := range []string{
+			secretKey,
+			"postgres://me:hunter2,hunter2@db/prices",
+			"host=db password=hunter2",
+			"https://rpc.example/?key=hunter2",
+			"https://rpc.example/v3/" + strings.Repeat("hunter2", 5),
+		} {
+			got := loadWith(t, leastRelay(), name, secret)
+			noSecrets(t, fmt.Sprint(got.err, got.node.Values()))
+		}
+	}
+}
+
+func TestSecretThatWasSavedEmpty(t *testing.T) {
+	t.Setenv("HOME", home)
+	for _, name := range []string{"GP_NETWORKKEY", "GP_PRIVATEKEY", "GP_SIGNERS", "GP_DATABASEURL"} {
+		if _, err := load(t, map[string]string{name: "\n"}); !isFault(err, name, "only a line end") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestTextBesideName(t *testing.T) {
+	t.Setenv("HOME", home)
+	for name, cause := range map[string]string{
+		"GP_NETWORK ":         "blank",
+		"\tGP_NETWORK":        "blank",
+		"export GP_NETWORK":   "export",
+		"\ufeffGP_NETWORK":    "byte order mark",
+		"GP_NETWORK: hunter2": "colon",
+	} {
+		_, err := load(t, map[string]string{name: "acme"})
+		if !isFault(err, "GP_NETWORK: ", cause) {
+			t.Errorf("%q: %v", name, err)
+		}
+		noSecrets(t, fmt.Sprint(err))
+	}
+}
+
+// The first release kept the blank, so the key of such a node is in "data ".
+func TestFolderWithBlankIsKept(t *testing.T) {
+	t.Setenv("HOME", home)
+	folder := t.TempDir() + "/data "
+	store := t.TempDir() + "/prices.db "
+	if err := errors.Join(os.Mkdir(folder, 0o700), os.WriteFile(store, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	c := mustLoad(t, map[string]string{"GP_DATADIR": folder, "GP_DATABASEURL": "sqlite:" + store})
+	if c.DataDir != folder || value(t, c, "GP_DATADIR") != folder || c.StoreURL() != "sqlite:"+store {
+		t.Errorf("folder %q, store %q", c.DataDir, c.StoreURL())
+	}
+}
+
+func TestOtherSpellings(t *testing.T) {
+	t.Setenv("HOME", home)
+	for _, test := range []struct{ name, typed, plain string }{
+		{"GP_BOOTSTRAP", "Yes", "true"},
+		{"GP_SOURCES", "Kraken,\nOKX,", "kraken,okx"},
+		{"GP_PRICERULE", "Median", "median"},
+		{"GP_LOGFORMAT", "JSON", "json"},
+		{"GP_LOGLEVEL", "WARNING", "warn"},
+		{"GP_PAIRS", "btc/eur", "BTC-EUR"},
+		{"GP_ARCHIVE", "7d", "168h"},
+		{"GP_MAXDEVIATION", "0,5 %", "0.5%"},
+		{"GP_NETWORKKEY", strings.ToUpper("0x" + networkKey), networkKey},
+		{"GP_APIORIGINS", "HTTPS://App.Example:443/", "https://app.example"},
+	} {
+		got := mustLoad(t, map[string]string{test.name: test.typed})
+		want := mustLoad(t, map[string]string{test.name: test.plain})
+		if !reflect.DeepEqual(withoutShown(got), withoutShown(want)) {
+			t.Errorf("%s=%s is not %s", test.name, test.typed, test.plain)
+		}
+	}
+}
+
+func TestValuesAreReadAgain(t *testing.T) {
+	t.Setenv("HOME", home)
+	forms := []struct{ name, pattern string }{
+		{"GP_NETWORK", `[a-z][a-z0-9-]{0,4}`},
+		{"GP_PAIRS", `[a-zA-Z]{3}[-/]usd(, ?BTC-EUR)?,?`},
+		{"GP_SOURCES", `(Kraken|okx)(, GEMINI)?`},
+		{"GP_PRICEURL", `https?://[a-z]{1,5}(:80)?(/[a-z]{0,5})?`},
+		{"GP_DATADIR", `(/[a-z]{1,4}( [a-z])?){1,3}`},
+		{"GP_DATABASEURL", `(sqlite:|SQLite: |postgres://me@db/)[a-z]{1,5}`},
+		{"GP_FETCHPRICEINTERVAL", `[1-9](s|m| min|h)?`},
+		{"GP_MAXDEVIATION", `[1-9]([.,][0-9]{1,2})? ?%`},
+		{"GP_APIORIGINS", `https://[a-zA-Z]{1,5}(:443)?/?`},
+	}
+	rapid.Check(t, func(r *rapid.T) {
+		env := map[string]string{}
+		for _, form := range forms {
+			env[form.name] = rapid.StringMatching(` ?(`+form.pattern+`\n?)?`).Draw(r, form.name)
+		}
+		first, err := load(t, env)
+		if err != nil {
+			r.Fatal(err)
+		}
+		for _, s := range first.Values() {
+			env[s.Name] = s.Value
+		}
+		again, err := load(t, env)
+		if err != nil || !reflect.DeepEqual(again, first) {
+			r.Fatalf("%v is read differently: %v", env, err)
+		}
+	})
+}
+
+func TestHugeValuesGetShortErrors(t *testing.T) {
+	t.Setenv("HOME", home)
+	for text, cause := range map[string]string{
+		strings.Repeat("x,", 1000):  "peer ID",
+		strings.Repeat("Qm", 5000):  "too long",
+		strings.Repeat("x,", 1<<20): "at most",
+	} {
+		_, err := load(t, map[string]string{"GP_ALLOWEDPEERS": text})
+		if message := fmt.Sprint(err); len(message) > 1000 || !strings.Contains(message, cause) {
+			t.Errorf("%.1200s, want %s", message, cause)
+		}
+	}
+}
+
+// BenchmarkLists reads lists up to their limits, and beyond them.
+func BenchmarkLists(b *testing.B) {
+	for name, format := range map[string]string{"GP_PAIRS": "%03d-USD,", "GP_SIGNERS": "0x1%039d,"} {
+		for _, size := range []int{100, 1000, 10_000} {
+			b.Run(fmt.Sprint(name, "/", size), func(b *testing.B) {
+				var list strings.Builder
+				for i := range size {
+					fmt.Fprintf(&list, format, i)
+				}
+				b.Setenv(name, list.String())
+				b.ReportAllocs()
+				for b.Loop() {
+					if _, err := config.Load(); (err == nil) != (size <= 1000) {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
+}
