@@ -87,8 +87,8 @@ func TestCalldataDropsStrangers(t *testing.T) {
 	tooFew := absent + "," + known[0]
 	expect(t, exitFailure, "", "1 of the contract's 2", all, "calldata", "-", "--contract-signers", tooFew)
 	for list, fault := range map[string]string{
-		"":                      `"": want`,
-		"roster.txt":            `"roster.txt": want`,
+		"":                      "is empty",
+		"roster.txt":            `"roster.txt" is malformed`,
 		strings.Repeat("1", 64): `"(hidden`,
 	} {
 		expect(t, exitUsage, "", fault, all, "calldata", "-", "--contract-signers", list)

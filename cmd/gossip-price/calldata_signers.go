@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
@@ -11,17 +10,15 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// parseContractSigners reads a comma list of addresses. It may be in brackets, as cast prints it.
-func parseContractSigners(list string) (signers []signing.Address, err error) {
-	for word := range strings.SplitSeq(strings.Trim(list, "[] \r\n"), ",") {
-		word = strings.TrimSpace(word)
-		signer, err := signing.ParseAddress(word)
-		if err != nil {
-			return nil, fmt.Errorf(
-				"%w: --contract-signers: %.80q: want the addresses of the contract's settings(): %w",
-				global.ErrUsage, roster.HideKeys(word), err)
-		}
-		signers = append(signers, signer)
+// parseContractSigners refuses an empty list: it is what a failed call of cast leaves.
+func parseContractSigners(list string) ([]signing.Address, error) {
+	signers, err := roster.ParseList(list)
+	if err != nil {
+		return nil, fmt.Errorf("%w: --contract-signers: %w", global.ErrUsage, err)
+	}
+	if len(signers) == 0 {
+		return nil, fmt.Errorf("%w: --contract-signers is empty: want the addresses of the contract's settings()",
+			global.ErrUsage)
 	}
 	return signers, nil
 }

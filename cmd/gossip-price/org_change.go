@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/org"
 )
 
@@ -32,14 +33,15 @@ A new key is a new member with a new name. '--at now' is the next round that is 
 	f := c.Flags()
 	add := f.StringSlice("add", nil, "a new member: `NAME` gets a key, NAME=0xADDRESS keeps its own; repeatable")
 	remove := f.StringSlice("remove", nil, "`NAME` or address of a member that leaves; repeatable")
-	quorum := f.Int("quorum", 0, "`N` members must sign from the date on")
+	var quorum int
+	intFlag(f, &quorum, "quorum", 0, "`N` members must sign from the date on")
 	at := f.String("at", "", "`TIME` of the change: 2026-12-24T12:00Z, +2h or now")
 	cancel := f.String("cancel", "", "take back all changes of a `TIME` that has not come")
 	plan := f.Bool("plan", false, "show the change and write nothing")
 	asJSON := f.Bool("json", false, "one JSON object of the change, without secrets")
 	c.MarkFlagsMutuallyExclusive("at", "cancel")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		if f.Changed("quorum") && *quorum == 0 { // 0 would choose the default
+		if f.Changed("quorum") && quorum == 0 { // 0 would choose the default
 			return fmt.Errorf("%w: --quorum 0, want at least 1", global.ErrUsage)
 		}
 		now := time.Now()
@@ -51,7 +53,7 @@ A new key is a new member with a new name. '--at now' is the next round that is 
 			Dir:      args[0],
 			Add:      *add,
 			Remove:   *remove,
-			Quorum:   *quorum,
+			Quorum:   quorum,
 			At:       date,
 			Cancel:   *cancel != "",
 			PlanOnly: *plan,
@@ -71,22 +73,19 @@ A new key is a new member with a new name. '--at now' is the next round that is 
 
 // parseChangeDate returns the zero time for "now", as org.ChangeOptions wants it.
 func parseChangeDate(text string, now time.Time) (time.Time, error) {
-	const examples = "such as 2026-12-24T12:00Z, +2h or now"
-	switch text {
+	switch strings.ToLower(input.Trim(text)) {
 	case "":
-		return time.Time{}, fmt.Errorf("%w: want --at and a time, %s", global.ErrUsage, examples)
+		return time.Time{}, fmt.Errorf("%w: want --at and a time, such as 2026-12-24T12:00Z, +2h or now",
+			global.ErrUsage)
 	case "now":
 		return time.Time{}, nil
 	}
-	if delay, err := time.ParseDuration(text); err == nil && strings.HasPrefix(text, "+") {
-		return now.Add(delay), nil
-	}
-	date, err := time.Parse("2006-01-02T15:04Z07:00", text)
+	date, err := input.TimeAfter(text, now)
 	if err != nil {
-		date, err = parseTime(text)
+		return time.Time{}, fmt.Errorf("%w: time %.80q: %w", global.ErrUsage, text, err)
 	}
-	if err != nil || date.IsZero() {
-		return time.Time{}, fmt.Errorf("%w: %q, want a time with its zone, %s", global.ErrUsage, text, examples)
+	if date.IsZero() { // it would stand for "now"
+		return time.Time{}, fmt.Errorf("%w: time %q has passed", global.ErrUsage, text)
 	}
 	return date, nil
 }

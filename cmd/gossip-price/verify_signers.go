@@ -11,7 +11,7 @@ import (
 // readSigners reads a comma list or a file. roster.Open would be too strict: a reader may use a pipe, or the
 // roster of a network that has ended.
 func readSigners(listOrPath string, quorum int) (*roster.Roster, error) {
-	if strings.HasPrefix(listOrPath, "0x") {
+	if roster.IsList(listOrPath) { // each item is a line, so it may have its own dates
 		return roster.Parse(strings.NewReader(strings.ReplaceAll(listOrPath, ",", "\n")), quorum)
 	}
 	file, err := os.Open(listOrPath)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"strings"
@@ -151,6 +152,27 @@ func readFile(path string) reading {
 	if !info.Mode().IsRegular() || info.Size() > maxFileBytes { // a pipe could be read only once
 		return reading{err: fmt.Errorf("%s: want a plain file of at most 1 MiB", path)}
 	}
-	text, err := os.ReadFile(path)
-	return reading{text: string(text), err: err}
+	text, err := readText(path)
+	return reading{text: text, err: err}
+}
+
+// readText returns a file in UTF-8 with LF, so that the checks of its size and its end always hold.
+func readText(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	decoded, err := global.Text(file)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	text, err := io.ReadAll(io.LimitReader(decoded, maxFileBytes+1))
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	if len(text) > maxFileBytes {
+		return "", fmt.Errorf("%s: want a text of at most 1 MiB", path)
+	}
+	return string(text), nil
 }

@@ -150,12 +150,13 @@ func TestWatchSymlinkSwap(t *testing.T) {
 func TestBrokenFile(t *testing.T) {
 	t.Parallel()
 	for fault, create := range map[string]func(path string) error{
-		"no such file":    func(string) error { return nil },
-		"a plain file":    func(path string) error { return os.Mkdir(path, 0o700) },
-		"1 MiB":           func(path string) error { return write(path, oldText+strings.Repeat("\n", 1<<20)) },
-		"names nobody":    func(path string) error { return write(path, "") },
-		"no line break":   func(path string) error { return write(path, "<1>") },
-		"the quorum is 3": func(path string) error { return write(path, oldText+"quorum=3\n") },
+		"no such file":      func(string) error { return nil },
+		"a plain file":      func(path string) error { return os.Mkdir(path, 0o700) },
+		"1 MiB":             func(path string) error { return write(path, oldText+strings.Repeat("\n", 1<<20)) },
+		"a text of at most": func(path string) error { return write(path, packed(strings.Repeat("\n", 2<<20))) },
+		"names nobody":      func(path string) error { return write(path, "") },
+		"no line break":     func(path string) error { return write(path, "<1>") },
+		"the quorum is 3":   func(path string) error { return write(path, oldText+"quorum=3\n") },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			path := newFile(t, oldText)
@@ -174,5 +175,21 @@ func TestBrokenFile(t *testing.T) {
 			}
 			w.expectOneChange(2)
 		})
+	}
+}
+
+// A node takes no part of this file in any encoding, although many parts are names or times.
+func TestOpenRefusesCutLine(t *testing.T) {
+	t.Parallel()
+	path := newFile(t, "")
+	text := expand("<1> node1 from=2000-01-23 17:40\r")
+	for _, whole := range []string{text, inUTF16(text), packed(text)} {
+		for length := range len(whole) + 1 {
+			must(t, write(path, whole[:length]))
+			_, err := roster.Open(path, 1, day(24))
+			if (err == nil) != (length == len(whole)) {
+				t.Errorf("%q: %v", whole[:length], err)
+			}
+		}
 	}
 }

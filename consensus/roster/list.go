@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
-	"unicode"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -15,8 +14,8 @@ import (
 // roster: its first word begins with 0x, and is no file name such as 0xdao.txt. An empty value is an empty
 // list.
 func IsList(text string) bool {
-	firstWord := regexp.MustCompile(`^0[xX]\w*($|[^\w./-])`)
-	return input.Trim(text) == "" || firstWord.MatchString(strings.TrimLeftFunc(text, isSeparator))
+	listStart := regexp.MustCompile(`^0[xX]\w*($|[^\w./-])`)
+	return input.Trim(text) == "" || listStart.MatchString(strings.TrimLeftFunc(text, isSeparator))
 }
 
 // ParseList reads addresses between commas, semicolons or blanks, in their order and with their repetitions.
@@ -25,7 +24,7 @@ func IsList(text string) bool {
 func ParseList(text string) ([]signing.Address, error) {
 	var addresses []signing.Address
 	for i, item := range input.List(strings.ReplaceAll(text, ";", ",")) {
-		words := strings.FieldsFunc(item, isSeparator)
+		words := splitWords(item)
 		if len(words) == 0 { // often a variable that was not set
 			return nil, fmt.Errorf("%w: item %d is empty: %s", global.ErrMalformed, i+1, wantAddress)
 		}
@@ -40,22 +39,12 @@ func ParseList(text string) ([]signing.Address, error) {
 	return addresses, nil
 }
 
-// isSeparator reports whether a character stands between words, and means nothing else.
-func isSeparator(c rune) bool {
-	switch c {
-	case ',', ';', '"', '\'', '[', ']':
-		return true
-	default:
-		return unicode.IsSpace(c) || (c > unicode.MaxASCII && unicode.In(c, unicode.Cf, unicode.Quotation_Mark))
-	}
-}
-
 const wantAddress = "want an address: 0x and 40 hex digits with the right checksum"
 
 func parseAddress(word string) (signing.Address, error) {
 	address, err := signing.ParseAddress(word)
 	if err != nil {
-		return signing.Address{}, fmt.Errorf("%s is %w: %s", quoteFirst(word), global.ErrMalformed, wantAddress)
+		return signing.Address{}, fmt.Errorf("%s is %w: %s", quoteWord(word), global.ErrMalformed, wantAddress)
 	}
 	return address, nil
 }

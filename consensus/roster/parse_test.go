@@ -79,36 +79,64 @@ func TestSpellings(t *testing.T) {
 func faults() map[string]string {
 	const badChecksum = "0xF39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
 	return map[string]string{
-		"":                          "names nobody",
-		"quorum=1\n# <1>":           "names nobody",
-		"<1>\n0x12":                 `line 2: "0x12"`,
-		"node1 <1>":                 `line 1: "node1"`,
-		"<1>0":                      `"<1>0"`,
-		"<1>,":                      `"<1>,"`,
-		"qorum=3":                   `"qorum=`,
-		badChecksum:                 badChecksum,
-		"<1> <2>":                   `"<2>": want from=`,
-		"<1> till=(2)":              `"till=(2)"`,
-		"<1> from=2000-01-02":       `"from=2000-01-02"`,
-		"<1> from=2000-01-02T00:00": `"from=2000-01-02T00:00"`,
-		"<1> until=":                `"until="`,
-		"quorum=0":                  `"quorum=0"`,
-		"quorum=32":                 "from 1 to 31",
-		"quorum = 3":                `"quorum"`,
-		"Quorum=3":                  `"Quorum=3"`,
-		"quorum=1 soon":             `"soon"`,
-		"quorum=1 until=(2)":        "lasts until the next",
-		"<1>\nquorum=1 from=(2)":    "line 2: no quorum is named",
-		"<1>\nquorum=1\nquorum=1":   "line 3: line 2 names",
-		"<1> # one\u2028<2>\n":      "Unix line ends",
+		"":                        "names nobody",
+		"quorum=1\n# <1>":         "names nobody",
+		"address,name\n[]":        "names nobody",
+		"<1>\r0x12":               `line 2: "0x12"`,
+		"<1>0":                    `"<1>0"`,
+		"qorum=3":                 `"qorum=`,
+		badChecksum:               badChecksum,
+		"<1> until=":              `"until="`,
+		"quorum=0":                `"quorum=0"`,
+		"quorum=32":               "from 1 to 31",
+		"quorum 3":                `"quorum"`,
+		"quorum=1 soon":           `"quorum=1 soon"`,
+		"quorum=1 quorum=2":       `"quorum=2"`,
+		"<1> quorum=1":            `"<1>": a quorum needs its own line`,
+		"quorum=1 until=(2)":      "lasts until the next",
+		"<1>\nquorum=1 from=(2)":  "line 2: no quorum is named",
+		"<1>\nquorum=1\nquorum=1": "line 3: line 2 names",
+		"<1> # one\u2028<2>\n":    "Unix line ends",
+
+		"<1> until 2026-12-01":           `"until" may mean a date`,
+		"<1>,1 Dec":                      `"1 Dec" may mean a date`,
+		"<1> until=2026-12-01 17:40 CET": "its zone is unknown",
+		"<1> until=2026-12-01 node1":     `if "node1" is a name`,
+		"<1> until=01/02/2026":           "ambiguous",
+		"<1>,<2> until=(2)":              `"until=(2)": a date needs`,
+		"<1> until=(2), <2>":             `"until=(2)": a date needs`,
+		"<1> until=2026-12-01, <2>":      "a date needs",
+		"<1>\nuntil=(2)":                 `line 2: "until=(2)"`,
+		`<1> "Node #1" until=(2)`:        `"until=(2)" is in the comment`,
+		"<1>,<2> # until=(2)":            "is in the comment",
+		"address,name,until\n<1>,a,":     `"until": want only the columns`,
+		"Status;Address\nok;<1>":         `"Status"`,
+		"address_old\n<1>":               `"address_old"`,
+
+		"// <1>":               `"//"`,
+		"- <1>":                `"-"`,
+		"-<1>":                 `"-<1>"`,
+		"; <1>":                `";"`,
+		"~~<1>~~":              `"~~<1>~~"`,
+		"REM <1>":              `"REM"`,
+		"<1>\n[former]\n<2>":   `line 2: "former"`,
+		"<1> a gesperrt":       `"gesperrt" follows the name "a"`,
+		"<1>,a,gesperrt":       `"gesperrt"`,
+		"<1>\n<2> gesperrt":    `line 2: "gesperrt" may be a remark`,
+		"<1> # a\n<2> weg # b": `line 2: "weg" may be a remark`,
+		"<1>,a,<2>":            `"a"`,
+		"GP_SIGNERS=<1>,<2>":   `"GP_SIGNERS=`,
+		"export OWNER = <1>":   `"OWNER=`,
 	}
 }
 
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	tests := faults()
-	tests["<1>\n#"+strings.Repeat("-", 64<<10)] = "line 2: "
+	tests["<1>\n#"+strings.Repeat("-", 64<<10)] = "line 2: it is longer"
 	tests["<1>"+strings.Repeat("\n", 100_001)] = "more than 100000 lines"
+	tests[strings.Repeat("#"+strings.Repeat("-", 60<<10)+"\n", 550)] = "32 MiB"
+	tests[strings.Repeat(strings.Repeat("<1>,", 1000)+"\n", 101)] = "more than 100000 addresses"
 	for text, want := range tests {
 		_, err := roster.Parse(strings.NewReader(expand(text)), 1)
 		if !strings.Contains(fmt.Sprint(err), expand(want)) {
@@ -133,6 +161,9 @@ func TestFaultsHideSecrets(t *testing.T) {
 		"GP_PRIVATEKEY=" + anvilKey,
 		"POSTGRES_PASSWORD=ac0974",
 		"postgres://me:ac0974@db/prices",
+		"postgres://me:ac0974,x@db/prices",
+		"export PASSWORD = 'x ac0974'",
+		"seed ac0974 phrase",
 		"\x80ac0974",
 	} {
 		_, err := roster.Parse(strings.NewReader(expand(text)), 1)
@@ -166,6 +197,7 @@ func TestCheck(t *testing.T) {
 		"<1> until=(3)\n<2> from=(4)":      "from (3)",
 		"<1>\nquorum=1\nquorum=2 from=(4)": "from (4)",
 		"<1>\n<2> # node2 until=(3)":       `line 2: "until=(3)" is in the comment`,
+		"<1> # a until=2000-01-03":         "is in the comment",
 		"<1> # gets an until= on (3)":      valid,
 		members(1024):                      valid,
 		members(1025):                      "1025 present and coming members",
@@ -181,7 +213,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// FuzzParse: a roster answers as the model of its lines does, and no error shows a key.
+// FuzzParse: a roster answers as the model of its lines and its plain form do, and no error shows a key.
 func FuzzParse(f *testing.F) {
 	for text := range faults() {
 		f.Add(expand(text))
@@ -197,6 +229,9 @@ func FuzzParse(f *testing.F) {
 				t.Fatal(err)
 			}
 			return
+		}
+		if plain, _ := roster.Normalize(strings.NewReader(text)); !strings.Contains(plain, "=-0001") {
+			wantSameRoster(t, plain, r)
 		}
 		m := model{members: r.MemberLines(), quorums: r.QuorumLines()}
 		dates := []time.Time{day(1)}

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -81,8 +80,10 @@ func (r *Roster) Check(now time.Time) error {
 		return fmt.Errorf("%d lines with an address and %d dates, want at most %d and %d",
 			len(r.members), len(r.dates), maxNodeLines, maxDates)
 	}
-	if err := r.checkComments(); err != nil {
-		return err
+	for _, member := range r.members {
+		if err := checkComment(member.Comment); err != nil {
+			return fmt.Errorf("line %d: %w", member.Line, err)
+		}
 	}
 	periods := r.PeriodsFrom(now)
 	if members := len(periods[0].PresentAndComing); members > maxMembers {
@@ -98,22 +99,6 @@ func (r *Roster) Check(now time.Time) error {
 		}
 		return fmt.Errorf("%s the quorum is %d, but the members are %d: add members, or lower the quorum",
 			when, p.Quorum, len(p.Members))
-	}
-	return nil
-}
-
-// checkComments refuses a date that was added at the end of a line, behind its #. A key that the operator
-// meant to remove would go on counting.
-func (r *Roster) checkComments() error {
-	for _, member := range r.members {
-		for word := range strings.FieldsSeq(member.Comment) {
-			name, value, _ := strings.Cut(word, "=")
-			_, isDate := parseDate(value)
-			if isDate && (name == "from" || name == "until") {
-				return fmt.Errorf("line %d: %s is in the comment: move it before the #, or delete it",
-					member.Line, quote(word))
-			}
-		}
 	}
 	return nil
 }

@@ -8,6 +8,7 @@
 //	0x4d.. from=2026-12-24T12:00:00Z    # node5
 //
 // [Parse] reads such a text, [Roster.At] answers for a round, and a [File] follows a file that is replaced.
+// Parse also reads lists, CSV and names beside addresses. [Normalize] turns those into the plain form above.
 package roster
 
 import (
@@ -59,8 +60,8 @@ type MemberLine struct {
 	Address signing.Address
 	From    time.Time // it counts for rounds that begin at this time or later; zero: from the first round
 	Until   time.Time // and before this time; zero: without end
-	Comment string    // the text behind #, without blanks around it
-	Line    int       // counted from 1
+	Comment string    // the name beside the address, then the text behind #, without blanks around it
+	Line    int       // counted from 1; the addresses of a list share it
 }
 
 func (m *MemberLine) countsAt(start time.Time) bool {

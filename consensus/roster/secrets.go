@@ -17,16 +17,17 @@ func HideKeys(text string) string {
 
 // quote returns a word for an error. Errors reach the log and the API, and the file may be one with secrets.
 func quote(word string) string {
-	if !utf8.ValidString(word) || strings.Contains(word, "@") { // a binary key, or a URL with a password
+	mayHavePassword := strings.Contains(word, "@") || strings.Contains(word, "://")
+	if mayHavePassword || !utf8.ValidString(word) { // a key may be binary
 		return hidden
 	}
 	return fmt.Sprintf("%.80q", HideKeys(word))
 }
 
-// quoteFirst is quote for the first word of a line. In an env file that is a variable with its value.
-func quoteFirst(word string) string {
-	name, _, hasValue := strings.Cut(word, "=")
-	if hasValue {
+// quoteWord is quote for a word that may be a variable of an env file. It hides a value that is no time.
+func quoteWord(word string) string {
+	name, value, hasValue := strings.Cut(word, "=")
+	if hasValue && !isTime(value) {
 		return quote(name + "=" + hidden)
 	}
 	return quote(word)

@@ -31,9 +31,9 @@ const (
 )
 
 // Change writes a change of members or quorum into an organisation's roster, and makes the files of new
-// nodes: all of it or, after an error, nothing. It keeps other lines and comments, and never deletes or
-// overwrites a key. now is the wall clock. While one call changes a folder, others fail. Errors wrap
-// global.ErrUsage if the options are at fault.
+// nodes: all of it or, after an error, nothing. It writes the roster as roster.Normalize does, and never
+// deletes or overwrites a key. now is the wall clock. While one call changes a folder, others fail. Errors
+// wrap global.ErrUsage if the options are at fault.
 func Change(o ChangeOptions, now time.Time) (Outcome, error) {
 	outcome, err := changeFolder(o, now.UTC())
 	if err != nil {

@@ -48,7 +48,7 @@ func TestChangeKeepsEdits(t *testing.T) {
 	replace(t, o.Dir, "docker-compose.yaml", "\nvolumes:", "\n# ours\nnetworks:\n  ours:\nvolumes:")
 	outcome := change(t, o.Dir, request("node5 partner="+partner, "node1 "+o.Signers[2].String(), 4))
 
-	const after = "quorum=3\nquorum=4 from=T\n%s until=T\t# node1, Berlin\r\n\n# ours\n%s # node2\n" +
+	const after = "quorum=3\nquorum=4 from=T\n%s until=T\t# node1, Berlin\n\n# ours\n%s # node2\n" +
 		"  %s until=T\n%s #node4\n%s from=T # node5\n" + partner + " from=T # partner\n"
 	want := fmt.Sprintf(after, o.Signers[0], o.Signers[1], o.Signers[2], o.Signers[3], outcome.Added[0].Address)
 	want = strings.ReplaceAll(want, "=T", "=2026-12-24T12:00:00Z")
@@ -152,6 +152,7 @@ func TestFirstRound(t *testing.T) {
 		{"10m", time.Time{}, 29 * time.Second, "12:10:00"},
 		{"", noon().Add(time.Millisecond), time.Hour, "12:10:00"},
 		{`"20"`, noon().Add(time.Second), time.Hour, "12:00:20"},
+		{"' 5 min '", noon().Add(time.Second), time.Hour, "12:05:00"},
 		{"1h # ours", noon(), 10 * time.Second, "12:00:00"},
 	} {
 		o := org.ChangeOptions{Dir: newOrg(t, 4).Dir, Quorum: 4, At: c.at}
@@ -204,7 +205,7 @@ func TestFolderRefused(t *testing.T) {
 		"different members":     {"network.env", "GP_SIGNERS=", "GP_SIGNERS=" + partner + ","},
 		"GP_FETCHPRICEINTERVAL": {"network.env", "=10m", "=0"},
 		"GP_MINIMUMSIGNERCOUNT": {"network.env", "COUNT=3", "COUNT=many"},
-		"roster.txt: line 3":    {"roster.txt", "# node1", "node1"},
+		"roster.txt: line 3":    {"roster.txt", "# node1", "revoked"},
 		"no member's .env":      {"roster.txt", "# node", "# other"},
 		"another change":        {".change.lock", "", ""},
 		"was edited after":      {".roster/roster.txt", "# node1", "# ours"},

@@ -9,6 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // Contract says when a contract that has the members and the quorum from before a change can get the new ones
@@ -87,14 +88,14 @@ func (c *change) splitInTwo(before, after roster.Term, o ChangeOptions) [][]stri
 	var first, second []string
 	for _, m := range added {
 		request := m.Name
-		if !slices.Contains(o.Add, m.Name) {
+		if !slices.ContainsFunc(o.Add, func(name string) bool { return input.Trim(name) == m.Name }) {
 			request = cmp.Or(m.Name, "member") + "=" + m.Address.String()
 		}
 		first = append(first, "--add", request)
 	}
 	for _, m := range removed {
 		request := m.Name
-		if len(c.roster.linesOf(m.Name)) != 1 {
+		if len(c.roster.linesOf(m.Name)) != 1 || checkName(m.Name) != nil { // a shell would trip on O'Brien
 			request = m.Address.String()
 		}
 		second = append(second, "--remove", request)

@@ -3,21 +3,39 @@ package org
 import (
 	"regexp"
 	"strings"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // installedRoster is where docs/operations.md puts the roster on a node's machine.
 const installedRoster = "/etc/gossip-price/roster.txt"
 
+// assignment matches a variable of an env file. Its groups are the name, and the value with its quotes. A
+// value in quotes may have several lines.
+const assignment = `(?m)^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=` +
+	`([ \t]*'[^']*'|[ \t]*"[^"]*"|.*?);?(?:[ \t]+#.*)?[ \t]*$`
+
 // parseEnv returns the variables of an env file. As in a shell, the last line of a name counts.
 func parseEnv(text string) map[string]string {
-	assignment := regexp.MustCompile(`^\s*(?:export\s+)?(\w+)=(?:'([^']*)'|"([^"]*)"|(.*?)(?:\s+#.*)?\s*$)`)
 	variables := map[string]string{}
-	for line := range strings.Lines(text) {
-		if match := assignment.FindStringSubmatch(line); match != nil {
-			variables[match[1]] = strings.TrimSpace(match[2] + match[3] + match[4])
-		}
+	for _, match := range regexp.MustCompile(assignment).FindAllStringSubmatch(text, -1) {
+		variables[match[1]] = unquoteEnv(match[2])
 	}
 	return variables
+}
+
+// unquoteEnv returns a value as a node gets and trims it.
+func unquoteEnv(value string) string {
+	value = input.Trim(value)
+	for _, mark := range []string{`'`, `"`} {
+		inner, opens := strings.CutPrefix(value, mark)
+		inner, closes := strings.CutSuffix(inner, mark)
+		if opens && closes {
+			return input.Trim(strings.ReplaceAll(inner, `'\''`, "'"))
+		}
+	}
+	return value
 }
 
 // quoteEnv quotes a value only if a shell needs that, because `docker run --env-file` keeps the quotes.
@@ -28,16 +46,18 @@ func quoteEnv(value string) string {
 	return "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
 }
 
-// isList reports whether a value of GP_SIGNERS is a list of addresses, and not a path.
-func isList(signers string) bool {
-	return signers == "" || strings.HasPrefix(strings.ToLower(signers), "0x")
-}
-
 // pointSettingsToRoster replaces the list of members in network.env, which a change makes wrong. The compose
 // file and local.sh name their own path in GP_ROSTERFILE.
 func pointSettingsToRoster(settings string) string {
-	list := regexp.MustCompile(`(?mi)^([ \t]*(?:export +)?GP_SIGNERS=)['"]? *0x[0-9a-fx, ]*[0-9a-f,]( *['"])?`)
-	return list.ReplaceAllString(settings, "${1}"+installedRoster)
+	variable := regexp.MustCompile(assignment)
+	return variable.ReplaceAllStringFunc(settings, func(line string) string {
+		match := variable.FindStringSubmatch(line)
+		value := unquoteEnv(match[2])
+		if match[1] != "GP_SIGNERS" || value == "" || !roster.IsList(value) {
+			return line
+		}
+		return strings.Replace(line, match[2], installedRoster, 1)
+	})
 }
 
 // pointScriptToRoster gives local.sh of the first release the line by which its nodes follow the roster.

@@ -4,17 +4,20 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // Files of an organisation's folder.
@@ -45,13 +48,17 @@ func readFolder(dir string, now time.Time) (*folder, error) {
 		return nil, err
 	}
 	settings := parseEnv(files[networkFile])
-	interval, err := parseInterval(settings["GP_FETCHPRICEINTERVAL"])
-	if err != nil {
-		return nil, err
+	defaults := config.Default()
+	intervalText := cmp.Or(settings["GP_FETCHPRICEINTERVAL"], defaults.FetchPriceInterval.String())
+	interval, err := input.Duration(intervalText)
+	if err != nil || interval < time.Second || interval%time.Second != 0 {
+		return nil, fmt.Errorf("%s: GP_FETCHPRICEINTERVAL=%q: want whole seconds, such as 10m",
+			networkFile, intervalText)
 	}
-	quorum, err := parseQuorum(settings["GP_MINIMUMSIGNERCOUNT"])
+	quorumText := cmp.Or(settings["GP_MINIMUMSIGNERCOUNT"], strconv.Itoa(defaults.MinimumSignerCount))
+	quorum, err := input.Int(quorumText, 1, consensus.MaxSigners)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%s: GP_MINIMUMSIGNERCOUNT=%q: %w", networkFile, quorumText, err)
 	}
 	parsed, err := parseRoster(files[rosterFile], quorum)
 	if err != nil {
@@ -59,7 +66,7 @@ func readFolder(dir string, now time.Time) (*folder, error) {
 	}
 	f := &folder{
 		files:    files,
-		network:  cmp.Or(settings["GP_NETWORK"], config.Default().Network),
+		network:  cmp.Or(settings["GP_NETWORK"], defaults.Network),
 		interval: interval,
 		roster:   parsed,
 	}
@@ -75,12 +82,14 @@ func readFiles(dir string) (map[string]string, error) {
 	required := []string{rosterFile, networkFile}
 	files := map[string]string{}
 	for _, name := range slices.Concat(required, []string{composeFile, localScript, mountedRoster}, envFiles) {
-		text, err := os.ReadFile(filepath.Join(dir, name))
+		text, err := readText(filepath.Join(dir, name))
 		switch {
 		case err == nil:
-			files[name] = string(text)
+			files[name] = text
+		case errors.Is(err, global.ErrMalformed) && !slices.Contains(required, name):
+			files[name] = "" // such as an encrypted key, or the ._node1.env of macOS
 		case !errors.Is(err, fs.ErrNotExist):
-			return nil, err
+			return nil, fmt.Errorf("read %s: %w", name, err)
 		case slices.Contains(required, name):
 			return nil, noOrganisation(dir, err)
 		}
@@ -92,46 +101,37 @@ func noOrganisation(dir string, cause error) error {
 	return fmt.Errorf("%s: want a folder that 'org new' has made: %w", dir, cause)
 }
 
-func parseInterval(value string) (time.Duration, error) {
-	if value == "" {
-		return config.Default().FetchPriceInterval, nil
-	}
-	withUnit := value
-	if strings.Trim(value, "0123456789") == "" {
-		withUnit += "s"
-	}
-	interval, err := time.ParseDuration(withUnit)
-	if err != nil || interval < time.Second || interval%time.Second != 0 {
-		return 0, fmt.Errorf("%s: GP_FETCHPRICEINTERVAL=%q, want whole seconds, such as 10m", networkFile, value)
-	}
-	return interval, nil
-}
+// maxFileBytes bounds each file of the folder. Nodes read no larger roster.
+const maxFileBytes = 1 << 20
 
-func parseQuorum(value string) (int, error) {
-	if value == "" {
-		return config.Default().MinimumSignerCount, nil
+// readText returns a file in UTF-8 with LF, which the edits rely on.
+func readText(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
 	}
-	quorum, err := strconv.Atoi(value)
-	if err != nil || quorum < 1 || quorum > consensus.MaxSigners {
-		return 0, fmt.Errorf("%s: GP_MINIMUMSIGNERCOUNT=%q, want 1 to %d", networkFile, value, consensus.MaxSigners)
+	defer func() { _ = file.Close() }()
+	decoded, err := global.Text(file)
+	if err != nil {
+		return "", err
 	}
-	return quorum, nil
+	text, err := io.ReadAll(io.LimitReader(decoded, maxFileBytes+1))
+	if len(text) > maxFileBytes {
+		return "", errors.New("want a text of at most 1 MiB")
+	}
+	return string(text), err
 }
 
 // checkList refuses a list in network.env that differs from the roster. The roster replaces that list, which
 // would change members that nobody has named.
 func (f *folder) checkList(now time.Time) error {
 	list := f.setting(networkFile, "GP_SIGNERS")
-	if !isList(list) {
+	if !roster.IsList(list) {
 		return nil
 	}
-	var listed []signing.Address
-	for _, word := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
-		address, err := signing.ParseAddress(word)
-		if err != nil {
-			return fmt.Errorf("%s: GP_SIGNERS: %w", networkFile, err)
-		}
-		listed = append(listed, address)
+	listed, err := roster.ParseList(list)
+	if err != nil {
+		return fmt.Errorf("%s: GP_SIGNERS: %w", networkFile, err)
 	}
 	slices.SortFunc(listed, signing.Address.Compare)
 	if slices.Equal(listed, f.roster.At(now).Members) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // newcomer is a member that a change adds.
@@ -43,13 +44,15 @@ func (f *folder) prepareNewcomers(requests []string, date time.Time) ([]newcomer
 
 func (f *folder) prepareNewcomer(request string) (newcomer, error) {
 	name, addressText, keepsOwnKey := strings.Cut(request, "=")
+	name = input.Trim(name)
 	if err := checkName(name); err != nil {
 		return newcomer{}, err
 	}
 	if keepsOwnKey {
-		address, err := signing.ParseAddress(addressText)
-		if err != nil { // it is not quoted: it may be a private key
-			return newcomer{}, usagef("%s: want an address, 0x and 40 hex digits with the right checksum", name)
+		address, err := signing.ParseAddress(input.Trim(addressText))
+		if err != nil {
+			return newcomer{}, usagef("%s: %.80q: want an address, 0x and 40 hex digits with the right checksum",
+				name, roster.HideKeys(addressText))
 		}
 		return newcomer{name: name, address: address}, nil
 	}

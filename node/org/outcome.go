@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
@@ -35,7 +36,7 @@ type Outcome struct {
 
 // Member is a member of an organisation.
 type Member struct {
-	Name         string          `json:"name"`                    // empty if its line has no comment
+	Name         string          `json:"name"`                    // empty if its line has no name
 	Address      signing.Address `json:"address,omitzero"`        // zero in a plan, for a key that is not made
 	File         string          `json:"file,omitempty"`          // in the folder, if its key is there
 	DatabaseRole string          `json:"database_role,omitempty"` // if no other node has it
@@ -71,7 +72,7 @@ func (c *change) outcome(o ChangeOptions) Outcome {
 		Files:           files,
 		Warnings:        append(c.quorumWarnings(), c.fileWarnings()...),
 		Contract:        c.planContract(o),
-		RestartMachines: isList(f.setting(networkFile, "GP_SIGNERS")),
+		RestartMachines: roster.IsList(f.setting(networkFile, "GP_SIGNERS")),
 		RestartLocal:    hasScript && !namesRoster(script) || hasCompose && !mountsRoster(compose),
 	}
 }

@@ -9,22 +9,26 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // rosterText is a roster with its text. An edit changes single lines and parses the result, so comments stay
 // and each rosterText is valid.
 type rosterText struct {
 	*roster.Roster
-	text string // ends with a line break
+	text string // in the form of roster.Normalize: no edit of a line can touch another member
 }
 
 func parseRoster(text string, quorum int) (rosterText, error) {
-	parsed, err := roster.Parse(strings.NewReader(text), quorum)
+	plain, err := roster.Normalize(strings.NewReader(text))
 	if err != nil {
 		return rosterText{}, fmt.Errorf("%s: %w", rosterFile, err)
 	}
-	// A byte order mark is valid only in the first line, and an edit may put a line before it.
-	return rosterText{Roster: parsed, text: withLineBreak(strings.TrimPrefix(text, "\ufeff"))}, nil
+	parsed, err := roster.Parse(strings.NewReader(plain), quorum)
+	if err != nil {
+		return rosterText{}, fmt.Errorf("%s: %w", rosterFile, err)
+	}
+	return rosterText{Roster: parsed, text: plain}, nil
 }
 
 // withMembers returns the roster in which some members begin at a date, and others end.
@@ -101,7 +105,7 @@ const formerEnd = " # was to leave at "
 
 func endLine(line string, former, date time.Time) string {
 	if !former.IsZero() {
-		line = strings.TrimRight(line, "\r\n") + formerEnd + formatDate(former) + "\n"
+		line = strings.TrimRight(line, "\n") + formerEnd + formatDate(former) + "\n"
 	}
 	return replaceUntil(line, " until="+formatDate(date))
 }
@@ -117,7 +121,7 @@ func restoreEnd(line string) string {
 
 func replaceUntil(line, until string) string {
 	content, _, _ := strings.Cut(line, "#")
-	words := strings.TrimRight(content, " \t\r\n")
+	words := strings.TrimRight(content, " \t\n")
 	return regexp.MustCompile(`\s+until=\S+`).ReplaceAllString(words, "") + until + line[len(words):]
 }
 
@@ -135,7 +139,7 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 	var members []signing.Address
 	for _, word := range words {
 		var found []signing.Address
-		for _, line := range r.linesOf(word) {
+		for _, line := range r.linesOf(input.Trim(word)) {
 			if slices.Contains(counting, line.Address) && !slices.Contains(found, line.Address) {
 				found = append(found, line.Address)
 			}
@@ -155,7 +159,8 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 // linesOf returns the lines that have a name or an address.
 func (r rosterText) linesOf(word string) []roster.MemberLine {
 	return slices.DeleteFunc(r.memberLinesInOrder(), func(m roster.MemberLine) bool {
-		hasName := word != "" && nameOf(m) == word
+		fullName, _, _ := strings.Cut(m.Comment, " #")
+		hasName := word != "" && (nameOf(m) == word || fullName == word)
 		return !hasName && !strings.EqualFold(m.Address.String(), word)
 	})
 }

@@ -1,0 +1,91 @@
+package org_test
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/node/org"
+)
+
+// However the roster is written, a change ends the member that it names and no neighbour.
+func TestChangeOfAnySpelling(t *testing.T) {
+	t.Parallel()
+	o := newOrg(t, 4)
+	change(t, o.Dir, request("", "", 4)) // replaces the list of network.env
+	rapid.Check(t, func(r *rapid.T) {
+		form := rapid.SampledFrom([]string{
+			"ADDRESS,", `"ADDRESS" `, "ADDRESS NAME; ", "NAME: ADDRESS\r", "ADDRESS,NAME\r\n", "ADDRESS # NAME\r",
+			"ADDRESS\tNAME\tFrom = 2020-01-01 17:40\n",
+		}).Draw(r, "form")
+		leaving := rapid.IntRange(0, 3).Draw(r, "leaving")
+		var text, plain string
+		for i, signer := range o.Signers {
+			text += strings.NewReplacer("ADDRESS", signer.String(), "NAME", fmt.Sprint("node", i)).Replace(form)
+			if i != leaving {
+				plain += signer.String() + "\n"
+			}
+		}
+		word := o.Signers[leaving].String()
+		if strings.Contains(form, "NAME") {
+			word = fmt.Sprint("node", leaving)
+		}
+		write(t, o.Dir, "roster.txt", text)
+		change(t, o.Dir, request("partner="+partner, word, 0))
+		want, _ := roster.Parse(strings.NewReader(plain+partner), 3)
+		got := readRoster(t, o.Dir)
+		if !got.At(noon()).Equal(want.At(noon())) || len(got.At(morning()).Members) != 4 {
+			r.Fatalf("%q became:\n%s", text, read(t, o.Dir)["roster.txt"])
+		}
+	})
+}
+
+func TestCancelKeepsTypedDate(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	replace(t, dir, "roster.txt", " # node1", ",Acme Labs,until=2027-01-01 17:40")
+	o := org.ChangeOptions{Remove: []string{" Acme Labs"}, Add: []string{" a = " + partner}, At: noon()}
+	change(t, dir, o)
+	change(t, dir, org.ChangeOptions{Cancel: true, At: noon()})
+	wantText(t, read(t, dir)["roster.txt"], " until=2027-01-01T17:40:00Z # Acme Labs\n")
+}
+
+// Without its comments, each env file has a variable right behind the byte order mark.
+func TestFolderSavedOnWindows(t *testing.T) {
+	t.Parallel()
+	dir := newOrg(t, 4).Dir
+	before := read(t, dir)
+	for _, name := range []string{"network.env", "node1.env", "docker-compose.yaml"} {
+		text := regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(before[name], "")
+		text = regexp.MustCompile(`(?m)^(GP_\w+)=(.*)`).ReplaceAllString(text, "$1= $2 ")
+		write(t, dir, name, "\ufeff"+strings.ReplaceAll(text, "\n", "\r\n"))
+	}
+	write(t, dir, "._node1.env", "\x00\x05\x16\x07")
+	outcome := change(t, dir, request("node5", "", 0))
+	network := settings(t, before["network.env"])["GP_NETWORK"]
+	if outcome.Name != network || outcome.Members[0].File != "node1.env" || len(outcome.Warnings) > 0 {
+		t.Errorf("%+v", outcome)
+	}
+	got := settings(t, read(t, dir)["node5.env"])
+	want := settings(t, before["node1.env"])
+	want["GP_PRIVATEKEY"] = got["GP_PRIVATEKEY"]
+	if !maps.Equal(got, want) {
+		t.Errorf("node5.env: %q, want %q", got, want)
+	}
+}
+
+func TestListOfAnyFormIsReplaced(t *testing.T) {
+	t.Parallel()
+	for _, form := range []string{`%s;%s;%s`, ` "%s %s %s"`, `'["%s", "%s", "%s"]'`, "\"%s,\n%s,\n%s,\n\""} {
+		o := newOrg(t, 3)
+		list := fmt.Sprintf(form, o.Signers[0], o.Signers[1], o.Signers[2])
+		write(t, o.Dir, "network.env", "export GP_SIGNERS="+list+" # ours\nA=0x1\n")
+		change(t, o.Dir, request("node4", "", 0))
+		wantText(t, read(t, o.Dir)["network.env"], "export GP_SIGNERS=/etc/gossip-price/roster.txt # ours\nA=0x1\n")
+	}
+}
