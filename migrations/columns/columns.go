@@ -29,11 +29,11 @@ func table(r *consensus.Row) []Column {
 		column("lowest", "numeric", &r.Lowest, price.Price.String, uncached(price.Parse)),
 		column("highest", "numeric", &r.Highest, price.Price.String, uncached(price.Parse)),
 		column("observers", "integer", &r.Observers, strconv.Itoa, uncached(strconv.Atoi)),
-		column("round_time", "timestamptz", &r.RoundTime, formatTime, cached(parseTime)),
-		column("observed_time", "timestamptz", &r.ObservedTime, formatTime, cached(parseTime)),
-		column("lastsigned_time", "timestamptz", &r.LastSignedTime, formatTime, cached(parseTime)),
+		column("round_time", "timestamptz", &r.RoundTime, formatTime, cached(parseStoredTime)),
+		column("observed_time", "timestamptz", &r.ObservedTime, formatTime, cached(parseStoredTime)),
+		column("lastsigned_time", "timestamptz", &r.LastSignedTime, formatTime, cached(parseStoredTime)),
 		// Nodes may not write it. Readers follow the table by it, so a future time would hide later rows.
-		column("created_time", "timestamptz", &r.CreatedTime, nil, cached(parseTime)),
+		column("created_time", "timestamptz", &r.CreatedTime, nil, cached(parseStoredTime)),
 	}
 }
 

@@ -83,3 +83,25 @@ func TestNull(t *testing.T) {
 		t.Errorf("NULL is read as %v, %v", row, err)
 	}
 }
+
+// TestZones: a pooler may drop the parameter timezone=UTC. Postgres then answers in its own zone.
+func TestZones(t *testing.T) {
+	t.Parallel()
+	set := Named("observed_time")
+	const want = "2026-11-27T18:30:05.120Z"
+	for _, text := range []string{
+		want, "2026-11-27 18:30:05.12+00", "2026-11-27 13:30:05.12-05", "2026-11-28 00:00:05.12+05:30",
+	} {
+		row, err := set.Decode([][]byte{[]byte(text)})
+		if err != nil || row.ObservedTime.Format(consensus.TimeFormat) != want {
+			t.Errorf("%s is read as %v, %v", text, row, err)
+		}
+	}
+	for _, text := range []string{
+		"", "infinity", "2026-11-27 18:30:05+00 BC", "12026-11-27 18:30:05+00", "1795804205", "27.11.2026 18:30:05",
+	} {
+		if row, err := set.Decode([][]byte{[]byte(text)}); err == nil {
+			t.Errorf("%q is read as %v", text, row.ObservedTime)
+		}
+	}
+}

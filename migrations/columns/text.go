@@ -5,12 +5,13 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // parser reads the text of a column. It must not keep the bytes.
@@ -49,13 +50,17 @@ func parseString(text []byte) (string, error) { return string(text), nil }
 
 func formatTime(t consensus.Time) string { return t.UTC().Format(consensus.TimeFormat) }
 
-// parseTime reads a time in UTC, as Postgres or formatTime writes it.
-func parseTime(text string) (consensus.Time, error) {
-	text = strings.TrimSuffix(text, "Z")
-	text = strings.TrimSuffix(text, "+00")
-	text = strings.Replace(text, "T", " ", 1)
-	t, err := time.Parse(time.DateTime, text)
-	return consensus.Time{Time: t}, err
+// parseStoredTime reads a time in any zone, because a pooler may drop the parameter that asks for UTC.
+func parseStoredTime(text string) (consensus.Time, error) {
+	// SQLite sorts times as text. In another form, an old row could pass for the newest.
+	if strings.IndexByte(text, ':') != len("2006-01-02 15") || strings.IndexByte(text, '-') != len("2006") {
+		return consensus.Time{}, fmt.Errorf("time %.40q: want the form %s", text, consensus.TimeFormat)
+	}
+	t, err := input.Time(text)
+	if err != nil {
+		return consensus.Time{}, fmt.Errorf("time %.40q: %w", text, err)
+	}
+	return consensus.Time{Time: t}, nil
 }
 
 // newSignDataFormatter returns a function that writes signatures as JSON. It remembers the last ones, because
