@@ -94,3 +94,16 @@ func TestCalldataDropsStrangers(t *testing.T) {
 		expect(t, exitUsage, "", fault, all, "calldata", "-", "--contract-signers", list)
 	}
 }
+
+// A row that a program has changed would make a transaction that fails.
+func TestCalldataRefusesChangedRows(t *testing.T) {
+	t.Parallel()
+	rows, _ := signedRows(t, "acme", 1)
+	row := jsonOf(t, rows[0])
+	change := func(from, to string) string { return strings.Replace(row, from, to, 1) }
+	want := expect(t, 0, "0x", "", row, "calldata", "-")
+	expect(t, 0, want, "", change(`"3000.5"`, "3.0005e3"), "calldata", "-")
+	expect(t, 0, want, "", change(`"network":"acme",`, ""), "calldata", "-")
+	expect(t, exitFailure, "", "rounded the price", change(`"3000.5"`, "3001"), "calldata", "-")
+	expect(t, exitFailure, "", "no observed_time", change("observed_time", "seen"), "calldata", "-")
+}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -155,25 +154,6 @@ func TestVerify(t *testing.T) {
 		"verify", "--quorum", "1", "--signers", signer.String(), "--network", "acme", "--json")
 	expect(t, exitFailure, `"gaps":[],"network":"acme","ok":0,"pairs":[],`, "", row,
 		"verify", "--quorum", "2", "--signers", signer.String(), "--json")
-}
-
-// endless is a file that repeats a line for ever.
-type endless string
-
-func (e endless) Read(b []byte) (n int, _ error) {
-	for n < len(b) {
-		n += copy(b[n:], e)
-	}
-	return n, nil
-}
-
-// A row of CSV that never ends, for a quote in it is never closed, takes no endless memory.
-func TestEndlessRow(t *testing.T) {
-	t.Parallel()
-	in := io.MultiReader(strings.NewReader("sign_data\n\""), endless(strings.Repeat("a", 1<<20)+"\n"))
-	if err := readRows(in, nil); !errors.Is(err, errLine) {
-		t.Error(err)
-	}
 }
 
 // A result that can't be written, as on a full disk, is no success.

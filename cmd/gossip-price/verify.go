@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// This file has the command. verify_rows.go reads the rows, verify_check.go checks them, verify_gaps.go finds
+// This file has the command. internal/rows reads the rows, verify_check.go checks them, verify_gaps.go finds
 // the missing ones, and verify_output.go writes the results.
 
 const verifyHelp = `Check prices by their signatures. It needs no network, database or settings: only the rows

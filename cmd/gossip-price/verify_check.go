@@ -2,13 +2,13 @@ package main
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
@@ -47,7 +47,7 @@ func newRowChecker(flags *verifyFlags, signers *roster.Roster, out io.Writer) *r
 
 // checkAll checks every row and writes the summary. The error says how many rows fail.
 func (c *rowChecker) checkAll(in io.Reader) error {
-	if err := readRows(in, c.checkRow); err != nil {
+	if err := rows.Read(in, c.checkRow); err != nil {
 		return fmt.Errorf("check rows: %w", err)
 	}
 	if c.checked == 0 {
@@ -71,21 +71,18 @@ func (c *rowChecker) checkAll(in io.Reader) error {
 	return nil
 }
 
-// checkRow is the rowHandler that writes a verdict on each row. A row that fails does not end the reading.
-func (c *rowChecker) checkRow(line int, text []byte, fault error) error {
-	var row consensus.Row
+// checkRow writes a verdict on a row. A row that fails does not end the reading.
+func (c *rowChecker) checkRow(entry *rows.Entry) error {
+	fault := entry.Fault
 	if fault == nil {
-		fault = json.Unmarshal(text, &row)
-	}
-	if fault == nil {
-		c.recordNetwork(row.Network)
-		fault = c.verifyRow(&row)
+		c.recordNetwork(entry.Row.Network)
+		fault = entry.Explain(c.verifyRow(&entry.Row))
 	}
 	if errors.Is(fault, errNetworks) {
-		return fmt.Errorf("line %d: %w", line, fault)
+		return fmt.Errorf("line %d: %w", entry.Line, fault)
 	}
-	c.recordVerdict(&row, fault)
-	return c.writeVerdict(line, &row, fault)
+	c.recordVerdict(&entry.Row, fault)
+	return c.writeVerdict(entry.Line, &entry.Row, fault)
 }
 
 // recordNetwork remembers the first valid name. The summary shows it, so it can't be just any text.

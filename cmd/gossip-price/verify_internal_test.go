@@ -46,21 +46,22 @@ func TestVerifyFormats(t *testing.T) {
 		"CSV":             {table, 2, ""},
 		"CSV of Postgres": {strings.NewReplacer("T18:3", " 18:3", ":00.000Z", ":00+00", "01.5,", "01.500000000000000000,").Replace(table), 2, ""},
 		"of Kolkata":      {strings.ReplaceAll(table, "2026-11-27T18:31:00.000Z", "2026-11-28 00:01:00+05:30"), 2, ""},
+		"without a zone":  {strings.ReplaceAll(table, ":00.000Z", ":00"), 2, ""},
 		"columns swapped": {strings.Replace(table, "lowest,highest", "highest,lowest", 1), 2, ""},
 
-		"a broken line":         {row + "\n" + `{"id":"0x` + "\n" + row, 0, "FAIL  line 2"},
-		"something behind":      {row + "\n" + row + " x", 0, "invalid character"},
-		"beside a page":         {`{"price":"9001.5",` + page[1:], 0, "not those of the proof"},
-		"a page beside latest":  {`{"prices":[{"price":"1"}],` + latest[1:], 0, "no sign_data"},
-		"beside latest":         {strings.Replace(latest, "3001.5", "9001.5", 1), 0, "not those of the proof"},
-		"the pair beside":       {strings.Replace(latest, "ETH", "BTC", 1), 0, "not those of the proof"},
-		"two pages in one":      {`{"prices":[{"price":"1"}],` + page[1:], 0, `"prices" is there twice`},
-		"another case":          {`{"Prices":[{"price":"1"}],` + page[1:], 0, `"Prices" has other`},
-		"an element":            {`[{"price":"9001.5"},` + row + `]`, 0, "no sign_data"},
-		"a problem":             {`{"title":"Not Found","status":404,"detail":"no price"}`, 0, "no sign_data"},
-		"a column twice":        {strings.Replace(table, "lowest", "price", 1), 0, "a column is there twice"},
-		"a row in a column":     {strings.Replace(table, `"[{`, `"[],""price"":""1"",""sign_data"":[{`, 1), 0, "after top-level value"},
-		"a time without offset": {strings.ReplaceAll(table, ":00.000Z", ":00"), 0, "Z07:00"},
+		"a broken line":        {row + "\n" + `{"id":"0x` + "\n" + row, 0, "FAIL  line 2"},
+		"something behind":     {row + "\n" + row + " x", 0, "invalid character"},
+		"beside a page":        {`{"price":"9001.5",` + page[1:], 0, "not those of the proof"},
+		"a page beside latest": {`{"prices":[{"price":"1"}],` + latest[1:], 0, "no sign_data"},
+		"beside latest":        {strings.Replace(latest, "3001.5", "9001.5", 1), 0, "not those of the proof"},
+		"the pair beside":      {strings.Replace(latest, "ETH", "BTC", 1), 0, "not those of the proof"},
+		"two pages in one":     {`{"prices":[{"price":"1"}],` + page[1:], 0, `"prices" is there twice`},
+		"another case":         {`{"Prices":[{"price":"1"}],` + page[1:], 0, `"Prices" has other`},
+		"an element":           {`[{"price":"9001.5"},` + row + `]`, 0, "no sign_data"},
+		"a problem":            {`{"title":"Not Found","status":404,"detail":"no price"}`, 0, "no sign_data"},
+		"a column twice":       {strings.Replace(table, "lowest", "price", 1), 0, "a column is there twice"},
+		"a row in a column":    {strings.Replace(table, `"[{`, `"[],""price"":""1"",""sign_data"":[{`, 1), 0, "after top-level value"},
+		"local times":          {strings.NewReplacer("T18:", " 19:", ".000Z", "").Replace(table), 0, "time zone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -78,7 +79,7 @@ func TestVerifyFormats(t *testing.T) {
 	}
 	for in, want := range map[string]string{
 		"PK\x03\x04": "xlsx", "hello\n" + row: "neither JSON", table[:len(table)/2]: "line",
-		strings.Replace(row, ",", ",\n", 1): "as jq -c does", `{"prices":[]}`: "no rows", "": "no rows", strings.Split(table, "\n")[0]: "no rows",
+		`{"prices":[]}`: "no rows", "": "no rows", strings.Split(table, "\n")[0]: "no rows",
 	} {
 		expect(t, exitFailure, "", want, in, "verify", "--quorum", "1", "--signers", signer.String())
 	}

@@ -1,0 +1,44 @@
+package rows_test
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
+)
+
+func BenchmarkInputRowsJSON(b *testing.B) {
+	benchmarkSizes(b, "", oneRow(b)+"\n")
+}
+
+func BenchmarkInputRowsIndented(b *testing.B) {
+	benchmarkSizes(b, "[\n", strings.ReplaceAll(oneRow(b), ",", ",\n  ")+",\n")
+}
+
+func BenchmarkInputRowsCSV(b *testing.B) {
+	lines := strings.SplitAfter(fixture(b, "same/prices.csv"), "\n")
+	benchmarkSizes(b, lines[0], lines[1])
+}
+
+// benchmarkSizes reads a month of rows, ten months, and a line of 1 GiB.
+func benchmarkSizes(b *testing.B, head, row string) {
+	b.Helper()
+	const month = 30 * 24 * 6
+	run := func(name, text string, count int, refused bool) {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				body := io.LimitReader(&endless{text: text}, int64(count*len(text)))
+				in := io.MultiReader(strings.NewReader(head), body)
+				err := rows.Read(in, func(e *rows.Entry) error { return e.Fault })
+				if (err != nil) != refused {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+	run("usual", row, month, false)
+	run("tenfold", row, 10*month, false)
+	run("beyond", strings.Repeat("a", 1<<20), 1<<10, true)
+}

@@ -1,0 +1,104 @@
+package rows
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+const (
+	keepText = "export it again, and load the columns as text " +
+		"(pandas: dtype=str, DuckDB: all_varchar=true, Excel: type Text, jq: no tonumber)"
+	keepTimes = "export times as text such as 2026-12-23T17:40:05.123Z (psql: PGDATESTYLE=ISO, Excel: type Text)"
+)
+
+// Explain adds to the error of a row's verification what a program may have changed. A forger can imitate
+// any program, so the text never calls the row harmless.
+func (e *Entry) Explain(fault error) error {
+	if fault == nil {
+		return nil
+	}
+	if missing := e.missingNames(); len(missing) > 0 {
+		return fmt.Errorf("%w; there is no %s: export all columns", fault, strings.Join(missing, ", "))
+	}
+	if !errors.Is(fault, global.ErrMalformed) || checkID(e.Row) == nil {
+		return fault
+	}
+	change := e.likelyChange()
+	if change == "" {
+		return fault
+	}
+	return fmt.Errorf("%w; the row is forged, or a program %s", fault, change)
+}
+
+// CheckContent returns the Fault, or an error if the row is incomplete or was changed after its id was
+// computed. It checks no signature. The id and the network may be missing: a transaction does not carry them.
+func (e *Entry) CheckContent() error {
+	if e.Fault != nil {
+		return e.Fault
+	}
+	missing := e.missingNames()
+	if len(missing) == 0 {
+		return e.Explain(checkID(e.Row))
+	}
+	if slices.ContainsFunc(missing, func(name string) bool { return name != "id" && name != "network" }) {
+		return e.Explain(global.ErrMalformed)
+	}
+	return nil
+}
+
+// checkID returns an error unless the id is the digest of the content.
+func checkID(row consensus.Row) error {
+	// Verify checks the id first. It then refuses the empty signature, at no cost.
+	row.SignData = make([]consensus.Attestation, 1)
+	row.Proof = nil
+	err := consensus.NewVerifier(nil, 0).Verify(&row)
+	if errors.Is(err, global.ErrSignature) {
+		return nil
+	}
+	return err
+}
+
+func (e *Entry) missingNames() []string {
+	return slices.DeleteFunc(provenNames(), func(name string) bool { return e.record.values[name] != "" })
+}
+
+// likelyChange returns nothing if the row shows no trace of another program.
+func (e *Entry) likelyChange() string {
+	observed := e.Row.ObservedTime
+	isReformatted := e.record.values["observed_time"] != observed.Format(consensus.TimeFormat)
+	pair, _ := input.Pair(string(e.Row.Pair))
+	switch {
+	case pair != e.Row.Pair:
+		return "" // the fault names the pair
+	case isReformatted && e.fitsOtherZone():
+		return "dropped or changed the time zone: " + keepTimes
+	case isReformatted && observed.Equal(observed.Truncate(time.Minute)):
+		return "dropped the seconds or milliseconds of its times: " + keepTimes
+	case isReformatted && observed.Nanosecond() == 0:
+		return "dropped the milliseconds of observed_time: " + keepTimes
+	case !e.record.priceIsText:
+		return "rounded the price: " + keepText
+	default:
+		return ""
+	}
+}
+
+// fitsOtherZone reports whether the id would be right if the times were local ones.
+func (e *Entry) fitsOtherZone() bool {
+	row := e.Row
+	for offset := -12 * time.Hour; offset <= 14*time.Hour; offset += 30 * time.Minute {
+		row.RoundTime.Time = e.Row.RoundTime.Add(-offset)
+		row.ObservedTime.Time = e.Row.ObservedTime.Add(-offset)
+		if checkID(row) == nil {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,121 @@
+package rows
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+const (
+	digits           = "0123456789"
+	numberCharacters = digits + ".eE+-"
+)
+
+var errNoSignData = errors.New("there is no sign_data")
+
+// record is a row as text.
+type record struct {
+	values      map[string]string // by the names of the columns
+	mark        input.DecimalMark // empty if the file does not show it
+	priceIsText bool              // a JSON string, which no program rounds
+}
+
+// decode returns the row. A missing value stays zero: Entry.Explain names it if the row needs it.
+func (r record) decode() (consensus.Row, error) {
+	row := consensus.Row{Network: r.values["network"], Pair: price.Pair(r.values["pair"])}
+	err := cmp.Or(
+		decodeField(r, "id", &row.ID, hexOnly(signing.ParseDigest)),
+		decodeField(r, "price", &row.Price, r.parsePrice),
+		decodeField(r, "round_time", &row.RoundTime, parseTime),
+		decodeField(r, "observed_time", &row.ObservedTime, parseTime),
+		decodeField(r, "first_signer", &row.FirstSigner, hexOnly(signing.ParseAddress)),
+		decodeField(r, "sign_data", &row.SignData, parseSignData),
+		decodeField(r, "proof", &row.Proof, parseProof),
+		decodeField(r, "lowest", &row.Lowest, r.parseUnsignedPrice),
+		decodeField(r, "highest", &row.Highest, r.parseUnsignedPrice),
+		decodeField(r, "observers", &row.Observers, parseCount),
+		decodeField(r, "lastsigned_time", &row.LastSignedTime, parseTime),
+		decodeField(r, "created_time", &row.CreatedTime, parseTime),
+	)
+	if row.SignData == nil {
+		err = cmp.Or(err, errNoSignData)
+	}
+	if err != nil {
+		return consensus.Row{}, malformed(err)
+	}
+	return row, nil
+}
+
+func malformed(cause error) error { return fmt.Errorf("read row: %w: %w", global.ErrMalformed, cause) }
+
+func decodeField[T any](r record, name string, field *T, parse func(string) (T, error)) error {
+	text := r.values[name]
+	if text == "" || text == "null" || text == "NULL" {
+		return nil
+	}
+	value, err := parse(text)
+	if err != nil {
+		return fmt.Errorf("%s %.40q: %w", name, text, err)
+	}
+	*field = value
+	return nil
+}
+
+// hexOnly adds the likely cause to a parser's error for a decimal number.
+func hexOnly[T any](parse func(string) (T, error)) func(string) (T, error) {
+	return func(text string) (T, error) {
+		value, err := parse(text)
+		if err != nil && strings.Trim(text, numberCharacters+",") == "" {
+			err = errors.New("want 0x and hex digits, which a program may have turned into a number: " + keepText)
+		}
+		return value, err
+	}
+}
+
+// parsePrice never rounds: other readers would see the digits that it dropped.
+func (r record) parsePrice(text string) (price.Price, error) {
+	if isAmbiguous(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
+		return price.Price{}, fmt.Errorf("it is %w, because its mark may group thousands: "+
+			"save prices with four decimals or more, or as CSV with commas and decimal points", input.ErrAmbiguous)
+	}
+	if own := markOf(text); own != "" && own != r.mark {
+		return price.Price{}, fmt.Errorf("want the decimal mark %q in all prices of the file", r.mark)
+	}
+	plain, err := cmp.Or(r.mark, input.Point).Decimal(text)
+	if err != nil {
+		return price.Price{}, err
+	}
+	p, err := price.ParseExact(plain)
+	if err != nil {
+		return price.Price{}, errors.New("want more than 0, with up to 20 digits and 18 decimals; " +
+			"a program may have rounded it: " + keepText)
+	}
+	return p, nil
+}
+
+// parseUnsignedPrice reads lowest or highest. They prove nothing, so the likely meaning is enough.
+func (r record) parseUnsignedPrice(text string) (price.Price, error) {
+	plain, err := cmp.Or(markOf(text), r.mark, input.Point).Decimal(text)
+	if err != nil {
+		return price.Price{}, err
+	}
+	return input.Price(plain)
+}
+
+func parseCount(text string) (int, error) { return input.Int(text, math.MinInt, math.MaxInt) }
+
+func parseTime(text string) (consensus.Time, error) {
+	t, err := input.Time(text)
+	if err != nil {
+		return consensus.Time{}, fmt.Errorf("%w; a program may have reformatted it: %s", err, keepTimes)
+	}
+	return consensus.Time{Time: t}, nil
+}

@@ -1,0 +1,197 @@
+package rows_test
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
+	"github.com/gossip-price/gossip-price/consensus"
+)
+
+func TestExportsSayTheSame(t *testing.T) {
+	t.Parallel()
+	var want struct{ Prices []consensus.Row }
+	if err := json.Unmarshal([]byte(fixture(t, "same/jq-page.json")), &want); err != nil {
+		t.Fatal(err)
+	}
+	files, err := os.ReadDir("testdata/same")
+	if err != nil {
+		t.Fatal(err)
+	}
+	byPrice := func(a, b consensus.Row) int { return b.Price.Compare(a.Price) }
+	for _, file := range files {
+		got, faults := verify(fixture(t, "same/"+file.Name()))
+		slices.SortFunc(got, byPrice)
+		if faults != "" || !reflect.DeepEqual(got, want.Prices) {
+			t.Errorf("%s is read as %v\n%s", file.Name(), got, faults)
+		}
+	}
+}
+
+func TestChangedExports(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{
+		"duckdb-csv.csv":       "forged, or a program rounded the price",
+		"pandas-local.csv":     "forged, or a program dropped or changed the time zone",
+		"pandas-values.json":   "orient='records'",
+		"psql-german.csv":      "PGDATESTYLE=ISO",
+		"psql-row.json":        "many programs round the number",
+		"sqlite3-noheader.txt": "-header",
+	} {
+		good, faults := verify(fixture(t, "changed/"+name))
+		if len(good) > 0 || !strings.Contains(faults, want) {
+			t.Errorf("%s: %d rows hold, want %q in\n%s", name, len(good), want, faults)
+		}
+	}
+}
+
+type testCase struct {
+	text  string
+	good  int
+	fault string // empty: none
+}
+
+func runCases(t *testing.T, cases map[string]testCase) {
+	t.Helper()
+	for name, c := range cases {
+		good, faults := verify(c.text)
+		if len(good) != c.good || !strings.Contains(faults, c.fault) || (faults == "") != (c.fault == "") {
+			t.Errorf("%s: %d rows hold, want %d and %q:\n%s", name, len(good), c.good, c.fault, faults)
+		}
+	}
+}
+
+func TestJSON(t *testing.T) {
+	t.Parallel()
+	row := oneRow(t)
+	with := func(field string) string { return "{" + field + "," + row[1:] }
+	priced := func(value string) string { return replace(row, `"3271.125"`, value) }
+	beside := func(field string) string { return "{" + field + `,"proof":` + row + "}" }
+	columns := fixture(t, "same/pandas-columns.json")
+	split := fixture(t, "same/pandas-split.json")
+	runCases(t, map[string]testCase{
+		"joined":             {row + row + "\n\ufeff" + row, 3, ""},
+		"braces in a string": {with(`"note":"}\"{"` + "\n"), 1, ""},
+		"index of pandas":    {with(`"Unnamed: 0":0`), 1, ""},
+		"same beside":        {"[" + beside(`"price":3.271125e3,"round_time":1795804205`) + "]", 1, ""},
+		"price beside":       {"[" + beside(`"price":9000`) + "]", 0, "not those of the proof"},
+		"time beside":        {beside(`"observed_time":1795804205`), 0, "not those of the proof"},
+		"escaped name":       {with(`"pr\u0069ce":1`), 0, "twice"},
+		"capital name":       {with(`"PRICE":1`), 0, "other characters"},
+		"thousands":          {priced(`"3,271.125"`), 0, "in JSON, want a number"},
+		"19 decimals":        {priced(`"3271.1250000000000000001"`), 0, "18 decimals"},
+		"long exponent":      {priced("3.27112500000000000001e3"), 0, "many programs round"},
+		"day first":          {replace(row, "2026-11-27T", "27.11.2026 "), 0, "in JSON, want the form"},
+		"in sign_data":       {replace(row, `{"signer"`, `{"price":1,"signer"`), 0, "unknown field"},
+		"text between":       {row + "\nETH-USD 9000\n" + row, 2, "line 2: invalid character"},
+		"number in a list":   {"[\n" + row + ",\n9000\n]", 1, "line 3: a row must be"},
+		"named label":        {`{"btc_usd":` + row + "}", 0, "no sign_data"},
+		"longer column":      {replace(columns, `"price":{`, `"price":{"2":9000,`), 2, "no sign_data"},
+		"split, name twice":  {replace(split, "lowest", "Price"), 0, "twice"},
+		"beside split":       {replace(split, "{", `{"price":9000,`), 0, "no sign_data"},
+	})
+}
+
+func TestTables(t *testing.T) {
+	t.Parallel()
+	table := fixture(t, "same/prices.csv")
+	lines := strings.Split(table, "\n")
+	noted := func(name, cell string) string { return name + "," + lines[0] + "\n" + cell + "," + lines[1] }
+	barred := fieldsOf(sign(t, "7", 0))
+	barred["note"] = "a|9000"
+	const signer = "0x19E7E376E7C213B7E7e7e46cc70A5dD086DAff2A"
+	runCases(t, map[string]testCase{
+		"title":             {"Prices of 2026-11-27, 18:30\n\n" + table, 2, ""},
+		"joined":            {table + table, 4, ""},
+		"note":              {noted("My note", "\"a,\n\"\"b\"\"\""), 1, ""},
+		"empty last column": {strings.ReplaceAll(table, "\n", ",\n"), 2, ""},
+		"price in a title":  {"\nETH-USD 9000\n" + table, 2, "line 2: this line above"},
+		"header above":      {"a,b,c,price\n" + table, 2, "line 1: this line above"},
+		"total":             {table + "Total,,9000\n", 2, "line 4: the header has 14 cells"},
+		"one cell more":     {lines[0] + "\n" + lines[1] + ",", 0, "this line 15"},
+		"capital name":      {noted(" PRICE", "9000"), 0, "twice"},
+		"twin of pandas":    {noted("price.1", "9000"), 0, "twice"},
+		"Cyrillic name":     {noted("\u0440rice", "9000"), 0, "unusual characters"},
+		"quote after blank": {noted("note", ` "a,b,c,9000,"`), 0, "disagree about a quote"},
+		"bar in quotes":     {asTable('|', barred), 0, "has '|' or a line end"},
+		"no sign_data":      {replace(table, "sign_data", "other"), 0, "sign_data is missing"},
+		"no network":        {replace(table, "network", "other"), 0, "there is no network"},
+		"hex as a number":   {replace(table, signer, "1.47897E+47"), 1, "turned into a number"},
+		"no milliseconds":   {replace(table, "05.120Z", "05"), 1, "dropped the milliseconds"},
+		"no seconds":        {replace(table, ":05.120Z", ""), 1, "dropped the seconds"},
+		"day or month":      {replace(table, "2026-11-27T", "01/02/2026 "), 1, "ambiguous"},
+	})
+}
+
+func TestDecimalMarks(t *testing.T) {
+	t.Parallel()
+	// Each price is given as SIGNED=SHOWN.
+	table := func(separator rune, prices ...string) string {
+		var all []fields
+		for _, both := range prices {
+			signed, shown, _ := strings.Cut(both, "=")
+			f := fieldsOf(sign(t, signed, 0))
+			f["price"] = shown
+			all = append(all, f)
+		}
+		return asTable(separator, all...)
+	}
+	runCases(t, map[string]testCase{
+		"plain CSV":          {table(',', "3.27=3.270"), 1, ""},
+		"tabs":               {table('\t', "3.271=3.271"), 1, ""},
+		"shown later":        {table(';', "1.234=1,234", "7=7", "1.5=1,5"), 3, ""},
+		"exponent":           {table(';', "0.000008084=8,084E-06"), 1, ""},
+		"both marks":         {table(';', "3270.5=3.270,50"), 1, ""},
+		"comma alone":        {table(';', "1.234=1,234", "1234=1,234"), 0, "ambiguous"},
+		"point alone":        {table(';', "3.27=3.270", "3270=3.270"), 0, "ambiguous"},
+		"point among commas": {table('\t', "3.27=3.270", "3270=3.270", "1.5=1,5"), 1, "ambiguous"},
+		"comma among points": {table(',', "1.5=1.5", "1.234=1,234", "1234=1,234"), 1, "ambiguous"},
+		"grouped exponent":   {table(',', "1.5=1.5", "1234=1,234E0"), 1, "decimal mark"},
+	})
+}
+
+func TestCutLineFailsAlone(t *testing.T) {
+	t.Parallel()
+	row := oneRow(t)
+	for end := 1; end < len(row); end++ {
+		good, faults := verify(row + "\n" + row[:end] + "\n" + row)
+		if len(good) != 2 || !strings.HasPrefix(faults, "line 2: ") || strings.Count(faults, "\n") != 1 {
+			t.Fatalf("cut at %d: %d rows hold\n%s", end, len(good), faults)
+		}
+	}
+}
+
+// A row is handed on before more input comes. Otherwise synctest reports a deadlock.
+func TestStreams(t *testing.T) {
+	t.Parallel()
+	row := oneRow(t)
+	list := "[\n " + replace(row, ",", ",\n  ") + ",\n"
+	for _, text := range []string{row + "\n", list, asTable(',', fieldsOf(sign(t, "3.271", 0)))} {
+		synctest.Test(t, func(t *testing.T) {
+			silent, _ := io.Pipe()
+			stop := errors.New("stop")
+			err := rows.Read(io.MultiReader(strings.NewReader(text), silent), func(*rows.Entry) error { return stop })
+			if !errors.Is(err, stop) {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestEndlessRow(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("a", 1<<16)
+	for start, rest := range map[string]string{"": long, "{": long + "\n", "id,sign_data\n\"": long + "\n"} {
+		err := rows.Read(io.MultiReader(strings.NewReader(start), &endless{text: rest}), nil)
+		if err == nil || !strings.Contains(err.Error(), "64 MiB") {
+			t.Errorf("%q: %v", start, err)
+		}
+	}
+}
