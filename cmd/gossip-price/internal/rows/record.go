@@ -110,7 +110,11 @@ func (r record) parseUnsignedPrice(text string) (price.Price, error) {
 	return input.Price(plain)
 }
 
-func parseCount(text string) (int, error) { return input.Int(text, math.MinInt, math.MaxInt) }
+// parseCount also reads 4,00 and 4E+00: a spreadsheet may give all numbers one format.
+func parseCount(text string) (int, error) {
+	plain, _ := input.Decimal(text) // Int refuses the empty text
+	return input.Int(plain, math.MinInt, math.MaxInt)
+}
 
 func parseTime(text string) (consensus.Time, error) {
 	t, err := input.Time(text)

@@ -111,6 +111,7 @@ func TestTables(t *testing.T) {
 		"title":             {"Prices of 2026-11-27, 18:30\n\n" + table, 2, ""},
 		"joined":            {table + table, 4, ""},
 		"note":              {noted("My note", "\"a,\n\"\"b\"\"\""), 1, ""},
+		"formatted count":   {replace(table, ",1,", ",1.00E+00,"), 2, ""},
 		"empty last column": {strings.ReplaceAll(table, "\n", ",\n"), 2, ""},
 		"price in a title":  {"\nETH-USD 9000\n" + table, 2, "line 2: this line above"},
 		"header above":      {"a,b,c,price\n" + table, 2, "line 1: this line above"},
