@@ -82,6 +82,9 @@ func hexOnly[T any](parse func(string) (T, error)) func(string) (T, error) {
 
 // parsePrice never rounds: other readers would see the digits that it dropped.
 func (r record) parsePrice(text string) (price.Price, error) {
+	if p, ok := r.plainPrice(text); ok {
+		return p, nil
+	}
 	if isAmbiguous(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
 		return price.Price{}, fmt.Errorf("it is %w, because its mark may group thousands: "+
 			"save prices with four decimals or more, or as CSV with commas and decimal points", input.ErrAmbiguous)
@@ -103,11 +106,20 @@ func (r record) parsePrice(text string) (price.Price, error) {
 
 // parseUnsignedPrice reads lowest or highest. They prove nothing, so the likely meaning is enough.
 func (r record) parseUnsignedPrice(text string) (price.Price, error) {
+	if p, ok := r.plainPrice(text); ok {
+		return p, nil
+	}
 	plain, err := cmp.Or(markOf(text), r.mark, input.Point).Decimal(text)
 	if err != nil {
 		return price.Price{}, err
 	}
 	return input.Price(plain)
+}
+
+// plainPrice reads the form that we write. Nearly all rows have it, and the search for marks is slow.
+func (r record) plainPrice(text string) (p price.Price, ok bool) {
+	p, err := price.ParseExact(text)
+	return p, err == nil && r.mark == input.Point
 }
 
 // parseCount also reads 4,00 and 4E+00: a spreadsheet may give all numbers one format.
