@@ -66,8 +66,12 @@ func fixedLayout(text string) string {
 // isCompact reports whether a text looks like 20261223, with or without a time of day. As a unix time it
 // would be in 1970, or centuries ahead.
 func isCompact(text string) bool {
-	fits := len(text) == len("20261223") || len(text) == len("202612231740") || len(text) == len("20261223174000")
-	return fits && strings.HasPrefix(text, "20") && isDigits(text)
+	switch len(text) {
+	case len("20261223"), len("202612231740"), len("20261223174000"):
+		return strings.HasPrefix(text, "20") && isDigits(text)
+	default:
+		return false
+	}
 }
 
 // Unix times in seconds. Smaller numbers are rather a year, or a spreadsheet's count of days.

@@ -28,16 +28,24 @@ func parseRelative(text string, now, earliest time.Time) (time.Time, error) {
 	case strings.EqualFold(text, "now"):
 		return now.UTC(), nil
 	case strings.HasPrefix(text, "+") || strings.HasPrefix(text, "-"):
-		distance, err := Duration(text)
-		if err != nil {
-			return time.Time{}, err
-		}
-		return now.Add(distance).UTC(), nil
+		return parseDistance(text, now)
 	case day == "" && clock != "":
 		return nextClock(clock, earliest)
 	default:
 		return Time(text)
 	}
+}
+
+// parseDistance reads a duration with a sign. A bare number is refused: -5 could be a unix time.
+func parseDistance(text string, now time.Time) (time.Time, error) {
+	if strings.Trim(text, digits+"+-.") == "" {
+		return time.Time{}, refuse("it has a sign and no unit: want one such as -2h or +30m")
+	}
+	distance, err := Duration(text)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return now.Add(distance).UTC(), nil
 }
 
 // nextClock returns the first instant from earliest on that has a time of day.
