@@ -29,12 +29,12 @@ func Decimal(text string) (string, error) {
 	}
 	byComma, commaErr := Comma.Decimal(text)
 	switch {
-	case commaErr != nil:
-		return byPoint, pointErr
-	case pointErr != nil:
+	case pointErr == nil && commaErr == nil:
+		return "", refuse("its comma is %w: want %s or %s", ErrAmbiguous, byPoint, byComma)
+	case commaErr == nil:
 		return byComma, nil
 	default:
-		return "", refuse("its comma is %w: want %s or %s", ErrAmbiguous, byPoint, byComma)
+		return byPoint, pointErr
 	}
 }
 
@@ -74,7 +74,7 @@ func ungroup(whole string) string {
 	}
 	rest = strings.ReplaceAll(rest, "’", "'")
 	mark := rest[:1]
-	if !strings.Contains(".,' ", mark) {
+	if !strings.ContainsAny(mark, ".,' ") {
 		return whole
 	}
 	for group := range strings.SplitSeq(rest[1:], mark) {

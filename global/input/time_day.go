@@ -51,13 +51,13 @@ func (o DayOrder) parseYearLast(text string) (time.Time, error) {
 		return time.Time{}, dayFirstErr
 	case len(year) < len("2006"):
 		return time.Time{}, refuse("a year of two digits is %w: want a day such as 2026-12-23", ErrAmbiguous)
-	case dayFirstErr != nil:
-		return monthFirst, nil
-	case monthFirstErr != nil || dayFirst.Equal(monthFirst):
-		return dayFirst, nil
-	default:
+	case dayFirstErr == nil && monthFirstErr == nil && !dayFirst.Equal(monthFirst):
 		return time.Time{}, refuse("day and month are %w: want %s or %s",
 			ErrAmbiguous, dayFirst.Format(time.DateOnly), monthFirst.Format(time.DateOnly))
+	case dayFirstErr == nil:
+		return dayFirst, nil
+	default:
+		return monthFirst, monthFirstErr
 	}
 }
 
