@@ -9,6 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -128,7 +129,7 @@ func (a *announcer) announceQuorum(c *consensus.Certificate) {
 	start, _, _ := a.policy.Times(c.Attempt)
 	took := max(0, c.Completed.Sub(start))
 	a.metrics.quorumSeconds.Observe(took.Seconds())
-	round := c.Round.Start().Format(time.TimeOnly)
+	round := c.Round.Start().Format(input.ClockLayout)
 	if len(c.Pairs) == 1 {
 		a.log.Info("price signed by a quorum", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
 			"round", round, "signers", len(c.Attestations), "ms", took.Milliseconds())

@@ -85,6 +85,9 @@ func (p *program) logger(level slog.Level, format string) *slog.Logger {
 		if a.Value.Kind() == slog.KindDuration { // as text has it, not as a number of nanoseconds
 			a.Value = slog.StringValue(a.Value.Duration().String())
 		}
+		if a.Value.Kind() == slog.KindTime {
+			a.Value = slog.TimeValue(a.Value.Time().UTC())
+		}
 		if id, is := a.Value.Any().(peer.ID); is { // a node has one name everywhere: its address
 			if address, err := node.PeerAddress(id); err == nil {
 				a.Value = slog.StringValue(address.Short())

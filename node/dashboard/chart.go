@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
 )
@@ -187,7 +188,7 @@ func (p *plot) hits() []hit {
 			Width:  percentOf(width, chartWidth),
 			Middle: percentOf(x, chartWidth),
 			Y:      percentOf(p.y(at.price), chartHeight),
-			Text:   at.round.UTC().Format("2 Jan 15:04:05: ") + formatPrice(at.price),
+			Text:   at.round.UTC().Format(input.TimeLayout) + ": " + formatPrice(at.price),
 		}
 	}
 	return hits

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -15,7 +16,7 @@ func templateFuncs() template.FuncMap {
 	return template.FuncMap{
 		"span":        span,
 		"millis":      func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-		"clock":       func(t time.Time) string { return t.UTC().Format(time.TimeOnly) },
+		"clock":       func(t time.Time) string { return t.UTC().Format(input.ClockLayout) },
 		"stamp":       func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 		"offset":      offset,
 		"formatPrice": formatPrice,

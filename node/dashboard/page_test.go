@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -72,7 +73,7 @@ func TestPage(t *testing.T) {
 		"sick": {sick(t, 4), "/", []string{
 			"No new price for 43 min. 3 of 4 nodes online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
 			"for 47 min", "Old: later rounds have no price", "2 of 4 observations agree, 3 are needed", "too far",
-			"attempt 1, 12:00:30", "3 of 4", "2 of 3 possible connections", "silent for 47 min",
+			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "silent for 47 min",
 			"GP_FLUSHINTERVAL is 1m0s, here 30s", "−41.0 s", "5 for 41 min",
 		}, []string{"All is well"}},
 		"new":    {fresh(t), "/", []string{"There is no price yet.", "no price yet", "This node has seen no round yet", "never heard"}, nil},
@@ -298,9 +299,26 @@ func TestChartEnds(t *testing.T) {
 	} {
 		html := page(t, test.node, test.target)
 		line := regexp.MustCompile(`class="line" d="M0 [^"M]*L(\d+) \d+"`).FindStringSubmatch(html)
-		first := regexp.MustCompile(`Jan (\S+): `).FindStringSubmatch(html)
+		first := regexp.MustCompile(`-01-\d\d (\S+)Z: `).FindStringSubmatch(html)
 		if len(line) < 2 || (len(line[1]) > 3 || line[1] >= "980") != test.reaches || first[1] != test.first {
 			t.Errorf("%s: from %q, line %q", test.target, first, line)
+		}
+	}
+}
+
+// People copy a time from the page into the API or a command.
+func TestTimesOfThePageAreRead(t *testing.T) {
+	t.Parallel()
+	html := page(t, sick(t, 4), "/")
+	shown := regexp.MustCompile(`<time datetime="([^"]+)">([^<]+)<`).FindAllStringSubmatch(html, -1)
+	if len(shown) == 0 {
+		t.Fatal("the page has no times")
+	}
+	for _, match := range shown {
+		want, stampErr := input.Time(match[1])
+		got, err := input.TimeBefore(match[2], want.Add(time.Hour))
+		if stampErr != nil || err != nil || !got.Equal(want) || !strings.HasSuffix(match[2], "Z") {
+			t.Errorf("%s: %s, %v, %v", match[0], got, stampErr, err)
 		}
 	}
 }

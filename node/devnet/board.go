@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 )
@@ -93,7 +94,7 @@ func (b *board) printCertified(c *consensus.Certificate) {
 	if b.recorded {
 		note = "  (recorded, not live)"
 	}
-	fmt.Fprintf(b.out, "%s  %s  seen by %d, signed by %d%s\n", c.Round.Start().Local().Format(time.TimeOnly),
+	fmt.Fprintf(b.out, "%s  %s  seen by %d, signed by %d%s\n", c.Round.Start().Format(input.ClockLayout),
 		strings.Join(names, "  "), len(c.Observations), len(c.Attestations), note)
 }
 
@@ -106,7 +107,7 @@ func (b *board) printStored(rows []consensus.Row) {
 		}
 	}
 	if saved := b.saved.total - before; saved > 0 {
-		fmt.Fprintf(b.out, "%s  %s saved\n", time.Now().Format(time.TimeOnly), count(saved, "price"))
+		fmt.Fprintf(b.out, "%s  %s saved\n", time.Now().UTC().Format(input.ClockLayout), count(saved, "price"))
 	}
 }
 

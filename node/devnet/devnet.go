@@ -10,11 +10,11 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -25,6 +25,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -88,7 +89,7 @@ func checkSeconds(flag string, d time.Duration) error {
 // parsePairs reads --pairs, which is a list of names or a number. madeUp reports whether some of the pairs
 // exist on no exchange.
 func (o *Options) parsePairs() (pairs []price.Pair, madeUp bool, err error) {
-	if n, numberErr := strconv.Atoi(o.Pairs); numberErr == nil {
+	if n, numberErr := input.Int(o.Pairs, math.MinInt, math.MaxInt); numberErr == nil {
 		pairs = makeUpPairs(min(n, MaxPairs+1))
 		madeUp = n > 1
 	} else {
@@ -119,10 +120,10 @@ func makeUpPairs(n int) []price.Pair {
 // parsePairNames returns the pairs of a comma list, ascending and each once.
 func parsePairNames(list string) ([]price.Pair, error) {
 	var pairs []price.Pair
-	for name := range strings.SplitSeq(list, ",") {
-		pair, err := price.ParsePair(strings.TrimSpace(name))
+	for _, name := range input.List(list) {
+		pair, err := input.Pair(name)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --pairs: %w", global.ErrUsage, err)
+			return nil, fmt.Errorf("%w: --pairs %.40q: %w", global.ErrUsage, name, err)
 		}
 		pairs = append(pairs, pair)
 	}
@@ -282,7 +283,7 @@ func (d *devnet) printSummary() {
 	fmt.Fprintf(d.Out, "\n%s signed: %d saved, %d left for the next start to save.\n",
 		count(signed, "price"), saved, max(0, signed-saved))
 	switch url := d.storeURL(); {
-	case url == os.Getenv("GP_DATABASEURL"):
+	case url == input.Trim(os.Getenv("GP_DATABASEURL")):
 	case config.RedactURL(url) == url:
 		show += " --database " + ShellWord(url)
 	default:

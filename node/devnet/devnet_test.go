@@ -71,6 +71,7 @@ func options(t *testing.T) (devnet.Options, *output) {
 func TestRun(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
+	o.Pairs = "btc/usd" // the only pair gets the prices of the file as they are
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -89,7 +90,7 @@ func TestRun(t *testing.T) {
 	}
 	want := regexp.MustCompile(`^Open http://127\.0\.0\.1:\d+/ to watch\. Ctrl-C stops it\.
 The prices of .* are replayed: they are not live\.
-(\d\d:\d\d:\d\d  (ETH-USD 2500\.25  seen by [23], signed by 3  \(recorded, not live\)|\d+ prices? saved)
+(\d\d:\d\d:\d\dZ  (BTC-USD 2500\.25  seen by [23], signed by 3  \(recorded, not live\)|\d+ prices? saved)
 )+
 \d+ prices? signed: \d+ saved, \d+ left for the next start to save\.
 See them:     gp prices --network devnet --database sqlite:.*

@@ -21,6 +21,7 @@ const probeTimeout = 4 * time.Second // twice what Coinbase gets to show that it
 // prices.
 func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool) error {
 	csv := source.Recorded()
+	recorded := price.Pair("ETH-USD")
 	why := "Recorded prices of November 2025 are replayed: they are not live."
 	switch {
 	case d.Prices == "live":
@@ -38,9 +39,12 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool)
 		}
 		defer func() { _ = file.Close() }()
 		csv = file
+		if len(d.pairs) == 1 { // only further pairs get made-up prices
+			recorded = d.pairs[0]
+		}
 		why = fmt.Sprintf("The prices of %s are replayed: they are not live.", d.Prices)
 	}
-	replay, err := source.NewReplay(csv, append([]price.Pair{"ETH-USD"}, d.pairs...), d.Interval, time.Now)
+	replay, err := source.NewReplay(csv, append([]price.Pair{recorded}, d.pairs...), d.Interval, time.Now)
 	if err != nil {
 		return fmt.Errorf("%w: --prices %s: %w", global.ErrUsage, d.Prices, err)
 	}

@@ -375,8 +375,9 @@ func TestQuorumReached(t *testing.T) {
 			t.Errorf("one pair: %+v", c)
 		}
 		n.LastRounds["ETH-USD"] = round()
-		if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.OK || !strings.Contains(c.Detail, "UTC") {
-			t.Errorf("both pairs: %+v", c)
+		both := n.watch(10*time.Second, "quorum_reached")
+		if both.State != health.OK || !strings.HasSuffix(both.Detail, ":00Z") {
+			t.Errorf("both pairs: %+v", both)
 		}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/members"
 )
@@ -148,7 +149,7 @@ func checkQuorumReached(s *Snapshot) verdict {
 	case newest == 0:
 		return ok("no price has reached its quorum yet")
 	}
-	return ok("the last quorum was that of the round of %s UTC", newest.Start().Format(time.TimeOnly))
+	return ok("the last quorum was that of the round of %s", newest.Start().Format(input.ClockLayout))
 }
 
 // quorumExcused reports whether another check already explains a missing quorum. checkQuorumReached does not

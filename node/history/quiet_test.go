@@ -33,7 +33,8 @@ func TestQuiet(t *testing.T) {
 		h.Ended(states[len(states)-1:])
 	}
 	got := h.Rounds(nil, history.Query{}, at(last, interval))[0].Prices[0]
-	if want := "within 0.5 % of 3280.25, signed at 08:00:00"; got.State != history.Quiet || got.Reason != want {
+	const want = "within 0.5 % of 3280.25, signed at 08:00:00Z"
+	if got.State != history.Quiet || got.Reason != want {
 		t.Errorf("%s: %s, want %s", got.State, got.Reason, want)
 	}
 	if before, after := h.NextCertified(first-1), h.NextCertified(first); before != first || after != 0 {

@@ -378,7 +378,7 @@ func TestSilentMembersAndWrongClocks(t *testing.T) {
 	want := map[members.Kind][]string{
 		members.Silent: {
 			n.address(3).Short() + " has not been heard of since this node's start",
-			n.address(5).Short() + " was last heard of at 08:00:30",
+			n.address(5).Short() + " was last heard of at 08:00:30Z",
 		},
 		members.WrongClock: {"the clock of " + n.address(4).Short() + " is 7s behind the others'"},
 	}

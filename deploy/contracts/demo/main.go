@@ -33,6 +33,7 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/devnet"
@@ -92,7 +93,8 @@ func show(ctx context.Context, out io.Writer, pair string) error {
 	}
 	dollars := new(big.Rat).SetFrac(latest.Price, big.NewInt(params.Ether))
 	observed := time.UnixMilli(latest.ObservedAt.Int64())
-	_, err = fmt.Fprintf(out, "%s  %s  observed at %s\n", pair, dollars.FloatString(2), observed.Format(time.TimeOnly))
+	at := observed.UTC().Format(input.ClockLayout)
+	_, err = fmt.Fprintf(out, "%s  %s  observed at %s\n", pair, dollars.FloatString(2), at)
 	return err
 }
 
@@ -154,7 +156,7 @@ type relayLog struct {
 
 // Handle implements slog.Handler.
 func (l relayLog) Handle(_ context.Context, r slog.Record) error {
-	line := r.Time.Format(time.TimeOnly) + "  relay: " + r.Message
+	line := r.Time.UTC().Format(input.ClockLayout) + "  relay: " + r.Message
 	r.Attrs(func(a slog.Attr) bool {
 		line += "  " + a.String()
 		return true
