@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // This file has flags that package input reads. The parsers of pflag know other forms than the settings do.
@@ -50,4 +51,59 @@ func intFlag(f *pflag.FlagSet, value *int, name string, preset int, usage string
 func durationFlag(f *pflag.FlagSet, value *time.Duration, name string, preset time.Duration, usage string) {
 	*value = preset
 	f.Var(parsedFlag[time.Duration]{value, "duration", input.Duration}, name, usage)
+}
+
+// textFlag is a flag for a name or a URL. Blanks around it don't count. The command checks a URL: pflag would
+// show its password.
+func textFlag(f *pflag.FlagSet, value *string, name, usage string) {
+	parse := func(text string) (string, error) { return input.Trim(text), nil }
+	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
+}
+
+// hostPortFlag is a flag for an address to listen at.
+func hostPortFlag(f *pflag.FlagSet, value *string, name, preset, usage string) {
+	*value = preset
+	f.Var(parsedFlag[string]{value, "string", input.HostPort}, name, usage)
+}
+
+// pairFlag is the flag --pair. An empty value counts as not given.
+func pairFlag(f *pflag.FlagSet, value *price.Pair, preset price.Pair, usage string) {
+	*value = preset
+	parse := func(text string) (price.Pair, error) {
+		if input.Trim(text) == "" {
+			return preset, nil
+		}
+		return input.Pair(text)
+	}
+	f.Var(parsedFlag[price.Pair]{value, "string", parse}, "pair", usage)
+}
+
+// timeFlag checks a time and keeps its text: what the end of a range means depends on its begin.
+func timeFlag(f *pflag.FlagSet, value *string, name, usage string) {
+	parse := func(text string) (string, error) {
+		_, err := input.TimeBefore(text, time.Now())
+		return text, err
+	}
+	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
+}
+
+// noteExcludedDay tells if --to names a day that is not in the range. Many people expect it to be.
+func (p *program) noteExcludedDay(to string, end time.Time) {
+	day, err := input.Time(to)
+	if err == nil && input.IsDay(to) && day.Equal(end) {
+		fmt.Fprintf(p.stderr, "the range ends before %s: to include that day, give --to %s\n",
+			day.Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly))
+	}
+}
+
+// parseDatabase reads the URL of a price store from the named flag or variable. It may be empty.
+func parseDatabase(name, text string) (string, error) {
+	if input.Trim(text) == "" {
+		return "", nil
+	}
+	url, err := input.StoreURL(text)
+	if err != nil {
+		return "", fmt.Errorf("read %s: %w", name, err)
+	}
+	return url, nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/migrations"
 )
 
@@ -40,10 +42,12 @@ afterwards. Start no pg_dump in that time: it would save an empty table. Look at
 		if err != nil {
 			return err
 		}
-		if *database != "" {
-			cfg.DatabaseURL = *database
+		flagged, err := parseDatabase("--database", *database)
+		if err != nil {
+			return err
 		}
-		statements, err := p.migrate(c.Context(), cfg, *decimals, *plan)
+		cfg.DatabaseURL = cmp.Or(flagged, cfg.DatabaseURL)
+		statements, err := p.migrate(c.Context(), cfg, input.Trim(*decimals), *plan)
 		if err != nil {
 			return err
 		}

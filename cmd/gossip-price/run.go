@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/devnet"
@@ -48,32 +48,31 @@ func (p *program) devnetCommand() *cobra.Command {
 	f := c.Flags()
 	intFlag(f, &o.Nodes, "nodes", 4, fmt.Sprintf("`N` gossip nodes, %d to %d", devnet.MinNodes, devnet.MaxNodes))
 	durationFlag(f, &o.Interval, "interval", 5*time.Second, "`TIME` that a round takes")
-	durationFlag(f, &o.Settle, "settle", 2*time.Second, "`TIME` after its last signature at which a price is saved")
+	durationFlag(f, &o.Settle, "settle", 2*time.Second,
+		"`TIME` after its last signature at which a price is saved")
 	durationFlag(f, &o.Flush, "flush", 2*time.Second, "`TIME` between two savings")
 	durationFlag(f, &o.Duration, "duration", 0, "stop after this `TIME`; 0: run until ctrl-C")
-	f.StringVar(&o.Data, "data", "", "`DIR` for keys, journals, prices and roster.txt; default ~/.gossip-price/devnet")
+	f.StringVar(&o.Data, "data", "",
+		"`DIR` for keys, journals, prices and roster.txt; default ~/.gossip-price/devnet")
 	f.StringVar(&o.Database, "database", "", "price store `URL`; default GP_DATABASEURL, else a file in --data")
 	f.StringVar(&o.Pairs, "pairs", "ETH-USD", "`LIST` of pairs, or how many made-up ones to try")
-	f.StringVar(&o.Prices, "prices", "auto", "`auto|live|FILE`: Coinbase, or recorded prices if it can't be reached; "+
-		"Coinbase alone; or recorded prices of your own, a CSV file with the header time,close")
-	f.StringVar(&o.API, "api", "127.0.0.1:9000", "`HOST:PORT` of the page and the API")
+	f.StringVar(&o.Prices, "prices", "auto",
+		"`auto|live|FILE`: Coinbase, or recorded prices if it can't be reached; "+
+			"Coinbase alone; or recorded prices of your own, a CSV file with columns such as time and close")
+	hostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "`HOST:PORT` of the page and the API")
 	level := f.String("log", "warn", "lowest `LEVEL` of the nodes' logs on stderr: debug, info, warn or error")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		var lowest slog.Level
-		if lowest.UnmarshalText([]byte(*level)) != nil {
+		if lowest.UnmarshalText([]byte(input.Trim(*level))) != nil {
 			return fmt.Errorf("%w: --log %q, want debug, info, warn or error", global.ErrUsage, *level)
 		}
-		o.Database = cmp.Or(o.Database, os.Getenv("GP_DATABASEURL"))
-		if o.Data == "" {
-			home, err := os.UserHomeDir()
-			if err != nil {
-				return fmt.Errorf("%w: this user has no home; name a folder with --data", global.ErrUsage)
-			}
-			o.Data = filepath.Join(home, ".gossip-price", "devnet")
+		if err := locateDevnet(&o); err != nil {
+			return err
 		}
 		out := newQueue(p.stdout) // ctrl-S stops the output and no node
 		defer out.close()
-		o.Out, o.Log = out, p.logger(lowest, "text")
+		o.Out = out
+		o.Log = p.logger(lowest, "text")
 		gossip.RouteLogs(o.Log.Handler())
 		err := devnet.Run(c.Context(), o)
 		if errors.Is(err, global.ErrSchema) || errors.Is(err, global.ErrInUse) {
@@ -82,6 +81,35 @@ func (p *program) devnetCommand() *cobra.Command {
 		return err
 	}
 	return c
+}
+
+// locateDevnet sets where a devnet keeps its prices and its other files.
+func locateDevnet(o *devnet.Options) (err error) {
+	o.Database, err = parseDatabase("--database", o.Database)
+	if err == nil && o.Database == "" {
+		o.Database, err = parseDatabase("GP_DATABASEURL", os.Getenv("GP_DATABASEURL"))
+	}
+	if err != nil {
+		return err
+	}
+	o.Data, err = devnetFolder(o.Data)
+	return err
+}
+
+func devnetFolder(flagged string) (string, error) {
+	if strings.HasPrefix(flagged, "~") { // a shell does not expand it in --data=~/net
+		if _, err := input.Path(flagged); err != nil {
+			return "", fmt.Errorf("%w: --data %q: %w", global.ErrUsage, flagged, err)
+		}
+	}
+	if flagged != "" {
+		return flagged, nil
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", fmt.Errorf("%w: this user has no home; name a folder with --data", global.ErrUsage)
+	}
+	return filepath.Join(home, ".gossip-price", "devnet"), nil
 }
 
 // calledAs returns how the user can call this program again.

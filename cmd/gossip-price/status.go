@@ -7,37 +7,16 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"slices"
-	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
 )
-
-// askTimeout bounds all questions of a command to a node together.
-const askTimeout = 5 * time.Second
-
-func urlFlag(c *cobra.Command) *string {
-	return c.Flags().String("url", "", "`URL` of the node, such as http://10.0.0.7:9000; default: the node of GP_APIADDR")
-}
-
-// client returns a client of the node that a flag names, or of that of the settings.
-func client(flagged string) (*api.Client, error) {
-	if flagged != "" {
-		return api.NewClient(flagged), nil
-	}
-	cfg, err := config.LoadWithoutRoster()
-	return api.NewClient(cfg.APIAddr), err
-}
 
 // status is what a node says of itself and its network.
 type status struct {
@@ -53,8 +32,8 @@ func (p *program) statusCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
 		Short: "Show a running node and its network: is it ready, what to do, prices, members",
-		Long: `Show a running node and its network on one screen. The exit code is 0 only if the node is ready: its prices
-reach their quorum and are stored. Warnings don't count.`,
+		Long: `Show a running node and its network on one screen. The exit code is 0 only if the node is ready:
+its prices reach their quorum and are stored. Warnings don't count.`,
 		Example: `  gossip-price status
   gossip-price status --watch --url http://10.0.0.7:9000
   gossip-price status --json | jq -r '.checks[] | select(.state != "ok") | .remedy'`,
@@ -146,157 +125,3 @@ func askStatus(ctx context.Context, node *api.Client) (*status, error) {
 	}
 	return s, nil
 }
-
-// Bounds of a screen.
-const (
-	maxPairs   = 10
-	maxMembers = 32
-)
-
-// String returns the screen: first whether all is well and what to do, then prices and members.
-func (s *status) String() string {
-	var b strings.Builder
-	state := "READY"
-	if !s.Ready {
-		state = "NOT READY"
-	}
-	fmt.Fprintf(&b, "%s  %s  %s\n", state, s.URL, s.Version)
-	if s.Network != nil {
-		now := s.Network.Time.Format(timeFormat)
-		fmt.Fprintf(&b, "node %s of network %s, %s\n", s.Network.Self, s.Network.Name, now)
-		for _, sentence := range s.Network.Roster.Sentences() {
-			fmt.Fprintln(&b, sentence)
-		}
-	} else if !slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == "start" }) { // it is not starting
-		b.WriteString("a bootstrap node: it has no prices\n")
-	}
-	for i := range s.Checks {
-		if c := &s.Checks[i]; c.State != health.OK {
-			fmt.Fprintf(&b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
-			for _, text := range []string{c.Meaning, c.Remedy} {
-				if text != "" {
-					fmt.Fprintf(&b, "  %s\n", text)
-				}
-			}
-		}
-	}
-	if s.Round != nil {
-		fmt.Fprintf(&b, "\nround of %s\n", s.Round.RoundTime.Format(timeFormat))
-		writePrices(&b, s.Round.Prices)
-	}
-	if s.Network != nil {
-		b.WriteByte('\n')
-		s.writeMembers(&b)
-	}
-	return b.String()
-}
-
-// writePrices writes a line for each pair of a round.
-func writePrices(b *strings.Builder, prices []history.Price) {
-	tab := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	for i := range prices[:min(len(prices), maxPairs)] {
-		p := &prices[i]
-		if p.Price == nil {
-			fmt.Fprintf(tab, "  %s\t%s\t%s\n", p.Pair, p.State, p.Reason)
-			continue
-		}
-		fmt.Fprintf(tab, "  %s\t%s\tseen by %d, from %s to %s; signed by %d; %s\n",
-			p.Pair, p.Price, p.Observers, p.Lowest, p.Highest, p.Signers, storage(p))
-	}
-	_ = tab.Flush() // into memory
-	if more := len(prices) - maxPairs; more > 0 {
-		fmt.Fprintf(b, "  and %d more\n", more)
-	}
-}
-
-// storage says whether a certified price is stored, and who says so.
-func storage(p *history.Price) string {
-	switch {
-	case p.State != history.Stored:
-		return "not stored yet"
-	case p.StoredBy != nil:
-		return "stored, says " + p.StoredBy.Short()
-	default:
-		return "stored"
-	}
-}
-
-func (s *status) writeMembers(b *strings.Builder) {
-	n := s.Network
-	tab := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(tab, "member\theard\tclock\tversion\tunsaved\tconnected to")
-	for i := range n.Members[:min(len(n.Members), maxMembers)] {
-		m := &n.Members[i]
-		heard, clock := "never", ""
-		switch {
-		case m.Address == n.Self:
-			heard = "this node"
-		case !m.LastHeard.IsZero():
-			heard = n.Time.Sub(m.LastHeard.Time).Round(time.Second).String() + " ago"
-		}
-		if m.ClockOffset != nil {
-			clock = fmt.Sprintf("%+d ms", *m.ClockOffset)
-		}
-		version := m.Version
-		if protocol := n.OtherProtocol(m.Address); protocol > 0 {
-			version = fmt.Sprint("protocol ", protocol)
-		}
-		connections := fmt.Sprint(len(m.ConnectedTo))
-		if len(m.ConnectedTo)+len(m.Received) == 0 { // no heartbeat of it lists this node's members
-			connections = "-"
-		}
-		fmt.Fprintf(tab, "%s\t%s\t%s\t%s\t%d\t%s\n",
-			m.Address.Short(), heard, clock, version, m.Waiting, connections)
-	}
-	_ = tab.Flush() // into memory
-	if more := len(n.Members) - maxMembers; more > 0 {
-		fmt.Fprintf(b, "and %d more\n", more)
-	}
-}
-
-func (p *program) healthCommand() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "healthcheck",
-		Short: "For containers: exit code 0 if the node answers, with --ready if it is ready",
-		Example: `  gossip-price healthcheck --ready
-  gossip-price healthcheck --url http://10.0.0.7:9000/readyz`,
-		Args: cobra.NoArgs,
-	}
-	ready := c.Flags().Bool("ready", false, "ask /readyz: do prices reach their quorum, and are they stored?")
-	target := urlFlag(c)
-	c.RunE = func(c *cobra.Command, _ []string) error {
-		path := "/healthz"
-		if *ready {
-			path = "/readyz"
-		}
-		if u, err := url.Parse(*target); err == nil && u.Host != "" && strings.Trim(u.Path, "/") != "" {
-			path = "" // the URL has it
-		}
-		node, err := client(*target)
-		if err != nil {
-			return err
-		}
-		ctx, cancel := context.WithTimeout(c.Context(), askTimeout)
-		defer cancel()
-		answer := api.Readiness{Ready: true} // other answers leave it so
-		if err := node.Get(ctx, path, nil, &answer); err != nil || answer.Ready {
-			return err
-		}
-		names := make([]string, len(answer.Problems))
-		for i := range names {
-			names[i] = answer.Problems[i].Name
-		}
-		return fmt.Errorf("the node is not ready: %s", strings.Join(names, ", "))
-	}
-	return c
-}
-
-// askRounds asks a node for rounds, the newest first.
-func askRounds(ctx context.Context, node *api.Client, query url.Values) ([]history.Round, error) {
-	var answer struct{ Rounds []history.Round }
-	err := node.Get(ctx, "/v1/rounds", query, &answer)
-	return answer.Rounds, err
-}
-
-// clockTime is how instants within a round are shown.
-func clockTime(t consensus.Time) string { return t.Format("15:04:05.000") }

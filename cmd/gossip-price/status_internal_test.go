@@ -134,7 +134,7 @@ func TestWhy(t *testing.T) {
 	}
 	expect(t, 0, `{"round":1795804200,`, "", "", "why", "--url", url, "--json")
 	expect(t, 0, "still running", "", "", "why", "--url", url, "0x07")
-	expect(t, exitFailure, "", "has no prices", "", "why", "--url", url, "60")
+	expect(t, exitFailure, "", "has no prices", "", "why", "--url", url, "1700000000")
 	expect(t, exitFailure, "", "SOL-USD is not in GP_PAIRS", "", "why", "--url", url, "1795804260", "--pair", "SOL-USD")
 }
 

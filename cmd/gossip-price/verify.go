@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // This file has the command. internal/rows reads the rows, verify_check.go checks them, verify_gaps.go finds
@@ -39,6 +41,8 @@ type verifyFlags struct {
 	network  string
 	json     bool
 	complete bool
+	from     string
+	to       string
 	expected roundRange // zero without --complete
 }
 
@@ -64,13 +68,14 @@ func (v *verifyFlags) register(c *cobra.Command) {
 		"whose signatures count, `LIST|FILE`: a comma list of addresses, or a file with one a line; "+
 			"from=TIME and until=TIME behind an address say when it was a member")
 	intFlag(f, &v.quorum, "quorum", 3, "at least `N` of them must have signed; not used if the file has quorum=")
-	f.StringVar(&v.network, "network", "",
+	textFlag(f, &v.network, "network",
 		"`NAME` of the only network to accept; needed if the rows are of several")
 	f.BoolVar(&v.json, "json", false, "one JSON object a row, and one for the summary")
 	f.BoolVar(&v.complete, "complete", false, "find rounds without a price, and with several")
-	timeFlag(c, &v.expected.from, "from", "of a complete range: the first round begins at this `TIME` or later")
-	timeFlag(c, &v.expected.to, "to", "and the last one before this `TIME`")
-	durationFlag(f, &v.expected.interval, "interval", 0, "`TIME` from a round to the next: GP_FETCHPRICEINTERVAL")
+	timeFlag(f, &v.from, "from", "of a complete range: the first round begins at this `TIME` or later")
+	timeFlag(f, &v.to, "to", "and the last one before this `TIME`; the day of --from means its end")
+	durationFlag(f, &v.expected.interval, "interval", 0,
+		"`TIME` from a round to the next: GP_FETCHPRICEINTERVAL")
 	durationFlag(f, &v.expected.maxQuiet, "heartbeat", 0,
 		"GP_HEARTBEAT, a `TIME`, if prices that did not move are left out")
 }
@@ -78,6 +83,11 @@ func (v *verifyFlags) register(c *cobra.Command) {
 func (p *program) verify(c *cobra.Command, flags *verifyFlags, args []string) error {
 	if err := flags.validate(c.Flags()); err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	if flags.complete {
+		if err := p.setRange(flags, time.Now()); err != nil {
+			return fmt.Errorf("%w: %w", global.ErrUsage, err)
+		}
 	}
 	signers, err := readSigners(flags.signers, flags.quorum)
 	if err != nil {
@@ -99,7 +109,7 @@ func (p *program) verify(c *cobra.Command, flags *verifyFlags, args []string) er
 
 func (v *verifyFlags) validate(given *pflag.FlagSet) error {
 	wantsRange := v.complete || given.Changed("from") || given.Changed("to") || given.Changed("interval")
-	hasRange := v.complete && v.expected.isValid()
+	hasRange := v.complete && v.from != "" && v.to != "" && v.expected.interval >= time.Second
 	switch {
 	case wantsRange && !hasRange:
 		return errors.New("--complete needs --from, a later --to, and --interval of 1s or more")
@@ -110,4 +120,22 @@ func (v *verifyFlags) validate(given *pflag.FlagSet) error {
 	default:
 		return nil
 	}
+}
+
+// setRange reads --from and --to, and tells which part of the range is not checked.
+func (p *program) setRange(flags *verifyFlags, now time.Time) error {
+	from, to, err := input.Range(flags.from, flags.to, now)
+	if err != nil {
+		return err
+	}
+	if err := flags.expected.set(from, to, now); err != nil {
+		return err
+	}
+	if flags.expected.due.Before(to) {
+		fmt.Fprintf(p.stderr, "rounds from %s on need no price: they have not ended\n",
+			flags.expected.due.Format(input.TimeLayout))
+		return nil
+	}
+	p.noteExcludedDay(flags.to, to)
+	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -98,7 +99,7 @@ func (c *rowChecker) verifyRow(row *consensus.Row) error {
 	}
 	err := c.verifier.Verify(row)
 	if errors.Is(err, global.ErrQuorum) { // all signatures are true, so the fault may be the reader's
-		round := row.Round().Start().Format(timeFormat)
+		round := row.Round().Start().Format(input.TimeLayout)
 		return fmt.Errorf("%w in the round of %s; your roster may be out of date", err, round)
 	}
 	return err

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -13,12 +15,28 @@ import (
 type roundRange struct {
 	from     time.Time     // included
 	to       time.Time     // excluded
+	due      time.Time     // only rounds that begin before it must have a price
 	interval time.Duration // from a round to the next
 	maxQuiet time.Duration // GP_HEARTBEAT; 0 if every round has a price
 }
 
-func (r *roundRange) isValid() bool {
-	return !r.from.IsZero() && r.from.Before(r.to) && r.interval >= time.Second
+// set sets the begin and the end. If the end is still ahead, the running round and later ones are not due.
+func (r *roundRange) set(from, to, now time.Time) error {
+	if from.Equal(to) {
+		return errors.New("the range ends where it begins: want a later --to")
+	}
+	if from.After(now) {
+		return fmt.Errorf("the range begins at %s, in the future: want an earlier --from",
+			from.Format(input.TimeLayout))
+	}
+	r.from = from
+	r.to = to
+	r.due = to
+	if to.After(now) {
+		seconds := int64(r.interval / time.Second)
+		r.due = time.Unix(now.Unix()/seconds*seconds, 0).UTC()
+	}
+	return nil
 }
 
 func (r *roundRange) contains(round consensus.Round) bool {
@@ -29,19 +47,25 @@ func (r *roundRange) contains(round consensus.Round) bool {
 // round.
 func (r *roundRange) findGaps(pair price.Pair, rounds []consensus.Round) (found []string) {
 	longest := consensus.Round(r.longestPause() / time.Second)
-	end := consensus.Round(r.to.Unix())
-	previous := consensus.Round(r.from.Unix()) - 1 // so the first price may come up to an interval later
-	for _, round := range append(slices.Sorted(slices.Values(rounds)), end) {
+	previous := firstSecond(r.from) - 1 // so the first price may come up to an interval later
+	for _, round := range slices.Sorted(slices.Values(rounds)) {
 		switch {
 		case round == previous:
-			found = append(found, fmt.Sprintf("DOUBLE  %s  %s", pair, round.Start().Format(timeFormat)))
+			found = append(found, fmt.Sprintf("DOUBLE  %s  %s", pair, roundTime(round)))
 		case round-previous > longest:
 			found = append(found, r.describeGap(pair, previous, round))
 		}
 		previous = round
 	}
+	end := consensus.Round(r.due.Unix())
+	if end > previous+longest {
+		found = append(found, r.describeGap(pair, previous, end))
+	}
 	return found
 }
+
+// firstSecond returns the first whole second from a time on. Rounds begin at whole seconds.
+func firstSecond(t time.Time) consensus.Round { return consensus.Round(t.Add(time.Second - 1).Unix()) }
 
 // longestPause returns the longest time from a price to the next, rounded up to whole rounds.
 func (r *roundRange) longestPause() time.Duration {
@@ -55,5 +79,7 @@ func (r *roundRange) describeGap(pair price.Pair, previous, next consensus.Round
 	first := (previous + interval) / interval * interval
 	last := (next - 1) / interval * interval
 	return fmt.Sprintf("GAP     %s  %s to %s, rounds without a price: %d",
-		pair, first.Start().Format(timeFormat), last.Start().Format(timeFormat), (last-first)/interval+1)
+		pair, roundTime(first), roundTime(last), (last-first)/interval+1)
 }
+
+func roundTime(round consensus.Round) string { return round.Start().Format(input.TimeLayout) }

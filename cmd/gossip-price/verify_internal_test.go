@@ -131,7 +131,7 @@ func TestComplete(t *testing.T) {
 		}
 	}
 	for _, arguments := range []string{
-		"--complete", "--complete --from 2026-11-27 --to 2026-11-28", "--complete --from 2026-11-28 --to 2026-11-27 --interval 1m",
+		"--complete", "--complete --from 2026-11-27 --to 2026-11-28",
 		"--complete --from 2026-11-27 --to 2026-11-28 --interval 1ms",
 	} {
 		expect(t, exitUsage, "", "interval", "", append([]string{"verify", "--signers", signer.String()}, strings.Fields(arguments)...)...)
@@ -152,9 +152,9 @@ func (s junkFirst) List(_ context.Context, q store.Query) (store.Page, error) {
 func TestPagesOfJunk(t *testing.T) {
 	t.Parallel()
 	rows, _ := signedRows(t, "acme", 1)
-	for limit, at := range map[int]time.Time{0: {}, 1: {}, 20: rows[0].RoundTime.Time} {
+	for limit, at := range map[int]time.Time{noLimit: {}, 1: {}, 20: rows[0].RoundTime.Time} {
 		var out, notes bytes.Buffer
-		l := &listing{out: &out, notes: &notes, json: true, limit: limit, at: at}
+		l := &listing{out: &rowWriter{out: &out, json: true}, notes: &notes, limit: limit, at: at}
 		if err := l.run(t.Context(), junkFirst{rows[0]}); err != nil || strings.Count(out.String(), "\n") != 1 {
 			t.Errorf("limit %d: %v, %q", limit, err, out.String())
 		}

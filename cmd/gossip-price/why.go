@@ -8,14 +8,15 @@ import (
 	"io"
 	"net/url"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
 )
@@ -26,17 +27,18 @@ func (p *program) whyCommand() *cobra.Command {
 		Short: "Show how a price came about: who saw what, who proposed, who signed, who stored it",
 		Long:  "Show how the prices of a round came about, or why there are none, as a running node has seen it.",
 		Example: `  gossip-price why latest     # the newest round whose prices are decided, as without an argument
-  gossip-price why 2026-11-27T18:34:00Z --pair ETH-USD     # also as unix seconds
+  gossip-price why 2026-11-27T18:34:00Z --pair ETH-USD     # also as unix seconds, or 18:34:00Z
   gossip-price why 0x1a2b3c4d     # the price whose id begins so, as in the log`,
 		Args: cobra.MaximumNArgs(1),
 	}
-	pair := c.Flags().String("pair", "", "only this `PAIR`, such as ETH-USD")
+	var pair price.Pair
+	pairFlag(c.Flags(), &pair, "", "only this `PAIR`, such as ETH-USD")
 	asJSON := c.Flags().Bool("json", false, "one JSON object a round, as /v1/rounds has it")
 	target := urlFlag(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		query := url.Values{}
-		if *pair != "" {
-			query.Set("pair", *pair)
+		if pair != "" {
+			query.Set("pair", string(pair))
 		}
 		round := ""
 		if len(args) > 0 {
@@ -54,8 +56,8 @@ func (p *program) whyCommand() *cobra.Command {
 			return err
 		}
 		for i := range rounds {
-			if *pair != "" && len(rounds[i].Prices) == 0 {
-				return fmt.Errorf("the pair %s is not in GP_PAIRS of the node", *pair)
+			if pair != "" && len(rounds[i].Prices) == 0 {
+				return fmt.Errorf("the pair %s is not in GP_PAIRS of the node", pair)
 			}
 			if *asJSON {
 				err = json.NewEncoder(p.stdout).Encode(&rounds[i])
@@ -71,25 +73,32 @@ func (p *program) whyCommand() *cobra.Command {
 	return c
 }
 
-// parseAsked reads the argument of why: it returns a round, or adds an id to the query. Errors wrap global.ErrUsage.
+// parseAsked reads the argument of why: it returns a round, or adds an id to the query. Errors wrap
+// global.ErrUsage.
 func parseAsked(what string, query url.Values) (round string, err error) {
-	if start, err := parseTime(what); err == nil && start.Unix() >= 0 {
-		return strconv.FormatInt(start.Unix(), 10), nil
-	}
-	switch {
-	case what == "latest":
-		return "", nil
-	case regexp.MustCompile(`^[0-9]{1,12}$`).MatchString(what):
-		return what, nil
-	case regexp.MustCompile(`^0[xX]([0-9a-fA-F]{2}){1,32}$`).MatchString(what):
-		query.Set("id", strings.ToLower(what))
+	word := strings.ToLower(input.Trim(what))
+	if word == "latest" {
 		return "", nil
 	}
-	return "", fmt.Errorf("%w: %.80q is no round (unix seconds, or 2026-11-27T18:34:00Z) and no id (0x and an even "+
-		"number of its first digits)", global.ErrUsage, what)
+	if regexp.MustCompile(`^0x([0-9a-f]{2}){1,32}$`).MatchString(word) {
+		query.Set("id", word)
+		return "", nil
+	}
+	if strings.HasPrefix(word, "0x") {
+		const want = "0x and an even number of its first digits"
+		return "", fmt.Errorf("%w: %.80q is no id: want %s", global.ErrUsage, what, want)
+	}
+	start, err := input.TimeBefore(what, time.Now())
+	if err != nil {
+		return "", fmt.Errorf("%w: %.80q is no round, id or 'latest': %w", global.ErrUsage, what, err)
+	}
+	if start.Unix() < 0 {
+		return "", fmt.Errorf("%w: %.80q is no round: it is before 1970", global.ErrUsage, what)
+	}
+	return strconv.FormatInt(start.Unix(), 10), nil
 }
 
-// askWhy returns the rounds that are asked for: without a round and an id the newest one whose prices are decided.
+// askWhy returns the rounds that are asked for. Without a round and an id that is the newest decided one.
 func askWhy(ctx context.Context, node *api.Client, round string, query url.Values) ([]history.Round, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
@@ -111,78 +120,4 @@ func askWhy(ctx context.Context, node *api.Client, round string, query url.Value
 		return rounds, nil
 	}
 	return []history.Round{*newestDecided(rounds)}, nil
-}
-
-// newestDecided returns the newest round in which no price is still to come, or the oldest of the rounds.
-func newestDecided(rounds []history.Round) *history.Round {
-	for i := range rounds {
-		if !slices.ContainsFunc(rounds[i].Prices, func(p history.Price) bool { return p.State == history.Open }) {
-			return &rounds[i]
-		}
-	}
-	return &rounds[len(rounds)-1]
-}
-
-// maxSeen bounds the pairs whose observations are shown.
-const maxSeen = 3
-
-// explain says how the prices of a round came about.
-func explain(r *history.Round) string {
-	var b strings.Builder
-	running := ""
-	if r.Running {
-		running = ", still running"
-	}
-	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, r.RoundTime.Format(timeFormat), running)
-	writePrices(&b, r.Prices)
-	for i := range r.Attempts {
-		explainAttempt(&b, r, &r.Attempts[i])
-	}
-	if len(r.Prices) <= maxSeen {
-		for _, p := range r.Sources {
-			fmt.Fprintf(&b, "\nSources of this node for %s\n  %s\n", p.Pair, p.Join("\n  "))
-		}
-	}
-	if len(r.Prices) > maxSeen {
-		b.WriteString("\n--pair NAME shows what each node saw of a pair\n")
-	}
-	return b.String()
-}
-
-func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
-	fmt.Fprintf(b, "\nAttempt %d, began %s\n", a.Number, clockTime(a.Start))
-	tab := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	for i := range a.Observations {
-		o := &a.Observations[i]
-		seen := []string{strconv.Itoa(len(o.Prices)) + " prices"}
-		if len(r.Prices) <= maxSeen {
-			seen = nil
-			for _, p := range o.Prices {
-				text := fmt.Sprintf("%s %s", p.Pair, p.Price)
-				if p.Far {
-					text += " (too far from the answer)"
-				}
-				seen = append(seen, text)
-			}
-		}
-		fmt.Fprintf(tab, "  %s\tsaw\t%s\tat %s\n", o.Observer.Short(), strings.Join(seen, ", "), clockTime(o.ObservedTime))
-	}
-	for i := range a.Proposals {
-		p := &a.Proposals[i]
-		for n, s := range p.Signatures {
-			did, note := "signed", ""
-			if s.Signer == p.Proposer {
-				did = "proposed"
-			}
-			if p.Certified && n == r.Quorum-1 {
-				note = "a quorum"
-			}
-			after := "" // not known of certificates that came from a peer
-			if s.After != nil {
-				after = fmt.Sprintf("after %d ms", *s.After)
-			}
-			fmt.Fprintf(tab, "  %s\t%s\t%s\t%s\n", s.Signer.Short(), did, after, note)
-		}
-	}
-	_ = tab.Flush() // into memory
 }

@@ -134,6 +134,9 @@ func (c *Client) explainFailure(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case c.lacksPort():
+		return fmt.Errorf("no node answers at %s, which has no port: nodes use 9000 by default: %w",
+			c.URL(), errors.Unwrap(err))
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return fmt.Errorf("no node answers at %s: start one, or set --url", c.URL())
 	case errors.As(err, &network) && network.Timeout():
@@ -143,4 +146,10 @@ func (c *Client) explainFailure(ctx context.Context, err error) error {
 		err = wrapper.Err // the URL is in the sentence
 	}
 	return fmt.Errorf("no node answers at %s: %w; start one, or set --url", c.URL(), err)
+}
+
+// lacksPort reports whether the client asks port 80, which is right only behind a proxy.
+func (c *Client) lacksPort() bool {
+	u, err := url.Parse(c.base)
+	return err == nil && u.Scheme == "http" && u.Port() == ""
 }

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"bytes"
+	"log/slog"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+// A new flag that uses a parser of pflag fails here.
+func TestFlagsReadTheFormsOfSettings(t *testing.T) {
+	t.Parallel()
+	forms := map[string][2]string{"duration": {" 600\n", "10m0s"}, "int": {" 010\n", "10"}}
+	checked := 0
+	for commands := []*cobra.Command{new(program).root()}; len(commands) > 0; commands = commands[1:] {
+		c := commands[0]
+		commands = append(commands, c.Commands()...)
+		c.Flags().VisitAll(func(f *pflag.Flag) {
+			form, isNumber := forms[f.Value.Type()]
+			if !isNumber {
+				return
+			}
+			checked++
+			if err := f.Value.Set(form[0]); err != nil || f.Value.String() != form[1] {
+				t.Errorf("%s --%s %q: %s, %v", c.CommandPath(), f.Name, form[0], f.Value, err)
+			}
+		})
+	}
+	if checked < 10 {
+		t.Errorf("only %d flags were found", checked)
+	}
+}
+
+func TestWrongPlacesInFlags(t *testing.T) {
+	t.Parallel()
+	for args, cause := range map[string]string{
+		"status --url http://me:hunter2#@127.0.0.1:9000":            "%23 for #",
+		"prices --url me:hunter2%@127.0.0.1:9000":                   "%25 for %",
+		"prices --database postgres://me:hunter2/@127.0.0.1/prices": "%2F for /",
+		"migrate --database mysql://me:hunter2@127.0.0.1/prices":    "want postgres://",
+		"devnet --prices none --database sqlite:$HOME/prices.db":    "only a shell",
+		"devnet --prices none --data=~/net":                         "only a shell",
+		"devnet --prices none --api 127.0.0.1":                      "no port",
+		"replay-prices --addr 8080":                                 "no host",
+	} {
+		code, _, said := gp(t, "", strings.Fields(args)...)
+		if code == 0 || !strings.Contains(said, cause) || strings.Contains(said, "hunter2") {
+			t.Errorf("%s: exit code %d, %q; want %q", args, code, said, cause)
+		}
+	}
+}
+
+func TestWhyReadsPrintedTimes(t *testing.T) {
+	t.Parallel()
+	at := consensus.Time{Time: time.Now().Add(-time.Hour).UTC()}
+	want := strconv.FormatInt(at.Unix(), 10)
+	for _, text := range []string{want, want + "000", clockTime(at), at.Format(input.TimeLayout)} {
+		if round, err := parseAsked(text, nil); err != nil || round != want {
+			t.Errorf("%q: round %s, %v; want %s", text, round, err, want)
+		}
+	}
+}
+
+func TestLogHasUTC(t *testing.T) {
+	t.Parallel()
+	india := first().In(time.FixedZone("IST", 5*3600+1800))
+	for _, format := range []string{"text", "json"} {
+		var out bytes.Buffer
+		line := slog.NewRecord(india, slog.LevelInfo, "banned", 0)
+		line.Add("until", india)
+		err := (&program{stderr: &out}).logger(slog.LevelInfo, format).Handler().Handle(t.Context(), line)
+		if err != nil || strings.Count(out.String(), "T18:30:00") != 2 {
+			t.Errorf("%q, %v", out.String(), err)
+		}
+	}
+}

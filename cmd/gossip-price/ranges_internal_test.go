@@ -1,0 +1,89 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+)
+
+// What a range or a limit leaves out is told on stderr, and nothing else is.
+func TestPricesTellWhatIsLeftOut(t *testing.T) {
+	t.Parallel()
+	signed, _ := signedRows(t, "acme", 30)
+	command := []string{"prices", "--json", "--network", " acme\n", "--database", storeOf(t, signed) + "\r\n"}
+	for flags, want := range map[string]struct {
+		code, rows int
+		note       string
+	}{
+		"":                                   {0, 20, "only the newest 20 shown"},
+		"--limit 59":                         {0, 59, "only the newest 59 shown"},
+		"--limit 60":                         {0, 60, ""},
+		"--all --pair eth/usd":               {0, 30, ""},
+		"--all --pair=":                      {0, 60, ""},
+		"--at 1795804200000":                 {0, 2, ""},
+		"--to 2026-11-27T18:50":              {0, 20, "only the newest 20 shown"},
+		"--from 2026-11-27 --to 2026-11-27":  {0, 60, ""},
+		"--from 2026-11-27T18:40 --to 18:45": {0, 10, ""},
+		"--from 2026-11-26 --to 2026-11-27":  {0, 0, "to include that day, give --to 2026-11-28"},
+		"--from 1795804200 --to 1795804200":  {0, 0, "ends where it begins"},
+		"--from 2026-11-28 --to 2026-11-27":  {exitUsage, 0, "before it begins"},
+		"--from 2026":                        {exitUsage, 0, `"2026" for "--from" flag: it is too small`},
+	} {
+		code, out, notes := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
+		count := strings.Count(out, "\n")
+		isTold := strings.Contains(notes, want.note) && (want.note != "" || notes == "")
+		if code != want.code || count != want.rows || !isTold {
+			t.Errorf("%s: exit code %d, %d rows, %q; want %+v", flags, code, count, notes, want)
+		}
+	}
+}
+
+func TestRoundsThatHaveNotEndedAreNoGap(t *testing.T) {
+	t.Parallel()
+	minute := func(n int) consensus.Round { return consensus.Round(first().Unix() + 60*int64(n)) }
+	now := minute(2).Start().Add(10 * time.Second)
+	expected := roundRange{interval: time.Minute}
+	if err := expected.set(first(), first().Add(time.Hour), now); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		rounds []consensus.Round
+		want   string
+	}{
+		{[]consensus.Round{minute(0), minute(1)}, `^$`},
+		{[]consensus.Round{minute(0), minute(1), minute(2), minute(3)}, `^$`}, // the reader's clock is behind
+		{[]consensus.Round{minute(0)}, `^GAP .* 18:31:00Z, rounds without a price: 1$`},
+		{nil, `^GAP .* 18:31:00Z, rounds without a price: 2$`},
+		{[]consensus.Round{minute(0), minute(1), minute(2), minute(2)}, `^DOUBLE .* 18:32:00Z$`},
+	} {
+		found := strings.Join(expected.findGaps("ETH-USD", test.rounds), "\n")
+		if !regexp.MustCompile(test.want).MatchString(found) {
+			t.Errorf("%v: %q, want %s", test.rounds, found, test.want)
+		}
+	}
+}
+
+func TestRangesOfVerify(t *testing.T) {
+	t.Parallel()
+	signed, signer := signedRows(t, "acme", 2)
+	in := expect(t, 0, "", "", "", "prices", "--json", "--network", "acme", "--database", storeOf(t, signed))
+	command := "verify --complete --interval 60 --quorum 1 --signers " + signer.String()
+	for flags, want := range map[string]struct {
+		code           int
+		stdout, stderr string
+	}{
+		"--from 1795804200 --to 18:32":      {0, "0 gaps", ""},
+		"--from 1795804140.5 --to 18:32":    {0, "0 gaps", ""},
+		"--from now --to +1h":               {0, "0 gaps", "they have not ended"},
+		"--from 2026-11-27 --to 2026-11-27": {exitFailure, "to 2026-11-27 23:59:00Z", ""},
+		"--from 2026-11-28 --to 2026-11-27": {exitUsage, "", "before it begins"},
+		"--from now --to now":               {exitUsage, "", "where it begins"},
+		"--from +1h --to +2h":               {exitUsage, "", "in the future"},
+	} {
+		expect(t, want.code, want.stdout, want.stderr, in, strings.Fields(command+" "+flags)...)
+	}
+}
