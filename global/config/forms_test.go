@@ -243,23 +243,28 @@ func TestHugeValuesGetShortErrors(t *testing.T) {
 	}
 }
 
-// BenchmarkLists reads lists up to their limits, and beyond them.
-func BenchmarkLists(b *testing.B) {
-	for name, format := range map[string]string{"GP_PAIRS": "%03d-USD,", "GP_SIGNERS": "0x1%039d,"} {
-		for _, size := range []int{100, 1000, 10_000} {
-			b.Run(fmt.Sprint(name, "/", size), func(b *testing.B) {
-				var list strings.Builder
-				for i := range size {
-					fmt.Fprintf(&list, format, i)
+func BenchmarkInputPairs(b *testing.B) { benchmarkList(b, "GP_PAIRS", "%03d-USD,") }
+
+func BenchmarkInputSigners(b *testing.B) { benchmarkList(b, "GP_SIGNERS", "0x1%039d,") }
+
+// benchmarkList reads a list up to its limit, and beyond it.
+func benchmarkList(b *testing.B, variable, itemFormat string) {
+	b.Helper()
+	run := func(name string, items int, refused bool) {
+		b.Run(name, func(b *testing.B) {
+			var list strings.Builder
+			for i := range items {
+				fmt.Fprintf(&list, itemFormat, i)
+			}
+			b.Setenv(variable, list.String())
+			for b.Loop() {
+				if _, err := config.Load(); (err != nil) != refused {
+					b.Fatal(err)
 				}
-				b.Setenv(name, list.String())
-				b.ReportAllocs()
-				for b.Loop() {
-					if _, err := config.Load(); (err == nil) != (size <= 1000) {
-						b.Fatal(err)
-					}
-				}
-			})
-		}
+			}
+		})
 	}
+	run("usual", 100, false)
+	run("tenfold", 1000, false)
+	run("beyond", 10_000, true)
 }
