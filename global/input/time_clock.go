@@ -32,13 +32,16 @@ func parseClock(text string) (time.Duration, error) {
 }
 
 // parseZone returns how far a zone is ahead of UTC. Names such as IST are refused: several zones share them.
+// So is UTC+01: for Postgres and POSIX it is an hour behind UTC.
 func parseZone(text string) (time.Duration, error) {
-	text = strings.TrimPrefix(text, "UTC")
-	text = strings.TrimPrefix(text, "GMT")
-	if text == "" || text == "Z" {
+	switch text {
+	case "", "Z", "UTC", "GMT":
 		return 0, nil
 	}
-	for _, layout := range []string{"-07", "-07:00", "-0700", "-07:00:00", "-0700 MST"} {
+	if _, err := time.Parse("-0700 MST", text); err == nil {
+		text = text[:len("-0700")] // time.Parse ignores the offset if the name is UTC
+	}
+	for _, layout := range []string{"-07", "-07:00", "-0700", "-07:00:00"} {
 		if t, err := time.Parse(layout, text); err == nil {
 			_, seconds := t.Zone()
 			return time.Duration(seconds) * time.Second, nil

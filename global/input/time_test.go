@@ -23,7 +23,7 @@ func TestTime(t *testing.T) {
 	for _, text := range []string{
 		"2026-12-23 17:40", "2026-12-23T17:40Z", "2026-12-23t17:40:00z", "2026-12-23 17:40:00 UTC",
 		"2026-12-23 18:40:00+01", "2026-12-23 23:10:00+05:30", "2026-12-24 02:40 +0900",
-		"2026-12-23 18:40 UTC+01:00", "2026-12-23 18:40:00 +0100 CET", "2026-12-23 17:40:00 +0000 UTC",
+		"2026-12-23 18:40 +0100 UTC", "2026-12-23 18:40:00 +0100 CET", "2026-12-23 17:40:00 +0000 UTC",
 		"2026/12/23 17:40", "23.12.2026, 17:40", "23/12/2026 17:40", "12/23/2026 5:40\u202fpm",
 		"23 Dec 2026 17:40", "December 23, 2026 17:40", "Wed, 23 Dec 2026 17:40:00 GMT",
 		"Wed Dec 23 17:40:00 UTC 2026", "202612231740", "20261223174000", "20261223T174000.000Z",
@@ -43,19 +43,20 @@ func TestTime(t *testing.T) {
 	checkForms(t, input.DayFirst.Time, map[string]time.Time{"01/12/26": december(1, 0, 0)})
 	checkForms(t, input.MonthFirst.Time, map[string]time.Time{"12-01-2026": december(1, 0, 0)})
 	checkCauses(t, input.Time, map[string]string{
-		"":                     "want a time",
-		"Total":                "want a time",
-		"1.79805E+12":          "want a time",
-		"17:40":                "no day",
-		"2026":                 "too small",
-		"46379.73":             "too small",
-		"99999999999999999999": "too large",
-		"2026-02-30":           "no such day",
-		"2026-23-12":           "no such day",
-		"2026-12-23 25:00":     "no such time of day",
-		"2026-12-23 17:40 IST": "zone",
-		"01/02/2026":           "ambiguous: want 2026-02-01 or 2026-01-02",
-		"26-12-23":             "two digits is ambiguous",
+		"":                       "want a time",
+		"Total":                  "want a time",
+		"1.79805E+12":            "want a time",
+		"17:40":                  "no day",
+		"2026":                   "too small",
+		"46379.73":               "too small",
+		"99999999999999999999":   "too large",
+		"2026-02-30":             "no such day",
+		"2026-23-12":             "no such day",
+		"2026-12-23 25:00":       "no such time of day",
+		"2026-12-23 17:40 IST":   "zone",
+		"2026-12-23 1:00 UTC+01": "zone", // Postgres reads it as an hour behind UTC
+		"01/02/2026":             "ambiguous: want 2026-02-01 or 2026-01-02",
+		"26-12-23":               "two digits is ambiguous",
 	})
 }
 
