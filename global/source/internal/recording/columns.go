@@ -55,7 +55,7 @@ func joinTime(day, clock string) string {
 		return cmp.Or(day, clock)
 	}
 	if len(clock) <= len("231100") && isDigits(clock) && isDigits(day) {
-		return day + clock
+		return day + "000000"[len(clock):] + clock // programs drop leading zeros
 	}
 	hour, _, hasMinutes := strings.Cut(clock, ":")
 	if !hasMinutes || !isDigits(hour) {

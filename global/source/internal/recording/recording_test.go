@@ -44,6 +44,7 @@ func TestColumns(t *testing.T) {
 		"Date,Price,Change %\n\"Mar 02, 2026\",6,1%\n\"Mar 01, 2026\",5,1%",
 		"<DATE>\t<TIME>\t<CLOSE>\n2026.03.01\t10:00:00\t6\n2026.03.01\t9:00:00\t5",
 		"<DATE>,<TIME>,<CLOSE>\n20260301,235900,5\n20260302,000000,6",
+		"<DATE>,<TIME>,<CLOSE>\n20260301,500,5\n20260301,93000,6", // pandas drops leading zeros
 		"date,time,last\n20260301,23:59,5\n20260302,00:00,6",
 		"Date(UTC),UnixTimeStamp,Value\n3/1/2026,1772323200,5\n3/2/2026,1772409600,6",
 		"date,BTC-USD,ETH-USD\n@1,90,5\n@2,91,6",
