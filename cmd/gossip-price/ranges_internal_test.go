@@ -67,6 +67,19 @@ func TestRoundsThatHaveNotEndedAreNoGap(t *testing.T) {
 	}
 }
 
+func TestRangeUntilNowSparesTheRunningRound(t *testing.T) {
+	t.Parallel()
+	now := first().Add(70 * time.Second)
+	expected := roundRange{interval: time.Minute}
+	if err := expected.set(first(), now, now); err != nil {
+		t.Fatal(err)
+	}
+	rounds := []consensus.Round{consensus.Round(first().Unix())}
+	if found := expected.findGaps("ETH-USD", rounds); len(found) > 0 {
+		t.Error(found)
+	}
+}
+
 func TestRangesOfVerify(t *testing.T) {
 	t.Parallel()
 	signed, signer := signedRows(t, "acme", 2)

@@ -20,7 +20,7 @@ type roundRange struct {
 	maxQuiet time.Duration // GP_HEARTBEAT; 0 if every round has a price
 }
 
-// set sets the begin and the end. If the end is still ahead, the running round and later ones are not due.
+// set sets the begin and the end. The running round and later ones are not due.
 func (r *roundRange) set(from, to, now time.Time) error {
 	if from.Equal(to) {
 		return errors.New("the range ends where it begins: want a later --to")
@@ -32,9 +32,9 @@ func (r *roundRange) set(from, to, now time.Time) error {
 	r.from = from
 	r.to = to
 	r.due = to
-	if to.After(now) {
-		seconds := int64(r.interval / time.Second)
-		r.due = time.Unix(now.Unix()/seconds*seconds, 0).UTC()
+	seconds := int64(r.interval / time.Second)
+	if running := time.Unix(now.Unix()/seconds*seconds, 0).UTC(); running.Before(to) {
+		r.due = running
 	}
 	return nil
 }
