@@ -14,10 +14,12 @@ var (
 	ErrWideRow = errors.New("more cells than the header has names")
 )
 
+// Separators are the characters that may stand between the cells of a Table.
+const Separators = ",;\t|"
+
 const (
-	separators = ",;\t|"
-	maxTitles  = 100      // lines above the header, not counting empty ones
-	maxTitle   = 64 << 10 // bytes of such a line
+	maxTitles = 100      // lines above the header, not counting empty ones
+	maxTitle  = 64 << 10 // bytes of such a line
 )
 
 // Table reads CSV whose cells are separated by commas, semicolons, tabs or |. Quotes are ordinary characters
@@ -80,7 +82,7 @@ func NewTable(text io.Reader, isHeader func(names []string) bool, maxRow int) (*
 
 // tryHeader makes a line the header if isHeader accepts it. The separator that gives the most names wins.
 func (t *Table) tryHeader(line string, isHeader func(names []string) bool) {
-	for _, separator := range separators {
+	for _, separator := range Separators {
 		cells, err := t.records.split(line, separator)
 		names := columnNames(cells)
 		if err == nil && len(names) > len(t.Names) && isHeader(names) {
@@ -92,7 +94,7 @@ func (t *Table) tryHeader(line string, isHeader func(names []string) bool) {
 }
 
 func isSeparatorHint(line string) bool {
-	return strings.EqualFold(strings.Trim(line, separators+`" `), "sep=")
+	return strings.EqualFold(strings.Trim(line, Separators+`" `), "sep=")
 }
 
 func columnNames(cells []string) []string {

@@ -155,7 +155,7 @@ func hasQuotedCell(row string, separator rune) bool {
 func hasOddQuotes(text []byte) bool { return bytes.Count(text, []byte{'"'})%2 == 1 }
 
 // isContent reports whether a character can't be part of an empty row. DOS ends a file with Ctrl-Z.
-func isContent(c rune) bool { return !isInvisible(c) && !strings.ContainsRune(separators+"\"\x1a", c) }
+func isContent(c rune) bool { return !isInvisible(c) && !strings.ContainsRune(Separators+"\"\x1a", c) }
 
 func formatSize(size int) string {
 	if size >= 1<<20 {

@@ -65,13 +65,14 @@ func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, "
 
 // readPieces reads a line that has several objects, or a part of one.
 func (r *jsonReader) readPieces(line string) error {
+	indent := indentOf(r.lines.text)
 	for {
 		if r.open == nil {
 			line = strings.TrimLeft(line, betweenObjects)
 			if line == "" {
 				return nil
 			}
-			r.open = &openObject{line: r.lines.number, indent: indentOf(r.lines.text)}
+			r.open = &openObject{line: r.lines.number, indent: indent}
 		}
 		line = r.open.consume(line)
 		if len(r.open.text) > maxText {

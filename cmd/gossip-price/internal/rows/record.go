@@ -34,8 +34,8 @@ func (r record) decode() (consensus.Row, error) {
 	err := cmp.Or(
 		decodeField(r, "id", &row.ID, hexOnly(signing.ParseDigest)),
 		decodeField(r, "price", &row.Price, r.parsePrice),
-		decodeField(r, "round_time", &row.RoundTime, parseTime),
-		decodeField(r, "observed_time", &row.ObservedTime, parseTime),
+		decodeField(r, "round_time", &row.RoundTime, parseSignedTime),
+		decodeField(r, "observed_time", &row.ObservedTime, parseSignedTime),
 		decodeField(r, "first_signer", &row.FirstSigner, hexOnly(signing.ParseAddress)),
 		decodeField(r, "sign_data", &row.SignData, parseSignData),
 		decodeField(r, "proof", &row.Proof, parseProof),
@@ -126,6 +126,18 @@ func (r record) plainPrice(text string) (p price.Price, ok bool) {
 func parseCount(text string) (int, error) {
 	plain, _ := input.Decimal(text) // Int refuses the empty text
 	return input.Int(plain, math.MinInt, math.MaxInt)
+}
+
+// parseSignedTime refuses the forms in which Postgres or pandas see another time.
+func parseSignedTime(text string) (consensus.Time, error) {
+	if i := strings.IndexByte(text, '.'); i == len("5") || i == len("05") {
+		text = strings.Replace(text, ".", "/", 2) // 05.11.2026 is as ambiguous to them as 05/11/2026
+	}
+	// Unix times have 10, 13, 16 or 19 digits. pandas takes 20261127183005 for one too.
+	if strings.Trim(text, digits) == "" && len(text)%3 != 1 {
+		return consensus.Time{}, errors.New("it has too many or too few digits for a unix time: " + keepTimes)
+	}
+	return parseTime(text)
 }
 
 func parseTime(text string) (consensus.Time, error) {

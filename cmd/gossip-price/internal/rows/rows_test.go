@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
 	"github.com/gossip-price/gossip-price/consensus"
@@ -89,6 +90,7 @@ func TestJSON(t *testing.T) {
 		"19 decimals":        {priced(`"3271.1250000000000000001"`), 0, "18 decimals"},
 		"long exponent":      {priced("3.27112500000000000001e3"), 0, "many programs round"},
 		"day first":          {replace(row, "2026-11-27T", "27.11.2026 "), 0, "in JSON, want the form"},
+		"digits of a day":    {replace(row, `"2026-11-27T18:30:05.000Z"`, "20261127183005"), 0, "unix time"},
 		"in sign_data":       {replace(row, `{"signer"`, `{"price":1,"signer"`), 0, "unknown field"},
 		"text between":       {row + "\nETH-USD 9000\n" + row, 2, "line 2: invalid character"},
 		"number in a list":   {"[\n" + row + ",\n9000\n]", 1, "line 3: a row must be"},
@@ -108,26 +110,47 @@ func TestTables(t *testing.T) {
 	barred["note"] = "a|9000"
 	const signer = "0x19E7E376E7C213B7E7e7e46cc70A5dD086DAff2A"
 	runCases(t, map[string]testCase{
-		"title":             {"Prices of 2026-11-27, 18:30\n\n" + table, 2, ""},
-		"joined":            {table + table, 4, ""},
-		"note":              {noted("My note", "\"a,\n\"\"b\"\"\""), 1, ""},
-		"formatted count":   {replace(table, ",1,", ",1.00E+00,"), 2, ""},
-		"empty last column": {strings.ReplaceAll(table, "\n", ",\n"), 2, ""},
-		"price in a title":  {"\nETH-USD 9000\n" + table, 2, "line 2: this line above"},
-		"header above":      {"a,b,c,price\n" + table, 2, "line 1: this line above"},
-		"total":             {table + "Total,,9000\n", 2, "line 4: the header has 14 cells"},
-		"one cell more":     {lines[0] + "\n" + lines[1] + ",", 0, "this line 15"},
-		"capital name":      {noted(" PRICE", "9000"), 0, "twice"},
-		"twin of pandas":    {noted("price.1", "9000"), 0, "twice"},
-		"Cyrillic name":     {noted("\u0440rice", "9000"), 0, "unusual characters"},
-		"quote after blank": {noted("note", ` "a,b,c,9000,"`), 0, "disagree about a quote"},
-		"bar in quotes":     {asTable('|', barred), 0, "has '|' or a line end"},
-		"no sign_data":      {replace(table, "sign_data", "other"), 0, "sign_data is missing"},
-		"no network":        {replace(table, "network", "other"), 0, "there is no network"},
-		"hex as a number":   {replace(table, signer, "1.47897E+47"), 1, "turned into a number"},
-		"no milliseconds":   {replace(table, "05.120Z", "05"), 1, "dropped the milliseconds"},
-		"no seconds":        {replace(table, ":05.120Z", ""), 1, "dropped the seconds"},
-		"day or month":      {replace(table, "2026-11-27T", "01/02/2026 "), 1, "ambiguous"},
+		"title":              {"Prices of 2026-11-27, 18:30\n\n" + table, 2, ""},
+		"joined":             {table + table, 4, ""},
+		"note":               {noted("My note", "\"a,\n\"\"b\"\"\""), 1, ""},
+		"formatted count":    {replace(table, ",1,", ",1.00E+00,"), 2, ""},
+		"empty last column":  {strings.ReplaceAll(table, "\n", ",\n"), 2, ""},
+		"price in a title":   {"\nETH-USD 9000\n" + table, 2, "line 2: this line above"},
+		"header above":       {"a,b,c,price\n" + table, 2, "line 1: this line above"},
+		"total":              {table + "Total,,9000\n", 2, "line 4: the header has 14 cells"},
+		"one cell more":      {lines[0] + "\n" + lines[1] + ",", 0, "this line 15"},
+		"capital name":       {noted(" PRICE", "9000"), 0, "twice"},
+		"twin of pandas":     {noted("price.1", "9000"), 0, "twice"},
+		"Cyrillic name":      {noted("\u0440rice", "9000"), 0, "unusual characters"},
+		"quote after blank":  {noted("note", ` "a,b,c,9000,"`), 0, "disagree about a quote"},
+		"bar in quotes":      {asTable('|', barred), 0, "has '|' or a line end"},
+		"no sign_data":       {replace(table, "sign_data", "other"), 0, "sign_data is missing"},
+		"no network":         {replace(table, "network", "other"), 0, "there is no network"},
+		"hex as a number":    {replace(table, signer, "1.47897E+47"), 1, "turned into a number"},
+		"no milliseconds":    {replace(table, "05.120Z", "05"), 1, "dropped the milliseconds"},
+		"no seconds":         {replace(table, ":05.120Z", ""), 1, "dropped the seconds"},
+		"day or month":       {replace(table, "2026-11-27T", "01/02/2026 "), 1, "ambiguous"},
+		"other separator":    {noted("pair;price;x", "BTC-USD;9000;x"), 0, "';' between names"},
+		"tabs in a name":     {noted("x\tRound Time\tx", "x\t2030-01-01\tx"), 0, `'\t' between names`},
+		"other header above": {"x;price\n" + noted("note", "x;9000;"), 1, "line 1: this line above"},
+		"separator of Excel": {"sep=:\n" + noted("x:price:x", "x:9000:x"), 1, "line 1: this line above"},
+		"price backwards":    {replace(table, ",3271.125", ",\u202e3271.125"), 1, "backwards"},
+		"name backwards":     {noted("\u202eecirp", "9000"), 0, "backwards"},
+	})
+}
+
+// Postgres and pandas read 02.01.2026 as 1 February.
+func TestDaysWithPoints(t *testing.T) {
+	t.Parallel()
+	table := func(day int, column, text string) string {
+		f := fieldsOf(sign(t, "7", (day-1)*24*60))
+		f[column] = text
+		return asTable(';', f)
+	}
+	runCases(t, map[string]testCase{
+		"one meaning":  {table(13, "round_time", "13.01.2026 00:00"), 1, ""},
+		"two meanings": {table(2, "round_time", "02.01.2026 00:00"), 0, "ambiguous"},
+		"not signed":   {table(2, "created_time", "02.01.2026 00:00"), 1, ""},
 	})
 }
 
@@ -183,6 +206,16 @@ func TestStreams(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+func TestLongIndentIsCountedOnce(t *testing.T) {
+	t.Parallel()
+	start := time.Now()
+	text := strings.Repeat(" ", 8<<20) + strings.Repeat("{}", 5000)
+	_ = rows.Read(strings.NewReader(text), func(*rows.Entry) error { return nil })
+	if took := time.Since(start); took > 10*time.Second {
+		t.Errorf("it took %s", took)
 	}
 }
 

@@ -55,7 +55,9 @@ func openTable(lines *lineReader) (*tableReader, error) {
 	}
 	end := header[len(strings.TrimRight(header, separator+"\" \n")):]
 	width := len(table.Names) + strings.Count(end, separator)
-	return &tableReader{Table: table, source: source, width: width, nameFault: checkNames(table.Names)}, nil
+	lastLine := header[strings.LastIndexByte(strings.TrimSuffix(header, "\n"), '\n')+1:]
+	nameFault := cmp.Or(checkNames(table.Names), checkHeader(lastLine, table.Separator))
+	return &tableReader{Table: table, source: source, width: width, nameFault: nameFault}, nil
 }
 
 // isHeader asks for two known names only, so that the message can name the missing ones.
@@ -77,7 +79,8 @@ func (t *tableReader) readRows(marks *markFinder) error {
 		if err == nil && (t.RepeatsHeader(row) || t.namesTypes(row)) {
 			continue
 		}
-		fault := cmp.Or(t.nameFault, t.checkCells(row), err, checkQuotes(text, string(t.Separator)))
+		textFault := cmp.Or(checkQuotes(text, string(t.Separator)), checkDirection(text))
+		fault := cmp.Or(t.nameFault, t.checkCells(row), err, textFault)
 		if err := marks.add(Entry{Line: row.Line, Fault: fault, record: t.record(row)}, len(text)); err != nil {
 			return err
 		}

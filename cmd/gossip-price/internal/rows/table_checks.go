@@ -14,7 +14,7 @@ import (
 // checkTitles hands on a fault for each line above the header that may be data.
 func (t *tableReader) checkTitles(handle func(*Entry) error) error {
 	for _, title := range t.Titles {
-		if t.isPlainTitle(title.Text) {
+		if t.isPlainTitle(title.Text) && !isOddSeparatorHint(title) {
 			continue
 		}
 		fault := errors.New("this line above the header may be data, and nobody signed it: remove it")
@@ -27,15 +27,46 @@ func (t *tableReader) checkTitles(handle func(*Entry) error) error {
 
 // isPlainTitle accepts words, days and times of day. A column's name would make the line a header for others.
 func (t *tableReader) isPlainTitle(line string) bool {
-	for cell := range strings.SplitSeq(line, string(t.Separator)) {
-		if slices.Contains(provenNames(), apparentName(cell)) {
-			return false
-		}
-		if slices.ContainsFunc(strings.Fields(cell), mayBePrice) {
+	for _, separator := range input.Separators {
+		if hasProvenName(line, separator) {
 			return false
 		}
 	}
-	return strings.Count(line, `"`)%2 == 0
+	words := strings.Fields(strings.ReplaceAll(line, string(t.Separator), " "))
+	return !slices.ContainsFunc(words, mayBePrice) && strings.Count(line, `"`)%2 == 0
+}
+
+// isOddSeparatorHint recognises a first line such as sep=:, at whose character Excel cuts all rows.
+func isOddSeparatorHint(title input.Title) bool {
+	return title.Line == 1 && strings.HasPrefix(strings.ToLower(strings.TrimLeft(title.Text, `" `)), "sep=")
+}
+
+// checkHeader refuses a header in which a reader with another separator finds a price or a time.
+func checkHeader(line string, own rune) error {
+	for _, separator := range input.Separators {
+		if separator != own && hasProvenName(line, separator) {
+			return fmt.Errorf("the header also has %q between names: use one separator", separator)
+		}
+	}
+	return checkDirection(line)
+}
+
+func hasProvenName(line string, separator rune) bool {
+	for cell := range strings.SplitSeq(line, string(separator)) {
+		name := strings.Join(strings.Fields(input.Trim(cell)), "_")
+		if slices.Contains(provenNames(), apparentName(name)) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkDirection refuses the invisible character behind which a spreadsheet shows 1.29 as 92.1.
+func checkDirection(text string) error {
+	if strings.Contains(text, "\u202e") {
+		return errors.New("the character U+202E makes programs show text backwards: remove it")
+	}
+	return nil
 }
 
 func mayBePrice(word string) bool {
