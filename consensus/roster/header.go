@@ -9,7 +9,7 @@ import (
 // header is the first row of a roster in CSV. An address is known by its form, so the order of the columns
 // does not matter.
 type header struct {
-	exists        bool
+	semicolons    int
 	hasName       bool
 	hasRowNumbers bool // pandas writes them in a first column without a title
 }
@@ -36,7 +36,7 @@ func parseHeader(content string) (header, error) {
 		}
 	}
 	return header{
-		exists:        true,
+		semicolons:    strings.Count(content, ";"),
 		hasName:       hasWordOf(content, nameTitles),
 		hasRowNumbers: strings.IndexFunc(strings.TrimPrefix(content, `""`), isCellSeparator) == 0,
 	}, nil
@@ -59,6 +59,11 @@ func (h header) dropRowNumber(content string) string {
 		return content[end:]
 	}
 	return content
+}
+
+// mayBeComment reports whether a line begins with a semicolon that does not end an empty cell.
+func (h header) mayBeComment(content string) bool {
+	return strings.HasPrefix(strings.TrimSpace(content), ";") && strings.Count(content, ";") != h.semicolons
 }
 
 // isSeparatorHint reports whether a line is like "sep=;", which tells Excel the separator.

@@ -64,7 +64,7 @@ func (p *parser) parseLine(number int, text string) (line, error) {
 	case trimSeparators(content) == "" || isSeparatorHint(content):
 	case len(p.members) == 0 && isHeader(content):
 		p.header, err = parseHeader(content)
-	case strings.HasPrefix(strings.TrimSpace(content), ";") && !p.header.exists:
+	case p.header.mayBeComment(content):
 		err = errors.New(`";" may begin a comment: delete it, or write # in its place`)
 	default:
 		err = l.parseContent(p.header.dropRowNumber(content))
