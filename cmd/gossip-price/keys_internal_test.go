@@ -32,7 +32,10 @@ func TestSavedOutputOfKeygen(t *testing.T) {
 			public := expect(t, 0, address, "", "", "keygen", form, "--from", saveKeyFile(t, saved))
 			expect(t, 1, "", "keygen --out", "", "keygen", "--from", saveKeyFile(t, public))
 		}
-		expect(t, 1, "", "2 keys", "", "keygen", "--from", saveKeyFile(t, output+output))
+		newKey := strings.Repeat("5e", 32) + "\n"
+		for _, saved := range []string{output + output, output + newKey, newKey + output} {
+			expect(t, 1, "", "2 keys", "", "keygen", "--from", saveKeyFile(t, saved))
+		}
 	}
 }
 

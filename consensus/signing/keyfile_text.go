@@ -18,12 +18,13 @@ func parseKeyFile(content []byte) (Key, error) {
 	if err != nil {
 		return Key{}, fmt.Errorf("%w: it is no short text: want a key of 64 hex digits", global.ErrMalformed)
 	}
-	keys := regexp.MustCompile(labelledKey).FindAllStringSubmatch(text, -1)
+	labelled := regexp.MustCompile(labelledKey).FindStringSubmatch(text)
+	keys := regexp.MustCompile(`[[:xdigit:]]{64}`).FindAllString(text, -1)
 	switch {
-	case len(keys) == 1:
-		return ParseKey(keys[0][1])
-	case len(keys) > 1:
+	case labelled != nil && len(keys) > 1: // the key without a label may be the new one
 		return Key{}, fmt.Errorf("%w: it has %d keys: want one", global.ErrMalformed, len(keys))
+	case labelled != nil:
+		return ParseKey(labelled[1])
 	case strings.Contains(text, "address"):
 		const want = "want the file that 'gossip-price keygen --out FILE' writes"
 		return Key{}, fmt.Errorf("%w: it has an address, but no plain key: %s", global.ErrMalformed, want)
