@@ -5,7 +5,7 @@ import "regexp"
 const (
 	quoteMarks    = "\"'`‘’“”„"
 	shellComment  = `(^|[\s\pZ])#`
-	shellVariable = `(\$[A-Za-z_{(]|%[A-Za-z_]\w*%)`
+	shellVariable = `(\$[A-Za-z_{(]|%[A-Za-z_]{3}\w*%)` // but not the escapes of a%C3%A4
 
 	hasQuotes   = "it has a quote, which only a shell removes: want the value without quotes"
 	hasComment  = "it has a comment, which only a shell removes: want the comment on a line of its own"

@@ -42,6 +42,11 @@ func plainPaths() *rapid.Generator[string] {
 	return rapid.StringMatching(`/?([a-zü]{2,4}([ '#~@.,=-][a-z]{2})?\$?/){0,3}[a-z]{1,5}`)
 }
 
+func TestPathMayHaveEscapes(t *testing.T) {
+	t.Parallel()
+	checkForms(t, input.Path, map[string]string{"a%C3%A4.db": "a%C3%A4.db", "100%": "100%"})
+}
+
 func TestPathIsReadAgain(t *testing.T) {
 	t.Parallel()
 	blanks := rapid.StringMatching("[ \t\r\n\u00a0]{0,3}")
