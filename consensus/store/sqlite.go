@@ -94,7 +94,7 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 			db.SetMaxOpenConns(maxConns)
 			opened, _ := os.Stat(path) // checkSameFile reports an error
 			s := &sqliteFile{db: db, path: path, opened: opened, slots: make(chan struct{}, maxConns)}
-			s.checkpoint(ctx) // the log has the new tables, or the rows of a killed node
+			s.checkpoint(ctx) // the WAL has the new tables, or the rows of a killed node
 			return s, nil
 		}
 		if !file.HasCode(err, sqlite3.SQLITE_BUSY) || time.Since(began) > openWait {
@@ -149,9 +149,9 @@ func (s *sqliteFile) queryOnDisk(ctx context.Context, st statement, visit visito
 	return nil
 }
 
-// checkpoint puts all rows into the file itself, because people copy that file without SQLite's log.
+// checkpoint puts all rows into the file itself, because people copy that file without its WAL.
 func (s *sqliteFile) checkpoint(ctx context.Context) {
-	busy, _ := file.Checkpoint(ctx, s.db) // after an error the rows are safe in the log, until the next insert
+	busy, _ := file.Checkpoint(ctx, s.db) // after an error the rows are safe in the WAL, until the next insert
 	if !busy {
 		return
 	}

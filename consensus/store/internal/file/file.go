@@ -34,7 +34,7 @@ func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.
 	createIfMissing(path)
 	pragmas = append(pragmas, "temp_store(MEMORY)") // containers may have no folder for temporary files
 	if kind.hasReaders {
-		// The log outlives the node, and must be empty then: its pages would damage a backup that is restored.
+		// The WAL outlives the node, and must be empty then: its pages would damage a backup that is restored.
 		pragmas = append(pragmas, "journal_size_limit(0)")
 	}
 	// The pragmas come before the modes.
@@ -76,7 +76,7 @@ func syncParents(folder string) {
 }
 
 // Check returns an error that wraps global.ErrSchema if this program can't use a file. It changes nothing,
-// which Open can't promise: SQLite changes even a file that it only closes, for it moves the log of a killed
+// which Open can't promise: SQLite changes even a file that it only closes, for it moves the WAL of a killed
 // process into it. A file that can't be reached, or is in use or damaged, is left to Open.
 func (k Kind) Check(ctx context.Context, path string) error {
 	path, err := resolve(path)
@@ -84,8 +84,8 @@ func (k Kind) Check(ctx context.Context, path string) error {
 		return nil // there is no file
 	}
 	options := url.Values{"mode": {"ro"}}
-	log, err := os.Stat(path + logSuffix)
-	if err != nil || log.Size() == 0 {
+	wal, err := os.Stat(path + walSuffix)
+	if err != nil || wal.Size() == 0 {
 		options.Set("immutable", "1") // otherwise SQLite makes files beside it
 	}
 	db, err := sql.Open("sqlite", address(path, options))

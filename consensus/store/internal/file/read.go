@@ -18,17 +18,17 @@ import (
 const (
 	// readRetry is the time between two tries to read.
 	readRetry = 20 * time.Millisecond
-	// logWait bounds the wait for a node to empty a log that this user may not read.
-	logWait = 3 * time.Second
+	// walWait bounds the wait for a node to empty a WAL that this user may not read.
+	walWait = 3 * time.Second
 	// quietTime is how long a file must be unchanged before a read without locks counts. A checkpoint is many
 	// writes, and the clock of file times ticks only every few milliseconds.
 	quietTime = 50 * time.Millisecond
 )
 
 var (
-	errChanged   = errors.New("the file changes while it is read")
-	errHiddenLog = errors.New("the newest prices are in a file that this user may not read")
-	errNoTables  = errors.New("the file has no tables; if it is a copy, copy the -wal file beside it too")
+	errChanged       = errors.New("the file changes while it is read")
+	errUnreadableWAL = errors.New("the newest prices are in a file that this user may not read")
+	errNoTables      = errors.New("the file has no tables; if it is a copy, copy the -wal file beside it too")
 )
 
 // ReadPrices calls read with a price store of any usable version. It needs only the right to read, and it
@@ -39,8 +39,8 @@ func ReadPrices(ctx context.Context, path string, read func(*sql.DB) error) erro
 	began := time.Now()
 	for {
 		err := readOnce(ctx, path, read)
-		awaitsLog := errors.Is(err, errHiddenLog) && time.Since(began) < logWait
-		if !awaitsLog && !errors.Is(err, errChanged) {
+		awaitsWAL := errors.Is(err, errUnreadableWAL) && time.Since(began) < walWait
+		if !awaitsWAL && !errors.Is(err, errChanged) {
 			return err
 		}
 		if !global.Wait(ctx, readRetry) {
@@ -58,12 +58,12 @@ func readOnce(ctx context.Context, path string, read func(*sql.DB) error) error 
 	if found.rollback != nil { // only SQLite can tell whether the change has reached the file
 		return readWith(ctx, found.path, url.Values{"_pragma": {"busy_timeout(3000)"}}, read)
 	}
-	if found.haveLocks() {
+	if found.canUseLocks() {
 		err := readWith(ctx, found.path, url.Values{"readonly_shm": {"1"}}, read)
 		if err == nil {
 			return nil
 		}
-		removeStrayLog(found.path)
+		removeStrayWAL(found.path)
 	}
 	return readWithoutLocks(ctx, path, read)
 }
@@ -83,23 +83,23 @@ func readWithoutLocks(ctx context.Context, path string, read func(*sql.DB) error
 		return ctx.Err()
 	}
 	if before.haveChanged() {
-		removeStrayLog(before.path)
+		removeStrayWAL(before.path)
 		return errChanged
 	}
 	return err
 }
 
-// optionsWithoutLocks returns how SQLite can read all commits without the index of the log.
+// optionsWithoutLocks returns how SQLite can read all commits without the index of the WAL.
 func (f files) optionsWithoutLocks() (url.Values, error) {
 	if err := checkReadable(f.path); err != nil {
 		return nil, err
 	}
-	if f.log == nil || f.log.Size() <= logHeaderBytes {
+	if f.wal == nil || f.wal.Size() <= walHeaderBytes {
 		return url.Values{"immutable": {"1"}}, nil
 	}
-	err := checkReadable(f.path + logSuffix)
+	err := checkReadable(f.path + walSuffix)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("%w: %w; give it the group and mode of the price store", errHiddenLog, err)
+		return nil, fmt.Errorf("%w: %w; give it the group and mode of the price store", errUnreadableWAL, err)
 	}
 	// In this mode SQLite builds an index in memory. The VFS makes its exclusive lock a pretence.
 	return url.Values{"vfs": {"unix-none"}, "_pragma": {"locking_mode(EXCLUSIVE)"}}, err

@@ -19,7 +19,7 @@ func TestReadWhileNodeStarts(t *testing.T) {
 			return err
 		}
 		_, err = db.ExecContext(t.Context(), "UPDATE price_store SET id = ?", id)
-		return errors.Join(err, db.Close(), os.Remove(path+logSuffix), os.Remove(path+indexSuffix))
+		return errors.Join(err, db.Close(), os.Remove(path+walSuffix), os.Remove(path+shmSuffix))
 	}
 	if err := errors.Join(setID("old"), os.Chtimes(path, time.Time{}, time.Unix(1, 0))); err != nil {
 		t.Fatal(err)

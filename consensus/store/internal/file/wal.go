@@ -13,15 +13,15 @@ import (
 
 // SQLite keeps these files beside a database.
 const (
-	logSuffix      = "-wal"     // commits that are not in the database file yet
-	indexSuffix    = "-shm"     // the index of that log, and the locks of readers and writers
-	rollbackSuffix = "-journal" // an unfinished change of a file that has no log
+	walSuffix      = "-wal"     // the write-ahead log: commits that are not in the database file yet
+	shmSuffix      = "-shm"     // the index of that WAL, and the locks of readers and writers
+	rollbackSuffix = "-journal" // an unfinished change of a file that has no WAL
 )
 
 // checkpointWait bounds the wait of a checkpoint for other connections. No writer can commit in that time.
 const checkpointWait = 50 * time.Millisecond
 
-// Checkpoint moves all commits from the log into the file and empties the log, so that a copy of the file
+// Checkpoint moves all commits from the WAL into the file and empties the WAL, so that a copy of the file
 // alone is complete. It reports whether another connection was in the way.
 func Checkpoint(ctx context.Context, db *sql.DB) (busy bool, err error) {
 	conn, err := db.Conn(ctx)
@@ -60,24 +60,24 @@ func (k Kind) connect(address string) (*sql.DB, error) {
 		return nil, fmt.Errorf("open file: %w", err)
 	}
 	if k.hasReaders {
-		connector = logKeeper{connector}
+		connector = walKeeper{connector}
 	}
 	return sql.OpenDB(connector), nil
 }
 
-// logKeeper makes connections that leave the log and its index in place when they close. The sqlite3 of
+// walKeeper makes connections that leave the WAL and its index in place when they close. The sqlite3 of
 // another user needs both. It would fail to make them, or make files that the node can't write.
-type logKeeper struct{ driver.Connector }
+type walKeeper struct{ driver.Connector }
 
 // Connect implements driver.Connector.
-func (l logKeeper) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := l.Connector.Connect(ctx)
+func (k walKeeper) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := k.Connector.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	control, _ := conn.(sqlite.FileControl) // each connection of this driver is one
 	if _, err := control.FileControlPersistWAL("main", 1); err != nil {
-		return nil, errors.Join(fmt.Errorf("keep the log: %w", err), conn.Close())
+		return nil, errors.Join(fmt.Errorf("keep the WAL: %w", err), conn.Close())
 	}
 	return conn, nil
 }
