@@ -5,17 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node"
-	"github.com/gossip-price/gossip-price/node/devnet"
-	"github.com/gossip-price/gossip-price/node/org"
 )
 
 func (p *program) keygenCommand() *cobra.Command {
@@ -80,7 +76,7 @@ func obtainKey(out, from string) (signing.Key, error) {
 }
 
 func readKey(from string) (signing.Key, error) {
-	path, err := keyPath("--from", from)
+	path, err := parsePathFlag("--from", from)
 	if err != nil {
 		return signing.Key{}, err
 	}
@@ -88,7 +84,7 @@ func readKey(from string) (signing.Key, error) {
 }
 
 func writeNewKey(out string) (signing.Key, error) {
-	path, err := keyPath("--out", out)
+	path, err := parsePathFlag("--out", out)
 	if err != nil {
 		return signing.Key{}, err
 	}
@@ -99,82 +95,12 @@ func writeNewKey(out string) (signing.Key, error) {
 	return key, err
 }
 
-// keyPath reads a flag that says where keys are. An error of pflag would show a key that was given in its
-// place.
-func keyPath(flag, text string) (string, error) {
+// parsePathFlag reads a flag that says where keys are. An error of pflag would show a key that was given in
+// its place.
+func parsePathFlag(flag, text string) (string, error) {
 	path, err := input.Path(text)
 	if err != nil {
 		return "", fmt.Errorf("%s %q: %w", flag, roster.HideKeys(text), err)
 	}
 	return path, nil
-}
-
-func (p *program) orgCommand() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "org",
-		Short: "Make a network of your own, or change its members",
-		// The general error would name the first command of the alphabet, which is not the one to begin with.
-		PreRunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: want a command, such as: org new NAME", global.ErrUsage)
-		},
-	}
-	c.AddCommand(p.orgNewCommand(), p.orgChangeCommand())
-	return c
-}
-
-func (p *program) orgNewCommand() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "new NAME",
-		Short: "Make a folder with keys, roster, settings of each node, and a compose file that runs them",
-		Example: `  gossip-price org new acme
-  gossip-price org new acme --nodes 7 --dir /srv/acme`,
-		Args: cobra.ExactArgs(1),
-	}
-	var nodes int
-	intFlag(c.Flags(), &nodes, "nodes", 4,
-		fmt.Sprintf("`N` gossip nodes, %d to %d; the quorum is two thirds plus one", org.MinNodes, org.MaxNodes))
-	dir := c.Flags().String("dir", "", "new folder `DIR` for all of it; default ./NAME")
-	asJSON := c.Flags().Bool("json", false, "one JSON object of what was made, without secrets")
-	c.RunE = func(_ *cobra.Command, args []string) error {
-		made, err := newOrg(args[0], nodes, *dir)
-		if err != nil {
-			return err
-		}
-		if *asJSON {
-			return json.NewEncoder(p.stdout).Encode(made)
-		}
-		return p.showOrg(made)
-	}
-	return c
-}
-
-func newOrg(name string, nodes int, dir string) (org.Organisation, error) {
-	if dir == "" {
-		return org.New(org.Options{Name: name, Nodes: nodes, Dir: name})
-	}
-	path, err := keyPath("--dir", dir)
-	if err != nil {
-		return org.Organisation{}, err
-	}
-	return org.New(org.Options{Name: name, Nodes: nodes, Dir: path})
-}
-
-// showOrg says what was made and how to go on. Nothing of it is secret.
-func (p *program) showOrg(o org.Organisation) error {
-	fmt.Fprintf(p.stdout, "%s: %d nodes, quorum %d, in %s\n\n", o.Name, len(o.Signers), o.Quorum, o.Dir)
-	fmt.Fprintf(p.stdout, "bootstrap  %s\n", o.Bootstrap)
-	for i, a := range o.Signers {
-		fmt.Fprintf(p.stdout, "%-9s  %s\n", fmt.Sprintf("node%d", i+1), a)
-	}
-	compose := "docker-compose -f " + devnet.ShellWord(filepath.Join(o.Dir, "docker-compose.yaml"))
-	signers := devnet.ShellWord(filepath.Join(o.Dir, "roster.txt"))
-	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", calledAs(), signers, o.Quorum)
-	_, err := fmt.Fprintf(p.stdout, `
-Start it:         %s up -d
-See its prices:   %[1]s exec node1 /gossip-price prices
-Verify them:      %[1]s exec -T node1 /gossip-price prices --all --json | %s
-
-The keys and passwords are in the .env files there, and nowhere else. README.txt says which to guard.
-`, compose, verify)
-	return err
 }

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -49,7 +47,8 @@ func stopRuleOf(c *cobra.Command) stopRule {
 	return stopRule{}
 }
 
-// adoptStopRule is called just before a command runs. It returns the context for the command.
+// adoptStopRule sends the rule of a command to runUntilSignal, and returns the command's context. With a long
+// grace it also keeps a blocked stdout from delaying the stop.
 func (p *program) adoptStopRule(ctx context.Context, c *cobra.Command) context.Context {
 	if p.stopRules == nil { // nobody waits for signals
 		return ctx
@@ -60,7 +59,7 @@ func (p *program) adoptStopRule(ctx context.Context, c *cobra.Command) context.C
 		return context.WithoutCancel(ctx) // otherwise the command could blame its server, just before the exit
 	}
 	if rule.grace > shortGrace {
-		p.stdout = &impatientWriter{out: p.stdout, stopping: ctx.Done()}
+		p.stdout = &stopAwareWriter{out: p.stdout, stopping: ctx.Done()}
 	}
 	return ctx
 }
@@ -77,10 +76,10 @@ func (p *program) runUntilSignal(args []string) int {
 	case <-signals:
 	case code := <-ended:
 		// Ctrl-C also ends the program that feeds this one, so a success may be about half of the input.
-		if code != 0 || !hasSignal(signals) {
+		if code != 0 || !receivePendingSignal(signals) {
 			return code
 		}
-		ended <- code
+		ended <- code // put it back: awaitStop decides whether it counts
 	}
 	cancel()
 	return p.awaitStop(ended, signals)
@@ -124,52 +123,15 @@ func catchSignals() chan os.Signal {
 	return signals
 }
 
-// hasSignal reports whether a signal has reached the process, even if it is still on its way to the channel.
-func hasSignal(signals chan os.Signal) bool {
-	signal.Stop(catchSignals()) // Stop waits for deliveries to all channels
+// receivePendingSignal reports whether a signal has reached the process, even if it is still on its way to
+// the channel.
+func receivePendingSignal(signals chan os.Signal) bool {
+	probe := catchSignals()
+	signal.Stop(probe) // returns only after pending signals have reached all channels
 	select {
 	case <-signals:
 		return true
 	default:
 		return false
-	}
-}
-
-// impatientWriter keeps a pipe that nobody reads from holding up a stop.
-type impatientWriter struct {
-	out      io.Writer
-	stopping <-chan struct{}
-	gaveUp   bool
-}
-
-// Write implements io.Writer. During a stop it fails for good if the reader stands still for shortGrace.
-func (w *impatientWriter) Write(text []byte) (int, error) {
-	if w.gaveUp {
-		return 0, errInterrupted
-	}
-	text = bytes.Clone(text) // the write may outlive this call
-	written := make(chan error, 1)
-	go func() {
-		_, err := w.out.Write(text)
-		written <- err
-	}()
-	if err := w.await(written); err != nil {
-		return 0, err
-	}
-	return len(text), nil
-}
-
-func (w *impatientWriter) await(written <-chan error) error {
-	select {
-	case err := <-written:
-		return err
-	case <-w.stopping:
-	}
-	select {
-	case err := <-written:
-		return err
-	case <-time.After(shortGrace):
-		w.gaveUp = true
-		return errInterrupted
 	}
 }
