@@ -16,9 +16,9 @@ type header struct {
 
 // The words of the columns' titles, for hasWordOf.
 const (
-	addressTitles = " address addresses addr signer signers member members account wallet "
-	nameTitles    = " name names node label operator owner "
-	otherTitles   = " eth ethereum public "
+	addressTitles = "address addresses addr signer signers member members account wallet"
+	nameTitles    = "name names node label operator owner"
+	otherTitles   = "eth ethereum public"
 )
 
 func isHeader(content string) bool {
@@ -43,7 +43,7 @@ func parseHeader(content string) (header, error) {
 }
 
 func isKnownTitle(title string) bool {
-	known := strings.Fields(addressTitles + nameTitles + otherTitles)
+	known := strings.Fields(addressTitles + " " + nameTitles + " " + otherTitles)
 	isJoint := func(c rune) bool { return c == '_' || c == '-' || c == ':' }
 	for word := range strings.FieldsFuncSeq(strings.ToLower(title), isJoint) {
 		if !slices.Contains(known, word) {

@@ -9,8 +9,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// maxQuorum is the most signatures that a certificate has.
-const maxQuorum = 31
+// MaxQuorum is the most signatures that a certificate has.
+const MaxQuorum = 31
 
 // line is what one line of a roster says: addresses, a quorum, or nothing.
 type line struct {
@@ -43,7 +43,8 @@ func (l *line) parseContent(content string) error {
 		return fmt.Errorf("%s: a date needs a line with exactly one address", options[0].quoted())
 	}
 	if len(entries) == 0 || (len(entries) == 1 && entries[0].name == "") {
-		return nil // the first release allows any comment here
+		// An old roster may have a date in this comment, and verify must read it. Check refuses it for nodes.
+		return nil
 	}
 	return checkComment(l.comment)
 }
@@ -58,7 +59,7 @@ func (l *line) setOption(o option) (err error) {
 		if l.quorum > 0 {
 			return fmt.Errorf("%s: give each quorum its own line", o.quoted())
 		}
-		l.quorum, err = input.Int(o.value, 1, maxQuorum)
+		l.quorum, err = input.Int(o.value, 1, MaxQuorum)
 	default:
 		return fmt.Errorf("%s: want an address, from=, until= or quorum=", quoteWord(o.name+"="+o.value))
 	}

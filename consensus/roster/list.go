@@ -26,7 +26,7 @@ func ParseList(text string) ([]signing.Address, error) {
 	for i, item := range input.List(strings.ReplaceAll(text, ";", ",")) {
 		words := splitWords(item)
 		if len(words) == 0 { // often a variable that was not set
-			return nil, fmt.Errorf("%w: item %d is empty: %s", global.ErrMalformed, i+1, wantAddress)
+			return nil, fmt.Errorf("%w: item %d is empty: %s", global.ErrMalformed, i+1, WantAddress)
 		}
 		for _, word := range words {
 			address, err := parseAddress(word)
@@ -39,12 +39,13 @@ func ParseList(text string) ([]signing.Address, error) {
 	return addresses, nil
 }
 
-const wantAddress = "want an address: 0x and 40 hex digits with the right checksum"
+// WantAddress is the advice in an error about a malformed address.
+const WantAddress = "want an address: 0x and 40 hex digits with the right checksum"
 
 func parseAddress(word string) (signing.Address, error) {
 	address, err := signing.ParseAddress(word)
 	if err != nil {
-		return signing.Address{}, fmt.Errorf("%s is %w: %s", quoteWord(word), global.ErrMalformed, wantAddress)
+		return signing.Address{}, fmt.Errorf("%s is %w: %s", quoteWord(word), global.ErrMalformed, WantAddress)
 	}
 	return address, nil
 }

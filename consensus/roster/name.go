@@ -59,8 +59,9 @@ func isAlphanumeric(c rune) bool {
 }
 
 func mayBeDate(word string) bool {
-	const dateWords = " from untl unitl til till since before after starts ends expires expiry" +
-		" now soon later today tomorrow yesterday "
+	const typosOfUntil = "untl unitl til"
+	const dateWords = typosOfUntil + " from till since before after starts ends expires expiry" +
+		" now soon later today tomorrow yesterday"
 	isCutOption := slices.Contains([]string{"u", "un", "unt", "unti", "f", "fr", "fro"}, word)
 	if isCutOption || strings.Contains(strings.ToLower(word), "until") || hasWordOf(word, dateWords) {
 		return true
@@ -81,56 +82,63 @@ func mayBeYearOrUnix(number string) bool {
 
 // mayBeDay reports whether a word with numbers is like 1.12.26 or Dec 1.
 func mayBeDay(word string, numbers []string) bool {
-	const months = " jan feb mar apr may jun jul aug sep oct nov dec january february march april june july" +
-		" august september october november december "
+	const months = "jan feb mar apr may jun jul aug sep oct nov dec january february march april june july" +
+		" august september october november december"
 	return len(numbers) == 3 || hasWordOf(word, months)
 }
 
 func mayBeStatus(word string) bool {
-	const statusWords = " revoke revoked remove removed rem delete deleted del drop dropped disable disabled" +
+	const statusWords = "revoke revoked remove removed rem delete deleted del drop dropped disable disabled" +
 		" enabled active inactive deactivated expired ended retired resigned replaced rotated suspended paused" +
 		" banned blocked blacklisted deny denied exclude excluded except ignore skip stolen lost leaked hacked" +
 		" compromised invalid untrusted unused obsolete deprecated cancelled canceled old former ex was left" +
-		" leaves leaving gone dead bad out off pending planned joins no not never yes true false quorum "
+		" leaves leaving gone dead bad out off pending planned joins no not never yes true false quorum"
 	return hasWordOf(word, statusWords)
 }
 
-// hasWordOf reports whether a text has a word of a list, in any letter case. Each has blanks around it.
+// hasWordOf reports whether a text has a word of a list, in any letter case. Blanks separate the list.
 func hasWordOf(text, list string) bool {
+	padded := " " + list + " "
 	for word := range strings.FieldsFuncSeq(text, func(c rune) bool { return !unicode.IsLetter(c) }) {
-		if strings.Contains(list, " "+strings.ToLower(word)+" ") {
+		if strings.Contains(padded, " "+strings.ToLower(word)+" ") {
 			return true
 		}
 	}
 	return false
 }
 
-// nameCheck finds remarks that no list of words has, in any language: a line with a remark says more about
-// its address than the lines without one do.
+// nameCheck refuses a name if another address has neither a name nor a comment in its place. That word may be
+// a remark such as "revoked" in another language.
 type nameCheck struct {
-	named   label // the fullest one with a name
-	unnamed label // the emptiest one without
+	named   label // of the addresses with a name, the one with the most texts
+	unnamed label // of those without a name, the one with the fewest texts
 }
 
 // label is what a line says about an address.
 type label struct {
 	line  int // 0: there is none
 	name  string
-	parts int // the name is one, and the comment is one
+	texts int // the name counts as one, and the comment as one
 }
 
 func (c *nameCheck) record(l line, e entry) {
-	found := label{line: l.number, name: e.name, parts: min(1, len(e.name)) + min(1, len(l.comment))}
-	if e.name != "" && found.parts > c.named.parts {
+	found := label{line: l.number, name: e.name}
+	if e.name != "" {
+		found.texts++
+	}
+	if l.comment != "" {
+		found.texts++
+	}
+	if e.name != "" && found.texts > c.named.texts {
 		c.named = found
 	}
-	if e.name == "" && (c.unnamed.line == 0 || found.parts < c.unnamed.parts) {
+	if e.name == "" && (c.unnamed.line == 0 || found.texts < c.unnamed.texts) {
 		c.unnamed = found
 	}
 }
 
 func (c *nameCheck) err() error {
-	if c.unnamed.line == 0 || c.named.parts <= c.unnamed.parts {
+	if c.unnamed.line == 0 || c.named.texts <= c.unnamed.texts {
 		return nil
 	}
 	return fmt.Errorf("line %d: %s may be a remark, because an address of line %d has no such name: %s",

@@ -16,14 +16,20 @@ func (o option) quoted() string { return quote(o.name + "=" + o.value) }
 
 // cutOptions takes the options out of a line. A time may have blanks, so a value lasts until the next option,
 // or the Z that ends a time. Otherwise the zone of "until=2026-12-23 17:40 CET" would pass as a name.
+//
+// "0xab until=2026-12-23 17:40Z node1" gives the option until, and the rest "0xab , node1".
 func cutOptions(content string) (rest string, options []option) {
 	parts := strings.Split(content, "=")
 	options = make([]option, len(parts)-1)
 	for i := range options {
-		parts[i], options[i].name = cutLastWord(parts[i])
+		before, name := cutLastWord(parts[i])
+		parts[i] = before
+		options[i].name = name
 	}
 	for i := range options {
-		options[i].value, parts[i+1] = cutValue(parts[i+1])
+		value, behind := cutValue(parts[i+1])
+		options[i].value = value
+		parts[i+1] = behind
 	}
 	return strings.Join(parts, ","), options
 }

@@ -14,7 +14,7 @@ import (
 // This file splits a roster into lines, a line into cells, and a cell into words.
 
 const (
-	maxLines     = 100_000  // of 64 KiB at most, which is the scanner's limit
+	maxLines     = 100_000  // the scanner limits each to 64 KiB
 	maxTextBytes = 32 << 20 // a small gzip file may hold much more
 )
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kelseyhightower/envconfig"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/source"
 )
@@ -19,7 +20,6 @@ var ErrInvalid = errors.New("invalid settings")
 
 // Bounds of the settings.
 const (
-	maxQuorum   = 31 // signatures of a price
 	maxInterval = 24 * time.Hour
 	maxPeriod   = time.Hour
 	maxSkew     = time.Minute
@@ -42,7 +42,7 @@ func LoadWithoutRoster() (Config, error) { return load(func(*parser, *raw, *Conf
 func Default() Config {
 	var r raw
 	r.fillDefaults()
-	return new(parser).config(&r)
+	return new(parser).parseConfig(&r)
 }
 
 func load(readFiles func(*parser, *raw, *Config)) (Config, error) {
@@ -52,7 +52,7 @@ func load(readFiles func(*parser, *raw, *Config)) (Config, error) {
 	}
 	r.fillDefaults()
 	p := parser{faults: nameFaults(os.Environ())}
-	c := p.config(&r)
+	c := p.parseConfig(&r)
 	p.checkMissing(&r)
 	p.checkRelations(&r, &c)
 	readFiles(&p, &r, &c)
@@ -73,41 +73,41 @@ func (r *raw) fillDefaults() {
 	applyTags(r)
 }
 
-// config reads each variable on its own.
-func (p *parser) config(r *raw) Config {
+// parseConfig reads each variable on its own.
+func (p *parser) parseConfig(r *raw) Config {
 	signers, signersFile := p.signers(&r.Signers)
 	return Config{
-		Bootstrap:          one(p, &r.Bootstrap, input.Bool),
+		Bootstrap:          parseOne(p, &r.Bootstrap, input.Bool),
 		BootstrapAddr:      p.bootstrapPeers(&r.BootstrapAddr),
-		ConnectionAddr:     list(p, &r.ConnectionAddr, parseMultiaddr),
-		ExternalAddr:       list(p, &r.ExternalAddr, parseMultiaddr),
-		Network:            one(p, &r.Network, parseNetwork),
-		NetworkKey:         one(p, &r.NetworkKey, input.Key),
+		ConnectionAddr:     parseList(p, &r.ConnectionAddr, parseMultiaddr),
+		ExternalAddr:       parseList(p, &r.ExternalAddr, parseMultiaddr),
+		Network:            parseOne(p, &r.Network, parseNetwork),
+		NetworkKey:         parseOne(p, &r.NetworkKey, input.Key),
 		Signers:            signers,
-		AllowedPeers:       list(p, &r.AllowedPeers, parsePeerID),
-		MinimumSignerCount: one(p, &r.MinimumSignerCount, countUpTo(maxQuorum)),
-		PrivateKey:         one(p, &r.PrivateKey, parsePrivateKey),
-		KeyFile:            p.path(&r.KeyFile, input.Path),
-		DataDir:            p.path(&r.DataDir, parseDataDir),
-		DatabaseURL:        p.path(&r.DatabaseURL, parseStoreURL),
-		NodeDatabaseURL:    one(p, &r.NodeDatabaseURL, parsePostgresURL),
+		AllowedPeers:       parseList(p, &r.AllowedPeers, parsePeerID),
+		MinimumSignerCount: parseOne(p, &r.MinimumSignerCount, countUpTo(roster.MaxQuorum)),
+		PrivateKey:         parseOne(p, &r.PrivateKey, parsePrivateKey),
+		KeyFile:            p.parseUntrimmed(&r.KeyFile, input.Path),
+		DataDir:            p.parseUntrimmed(&r.DataDir, parseDataDir),
+		DatabaseURL:        p.parseUntrimmed(&r.DatabaseURL, parseStoreURL),
+		NodeDatabaseURL:    parseOne(p, &r.NodeDatabaseURL, parsePostgresURL),
 		Pairs:              p.pairs(&r.Pairs),
-		Sources:            distinct(p, &r.Sources, list(p, &r.Sources, wordOf(source.Names()...))),
-		PriceRule:          one(p, &r.PriceRule, wordOf(source.First, source.Median)),
-		MinimumSources:     one(p, &r.MinimumSources, countUpTo(len(source.Names()))),
-		PriceURL:           one(p, &r.PriceURL, parsePriceURL),
-		FetchPriceInterval: one(p, &r.FetchPriceInterval, secondsUpTo(maxInterval)),
-		MaxDeviation:       one(p, &r.MaxDeviation, parsePPM),
-		DeviationThreshold: one(p, &r.DeviationThreshold, parsePPM),
-		Heartbeat:          one(p, &r.Heartbeat, durationIn(time.Second, maxHeartbeat)),
-		SettlePeriod:       one(p, &r.SettlePeriod, secondsUpTo(maxPeriod)),
-		FlushInterval:      one(p, &r.FlushInterval, secondsUpTo(maxPeriod)),
-		ClockSkew:          one(p, &r.ClockSkew, durationIn(0, maxSkew)),
-		Archive:            one(p, &r.Archive, durationIn(minArchive, maxArchive)),
-		APIAddr:            one(p, &r.APIAddr, parseAPIAddr),
-		APIOrigins:         list(p, &r.APIOrigins, parseOrigin),
-		LogLevel:           one(p, &r.LogLevel, parseLogLevel),
-		LogFormat:          one(p, &r.LogFormat, wordOf("auto", "text", "json")),
-		SignersFile:        cmp.Or(p.path(&r.RosterFile, input.Path), signersFile),
+		Sources:            distinct(p, &r.Sources, parseList(p, &r.Sources, wordOf(source.Names()...))),
+		PriceRule:          parseOne(p, &r.PriceRule, wordOf(source.First, source.Median)),
+		MinimumSources:     parseOne(p, &r.MinimumSources, countUpTo(len(source.Names()))),
+		PriceURL:           parseOne(p, &r.PriceURL, parsePriceURL),
+		FetchPriceInterval: parseOne(p, &r.FetchPriceInterval, secondsUpTo(maxInterval)),
+		MaxDeviation:       parseOne(p, &r.MaxDeviation, parsePPM),
+		DeviationThreshold: parseOne(p, &r.DeviationThreshold, parsePPM),
+		Heartbeat:          parseOne(p, &r.Heartbeat, durationIn(time.Second, maxHeartbeat)),
+		SettlePeriod:       parseOne(p, &r.SettlePeriod, secondsUpTo(maxPeriod)),
+		FlushInterval:      parseOne(p, &r.FlushInterval, secondsUpTo(maxPeriod)),
+		ClockSkew:          parseOne(p, &r.ClockSkew, durationIn(0, maxSkew)),
+		Archive:            parseOne(p, &r.Archive, durationIn(minArchive, maxArchive)),
+		APIAddr:            parseOne(p, &r.APIAddr, parseAPIAddr),
+		APIOrigins:         parseList(p, &r.APIOrigins, parseOrigin),
+		LogLevel:           parseOne(p, &r.LogLevel, parseLogLevel),
+		LogFormat:          parseOne(p, &r.LogFormat, wordOf("auto", "text", "json")),
+		SignersFile:        cmp.Or(p.parseUntrimmed(&r.RosterFile, input.Path), signersFile),
 	}
 }

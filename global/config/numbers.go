@@ -18,8 +18,11 @@ func countUpTo(most int) func(string) (int, error) {
 func durationIn(least, most time.Duration) func(string) (time.Duration, error) {
 	return func(text string) (time.Duration, error) {
 		d, err := input.Duration(text)
-		if err != nil || d < least || d > most {
-			return 0, fmt.Errorf("want a duration from %s to %s, in a form such as 30s, 10m, 2d or 600", least, most)
+		if err != nil {
+			return 0, fmt.Errorf("want a duration from %s to %s, in seconds or with a unit: s, m, h, d", least, most)
+		}
+		if d < least || d > most {
+			return 0, fmt.Errorf("want a duration from %s to %s", least, most)
 		}
 		return d, nil
 	}
@@ -53,15 +56,19 @@ const maxAmount = 1_000_000
 
 // parseCoins reads an amount of the chain's coin, and returns wei.
 func parseCoins(text string) (*big.Int, error) {
+	const want = "want a number above 0 and up to %d without a unit, such as 0.05"
 	amount, err := input.Price(text) // it has 18 decimals, as coins have
 	if errors.Is(err, input.ErrAmbiguous) {
 		return nil, err
 	}
+	if err != nil {
+		return nil, fmt.Errorf(want, maxAmount)
+	}
 	word := amount.Word()
 	wei := new(big.Int).SetBytes(word[:])
 	most := new(big.Int).Mul(big.NewInt(maxAmount), big.NewInt(1e18))
-	if err != nil || wei.Cmp(most) > 0 {
-		return nil, fmt.Errorf("want a number above 0 and up to %d without a unit, such as 0.05", maxAmount)
+	if wei.Cmp(most) > 0 {
+		return nil, fmt.Errorf(want, maxAmount)
 	}
 	return wei, nil
 }

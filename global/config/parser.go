@@ -13,7 +13,7 @@ import (
 const (
 	maxValue      = 256 << 10 // bytes of a variable; Linux allows half of that
 	maxItem       = 4096      // bytes of an item that is no URL: decoding a peer ID takes quadratic time
-	maxWrongItems = 10        // that are reported of one list
+	maxWrongItems = 10        // reported per list
 )
 
 // parser reads variables and collects their faults. An unset or wrong variable gives the zero value.
@@ -42,8 +42,8 @@ func (p *parser) err() error {
 	return fmt.Errorf("%w:\n  %s", ErrInvalid, roster.HideKeys(strings.Join(p.faults, "\n  ")))
 }
 
-// one reads a variable with a parser.
-func one[T any](p *parser, v *variable, parse func(string) (T, error)) T {
+// parseOne reads a variable that has one value.
+func parseOne[T any](p *parser, v *variable, parse func(string) (T, error)) T {
 	var zero T
 	if v.text == "" {
 		return zero
@@ -72,11 +72,11 @@ func checkText(v *variable) error {
 	}
 }
 
-// list reads a comma list, and reports each wrong item.
-func list[T any](p *parser, v *variable, parse func(string) (T, error)) []T {
+// parseList reads a comma list, and reports each wrong item.
+func parseList[T any](p *parser, v *variable, parse func(string) (T, error)) []T {
 	var values []T
 	wrong := 0
-	for _, item := range one(p, v, v.splitList) {
+	for _, item := range parseOne(p, v, v.splitList) {
 		value, err := parse(item)
 		if err != nil {
 			p.refuseItem(v, item, err)
@@ -121,9 +121,8 @@ func distinct[T comparable](p *parser, v *variable, items []T) []T {
 	return items
 }
 
-// path reads a variable that may name a file. The parser gets the untrimmed text, because input.Path keeps
-// the blanks of a name that exists.
-func (p *parser) path(v *variable, parse func(string) (string, error)) string {
+// parseUntrimmed reads a variable that may name a file: input.Path keeps the blanks of a name that exists.
+func (p *parser) parseUntrimmed(v *variable, parse func(string) (string, error)) string {
 	if v.text == "" {
 		return ""
 	}

@@ -33,7 +33,7 @@ func parsePeerID(text string) (peer.ID, error) {
 
 // bootstrapPeers joins the addresses of each peer.
 func (p *parser) bootstrapPeers(v *variable) []peer.AddrInfo {
-	peers, _ := peer.AddrInfosFromP2pAddrs(list(p, v, parseBootstrapAddr)...) // fails only without a peer ID
+	peers, _ := peer.AddrInfosFromP2pAddrs(parseList(p, v, parseBootstrapAddr)...) // fails only without a peer ID
 	return peers
 }
 

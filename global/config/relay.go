@@ -9,6 +9,7 @@ import (
 
 	"github.com/kelseyhightower/envconfig"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -63,16 +64,16 @@ func LoadRelay() (Config, Relay, error) {
 
 func (p *parser) relay(r *rawRelay, node *Config) Relay {
 	p.require(&r.RelayRPC, "want an http or https URL")
-	p.require(&r.RelayContract, wantAddress)
+	p.require(&r.RelayContract, roster.WantAddress)
 	return Relay{
-		Nodes:              list(p, &r.RelayNodes, input.HTTPURL),
-		RPC:                one(p, &r.RelayRPC, input.HTTPURL),
-		Contract:           one(p, &r.RelayContract, parseAddress),
-		Threshold:          one(p, &r.RelayThreshold, parsePPM),
-		Heartbeat:          one(p, &r.RelayHeartbeat, durationIn(time.Second, maxInterval)),
+		Nodes:              parseList(p, &r.RelayNodes, input.HTTPURL),
+		RPC:                parseOne(p, &r.RelayRPC, input.HTTPURL),
+		Contract:           parseOne(p, &r.RelayContract, parseAddress),
+		Threshold:          parseOne(p, &r.RelayThreshold, parsePPM),
+		Heartbeat:          parseOne(p, &r.RelayHeartbeat, durationIn(time.Second, maxInterval)),
 		Others:             p.addresses(&r.RelayOthers),
-		MaxFee:             one(p, &r.RelayMaxFee, parseGwei),
-		MaxSpend:           one(p, &r.RelayMaxSpend, parseCoins),
+		MaxFee:             parseOne(p, &r.RelayMaxFee, parseGwei),
+		MaxSpend:           parseOne(p, &r.RelayMaxSpend, parseCoins),
 		Pairs:              node.Pairs,
 		APIAddr:            node.APIAddr,
 		DataDir:            node.DataDir,
@@ -81,12 +82,11 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 	}
 }
 
-const wantAddress = "want an address: 0x and 40 hex digits with the right checksum"
-
+// parseAddress keeps the text out of its error: it may be a key.
 func parseAddress(text string) (signing.Address, error) {
 	address, err := signing.ParseAddress(text)
 	if err != nil {
-		return signing.Address{}, errors.New(wantAddress)
+		return signing.Address{}, errors.New(roster.WantAddress)
 	}
 	return address, nil
 }

@@ -21,7 +21,7 @@ const maxSigners = 1024
 // signers returns either the addresses of a list or a path.
 func (p *parser) signers(v *variable) (members []signing.Address, path string) {
 	if !roster.IsList(v.text) {
-		return nil, p.path(v, input.Path)
+		return nil, p.parseUntrimmed(v, input.Path)
 	}
 	members = p.addresses(v)
 	if len(members) > maxSigners {
@@ -35,11 +35,11 @@ func (p *parser) addresses(v *variable) []signing.Address {
 	parse := func(text string) ([]signing.Address, error) {
 		addresses, err := roster.ParseList(text)
 		if err != nil && v.mayHoldSecret() { // the error quotes a word of it
-			return nil, errors.New("it may hold a key or a password: " + wantAddress)
+			return nil, errors.New("it may hold a key or a password: " + roster.WantAddress)
 		}
 		return addresses, err
 	}
-	return distinct(p, v, one(p, v, parse))
+	return distinct(p, v, parseOne(p, v, parse))
 }
 
 // readRoster sets Roster and Signers from the file, if the settings name one.
@@ -79,7 +79,7 @@ func preferEditedList(c *Config, now time.Time) {
 
 // matchesNoPeriod reports whether a list differs from the members of each period of a valid file.
 func matchesNoPeriod(list []signing.Address, path string, now time.Time) bool {
-	const anyQuorum = 1 // that of a longer list may be too large for the file
+	const anyQuorum = 1 // the list's quorum may exceed the file's members
 	file, err := roster.Open(path, anyQuorum, now)
 	if err != nil {
 		return false

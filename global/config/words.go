@@ -55,7 +55,7 @@ const (
 
 // pairs returns the pairs in ascending order.
 func (p *parser) pairs(v *variable) []price.Pair {
-	pairs := distinct(p, v, list(p, v, input.Pair))
+	pairs := distinct(p, v, parseList(p, v, input.Pair))
 	length := 0
 	for _, pair := range pairs {
 		length += len(pair) + len(" ") + priceLength + len("\n")

@@ -89,7 +89,7 @@ func (q *query) setRange(since, until string) (err error) {
 	if since == "" || until == "" {
 		return nil
 	}
-	q.since, q.until, err = input.Range(restoreTime(since, q.now), restoreTime(until, q.now), q.now)
+	q.since, q.until, err = input.Range(normalizeTime(since, q.now), normalizeTime(until, q.now), q.now)
 	if err != nil {
 		return problemf(http.StatusBadRequest, "since is %.80q and until is %.80q: %s", since, until, err)
 	}

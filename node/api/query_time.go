@@ -12,10 +12,10 @@ import (
 // parseTime reads a time of the years 1970 to 9999.
 func parseTime(text string, now time.Time) (time.Time, error) {
 	if number, err := strconv.Atoi(input.Trim(text)); err == nil && number < 0 {
-		// A program that sends -1 does not mean a second ago.
+		// Package input would only advise a unit. A program more likely meant unix seconds.
 		return time.Time{}, errors.New("it is negative: want unix seconds from 0 on, or a unit as in -2h")
 	}
-	t, err := input.TimeBefore(restoreTime(text, now), now)
+	t, err := input.TimeBefore(normalizeTime(text, now), now)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -25,9 +25,9 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return t, nil
 }
 
-// restoreTime rewrites the two forms that only the API takes, so that package input can read them. Any other
-// text stays as it is.
-func restoreTime(text string, now time.Time) string {
+// normalizeTime rewrites the two forms that only the API takes, so that package input can read them. Any
+// other text stays as it is.
+func normalizeTime(text string, now time.Time) string {
 	for _, candidate := range []string{text, spellOutSeconds(text), restorePlus(text)} {
 		if _, err := input.TimeBefore(candidate, now); err == nil {
 			return candidate

@@ -51,8 +51,7 @@ func (f *folder) prepareNewcomer(request string) (newcomer, error) {
 	if keepsOwnKey {
 		address, err := signing.ParseAddress(input.Trim(addressText))
 		if err != nil {
-			return newcomer{}, usagef("%s: %.80q: want an address, 0x and 40 hex digits with the right checksum",
-				name, roster.HideKeys(addressText))
+			return newcomer{}, usagef("%s: %.80q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
 		}
 		return newcomer{name: name, address: address}, nil
 	}

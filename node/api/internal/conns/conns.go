@@ -57,7 +57,7 @@ type pool struct {
 
 	mu       sync.Mutex // guards what follows
 	reserved map[net.Conn]bool
-	closable map[net.Conn]time.Time // from when on
+	closable map[net.Conn]time.Time // the time from which each may be closed
 }
 
 // limitKeepAlive ends connections after their answer while spare ones are in use. Otherwise readers that
