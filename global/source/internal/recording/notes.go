@@ -24,18 +24,27 @@ func (r *recording) dropNotes() error {
 	}
 	r.rows = slices.DeleteFunc(r.rows, (*row).isRemark)
 	end := slices.IndexFunc(r.rows, func(row *row) bool { return !row.hasTime() })
-	switch {
-	case end < 0:
+	if end < 0 {
 		return nil
-	case len(r.rows)-end <= maxTotals && !slices.ContainsFunc(r.rows[end:], (*row).hasTime):
+	}
+	isScript := r.freeTimes && !slices.ContainsFunc(r.rows, (*row).hasDate)
+	isBelow := len(r.rows)-end <= maxTotals && !slices.ContainsFunc(r.rows[end:], (*row).hasTime)
+	switch {
+	case isBelow && (!isScript || r.rows[end].isTotal()):
 		r.rows = r.rows[:end]
 		return nil
-	case r.freeTimes && !slices.ContainsFunc(r.rows, (*row).hasDate):
+	case isScript:
 		return nil
 	default:
 		row := r.rows[end]
 		return refuse(row.line, "%.40q is not a time: give the row its time, or remove it", row.timeText)
 	}
+}
+
+// isTotal tells a total from a last step of a script, such as "crash".
+func (r *row) isTotal() bool {
+	label := strings.ToLower(r.timeText)
+	return strings.Contains(label, "total") || strings.HasPrefix(label, "sum")
 }
 
 // isRemark reports whether a row has neither a time nor a number: a comment, units, or the header again.

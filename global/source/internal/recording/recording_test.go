@@ -89,6 +89,7 @@ func TestFreeTimesPlayInFileOrder(t *testing.T) {
 		{2, 1, 0},
 		{1, 0, -1},
 		{0, "x", 2},
+		{1, 2, "crash"},
 		{"", "", ""},
 		{"calm", "crash", "day 2"},
 		{"23:59", "00:00", "00:01"},
