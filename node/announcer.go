@@ -129,7 +129,7 @@ func (a *announcer) announceQuorum(c *consensus.Certificate) {
 	start, _, _ := a.policy.Times(c.Attempt)
 	took := max(0, c.Completed.Sub(start))
 	a.metrics.quorumSeconds.Observe(took.Seconds())
-	round := c.Round.Start().Format(input.ClockLayout)
+	round := input.FormatClock(c.Round.Start())
 	if len(c.Pairs) == 1 {
 		a.log.Info("price signed by a quorum", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
 			"round", round, "signers", len(c.Attestations), "ms", took.Milliseconds())

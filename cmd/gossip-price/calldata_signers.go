@@ -38,7 +38,7 @@ func dropStrangers(rows []consensus.Row, signers []signing.Address) error {
 		if 3*len(row.SignData) < 2*len(signers) { // no contract has a lower quorum, so the gas would be wasted
 			return fmt.Errorf("%s of %s: %d of the contract's %d signers have signed, want two thirds or more: "+
 				"take another round, or configure the contract as docs/onchain.md says",
-				row.Pair, row.RoundTime.Format(input.TimeLayout), len(row.SignData), len(signers))
+				row.Pair, input.FormatTime(row.RoundTime.Time), len(row.SignData), len(signers))
 		}
 	}
 	return nil

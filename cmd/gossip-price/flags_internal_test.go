@@ -62,7 +62,7 @@ func TestWhyReadsPrintedTimes(t *testing.T) {
 	t.Parallel()
 	at := consensus.Time{Time: time.Now().Add(-time.Hour).UTC()}
 	want := strconv.FormatInt(at.Unix(), 10)
-	for _, text := range []string{want, want + "000", clockTime(at), at.Format(input.TimeLayout)} {
+	for _, text := range []string{want, want + "000", clockTime(at), input.FormatTime(at.Time)} {
 		if round, err := parseAsked(text, nil); err != nil || round != want {
 			t.Errorf("%q: round %s, %v; want %s", text, round, err, want)
 		}

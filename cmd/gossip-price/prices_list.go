@@ -61,7 +61,7 @@ func (l *listing) selectRound(ctx context.Context, prices store.Lister) error {
 		return err
 	}
 	if len(newest) == 0 {
-		return fmt.Errorf("no price of %s or before", l.at.Format(input.TimeLayout))
+		return fmt.Errorf("no price of %s or before", input.FormatTime(l.at))
 	}
 	l.query.Since = newest[0].RoundTime.Time
 	return nil

@@ -62,7 +62,7 @@ func (w *rowWriter) encode(text *bytes.Buffer, r *consensus.Row) error {
 	case w.csv:
 		return csv.NewWriter(text).WriteAll([][]string{record(r)})
 	default:
-		round := r.RoundTime.Format(input.TimeLayout)
+		round := input.FormatTime(r.RoundTime.Time)
 		fmt.Fprintf(text, tableLine, round, r.Pair, r.Price, r.Observers, len(r.SignData), r.ID.Short())
 		return nil
 	}

@@ -27,7 +27,7 @@ func (s *status) String() string {
 	}
 	fmt.Fprintf(&b, "%s  %s  %s\n", state, s.URL, s.Version)
 	if s.Network != nil {
-		now := s.Network.Time.Format(input.TimeLayout)
+		now := input.FormatTime(s.Network.Time.Time)
 		fmt.Fprintf(&b, "node %s of network %s, %s\n", s.Network.Self, s.Network.Name, now)
 		for _, sentence := range s.Network.Roster.Sentences() {
 			fmt.Fprintln(&b, sentence)
@@ -46,7 +46,7 @@ func (s *status) String() string {
 		}
 	}
 	if s.Round != nil {
-		fmt.Fprintf(&b, "\nround of %s\n", s.Round.RoundTime.Format(input.TimeLayout))
+		fmt.Fprintf(&b, "\nround of %s\n", input.FormatTime(s.Round.RoundTime.Time))
 		writePrices(&b, s.Round.Prices)
 	}
 	if s.Network != nil {

@@ -133,7 +133,7 @@ func (p *program) setRange(flags *verifyFlags, now time.Time) error {
 	}
 	if flags.expected.due.Before(to) {
 		fmt.Fprintf(p.stderr, "rounds from %s on need no price: they have not ended\n",
-			flags.expected.due.Format(input.TimeLayout))
+			input.FormatTime(flags.expected.due))
 		return nil
 	}
 	p.noteExcludedDay(flags.to, to)

@@ -99,7 +99,7 @@ func (c *rowChecker) verifyRow(row *consensus.Row) error {
 	}
 	err := c.verifier.Verify(row)
 	if errors.Is(err, global.ErrQuorum) { // all signatures are true, so the fault may be the reader's
-		round := row.Round().Start().Format(input.TimeLayout)
+		round := input.FormatTime(row.Round().Start())
 		return fmt.Errorf("%w in the round of %s; your roster may be out of date", err, round)
 	}
 	return err

@@ -27,7 +27,7 @@ func (r *roundRange) set(from, to, now time.Time) error {
 	}
 	if from.After(now) {
 		return fmt.Errorf("the range begins at %s, in the future: want an earlier --from",
-			from.Format(input.TimeLayout))
+			input.FormatTime(from))
 	}
 	r.from = from
 	r.to = to
@@ -82,4 +82,4 @@ func (r *roundRange) describeGap(pair price.Pair, previous, next consensus.Round
 		pair, roundTime(first), roundTime(last), (last-first)/interval+1)
 }
 
-func roundTime(round consensus.Round) string { return round.Start().Format(input.TimeLayout) }
+func roundTime(round consensus.Round) string { return input.FormatTime(round.Start()) }

@@ -34,7 +34,7 @@ func (c *rowChecker) writeVerdict(line int, row *consensus.Row, fault error) (er
 		_, err = fmt.Fprintf(c.out, "FAIL  line %d  %s  %s\n", line, row.ID, reason)
 	default:
 		_, err = fmt.Fprintf(c.out, "ok    %s  %s %s  %s  signed by %d\n",
-			row.ID, row.Pair, row.Price, row.RoundTime.Format(input.TimeLayout), len(row.SignData))
+			row.ID, row.Pair, row.Price, input.FormatTime(row.RoundTime.Time), len(row.SignData))
 	}
 	return err
 }

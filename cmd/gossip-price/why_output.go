@@ -21,7 +21,7 @@ func explain(r *history.Round) string {
 	if r.Running {
 		running = ", still running"
 	}
-	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, r.RoundTime.Format(input.TimeLayout), running)
+	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, input.FormatTime(r.RoundTime.Time), running)
 	writePrices(&b, r.Prices)
 	for i := range r.Attempts {
 		explainAttempt(&b, r, &r.Attempts[i])

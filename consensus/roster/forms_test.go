@@ -150,7 +150,7 @@ func drawDate(t *rapid.T) time.Time {
 
 func spellDate(t *rapid.T, date time.Time) string {
 	return oneOf(t,
-		date.Format(time.RFC3339), date.Format(input.TimeLayout), date.Format("2006-01-02 15:04"), date.String(),
+		date.Format(time.RFC3339), input.FormatTime(date), date.Format("2006-01-02 15:04"), date.String(),
 		date.In(time.FixedZone("", 3600)).Format("2006-01-02 15:04 -07:00"),
 		fmt.Sprint(date.Unix()), fmt.Sprint(date.UnixMilli()),
 	)

@@ -6,13 +6,11 @@ import (
 	"time"
 )
 
-// The layouts in which people see times. Convert a time to UTC first.
-const (
-	// TimeLayout is a day with its time of day. Time reads it.
-	TimeLayout = "2006-01-02 15:04:05Z"
-	// ClockLayout is a time of day alone. TimeBefore reads it.
-	ClockLayout = "15:04:05Z"
-)
+// FormatTime returns a time as people see it: in UTC with a Z. Time reads it.
+func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+
+// FormatClock is FormatTime for a time of day alone. TimeBefore reads it.
+func FormatClock(t time.Time) string { return t.UTC().Format("15:04:05Z") }
 
 const wantTime = "want a time such as 2026-12-23, 2026-12-23 17:40, 2026-12-23T17:40:00Z or unix seconds"
 

@@ -81,7 +81,7 @@ func Range(from, to string, now time.Time) (begin, end time.Time, err error) {
 	}
 	if end.Before(begin) {
 		return time.Time{}, time.Time{}, refuse("the range ends at %s, before it begins at %s: want a later end",
-			end.Format(TimeLayout), begin.Format(TimeLayout))
+			FormatTime(end), FormatTime(begin))
 	}
 	return begin, end, nil
 }

@@ -72,8 +72,8 @@ func TestPrintedTimesAreReadAgain(t *testing.T) {
 		zone := time.FixedZone("XYZ", rapid.IntRange(-48, 56).Draw(t, "quarter hours")*15*60)
 		now := exact.Add(time.Duration(rapid.IntRange(-30, 23*3600).Draw(t, "seconds later")) * time.Second)
 		for text, want := range map[string]time.Time{
-			exact.Format(input.TimeLayout):           second,
-			exact.Format(input.ClockLayout):          second,
+			input.FormatTime(exact):                  second,
+			input.FormatClock(exact):                 second,
 			exact.Format("15:04:05.000Z"):            exact,
 			exact.Format(consensus.TimeFormat):       exact,
 			exact.Format(http.TimeFormat):            second,

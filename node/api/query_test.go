@@ -32,7 +32,7 @@ func TestRanges(t *testing.T) {
 		} {
 			status := get("/v1/prices?" + query).Code
 			asked := node.asked.prices
-			got := fmt.Sprint(asked.Since.Format(input.TimeLayout), " ", asked.Until.Sub(asked.Since))
+			got := fmt.Sprint(input.FormatTime(asked.Since), " ", asked.Until.Sub(asked.Since))
 			if status != http.StatusOK || got != want {
 				t.Errorf("%s: %d, %s, want %s", query, status, got, want)
 			}
@@ -106,7 +106,7 @@ func TestAnyTime(t *testing.T) {
 		local := want.In(time.FixedZone("", 900*rapid.IntRange(-48, 56).Draw(t, "quarters")))
 		forms := []string{
 			local.Format(time.RFC3339), local.Format("2006-01-02 15:04:05-07:00"),
-			local.Format("2006-01-02 15:04:05 -0700"), want.UTC().String(), want.UTC().Format(input.TimeLayout),
+			local.Format("2006-01-02 15:04:05 -0700"), want.UTC().String(), input.FormatTime(want),
 			fmt.Sprint(want.Unix()), fmt.Sprint(want.UnixMilli()),
 		}
 		expectTime(t, node, get, rapid.SampledFrom(forms).Draw(t, "text"), want)

@@ -28,7 +28,7 @@ type timeLabel struct {
 // timeLabels returns at most five labels, at round times.
 func (a timeAxis) timeLabels() []timeLabel {
 	step := roundStep(a.length / 5)
-	format := "15:04"
+	format := "15:04Z"
 	if step >= day {
 		format = "2 Jan"
 	}

@@ -188,7 +188,7 @@ func (p *plot) hits() []hit {
 			Width:  percentOf(width, chartWidth),
 			Middle: percentOf(x, chartWidth),
 			Y:      percentOf(p.y(at.price), chartHeight),
-			Text:   at.round.UTC().Format(input.TimeLayout) + ": " + formatPrice(at.price),
+			Text:   input.FormatTime(at.round) + ": " + formatPrice(at.price),
 		}
 	}
 	return hits

@@ -16,7 +16,7 @@ func templateFuncs() template.FuncMap {
 	return template.FuncMap{
 		"span":        span,
 		"millis":      func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-		"clock":       func(t time.Time) string { return t.UTC().Format(input.ClockLayout) },
+		"clock":       input.FormatClock,
 		"stamp":       func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
 		"offset":      offset,
 		"formatPrice": formatPrice,

@@ -67,7 +67,7 @@ func TestPage(t *testing.T) {
 	}{
 		"healthy": {healthy(t, 4, 1), "/", []string{
 			"All is well. 4 of 4 nodes online.", "93,420.57", "93,415.00 to 93,436.26", "in 6 min every 10 min, 3 of 4 must sign",
-			"3 signatures, saved", "04:0006:0008:0010:0012:00", "140 ms", "98,000.50 far from the others", "no answer within 500 ms", "How much of each node's prices (columns) reached each node (rows), in percent",
+			"3 signatures, saved", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 far from the others", "no answer within 500 ms", "How much of each node's prices (columns) reached each node (rows), in percent",
 			"All 4 online nodes are connected to each other.", "9 checks passed",
 		}, []string{"Recorded", "missing", "pairs"}},
 		"sick": {sick(t, 4), "/", []string{

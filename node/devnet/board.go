@@ -94,7 +94,7 @@ func (b *board) printCertified(c *consensus.Certificate) {
 	if b.recorded {
 		note = "  (recorded, not live)"
 	}
-	fmt.Fprintf(b.out, "%s  %s  seen by %d, signed by %d%s\n", c.Round.Start().Format(input.ClockLayout),
+	fmt.Fprintf(b.out, "%s  %s  seen by %d, signed by %d%s\n", input.FormatClock(c.Round.Start()),
 		strings.Join(names, "  "), len(c.Observations), len(c.Attestations), note)
 }
 
@@ -107,7 +107,7 @@ func (b *board) printStored(rows []consensus.Row) {
 		}
 	}
 	if saved := b.saved.total - before; saved > 0 {
-		fmt.Fprintf(b.out, "%s  %s saved\n", time.Now().UTC().Format(input.ClockLayout), count(saved, "price"))
+		fmt.Fprintf(b.out, "%s  %s saved\n", input.FormatClock(time.Now()), count(saved, "price"))
 	}
 }
 

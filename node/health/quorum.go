@@ -149,7 +149,7 @@ func checkQuorumReached(s *Snapshot) verdict {
 	case newest == 0:
 		return ok("no price has reached its quorum yet")
 	}
-	return ok("the last quorum was that of the round of %s", newest.Start().Format(input.ClockLayout))
+	return ok("the last quorum was that of the round of %s", input.FormatClock(newest.Start()))
 }
 
 // quorumExcused reports whether another check already explains a missing quorum. checkQuorumReached does not

@@ -43,7 +43,7 @@ func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bo
 	}
 	if q := lastQuiet(attempts, pair); q != nil {
 		percent := float64(h.policy.DeviationThreshold) / 1e4
-		signedAt := q.Last.Round.Start().Format(input.ClockLayout)
+		signedAt := input.FormatClock(q.Last.Round.Start())
 		reason := fmt.Sprintf("within %g %% of %s, signed at %s", percent, q.Last.Price, signedAt)
 		return Price{Pair: pair, State: Quiet, Reason: reason}
 	}

@@ -145,7 +145,7 @@ func (m *Members) checkMember(found findings, n *Network, member *Member, store 
 	}
 	if a != m.self && !m.arrivedLately(n.Time.Time, h) {
 		if !m.policy.Open() { // members of an open network are free to leave
-			lastHeard := h.arrived.UTC().Format(input.ClockLayout)
+			lastHeard := input.FormatClock(h.arrived)
 			found.add(Silent, a, "%s was last heard of at %s", a.Short(), lastHeard)
 		}
 		return // its last heartbeat may be out of date

@@ -93,7 +93,7 @@ func show(ctx context.Context, out io.Writer, pair string) error {
 	}
 	dollars := new(big.Rat).SetFrac(latest.Price, big.NewInt(params.Ether))
 	observed := time.UnixMilli(latest.ObservedAt.Int64())
-	at := observed.UTC().Format(input.ClockLayout)
+	at := input.FormatClock(observed)
 	_, err = fmt.Fprintf(out, "%s  %s  observed at %s\n", pair, dollars.FloatString(2), at)
 	return err
 }
@@ -156,7 +156,7 @@ type relayLog struct {
 
 // Handle implements slog.Handler.
 func (l relayLog) Handle(_ context.Context, r slog.Record) error {
-	line := r.Time.UTC().Format(input.ClockLayout) + "  relay: " + r.Message
+	line := input.FormatClock(r.Time) + "  relay: " + r.Message
 	r.Attrs(func(a slog.Attr) bool {
 		line += "  " + a.String()
 		return true
