@@ -46,6 +46,20 @@ func Text(r io.Reader) (*bufio.Reader, error) {
 	return bufio.NewReader(&lineEndReader{text: text}), nil
 }
 
+// ReadText returns all that Text reads, if that is at most so many bytes. The error for a longer text does
+// not wrap ErrMalformed.
+func ReadText(r io.Reader, most int) (string, error) {
+	decoded, err := Text(r)
+	if err != nil {
+		return "", err
+	}
+	text, err := io.ReadAll(io.LimitReader(decoded, int64(most)+1))
+	if len(text) > most {
+		return "", fmt.Errorf("want a text of at most %d KiB", most>>10)
+	}
+	return string(text), err
+}
+
 // peekLine returns the start of the first line without consuming it.
 func peekLine(text *bufio.Reader, most int) ([]byte, error) {
 	for size := 1; ; size++ {

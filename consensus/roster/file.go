@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"strings"
@@ -163,16 +162,9 @@ func readText(path string) (string, error) {
 		return "", err
 	}
 	defer func() { _ = file.Close() }()
-	decoded, err := global.Text(file)
+	text, err := global.ReadText(file, maxFileBytes)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)
 	}
-	text, err := io.ReadAll(io.LimitReader(decoded, maxFileBytes+1))
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
-	}
-	if len(text) > maxFileBytes {
-		return "", fmt.Errorf("%s: want a text of at most 1 MiB", path)
-	}
-	return string(text), nil
+	return text, nil
 }

@@ -3,7 +3,6 @@ package signing
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 
@@ -14,7 +13,7 @@ import (
 const labelledKey = `(?im)(?:^\s*private key:?\s+|"private_key"\s*:\s*")(\w+)`
 
 func parseKeyFile(content []byte) (Key, error) {
-	text, err := decodeKeyFile(content)
+	text, err := global.ReadText(bytes.NewReader(content), maxKeyFile)
 	if err != nil {
 		return Key{}, fmt.Errorf("%w: it is no short text: want a key of 64 hex digits", global.ErrMalformed)
 	}
@@ -31,16 +30,4 @@ func parseKeyFile(content []byte) (Key, error) {
 	default:
 		return ParseKey(text)
 	}
-}
-
-func decodeKeyFile(content []byte) (string, error) {
-	reader, err := global.Text(bytes.NewReader(content))
-	if err != nil {
-		return "", err
-	}
-	text, err := io.ReadAll(io.LimitReader(reader, maxKeyFile+1))
-	if len(text) > maxKeyFile { // it was packed
-		return "", global.ErrMalformed
-	}
-	return string(text), err
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -111,15 +110,7 @@ func readText(path string) (string, error) {
 		return "", err
 	}
 	defer func() { _ = file.Close() }()
-	decoded, err := global.Text(file)
-	if err != nil {
-		return "", err
-	}
-	text, err := io.ReadAll(io.LimitReader(decoded, maxFileBytes+1))
-	if len(text) > maxFileBytes {
-		return "", errors.New("want a text of at most 1 MiB")
-	}
-	return string(text), err
+	return global.ReadText(file, maxFileBytes)
 }
 
 // checkList refuses a list in network.env that differs from the roster. The roster replaces that list, which
