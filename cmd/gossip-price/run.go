@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"os/signal"
 	"path/filepath"
@@ -62,9 +61,9 @@ func (p *program) devnetCommand() *cobra.Command {
 	hostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "`HOST:PORT` of the page and the API")
 	level := f.String("log", "warn", "lowest `LEVEL` of the nodes' logs on stderr: debug, info, warn or error")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		var lowest slog.Level
-		if lowest.UnmarshalText([]byte(input.Trim(*level))) != nil {
-			return fmt.Errorf("%w: --log %q, want debug, info, warn or error", global.ErrUsage, *level)
+		lowest, err := input.LogLevel(*level)
+		if err != nil {
+			return fmt.Errorf("%w: --log %q: %w", global.ErrUsage, *level, err)
 		}
 		if err := locateDevnet(&o); err != nil {
 			return err
@@ -74,7 +73,7 @@ func (p *program) devnetCommand() *cobra.Command {
 		o.Out = out
 		o.Log = p.logger(lowest, "text")
 		gossip.RouteLogs(o.Log.Handler())
-		err := devnet.Run(c.Context(), o)
+		err = devnet.Run(c.Context(), o)
 		if errors.Is(err, global.ErrSchema) || errors.Is(err, global.ErrInUse) {
 			return fmt.Errorf("%w; choose another folder with --data", err)
 		}

@@ -106,7 +106,7 @@ func (p *parser) parseConfig(r *raw) Config {
 		Archive:            parseOne(p, &r.Archive, durationIn(minArchive, maxArchive)),
 		APIAddr:            parseOne(p, &r.APIAddr, parseAPIAddr),
 		APIOrigins:         parseList(p, &r.APIOrigins, parseOrigin),
-		LogLevel:           parseOne(p, &r.LogLevel, parseLogLevel),
+		LogLevel:           parseOne(p, &r.LogLevel, input.LogLevel),
 		LogFormat:          parseOne(p, &r.LogFormat, wordOf("auto", "text", "json")),
 		SignersFile:        cmp.Or(p.parseUntrimmed(&r.RosterFile, input.Path), signersFile),
 	}

@@ -3,7 +3,6 @@ package config
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 
@@ -24,17 +23,6 @@ func wordOf[T ~string](words ...T) func(string) (T, error) {
 		last := len(names) - 1
 		return "", fmt.Errorf("want %s or %s", strings.Join(names[:last], ", "), names[last])
 	}
-}
-
-func parseLogLevel(text string) (slog.Level, error) {
-	if strings.EqualFold(text, "warning") {
-		return slog.LevelWarn, nil
-	}
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(text)); err != nil {
-		return 0, errors.New("want debug, info, warn or error")
-	}
-	return level, nil
 }
 
 // parseNetwork refuses capitals: the name is signed, and contracts and SQL compare it exactly.

@@ -73,6 +73,7 @@ func valueKinds() map[string]valueKind {
 		"price":    {"3 270,54", reprint(input.Price, sprint)},
 		"percent":  {"0.25 %", reprint(input.Percent, percent)},
 		"bool":     {"true", reprint(input.Bool, sprint)},
+		"level":    {"warning", reprint(input.LogLevel, sprint)},
 		"pair":     {"eth/usd", reprint(input.Pair, sprint)},
 		"hostport": {"[::1]:9000", reprint(input.HostPort, sprint)},
 	}

@@ -1,6 +1,7 @@
 package input
 
 import (
+	"log/slog"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/global/price"
@@ -16,6 +17,19 @@ func Bool(text string) (bool, error) {
 	default:
 		return false, refuse("want true or false")
 	}
+}
+
+// LogLevel reads debug, info, warn or warning, and error, in any letter case.
+func LogLevel(text string) (slog.Level, error) {
+	text = Trim(text)
+	if strings.EqualFold(text, "warning") {
+		return slog.LevelWarn, nil
+	}
+	var level slog.Level
+	if err := level.UnmarshalText([]byte(text)); err != nil {
+		return 0, refuse("want debug, info, warn or error")
+	}
+	return level, nil
 }
 
 // Pair reads ETH-USD, ETH/USD or ETH_USD, in any letter case.
