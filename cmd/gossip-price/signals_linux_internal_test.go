@@ -39,6 +39,7 @@ func signalCases() []signalCase {
 	return []signalCase{
 		{"", asking, 0},
 		{"devnet --nodes 3 --api 127.0.0.1:0 --prices prices.csv", writing, 0},
+		{"devnet --nodes 3 --api 127.0.0.1:0 --prices fifo", reading, 0},
 		{"relay", asking, 0},
 		{"replay-prices --addr 127.0.0.1:0 --json", writing, 0},
 		{"replay-prices --addr 127.0.0.1:0 --file fifo", reading, 0},

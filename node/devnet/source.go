@@ -20,8 +20,6 @@ const probeTimeout = 4 * time.Second // twice what Coinbase gets to show that it
 // openSource chooses where prices come from, and says so unless they are live. Made-up pairs have no live
 // prices.
 func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool) error {
-	csv := source.Recorded()
-	recorded := price.Pair("ETH-USD")
 	why := "Recorded prices of November 2025 are replayed: they are not live."
 	switch {
 	case d.Prices == "live":
@@ -33,20 +31,11 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool)
 		}
 		why = fmt.Sprintf("Coinbase can't be reached: %v.\n%s", err, why)
 	case d.Prices != "auto":
-		file, err := os.Open(d.Prices)
-		if err != nil {
-			return fmt.Errorf("%w: --prices takes auto, live or a CSV file: %w", global.ErrUsage, err)
-		}
-		defer func() { _ = file.Close() }()
-		csv = file
-		if len(d.pairs) == 1 { // only further pairs get made-up prices
-			recorded = d.pairs[0]
-		}
 		why = fmt.Sprintf("The prices of %s are replayed: they are not live.", d.Prices)
 	}
-	replay, err := source.NewReplay(csv, append([]price.Pair{recorded}, d.pairs...), d.Interval, time.Now)
+	replay, err := d.readReplayInterruptibly(ctx)
 	if err != nil {
-		return fmt.Errorf("%w: --prices %s: %w", global.ErrUsage, d.Prices, err)
+		return err
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -56,6 +45,45 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool)
 	d.sourceURL = "http://" + listener.Addr().String()
 	fmt.Fprintln(d.Out, why)
 	return nil
+}
+
+// readReplayInterruptibly returns when ctx ends, even if the file is a pipe that nobody writes to.
+func (d *devnet) readReplayInterruptibly(ctx context.Context) (*source.Replay, error) {
+	var replay *source.Replay
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		replay, err = d.readReplay()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return replay, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// readReplay reads the file of --prices, or else the prices that the program has recorded.
+func (d *devnet) readReplay() (*source.Replay, error) {
+	csv := source.Recorded()
+	recorded := price.Pair("ETH-USD")
+	if d.Prices != "auto" {
+		file, err := os.Open(d.Prices)
+		if err != nil {
+			return nil, fmt.Errorf("%w: --prices takes auto, live or a CSV file: %w", global.ErrUsage, err)
+		}
+		defer func() { _ = file.Close() }()
+		csv = file
+		if len(d.pairs) == 1 { // only further pairs get made-up prices
+			recorded = d.pairs[0]
+		}
+	}
+	replay, err := source.NewReplay(csv, append([]price.Pair{recorded}, d.pairs...), d.Interval, time.Now)
+	if err != nil {
+		return nil, fmt.Errorf("%w: --prices %s: %w", global.ErrUsage, d.Prices, err)
+	}
+	return replay, nil
 }
 
 // probe asks Coinbase for a price, once.
