@@ -125,9 +125,11 @@ func (p *program) newListing(flags *pricesFlags, hasLimit bool) (*listing, error
 		l.limit = noLimit
 	}
 	p.noteExcludedDay(flags.to, until)
-	if flags.at != "" {
-		l.at, err = input.TimeBefore(flags.at, now)
+	if flags.at == "" {
+		return l, nil
 	}
+	at, err := input.TimeBefore(flags.at, now)
+	l.at = &at
 	return l, err
 }
 

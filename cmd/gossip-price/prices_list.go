@@ -23,7 +23,7 @@ const (
 // listing says which rows of a price store are shown.
 type listing struct {
 	query  store.Query
-	at     time.Time // one round, by a time in it; zero: any
+	at     *time.Time // one round, by a time in it; nil: any
 	limit  int
 	follow bool
 	out    *rowWriter
@@ -34,7 +34,7 @@ func (l *listing) run(ctx context.Context, prices store.Lister) error {
 	if l.follow {
 		return l.followRows(ctx, prices)
 	}
-	if !l.at.IsZero() {
+	if l.at != nil {
 		if err := l.selectRound(ctx, prices); err != nil {
 			return err
 		}
@@ -61,7 +61,7 @@ func (l *listing) selectRound(ctx context.Context, prices store.Lister) error {
 		return err
 	}
 	if len(newest) == 0 {
-		return fmt.Errorf("no price of %s or before", input.FormatTime(l.at))
+		return fmt.Errorf("no price of %s or before", input.FormatTime(*l.at))
 	}
 	l.query.Since = newest[0].RoundTime.Time
 	return nil

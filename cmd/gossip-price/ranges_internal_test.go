@@ -25,6 +25,7 @@ func TestPricesTellWhatIsLeftOut(t *testing.T) {
 		"--all --pair eth/usd":               {0, 30, ""},
 		"--all --pair=":                      {0, 60, ""},
 		"--at 1795804200000":                 {0, 2, ""},
+		"--at 0001-01-01":                    {exitFailure, 0, "no price of 0001-01-01"},
 		"--to 2026-11-27T18:50":              {0, 20, "only the newest 20 shown"},
 		"--from 2026-11-27 --to 2026-11-27":  {0, 60, ""},
 		"--from 2026-11-27T18:40 --to 18:45": {0, 10, ""},
