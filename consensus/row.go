@@ -110,6 +110,10 @@ func (v *Verifier) Verify(r *Row) error {
 	return nil
 }
 
+// VerifyID returns an error that wraps global.ErrMalformed unless the id is the digest of the content. It
+// checks no signature, so it only finds rows that were changed by accident.
+func (r *Row) VerifyID() error { return r.verifyID(signing.NewDomain(r.Network)) }
+
 func (r *Row) verifyID(domain signing.Domain) error {
 	if _, err := price.ParsePair(string(r.Pair)); err != nil {
 		return err

@@ -30,6 +30,8 @@ type Table struct {
 	Names []string
 	// HeaderLine is the number of the line that has the names. The first line is 1.
 	HeaderLine int
+	// HeaderText is that line as it is written.
+	HeaderText string
 	// Separator is the character between the cells.
 	Separator rune
 	// Titles are the lines above the header, except for empty rows and Excel's line sep=;.
@@ -48,6 +50,8 @@ type Title struct {
 type Row struct {
 	// Line is the number of the line in which the row begins.
 	Line int
+	// Text is the row as it is written.
+	Text string
 	// Cells has one cell for each name, not trimmed. The next call of Read overwrites the slice.
 	Cells []string
 	// Width is the number of cells in the file, before empty ones were added or dropped at the end.
@@ -89,6 +93,7 @@ func (t *Table) tryHeader(line string, isHeader func(names []string) bool) {
 			t.Names = names
 			t.Separator = separator
 			t.HeaderLine = t.records.line
+			t.HeaderText = line
 		}
 	}
 }

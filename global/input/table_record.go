@@ -54,7 +54,7 @@ func (r *recordReader) readRow(separator rune) (Row, error) {
 	if err != nil {
 		return Row{}, fmt.Errorf("line %d: %w", first, err)
 	}
-	return Row{Line: first, Cells: cells, Width: len(cells)}, nil
+	return Row{Line: first, Text: text, Cells: cells, Width: len(cells)}, nil
 }
 
 // readFilledLine begins a record with the next line that is not an empty row. It returns that line.

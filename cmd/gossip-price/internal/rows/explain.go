@@ -27,7 +27,7 @@ func (e *Entry) Explain(fault error) error {
 	if missing := e.missingNames(); len(missing) > 0 {
 		return fmt.Errorf("%w; there is no %s: export all columns", fault, strings.Join(missing, ", "))
 	}
-	if !errors.Is(fault, global.ErrMalformed) || checkID(e.Row) == nil {
+	if !errors.Is(fault, global.ErrMalformed) || e.Row.VerifyID() == nil {
 		return fault
 	}
 	change := e.likelyChange()
@@ -45,24 +45,12 @@ func (e *Entry) CheckContent() error {
 	}
 	missing := e.missingNames()
 	if len(missing) == 0 {
-		return e.Explain(checkID(e.Row))
+		return e.Explain(e.Row.VerifyID())
 	}
 	if slices.ContainsFunc(missing, func(name string) bool { return name != "id" && name != "network" }) {
 		return e.Explain(global.ErrMalformed)
 	}
 	return nil
-}
-
-// checkID returns an error unless the id is the digest of the content.
-func checkID(row consensus.Row) error {
-	// Verify checks the id first. It then refuses the empty signature, at no cost.
-	row.SignData = make([]consensus.Attestation, 1)
-	row.Proof = nil
-	err := consensus.NewVerifier(nil, 0).Verify(&row)
-	if errors.Is(err, global.ErrSignature) {
-		return nil
-	}
-	return err
 }
 
 func (e *Entry) missingNames() []string {
@@ -96,7 +84,7 @@ func (e *Entry) fitsOtherZone() bool {
 	for offset := -12 * time.Hour; offset <= 14*time.Hour; offset += 30 * time.Minute {
 		row.RoundTime.Time = e.Row.RoundTime.Add(-offset)
 		row.ObservedTime.Time = e.Row.ObservedTime.Add(-offset)
-		if checkID(row) == nil {
+		if row.VerifyID() == nil {
 			return true
 		}
 	}

@@ -18,7 +18,6 @@ var errNoHeader = errors.New("the first line is neither JSON nor the names of th
 type tableReader struct {
 	*input.Table
 
-	source    *tableSource
 	width     int   // cells of the header, with the empty ones at its end
 	nameFault error // makes every row fail
 }
@@ -38,8 +37,7 @@ func readTable(lines *lineReader, handle func(*Entry) error) error {
 }
 
 func openTable(lines *lineReader) (*tableReader, error) {
-	source := &tableSource{lines: lines}
-	table, err := input.NewTable(source, isHeader, maxText)
+	table, err := input.NewTable(&tableSource{lines: lines}, isHeader, maxText)
 	switch {
 	case errors.Is(err, input.ErrNoHeader):
 		return nil, errNoHeader
@@ -48,16 +46,15 @@ func openTable(lines *lineReader) (*tableReader, error) {
 	case !slices.Contains(table.Names, "sign_data"):
 		return nil, fmt.Errorf("line %d: the column sign_data is missing: export all columns", table.HeaderLine)
 	}
-	header := source.cutText()
+	header := table.HeaderText
 	separator := string(table.Separator)
 	if err := checkQuotes(header, separator); err != nil {
 		return nil, fmt.Errorf("line %d: %w", table.HeaderLine, err)
 	}
-	end := header[len(strings.TrimRight(header, separator+"\" \n")):]
+	end := header[len(strings.TrimRight(header, separator+`" `)):]
 	width := len(table.Names) + strings.Count(end, separator)
-	lastLine := header[strings.LastIndexByte(strings.TrimSuffix(header, "\n"), '\n')+1:]
-	nameFault := cmp.Or(checkNames(table.Names), checkHeader(lastLine, table.Separator))
-	return &tableReader{Table: table, source: source, width: width, nameFault: nameFault}, nil
+	nameFault := cmp.Or(checkNames(table.Names), checkHeader(header, table.Separator))
+	return &tableReader{Table: table, width: width, nameFault: nameFault}, nil
 }
 
 // isHeader asks for two known names only, so that the message can name the missing ones.
@@ -75,13 +72,13 @@ func (t *tableReader) readRows(marks *markFinder) error {
 		if err != nil && !errors.Is(err, input.ErrWideRow) {
 			return err // it names the line
 		}
-		text := t.source.cutText()
 		if err == nil && (t.RepeatsHeader(row) || t.namesTypes(row)) {
 			continue
 		}
-		textFault := cmp.Or(checkQuotes(text, string(t.Separator)), checkDirection(text))
+		textFault := cmp.Or(checkQuotes(row.Text, string(t.Separator)), checkDirection(row.Text))
 		fault := cmp.Or(t.nameFault, t.checkCells(row), err, textFault)
-		if err := marks.add(Entry{Line: row.Line, Fault: fault, record: t.record(row)}, len(text)); err != nil {
+		entry := Entry{Line: row.Line, Fault: fault, record: t.record(row)}
+		if err := marks.add(entry, len(row.Text)); err != nil {
 			return err
 		}
 	}

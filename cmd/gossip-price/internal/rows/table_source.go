@@ -2,12 +2,11 @@ package rows
 
 import "strings"
 
-// tableSource gives an input.Table one line at a time, so it knows the text of the row that was read last.
+// tableSource gives an input.Table the lines of a lineReader from the current one on.
 type tableSource struct {
 	lines  *lineReader
 	number int    // of the line that is being passed on
 	rest   string // of that line
-	text   []byte // passed on since cutText; the Table bounds it
 }
 
 func (s *tableSource) Read(p []byte) (int, error) {
@@ -17,7 +16,6 @@ func (s *tableSource) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		s.rest = line + "\n"
-		s.text = append(s.text, s.rest...)
 	}
 	n := copy(p, s.rest)
 	s.rest = s.rest[n:]
@@ -38,11 +36,4 @@ func (s *tableSource) nextLine() (string, error) {
 		return strings.ReplaceAll(s.lines.text, "│", "|"), nil
 	}
 	return s.lines.text, nil
-}
-
-// cutText returns the text that was passed on since the last call.
-func (s *tableSource) cutText() string {
-	text := string(s.text)
-	s.text = s.text[:0]
-	return text
 }
