@@ -87,15 +87,6 @@ func timeFlag(f *pflag.FlagSet, value *string, name, usage string) {
 	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
 }
 
-// noteExcludedDay tells if --to names a day that is not in the range. Many people expect it to be.
-func (p *program) noteExcludedDay(to string, end time.Time) {
-	day, err := input.Time(to)
-	if err == nil && input.IsDay(to) && day.Equal(end) {
-		fmt.Fprintf(p.stderr, "the range ends before %s: to include that day, give --to %s\n",
-			day.Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly))
-	}
-}
-
 // parseDatabase reads the URL of a price store from the named flag or variable. It may be empty.
 func parseDatabase(name, text string) (string, error) {
 	if input.Trim(text) == "" {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node"
 )
 
@@ -128,4 +129,13 @@ func printable(text string) string {
 		}
 	}
 	return b.String()
+}
+
+// noteExcludedDay warns if --to names a day that the range excludes. Many people expect it to count.
+func (p *program) noteExcludedDay(to string, end time.Time) {
+	day, err := input.Time(to)
+	if err == nil && input.IsDay(to) && day.Equal(end) {
+		fmt.Fprintf(p.stderr, "the range ends before %s: to include that day, give --to %s\n",
+			day.Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly))
+	}
 }

@@ -65,7 +65,8 @@ func (p *pricesFlags) register(c *cobra.Command) {
 		"the price at this `TIME`: the last round that began at or before it, with --pair that pair's")
 	timeFlag(f, &p.from, "from",
 		"only rounds that began at this `TIME` or later: 2026-11-27, '2026-11-27 18:34', unix seconds, -2h")
-	timeFlag(f, &p.to, "to", "only rounds that began before this `TIME`; the day of --from means its end")
+	timeFlag(f, &p.to, "to",
+		"only rounds that began before this `TIME`; the same day as --from means that whole day")
 	f.BoolVar(&p.json, "json", false, "one JSON object a line, which 'verify' checks")
 	f.BoolVar(&p.csv, "csv", false, "CSV with all columns, which spreadsheets read and 'verify' checks")
 	textFlag(f, &p.node, "url", "ask the node at this `URL`, such as http://10.0.0.7:9000, not the database")

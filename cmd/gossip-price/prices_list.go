@@ -27,7 +27,7 @@ type listing struct {
 	limit  int
 	follow bool
 	out    *rowWriter
-	notes  io.Writer // hears of all that is left out
+	notes  io.Writer // gets a note for everything that is left out
 }
 
 func (l *listing) run(ctx context.Context, prices store.Lister) error {

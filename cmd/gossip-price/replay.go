@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"strings"
@@ -107,7 +106,7 @@ func (o *replayOptions) open() (*source.Replay, error) {
 			return nil, fmt.Errorf("open recorded prices: %w", err)
 		}
 		defer func() { _ = f.Close() }()
-		csv = io.Reader(f)
+		csv = f
 	}
 	replay, err := source.NewReplay(csv, pairs, o.step, time.Now)
 	if err != nil {

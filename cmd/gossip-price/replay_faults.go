@@ -43,7 +43,7 @@ func (s sourceFaults) add(flag string, items []string, set func(*source.Fault, s
 	return nil
 }
 
-// setLie takes a percentage without its sign too, as the first release does.
+// setLie also accepts a number without %: kraken=3 means 3%.
 func setLie(fault *source.Fault, value string) error {
 	const percent = 10_000 // in ppm
 	ppm, err := input.Percent(strings.TrimSuffix(value, "%") + "%")

@@ -85,7 +85,7 @@ func ungroup(whole string) string {
 	return first + strings.ReplaceAll(rest, mark, "")
 }
 
-// placePoint returns the plain form of digits of which so many stand before the point.
+// placePoint puts the point behind the first digits of a number, and returns its plain form.
 func placePoint(number string, before int) string {
 	if before < 0 {
 		number = strings.Repeat("0", -before) + number

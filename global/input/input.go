@@ -1,9 +1,8 @@
 // Package input reads what people type and save. It has one parser for each kind of value. Settings, flags,
-// the API and files all use it, so a form that works in one place works in all. docs/input.md names the
-// forms.
+// the API and files all use it, so they accept the same forms. docs/input.md names them.
 //
 // Blanks around a value never matter. Errors wrap global.ErrMalformed, and name the cause or the right form.
-// They don't repeat the value: only the caller knows whether it is a secret.
+// They don't quote the text, which may be a secret. Those of numbers and times may show how it was read.
 //
 // Signed text and the messages of peers have exactly one form. They are not read here.
 package input

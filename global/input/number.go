@@ -51,16 +51,16 @@ func Price(text string) (price.Price, error) {
 const wantPercent = "want a percentage such as 1% or 0.25%"
 
 // Percent reads a number with a percent sign, and returns it rounded to parts per million. It may be
-// negative: the caller checks the bounds. The sign is needed, because 0.01 could mean 1%.
+// negative: the caller checks the bounds. The % is needed, because 0.01 could mean 1%.
 func Percent(text string) (ppm int64, err error) {
-	number, hasSign := strings.CutSuffix(Trim(text), "%")
+	number, hasPercent := strings.CutSuffix(Trim(text), "%")
 	plain, err := Decimal(number)
 	switch {
 	case errors.Is(err, ErrAmbiguous):
 		return 0, err
 	case err != nil:
 		return 0, refuse("%s", wantPercent)
-	case !hasSign:
+	case !hasPercent:
 		return 0, refuse("it has no percent sign: %s", wantPercent)
 	}
 	exact, _ := new(big.Rat).SetString(plain + "e4") // a plain decimal

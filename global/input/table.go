@@ -37,7 +37,7 @@ type Table struct {
 	// Titles are the lines above the header, except for empty rows and Excel's line sep=;.
 	Titles []Title
 
-	records *recordReader
+	rows *rowReader
 }
 
 // Title is a line above the header of a Table. It may be data that the caller must not ignore.
@@ -61,9 +61,9 @@ type Row struct {
 // NewTable reads a text from global.Text up to its header, the first line whose names isHeader accepts.
 // isHeader gets each line once for each separator. maxRow bounds a row, in bytes.
 func NewTable(text io.Reader, isHeader func(names []string) bool, maxRow int) (*Table, error) {
-	t := &Table{records: newRecordReader(text, maxRow)}
+	t := &Table{rows: newRowReader(text, maxRow)}
 	for len(t.Titles) <= maxTitles {
-		line, err := t.records.readFilledLine()
+		line, err := t.rows.readFilledLine()
 		if errors.Is(err, io.EOF) {
 			return nil, refuse("it has %w", ErrNoHeader)
 		}
@@ -77,22 +77,22 @@ func NewTable(text io.Reader, isHeader func(names []string) bool, maxRow int) (*
 		if t.Names != nil {
 			return t, nil
 		}
-		if t.records.line > 1 || !isSeparatorHint(line) {
-			t.Titles = append(t.Titles, Title{Line: t.records.line, Text: line})
+		if t.rows.line > 1 || !isSeparatorHint(line) {
+			t.Titles = append(t.Titles, Title{Line: t.rows.line, Text: line})
 		}
 	}
-	return nil, refuse("it has %w up to line %d", ErrNoHeader, t.records.line)
+	return nil, refuse("it has %w up to line %d", ErrNoHeader, t.rows.line)
 }
 
 // tryHeader makes a line the header if isHeader accepts it. The separator that gives the most names wins.
 func (t *Table) tryHeader(line string, isHeader func(names []string) bool) {
 	for _, separator := range Separators {
-		cells, err := t.records.split(line, separator)
+		cells, err := t.rows.split(line, separator)
 		names := columnNames(cells)
 		if err == nil && len(names) > len(t.Names) && isHeader(names) {
 			t.Names = names
 			t.Separator = separator
-			t.HeaderLine = t.records.line
+			t.HeaderLine = t.rows.line
 			t.HeaderText = line
 		}
 	}
@@ -122,7 +122,7 @@ func trimEmptyCells(cells []string) []string {
 // Read returns the next row that is not empty, or io.EOF. Other errors name the line. With ErrWideRow the row
 // is returned too, and reading may go on.
 func (t *Table) Read() (Row, error) {
-	row, err := t.records.readRow(t.Separator)
+	row, err := t.rows.readRow(t.Separator)
 	if err != nil {
 		return Row{}, err
 	}

@@ -12,12 +12,12 @@ const oneDay = 24 * time.Hour
 const maxSkew = time.Minute
 
 // TimeBefore reads a time in a question about the past: what Time reads, "now", a duration with a sign such
-// as -2h, or a time of day alone. That means the last time that the clock showed it.
+// as -2h, or a time of day alone. That means its latest occurrence.
 func TimeBefore(text string, now time.Time) (time.Time, error) {
 	return parseRelative(text, now, now.Add(maxSkew-oneDay))
 }
 
-// TimeAfter is TimeBefore for a plan: a time of day alone means the next time that the clock shows it.
+// TimeAfter is TimeBefore for a plan: a time of day alone means its next occurrence.
 func TimeAfter(text string, now time.Time) (time.Time, error) { return parseRelative(text, now, now) }
 
 // parseRelative puts a time of day alone into the 24 hours that begin at earliest.
@@ -61,36 +61,36 @@ func nextClock(clock string, earliest time.Time) (time.Time, error) {
 	return earliest.Add(wait).UTC(), nil
 }
 
-// Range reads the begin of a range, which is included, and its end, which is not. Both are read by
-// TimeBefore; an empty text gives the zero time. If the end names the day of the begin, the range lasts
-// through that day. A time of day alone as the end is on the day of the begin. An end before the begin is an
+// Range reads the start of a range, which is included, and its end, which is not. Both are read by
+// TimeBefore; an empty text gives the zero time. If the end names the day of the start, the range lasts
+// through that day. A time of day alone as the end is on the day of the start. An end before the start is an
 // error.
-func Range(from, to string, now time.Time) (begin, end time.Time, err error) {
+func Range(from, to string, now time.Time) (start, end time.Time, err error) {
 	if Trim(from) != "" {
-		begin, err = TimeBefore(from, now)
+		start, err = TimeBefore(from, now)
 		if err != nil {
-			return time.Time{}, time.Time{}, fmt.Errorf("begin of the range: %w", err)
+			return time.Time{}, time.Time{}, fmt.Errorf("start of the range: %w", err)
 		}
 	}
 	if Trim(to) == "" {
-		return begin, time.Time{}, nil
+		return start, time.Time{}, nil
 	}
-	end, err = parseEnd(Trim(to), begin, now)
+	end, err = parseEnd(Trim(to), start, now)
 	if err != nil {
 		return time.Time{}, time.Time{}, fmt.Errorf("end of the range: %w", err)
 	}
-	if end.Before(begin) {
+	if end.Before(start) {
 		return time.Time{}, time.Time{}, refuse("the range ends at %s, before it begins at %s: want a later end",
-			FormatTime(end), FormatTime(begin))
+			FormatTime(end), FormatTime(start))
 	}
-	return begin, end, nil
+	return start, end, nil
 }
 
-func parseEnd(text string, begin, now time.Time) (time.Time, error) {
-	if begin.IsZero() {
+func parseEnd(text string, start, now time.Time) (time.Time, error) {
+	if start.IsZero() {
 		return TimeBefore(text, now)
 	}
-	firstDay := begin.Truncate(oneDay)
+	firstDay := start.Truncate(oneDay)
 	end, err := parseRelative(text, now, firstDay)
 	if err == nil && end.Equal(firstDay) && IsDay(text) {
 		return end.Add(oneDay), nil

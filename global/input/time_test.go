@@ -133,7 +133,7 @@ func TestRange(t *testing.T) {
 	checkCauses(t, parse, map[string]string{
 		"2026-12-23..2026-12-22": "ends at 2026-12-22 00:00:00Z, before it begins at 2026-12-23 00:00:00Z",
 		"11:00..10:00":           "before it begins",
-		"noon..":                 "begin of the range",
+		"noon..":                 "start of the range",
 		"..noon":                 "end of the range",
 	})
 }

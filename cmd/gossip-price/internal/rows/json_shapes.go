@@ -12,7 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-var errBeside = errors.New("pair, price or round_time are not those of the proof")
+var errDiffersFromProof = errors.New("pair, price or round_time are not those of the proof")
 
 // unwrap returns the rows of an answer of the API, or of a data frame of pandas. Any other object is a row.
 func (o object) unwrap() ([]object, error) {
@@ -62,7 +62,7 @@ func (o object) unwrapAnswer() ([]object, error) {
 	}
 	proof := asObject(o["proof"])
 	if !o.agreesWith(proof, "pair", "price", "round_time") {
-		return nil, errBeside
+		return nil, errDiffersFromProof
 	}
 	if proof == nil {
 		return rows, nil

@@ -26,7 +26,7 @@ func (f *markFinder) add(e Entry, size int) error {
 	if f.mark == "" {
 		f.mark = f.markShownBy(price)
 	}
-	mustWait := f.mark == "" && (len(f.waiting) > 0 || isAmbiguous(price))
+	mustWait := f.mark == "" && (len(f.waiting) > 0 || hasTwoReadings(price))
 	f.waiting = append(f.waiting, e)
 	f.size += max(size, 1<<10) // even a short row takes that much memory
 	if mustWait && f.size < maxWaiting {
@@ -36,7 +36,7 @@ func (f *markFinder) add(e Entry, size int) error {
 }
 
 func (f *markFinder) markShownBy(price string) input.DecimalMark {
-	if f.separator == ',' && isAmbiguous(price) && strings.Contains(price, ".") {
+	if f.separator == ',' && hasTwoReadings(price) && strings.Contains(price, ".") {
 		return input.Point // plain CSV, which must stream
 	}
 	return markOf(price)
@@ -66,7 +66,7 @@ func (f *markFinder) flush() error {
 
 // markOf returns the decimal mark that a number must have, or none if both or neither fit.
 func markOf(number string) input.DecimalMark {
-	if isAmbiguous(number) || !strings.ContainsAny(number, ".,") {
+	if hasTwoReadings(number) || !strings.ContainsAny(number, ".,") {
 		return ""
 	}
 	marks := []input.DecimalMark{input.Point, input.Comma}
@@ -81,8 +81,8 @@ func markOf(number string) input.DecimalMark {
 	return ""
 }
 
-// isAmbiguous reports whether a number has two meanings, as 1,234 and 3.270 do.
-func isAmbiguous(number string) bool {
+// hasTwoReadings reports whether a number has two meanings, as 1,234 and 3.270 do.
+func hasTwoReadings(number string) bool {
 	byPoint, pointErr := input.Point.Decimal(number)
 	byComma, commaErr := input.Comma.Decimal(number)
 	return pointErr == nil && commaErr == nil && byPoint != byComma && !strings.ContainsAny(number, "eE")

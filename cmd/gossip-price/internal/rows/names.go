@@ -7,7 +7,7 @@ import (
 	"unicode"
 )
 
-// provenNames returns the columns that a row needs to hold.
+// provenNames returns the columns that verification needs.
 func provenNames() []string {
 	return []string{
 		"id", "network", "pair", "price", "round_time", "observed_time", "first_signer", "sign_data", "proof",

@@ -39,8 +39,8 @@ func (r record) decode() (consensus.Row, error) {
 		decodeField(r, "first_signer", &row.FirstSigner, hexOnly(signing.ParseAddress)),
 		decodeField(r, "sign_data", &row.SignData, parseSignData),
 		decodeField(r, "proof", &row.Proof, parseProof),
-		decodeField(r, "lowest", &row.Lowest, r.parseUnsignedPrice),
-		decodeField(r, "highest", &row.Highest, r.parseUnsignedPrice),
+		decodeField(r, "lowest", &row.Lowest, r.parseUnprovenPrice),
+		decodeField(r, "highest", &row.Highest, r.parseUnprovenPrice),
 		decodeField(r, "observers", &row.Observers, parseCount),
 		decodeField(r, "lastsigned_time", &row.LastSignedTime, parseTime),
 		decodeField(r, "created_time", &row.CreatedTime, parseTime),
@@ -85,7 +85,7 @@ func (r record) parsePrice(text string) (price.Price, error) {
 	if p, ok := r.plainPrice(text); ok {
 		return p, nil
 	}
-	if isAmbiguous(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
+	if hasTwoReadings(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
 		return price.Price{}, fmt.Errorf("it is %w, because its mark may group thousands: "+
 			"save prices with four decimals or more, or as CSV with commas and decimal points", input.ErrAmbiguous)
 	}
@@ -104,8 +104,8 @@ func (r record) parsePrice(text string) (price.Price, error) {
 	return p, nil
 }
 
-// parseUnsignedPrice reads lowest or highest. They prove nothing, so the likely meaning is enough.
-func (r record) parseUnsignedPrice(text string) (price.Price, error) {
+// parseUnprovenPrice reads lowest or highest. They prove nothing, so the likely meaning is enough.
+func (r record) parseUnprovenPrice(text string) (price.Price, error) {
 	if p, ok := r.plainPrice(text); ok {
 		return p, nil
 	}

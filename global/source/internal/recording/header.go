@@ -55,7 +55,7 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 	}
 }
 
-func hasFreeTimes(table *input.Table) bool {
+func hasOptionalTimes(table *input.Table) bool {
 	return table.Separator == ',' && slices.Equal(table.Names, []string{"time", "close"})
 }
 

@@ -13,22 +13,22 @@ import (
 
 const maxTotals = 5 // rows below the prices; more are probably prices that have lost their times
 
-// dropNotes drops the rows without a time: remarks anywhere, and totals below the prices. A number among the
-// prices is refused, because it may be a price that has lost its time.
-func (r *recording) dropNotes() error {
+// dropUntimedRows drops remarks anywhere, and totals below the prices. A number among the prices is refused,
+// because it may be a price that has lost its time.
+func (r *recording) dropUntimedRows() error {
 	if len(r.rows) == 0 {
 		return fmt.Errorf("%w: it has only a header: want 1 to %d rows", global.ErrMalformed, maxRows)
 	}
-	if !slices.ContainsFunc(r.rows, (*row).hasTime) {
+	if !slices.ContainsFunc(r.rows, (*row).looksTimed) {
 		return nil // orderByTime decides whether words may stand for times
 	}
 	r.rows = slices.DeleteFunc(r.rows, (*row).isRemark)
-	end := slices.IndexFunc(r.rows, func(row *row) bool { return !row.hasTime() })
+	end := slices.IndexFunc(r.rows, func(row *row) bool { return !row.looksTimed() })
 	if end < 0 {
 		return nil
 	}
-	isScript := r.freeTimes && !slices.ContainsFunc(r.rows, (*row).hasDate)
-	isBelow := len(r.rows)-end <= maxTotals && !slices.ContainsFunc(r.rows[end:], (*row).hasTime)
+	isScript := r.timesAreOptional && !slices.ContainsFunc(r.rows, (*row).hasReadableTime)
+	isBelow := len(r.rows)-end <= maxTotals && !slices.ContainsFunc(r.rows[end:], (*row).looksTimed)
 	switch {
 	case isBelow && (!isScript || r.rows[end].isTotal()):
 		r.rows = r.rows[:end]
@@ -49,16 +49,17 @@ func (r *row) isTotal() bool {
 
 // isRemark reports whether a row has neither a time nor a number: a comment, units, or the header again.
 func (r *row) isRemark() bool {
-	if r.hasTime() {
+	if r.looksTimed() {
 		return false
 	}
 	_, err := input.Decimal(trimCurrency(r.priceText))
 	return err != nil && !errors.Is(err, input.ErrAmbiguous)
 }
 
-// hasTime reports whether a row is meant to have a time. It may be a counter, or have a typo.
-func (r *row) hasTime() bool {
-	return beginsWithDigit(strings.TrimLeft(r.timeText, "+-'")) || beginsWithMonth(r.timeText) || r.hasDate()
+// looksTimed reports whether a row is meant to have a time. It may be a counter, or have a typo.
+func (r *row) looksTimed() bool {
+	isNumeric := beginsWithDigit(strings.TrimLeft(r.timeText, "+-'"))
+	return isNumeric || beginsWithMonth(r.timeText) || r.hasReadableTime()
 }
 
 // beginsWithMonth accepts "Feb 30", but not "Feb total".
@@ -68,8 +69,8 @@ func beginsWithMonth(text string) bool {
 	return err == nil && beginsWithDigit(rest)
 }
 
-// hasDate reports whether the time of a row is readable. 0 is a unix time too, but more likely a counter.
-func (r *row) hasDate() bool {
+// hasReadableTime reports whether the time of a row is readable. 0 is more likely a counter than 1970.
+func (r *row) hasReadableTime() bool {
 	t, err := input.Time(r.timeText)
 	return (err == nil && t.Unix() != 0) || errors.Is(err, input.ErrAmbiguous)
 }

@@ -28,7 +28,7 @@ func (r *recording) orderByTime() error {
 	if found == newestFirst {
 		slices.Reverse(r.rows) // also the rows of one time, which sorting would not
 	}
-	if r.freeTimes {
+	if r.timesAreOptional {
 		return nil
 	}
 	if err != nil {
@@ -63,7 +63,7 @@ func compareTimes(a, b *row) int { return cmp.Compare(a.unixMicro, b.unixMicro) 
 
 // parseAmbiguousTimes reads days such as 01/02/2026 in both ways. Only the direction matters, so the doubt
 // stands unless the ways that can read all rows agree on one.
-func (r *recording) parseAmbiguousTimes(doubt error) (direction, error) {
+func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 	byDay, dayErr := r.parseTimes(input.DayFirst.Time)
 	byMonth, monthErr := r.parseTimes(input.MonthFirst.Time)
 	switch {
@@ -74,7 +74,7 @@ func (r *recording) parseAmbiguousTimes(doubt error) (direction, error) {
 	case byMonth != unordered && (dayErr != nil || byDay == byMonth):
 		return byMonth, monthErr
 	default:
-		return unordered, doubt
+		return unordered, ambiguousErr
 	}
 }
 

@@ -44,10 +44,7 @@ func trimCurrency(text string) string {
 // with decimals in such a row shows that the rows only end with a needless comma.
 func (r *recording) refuseSplitPrices() error {
 	first := slices.IndexFunc(r.rows, func(row *row) bool { return row.maybeSplit })
-	isIntact := func(row *row) bool {
-		_, err := input.Comma.Decimal(trimCurrency(row.priceText) + ",5")
-		return row.maybeSplit && err != nil
-	}
+	isIntact := func(row *row) bool { return row.maybeSplit && row.hasDecimals() }
 	if first < 0 || slices.ContainsFunc(r.rows, isIntact) {
 		return nil
 	}
@@ -55,9 +52,15 @@ func (r *recording) refuseSplitPrices() error {
 	return refuse(r.rows[first].line, format, r.rows[first].priceText)
 }
 
+// hasDecimals reports whether a price is complete: one that has its decimals can't take ",5" behind it.
+func (r *row) hasDecimals() bool {
+	_, err := input.Comma.Decimal(trimCurrency(r.priceText) + ",5")
+	return err != nil
+}
+
 // findDecimalMark returns the mark of the first price that only one mark can read.
 func (r *recording) findDecimalMark() (input.DecimalMark, error) {
-	var doubt error
+	var ambiguousErr error
 	for _, row := range r.rows {
 		byPoint, fitsPoint := row.number(input.Point)
 		byComma, fitsComma := row.number(input.Comma)
@@ -66,12 +69,12 @@ func (r *recording) findDecimalMark() (input.DecimalMark, error) {
 			return input.Point, nil
 		case !fitsPoint:
 			return input.Comma, nil
-		case doubt == nil && byPoint != byComma && r.mayHaveDecimalComma(row):
+		case ambiguousErr == nil && byPoint != byComma && r.mayHaveDecimalComma(row):
 			const format = "price %q may be %s or %s: write the prices with two or four decimals"
-			doubt = refuse(row.line, format, row.priceText, byPoint, byComma)
+			ambiguousErr = refuse(row.line, format, row.priceText, byPoint, byComma)
 		}
 	}
-	return input.Point, doubt
+	return input.Point, ambiguousErr
 }
 
 // number returns the plain form of a row's price, if the mark can read it.
@@ -83,6 +86,6 @@ func (r *row) number(mark input.DecimalMark) (plain string, fits bool) {
 // mayHaveDecimalComma reports whether a row may come from a country that writes 3.270 for 3270. Spreadsheets
 // there separate cells by semicolons or tabs, and many write days as 04.11.2025.
 func (r *recording) mayHaveDecimalComma(row *row) bool {
-	hasDottedDay := strings.Count(row.timeText, ".") > 1 && !r.freeTimes
+	hasDottedDay := strings.Count(row.timeText, ".") > 1 && !r.timesAreOptional
 	return r.separator == ';' || r.separator == '\t' || hasDottedDay || strings.Contains(row.priceText, ",")
 }

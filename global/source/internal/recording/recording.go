@@ -26,9 +26,9 @@ type recording struct {
 	separator rune
 	rows      []*row
 
-	// freeTimes is true under the header time,close. People write such files as scripts for tests, with
-	// counters or words for times. If the times give no direction, the rows play in the order of the file.
-	freeTimes bool
+	// timesAreOptional is true under the header time,close. People write such files as scripts for tests,
+	// with counters or words for times. If the times give no direction, the rows play in the order of the file.
+	timesAreOptional bool
 }
 
 // row has the cells of a row that matter, and later their values.
@@ -54,8 +54,13 @@ func Read(file io.Reader, pair price.Pair) ([]price.Price, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &recording{pair: pair, separator: table.Separator, rows: rows, freeTimes: hasFreeTimes(table)}
-	for _, step := range []func() error{r.dropNotes, r.selectPair, r.parsePrices, r.orderByTime} {
+	r := &recording{
+		pair:             pair,
+		separator:        table.Separator,
+		rows:             rows,
+		timesAreOptional: hasOptionalTimes(table),
+	}
+	for _, step := range []func() error{r.dropUntimedRows, r.selectPair, r.parsePrices, r.orderByTime} {
 		if err := step(); err != nil {
 			return nil, err
 		}

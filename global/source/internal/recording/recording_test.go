@@ -82,7 +82,7 @@ func TestOrder(t *testing.T) {
 	)
 }
 
-func TestFreeTimesPlayInFileOrder(t *testing.T) {
+func TestOptionalTimesPlayInFileOrder(t *testing.T) {
 	t.Parallel()
 	for _, times := range [][]any{
 		{1, 2, 3},

@@ -16,21 +16,21 @@ const (
 	maxGap   = 16 << 20 // bytes of consecutive empty rows: a spreadsheet may save a million of them
 )
 
-// recordReader cuts a text into rows, and gives those with quoted cells to a csv.Reader. On its own, a
+// rowReader cuts a text into rows, and gives those with quoted cells to a csv.Reader. On its own, a
 // csv.Reader has no bounds, and with LazyQuotes one stray quote swallows the following rows without an error.
-type recordReader struct {
+type rowReader struct {
 	text   *bufio.Reader
 	maxRow int
 	line   int      // the number of the last line that was read
-	record []byte   // the lines of the current row
+	raw    []byte   // the lines of the current row
 	cells  []string // reused for each row
 
 	csvInput *bufio.Reader // one row at a time
 	csv      *csv.Reader
 }
 
-func newRecordReader(text io.Reader, maxRow int) *recordReader {
-	r := &recordReader{text: bufio.NewReader(text), maxRow: maxRow, csvInput: bufio.NewReader(nil)}
+func newRowReader(text io.Reader, maxRow int) *rowReader {
+	r := &rowReader{text: bufio.NewReader(text), maxRow: maxRow, csvInput: bufio.NewReader(nil)}
 	r.csv = csv.NewReader(r.csvInput)
 	r.csv.FieldsPerRecord = -1
 	r.csv.ReuseRecord = true
@@ -38,17 +38,17 @@ func newRecordReader(text io.Reader, maxRow int) *recordReader {
 }
 
 // readRow returns the next row that is not empty, with the cells that it has in the file.
-func (r *recordReader) readRow(separator rune) (Row, error) {
+func (r *rowReader) readRow(separator rune) (Row, error) {
 	text, err := r.readFilledLine()
 	if err != nil {
 		return Row{}, err
 	}
 	first := r.line
-	if hasOddQuotes(r.record) && hasQuotedCell(text, separator) {
+	if hasOddQuotes(r.raw) && hasQuotedCell(text, separator) {
 		if err := r.readToClosingQuote(); err != nil {
 			return Row{}, err
 		}
-		text = string(r.record)
+		text = string(r.raw)
 	}
 	cells, err := r.split(text, separator)
 	if err != nil {
@@ -57,11 +57,11 @@ func (r *recordReader) readRow(separator rune) (Row, error) {
 	return Row{Line: first, Text: text, Cells: cells, Width: len(cells)}, nil
 }
 
-// readFilledLine begins a record with the next line that is not an empty row. It returns that line.
-func (r *recordReader) readFilledLine() (string, error) {
+// readFilledLine begins a row with the next line that is not an empty row. It returns that line.
+func (r *rowReader) readFilledLine() (string, error) {
 	first := r.line + 1
-	for gap := 0; gap <= maxGap; gap += len(r.record) {
-		r.record = r.record[:0]
+	for gap := 0; gap <= maxGap; gap += len(r.raw) {
+		r.raw = r.raw[:0]
 		err := r.appendLine()
 		if errors.Is(err, bufio.ErrTooLong) {
 			return "", refuse("line %d: it has more than %s: write a row a line", r.line, formatSize(r.maxRow))
@@ -69,42 +69,42 @@ func (r *recordReader) readFilledLine() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if bytes.ContainsFunc(r.record, isContent) || hasOddQuotes(r.record) {
-			return strings.TrimSuffix(string(r.record), "\n"), nil
+		if bytes.ContainsFunc(r.raw, isContent) || hasOddQuotes(r.raw) {
+			return strings.TrimSuffix(string(r.raw), "\n"), nil
 		}
 	}
 	return "", refuse("line %d: more than %s of empty rows begin here: remove them", first, formatSize(maxGap))
 }
 
 // readToClosingQuote adds the other lines of a row that has a line end in a quoted cell.
-func (r *recordReader) readToClosingQuote() error {
+func (r *rowReader) readToClosingQuote() error {
 	first := r.line
 	for {
-		start := len(r.record)
+		start := len(r.raw)
 		err := r.appendLine()
 		switch {
 		case errors.Is(err, io.EOF):
 			return refuse("line %d: a quote is not closed: is the file cut off?", first)
 		case errors.Is(err, bufio.ErrTooLong):
 			return refuse("line %d: a quote is not closed within %s", first, formatSize(r.maxRow))
-		case err != nil || hasOddQuotes(r.record[start:]):
+		case err != nil || hasOddQuotes(r.raw[start:]):
 			return err
 		}
 	}
 }
 
-// appendLine adds a line to the record. A bufio.Scanner would pass on a line that an error cut off.
-func (r *recordReader) appendLine() error {
+// appendLine adds a line to the row. A bufio.Scanner would pass on a line that an error cut off.
+func (r *rowReader) appendLine() error {
 	r.line++
-	start := len(r.record)
+	start := len(r.raw)
 	for {
 		part, err := r.text.ReadSlice('\n')
-		if len(r.record)+len(part) > r.maxRow {
+		if len(r.raw)+len(part) > r.maxRow {
 			return bufio.ErrTooLong
 		}
-		r.record = append(r.record, part...)
+		r.raw = append(r.raw, part...)
 		switch {
-		case err == nil, errors.Is(err, io.EOF) && len(r.record) > start:
+		case err == nil, errors.Is(err, io.EOF) && len(r.raw) > start:
 			return nil
 		case errors.Is(err, io.EOF):
 			return io.EOF
@@ -115,7 +115,7 @@ func (r *recordReader) appendLine() error {
 }
 
 // split returns the cells of a row.
-func (r *recordReader) split(row string, separator rune) ([]string, error) {
+func (r *rowReader) split(row string, separator rune) ([]string, error) {
 	if strings.Count(row, string(separator)) >= maxCells {
 		return nil, refuse("it has more than %d cells: write a row a line", maxCells)
 	}
@@ -134,7 +134,7 @@ func (r *recordReader) split(row string, separator rune) ([]string, error) {
 	return cells, nil
 }
 
-func (r *recordReader) unquote(row string, skipBlanks bool) ([]string, error) {
+func (r *rowReader) unquote(row string, skipBlanks bool) ([]string, error) {
 	r.csvInput.Reset(strings.NewReader(row))
 	r.csv.TrimLeadingSpace = skipBlanks
 	return r.csv.Read()
