@@ -33,7 +33,8 @@ func parsePeerID(text string) (peer.ID, error) {
 
 // bootstrapPeers joins the addresses of each peer.
 func (p *parser) bootstrapPeers(v *variable) []peer.AddrInfo {
-	peers, _ := peer.AddrInfosFromP2pAddrs(parseList(p, v, parseBootstrapAddr)...) // fails only without a peer ID
+	addrs := parseList(p, v, parseBootstrapAddr)
+	peers, _ := peer.AddrInfosFromP2pAddrs(addrs...) // fails only without a peer ID
 	return peers
 }
 
