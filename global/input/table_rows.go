@@ -69,7 +69,7 @@ func (r *rowReader) readFilledLine() (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if bytes.ContainsFunc(r.raw, isContent) || hasOddQuotes(r.raw) {
+		if !isEmptyRow(r.raw) {
 			return strings.TrimSuffix(string(r.raw), "\n"), nil
 		}
 	}
@@ -153,6 +153,22 @@ func hasQuotedCell(row string, separator rune) bool {
 }
 
 func hasOddQuotes(text []byte) bool { return bytes.Count(text, []byte{'"'})%2 == 1 }
+
+// isEmptyRow reports whether a line has only empty cells. A quote that other readers may take for open would
+// hide the next row from them, so it counts as content.
+func isEmptyRow(line []byte) bool {
+	if bytes.ContainsFunc(line, isContent) || hasOddQuotes(line) {
+		return false
+	}
+	quoted := false
+	for part := range bytes.SplitSeq(line, []byte{'"'}) {
+		if quoted && bytes.ContainsAny(part, Separators) {
+			return false
+		}
+		quoted = !quoted
+	}
+	return true
+}
 
 // isContent reports whether a character can't be part of an empty row. DOS ends a file with Ctrl-Z.
 func isContent(c rune) bool { return !isInvisible(c) && !strings.ContainsRune(Separators+"\"\x1a", c) }

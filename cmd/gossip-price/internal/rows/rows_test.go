@@ -123,6 +123,8 @@ func TestTables(t *testing.T) {
 		"twin of pandas":     {noted("price.1", "9000"), 0, "twice"},
 		"Cyrillic name":      {noted("\u0440rice", "9000"), 0, "unusual characters"},
 		"quote after blank":  {noted("note", ` "a,b,c,9000,"`), 0, "disagree about a quote"},
+		"quote in a title":   {"my \"title,\"\n" + table, 2, "line 1: this line above"},
+		"quotes alone":       {lines[0] + "\n \",\"\n" + lines[1], 1, "line 2: "},
 		"bar in quotes":      {asTable('|', barred), 0, "has '|' or a line end"},
 		"no sign_data":       {replace(table, "sign_data", "other"), 0, "sign_data is missing"},
 		"no network":         {replace(table, "network", "other"), 0, "there is no network"},

@@ -33,7 +33,8 @@ func (t *tableReader) isPlainTitle(line string) bool {
 		}
 	}
 	words := strings.Fields(strings.ReplaceAll(line, string(t.Separator), " "))
-	return !slices.ContainsFunc(words, mayBePrice) && strings.Count(line, `"`)%2 == 0
+	quotesAreClosed := strings.Count(line, `"`)%2 == 0 && checkQuotes(line, string(t.Separator)) == nil
+	return quotesAreClosed && !slices.ContainsFunc(words, mayBePrice)
 }
 
 // isOddSeparatorHint recognises a first line such as sep=:, at whose character Excel cuts all rows.
