@@ -21,6 +21,22 @@ func BenchmarkInputRowsCSV(b *testing.B) {
 	benchmarkSizes(b, lines[0], lines[1])
 }
 
+// Many objects in one line must not count its indent again and again.
+func BenchmarkInputRowsInOneLine(b *testing.B) {
+	run := func(name string, objects int) {
+		text := strings.Repeat(" ", 1000*objects) + strings.Repeat("{}", objects)
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				if err := rows.Read(strings.NewReader(text), func(*rows.Entry) error { return nil }); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+	run("usual", 500)
+	run("tenfold", 5000)
+}
+
 // benchmarkSizes reads a month of rows, ten months, and a line of 1 GiB.
 func benchmarkSizes(b *testing.B, head, row string) {
 	b.Helper()

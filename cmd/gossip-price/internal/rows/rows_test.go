@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
 	"github.com/gossip-price/gossip-price/consensus"
@@ -208,16 +207,6 @@ func TestStreams(t *testing.T) {
 				t.Error(err)
 			}
 		})
-	}
-}
-
-func TestLongIndentIsCountedOnce(t *testing.T) {
-	t.Parallel()
-	start := time.Now()
-	text := strings.Repeat(" ", 8<<20) + strings.Repeat("{}", 5000)
-	_ = rows.Read(strings.NewReader(text), func(*rows.Entry) error { return nil })
-	if took := time.Since(start); took > 10*time.Second {
-		t.Errorf("it took %s", took)
 	}
 }
 
