@@ -292,7 +292,7 @@ func TestPeriods(t *testing.T) {
 	b.run(t, chromedp.MouseEvent(input.MouseMoved, place[0], place[1]))
 	b.picture(t, "pointed")
 	if shown := evaluate[string](t, b, `[...document.querySelectorAll('.hit text')].filter(e => e.checkVisibility())
-		.map(e => e.getBoundingClientRect().left > 0 ? e.textContent : 'cut off').join()`); !strings.HasPrefix(shown, "2 Jan ") {
+		.map(e => e.getBoundingClientRect().left > 0 ? e.textContent : 'cut off').join()`); !strings.HasPrefix(shown, "2026-01-02 ") {
 		t.Errorf("pointing at the chart shows %q", shown)
 	}
 	b.calm(t)
