@@ -171,6 +171,9 @@ func TestLooks(t *testing.T) {
 	b.calm(t)
 }
 
+const timeIsWrapped = `[...document.querySelectorAll('.round .when')]
+	.some(e => e.clientHeight > 2 * parseFloat(getComputedStyle(e).fontSize))`
+
 // inspect looks at one page, folded and unfolded.
 func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme string) {
 	t.Helper()
@@ -180,6 +183,9 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	b.run(t, chromedp.Evaluate(`document.querySelectorAll('details').forEach(d => d.open = true)`, nil))
 	if wide := evaluate[int64](t, b, `document.documentElement.scrollWidth`); wide > width {
 		t.Errorf("%s: the page is %d wide", name, wide)
+	}
+	if evaluate[bool](t, b, timeIsWrapped) {
+		t.Errorf("%s: the time of a round takes two lines", name)
 	}
 	b.run(t, chromedp.Evaluate(`scrollTo(0, 1e6)`, nil))
 	if strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, barred) {
