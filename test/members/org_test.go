@@ -48,9 +48,9 @@ func (o *organisation) verify(rows []string, flags ...string) string {
 	file := filepath.Join(o.t.TempDir(), "rows.jsonl")
 	must(o.t, os.WriteFile(file, []byte(strings.Join(rows, "\n")), 0o600))
 	out := o.run(nil, append([]string{"verify", "--signers", o.path("roster.txt"), file}, flags...)...)
-	summary, _, _ := strings.Cut(out, "\n")
+	summary := regexp.MustCompile(`(?m)^network .*`).FindString(out) // notes on stderr may come before it
 	if !strings.Contains(summary, fmt.Sprintf(" %d checked, %[1]d ok,", len(rows))) {
-		o.t.Errorf("verify says of %d rows: %s", len(rows), summary)
+		o.t.Errorf("verify says of %d rows: %s", len(rows), out)
 	}
 	return summary
 }
