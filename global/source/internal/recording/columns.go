@@ -34,7 +34,7 @@ func (c columns) maybeSplit(cells input.Row) bool {
 	return c.separator == ',' && cells.Width > len(cells.Cells) && len(behind) > 0 && beginsWithDigit(behind[0])
 }
 
-// copyCell returns a trimmed cell that does not keep its whole line in memory.
+// copyCell returns a trimmed cell that does not keep a long line in memory.
 func copyCell(cells input.Row, column int) string {
 	if column == absent {
 		return ""
@@ -46,7 +46,10 @@ func copyCell(cells input.Row, column int) string {
 	if !utf8.ValidString(text) { // Excel's plain CSV, with € or a no-break space
 		text, _ = charmap.Windows1252.NewDecoder().String(text) // never fails
 	}
-	return strings.Clone(text)
+	if len(cells.Text) > maxCell {
+		return strings.Clone(text)
+	}
+	return text
 }
 
 // joinTime makes one text of the cells for day and time. The second may be a whole time, or a time of day.
