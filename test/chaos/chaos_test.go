@@ -23,6 +23,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/test/cluster"
@@ -258,14 +259,9 @@ func (a *audit) told(p *cluster.Process, began time.Time) (list []place) {
 		if line.Msg != "price signed by a quorum" {
 			continue
 		}
-		clock, err := time.Parse(time.TimeOnly, line.Round)
+		round, err := input.TimeBefore(line.Round, line.Time)
 		if err != nil {
 			a.Fatal(err)
-		}
-		midnight := line.Time.UTC().Truncate(24 * time.Hour)
-		round := midnight.Add(clock.Sub(clock.Truncate(24 * time.Hour)))
-		if round.After(line.Time) {
-			round = round.Add(-24 * time.Hour)
 		}
 		list = append(list, place{consensus.Round(round.Unix()), line.Pair})
 	}
