@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/json"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -129,7 +130,7 @@ func (a *announcer) announceQuorum(c *consensus.Certificate) {
 	start, _, _ := a.policy.Times(c.Attempt)
 	took := max(0, c.Completed.Sub(start))
 	a.metrics.quorumSeconds.Observe(took.Seconds())
-	round := input.FormatClock(c.Round.Start())
+	round := loggedRound(c.Round)
 	if len(c.Pairs) == 1 {
 		a.log.Info("price signed by a quorum", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
 			"round", round, "signers", len(c.Attestations), "ms", took.Milliseconds())
@@ -137,6 +138,17 @@ func (a *announcer) announceQuorum(c *consensus.Certificate) {
 	}
 	a.log.Info("prices signed by a quorum", "prices", len(c.Pairs),
 		"round", round, "signers", len(c.Attestations), "ms", took.Milliseconds())
+}
+
+// loggedRound is a round in the log, by its time of day in UTC.
+type loggedRound consensus.Round
+
+// String is the form for people.
+func (r loggedRound) String() string { return input.FormatClock(consensus.Round(r).Start()) }
+
+// MarshalJSON writes no Z: programs parse this field as the first release writes it.
+func (r loggedRound) MarshalJSON() ([]byte, error) {
+	return json.Marshal(consensus.Round(r).Start().Format(time.TimeOnly))
 }
 
 // announceStored tells of the prices that the writer found in the price store, and of those that it wrote.

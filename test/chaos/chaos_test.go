@@ -23,7 +23,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/test/cluster"
@@ -259,9 +258,14 @@ func (a *audit) told(p *cluster.Process, began time.Time) (list []place) {
 		if line.Msg != "price signed by a quorum" {
 			continue
 		}
-		round, err := input.TimeBefore(line.Round, line.Time)
+		clock, err := time.Parse(time.TimeOnly, line.Round)
 		if err != nil {
 			a.Fatal(err)
+		}
+		midnight := line.Time.UTC().Truncate(24 * time.Hour)
+		round := midnight.Add(clock.Sub(clock.Truncate(24 * time.Hour)))
+		if round.After(line.Time) {
+			round = round.Add(-24 * time.Hour)
 		}
 		list = append(list, place{consensus.Round(round.Unix()), line.Pair})
 	}
