@@ -28,7 +28,7 @@ func main() {
 		terminal:    term.IsTerminal(int(os.Stdout.Fd())),
 		logTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 	}
-	code := p.runUntilSignal(os.Args[1:])
+	code := p.start(os.Args[1:])
 	stderr.close()
 	os.Exit(code)
 }

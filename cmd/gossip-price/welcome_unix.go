@@ -1,0 +1,12 @@
+//go:build linux || darwin
+
+package main
+
+import "golang.org/x/sys/unix"
+
+// isForeground reports whether the process is in the foreground of the terminal on stdin.
+// With 'gossip-price &' it is not.
+func isForeground() bool {
+	group, err := unix.IoctlGetInt(unix.Stdin, unix.TIOCGPGRP)
+	return err == nil && group == unix.Getpgrp()
+}
