@@ -63,7 +63,8 @@ func TestExamples(t *testing.T) {
 		<-r.Context().Done()
 	}))
 	defer silent.Close()
-	_ = command(root, "timeout", "40", "follow", silent.URL, "ETH-USD", "devnet", "3", "0x").Run()
+	member := "0x" + strings.Repeat("1", 40)
+	_ = command(root, "timeout", "40", "follow", silent.URL, "ETH-USD", "devnet", "3", member).Run()
 	if asked.Load() < 2 {
 		t.Error("the example in Go waits for a silent node for ever")
 	}

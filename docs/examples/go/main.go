@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"log"
 	"net/http"
@@ -46,13 +45,13 @@ func main() {
 
 // newVerifier takes addresses, or the path of a roster.
 func newVerifier(args []string, quorum int) (*consensus.Verifier, error) {
-	isOther := func(arg string) bool { return !strings.HasPrefix(arg, "0x") }
-	if !slices.ContainsFunc(args, isOther) {
-		member := func(a signing.Address) bool { return slices.Contains(args, a.String()) }
-		return consensus.NewVerifier(member, quorum), nil
-	}
-	if len(args) > 1 { // such as the words of a roster, whose dates would be lost
-		return nil, errors.New("want only addresses, or the path of a roster")
+	if len(args) > 1 || strings.HasPrefix(strings.ToLower(args[0]), "0x") {
+		members, err := parseAddresses(args)
+		if err != nil {
+			return nil, err
+		}
+		isMember := func(a signing.Address) bool { return slices.Contains(members, a) }
+		return consensus.NewVerifier(isMember, quorum), nil
 	}
 	text, err := os.ReadFile(args[0])
 	if err != nil {
@@ -64,6 +63,20 @@ func newVerifier(args []string, quorum int) (*consensus.Verifier, error) {
 	}
 	policy := consensus.Policy{Dated: dated}
 	return policy.Verifier(), nil
+}
+
+// parseAddresses reads addresses in lower case, in upper case or with their EIP-55 checksum.
+// It refuses the other words of a roster, because the dates would be lost.
+func parseAddresses(args []string) ([]signing.Address, error) {
+	var addresses []signing.Address
+	for _, arg := range args {
+		address, err := signing.ParseAddress(strings.Replace(arg, "0X", "0x", 1))
+		if err != nil {
+			return nil, fmt.Errorf("%q is not an address: want 0x and 40 hex digits with the right checksum", arg)
+		}
+		addresses = append(addresses, address)
+	}
+	return addresses, nil
 }
 
 type reader struct {
