@@ -4,6 +4,7 @@ package store_test
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/migrations"
 	"github.com/gossip-price/gossip-price/migrations/grants"
@@ -192,12 +194,8 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 		}
 	}
 	start, some, next := newest.Round.Start(), w.Pairs[5], 1
-	step := time.Duration(rounds/200) * 3 * time.Second
 	past := start.Add(-time.Duration(rounds/2) * 3 * time.Second)
-	for _, call := range []struct {
-		what string
-		ask  func() error
-	}{
+	calls := append(seriesCalls(t, prices, &w.Policy, start), []call{
 		{"the newest prices", list(20, store.Query{Limit: 20})},
 		{"of a pair", list(20, store.Query{Pair: some, Limit: 20})},
 		{"of a pair that has no new ones", list(10, store.Query{Pair: last, Until: start, Limit: 20})},
@@ -205,8 +203,6 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 		{"of a network that has none", list(0, store.Query{Network: "none", Limit: 20})},
 		{"the price of a pair at a past time", list(1, store.Query{Pair: some, Until: past, Limit: 1})},
 		{"of a pair that had none for long", list(1, store.Query{Pair: last, Until: past, Limit: 1})},
-		{"the chart of an hour", list(120, store.Query{Pair: some, Since: start.Add(-time.Hour), Step: 30 * time.Second, Until: start})},
-		{"the chart of all", list(200, store.Query{Pair: some, Since: start.Add(-200 * step), Step: step, Until: start})},
 		{"new rows", list(0, store.Query{Created: time.Now().Add(time.Minute)})},
 		{"what a writer reads", func() error {
 			found, err := prices.Read(t.Context(), own, nil)
@@ -224,20 +220,79 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 			_, err := prices.Insert(t.Context(), rows)
 			return err
 		}},
-	} {
+	}...)
+	repeats := 2 // without TEST_ROWS other work takes most of the time, so only the plans count
+	if os.Getenv("TEST_ROWS") != "" {
+		repeats = 50
+	}
+	for _, call := range calls {
 		var took []time.Duration
-		for range 50 {
+		for range repeats {
 			began := time.Now()
 			if err := call.ask(); err != nil {
 				t.Fatalf("%s: %v", call.what, err)
 			}
 			took = append(took, time.Since(began))
 		}
+		firstTime := took[0]
 		slices.Sort(took)
-		fmt.Fprintf(t.Output(), "| %s, %d rows | %s | %.1f ms | %.1f ms |\n", name, rows, call.what, ms(took[25]), ms(took[47]))
-		if os.Getenv("TEST_ROWS") != "" && took[25] > 50*time.Millisecond { // without it other work takes most of the time
-			t.Errorf("%s: %s takes %s", name, call.what, took[25])
+		median := took[repeats/2]
+		fmt.Fprintf(t.Output(), "| %s, %d rows | %s | first %.1f ms | p50 %.1f ms | p95 %.1f ms |\n",
+			name, rows, call.what, ms(firstTime), ms(median), ms(took[repeats*95/100]))
+		if os.Getenv("TEST_ROWS") != "" && median > 50*time.Millisecond {
+			t.Errorf("%s: %s takes %s", name, call.what, median)
 		}
+	}
+}
+
+// call is one question to a large table.
+type call struct {
+	what string
+	ask  func() error
+}
+
+// seriesCalls returns what the API and the page ask of a series whose newest round is at a time. Each range
+// begins within a period, which is the most work.
+func seriesCalls(t *testing.T, prices store.Prices, policy *consensus.Policy, newest time.Time) []call {
+	t.Helper()
+	const day = 24 * time.Hour
+	newSeries := func() *store.Series { return store.NewSeries(prices, policy.Network, time.Now) }
+	candles := func(every, length time.Duration) func() error {
+		series := newSeries()
+		return func() error {
+			q := store.CandleQuery{Pair: policy.Pairs[5], Every: every, Since: newest.Add(-length)}
+			for {
+				page, err := series.Candles(t.Context(), q)
+				if err == nil && len(page.Candles) == 0 {
+					err = errors.New("no candles")
+				}
+				if err != nil || page.Next.IsZero() {
+					return err
+				}
+				q.Until = page.Next
+			}
+		}
+	}
+	var hours []time.Time
+	for i := range 24 {
+		hours = append(hours, newest.Add(-time.Duration(i)*time.Hour))
+	}
+	return []call{
+		{"candles of an hour, 1,200 rounds", candles(30*time.Second, time.Hour)},
+		{"of a day, 28,800 rounds", candles(time.Hour, day)},
+		{"of a week", candles(2*time.Hour, 7*day)},
+		{"of a month", candles(6*time.Hour, 30*day)},
+		{"all pairs with their change and 24 samples", func() error {
+			series := newSeries()
+			pairs, pairsErr := series.Pairs(t.Context())
+			_, tickersErr := series.Tickers(t.Context(), pairs, newest.Add(-day), time.Hour)
+			_, samplesErr := series.Samples(t.Context(), pairs, hours)
+			return errors.Join(pairsErr, tickersErr, samplesErr)
+		}},
+		{"the networks", func() error {
+			_, err := newSeries().Networks(t.Context())
+			return err
+		}},
 	}
 }
 

@@ -130,7 +130,7 @@ func (q *Query) conditions() (whereClause, error) {
 	if q.Pair != "" {
 		where.add("pair = #", string(q.Pair))
 	}
-	since, until := q.period()
+	since, until := boundRange(q.Since, q.Until)
 	where.add("round_time >= # AND round_time < #", timeText(since), timeText(until))
 	if q.Step > 0 {
 		where.add("round_time IN (" + stepTimes(since, until, q.Step) + ")")
@@ -147,18 +147,15 @@ func (q *Query) conditions() (whereClause, error) {
 	return where, nil
 }
 
-// period returns both bounds of a query, even if it names none. They keep out rows with infinite times.
-func (q *Query) period() (since, until time.Time) {
-	since = q.Since
-	if since.Before(time.Unix(0, 0)) {
-		since = time.Unix(0, 0)
-	}
-	until = q.Until
+// boundRange returns both bounds of a range, even if it names none. They keep out rows with infinite times.
+func boundRange(since, until time.Time) (boundSince, boundUntil time.Time) {
 	if until.IsZero() {
-		until = time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
+		until = endOfTime()
 	}
-	return since, until
+	return later(since, time.Unix(0, 0)), until
 }
+
+func endOfTime() time.Time { return time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC) }
 
 // stepTimes lists the first multiples of a step between two times for SQL: at least one, at most MaxRows.
 func stepTimes(since, until time.Time, step time.Duration) string {

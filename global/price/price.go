@@ -206,11 +206,7 @@ func (p Price) Inverse(digits int) Price {
 	}
 	inverse := uint256.NewInt(one)
 	inverse.Mul(inverse, inverse).Div(inverse, p.wide())
-	if more := len(inverse.Dec()) - digits; more > 0 {
-		unit := new(uint256.Int).Exp(uint256.NewInt(10), uint256.NewInt(uint64(more)))
-		inverse.Add(inverse, new(uint256.Int).Rsh(unit, 1)).Div(inverse, unit).Mul(inverse, unit)
-	}
-	return narrow(inverse)
+	return narrow(roundToDigits(inverse, digits))
 }
 
 // narrow returns a scaled price, or "no price" if it is none.

@@ -31,6 +31,7 @@ func Run(t *testing.T, fresh func(t *testing.T) string, exec func(t *testing.T, 
 		"empty": empty, "exact": exact, "insert": insert, "refused": refused, "list": list, "two rows": twoRows,
 		"read": read, "junk": junk, "follow": follow, "several writers": severalWriters, "cancelled": cancelled,
 		"many rounds": manyRounds, "crowded place": crowdedPlace,
+		"candles": candles, "late row": lateRow, "tickers": tickers,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

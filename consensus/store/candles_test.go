@@ -1,0 +1,131 @@
+package store_test
+
+import (
+	"fmt"
+	"math/big"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// TestCandlesOfAnyRange asks for random ranges while rows come late. However a series gets its rounds, the
+// candles are those of the rows.
+func TestCandlesOfAnyRange(t *testing.T) {
+	t.Parallel()
+	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
+	prices := store.OpenWithTimeout(t, address, time.Minute)
+	random := rand.New(rand.NewPCG(23, 1))
+	const span = 30 * 3600 // seconds
+	begin := time.Date(2025, time.November, 23, 9, 0, 0, 0, time.UTC)
+	second := func(n int) time.Time { return begin.Add(time.Duration(n) * time.Second) }
+	now := func() time.Time { return second(span) }
+
+	var rows []consensus.Row
+	unused := slices.DeleteFunc(random.Perm(span), func(n int) bool { return n/3600%10 == 3 }) // with gaps
+	insert := func(count int) {
+		for _, n := range unused[len(rows):][:count] {
+			decimal := fmt.Sprintf("%d.%02d", 995+random.IntN(10), random.IntN(100))
+			rows = append(rows, storetest.Unsigned(t, network, "ETH-USD", second(n), decimal))
+		}
+		if _, err := prices.Insert(t.Context(), rows[len(rows)-count:]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	insert(1800)
+
+	cached := store.NewSeries(prices, network, now)
+	cached.CacheEachRead()
+	hurried := store.NewSeries(prices, network, now)
+	hurried.CacheEachRead()
+	hurried.SpendBudget()
+	listed := store.NewSeries(struct{ store.Lister }{prices}, network, now)
+	lengths := []time.Duration{15 * time.Minute, 90 * time.Minute, time.Hour, 6 * time.Hour, 7 * 24 * time.Hour}
+	for i := range 60 {
+		q := store.CandleQuery{
+			Pair:  "ETH-USD",
+			Every: lengths[random.IntN(len(lengths))],
+			Since: second(random.IntN(span) - span/4),
+			Until: second(span/2 + random.IntN(span)),
+			Limit: 5 + random.IntN(100),
+		}
+		if i%4 == 0 {
+			insert(1)
+		}
+		want := candlesOf(rows, q, now())
+		for name, series := range map[string]*store.Series{"cached": cached, "hurried": hurried, "listed": listed} {
+			if got := allCandles(t, series, q); !slices.Equal(got, want) {
+				t.Fatalf("%s, %+v:\n got %q\nwant %q", name, q, got, want)
+			}
+		}
+		if i%20 == 0 { // so that the cache is not always cut at the oldest row
+			onFile(t, address, "UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
+		}
+	}
+}
+
+// allCandles reads page after page, and returns a line for each candle.
+func allCandles(t *testing.T, series *store.Series, q store.CandleQuery) (lines []string) {
+	t.Helper()
+	for {
+		page, err := series.Candles(t.Context(), q)
+		if err != nil || len(page.Candles) > q.Limit {
+			t.Fatalf("%d candles, %v", len(page.Candles), err)
+		}
+		for _, c := range page.Candles {
+			lines = append(lines, fmt.Sprint(c.Start.Unix(), c.Open, c.High, c.Low, c.Close, c.Count, c.TWAP,
+				c.OpenRound.Unix(), c.CloseRound.Unix(), c.Lowest, c.Highest))
+		}
+		if page.Next.IsZero() {
+			return lines
+		}
+		q.Until = page.Next
+	}
+}
+
+// candlesOf is the plain way to the lines of allCandles.
+func candlesOf(rows []consensus.Row, q store.CandleQuery, now time.Time) (lines []string) {
+	periods := map[int64][]consensus.Row{}
+	for _, r := range rows {
+		if !r.RoundTime.Before(q.Since) && r.RoundTime.Before(q.Until) {
+			start := r.RoundTime.Truncate(q.Every).Unix()
+			periods[start] = append(periods[start], r)
+		}
+	}
+	byPrice := func(a, b consensus.Row) int { return a.Price.Compare(b.Price) }
+	for start, in := range periods {
+		slices.SortFunc(in, func(a, b consensus.Row) int { return a.RoundTime.Compare(b.RoundTime.Time) })
+		first, last := in[0], in[len(in)-1]
+		end := min(start+int64(q.Every/time.Second), q.Until.Unix(), now.Unix())
+		lines = append(lines, fmt.Sprint(start, first.Price, slices.MaxFunc(in, byPrice).Price,
+			slices.MinFunc(in, byPrice).Price, last.Price, len(in), averageOf(in, end),
+			first.RoundTime.Unix(), last.RoundTime.Unix(), last.Lowest, last.Highest))
+	}
+	slices.Sort(lines)
+	slices.Reverse(lines)
+	return lines
+}
+
+// averageOf returns the time-weighted average of prices near 1,000, with 12 digits.
+func averageOf(rows []consensus.Row, end int64) fmt.Stringer {
+	sum := new(big.Rat)
+	next := end
+	for _, r := range slices.Backward(rows) {
+		p, _ := new(big.Rat).SetString(r.Price.String())
+		sum.Add(sum, p.Mul(p, big.NewRat(next-r.RoundTime.Unix(), end-rows[0].RoundTime.Unix())))
+		next = r.RoundTime.Unix()
+	}
+	decimals := 9
+	if sum.Cmp(big.NewRat(1000, 1)) >= 0 {
+		decimals = 8
+	}
+	var text strings.Builder
+	text.WriteString(strings.TrimSuffix(strings.TrimRight(sum.FloatString(decimals), "0"), "."))
+	return &text
+}

@@ -1,0 +1,59 @@
+package store
+
+import (
+	"encoding/json"
+	"strconv"
+
+	"github.com/gossip-price/gossip-price/consensus"
+)
+
+// This file has the columns of CSV, for the commands and the API. A new column goes last.
+
+// RowHeader names the cells of RowRecord.
+func RowHeader() []string {
+	return []string{
+		"round_time", "pair", "price", "lowest", "highest", "observers", "network", "id", "first_signer",
+		"observed_time", "lastsigned_time", "created_time", "proof", "sign_data",
+	}
+}
+
+// RowRecord returns the cells of a row. 'gossip-price verify' reads them.
+func RowRecord(r *consensus.Row) []string {
+	proof, _ := json.Marshal(r.Proof) // hashes and signatures have JSON
+	signed, _ := json.Marshal(r.SignData)
+	return []string{
+		r.RoundTime.Format(consensus.TimeFormat),
+		string(r.Pair),
+		r.Price.String(),
+		r.Lowest.String(),
+		r.Highest.String(),
+		strconv.Itoa(r.Observers),
+		r.Network,
+		r.ID.String(),
+		r.FirstSigner.String(),
+		r.ObservedTime.Format(consensus.TimeFormat),
+		r.LastSignedTime.Format(consensus.TimeFormat),
+		r.CreatedTime.Format(consensus.TimeFormat),
+		string(proof),
+		string(signed),
+	}
+}
+
+// CandleHeader names the cells of CandleRecord.
+func CandleHeader() []string {
+	return []string{"start", "pair", "open", "high", "low", "close", "count", "twap"}
+}
+
+// CandleRecord returns the cells of a candle.
+func CandleRecord(c *Candle) []string {
+	return []string{
+		timeText(c.Start.Time),
+		string(c.Pair),
+		c.Open.String(),
+		c.High.String(),
+		c.Low.String(),
+		c.Close.String(),
+		strconv.Itoa(c.Count),
+		c.TWAP.String(),
+	}
+}

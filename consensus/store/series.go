@@ -1,0 +1,91 @@
+package store
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// Series reads the prices of one network as time series, for the API, the commands and the page: candles
+// (candles.go) and the change of each pair (tickers.go). Of several rows for a pair and round it takes the
+// one that readers choose. It checks no signatures. It is safe for concurrent use.
+type Series struct {
+	network string
+	now     func() time.Time
+	lister  Lister
+	db      *prices // nil: the lister is no price store of this package
+	cache   *blockCache
+	budget  time.Duration // see readBudget
+}
+
+// NewSeries returns the series of a network. now is the wall clock.
+//
+// A Lister that is not from Open or OpenReader gives the same candles, but slower. It gives no tickers, no
+// samples and no names.
+func NewSeries(lister Lister, network string, now func() time.Time) *Series {
+	db, _ := lister.(*prices)
+	return &Series{
+		network: network,
+		now:     now,
+		lister:  lister,
+		db:      db,
+		cache:   newBlockCache(),
+		budget:  readBudget,
+	}
+}
+
+// Point is the price of a round. The zero value stands for no price.
+type Point struct {
+	Time  time.Time // start of the round
+	Price price.Price
+}
+
+// maxNames bounds the networks or pairs that are named.
+const maxNames = 5000
+
+// Networks returns the networks of which the store has rows, in the order of the database.
+func (s *Series) Networks(ctx context.Context) ([]string, error) {
+	networks, err := s.distinct(ctx, "network", "true")
+	if err != nil {
+		return nil, fmt.Errorf("list networks: %w", err)
+	}
+	return networks, nil
+}
+
+// Pairs returns the pairs of which the network has rows, in the order of the database.
+func (s *Series) Pairs(ctx context.Context) ([]price.Pair, error) {
+	names, err := s.distinct(ctx, "pair", "network = $1", s.network)
+	if err != nil {
+		return nil, fmt.Errorf("list pairs: %w", err)
+	}
+	var pairs []price.Pair
+	for _, name := range names {
+		if pair, err := price.ParsePair(name); err == nil { // other names are junk
+			pairs = append(pairs, pair)
+		}
+	}
+	return pairs, nil
+}
+
+// distinct returns the values of a column. SELECT DISTINCT would read all rows, so this statement jumps
+// from one value to the next in an index.
+func (s *Series) distinct(ctx context.Context, column, where string, arguments ...any) ([]string, error) {
+	if s.db == nil {
+		return nil, nil
+	}
+	text := fmt.Sprintf(`WITH RECURSIVE found (name) AS (
+			SELECT min(%[1]s) FROM prices WHERE %[2]s
+			UNION ALL
+			SELECT (SELECT min(%[1]s) FROM prices WHERE %[2]s AND %[1]s > found.name)
+			FROM found WHERE name IS NOT NULL
+		) SELECT name FROM found WHERE name IS NOT NULL LIMIT %[3]d`,
+		column, where, maxNames)
+	var names []string
+	err := s.db.run(ctx, statement{text: text, arguments: arguments}, func(values [][]byte) error {
+		names = append(names, string(values[0]))
+		return nil
+	})
+	return names, err
+}
