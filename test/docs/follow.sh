@@ -188,7 +188,7 @@ main() {
   grep -q '^First set GP_DATABASEURL' /tmp/said || die "$(cat /tmp/said)"
   GP_DATABASEURL="postgres://postgres:OWNERS@db.example/gossip_price" says_right
   go run ./cmd/gossip-price version >/dev/null # to build takes minutes, once
-  follow_for 60 'See them:' README.md 'go run ./cmd/gossip-price devnet'
+  follow_for 60 'See them:' README.md 'go run -v ./cmd/gossip-price devnet'
   says_right
   go build -o /dev/null ./deploy/contracts/demo # as above
   follow_for 60 'contract has a price' docs/relay.md 'go run ./deploy/contracts/demo'
