@@ -2,11 +2,11 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -15,16 +15,16 @@ import (
 
 // Candle sums up the signed prices of a pair in a period. A period without a price has no candle.
 type Candle struct {
-	Start consensus.Time `json:"start"` // of the period
+	Start consensus.Time `json:"start" jsonschema:"of the period, RFC 3339"`
 	Pair  price.Pair     `json:"pair"`
 	Open  price.Price    `json:"open"`
 	High  price.Price    `json:"high"`
 	Low   price.Price    `json:"low"`
 	Close price.Price    `json:"close"`
-	Count int            `json:"count"` // of the rounds with a price
+	Count int            `json:"count" jsonschema:"rounds with a price"`
 	// TWAP is the time-weighted average price, to 12 significant digits. Each price counts until the next
 	// one. The last one counts until the period or the range ends, and never beyond the present.
-	TWAP price.Price `json:"twap"`
+	TWAP price.Price `json:"twap" jsonschema:"time-weighted average price, a decimal"`
 
 	// The fields below are for charts.
 	OpenRound  time.Time   `json:"-"`
@@ -55,21 +55,21 @@ const (
 
 	// readBudget is the time after which Candles begins no further statement, if it has a whole candle.
 	readBudget = time.Second
-	// A short range should not pay for a long statement, so each statement reads twice as many rows as the
-	// one before, within these bounds.
-	minBatch = 500
-	maxBatch = 8000
+	// Neither a short range nor a slow disk should pay for a long statement. So the first one reads minBatch
+	// rows, and each quick one doubles that, up to maxBatch.
+	minBatch       = 500
+	maxBatch       = 8000
+	quickStatement = 100 * time.Millisecond
 )
 
-// CheckEvery returns an error that wraps global.ErrMalformed unless candles can have this length: whole
-// seconds that divide a day, or a week. Periods count from midnight in UTC, weeks from Monday.
+// CheckEvery returns an error unless candles can have this length: whole seconds that divide a day, or a
+// week. Periods count from midnight in UTC, weeks from Monday.
 func CheckEvery(every time.Duration) error {
 	dividesDay := every >= time.Second && every%time.Second == 0 && oneDay%every == 0
 	if dividesDay || every == oneWeek {
 		return nil
 	}
-	return fmt.Errorf("%w: want a length that divides a day, such as 30s, 5m, 1h or 1d, or else 7d",
-		global.ErrMalformed)
+	return errors.New("want a length that divides a day, such as 30s, 5m, 1h or 1d, or else 7d")
 }
 
 // Candles returns the newest candles of a range. After a second of reading it returns fewer than the limit,
@@ -117,7 +117,7 @@ func (s *scan) run(ctx context.Context) error {
 		return err
 	}
 	// The blocks are kept after an error too. So the next try of a read that was too slow gets further.
-	defer func() { s.series.cache.keep(key, cached.extend(s.wholeBlocks())) }()
+	defer func() { s.series.cache.keep(key, cached.extend(s.wholeBlocks()), s.isLate()) }()
 
 	known := cached.cut(roundUp(s.Since, s.length), s.Until.Truncate(s.length))
 	if !known.isEmpty() {
@@ -138,6 +138,7 @@ func (s *scan) run(ctx context.Context) error {
 // readBackTo reads rounds until it has reached a time, or the page is full.
 func (s *scan) readBackTo(ctx context.Context, since time.Time) error {
 	for s.reached.After(since) && !s.isFull() {
+		began := time.Now()
 		q := Query{Pair: s.Pair, Since: since, Until: s.reached, Limit: s.batch}
 		rounds, reached, err := s.series.readRounds(ctx, q)
 		if err != nil {
@@ -147,7 +148,9 @@ func (s *scan) readBackTo(ctx context.Context, since time.Time) error {
 			s.add(blockOf(r))
 		}
 		s.reached = reached
-		s.batch = min(2*s.batch, maxBatch)
+		if time.Since(began) < quickStatement {
+			s.batch = min(2*s.batch, maxBatch)
+		}
 	}
 	return nil
 }
@@ -155,8 +158,10 @@ func (s *scan) readBackTo(ctx context.Context, since time.Time) error {
 // isFull reports whether to stop. The oldest period does not count, because it may have more rounds.
 func (s *scan) isFull() bool {
 	whole := s.periods - 1
-	return whole >= s.Limit || (whole > 0 && !time.Now().Before(s.deadline))
+	return whole >= s.Limit || (whole > 0 && s.isLate())
 }
+
+func (s *scan) isLate() bool { return !time.Now().Before(s.deadline) }
 
 // add adds prices that are older than all before.
 func (s *scan) add(older block) {

@@ -16,7 +16,7 @@ import (
 // blocks of long reads. Before it uses them, it asks which rows were stored since.
 
 const (
-	// minCachedRounds is the size of a read that is worth keeping. Shorter ranges are always read.
+	// minCachedRounds is the size of a read that is worth keeping, even if it was quick.
 	minCachedRounds = 5000
 	// maxStretches and maxBlocks bound the cache to 32 x 10,000 x 176 bytes. That is a year of hours.
 	maxStretches = 32
@@ -99,7 +99,7 @@ func newBlockCache() *blockCache {
 }
 
 // keep caches a stretch, if reading it again would take long.
-func (c *blockCache) keep(key cacheKey, s cachedStretch) {
+func (c *blockCache) keep(key cacheKey, s cachedStretch, wasSlow bool) {
 	if len(s.blocks) > maxBlocks {
 		s.stretch = s.cut(s.blocks[maxBlocks-1].start(key.length), s.until)
 	}
@@ -107,7 +107,8 @@ func (c *blockCache) keep(key cacheKey, s cachedStretch) {
 	for i := range s.blocks {
 		rounds += s.blocks[i].count
 	}
-	if rounds < c.minRounds || s.checked.IsZero() {
+	isWorthIt := wasSlow || rounds >= c.minRounds
+	if !isWorthIt || s.checked.IsZero() {
 		return
 	}
 	s.blocks = slices.Clone(s.blocks) // a part would hold the memory of the whole
@@ -137,7 +138,7 @@ func (s *Series) freshStretch(ctx context.Context, key cacheKey) (cachedStretch,
 	return cached, nil
 }
 
-// databaseTime reads the clock that sets created_time. It returns the zero time for a form that it can't read.
+// databaseTime reads the clock that sets created_time. It returns the zero time for an unknown form.
 func (s *Series) databaseTime(ctx context.Context) (now time.Time, err error) {
 	err = s.db.run(ctx, statement{text: "SELECT CURRENT_TIMESTAMP"}, func(values [][]byte) error {
 		now, _ = input.Time(string(values[0]))

@@ -17,11 +17,12 @@ type pricedRound struct {
 	lowest, highest price.Price // of what the nodes saw
 }
 
-// readRounds returns the newest rounds of a query, the newest first. It has read all rounds from reached on,
-// which is before q.Until.
-func (s *Series) readRounds(ctx context.Context, q Query) (rounds []pricedRound, reached time.Time, err error) {
+// readRounds returns the newest rounds of a query, the newest first. It also returns the time from which on
+// it has read all rounds, which is before q.Until.
+func (s *Series) readRounds(ctx context.Context, q Query) ([]pricedRound, time.Time, error) {
 	q.Network = s.network
-	reached = q.Until
+	var rounds []pricedRound
+	reached := q.Until
 	more, err := s.visitBriefRows(ctx, q, func(row *consensus.Row) {
 		at := row.RoundTime.Time
 		if at.Before(reached) && !at.Before(q.Since) { // of the rows of a round the first one counts

@@ -26,7 +26,11 @@ type Ticker struct {
 func (s *Series) Tickers(
 	ctx context.Context, pairs []price.Pair, since time.Time, hold time.Duration,
 ) ([]Ticker, error) {
-	const newest, first, held = 0, 1, 2
+	const (
+		newest = iota
+		first
+		held
+	)
 	lookups := []lookup{
 		newest: lastBefore(endOfTime()),
 		first:  {since: since, order: "ASC"},
