@@ -17,6 +17,21 @@ func TimeBefore(text string, now time.Time) (time.Time, error) {
 	return parseRelative(text, now, now.Add(maxSkew-oneDay))
 }
 
+// Start reads the start of a range: what TimeBefore reads, or a duration with its unit such as 24h, which
+// means so long ago.
+func Start(text string, now time.Time) (time.Time, error) {
+	t, err := TimeBefore(text, now)
+	hasUnit := strings.Trim(Trim(text), digits+"+-.") != ""
+	if err == nil || !hasUnit {
+		return t, err
+	}
+	ago, durationErr := Duration(text)
+	if durationErr != nil {
+		return time.Time{}, err
+	}
+	return now.Add(-ago).UTC(), nil
+}
+
 // TimeAfter is TimeBefore for a plan: a time of day alone means its next occurrence.
 func TimeAfter(text string, now time.Time) (time.Time, error) { return parseRelative(text, now, now) }
 
@@ -61,13 +76,13 @@ func nextClock(clock string, earliest time.Time) (time.Time, error) {
 	return earliest.Add(wait).UTC(), nil
 }
 
-// Range reads the start of a range, which is included, and its end, which is not. Both are read by
-// TimeBefore; an empty text gives the zero time. If the end names the day of the start, the range lasts
+// Range reads the start of a range, which is included, and its end, which is not. They are read by Start and
+// by TimeBefore; an empty text gives the zero time. If the end names the day of the start, the range lasts
 // through that day. A time of day alone as the end is on the day of the start. An end before the start is an
 // error.
 func Range(from, to string, now time.Time) (start, end time.Time, err error) {
 	if Trim(from) != "" {
-		start, err = TimeBefore(from, now)
+		start, err = Start(from, now)
 		if err != nil {
 			return time.Time{}, time.Time{}, fmt.Errorf("start of the range: %w", err)
 		}

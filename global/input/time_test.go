@@ -137,3 +137,13 @@ func TestRange(t *testing.T) {
 		"..noon":                 "end of the range",
 	})
 }
+
+func TestStart(t *testing.T) {
+	t.Parallel()
+	start := func(text string) (time.Time, error) { return input.Start(text, december(23, 12, 0)) }
+	checkForms(t, start, map[string]time.Time{
+		"24h": december(22, 12, 0), "-24h": december(22, 12, 0), "7 days": december(16, 12, 0),
+		"1h30m": december(23, 10, 30), "20261201": december(1, 0, 0), "08:00": december(23, 8, 0),
+	})
+	checkCauses(t, start, map[string]string{"24": "too small", "-5": "no unit", "1M": "want a time"})
+}
