@@ -58,6 +58,7 @@ func (a *announcer) announceObserved(f fetchResult) {
 	a.history.Fetched(f.attempt, f.answers)
 	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.answers, f.err)
 	a.lastFetch.recordFetch(result, len(f.answers))
+	a.lastFetch.recordQuotes(f.quotes)
 	if len(f.quotes) == 0 {
 		return
 	}

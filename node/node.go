@@ -20,6 +20,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -40,6 +41,8 @@ type Parts struct {
 	Peers []peer.AddrInfo
 	// Prices replaces the price store at GP_DATABASEURL. The caller closes it.
 	Prices store.Prices
+	// PairOrder replaces the order of GP_PAIRS, in which the page and the API list the pairs.
+	PairOrder []price.Pair
 	// Metrics takes the node's metrics.
 	Metrics prometheus.Registerer
 	// Version is the program's version, which heartbeats name.
@@ -56,6 +59,10 @@ type Node struct {
 	link      *link
 	announcer *announcer
 	opened    *closer
+
+	// For readers.
+	listedPairs []price.Pair
+	series      *store.Series
 
 	// Each of these parts runs in a goroutine of its own.
 	observer    *observer
@@ -128,6 +135,8 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		link:        link,
 		announcer:   announcer,
 		opened:      opened,
+		listedPairs: listPairs(cfg, parts.PairOrder),
+		series:      store.NewSeries(stores.prices, cfg.Network, self.now),
 		observer:    newObserver(self, memory, link, source, syncer, announcer),
 		signer:      newSigner(self, memory, link, keeper, announcer),
 		keeper:      keeper,

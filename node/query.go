@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -18,7 +19,10 @@ import (
 
 // This file answers the API and the page. Only a method with a context may wait for a disk or a database.
 
-var _ api.Node = (*Node)(nil)
+var (
+	_ api.Node   = (*Node)(nil)
+	_ api.Market = (*Node)(nil)
+)
 
 // Policy returns the settings that decide about prices. Its fields Roster and Quorum are those of the running
 // round.
@@ -36,11 +40,35 @@ func (n *Node) Feed() *api.Feed { return n.feed }
 // Recorded reports whether the node's source replays recorded prices.
 func (n *Node) Recorded() bool { return n.lastFetch.isReplay() }
 
+// Pairs returns the pairs in the order of GP_PAIRS. The caller must not change the list.
+func (n *Node) Pairs() []price.Pair { return n.listedPairs }
+
+// listPairs returns the pairs of the settings in an order, or else in that of GP_PAIRS. Pairs that the order
+// lacks come last.
+func listPairs(cfg config.Config, order []price.Pair) []price.Pair {
+	if order == nil {
+		order = cfg.PairOrder()
+	}
+	places := map[price.Pair]int{}
+	for i, pair := range order {
+		places[pair] = i - len(order) // below 0, which is the place of all others
+	}
+	listed := slices.Clone(cfg.Pairs)
+	slices.SortStableFunc(listed, func(a, b price.Pair) int { return places[a] - places[b] })
+	return listed
+}
+
+// MadeUp reports whether the node's source invents the prices of a pair.
+func (n *Node) MadeUp(pair price.Pair) bool { return n.lastFetch.isMadeUp(pair) }
+
+// Series returns the stored prices of the node's network.
+func (n *Node) Series() *store.Series { return n.series }
+
 // Network returns what the node knows of the members of its network.
 func (n *Node) Network() members.Network { return n.link.survey() }
 
-// Latest returns the present price of a pair, from memory. An empty pair stands for the first of GP_PAIRS.
-// Errors wrap api.ErrNotFound.
+// Latest returns the present price of a pair, from memory. An empty pair stands for the first of GP_PAIRS
+// by the alphabet. Errors wrap api.ErrNotFound.
 func (n *Node) Latest(pair price.Pair) (history.Latest, error) {
 	if pair == "" {
 		pair = n.policy.Pairs[0]

@@ -55,8 +55,9 @@ func Market(
 type fetchStatus struct {
 	log *slog.Logger
 
-	mu   sync.Mutex // guards last
-	last health.Source
+	mu     sync.Mutex // guards the fields below
+	last   health.Source
+	madeUp map[price.Pair]bool // bounded by the node's pairs
 }
 
 func (s *fetchStatus) result() health.Source {
@@ -67,6 +68,26 @@ func (s *fetchStatus) result() health.Source {
 
 // isReplay reports whether the source replays recorded prices.
 func (s *fetchStatus) isReplay() bool { return s.result().Recorded }
+
+// isMadeUp reports whether the source has invented the last price of a pair.
+func (s *fetchStatus) isMadeUp(pair price.Pair) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.madeUp[pair]
+}
+
+// recordQuotes keeps which prices are invented.
+func (s *fetchStatus) recordQuotes(quotes []price.Quote) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i := range quotes {
+		if quotes[i].MadeUp {
+			s.madeUp[quotes[i].Pair] = true
+		} else {
+			delete(s.madeUp, quotes[i].Pair)
+		}
+	}
+}
 
 // recordRequest keeps the error of a request until the first fetch has ended, which may take long.
 func (s *fetchStatus) recordRequest(name string, err error) {

@@ -76,7 +76,7 @@ func restoreMemory(
 	if err != nil {
 		return memory{}, err
 	}
-	lastFetch := &fetchStatus{log: self.log}
+	lastFetch := &fetchStatus{log: self.log, madeUp: map[price.Pair]bool{}}
 	m := memory{
 		engine:        consensus.NewEngine(self.policy, self.key),
 		engineChanged: make(chan struct{}, 1),

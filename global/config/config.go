@@ -13,6 +13,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 )
@@ -65,6 +66,22 @@ type Config struct {
 // Values returns the settings in force of a Config that Load has made, in the order of the documentation.
 // Secrets are redacted.
 func (c Config) Values() []Setting { return c.values }
+
+// PairOrder returns the pairs as GP_PAIRS lists them, for showing them to people. It is empty unless Load has
+// made the Config.
+func (c Config) PairOrder() []price.Pair {
+	var pairs []price.Pair
+	for _, setting := range c.values {
+		if setting.Name != "GP_PAIRS" {
+			continue
+		}
+		for _, name := range input.List(setting.Value) {
+			pair, _ := input.Pair(name) // Load has checked it
+			pairs = append(pairs, pair)
+		}
+	}
+	return pairs
+}
 
 // KeyPath returns the file of the node's key, for use if PrivateKey is zero.
 func (c Config) KeyPath() string {

@@ -319,3 +319,11 @@ func TestValuesShowDefaults(t *testing.T) {
 		}
 	}
 }
+
+func TestPairOrder(t *testing.T) {
+	t.Setenv("HOME", home)
+	c := mustLoad(t, map[string]string{"GP_PAIRS": "sol/usd, BTC-USD,ETH-USD"})
+	if got := fmt.Sprint(c.PairOrder(), c.Pairs); got != "[SOL-USD BTC-USD ETH-USD] [BTC-USD ETH-USD SOL-USD]" {
+		t.Error(got)
+	}
+}

@@ -267,6 +267,8 @@ type Quote struct {
 	At time.Time
 	// Recorded is true if the source says that it replays recorded prices: they are not live.
 	Recorded bool
+	// MadeUp is true if the source says that it has no recording of this pair either.
+	MadeUp bool
 	// Sources says what each source answered for the pair, in the order of GP_SOURCES.
 	Sources []SourcePrice
 }

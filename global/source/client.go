@@ -23,6 +23,8 @@ const (
 	// A Replay sets the header sourceHeader to replaySource: its prices are not live.
 	sourceHeader = "Gossip-Price-Source"
 	replaySource = "replay"
+	// recordingHeader names the pair that a Replay has recorded. It makes up the prices of all others.
+	recordingHeader = "Gossip-Price-Recording"
 
 	tryTimeout  = 5 * time.Second  // of one request, from the name look-up to the last byte
 	idleTimeout = 90 * time.Second // of connections that are kept for the next fetch
@@ -53,6 +55,9 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 	}
 	if response.Header.Get(sourceHeader) == replaySource {
 		f.recorded.Store(true)
+	}
+	if pair := response.Header.Get(recordingHeader); pair != "" {
+		f.recording.Store(new(price.Pair(pair)))
 	}
 	answers, failure := s.readAnswer(r, response.StatusCode, body, f.Now())
 	if failure != nil {

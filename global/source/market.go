@@ -149,10 +149,11 @@ func (m *Market) wakeSources(pair price.Pair) {
 // fetch is the state of one call of askAll.
 type fetch struct {
 	*Market
-	began    time.Time
-	timeout  time.Duration      // of one request
-	cancel   context.CancelFunc // ends all requests
-	recorded atomic.Bool        // a source has said that its prices are not live
+	began     time.Time
+	timeout   time.Duration              // of one request
+	cancel    context.CancelFunc         // ends all requests
+	recorded  atomic.Bool                // a source has said that its prices are not live
+	recording atomic.Pointer[price.Pair] // a source has said that it makes up the prices of all other pairs
 
 	mu      sync.Mutex // guards the fields below while requests run, and is held while Config.Asked runs
 	answers map[*source]answersByPair

@@ -81,6 +81,9 @@ func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
 // ServeHTTP answers as the exchange does to which the request belongs.
 func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set(sourceHeader, replaySource)
+	if len(r.pairs) > 0 {
+		w.Header().Set(recordingHeader, string(r.pairs[0]))
+	}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	exchange, path := route(request.URL.RequestURI())
 	if exchange == nil {

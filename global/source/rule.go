@@ -38,12 +38,14 @@ func (f *fetch) quote(pair price.Pair) (price.Quote, error) {
 		prices[i] = answers[i].Price
 	}
 	voters := countVoters(answers, agreementOf(prices, f.MaxDeviation))
+	recording := f.recording.Load()
 	quote := price.Quote{
 		Pair:     pair,
 		Price:    f.Rule.decide(prices, voters, f.Minimum, f.MaxDeviation),
 		At:       f.Now().UTC(),
 		Sources:  answers,
 		Recorded: f.recorded.Load(),
+		MadeUp:   recording != nil && *recording != pair,
 	}
 	if quote.Price.IsZero() {
 		return quote, explainNoPrice(answers)

@@ -4,11 +4,12 @@
 //
 //  1. routes.go has the table of all routes, and below it the steps that they share.
 //  2. query.go parses the parameters.
-//  3. prices.go, rounds.go or status.go asks the Node. Costly work first waits in a queue (queues.go).
-//  4. response.go sends the answer, or problem.go the error.
+//  3. prices.go, candles.go, pairs.go, rounds.go or status.go asks the Node. Costly work first waits in a
+//     queue (queues.go).
+//  4. response.go sends the answer, csv.go a file, or problem.go the error.
 //
-// server.go listens and stops. stream.go sends the events of feed.go. openapi.go describes the routes.
-// cors.go lets other web pages read the answers.
+// server.go listens and stops. stream.go sends the events of feed.go. openapi.go describes the routes for
+// programs, and manual.go for people. cors.go lets other web pages read the answers.
 package api
 
 import (
@@ -35,7 +36,7 @@ type Checker interface {
 	Checks() []health.Check
 	// Ready returns the failing checks. The node is ready if there are none.
 	Ready() []health.Check
-	// Page returns the handler of / and /assets/.
+	// Page returns the handler of /, /api and /assets/.
 	Page() http.Handler
 }
 

@@ -70,12 +70,7 @@ func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
 		"cursor": {string(q.Below)},
 		"limit":  {strconv.Itoa(limit)},
 	}
-	if !q.Since.IsZero() {
-		query.Set("since", q.Since.Format(time.RFC3339Nano))
-	}
-	if !q.Until.IsZero() {
-		query.Set("until", q.Until.Format(time.RFC3339Nano))
-	}
+	setRange(query, q.Since, q.Until)
 	var answer struct {
 		Prices []consensus.Row
 		Junk   int
@@ -83,6 +78,31 @@ func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
 	}
 	err := c.Get(ctx, "/v1/prices", query, &answer)
 	return store.Page{Rows: answer.Prices, Junk: answer.Junk, Next: answer.Next}, err
+}
+
+// Candles is store.Series.Candles of the node's own network. An empty pair stands for the node's only one.
+func (c *Client) Candles(ctx context.Context, q store.CandleQuery) (store.CandlePage, error) {
+	query := url.Values{
+		"pair":  {string(q.Pair)},
+		"every": {q.Every.String()},
+		"limit": {strconv.Itoa(min(cmp.Or(q.Limit, maxLimit), maxLimit))},
+	}
+	setRange(query, q.Since, q.Until)
+	var answer struct {
+		Candles []store.Candle
+		Next    time.Time
+	}
+	err := c.Get(ctx, "/v1/candles", query, &answer)
+	return store.CandlePage(answer), err
+}
+
+func setRange(query url.Values, since, until time.Time) {
+	if !since.IsZero() {
+		query.Set("since", since.Format(time.RFC3339Nano))
+	}
+	if !until.IsZero() {
+		query.Set("until", until.Format(time.RFC3339Nano))
+	}
 }
 
 // Get requests a path such as /v1/checks and decodes the JSON into answer, also for a 503 of /readyz.

@@ -36,6 +36,7 @@ const (
 	MaxEvents    = maxEvents
 	Idle         = keepAlive
 	MaxPending   = maxPending
+	MaxExports   = maxExports
 )
 
 type transport func(*http.Request) (*http.Response, error)

@@ -87,7 +87,9 @@ func (f *fake) Network() members.Network {
 func (f *fake) Latest(pair price.Pair) (history.Latest, error) {
 	for _, r := range f.rows {
 		if pair == "" || r.Pair == pair {
-			return history.Latest{Pair: r.Pair, Price: r.Price, Lowest: r.Lowest, Highest: r.Highest, Proof: r}, nil
+			return history.Latest{
+				Pair: r.Pair, Price: r.Price, RoundTime: r.RoundTime, Lowest: r.Lowest, Highest: r.Highest, Proof: r,
+			}, nil
 		}
 	}
 	return history.Latest{}, fmt.Errorf("%w: no price of %s", api.ErrNotFound, pair)

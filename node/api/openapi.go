@@ -88,10 +88,15 @@ func describeResponses(e endpoint) object {
 func describeResponse(description, media string, body reflect.Type) object {
 	content := object{}
 	if body != nil {
-		// ForType fails only for types that can't be JSON.
-		content["schema"], _ = jsonschema.ForType(body, &jsonschema.ForOptions{TypeSchemas: customSchemas()})
+		content["schema"] = schemaOf(body)
 	}
 	return object{"description": description, "content": object{media: content}}
+}
+
+func schemaOf(body reflect.Type) *jsonschema.Schema {
+	// ForType fails only for types that can't be JSON.
+	schema, _ := jsonschema.ForType(body, &jsonschema.ForOptions{TypeSchemas: customSchemas()})
+	return schema
 }
 
 // customSchemas returns the schemas that reflection can't find: of types that encode themselves, and of

@@ -17,7 +17,7 @@ var (
 	errFull     = errors.New("too many requests are under way")
 )
 
-// fallible answers a request. If it returns an error, it has written nothing.
+// fallible answers a request. If it returns an error but errCutOff, it has written nothing.
 type fallible func(http.ResponseWriter, *http.Request) error
 
 // reportErrors returns a handler that tells the reader about an error. If the server is at fault, it also
@@ -28,6 +28,9 @@ func (s *Server) reportErrors(serve fallible) http.Handler {
 		err := catchPanic(serve, w, r.WithContext(ctx))
 		if err == nil {
 			return
+		}
+		if errors.Is(err, errCutOff) {
+			panic(http.ErrAbortHandler) // net/http's way to close a connection without ending the answer
 		}
 		problem := problemOf(err)
 		unavailable := problem.Status == http.StatusServiceUnavailable

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"maps"
@@ -20,6 +21,7 @@ const (
 	maxQuery     = 1 << 10 // bytes
 	maxLimit     = 500     // entries of one answer
 	defaultLimit = 100
+	defaultEvery = time.Hour
 )
 
 // query is what a request asks for: the values of its route's parameters.
@@ -28,6 +30,7 @@ type query struct {
 	pair             price.Pair // empty: all, or the first
 	id               []byte     // how an id begins; empty: all
 	since, until, at time.Time  // zero: not given
+	every            time.Duration
 	cursor           store.Cursor
 	limit            int
 	verify           bool
@@ -39,7 +42,7 @@ func parseQuery(r *http.Request, names []string, table map[string]parameter) (qu
 	if err != nil {
 		return query{}, err
 	}
-	q := query{now: time.Now(), limit: defaultLimit}
+	q := query{now: time.Now(), every: defaultEvery, limit: defaultLimit}
 	for _, name := range names {
 		text, given := texts[name]
 		if !given {
@@ -49,7 +52,7 @@ func parseQuery(r *http.Request, names []string, table map[string]parameter) (qu
 			return query{}, problemf(http.StatusBadRequest, "%s is %.80q: %s", name, text, err)
 		}
 	}
-	err = q.setRange(texts["since"], texts["until"])
+	err = q.setRange(texts)
 	return q, err
 }
 
@@ -84,8 +87,16 @@ func parameterTexts(r *http.Request, names []string) (map[string]string, error) 
 	return texts, nil
 }
 
-// setRange reads since and until together, because the meaning of the end depends on the begin.
-func (q *query) setRange(since, until string) (err error) {
+// setRange reads both ends together, because the meaning of the end depends on the begin. Each end has two
+// names.
+func (q *query) setRange(texts map[string]string) (err error) {
+	for _, names := range [][2]string{{"since", "from"}, {"until", "to"}} {
+		if texts[names[0]] != "" && texts[names[1]] != "" {
+			return problemf(http.StatusBadRequest, "%s and %s mean the same: want one of them", names[0], names[1])
+		}
+	}
+	since := cmp.Or(texts["since"], texts["from"])
+	until := cmp.Or(texts["until"], texts["to"])
 	if since == "" || until == "" {
 		return nil
 	}
@@ -115,10 +126,16 @@ func parameters() map[string]parameter {
 			pattern: `^(0x)?([0-9a-fA-F]{2}){1,32}$`,
 			set:     setter(parseID, func(q *query) *[]byte { return &q.id }),
 		},
-		"round": timeParameter(func(q *query) *time.Time { return &q.at }),
-		"at":    timeParameter(func(q *query) *time.Time { return &q.at }),
-		"since": timeParameter(func(q *query) *time.Time { return &q.since }),
-		"until": timeParameter(func(q *query) *time.Time { return &q.until }),
+		"round": atParameter(),
+		"at":    atParameter(),
+		"since": startParameter("rounds that start then or later: " + aboutTime + "; 24h means so long ago"),
+		"until": endParameter("rounds that start before: " + aboutTime),
+		"from":  startParameter("another name for since"),
+		"to":    endParameter("another name for until"),
+		"every": {
+			about: "the length of a candle: one that divides a day, such as 5m or 1d, or 7d; 1h if it is not given",
+			set:   setter(parseEvery, func(q *query) *time.Duration { return &q.every }),
+		},
 		"limit": {
 			about:   "1 to 500; 100 if it is not given",
 			pattern: `^[0-9]+$`,
@@ -144,15 +161,35 @@ func setter[T any](parse func(string) (T, error), field func(*query) *T) func(*q
 	}
 }
 
-func timeParameter(field func(*query) *time.Time) parameter {
-	return parameter{
-		about: "a time such as 2026-01-02T03:04:05Z, 2026-01-02 03:04 (UTC), unix seconds, now or -2h",
-		set: func(q *query, text string) error {
-			value, err := parseTime(text, q.now)
-			*field(q) = value
-			return err
-		},
+const aboutTime = "a time such as 2026-01-02T03:04:05Z, 2026-01-02 03:04 (UTC), unix seconds, now or -2h"
+
+func atParameter() parameter {
+	return parameter{about: aboutTime, set: func(q *query, text string) (err error) {
+		q.at, err = parseTime(input.TimeBefore, text, q.now)
+		return err
+	}}
+}
+
+func startParameter(about string) parameter {
+	return parameter{about: about, set: func(q *query, text string) (err error) {
+		q.since, err = parseTime(input.Start, text, q.now)
+		return err
+	}}
+}
+
+func endParameter(about string) parameter {
+	return parameter{about: about, set: func(q *query, text string) (err error) {
+		q.until, err = parseTime(input.TimeBefore, text, q.now)
+		return err
+	}}
+}
+
+func parseEvery(text string) (time.Duration, error) {
+	every, err := input.Duration(text)
+	if err != nil {
+		return 0, err
 	}
+	return every, store.CheckEvery(every)
 }
 
 const aboutID = "0x and up to 64 hex digits, two a byte: an id, or how it begins"

@@ -9,13 +9,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// parseTime reads a time of the years 1970 to 9999.
-func parseTime(text string, now time.Time) (time.Time, error) {
+type timeParser func(text string, now time.Time) (time.Time, error)
+
+// parseTime reads a time of the years 1970 to 9999 with a parser of package input.
+func parseTime(parse timeParser, text string, now time.Time) (time.Time, error) {
 	if number, err := strconv.Atoi(input.Trim(text)); err == nil && number < 0 {
 		// Package input would only advise a unit. A program more likely meant unix seconds.
 		return time.Time{}, errors.New("it is negative: want unix seconds from 0 on, or a unit as in -2h")
 	}
-	t, err := input.TimeBefore(normalizeTime(text, now), now)
+	t, err := parse(normalizeTime(text, now), now)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -18,6 +18,7 @@ type route struct {
 	path     string // a pattern of net/http, with {names} for parameters
 	summary  string
 	params   []string // names from the table in query.go
+	example  string   // a query for the page /api, with its question mark; may be empty
 	endpoint endpoint
 }
 
@@ -25,11 +26,11 @@ type route struct {
 type endpoint struct {
 	media  string       // content type of the answer
 	answer reflect.Type // the Go type of a JSON answer; nil: the answer has no schema
-	// serve answers one request. If it returns an error, it has written nothing.
+	// serve answers one request. If it returns an error but errCutOff, it has written nothing.
 	serve func(w http.ResponseWriter, r *http.Request, q query) error
 }
 
-// routes returns everything that the server answers, except the page at / and /assets/.
+// routes returns everything that the server answers, except the pages at / and /api, and /assets/.
 func (s *Server) routes() []route {
 	return slices.Concat(s.gossipRoutes(), s.processRoutes())
 }
@@ -46,14 +47,41 @@ func (s *Server) gossipRoutes() []route {
 		{
 			path:     "/v1/prices",
 			summary:  "Stored prices with their proofs, the newest rounds first, page by page.",
-			params:   []string{"pair", "since", "until", "limit", "cursor", "verify"},
+			params:   []string{"pair", "since", "until", "from", "to", "limit", "cursor", "verify"},
+			example:  "?limit=3",
 			endpoint: jsonEndpoint(s, listPrices),
+		},
+		{
+			path:     "/v1/prices.csv",
+			summary:  "All stored prices of a range as one CSV file, which 'gossip-price verify' checks.",
+			params:   []string{"pair", "since", "until", "from", "to"},
+			example:  "?since=1h",
+			endpoint: s.csvEndpoint(exportPrices),
 		},
 		{
 			path:     "/v1/prices/{id}",
 			summary:  "One price with its proof, stored or on its way.",
 			params:   []string{"id", "verify"},
 			endpoint: jsonEndpoint(s, priceByID),
+		},
+		{
+			path:     "/v1/candles",
+			summary:  "Open, high, low, close, count and time-weighted average of the stored prices, newest first.",
+			params:   []string{"pair", "every", "from", "to", "since", "until", "limit", "cursor"},
+			example:  "?pair={pair}&every=1h&since=24h",
+			endpoint: jsonEndpoint(s, listCandles),
+		},
+		{
+			path:     "/v1/candles.csv",
+			summary:  "All candles of a range as one CSV file.",
+			params:   []string{"pair", "every", "from", "to", "since", "until"},
+			example:  "?pair={pair}&every=1h&since=7d",
+			endpoint: s.csvEndpoint(exportCandles),
+		},
+		{
+			path:     "/v1/pairs",
+			summary:  "All pairs in the order of GP_PAIRS, each with its newest price and its change in 24 hours.",
+			endpoint: jsonEndpoint(s, listPairs),
 		},
 		{
 			path:     streamPath,
@@ -65,6 +93,7 @@ func (s *Server) gossipRoutes() []route {
 			path:     "/v1/rounds",
 			summary:  "The last rounds, newest first: who saw which price, who proposed and signed, what is stored.",
 			params:   []string{"id", "pair", "limit"},
+			example:  "?limit=2",
 			endpoint: jsonEndpoint(s, listRounds),
 		},
 		{
@@ -119,6 +148,7 @@ func (s *Server) newHandler() http.Handler {
 		mux.Handle("GET "+r.path, s.routeHandler(r))
 	}
 	mux.Handle("GET /{$}", s.reportErrors(s.servePage))
+	mux.Handle("GET /api", s.reportErrors(s.servePage))
 	mux.Handle("GET /assets/{name}", s.reportErrors(s.servePage))
 	mux.HandleFunc("/", refuseUnknown)
 	return allowOrigins(s.options.Origins, mux)

@@ -49,6 +49,7 @@ type Server struct {
 	queues   *queues
 	streams  *streams
 	pending  *semaphore.Weighted     // bytes of large answers that are being sent, up to maxPending
+	exports  *semaphore.Weighted     // CSV answers that are being sent, up to maxExports
 	attached atomic.Pointer[Checker] // nil until Attach
 }
 
@@ -67,6 +68,7 @@ func Listen(ctx context.Context, o Options) (*Server, error) {
 		queues:   newQueues(),
 		streams:  newStreams(registry),
 		pending:  semaphore.NewWeighted(maxPending),
+		exports:  semaphore.NewWeighted(maxExports),
 	}, nil
 }
 

@@ -117,7 +117,7 @@ func makeUpPairs(n int) []price.Pair {
 	return pairs
 }
 
-// parsePairNames returns the pairs of a comma list, ascending and each once.
+// parsePairNames returns the pairs of a comma list, in its order and each once.
 func parsePairNames(list string) ([]price.Pair, error) {
 	var pairs []price.Pair
 	for _, name := range input.List(list) {
@@ -125,10 +125,11 @@ func parsePairNames(list string) ([]price.Pair, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%w: --pairs %.40q: %w", global.ErrUsage, name, err)
 		}
-		pairs = append(pairs, pair)
+		if !slices.Contains(pairs, pair) {
+			pairs = append(pairs, pair)
+		}
 	}
-	slices.Sort(pairs)
-	return slices.Compact(pairs), nil
+	return pairs, nil
 }
 
 // devnet is a running network.
@@ -244,7 +245,7 @@ func (d *devnet) config(folder string) config.Config {
 	c.DataDir = folder
 	c.DatabaseURL = d.storeURL()
 	c.PriceURL = d.sourceURL
-	c.Pairs = d.pairs
+	c.Pairs = slices.Sorted(slices.Values(d.pairs))
 	c.FetchPriceInterval = d.Interval
 	c.SettlePeriod = d.Settle
 	c.FlushInterval = d.Flush
@@ -252,7 +253,7 @@ func (d *devnet) config(folder string) config.Config {
 }
 
 func (d *devnet) parts() node.Parts {
-	return node.Parts{Log: d.Log, Now: time.Now, Version: d.Version}
+	return node.Parts{Log: d.Log, Now: time.Now, Version: d.Version, PairOrder: d.pairs}
 }
 
 // writeRoster writes who signs, for verify. That includes nodes of earlier runs.

@@ -44,6 +44,9 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool)
 	g.Go(func() error { return api.Serve(ctx, listener, replay) })
 	d.sourceURL = "http://" + listener.Addr().String()
 	fmt.Fprintln(d.Out, why)
+	if recorded := d.recordedPair(); len(d.pairs) > 1 || d.pairs[0] != recorded {
+		fmt.Fprintf(d.Out, "Only %s is recorded: the prices of other pairs are made up.\n", recorded)
+	}
 	return nil
 }
 
@@ -67,7 +70,6 @@ func (d *devnet) readReplayInterruptibly(ctx context.Context) (*source.Replay, e
 // readReplay reads the file of --prices, or else the prices that the program has recorded.
 func (d *devnet) readReplay() (*source.Replay, error) {
 	csv := source.Recorded()
-	recorded := price.Pair("ETH-USD")
 	if d.Prices != "auto" {
 		file, err := os.Open(d.Prices)
 		if err != nil {
@@ -75,15 +77,21 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 		}
 		defer func() { _ = file.Close() }()
 		csv = file
-		if len(d.pairs) == 1 { // only further pairs get made-up prices
-			recorded = d.pairs[0]
-		}
 	}
-	replay, err := source.NewReplay(csv, append([]price.Pair{recorded}, d.pairs...), d.Interval, time.Now)
+	pairs := append([]price.Pair{d.recordedPair()}, d.pairs...)
+	replay, err := source.NewReplay(csv, pairs, d.Interval, time.Now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: --prices %s: %w", global.ErrUsage, d.Prices, err)
 	}
 	return replay, nil
+}
+
+// recordedPair returns the pair that gets the recorded prices. The other pairs get made-up ones.
+func (d *devnet) recordedPair() price.Pair {
+	if d.Prices != "auto" && len(d.pairs) == 1 {
+		return d.pairs[0]
+	}
+	return "ETH-USD"
 }
 
 // probe asks Coinbase for a price, once.
