@@ -23,8 +23,8 @@
 #
 #   go test -run TestTableMatches ./migrations/columns ./consensus/store
 #
-# The API and `prices --json` show the new field. The columns of `prices --csv` are chosen in
-# cmd/gossip-price/prices.go; a new one goes last. Tests that spell out a whole row or GRANT, such as
+# The API and `prices --json` show the new field. The columns of CSV are chosen in
+# consensus/store/csv.go; a new one goes last. Tests that spell out a whole row or GRANT, such as
 # TestVectors and TestRole, have to learn the column too.
 
 schema "public" {}

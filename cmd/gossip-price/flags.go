@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/global/input"
@@ -80,11 +81,36 @@ func pairFlag(f *pflag.FlagSet, value *price.Pair, preset price.Pair, usage stri
 
 // timeFlag checks a time and keeps its text: what the end of a range means depends on its begin.
 func timeFlag(f *pflag.FlagSet, value *string, name, usage string) {
-	parse := func(text string) (string, error) {
-		_, err := input.TimeBefore(text, time.Now())
+	f.Var(checkedTime(value, input.TimeBefore), name, usage)
+}
+
+// startFlag is timeFlag for the start of a range.
+func startFlag(f *pflag.FlagSet, value *string, name, usage string) {
+	f.Var(checkedTime(value, input.Start), name, usage)
+}
+
+func checkedTime(value *string, parse func(string, time.Time) (time.Time, error)) pflag.Value {
+	check := func(text string) (string, error) {
+		_, err := parse(text, time.Now())
 		return text, err
 	}
-	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
+	return parsedFlag[string]{value, "string", check}
+}
+
+// rangeFlags select rounds. input.Range reads them.
+type rangeFlags struct {
+	from string
+	to   string
+}
+
+func (r *rangeFlags) register(c *cobra.Command) {
+	f := c.Flags()
+	startFlag(f, &r.from, "from",
+		"only rounds that began at this `TIME` or later: 2026-11-27, '2026-11-27 18:34', unix seconds, -2h")
+	startFlag(f, &r.from, "since", "only rounds of the last `TIME`, such as 24h or 7d; another name for --from")
+	timeFlag(f, &r.to, "to",
+		"only rounds that began before this `TIME`; the same day as --from means that whole day")
+	c.MarkFlagsMutuallyExclusive("from", "since")
 }
 
 // parseDatabase reads the URL of a price store from the named flag or variable. It may be empty.

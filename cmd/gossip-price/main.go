@@ -103,7 +103,9 @@ done or is not well, 2 if the command was asked wrongly.`,
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand(root))
 	addGroup(root, "run", "Run:", p.devnetCommand(), p.relayCommand(), p.replayCommand())
-	addGroup(root, "read", "Read:", p.pricesCommand(), p.statusCommand(), p.whyCommand(), p.calldataCommand())
+	addGroup(root, "read", "Read:",
+		p.pricesCommand(), p.candlesCommand(), p.pairsCommand(),
+		p.statusCommand(), p.whyCommand(), p.calldataCommand())
 	addGroup(root, "check", "Check:",
 		p.verifyCommand(), p.doctorCommand(), p.healthCommand(), p.versionCommand())
 	addGroup(root, "operate", "Operate:",

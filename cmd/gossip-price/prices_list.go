@@ -45,7 +45,7 @@ func (l *listing) run(ctx context.Context, prices store.Lister) error {
 	}
 	l.noteJunk(read.junk)
 	if read.rows == 0 {
-		fmt.Fprintln(l.notes, l.explainEmpty(ctx, prices))
+		fmt.Fprintln(l.notes, explainEmpty(l.query.Since, l.query.Until))
 	}
 	if read.hasMore {
 		fmt.Fprintf(l.notes, "only the newest %d shown: there are more prices, see --all or --limit\n", read.rows)
@@ -73,16 +73,10 @@ func (l *listing) noteJunk(junk int) {
 	}
 }
 
-func (l *listing) explainEmpty(ctx context.Context, prices store.Lister) string {
-	q := l.query
-	if !q.Since.IsZero() && q.Since.Equal(q.Until) {
-		return "no such price: the range ends where it begins; give a later --to, or use --at"
-	}
-	if q.Network != "" {
-		some, err := prices.List(ctx, store.Query{Network: q.Network, Limit: 1})
-		if err == nil && len(some.Rows)+some.Junk == 0 {
-			return "no price of network " + q.Network + " in this database; choose another network with --network"
-		}
+// explainEmpty says that a range has no price.
+func explainEmpty(since, until time.Time) string {
+	if !since.IsZero() && since.Equal(until) {
+		return "no such price: the range ends where it begins; give a later --to"
 	}
 	return "no such price"
 }

@@ -6,17 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"strconv"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-const (
-	tableLine = "%-20s  %-12s  %20v  %4v  %6v  %s\n"
-	csvHeader = "round_time,pair,price,lowest,highest,observers,network,id,first_signer," +
-		"observed_time,lastsigned_time,created_time,proof,sign_data\n"
-)
+const tableLine = "%-20s  %-12s  %20v  %4v  %6v  %s\n"
 
 // rowWriter writes rows as JSON lines, as CSV, or as a table for people.
 type rowWriter struct {
@@ -49,7 +46,7 @@ func (w *rowWriter) header() string {
 	case w.json:
 		return ""
 	case w.csv:
-		return csvHeader
+		return strings.Join(store.RowHeader(), ",") + "\n"
 	default:
 		return fmt.Sprintf(tableLine, "round", "pair", "price", "seen", "signed", "id")
 	}
@@ -60,32 +57,10 @@ func (w *rowWriter) encode(text *bytes.Buffer, r *consensus.Row) error {
 	case w.json:
 		return json.NewEncoder(text).Encode(r)
 	case w.csv:
-		return csv.NewWriter(text).WriteAll([][]string{record(r)})
+		return csv.NewWriter(text).WriteAll([][]string{store.RowRecord(r)})
 	default:
 		round := input.FormatTime(r.RoundTime.Time)
 		fmt.Fprintf(text, tableLine, round, r.Pair, r.Price, r.Observers, len(r.SignData), r.ID.Short())
 		return nil
-	}
-}
-
-// record returns the columns of a row in the order of csvHeader, as psql writes them too.
-func record(r *consensus.Row) []string {
-	proof, _ := json.Marshal(r.Proof) // hashes and signatures have JSON
-	signed, _ := json.Marshal(r.SignData)
-	return []string{
-		r.RoundTime.Format(consensus.TimeFormat),
-		string(r.Pair),
-		r.Price.String(),
-		r.Lowest.String(),
-		r.Highest.String(),
-		strconv.Itoa(r.Observers),
-		r.Network,
-		r.ID.String(),
-		r.FirstSigner.String(),
-		r.ObservedTime.Format(consensus.TimeFormat),
-		r.LastSignedTime.Format(consensus.TimeFormat),
-		r.CreatedTime.Format(consensus.TimeFormat),
-		string(proof),
-		string(signed),
 	}
 }

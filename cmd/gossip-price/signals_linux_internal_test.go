@@ -48,6 +48,8 @@ func signalCases() []signalCase {
 		{"prices --database postgres://u@$SERVER/d", asking, exitFailure},
 		{"prices --database postgres://u@$SERVER/d --follow", asking, 0},
 		{"prices --url http://$SERVER", asking, exitFailure},
+		{"candles --database postgres://u@$SERVER/d", asking, exitFailure},
+		{"pairs --url http://$SERVER", asking, exitFailure},
 		{"status --url http://$SERVER", asking, exitFailure},
 		{"status --url http://$SERVER --watch", asking, 0},
 		{"why latest --url http://$SERVER", asking, exitFailure},

@@ -72,7 +72,7 @@ func (v *verifyFlags) register(c *cobra.Command) {
 		"`NAME` of the only network to accept; needed if the rows are of several")
 	f.BoolVar(&v.json, "json", false, "one JSON object a row, and one for the summary")
 	f.BoolVar(&v.complete, "complete", false, "find rounds without a price, and with several")
-	timeFlag(f, &v.from, "from", "with --complete: check rounds that begin at this `TIME` or later")
+	startFlag(f, &v.from, "from", "with --complete: check rounds that begin at this `TIME` or later")
 	timeFlag(f, &v.to, "to",
 		"with --complete: check rounds that begin before this `TIME`; the same day as --from means that whole day")
 	durationFlag(f, &v.expected.interval, "interval", 0,

@@ -1,0 +1,170 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// candlesFlags are the flags of the command candles.
+type candlesFlags struct {
+	storeFlags
+	rangeFlags
+	formatFlags
+	pair  price.Pair
+	every time.Duration
+	limit int
+	all   bool
+}
+
+func (p *program) candlesCommand() *cobra.Command {
+	var flags candlesFlags
+	c := &cobra.Command{
+		Use:   "candles",
+		Short: "Show open, high, low and close of the stored prices, the newest first",
+		Long: `A candle sums up the signed prices of a period: open, high, low, close, how many there were (count), and
+their time-weighted average (twap). A period without a price has no candle. Periods count from midnight in
+UTC, weeks from Monday.`,
+		Example: `  gossip-price candles
+  gossip-price candles --pair ETH-USD --every 15m --since 24h
+  gossip-price candles --every 1d --from 2026-11-01 --to 2026-12-01 --csv > november.csv
+  gossip-price candles --every 1m --url http://10.0.0.7:9000`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return p.candles(c, &flags) },
+	}
+	flags.storeFlags.register(c)
+	flags.rangeFlags.register(c)
+	flags.formatFlags.register(c)
+	f := c.Flags()
+	pairFlag(f, &flags.pair, "", "the `PAIR`, such as ETH-USD; needed if the network has several")
+	durationFlag(f, &flags.every, "every", time.Hour, "`TIME` of a period: one that divides a day, or 7d")
+	intFlag(f, &flags.limit, "limit", 24, "at most `N` candles; no limit with --from or --since")
+	f.BoolVar(&flags.all, "all", false, "all candles")
+	c.MarkFlagsMutuallyExclusive("all", "limit")
+	return c
+}
+
+func (p *program) candles(c *cobra.Command, flags *candlesFlags) error {
+	ctx := c.Context()
+	l, err := p.newCandleListing(flags, c.Flags().Changed("limit"))
+	if err != nil {
+		return fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	if flags.node != "" {
+		node, err := client(flags.node)
+		if err != nil {
+			return err
+		}
+		return l.run(ctx, node)
+	}
+	return p.readStore(ctx, &flags.storeFlags, func(s *openStore) error {
+		series := s.series()
+		if err := l.choosePair(ctx, series); err != nil {
+			return err
+		}
+		return l.run(ctx, series)
+	})
+}
+
+// candleListing says which candles are shown.
+type candleListing struct {
+	query store.CandleQuery
+	limit int
+	out   *candleWriter
+	notes io.Writer // gets a note for everything that is left out
+}
+
+func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleListing, error) {
+	if flags.limit < 1 {
+		return nil, fmt.Errorf("--limit %d, want at least 1", flags.limit)
+	}
+	if err := store.CheckEvery(flags.every); err != nil {
+		return nil, fmt.Errorf("--every %s: %w", flags.every, err)
+	}
+	since, until, err := input.Range(flags.from, flags.to, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	p.noteExcludedDay(flags.to, until)
+	limit := flags.limit
+	if flags.all || (flags.from != "" && !hasLimit) {
+		limit = noLimit
+	}
+	return &candleListing{
+		query: store.CandleQuery{Pair: flags.pair, Every: flags.every, Since: since, Until: until},
+		limit: limit,
+		out:   &candleWriter{out: p.stdout, formatFlags: flags.formatFlags},
+		notes: p.stderr,
+	}, nil
+}
+
+// choosePair takes the network's only pair if none is named. It refuses a pair that the network lacks.
+func (l *candleListing) choosePair(ctx context.Context, series *store.Series) error {
+	pairs, err := series.Pairs(ctx)
+	switch {
+	case err != nil:
+		return err
+	case len(pairs) == 0 || slices.Contains(pairs, l.query.Pair):
+		return nil
+	case l.query.Pair != "":
+		return fmt.Errorf("no price of %s; this network has %s", l.query.Pair, listNames(pairs))
+	case len(pairs) > 1:
+		return fmt.Errorf("%w: --pair is missing; this network has %s", global.ErrUsage, listNames(pairs))
+	}
+	l.query.Pair = pairs[0]
+	return nil
+}
+
+// candleReader is a price store, or a node that is asked in its place.
+type candleReader interface {
+	Candles(ctx context.Context, q store.CandleQuery) (store.CandlePage, error)
+}
+
+// run writes the candles page by page.
+func (l *candleListing) run(ctx context.Context, reader candleReader) error {
+	q := l.query
+	for shown := 0; shown < l.limit; {
+		q.Limit = min(l.limit-shown, store.MaxRows)
+		page, err := reader.Candles(ctx, q)
+		if err != nil {
+			return err
+		}
+		if err := l.out.write(page.Candles); err != nil {
+			return err
+		}
+		shown += len(page.Candles)
+		l.noteCut(page.Candles)
+		if shown == 0 {
+			fmt.Fprintln(l.notes, explainEmpty(q.Since, q.Until))
+		}
+		if page.Next.IsZero() || len(page.Candles) == 0 {
+			return nil
+		}
+		q.Until = page.Next
+	}
+	fmt.Fprintf(l.notes, "only the newest %d shown: there are more candles, see --all or --limit\n", l.limit)
+	return nil
+}
+
+// noteCut says which candles have only a part of their period, because the range begins or ends within it.
+func (l *candleListing) noteCut(candles []store.Candle) {
+	const note = "the candle of %s has only the rounds %s %s\n"
+	for i := range candles {
+		start := candles[i].Start.Time
+		if start.Before(l.query.Since) {
+			fmt.Fprintf(l.notes, note, input.FormatTime(start), "since", input.FormatTime(l.query.Since))
+		}
+		if !l.query.Until.IsZero() && start.Add(l.query.Every).After(l.query.Until) {
+			fmt.Fprintf(l.notes, note, input.FormatTime(start), "before", input.FormatTime(l.query.Until))
+		}
+	}
+}

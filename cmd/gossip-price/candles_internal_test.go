@@ -1,0 +1,90 @@
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+func TestCandles(t *testing.T) {
+	t.Parallel()
+	signed, _ := signedRows(t, "acme", 30)
+	command := []string{"candles", "--network", "acme", "--database", storeOf(t, signed)}
+	const eth = "--pair ETH-USD "
+	for flags, want := range map[string]struct {
+		code, lines    int
+		stdout, stderr string
+	}{
+		eth: {0, 2, "2026-11-27 18:00:00Z  ETH-USD  3000.5  3029.5  3000.5  3029.5     30  3015.0\n", ""},
+		eth + "--every 15m --csv": {0, 3, "start,pair,open,high,low,close,count,twap\n" +
+			"2026-11-27T18:45:00.000Z,ETH-USD,3015.5,3029.5,3015.5,3029.5,15,3022.5\n", ""},
+		eth + "--every 1d --json":                       {0, 1, `{"start":"2026-11-27T00:00:00.000Z","pair":"ETH-USD"`, ""},
+		eth + "--every 1m":                              {0, 25, "", "only the newest 24 shown"},
+		eth + "--every 1m --limit 30":                   {0, 31, "", ""},
+		eth + "--every 1m --from 2026-11-27":            {0, 31, "", ""},
+		eth + "--from 2026-11-27T18:40 --to 19:00":      {0, 2, " 20 ", "only the rounds since 2026-11-27 18:40:00Z"},
+		eth + "--to 2026-11-27T18:40":                   {0, 2, " 10 ", "only the rounds before 2026-11-27 18:40:00Z"},
+		eth + "--from 2026-11-01 --to 2026-11-02T12:00": {0, 1, "", "no such price"},
+		eth + "--every 7m":                              {exitUsage, 0, "", "divides a day"},
+		eth + "--from 2026-11-27 --since 24h":           {exitUsage, 0, "", "since"},
+		"":                                              {exitUsage, 0, "", "--pair is missing; this network has BTC-USD, ETH-USD"},
+		"--pair SOL-USD":                                {exitFailure, 0, "", "this network has BTC-USD, ETH-USD"},
+	} {
+		code, out, notes := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
+		isTold := strings.Contains(notes, want.stderr) && (want.stderr != "" || notes == "")
+		if code != want.code || strings.Count(out, "\n") != want.lines || !strings.Contains(out, want.stdout) || !isTold {
+			t.Errorf("%s: exit code %d, %q\n%s", flags, code, notes, out)
+		}
+	}
+}
+
+func TestTheLastDay(t *testing.T) {
+	t.Parallel()
+	ago := func(hours time.Duration) time.Time { return time.Now().Add(-hours * time.Hour).Truncate(time.Second) }
+	database := storeOf(t, []consensus.Row{
+		storetest.Unsigned(t, "acme", "ETH-USD", ago(25), "1"),
+		storetest.Unsigned(t, "acme", "ETH-USD", ago(23), "200"),
+		storetest.Unsigned(t, "acme", "ETH-USD", ago(1), "202.5"),
+		storetest.Unsigned(t, "acme", "OLD-USD", ago(25), "7"),
+	})
+	for args, want := range map[string][]string{
+		"pairs":                    {"202.5  +1.25 %", "7        -"},
+		"pairs --csv":              {"ETH-USD,202.5,", ",200,", ",1.2500\n", "Z,,,\n"},
+		"pairs --json":             {`"change_24h_percent":"1.2500"`, `"change_24h_percent":null`},
+		"prices --since 24h --csv": {",202.5,", ",200,"},
+		"candles --pair ETH-USD --since 1d --csv": {",202.5,", ",200,"},
+	} {
+		out := expect(t, 0, "", "", "", append(strings.Fields(args), "--network", "acme", "--database", database)...)
+		isMissing := func(part string) bool { return !strings.Contains(out, part) }
+		if slices.ContainsFunc(want, isMissing) || strings.Contains(out, "ETH-USD,1,") {
+			t.Errorf("%s:\n%s", args, out)
+		}
+	}
+}
+
+// TestOtherNetworks sets the environment, so it does not run in parallel.
+func TestOtherNetworks(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("GP_NETWORK", "")
+	acme := storetest.Unsigned(t, "acme", "ETH-USD", first(), "3000.5")
+	one := storeOf(t, []consensus.Row{acme})
+	two := storeOf(t, []consensus.Row{acme, storetest.Unsigned(t, "test", "ETH-USD", first(), "1")})
+	lacksPrice := func(stderr string, args ...string) {
+		t.Helper()
+		if out := expect(t, 0, "", stderr, "", args...); strings.Contains(out, "ETH-USD") {
+			t.Errorf("%q shows a price of another network:\n%s", args, out)
+		}
+	}
+	for _, command := range []string{"prices", "candles", "pairs"} {
+		expect(t, 0, "3000.5", "showing network acme, the only one", "", command, "--database", one)
+		lacksPrice("--network: acme, test\n", command, "--database", two)
+		lacksPrice("no price of network main in this database", command, "--database", one, "--network", "main")
+		lacksPrice("no prices yet", command, "--database", storeOf(t, nil))
+	}
+	t.Setenv("GP_NETWORK", "main")
+	lacksPrice("--network: acme\n", "prices", "--database", one)
+}

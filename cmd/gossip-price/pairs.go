@@ -1,0 +1,132 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+)
+
+func (p *program) pairsCommand() *cobra.Command {
+	var where storeFlags
+	var format formatFlags
+	c := &cobra.Command{
+		Use:   "pairs",
+		Short: "Show all pairs with their newest price and their change in 24 hours",
+		Example: `  gossip-price pairs
+  gossip-price pairs --url http://10.0.0.7:9000 --json`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			pairs, err := p.readPairs(c.Context(), &where)
+			if err != nil {
+				return err
+			}
+			return p.writePairs(pairs, format)
+		},
+	}
+	where.register(c)
+	format.register(c)
+	return c
+}
+
+func (p *program) readPairs(ctx context.Context, where *storeFlags) (pairs []api.Pair, err error) {
+	if where.node != "" {
+		node, err := client(where.node)
+		if err != nil {
+			return nil, err
+		}
+		var answer api.Pairs
+		err = node.Get(ctx, "/v1/pairs", nil, &answer)
+		return answer.Pairs, err
+	}
+	err = p.readStore(ctx, where, func(s *openStore) (err error) {
+		pairs, err = storedPairs(ctx, s.series())
+		return err
+	})
+	return pairs, err
+}
+
+// storedPairs returns all pairs of which the store has a price.
+func storedPairs(ctx context.Context, series *store.Series) ([]api.Pair, error) {
+	names, err := series.Pairs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	tickers, err := series.Tickers(ctx, names, time.Now().Add(-api.ChangeRange), 0)
+	pairs := make([]api.Pair, len(tickers))
+	for i := range tickers {
+		pairs[i] = api.PairOf(&tickers[i])
+	}
+	return pairs, err
+}
+
+func (p *program) writePairs(pairs []api.Pair, format formatFlags) error {
+	if format.json {
+		return writeJSONLines(p.stdout, pairs)
+	}
+	if format.csv {
+		records := [][]string{{"pair", "price", "round_time", "open_24h", "open_time", "change_24h_percent"}}
+		for i := range pairs {
+			records = append(records, pairRecord(&pairs[i]))
+		}
+		return writeCSV(p.stdout, records)
+	}
+	records := [][]string{{"pair", "round", "price", "change", "since", ""}}
+	for i := range pairs {
+		records = append(records, pairCells(&pairs[i]))
+	}
+	return writeTable(p.stdout, records, 2)
+}
+
+// pairRecord returns a line of CSV. What is not known is empty.
+func pairRecord(pair *api.Pair) []string {
+	stamp := func(t time.Time) string { return t.UTC().Format(consensus.TimeFormat) }
+	record := []string{string(pair.Pair), "", "", "", "", ""}
+	if pair.Price != nil {
+		record[1] = pair.Price.String()
+		record[2] = stamp(pair.RoundTime.Time)
+	}
+	if pair.Open != nil && pair.Change != nil {
+		record[3] = pair.Open.String()
+		record[4] = stamp(pair.OpenTime.Time)
+		record[5] = *pair.Change
+	}
+	return record
+}
+
+// pairCells returns a line of the table.
+func pairCells(pair *api.Pair) []string {
+	if pair.Price == nil {
+		return []string{string(pair.Pair), "no price yet"}
+	}
+	change := "-"
+	since := "-"
+	if pair.Open != nil {
+		change = formatChange(*pair.Open, *pair.Price)
+		since = input.FormatTime(pair.OpenTime.Time)
+	}
+	note := ""
+	switch {
+	case pair.MadeUp:
+		note = "made up"
+	case pair.Stale != nil && *pair.Stale:
+		note = "old"
+	}
+	round := input.FormatTime(pair.RoundTime.Time)
+	return []string{string(pair.Pair), round, pair.Price.String(), change, since, note}
+}
+
+func formatChange(from, to price.Price) string {
+	percent := from.PercentChange(to, 2)
+	if to.Compare(from) > 0 && percent != "0.00" {
+		return fmt.Sprintf("+%s %%", percent)
+	}
+	return percent + " %"
+}
