@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -15,8 +16,19 @@ type timeAxis struct {
 	length time.Duration
 }
 
+// newTimeAxis returns an axis from the first point to the last one, and at least up to until. A price that
+// holds from before since stands at the left edge.
+func newTimeAxis(points []store.Candle, since, until time.Time) timeAxis {
+	start := points[0].OpenRound
+	if start.Before(since) {
+		start = since
+	}
+	end := points[len(points)-1].CloseRound
+	return timeAxis{start: start, length: max(time.Second, end.Sub(start), until.Sub(start))}
+}
+
 func (a timeAxis) x(t time.Time) int {
-	return int(chartWidth * t.Sub(a.start).Seconds() / a.length.Seconds())
+	return max(0, int(chartWidth*t.Sub(a.start).Seconds()/a.length.Seconds()))
 }
 
 // timeLabel is a time below the chart.
@@ -63,9 +75,15 @@ type priceAxis struct {
 // Steps are chosen as if the price had moved by at least 1/quietMarket, so that a quiet market looks quiet.
 const quietMarket = 2000
 
-// newPriceAxis returns an axis of about three steps around two prices. A step is 1, 2 or 5 times a power of
-// ten.
-func newPriceAxis(lowest, highest float64) priceAxis {
+// newPriceAxis returns an axis of about three steps around all that is drawn of some points. A step is 1,
+// 2 or 5 times a power of ten.
+func newPriceAxis(points []store.Candle) priceAxis {
+	lowest := math.Inf(1)
+	highest := 0.0
+	for i := range points {
+		lowest = min(lowest, toFloat(points[i].Low), toFloat(points[i].Lowest))
+		highest = max(highest, toFloat(points[i].High), toFloat(points[i].Highest))
+	}
 	wanted := max(highest-lowest, highest/quietMarket) / 3
 	step := math.Pow(10, math.Floor(math.Log10(wanted)))
 	for _, factor := range []float64{2, 2.5, 2} { // 1, 2, 5, 10

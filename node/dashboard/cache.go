@@ -16,7 +16,7 @@ const (
 	costFactor = 20
 	minPageAge = time.Second
 	maxPageAge = 10 * time.Second
-	// maxViews bounds the cached pages, and the cached charts of the price store.
+	// maxViews bounds the cached pages, and the cached answers of the price store.
 	maxViews = 64
 )
 
@@ -48,7 +48,7 @@ func (c *pageCache) getOrRender(v view, render func() ([]byte, error)) (content,
 	if err != nil {
 		return content{}, err
 	}
-	page := newContent("text/html; charset=utf-8", body)
+	page := newContent(mediaHTML, body)
 	age := min(max(minPageAge, costFactor*time.Since(began)), maxPageAge)
 	if len(c.pages) >= maxViews {
 		clear(c.pages)
@@ -57,8 +57,11 @@ func (c *pageCache) getOrRender(v view, render func() ([]byte, error)) (content,
 	return page, nil
 }
 
+const mediaHTML = "text/html; charset=utf-8"
+
 // content is a page or an asset, compressed once for all readers.
 type content struct {
+	status       int
 	media        string
 	body, zipped []byte
 }
@@ -68,7 +71,7 @@ func newContent(media string, body []byte) content {
 	z := gzip.NewWriter(&zipped)
 	_, _ = z.Write(body) // writing to a buffer can't fail
 	_ = z.Close()
-	return content{media, body, zipped.Bytes()}
+	return content{http.StatusOK, media, body, zipped.Bytes()}
 }
 
 func (c *content) send(w http.ResponseWriter, r *http.Request) {
@@ -76,10 +79,11 @@ func (c *content) send(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("Content-Type", c.media)
 	h.Add("Vary", "Accept-Encoding")
-	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+	if c.zipped != nil && strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		h.Set("Content-Encoding", "gzip")
 		body = c.zipped
 	}
 	h.Set("Content-Length", strconv.Itoa(len(body)))
+	w.WriteHeader(c.status)
 	_, _ = w.Write(body) // fails only if the reader is gone or too slow
 }

@@ -2,136 +2,110 @@ package dashboard
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/api"
 )
 
+// The chart's own units, also in price.html; the page stretches them.
 const (
-	// The chart's own units, also in price.html; the page stretches them.
 	chartWidth  = 1000
 	chartHeight = 240
-	// chartRounds is how many rounds the chart of the latest prices has.
-	chartRounds = 60
 )
 
-// point is the price of one round, or the last price of several.
-type point struct {
-	round                  time.Time
-	price, lowest, highest price.Price
-}
-
-// cover widens the band of a point by that of another one.
-func (p *point) cover(other point) {
-	if other.lowest.Compare(p.lowest) < 0 {
-		p.lowest = other.lowest
-	}
-	if other.highest.Compare(p.highest) > 0 {
-		p.highest = other.highest
-	}
-}
-
-// pointsOf turns rounds, the newest first, into points, the oldest first. A quiet round repeats the price
-// before it. If no round has a price, latest is older than all of them, and is the price to repeat.
-func pointsOf(rounds []history.Round, pair price.Pair, latest price.Price) []point {
-	hasPrice := func(r history.Round) bool { return priceOf(&r, pair).Price != nil }
-	var previous price.Price
-	if !slices.ContainsFunc(rounds, hasPrice) {
-		previous = latest
-	}
-	var points []point
-	for _, r := range slices.Backward(rounds) {
-		p := priceOf(&r, pair)
-		switch {
-		case p.Price != nil:
-			previous = *p.Price
-			points = append(points, point{r.RoundTime.Time, previous, *p.Lowest, *p.Highest})
-		case p.State == history.Quiet && !previous.IsZero():
-			points = append(points, point{r.RoundTime.Time, previous, previous, previous})
-		}
-	}
-	return points
-}
-
-// chart is the price of a pair by round, with the band from the lowest to the highest observation.
+// chart has a point for each candle: its last round. The line is that round's price, and the band what the
+// nodes saw in that round. How the price moved within the candle is a stroke of its own.
 type chart struct {
 	Line    string   // SVG path data, a piece for each run of points
 	Band    string   // the same; empty if the band has no height
+	Strokes string   // SVG path data from the low to the high of each candle; empty if they are all the same
 	Dots    string   // SVG path data for points without neighbours, and for the last one
 	Grid    []int    // heights of the levels
 	Levels  []string // prices of the levels, the highest first
 	Times   []timeLabel
 	Hits    []hit
-	Lowest  string
-	Highest string
-	Change  string // from the first price to the last one
+	Newest  hit
+	Every   time.Duration // the length of the candles
 }
 
 // hit is the part of the chart that shows a point's figures. Its places are in percent.
 type hit struct {
 	X, Width, Middle, Y float64
-	Text                string
+	Round               int64  // unix seconds; the script keeps the reader's point by it
+	Text                string // the round and its price
+	More                string // what the nodes saw, and the low and high of the candle
 }
 
-// newChart draws points, the oldest first. The line breaks between points that are further apart than gap.
-// The time axis reaches at least to until, so that missing prices show as empty space. newChart returns nil
-// for fewer than two points.
-func newChart(points []point, gap time.Duration, until time.Time) *chart {
-	if len(points) < 2 {
+// newChart draws a range. It returns nil if there is just one price, or none.
+func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format priceFormat) *chart {
+	hold := api.HoldOf(policy)
+	points := r.candles
+	if len(points) > 0 && hold > 0 && !r.since.IsZero() {
+		if last := points[len(points)-1]; last.CloseRound.Before(now) && now.Sub(last.CloseRound) <= hold {
+			points = append(slices.Clip(points), repeatedAt(now, last.Close))
+		}
+	}
+	if len(points) == 0 || points[0].OpenRound.Equal(points[len(points)-1].CloseRound) {
 		return nil
 	}
-	first := points[0]
-	last := points[len(points)-1]
-	whole := first
-	for _, p := range points {
-		whole.cover(p)
+	gap := max(r.every, policy.Interval*3/2)
+	if !r.since.IsZero() { // in memory, quiet rounds have points of their own
+		gap += hold
 	}
-	length := max(last.round.Sub(first.round), until.Sub(first.round))
 	p := plot{
-		timeAxis:  timeAxis{start: first.round, length: length},
-		priceAxis: newPriceAxis(toFloat(whole.lowest), toFloat(whole.highest)),
+		// The axis reaches nearly to the present, so that missing prices show as empty space.
+		timeAxis:  newTimeAxis(points, r.since, now.Add(-2*policy.Interval)),
+		priceAxis: newPriceAxis(points),
 		points:    points,
-		runs:      splitAtGaps(points, gap),
+		runs:      splitAtGaps(points, gap, hold > 0),
 	}
 	grid, levels := p.levels()
+	hits := p.hits(format)
 	return &chart{
 		Line:    p.line(),
 		Band:    p.band(),
+		Strokes: p.strokes(),
 		Dots:    p.dots(),
 		Grid:    grid,
 		Levels:  levels,
 		Times:   p.timeLabels(),
-		Hits:    p.hits(),
-		Lowest:  formatPrice(whole.lowest),
-		Highest: formatPrice(whole.highest),
-		Change:  describeChange(first.price, last.price),
+		Hits:    hits,
+		Newest:  hits[len(hits)-1],
+		Every:   r.every,
 	}
 }
 
-// splitAtGaps returns the runs of points in which no price is missing.
-func splitAtGaps(points []point, gap time.Duration) [][]point {
-	var runs [][]point
-	start := 0
-	for i := 1; i < len(points); i++ {
-		if points[i].round.Sub(points[i-1].round) > gap {
-			runs = append(runs, points[start:i])
-			start = i
+// splitAtGaps returns the runs of points in which no price is missing. If prices hold, each point is repeated
+// right before the next one, so that the line has steps.
+func splitAtGaps(points []store.Candle, gap time.Duration, pricesHold bool) [][]store.Candle {
+	var runs [][]store.Candle
+	run := []store.Candle{points[0]}
+	for _, next := range points[1:] {
+		before := run[len(run)-1]
+		switch {
+		case next.OpenRound.Sub(before.CloseRound) > gap:
+			runs = append(runs, run)
+			run = nil
+		case pricesHold:
+			before.CloseRound = next.OpenRound
+			run = append(run, before)
 		}
+		run = append(run, next)
 	}
-	return append(runs, points[start:])
+	return append(runs, run)
 }
 
 // plot is points on their axes.
 type plot struct {
 	timeAxis
 	priceAxis
-	points []point   // at least two
-	runs   [][]point // the same points, split where prices are missing
+	points []store.Candle
+	runs   [][]store.Candle // the same points, split where prices are missing
 }
 
 func (p *plot) line() string {
@@ -139,29 +113,39 @@ func (p *plot) line() string {
 	for _, run := range p.runs {
 		pen := "M"
 		for _, at := range run {
-			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.round), p.y(at.price))
+			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.CloseRound), p.y(at.Close))
 			pen = "L"
 		}
 	}
 	return svg.String()
 }
 
-// band outlines each run: forward along the highest prices, and back along the lowest.
+// band outlines each run: forward along the highest observations, and back along the lowest.
 func (p *plot) band() string {
-	if !slices.ContainsFunc(p.points, func(at point) bool { return at.lowest != at.highest }) {
+	if !slices.ContainsFunc(p.points, func(at store.Candle) bool { return at.Lowest != at.Highest }) {
 		return ""
 	}
 	var svg strings.Builder
 	for _, run := range p.runs {
 		pen := "M"
 		for _, at := range run {
-			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.round), p.y(at.highest))
+			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.CloseRound), p.y(at.Highest))
 			pen = "L"
 		}
 		for _, at := range slices.Backward(run) {
-			fmt.Fprintf(&svg, "L%d %d", p.x(at.round), p.y(at.lowest))
+			fmt.Fprintf(&svg, "L%d %d", p.x(at.CloseRound), p.y(at.Lowest))
 		}
 		svg.WriteString("Z")
+	}
+	return svg.String()
+}
+
+func (p *plot) strokes() string {
+	var svg strings.Builder
+	for _, at := range p.points {
+		if at.Low != at.High {
+			fmt.Fprintf(&svg, "M%d %dV%d", p.x(at.CloseRound), p.y(at.Low), p.y(at.High))
+		}
 	}
 	return svg.String()
 }
@@ -172,29 +156,48 @@ func (p *plot) dots() string {
 	for i, run := range p.runs {
 		if len(run) == 1 || i == len(p.runs)-1 {
 			end := run[len(run)-1]
-			fmt.Fprintf(&svg, "M%d %dh0", p.x(end.round), p.y(end.price))
+			fmt.Fprintf(&svg, "M%d %dh0", p.x(end.CloseRound), p.y(end.Close))
 		}
 	}
 	return svg.String()
 }
 
-func (p *plot) hits() []hit {
-	width := chartWidth / (len(p.points) - 1)
+// hits gives each point the part of the chart's width that is nearest to it.
+func (p *plot) hits(format priceFormat) []hit {
 	hits := make([]hit, len(p.points))
-	for i, at := range p.points {
-		x := p.x(at.round)
-		hits[i] = hit{
-			X:      percentOf(x-width/2, chartWidth),
-			Width:  percentOf(width, chartWidth),
-			Middle: percentOf(x, chartWidth),
-			Y:      percentOf(p.y(at.price), chartHeight),
-			Text:   input.FormatTime(at.round) + ": " + formatPrice(at.price),
+	left := 0
+	for i := range p.points {
+		at := &p.points[i]
+		x := p.x(at.CloseRound)
+		right := chartWidth
+		if i+1 < len(p.points) {
+			right = (x + p.x(p.points[i+1].CloseRound)) / 2
 		}
+		hits[i] = hit{
+			X:      percentOf(left, chartWidth),
+			Width:  percentOf(right-left, chartWidth),
+			Middle: percentOf(x, chartWidth),
+			Y:      percentOf(p.y(at.Close), chartHeight),
+			Round:  at.CloseRound.Unix(),
+			Text:   input.FormatTime(at.CloseRound) + ": " + format.Price(at.Close),
+			More:   describePoint(at, format),
+		}
+		left = right
 	}
 	return hits
 }
 
-func describeChange(from, to price.Price) string {
-	basisPoints := int(math.Round(10_000 * (toFloat(to)/toFloat(from) - 1))) // an int, so that -0.00 can't occur
-	return minus(fmt.Sprintf("%+.2f %%", float64(basisPoints)/100))
+func describePoint(c *store.Candle, format priceFormat) string {
+	text := fmt.Sprintf("Nodes saw %s to %s.", format.Price(c.Lowest), format.Price(c.Highest))
+	switch {
+	case c.Count == 0:
+		return "The last signed price held."
+	case c.Lowest == c.Highest:
+		text = "All nodes saw the same."
+	}
+	if c.OpenRound.Equal(c.CloseRound) {
+		return text
+	}
+	return fmt.Sprintf("%s Since %s: low %s, high %s.",
+		text, input.FormatClock(c.OpenRound), format.Price(c.Low), format.Price(c.High))
 }

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -52,11 +53,12 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 }
 
 // withPrice returns the checks with a headline that answers a reader's first question: do prices come?
-func (c checks) withPrice(latest *history.Latest) checks {
+// The checks wait a while before they fail, so it also compares the nodes that are online with the quorum.
+func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
 	storeFails := slices.ContainsFunc(c.Wrong, func(w health.Check) bool {
 		return w.Name == "store" && w.State == health.Failing
 	})
-	if c.State == health.OK && (latest.Stale || latest.Price.IsZero()) {
+	if c.State == health.OK && (latest.Stale || latest.Price.IsZero() || online < quorum) {
 		c.State = health.Warning
 	}
 	switch {
@@ -64,6 +66,8 @@ func (c checks) withPrice(latest *history.Latest) checks {
 		c.Headline = "There is no price yet"
 	case latest.Stale:
 		c.Headline = "No new price for " + span(time.Duration(latest.Age)*time.Millisecond)
+	case online < quorum:
+		c.Headline = fmt.Sprintf("Too few nodes for a new price: %d must sign", quorum)
 	case storeFails:
 		c.Headline = "Prices are signed, but not saved"
 	case c.State != health.OK:

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
@@ -171,6 +170,34 @@ func TestLooks(t *testing.T) {
 	b.calm(t)
 }
 
+// Small and larger networks, with one pair and many, are readable too. The price is on the first screen.
+func TestLooksOfNetworks(t *testing.T) {
+	t.Parallel()
+	b := browse(t)
+	for name, node := range map[string]*stocked{
+		"4-nodes-1-pair?chart=day":          stock(t, healthy(t, 4, 1)),
+		"9-nodes-20-pairs?chart=week":       stock(t, healthy(t, 9, 20)),
+		"4-nodes-20-pairs-lying?chart=hour": stock(t, lying(t, 4, 20)),
+		"9-nodes-1-pair-lying?":             stock(t, lying(t, 9, 1)),
+	} {
+		server := httptest.NewServer(dashboard.New(node, "v2.0.0"))
+		t.Cleanup(server.Close)
+		name, query, _ := strings.Cut(name, "?")
+		for _, scheme := range []string{"light", "dark"} {
+			for _, width := range []int64{390, 1280} {
+				b.inspect(t, name, server.URL+"/?"+query, width, scheme)
+			}
+		}
+		if strings.HasPrefix(name, "4-nodes-1-") {
+			b.inspect(t, "manual", server.URL+"/api", 390, "light")
+			b.inspect(t, "manual", server.URL+"/api", 1280, "dark")
+		}
+	}
+	b.calm(t)
+}
+
+const priceIsFarDown = `document.querySelector('.amount')?.getBoundingClientRect().bottom > 300`
+
 const timeIsWrapped = `[...document.querySelectorAll('.round .when')]
 	.some(e => e.clientHeight > 2 * parseFloat(getComputedStyle(e).fontSize))`
 
@@ -180,6 +207,9 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	name = fmt.Sprintf("%s-%s-%d", name, scheme, width)
 	b.look(t, url, width, scheme)
 	b.picture(t, name)
+	if evaluate[bool](t, b, priceIsFarDown) {
+		t.Errorf("%s: the price is not the first thing on the page", name)
+	}
 	b.run(t, chromedp.Evaluate(`document.querySelectorAll('details').forEach(d => d.open = true)`, nil))
 	if wide := evaluate[int64](t, b, `document.documentElement.scrollWidth`); wide > width {
 		t.Errorf("%s: the page is %d wide", name, wide)
@@ -274,7 +304,7 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-// Each period of the chart is a link away, and has its points within the chart. Pointing at one shows its figures.
+// Each period of the chart is a link away, and has its points within the chart.
 func TestPeriods(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
@@ -292,14 +322,6 @@ func TestPeriods(t *testing.T) {
 		})()`) {
 			t.Errorf("%s: the line is not in the chart", name)
 		}
-	}
-	b.run(t, chromedp.ScrollIntoView(`.hits`), chromedp.MouseEvent(input.MouseMoved, 0, 0))
-	place := evaluate[[]float64](t, b, `(r => [r.x + r.width / 2, r.y + 20])(document.querySelector('.hits').getBoundingClientRect())`)
-	b.run(t, chromedp.MouseEvent(input.MouseMoved, place[0], place[1]))
-	b.picture(t, "pointed")
-	if shown := evaluate[string](t, b, `[...document.querySelectorAll('.hit text')].filter(e => e.checkVisibility())
-		.map(e => e.getBoundingClientRect().left > 0 ? e.textContent : 'cut off').join()`); !strings.HasPrefix(shown, "2026-01-02 ") {
-		t.Errorf("pointing at the chart shows %q", shown)
 	}
 	b.calm(t)
 }

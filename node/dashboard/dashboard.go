@@ -5,15 +5,18 @@
 // always shown as text, never as markup.
 //
 // This file routes requests, cache.go shares pages between readers, and page.go gathers the data for the
-// templates in pages/. The larger parts of the page have files of their own.
+// templates in pages/. The larger parts of the page have files of their own. A chart goes from periods.go
+// (read from the store) through ranges.go (the newest rounds, the figures) to chart.go (drawn).
 package dashboard
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -21,21 +24,47 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-// New returns the handler of a gossip node's page at /, and of its assets under /assets/.
+// New returns the handler of a gossip node's page at /, of the API's manual at /api, and of their assets
+// under /assets/. The list of pairs has their change only if the node is an api.Market.
 func New(n api.Node, version string) http.Handler {
-	n = discreetNode{n}
-	charts := newStoredCharts(n)
-	cache := newPageCache()
-	return newHandler(func(r *http.Request, f *files) (content, error) {
-		v := parseView(r.URL.Query(), n.Policy().Pairs)
-		// The price store is read before the cache is locked, so that other pages never wait for it.
-		var stored storedChart
-		if v.period != "" {
-			stored = charts.fetch(r.Context(), v)
-		}
-		return cache.getOrRender(v, func() ([]byte, error) {
-			return f.render("node.html", newNodePage(r.Context(), n, v, stored, frame{version, f.links}))
+	s := &nodeSite{
+		node:   n,
+		pages:  newPageCache(),
+		ranges: newStoreCache[priceRange]("chart", chartPatience, chartTimeout),
+		pairs:  newStoreCache[storedPairs]("change of pairs", pairsTimeout, pairsTimeout),
+	}
+	return newHandler(version, s.page, func() price.Pair { return api.MarketOf(n).Pairs()[0] })
+}
+
+// nodeSite makes the pages of a gossip node.
+type nodeSite struct {
+	node   api.Node
+	pages  *pageCache
+	ranges *storeCache[priceRange]
+	pairs  *storeCache[storedPairs]
+}
+
+func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
+	ctx := r.Context()
+	pairs := api.MarketOf(s.node).Pairs()
+	v, found := parseView(r.URL.Query(), pairs)
+	if !found {
+		return renderUnknownPair(f, r.URL.Query().Get("pair"), pairs)
+	}
+	// The price store is read before the cache is locked, so that other pages never wait for it.
+	var stored storedParts
+	if v.period != "" {
+		stored.prices = s.ranges.fetch(ctx, v, func(ctx context.Context) (*priceRange, time.Duration, error) {
+			return readRange(ctx, s.node, v)
 		})
+	}
+	if len(pairs) > 1 {
+		stored.pairs = s.pairs.fetch(ctx, view{}, func(ctx context.Context) (*storedPairs, time.Duration, error) {
+			return readPairs(ctx, s.node)
+		})
+	}
+	return s.pages.getOrRender(v, func() ([]byte, error) {
+		return f.render("node.html", newNodePage(ctx, s.node, v, stored, f.frame))
 	})
 }
 
@@ -43,11 +72,12 @@ func New(n api.Node, version string) http.Handler {
 // paragraphs that text returns.
 func NewBootstrap(n api.Checker, version string, text func() []string) http.Handler {
 	cache := newPageCache()
-	return newHandler(func(_ *http.Request, f *files) (content, error) {
+	page := func(_ *http.Request, f *files) (content, error) {
 		return cache.getOrRender(view{}, func() ([]byte, error) {
-			return f.render("bootstrap.html", newBootstrapPage(n, text(), frame{version, f.links}))
+			return f.render("bootstrap.html", newBootstrapPage(n, text(), f.frame))
 		})
-	})
+	}
+	return newHandler(version, page, func() price.Pair { return "ETH-USD" })
 }
 
 // view is what a reader can choose.
@@ -56,34 +86,44 @@ type view struct {
 	period string // the Key of the chart's period; empty: the rounds in memory
 }
 
-// parseView reads the reader's choices. An unknown pair or period gives the first one.
-func parseView(query url.Values, pairs []price.Pair) view {
-	pair, err := input.Pair(query.Get("pair"))
-	if err != nil || !slices.Contains(pairs, pair) {
-		pair = pairs[0]
-	}
+// parseView reads the reader's choices. No pair, and an unknown period, give the first one. found is false
+// for a pair that the node lacks.
+func parseView(query url.Values, pairs []price.Pair) (v view, found bool) {
 	period := strings.ToLower(input.Trim(query.Get("chart")))
 	if periodIndex(period) < 0 {
 		period = ""
 	}
-	return view{pair: pair, period: period}
+	if input.Trim(query.Get("pair")) == "" {
+		return view{pair: pairs[0], period: period}, true
+	}
+	pair, err := input.Pair(query.Get("pair"))
+	return view{pair: pair, period: period}, err == nil && slices.Contains(pairs, pair)
 }
 
 // contentPolicy lets the page use only what the node serves: no inline script or style, no form, no frame.
 const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
 	"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// handler serves a page and its assets.
+// handler serves a page, the manual and their assets. It makes what never changes at the first request: most
+// nodes of a simulation never get one.
 type handler struct {
-	files func() *files // loads them at the first request: most nodes of a simulation never get one
-	page  func(*http.Request, *files) (content, error)
+	files  func() *files
+	manual func() (content, error)
+	page   pageMaker
 }
 
-func newHandler(page func(*http.Request, *files) (content, error)) *handler {
-	return &handler{files: sync.OnceValue(loadFiles), page: page}
+type pageMaker func(*http.Request, *files) (content, error)
+
+func newHandler(version string, page pageMaker, examplePair func() price.Pair) *handler {
+	loaded := sync.OnceValue(func() *files { return loadFiles(version) })
+	manual := sync.OnceValues(func() (content, error) {
+		body, err := loaded().render("api.html", newManualPage(examplePair(), loaded().frame))
+		return newContent(mediaHTML, body), err
+	})
+	return &handler{files: loaded, manual: manual, page: page}
 }
 
-// ServeHTTP serves / and /assets/.
+// ServeHTTP serves /, /api and /assets/.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header := w.Header()
 	header.Set("Content-Security-Policy", contentPolicy)
@@ -97,11 +137,17 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	header.Set("Cache-Control", "no-store")
-	if r.URL.Path != "/" {
+	var page content
+	var err error
+	switch r.URL.Path {
+	case "/":
+		page, err = h.page(r, f)
+	case "/api":
+		page, err = h.manual()
+	default:
 		http.Error(w, "no such file; a page of another version may have asked for it", http.StatusNotFound)
 		return
 	}
-	page, err := h.page(r, f)
 	if err != nil {
 		faultlog.Record(r.Context(), "the page can't be made", err)
 		header.Set("Retry-After", "1")

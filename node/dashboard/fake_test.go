@@ -59,11 +59,14 @@ func (f *fake) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 	<-time.After(f.delay)
 	var rows []consensus.Row
 	for _, r := range f.rows {
-		if r.RoundTime.Unix()%max(1, int64(q.Step/time.Second)) == 0 && !r.RoundTime.Before(q.Since) && r.Pair == q.Pair {
+		if r.Pair == q.Pair && !r.RoundTime.Before(q.Since) && r.RoundTime.Before(q.Until) {
 			rows = append(rows, r)
 		}
 	}
-	return store.Page{Rows: rows[:min(len(rows), store.MaxRows)]}, f.err
+	if len(rows) > q.Limit {
+		return store.Page{Rows: rows[:q.Limit], Next: "more"}, f.err
+	}
+	return store.Page{Rows: rows}, f.err
 }
 
 func (f *fake) Rounds(_ context.Context, q history.Query) ([]history.Round, error) {
@@ -109,6 +112,7 @@ func healthy(tb testing.TB, nodes, pairs int) *fake {
 		p := r.Prices[0]
 		f.rows = append(f.rows, consensus.Row{
 			ID: *p.ID, Pair: p.Pair, Price: *p.Price, Lowest: *p.Lowest, Highest: *p.Highest, RoundTime: r.RoundTime,
+			ObservedTime: consensus.Time{Time: r.RoundTime.Add(2 * time.Second)},
 		})
 	}
 	for _, pair := range w.policy.Pairs {
@@ -249,6 +253,7 @@ func sick(tb testing.TB, nodes int) *fake {
 	}
 	l := f.latest[f.policy.Pairs[0]]
 	l.Stale, l.Age, l.Stored, l.RoundTime = true, (43 * time.Minute).Milliseconds(), false, f.rounds[4].RoundTime
+	l.Proof = f.rows[4]
 	l.Price, l.Lowest, l.Highest = *f.rounds[4].Prices[0].Price, *f.rounds[4].Prices[0].Lowest, *f.rounds[4].Prices[0].Highest
 	f.latest[f.policy.Pairs[0]] = l
 	return f

@@ -16,29 +16,33 @@ var embedded embed.FS
 type files struct {
 	templates *template.Template
 	assets    map[string]content // by link
-	links     map[string]string  // by the extension of the asset, without the dot
+	frame     frame              // without a title and a time
 }
 
 // loadFiles reads the embedded files. The link to an asset has a part of its digest, so browsers may cache
 // the asset for ever.
-func loadFiles() *files {
-	mediaTypes := map[string]string{
-		"style.css": "text/css; charset=utf-8",
-		"live.js":   "text/javascript; charset=utf-8",
-		"icon.svg":  "image/svg+xml",
-	}
+func loadFiles(version string) *files {
 	assets := map[string]content{}
-	links := map[string]string{}
-	for name, media := range mediaTypes {
-		body, _ := embedded.ReadFile("assets/" + name) // can't fail for an embedded file
+	addAsset := func(media string, names ...string) (link string) {
+		var body []byte
+		for _, name := range names {
+			part, _ := embedded.ReadFile("assets/" + name) // can't fail for an embedded file
+			body = append(body, part...)
+		}
 		digest := sha256.Sum256(body)
-		stem, extension, _ := strings.Cut(name, ".")
-		link := fmt.Sprintf("assets/%s.%x.%s", stem, digest[:6], extension)
+		stem, extension, _ := strings.Cut(names[0], ".")
+		link = fmt.Sprintf("assets/%s.%x.%s", stem, digest[:6], extension)
 		assets[link] = newContent(media, body)
-		links[extension] = link
+		return link
+	}
+	shared := frame{
+		Version: version,
+		Style:   addAsset("text/css; charset=utf-8", "style.css"),
+		Script:  addAsset("text/javascript; charset=utf-8", "live.js", "chart.js"),
+		Icon:    addAsset("image/svg+xml", "icon.svg"),
 	}
 	templates := template.Must(template.New("").Funcs(templateFuncs()).ParseFS(embedded, "pages/*.html"))
-	return &files{templates: templates, assets: assets, links: links}
+	return &files{templates: templates, assets: assets, frame: shared}
 }
 
 // render executes a template.

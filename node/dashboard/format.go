@@ -14,16 +14,16 @@ import (
 // templateFuncs returns the functions that the templates call.
 func templateFuncs() template.FuncMap {
 	return template.FuncMap{
-		"span":        span,
-		"millis":      func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-		"clock":       input.FormatClock,
-		"stamp":       func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
-		"offset":      offset,
-		"formatPrice": formatPrice,
-		"count":       count,
-		"clip":        clip,
-		"parts":       func(text string) []string { return strings.SplitN(text, ": ", 2) },
-		"join":        func(texts []string) string { return strings.Join(texts, "; ") },
+		"span":   span,
+		"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
+		"clock":  input.FormatClock,
+		"stamp":  func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
+		"offset": offset,
+		"date":   input.FormatTime,
+		"count":  count,
+		"clip":   clip,
+		"parts":  func(text string) []string { return strings.SplitN(text, ": ", 2) },
+		"join":   func(texts []string) string { return strings.Join(texts, "; ") },
 	}
 }
 
@@ -65,14 +65,23 @@ func offset(ms int64) string {
 // minus replaces a hyphen with the minus sign, which is as wide as a plus.
 func minus(text string) string { return strings.Replace(text, "-", "−", 1) }
 
-// formatPrice sets commas between the thousands of a price, and gives it two decimals at least.
-func formatPrice(p price.Price) string {
-	if p.IsZero() {
-		return "no price yet"
+// change is how far a price has moved.
+type change struct {
+	Text      string // "+1.25 %"; empty: a price is missing
+	Direction string // "up", "down", or empty
+}
+
+func newChange(from, to price.Price) change {
+	percent := from.PercentChange(to, 2)
+	switch {
+	case percent == "":
+		return change{}
+	case percent == "0.00":
+		return change{Text: "0.00 %"}
+	case to.Compare(from) < 0:
+		return change{Text: minus(percent) + " %", Direction: "down"}
 	}
-	whole, fraction, _ := strings.Cut(p.String(), ".")
-	fraction += strings.Repeat("0", max(0, 2-len(fraction)))
-	return thousands(whole) + "." + fraction
+	return change{Text: "+" + percent + " %", Direction: "up"}
 }
 
 func thousands(whole string) string {

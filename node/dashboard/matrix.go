@@ -42,7 +42,7 @@ func newMatrix(n *members.Network) matrix {
 	rounds := 0
 	for i := range n.Members {
 		m := &n.Members[i]
-		nodes[i] = node{m.Address, m.Address == n.Self}
+		nodes[i] = nodeOf(n, m.Address)
 		rows[i] = matrixRow{Node: nodes[i], Cells: make([]cell, len(n.Members))}
 		rounds = max(rounds, m.Rounds)
 	}
@@ -53,6 +53,8 @@ func newMatrix(n *members.Network) matrix {
 			switch {
 			case to == from:
 				rows[to].Cells[from] = cell{Level: "own"}
+			case sender.Absence != "" || receiver.Absence != "": // its figures are old
+				rows[to].Cells[from] = cell{Text: "–", Level: "offline"}
 			case known && best > 0:
 				share := min(100, int(math.Round(100*rate/best)))
 				rows[to].Cells[from] = newCell(sender.Address, receiver.Address, share)

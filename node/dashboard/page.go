@@ -3,109 +3,149 @@ package dashboard
 import (
 	"context"
 	"fmt"
+	"net/http"
+	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// frame is what the head and the foot of every page need, besides its Title and Time.
+// frame is what the head and the foot of every page need.
 type frame struct {
-	Version string
-	Links   map[string]string // by the extension of the asset
+	Title               string
+	Time                time.Time // of what the page shows; zero: the page never changes, and has no script
+	Version             string
+	Style, Script, Icon string // links to the assets
 }
 
 // bootstrapPage is the data of the template bootstrap.html.
 type bootstrapPage struct {
 	frame
-	Title  string
-	Time   time.Time
 	Health checks
 	Text   []string // paragraphs
 }
 
 func newBootstrapPage(n api.Checker, text []string, f frame) *bootstrapPage {
-	now := time.Now().UTC()
-	return &bootstrapPage{
-		frame:  f,
-		Title:  "gossip-price bootstrap node",
-		Time:   now,
-		Health: newChecks(n.Checks(), false, now),
-		Text:   text,
-	}
+	f.Title = "gossip-price bootstrap node"
+	f.Time = time.Now().UTC()
+	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), false, f.Time), Text: text}
+}
+
+// unknownPairPage is the data of the template unknown.html.
+type unknownPairPage struct {
+	frame
+	Asked string
+	Pairs []price.Pair // the first ones
+}
+
+func renderUnknownPair(f *files, asked string, pairs []price.Pair) (content, error) {
+	const mostPairs = 30
+	data := unknownPairPage{frame: f.frame, Asked: asked, Pairs: pairs[:min(len(pairs), mostPairs)]}
+	data.Title = "No such pair"
+	body, err := f.render("unknown.html", &data)
+	page := content{status: http.StatusNotFound, media: mediaHTML, body: body} // not cached, so not compressed
+	return page, err
 }
 
 // nodePage is the data of the template node.html.
 type nodePage struct {
 	frame
-	Title    string
-	Time     time.Time
 	Network  members.Network
 	Online   int // members that are online
 	Recorded bool
 	Health   checks
 	Price    priceView
-	Pairs    []history.Latest // none if there is only one
+	Pairs    *pairList // nil if there is only one
 	Periods  []period
-	Period   string // the Key of the one that is shown
-	Chart    *chart // nil: there is nothing to draw
-	Away     bool   // the price store can't be read; shown if there is no chart
+	Period   string   // the Key of the one that is shown
+	Figures  *figures // nil: the period has no price
+	Chart    *chart   // nil: there is nothing to draw
+	Away     bool     // the price store can't be read; shown if there is no chart
 	Rounds   []round
-	Fault    error // why there are no rounds
+	NoRounds bool // they can't be read
 	Matrix   matrix
 	Ring     ring
 }
 
-// roundsTimeout bounds the call of Node.Rounds, which should answer from memory.
-const roundsTimeout = 5 * time.Second
+// storedParts is what the price store gave for a page. A part is nil if the page has no use for it, or if the
+// store is away.
+type storedParts struct {
+	prices *priceRange
+	pairs  *storedPairs
+}
 
-// newNodePage gathers a page from the node's memory. stored is the chart of the view's period, if it has one.
-func newNodePage(ctx context.Context, n api.Node, v view, stored storedChart, f frame) *nodePage {
+// newNodePage gathers a page from the node's memory.
+func newNodePage(ctx context.Context, n api.Node, v view, stored storedParts, f frame) *nodePage {
 	network := n.Network()
 	policy := n.Policy()
 	recorded := n.Recorded()
 	now := network.Time.Time
+	online := countOnline(&network)
 	latest := latestOf(n, v.pair)
-	status := newChecks(n.Checks(), recorded, now).withPrice(&latest)
+	status := newChecks(n.Checks(), recorded, now).withPrice(&latest, online, policy.At(now).Quorum)
 
-	// The page is for all readers, so it is finished even if this one goes away.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), roundsTimeout)
-	defer cancel()
-	rounds, roundsErr := n.Rounds(ctx, history.Query{Pair: v.pair, Limit: chartRounds})
-
-	chart := stored.chart
-	if v.period == "" {
-		points := pointsOf(rounds, v.pair, latest.Price)
-		chart = newChart(points, policy.Interval*3/2, now.Add(-2*policy.Interval))
+	rounds, hasRounds := readRounds(ctx, n, v.pair, stored.prices.roundsToAdd(policy.Interval, now))
+	listed := rounds[:min(len(rounds), shownRounds)]
+	shown := &priceRange{}
+	switch {
+	case v.period == "":
+		shown = latestRange(rounds, v.pair, latest.Price)
+	case stored.prices != nil:
+		shown = stored.prices.withRounds(rounds, v.pair)
 	}
+	format := formatOfPage(&latest, listed, shown)
+	present := newPriceView(latest, api.MarketOf(n).MadeUp(v.pair), format, &policy, now)
+
+	f.Title = title(&present, network.Name, recorded, status.State)
+	f.Time = now
 	return &nodePage{
 		frame:    f,
-		Title:    title(&latest, network.Name, recorded, status.State),
-		Time:     now,
 		Network:  network,
-		Online:   countOnline(&network),
+		Online:   online,
 		Recorded: recorded,
 		Health:   status,
-		Price:    newPriceView(latest, &policy, now),
-		Pairs:    pairMenu(n, policy.Pairs),
+		Price:    present,
+		Pairs:    newPairList(n, stored.pairs, v.pair, format, now),
 		Periods:  periods(),
 		Period:   v.period,
-		Chart:    chart,
-		Away:     stored.away,
-		Rounds:   newRounds(rounds, v.pair, network.Self),
-		Fault:    roundsErr,
+		Figures:  newFigures(shown, v.pair, &policy, format),
+		Chart:    newChart(shown, &policy, now, format),
+		Away:     v.period != "" && stored.prices == nil,
+		Rounds:   roundTables{v.pair, format, &network}.list(listed),
+		NoRounds: !hasRounds,
 		Matrix:   newMatrix(&network),
 		Ring:     newRing(&network),
 	}
 }
 
+// roundsTimeout bounds the call of Node.Rounds, which should answer from memory.
+const roundsTimeout = 5 * time.Second
+
+// readRounds returns the last rounds, the newest first. It logs an error, so that no page can show its text.
+func readRounds(ctx context.Context, n api.Node, pair price.Pair, limit int) ([]history.Round, bool) {
+	// The page is for all readers, so it is finished even if this one goes away.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), roundsTimeout)
+	defer cancel()
+	rounds, err := n.Rounds(ctx, history.Query{Pair: pair, Limit: limit})
+	if err != nil {
+		faultlog.Record(ctx, "the page lacks its rounds", err)
+	}
+	return rounds, err == nil
+}
+
 // title puts warnings first, because a browser's tab shows only the beginning.
-func title(latest *history.Latest, network string, recorded bool, state health.State) string {
-	text := fmt.Sprintf("%s %s · %s", latest.Pair, formatPrice(latest.Price), network)
-	if recorded {
+func title(p *priceView, network string, recorded bool, state health.State) string {
+	text := fmt.Sprintf("%s %s · %s", p.Pair, p.Format.Price(p.Price), network)
+	switch {
+	case p.MadeUp:
+		text = "Made up: " + text
+	case recorded:
 		text = "Recorded: " + text
 	}
 	if state != health.OK {
@@ -125,10 +165,25 @@ func countOnline(n *members.Network) int {
 }
 
 // Node returns a member for the template that names it.
-func (p *nodePage) Node(a signing.Address) node { return node{a, a == p.Network.Self} }
+func (p *nodePage) Node(a signing.Address) node { return nodeOf(&p.Network, a) }
 
 // node names a node by the first four bytes of its address, as logs and commands do.
 type node struct {
 	Address signing.Address
 	Self    bool
+	Absence string // of a member that is not online: "gone", or "absent" if it was never heard
+}
+
+// nodeOf names a node. It need not be a member any more.
+func nodeOf(n *members.Network, a signing.Address) node {
+	named := node{Address: a, Self: a == n.Self}
+	i := slices.IndexFunc(n.Members, func(m members.Member) bool { return m.Address == a })
+	switch {
+	case i < 0 || n.Members[i].Alive:
+	case n.Members[i].LastHeard.IsZero():
+		named.Absence = "absent"
+	default:
+		named.Absence = "gone"
+	}
+	return named
 }

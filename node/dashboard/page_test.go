@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,6 +56,8 @@ func TestPage(t *testing.T) {
 	late.checks[6].State = health.Failing
 	unsaved := healthy(t, 4, 1)
 	unsaved.checks[5].State = health.Failing
+	few := healthy(t, 4, 1) // the checks have not noticed it yet
+	few.network.Members[2].Alive, few.network.Members[3].Alive = false, false
 	open := healthy(t, 4, 1)
 	open.policy.Roster = nil
 	protocol := healthy(t, 4, 1)
@@ -67,7 +70,7 @@ func TestPage(t *testing.T) {
 	}{
 		"healthy": {healthy(t, 4, 1), "/", []string{
 			"All is well. 4 of 4 nodes online.", "93,420.57", "93,415.00 to 93,436.26", "in 6 min every 10 min, 3 of 4 must sign",
-			"3 signatures, saved", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 far from the others", "no answer within 500 ms", "How much of each node's prices (columns) reached each node (rows), in percent",
+			"Seen 3 min ago, at 12:00:02Z", "3 signatures, saved", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 far from the others", "no answer within 500 ms", "How much of each node's prices (columns) reached each node (rows), in percent",
 			"All 4 online nodes are connected to each other.", "9 checks passed",
 		}, []string{"Recorded", "missing", "pairs"}},
 		"sick": {sick(t, 4), "/", []string{
@@ -88,7 +91,11 @@ func TestPage(t *testing.T) {
 		"open":     {open, "/", []string{"every 10 min, 3 nodes must sign"}, nil},
 		"many":     {healthy(t, 31, 100), "/?pair=C07-USD", []string{"100 pairs", "Last rounds C07-USD"}, nil},
 		"typed":    {healthy(t, 4, 2), "/?pair=+c01/usd", []string{"Last rounds C01-USD"}, nil},
-		"no pair":  {healthy(t, 4, 2), "/?pair=XRP-USD&chart=century", []string{"Last rounds BTC-USD"}, []string{"XRP"}},
+		"no pair":  {healthy(t, 4, 2), "/?pair=&chart=century", []string{"Last rounds BTC-USD"}, nil},
+		"few":      {few, "/", []string{"Too few nodes for a new price: 3 must sign. 2 of 4"}, []string{"All is well"}},
+		"manual": {healthy(t, 4, 1), "/api", []string{
+			"GET /v1/candles ", "Example: /v1/candles?pair=BTC-USD&amp;every=1h", "the length of a candle", "candles[].twap",
+		}, nil},
 		"too many": {healthy(t, 49, 1), "/", []string{"The network is too large for a table"}, nil},
 	} {
 		html := page(t, test.node, test.target)
@@ -133,7 +140,7 @@ func TestForeignText(t *testing.T) {
 		f.rounds[i].Prices[0].Reason = evil
 	}
 	f.network.Problems = []members.Problem{{Text: evil}}
-	html := page(t, f, "/?pair="+strings.Repeat("x", 100))
+	html := page(t, f, "/") + get(t, dashboard.New(f, "v2.0.0"), "/?pair="+url.QueryEscape(evil)).Body.String()
 	if strings.Contains(html, "<script>") || strings.Contains(html, "<b id=") || strings.Contains(html, `onclick="x`) {
 		t.Error("foreign markup is in the page")
 	}
@@ -191,7 +198,7 @@ func TestStoredChart(t *testing.T) {
 		for _, test := range []struct {
 			target string
 			points int
-		}{{"/?chart=hour", 6}, {"/?chart=day", 73}, {"/?chart=week", 113}, {"/?chart=month", 113}, {"/?chart=day&pair=C01-USD", 0}} {
+		}{{"/?chart=hour", 6}, {"/?chart=day", 144}, {"/?chart=week", 85}, {"/?chart=month", 85}, {"/?chart=day&pair=C01-USD", 0}} {
 			for range 3 {
 				html := get(t, h, test.target).Body.String()
 				if got := strings.Count(html, `class="hit"`); got != test.points {
@@ -200,12 +207,13 @@ func TestStoredChart(t *testing.T) {
 				<-time.After(15 * time.Second) // pages are made again; the node's clock stands still
 			}
 		}
-		if f.listed != 6 {
+		const want = 9 // a week takes two statements, and the young network's month is read twice
+		if f.listed != want {
 			t.Errorf("the price store was asked %d times", f.listed)
 		}
 		f.network.Time.Time = f.network.Time.Add(2 * time.Minute)
 		get(t, h, "/?chart=day")
-		if f.listed != 7 {
+		if f.listed != want+1 {
 			t.Errorf("after a while: asked %d times", f.listed)
 		}
 	})
@@ -293,13 +301,13 @@ func TestChartEnds(t *testing.T) {
 		reaches       bool
 	}{
 		{quiet(t), "/", "02:10:00", true},
-		{quiet(t), "/?chart=hour", "11:03:24", true},
-		{quiet(t), "/?chart=day", "12:10:00", true},
+		{quiet(t), "/?chart=hour", "10:20:00", true},
+		{quiet(t), "/?chart=day", "11:00:00", true},
 		{sick(t, 4), "/", "02:10:00", false},
 	} {
 		html := page(t, test.node, test.target)
 		line := regexp.MustCompile(`class="line" d="M0 [^"M]*L(\d+) \d+"`).FindStringSubmatch(html)
-		first := regexp.MustCompile(`-01-\d\d (\S+)Z: `).FindStringSubmatch(html)
+		first := regexp.MustCompile(`<text y="-18">\S+ (\S+)Z: `).FindStringSubmatch(html)
 		if len(line) < 2 || (len(line[1]) > 3 || line[1] >= "980") != test.reaches || first[1] != test.first {
 			t.Errorf("%s: from %q, line %q", test.target, first, line)
 		}

@@ -13,15 +13,23 @@ import (
 
 // priceView is the price of a pair at present.
 type priceView struct {
-	history.Latest        // without a price if there is none yet
+	history.Latest // without a price if there is none yet
+	MadeUp         bool
+	Format         priceFormat
+	Today          bool   // it was seen on the day of the page, so the time of day is enough
 	Place          int    // of the price between lowest and highest, 0 to 1000
 	Next           string // when the next price comes: "in 6 min"
 	Rule           string // "every 10 min, 3 of 4 must sign"
 }
 
-func newPriceView(latest history.Latest, policy *consensus.Policy, now time.Time) priceView {
+func newPriceView(
+	latest history.Latest, madeUp bool, format priceFormat, policy *consensus.Policy, now time.Time,
+) priceView {
 	return priceView{
 		Latest: latest,
+		MadeUp: madeUp,
+		Format: format,
+		Today:  latest.Proof.ObservedTime.Truncate(day).Equal(now.Truncate(day)),
 		Place:  placeInBand(&latest),
 		Next:   describeNext(policy, now),
 		Rule:   describeRule(policy, now),
@@ -55,18 +63,6 @@ func describeRule(policy *consensus.Policy, now time.Time) string {
 		return fmt.Sprintf("%s, %d nodes must sign", when, term.Quorum)
 	}
 	return fmt.Sprintf("%s, %d of %d must sign", when, term.Quorum, len(term.Members))
-}
-
-// pairMenu returns the prices of the pairs that a reader can choose from. A single pair needs no menu.
-func pairMenu(n api.Node, pairs []price.Pair) []history.Latest {
-	if len(pairs) < 2 {
-		return nil
-	}
-	menu := make([]history.Latest, len(pairs))
-	for i, pair := range pairs {
-		menu[i] = latestOf(n, pair)
-	}
-	return menu
 }
 
 // latestOf returns the latest price of a pair. If there is none yet, only Pair is set.

@@ -29,7 +29,6 @@ type ring struct {
 
 type ringNode struct {
 	Node         node
-	Alive        bool
 	X, Y         int
 	NameX, NameY int
 	Turn         int    // degrees by which the name is turned around its place
@@ -94,10 +93,8 @@ func newRingNode(n *members.Network, i int) ringNode {
 		anchor = "end"
 		turn = degrees - 270
 	}
-	m := &n.Members[i]
 	return ringNode{
-		Node:   node{m.Address, m.Address == n.Self},
-		Alive:  m.Alive,
+		Node:   nodeOf(n, n.Members[i].Address),
 		X:      x,
 		Y:      y,
 		NameX:  nameX,

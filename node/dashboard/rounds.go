@@ -6,9 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // shownRounds is how many of the last rounds are listed.
@@ -17,6 +19,7 @@ const shownRounds = 10
 // round is a round of the pair that is shown.
 type round struct {
 	history.Price
+	Format   priceFormat
 	Start    time.Time
 	Attempts []attempt
 	Sources  *history.PairSources // what this node's own sources answered; nil: not known
@@ -40,26 +43,32 @@ type observer struct {
 	After    *int64 // milliseconds from the attempt's start; nil: not known
 }
 
-// newRounds returns the first shownRounds of a list, reduced to one pair.
-func newRounds(rounds []history.Round, pair price.Pair, self signing.Address) []round {
-	shown := make([]round, min(len(rounds), shownRounds))
+// roundTables reduces rounds to one pair.
+type roundTables struct {
+	pair    price.Pair
+	format  priceFormat
+	network *members.Network
+}
+
+func (t roundTables) list(rounds []history.Round) []round {
+	shown := make([]round, len(rounds))
 	for i := range shown {
-		shown[i] = newRound(&rounds[i], pair, self)
+		shown[i] = t.round(&rounds[i])
 	}
 	return shown
 }
 
-func newRound(r *history.Round, pair price.Pair, self signing.Address) round {
-	answer := priceOf(r, pair)
+func (t roundTables) round(r *history.Round) round {
+	answer := priceOf(r, t.pair)
 	attempts := make([]attempt, len(r.Attempts))
 	for i := range r.Attempts {
-		attempts[i] = newAttempt(&r.Attempts[i], pair, answer.Price, self)
+		attempts[i] = t.attempt(&r.Attempts[i], answer.Price)
 	}
 	var sources *history.PairSources
-	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == pair }); i >= 0 {
+	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
 		sources = &r.Sources[i]
 	}
-	return round{Price: answer, Start: r.RoundTime.Time, Attempts: attempts, Sources: sources}
+	return round{Price: answer, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Sources: sources}
 }
 
 // priceOf returns what a round has of a pair.
@@ -70,7 +79,7 @@ func priceOf(r *history.Round, pair price.Pair) history.Price {
 	return history.Price{State: history.Open}
 }
 
-func newAttempt(a *history.Attempt, pair price.Pair, answer *price.Price, self signing.Address) attempt {
+func (t roundTables) attempt(a *history.Attempt, answer *price.Price) attempt {
 	var rows []observer
 	index := map[signing.Address]int{}
 	ensureRow := func(address signing.Address) *observer {
@@ -78,15 +87,15 @@ func newAttempt(a *history.Attempt, pair price.Pair, answer *price.Price, self s
 		if !known {
 			i = len(rows)
 			index[address] = i
-			rows = append(rows, observer{Node: node{address, address == self}})
+			rows = append(rows, observer{Node: nodeOf(t.network, address)})
 		}
 		return &rows[i]
 	}
 	for _, o := range a.Observations {
 		row := ensureRow(o.Observer)
 		for _, p := range o.Prices {
-			if p.Pair == pair {
-				row.Price = formatPrice(p.Price)
+			if p.Pair == t.pair {
+				row.Price = t.format.Price(p.Price)
 				row.Far = p.Far
 				row.Off = distance(p.Price, answer)
 			}
@@ -103,6 +112,13 @@ func newAttempt(a *history.Attempt, pair price.Pair, answer *price.Price, self s
 			row := ensureRow(s.Signer)
 			row.Signed = true
 			row.After = s.After
+		}
+	}
+	if len(t.network.Members) <= consensus.MaxSigners { // in a larger network, not all members observe
+		for i := range t.network.Members {
+			if m := &t.network.Members[i]; !m.Alive {
+				ensureRow(m.Address)
+			}
 		}
 	}
 	slices.SortStableFunc(rows, func(a, b observer) int { return cmp.Compare(a.rank(), b.rank()) })

@@ -71,6 +71,7 @@
     document.title = fresh.title
     patch(document.body, fresh.body)
     heard = new Date()
+    document.dispatchEvent(new Event('updated'))
   }
 
   const again = async () => {
