@@ -50,11 +50,11 @@ func (w *candleWriter) cells(c *store.Candle) []string {
 	return []string{
 		input.FormatTime(c.Start.Time),
 		string(c.Pair),
-		c.Open.Padded(w.places),
-		c.High.Padded(w.places),
-		c.Low.Padded(w.places),
-		c.Close.Padded(w.places),
+		c.Open.Fixed(w.places),
+		c.High.Fixed(w.places),
+		c.Low.Fixed(w.places),
+		c.Close.Fixed(w.places),
 		strconv.Itoa(c.Count),
-		c.TWAP.Padded(w.twapPlaces),
+		c.TWAP.Fixed(w.twapPlaces),
 	}
 }

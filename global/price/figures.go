@@ -69,12 +69,7 @@ func (p Price) Places() int {
 	return len(fraction)
 }
 
-// Padded returns Price.String with zeros added up to so many decimals. It never rounds.
-func (p Price) Padded(decimals int) string {
-	places := p.Places()
-	zeros := strings.Repeat("0", max(0, decimals-places))
-	if places == 0 && zeros != "" {
-		return p.String() + "." + zeros
-	}
-	return p.String() + zeros
+// Fixed returns p with exactly so many decimals: with zeros added, or rounded half up.
+func (p Price) Fixed(decimals int) string {
+	return new(big.Rat).SetFrac(p.wide().ToBig(), big.NewInt(one)).FloatString(decimals)
 }

@@ -41,10 +41,10 @@ func TestPercentChange(t *testing.T) {
 	}
 }
 
-func TestPadded(t *testing.T) {
+func TestFixed(t *testing.T) {
 	t.Parallel()
-	for text, want := range map[string]string{"12": "12.00", "0.5": "0.50", "1.25": "1.25", "1.125": "1.125"} {
-		if got := parse(t, text).Padded(2); got != want {
+	for text, want := range map[string]string{"12": "12.00", "0.5": "0.50", "1.25": "1.25", "1.125": "1.13"} {
+		if got := parse(t, text).Fixed(2); got != want {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}

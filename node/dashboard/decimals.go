@@ -8,79 +8,52 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// priceFormat is the number of decimals with which a page shows all prices of a pair. No price is rounded.
+// priceFormat is the number of decimals with which a page shows all prices of a pair. The signed prices
+// decide it, so they are never rounded, and a source with many decimals does not change the whole page.
 type priceFormat int
 
-const (
-	minDecimals = 2
-	// maxSurplus bounds how many decimals a price that nobody has signed can add. One with more stands out.
-	maxSurplus = 4
-)
+// minDecimals is the format of prices that are whole numbers.
+const minDecimals priceFormat = 2
 
 // Price writes a price with commas between its thousands.
 func (f priceFormat) Price(p price.Price) string {
 	if p.IsZero() {
 		return "no price yet"
 	}
-	whole, fraction, _ := strings.Cut(p.Padded(max(int(f), minDecimals)), ".")
+	whole, fraction, _ := strings.Cut(p.Fixed(int(f)), ".")
 	return thousands(whole) + "." + fraction
 }
 
-// formatOfPage returns the format that fits all prices of a pair on a page.
+// Exact returns all digits of a price that the format rounds. For any other price it is empty.
+func (f priceFormat) Exact(p price.Price) string {
+	if f.fit(p) == f {
+		return ""
+	}
+	return p.String()
+}
+
+// fit returns the format that has room for a price too.
+func (f priceFormat) fit(p price.Price) priceFormat { return max(f, priceFormat(p.Places())) }
+
+// formatOfPage returns the format for the signed prices of a pair on a page.
 func formatOfPage(latest *history.Latest, rounds []history.Round, shown *priceRange) priceFormat {
-	signed := []price.Price{latest.Price}
-	seen := []price.Price{latest.Lowest, latest.Highest}
+	format := minDecimals.fit(latest.Price)
 	for i := range shown.candles {
 		c := &shown.candles[i]
-		signed = append(signed, c.High, c.Low, c.Close)
-		seen = append(seen, c.Lowest, c.Highest)
+		format = format.fit(c.High).fit(c.Low).fit(c.Close)
 	}
 	for i := range rounds {
 		if p := priceOf(&rounds[i], latest.Pair); p.Price != nil {
-			signed = append(signed, *p.Price)
-			seen = append(seen, *p.Lowest, *p.Highest)
-		}
-		seen = append(seen, seenIn(&rounds[i], latest.Pair)...)
-	}
-	decimals := minDecimals
-	for _, p := range signed {
-		decimals = max(decimals, p.Places())
-	}
-	most := decimals + maxSurplus
-	for _, p := range seen {
-		if p.Places() <= most {
-			decimals = max(decimals, p.Places())
+			format = format.fit(*p.Price)
 		}
 	}
-	return priceFormat(decimals)
-}
-
-// seenIn returns what nodes and sources saw of a pair in a round.
-func seenIn(r *history.Round, pair price.Pair) []price.Price {
-	var seen []price.Price
-	for _, a := range r.Attempts {
-		for _, o := range a.Observations {
-			for _, p := range o.Prices {
-				if p.Pair == pair {
-					seen = append(seen, p.Price)
-				}
-			}
-		}
-	}
-	for _, sources := range r.Sources {
-		for _, answer := range sources.Answers {
-			if sources.Pair == pair && answer.Price != nil {
-				seen = append(seen, *answer.Price)
-			}
-		}
-	}
-	return seen
+	return format
 }
 
 func formatOfPoints(points []store.Point) priceFormat {
-	decimals := minDecimals
+	format := minDecimals
 	for _, p := range points {
-		decimals = max(decimals, p.Price.Places())
+		format = format.fit(p.Price)
 	}
-	return priceFormat(decimals)
+	return format
 }

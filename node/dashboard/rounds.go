@@ -36,6 +36,7 @@ type attempt struct {
 type observer struct {
 	Node     node
 	Price    string // empty: its prices did not come here, or lack the pair
+	Exact    string // all digits of Price, if it is rounded
 	Off      string // how far the price is from the answer
 	Far      bool   // too far
 	Proposed bool
@@ -96,6 +97,7 @@ func (t roundTables) attempt(a *history.Attempt, answer *price.Price) attempt {
 		for _, p := range o.Prices {
 			if p.Pair == t.pair {
 				row.Price = t.format.Price(p.Price)
+				row.Exact = t.format.Exact(p.Price)
 				row.Far = p.Far
 				row.Off = distance(p.Price, answer)
 			}

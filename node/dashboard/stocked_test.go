@@ -324,13 +324,11 @@ func TestSameDecimals(t *testing.T) {
 	t.Parallel()
 	f := healthy(t, 4, 2)
 	f.rounds[7].Prices[0].Price = new(parse(t, "93400.125"))
-	f.rounds[2].Sources[0].Answers[1].Price = new(parse(t, "93400.1251"))
-	const absurd = "93400.123456789012"
-	f.rounds[3].Sources[0].Answers[1].Price = new(parse(t, absurd))
-	text := strings.ReplaceAll(page(t, f, "/?chart=day"), "93,400"+absurd[5:], "")
+	f.rounds[3].Sources[0].Answers[1].Price = new(parse(t, "93400.1234567"))
+	text := page(t, f, "/?chart=day")
 	found := regexp.MustCompile(`9\d,\d\d\d\.(\d+)`).FindAllStringSubmatch(text, -1)
-	other := slices.IndexFunc(found, func(match []string) bool { return len(match[1]) != 4 })
-	if len(found) < 500 || other >= 0 {
+	other := slices.IndexFunc(found, func(match []string) bool { return len(match[1]) != 3 })
+	if len(found) < 500 || other >= 0 || !strings.Contains(text, `title="93400.1234567">93,400.123`) {
 		t.Errorf("%d prices, among them %q", len(found), found[max(0, other)])
 	}
 }
