@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/devnet"
 )
 
@@ -170,5 +172,37 @@ func TestFirstWrongOption(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "--interval") {
 			t.Fatalf("%v, want an error about --interval", err)
 		}
+	}
+}
+
+// Pairs are listed in the order in which they were given, and made-up prices are called so.
+func TestMadeUpPairs(t *testing.T) {
+	t.Parallel()
+	o, out := options(t)
+	o.Pairs = "SOL-USD,ETH-USD,BTC-USD"
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- devnet.Run(ctx, o) }()
+	defer func() {
+		cancel()
+		<-ended
+	}()
+	out.wait(t, "Only ETH-USD is recorded: the prices of other pairs are made up.\n")
+	out.wait(t, " prices saved\n")
+	node := api.NewClient(regexp.MustCompile(`http://\S+:\d+`).FindString(out.String()))
+	var answer api.Pairs
+	if err := node.Get(ctx, "/v1/pairs", nil, &answer); err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, pair := range answer.Pairs {
+		got = append(got, fmt.Sprint(pair.Pair, " ", pair.MadeUp))
+	}
+	if strings.Join(got, ", ") != "SOL-USD true, ETH-USD false, BTC-USD true" {
+		t.Errorf("pairs %q", got)
+	}
+	page, err := node.Candles(ctx, store.CandleQuery{Pair: "ETH-USD", Every: time.Hour})
+	if err != nil || len(page.Candles) == 0 || page.Candles[0].TWAP.String() != "2500.25" {
+		t.Errorf("candles %v, %v", page, err)
 	}
 }

@@ -41,7 +41,7 @@ prepare() {
 follow() {
   prepare "$1" "$2"
   case $2 in
-    ALTER* | CREATE* | SELECT*) psql --quiet --set ON_ERROR_STOP=1 --file /tmp/block ;;
+    ALTER* | CREATE* | SELECT* | WITH*) psql --quiet --set ON_ERROR_STOP=1 --file /tmp/block ;;
     *)
       # shellcheck disable=SC1091 # what it exports stays
       . /tmp/block
@@ -160,6 +160,10 @@ main() {
   follow docs/consuming.md 'SELECT DISTINCT ON'
   follow docs/consuming.md 'gossip-price prices --at'
   grep -q ETH-USD month.csv
+  follow docs/consuming.md 'WITH rounds AS'
+  follow docs/consuming.md 'gossip-price candles'
+  grep -q ETH-USD candles.csv
+  gossip-price verify --signers roster.txt day.csv
   follow_for 10 gap docs/consuming.md 'gossip-price verify --signers roster.txt --complete'
   follow docs/consuming.md 'CREATE ROLE reader'
   GP_DATABASEURL="postgres://reader:READERS@db.example/gossip_price?sslmode=verify-full&sslrootcert=ca.pem" has_prices
