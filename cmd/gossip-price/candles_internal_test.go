@@ -44,7 +44,7 @@ func TestCandles(t *testing.T) {
 
 func TestTheLastDay(t *testing.T) {
 	t.Parallel()
-	ago := func(hours time.Duration) time.Time { return time.Now().Add(-hours * time.Hour).Truncate(time.Second) }
+	ago := func(hours int64) time.Time { return time.Unix(time.Now().Unix()-3600*hours, 0) }
 	database := storeOf(t, []consensus.Row{
 		storetest.Unsigned(t, "acme", "ETH-USD", ago(25), "1"),
 		storetest.Unsigned(t, "acme", "ETH-USD", ago(23), "200"),

@@ -32,11 +32,11 @@ type endpoint struct {
 
 // routes returns everything that the server answers, except the pages at / and /api, and /assets/.
 func (s *Server) routes() []route {
-	return slices.Concat(s.gossipRoutes(), s.processRoutes())
+	return slices.Concat(s.priceRoutes(), s.roundRoutes(), s.processRoutes())
 }
 
-// gossipRoutes need a gossip node.
-func (s *Server) gossipRoutes() []route {
+// priceRoutes give prices, and what is made of them. They need a gossip node.
+func (s *Server) priceRoutes() []route {
 	return []route{
 		{
 			path:     "/v1/prices/latest",
@@ -83,6 +83,12 @@ func (s *Server) gossipRoutes() []route {
 			summary:  "All pairs in the order of GP_PAIRS, each with its newest price and its change in 24 hours.",
 			endpoint: jsonEndpoint(s, listPairs),
 		},
+	}
+}
+
+// roundRoutes show the network at work. They need a gossip node.
+func (s *Server) roundRoutes() []route {
+	return []route{
 		{
 			path:     streamPath,
 			summary:  "Prices when a quorum has signed them, and when they are stored: Server-Sent Events.",

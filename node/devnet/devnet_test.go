@@ -185,7 +185,9 @@ func TestMadeUpPairs(t *testing.T) {
 	go func() { ended <- devnet.Run(ctx, o) }()
 	defer func() {
 		cancel()
-		<-ended
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
 	}()
 	out.wait(t, "Only ETH-USD is recorded: the prices of other pairs are made up.\n")
 	out.wait(t, " prices saved\n")
