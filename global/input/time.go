@@ -56,6 +56,8 @@ func fixedLayout(text string) string {
 		return time.RFC3339
 	case strings.IndexByte(text, 'T') == len("20060102"):
 		return "20060102T150405Z0700"
+	case strings.HasSuffix(text, "+00"): // Postgres
+		return "2006-01-02 15:04:05-07"
 	default:
 		return ""
 	}
