@@ -20,8 +20,8 @@ import (
 // This file answers the API and the page. Only a method with a context may wait for a disk or a database.
 
 var (
-	_ api.Node   = (*Node)(nil)
-	_ api.Market = (*Node)(nil)
+	_ api.Node       = (*Node)(nil)
+	_ api.SeriesNode = (*Node)(nil)
 )
 
 // Policy returns the settings that decide about prices. Its fields Roster and Quorum are those of the running
@@ -43,18 +43,18 @@ func (n *Node) Recorded() bool { return n.lastFetch.isReplay() }
 // Pairs returns the pairs in the order of GP_PAIRS. The caller must not change the list.
 func (n *Node) Pairs() []price.Pair { return n.listedPairs }
 
-// listPairs returns the pairs of the settings in an order, or else in that of GP_PAIRS. Pairs that the order
-// lacks come last.
+// listPairs returns the pairs of the settings as an order lists them, and then those that it lacks. A nil
+// order is that of GP_PAIRS.
 func listPairs(cfg config.Config, order []price.Pair) []price.Pair {
 	if order == nil {
 		order = cfg.PairOrder()
 	}
-	places := map[price.Pair]int{}
-	for i, pair := range order {
-		places[pair] = i - len(order) // below 0, which is the place of all others
+	var listed []price.Pair
+	for _, pair := range slices.Concat(order, cfg.Pairs) {
+		if slices.Contains(cfg.Pairs, pair) && !slices.Contains(listed, pair) {
+			listed = append(listed, pair)
+		}
 	}
-	listed := slices.Clone(cfg.Pairs)
-	slices.SortStableFunc(listed, func(a, b price.Pair) int { return places[a] - places[b] })
 	return listed
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
 )
 
 // candlesFlags are the flags of the command candles.
@@ -33,12 +35,12 @@ func (p *program) candlesCommand() *cobra.Command {
 		Short: "Show open, high, low and close of the stored prices, the newest first",
 		Long: `A candle sums up the signed prices of a period: open, high, low, close, how many there were (count), and
 their time-weighted average (twap). A period without a price has no candle. Periods count from midnight in
-UTC, weeks from Monday.`,
+UTC, weeks from Monday. The candle of the running period is not final.`,
 		Example: `  gossip-price candles
   gossip-price candles --pair ETH-USD --every 15m --since 24h
   gossip-price candles --every 1d --from 2026-11-01 --to 2026-12-01 --csv > november.csv
   gossip-price candles --every 1m --url http://10.0.0.7:9000`,
-		Args: cobra.NoArgs,
+		Args: pairIsFlag,
 		RunE: func(c *cobra.Command, _ []string) error { return p.candles(c, &flags) },
 	}
 	flags.storeFlags.register(c)
@@ -46,11 +48,20 @@ UTC, weeks from Monday.`,
 	flags.formatFlags.register(c)
 	f := c.Flags()
 	pairFlag(f, &flags.pair, "", "the `PAIR`, such as ETH-USD; needed if the network has several")
-	durationFlag(f, &flags.every, "every", time.Hour, "`TIME` of a period: one that divides a day, or 7d")
+	f.Var(parsedFlag[time.Duration]{&flags.every, "duration", store.ParseEvery}, "every",
+		"`TIME` of a period: one that divides a day, or 7d; default 1h")
 	intFlag(f, &flags.limit, "limit", 24, "at most `N` candles; no limit with --from or --since")
 	f.BoolVar(&flags.all, "all", false, "all candles")
 	c.MarkFlagsMutuallyExclusive("all", "limit")
 	return c
+}
+
+// pairIsFlag refuses arguments, which are most likely meant as a pair.
+func pairIsFlag(_ *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return fmt.Errorf("no argument %q: name a pair with --pair", args[0])
+	}
+	return nil
 }
 
 func (p *program) candles(c *cobra.Command, flags *candlesFlags) error {
@@ -60,19 +71,9 @@ func (p *program) candles(c *cobra.Command, flags *candlesFlags) error {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
 	if flags.node != "" {
-		node, err := client(flags.node)
-		if err != nil {
-			return err
-		}
-		return l.run(ctx, node)
+		return l.askNode(ctx, flags.node)
 	}
-	return p.readStore(ctx, &flags.storeFlags, func(s *openStore) error {
-		series := s.series()
-		if err := l.choosePair(ctx, series); err != nil {
-			return err
-		}
-		return l.run(ctx, series)
-	})
+	return p.readStore(ctx, &flags.storeFlags, func(s *networkStore) error { return l.readSeries(ctx, s.series()) })
 }
 
 // candleListing says which candles are shown.
@@ -87,9 +88,7 @@ func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleL
 	if flags.limit < 1 {
 		return nil, fmt.Errorf("--limit %d, want at least 1", flags.limit)
 	}
-	if err := store.CheckEvery(flags.every); err != nil {
-		return nil, fmt.Errorf("--every %s: %w", flags.every, err)
-	}
+	every := cmp.Or(flags.every, time.Hour)
 	since, until, err := input.Range(flags.from, flags.to, time.Now())
 	if err != nil {
 		return nil, err
@@ -100,27 +99,57 @@ func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleL
 		limit = noLimit
 	}
 	return &candleListing{
-		query: store.CandleQuery{Pair: flags.pair, Every: flags.every, Since: since, Until: until},
+		query: store.CandleQuery{Pair: flags.pair, Every: every, Since: since, Until: until},
 		limit: limit,
 		out:   &candleWriter{out: p.stdout, formatFlags: flags.formatFlags},
 		notes: p.stderr,
 	}, nil
 }
 
-// choosePair takes the network's only pair if none is named. It refuses a pair that the network lacks.
-func (l *candleListing) choosePair(ctx context.Context, series *store.Series) error {
+func (l *candleListing) readSeries(ctx context.Context, series *store.Series) error {
 	pairs, err := series.Pairs(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case len(pairs) == 0 || slices.Contains(pairs, l.query.Pair):
-		return nil
-	case l.query.Pair != "":
+	}
+	if l.query.Pair != "" && len(pairs) > 0 && !slices.Contains(pairs, l.query.Pair) {
 		return fmt.Errorf("no price of %s; this network has %s", l.query.Pair, listNames(pairs))
-	case len(pairs) > 1:
+	}
+	if err := l.choosePair(pairs); err != nil {
+		return err
+	}
+	return l.run(ctx, series)
+}
+
+// askNode leaves it to the node to refuse a pair: its store may have more than its GP_PAIRS.
+func (l *candleListing) askNode(ctx context.Context, url string) error {
+	node, err := client(url)
+	if err != nil {
+		return err
+	}
+	var answer api.Pairs
+	if err := node.Get(ctx, "/v1/pairs", nil, &answer); err != nil {
+		return err
+	}
+	var pairs []price.Pair
+	for i := range answer.Pairs {
+		pairs = append(pairs, answer.Pairs[i].Pair)
+	}
+	if err := l.choosePair(pairs); err != nil {
+		return err
+	}
+	noteReplay(l.notes, &answer, l.query.Pair)
+	return l.run(ctx, node)
+}
+
+// choosePair takes the network's only pair if none is named.
+func (l *candleListing) choosePair(pairs []price.Pair) error {
+	switch {
+	case l.query.Pair != "" || len(pairs) == 0:
+	case len(pairs) == 1:
+		l.query.Pair = pairs[0]
+	default:
 		return fmt.Errorf("%w: --pair is missing; this network has %s", global.ErrUsage, listNames(pairs))
 	}
-	l.query.Pair = pairs[0]
 	return nil
 }
 

@@ -19,7 +19,7 @@ func TestCandles(t *testing.T) {
 		code, lines    int
 		stdout, stderr string
 	}{
-		eth: {0, 2, "2026-11-27 18:00:00Z  ETH-USD  3000.5  3029.5  3000.5  3029.5     30  3015.0\n", ""},
+		eth: {0, 2, "2026-11-27 18:00:00Z  ETH-USD  3000.5  3029.5  3000.5  3029.5     30  3015.000\n", ""},
 		eth + "--every 15m --csv": {0, 3, "start,pair,open,high,low,close,count,twap\n" +
 			"2026-11-27T18:45:00.000Z,ETH-USD,3015.5,3029.5,3015.5,3029.5,15,3022.5\n", ""},
 		eth + "--every 1d --json":                       {0, 1, `{"start":"2026-11-27T00:00:00.000Z","pair":"ETH-USD"`, ""},
@@ -32,6 +32,7 @@ func TestCandles(t *testing.T) {
 		eth + "--every 7m":                              {exitUsage, 0, "", "divides a day"},
 		eth + "--from 2026-11-27 --since 24h":           {exitUsage, 0, "", "since"},
 		"":                                              {exitUsage, 0, "", "--pair is missing; this network has BTC-USD, ETH-USD"},
+		"ETH-USD":                                       {exitUsage, 0, "", "name a pair with --pair"},
 		"--pair SOL-USD":                                {exitFailure, 0, "", "this network has BTC-USD, ETH-USD"},
 	} {
 		code, out, notes := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
@@ -53,7 +54,7 @@ func TestTheLastDay(t *testing.T) {
 	})
 	for args, want := range map[string][]string{
 		"pairs":                    {"202.5  +1.25 %", "7        -"},
-		"pairs --csv":              {"ETH-USD,202.5,", ",200,", ",1.2500\n", "Z,,,\n"},
+		"pairs --csv":              {"ETH-USD,202.5,", ",200,", ",1.2500,,\n", "Z,,,,,\n"},
 		"pairs --json":             {`"change_24h_percent":"1.2500"`, `"change_24h_percent":null`},
 		"prices --since 24h --csv": {",202.5,", ",200,"},
 		"candles --pair ETH-USD --since 1d --csv": {",202.5,", ",200,"},
@@ -64,6 +65,18 @@ func TestTheLastDay(t *testing.T) {
 			t.Errorf("%s:\n%s", args, out)
 		}
 	}
+}
+
+// TestPairsWithHeldPrices sets the environment, so it does not run in parallel.
+func TestPairsWithHeldPrices(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("GP_DEVIATIONTHRESHOLD", "0.5%")
+	now := time.Now().Truncate(time.Second)
+	database := storeOf(t, []consensus.Row{
+		storetest.Unsigned(t, "acme", "ETH-USD", now.Add(-24*time.Hour-30*time.Minute), "100"),
+		storetest.Unsigned(t, "acme", "ETH-USD", now.Add(-time.Hour), "110"),
+	})
+	expect(t, 0, "+10.00 %", "", "", "pairs", "--database", database)
 }
 
 // TestOtherNetworks sets the environment, so it does not run in parallel.

@@ -11,11 +11,9 @@ import (
 // candleWriter writes candles as JSON lines, as CSV, or as a table for people.
 type candleWriter struct {
 	formatFlags
-	out   io.Writer
-	begun bool // the header is written
-
-	// The most decimals so far, to which a table pads the prices and the averages.
-	places, twapPlaces int
+	out    io.Writer
+	begun  bool // the header is written
+	places int  // the most decimals of the prices so far; a table pads all prices to them
 }
 
 // write writes candles, and the header before the first ones.
@@ -37,7 +35,6 @@ func (w *candleWriter) write(candles []store.Candle) error {
 	for i := range candles {
 		c := &candles[i]
 		w.places = max(w.places, c.Open.Places(), c.High.Places(), c.Low.Places(), c.Close.Places())
-		w.twapPlaces = max(w.twapPlaces, w.places, c.TWAP.Places())
 	}
 	for i := range candles {
 		records = append(records, w.cells(&candles[i]))
@@ -55,6 +52,6 @@ func (w *candleWriter) cells(c *store.Candle) []string {
 		c.Low.Fixed(w.places),
 		c.Close.Fixed(w.places),
 		strconv.Itoa(c.Count),
-		c.TWAP.Fixed(w.twapPlaces),
+		c.TWAP.Fixed(w.places + 2),
 	}
 }

@@ -3,12 +3,17 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -20,6 +25,10 @@ func (p *program) pairsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "pairs",
 		Short: "Show all pairs with their newest price and their change in 24 hours",
+		Long: `The change goes from the first stored price of the last 24 hours to the newest price.
+
+In a network with GP_DEVIATIONTHRESHOLD it starts at the price that held 24 hours ago. A node knows that. To
+read a database in this way, set GP_DEVIATIONTHRESHOLD, GP_HEARTBEAT and GP_FETCHPRICEINTERVAL as the nodes do.`,
 		Example: `  gossip-price pairs
   gossip-price pairs --url http://10.0.0.7:9000 --json`,
 		Args: cobra.NoArgs,
@@ -44,22 +53,52 @@ func (p *program) readPairs(ctx context.Context, where *storeFlags) (pairs []api
 		}
 		var answer api.Pairs
 		err = node.Get(ctx, "/v1/pairs", nil, &answer)
+		noteReplay(p.stderr, &answer, "")
 		return answer.Pairs, err
 	}
-	err = p.readStore(ctx, where, func(s *openStore) (err error) {
+	err = p.readStore(ctx, where, func(s *networkStore) (err error) {
 		pairs, err = storedPairs(ctx, s.series())
 		return err
 	})
 	return pairs, err
 }
 
+// noteReplay says if a node's prices are not live: those of a pair, or of all if it is empty.
+func noteReplay(notes io.Writer, answer *api.Pairs, pair price.Pair) {
+	isMadeUp := func(p api.Pair) bool { return p.MadeUp && p.Pair == pair }
+	switch {
+	case slices.ContainsFunc(answer.Pairs, isMadeUp):
+		fmt.Fprintf(notes, "the prices of %s are made up by this node's source\n", pair)
+	case answer.Source != "":
+		fmt.Fprintln(notes, "this node's prices are recorded, not live")
+	}
+}
+
+// holdOfSettings returns how long a price holds by the settings, which a reader need not have.
+func holdOfSettings() (time.Duration, error) {
+	if input.Trim(os.Getenv("GP_DEVIATIONTHRESHOLD")) == "" {
+		return 0, nil
+	}
+	cfg, err := config.LoadWithoutRoster()
+	policy := consensus.Policy{
+		Interval:           cfg.FetchPriceInterval,
+		DeviationThreshold: cfg.DeviationThreshold,
+		Heartbeat:          cfg.Heartbeat,
+	}
+	return api.HoldOf(&policy), err
+}
+
 // storedPairs returns all pairs of which the store has a price.
 func storedPairs(ctx context.Context, series *store.Series) ([]api.Pair, error) {
+	hold, err := holdOfSettings()
+	if err != nil {
+		return nil, err
+	}
 	names, err := series.Pairs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	tickers, err := series.Tickers(ctx, names, time.Now().Add(-api.ChangeRange), 0)
+	tickers, err := series.Tickers(ctx, names, time.Now().Add(-api.ChangeRange), hold)
 	pairs := make([]api.Pair, len(tickers))
 	for i := range tickers {
 		pairs[i] = api.PairOf(&tickers[i])
@@ -72,7 +111,9 @@ func (p *program) writePairs(pairs []api.Pair, format formatFlags) error {
 		return writeJSONLines(p.stdout, pairs)
 	}
 	if format.csv {
-		records := [][]string{{"pair", "price", "round_time", "open_24h", "open_time", "change_24h_percent"}}
+		records := [][]string{
+			{"pair", "price", "round_time", "open_24h", "open_time", "change_24h_percent", "stale", "made_up"},
+		}
 		for i := range pairs {
 			records = append(records, pairRecord(&pairs[i]))
 		}
@@ -88,7 +129,7 @@ func (p *program) writePairs(pairs []api.Pair, format formatFlags) error {
 // pairRecord returns a line of CSV. What is not known is empty.
 func pairRecord(pair *api.Pair) []string {
 	stamp := func(t time.Time) string { return t.UTC().Format(consensus.TimeFormat) }
-	record := []string{string(pair.Pair), "", "", "", "", ""}
+	record := []string{string(pair.Pair), "", "", "", "", "", "", ""}
 	if pair.Price != nil {
 		record[1] = pair.Price.String()
 		record[2] = stamp(pair.RoundTime.Time)
@@ -97,6 +138,10 @@ func pairRecord(pair *api.Pair) []string {
 		record[3] = pair.Open.String()
 		record[4] = stamp(pair.OpenTime.Time)
 		record[5] = *pair.Change
+	}
+	if pair.Stale != nil { // only a node knows these two
+		record[6] = strconv.FormatBool(*pair.Stale)
+		record[7] = strconv.FormatBool(pair.MadeUp)
 	}
 	return record
 }

@@ -78,7 +78,7 @@ func (p *program) prices(c *cobra.Command, flags *pricesFlags) error {
 		}
 		return l.run(c.Context(), node)
 	}
-	return p.readStore(c.Context(), &flags.storeFlags, func(s *openStore) error {
+	return p.readStore(c.Context(), &flags.storeFlags, func(s *networkStore) error {
 		l.query.Network = s.network
 		return l.run(c.Context(), s.prices)
 	})

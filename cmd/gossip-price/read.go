@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// This file has what the commands share that read stored prices: which store, and which network in it.
+// The commands that read stored prices share this file. It chooses the store, and the network in it.
 
 // storeFlags name a price store, or a node that is asked in its place.
 type storeFlags struct {
@@ -36,16 +36,16 @@ func (s *storeFlags) register(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("url", "network")
 }
 
-// openStore is one network in a price store.
-type openStore struct {
+// networkStore is one network in a price store.
+type networkStore struct {
 	prices  store.Prices
 	network string
 }
 
-func (s *openStore) series() *store.Series { return store.NewSeries(s.prices, s.network, time.Now) }
+func (s *networkStore) series() *store.Series { return store.NewSeries(s.prices, s.network, time.Now) }
 
 // readStore opens the price store of the flags or the settings, and closes it when read has returned.
-func (p *program) readStore(ctx context.Context, flags *storeFlags, read func(*openStore) error) error {
+func (p *program) readStore(ctx context.Context, flags *storeFlags, read func(*networkStore) error) error {
 	database, network, err := flags.withSettings()
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (p *program) readStore(ctx context.Context, flags *storeFlags, read func(*o
 	if err != nil {
 		return err
 	}
-	s := &openStore{prices: prices, network: network}
+	s := &networkStore{prices: prices, network: network}
 	isNamed := flags.network != "" || input.Trim(os.Getenv("GP_NETWORK")) != ""
 	err = p.chooseNetwork(ctx, s, isNamed)
 	if err == nil {
@@ -80,7 +80,7 @@ func (s *storeFlags) withSettings() (database, network string, err error) {
 func openPrices(ctx context.Context, url string) (store.Prices, error) {
 	if file, embedded := config.EmbeddedStore(url); embedded {
 		if _, err := os.Stat(file); err != nil {
-			const wayOut = "name another one with --database, or a running node with --url"
+			const wayOut = "name another one with --database sqlite:FILE, or a node with --url http://127.0.0.1:9000"
 			return nil, fmt.Errorf("no price store: %w; %s", err, wayOut)
 		}
 	}
@@ -89,7 +89,7 @@ func openPrices(ctx context.Context, url string) (store.Prices, error) {
 
 // chooseNetwork says what the store has if it lacks the network, and takes its only one in place of the
 // default. A network that the user has named stays: a script must not get the prices of another one.
-func (p *program) chooseNetwork(ctx context.Context, s *openStore, isNamed bool) error {
+func (p *program) chooseNetwork(ctx context.Context, s *networkStore, isNamed bool) error {
 	networks, err := s.series().Networks(ctx)
 	switch {
 	case err != nil:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -15,7 +16,7 @@ import (
 
 // Candle sums up the signed prices of a pair in a period. A period without a price has no candle.
 type Candle struct {
-	Start consensus.Time `json:"start" jsonschema:"of the period, RFC 3339"`
+	Start consensus.Time `json:"start" jsonschema:"start of the period, RFC 3339"`
 	Pair  price.Pair     `json:"pair"`
 	Open  price.Price    `json:"open"`
 	High  price.Price    `json:"high"`
@@ -29,15 +30,15 @@ type Candle struct {
 	// The fields below are for charts.
 	OpenRound  time.Time   `json:"-"`
 	CloseRound time.Time   `json:"-"`
-	Lowest     price.Price `json:"-"` // of what the nodes saw in CloseRound
-	Highest    price.Price `json:"-"`
+	SeenLow    price.Price `json:"-"` // the lowest price that a node saw in CloseRound
+	SeenHigh   price.Price `json:"-"` // the highest one
 }
 
 // CandleQuery says which candles are asked for. Since and Until select rounds, as in a Query. So a range
 // that begins or ends within a period has only a part of that period's candle.
 type CandleQuery struct {
 	Pair  price.Pair
-	Every time.Duration // the length of a period; see CheckEvery
+	Every time.Duration // the length of a period; see ParseEvery
 	Since time.Time     // zero: from the first price on
 	Until time.Time     // zero: up to the newest price
 	Limit int           // how many candles at most; below 1 or above MaxRows it is MaxRows
@@ -46,7 +47,7 @@ type CandleQuery struct {
 // CandlePage is an answer to a CandleQuery.
 type CandlePage struct {
 	Candles []Candle  // the newest first
-	Next    time.Time // Until of the query for the older candles; zero: there are none
+	Next    time.Time // pass it as Until to get the next page; zero: this is the last page
 }
 
 const (
@@ -62,21 +63,28 @@ const (
 	quickStatement = 100 * time.Millisecond
 )
 
-// CheckEvery returns an error unless candles can have this length: whole seconds that divide a day, or a
-// week. Periods count from midnight in UTC, weeks from Monday.
-func CheckEvery(every time.Duration) error {
-	dividesDay := every >= time.Second && every%time.Second == 0 && oneDay%every == 0
-	if dividesDay || every == oneWeek {
-		return nil
+var errEvery = errors.New("want a length that divides a day, such as 30s, 5m, 1h or 1d, or else 7d")
+
+// ParseEvery reads the length of candles: whole seconds that divide a day, or a week. Periods count from
+// midnight in UTC, weeks from Monday.
+func ParseEvery(text string) (time.Duration, error) {
+	every, err := input.Duration(text)
+	if err != nil || !isEvery(every) {
+		return 0, errEvery
 	}
-	return errors.New("want a length that divides a day, such as 30s, 5m, 1h or 1d, or else 7d")
+	return every, nil
+}
+
+func isEvery(length time.Duration) bool {
+	dividesDay := length >= time.Second && length%time.Second == 0 && oneDay%length == 0
+	return dividesDay || length == oneWeek
 }
 
 // Candles returns the newest candles of a range. After a second of reading it returns fewer than the limit,
 // and Next says where to go on.
 func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error) {
-	if err := CheckEvery(q.Every); err != nil {
-		return CandlePage{}, fmt.Errorf("read candles of %s: %w", q.Every, err)
+	if !isEvery(q.Every) {
+		return CandlePage{}, fmt.Errorf("read candles of %s: %w", q.Every, errEvery)
 	}
 	if q.Limit < 1 || q.Limit > MaxRows {
 		q.Limit = MaxRows
@@ -85,7 +93,7 @@ func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error)
 	scan := &scan{
 		CandleQuery: q,
 		series:      s,
-		length:      blockLength(q.Every),
+		blockLength: blockLength(q.Every),
 		deadline:    time.Now().Add(s.budget),
 		batch:       minBatch,
 		reached:     q.Until,
@@ -99,45 +107,51 @@ func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error)
 // scan is one call of Candles. It goes back in time.
 type scan struct {
 	CandleQuery
-	series   *Series
-	length   time.Duration // of a block
-	deadline time.Time
-	batch    int // rows of the next statement
+	series      *Series
+	blockLength time.Duration
+	deadline    time.Time
+	batch       int // rows of the next statement
 
 	reached time.Time // all rounds from here to Until are in blocks
 	blocks  []block   // the newest first; about Limit periods, and a batch more
 	periods int       // how many periods have a block
 }
 
-// run takes the blocks that the cache has, and reads the rounds before and after them.
+// run reads the range with the help of the cache. It keeps the blocks after an error too, so that the next
+// try of a read that was too slow gets further.
 func (s *scan) run(ctx context.Context) error {
-	key := cacheKey{s.Pair, s.length}
+	key := cacheKey{s.Pair, s.blockLength}
 	cached, err := s.series.freshStretch(ctx, key)
 	if err != nil {
 		return err
 	}
-	// The blocks are kept after an error too. So the next try of a read that was too slow gets further.
-	defer func() { s.series.cache.keep(key, cached.extend(s.wholeBlocks()), s.isLate()) }()
+	err = s.readAround(ctx, cached.cut(roundUp(s.Since, s.blockLength), s.Until.Truncate(s.blockLength)))
+	extended := cached.extend(s.wholeBlocks())
+	s.series.cache.keep(key, extended, s.isPastDeadline())
+	return err
+}
 
-	known := cached.cut(roundUp(s.Since, s.length), s.Until.Truncate(s.length))
-	if !known.isEmpty() {
-		if err := s.readBackTo(ctx, known.until); err != nil {
-			return err
-		}
-		if s.reached.After(known.until) {
-			return nil // the page is full
-		}
-		for _, b := range known.blocks {
-			s.add(b)
-		}
-		s.reached = known.since
+// readAround reads the rounds after and before some blocks that are known.
+func (s *scan) readAround(ctx context.Context, known stretch) error {
+	if known.isEmpty() {
+		return s.readBackTo(ctx, s.Since)
 	}
+	if err := s.readBackTo(ctx, known.until); err != nil {
+		return err
+	}
+	if s.reached.After(known.until) {
+		return nil // the page is full
+	}
+	for _, b := range known.blocks {
+		s.add(b)
+	}
+	s.reached = known.since
 	return s.readBackTo(ctx, s.Since)
 }
 
 // readBackTo reads rounds until it has reached a time, or the page is full.
 func (s *scan) readBackTo(ctx context.Context, since time.Time) error {
-	for s.reached.After(since) && !s.isFull() {
+	for s.reached.After(since) && !s.shouldStop() {
 		began := time.Now()
 		q := Query{Pair: s.Pair, Since: since, Until: s.reached, Limit: s.batch}
 		rounds, reached, err := s.series.readRounds(ctx, q)
@@ -155,15 +169,16 @@ func (s *scan) readBackTo(ctx context.Context, since time.Time) error {
 	return nil
 }
 
-// isFull reports whether to stop. The oldest period does not count, because it may have more rounds.
-func (s *scan) isFull() bool {
+// shouldStop reports whether the page is full, or the time is up. The oldest period does not count, because
+// it may have more rounds.
+func (s *scan) shouldStop() bool {
 	whole := s.periods - 1
-	return whole >= s.Limit || (whole > 0 && s.isLate())
+	return whole >= s.Limit || (whole > 0 && s.isPastDeadline())
 }
 
-func (s *scan) isLate() bool { return !time.Now().Before(s.deadline) }
+func (s *scan) isPastDeadline() bool { return !time.Now().Before(s.deadline) }
 
-// add adds prices that are older than all before.
+// add adds a block that is older than every block so far.
 func (s *scan) add(older block) {
 	if len(s.blocks) == 0 {
 		s.blocks = append(s.blocks, older)
@@ -171,7 +186,7 @@ func (s *scan) add(older block) {
 		return
 	}
 	oldest := &s.blocks[len(s.blocks)-1]
-	if !older.start(s.length).Before(oldest.start(s.length)) {
+	if !older.start(s.blockLength).Before(oldest.start(s.blockLength)) {
 		oldest.prepend(older)
 		return
 	}
@@ -184,7 +199,7 @@ func (s *scan) add(older block) {
 // wholeBlocks returns the blocks of which all rounds were read.
 func (s *scan) wholeBlocks() stretch {
 	read := stretch{since: s.reached, until: s.Until, blocks: s.blocks}
-	return read.cut(roundUp(s.reached, s.length), s.Until.Truncate(s.length))
+	return read.cut(roundUp(s.reached, s.blockLength), s.Until.Truncate(s.blockLength))
 }
 
 // page joins the blocks of each period.

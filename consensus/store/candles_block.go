@@ -11,12 +11,13 @@ import (
 const twapDigits = 12
 
 // block sums up the prices of successive rounds. Two blocks add up to exactly the block of all their rounds.
+// So only figures that can be merged belong here: a median can't.
 type block struct {
 	first     Point
 	last      pricedRound
 	low, high price.Price
 	count     int
-	mean      price.Mean // of all prices but the last, each by the milliseconds until the next
+	mean      price.Mean // of all prices but the last, each weighted by the milliseconds for which it held
 }
 
 // blockLength returns the longest time that divides both an hour and a period. So all periods of whole hours
@@ -43,8 +44,8 @@ func (b *block) prepend(older block) {
 	b.mean.Merge(older.mean)
 	b.mean.Add(older.last.Price, milliseconds(older.last.Time, b.first.Time))
 	b.first = older.first
-	b.low = lower(b.low, older.low)
-	b.high = higher(b.high, older.high)
+	b.low = price.Min(b.low, older.low)
+	b.high = price.Max(b.high, older.high)
 	b.count += older.count
 }
 
@@ -54,7 +55,7 @@ func (b *block) candle(pair price.Pair, every time.Duration, end time.Time) Cand
 	mean := b.mean
 	mean.Add(b.last.Price, milliseconds(b.last.Time, earlier(start.Add(every), end)))
 	// Rounding may leave the range of the prices, and a single price may not have lasted any time yet.
-	twap := higher(b.low, lower(b.high, mean.Price(twapDigits)))
+	twap := price.Max(b.low, price.Min(b.high, mean.Price(twapDigits)))
 	return Candle{
 		Start:      consensus.Time{Time: start},
 		Pair:       pair,
@@ -66,23 +67,9 @@ func (b *block) candle(pair price.Pair, every time.Duration, end time.Time) Cand
 		TWAP:       twap,
 		OpenRound:  b.first.Time,
 		CloseRound: b.last.Time,
-		Lowest:     b.last.lowest,
-		Highest:    b.last.highest,
+		SeenLow:    b.last.lowest,
+		SeenHigh:   b.last.highest,
 	}
 }
 
 func milliseconds(from, to time.Time) uint64 { return uint64(max(0, to.Sub(from).Milliseconds())) }
-
-func lower(a, b price.Price) price.Price {
-	if b.Compare(a) < 0 {
-		return b
-	}
-	return a
-}
-
-func higher(a, b price.Price) price.Price {
-	if b.Compare(a) > 0 {
-		return b
-	}
-	return a
-}

@@ -21,8 +21,8 @@ const (
 	// maxStretches and maxBlocks bound the cache to 32 x 10,000 x 176 bytes. That is a year of hours.
 	maxStretches = 32
 	maxBlocks    = 10_000
-	// stretchAge bounds how long a row that the owner has deleted or changed stays in candles.
-	stretchAge = time.Hour
+	// maxCacheAge bounds how long a row that the owner has deleted or changed stays in candles.
+	maxCacheAge = time.Hour
 	// maxNewRows bounds the rows that are checked for late ones. With more the blocks are read again.
 	maxNewRows = 100_000
 )
@@ -59,18 +59,20 @@ func (s stretch) countFrom(t time.Time) int {
 // cachedStretch is a stretch, and what tells when it is out of date.
 type cachedStretch struct {
 	stretch
-	checked time.Time // by the database's clock: it has all rows stored until then; zero: not to be kept
+	// The blocks have all rows that were stored until validAt, by the database's clock. If that is zero, late
+	// rows can't be found, and the blocks are not kept.
+	validAt time.Time
 	expires time.Time
 }
 
-// extend returns the stretch with blocks that were read after it was checked. If there is a gap between
+// extend returns the stretch with blocks that were read after its validAt. If there is a gap between
 // them, only the new blocks remain.
 func (c cachedStretch) extend(read stretch) cachedStretch {
 	if read.isEmpty() {
 		return c
 	}
 	if c.isEmpty() || c.until.Before(read.since) || read.until.Before(c.since) {
-		return cachedStretch{stretch: read, checked: c.checked, expires: time.Now().Add(stretchAge)}
+		return cachedStretch{stretch: read, validAt: c.validAt, expires: time.Now().Add(maxCacheAge)}
 	}
 	newer := c.cut(read.until, c.until)
 	older := c.cut(c.since, read.since)
@@ -108,15 +110,14 @@ func (c *blockCache) keep(key cacheKey, s cachedStretch, wasSlow bool) {
 		rounds += s.blocks[i].count
 	}
 	isWorthIt := wasSlow || rounds >= c.minRounds
-	if !isWorthIt || s.checked.IsZero() {
+	if !isWorthIt || s.validAt.IsZero() {
 		return
 	}
 	s.blocks = slices.Clone(s.blocks) // a part would hold the memory of the whole
 	c.stretches.Add(key, s)
 }
 
-// freshStretch returns the cached blocks, up to the first round of which a row has been stored since they
-// were read. There may be none.
+// freshStretch returns the cached blocks that are older than every newly stored row. There may be none.
 func (s *Series) freshStretch(ctx context.Context, key cacheKey) (cachedStretch, error) {
 	if s.db == nil {
 		return cachedStretch{}, nil
@@ -126,15 +127,15 @@ func (s *Series) freshStretch(ctx context.Context, key cacheKey) (cachedStretch,
 		return cachedStretch{}, err
 	}
 	cached, found := s.cache.stretches.Get(key)
-	if !found || time.Now().After(cached.expires) || now.Before(cached.checked) {
-		return cachedStretch{checked: now}, nil
+	if !found || time.Now().After(cached.expires) || now.Before(cached.validAt) {
+		return cachedStretch{validAt: now}, nil
 	}
-	unchangedUntil, err := s.oldestRoundStoredSince(ctx, cached.checked.Add(-overlap))
+	unchangedUntil, err := s.oldestRoundStoredSince(ctx, cached.validAt.Add(-overlap))
 	if err != nil {
 		return cachedStretch{}, err
 	}
 	cached.stretch = cached.cut(cached.since, unchangedUntil.Truncate(key.length))
-	cached.checked = now
+	cached.validAt = now
 	return cached, nil
 }
 

@@ -17,13 +17,13 @@ type pricedRound struct {
 	lowest, highest price.Price // of what the nodes saw
 }
 
-// readRounds returns the newest rounds of a query, the newest first. It also returns the time from which on
-// it has read all rounds, which is before q.Until.
+// readRounds returns the newest rounds of a query, the newest first. It also returns how far back it has
+// read, which is always before q.Until.
 func (s *Series) readRounds(ctx context.Context, q Query) ([]pricedRound, time.Time, error) {
 	q.Network = s.network
 	var rounds []pricedRound
 	reached := q.Until
-	more, err := s.visitBriefRows(ctx, q, func(row *consensus.Row) {
+	more, err := s.visitRowsWithoutProofs(ctx, q, func(row *consensus.Row) {
 		at := row.RoundTime.Time
 		if at.Before(reached) && !at.Before(q.Since) { // of the rows of a round the first one counts
 			rounds = append(rounds, pricedRound{Point{at, row.Price}, row.Lowest, row.Highest})
@@ -42,9 +42,10 @@ func (s *Series) readRounds(ctx context.Context, q Query) ([]pricedRound, time.T
 	return rounds, reached, nil
 }
 
-// visitBriefRows is List without the proofs, which take most of the time. It reports whether the limit was
-// reached.
-func (s *Series) visitBriefRows(ctx context.Context, q Query, visit func(*consensus.Row)) (bool, error) {
+// visitRowsWithoutProofs is a faster List. It reports whether the limit was reached.
+func (s *Series) visitRowsWithoutProofs(
+	ctx context.Context, q Query, visit func(*consensus.Row),
+) (bool, error) {
 	if s.db == nil {
 		page, err := s.lister.List(ctx, q)
 		for i := range page.Rows {

@@ -80,7 +80,7 @@ func allCandles(t *testing.T, series *store.Series, q store.CandleQuery) (lines 
 		}
 		for _, c := range page.Candles {
 			lines = append(lines, fmt.Sprint(c.Start.Unix(), c.Open, c.High, c.Low, c.Close, c.Count, c.TWAP,
-				c.OpenRound.Unix(), c.CloseRound.Unix(), c.Lowest, c.Highest))
+				c.OpenRound.Unix(), c.CloseRound.Unix(), c.SeenLow, c.SeenHigh))
 		}
 		if page.Next.IsZero() {
 			return lines

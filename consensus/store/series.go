@@ -9,8 +9,8 @@ import (
 )
 
 // Series reads the prices of one network as time series, for the API, the commands and the page: candles
-// (candles.go) and the change of each pair (tickers.go). Of several rows for a pair and round it takes the
-// one that readers choose. It checks no signatures. It is safe for concurrent use.
+// (candles.go) and the change of each pair (tickers.go). Of several rows for a pair and round it takes "the
+// lower created_time, then the lower id". It checks no signatures. It is safe for concurrent use.
 type Series struct {
 	network string
 	now     func() time.Time

@@ -17,17 +17,17 @@ func TimeBefore(text string, now time.Time) (time.Time, error) {
 	return parseRelative(text, now, now.Add(maxSkew-oneDay))
 }
 
-// Start reads the start of a range: what TimeBefore reads, or a duration with its unit such as 24h, which
-// means so long ago.
+// Start reads the start of a range: what TimeBefore reads, or a duration with its unit that counts back
+// from now: 24h is 24 hours ago.
 func Start(text string, now time.Time) (time.Time, error) {
 	t, err := TimeBefore(text, now)
-	hasUnit := strings.Trim(Trim(text), digits+"+-.") != ""
-	if err == nil || !hasUnit {
-		return t, err
+	if err == nil {
+		return t, nil
 	}
+	hasUnit := strings.Trim(Trim(text), digits+"+-.") != ""
 	ago, durationErr := Duration(text)
-	if durationErr != nil {
-		return time.Time{}, err
+	if !hasUnit || durationErr != nil {
+		return time.Time{}, fmt.Errorf("%w; or a duration such as 24h or 7d", err)
 	}
 	return now.Add(-ago).UTC(), nil
 }

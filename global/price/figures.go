@@ -47,6 +47,22 @@ func roundToDigits(n *uint256.Int, digits int) *uint256.Int {
 	return n.Add(n, half).Div(n, unit).Mul(n, unit)
 }
 
+// Min returns the lower of two prices.
+func Min(a, b Price) Price {
+	if b.Compare(a) < 0 {
+		return b
+	}
+	return a
+}
+
+// Max returns the higher of two prices.
+func Max(a, b Price) Price {
+	if b.Compare(a) > 0 {
+		return b
+	}
+	return a
+}
+
 // PercentChange returns by how many percent the price to is above p, rounded half away from zero to so many
 // decimals: "1.25", "-0.03", "0.00". It is empty if one of them is "no price".
 func (p Price) PercentChange(to Price, decimals int) string {

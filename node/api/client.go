@@ -80,7 +80,7 @@ func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
 	return store.Page{Rows: answer.Prices, Junk: answer.Junk, Next: answer.Next}, err
 }
 
-// Candles is store.Series.Candles of the node's own network. An empty pair stands for the node's only one.
+// Candles is store.Series.Candles of the node's own network.
 func (c *Client) Candles(ctx context.Context, q store.CandleQuery) (store.CandlePage, error) {
 	query := url.Values{
 		"pair":  {string(q.Pair)},

@@ -16,7 +16,7 @@ const ChangeRange = 24 * time.Hour
 // Pairs is the answer of /v1/pairs, in the order of GP_PAIRS.
 type Pairs struct {
 	Time   consensus.Time `json:"time"` // of this answer
-	Source string         `json:"source,omitempty"`
+	Source string         `json:"source,omitempty" jsonschema:"replay: the prices are not live"`
 	Pairs  []Pair         `json:"pairs"`
 }
 
@@ -54,14 +54,14 @@ func PairOf(ticker *store.Ticker) Pair {
 }
 
 // listPairs takes the newest price from memory, where it is before it is stored.
-func listPairs(ctx context.Context, n Node, r *request) (Pairs, error) {
+func listPairs(ctx context.Context, node Node, r *request) (Pairs, error) {
+	n := AsSeriesNode(node)
 	if err := r.waitFor(ctx, r.queues.store); err != nil {
 		return Pairs{}, err
 	}
-	market := MarketOf(n)
 	policy := n.Policy()
 	now := n.Network().Time
-	tickers, err := market.Series().Tickers(ctx, market.Pairs(), now.Add(-ChangeRange), HoldOf(&policy))
+	tickers, err := n.Series().Tickers(ctx, n.Pairs(), now.Add(-ChangeRange), HoldOf(&policy))
 	if err != nil {
 		return Pairs{}, err
 	}
@@ -70,7 +70,7 @@ func listPairs(ctx context.Context, n Node, r *request) (Pairs, error) {
 		newest, stale := Newest(n, &policy, &ticker, now.Time)
 		ticker.Newest = newest
 		pairs[i] = PairOf(&ticker)
-		pairs[i].MadeUp = market.MadeUp(ticker.Pair)
+		pairs[i].MadeUp = n.MadeUp(ticker.Pair)
 		if pairs[i].Price != nil {
 			pairs[i].Stale = &stale
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -81,10 +82,20 @@ func parameterTexts(r *http.Request, names []string) (map[string]string, error) 
 		delete(values, name)
 	}
 	if len(values) > 0 { // the known ones were deleted above
-		unknown := slices.Sorted(maps.Keys(values))[0]
-		return nil, problemf(http.StatusBadRequest, "there is no parameter %.40q here; known: %q", unknown, names)
+		return nil, unknownParameter(slices.Sorted(maps.Keys(values))[0], names)
 	}
 	return texts, nil
+}
+
+func unknownParameter(name string, known []string) error {
+	wayOut := fmt.Sprintf("known: %q", known)
+	switch {
+	case name == "format":
+		wayOut = "CSV is at /v1/prices.csv and /v1/candles.csv"
+	case len(known) == 0:
+		wayOut = "this route takes none"
+	}
+	return problemf(http.StatusBadRequest, "there is no parameter %.40q here; %s", name, wayOut)
 }
 
 // setRange reads both ends together, because the meaning of the end depends on the begin. Each end has two
@@ -128,13 +139,13 @@ func parameters() map[string]parameter {
 		},
 		"round": atParameter(),
 		"at":    atParameter(),
-		"since": startParameter("rounds that start then or later: " + aboutTime + "; 24h means so long ago"),
-		"until": endParameter("rounds that start before: " + aboutTime),
-		"from":  startParameter("another name for since"),
-		"to":    endParameter("another name for until"),
+		"from":  startParameter("rounds that start then or later: " + aboutTime + "; 24h is 24 hours ago"),
+		"to":    endParameter("rounds that start before: " + aboutTime),
+		"since": startParameter("another name for from"),
+		"until": endParameter("another name for to"),
 		"every": {
 			about: "the length of a candle: one that divides a day, such as 5m or 1d, or 7d; 1h if it is not given",
-			set:   setter(parseEvery, func(q *query) *time.Duration { return &q.every }),
+			set:   setter(store.ParseEvery, func(q *query) *time.Duration { return &q.every }),
 		},
 		"limit": {
 			about:   "1 to 500; 100 if it is not given",
@@ -142,7 +153,7 @@ func parameters() map[string]parameter {
 			set:     setter(parseLimit, func(q *query) *int { return &q.limit }),
 		},
 		"cursor": {
-			about: "what an answer has as next",
+			about: aboutCursor,
 			set:   setter(parseCursor, func(q *query) *store.Cursor { return &q.cursor }),
 		},
 		"verify": {
@@ -160,6 +171,8 @@ func setter[T any](parse func(string) (T, error), field func(*query) *T) func(*q
 		return err
 	}
 }
+
+const aboutCursor = "the value of next in the previous page"
 
 const aboutTime = "a time such as 2026-01-02T03:04:05Z, 2026-01-02 03:04 (UTC), unix seconds, now or -2h"
 
@@ -182,14 +195,6 @@ func endParameter(about string) parameter {
 		q.until, err = parseTime(input.TimeBefore, text, q.now)
 		return err
 	}}
-}
-
-func parseEvery(text string) (time.Duration, error) {
-	every, err := input.Duration(text)
-	if err != nil {
-		return 0, err
-	}
-	return every, store.CheckEvery(every)
 }
 
 const aboutID = "0x and up to 64 hex digits, two a byte: an id, or how it begins"

@@ -47,14 +47,14 @@ func (s *Server) priceRoutes() []route {
 		{
 			path:     "/v1/prices",
 			summary:  "Stored prices with their proofs, the newest rounds first, page by page.",
-			params:   []string{"pair", "since", "until", "from", "to", "limit", "cursor", "verify"},
+			params:   []string{"pair", "from", "to", "since", "until", "limit", "cursor", "verify"},
 			example:  "?limit=3",
 			endpoint: jsonEndpoint(s, listPrices),
 		},
 		{
 			path:     "/v1/prices.csv",
 			summary:  "All stored prices of a range as one CSV file, which 'gossip-price verify' checks.",
-			params:   []string{"pair", "since", "until", "from", "to"},
+			params:   []string{"pair", "from", "to", "since", "until"},
 			example:  "?since=1h",
 			endpoint: s.csvEndpoint(exportPrices),
 		},
@@ -66,7 +66,7 @@ func (s *Server) priceRoutes() []route {
 		},
 		{
 			path:     "/v1/candles",
-			summary:  "Open, high, low, close, count and time-weighted average of the stored prices, newest first.",
+			summary:  "Open, high, low, close, count and time-weighted average of one pair, the newest first.",
 			params:   []string{"pair", "every", "from", "to", "since", "until", "limit", "cursor"},
 			example:  "?pair={pair}&every=1h&since=24h",
 			endpoint: jsonEndpoint(s, listCandles),
@@ -223,5 +223,5 @@ func refuseUnknown(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	sendProblem(w, problemf(http.StatusNotFound,
-		"nothing is served at %.80q; /v1/openapi.json lists what is", r.URL.Path))
+		"nothing is served at %.80q; /api and /v1/openapi.json list what is", r.URL.Path))
 }

@@ -41,8 +41,12 @@ type timeLabel struct {
 func (a timeAxis) timeLabels() []timeLabel {
 	step := roundStep(a.length / 5)
 	format := "15:04Z"
-	if step >= day {
+	switch {
+	case step >= day:
 		format = "2 Jan"
+	case a.length < time.Minute: // it may have no whole minute
+		step = 20 * time.Second
+		format = "15:04:05Z"
 	}
 	var labels []timeLabel
 	end := a.start.Add(a.length)
@@ -81,8 +85,8 @@ func newPriceAxis(points []store.Candle) priceAxis {
 	lowest := math.Inf(1)
 	highest := 0.0
 	for i := range points {
-		lowest = min(lowest, toFloat(points[i].Low), toFloat(points[i].Lowest))
-		highest = max(highest, toFloat(points[i].High), toFloat(points[i].Highest))
+		lowest = min(lowest, toFloat(points[i].Low), toFloat(points[i].SeenLow))
+		highest = max(highest, toFloat(points[i].High), toFloat(points[i].SeenHigh))
 	}
 	wanted := max(highest-lowest, highest/quietMarket) / 3
 	step := math.Pow(10, math.Floor(math.Log10(wanted)))

@@ -122,18 +122,18 @@ func (p *plot) line() string {
 
 // band outlines each run: forward along the highest observations, and back along the lowest.
 func (p *plot) band() string {
-	if !slices.ContainsFunc(p.points, func(at store.Candle) bool { return at.Lowest != at.Highest }) {
+	if !slices.ContainsFunc(p.points, func(at store.Candle) bool { return at.SeenLow != at.SeenHigh }) {
 		return ""
 	}
 	var svg strings.Builder
 	for _, run := range p.runs {
 		pen := "M"
 		for _, at := range run {
-			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.CloseRound), p.y(at.Highest))
+			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.CloseRound), p.y(at.SeenHigh))
 			pen = "L"
 		}
 		for _, at := range slices.Backward(run) {
-			fmt.Fprintf(&svg, "L%d %d", p.x(at.CloseRound), p.y(at.Lowest))
+			fmt.Fprintf(&svg, "L%d %d", p.x(at.CloseRound), p.y(at.SeenLow))
 		}
 		svg.WriteString("Z")
 	}
@@ -188,11 +188,11 @@ func (p *plot) hits(format priceFormat) []hit {
 }
 
 func describePoint(c *store.Candle, format priceFormat) string {
-	text := fmt.Sprintf("Nodes saw %s to %s.", format.Price(c.Lowest), format.Price(c.Highest))
+	text := fmt.Sprintf("Nodes saw %s to %s.", format.Price(c.SeenLow), format.Price(c.SeenHigh))
 	switch {
 	case c.Count == 0:
 		return "The last signed price held."
-	case c.Lowest == c.Highest:
+	case c.SeenLow == c.SeenHigh:
 		text = "All nodes saw the same."
 	}
 	if c.OpenRound.Equal(c.CloseRound) {

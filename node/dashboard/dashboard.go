@@ -5,8 +5,8 @@
 // always shown as text, never as markup.
 //
 // This file routes requests, cache.go shares pages between readers, and page.go gathers the data for the
-// templates in pages/. The larger parts of the page have files of their own. A chart goes from periods.go
-// (read from the store) through ranges.go (the newest rounds, the figures) to chart.go (drawn).
+// templates in pages/. The larger parts of the page have files of their own. A chart goes from
+// ranges_stored.go (read) through ranges.go (the newest rounds, the figures) to chart.go (drawn).
 package dashboard
 
 import (
@@ -25,20 +25,20 @@ import (
 )
 
 // New returns the handler of a gossip node's page at /, of the API's manual at /api, and of their assets
-// under /assets/. The list of pairs has their change only if the node is an api.Market.
+// under /assets/. The list of pairs has their change only if the node is an api.SeriesNode.
 func New(n api.Node, version string) http.Handler {
 	s := &nodeSite{
-		node:   n,
+		node:   api.AsSeriesNode(n),
 		pages:  newPageCache(),
-		ranges: newStoreCache[priceRange]("chart", chartPatience, chartTimeout),
+		ranges: newStoreCache[priceRange]("chart", chartWait, chartTimeout),
 		pairs:  newStoreCache[storedPairs]("change of pairs", pairsTimeout, pairsTimeout),
 	}
-	return newHandler(version, s.page, func() price.Pair { return api.MarketOf(n).Pairs()[0] })
+	return newHandler(version, s.page, func() price.Pair { return s.node.Pairs()[0] })
 }
 
 // nodeSite makes the pages of a gossip node.
 type nodeSite struct {
-	node   api.Node
+	node   api.SeriesNode
 	pages  *pageCache
 	ranges *storeCache[priceRange]
 	pairs  *storeCache[storedPairs]
@@ -46,7 +46,7 @@ type nodeSite struct {
 
 func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
 	ctx := r.Context()
-	pairs := api.MarketOf(s.node).Pairs()
+	pairs := s.node.Pairs()
 	v, found := parseView(r.URL.Query(), pairs)
 	if !found {
 		return renderUnknownPair(f, r.URL.Query().Get("pair"), pairs)

@@ -81,7 +81,7 @@ type storedParts struct {
 }
 
 // newNodePage gathers a page from the node's memory.
-func newNodePage(ctx context.Context, n api.Node, v view, stored storedParts, f frame) *nodePage {
+func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedParts, f frame) *nodePage {
 	network := n.Network()
 	policy := n.Policy()
 	recorded := n.Recorded()
@@ -90,17 +90,15 @@ func newNodePage(ctx context.Context, n api.Node, v view, stored storedParts, f 
 	latest := latestOf(n, v.pair)
 	status := newChecks(n.Checks(), recorded, now).withPrice(&latest, online, policy.At(now).Quorum)
 
-	rounds, hasRounds := readRounds(ctx, n, v.pair, stored.prices.roundsToAdd(policy.Interval, now))
-	listed := rounds[:min(len(rounds), shownRounds)]
-	shown := &priceRange{}
-	switch {
-	case v.period == "":
-		shown = latestRange(rounds, v.pair, latest.Price)
-	case stored.prices != nil:
-		shown = stored.prices.withRounds(rounds, v.pair)
+	limit := chartRounds
+	if stored.prices != nil {
+		limit = stored.prices.roundsToAdd(policy.Interval, now)
 	}
+	rounds, hasRounds := readRounds(ctx, n, v.pair, limit)
+	listed := rounds[:min(len(rounds), shownRounds)]
+	shown := shownRange(v, stored.prices, rounds, latest.Price)
 	format := formatOfPage(&latest, listed, shown)
-	present := newPriceView(latest, api.MarketOf(n).MadeUp(v.pair), format, &policy, now)
+	present := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
 
 	f.Title = title(&present, network.Name, recorded, status.State)
 	f.Time = now

@@ -69,7 +69,7 @@ func TestPage(t *testing.T) {
 		has, lacks []string
 	}{
 		"healthy": {healthy(t, 4, 1), "/", []string{
-			"All is well. 4 of 4 nodes online.", "93,420.57", "93,415.00 to 93,436.26", "in 6 min every 10 min, 3 of 4 must sign",
+			"All is well. 4 of 4 nodes online.", "93,420.57", "93,415.00 to 93,436.26", "in 6 min · every 10 min, 3 of 4 must sign",
 			"Seen 3 min ago, at 12:00:02Z", "3 signatures, saved", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 far from the others", "no answer within 500 ms", "How much of each node's prices (columns) reached each node (rows), in percent",
 			"All 4 online nodes are connected to each other.", "9 checks passed",
 		}, []string{"Recorded", "missing", "pairs"}},
@@ -83,7 +83,7 @@ func TestPage(t *testing.T) {
 		"replay": {replayed, "/", []string{"Recorded prices, not live.", "All is well"}, []string{"live_prices"}},
 		"broken": {broken, "/?chart=day", []string{"log has the cause", "The price store can't be read"}, nil},
 		"quiet": {quiet(t), "/", []string{
-			"when it moves by 0.5 % at least every hour, 3 of 4 must sign", "did not move", "within 0.5 % of 93508.19",
+			"when it moves by 0.5 % · at least every hour, 3 of 4 must sign", "did not move", "within 0.5 % of 93508.19",
 		}, []string{"missing", "no price"}},
 		"unsaved":  {unsaved, "/", []string{"Prices are signed, but not saved. 4 of 4"}, nil},
 		"late":     {late, "/", []string{"Prices are signed, but something is wrong. 4 of 4"}, nil},

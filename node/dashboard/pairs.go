@@ -1,13 +1,13 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -18,12 +18,12 @@ import (
 const (
 	// pairsTimeout bounds both the wait for the price store and its answer. Each page with the list waits.
 	pairsTimeout = time.Second
-	// lineSamples are the prices of a small line, besides the first and the newest.
+	// lineSamples are the prices of a sparkline, besides the first and the newest.
 	lineSamples = 23
-	// maxLines bounds the pairs that have a small line: the first ones.
+	// maxLines bounds the pairs that have a sparkline: the first ones.
 	maxLines = 100
 
-	// The own units of a small line, also in node.html.
+	// The viewBox of a sparkline, also in node.html.
 	lineWidth  = 100
 	lineHeight = 24
 )
@@ -35,31 +35,41 @@ type storedPairs struct {
 	samples [][]store.Point // of the first maxLines pairs
 }
 
-// readPairs also returns how long its result stays that of the last 24 hours.
-func readPairs(ctx context.Context, n api.Node) (*storedPairs, time.Duration, error) {
-	market := api.MarketOf(n)
+// readPairs also returns how long its result may be cached.
+func readPairs(ctx context.Context, n api.SeriesNode) (*storedPairs, time.Duration, error) {
 	policy := n.Policy()
-	pairs := market.Pairs()
+	pairs := n.Pairs()
 	now := n.Network().Time.Time
 	since := now.Add(-api.ChangeRange)
-	tickers, err := market.Series().Tickers(ctx, pairs, since, api.HoldOf(&policy))
+	tickers, err := n.Series().Tickers(ctx, pairs, since, api.HoldOf(&policy))
 	if err != nil {
 		return nil, 0, err
 	}
-	first := now // a young network gets its samples from the time that it has run
+	times := sampleTimes(cmp.Or(firstOpen(tickers), now), now)
+	samples, err := n.Series().Samples(ctx, pairs[:min(len(pairs), maxLines)], times)
+	stored := &storedPairs{since: since, tickers: tickers, samples: samples}
+	return stored, untilRoundLeaves(&policy, since), err
+}
+
+// firstOpen returns the round of the first price of any pair, or the zero time.
+func firstOpen(tickers []store.Ticker) (first time.Time) {
 	for i := range tickers {
-		if open := tickers[i].Open; !open.Price.IsZero() && open.Time.Before(first) {
+		open := tickers[i].Open
+		if !open.Price.IsZero() && (first.IsZero() || open.Time.Before(first)) {
 			first = open.Time
 		}
 	}
+	return first
+}
+
+// sampleTimes spreads the samples between the first price and now, so a young network has them all too.
+func sampleTimes(first, now time.Time) []time.Time {
 	step := now.Sub(first) / (lineSamples + 1)
 	times := make([]time.Time, lineSamples)
 	for i := range times {
 		times[i] = first.Add(time.Duration(i+1) * step)
 	}
-	samples, err := market.Series().Samples(ctx, pairs[:min(len(pairs), maxLines)], times)
-	stored := &storedPairs{since: since, tickers: tickers, samples: samples}
-	return stored, untilRoundLeaves(&policy, since), err
+	return times
 }
 
 // pairList is the list of all pairs.
@@ -83,17 +93,19 @@ type pairRow struct {
 // newPairList returns nil for a single pair, which needs no list. stored is nil if the store is away.
 // The chosen pair has the format of the page.
 func newPairList(
-	n api.Node, stored *storedPairs, chosen price.Pair, format priceFormat, now time.Time,
+	n api.SeriesNode, stored *storedPairs, chosen price.Pair, format priceFormat, now time.Time,
 ) *pairList {
-	market := api.MarketOf(n)
 	policy := n.Policy()
-	pairs := market.Pairs()
+	pairs := n.Pairs()
 	if len(pairs) < 2 {
 		return nil
 	}
-	list := &pairList{Rows: make([]pairRow, len(pairs)), Away: stored == nil, Since: stored.lateStart(&policy)}
+	list := &pairList{Rows: make([]pairRow, len(pairs)), Away: stored == nil}
+	if stored != nil {
+		list.Since = lateStart(firstOpen(stored.tickers), stored.since, &policy)
+	}
 	for i, pair := range pairs {
-		ticker, samples := stored.of(i, pair)
+		ticker, samples := stored.tickerAt(i, pair)
 		newest, stale := api.Newest(n, &policy, &ticker, now)
 		points := pointsFrom(ticker.Open, samples, newest)
 		pairFormat := format
@@ -104,9 +116,9 @@ func newPairList(
 			Pair:   pair,
 			Price:  pairFormat.Price(newest.Price),
 			Stale:  stale && !newest.Price.IsZero(),
-			MadeUp: market.MadeUp(pair),
+			MadeUp: n.MadeUp(pair),
 			Change: newChange(ticker.Open.Price, newest.Price),
-			Line:   smallLine(points),
+			Line:   sparkline(points),
 		}
 		if stored != nil && !ticker.Open.Time.Equal(list.Since) {
 			list.Rows[i].Since = lateStart(ticker.Open.Time, stored.since, &policy)
@@ -115,8 +127,8 @@ func newPairList(
 	return list
 }
 
-// of returns what the store has of the pair with an index.
-func (s *storedPairs) of(i int, pair price.Pair) (store.Ticker, []store.Point) {
+// tickerAt returns what the store has of the pair with an index.
+func (s *storedPairs) tickerAt(i int, pair price.Pair) (store.Ticker, []store.Point) {
 	switch {
 	case s == nil:
 		return store.Ticker{Pair: pair}, nil
@@ -126,22 +138,7 @@ func (s *storedPairs) of(i int, pair price.Pair) (store.Ticker, []store.Point) {
 	return s.tickers[i], s.samples[i]
 }
 
-// lateStart returns the round of the first price of any pair, unless that is the first round of the 24 hours.
-func (s *storedPairs) lateStart(policy *consensus.Policy) time.Time {
-	if s == nil {
-		return time.Time{}
-	}
-	var first time.Time
-	for i := range s.tickers {
-		open := s.tickers[i].Open
-		if !open.Price.IsZero() && (first.IsZero() || open.Time.Before(first)) {
-			first = open.Time
-		}
-	}
-	return lateStart(first, s.since, policy)
-}
-
-// pointsFrom returns the points of a small line, each round once. There are none without samples.
+// pointsFrom returns the points of a sparkline, each round once. There are none without samples.
 func pointsFrom(open store.Point, samples []store.Point, newest store.Point) []store.Point {
 	if open.Price.IsZero() || len(samples) == 0 {
 		return nil
@@ -155,7 +152,7 @@ func pointsFrom(open store.Point, samples []store.Point, newest store.Point) []s
 	return points
 }
 
-func smallLine(points []store.Point) string {
+func sparkline(points []store.Point) string {
 	if len(points) < 2 {
 		return ""
 	}

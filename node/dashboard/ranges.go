@@ -30,13 +30,24 @@ type priceRange struct {
 	unfinished bool           // older prices are still being read
 }
 
+// shownRange returns the prices of a view. It has none if the view needs the price store, and that is away.
+func shownRange(v view, stored *priceRange, rounds []history.Round, latest price.Price) *priceRange {
+	switch {
+	case v.period == "":
+		return latestRange(rounds, v.pair, latest)
+	case stored == nil:
+		return &priceRange{}
+	}
+	return stored.withRounds(rounds, v.pair)
+}
+
 func rangeOf(page *store.CandlePage, since time.Time, every time.Duration) *priceRange {
 	slices.Reverse(page.Candles)
 	return &priceRange{since: since, every: every, candles: page.Candles, unfinished: !page.Next.IsZero()}
 }
 
-// latestRange has a candle for each round, of which the newest come first. A quiet round repeats the price
-// before it. If no round has a price, latest is older than all of them, and is the price to repeat.
+// latestRange has a candle for each of rounds, which is newest first. A quiet round repeats the price before
+// it. If no round has a price, latest is older than all of them, and is the price to repeat.
 func latestRange(rounds []history.Round, pair price.Pair, latest price.Price) *priceRange {
 	hasPrice := func(r history.Round) bool { return priceOf(&r, pair).Price != nil }
 	var previous price.Price
@@ -59,23 +70,20 @@ func latestRange(rounds []history.Round, pair price.Pair, latest price.Price) *p
 
 // repeatedAt returns a candle for a time at which a price still held.
 func repeatedAt(t time.Time, p price.Price) store.Candle {
-	return store.Candle{Open: p, High: p, Low: p, Close: p, OpenRound: t, CloseRound: t, Lowest: p, Highest: p}
+	return store.Candle{Open: p, High: p, Low: p, Close: p, OpenRound: t, CloseRound: t, SeenLow: p, SeenHigh: p}
 }
 
 // candleOf returns the candle of one round.
 func candleOf(round time.Time, p *history.Price) store.Candle {
 	c := repeatedAt(round, *p.Price)
 	c.Count = 1
-	c.Lowest = *p.Lowest
-	c.Highest = *p.Highest
+	c.SeenLow = *p.Lowest
+	c.SeenHigh = *p.Highest
 	return c
 }
 
 // roundsToAdd returns how many of the last rounds withRounds needs.
 func (r *priceRange) roundsToAdd(interval time.Duration, now time.Time) int {
-	if r == nil {
-		return chartRounds
-	}
 	storedUntil := r.since
 	if len(r.candles) > 0 {
 		storedUntil = r.candles[len(r.candles)-1].CloseRound
@@ -121,8 +129,8 @@ func join(a, b store.Candle) store.Candle {
 	}
 	joined.Open = opener.Open
 	joined.OpenRound = opener.OpenRound
-	joined.Low = slices.MinFunc([]price.Price{a.Low, b.Low}, price.Price.Compare)
-	joined.High = slices.MaxFunc([]price.Price{a.High, b.High}, price.Price.Compare)
+	joined.Low = price.Min(a.Low, b.Low)
+	joined.High = price.Max(a.High, b.High)
 	return joined
 }
 
@@ -132,8 +140,7 @@ type figures struct {
 	Change     change
 	Since      time.Time // of the first price; zero: the range has prices from its start on
 	Unfinished bool      // older prices are still being read
-	Candles    string    // link to the CSV of the chart; empty: the chart shows single rounds from memory
-	Prices     string    // link to the CSV of all rounds
+	CSV        csvLinks
 }
 
 // newFigures returns nil for a range without a price.
@@ -145,20 +152,30 @@ func newFigures(r *priceRange, pair price.Pair, policy *consensus.Policy, format
 	for _, c := range r.candles {
 		whole = join(whole, c)
 	}
-	query := url.Values{"pair": {string(pair)}, "from": {whole.OpenRound.UTC().Format(time.RFC3339)}}
-	f := &figures{
+	return &figures{
 		Low:        format.Price(whole.Low),
 		High:       format.Price(whole.High),
 		Change:     newChange(whole.Open, whole.Close),
 		Since:      lateStart(whole.OpenRound, r.since, policy),
 		Unfinished: r.unfinished,
-		Prices:     "v1/prices.csv?" + query.Encode(),
+		CSV:        newCSVLinks(r, pair),
 	}
+}
+
+// csvLinks lead to the data of a range.
+type csvLinks struct {
+	Candles string // of the chart; empty: the chart shows single rounds from memory
+	Prices  string // of all rounds
+}
+
+func newCSVLinks(r *priceRange, pair price.Pair) csvLinks {
+	query := url.Values{"pair": {string(pair)}, "from": {r.candles[0].OpenRound.UTC().Format(time.RFC3339)}}
+	links := csvLinks{Prices: "v1/prices.csv?" + query.Encode()}
 	if !r.since.IsZero() {
 		query.Set("every", strconv.Itoa(int(r.every/time.Second))+"s")
-		f.Candles = "v1/candles.csv?" + query.Encode()
+		links.Candles = "v1/candles.csv?" + query.Encode()
 	}
-	return f
+	return links
 }
 
 // lateStart returns the round of a range's first price, or the zero time if that is the range's first round.

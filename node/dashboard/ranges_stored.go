@@ -13,9 +13,9 @@ import (
 // This file reads the ranges of an hour to a month from the price store.
 
 const (
-	chartPatience = 5 * time.Second // bounds the wait while other charts are read
-	chartTimeout  = 2 * time.Second // bounds the reading of one chart
-	chartPoints   = 150             // bounds the candles of a chart; a day of 10 min has a point for each round
+	chartWait    = 5 * time.Second // bounds the wait while other charts are read
+	chartTimeout = 2 * time.Second // bounds the reading of one chart
+	chartPoints  = 150             // bounds the candles of a chart; a day of 10 min has a point for each round
 
 	day = 24 * time.Hour
 )
@@ -43,10 +43,10 @@ func periodIndex(key string) int {
 	return slices.IndexFunc(periods(), func(p period) bool { return p.Key == key })
 }
 
-// readRange returns the stored prices of a view's period, and how long they stay those of the period.
-func readRange(ctx context.Context, n api.Node, v view) (*priceRange, time.Duration, error) {
+// readRange returns the stored prices of a view, and how long they may be cached.
+func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time.Duration, error) {
 	policy := n.Policy()
-	series := api.MarketOf(n).Series()
+	series := n.Series()
 	now := n.Network().Time.Time
 	since := now.Add(-periods()[periodIndex(v.period)].length)
 	from, err := heldSince(ctx, series, v.pair, since, api.HoldOf(&policy))
@@ -59,7 +59,7 @@ func readRange(ctx context.Context, n api.Node, v view) (*priceRange, time.Durat
 		return nil, 0, err
 	}
 	if !page.Next.IsZero() { // the series keeps what it has read, so the next try gets further
-		return rangeOf(&page, since, q.Every), 0, nil
+		return rangeOf(&page, since, q.Every), minStoredAge, nil
 	}
 
 	// A young network has prices for a part of the period. That part is shown in more detail.
@@ -91,7 +91,7 @@ func heldSince(
 }
 
 // candleLength returns the shortest length of candles with which a time fits into a chart. If a candle for
-// each round fits, it returns the longest length that has no two rounds.
+// each round fits, it returns the longest length with at most one round a candle.
 func candleLength(shown, interval time.Duration) time.Duration {
 	lengths := []time.Duration{
 		time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,

@@ -21,10 +21,10 @@ const (
 
 // storeCache reads from the price store, one thing at a time, and caches it. It is safe for concurrent use.
 type storeCache[T any] struct {
-	name     string        // of what it holds, for the log
-	patience time.Duration // bounds the wait while other things are read
-	timeout  time.Duration // bounds the reading of one thing
-	turn     chan struct{} // full while a request reads the store
+	name    string        // of what it holds, for the log
+	maxWait time.Duration // bounds the wait while other things are read
+	timeout time.Duration // bounds the reading of one thing
+	turn    chan struct{} // full while a request reads the store
 
 	mu        sync.Mutex             // guards what follows; never held while the store is read
 	entries   map[view]storeEntry[T] // at most maxViews
@@ -39,13 +39,13 @@ type storeEntry[T any] struct {
 // storeReader reads a value from the price store, and says how long it stays true.
 type storeReader[T any] func(ctx context.Context) (value *T, age time.Duration, err error)
 
-func newStoreCache[T any](name string, patience, timeout time.Duration) *storeCache[T] {
+func newStoreCache[T any](name string, maxWait, timeout time.Duration) *storeCache[T] {
 	return &storeCache[T]{
-		name:     name,
-		patience: patience,
-		timeout:  timeout,
-		turn:     make(chan struct{}, 1),
-		entries:  map[view]storeEntry[T]{},
+		name:    name,
+		maxWait: maxWait,
+		timeout: timeout,
+		turn:    make(chan struct{}, 1),
+		entries: map[view]storeEntry[T]{},
 	}
 }
 
@@ -58,7 +58,7 @@ func (c *storeCache[T]) fetch(ctx context.Context, v view, read storeReader[T]) 
 	select {
 	case c.turn <- struct{}{}:
 		defer func() { <-c.turn }()
-	case <-time.After(c.patience):
+	case <-time.After(c.maxWait):
 		return nil
 	}
 	if value, known := c.cached(v); known { // by a request that had its turn earlier
