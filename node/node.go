@@ -136,7 +136,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		announcer:   announcer,
 		opened:      opened,
 		listedPairs: listPairs(cfg, parts.PairOrder),
-		series:      store.NewSeries(stores.prices, cfg.Network, self.now),
+		series:      store.NewSeries(stores.prices, cfg.Network, store.PaceOf(&self.policy), self.now),
 		observer:    newObserver(self, memory, link, source, syncer, announcer),
 		signer:      newSigner(self, memory, link, keeper, announcer),
 		keeper:      keeper,

@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/api"
 )
 
 // candlesFlags are the flags of the command candles.
@@ -22,6 +21,7 @@ type candlesFlags struct {
 	storeFlags
 	rangeFlags
 	formatFlags
+	pace  paceFlags
 	pair  price.Pair
 	every time.Duration
 	limit int
@@ -35,7 +35,10 @@ func (p *program) candlesCommand() *cobra.Command {
 		Short: "Show open, high, low and close of the stored prices, the newest first",
 		Long: `A candle sums up the signed prices of a period: open, high, low, close, how many there were (count), and
 their time-weighted average (twap). A period without a price has no candle. Periods count from midnight in
-UTC, weeks from Monday. The candle of the running period is not final.`,
+UTC, weeks from Monday. The candle of the running period is not final.
+
+In the average a price counts until the next one, for one round at most, or with GP_DEVIATIONTHRESHOLD until
+the next heartbeat is due. A node knows these times. For a database see --interval and --heartbeat.`,
 		Example: `  gossip-price candles
   gossip-price candles --pair ETH-USD --every 15m --since 24h
   gossip-price candles --every 1d --from 2026-11-01 --to 2026-12-01 --csv > november.csv
@@ -46,6 +49,7 @@ UTC, weeks from Monday. The candle of the running period is not final.`,
 	flags.storeFlags.register(c)
 	flags.rangeFlags.register(c)
 	flags.formatFlags.register(c)
+	flags.pace.register(c)
 	f := c.Flags()
 	pairFlag(f, &flags.pair, "", "the `PAIR`, such as ETH-USD; needed if the network has several")
 	f.Var(parsedFlag[time.Duration]{&flags.every, "duration", store.ParseEvery}, "every",
@@ -73,7 +77,13 @@ func (p *program) candles(c *cobra.Command, flags *candlesFlags) error {
 	if flags.node != "" {
 		return l.askNode(ctx, flags.node)
 	}
-	return p.readStore(ctx, &flags.storeFlags, func(s *networkStore) error { return l.readSeries(ctx, s.series()) })
+	l.pace, err = flags.pace.withSettings()
+	if err != nil {
+		return err
+	}
+	return p.readStore(ctx, &flags.storeFlags, func(s *networkStore) error {
+		return l.readSeries(ctx, s.series(l.pace))
+	})
 }
 
 // candleListing says which candles are shown.
@@ -82,6 +92,9 @@ type candleListing struct {
 	limit int
 	out   *candleWriter
 	notes io.Writer // gets a note for everything that is left out
+
+	pace       store.Pace // zero if a node is asked
+	isGapNoted bool
 }
 
 func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleListing, error) {
@@ -126,8 +139,8 @@ func (l *candleListing) askNode(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
-	var answer api.Pairs
-	if err := node.Get(ctx, "/v1/pairs", nil, &answer); err != nil {
+	answer, err := askPairs(ctx, node)
+	if err != nil {
 		return err
 	}
 	var pairs []price.Pair
@@ -172,6 +185,7 @@ func (l *candleListing) run(ctx context.Context, reader candleReader) error {
 		}
 		shown += len(page.Candles)
 		l.noteCut(page.Candles)
+		l.noteGap(page.Candles)
 		if shown == 0 {
 			fmt.Fprintln(l.notes, explainEmpty(q.Since, q.Until))
 		}
@@ -196,4 +210,15 @@ func (l *candleListing) noteCut(candles []store.Candle) {
 			fmt.Fprintf(l.notes, note, input.FormatTime(start), "before", input.FormatTime(l.query.Until))
 		}
 	}
+}
+
+// noteGap says once that time is left out. That is right after an outage, but wrong if the network has
+// another pace than the command was told.
+func (l *candleListing) noteGap(candles []store.Candle) {
+	if l.isGapNoted || !slices.ContainsFunc(candles, func(c store.Candle) bool { return c.HasGap }) {
+		return
+	}
+	l.isGapNoted = true
+	fmt.Fprintf(l.notes, "some prices are more than %s apart, and twap leaves the rest of that time out; "+
+		"if the network signs less often, give --interval or --heartbeat\n", l.pace.Longest())
 }

@@ -22,6 +22,7 @@ func TestCandles(t *testing.T) {
 		eth: {0, 2, "2026-11-27 18:00:00Z  ETH-USD  3000.5  3029.5  3000.5  3029.5     30  3015.000\n", ""},
 		eth + "--every 15m --csv": {0, 3, "start,pair,open,high,low,close,count,twap\n" +
 			"2026-11-27T18:45:00.000Z,ETH-USD,3015.5,3029.5,3015.5,3029.5,15,3022.5\n", ""},
+		eth + "--interval 30s":                          {0, 2, "3015.000", "more than 30s apart"},
 		eth + "--every 1d --json":                       {0, 1, `{"start":"2026-11-27T00:00:00.000Z","pair":"ETH-USD"`, ""},
 		eth + "--every 1m":                              {0, 25, "", "only the newest 24 shown"},
 		eth + "--every 1m --limit 30":                   {0, 31, "", ""},
@@ -77,6 +78,9 @@ func TestPairsWithHeldPrices(t *testing.T) {
 		storetest.Unsigned(t, "acme", "ETH-USD", now.Add(-time.Hour), "110"),
 	})
 	expect(t, 0, "+10.00 %", "", "", "pairs", "--database", database)
+	t.Setenv("GP_DEVIATIONTHRESHOLD", "")
+	expect(t, 0, " 0.00 %", "", "", "pairs", "--database", database)
+	expect(t, 0, "+10.00 %", "", "", "pairs", "--database", database, "--heartbeat", "1h")
 }
 
 // TestOtherNetworks sets the environment, so it does not run in parallel.

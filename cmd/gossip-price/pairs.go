@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"time"
@@ -13,7 +13,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -21,19 +20,20 @@ import (
 
 func (p *program) pairsCommand() *cobra.Command {
 	var where storeFlags
+	var pace paceFlags
 	var format formatFlags
 	c := &cobra.Command{
 		Use:   "pairs",
 		Short: "Show all pairs with their newest price and their change in 24 hours",
 		Long: `The change goes from the first stored price of the last 24 hours to the newest price.
 
-In a network with GP_DEVIATIONTHRESHOLD it starts at the price that held 24 hours ago. A node knows that. To
-read a database in this way, set GP_DEVIATIONTHRESHOLD, GP_HEARTBEAT and GP_FETCHPRICEINTERVAL as the nodes do.`,
+In a network with GP_DEVIATIONTHRESHOLD it starts at the price that held 24 hours ago. A node knows that.
+For a database give --heartbeat.`,
 		Example: `  gossip-price pairs
   gossip-price pairs --url http://10.0.0.7:9000 --json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			pairs, err := p.readPairs(c.Context(), &where)
+			pairs, err := p.readPairs(c.Context(), &where, &pace)
 			if err != nil {
 				return err
 			}
@@ -41,26 +41,39 @@ read a database in this way, set GP_DEVIATIONTHRESHOLD, GP_HEARTBEAT and GP_FETC
 		},
 	}
 	where.register(c)
+	pace.register(c)
 	format.register(c)
 	return c
 }
 
-func (p *program) readPairs(ctx context.Context, where *storeFlags) (pairs []api.Pair, err error) {
+func (p *program) readPairs(ctx context.Context, where *storeFlags, flags *paceFlags) ([]api.Pair, error) {
 	if where.node != "" {
 		node, err := client(where.node)
 		if err != nil {
 			return nil, err
 		}
-		var answer api.Pairs
-		err = node.Get(ctx, "/v1/pairs", nil, &answer)
+		answer, err := askPairs(ctx, node)
 		noteReplay(p.stderr, &answer, "")
 		return answer.Pairs, err
 	}
+	pace, err := flags.withSettings()
+	if err != nil {
+		return nil, err
+	}
+	var pairs []api.Pair
 	err = p.readStore(ctx, where, func(s *networkStore) (err error) {
-		pairs, err = storedPairs(ctx, s.series())
+		pairs, err = storedPairs(ctx, s.series(pace))
 		return err
 	})
 	return pairs, err
+}
+
+func askPairs(ctx context.Context, node *api.Client) (answer api.Pairs, err error) {
+	err = node.Get(ctx, "/v1/pairs", nil, &answer)
+	if errors.Is(err, api.ErrNotFound) {
+		err = fmt.Errorf("%w; ask a gossip node of this version, or read its store with --database", err)
+	}
+	return answer, err
 }
 
 // noteReplay says if a node's prices are not live: those of a pair, or of all if it is empty.
@@ -74,31 +87,13 @@ func noteReplay(notes io.Writer, answer *api.Pairs, pair price.Pair) {
 	}
 }
 
-// holdOfSettings returns how long a price holds by the settings, which a reader need not have.
-func holdOfSettings() (time.Duration, error) {
-	if input.Trim(os.Getenv("GP_DEVIATIONTHRESHOLD")) == "" {
-		return 0, nil
-	}
-	cfg, err := config.LoadWithoutRoster()
-	policy := consensus.Policy{
-		Interval:           cfg.FetchPriceInterval,
-		DeviationThreshold: cfg.DeviationThreshold,
-		Heartbeat:          cfg.Heartbeat,
-	}
-	return api.HoldOf(&policy), err
-}
-
 // storedPairs returns all pairs of which the store has a price.
 func storedPairs(ctx context.Context, series *store.Series) ([]api.Pair, error) {
-	hold, err := holdOfSettings()
-	if err != nil {
-		return nil, err
-	}
 	names, err := series.Pairs(ctx)
 	if err != nil {
 		return nil, err
 	}
-	tickers, err := series.Tickers(ctx, names, time.Now().Add(-api.ChangeRange), hold)
+	tickers, err := series.Tickers(ctx, names, time.Now().Add(-api.ChangeRange))
 	pairs := make([]api.Pair, len(tickers))
 	for i := range tickers {
 		pairs[i] = api.PairOf(&tickers[i])

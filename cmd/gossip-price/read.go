@@ -42,7 +42,9 @@ type networkStore struct {
 	network string
 }
 
-func (s *networkStore) series() *store.Series { return store.NewSeries(s.prices, s.network, time.Now) }
+func (s *networkStore) series(pace store.Pace) *store.Series {
+	return store.NewSeries(s.prices, s.network, pace, time.Now)
+}
 
 // readStore opens the price store of the flags or the settings, and closes it when read has returned.
 func (p *program) readStore(ctx context.Context, flags *storeFlags, read func(*networkStore) error) error {
@@ -90,7 +92,7 @@ func openPrices(ctx context.Context, url string) (store.Prices, error) {
 // chooseNetwork says what the store has if it lacks the network, and takes its only one in place of the
 // default. A network that the user has named stays: a script must not get the prices of another one.
 func (p *program) chooseNetwork(ctx context.Context, s *networkStore, isNamed bool) error {
-	networks, err := s.series().Networks(ctx)
+	networks, err := s.series(store.Pace{}).Networks(ctx)
 	switch {
 	case err != nil:
 		return err

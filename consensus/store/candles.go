@@ -24,10 +24,12 @@ type Candle struct {
 	Close price.Price    `json:"close"`
 	Count int            `json:"count" jsonschema:"rounds with a price"`
 	// TWAP is the time-weighted average price, to 12 significant digits. Each price counts until the next
-	// one. The last one counts until the period or the range ends, and never beyond the present.
+	// one, for Pace.Longest at most, and never beyond the range or the present. If the pace Holds, a price
+	// from before the period counts too.
 	TWAP price.Price `json:"twap" jsonschema:"time-weighted average price, a decimal"`
 
-	// The fields below are for charts.
+	// The fields below are for people: charts and notes.
+	HasGap     bool        `json:"-"` // between two of its prices there is a time without a price
 	OpenRound  time.Time   `json:"-"`
 	CloseRound time.Time   `json:"-"`
 	SeenLow    price.Price `json:"-"` // the lowest price that a node saw in CloseRound
@@ -101,7 +103,7 @@ func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error)
 	if err := scan.run(ctx); err != nil {
 		return CandlePage{}, fmt.Errorf("read candles: %w", err)
 	}
-	return scan.page(), nil
+	return scan.page(ctx)
 }
 
 // scan is one call of Candles. It goes back in time.
@@ -187,7 +189,7 @@ func (s *scan) add(older block) {
 	}
 	oldest := &s.blocks[len(s.blocks)-1]
 	if !older.start(s.blockLength).Before(oldest.start(s.blockLength)) {
-		oldest.prepend(older)
+		oldest.prepend(older, s.series.pace)
 		return
 	}
 	if older.start(s.Every).Before(oldest.start(s.Every)) {
@@ -202,30 +204,64 @@ func (s *scan) wholeBlocks() stretch {
 	return read.cut(roundUp(s.reached, s.blockLength), s.Until.Truncate(s.blockLength))
 }
 
-// page joins the blocks of each period.
-func (s *scan) page() CandlePage {
-	var periods []block
-	for _, b := range s.blocks {
-		last := len(periods) - 1
-		if last >= 0 && periods[last].start(s.Every).Equal(b.start(s.Every)) {
-			periods[last].prepend(b)
-		} else {
-			periods = append(periods, b)
-		}
-	}
+// page returns the candles of the periods that were read whole.
+func (s *scan) page(ctx context.Context) (page CandlePage, err error) {
+	periods := s.joinBlocks()
 	whole := len(periods)
 	if s.reached.After(s.Since) {
 		whole--
 	}
-	end := earlier(s.Until, s.series.now())
-	var page CandlePage
-	for _, p := range periods[:min(whole, s.Limit)] {
-		page.Candles = append(page.Candles, p.candle(s.Pair, s.Every, end))
+	for i := range min(whole, s.Limit) {
+		var before Point
+		if i+1 < len(periods) {
+			before = periods[i+1].last.Point
+		} else {
+			before, err = s.series.HeldAt(ctx, s.Pair, s.Since)
+		}
+		if err != nil {
+			return CandlePage{}, err
+		}
+		page.Candles = append(page.Candles, s.candle(&periods[i], before))
 	}
 	if len(page.Candles) < len(periods) {
 		page.Next = page.Candles[len(page.Candles)-1].Start.Time
 	}
-	return page
+	return page, nil
+}
+
+// joinBlocks returns one block for each period.
+func (s *scan) joinBlocks() []block {
+	var periods []block
+	for _, b := range s.blocks {
+		last := len(periods) - 1
+		if last >= 0 && periods[last].start(s.Every).Equal(b.start(s.Every)) {
+			periods[last].prepend(b, s.series.pace)
+		} else {
+			periods = append(periods, b)
+		}
+	}
+	return periods
+}
+
+// candle presents the block of a period. before is the last price before it, and may be zero.
+func (s *scan) candle(b *block, before Point) Candle {
+	start := b.start(s.Every)
+	end := earlier(start.Add(s.Every), earlier(s.Until, s.series.now()))
+	return Candle{
+		Start:      consensus.Time{Time: start},
+		Pair:       s.Pair,
+		Open:       b.first.Price,
+		High:       b.high,
+		Low:        b.low,
+		Close:      b.last.Price,
+		Count:      b.count,
+		TWAP:       b.average(later(start, s.Since), end, before, s.series.pace),
+		HasGap:     b.hasGap,
+		OpenRound:  b.first.Time,
+		CloseRound: b.last.Time,
+		SeenLow:    b.last.lowest,
+		SeenHigh:   b.last.highest,
+	}
 }
 
 // roundUp returns the first multiple of a length that is not before a time.

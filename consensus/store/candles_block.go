@@ -3,7 +3,6 @@ package store
 import (
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -17,6 +16,7 @@ type block struct {
 	last      pricedRound
 	low, high price.Price
 	count     int
+	hasGap    bool       // a price ran out before the next one came
 	mean      price.Mean // of all prices but the last, each weighted by the milliseconds for which it held
 }
 
@@ -40,36 +40,32 @@ func blockOf(r pricedRound) block {
 func (b *block) start(length time.Duration) time.Time { return b.first.Time.Truncate(length) }
 
 // prepend adds the block that comes right before.
-func (b *block) prepend(older block) {
+func (b *block) prepend(older block, pace Pace) {
+	runsOut := older.last.Time.Add(pace.Longest())
 	b.mean.Merge(older.mean)
-	b.mean.Add(older.last.Price, milliseconds(older.last.Time, b.first.Time))
+	b.mean.Add(older.last.Price, milliseconds(older.last.Time, earlier(b.first.Time, runsOut)))
+	b.hasGap = b.hasGap || older.hasGap || runsOut.Before(b.first.Time)
 	b.first = older.first
 	b.low = price.Min(b.low, older.low)
 	b.high = price.Max(b.high, older.high)
 	b.count += older.count
 }
 
-// candle presents the block of a period. Its last price counts until the period ends, or until end.
-func (b *block) candle(pair price.Pair, every time.Duration, end time.Time) Candle {
-	start := b.start(every)
+// average returns the time-weighted average between two times, for a block with all rounds between them.
+// before is the last price before the block, and may be zero.
+func (b *block) average(from, to time.Time, before Point, pace Pace) price.Price {
 	mean := b.mean
-	mean.Add(b.last.Price, milliseconds(b.last.Time, earlier(start.Add(every), end)))
-	// Rounding may leave the range of the prices, and a single price may not have lasted any time yet.
-	twap := price.Max(b.low, price.Min(b.high, mean.Price(twapDigits)))
-	return Candle{
-		Start:      consensus.Time{Time: start},
-		Pair:       pair,
-		Open:       b.first.Price,
-		High:       b.high,
-		Low:        b.low,
-		Close:      b.last.Price,
-		Count:      b.count,
-		TWAP:       twap,
-		OpenRound:  b.first.Time,
-		CloseRound: b.last.Time,
-		SeenLow:    b.last.lowest,
-		SeenHigh:   b.last.highest,
+	low := b.low
+	high := b.high
+	mean.Add(b.last.Price, milliseconds(b.last.Time, earlier(to, b.last.Time.Add(pace.Longest()))))
+	held := milliseconds(from, earlier(b.first.Time, before.Time.Add(pace.Longest())))
+	if pace.Holds() && held > 0 {
+		mean.Add(before.Price, held)
+		low = price.Min(low, before.Price)
+		high = price.Max(high, before.Price)
 	}
+	// Rounding may leave the range of the prices, and a single price may not have lasted any time yet.
+	return price.Max(low, price.Min(high, mean.Price(twapDigits)))
 }
 
 func milliseconds(from, to time.Time) uint64 { return uint64(max(0, to.Sub(from).Milliseconds())) }

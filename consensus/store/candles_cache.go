@@ -18,7 +18,7 @@ import (
 const (
 	// minCachedRounds is the size of a read that is worth keeping, even if it was quick.
 	minCachedRounds = 5000
-	// maxStretches and maxBlocks bound the cache to 32 x 10,000 x 176 bytes. That is a year of hours.
+	// maxStretches and maxBlocks bound the cache to 32 x 10,000 x about 200 bytes. That is a year of hours.
 	maxStretches = 32
 	maxBlocks    = 10_000
 	// maxCacheAge bounds how long a row that the owner has deleted or changed stays in candles.

@@ -19,6 +19,16 @@ import (
 // candles are those of the rows.
 func TestCandlesOfAnyRange(t *testing.T) {
 	t.Parallel()
+	for _, pace := range []store.Pace{{Interval: time.Minute}, {Interval: time.Second, Heartbeat: 3 * time.Minute}} {
+		t.Run(fmt.Sprint(pace), func(t *testing.T) {
+			t.Parallel()
+			testAnyRange(t, pace)
+		})
+	}
+}
+
+func testAnyRange(t *testing.T, pace store.Pace) {
+	t.Helper()
 	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
 	prices := store.OpenWithTimeout(t, address, time.Minute)
 	random := rand.New(rand.NewPCG(23, 1))
@@ -40,14 +50,14 @@ func TestCandlesOfAnyRange(t *testing.T) {
 	}
 	insert(1800)
 
-	cached := store.NewSeries(prices, network, now)
+	cached := store.NewSeries(prices, network, pace, now)
 	cached.CacheEachRead()
-	hurried := store.NewSeries(prices, network, now)
+	hurried := store.NewSeries(prices, network, pace, now)
 	hurried.CacheEachRead()
 	hurried.SpendBudget()
-	listed := store.NewSeries(struct{ store.Lister }{prices}, network, now)
+	listed := store.NewSeries(struct{ store.Lister }{prices}, network, pace, now)
 	lengths := []time.Duration{15 * time.Minute, 90 * time.Minute, time.Hour, 6 * time.Hour, 7 * 24 * time.Hour}
-	for i := range 60 {
+	for i := range 40 {
 		q := store.CandleQuery{
 			Pair:  "ETH-USD",
 			Every: lengths[random.IntN(len(lengths))],
@@ -58,7 +68,7 @@ func TestCandlesOfAnyRange(t *testing.T) {
 		if i%4 == 0 {
 			insert(1)
 		}
-		want := candlesOf(rows, q, now())
+		want := candlesOf(rows, q, pace, now())
 		for name, series := range map[string]*store.Series{"cached": cached, "hurried": hurried, "listed": listed} {
 			if got := allCandles(t, series, q); !slices.Equal(got, want) {
 				t.Fatalf("%s, %+v:\n got %q\nwant %q", name, q, got, want)
@@ -90,7 +100,9 @@ func allCandles(t *testing.T, series *store.Series, q store.CandleQuery) (lines 
 }
 
 // candlesOf is the plain way to the lines of allCandles.
-func candlesOf(rows []consensus.Row, q store.CandleQuery, now time.Time) (lines []string) {
+func candlesOf(rows []consensus.Row, q store.CandleQuery, pace store.Pace, now time.Time) (lines []string) {
+	rows = slices.Clone(rows)
+	slices.SortFunc(rows, func(a, b consensus.Row) int { return a.RoundTime.Compare(b.RoundTime.Time) })
 	periods := map[int64][]consensus.Row{}
 	for _, r := range rows {
 		if !r.RoundTime.Before(q.Since) && r.RoundTime.Before(q.Until) {
@@ -100,11 +112,15 @@ func candlesOf(rows []consensus.Row, q store.CandleQuery, now time.Time) (lines 
 	}
 	byPrice := func(a, b consensus.Row) int { return a.Price.Compare(b.Price) }
 	for start, in := range periods {
-		slices.SortFunc(in, func(a, b consensus.Row) int { return a.RoundTime.Compare(b.RoundTime.Time) })
 		first, last := in[0], in[len(in)-1]
+		counted := in
+		if pace.Holds() {
+			counted = rows
+		}
 		end := min(start+int64(q.Every/time.Second), q.Until.Unix(), now.Unix())
+		average := averageOf(counted, max(start, q.Since.Unix()), end, int64(pace.Longest()/time.Second))
 		lines = append(lines, fmt.Sprint(start, first.Price, slices.MaxFunc(in, byPrice).Price,
-			slices.MinFunc(in, byPrice).Price, last.Price, len(in), averageOf(in, end),
+			slices.MinFunc(in, byPrice).Price, last.Price, len(in), " "+average+" ",
 			first.RoundTime.Unix(), last.RoundTime.Unix(), last.Lowest, last.Highest))
 	}
 	slices.Sort(lines)
@@ -112,20 +128,23 @@ func candlesOf(rows []consensus.Row, q store.CandleQuery, now time.Time) (lines 
 	return lines
 }
 
-// averageOf returns the time-weighted average of prices near 1,000, with 12 digits.
-func averageOf(rows []consensus.Row, end int64) fmt.Stringer {
+// averageOf returns the time-weighted average of prices near 1,000 between two unix seconds, with 12 digits.
+func averageOf(rows []consensus.Row, from, to, longest int64) string {
 	sum := new(big.Rat)
-	next := end
+	var total int64
 	for _, r := range slices.Backward(rows) {
-		p, _ := new(big.Rat).SetString(r.Price.String())
-		sum.Add(sum, p.Mul(p, big.NewRat(next-r.RoundTime.Unix(), end-rows[0].RoundTime.Unix())))
-		next = r.RoundTime.Unix()
+		round := r.RoundTime.Unix()
+		if seconds := min(to, round+longest) - max(from, round); seconds > 0 {
+			p, _ := new(big.Rat).SetString(r.Price.String())
+			sum.Add(sum, p.Mul(p, big.NewRat(seconds, 1)))
+			total += seconds
+		}
+		to = min(to, round)
 	}
+	sum.Quo(sum, big.NewRat(total, 1))
 	decimals := 9
 	if sum.Cmp(big.NewRat(1000, 1)) >= 0 {
 		decimals = 8
 	}
-	var text strings.Builder
-	text.WriteString(strings.TrimSuffix(strings.TrimRight(sum.FloatString(decimals), "0"), "."))
-	return &text
+	return strings.TrimSuffix(strings.TrimRight(sum.FloatString(decimals), "0"), ".")
 }

@@ -256,7 +256,8 @@ type call struct {
 func seriesCalls(t *testing.T, prices store.Prices, policy *consensus.Policy, newest time.Time) []call {
 	t.Helper()
 	const day = 24 * time.Hour
-	newSeries := func() *store.Series { return store.NewSeries(prices, policy.Network, time.Now) }
+	pace := store.Pace{Interval: 3 * time.Second, Heartbeat: time.Hour} // a heartbeat takes one more lookup
+	newSeries := func() *store.Series { return store.NewSeries(prices, policy.Network, pace, time.Now) }
 	candles := func(every, length time.Duration) func() error {
 		series := newSeries()
 		return func() error {
@@ -285,7 +286,7 @@ func seriesCalls(t *testing.T, prices store.Prices, policy *consensus.Policy, ne
 		{"all pairs with their change and 24 samples", func() error {
 			series := newSeries()
 			pairs, pairsErr := series.Pairs(t.Context())
-			_, tickersErr := series.Tickers(t.Context(), pairs, newest.Add(-day), time.Hour)
+			_, tickersErr := series.Tickers(t.Context(), pairs, newest.Add(-day))
 			_, samplesErr := series.Samples(t.Context(), pairs, hours)
 			return errors.Join(pairsErr, tickersErr, samplesErr)
 		}},

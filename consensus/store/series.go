@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -13,6 +14,7 @@ import (
 // lower created_time, then the lower id". It checks no signatures. It is safe for concurrent use.
 type Series struct {
 	network string
+	pace    Pace
 	now     func() time.Time
 	lister  Lister
 	db      *prices // nil: the lister is no price store of this package
@@ -20,14 +22,33 @@ type Series struct {
 	budget  time.Duration // see readBudget
 }
 
+// Pace says how often a network signs a price. It tells a price that holds from a time without a price.
+type Pace struct {
+	Interval  time.Duration // of the rounds
+	Heartbeat time.Duration // GP_HEARTBEAT; zero in a network without GP_DEVIATIONTHRESHOLD
+}
+
+// PaceOf returns the pace of a policy.
+func PaceOf(policy *consensus.Policy) Pace {
+	return Pace{Interval: policy.Interval, Heartbeat: policy.LongestPause() - policy.Interval}
+}
+
+// Holds reports whether the network leaves out prices that did not move, so that a price holds beyond its
+// round.
+func (p Pace) Holds() bool { return p.Heartbeat > 0 }
+
+// Longest returns how long after the start of its round a price is in force at most.
+func (p Pace) Longest() time.Duration { return p.Interval + p.Heartbeat }
+
 // NewSeries returns the series of a network. now is the wall clock.
 //
 // A Lister that is not from Open or OpenReader gives the same candles, but slower. It gives no tickers, no
 // samples and no names.
-func NewSeries(lister Lister, network string, now func() time.Time) *Series {
+func NewSeries(lister Lister, network string, pace Pace, now func() time.Time) *Series {
 	db, _ := lister.(*prices)
 	return &Series{
 		network: network,
+		pace:    pace,
 		now:     now,
 		lister:  lister,
 		db:      db,
@@ -40,6 +61,23 @@ func NewSeries(lister Lister, network string, now func() time.Time) *Series {
 type Point struct {
 	Time  time.Time // start of the round
 	Price price.Price
+}
+
+// HeldAt returns the price that holds at a time from a round before it. There is none unless the pace Holds.
+func (s *Series) HeldAt(ctx context.Context, pair price.Pair, t time.Time) (Point, error) {
+	if !s.pace.Holds() {
+		return Point{}, nil
+	}
+	const entries = 20 // the first one that is a price counts
+	q := Query{Pair: pair, Since: t.Add(-s.pace.Longest()), Until: t, Limit: entries}
+	rounds, _, err := s.readRounds(ctx, q)
+	if err != nil {
+		return Point{}, fmt.Errorf("read the price that holds: %w", err)
+	}
+	if len(rounds) == 0 {
+		return Point{}, nil
+	}
+	return rounds[0].Point, nil
 }
 
 // maxNames bounds the networks or pairs that are named.

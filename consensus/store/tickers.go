@@ -18,25 +18,24 @@ type Ticker struct {
 	Newest Point // it may be older than the range
 }
 
+// maxAhead is how far a round may lie in the future of a reader's clock. Later rows are false.
+const maxAhead = time.Minute
+
 // Tickers returns a ticker for each pair, for the range from a time up to the present. It reads two or three
-// rows of a pair, however many there are.
-//
-// hold is how long a price stays in force in a network that signs only prices that have moved, and otherwise
-// zero. A price that is in force when the range begins is the range's first price.
-func (s *Series) Tickers(
-	ctx context.Context, pairs []price.Pair, since time.Time, hold time.Duration,
-) ([]Ticker, error) {
+// rows of a pair, however many there are. A price that holds when the range begins is its first price.
+func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Time) ([]Ticker, error) {
 	const (
 		newest = iota
 		first
 		held
 	)
+	until := s.now().Add(maxAhead)
 	lookups := []lookup{
-		newest: lastBefore(endOfTime()),
-		first:  {since: since, order: "ASC"},
+		newest: lastBefore(until),
+		first:  {since: since, until: until, order: "ASC"},
 	}
-	if hold > 0 {
-		lookups = append(lookups, lookup{since: since.Add(-hold), until: since, order: "DESC"})
+	if s.pace.Holds() {
+		lookups = append(lookups, lookup{since: since.Add(-s.pace.Longest()), until: since, order: "DESC"})
 	}
 	found, err := s.lookUp(ctx, pairs, lookups)
 	if err != nil {
@@ -45,7 +44,7 @@ func (s *Series) Tickers(
 	tickers := make([]Ticker, len(pairs))
 	for i, points := range found {
 		tickers[i] = Ticker{Pair: pairs[i], Open: points[first], Newest: points[newest]}
-		if hold > 0 && !points[held].Price.IsZero() {
+		if s.pace.Holds() && !points[held].Price.IsZero() {
 			tickers[i].Open = points[held]
 		}
 	}

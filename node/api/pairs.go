@@ -61,7 +61,7 @@ func listPairs(ctx context.Context, node Node, r *request) (Pairs, error) {
 	}
 	policy := n.Policy()
 	now := n.Network().Time
-	tickers, err := n.Series().Tickers(ctx, n.Pairs(), now.Add(-ChangeRange), HoldOf(&policy))
+	tickers, err := n.Series().Tickers(ctx, n.Pairs(), now.Add(-ChangeRange))
 	if err != nil {
 		return Pairs{}, err
 	}
@@ -78,11 +78,11 @@ func listPairs(ctx context.Context, node Node, r *request) (Pairs, error) {
 	return Pairs{Time: now, Source: sourceLabel(n.Recorded()), Pairs: pairs}, nil
 }
 
-// Newest returns the later of two prices of a ticker's pair: the node's latest one, and the newest stored
-// one. It also reports whether that price is stale, as Latest does.
+// Newest returns the node's latest price of a ticker's pair. Only if that is missing or stale, it returns a
+// later one of the store, whose rows are not checked. It also reports whether the price is stale.
 func Newest(n Node, policy *consensus.Policy, ticker *store.Ticker, now time.Time) (store.Point, bool) {
 	latest, err := n.Latest(ticker.Pair)
-	if err == nil && !latest.RoundTime.Before(ticker.Newest.Time) {
+	if err == nil && (!latest.Stale || !latest.RoundTime.Before(ticker.Newest.Time)) {
 		return store.Point{Time: latest.RoundTime.Time, Price: latest.Price}, latest.Stale
 	}
 	stored := consensus.Row{RoundTime: consensus.Time{Time: ticker.Newest.Time}}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -36,17 +35,12 @@ func (n plainNode) Pairs() []price.Pair { return n.Policy().Pairs }
 
 func (plainNode) MadeUp(price.Pair) bool { return false }
 
-func (n plainNode) Series() *store.Series { return store.NewSeries(n, n.Policy().Network, time.Now) }
+func (n plainNode) Series() *store.Series {
+	policy := n.Policy()
+	return store.NewSeries(n, policy.Network, store.PaceOf(&policy), time.Now)
+}
 
 // List implements store.Lister.
 func (n plainNode) List(ctx context.Context, q store.Query) (store.Page, error) {
 	return n.StoredPrices(ctx, q)
-}
-
-// HoldOf returns how long a price stays in force after its round, as store.Series.Tickers takes it.
-func HoldOf(policy *consensus.Policy) time.Duration {
-	if policy.DeviationThreshold == 0 {
-		return 0
-	}
-	return policy.LongestPause()
 }

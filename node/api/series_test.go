@@ -48,7 +48,8 @@ func newMarket(t *testing.T) *market {
 	if _, err := prices.Insert(t.Context(), rows); err != nil {
 		t.Fatal(err)
 	}
-	m := &market{fake: newFake(t), prices: prices, series: store.NewSeries(prices, "test", time.Now)}
+	series := store.NewSeries(prices, "test", store.Pace{Interval: time.Minute}, time.Now)
+	m := &market{fake: newFake(t), prices: prices, series: series}
 	m.pagesLeft.Store(1000)
 	return m
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/input"
-	"github.com/gossip-price/gossip-price/node/api"
 )
 
 // The chart's own units, also in price.html; the page stretches them.
@@ -43,10 +42,11 @@ type hit struct {
 
 // newChart draws a range. It returns nil if there is just one price, or none.
 func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format priceFormat) *chart {
-	hold := api.HoldOf(policy)
+	pace := store.PaceOf(policy)
 	points := r.candles
-	if len(points) > 0 && hold > 0 && !r.since.IsZero() {
-		if last := points[len(points)-1]; last.CloseRound.Before(now) && now.Sub(last.CloseRound) <= hold {
+	if len(points) > 0 && pace.Holds() && !r.since.IsZero() {
+		last := points[len(points)-1]
+		if age := now.Sub(last.CloseRound); age > 0 && age <= pace.Longest() {
 			points = append(slices.Clip(points), repeatedAt(now, last.Close))
 		}
 	}
@@ -55,14 +55,14 @@ func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format pri
 	}
 	gap := max(r.every, policy.Interval*3/2)
 	if !r.since.IsZero() { // in memory, quiet rounds have points of their own
-		gap += hold
+		gap += pace.Heartbeat
 	}
 	p := plot{
 		// The axis reaches nearly to the present, so that missing prices show as empty space.
 		timeAxis:  newTimeAxis(points, r.since, now.Add(-2*policy.Interval)),
 		priceAxis: newPriceAxis(points),
 		points:    points,
-		runs:      splitAtGaps(points, gap, hold > 0),
+		runs:      splitAtGaps(points, gap, pace.Holds()),
 	}
 	grid, levels := p.levels()
 	hits := p.hits(format)

@@ -96,7 +96,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedPar
 	}
 	rounds, hasRounds := readRounds(ctx, n, v.pair, limit)
 	listed := rounds[:min(len(rounds), shownRounds)]
-	shown := shownRange(v, stored.prices, rounds, latest.Price)
+	shown := shownRange(v, stored.prices, rounds)
 	format := formatOfPage(&latest, listed, shown)
 	present := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
 

@@ -41,7 +41,7 @@ func readPairs(ctx context.Context, n api.SeriesNode) (*storedPairs, time.Durati
 	pairs := n.Pairs()
 	now := n.Network().Time.Time
 	since := now.Add(-api.ChangeRange)
-	tickers, err := n.Series().Tickers(ctx, pairs, since, api.HoldOf(&policy))
+	tickers, err := n.Series().Tickers(ctx, pairs, since)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -31,10 +31,10 @@ type priceRange struct {
 }
 
 // shownRange returns the prices of a view. It has none if the view needs the price store, and that is away.
-func shownRange(v view, stored *priceRange, rounds []history.Round, latest price.Price) *priceRange {
+func shownRange(v view, stored *priceRange, rounds []history.Round) *priceRange {
 	switch {
 	case v.period == "":
-		return latestRange(rounds, v.pair, latest)
+		return latestRange(rounds, v.pair)
 	case stored == nil:
 		return &priceRange{}
 	}
@@ -46,23 +46,17 @@ func rangeOf(page *store.CandlePage, since time.Time, every time.Duration) *pric
 	return &priceRange{since: since, every: every, candles: page.Candles, unfinished: !page.Next.IsZero()}
 }
 
-// latestRange has a candle for each of rounds, which is newest first. A quiet round repeats the price before
-// it. If no round has a price, latest is older than all of them, and is the price to repeat.
-func latestRange(rounds []history.Round, pair price.Pair, latest price.Price) *priceRange {
-	hasPrice := func(r history.Round) bool { return priceOf(&r, pair).Price != nil }
-	var previous price.Price
-	if !slices.ContainsFunc(rounds, hasPrice) {
-		previous = latest
-	}
+// latestRange has a candle for each of rounds, which is newest first. A quiet round repeats the price that
+// held in it.
+func latestRange(rounds []history.Round, pair price.Pair) *priceRange {
 	var candles []store.Candle
 	for _, r := range slices.Backward(rounds) {
 		p := priceOf(&r, pair)
 		switch {
 		case p.Price != nil:
-			previous = *p.Price
 			candles = append(candles, candleOf(r.RoundTime.Time, &p))
-		case p.State == history.Quiet && !previous.IsZero():
-			candles = append(candles, repeatedAt(r.RoundTime.Time, previous))
+		case !p.Held.IsZero():
+			candles = append(candles, repeatedAt(r.RoundTime.Time, p.Held))
 		}
 	}
 	return &priceRange{every: time.Second, candles: candles}

@@ -1,12 +1,12 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
@@ -49,11 +49,16 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 	series := n.Series()
 	now := n.Network().Time.Time
 	since := now.Add(-periods()[periodIndex(v.period)].length)
-	from, err := heldSince(ctx, series, v.pair, since, api.HoldOf(&policy))
+	held, err := series.HeldAt(ctx, v.pair, since)
 	if err != nil {
 		return nil, 0, err
 	}
-	q := store.CandleQuery{Pair: v.pair, Every: candleLength(now.Sub(since), policy.Interval), Since: from}
+	q := store.CandleQuery{
+		Pair:  v.pair,
+		Every: candleLength(now.Sub(since), policy.Interval),
+		Since: cmp.Or(held.Time, since),
+		Until: now.Add(policy.ClockSkew + time.Second), // later rows are false
+	}
 	page, err := series.Candles(ctx, q)
 	if err != nil {
 		return nil, 0, err
@@ -72,22 +77,6 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 		page, err = series.Candles(ctx, q)
 	}
 	return rangeOf(&page, since, q.Every), untilRoundLeaves(&policy, since), err
-}
-
-// heldSince returns the round of the price that is in force at a time, or else that time. Prices hold only in
-// a network that leaves out those that did not move.
-func heldSince(
-	ctx context.Context, series *store.Series, pair price.Pair, t time.Time, hold time.Duration,
-) (time.Time, error) {
-	if hold == 0 {
-		return t, nil
-	}
-	q := store.CandleQuery{Pair: pair, Every: time.Second, Since: t.Add(-hold), Until: t, Limit: 1}
-	page, err := series.Candles(ctx, q)
-	if len(page.Candles) == 0 {
-		return t, err
-	}
-	return page.Candles[0].CloseRound, nil
 }
 
 // candleLength returns the shortest length of candles with which a time fits into a chart. If a candle for

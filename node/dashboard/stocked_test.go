@@ -49,9 +49,8 @@ func stock(t *testing.T, f *fake) *stocked {
 	}
 	t.Cleanup(func() { _ = prices.Close() })
 	now := func() time.Time { return f.network.Time.Time }
-	s := &stocked{
-		fake: f, path: path, prices: prices, series: store.NewSeries(prices, "main", now), order: f.policy.Pairs,
-	}
+	series := store.NewSeries(prices, "main", store.PaceOf(&f.policy), now)
+	s := &stocked{fake: f, path: path, prices: prices, series: series, order: f.policy.Pairs}
 	s.insert(t, f.rows)
 	random := rand.New(rand.NewPCG(2, 3))
 	var others []consensus.Row
@@ -226,6 +225,24 @@ func TestHeldPriceIsTheFirst(t *testing.T) {
 	page := s.html(t, "/?chart=day")
 	if got := figuresOf(page); got != want || !strings.HasSuffix(words(between(page, `"pair">`, "</a>")), change) {
 		t.Errorf("%s, want %s, also in the list", got, want)
+	}
+	f.rounds = f.rounds[:10] // a price after quiet rounds, which begin with that of 10:20
+	want, _ = s.figuresBySQL(t, time.Date(2026, 1, 2, 10, 20, 0, 0, time.UTC))
+	if got := figuresOf(s.html(t, "/")); !strings.HasPrefix(got, want) {
+		t.Errorf("the latest rounds: %s, want %s", got, want)
+	}
+}
+
+// The table takes rows of up to an hour ahead. Nobody can have signed them yet.
+func TestRowOfTheFuture(t *testing.T) {
+	t.Parallel()
+	s := stock(t, healthy(t, 4, 2))
+	before := s.html(t, "/?chart=day")
+	ahead := s.rows[0]
+	ahead.Price, ahead.RoundTime = parse(t, "1"), at(ahead.RoundTime.Add(50*time.Minute))
+	s.insert(t, []consensus.Row{ahead})
+	if page := s.html(t, "/?chart=day"); page != before {
+		t.Errorf("the page has changed: %s", figuresOf(page))
 	}
 }
 

@@ -22,6 +22,8 @@ type Price struct {
 	State     State            `json:"state"`
 	StoredBy  *signing.Address `json:"stored_by,omitempty"` // who says so; absent: this node saw the row itself
 	Reason    string           `json:"reason,omitempty"`    // why there is no price, in plain words
+	// Held is the earlier price that holds in a Quiet round. It is not in JSON, where Reason names it.
+	Held price.Price `json:"-"`
 }
 
 // State is how far the price of a pair and round has come.
@@ -45,7 +47,7 @@ func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bo
 		percent := float64(h.policy.DeviationThreshold) / 1e4
 		signedAt := input.FormatClock(q.Last.Round.Start())
 		reason := fmt.Sprintf("within %g %% of %s, signed at %s", percent, q.Last.Price, signedAt)
-		return Price{Pair: pair, State: Quiet, Reason: reason}
+		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price}
 	}
 	state := Missing
 	if running {

@@ -38,7 +38,8 @@ func TestCandlesBySQL(t *testing.T) {
 
 	q := store.CandleQuery{Pair: "ETH-USD", Every: time.Hour, Since: day, Until: day.AddDate(0, 0, 1)}
 	var got []string
-	for series := store.NewSeries(prices, "acme", time.Now); !q.Until.IsZero(); {
+	series := store.NewSeries(prices, "acme", store.Pace{Interval: 10 * time.Minute}, time.Now)
+	for !q.Until.IsZero() {
 		page, err := series.Candles(t.Context(), q)
 		if err != nil {
 			t.Fatal(err)
@@ -56,13 +57,17 @@ func TestCandlesBySQL(t *testing.T) {
 	}
 }
 
-// rowsAround returns rounds of 10 s from an hour before a day to an hour after it. A fifth of them, and two
-// whole hours, have no price. Some have two.
+// rowsAround returns rounds of 10 s from an hour before a day to an hour after it. A fifth of them, and
+// those of two outages, have no price. Some have two.
 func rowsAround(t *testing.T, day time.Time) (rows []consensus.Row) {
 	t.Helper()
+	isOutage := func(round time.Time) bool {
+		clock := round.Format("15:04")
+		return (clock >= "06:20" && clock < "09:15") || (clock >= "13:05" && clock < "13:50")
+	}
 	random := rand.New(rand.NewPCG(23, 2))
 	for round := day.Add(-time.Hour); round.Before(day.Add(25 * time.Hour)); round = round.Add(10 * time.Second) {
-		if random.IntN(5) == 0 || round.Hour() == 7 || round.Hour() == 8 {
+		if random.IntN(5) == 0 || isOutage(round) {
 			continue
 		}
 		for i := range 1 + random.IntN(20)/19 {

@@ -42,13 +42,18 @@ func monday(after time.Duration) time.Time {
 	return time.Date(2025, time.November, 24, 0, 0, 0, 0, time.UTC).Add(after)
 }
 
-// seriesOf inserts prices of ETH-USD by their time on that Monday.
-func seriesOf(t *testing.T, prices store.Prices, byTime map[time.Duration]string) *store.Series {
+// insertAt inserts prices of ETH-USD by their time on that Monday.
+func insertAt(t *testing.T, prices store.Prices, byTime map[time.Duration]string) {
 	t.Helper()
 	for after, decimal := range byTime {
 		mustInsert(t, prices, []consensus.Row{Unsigned(t, network, "ETH-USD", monday(after), decimal)})
 	}
-	return store.NewSeries(prices, network, func() time.Time { return monday(3*time.Hour + 20*time.Minute) })
+}
+
+// seriesOf returns a series whose clock stands at 03:20 of that Monday.
+func seriesOf(prices store.Prices, interval, heartbeat time.Duration) *store.Series {
+	now := func() time.Time { return monday(3*time.Hour + 20*time.Minute) }
+	return store.NewSeries(prices, network, store.Pace{Interval: interval, Heartbeat: heartbeat}, now)
 }
 
 // candleLines returns candles as "START OPEN HIGH LOW CLOSE COUNT TWAP", and where the next page ends.
@@ -72,7 +77,8 @@ func candleLines(t *testing.T, series *store.Series, q store.CandleQuery) string
 
 func candles(t *testing.T, prices store.Prices, exec func(string)) {
 	const minute, hour = time.Minute, time.Hour
-	series := seriesOf(t, prices, map[time.Duration]string{
+	series := seriesOf(prices, 20*minute, 0)
+	insertAt(t, prices, map[time.Duration]string{
 		-minute: "7", 0: "100", 10 * minute: "9.5", 30 * minute: "1000", 45 * minute: "200",
 		3 * hour: "300", 3*hour + 10*minute: "301",
 	})
@@ -94,11 +100,18 @@ func candles(t *testing.T, prices store.Prices, exec func(string)) {
 		"Mon 00:00 9.5 1000 9.5 1000 2 339.666666667": {
 			Every: hour, Since: monday(minute), Until: monday(40 * minute),
 		},
-		"Mon 00:00 100 1000 9.5 301 6 246; Mon 00:00 7 7 7 7 1 7": {Every: 7 * 24 * hour},
+		"Mon 00:00 100 1000 9.5 301 6 308.235294118; Mon 00:00 7 7 7 7 1 7": {Every: 7 * 24 * hour},
 		"": {Every: minute, Since: monday(hour), Until: monday(2 * hour)},
 	} {
 		if got := candleLines(t, series, q); got != want {
 			t.Errorf("%+v:\n got %s\nwant %s", q, got, want)
+		}
+	}
+	// With a heartbeat the 200 of 00:45 holds into the next period, but is none of its prices.
+	for heartbeat, twap := range map[time.Duration]string{hour: "300.5", 95 * minute: "250.25", 9 * hour: "225.125"} {
+		got := candleLines(t, seriesOf(prices, 0, heartbeat), store.CandleQuery{Every: 2 * hour, Since: monday(hour)})
+		if got != "Mon 02:00 300 301 300 301 2 "+twap {
+			t.Errorf("a heartbeat of %s: %s", heartbeat, got)
 		}
 	}
 	for _, every := range []time.Duration{0, -hour, 7 * minute, 48 * hour, 500 * time.Millisecond} {
@@ -116,7 +129,7 @@ func lateRow(t *testing.T, prices store.Prices, exec func(string)) {
 	}
 	mustInsert(t, prices, rows)
 	exec("UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
-	series := seriesOf(t, prices, nil)
+	series := seriesOf(prices, 2*time.Second, 0)
 	q := store.CandleQuery{Every: 24 * time.Hour}
 	const before = "Mon 00:00 100 100 100 100 5400 100"
 	if got := candleLines(t, series, q); got != before {
@@ -127,14 +140,14 @@ func lateRow(t *testing.T, prices store.Prices, exec func(string)) {
 		t.Errorf("the rows were read again: %s", got)
 	}
 	mustInsert(t, prices, []consensus.Row{Unsigned(t, network, "ETH-USD", monday(90*time.Minute), "11999")})
-	if got := candleLines(t, series, q); !strings.HasPrefix(got, "Mon 00:00 100 11999 100 100 5401 100.99") {
+	if got := candleLines(t, series, q); !strings.HasPrefix(got, "Mon 00:00 100 11999 100 100 5401 101.1") {
 		t.Errorf("with a late row: %s", got)
 	}
 }
 
 func tickers(t *testing.T, prices store.Prices, exec func(string)) {
 	const hour = time.Hour
-	series := seriesOf(t, prices, map[time.Duration]string{-hour: "7", hour: "100.5", 2 * hour: "9.5"})
+	insertAt(t, prices, map[time.Duration]string{-hour: "7", hour: "100.5", 2 * hour: "9.5", 4 * hour: "2"})
 	exec("UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
 	mustInsert(t, prices, []consensus.Row{
 		Unsigned(t, network, "ETH-USD", monday(hour), "1"), // second rows of their rounds
@@ -148,7 +161,7 @@ func tickers(t *testing.T, prices store.Prices, exec func(string)) {
 		hour / 2: "OLD-USD 0 5; ETH-USD 100.5 9.5; NO-USD 0 0",
 		hour:     "OLD-USD 0 5; ETH-USD 7 9.5; NO-USD 0 0",
 	} {
-		list, err := series.Tickers(t.Context(), pairs, monday(0), hold)
+		list, err := seriesOf(prices, time.Second, hold).Tickers(t.Context(), pairs, monday(0))
 		var got []string
 		for _, ticker := range list {
 			got = append(got, fmt.Sprint(ticker.Pair, " ", ticker.Open.Price, ticker.Newest.Price))
@@ -157,6 +170,7 @@ func tickers(t *testing.T, prices store.Prices, exec func(string)) {
 			t.Errorf("prices hold for %s: %q, %v", hold, got, err)
 		}
 	}
+	series := seriesOf(prices, time.Second, 0)
 	samples, err := series.Samples(t.Context(), pairs, []time.Time{monday(-hour), monday(hour + 1e9)})
 	if err != nil || !samples[1][0].Price.IsZero() || !samples[1][1].Time.Equal(monday(hour)) {
 		t.Errorf("samples %v, %v", samples, err)
