@@ -36,7 +36,7 @@ type Query struct {
 	Pair    price.Pair    // empty: of all pairs
 	Since   time.Time     // rounds that start then or later; zero: all
 	Until   time.Time     // rounds that start before; zero: all
-	Step    time.Duration // only rounds that start at a multiple of it, for charts; needs Since; zero: all
+	Step    time.Duration // only rounds that start at a multiple of it; needs Since; zero: all
 	Created time.Time     // only rows that were stored then or later; zero: all
 	Below   Cursor        // Next of the page before; empty: from the newest on
 	Limit   int           // how many rows at most; below 1 or above MaxRows it is MaxRows

@@ -291,6 +291,19 @@ func TestSlowStore(t *testing.T) {
 	})
 }
 
+// A range that takes long to read is shown as far as it is read, and the page says so.
+func TestUnfinishedRange(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(t, 4, 1)
+		f.delay = 1100 * time.Millisecond
+		got := figuresOf(page(t, f, "/?chart=week"))
+		if !strings.HasSuffix(got, "since 2025-12-30 02:00:00Z (older prices are being read)") {
+			t.Error(got)
+		}
+	})
+}
+
 // Where prices are signed only when they move, the last one goes on: the line has no gaps, from side to side. Where
 // prices are missing it ends before.
 func TestChartEnds(t *testing.T) {

@@ -34,8 +34,8 @@ func TestQuiet(t *testing.T) {
 	}
 	got := h.Rounds(nil, history.Query{}, at(last, interval))[0].Prices[0]
 	const want = "within 0.5 % of 3280.25, signed at 08:00:00Z"
-	if got.State != history.Quiet || got.Reason != want {
-		t.Errorf("%s: %s, want %s", got.State, got.Reason, want)
+	if got.State != history.Quiet || got.Reason != want || got.Held.String() != "3280.25" {
+		t.Errorf("%s, %s held: %s, want %s", got.State, got.Held, got.Reason, want)
 	}
 	if before, after := h.NextCertified(first-1), h.NextCertified(first); before != first || after != 0 {
 		t.Errorf("rounds with certificates: %d, then %d", before, after)
