@@ -81,9 +81,7 @@ func (p *program) candles(c *cobra.Command, flags *candlesFlags) error {
 	if err != nil {
 		return err
 	}
-	return p.readStore(ctx, &flags.storeFlags, func(s *networkStore) error {
-		return l.readSeries(ctx, s.series(l.pace))
-	})
+	return p.readStore(ctx, &flags.storeFlags, func(s *networkStore) error { return l.readStore(ctx, s) })
 }
 
 // candleListing says which candles are shown.
@@ -119,8 +117,8 @@ func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleL
 	}, nil
 }
 
-func (l *candleListing) readSeries(ctx context.Context, series *store.Series) error {
-	pairs, err := series.Pairs(ctx)
+func (l *candleListing) readStore(ctx context.Context, s *networkStore) error {
+	pairs, err := s.series(l.pace).Pairs(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,7 +128,11 @@ func (l *candleListing) readSeries(ctx context.Context, series *store.Series) er
 	if err := l.choosePair(pairs); err != nil {
 		return err
 	}
-	return l.run(ctx, series)
+	l.pace, err = s.completePace(ctx, l.pace, l.query.Pair)
+	if err != nil {
+		return err
+	}
+	return l.run(ctx, s.series(l.pace))
 }
 
 // askNode leaves it to the node to refuse a pair: its store may have more than its GP_PAIRS.

@@ -44,6 +44,19 @@ func TestCandles(t *testing.T) {
 	}
 }
 
+// The rows show how long a round is, so the last price before an outage counts for one round.
+func TestAverageWithOutage(t *testing.T) {
+	t.Parallel()
+	var rows []consensus.Row
+	for seconds, decimal := range map[time.Duration]string{0: "100", 5e9: "400", 300e9: "100"} {
+		rows = append(rows, storetest.Unsigned(t, "acme", "ETH-USD", first().Add(seconds), decimal))
+	}
+	command := []string{"candles", "--csv", "--network", "acme", "--database", storeOf(t, rows)}
+	expect(t, 0, ",3,200\n", "more than 5s apart", "", command...)
+	expect(t, 0, ",3,149.166666667\n", "", "", append(command, "--heartbeat", "1h")...)
+	expect(t, exitUsage, "", "want 1s to 1d", "", append(command, "--interval", "1ms")...)
+}
+
 func TestTheLastDay(t *testing.T) {
 	t.Parallel()
 	ago := func(hours int64) time.Time { return time.Unix(time.Now().Unix()-3600*hours, 0) }

@@ -61,7 +61,11 @@ func (p *program) readPairs(ctx context.Context, where *storeFlags, flags *paceF
 		return nil, err
 	}
 	var pairs []api.Pair
-	err = p.readStore(ctx, where, func(s *networkStore) (err error) {
+	err = p.readStore(ctx, where, func(s *networkStore) error {
+		pace, err := s.completePace(ctx, pace, "")
+		if err != nil {
+			return err
+		}
 		pairs, err = storedPairs(ctx, s.series(pace))
 		return err
 	})

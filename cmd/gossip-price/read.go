@@ -57,13 +57,16 @@ func (p *program) readStore(ctx context.Context, flags *storeFlags, read func(*n
 		return err
 	}
 	s := &networkStore{prices: prices, network: network}
-	isNamed := flags.network != "" || input.Trim(os.Getenv("GP_NETWORK")) != ""
+	isNamed := flags.network != "" || isSet("GP_NETWORK")
 	err = p.chooseNetwork(ctx, s, isNamed)
 	if err == nil {
 		err = read(s)
 	}
 	return errors.Join(err, prices.Close())
 }
+
+// isSet reports whether a setting is given. An empty one counts as not given.
+func isSet(name string) bool { return input.Trim(os.Getenv(name)) != "" }
 
 // withSettings takes the database and the network from the settings, unless flags name them.
 func (s *storeFlags) withSettings() (database, network string, err error) {

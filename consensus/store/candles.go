@@ -42,7 +42,7 @@ type CandleQuery struct {
 	Pair  price.Pair
 	Every time.Duration // the length of a period; see ParseEvery
 	Since time.Time     // zero: from the first price on
-	Until time.Time     // zero: up to the newest price
+	Until time.Time     // zero: up to the present
 	Limit int           // how many candles at most; below 1 or above MaxRows it is MaxRows
 }
 
@@ -92,6 +92,7 @@ func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error)
 		q.Limit = MaxRows
 	}
 	q.Since, q.Until = boundRange(q.Since, q.Until)
+	q.Until = earlier(q.Until, s.horizon())
 	scan := &scan{
 		CandleQuery: q,
 		series:      s,

@@ -57,6 +57,13 @@ func NewSeries(lister Lister, network string, pace Pace, now func() time.Time) *
 	}
 }
 
+// maxAhead is how far a round may lie in the future of a reader's clock.
+const maxAhead = time.Minute
+
+// horizon returns the time from which on rounds are left out. The table takes rows of up to an hour ahead,
+// but nobody can have signed them yet.
+func (s *Series) horizon() time.Time { return s.now().Add(maxAhead) }
+
 // Point is the price of a round. The zero value stands for no price.
 type Point struct {
 	Time  time.Time // start of the round

@@ -18,9 +18,6 @@ type Ticker struct {
 	Newest Point // it may be older than the range
 }
 
-// maxAhead is how far a round may lie in the future of a reader's clock. Later rows are false.
-const maxAhead = time.Minute
-
 // Tickers returns a ticker for each pair, for the range from a time up to the present. It reads two or three
 // rows of a pair, however many there are. A price that holds when the range begins is its first price.
 func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Time) ([]Ticker, error) {
@@ -29,7 +26,7 @@ func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Tim
 		first
 		held
 	)
-	until := s.now().Add(maxAhead)
+	until := s.horizon()
 	lookups := []lookup{
 		newest: lastBefore(until),
 		first:  {since: since, until: until, order: "ASC"},

@@ -37,7 +37,8 @@ func (plainNode) MadeUp(price.Pair) bool { return false }
 
 func (n plainNode) Series() *store.Series {
 	policy := n.Policy()
-	return store.NewSeries(n, policy.Network, store.PaceOf(&policy), time.Now)
+	now := func() time.Time { return n.Network().Time.Time }
+	return store.NewSeries(n, policy.Network, store.PaceOf(&policy), now)
 }
 
 // List implements store.Lister.

@@ -198,7 +198,28 @@ func TestLooksOfNetworks(t *testing.T) {
 
 const priceIsFarDown = `document.querySelector('.amount')?.getBoundingClientRect().bottom > 300`
 
-const timeIsWrapped = `[...document.querySelectorAll('.round .when')]
+// A price that is broken in two lines reads as another price.
+func TestLongPrices(t *testing.T) {
+	t.Parallel()
+	b := browse(t)
+	for name, text := range map[string]string{"tiny": "0.000000001234", "huge": "1000754525207265"} {
+		f := healthy(t, 4, 2)
+		long := parse(t, text)
+		latest := f.latest["BTC-USD"]
+		latest.Price, latest.Lowest, latest.Highest = long, long, long
+		f.latest["BTC-USD"] = latest
+		for i := range f.rounds {
+			p := &f.rounds[i].Prices[0]
+			p.Price, p.Lowest, p.Highest = &long, &long, &long
+		}
+		server := httptest.NewServer(dashboard.New(f, "v2.0.0"))
+		t.Cleanup(server.Close)
+		b.inspect(t, name, server.URL, 390, "dark")
+		b.inspect(t, name, server.URL, 1280, "dark")
+	}
+}
+
+const isWrapped = `[...document.querySelectorAll('.round .when, b.what, .amount, .figure')]
 	.some(e => e.clientHeight > 2 * parseFloat(getComputedStyle(e).fontSize))`
 
 // inspect looks at one page, folded and unfolded.
@@ -214,8 +235,8 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	if wide := evaluate[int64](t, b, `document.documentElement.scrollWidth`); wide > width {
 		t.Errorf("%s: the page is %d wide", name, wide)
 	}
-	if evaluate[bool](t, b, timeIsWrapped) {
-		t.Errorf("%s: the time of a round takes two lines", name)
+	if evaluate[bool](t, b, isWrapped) {
+		t.Errorf("%s: a price, or the time of a round, takes two lines", name)
 	}
 	b.run(t, chromedp.Evaluate(`scrollTo(0, 1e6)`, nil))
 	if strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, barred) {

@@ -199,7 +199,8 @@ func quiet(tb testing.TB) *fake {
 		p := &f.rounds[k].Prices[0]
 		if k%7 != 3 {
 			*p = history.Price{Pair: p.Pair, State: history.Quiet, Reason: "within 0.5 % of 93508.19, signed at 11:30:00"}
-			p.Held = f.rows[k+(10-k%7)%7].Price
+			held := f.rows[k+(10-k%7)%7]
+			p.Held, p.HeldRound = held.Price, held.Round()
 			f.rounds[k].Attempts[0].Proposals = nil
 		}
 	}

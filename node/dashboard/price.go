@@ -36,6 +36,12 @@ func newPriceView(
 	}
 }
 
+// IsLong reports whether the price needs more room than a phone has beside other things.
+func (p *priceView) IsLong() bool {
+	const usual = len("1,234,567.00")
+	return len(p.Format.Price(p.Price)) > usual
+}
+
 func placeInBand(latest *history.Latest) int {
 	lowest := toFloat(latest.Lowest)
 	width := toFloat(latest.Highest) - lowest

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"strconv"
@@ -27,6 +28,7 @@ type priceRange struct {
 	since      time.Time      // zero: the rounds in memory
 	every      time.Duration  // the length of the candles
 	candles    []store.Candle // the oldest first. One with a Count of 0 repeats a price that did not move
+	heldRound  time.Time      // of the price that the first candle repeats; zero: it repeats none
 	unfinished bool           // older prices are still being read
 }
 
@@ -50,16 +52,20 @@ func rangeOf(page *store.CandlePage, since time.Time, every time.Duration) *pric
 // held in it.
 func latestRange(rounds []history.Round, pair price.Pair) *priceRange {
 	var candles []store.Candle
+	var heldRound time.Time
 	for _, r := range slices.Backward(rounds) {
 		p := priceOf(&r, pair)
 		switch {
 		case p.Price != nil:
 			candles = append(candles, candleOf(r.RoundTime.Time, &p))
 		case !p.Held.IsZero():
+			if len(candles) == 0 {
+				heldRound = p.HeldRound.Start()
+			}
 			candles = append(candles, repeatedAt(r.RoundTime.Time, p.Held))
 		}
 	}
-	return &priceRange{every: time.Second, candles: candles}
+	return &priceRange{every: time.Second, candles: candles, heldRound: heldRound}
 }
 
 // repeatedAt returns a candle for a time at which a price still held.
@@ -163,7 +169,8 @@ type csvLinks struct {
 }
 
 func newCSVLinks(r *priceRange, pair price.Pair) csvLinks {
-	query := url.Values{"pair": {string(pair)}, "from": {r.candles[0].OpenRound.UTC().Format(time.RFC3339)}}
+	from := cmp.Or(r.heldRound, r.candles[0].OpenRound)
+	query := url.Values{"pair": {string(pair)}, "from": {from.UTC().Format(time.RFC3339)}}
 	links := csvLinks{Prices: "v1/prices.csv?" + query.Encode()}
 	if !r.since.IsZero() {
 		query.Set("every", strconv.Itoa(int(r.every/time.Second))+"s")

@@ -57,7 +57,6 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 		Pair:  v.pair,
 		Every: candleLength(now.Sub(since), policy.Interval),
 		Since: cmp.Or(held.Time, since),
-		Until: now.Add(policy.ClockSkew + time.Second), // later rows are false
 	}
 	page, err := series.Candles(ctx, q)
 	if err != nil {

@@ -228,8 +228,10 @@ func TestHeldPriceIsTheFirst(t *testing.T) {
 	}
 	f.rounds = f.rounds[:10] // a price after quiet rounds, which begin with that of 10:20
 	want, _ = s.figuresBySQL(t, time.Date(2026, 1, 2, 10, 20, 0, 0, time.UTC))
-	if got := figuresOf(s.html(t, "/")); !strings.HasPrefix(got, want) {
-		t.Errorf("the latest rounds: %s, want %s", got, want)
+	page = s.html(t, "/")
+	link := between(page, `href="v1/prices.csv?`, `"`)
+	if got := figuresOf(page); !strings.HasPrefix(got, want) || !strings.Contains(link, "T10%3A20%3A00Z") {
+		t.Errorf("the latest rounds: %s, want %s; CSV of %s", got, want, link)
 	}
 }
 

@@ -22,8 +22,10 @@ type Price struct {
 	State     State            `json:"state"`
 	StoredBy  *signing.Address `json:"stored_by,omitempty"` // who says so; absent: this node saw the row itself
 	Reason    string           `json:"reason,omitempty"`    // why there is no price, in plain words
-	// Held is the earlier price that holds in a Quiet round. It is not in JSON, where Reason names it.
-	Held price.Price `json:"-"`
+
+	// The earlier price that holds in a Quiet round, and its round. In JSON, Reason names them.
+	Held      price.Price     `json:"-"`
+	HeldRound consensus.Round `json:"-"`
 }
 
 // State is how far the price of a pair and round has come.
@@ -47,7 +49,7 @@ func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bo
 		percent := float64(h.policy.DeviationThreshold) / 1e4
 		signedAt := input.FormatClock(q.Last.Round.Start())
 		reason := fmt.Sprintf("within %g %% of %s, signed at %s", percent, q.Last.Price, signedAt)
-		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price}
+		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price, HeldRound: q.Last.Round}
 	}
 	state := Missing
 	if running {

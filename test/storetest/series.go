@@ -81,6 +81,7 @@ func candles(t *testing.T, prices store.Prices, exec func(string)) {
 	insertAt(t, prices, map[time.Duration]string{
 		-minute: "7", 0: "100", 10 * minute: "9.5", 30 * minute: "1000", 45 * minute: "200",
 		3 * hour: "300", 3*hour + 10*minute: "301",
+		3*hour + 30*minute: "5", // of the future
 	})
 	exec("UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
 	mustInsert(t, prices, []consensus.Row{
