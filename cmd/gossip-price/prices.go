@@ -18,13 +18,12 @@ import (
 type pricesFlags struct {
 	storeFlags
 	rangeFlags
+	formatFlags
 	pair   price.Pair
 	limit  int
 	all    bool
 	follow bool
 	at     string
-	json   bool
-	csv    bool
 }
 
 func (p *program) pricesCommand() *cobra.Command {
@@ -97,7 +96,7 @@ func (p *program) newListing(flags *pricesFlags, hasLimit bool) (*listing, error
 		query:  store.Query{Pair: flags.pair, Since: since, Until: until},
 		limit:  flags.limit,
 		follow: flags.follow,
-		out:    &rowWriter{out: p.stdout, json: flags.json, csv: flags.csv},
+		out:    &rowWriter{out: p.stdout, formatFlags: flags.formatFlags},
 		notes:  p.stderr,
 	}
 	boundedByTime := flags.at != "" || (flags.from != "" && !flags.follow)

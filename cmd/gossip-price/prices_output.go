@@ -2,11 +2,8 @@ package main
 
 import (
 	"bytes"
-	"encoding/csv"
-	"encoding/json"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -17,50 +14,45 @@ const tableLine = "%-20s  %-12s  %20v  %4v  %6v  %s\n"
 
 // rowWriter writes rows as JSON lines, as CSV, or as a table for people.
 type rowWriter struct {
+	formatFlags
 	out   io.Writer
-	json  bool
-	csv   bool
 	begun bool // the header is written
 }
 
 // write writes rows, and the header before the first ones.
 func (w *rowWriter) write(rows []consensus.Row) error {
-	var text bytes.Buffer
-	if !w.begun {
-		text.WriteString(w.header())
-		w.begun = true
+	withHeader := !w.begun
+	w.begun = true
+	switch {
+	case w.json:
+		return writeJSONLines(w.out, rows)
+	case w.csv:
+		return writeCSV(w.out, rowRecords(rows, withHeader))
+	}
+	return writeResult(w.out, rowTable(rows, withHeader))
+}
+
+func rowRecords(rows []consensus.Row, withHeader bool) [][]string {
+	var records [][]string
+	if withHeader {
+		records = append(records, store.RowHeader())
 	}
 	for i := range rows {
-		if err := w.encode(&text, &rows[i]); err != nil {
-			return fmt.Errorf("encode price: %w", err)
-		}
+		records = append(records, store.RowRecord(&rows[i]))
 	}
-	if _, err := w.out.Write(text.Bytes()); err != nil {
-		return fmt.Errorf("write prices: %w", err)
-	}
-	return nil
+	return records
 }
 
-func (w *rowWriter) header() string {
-	switch {
-	case w.json:
-		return ""
-	case w.csv:
-		return strings.Join(store.RowHeader(), ",") + "\n"
-	default:
-		return fmt.Sprintf(tableLine, "round", "pair", "price", "seen", "signed", "id")
+// rowTable has columns of a fixed width, so that rows which follow later fit below.
+func rowTable(rows []consensus.Row, withHeader bool) *bytes.Buffer {
+	var text bytes.Buffer
+	if withHeader {
+		fmt.Fprintf(&text, tableLine, "round", "pair", "price", "seen", "signed", "id")
 	}
-}
-
-func (w *rowWriter) encode(text *bytes.Buffer, r *consensus.Row) error {
-	switch {
-	case w.json:
-		return json.NewEncoder(text).Encode(r)
-	case w.csv:
-		return csv.NewWriter(text).WriteAll([][]string{store.RowRecord(r)})
-	default:
+	for i := range rows {
+		r := &rows[i]
 		round := input.FormatTime(r.RoundTime.Time)
-		fmt.Fprintf(text, tableLine, round, r.Pair, r.Price, r.Observers, len(r.SignData), r.ID.Short())
-		return nil
+		fmt.Fprintf(&text, tableLine, round, r.Pair, r.Price, r.Observers, len(r.SignData), r.ID.Short())
 	}
+	return &text
 }

@@ -106,8 +106,8 @@ func (p *program) chooseNetwork(ctx context.Context, s *networkStore, isNamed bo
 		s.network = networks[0]
 		fmt.Fprintf(p.stderr, "showing network %.64s, the only one in this database\n", s.network)
 	default:
-		fmt.Fprintf(p.stderr, "no price of network %s in this database; choose another network with --network: %s\n",
-			s.network, listNames(networks))
+		const note = "no price of network %s in this database; choose another network with --network: %s\n"
+		fmt.Fprintf(p.stderr, note, s.network, listNames(networks))
 	}
 	return nil
 }

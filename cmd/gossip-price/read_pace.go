@@ -59,7 +59,9 @@ func (p *paceFlags) withSettings() (store.Pace, error) {
 
 // completePace fills in a missing interval: the shortest time between the newest rounds of a pair, or of any
 // pair if it is empty. With fewer than two rounds it is the default of the nodes.
-func (s *networkStore) completePace(ctx context.Context, pace store.Pace, pair price.Pair) (store.Pace, error) {
+func (s *networkStore) completePace(
+	ctx context.Context, pace store.Pace, pair price.Pair,
+) (store.Pace, error) {
 	if pace.Interval > 0 {
 		return pace, nil
 	}
