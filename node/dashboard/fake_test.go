@@ -35,7 +35,8 @@ type fake struct {
 	listed   int   // how often rows were asked for
 	hangs    bool  // the price store does not answer
 
-	delay time.Duration // of each answer of the price store
+	delay        time.Duration // of each answer of the price store
+	quickAnswers int           // how many of the first answers have no delay
 }
 
 func (f *fake) Checks() []health.Check   { return f.checks }
@@ -56,7 +57,13 @@ func (f *fake) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 		<-ctx.Done()
 		return store.Page{}, ctx.Err()
 	}
-	<-time.After(f.delay)
+	if f.delay > 0 && f.listed > f.quickAnswers {
+		select {
+		case <-time.After(f.delay):
+		case <-ctx.Done():
+			return store.Page{}, ctx.Err()
+		}
+	}
 	var rows []consensus.Row
 	for _, r := range f.rows {
 		if r.Pair == q.Pair && !r.RoundTime.Before(q.Since) && r.RoundTime.Before(q.Until) {

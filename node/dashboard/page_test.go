@@ -304,6 +304,26 @@ func TestUnfinishedRange(t *testing.T) {
 	})
 }
 
+// A young network's range is read twice, the second time in more detail. A slow store costs only the detail.
+func TestYoungNetworkOnSlowStore(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(t, 4, 1)
+		want := figuresOf(page(t, f, "/?chart=month"))
+		f.quickAnswers = f.listed / 2 // those of the first read: both reads need equally many
+		for outcome, delay := range map[string]time.Duration{
+			"a part":   time.Second, // all of the time for reading candles
+			"an error": time.Minute, // more than a chart waits
+		} {
+			f.listed = 0
+			f.delay = delay
+			if got := figuresOf(page(t, f, "/?chart=month")); got != want || want == "" {
+				t.Errorf("the second read gives %s: figures %q, want %q", outcome, got, want)
+			}
+		}
+	})
+}
+
 // Where prices are signed only when they move, the last one goes on: the line has no gaps, from side to side. Where
 // prices are missing it ends before.
 func TestChartEnds(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
 // This file reads the ranges of an hour to a month from the price store.
@@ -65,17 +66,31 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 	if !page.Next.IsZero() { // the series keeps what it has read, so the next try gets further
 		return rangeOf(&page, since, q.Every), minStoredAge, nil
 	}
+	cacheFor := untilRoundLeaves(&policy, since)
 
 	// A young network has prices for a part of the period. That part is shown in more detail.
 	first := now
 	if len(page.Candles) > 0 {
 		first = page.Candles[len(page.Candles)-1].OpenRound
 	}
-	if finer := candleLength(now.Sub(first), policy.Interval); finer < q.Every {
-		q.Every = finer
-		page, err = series.Candles(ctx, q)
+	finer := q
+	finer.Every = candleLength(now.Sub(first), policy.Interval)
+	if finer.Every < q.Every {
+		if detailed, ok := readDetail(ctx, series, finer); ok {
+			return rangeOf(&detailed, since, finer.Every), cacheFor, nil
+		}
 	}
-	return rangeOf(&page, since, q.Every), untilRoundLeaves(&policy, since), err
+	return rangeOf(&page, since, q.Every), cacheFor, nil
+}
+
+// readDetail reads a range again in shorter candles. ok is false if that fails or is cut short.
+func readDetail(ctx context.Context, s *store.Series, q store.CandleQuery) (_ store.CandlePage, ok bool) {
+	page, err := s.Candles(ctx, q)
+	if err != nil {
+		faultlog.Record(ctx, "the page lacks the detail of its chart", err)
+		return store.CandlePage{}, false
+	}
+	return page, page.Next.IsZero()
 }
 
 // candleLength returns the shortest length of candles with which a time fits into a chart. If a candle for
