@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -25,7 +26,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// stocked is a node with a real price store.
+// stocked is a node with a real price store. The page gives a store only a second or two, which a busy
+// machine may exceed. So tests of figures run in synctest.Test, where reading takes no time.
 type stocked struct {
 	*fake
 	path   string
@@ -145,178 +147,196 @@ func (s *stocked) figuresBySQL(t *testing.T, since time.Time) (text, change stri
 // round, and rounds that were not stored yet when the page was made.
 func TestFiguresBySQL(t *testing.T) {
 	t.Parallel()
-	f := healthy(t, 4, 2)
-	now := f.network.Time.Time
-	for len(f.rows) < 33*144 {
-		older := f.rows[len(f.rows)-500]
-		older.RoundTime = at(f.rows[len(f.rows)-1].RoundTime.Add(-f.policy.Interval))
-		f.rows = append(f.rows, older)
-	}
-	for round, spike := range map[int]string{
-		143: "91000.01", 144: "90000.02", 101: "99000.03", 611: "99500.04", 1007: "89000.05", 1008: "88000.06",
-		2999: "120000.07", 4319: "87000.08", 4320: "1.09",
-	} {
-		f.rows[round].Price = parse(t, spike)
-	}
-	newest := parse(t, "98000.5")
-	f.rows[0].Price = newest
-	f.rounds[0].Prices[0].Price = &newest
-	latest := f.latest["BTC-USD"]
-	latest.Price = newest
-	f.latest["BTC-USD"] = latest
-	unstored := f.rows[:2]
-	f.rows = f.rows[2:]
-	s := stock(t, f)
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(t, 4, 2)
+		now := f.network.Time.Time
+		for len(f.rows) < 33*144 {
+			older := f.rows[len(f.rows)-500]
+			older.RoundTime = at(f.rows[len(f.rows)-1].RoundTime.Add(-f.policy.Interval))
+			f.rows = append(f.rows, older)
+		}
+		for round, spike := range map[int]string{
+			143: "91000.01", 144: "90000.02", 101: "99000.03", 611: "99500.04", 1007: "89000.05", 1008: "88000.06",
+			2999: "120000.07", 4319: "87000.08", 4320: "1.09",
+		} {
+			f.rows[round].Price = parse(t, spike)
+		}
+		newest := parse(t, "98000.5")
+		f.rows[0].Price = newest
+		f.rounds[0].Prices[0].Price = &newest
+		latest := f.latest["BTC-USD"]
+		latest.Price = newest
+		f.latest["BTC-USD"] = latest
+		unstored := f.rows[:2]
+		f.rows = f.rows[2:]
+		s := stock(t, f)
 
-	const day = 24 * time.Hour
-	lengths := map[string]time.Duration{"": 10 * time.Hour, "hour": time.Hour, "day": day, "week": 7 * day, "month": 30 * day}
-	pages := map[string]string{}
-	for period := range lengths {
-		pages[period] = s.html(t, "/?chart="+period)
-	}
-	s.insert(t, unstored)
-	_, dayChange := s.figuresBySQL(t, now.Add(-day))
-	for period, length := range lengths {
-		want, _ := s.figuresBySQL(t, now.Add(-length))
-		if period == "" {
-			want += " since 2026-01-02 02:10:00Z"
+		const day = 24 * time.Hour
+		lengths := map[string]time.Duration{
+			"": 10 * time.Hour, "hour": time.Hour, "day": day, "week": 7 * day, "month": 30 * day,
 		}
-		if got := figuresOf(pages[period]); got != want {
-			t.Errorf("%q: %s, want %s", period, got, want)
+		pages := map[string]string{}
+		for period := range lengths {
+			pages[period] = s.html(t, "/?chart="+period)
 		}
-		if got := figuresOf(s.html(t, "/?chart="+period)); got != want {
-			t.Errorf("%q when all is stored: %s, want %s", period, got, want)
+		s.insert(t, unstored)
+		_, dayChange := s.figuresBySQL(t, now.Add(-day))
+		for period, length := range lengths {
+			want, _ := s.figuresBySQL(t, now.Add(-length))
+			if period == "" {
+				want += " since 2026-01-02 02:10:00Z"
+			}
+			if got := figuresOf(pages[period]); got != want {
+				t.Errorf("%q: %s, want %s", period, got, want)
+			}
+			if got := figuresOf(s.html(t, "/?chart="+period)); got != want {
+				t.Errorf("%q when all is stored: %s, want %s", period, got, want)
+			}
+			row := words(between(pages[period], `<span class="pair">`, "</a>"))
+			if row != "BTC-USD 98,000.50 "+dayChange {
+				t.Errorf("%q: the list has %s, want %s", period, row, dayChange)
+			}
 		}
-		if row := words(between(pages[period], `<span class="pair">`, "</a>")); row != "BTC-USD 98,000.50 "+dayChange {
-			t.Errorf("%q: the list has %s, want %s", period, row, dayChange)
-		}
-	}
+	})
 }
 
 // A network that is younger than all periods has the same figures in each of them, and says since when.
 func TestYoungNetwork(t *testing.T) {
 	t.Parallel()
-	f := healthy(t, 4, 1)
-	f.rows, f.rounds = f.rows[1:4], f.rounds[:4]
-	s := stock(t, f)
-	want := figuresOf(s.html(t, "/"))
-	if !strings.HasSuffix(want, " since 2026-01-02 11:30:00Z") {
-		t.Errorf("the latest rounds: %s", want)
-	}
-	for _, period := range []string{"hour", "day", "week", "month"} {
-		page := s.html(t, "/?chart="+period)
-		if got, points := figuresOf(page), strings.Count(page, `class="hit"`); got != want || points != 4 {
-			t.Errorf("%s: %d points, %s; want %s", period, points, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(t, 4, 1)
+		f.rows, f.rounds = f.rows[1:4], f.rounds[:4]
+		s := stock(t, f)
+		want := figuresOf(s.html(t, "/"))
+		if !strings.HasSuffix(want, " since 2026-01-02 11:30:00Z") {
+			t.Errorf("the latest rounds: %s", want)
 		}
-	}
+		for _, period := range []string{"hour", "day", "week", "month"} {
+			page := s.html(t, "/?chart="+period)
+			if got, points := figuresOf(page), strings.Count(page, `class="hit"`); got != want || points != 4 {
+				t.Errorf("%s: %d points, %s; want %s", period, points, got, want)
+			}
+		}
+	})
 }
 
 // Where prices are signed only when they move, the change counts from the price that held at the start.
 func TestHeldPriceIsTheFirst(t *testing.T) {
 	t.Parallel()
-	f := quiet(t)
-	f.policy.Pairs = append(f.policy.Pairs, "C01-USD")
-	f.latest["C01-USD"] = history.Latest{Price: parse(t, "5")}
-	latest := f.latest["BTC-USD"]
-	latest.Price, latest.RoundTime = f.rows[0].Price, f.rows[0].RoundTime
-	f.latest["BTC-USD"] = latest
-	s := stock(t, f)
-	want, change := s.figuresBySQL(t, time.Date(2026, 1, 1, 11, 0, 0, 0, time.UTC))
-	page := s.html(t, "/?chart=day")
-	if got := figuresOf(page); got != want || !strings.HasSuffix(words(between(page, `"pair">`, "</a>")), change) {
-		t.Errorf("%s, want %s, also in the list", got, want)
-	}
-	f.rounds = f.rounds[:10] // a price after quiet rounds, which begin with that of 10:20
-	want, _ = s.figuresBySQL(t, time.Date(2026, 1, 2, 10, 20, 0, 0, time.UTC))
-	page = s.html(t, "/")
-	link := between(page, `href="v1/prices.csv?`, `"`)
-	if got := figuresOf(page); !strings.HasPrefix(got, want) || !strings.Contains(link, "T10%3A20%3A00Z") {
-		t.Errorf("the latest rounds: %s, want %s; CSV of %s", got, want, link)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := quiet(t)
+		f.policy.Pairs = append(f.policy.Pairs, "C01-USD")
+		f.latest["C01-USD"] = history.Latest{Price: parse(t, "5")}
+		latest := f.latest["BTC-USD"]
+		latest.Price, latest.RoundTime = f.rows[0].Price, f.rows[0].RoundTime
+		f.latest["BTC-USD"] = latest
+		s := stock(t, f)
+		want, change := s.figuresBySQL(t, time.Date(2026, 1, 1, 11, 0, 0, 0, time.UTC))
+		page := s.html(t, "/?chart=day")
+		listed := words(between(page, `"pair">`, "</a>"))
+		if got := figuresOf(page); got != want || !strings.HasSuffix(listed, change) {
+			t.Errorf("%s, want %s, also in the list", got, want)
+		}
+		f.rounds = f.rounds[:10] // a price after quiet rounds, which begin with that of 10:20
+		want, _ = s.figuresBySQL(t, time.Date(2026, 1, 2, 10, 20, 0, 0, time.UTC))
+		page = s.html(t, "/")
+		link := between(page, `href="v1/prices.csv?`, `"`)
+		if got := figuresOf(page); !strings.HasPrefix(got, want) || !strings.Contains(link, "T10%3A20%3A00Z") {
+			t.Errorf("the latest rounds: %s, want %s; CSV of %s", got, want, link)
+		}
+	})
 }
 
 // The table takes rows of up to an hour ahead. Nobody can have signed them yet.
 func TestRowOfTheFuture(t *testing.T) {
 	t.Parallel()
-	s := stock(t, healthy(t, 4, 2))
-	before := s.html(t, "/?chart=day")
-	ahead := s.rows[0]
-	ahead.Price, ahead.RoundTime = parse(t, "1"), at(ahead.RoundTime.Add(50*time.Minute))
-	s.insert(t, []consensus.Row{ahead})
-	if page := s.html(t, "/?chart=day"); page != before {
-		t.Errorf("the page has changed: %s", figuresOf(page))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := stock(t, healthy(t, 4, 2))
+		before := s.html(t, "/?chart=day")
+		ahead := s.rows[0]
+		ahead.Price, ahead.RoundTime = parse(t, "1"), at(ahead.RoundTime.Add(50*time.Minute))
+		s.insert(t, []consensus.Row{ahead})
+		if page := s.html(t, "/?chart=day"); page != before {
+			t.Errorf("the page has changed: %s", figuresOf(page))
+		}
+	})
 }
 
 // The band has no height if the nodes agree, however the price moves between the points.
 func TestBandIsWhatNodesSaw(t *testing.T) {
 	t.Parallel()
-	f := healthy(t, 4, 1)
-	f.rounds = nil
-	for i := range f.rows {
-		f.rows[i].Lowest, f.rows[i].Highest = f.rows[i].Price, f.rows[i].Price
-	}
-	page := stock(t, f).html(t, "/?chart=week")
-	if !strings.Contains(page, `class="band" d=""`) || !strings.Contains(page, `class="strokes" d="M`) {
-		t.Errorf("the band is %.80s", between(page, `<path class="band"`, ">"))
-	}
+	synctest.Test(t, func(t *testing.T) {
+		f := healthy(t, 4, 1)
+		f.rounds = nil
+		for i := range f.rows {
+			f.rows[i].Lowest, f.rows[i].Highest = f.rows[i].Price, f.rows[i].Price
+		}
+		page := stock(t, f).html(t, "/?chart=week")
+		if !strings.Contains(page, `class="band" d=""`) || !strings.Contains(page, `class="strokes" d="M`) {
+			t.Errorf("the band is %.80s", between(page, `<path class="band"`, ">"))
+		}
+	})
 }
 
 // The link below a chart asks for the candles that the chart shows.
 func TestCSVOfTheChart(t *testing.T) {
 	t.Parallel()
-	s := stock(t, healthy(t, 4, 1))
-	for _, period := range []string{"hour", "day", "week", "month"} {
-		page := s.html(t, "/?chart="+period)
-		query, queryErr := url.ParseQuery(html.UnescapeString(between(page, `href="v1/candles.csv?`, `"`)))
-		every, everyErr := input.Duration(query.Get("every"))
-		from, fromErr := input.Time(query.Get("from"))
-		q := store.CandleQuery{Pair: price.Pair(query.Get("pair")), Every: every, Since: from}
-		file, err := s.series.Candles(t.Context(), q)
-		if queryErr != nil || everyErr != nil || fromErr != nil || err != nil {
-			t.Fatalf("%s: %v: %v", period, query, err)
+	synctest.Test(t, func(t *testing.T) {
+		s := stock(t, healthy(t, 4, 1))
+		for _, period := range []string{"hour", "day", "week", "month"} {
+			page := s.html(t, "/?chart="+period)
+			query, queryErr := url.ParseQuery(html.UnescapeString(between(page, `href="v1/candles.csv?`, `"`)))
+			every, everyErr := input.Duration(query.Get("every"))
+			from, fromErr := input.Time(query.Get("from"))
+			q := store.CandleQuery{Pair: price.Pair(query.Get("pair")), Every: every, Since: from}
+			file, err := s.series.Candles(t.Context(), q)
+			if queryErr != nil || everyErr != nil || fromErr != nil || err != nil {
+				t.Fatalf("%s: %v: %v", period, query, err)
+			}
+			var want []string
+			for _, c := range slices.Backward(file.Candles) {
+				want = append(want, fmt.Sprintf(`data-round="%d"`, c.CloseRound.Unix()))
+			}
+			if got := regexp.MustCompile(`data-round="\d+"`).FindAllString(page, -1); !slices.Equal(got, want) {
+				t.Errorf("%s: %d points, and %d other candles", period, len(got), len(want))
+			}
 		}
-		var want []string
-		for _, c := range slices.Backward(file.Candles) {
-			want = append(want, fmt.Sprintf(`data-round="%d"`, c.CloseRound.Unix()))
-		}
-		if got := regexp.MustCompile(`data-round="\d+"`).FindAllString(page, -1); !slices.Equal(got, want) {
-			t.Errorf("%s: %d points, and %d other candles", period, len(got), len(want))
-		}
-	}
+	})
 }
 
 func TestListOfPairs(t *testing.T) {
 	t.Parallel()
-	s := stock(t, healthy(t, 4, 3))
-	s.order = []price.Pair{"C02-USD", "BTC-USD", "C01-USD"}
-	s.madeUp = "C02-USD"
-	s.recorded = true
-	page := s.html(t, "/")
-	list := between(page, `<nav aria-label="Pairs">`, "</nav>")
-	const row = ` [\d,]+\.\d+ [+−]\d\.\d\d %`
-	want := regexp.MustCompile(`^C02-USD made up` + row + ` BTC-USD` + row + ` C01-USD` + row + `$`)
-	if !want.MatchString(words(list)) || strings.Count(list, `<path d="M0 `) != 3 {
-		t.Errorf("the list: %s", list)
-	}
-	for _, text := range []string{"Made up: C02-USD", "Made-up prices.", "with their change in 24 h"} {
-		if !strings.Contains(words(page), text) {
-			t.Errorf("the page of the first pair does not say %q", text)
+	synctest.Test(t, func(t *testing.T) {
+		s := stock(t, healthy(t, 4, 3))
+		s.order = []price.Pair{"C02-USD", "BTC-USD", "C01-USD"}
+		s.madeUp = "C02-USD"
+		s.recorded = true
+		page := s.html(t, "/")
+		list := between(page, `<nav aria-label="Pairs">`, "</nav>")
+		const row = ` [\d,]+\.\d+ [+−]\d\.\d\d %`
+		want := regexp.MustCompile(`^C02-USD made up` + row + ` BTC-USD` + row + ` C01-USD` + row + `$`)
+		if !want.MatchString(words(list)) || strings.Count(list, `<path d="M0 `) != 3 {
+			t.Errorf("the list: %s", list)
 		}
-	}
-	if other := words(s.html(t, "/?pair=BTC-USD")); !strings.Contains(other, "Recorded prices, not live.") {
-		t.Errorf("the page of the recorded pair: %.200s", other)
-	}
-	for _, pair := range []string{"XRP-USD", "nonsense"} {
-		got := get(t, dashboard.New(s, "v2.0.0"), "/?pair="+pair)
-		if got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), `href="?pair=BTC-USD"`) {
-			t.Errorf("%s: %d %s", pair, got.Code, got.Body)
+		for _, text := range []string{"Made up: C02-USD", "Made-up prices.", "with their change in 24 h"} {
+			if !strings.Contains(words(page), text) {
+				t.Errorf("the page of the first pair does not say %q", text)
+			}
 		}
-	}
-	_ = s.prices.Close()
-	if away := words(s.html(t, "/")); !strings.Contains(away, "the price store can't be read C02-USD made up") {
-		t.Errorf("without a price store: %s", away)
-	}
+		if other := words(s.html(t, "/?pair=BTC-USD")); !strings.Contains(other, "Recorded prices, not live.") {
+			t.Errorf("the page of the recorded pair: %.200s", other)
+		}
+		for _, pair := range []string{"XRP-USD", "nonsense"} {
+			got := get(t, dashboard.New(s, "v2.0.0"), "/?pair="+pair)
+			if got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), `href="?pair=BTC-USD"`) {
+				t.Errorf("%s: %d %s", pair, got.Code, got.Body)
+			}
+		}
+		_ = s.prices.Close()
+		if away := words(s.html(t, "/")); !strings.Contains(away, "the price store can't be read C02-USD made up") {
+			t.Errorf("without a price store: %s", away)
+		}
+	})
 }
 
 func TestGoneInEachTable(t *testing.T) {
