@@ -58,7 +58,7 @@ func arrows() map[string][]string {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",
 		},
 		"node/org":         {"consensus", "consensus/roster", "consensus/signing", "global/config", "node"},
-		"deploy/contracts": {"consensus", "consensus/signing"},
+		"deploy/contracts": {"consensus", "consensus/roster", "consensus/signing"},
 		"node/relay": {
 			"consensus", "consensus/roster", "consensus/signing", "deploy/contracts", "global/config",
 			"node/api", "node/health",
