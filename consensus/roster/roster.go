@@ -13,6 +13,7 @@ package roster
 
 import (
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -62,6 +63,12 @@ type MemberLine struct {
 	Until   time.Time // and before this time; zero: without end
 	Comment string    // the name beside the address, then the text behind #, without blanks around it
 	Line    int       // counted from 1; the addresses of a list share it
+}
+
+// Name returns the first word of the comment. It may be empty.
+func (m *MemberLine) Name() string {
+	end := strings.IndexAny(m.Comment+"#", " \t\n\f\r,;:#")
+	return m.Comment[:end]
 }
 
 func (m *MemberLine) countsAt(start time.Time) bool {
@@ -152,6 +159,16 @@ func (r *Roster) computeTerm(start time.Time) Term {
 
 // MemberLines returns the lines that name an address, ascending by address.
 func (r *Roster) MemberLines() []MemberLine { return slices.Clone(r.members) }
+
+// NameOf returns the name of an address: the first word of the comment of its line. It may be empty.
+func (r *Roster) NameOf(address signing.Address) string {
+	for _, line := range r.members {
+		if line.Address == address && line.Name() != "" {
+			return line.Name()
+		}
+	}
+	return ""
+}
 
 // QuorumLines returns the lines that name a quorum, the earliest first. A roster may have none.
 func (r *Roster) QuorumLines() []QuorumLine { return slices.Clone(r.quorums) }

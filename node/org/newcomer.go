@@ -129,8 +129,8 @@ func inheritedFiles(inherited map[string]string) (lines string) {
 func (f *folder) envFileToCopy() (file string, found bool) {
 	var staying, leaving string
 	for _, line := range f.roster.memberLinesInOrder() {
-		candidate := envFile(nameOf(line))
-		if nameOf(line) == "" || f.files[candidate] == "" {
+		candidate := envFile(line.Name())
+		if line.Name() == "" || f.files[candidate] == "" {
 			continue
 		}
 		if line.Until.IsZero() {

@@ -86,7 +86,7 @@ func (c *change) describeAll(addresses []signing.Address, o ChangeOptions) []Mem
 	members := []Member{}
 	for _, line := range slices.Concat(c.roster.memberLinesInOrder(), c.folder.roster.memberLinesInOrder()) {
 		if slices.Contains(addresses, line.Address) {
-			members = append(members, c.describe(nameOf(line), line.Address, o))
+			members = append(members, c.describe(line.Name(), line.Address, o))
 			addresses = without(addresses, []signing.Address{line.Address})
 		}
 	}

@@ -160,14 +160,9 @@ func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Addre
 func (r rosterText) linesOf(word string) []roster.MemberLine {
 	return slices.DeleteFunc(r.memberLinesInOrder(), func(m roster.MemberLine) bool {
 		fullName, _, _ := strings.Cut(m.Comment, " #")
-		hasName := word != "" && (nameOf(m) == word || fullName == word)
+		hasName := word != "" && (m.Name() == word || fullName == word)
 		return !hasName && !strings.EqualFold(m.Address.String(), word)
 	})
-}
-
-// nameOf returns the first word of a line's comment. It is empty if there is none.
-func nameOf(line roster.MemberLine) string {
-	return regexp.MustCompile(`^[^\s,;:#]*`).FindString(line.Comment)
 }
 
 func (r rosterText) memberLinesInOrder() []roster.MemberLine {

@@ -1,0 +1,228 @@
+package contracts
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+)
+
+// Goal is what a contract should have.
+type Goal struct {
+	// Roster has the members and the quorum of each round.
+	Roster *roster.Roster
+	// Round is the length of a round. Zero stands for 10 minutes.
+	Round time.Duration
+	// MaxAge is how old a price may be when it comes. With zero the contract keeps its own.
+	MaxAge time.Duration
+}
+
+// Periods returns the period to configure at a time, and all later ones. That is the present period, unless
+// a key leaves with the next round: `org change --at now` removes a stolen key so.
+func (g Goal) Periods(now time.Time) []roster.Period {
+	periods := g.Roster.PeriodsFrom(now)
+	first := 0
+	for i := 1; i < len(periods) && g.isNear(periods[i].From, now); i++ {
+		if len(periods[i-1].Without(periods[i].Term)) > 0 {
+			first = i
+		}
+	}
+	return periods[first:]
+}
+
+// isNear reports whether a date is no later than that of `org change --at now`.
+func (g Goal) isNear(date, now time.Time) bool {
+	return date.Sub(now) <= cmp.Or(g.Round, usualRound)+shortestNotice
+}
+
+// Plan says how a contract differs from a Goal, and what its owner sends to end that.
+type Plan struct {
+	// Differences are sentences for people, without a full stop. There is none if nothing differs.
+	Differences []string
+	// Calls must be sent in this order. A difference without a call names its own way out.
+	Calls []Call
+}
+
+const (
+	// maxTerms is the most terms that a contract holds.
+	maxTerms = 8
+	// maxNotice is how long before its date a contract takes a change.
+	maxNotice = 366 * 24 * time.Hour
+	// shortestNotice is the least time from `org change --at now` to the round of its date.
+	shortestNotice = 30 * time.Second
+	// usualRound is the default of GP_FETCHPRICEINTERVAL.
+	usualRound = 10 * time.Minute
+)
+
+// Plan compares a contract that has the function schedule with a goal. The settings must have a term.
+// No call brings back a key that has left the roster, or that leaves with the next round: it may be stolen.
+func (s Settings) Plan(goal Goal, now time.Time) Plan {
+	p := newPlanner(s, goal, now)
+	p.planPresent()
+	for _, date := range p.comingDates() {
+		p.planDate(date)
+	}
+	return p.Plan
+}
+
+// planner collects a Plan.
+type planner struct {
+	Plan
+	goal    Goal
+	now     time.Time
+	actual  Settings        // as the contract has them
+	planned Settings        // after the calls so far
+	periods []roster.Period // the first one is wanted from now on
+}
+
+func newPlanner(s Settings, goal Goal, now time.Time) *planner {
+	goal.Round = cmp.Or(goal.Round, usualRound)
+	goal.MaxAge = cmp.Or(goal.MaxAge, s.MaxAge)
+	return &planner{goal: goal, now: now, actual: s, planned: s, periods: goal.Roster.PeriodsFrom(now)}
+}
+
+// planPresent deals with the rounds up to now, and with maxAge.
+func (p *planner) planPresent() {
+	present := p.periods[0]
+	isRight := p.actual.At(p.now).Equal(present.Term)
+	if !isRight {
+		p.describePresent()
+		p.skipLeavingKeys()
+	}
+	hasStrangers := p.describePastTerms()
+	hasOtherAge := p.describeMaxAge()
+	switch {
+	case hasStrangers:
+		p.skipLeavingKeys()
+		p.configure()
+	case !p.actual.At(p.now).Equal(p.periods[0].Term):
+		p.correctPresent()
+	case hasOtherAge:
+		p.correctMaxAge()
+	}
+}
+
+// skipLeavingKeys wants the members of the next round already, if a key leaves with it.
+func (p *planner) skipLeavingKeys() {
+	safe := p.goal.Periods(p.now)
+	if len(safe) < len(p.periods) {
+		p.periods = safe
+		p.differ("a key leaves at %s and may be stolen, so no call names it: earlier prices may be refused",
+			formatDate(safe[0].From))
+	}
+}
+
+// correctPresent prefers a late schedule, which keeps the previous term for the prices that are on their way.
+func (p *planner) correctPresent() {
+	present := p.periods[0]
+	before := present.From.Add(-time.Second)
+	isRecent := present.From.After(p.horizon()) && !present.From.After(p.now)
+	hasPrevious := p.actual.At(before).Equal(p.goal.Roster.At(before))
+	hasRoom := !p.planned.earliestSchedule(present.From).After(p.now)
+	if !isRecent || !hasPrevious || !hasRoom {
+		p.configure()
+		return
+	}
+	p.schedule(present.From, present.Term)
+	if p.actual.MaxAge != p.goal.MaxAge {
+		p.correctMaxAge()
+	}
+}
+
+// correctMaxAge waits while a date is near, because configure drops the terms on one side of it.
+func (p *planner) correctMaxAge() {
+	age := min(p.actual.MaxAge, p.goal.MaxAge)
+	for _, period := range slices.Backward(p.periods) {
+		over := period.From.Add(age)
+		if over.After(p.now) && p.goal.isNear(period.From, p.now) {
+			p.differ("configure would lose prices around the change of %s: correct maxAge after %s",
+				formatDate(period.From), formatDate(over))
+			return
+		}
+	}
+	p.configure()
+}
+
+// configure plans the call that gives all rounds the term that is wanted now.
+func (p *planner) configure() {
+	term := p.periods[0].Term
+	if p.describeRefusal("at present", term) {
+		return
+	}
+	p.add(Call{Function: "configure", Term: term, MaxAge: p.goal.MaxAge, When: "at once"})
+	p.planned = Settings{Terms: []Term{{Term: term}}, MaxAge: p.goal.MaxAge}
+}
+
+// comingDates returns the dates of the roster and of the contract, ascending.
+func (p *planner) comingDates() []time.Time {
+	var dates []time.Time
+	for _, period := range p.periods[1:] {
+		dates = append(dates, period.From)
+	}
+	for _, term := range p.actual.Terms {
+		if term.From.After(p.now) {
+			dates = append(dates, term.From)
+		}
+	}
+	slices.SortFunc(dates, time.Time.Compare)
+	return slices.CompactFunc(dates, time.Time.Equal)
+}
+
+func (p *planner) planDate(date time.Time) {
+	wanted := p.wantedAt(date)
+	p.describeDate(date, wanted)
+	if !p.planned.At(date).Equal(wanted) {
+		p.schedule(date, wanted)
+	}
+}
+
+func (p *planner) wantedAt(date time.Time) roster.Term {
+	if date.Before(p.periods[0].From) {
+		return p.periods[0].Term
+	}
+	return p.goal.Roster.At(date)
+}
+
+// schedule plans the call that gives a term to the rounds from a date on.
+func (p *planner) schedule(date time.Time, term roster.Term) {
+	if p.describeRefusal("from "+formatDate(date), term) {
+		return
+	}
+	call := Call{Function: "schedule", Term: term, From: date, When: "at once"}
+	if date.After(p.now) {
+		call.Before = date
+		call.When = "before " + formatDate(date)
+	}
+	if earliest := p.planned.earliestSchedule(date); earliest.After(p.now) {
+		call.After = earliest
+		call.When = describeWait(earliest, date)
+	}
+	p.add(call)
+	earlier := p.planned.termsBefore(date)
+	p.planned.Terms = slices.Concat(earlier, []Term{{From: date, Term: term}})
+}
+
+// horizon is the time up to which the contract has forgotten its terms.
+func (p *planner) horizon() time.Time { return p.now.Add(-p.actual.MaxAge) }
+
+// earliestSchedule returns when the contract takes a change of a date: it is near enough, and has room.
+func (s Settings) earliestSchedule(date time.Time) time.Time {
+	nearEnough := date.Add(-maxNotice)
+	earlier := s.termsBefore(date)
+	tooMany := len(earlier) + 1 - maxTerms
+	if tooMany <= 0 {
+		return nearEnough
+	}
+	hasRoom := earlier[tooMany].From.Add(s.MaxAge) // the terms before this one are forgotten then
+	return slices.MaxFunc([]time.Time{nearEnough, hasRoom}, time.Time.Compare)
+}
+
+// termsBefore returns the terms that begin before a date. The first one always does.
+func (s Settings) termsBefore(date time.Time) []Term {
+	count := 1
+	for count < len(s.Terms) && s.Terms[count].From.Before(date) {
+		count++
+	}
+	return s.Terms[:count]
+}
