@@ -1,8 +1,7 @@
 package contracts_test
 
 import (
-	"errors"
-	"fmt"
+	"math/big"
 	"slices"
 	"testing"
 	"time"
@@ -14,185 +13,166 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-const prices = "BTC-USD 91250.5\nETH-USD 3280.25\nSOL-USD 142.75\n"
+// target is a contract with four members, of whom three must sign. Two of its keys are strangers'.
+type target struct {
+	*contract
+	keys    []signing.Key // ascending: members but for the third and the last
+	signers []signing.Key // the first three members
+	round   time.Time
+}
 
-// TestAttacks brings reports that are false in one thing: by update, which must store nothing, and by read.
-func TestAttacks(t *testing.T) {
-	t.Parallel()
+func newTarget(t *testing.T) *target {
+	t.Helper()
 	keys := forge.Keys(t, 6)
-	members, stranger := append(slices.Clone(keys[:2]), keys[3:5]...), keys[2] // who would stand among them
-	signers := members[:3]
+	members := slices.Concat(keys[:2], keys[3:5])
 	c := newChain(t).gossipPrice(members, 3)
-	now := c.now()
-	honest := func() *contracts.Report {
-		return report(t, certify(t, network, now, now, prices, signers...), "ETH-USD")
-	}
-	signed := func(network string, round, observedAt time.Time, by ...signing.Key) *contracts.Report {
-		return report(t, certify(t, network, round, observedAt, prices, by...), "ETH-USD")
-	}
-	changed := func(change func(r *contracts.Report)) *contracts.Report {
-		r := honest()
-		change(r)
-		return r
-	}
-	reordered := func(order ...int) *contracts.Report {
-		return changed(func(r *contracts.Report) {
-			all := slices.Clone(r.Signatures)
-			r.Signatures = nil
-			for _, i := range order {
-				r.Signatures = append(r.Signatures, all[i])
-			}
-		})
-	}
-	lastTwice := signed(network, now, now, members[1:]...)
-	lastTwice.Signatures = append(lastTwice.Signatures, lastTwice.Signatures[2])
-	const wrongProof = "MerkleProofInvalidMultiproof"
-	for name, attack := range map[string]struct {
-		report       *contracts.Report
-		update, read string // the error's name; read: the same if empty
-	}{
-		"another price": {changed(func(r *contracts.Report) { r.Prices[0].Price.Add(r.Prices[0].Price, common.Big1) }), "NotASigner", ""},
-		"another pair":  {changed(func(r *contracts.Report) { r.Prices[0].Pair = "BTC-USD" }), "NotASigner", "-"},
-		"pair in another case": {
-			changed(func(r *contracts.Report) { r.Prices[0].Pair = "eth-usd" }), "NotASigner", "-",
-		},
-		"another round":            {changed(func(r *contracts.Report) { r.Round-- }), "NotASigner", ""},
-		"another time":             {changed(func(r *contracts.Report) { r.ObservedAt-- }), "NotASigner", ""},
-		"another proposer":         {changed(func(r *contracts.Report) { r.Proposer[0]++ }), "NotASigner", ""},
-		"another network":          {signed("other", now, now, signers...), "NotASigner", ""},
-		"too old":                  {signed(network, now, now.Add(-maxAge-time.Millisecond), signers...), "TooOld", ""},
-		"round of the future":      {signed(network, now.Add(time.Hour), now, signers...), "OfTheFuture", ""},
-		"observed in the future":   {signed(network, now, now.Add(time.Hour), signers...), "OfTheFuture", ""},
-		"too few signers":          {signed(network, now, now, signers[:2]...), "TooFewSignatures", ""},
-		"nobody signed":            {changed(func(r *contracts.Report) { r.Signatures = nil }), "TooFewSignatures", ""},
-		"a signer twice":           {reordered(0, 1, 1), "NotASigner", ""},
-		"the last signer twice":    {reordered(0, 1, 2, 2), "NotASigner", ""},
-		"a signer after the last":  {lastTwice, "NotASigner", ""},
-		"signers in wrong order":   {reordered(0, 2, 1), "NotASigner", ""},
-		"a stranger signed":        {signed(network, now, now, keys[0], stranger, keys[4]), "NotASigner", ""},
-		"a stranger signed last":   {signed(network, now, now, keys[0], keys[1], keys[5]), "NotASigner", ""},
-		"a stranger signed too":    {signed(network, now, now, keys[0], keys[1], stranger, keys[4]), "NotASigner", ""},
-		"a signature of nobody":    {changed(func(r *contracts.Report) { r.Signatures[0] = contracts.Signature{} }), "NotASigner", ""},
-		"signature's other parity": {changed(func(r *contracts.Report) { r.Signatures[1].Vs[0] ^= 0x80 }), "NotASigner", ""},
-		"wrong proof":              {changed(func(r *contracts.Report) { r.Proof[0][0]++ }), "NotASigner", ""},
-		"proof too long":           {changed(func(r *contracts.Report) { r.Proof = append(r.Proof, r.Proof[0]) }), wrongProof, ""},
-		"proof too short":          {changed(func(r *contracts.Report) { r.Proof = r.Proof[1:] }), wrongProof, ""},
-		"no proof":                 {changed(func(r *contracts.Report) { r.Proof, r.Flags = nil, nil }), "NotASigner", ""},
-		"the root as proof": {changed(func(r *contracts.Report) {
-			root := certify(t, network, now, now, prices, signers...).Root
-			r.Prices, r.Proof, r.Flags = nil, []common.Hash{common.Hash(root)}, nil
-		}), "NothingNew", "NoPrice"},
-	} {
-		if got := c.send("update", attack.report); !errors.Is(got, revertError(attack.update)) {
-			t.Errorf("%s: update: %v, want %s", name, got, attack.update)
-		}
-		if got, err := c.call("latest", "ETH-USD"); !errors.Is(err, revertError("NoPrice")) {
-			t.Errorf("%s: latest after update: %v, %v", name, got, err)
-		}
-		want := attack.read
-		if want == "" {
-			want = attack.update
-		}
-		if got, err := c.call("read", "ETH-USD", attack.report); want != "-" && !errors.Is(err, revertError(want)) {
-			t.Errorf("%s: read: %v, %v, want %s", name, got, err, want)
-		}
-	}
-	// The caller of read says which pair it wants: the one who brings the report has no say.
-	if got, err := c.call("read", "BTC-USD", honest()); !errors.Is(err, revertError("NotASigner")) {
-		t.Errorf("read of a pair that the report lacks: %v, %v", got, err)
-	}
-	if err := c.send("update", honest()); err != nil {
-		t.Errorf("update with an honest report: %v", err)
-	}
+	round := c.now
+	c.wait(blockTime)
+	return &target{contract: c, keys: keys, signers: members[:3], round: round}
 }
 
-// TestMultiproofAttacks changes the multiproof of two prices.
-func TestMultiproofAttacks(t *testing.T) {
-	t.Parallel()
-	keys := forge.Keys(t, 4)
-	c := newChain(t).gossipPrice(keys, 3)
-	now := c.now()
-	certificate := certify(t, network, now, now, prices, keys[:3]...)
-	for name, change := range map[string]func(r *contracts.Report){
-		"flags reordered":  func(r *contracts.Report) { slices.Reverse(r.Flags) },
-		"proof reordered":  func(r *contracts.Report) { slices.Reverse(r.Proof) },
-		"prices reordered": func(r *contracts.Report) { slices.Reverse(r.Prices) },
-		"prices exchanged": func(r *contracts.Report) {
-			r.Prices[0].Price, r.Prices[1].Price = r.Prices[1].Price, r.Prices[0].Price
-		},
-		"a price twice": func(r *contracts.Report) { r.Prices[1] = r.Prices[0] },
-		"a price more": func(r *contracts.Report) {
-			r.Prices, r.Flags = append(r.Prices, r.Prices[0]), append(r.Flags, true)
-		},
-	} {
-		r := report(t, certificate, "BTC-USD", "SOL-USD")
-		change(r)
-		err := c.send("update", r)
-		if _, stored := c.call("latest", "BTC-USD"); err == nil || stored == nil {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-	if err := c.send("update", report(t, certificate, "BTC-USD", "SOL-USD")); err != nil {
-		t.Errorf("update with an honest report: %v", err)
-	}
+func (c *target) signed(network string, round, observedAt time.Time, by ...signing.Key) *contracts.Report {
+	return report(c.t, certify(c.t, network, round, observedAt, prices, by...), "ETH-USD")
 }
 
-// TestOnlyNewerRounds: "Only newer rounds enter", each pair for itself.
-func TestOnlyNewerRounds(t *testing.T) {
-	t.Parallel()
-	keys := forge.Keys(t, 4)
-	c := newChain(t).gossipPrice(keys, 3)
-	now := c.now()
-	c.wait(30 * time.Second)
-	at := func(second int, price string) *contracts.Report {
-		then := now.Add(time.Duration(second) * time.Second)
-		return report(t, certify(t, network, then, then, "BTC-USD 91250.5\nETH-USD "+price+"\n", keys[1:]...), "ETH-USD")
-	}
-	check := func(what string, got []any, err error, price string, second int64) {
-		t.Helper()
-		want := fmt.Sprintf("[%s000000000000000000 %d %d000]", price, now.Unix()+second, now.Unix()+second)
-		if err != nil || fmt.Sprint(got) != want {
-			t.Errorf("%s: %v, %v, want %s", what, got, err, want)
-		}
-	}
-	for _, step := range []struct {
-		second int
-		price  string
-		err    error
-		stored string
-		at     int64
-	}{
-		{10, "3280", nil, "3280", 10},
-		{10, "3280", revertError("NothingNew"), "3280", 10}, // replayed
-		{10, "3281", revertError("NothingNew"), "3280", 10}, // another certificate of the round
-		{9, "3279", revertError("NothingNew"), "3280", 10},
-		{11, "3290", nil, "3290", 11},
+func (c *target) honest() *contracts.Report { return c.signed(network, c.round, c.round, c.signers...) }
+
+// refuses brings a report in each way that there is. Nothing may be stored.
+func (c *target) refuses(what string, r *contracts.Report, want string) {
+	c.t.Helper()
+	pair := r.Prices[0].Pair
+	for method, got := range map[string]string{
+		"update":   c.answer("update", r),
+		"read":     c.answer("read", pair, r),
+		"readMany": c.answer("readMany", []string{pair}, r),
 	} {
-		r := at(step.second, step.price)
-		if err := c.send("update", r); !errors.Is(err, step.err) {
-			t.Errorf("update with second %d: %v, want %v", step.second, err, step.err)
+		if got != want {
+			c.t.Errorf("%s: %s: %s, want %s", what, method, got, want)
 		}
-		got, err := c.call("latest", "ETH-USD")
-		check("latest", got, err, step.stored, step.at)
-		got, err = c.call("read", "ETH-USD", r) // never returns anything older than what is stored
-		check("read", got, err, step.stored, step.at)
 	}
-	got, err := c.call("read", "ETH-USD", at(12, "3300"))
-	check("read of a newer round", got, err, "3300", 12)
+	c.expect("[[{0 0 0}]]", "newest", []string{pair})
+}
 
-	// A report with one new pair is no replay: who pushes a part of a round can't keep the rest out.
-	then := now.Add(11 * time.Second)
-	both := report(t, certify(t, network, then, then, "BTC-USD 91250\nETH-USD 3299\n", keys[1:]...), "BTC-USD", "ETH-USD")
-	if err := c.send("update", both); err != nil {
-		t.Errorf("update with one new pair: %v", err)
+func TestChangedReports(t *testing.T) {
+	t.Parallel()
+	type r = *contracts.Report
+	c := newTarget(t)
+	for want, changes := range map[string]map[string]func(r){
+		"NotASigner": {
+			"another price":            func(r r) { r.Prices[0].Price.Add(r.Prices[0].Price, common.Big1) },
+			"another pair":             func(r r) { r.Prices[0].Pair = "BTC-USD" },
+			"pair in another case":     func(r r) { r.Prices[0].Pair = "eth-usd" },
+			"another round":            func(r r) { r.Round-- },
+			"another time":             func(r r) { r.ObservedAt-- },
+			"another proposer":         func(r r) { r.Proposer[0]++ },
+			"a signer twice":           func(r r) { r.Signatures[2] = r.Signatures[1] },
+			"the last signer twice":    func(r r) { r.Signatures = append(r.Signatures, r.Signatures[2]) },
+			"signers in wrong order":   func(r r) { slices.Reverse(r.Signatures[1:]) },
+			"a signature of nobody":    func(r r) { r.Signatures[0] = contracts.Signature{} },
+			"signature's other parity": func(r r) { r.Signatures[1].Vs[0] ^= 0x80 },
+			"wrong proof":              func(r r) { r.Proof[0][0]++ },
+			"no proof": func(r r) {
+				r.Proof = nil
+				r.Flags = nil
+			},
+		},
+		"MerkleProofInvalidMultiproof": {
+			"proof too long":  func(r r) { r.Proof = append(r.Proof, r.Proof[0]) },
+			"proof too short": func(r r) { r.Proof = r.Proof[1:] },
+		},
+		"TooFewSignatures": {"nobody signed": func(r r) { r.Signatures = nil }},
+		"ZeroPrice":        {"a price of 0": func(r r) { r.Prices[0].Price = new(big.Int) }},
+		"OfTheFuture":      {"a round that the head has no room for": func(r r) { r.Round += 1 << 40 }},
+	} {
+		for what, change := range changes {
+			changed := c.honest()
+			change(changed)
+			c.refuses(what, changed, want)
+		}
 	}
-	got, err = c.call("latest", "ETH-USD")
-	check("latest", got, err, "3290", 11)
-	got, err = c.call("latest", "BTC-USD")
-	check("latest", got, err, "91250", 11)
+	c.expect(done, "update", c.honest())
+}
 
-	c.wait(maxAge)
-	if got, err := c.call("read", "ETH-USD", at(12, "3300")); !errors.Is(err, revertError("TooOld")) {
-		t.Errorf("read of an old round: %v, %v", got, err)
+func TestWrongSigners(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	by := func(places ...int) *contracts.Report {
+		var keys []signing.Key
+		for _, i := range places {
+			keys = append(keys, c.keys[i])
+		}
+		return c.signed(network, c.round, c.round, keys...)
 	}
+	afterLast := by(1, 3, 4)
+	afterLast.Signatures = append(afterLast.Signatures, afterLast.Signatures[2])
+	c.refuses("a signer after the last", afterLast, "NotASigner")
+	c.refuses("a stranger signed", by(0, 2, 4), "NotASigner")
+	c.refuses("a stranger signed last", by(0, 1, 5), "NotASigner")
+	c.refuses("a stranger signed too", by(0, 1, 2, 4), "NotASigner")
+	c.refuses("too few signers", by(0, 1), "TooFewSignatures")
+	c.refuses("another network", c.signed("other", c.round, c.round, c.signers...), "NotASigner")
+	c.expect(done, "update", by(0, 1, 3, 4))
+}
+
+func TestWrongTimes(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	at := func(round, observedAt time.Time) *contracts.Report {
+		return c.signed(network, round, observedAt, c.signers...)
+	}
+	oldest := c.now.Add(-maxAge)
+	c.refuses("too old", at(c.round, oldest.Add(-time.Millisecond)), "TooOld")
+	c.refuses("round of the future", at(c.now.Add(time.Second), c.round), "OfTheFuture")
+	c.refuses("observed in this second", at(c.round, c.now), "OfTheFuture")
+	c.expect(done, "update", at(c.round, oldest))
+	c.expect(done, "update", at(c.now, c.now.Add(-time.Millisecond)))
+}
+
+// The caller of read says which pair it wants. The report has no say.
+func TestReadOfAnotherPair(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.expect("NotASigner", "read", "BTC-USD", c.honest())
+	c.expect("NoPrice", "readMany", []string{"ETH-USD", "BTC-USD"}, c.honest())
+}
+
+// A multiproof of no leaves returns its proof as the root, and the signatures hold for that.
+func TestRootAsProof(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	r := c.honest()
+	r.Prices = nil
+	r.Flags = nil
+	r.Proof = []common.Hash{common.Hash(certify(t, network, c.round, c.round, prices, c.signers...).Root)}
+	c.expect("NothingNew", "update", r)
+	c.expect("NoPrice", "read", "ETH-USD", r)
+	c.expect("NoPrice", "readMany", []string{"ETH-USD"}, r)
+}
+
+func TestChangedMultiproofs(t *testing.T) {
+	t.Parallel()
+	type r = *contracts.Report
+	c := newTarget(t)
+	certificate := certify(t, network, c.round, c.round, prices, c.signers...)
+	for what, change := range map[string]func(r){
+		"flags reordered":  func(r r) { slices.Reverse(r.Flags) },
+		"proof reordered":  func(r r) { slices.Reverse(r.Proof) },
+		"prices reordered": func(r r) { slices.Reverse(r.Prices) },
+		"prices exchanged": func(r r) { r.Prices[0].Price, r.Prices[1].Price = r.Prices[1].Price, r.Prices[0].Price },
+		"a price twice":    func(r r) { r.Prices[1] = r.Prices[0] },
+		"a price more": func(r r) {
+			r.Prices = append(r.Prices, r.Prices[0])
+			r.Flags = append(r.Flags, true)
+		},
+	} {
+		changed := report(t, certificate, "BTC-USD", "SOL-USD")
+		change(changed)
+		if _, err := c.call("update", changed); err == nil {
+			t.Errorf("%s: update takes it", what)
+		}
+		if got, err := c.call("readMany", []string{"BTC-USD"}, changed); err == nil {
+			t.Errorf("%s: readMany returns %v", what, got)
+		}
+	}
+	c.expect(done, "update", report(t, certificate, "BTC-USD", "SOL-USD"))
 }

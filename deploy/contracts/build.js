@@ -1,42 +1,54 @@
-// Compiles contracts and writes abi and bytecode as NAME.json.
-// usage: node build.js [--out FOLDER] [FILE.sol ..]    default: the contracts of this folder, into this folder
+// Compiles the contracts of a folder, and writes their abi and bytecode beside them as NAME.json.
+// usage: node build.js [FOLDER ..]    default: this folder
+//        node build.js --input        prints solc's standard JSON input with all sources, for explorers
 const fs = require("fs");
 const path = require("path");
 const solc = require("solc");
 
-const files = process.argv.slice(2);
-const out = files[0] === "--out" ? files.splice(0, 2)[1] : __dirname;
-if (files.length === 0) files.push(path.join(__dirname, "GossipPrice.sol"), path.join(__dirname, "PriceFeed.sol"));
-
-const sources = {};
-for (const file of files) sources[path.basename(file)] = { content: fs.readFileSync(file, "utf8") };
-const input = {
-  language: "Solidity",
-  sources,
-  settings: {
-    evmVersion: "cancun",
-    viaIR: true,
-    optimizer: { enabled: true, runs: 1000000 },
-    outputSelection: { "*": { "*": ["abi", "evm.bytecode.object"] } },
-  },
+const settings = {
+  evmVersion: "cancun",
+  viaIR: true,
+  optimizer: { enabled: true, runs: 1000000 },
+  outputSelection: { "*": { "*": ["abi", "evm.bytecode.object"] } },
 };
 
-// Imports are the contracts of this folder, or packages.
-const find = (name) => {
-  const own = path.join(__dirname, name);
-  return { contents: fs.readFileSync(fs.existsSync(own) ? own : require.resolve(name), "utf8") };
-};
+// ownFiles returns the names of a folder's sources.
+function ownFiles(folder) {
+  return fs.readdirSync(folder).filter((name) => name.endsWith(".sol"));
+}
 
-const output = JSON.parse(solc.compile(JSON.stringify(input), { import: find }));
-const errors = output.errors || [];
-errors.forEach((e) => console.error(e.formattedMessage));
-if (errors.length > 0) process.exit(1); // warnings too
+// input returns what solc needs for a folder: its sources, and all that they import from packages.
+function input(folder) {
+  const sources = {};
+  const add = (name) => {
+    if (sources[name]) return;
+    const file = name.startsWith("@") ? require.resolve(name) : path.join(folder, name);
+    const content = fs.readFileSync(file, "utf8");
+    sources[name] = { content };
+    for (const [, imported] of content.matchAll(/^import [^;]*"(.+)";/gm)) {
+      add(imported.startsWith(".") ? path.posix.join(path.posix.dirname(name), imported) : imported);
+    }
+  };
+  ownFiles(folder).forEach(add);
+  return JSON.stringify({ language: "Solidity", sources, settings });
+}
 
-for (const file of Object.keys(sources)) {
-  for (const [name, contract] of Object.entries(output.contracts[file])) {
-    const bytecode = contract.evm.bytecode.object;
-    if (bytecode === "") continue; // an interface
-    const compiled = { compiler: "solc " + solc.version(), abi: contract.abi, bytecode: "0x" + bytecode };
-    fs.writeFileSync(path.join(out, name + ".json"), JSON.stringify(compiled, null, 1) + "\n");
+function build(folder) {
+  const output = JSON.parse(solc.compile(input(folder)));
+  const errors = output.errors || [];
+  errors.forEach((e) => console.error(folder + ": " + e.formattedMessage));
+  if (errors.length > 0) process.exit(1); // warnings too
+
+  for (const name of ["GossipPrice", "PriceFeed"]) {
+    const { abi, evm } = output.contracts[name + ".sol"][name];
+    const compiled = { compiler: "solc " + solc.version(), abi, bytecode: "0x" + evm.bytecode.object };
+    fs.writeFileSync(path.join(folder, name + ".json"), JSON.stringify(compiled, null, 1) + "\n");
   }
+}
+
+const args = process.argv.slice(2);
+if (args[0] === "--input") {
+  console.log(input(__dirname));
+} else {
+  (args.length > 0 ? args : [__dirname]).forEach(build);
 }

@@ -2,96 +2,96 @@ package contracts_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"math/big"
 	"os"
+	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/eth/ethconfig"
-	"github.com/ethereum/go-ethereum/ethclient"
-	"github.com/ethereum/go-ethereum/ethclient/simulated"
-	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/holiman/uint256"
 
-	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
-	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/test/forge"
 )
 
 const (
-	network = "contract test"
-	maxAge  = 2 * time.Minute
+	// compiledFolder names a folder with compiled contracts that are tested instead of the committed ones.
+	compiledFolder = "TEST_CONTRACTS"
+	// firstRelease has the compiled contracts of the first release.
+	firstRelease = "../../test/released/testdata/64e38eb/contracts"
+
+	blockTime = 12 * time.Second
 )
 
-// mutantFile names the file of a compiled contract that is tested instead of GossipPrice.
-const mutantFile = "TEST_CONTRACT"
-
-func read(t testing.TB, name string) contracts.Contract {
-	t.Helper()
-	c, err := contracts.Read(name)
-	if file := os.Getenv(mutantFile); file != "" {
-		var data []byte
-		if data, err = os.ReadFile(file); err == nil {
-			err = json.Unmarshal(data, &c)
-		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-// chain is an Ethereum chain of one test, with the gas prices of Osaka.
+// chain is go-ethereum's EVM with the rules of Osaka. Transactions are in the same block until wait is called.
 type chain struct {
-	*simulated.Backend
-	t     testing.TB
-	owner *bind.TransactOpts // pays for all
+	t      testing.TB
+	state  *state.StateDB
+	now    time.Time      // of the block
+	sender common.Address // of all transactions
+	folder string         // of the compiled contracts; empty: the committed ones
+	tracer *tracing.Hooks // may be nil
 }
 
 func newChain(t testing.TB) *chain {
 	t.Helper()
-	key, err := crypto.GenerateKey()
+	empty, err := state.New(types.EmptyRootHash, state.NewDatabaseForTesting())
 	if err != nil {
 		t.Fatal(err)
 	}
-	owner := bind.NewKeyedTransactor(key, big.NewInt(1337))
-	owner.GasLimit = 5_000_000 // so nothing is estimated, and what fails is mined too
-	rich := types.GenesisAlloc{owner.From: {Balance: new(big.Int).Lsh(common.Big1, 100)}}
-	c := &chain{t: t, owner: owner, Backend: simulated.NewBackend(rich, func(_ *node.Config, c *ethconfig.Config) {
-		genesis, rules := *c.Genesis, *c.Genesis.Config
-		rules.BogotaTime = nil // a later fork, with other gas prices
-		genesis.Config, c.Genesis = &rules, &genesis
-	})}
-	t.Cleanup(func() { _ = c.Close() })
-	c.Commit()
-	return c
+	return &chain{
+		t:      t,
+		state:  empty,
+		now:    time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC),
+		sender: common.HexToAddress("0x0123456789abcdef0123456789abcdef01234567"),
+		folder: os.Getenv(compiledFolder),
+	}
 }
 
-// now returns the time of the last block.
-func (c *chain) now() time.Time {
+// wait begins a later block.
+func (c *chain) wait(d time.Duration) { c.now = c.now.Add(d) }
+
+// receipt is what a transaction did.
+type receipt struct {
+	*core.ExecutionResult
+	logs []*types.Log
+}
+
+// transact runs a whole transaction. Without a receiver it creates a contract.
+func (c *chain) transact(to *common.Address, data []byte) receipt {
 	c.t.Helper()
-	header, err := c.Client().HeaderByNumber(c.t.Context(), nil)
+	block := vm.BlockContext{
+		CanTransfer: core.CanTransfer,
+		Transfer:    core.Transfer,
+		BlockNumber: big.NewInt(1),
+		Time:        uint64(c.now.Unix()),
+		GasLimit:    params.MaxTxGas,
+		BaseFee:     new(big.Int),
+		Random:      new(common.Hash),
+	}
+	free := new(uint256.Int)
+	message := &core.Message{
+		From: c.sender, To: to, Data: data, Nonce: c.state.GetNonce(c.sender), GasLimit: params.MaxTxGas,
+		Value: free, GasPrice: free, GasFeeCap: free, GasTipCap: free,
+	}
+	id := crypto.Keccak256Hash(fmt.Append(nil, c.sender, message.Nonce))
+	c.state.SetTxContext(id, 0, 0)
+	evm := vm.NewEVM(block, c.state, params.MergedTestChainConfig, vm.Config{Tracer: c.tracer})
+	result, err := core.ApplyMessage(evm, message, core.NewGasPool(params.MaxTxGas))
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return time.Unix(int64(header.Time), 0)
-}
-
-func (c *chain) wait(d time.Duration) {
-	c.t.Helper()
-	c.Rollback() // the pool forgets mined transactions only a moment after their block
-	if err := c.AdjustTime(d); err != nil {
-		c.t.Fatal(err)
-	}
+	c.state.Finalise(params.MergedTestChainConfig.Rules(block.BlockNumber, true, block.Time))
+	return receipt{result, c.state.GetLogs(id, 0, common.Hash{}, 0)}
 }
 
 // contract is a contract on a chain.
@@ -99,46 +99,48 @@ type contract struct {
 	contracts.Contract
 	*chain
 	address common.Address
+	last    receipt // of the last transaction to it
 }
 
 // deploy returns the error of the contract's constructor by its name.
 func (c *chain) deploy(name string, args ...any) (*contract, error) {
 	c.t.Helper()
-	compiled := read(c.t, name)
-	input, err := compiled.ABI.Pack("", args...)
+	created := &contract{
+		Contract: c.compiled(name),
+		chain:    c,
+		address:  crypto.CreateAddress(c.sender, c.state.GetNonce(c.sender)),
+	}
+	input, err := created.ABI.Pack("", args...)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	created := &contract{compiled, c, crypto.CreateAddress(c.owner.From, c.nonce())}
-	err = created.transact(nil, slices.Concat(compiled.Bytecode, input))
-	return created, err
+	created.last = c.transact(nil, slices.Concat(created.Bytecode, input))
+	return created, created.failure()
 }
 
-func (c *chain) nonce() uint64 {
+func (c *chain) compiled(name string) contracts.Contract {
 	c.t.Helper()
-	nonce, err := c.Client().PendingNonceAt(c.t.Context(), c.owner.From)
+	compiled, err := contracts.Read(name)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	return nonce
-}
-
-// gossipPrice deploys GossipPrice with a roster.
-func (c *chain) gossipPrice(keys []signing.Key, quorum int) *contract {
-	c.t.Helper()
-	created, err := c.deploy("GossipPrice", network, roster(keys), uint8(quorum), uint32(maxAge/time.Second), c.owner.From)
-	if err != nil {
+	if c.folder == "" {
+		return compiled
+	}
+	var other contracts.Contract
+	if err := json.Unmarshal([]byte(text(c.t, filepath.Join(c.folder, name+".json"))), &other); err != nil {
 		c.t.Fatal(err)
 	}
-	return created
+	return other
 }
 
-func roster(keys []signing.Key) []common.Address {
-	list := make([]common.Address, len(keys))
-	for i, k := range keys {
-		list[i] = common.Address(k.Address())
+func text(t testing.TB, file string) string {
+	t.Helper()
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return list
+	return string(data)
 }
 
 // revertError is what the contract says, by the name of its error.
@@ -146,111 +148,79 @@ type revertError string
 
 func (e revertError) Error() string { return string(e) }
 
-// call returns what a method returns, without a transaction.
+// call makes a transaction of a method, and returns what the method returns.
 func (c *contract) call(method string, args ...any) ([]any, error) {
 	c.t.Helper()
 	data, err := c.ABI.Pack(method, args...)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	out, err := c.Client().CallContract(c.t.Context(), ethereum.CallMsg{From: c.owner.From, To: &c.address, Data: data}, nil)
-	if err != nil {
-		return nil, c.reverted(err)
+	c.last = c.transact(&c.address, data)
+	if err := c.failure(); err != nil {
+		return nil, err
 	}
-	values, err := c.ABI.Unpack(method, out)
+	values, err := c.ABI.Unpack(method, c.last.ReturnData)
 	if err != nil {
 		c.t.Fatal(err)
 	}
 	return values, nil
 }
 
-// send makes a transaction of a method. It is mined also if it fails.
-func (c *contract) send(method string, args ...any) error {
-	c.t.Helper()
-	data, err := c.ABI.Pack(method, args...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return c.transact(&c.address, data)
-}
-
-func (c *contract) transact(to *common.Address, data []byte) error {
-	c.t.Helper()
-	if receipt := c.mine(to, data); receipt.Status == types.ReceiptStatusSuccessful {
-		return nil
-	}
-	_, err := c.Client().CallContract(c.t.Context(), ethereum.CallMsg{From: c.owner.From, To: to, Data: data}, nil)
-	if err == nil {
-		c.t.Fatal("a transaction failed, a call does not")
-	}
-	return c.reverted(err)
-}
-
-func (c *chain) mine(to *common.Address, data []byte) *types.Receipt {
-	c.t.Helper()
-	tx, err := c.owner.Signer(c.owner.From, types.NewTx(&types.DynamicFeeTx{
-		ChainID: big.NewInt(1337), Nonce: c.nonce(), To: to, Data: data, Gas: c.owner.GasLimit,
-		GasFeeCap: big.NewInt(1e10), GasTipCap: big.NewInt(1e9),
-	}))
-	if err == nil {
-		err = c.Client().SendTransaction(c.t.Context(), tx)
-	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.Commit()
-	receipt, err := c.Client().TransactionReceipt(c.t.Context(), tx.Hash())
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	return receipt
-}
-
-// reverted returns the contract's own error if err is one.
-func (c *contract) reverted(err error) error {
-	data, _ := ethclient.RevertErrorData(err)
+// failure returns why the last transaction failed: the contract's own error if it is one.
+func (c *contract) failure() error {
+	data := c.last.Revert()
 	if len(data) < 4 {
-		return err
+		return c.last.Err
 	}
 	known, err := c.ABI.ErrorByID([4]byte(data))
 	if err != nil {
-		return err
+		return fmt.Errorf("%w: %x", c.last.Err, data)
 	}
 	return revertError(known.Name)
 }
 
-// certify returns the certificate of a round: each signer has seen the same prices, given as text of an observation.
-func certify(
-	t testing.TB, network string, round, observedAt time.Time, prices string, signers ...signing.Key,
-) *consensus.Certificate {
-	t.Helper()
-	f := forge.New(t, network)
-	observations := make([]*wire.Observation, len(signers))
-	for i, key := range signers {
-		observations[i] = f.Observation(key, consensus.Attempt{Round: consensus.Round(round.Unix())}, observedAt, prices)
-	}
-	var pairs []string
-	for line := range strings.Lines(prices) {
-		pair, _, _ := strings.Cut(line, " ")
-		pairs = append(pairs, pair)
-	}
-	c, err := consensus.ReadCertificate(signing.NewDomain(network), f.Encode(f.Report(pairs, observations, signers...)))
+// answer calls a method, and returns its values or its error as text: "[1 2]", "[]" for none, "NoPrice".
+func (c *contract) answer(method string, args ...any) string {
+	c.t.Helper()
+	values, err := c.call(method, args...)
 	if err != nil {
-		t.Fatal(err)
+		return err.Error()
 	}
-	return c
+	return fmt.Sprint(values)
 }
 
-// report returns what the contract takes for some pairs of a certificate.
-func report(t testing.TB, c *consensus.Certificate, pairs ...price.Pair) *contracts.Report {
-	t.Helper()
-	rows := make([]consensus.Row, len(pairs))
-	for i, pair := range pairs {
-		rows[i] = c.Row(network, pair)
+// done is the answer of a method that returns nothing.
+const done = "[]"
+
+// expect compares the answer of a method.
+func (c *contract) expect(want, method string, args ...any) {
+	c.t.Helper()
+	if got := c.answer(method, args...); got != want {
+		c.t.Errorf("%s(%.200s): %s, want %s", method, fmt.Sprint(args...), got, want)
 	}
-	r, err := contracts.NewReport(rows)
-	if err != nil {
-		t.Fatal(err)
+}
+
+// expectEvents compares the events of the last transaction, each as its name and its values that are not
+// indexed. The name of an indexed pair stands between them.
+func (c *contract) expectEvents(want ...string) {
+	c.t.Helper()
+	var got []string
+	for _, log := range c.last.logs {
+		event, err := c.ABI.EventByID(log.Topics[0])
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		values, err := event.Inputs.Unpack(log.Data)
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		name := event.Name
+		if name == "PriceStored" {
+			name += " " + string(common.TrimRightZeroes(log.Topics[1][:]))
+		}
+		got = append(got, fmt.Sprint(name, " ", values))
 	}
-	return &r
+	if !slices.Equal(got, want) {
+		c.t.Errorf("events %q, want %q", got, want)
+	}
 }

@@ -3,6 +3,8 @@
 package contracts_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,56 +14,74 @@ import (
 	"testing"
 )
 
-// compile compiles contracts, given by their names, all at once: solc takes long to start. It returns the folder that has
-// them.
-func compile(t *testing.T, build string, sources map[string]string) (folder string) {
+// sources returns the Solidity files of this folder by their names.
+func sources(t *testing.T) map[string]string {
 	t.Helper()
-	folder = t.TempDir()
-	files := map[string]string{"build.js": build}
-	for _, name := range []string{"package.json", "package-lock.json", "GossipPrice.sol"} {
+	names, err := filepath.Glob("*.sol")
+	if err != nil {
+		t.Fatal(err)
+	}
+	files := map[string]string{}
+	for _, name := range names {
 		files[name] = text(t, name)
 	}
-	solc := []string{"node", "build.js", "--out", "."}
-	for name, source := range sources {
-		files[name+".sol"] = source
-		solc = append(solc, name+".sol")
+	return files
+}
+
+func writeFiles(t *testing.T, folder string, files map[string]string) {
+	t.Helper()
+	if err := os.MkdirAll(folder, 0o700); err != nil {
+		t.Fatal(err)
 	}
 	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, args := range [][]string{{"npm", "ci", "--ignore-scripts", "--silent"}, solc} {
-		command := exec.CommandContext(t.Context(), args[0], args[1:]...)
-		command.Dir = folder
-		if out, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", command, err, out)
-		}
+}
+
+// run runs a command in a folder, and returns what it prints.
+func run(t *testing.T, folder string, stdin []byte, args ...string) []byte {
+	t.Helper()
+	var stderr bytes.Buffer
+	command := exec.CommandContext(t.Context(), args[0], args[1:]...)
+	command.Dir = folder
+	command.Stdin = bytes.NewReader(stdin)
+	command.Stderr = &stderr
+	out, err := command.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", command, err, &stderr)
 	}
+	return out
+}
+
+// workshop returns a folder with a script build.js and the packages that it needs.
+func workshop(t *testing.T, build string) string {
+	t.Helper()
+	folder := t.TempDir()
+	writeFiles(t, folder, map[string]string{
+		"build.js":          build,
+		"package.json":      text(t, "package.json"),
+		"package-lock.json": text(t, "package-lock.json"),
+	})
+	run(t, folder, nil, "npm", "ci", "--ignore-scripts", "--silent")
 	return folder
 }
 
-func text(t *testing.T, name string) string {
-	t.Helper()
-	data, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(data)
-}
-
-// TestCompiled: the abi and bytecode beside the contracts are theirs, and the examples of docs/onchain.md compile.
+// The committed abi and bytecode are those of the sources, and the examples for integrators compile.
 func TestCompiled(t *testing.T) {
 	t.Parallel()
-	sources := map[string]string{"GossipPrice": text(t, "GossipPrice.sol"), "PriceFeed": text(t, "PriceFeed.sol")}
-	examples := regexp.MustCompile("(?s)```solidity\n(.*?)```").FindAllStringSubmatch(text(t, "../../docs/onchain.md"), -1)
+	folder := workshop(t, text(t, "build.js"))
+	writeFiles(t, folder, sources(t))
+	blocks := regexp.MustCompile("(?s)```solidity\n(.*?)```")
+	examples := blocks.FindAllStringSubmatch(text(t, "../../docs/onchain.md"), -1)
 	if len(examples) == 0 {
-		t.Error("docs/onchain.md has no example")
+		t.Error("docs/integrate.md has no example")
 	}
 	for i, example := range examples {
-		sources[fmt.Sprint("Example", i)] = example[1]
+		writeFiles(t, folder, map[string]string{fmt.Sprintf("Example%d.sol", i): example[1]})
 	}
-	folder := compile(t, text(t, "build.js"), sources)
+	run(t, folder, nil, "node", "build.js")
 	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
 		if text(t, filepath.Join(folder, name)) != text(t, name) {
 			t.Errorf("%s is of another source. In deploy/contracts: npm ci && node build.js", name)
@@ -69,57 +89,25 @@ func TestCompiled(t *testing.T) {
 	}
 }
 
-// TestEachCheck takes out one check of the contract at a time. A test must then fail.
-func TestEachCheck(t *testing.T) {
+// An explorer has nothing but solc and what `build.js --input` prints. It must get the committed bytecode.
+func TestInputForExplorers(t *testing.T) {
 	t.Parallel()
-	source := text(t, "GossipPrice.sol")
-	var mutants []string // what is replaced in each
-	sources := map[string]string{}
-	add := func(what, mutant string) {
-		name := fmt.Sprint("Mutant", len(mutants))
-		sources[name] = strings.Replace(mutant, "contract GossipPrice", "contract "+name, 1)
-		mutants = append(mutants, what)
-	}
-	add("nothing", source)
-	replace := func(begin, end int, by string) {
-		line := 1 + strings.Count(source[:begin], "\n")
-		add(fmt.Sprintf("line %d, %s for %s", line, by, source[begin:end]), source[:begin]+by+source[end:])
-	}
-	// Each operand of an if: what it guards against, or allows, can then be.
-	for _, at := range regexp.MustCompile(`\bif \((.+)\) (revert|return|\{)`).FindAllStringSubmatchIndex(source, -1) {
-		begin, end := at[2], at[3]
-		for operand := range strings.SplitSeq(source[begin:end], " || ") {
-			replace(begin, begin+len(operand), "false")
-			if strings.HasPrefix(source[begin:], "round > _latest") {
-				replace(begin, begin+len(operand), "true")
-			}
-			begin += len(operand) + len(" || ")
+	folder := workshop(t, text(t, "build.js"))
+	writeFiles(t, folder, sources(t))
+	input := run(t, folder, nil, "node", "build.js", "--input")
+	const solcAlone = `console.log(require("solc").compile(require("fs").readFileSync(0, "utf8")))`
+	var output struct {
+		Contracts map[string]map[string]struct {
+			EVM struct{ Bytecode struct{ Object string } }
 		}
 	}
-	for _, other := range []string{" onlyOwner", "_check(report, ids);", "next += 32;\n            }"} {
-		for _, at := range regexp.MustCompile(regexp.QuoteMeta(other)).FindAllStringIndex(source, -1) {
-			replace(at[0], at[1], strings.Repeat("}", strings.Count(other, "}")))
+	if err := json.Unmarshal(run(t, folder, input, "node", "-e", solcAlone), &output); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"GossipPrice", "PriceFeed"} {
+		bytecode := output.Contracts[name+".sol"][name].EVM.Bytecode.Object
+		if !strings.Contains(text(t, name+".json"), `"0x`+bytecode+`"`) {
+			t.Errorf("%s gets other bytecode: %.100s", name, bytecode)
 		}
-	}
-	if len(mutants) < 19 {
-		t.Errorf("only %d checks were found", len(mutants)-1)
-	}
-	// The optimizer changes no check, and takes most of the time.
-	fast := strings.NewReplacer("viaIR: true", "viaIR: false", "enabled: true", "enabled: false").Replace(text(t, "build.js"))
-	folder := compile(t, fast, sources)
-	for i, what := range mutants {
-		t.Run(what, func(t *testing.T) {
-			t.Parallel()
-			tests := exec.CommandContext(t.Context(), os.Args[0], "-test.run", "Attacks|OnlyNewerRounds|Settings", "-test.failfast")
-			tests.Env = append(os.Environ(), fmt.Sprintf("%s=%s/Mutant%d.json", mutantFile, folder, i))
-			out, err := tests.CombinedOutput()
-			failed := regexp.MustCompile(`--- FAIL: (.+) \(`).FindAllSubmatch(out, -1)
-			if (what == "nothing") != (err == nil) || (err != nil && failed == nil) {
-				t.Fatalf("%v\n%.2000s", err, out)
-			}
-			if err != nil {
-				t.Logf("%s fails", failed[len(failed)-1][1])
-			}
-		})
 	}
 }

@@ -4,138 +4,133 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
 	"testing"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-func TestPriceFeed(t *testing.T) {
-	t.Parallel()
-	keys := forge.Keys(t, 4)
-	c := newChain(t)
-	source := c.gossipPrice(keys, 3)
-	feed := func(pair string, decimals uint8) *contract {
-		t.Helper()
-		f, err := c.deploy("PriceFeed", source.address, pair, decimals)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return f
-	}
-	eth, exact, tiny := feed("ETH-USD", 8), feed("ETH-USD", 18), feed("SHIB-USD", 8)
-	for _, f := range []*contract{eth, tiny} {
-		if got, err := f.call("latestRoundData"); err == nil {
-			t.Errorf("latestRoundData before the first price: %v", got)
-		}
-	}
+func id(round time.Time) *big.Int { return big.NewInt(round.Unix()) }
 
-	round := c.now().Truncate(time.Minute)
-	seen := round.Add(1999 * time.Millisecond)
-	c.wait(time.Minute)
-	certificate := certify(t, network, round, seen, "ETH-USD 3280.123456789\nSHIB-USD 0.000000009\n", keys[:3]...)
-	if err := source.send("update", report(t, certificate, "ETH-USD", "SHIB-USD")); err != nil {
-		t.Fatal(err)
-	}
-	for _, test := range []struct {
-		feed   *contract
-		answer string
-	}{{eth, "328012345678"}, {exact, "3280123456789000000000"}} {
-		want := fmt.Sprintf("[%d %s %d %d %[1]d]", round.Unix(), test.answer, round.Unix(), seen.Unix())
-		if got, err := test.feed.call("latestRoundData"); err != nil || fmt.Sprint(got) != want {
-			t.Errorf("latestRoundData: %v, %v, want %s", got, err, want)
-		}
-		if got, err := test.feed.call("latestAnswer"); err != nil || fmt.Sprint(got) != "["+test.answer+"]" {
-			t.Errorf("latestAnswer: %v, %v, want %s", got, err, test.answer)
-		}
-		if got, err := test.feed.call("getRoundData", big.NewInt(round.Unix())); err != nil || fmt.Sprint(got) != want {
-			t.Errorf("getRoundData of the latest round: %v, %v, want %s", got, err, want)
-		}
-		for _, other := range []int64{0, round.Unix() - 1, round.Unix() + 1} {
-			if got, err := test.feed.call("getRoundData", big.NewInt(other)); !errors.Is(err, revertError("NoDataPresent")) {
-				t.Errorf("getRoundData of round %d: %v, %v", other, got, err)
-			}
-		}
-	}
-	if got, err := tiny.call("latestRoundData"); !errors.Is(err, revertError("TooFewDecimals")) {
-		t.Errorf("a price that would be 0: %v, %v", got, err)
-	}
-	if _, err := c.deploy("PriceFeed", source.address, "ETH-USD", uint8(19)); err == nil {
-		t.Error("a feed with 19 decimals")
-	}
-	for method, want := range map[string]string{"description": "[ETH-USD]", "decimals": "[8]", "version": "[2]"} {
-		if got, err := eth.call(method); err != nil || fmt.Sprint(got) != want {
-			t.Errorf("%s: %v, %v", method, got, err)
-		}
-	}
+// roundData returns what latestRoundData answers.
+func roundData(answer any, round, observedAt time.Time) string {
+	return fmt.Sprint([]any{round.Unix(), answer, round.Unix(), observedAt.Unix(), round.Unix()})
 }
 
-func TestSettings(t *testing.T) {
+func TestFeedWithoutPrice(t *testing.T) {
 	t.Parallel()
-	keys := forge.Keys(t, 6)
-	chain := newChain(t)
-	c := chain.gossipPrice(keys[:4], 3)
-	all := roster(keys)
-	reversed := slices.Clone(all)
-	slices.Reverse(reversed)
-	for name, bad := range map[string]struct {
-		signers []common.Address
-		quorum  uint8
-	}{
-		"nobody":            {nil, 0},
-		"zero address":      {append([]common.Address{{}}, all...), 5},
-		"wrong order":       {reversed, 4},
-		"twice":             {[]common.Address{all[0], all[1], all[1]}, 2},
-		"below two thirds":  {all[:4], 2},
-		"below two thirds ": {all[:5], 3},
-		"more than there":   {all[:4], 5},
+	feed := newChain(t).gossipPrice(forge.Keys(t, 4), 3).priceFeed("ETH-USD", 8)
+	for method, want := range map[string]string{
+		"latestRoundData": "NoPrice",
+		"latestAnswer":    "[0]",
+		"latestRound":     "[0]",
+		"latestTimestamp": "[0]",
+		"description":     "[ETH-USD]",
+		"decimals":        "[8]",
+		"version":         "[2]",
+		"phaseId":         "[0]",
+		"aggregator":      fmt.Sprint([]any{feed.address}),
+		"minAnswer":       "[1]",
+		"maxAnswer":       fmt.Sprint([]any{new(big.Int).Lsh(common.Big1, 128)}),
 	} {
-		if err := c.send("configure", bad.signers, bad.quorum, uint32(60)); !errors.Is(err, revertError("BadSettings")) {
-			t.Errorf("configure with %s: %v", name, err)
+		feed.expect(want, method)
+	}
+	feed.expect("NoDataPresent", "getRoundData", new(big.Int))
+	feed.expect("[0]", "getAnswer", id(feed.now))
+	feed.expect("[0]", "getTimestamp", id(feed.now))
+}
+
+func TestFeedAnswers(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 4)
+	c := newChain(t).gossipPrice(keys, 3)
+	feeds := map[string]*contract{
+		"328012345678":           c.priceFeed("ETH-USD", 8),
+		"3280123456789000000000": c.priceFeed("ETH-USD", 18),
+	}
+	tiny := c.priceFeed("SHIB-USD", 8)
+	round := c.now
+	seen := round.Add(1999 * time.Millisecond)
+	certificate := certify(t, network, round, seen, "ETH-USD 3280.123456789\nSHIB-USD 0.000000009\n", keys...)
+	c.wait(blockTime)
+	c.expect(done, "update", report(t, certificate, "ETH-USD", "SHIB-USD"))
+	c.wait(blockTime)
+	for answer, feed := range feeds {
+		feed.expect(roundData(answer, round, seen), "latestRoundData")
+		feed.expect(roundData(answer, round, seen), "getRoundData", id(round))
+		feed.expect("["+answer+"]", "latestAnswer")
+		feed.expect("["+answer+"]", "getAnswer", id(round))
+		feed.expect(fmt.Sprint([]any{round.Unix()}), "latestRound")
+		feed.expect(fmt.Sprint([]any{seen.Unix()}), "latestTimestamp")
+		feed.expect(fmt.Sprint([]any{seen.Unix()}), "getTimestamp", id(round))
+		for _, other := range []int64{0, round.Unix() - 1, round.Unix() + 1} {
+			feed.expect("NoDataPresent", "getRoundData", big.NewInt(other))
 		}
-		if _, err := chain.deploy("GossipPrice", network, bad.signers, bad.quorum, uint32(60), c.owner.From); err == nil {
-			t.Errorf("a contract with %s", name)
+	}
+	tiny.expect("TooFewDecimals", "latestRoundData")
+}
+
+// Liquity asks for id - 1. That goes back through all 64 prices that a feed pays for.
+func TestFeedGoesBack(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 1)
+	c := newChain(t).gossipPrice(keys, 1)
+	feed := c.priceFeed("ETH-USD", 0)
+	const pushed, kept = 70, 64
+	rounds := make([]time.Time, pushed)
+	for i := range rounds {
+		rounds[i] = c.now
+		c.wait(time.Minute)
+		c.expect(done, "update", eth(t, 3000+i, rounds[i], keys...))
+	}
+	c.wait(blockTime)
+	for i := pushed - 1; i > pushed-kept; i-- {
+		before := rounds[i-1]
+		feed.expect(roundData(3000+i-1, before, before), "getRoundData", id(rounds[i].Add(-time.Second)))
+	}
+	feed.expect("NoDataPresent", "getRoundData", id(rounds[pushed-kept].Add(-time.Second)))
+}
+
+func TestFeedThatCanNotWork(t *testing.T) {
+	t.Parallel()
+	c := newChain(t).gossipPrice(forge.Keys(t, 4), 3)
+	refused := func(want string, address common.Address, pair string, decimals uint8) {
+		t.Helper()
+		if _, err := c.deploy("PriceFeed", address, pair, decimals); !errors.Is(err, revertError(want)) {
+			t.Errorf("a feed of %s for %q with %d decimals: %v, want %s", address, pair, decimals, err, want)
 		}
 	}
+	for _, pair := range []string{
+		"", "-", "ETH", "ETH-", "-USD", "ETH/USD", "eth-usd", "ETH-USD ", "ETH--USD", "ETH-USD-X", "ETH–USD",
+		"ABCDEFGHIJKLM-USD", "ETH-ABCDEFGHIJKLM", "A@-B", "A[-B", "A/-B", "A:-B",
+	} {
+		refused("BadPair", c.address, pair, 8)
+	}
+	refused("TooFewDecimals", c.address, "ETH-USD", 19)
+	refused("NotAGossipPrice", common.HexToAddress("0xdead"), "ETH-USD", 8)
+	refused("NotAGossipPrice", c.priceFeed("AZ09AZ09AZ09-AZ09AZ09AZ09", 8).address, "ETH-USD", 8)
+}
 
-	data, err := c.ABI.Pack("configure", all, uint8(4), uint32(60))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, err = c.Client().CallContract(t.Context(), ethereum.CallMsg{From: all[0], To: &c.address, Data: data}, nil)
-	if err := c.reverted(err); !errors.Is(err, revertError("OwnableUnauthorizedAccount")) {
-		t.Errorf("configure by a stranger: %v", err)
-	}
+// A feed of the first release works with today's contract. Today's feed refuses a contract of the first release.
+func TestFeedsAcrossReleases(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 4)
+	c := newChain(t).gossipPrice(keys, 3)
+	today := c.folder
+	c.folder = firstRelease
+	oldFeed := c.priceFeed("ETH-USD", 0)
+	oldContract := c.gossipPrice(keys, 3)
+	c.folder = today
 
-	// The second member leaves, two come.
-	now := c.now()
-	before := report(t, certify(t, network, now, now, prices, keys[:3]...), "ETH-USD")
-	if receipt := c.mine(&c.address, data); receipt.Status != 1 || len(receipt.Logs) != 1 {
-		t.Errorf("configure: status %d, %d logs", receipt.Status, len(receipt.Logs))
-	}
-	got, err := c.call("settings")
-	if want := fmt.Sprint([]any{all, uint8(4), uint32(60)}); err != nil || fmt.Sprint(got) != want {
-		t.Errorf("settings: %v, %v, want %s", got, err, want)
-	}
-	if err := c.send("update", before); !errors.Is(err, revertError("TooFewSignatures")) {
-		t.Errorf("update with the quorum of before: %v", err)
-	}
-	if err := c.send("update", report(t, certify(t, network, now, now, prices, keys[2:]...), "ETH-USD")); err != nil {
-		t.Errorf("update with the new members: %v", err)
-	}
-
-	// A new owner has to accept: nobody can lose the contract by a typing error.
-	if err := c.send("transferOwnership", all[0]); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := c.call("owner"); err != nil || fmt.Sprint(got) != fmt.Sprint([]any{c.owner.From}) {
-		t.Errorf("owner before the new one accepts: %v, %v", got, err)
-	}
-	if got, err := c.call("network"); err != nil || got[0] != network {
-		t.Errorf("network: %v, %v", got, err)
+	round := c.now
+	c.wait(blockTime)
+	c.expect(done, "update", eth(t, 3000, round, keys...))
+	c.wait(blockTime)
+	oldFeed.expect(roundData(3000, round, round), "latestRoundData")
+	_, err := c.deploy("PriceFeed", oldContract.address, "ETH-USD", uint8(8))
+	if !errors.Is(err, revertError("NotAGossipPrice")) {
+		t.Errorf("a feed of a contract of the first release: %v", err)
 	}
 }

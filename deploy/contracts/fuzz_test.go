@@ -1,6 +1,7 @@
 package contracts_test
 
 import (
+	"fmt"
 	"math/big"
 	"slices"
 	"testing"
@@ -13,76 +14,144 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// FuzzReport makes reports of pieces of others, true and false ones: what the contract takes must have been signed by a
-// quorum of its signers.
-func FuzzReport(f *testing.F) {
+// fuzzed is a contract whose members change, and reports to make others of.
+type fuzzed struct {
+	*contract
+	reports []*contracts.Report
+	signed  map[string]bool // each pair and entry that a quorum of its round has signed
+}
+
+func newFuzzed(f *testing.F) *fuzzed {
+	f.Helper()
 	keys := forge.Keys(f, 6)
-	members := keys[:4]
-	c := newChain(f).gossipPrice(members, 3)
-	now := c.now()
+	before, after := keys[:4], keys[2:]
+	c := &fuzzed{contract: newChain(f).gossipPrice(before, 3), signed: map[string]bool{}}
+	start := c.now
+	c.schedule(after, 3, start.Add(4*time.Second))
 	c.wait(time.Minute)
-	type claim struct {
-		pair, price       string
-		round, observedAt uint64
-		proposer          common.Address
-	}
-	claims := func(r *contracts.Report) (list []claim) {
-		for _, p := range r.Prices {
-			list = append(list, claim{p.Pair, p.Price.String(), r.Round, r.ObservedAt, r.Proposer})
-		}
-		return list
-	}
-	signed := map[claim]bool{}
-	var all []*contracts.Report
-	inner := new(contracts.Report) // has what the trees have inside: it may be offered as a proof, too
-	for i, signers := range [][]signing.Key{members[:3], members[1:], members, members[:2], keys[2:], members} {
-		then, name := now.Add(time.Duration(i)*time.Second), network
-		if i == 5 {
-			name = "other"
-		}
-		certificate := certify(f, name, then, then, []string{prices, "BTC-USD 1\nETH-USD 2\nSOL-USD 3\n"}[i%2], signers...)
+	inner := new(contracts.Report) // has what the trees have inside, which may be offered as a proof too
+	for i, round := range []struct {
+		network string
+		signers []signing.Key
+		holds   bool
+	}{
+		{network, before[:3], true},
+		{network, before[:2], false},
+		{network, after, false},
+		{network, before, true},
+		{network, before, false},
+		{"other", after, false},
+		{network, after[1:], true},
+	} {
+		then := start.Add(time.Duration(i) * time.Second)
+		seen := fmt.Sprintf("BTC-USD 1%d\nETH-USD 2%[1]d\nSOL-USD 3%[1]d\n", i)
+		certificate := certify(f, round.network, then, then, seen, round.signers...)
 		whole := report(f, certificate, "BTC-USD", "ETH-USD", "SOL-USD")
-		all = append(all, whole, report(f, certificate, "ETH-USD"))
-		for _, claim := range claims(whole) {
-			signed[claim] = i < 3
+		c.reports = append(c.reports, whole, report(f, certificate, "ETH-USD"))
+		for _, p := range whole.Prices {
+			c.signed[claim(p.Pair, p.Price, whole.Round, whole.ObservedAt)] = round.holds
 		}
-		if _, err := c.call("update", whole); (err == nil) != (i < 3) {
-			f.Errorf("update with report %d: %v", i, err)
+		if _, err := c.call("readMany", []string{"ETH-USD"}, whole); (err == nil) != round.holds {
+			f.Errorf("report %d: %v", i, err)
 		}
-		row := certificate.Row(name, "ETH-USD")
+		row := certificate.Row(round.network, "ETH-USD")
 		inner.Proof = append(inner.Proof, common.Hash(row.ID), common.Hash(row.Root()))
 	}
-	all = append(all, inner)
-	for i := range all {
-		f.Add(byte(i), []byte{0, 4, 2, 5, 2, 0, 3, 3})
+	c.reports = append(c.reports, inner)
+	return c
+}
+
+func claim(pair string, entry ...any) string { return fmt.Sprint(pair, " ", entry) }
+
+// entries is what newest and readMany return.
+type entries = []struct {
+	Price      *big.Int `json:"price"`
+	Round      uint64   `json:"round"`
+	ObservedAt uint64   `json:"observedAt"`
+}
+
+// FuzzReport makes reports of pieces of others, true and false ones, and brings them one after the other.
+// All that the contract returns or stores must have been signed by a quorum of its round.
+func FuzzReport(f *testing.F) {
+	original := newFuzzed(f)
+	for i := range original.reports {
+		f.Add(byte(i), []byte{0, 4, 2, 5, 2, 0, 3, 3, 11, 0, 0, 6, 10, 9, 9, 0})
 	}
 	f.Fuzz(func(t *testing.T, first byte, changes []byte) {
-		r := clone(all[int(first)%len(all)])
+		c := original.copyFor(t)
+		r := clone(c.reports[int(first)%len(c.reports)])
 		for change := range slices.Chunk(changes[:min(len(changes), 80)], 4) { // more only takes longer
-			if len(change) == 4 {
-				mutate(r, all[int(change[3])%len(all)], change[0], int(change[1]), int(change[2]))
+			if len(change) < 4 {
+				break
 			}
-		}
-		c, chain := *c, *c.chain
-		c.chain, chain.t = &chain, t
-		_, err := c.call("update", r)
-		for _, claim := range claims(r) {
-			if _, readErr := c.call("read", claim.pair, r); (err == nil || readErr == nil) && !signed[claim] {
-				t.Errorf("the contract takes %+v", claim)
+			other := c.reports[int(change[3])%len(c.reports)]
+			if change[0]%12 < 11 {
+				mutate(r, other, change[0]%12, int(change[1]), int(change[2]))
+				continue
 			}
+			c.bring(r)
+			c.wait(time.Duration(change[1]%2) * blockTime)
+			r = clone(other)
 		}
+		c.bring(r)
 	})
+}
+
+func (c *fuzzed) copyFor(t *testing.T) *fuzzed {
+	t.Helper()
+	chain := *c.chain
+	chain.t = t
+	chain.state = c.state.Copy()
+	contract := *c.contract
+	contract.chain = &chain
+	return &fuzzed{contract: &contract, reports: c.reports, signed: c.signed}
+}
+
+// bring gives a report to read, readMany and update, and checks what they return and store.
+func (c *fuzzed) bring(r *contracts.Report) {
+	var pairs []string
+	for _, p := range r.Prices {
+		pairs = append(pairs, p.Pair)
+		if entry, err := c.call("read", p.Pair, r); err == nil {
+			c.mustBeSigned("read", p.Pair, entry...)
+		}
+	}
+	if values, err := c.call("readMany", pairs, r); err == nil {
+		for i, e := range values[0].(entries) {
+			c.mustBeSigned("readMany", pairs[i], e.Price, e.Round, e.ObservedAt)
+		}
+	}
+	_, _ = c.call("update", r) // what it has stored counts, not what it says
+	pairs = append(pairs, "BTC-USD", "ETH-USD", "SOL-USD")
+	values, err := c.call("newest", pairs)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	for i, e := range values[0].(entries) {
+		if e.Price.Sign() > 0 || e.Round > 0 {
+			c.mustBeSigned("newest", pairs[i], e.Price, e.Round, e.ObservedAt)
+		}
+	}
+}
+
+func (c *fuzzed) mustBeSigned(method, pair string, entry ...any) {
+	if !c.signed[claim(pair, entry...)] {
+		c.t.Errorf("%s returns %s", method, claim(pair, entry...))
+	}
 }
 
 func clone(r *contracts.Report) *contracts.Report {
 	c := *r
-	c.Prices, c.Proof, c.Flags, c.Signatures = slices.Clone(r.Prices), slices.Clone(r.Proof), slices.Clone(r.Flags), slices.Clone(r.Signatures)
+	c.Prices = slices.Clone(r.Prices)
+	c.Proof = slices.Clone(r.Proof)
+	c.Flags = slices.Clone(r.Flags)
+	c.Signatures = slices.Clone(r.Signatures)
 	return &c
 }
 
 // mutate changes one thing of a report, or takes it from another one.
 func mutate(r, other *contracts.Report, what byte, i, j int) {
-	switch what % 10 {
+	switch what {
 	case 0:
 		r.Prices = edit(r.Prices, other.Prices, i, j)
 	case 1, 2:
@@ -92,14 +161,20 @@ func mutate(r, other *contracts.Report, what byte, i, j int) {
 	case 4, 5:
 		r.Signatures = edit(r.Signatures, other.Signatures, i, j)
 	case 6:
-		r.Round, r.ObservedAt, r.Proposer = other.Round, other.ObservedAt, other.Proposer
+		r.Round = other.Round
+		r.ObservedAt = other.ObservedAt
+		r.Proposer = other.Proposer
 	case 7:
-		r.Round += uint64(i) - uint64(j)
+		r.Round += uint64(i-j) << (8 * (j % 8)) // also in the bits that the contract does not store
 	case 8:
-		r.ObservedAt += uint64(i) - uint64(j)
+		r.ObservedAt += uint64(i-j) << (8 * (j % 8))
 	case 9:
 		if len(r.Prices) > 0 {
 			r.Prices[i%len(r.Prices)].Price = big.NewInt(int64(j))
+		}
+	case 10:
+		if len(r.Prices) > 0 {
+			r.Prices[i%len(r.Prices)].Pair = []string{"BTC-USD", "ETH-USD", "ETH-USD\x00", ""}[j%4]
 		}
 	}
 }

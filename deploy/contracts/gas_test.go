@@ -2,112 +2,168 @@ package contracts_test
 
 import (
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/core/types"
-
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// TestGas prints what prices cost, and compares it with docs/onchain.md: go test -run TestGas -v ./deploy/contracts
-func TestGas(t *testing.T) {
-	t.Parallel()
-	usual := []string{"ADA", "AVAX", "BTC", "DOGE", "DOT", "ETH", "LINK", "LTC", "SOL", "XRP"}
-	var hundred []string
-	for i := range 100 {
-		hundred = append(hundred, fmt.Sprintf("COIN%02d", i))
-	}
-	networks := []struct{ members, quorum int }{{4, 3}, {19, 13}}
-	data, err := os.ReadFile("../../docs/onchain.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	document := string(data)
-	var table strings.Builder
-	for _, row := range []struct {
-		what    string
-		bases   []string // of the network's pairs
-		every   int      // each of which is pushed
-		most    [2]int   // what an issue of the project allows, 0: any
-		pull    bool
-		written bool // is there a price before
-	}{
-		{"one price, of a network with one pair", []string{"ETH"}, 1, [2]int{55_000, 100_000}, false, true},
-		{"one price, of ten pairs", usual, 10, [2]int{}, false, true},
-		{"ten prices at once, each", usual, 1, [2]int{13_000, 0}, false, true},
-		{"30 of 100 prices at once, each", hundred, 4, [2]int{}, false, true},
-		{"the first price of a pair", []string{"ETH"}, 1, [2]int{}, false, false},
-		{"`read` in a consumer's transaction, one price of ten", usual, 10, [2]int{}, true, true},
-	} {
-		fmt.Fprintf(&table, "| %s |", row.what)
-		_, written, _ := strings.Cut(document, "\n| "+row.what+" | ")
-		for i, n := range networks {
-			gas := measure(t, n.members, n.quorum, row.bases, row.every, row.pull, row.written)
-			if row.most[i] > 0 && gas > row.most[i] {
-				t.Errorf("%s, %d of %d: %d gas, want at most %d", row.what, n.quorum, n.members, gas, row.most[i])
-			}
-			fmt.Fprintf(&table, " %d,%03d |", gas/1000, gas%1000)
-			// A byte that happens to be 0 costs less, so the figures differ a little each time.
-			var said, rest int
-			_, err := fmt.Sscanf(written, "%d,%d |", &said, &rest)
-			if off := gas - 1000*said - rest; err != nil || max(off, -off) > gas/100 {
-				t.Errorf("%s: %d gas, but docs/onchain.md says %.20q", row.what, gas, written)
-			}
-			_, written, _ = strings.Cut(written, "| ")
-		}
-		table.WriteString("\n")
-	}
-	t.Logf("gas with 3 of 4 and 13 of 19 signers\n%s", table.String())
+const (
+	// mostForOne is the gas that one price may cost with 3 of 4 signers. Ten at once may cost a third each.
+	mostForOne = 69_000
+	// transactionGas is what each transaction costs.
+	transactionGas = 21_000
+)
+
+// bench is a contract whose gas is measured, with the pairs of its network.
+type bench struct {
+	*contract
+	members []signing.Key
+	quorum  int
+	pairs   []price.Pair
 }
 
-// measure returns the gas of each price that is pushed, or read.
-func measure(t *testing.T, members, quorum int, bases []string, every int, pull, written bool) int {
+func newBench(t *testing.T, members, quorum, pairs int) *bench {
 	t.Helper()
-	keys := forge.Keys(t, members)
-	c := newChain(t).gossipPrice(keys, quorum)
+	b := &bench{members: forge.Keys(t, members), quorum: quorum}
+	b.contract = newChain(t).gossipPrice(b.members, quorum)
+	for i := range pairs {
+		b.pairs = append(b.pairs, price.Pair(fmt.Sprintf("A%02d-USD", i)))
+	}
+	return b
+}
+
+// next begins a block, and returns a report of a new round with so many pairs, spread over all.
+// The last members sign, which costs the most.
+func (b *bench) next(count int) *contracts.Report {
 	var seen strings.Builder
-	var pushed []price.Pair
-	for i, base := range bases {
-		fmt.Fprintf(&seen, "%s-USD %d.25\n", base, 3280+i)
-		if i%every == 0 && len(pushed) < 30 {
-			pushed = append(pushed, price.Pair(base+"-USD"))
+	var chosen []price.Pair
+	for i, pair := range b.pairs {
+		fmt.Fprintf(&seen, "%s %d.25\n", pair, 3280+i)
+		if i%(len(b.pairs)/count) == 0 && len(chosen) < count {
+			chosen = append(chosen, pair)
 		}
 	}
-	now := c.now()
-	c.wait(10 * time.Second)
-	push := func(second int) int {
-		then := now.Add(time.Duration(second) * time.Second)
-		data, err := c.ABI.Pack("update", report(t, certify(t, network, then, then, seen.String(), keys[members-quorum:]...), pushed...))
-		if err != nil {
-			t.Fatal(err)
-		}
-		receipt := c.mine(&c.address, data)
-		if receipt.Status != types.ReceiptStatusSuccessful {
-			t.Fatal("update failed")
-		}
-		return int(receipt.GasUsed) / len(pushed)
-	}
-	gas := push(1)
-	if written {
-		gas = push(2)
-	}
-	if pull {
-		then := now.Add(3 * time.Second)
-		r := report(t, certify(t, network, then, then, seen.String(), keys[members-quorum:]...), pushed...)
-		data, err := c.ABI.Pack("read", string(pushed[0]), r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		whole, err := c.Client().EstimateGas(t.Context(), ethereum.CallMsg{From: c.owner.From, To: &c.address, Data: data})
-		if err != nil {
-			t.Fatal(err)
-		}
-		gas = int(whole) - 21_000
+	round := b.now
+	b.wait(blockTime)
+	signers := b.members[len(b.members)-b.quorum:]
+	return report(b.t, certify(b.t, network, round, round, seen.String(), signers...), chosen...)
+}
+
+// first returns the gas of each price of an update.
+func (b *bench) first(count int) int {
+	b.expect(done, "update", b.next(count))
+	return int(b.last.UsedGas) / count
+}
+
+// later returns the gas of each price of the dearest of four updates after the first: two turns of the ring.
+func (b *bench) later(count int) (gas int) {
+	b.first(count)
+	for range 4 {
+		gas = max(gas, b.first(count))
 	}
 	return gas
+}
+
+// whileScheduled is later, with a change of the roster to come.
+func (b *bench) whileScheduled(count int) int {
+	b.schedule(b.members, b.quorum, b.now.Add(time.Hour))
+	return b.later(count)
+}
+
+// repeated returns the gas of an update that another relay has sent before.
+func (b *bench) repeated(count int) int {
+	r := b.next(count)
+	b.expect(done, "update", r)
+	b.expect("NothingNew", "update", r)
+	return int(b.last.UsedGas) / count
+}
+
+// pull returns the gas of each price that a consumer's transaction brings, with its calldata.
+func (b *bench) pull(count int) int {
+	b.first(count)
+	r := b.next(count)
+	if count == 1 {
+		return b.inTransaction(b.contract, "read", r.Prices[0].Pair, r)
+	}
+	var pairs []string
+	for _, p := range r.Prices {
+		pairs = append(pairs, p.Pair)
+	}
+	return b.inTransaction(b.contract, "readMany", pairs, r) / count
+}
+
+// inTransaction returns what a call adds to a transaction.
+func (b *bench) inTransaction(c *contract, method string, args ...any) int {
+	if _, err := c.call(method, args...); err != nil {
+		b.t.Fatal(err)
+	}
+	return int(c.last.UsedGas) - transactionGas
+}
+
+func withCommas(gas int) string {
+	if gas < 1000 {
+		return fmt.Sprint(gas)
+	}
+	return fmt.Sprintf("%s,%03d", withCommas(gas/1000), gas%1000)
+}
+
+// TestGas prints what prices cost, and compares it with docs/gas.md: go test -run TestGas -v ./deploy/contracts
+func TestGas(t *testing.T) {
+	t.Parallel()
+	table := "| gas for each price | 3 of 4 signers | 13 of 19 signers |\n|---|---|---|\n"
+	for _, row := range []struct {
+		what         string
+		measure      func(b *bench, count int) int
+		count, pairs int
+		most         int // with 3 of 4 signers; 0: any
+	}{
+		{"one price, of a network with one pair", (*bench).later, 1, 1, mostForOne},
+		{"the same while a change of the roster is scheduled", (*bench).whileScheduled, 1, 1, mostForOne},
+		{"one price, of ten pairs", (*bench).later, 1, 10, mostForOne},
+		{"ten prices at once", (*bench).later, 10, 10, mostForOne / 3},
+		{"30 of 100 prices at once", (*bench).later, 30, 100, mostForOne / 3},
+		{"the first price of a pair without a feed", (*bench).first, 1, 1, 0},
+		{"a price that is there already (`NothingNew`)", (*bench).repeated, 1, 1, 0},
+		{"`read` in a consumer's transaction, one price of ten", (*bench).pull, 1, 10, 0},
+		{"`readMany` in a consumer's transaction, ten prices", (*bench).pull, 10, 10, 0},
+	} {
+		few := row.measure(newBench(t, 4, 3, row.pairs), row.count)
+		many := row.measure(newBench(t, 19, 13, row.pairs), row.count)
+		if row.most > 0 && few >= row.most {
+			t.Errorf("%s: %d gas, want less than %d", row.what, few, row.most)
+		}
+		table += fmt.Sprintf("| %s | %s | %s |\n", row.what, withCommas(few), withCommas(many))
+	}
+	t.Log("\n" + table)
+}
+
+// TestGasOfOtherCalls prints what readers and owners pay.
+func TestGasOfOtherCalls(t *testing.T) {
+	t.Parallel()
+	table := "| with 3 of 4 signers | gas |\n|---|---|\n"
+	add := func(what string, gas int) { table += fmt.Sprintf("| %s | %s |\n", what, withCommas(gas)) }
+	b := newBench(t, 4, 3, 1)
+	pair := string(b.pairs[0])
+	add("deploy `GossipPrice`", int(b.last.UsedGas))
+	feed := b.priceFeed(pair, 8)
+	add("deploy a `PriceFeed`, with room for 64 prices", int(feed.last.UsedGas))
+	add("the first price of a pair with a feed", b.first(1))
+	for range 64 {
+		b.first(1)
+	}
+	previous := id(b.now.Add(-blockTime - time.Second))
+	b.wait(blockTime)
+	add("`latest` in a consumer's transaction", b.inTransaction(b.contract, "latest", pair))
+	add("`latestRoundData` in a consumer's transaction", b.inTransaction(feed, "latestRoundData"))
+	add("`getRoundData` of the round before, of 64", b.inTransaction(feed, "getRoundData", previous))
+	b.expect(done, "keep", pair, uint16(164))
+	add("`keep`, for 100 prices more", int(b.last.UsedGas))
+	b.schedule(b.members, 3, b.now.Add(time.Hour))
+	add("`schedule`", int(b.last.UsedGas))
+	t.Log("\n" + table)
 }

@@ -23,8 +23,10 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/eth/ethconfig"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/ethclient/simulated"
+	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -64,7 +66,11 @@ func newChain(t *testing.T) *testChain {
 		c.keys = append(c.keys, key)
 	}
 	c.keys, c.owner = c.keys[:3], payers[3]
-	c.backend = simulated.NewBackend(alloc)
+	c.backend = simulated.NewBackend(alloc, func(_ *node.Config, c *ethconfig.Config) {
+		genesis, rules := *c.Genesis, *c.Genesis.Config
+		rules.BogotaTime = nil // a later fork, with other gas prices
+		genesis.Config, c.Genesis = &rules, &genesis
+	})
 	t.Cleanup(func() { _ = c.backend.Close() })
 	c.wait(36*time.Hour - time.Duration(time.Now().Unix()%(24*60*60))*time.Second) // until noon: no day ends during a test
 	compiled, err := contracts.Read("GossipPrice")

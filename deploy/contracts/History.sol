@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.24;
+
+import {IGossipPrice} from "./IGossipPrice.sol";
+
+/// @title The stored prices of one pair
+/// @dev A ring: a new price writes over the oldest one, which costs 17,100 gas less than an empty slot.
+library History {
+    struct Ring {
+        Head head;
+        mapping(uint256 index => IGossipPrice.Entry) entries;
+    }
+
+    /// @dev One slot. It repeats the times of the newest entry, so that update need not load that.
+    struct Head {
+        uint40 round;
+        uint48 observedAt;
+        uint40 storedAt; // the time of the block that stored the newest entry
+        uint32 epoch; // the entries count only while this is the contract's epoch
+        uint16 newest; // an index
+        uint16 count; // of entries
+        uint16 size; // of the ring
+        uint16 reserved; // slots. The ring grows to this size when it next reaches its end
+    }
+
+    /// @dev One entry for readers, and one for a price of this block.
+    uint16 private constant LEAST_SIZE = 2;
+
+    /// @dev Returns the head of a ring, without the entries of earlier epochs.
+    function open(Ring storage ring, uint32 epoch) internal view returns (Head memory head) {
+        head = ring.head;
+        if (head.epoch != epoch) {
+            head.epoch = epoch;
+            head.round = 0;
+            head.observedAt = 0;
+            head.storedAt = 0;
+            head.count = 0;
+        }
+    }
+
+    /// @dev Honest members never observe a later round earlier, so both times must grow.
+    function isOlderThan(Head memory head, IGossipPrice.Entry memory entry) internal pure returns (bool) {
+        if (entry.round <= head.round) return false;
+        if (entry.observedAt < head.observedAt) return false;
+        return true;
+    }
+
+    /// @dev Stores the newest entry. Its times must not be later than the block, or they would not fit.
+    function add(Ring storage ring, Head memory head, IGossipPrice.Entry memory entry) internal {
+        // No reader has seen an entry of this block, so a newer one replaces it. If it were refused instead,
+        // anybody could keep the newest price out, block by block, with the rounds before it.
+        if (head.storedAt != block.timestamp) _advance(ring, head);
+        head.round = uint40(entry.round);
+        head.observedAt = uint48(entry.observedAt);
+        head.storedAt = uint40(block.timestamp);
+        ring.head = head;
+        ring.entries[head.newest] = entry;
+    }
+
+    /// @dev Makes room for so many entries.
+    function grow(Ring storage ring, uint16 size) internal {
+        Head memory head = ring.head;
+        _reserve(ring, head, size);
+        ring.head = head;
+    }
+
+    /// @dev Returns the newest entry, also if it is of this block, or zeros.
+    function newestEntry(Ring storage ring, Head memory head) internal view returns (IGossipPrice.Entry memory entry) {
+        if (head.count > 0) return _entry(ring, head, 0);
+    }
+
+    /// @dev Returns the newest entry of an earlier block, or zeros.
+    function latestEntry(Ring storage ring, Head memory head) internal view returns (IGossipPrice.Entry memory entry) {
+        uint256 age = _hidden(head);
+        if (age < head.count) return _entry(ring, head, age);
+    }
+
+    /// @dev Returns the last entry up to a round, or zeros if it is gone or may still come.
+    function entryOf(Ring storage ring, Head memory head, uint256 round)
+        internal
+        view
+        returns (IGossipPrice.Entry memory entry)
+    {
+        if (round > latestEntry(ring, head).round) return entry;
+        uint256 low = _hidden(head);
+        uint256 high = head.count;
+        while (low < high) {
+            uint256 middle = (low + high) / 2;
+            if (_entry(ring, head, middle).round > round) {
+                low = middle + 1;
+            } else {
+                high = middle;
+            }
+        }
+        if (low < head.count) return _entry(ring, head, low);
+    }
+
+    /// @dev Returns how many entries readers don't see yet: a price counts from the next block on.
+    function _hidden(Head memory head) private view returns (uint256) {
+        if (head.storedAt == block.timestamp) return 1;
+        return 0;
+    }
+
+    /// @dev Returns an entry by its age: 0 is the newest one.
+    function _entry(Ring storage ring, Head memory head, uint256 age) private view returns (IGossipPrice.Entry memory) {
+        return ring.entries[(uint256(head.newest) + head.size - age) % head.size];
+    }
+
+    /// @dev Moves the head to the slot of the next entry.
+    function _advance(Ring storage ring, Head memory head) private {
+        unchecked {
+            head.newest++;
+            // Only at the end of the ring do new slots follow the newest entry and precede the oldest one.
+            if (head.newest >= head.size) {
+                _reserve(ring, head, LEAST_SIZE);
+                head.size = head.reserved;
+                head.newest %= head.size;
+            }
+            if (head.count < head.size) head.count++;
+        }
+    }
+
+    /// @dev Writes to empty slots ahead of time. They are no entries until count includes them.
+    function _reserve(Ring storage ring, Head memory head, uint16 slots) private {
+        for (; head.reserved < slots; head.reserved++) {
+            ring.entries[head.reserved].price = 1;
+        }
+    }
+}

@@ -1,0 +1,112 @@
+package contracts_test
+
+import (
+	"fmt"
+	"math/big"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/forge"
+)
+
+// This file has the network whose prices the tests bring.
+
+const (
+	network = "contract test"
+	maxAge  = 2 * time.Minute
+	// maxAgeArgument is maxAge as the contract takes it.
+	maxAgeArgument = uint32(maxAge / time.Second)
+
+	// prices are those of an observation.
+	prices = "BTC-USD 91250\nETH-USD 3280\nSOL-USD 142\n"
+)
+
+// gossipPrice deploys GossipPrice with a roster.
+func (c *chain) gossipPrice(keys []signing.Key, quorum int) *contract {
+	c.t.Helper()
+	created, err := c.deploy("GossipPrice", network, addressesOf(keys), uint8(quorum), maxAgeArgument, c.sender)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return created
+}
+
+// priceFeed deploys a PriceFeed of a GossipPrice.
+func (c *contract) priceFeed(pair string, decimals uint8) *contract {
+	c.t.Helper()
+	created, err := c.deploy("PriceFeed", c.address, pair, decimals)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return created
+}
+
+func addressesOf(keys []signing.Key) []common.Address {
+	list := make([]common.Address, len(keys))
+	for i, k := range keys {
+		list[i] = common.Address(k.Address())
+	}
+	return list
+}
+
+// certify returns the certificate of a round in which each signer has seen the same prices.
+func certify(
+	t testing.TB, network string, round, observedAt time.Time, prices string, signers ...signing.Key,
+) *consensus.Certificate {
+	t.Helper()
+	f := forge.New(t, network)
+	attempt := consensus.Attempt{Round: consensus.Round(round.Unix())}
+	observations := make([]*wire.Observation, len(signers))
+	for i, key := range signers {
+		observations[i] = f.Observation(key, attempt, observedAt, prices)
+	}
+	var pairs []string
+	for line := range strings.Lines(prices) {
+		pair, _, _ := strings.Cut(line, " ")
+		pairs = append(pairs, pair)
+	}
+	encoded := f.Encode(f.Report(pairs, observations, signers...))
+	c, err := consensus.ReadCertificate(signing.NewDomain(network), encoded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// report returns what the contract takes for some pairs of a certificate.
+func report(t testing.TB, c *consensus.Certificate, pairs ...price.Pair) *contracts.Report {
+	t.Helper()
+	rows := make([]consensus.Row, len(pairs))
+	for i, pair := range pairs {
+		rows[i] = c.Row(network, pair)
+	}
+	r, err := contracts.NewReport(rows)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &r
+}
+
+// eth returns the report of a price of ETH-USD that was observed when its round began.
+func eth(t testing.TB, usd any, round time.Time, signers ...signing.Key) *contracts.Report {
+	t.Helper()
+	return report(t, certify(t, network, round, round, fmt.Sprintf("ETH-USD %v\n", usd), signers...), "ETH-USD")
+}
+
+// entry returns a price that was observed when its round began, as the contract's answers show it.
+func entry(usd int64, round time.Time) string {
+	units := new(big.Int).Mul(big.NewInt(usd), big.NewInt(params.Ether))
+	return fmt.Sprint(units, round.Unix(), round.UnixMilli())
+}
+
+// latest returns what the functions latest and read answer for such a price.
+func latest(usd int64, round time.Time) string { return "[" + entry(usd, round) + "]" }

@@ -1,0 +1,228 @@
+package contracts_test
+
+import (
+	"errors"
+	"fmt"
+	"math/big"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/test/forge"
+)
+
+const year = 366 * 24 * time.Hour
+
+func unix(t time.Time) uint64 { return uint64(t.Unix()) }
+
+// term returns a term as the function terms shows it.
+func term(from uint64, quorum int, keys []signing.Key) string {
+	return fmt.Sprintf("{%d %d %v}", from, quorum, addressesOf(keys))
+}
+
+func (c *contract) schedule(keys []signing.Key, quorum int, from time.Time) {
+	c.t.Helper()
+	c.expect(done, "schedule", addressesOf(keys), uint8(quorum), unix(from))
+}
+
+func (c *contract) expectTerms(terms ...string) {
+	c.t.Helper()
+	c.expect(fmt.Sprint([]any{terms}), "terms")
+}
+
+func TestBadRosters(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 46)
+	c := newChain(t).gossipPrice(keys[:4], 3)
+	all := addressesOf(keys)
+	for what, bad := range map[string]struct {
+		signers []common.Address
+		quorum  uint8
+	}{
+		"nobody":                      {nil, 0},
+		"zero address":                {append([]common.Address{{}}, all[:3]...), 3},
+		"wrong order":                 {[]common.Address{all[0], all[2], all[1]}, 3},
+		"twice":                       {[]common.Address{all[0], all[1], all[1]}, 2},
+		"half":                        {all[:4], 2},
+		"just below two thirds":       {all[:5], 3},
+		"more than there are":         {all[:4], 5},
+		"more than a certificate has": {all, 32},
+	} {
+		_, err := c.deploy("GossipPrice", network, bad.signers, bad.quorum, maxAgeArgument, c.sender)
+		if !errors.Is(err, revertError("BadSettings")) {
+			t.Errorf("a contract with %s: %v", what, err)
+		}
+		c.expect("BadSettings", "configure", bad.signers, bad.quorum, maxAgeArgument)
+		c.expect("BadSettings", "revoke", bad.signers, bad.quorum, maxAgeArgument)
+		c.expect("BadSettings", "schedule", bad.signers, bad.quorum, unix(c.now))
+	}
+	c.expect(done, "configure", all[:3], uint8(2), maxAgeArgument)
+	c.expect(done, "configure", all, uint8(31), maxAgeArgument)
+	for hours := range time.Duration(7) { // the largest terms fit into the code of a contract
+		c.schedule(keys, 31, c.now.Add((1+hours)*time.Hour))
+	}
+	c.expect("BadSettings", "schedule", all, uint8(31), unix(c.now.Add(8*time.Hour)))
+}
+
+func TestBoundsOfTimes(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 4)
+	c := newChain(t).gossipPrice(keys, 3)
+	for seconds, want := range map[uint32]string{
+		0: "BadSettings", 1: done, 25 * 3600: done, 25*3600 + 1: "BadSettings", 660_000: "BadSettings",
+	} {
+		c.expect(want, "configure", addressesOf(keys), uint8(3), seconds)
+	}
+	for from, want := range map[uint64]string{
+		0:                          "BadSettings",
+		unix(c.now.Add(-year)) - 1: "BadSettings",
+		unix(c.now.Add(-year)):     done,
+		unix(c.now.Add(year)):      done,
+		unix(c.now.Add(year)) + 1:  "BadSettings",
+		uint64(c.now.UnixMilli()):  "BadSettings",
+	} {
+		c.expect(want, "schedule", addressesOf(keys), uint8(3), from)
+	}
+}
+
+func TestOwner(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 4)
+	c := newChain(t).gossipPrice(keys, 3)
+	all := addressesOf(keys)
+	c.expect("["+network+"]", "network")
+
+	// A new owner has to accept, so a typing error can't lose the contract.
+	c.expect(done, "transferOwnership", all[0])
+	c.expect(fmt.Sprint([]any{c.sender}), "owner")
+
+	c.sender = all[0]
+	const refused = "OwnableUnauthorizedAccount"
+	c.expect(refused, "configure", all, uint8(4), maxAgeArgument)
+	c.expect(refused, "revoke", all, uint8(4), maxAgeArgument)
+	c.expect(refused, "schedule", all, uint8(4), unix(c.now))
+}
+
+func TestConfigure(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 6)
+	c := newChain(t).gossipPrice(keys[:4], 3)
+	first := c.now
+	c.wait(blockTime)
+	c.expect(done, "update", eth(t, 3000, first, keys[:3]...))
+	c.schedule(keys[:5], 4, c.now.Add(time.Hour))
+
+	settings := []any{addressesOf(keys), uint8(4), uint32(60)}
+	c.expect(done, "configure", settings...)
+	c.expectEvents(fmt.Sprint("Configured ", settings))
+	c.expect(fmt.Sprint(settings), "settings")
+	c.expectTerms(term(0, 4, keys))
+
+	second := c.now
+	c.wait(blockTime)
+	c.expect(latest(3000, first), "latest", "ETH-USD")
+	c.expect("TooFewSignatures", "update", eth(t, 3100, second, keys[:3]...))
+	c.expect(done, "update", eth(t, 3100, second, keys[2:]...))
+}
+
+// All members change at one date. The last price of the old ones comes after it, and is not lost.
+func TestScheduledChange(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 9)
+	leaving, coming := keys[:4], keys[4:]
+	c := newChain(t).gossipPrice(leaving, 3)
+	date := c.now.Add(time.Hour)
+	before := date.Add(-time.Second)
+	c.schedule(coming, 4, date)
+	c.expectEvents(fmt.Sprint("Scheduled ", []any{addressesOf(coming), 4, unix(date)}))
+
+	c.now = before
+	c.expect(fmt.Sprint([]any{addressesOf(leaving), 3, maxAgeArgument}), "settings")
+	c.now = date
+	c.expect(fmt.Sprint([]any{addressesOf(coming), 4, maxAgeArgument}), "settings")
+
+	c.wait(blockTime)
+	c.expect("NotASigner", "update", eth(t, 1, before, coming...))
+	c.expect(done, "update", eth(t, 3000, before, leaving[1:]...))
+	c.expect("NotASigner", "update", eth(t, 1, date, leaving...))
+	c.expect("TooFewSignatures", "update", eth(t, 1, date, coming[2:]...))
+	c.expect(done, "update", eth(t, 3100, date, coming[1:]...))
+}
+
+// Former members may be careless with their keys. Those must not sign an old round with a fresh time.
+func TestFormerMembersExpire(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 8)
+	c := newChain(t).gossipPrice(keys[:4], 3)
+	date := c.now.Add(time.Hour)
+	c.schedule(keys[4:], 3, date)
+	c.now = date.Add(maxAge - time.Second)
+	fresh := certify(t, network, date.Add(-time.Second), c.now.Add(-time.Second), prices, keys[:4]...)
+	if _, err := c.call("read", "ETH-USD", report(t, fresh, "ETH-USD")); err != nil {
+		t.Errorf("within maxAge of the date: %v", err)
+	}
+	c.wait(time.Second)
+	c.expect("TooOld", "read", "ETH-USD", report(t, fresh, "ETH-USD"))
+	c.expect("TooOld", "update", report(t, fresh, "ETH-USD"))
+}
+
+func TestScheduleReplacesAndForgets(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 5)
+	a, b, c, d, e := keys[:1], keys[1:2], keys[2:3], keys[3:4], keys[4:]
+	contract := newChain(t).gossipPrice(a, 1)
+	one := contract.now.Add(time.Hour)
+	two := one.Add(time.Hour)
+	three := two.Add(time.Hour)
+
+	contract.schedule(b, 1, one)
+	contract.schedule(c, 1, two)
+	contract.schedule(d, 1, three)
+	contract.expectTerms(term(0, 1, a), term(unix(one), 1, b), term(unix(two), 1, c), term(unix(three), 1, d))
+	contract.schedule(e, 1, two)
+	contract.expectTerms(term(0, 1, a), term(unix(one), 1, b), term(unix(two), 1, e))
+
+	contract.now = two.Add(maxAge - time.Second) // prices of b may still come
+	contract.schedule(d, 1, three)
+	contract.expectTerms(term(0, 1, b), term(unix(two), 1, e), term(unix(three), 1, d))
+
+	contract.now = three.Add(time.Hour) // sent late
+	contract.schedule(c, 1, one)
+	contract.expectTerms(term(0, 1, b), term(unix(one), 1, c))
+	contract.schedule(a, 1, contract.now)
+	contract.expectTerms(term(0, 1, c), term(unix(contract.now), 1, a))
+}
+
+// A stolen quorum has signed $1 for the round that runs.
+func TestRevoke(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 7)
+	stolen, honest := keys[:3], keys[3:]
+	c := newChain(t).gossipPrice(keys[:4], 3)
+	feed := c.priceFeed("ETH-USD", 8)
+	round := c.now
+	for _, forged := range []time.Time{round, round.Add(time.Second)} {
+		c.wait(blockTime)
+		c.expect(done, "update", eth(t, 1, forged, stolen...))
+	}
+	c.schedule(stolen, 3, c.now.Add(time.Hour))
+
+	settings := []any{addressesOf(honest), uint8(3), maxAgeArgument}
+	c.expect(done, "revoke", settings...)
+	c.expectEvents("Revoked []", fmt.Sprint("Configured ", settings))
+	c.expectTerms(term(0, 3, honest))
+	c.expect("NoPrice", "latest", "ETH-USD")
+	c.expect("[[{0 0 0}]]", "newest", []string{"ETH-USD"})
+	feed.expect("[0]", "latestAnswer")
+	feed.expect("NoDataPresent", "getRoundData", big.NewInt(round.Unix()))
+	c.expect("NotASigner", "update", eth(t, 1, round, stolen...))
+
+	c.expect(latest(3000, round), "read", "ETH-USD", eth(t, 3000, round, honest...))
+	c.expect(done, "update", eth(t, 3000, round, honest...))
+	c.expect("NoPrice", "latest", "ETH-USD")
+	c.wait(blockTime)
+	c.expect(latest(3000, round), "latest", "ETH-USD")
+	feed.expect("NoDataPresent", "getRoundData", big.NewInt(round.Unix()-1))
+}
