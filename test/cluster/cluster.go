@@ -274,7 +274,12 @@ func (p *Process) Get(path string) (string, bool) {
 // It lies below the ports that the system gives to connections and to listeners on port 0.
 func FreePort(t testing.TB) int {
 	t.Helper()
-	const first, last = 24000, 26000
+	return FreePortIn(t, 24000, 26000)
+}
+
+// FreePortIn does what FreePort does, with the ports from first to last.
+func FreePortIn(t testing.TB, first, last int) int {
+	t.Helper()
 	var system net.ListenConfig
 	for port := first; port <= last; port++ {
 		address := fmt.Sprint("127.0.0.1:", port)
