@@ -1,0 +1,139 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"math/big"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/ethclient/simulated"
+	"github.com/ethereum/go-ethereum/params"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/devnet"
+	"github.com/gossip-price/gossip-price/node/relay"
+)
+
+const (
+	pair      = "ETH-USD"
+	nodes     = 4
+	roundTime = 5 * time.Second
+)
+
+// demo is a devnet, a chain and a relay.
+type demo struct {
+	out    io.Writer
+	ports  ports
+	folder string
+	prices string // as the flag --prices has it
+	began  time.Time
+}
+
+// serve runs a demo on free ports until ctx ends.
+func (p program) serve(ctx context.Context, prices string) error {
+	var reserved reservation
+	defer reserved.release()
+	free, err := reserved.reserveAll(ctx, p.preferred)
+	if err != nil {
+		return err
+	}
+	folder, err := p.folder(free.chain)
+	if err != nil {
+		return err
+	}
+	d := demo{out: p.out, ports: free, folder: folder, prices: prices, began: time.Now()}
+	return d.run(ctx)
+}
+
+func (d demo) run(ctx context.Context) error {
+	settings := d.relaySettings()
+	payer, _, err := signing.LoadOrCreateKey(settings.KeyPath())
+	if err != nil {
+		return err
+	}
+	chain := newChain(d.ports.chain, owner().From, common.Address(payer.Address()))
+	defer func() { _ = chain.Close() }()
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return devnet.Run(ctx, d.devnetOptions()) })
+	g.Go(func() error {
+		mine(ctx, chain)
+		return nil
+	})
+	g.Go(func() error {
+		err := d.deployContract(ctx, chain.Client())
+		if ctx.Err() != nil {
+			return nil //nolint:nilerr // the demo was stopped while it started
+		}
+		if err != nil {
+			return err
+		}
+		return relay.Serve(ctx, settings, newRelayLog(d.out), "demo")
+	})
+	d.announceFirstPrice(ctx)
+	return g.Wait()
+}
+
+func (d demo) devnetOptions() devnet.Options {
+	return devnet.Options{
+		Nodes:    nodes,
+		Interval: roundTime,
+		Settle:   2 * time.Second,
+		Flush:    2 * time.Second,
+		Data:     d.folder,
+		Pairs:    pair,
+		Prices:   d.prices,
+		API:      hostPort(d.ports.node),
+		Program:  "go run ./cmd/gossip-price",
+		Out:      d.out,
+		Log:      slog.New(slog.DiscardHandler),
+	}
+}
+
+func (d demo) relaySettings() config.Relay {
+	return config.Relay{
+		Nodes:     []string{urlOf(d.ports.node)},
+		RPC:       urlOf(d.ports.chain),
+		Contract:  signing.Address(contractAddress()),
+		Threshold: 100, // ppm: nearly each round moves the price by that much
+		Heartbeat: 6 * roundTime,
+		MaxFee:    100 * params.GWei,
+		MaxSpend:  big.NewInt(params.Ether),
+		Pairs:     []price.Pair{pair},
+		APIAddr:   hostPort(d.ports.relay),
+		DataDir:   d.folder,
+	}
+}
+
+// deployContract waits for the devnet, deploys the contract for it, and says where all is.
+func (d demo) deployContract(ctx context.Context, chain simulated.Client) error {
+	network, err := awaitNetwork(ctx, urlOf(d.ports.node))
+	if err != nil {
+		return err
+	}
+	if err := deploy(ctx, chain, network); err != nil {
+		return err
+	}
+	const addresses = "\nRPC of the chain:  %s\nContract:          %s\nRelay's checks:    %s/v1/checks\n\n"
+	_, err = fmt.Fprintf(d.out, addresses, urlOf(d.ports.chain), contractAddress(), urlOf(d.ports.relay))
+	return err
+}
+
+// announceFirstPrice waits until the contract has a price, or ctx ends, and prints the command that reads it.
+func (d demo) announceFirstPrice(ctx context.Context) {
+	const announcement = "\nThe contract has a price, %s after the start. Read it, in another terminal:\n\n" +
+		"    %s %s --rpc %s\n\n"
+	rpc := urlOf(d.ports.chain)
+	for global.Wait(ctx, time.Second) {
+		if _, err := fetchPrice(ctx, rpc, pair); err == nil {
+			fmt.Fprintf(d.out, announcement, time.Since(d.began).Round(time.Second), command, pair, rpc)
+			return
+		}
+	}
+}
