@@ -130,7 +130,11 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     }
 
     /// @inheritdoc IGossipPrice
-    function tryRound(string calldata pair, uint256 round) external view returns (bool found, Entry memory entry) {
+    function tryRound(string calldata pair, uint256 round)
+        external
+        view
+        returns (bool found, Entry memory entry)
+    {
         History.Ring storage ring = _ring(pair);
         entry = ring.entryOf(ring.open(_epoch), round);
         found = entry.round > 0;
@@ -234,7 +238,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     /// @dev Returns what members sign of a price: the id of its row.
     function _id(bytes32 pairHash, Entry memory entry, address proposer) private view returns (bytes32) {
         if (entry.price == 0) revert ZeroPrice();
-        return _digest(keccak256(abi.encode(PRICE, pairHash, entry.price, entry.round, entry.observedAt, proposer)));
+        bytes memory row = abi.encode(PRICE, pairHash, entry.price, entry.round, entry.observedAt, proposer);
+        return _digest(keccak256(row));
     }
 
     function _digest(bytes32 structHash) private view returns (bytes32) {

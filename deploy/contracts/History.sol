@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
+import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
+
 import {IGossipPrice} from "./IGossipPrice.sol";
 
 /// @title The stored prices of one pair
@@ -65,12 +67,20 @@ library History {
     }
 
     /// @dev Returns the newest entry, also if it is of this block, or zeros.
-    function newestEntry(Ring storage ring, Head memory head) internal view returns (IGossipPrice.Entry memory entry) {
+    function newestEntry(Ring storage ring, Head memory head)
+        internal
+        view
+        returns (IGossipPrice.Entry memory entry)
+    {
         if (head.count > 0) return _entry(ring, head, 0);
     }
 
     /// @dev Returns the newest entry of an earlier block, or zeros.
-    function latestEntry(Ring storage ring, Head memory head) internal view returns (IGossipPrice.Entry memory entry) {
+    function latestEntry(Ring storage ring, Head memory head)
+        internal
+        view
+        returns (IGossipPrice.Entry memory entry)
+    {
         uint256 age = _hidden(head);
         if (age < head.count) return _entry(ring, head, age);
     }
@@ -85,7 +95,8 @@ library History {
         uint256 low = _hidden(head);
         uint256 high = head.count;
         while (low < high) {
-            uint256 middle = (low + high) / 2;
+            // A binary search that begins near the newest entry: most callers want the one before it.
+            uint256 middle = Math.min((low + high) / 2, 2 * low + 1);
             if (_entry(ring, head, middle).round > round) {
                 low = middle + 1;
             } else {
@@ -102,7 +113,11 @@ library History {
     }
 
     /// @dev Returns an entry by its age: 0 is the newest one.
-    function _entry(Ring storage ring, Head memory head, uint256 age) private view returns (IGossipPrice.Entry memory) {
+    function _entry(Ring storage ring, Head memory head, uint256 age)
+        private
+        view
+        returns (IGossipPrice.Entry memory)
+    {
         return ring.entries[(uint256(head.newest) + head.size - age) % head.size];
     }
 

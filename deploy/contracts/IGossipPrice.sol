@@ -53,7 +53,7 @@ interface IGossipPrice {
         address[] signers;
     }
 
-    /// @notice A price was stored. It counts from the next block on, unless a newer one follows in this block.
+    /// @notice A price was stored. It counts from the next block on, unless this block brings a newer one.
     /// @param pair The name, filled up with zeros: bytes32("ETH-USD").
     event PriceStored(bytes32 indexed pair, uint256 price, uint256 round, uint256 observedAt);
     /// @notice The members, the quorum and the greatest age of a price were set, for all rounds.
@@ -97,7 +97,10 @@ interface IGossipPrice {
     /// @param round A time in unix seconds.
     /// @return found False if that price is not kept any more. Also false for a time after the round of
     /// latest, because a later price could change the answer.
-    function tryRound(string calldata pair, uint256 round) external view returns (bool found, Entry memory entry);
+    function tryRound(string calldata pair, uint256 round)
+        external
+        view
+        returns (bool found, Entry memory entry);
 
     /// @notice Checks a price in the transaction that uses it, and stores nothing. The caller chooses among
     /// the prices of the last maxAge seconds. If the stored price is as new or newer, that one is returned.

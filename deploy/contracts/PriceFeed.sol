@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.24;
 
+import {ShortString, ShortStrings} from "@openzeppelin/contracts/utils/ShortStrings.sol";
+
 import {IGossipPrice} from "./IGossipPrice.sol";
 
 /// @notice What consumers of Chainlink's feeds call.
@@ -23,8 +25,6 @@ interface AggregatorV3Interface {
 contract PriceFeed is AggregatorV3Interface {
     /// @notice Where the prices are.
     IGossipPrice public immutable gossipPrice;
-    /// @notice The pair, such as ETH-USD.
-    string public description;
     /// @notice How many decimals an answer has: 8 is usual for prices in dollars.
     uint8 public immutable decimals;
     /// @notice The version of the protocol.
@@ -36,6 +36,8 @@ contract PriceFeed is AggregatorV3Interface {
     /// @notice More than any answer. No price is ever lowered to it.
     int192 public constant maxAnswer = 2 ** 128;
 
+    /// @dev Not a string, which would be in storage and cost each reader 2,100 gas more.
+    ShortString private immutable _pair;
     /// @dev How many prices a new feed pays for. Anybody can raise that with GossipPrice.keep.
     uint16 private constant KEPT_PRICES = 64;
     /// @dev The longest name on each side of a pair's dash.
@@ -56,9 +58,14 @@ contract PriceFeed is AggregatorV3Interface {
         if (!_isPair(bytes(pair))) revert BadPair(pair);
         if (!_isGossipPrice(address(gossipPrice_))) revert NotAGossipPrice(address(gossipPrice_));
         gossipPrice = gossipPrice_;
-        description = pair;
+        _pair = ShortStrings.toShortString(pair);
         decimals = decimals_;
         gossipPrice_.keep(pair, KEPT_PRICES);
+    }
+
+    /// @notice Returns the pair, such as ETH-USD.
+    function description() public view returns (string memory) {
+        return ShortStrings.toString(_pair);
     }
 
     /// @notice Returns the newest price that was stored before this block, however old it is.
@@ -73,8 +80,8 @@ contract PriceFeed is AggregatorV3Interface {
         view
         returns (uint80 id, int256 answer, uint256 startedAt, uint256 updatedAt, uint80 answeredInRound)
     {
-        (bool found, IGossipPrice.Entry memory entry) = gossipPrice.tryLatest(description);
-        if (!found) revert IGossipPrice.NoPrice(description);
+        (bool found, IGossipPrice.Entry memory entry) = gossipPrice.tryLatest(description());
+        if (!found) revert IGossipPrice.NoPrice(description());
         return _roundData(entry);
     }
 
@@ -85,7 +92,7 @@ contract PriceFeed is AggregatorV3Interface {
         view
         returns (uint80 id, int256 answer, uint256 startedAt, uint256 updatedAt, uint80 answeredInRound)
     {
-        (bool found, IGossipPrice.Entry memory entry) = gossipPrice.tryRound(description, roundId);
+        (bool found, IGossipPrice.Entry memory entry) = gossipPrice.tryRound(description(), roundId);
         if (!found) revert NoDataPresent(roundId);
         return _roundData(entry);
     }
@@ -122,11 +129,11 @@ contract PriceFeed is AggregatorV3Interface {
     }
 
     function _latest() private view returns (IGossipPrice.Entry memory entry) {
-        (, entry) = gossipPrice.tryLatest(description);
+        (, entry) = gossipPrice.tryLatest(description());
     }
 
     function _past(uint256 roundId) private view returns (IGossipPrice.Entry memory entry) {
-        (, entry) = gossipPrice.tryRound(description, roundId);
+        (, entry) = gossipPrice.tryRound(description(), roundId);
     }
 
     function _roundData(IGossipPrice.Entry memory entry)

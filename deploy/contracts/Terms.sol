@@ -25,14 +25,19 @@ library Terms {
     }
 
     /// @dev Returns a term, or reverts if its signers and its quorum are out of bounds.
-    function make(address[] memory signers, uint8 quorum, uint64 from) internal pure returns (IGossipPrice.Term memory) {
+    function make(address[] memory signers, uint8 quorum, uint64 from)
+        internal
+        pure
+        returns (IGossipPrice.Term memory)
+    {
         address last = address(0);
         for (uint256 i = 0; i < signers.length; i++) {
             if (signers[i] <= last) revert IGossipPrice.BadSettings();
             last = signers[i];
         }
         if (quorum == 0 || quorum > MAX_QUORUM) revert IGossipPrice.BadSettings();
-        if (quorum > signers.length || 3 * uint256(quorum) < 2 * signers.length) revert IGossipPrice.BadSettings();
+        if (quorum > signers.length) revert IGossipPrice.BadSettings();
+        if (3 * uint256(quorum) < 2 * signers.length) revert IGossipPrice.BadSettings();
         return IGossipPrice.Term(from, quorum, signers);
     }
 
@@ -63,10 +68,11 @@ library Terms {
     }
 
     /// @dev Reverts unless a quorum of the term's signers signed the digest, and nobody else did.
-    function checkSignatures(IGossipPrice.Term memory term, bytes32 digest, IGossipPrice.Signature[] calldata signatures)
-        internal
-        pure
-    {
+    function checkSignatures(
+        IGossipPrice.Term memory term,
+        bytes32 digest,
+        IGossipPrice.Signature[] calldata signatures
+    ) internal pure {
         if (signatures.length < term.quorum) revert IGossipPrice.TooFewSignatures();
         address[] memory signers = term.signers;
         uint256 next = 0; // both lists ascend, so nobody counts twice
@@ -86,7 +92,11 @@ library Terms {
     }
 
     /// @dev The zero address of a bad signature is no signer, and another form of a good one does no harm.
-    function _recover(bytes32 digest, IGossipPrice.Signature calldata signature) private pure returns (address) {
+    function _recover(bytes32 digest, IGossipPrice.Signature calldata signature)
+        private
+        pure
+        returns (address)
+    {
         bytes32 vs = signature.vs;
         uint8 v = vs >> 255 == 0 ? 27 : 28;
         return ecrecover(digest, v, signature.r, (vs << 1) >> 1);

@@ -158,7 +158,7 @@ func TestChangedMultiproofs(t *testing.T) {
 		"flags reordered":  func(r r) { slices.Reverse(r.Flags) },
 		"proof reordered":  func(r r) { slices.Reverse(r.Proof) },
 		"prices reordered": func(r r) { slices.Reverse(r.Prices) },
-		"prices exchanged": func(r r) { r.Prices[0].Price, r.Prices[1].Price = r.Prices[1].Price, r.Prices[0].Price },
+		"another's price":  func(r r) { r.Prices[0].Price = r.Prices[1].Price },
 		"a price twice":    func(r r) { r.Prices[1] = r.Prices[0] },
 		"a price more": func(r r) {
 			r.Prices = append(r.Prices, r.Prices[0])

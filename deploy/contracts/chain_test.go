@@ -32,7 +32,7 @@ const (
 	blockTime = 12 * time.Second
 )
 
-// chain is go-ethereum's EVM with the rules of Osaka. Transactions are in the same block until wait is called.
+// chain is go-ethereum's EVM with the rules of Osaka. All transactions are in one block until wait.
 type chain struct {
 	t      testing.TB
 	state  *state.StateDB

@@ -84,7 +84,7 @@ func TestChoice(t *testing.T) {
 		fmt.Sprintf("| in one block, with a contract of the first release | %s |\n", released) +
 		fmt.Sprintf("| in one block | %s |\n", inOneBlock) +
 		fmt.Sprintf("| the sale in the next block | %s |\n", inTwoBlocks)
-	t.Log("\n" + table)
+	compareWithDocs(t, "integrate.md", "choice", table)
 	if got := inOneBlock.String(); !strings.HasSuffix(got, "| 0.00 %") {
 		t.Errorf("in one block: %s", got)
 	}

@@ -74,7 +74,7 @@ func TestCompiled(t *testing.T) {
 	folder := workshop(t, text(t, "build.js"))
 	writeFiles(t, folder, sources(t))
 	blocks := regexp.MustCompile("(?s)```solidity\n(.*?)```")
-	examples := blocks.FindAllStringSubmatch(text(t, "../../docs/onchain.md"), -1)
+	examples := blocks.FindAllStringSubmatch(text(t, "../../docs/integrate.md"), -1)
 	if len(examples) == 0 {
 		t.Error("docs/integrate.md has no example")
 	}

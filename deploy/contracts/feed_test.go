@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/vm"
 
 	"github.com/gossip-price/gossip-price/test/forge"
 )
@@ -110,10 +111,13 @@ func TestFeedThatCanNotWork(t *testing.T) {
 	}
 	refused("TooFewDecimals", c.address, "ETH-USD", 19)
 	refused("NotAGossipPrice", common.HexToAddress("0xdead"), "ETH-USD", 8)
+	complaining := common.HexToAddress("0xc0de") // reverts with 32 bytes
+	c.state.SetCode(complaining, []byte{byte(vm.PUSH1), 32, byte(vm.PUSH0), byte(vm.REVERT)}, 0)
+	refused("NotAGossipPrice", complaining, "ETH-USD", 8)
 	refused("NotAGossipPrice", c.priceFeed("AZ09AZ09AZ09-AZ09AZ09AZ09", 8).address, "ETH-USD", 8)
 }
 
-// A feed of the first release works with today's contract. Today's feed refuses a contract of the first release.
+// A feed of the first release works with today's contract. The other way round, the feed does not deploy.
 func TestFeedsAcrossReleases(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)

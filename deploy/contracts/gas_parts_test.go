@@ -72,5 +72,5 @@ func TestGasParts(t *testing.T) {
 		}
 		table += "\n"
 	}
-	t.Log("\n" + table)
+	compareWithDocs(t, "gas.md", "gas parts", table)
 }

@@ -112,7 +112,8 @@ func withCommas(gas int) string {
 	return fmt.Sprintf("%s,%03d", withCommas(gas/1000), gas%1000)
 }
 
-// TestGas prints what prices cost, and compares it with docs/gas.md: go test -run TestGas -v ./deploy/contracts
+// TestGas prints what prices cost, and compares it with docs/gas.md:
+// go test -run TestGas -v ./deploy/contracts
 func TestGas(t *testing.T) {
 	t.Parallel()
 	table := "| gas for each price | 3 of 4 signers | 13 of 19 signers |\n|---|---|---|\n"
@@ -139,7 +140,7 @@ func TestGas(t *testing.T) {
 		}
 		table += fmt.Sprintf("| %s | %s | %s |\n", row.what, withCommas(few), withCommas(many))
 	}
-	t.Log("\n" + table)
+	compareWithDocs(t, "gas.md", "gas", table)
 }
 
 // TestGasOfOtherCalls prints what readers and owners pay.
@@ -165,5 +166,5 @@ func TestGasOfOtherCalls(t *testing.T) {
 	add("`keep`, for 100 prices more", int(b.last.UsedGas))
 	b.schedule(b.members, 3, b.now.Add(time.Hour))
 	add("`schedule`", int(b.last.UsedGas))
-	t.Log("\n" + table)
+	compareWithDocs(t, "gas.md", "other gas", table)
 }

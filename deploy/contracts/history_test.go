@@ -3,6 +3,7 @@ package contracts_test
 import (
 	"math/big"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -126,22 +127,24 @@ func TestHistory(t *testing.T) {
 	}
 }
 
-// The ring grows to the size that was paid for, and no price costs more than another.
+// The ring grows to the size that was paid for, and no price has to write to an empty slot.
 func TestKeep(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
 	h.push(1, time.Second)
+	var costs []uint64
 	for _, size := range []int{2, 5, 12} {
 		h.keep(size)
 		for range 2 * size {
 			h.wait(blockTime)
 			h.push(3000, time.Second)
-			if emptySlot := uint64(17_100); h.last.UsedGas > 55_000+emptySlot && h.folder == "" {
-				t.Errorf("a price costs %d gas", h.last.UsedGas)
-			}
+			costs = append(costs, h.last.UsedGas)
 		}
 		if kept := h.compare(); kept != size {
 			t.Errorf("%d prices are kept, want %d", kept, size)
 		}
+	}
+	if slices.Max(costs)-slices.Min(costs) > 5_000 { // an empty slot costs 17,100 more
+		t.Errorf("prices cost %v", costs)
 	}
 }

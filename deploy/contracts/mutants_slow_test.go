@@ -72,9 +72,10 @@ func findMutants(t *testing.T, sources map[string]string) (mutants []mutant) {
 // failingTest runs the tests of this package with the contracts of a folder, and names the first that fails.
 func failingTest(t *testing.T, folder string) string {
 	t.Helper()
-	const ofContracts = "^Test(Changed|Wrong|Read|Root|Only|Each[P]|Price|History|Keep|Bad|Bounds|Owner|" +
+	const ofContracts = "^Test(Changed|Wrong|Read|Root|Only|EachPair|Price|History|Keep|Bad|Bounds|Owner|" +
 		"Configure|Schedule|Former|Revoke|Feed)"
-	tests := exec.CommandContext(t.Context(), os.Args[0], "-test.run", ofContracts, "-test.failfast", "-test.short")
+	flags := []string{"-test.run", ofContracts, "-test.failfast", "-test.short"}
+	tests := exec.CommandContext(t.Context(), os.Args[0], flags...)
 	tests.Env = append(os.Environ(), compiledFolder+"="+folder)
 	out, err := tests.CombinedOutput()
 	if err == nil {

@@ -47,7 +47,8 @@ func TestEachPairForItself(t *testing.T) {
 	round := c.now
 	c.wait(blockTime)
 	c.expect(done, "update", eth(t, 3000, round, keys...))
-	c.expect(done, "update", report(t, certify(t, network, round, round, prices, keys...), "BTC-USD", "ETH-USD", "SOL-USD"))
+	all := report(t, certify(t, network, round, round, prices, keys...), "BTC-USD", "ETH-USD", "SOL-USD")
+	c.expect(done, "update", all)
 	c.expectEvents("PriceStored BTC-USD "+latest(91250, round), "PriceStored SOL-USD "+latest(142, round))
 	want := fmt.Sprintf("[[{%s} {0 0 0} {%s}]]", entry(3000, round), entry(91250, round))
 	c.expect(want, "newest", []string{"ETH-USD", "XRP-USD", "BTC-USD"})
