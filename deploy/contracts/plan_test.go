@@ -1,0 +1,394 @@
+package contracts_test
+
+import (
+	"context"
+	"fmt"
+	"math/big"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+)
+
+const planRound = time.Minute
+
+func planNoon() time.Time { return time.Date(2027, time.January, 1, 12, 0, 0, 0, time.UTC) }
+
+// planKeys returns the keys of the members a to g, ascending.
+func planKeys(t *testing.T) []signing.Key {
+	t.Helper()
+	keys := make([]signing.Key, 7)
+	for i := range keys {
+		key, err := signing.ParseKey(fmt.Sprintf("%064x", i+1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		keys[i] = key
+	}
+	slices.SortFunc(keys, func(a, b signing.Key) int { return a.Address().Compare(b.Address()) })
+	return keys
+}
+
+// planTerms reads terms such as "3abcd 1h:4abcde": 3 of a to d, and from an hour after noon 4 of a to e.
+func planTerms(t *testing.T, keys []signing.Key, text string) (terms []contracts.Term) {
+	t.Helper()
+	for word := range strings.FieldsSeq(text) {
+		var term contracts.Term
+		if offset, rest, dated := strings.Cut(word, ":"); dated {
+			d, err := time.ParseDuration(offset)
+			if err != nil {
+				t.Fatal(err)
+			}
+			term.From = planNoon().Add(d)
+			word = rest
+		}
+		term.Quorum = int(word[0] - '0')
+		for _, letter := range word[1:] {
+			term.Members = append(term.Members, keys[letter-'a'].Address())
+		}
+		terms = append(terms, term)
+	}
+	return terms
+}
+
+// planRoster returns the roster that has the terms of a text. The members' names are their letters.
+func planRoster(t *testing.T, keys []signing.Key, text string) *roster.Roster {
+	t.Helper()
+	terms := planTerms(t, keys, text)
+	var lines strings.Builder
+	for i, term := range terms {
+		var from, until string
+		if i > 0 {
+			from = " from=" + term.From.Format(time.RFC3339)
+		}
+		if i+1 < len(terms) {
+			until = " until=" + terms[i+1].From.Format(time.RFC3339)
+		}
+		fmt.Fprintf(&lines, "quorum=%d%s\n", term.Quorum, from)
+		for k, key := range keys {
+			if term.Has(key.Address()) {
+				fmt.Fprintf(&lines, "%s%s%s # %c\n", key.Address(), from, until, 'a'+k)
+			}
+		}
+	}
+	parsed, err := roster.Parse(strings.NewReader(lines.String()), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return parsed
+}
+
+// planText returns a plan with letters for addresses, and without the day of noon.
+func planText(keys []signing.Key, plan contracts.Plan) string {
+	lines := slices.Clone(plan.Differences)
+	for _, call := range plan.Calls {
+		lines = append(lines, strings.TrimSpace(fmt.Sprintf("%s %s %s", call, call.When, call.Warning)))
+	}
+	text := strings.Join(lines, " | ")
+	for i, key := range keys {
+		text = strings.ReplaceAll(text, " ("+key.Address().String()+")", "")
+		text = strings.ReplaceAll(text, key.Address().String(), string(rune('a'+i)))
+	}
+	return strings.NewReplacer("2027-01-01T", "", ":00Z", "").Replace(text)
+}
+
+func TestPlanWords(t *testing.T) {
+	t.Parallel()
+	keys := planKeys(t)
+	for name, c := range map[string]struct {
+		contract, network string
+		maxAge            time.Duration
+		want              string
+	}{
+		"equal":                 {contract: "3abcd 1h:4abcde", network: "3abcd 1h:4abcde"},
+		"deployed after a date": {contract: "3bcde", network: "3abcd -1m:3bcde"},
+		"an ended term":         {contract: "2efg -1h:3abcd", network: "3abcd"},
+		"a coming date": {
+			contract: "3abcd", network: "3abcd 1h:3bcde",
+			want: "from 13:00 the contract lacks e; it has a left over | " +
+				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
+		},
+		"a cancelled date": {
+			contract: "3abcd 1h:4abcd", network: "3abcd",
+			want: "the contract plans a change for 13:00 that the roster does not have: from then on it " +
+				"has a quorum of 4 instead of 3 | schedule([a,b,c,d], 3, 1798808400) before 13:00",
+		},
+		"configure drops a right plan": {
+			contract: "4abcd 1h:4abcde", network: "3abcd 1h:4abcde",
+			want: "at present the contract has a quorum of 4 instead of 3 | " +
+				"configure([a,b,c,d], 3, 120) at once | schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
+		},
+		"a little late": {
+			contract: "3abcd", network: "3abcd -1m:3bcde",
+			want: "at present the contract lacks e; it has a left over | " +
+				"schedule([b,c,d,e], 3, 1798804740) at once",
+		},
+		"strangers of a moment ago": {
+			contract: "2efg -1m:3abcd", network: "3abcd",
+			want: "for rounds before 11:59 the contract lacks a, b, c, d; it has e, f, g left over; " +
+				"it has a quorum of 2 instead of 3 | configure([a,b,c,d], 3, 120) at once",
+		},
+		"a stolen key is out already": {
+			contract: "3bcde", network: "3abcd 1m:3bcde",
+			want: "at present the contract lacks a; it has e left over | " +
+				"a key leaves at 12:01 and may be stolen, so no call names it: earlier prices may be refused",
+		},
+		"a key is out too early": {
+			contract: "3bcde", network: "3abcd 1h:3bcde",
+			want: "at present the contract lacks a; it has e left over | configure([a,b,c,d], 3, 120) at once " +
+				"this call adds a, which the roster removes later: never send it for a stolen key | " +
+				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
+		},
+		"maxAge": {
+			contract: "3abcd", network: "3abcd", maxAge: time.Hour,
+			want: "maxAge is 120 s, want 3600 s: the contract may refuse the newest price as too old | " +
+				"configure([a,b,c,d], 3, 3600) at once",
+		},
+		"maxAge after a date": {
+			contract: "3abcd -1m:3bcde", network: "3abcd -1m:3bcde", maxAge: time.Hour,
+			want: "maxAge is 120 s, want 3600 s: the contract may refuse the newest price as too old | " +
+				"configure would lose prices around the change of 11:59: correct maxAge after 12:01",
+		},
+		"below two thirds": {
+			contract: "3abcd", network: "3abcd 1h:3abcde",
+			want: "from 13:00 the contract lacks e | from 13:00 no call helps, because a quorum of 3 of 5 is " +
+				"below the two thirds that a contract needs: raise it to 4 in the roster",
+		},
+	} {
+		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
+		goal := contracts.Goal{Roster: planRoster(t, keys, c.network), Round: planRound, MaxAge: c.maxAge}
+		if got := planText(keys, settings.Plan(goal, planNoon())); got != c.want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, c.want)
+		}
+	}
+}
+
+func TestPlanFirstRelease(t *testing.T) {
+	t.Parallel()
+	keys := planKeys(t)
+	const priced = "when the contract has a price of the round of "
+	for _, c := range []struct{ contract, network, want string }{
+		{"3abcd", "3abcd", ""},
+		{"3abcd", "4abcde 1h:3abcd", ""},
+		{"3abcd", "3abcd 1h:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "13:00 or a later one"},
+		{"3abcd", "3abcd -1m:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "11:59 or a later one"},
+		{"3abcd", "3abcd -1h:4abcde", "configure([a,b,c,d,e], 4, 120) at once"},
+		{"4abcde", "4abcde 59m30s:3abcd", "configure([a,b,c,d], 3, 120) before 13:00"},
+		{"3abcd", "3abcd 1h:4abcde 2h:3bcde", priced + "13:00 or a later one, and before 14:00"},
+		{"3abcd", "3abcd 1h:3bcde", "split into two dates as docs/onchain.md shows"},
+		{"3bcde", "3abcd 1m:3bcde", "so no call names it: earlier prices may be refused"},
+	} {
+		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
+		goal := contracts.Goal{Roster: planRoster(t, keys, c.network), Round: planRound}
+		got := planText(keys, settings.PlanFirstRelease(goal, planNoon()))
+		if !strings.HasSuffix(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s for %s:\n got %s\nwant %s", c.contract, c.network, got, c.want)
+		}
+	}
+}
+
+// owned is a GossipPrice as its owner sees it. It is a bind.ContractCaller.
+type owned struct{ *contract }
+
+// newOwned deploys a GossipPrice two days before noon. folder has its compiled form; empty: the committed one.
+func newOwned(t *testing.T, folder string, term roster.Term) owned {
+	t.Helper()
+	c := newChain(t)
+	c.folder = folder
+	c.now = planNoon().Add(-48 * time.Hour)
+	created, err := c.deploy("GossipPrice", network, term.Members, uint8(term.Quorum), maxAgeArgument, c.sender)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return owned{created}
+}
+
+func (e owned) check(err error) {
+	e.t.Helper()
+	if err != nil {
+		e.t.Fatal(err)
+	}
+}
+
+func (e owned) CodeAt(_ context.Context, address common.Address, _ *big.Int) ([]byte, error) {
+	return e.state.GetCode(address), nil
+}
+
+func (e owned) CallContract(_ context.Context, call ethereum.CallMsg, _ *big.Int) ([]byte, error) {
+	result := e.transact(call.To, call.Data)
+	return result.ReturnData, result.Err
+}
+
+func (e owned) waitUntil(at time.Time) { e.wait(max(0, at.Sub(e.now))) }
+
+func (e owned) send(call contracts.Call) error {
+	data, err := call.Calldata()
+	e.check(err)
+	return e.transact(&e.address, data).Err
+}
+
+func (e owned) plan(goal contracts.Goal) contracts.Plan {
+	deployed, err := contracts.Open(e.t.Context(), e, e.address)
+	e.check(err)
+	settings, err := deployed.Settings(e.t.Context(), nil)
+	e.check(err)
+	if deployed.FirstRelease {
+		return settings.PlanFirstRelease(goal, e.now)
+	}
+	return settings.Plan(goal, e.now)
+}
+
+// expectQuorums lets each quorum of a term sign a price of a round, and fails unless the contract takes it.
+func (e owned) expectQuorums(keys []signing.Key, term roster.Term, round time.Time) {
+	e.t.Helper()
+	e.waitUntil(round.Add(time.Second))
+	for set := range 1 << len(keys) {
+		var signers []signing.Key
+		for i, key := range keys {
+			if set>>i&1 == 1 {
+				signers = append(signers, key)
+			}
+		}
+		isStranger := func(key signing.Key) bool { return !term.Has(key.Address()) }
+		if len(signers) != term.Quorum || slices.ContainsFunc(signers, isStranger) {
+			continue
+		}
+		if _, err := e.call("read", "ETH-USD", eth(e.t, 3000, round, signers...)); err != nil {
+			e.t.Fatalf("the round of %s, signed by %07b: %v", round, set, err)
+		}
+	}
+}
+
+// randomTerms returns a text for planTerms, with up to so many dates from a day before noon to two years after.
+func randomTerms(random *rand.Rand, most int) string {
+	choices := strings.Fields("3abcd 4abcd 3bcde 4abcde 2abc 2efg 4cdefg 3defg")
+	minutes := []int{-1440, -3, -1, 0, 1, 2, 3, 10, 20, 30, 40, 50, 60, 70, 1440, 500_000, 600_000, 1_000_000}
+	text := choices[random.IntN(len(choices))]
+	dates := random.Perm(len(minutes))[:random.IntN(most+1)]
+	slices.Sort(dates)
+	for _, date := range dates {
+		text += fmt.Sprintf(" %dm:%s", minutes[date], choices[random.IntN(len(choices))])
+	}
+	return text
+}
+
+// randomContract returns a contract at noon. Its terms are the network's, the first of them, or any.
+func randomContract(t *testing.T, random *rand.Rand, keys []signing.Key, wanted string) owned {
+	t.Helper()
+	terms := planTerms(t, keys, wanted)
+	terms = terms[:1+random.IntN(len(terms))]
+	if random.IntN(2) == 0 {
+		terms = append(terms, planTerms(t, keys, randomTerms(random, 9))[1:]...)
+	}
+	e := newOwned(t, "", terms[0].Term)
+	for _, term := range terms[1:] {
+		_ = e.send(contracts.Call{Function: "schedule", Term: term.Term, From: term.From}) // may be out of bounds
+	}
+	e.waitUntil(planNoon())
+	return e
+}
+
+// For random rosters and contracts, the owner sends each call of one plan at its earliest time. The contract
+// takes the calls, and then each quorum on both sides of each date.
+func TestPlanEndsDifferences(t *testing.T) {
+	t.Parallel()
+	keys := planKeys(t)
+	for seed := range uint64(40) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(seed, 0))
+			terms := randomTerms(random, 16)
+			e := randomContract(t, random, keys, terms)
+			goal := contracts.Goal{Roster: planRoster(t, keys, terms), Round: planRound}
+			if random.IntN(4) == 0 {
+				goal.MaxAge = 3 * time.Minute
+			}
+			plan := e.plan(goal)
+			t.Log(terms, "\n", planText(keys, plan))
+			followPlan(e, keys, goal, plan)
+			e.waitUntil(e.now.Add(time.Hour))
+			for _, call := range e.plan(goal).Calls { // maxAge may have had to wait
+				if goal.MaxAge == 0 || call.Function != "configure" {
+					t.Fatalf("%s is left", call)
+				}
+				e.check(e.send(call))
+			}
+			if left := e.plan(goal); len(left.Differences) > 0 {
+				t.Errorf("left: %s", planText(keys, left))
+			}
+		})
+	}
+}
+
+func followPlan(e owned, keys []signing.Key, goal contracts.Goal, plan contracts.Plan) {
+	first := planNoon()
+	if strings.Contains(planText(keys, plan), "may be stolen") {
+		first = first.Add(planRound)
+	}
+	rounds := []time.Time{first}
+	for _, period := range goal.Roster.PeriodsFrom(first)[1:] {
+		rounds = append(rounds, period.From.Add(-planRound), period.From)
+	}
+	calls := plan.Calls
+	for _, round := range slices.Compact(rounds) {
+		for ; len(calls) > 0 && !calls[0].After.After(round); calls = calls[1:] {
+			if calls[0].After.After(e.now.Add(time.Second)) {
+				e.waitUntil(calls[0].After.Add(-time.Second))
+				if e.send(calls[0]) == nil {
+					e.t.Errorf("%s need not wait until %s", calls[0], calls[0].After)
+				}
+			}
+			e.waitUntil(calls[0].After)
+			e.check(e.send(calls[0]))
+		}
+		e.expectQuorums(keys, goal.Roster.At(round), round)
+	}
+	if len(calls) > 0 {
+		e.t.Errorf("%s comes after the last date", calls[0])
+	}
+}
+
+// The contract of the first release takes the calls too, and then nothing differs.
+func TestPlanOnFirstRelease(t *testing.T) {
+	t.Parallel()
+	keys := planKeys(t)
+	e := newOwned(t, firstRelease, planTerms(t, keys, "2efg")[0].Term)
+	e.waitUntil(planNoon())
+	goal := contracts.Goal{Roster: planRoster(t, keys, "3abcd 1h:4abcde 2h:3bcde"), MaxAge: time.Hour}
+	for _, call := range e.plan(goal).Calls {
+		e.waitUntil(call.After)
+		e.check(e.send(call))
+	}
+	if left := e.plan(goal); len(left.Differences) > 0 {
+		t.Errorf("left: %s", planText(keys, left))
+	}
+	e.expectQuorums(keys, goal.Roster.At(planNoon().Add(2*time.Hour)), planNoon().Add(2*time.Hour))
+}
+
+// CheckTerm refuses exactly the terms that the contract refuses.
+func TestCheckTerm(t *testing.T) {
+	t.Parallel()
+	e := newOwned(t, "", planTerms(t, planKeys(t), "2abc")[0].Term)
+	members := make([]signing.Address, 49) // the first is the zero address
+	for i := range members {
+		members[i][0] = byte(i)
+	}
+	lists := [][]signing.Address{nil, members[:4], members[1:2], members[1:6], members[3:], members[2:]}
+	for _, list := range lists {
+		for quorum := range 34 {
+			_, refusal := e.call("configure", list, uint8(quorum), maxAgeArgument)
+			err := contracts.CheckTerm(roster.Term{Members: list, Quorum: quorum})
+			if (err == nil) != (refusal == nil) {
+				t.Errorf("%d of %d: CheckTerm says %v, the contract %v", quorum, len(list), err, refusal)
+			}
+		}
+	}
+}
