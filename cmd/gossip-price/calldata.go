@@ -23,7 +23,7 @@ import (
 
 const calldataHelp = `Print the data of a transaction to the contract GossipPrice. The prices are those of a
 running node or, with -, those on stdin, in any form that 'verify' reads. Prices of several certificates need
-a transaction each: a line each.`
+a transaction each: a line each. The data suits contracts of all releases.`
 
 // calldataFlags are the flags of the command calldata.
 type calldataFlags struct {
@@ -41,7 +41,7 @@ func (p *program) calldataCommand() *cobra.Command {
 		Long:  calldataHelp,
 		Example: `  cast send CONTRACT $(gossip-price calldata latest) --rpc-url URL --private-key KEY
   gossip-price calldata 2026-11-27T18:34:00Z --pairs ETH-USD,BTC-USD --json  # ethers: contract.update(report)
-  gossip-price calldata latest --contract-signers 0x..,0x..,0x..,0x..        # while members change
+  gossip-price calldata latest --contract-signers 0x..,0x..,0x..,0x..        # if it lacks a member
   gossip-price prices --at 2026-11-27T18:34:00Z --json | gossip-price calldata -`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return p.calldata(c, &flags, args[0]) },
@@ -51,7 +51,7 @@ func (p *program) calldataCommand() *cobra.Command {
 	f.BoolVar(&flags.json, "json", false,
 		"one JSON object a transaction: its data, and the report that it is made of")
 	f.StringVar(&flags.signers, "contract-signers", "",
-		"comma `LIST` of the contract's signers: other signatures are left out, because it refuses them")
+		"comma `LIST` of the contract's signers for that round: it refuses other signatures, so they are left out")
 	flags.target = urlFlag(c)
 	return c
 }

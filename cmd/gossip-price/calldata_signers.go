@@ -18,7 +18,7 @@ func parseContractSigners(list string) ([]signing.Address, error) {
 		return nil, fmt.Errorf("%w: --contract-signers: %w", global.ErrUsage, err)
 	}
 	if len(signers) == 0 {
-		return nil, fmt.Errorf("%w: --contract-signers is empty: want the addresses of the contract's settings()",
+		return nil, fmt.Errorf("%w: --contract-signers is empty: want the signers that the contract has",
 			global.ErrUsage)
 	}
 	return signers, nil
@@ -37,7 +37,7 @@ func dropStrangers(rows []consensus.Row, signers []signing.Address) error {
 		row.SignData = slices.DeleteFunc(row.SignData, isStranger)
 		if 3*len(row.SignData) < 2*len(signers) { // no contract has a lower quorum, so the gas would be wasted
 			return fmt.Errorf("%s of %s: %d of the contract's %d signers have signed, want two thirds or more: "+
-				"take another round, or configure the contract as docs/onchain.md says",
+				"take another round, or see 'gossip-price contract check'",
 				row.Pair, input.FormatTime(row.RoundTime.Time), len(row.SignData), len(signers))
 		}
 	}

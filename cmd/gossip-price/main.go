@@ -109,7 +109,7 @@ done or is not well, 2 if the command was asked wrongly.`,
 	addGroup(root, "check", "Check:",
 		p.verifyCommand(), p.doctorCommand(), p.healthCommand(), p.versionCommand())
 	addGroup(root, "operate", "Operate:",
-		p.orgCommand(), p.keygenCommand(), p.configCommand(), p.migrateCommand())
+		p.orgCommand(), p.contractCommand(), p.keygenCommand(), p.configCommand(), p.migrateCommand())
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()

@@ -20,6 +20,9 @@ func TestOrgChange(t *testing.T) {
 		"--add a --at 2126-12-24 --json":              {0, `"first_round":"2126-12-24T00:00:00Z"`, ""},
 		"--add a --at +1h --plan":                     {0, "Nothing is written", ""},
 		"--add a --remove node1 --at now":             {0, "send configure at once", ""},
+		"--add b --remove node1 --at now":             {0, " --stolen node1\n", ""},
+		"--add a --remove node1 --at 2126-12-24":      {0, "schedule before 2126-12-24T00:00:00Z", ""},
+		"--add a --quorum 3 --at +1h":                 {0, "no call helps", ""},
 		"--add a":                                     {exitUsage, "", "want --at"},
 		"--add a --at 2126-12-24T12:00":               {0, "By 2126-12-24T11:59:50Z", ""},
 		"--add a --at 4953787200 --json":              {0, `"at":"2126-12-24T12:00:00Z"`, ""},
@@ -74,6 +77,7 @@ func TestOrgChangesInARow(t *testing.T) {
 		{"--remove partner --at 2126-03-01", "stop partner"},
 		{"--add " + partner + " --at 2126-04-01", "Start partner"},
 		{"--cancel 2126-04-01", "Stop partner if it runs, unless it is still a member"},
+		{"--cancel 2126-03-01", "its owner takes it back before 2126-03-01"},
 	} {
 		expect(t, 0, step.want, "", "", orgChangeArgs(dir, step.flags)...)
 	}

@@ -134,24 +134,54 @@ func (s *changeSteps) writeStopStep(m org.Member) {
 }
 
 func (s *changeSteps) writeContract() {
+	switch {
+	case !s.suitsContract():
+		s.linef("\nWith a contract: no call helps, it needs a quorum of two thirds of the members or more.")
+	case s.options.Cancel:
+		s.linef("\nWith a contract that has the change: its owner takes it back before %s.", rosterDate(s.At))
+	default:
+		s.linef("\nWith a contract: its owner sends schedule before %s, and no price is lost.", rosterDate(s.At))
+	}
+	s.linef("    gossip-price contract check %s     # prints what to send", s.shellDir())
+	if s.mayBeTheft() {
+		s.linef("If keys were stolen, send this at once instead:")
+		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedNames())
+	}
+	s.writeFirstRelease()
+}
+
+func (s *changeSteps) suitsContract() bool { return 3*s.Quorum >= 2*len(s.Members) }
+
+func (s *changeSteps) mayBeTheft() bool { return s.options.At.IsZero() && len(s.Removed) > 0 }
+
+func (s *changeSteps) removedNames() string {
+	var names []string
+	for _, m := range s.Removed {
+		names = append(names, cmp.Or(m.Name, m.Address.String()))
+	}
+	return devnet.ShellWord(strings.Join(names, ","))
+}
+
+// writeFirstRelease says when to send configure to a contract that lacks schedule.
+func (s *changeSteps) writeFirstRelease() {
 	c := s.Contract
 	switch {
 	case c.Obstacle != "":
-		s.linef("\nWith a contract: %s.", c.Obstacle)
+		s.linef("\nWith a contract of the first release: %s.", c.Obstacle)
 	case s.options.Cancel:
-		s.linef("\nWith a contract that was configured for the change: send configure again")
+		s.linef("\nWith a contract of the first release that has the change: send configure again")
 	default:
-		s.linef("\nWith a contract that has the members and the quorum from before the change: send configure")
+		s.linef("\nWith a contract of the first release that has the former members: send configure")
 	}
 	s.writeConfigure(c)
 	switch {
-	case s.options.At.IsZero() && len(s.Removed) > 0: // a second date would keep a stolen key in force
+	case s.mayBeTheft(): // a second date would keep a stolen key in force
 		s.linef("If a key was stolen, send configure at once, even if the contract refuses a price.")
 	case len(c.TwoDates) > 0:
 		s.writeTwoDates()
 	}
 	for _, later := range c.Later {
-		s.linef("\nFor the change of %s, in place of what was printed before: %s",
+		s.linef("For the change of %s, in place of what was printed before: %s",
 			rosterDate(later.Round), cmp.Or(later.Obstacle, "send configure"))
 		s.writeConfigure(later)
 	}
@@ -172,7 +202,7 @@ func (s *changeSteps) writeConfigure(c org.Contract) {
 }
 
 func (s *changeSteps) writeTwoDates() {
-	s.linef("To lose no price there, take two dates instead, and send that configure between them:")
+	s.linef("For that contract only, two dates lose no price. Send that configure between them:")
 	calls := s.Contract.TwoDates
 	if s.Applied {
 		calls = append([][]string{{"--cancel", rosterDate(s.At)}}, calls...)

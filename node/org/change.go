@@ -53,7 +53,7 @@ func changeFolder(o ChangeOptions, now time.Time) (Outcome, error) {
 		}
 		defer unlock()
 	}
-	f, err := readFolder(o.Dir, now)
+	f, err := readWholeFolder(o.Dir, now)
 	if err != nil {
 		return Outcome{}, err
 	}

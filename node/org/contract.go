@@ -12,8 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// Contract says when a contract that has the members and the quorum from before a change can get the new ones
-// by its function configure, so that it refuses no price.
+// Contract says when a contract of the first release that has the members and the quorum from before a change
+// can get the new ones by its function configure, so that it refuses no price.
 type Contract struct {
 	// Round is the first round with the new members and the new quorum.
 	Round time.Time `json:"round"`
@@ -69,7 +69,7 @@ func (c *change) planConfigure(date time.Time, o ChangeOptions) Contract {
 			contract.Before = c.folder.firstRoundFrom(coming[1].From)
 		}
 	default:
-		contract.Obstacle = "the contract may refuse prices between the change and configure, whichever comes first"
+		contract.Obstacle = "it may refuse prices between the change and configure"
 		if date.Equal(c.date) && len(coming) == 1 { // the second date could collide with a later change
 			contract.TwoDates = c.splitInTwo(before.Term, after.Term, o)
 		}

@@ -41,8 +41,18 @@ type folder struct {
 	roster   rosterText
 }
 
-func readFolder(dir string, now time.Time) (*folder, error) {
-	files, err := readFiles(dir)
+// readWholeFolder reads the files that a change needs.
+func readWholeFolder(dir string, now time.Time) (*folder, error) {
+	envFiles, err := fs.Glob(os.DirFS(dir), envFile("*"))
+	if err != nil {
+		return nil, err
+	}
+	return readFolder(dir, now, append(envFiles, composeFile, localScript, mountedRoster)...)
+}
+
+// readFolder reads roster.txt, network.env, and other files that people may have deleted.
+func readFolder(dir string, now time.Time, others ...string) (*folder, error) {
+	files, err := readFiles(dir, others)
 	if err != nil {
 		return nil, err
 	}
@@ -72,15 +82,10 @@ func readFolder(dir string, now time.Time) (*folder, error) {
 	return f, errors.Join(f.checkList(now), f.checkMountedRoster(dir))
 }
 
-// readFiles reads the files that a change needs. People may have deleted all but roster.txt and network.env.
-func readFiles(dir string) (map[string]string, error) {
-	envFiles, err := fs.Glob(os.DirFS(dir), envFile("*"))
-	if err != nil {
-		return nil, err
-	}
+func readFiles(dir string, others []string) (map[string]string, error) {
 	required := []string{rosterFile, networkFile}
 	files := map[string]string{}
-	for _, name := range slices.Concat(required, []string{composeFile, localScript, mountedRoster}, envFiles) {
+	for _, name := range slices.Concat(required, others) {
 		text, err := readText(filepath.Join(dir, name))
 		switch {
 		case err == nil:

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/vm/runtime"
+	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+)
+
+// chainOwner sends all transactions of a testChain.
+const chainOwner = "0x1111111111111111111111111111111111111111"
+
+// testChain is go-ethereum's EVM behind the two methods of an RPC that the commands use.
+type testChain struct {
+	t   *testing.T
+	url string
+
+	mu     sync.Mutex
+	config runtime.Config
+}
+
+func newTestChain(t *testing.T) *testChain {
+	t.Helper()
+	c := &testChain{t: t}
+	c.config = runtime.Config{Origin: common.HexToAddress(chainOwner), Time: uint64(time.Now().Unix())}
+	c.create("0x00") // makes the state
+	methods := rpc.NewServer()
+	c.check(methods.RegisterName("eth", c))
+	server := httptest.NewServer(methods)
+	t.Cleanup(server.Close)
+	c.url = server.URL
+	return c
+}
+
+func (c *testChain) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// GetCode answers eth_getCode.
+func (c *testChain) GetCode(address common.Address, _ string) hexutil.Bytes {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.config.State.GetCode(address)
+}
+
+type callArguments struct {
+	To    common.Address
+	Input hexutil.Bytes
+}
+
+// Call answers eth_call. What it changes stays.
+func (c *testChain) Call(call callArguments, _ string) (hexutil.Bytes, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	output, _, err := runtime.Call(call.To, call.Input, &c.config)
+	if err != nil {
+		return nil, errors.New("execution reverted")
+	}
+	return output, nil
+}
+
+// create deploys the data that a command has printed, and returns the address.
+func (c *testChain) create(data string) string {
+	c.t.Helper()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	_, address, _, err := runtime.Create(hexutil.MustDecode(strings.TrimSpace(data)), &c.config)
+	c.check(err)
+	return address.Hex()
+}
+
+// deploy deploys the GossipPrice that `contract deploy` prints.
+func (c *testChain) deploy(args ...string) string {
+	c.t.Helper()
+	command := append([]string{"contract", "deploy", "--owner", chainOwner}, args...)
+	return c.create(expect(c.t, 0, "0x", "", "", command...))
+}
+
+// deployFirstRelease deploys the contract of the first release, with the arguments of `contract deploy`.
+func (c *testChain) deployFirstRelease(args ...string) string {
+	c.t.Helper()
+	var old contracts.Contract
+	file := readFile(c.t, "../../test/released/testdata/64e38eb/contracts/GossipPrice.json")
+	c.check(json.Unmarshal([]byte(file), &old))
+	var printed struct{ Arguments hexutil.Bytes }
+	command := append([]string{"contract", "deploy", "--owner", chainOwner, "--json"}, args...)
+	c.check(json.Unmarshal([]byte(expect(c.t, 0, "", "", "", command...)), &printed))
+	return c.create(hexutil.Encode(slices.Concat(old.Bytecode, printed.Arguments)))
+}
+
+// send sends each line of data that a command has printed.
+func (c *testChain) send(address, lines string) {
+	c.t.Helper()
+	for data := range strings.FieldsSeq(lines) {
+		_, err := c.Call(callArguments{common.HexToAddress(address), hexutil.MustDecode(data)}, "")
+		c.check(err)
+	}
+}
+
+// ask calls a function of a contract of ours.
+func (c *testChain) ask(name, address, function string, args ...any) ([]any, error) {
+	c.t.Helper()
+	compiled, err := contracts.Read(name)
+	c.check(err)
+	input, err := compiled.ABI.Pack(function, args...)
+	c.check(err)
+	output, err := c.Call(callArguments{common.HexToAddress(address), input}, "")
+	if err != nil {
+		return nil, err
+	}
+	return compiled.ABI.Unpack(function, output)
+}
+
+func (c *testChain) setTime(now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.config.Time = uint64(now.Unix())
+}
+
+// checkArgs returns the arguments of `contract check` for a contract of this chain.
+func (c *testChain) checkArgs(source, address string, flags ...string) []string {
+	return append([]string{"contract", "check", source, "--rpc", c.url, "--contract", address}, flags...)
+}

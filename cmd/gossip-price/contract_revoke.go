@@ -1,0 +1,168 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+// revokeFlags are the flags of the command contract revoke.
+type revokeFlags struct {
+	networkFlags
+	stolen     []string
+	keepPrices bool
+	json       bool
+}
+
+// revocation is the result of contract revoke, as --json has it.
+type revocation struct {
+	printedCall
+	Stolen         []signing.Address `json:"stolen"`
+	QuorumIsStolen bool              `json:"quorum_is_stolen"`
+	Warnings       []string          `json:"warnings"`
+}
+
+func (p *program) contractRevokeCommand() *cobra.Command {
+	var flags revokeFlags
+	c := &cobra.Command{
+		Use:   "revoke DIR|ROSTER --stolen NAMES",
+		Short: "After a theft: print the call that drops the stolen keys and all stored prices",
+		Long: `Print the data of a call of revoke. It takes the stolen keys out of the contract at once, for all rounds,
+and drops all stored prices and all plans. First remove the keys from the roster: 'org change --at now'.
+
+Fewer keys than a quorum can't sign a price. With --keep-prices the call is configure, which drops no price.` +
+			networkHelp,
+		Example: `  cast send CONTRACT $(gossip-price contract revoke acme --stolen node1,node2,node3) --private-key KEY
+  gossip-price contract revoke acme --stolen node1 --keep-prices --json`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error { return p.revokeKeys(&flags, args[0]) },
+	}
+	f := c.Flags()
+	flags.register(f)
+	f.StringSliceVar(&flags.stolen, "stolen", nil, "`NAMES` or addresses of the members whose keys were stolen")
+	f.BoolVar(&flags.keepPrices, "keep-prices", false, "print configure: fewer keys than a quorum were stolen")
+	f.BoolVar(&flags.json, "json", false, "one JSON object: the data, and what it is made of")
+	return c
+}
+
+func (p *program) revokeKeys(flags *revokeFlags, source string) error {
+	now := time.Now()
+	network, err := flags.read(source, now)
+	if err != nil {
+		return err
+	}
+	if err := network.needMaxAge(); err != nil {
+		return err
+	}
+	stolen, err := findStolen(network.Roster, flags.stolen)
+	if err != nil {
+		return fmt.Errorf("%w: --stolen: %w", global.ErrUsage, err)
+	}
+	r, err := newRevocation(network, stolen, flags.keepPrices, now)
+	if err != nil {
+		return err
+	}
+	if flags.json {
+		return p.writeContractJSON(r)
+	}
+	return p.writeData(r.explain(network.Roster), r.Data)
+}
+
+// findStolen returns addresses, ascending. Each must be in the roster: a typing error would leave a key in.
+func findStolen(members *roster.Roster, words []string) (stolen []signing.Address, err error) {
+	if len(words) == 0 {
+		return nil, errors.New("want the names or the addresses of the stolen keys")
+	}
+	for _, word := range words {
+		word = input.Trim(word)
+		before := len(stolen)
+		for _, line := range members.MemberLines() {
+			if word != "" && (line.Name() == word || strings.EqualFold(line.Address.String(), word)) {
+				stolen = append(stolen, line.Address)
+			}
+		}
+		if len(stolen) == before {
+			return nil, fmt.Errorf("the roster has no member %.80q: a removed key keeps its line, with until=",
+				roster.HideKeys(word))
+		}
+	}
+	slices.SortFunc(stolen, signing.Address.Compare)
+	return slices.Compact(stolen), nil
+}
+
+func newRevocation(
+	network contractNetwork, stolen []signing.Address, keepPrices bool, now time.Time,
+) (revocation, error) {
+	periods, err := periodsWithout(stolen, network, now)
+	if err != nil {
+		return revocation{}, err
+	}
+	call := contracts.Call{Function: "revoke", Term: periods[0].Term, MaxAge: network.MaxAge, When: "at once"}
+	isQuorum := isQuorumOnce(stolen, network.Roster)
+	if keepPrices && isQuorum {
+		return revocation{}, errors.New("the stolen keys are a quorum, so stored prices may be forged: " +
+			"leave out --keep-prices. For a contract of the first release, see docs/onchain.md")
+	}
+	if keepPrices {
+		call.Function = "configure"
+	}
+	calls, err := encodeCalls(call)
+	if err != nil {
+		return revocation{}, err
+	}
+	warnings := append([]string{}, network.warnOfPeriods(periods, now)...)
+	warnings = append(warnings, network.warnOfKeys(signing.Address{}, now)...)
+	return revocation{printedCall: calls[0], Stolen: stolen, QuorumIsStolen: isQuorum, Warnings: warnings}, nil
+}
+
+// periodsWithout returns the first period from which on no stolen key counts, and all later ones.
+func periodsWithout(stolen []signing.Address, network contractNetwork, now time.Time) ([]roster.Period, error) {
+	periods := network.Periods(now)
+	var staying []signing.Address
+	for i, period := range periods {
+		staying = membersAmong(stolen, roster.Term{Members: period.PresentAndComing})
+		if len(staying) == 0 {
+			return periods[i:], nil
+		}
+	}
+	return nil, fmt.Errorf("the roster keeps %s: first remove each stolen key, with "+
+		"'gossip-price org change DIR --remove NAME --add NEW --at now'", staying[0])
+}
+
+// isQuorumOnce reports whether some keys can sign for any period. The contract may still have a past one.
+func isQuorumOnce(keys []signing.Address, members *roster.Roster) bool {
+	return slices.ContainsFunc(members.Periods(), func(period roster.Period) bool {
+		return len(membersAmong(keys, period.Term)) >= period.Quorum
+	})
+}
+
+func membersAmong(keys []signing.Address, term roster.Term) []signing.Address {
+	return slices.DeleteFunc(slices.Clone(keys), func(key signing.Address) bool { return !term.Has(key) })
+}
+
+func (r *revocation) explain(members *roster.Roster) *explanation {
+	var words explanation
+	words.linef("%s, to send at once: for all rounds %d of these %d members must sign, maxAge %d s",
+		r.Function, r.Quorum, len(r.Signers), r.MaxAge)
+	words.writeMembers(members, r.Signers)
+	if r.Function == "revoke" {
+		words.linef("It drops all stored prices: readers find none until the block after the next push.")
+		words.linef("A contract of the first release lacks revoke: see docs/onchain.md.")
+	}
+	if r.Function == "revoke" && !r.QuorumIsStolen {
+		words.linef("These keys are no quorum. If no other key was stolen, --keep-prices is enough.")
+	}
+	words.linef("It drops all plans: 'gossip-price contract check' prints the calls for coming dates.")
+	words.writeWarnings(r.Warnings)
+	return &words
+}
