@@ -12,18 +12,14 @@ import (
 // elsewhere has the blocks of the documents that follow.sh and compose-e2e.sh do not run, and why.
 func elsewhere() map[string]string {
 	return map[string]string{
-		"go install":                            ".ci/run has the tests",
-		"go test ./...":                         "these are the steps of .ci/run",
-		"systemctl enable":                      "needs systemd as the first process. follow.sh runs the node as the unit does",
-		"export GP_RELAYRPC":                    "needs a chain. The tests of node/relay have one",
-		"cast send CONTRACT":                    "needs a chain, and a program of Foundry's",
-		"export ETH_RPC_URL":                    "the same",
-		"CONTRACT=$(cast":                       "the same",
-		"cast send $CONTRACT":                   "the same",
-		"GP_APIADDR=127.0.0.1:9001 GP_RELAYRPC": "needs a chain. The tests of node/relay have one",
-		"// SPDX":                               "TestCompiled in deploy/contracts compiles it",
-		"import { Contract":                     "needs a chain with an address. What it calls is in the ABI",
-		"docker-compose --prof":                 "needs images that only a registry has. scripts/lint.sh checks what they run",
+		"go install":            ".ci/run has the tests",
+		"go test ./...":         "these are the steps of .ci/run",
+		"systemctl enable":      "needs systemd as the first process. follow.sh runs the node as the unit does",
+		"export GP_RELAYRPC":    "needs a chain. The tests of node/relay have one",
+		"cast send CONTRACT":    "needs a chain, and a program of Foundry's",
+		"// SPDX":               "TestCompiled in deploy/contracts compiles it",
+		"import { Contract":     "needs a chain with an address. What it calls is in the ABI",
+		"docker-compose --prof": "needs images that only a registry has. scripts/lint.sh checks what they run",
 	}
 }
 
@@ -38,6 +34,9 @@ func TestCommandsAreRun(t *testing.T) {
 	files, reasons, seen := append(documents(t), ".github/CONTRIBUTING.md"), elsewhere(), map[string]bool{}
 	for _, file := range files {
 		if file == "docs/protocol.md" { // its blocks are formulas
+			continue
+		}
+		if file == "docs/onchain.md" { // TestOperatorsPage in test/onchain fails unless it runs each block
 			continue
 		}
 		for _, block := range blocks(read(t, file)) {

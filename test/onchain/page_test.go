@@ -1,0 +1,122 @@
+//go:build slow && unix
+
+package onchain_test
+
+import (
+	"crypto/rand"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/test/cluster"
+)
+
+const askLatest = `cast call $CONTRACT 'latest(string)(uint256,uint256,uint256)' ETH-USD`
+
+// operator follows the page.
+type operator struct {
+	*shell
+	page  *page
+	nodes map[string]func() // stops them
+}
+
+// TestOperatorsPage runs each block of docs/onchain.md, in their order.
+func TestOperatorsPage(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	o := &operator{shell: s, page: openPage(t, s.read("../../docs/onchain.md")), nodes: map[string]func(){}}
+	o.startNetwork()
+	o.deploy()
+	o.bringFirstPrice()
+	o.changeRoster()
+	o.revoke()
+}
+
+func (o *operator) freeAddress() string { return fmt.Sprint("127.0.0.1:", cluster.FreePort(o.t)) }
+
+// startNetwork starts a network with short rounds and recorded prices. node4 is the node of this machine.
+func (o *operator) startNetwork() {
+	source := o.freeAddress()
+	api := o.freeAddress()
+	o.start("gossip-price replay-prices --step 1s --addr " + source)
+	o.run(fmt.Sprintf(`gossip-price org new acme
+		printf '%%s\n' GP_FETCHPRICEINTERVAL=2s GP_SETTLEPERIOD=1s GP_FLUSHINTERVAL=1s >>acme/network.env
+		sed -i.old 's/^GP_APIADDR=/[ "$1" = node4 ] || &/' acme/local.sh
+		BOOTSTRAP_PORT=%d GP_PRICEURL=http://%s GP_SOURCES=coinbase GP_APIADDR=%s GP_RELAYNODES=http://%[3]s`,
+		cluster.FreePort(o.t), source, api))
+	for _, name := range []string{"bootstrap", "node1", "node2", "node3", "node4"} {
+		o.nodes[name] = o.start("sh acme/local.sh " + name)
+	}
+}
+
+func (o *operator) deploy() {
+	port := cluster.FreePort(o.t)
+	o.start(fmt.Sprint("anvil --quiet --block-time 1 --port ", port))
+	key := make([]byte, 32)
+	_, _ = rand.Read(key) // never fails
+	o.run(o.page.next("export ETH_RPC_URL",
+		"https://RPC", fmt.Sprint("http://127.0.0.1:", port), "0xYOURKEY", fmt.Sprintf("%#x", key)))
+	o.await("cast rpc anvil_setBalance $OWNER 0xffffffffffffffff")
+	o.expect(o.run(o.page.next("contract deploy")), "Nothing differs")
+	o.run(o.page.next("contract feed"))
+}
+
+func (o *operator) bringFirstPrice() {
+	o.await(o.page.next("calldata latest"))
+	answers := strings.Split(o.await(o.page.next("latestRoundData")), "\n")
+	price := strings.Fields(answers[0])[0]
+	answer := strings.Fields(answers[4])[0]
+	if len(price) != len(answer)+10 || !strings.HasPrefix(price, answer) {
+		o.t.Errorf("the contract has %s, the feed %s", price, answer)
+	}
+	made := o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key")
+	o.run("cast rpc anvil_setBalance " + regexp.MustCompile(`0x\w{40}`).FindString(made) + " 0xffffffffffffffff")
+	o.start("GP_RELAYHEARTBEAT=1s " + o.page.next("gossip-price relay", "127.0.0.1:9001", o.freeAddress()))
+}
+
+// changeRoster replaces one member of four at a single date. Then the newcomer's signature must count.
+func (o *operator) changeRoster() {
+	differences, isEqual := o.try(o.page.next("org change", "+48h", "+20s"))
+	if isEqual {
+		o.t.Error("the check passes before schedule is sent")
+	}
+	o.expect(differences, "the contract lacks node5")
+	o.start("sh acme/local.sh node5")
+	o.expect(o.run(o.page.next("--data")), "Nothing differs")
+
+	text := o.read(filepath.Join(o.dir, "acme", "roster.txt"))
+	date, err := time.Parse(time.RFC3339, regexp.MustCompile(`until=(2\S+) +# node1`).FindStringSubmatch(text)[1])
+	o.check(err)
+	o.awaitRoundAfter(date)
+	o.nodes["node1"]()
+	o.nodes["node2"]()
+	o.awaitRoundAfter(time.Now())
+	o.run("gossip-price contract check acme")
+}
+
+func (o *operator) awaitRoundAfter(date time.Time) {
+	o.t.Helper()
+	round := "$(" + askLatest + " | sed -n '2s/ .*//p')"
+	o.await("[ " + round + " -gt " + strconv.FormatInt(date.Unix(), 10) + " ]")
+}
+
+func (o *operator) revoke() {
+	o.expect(o.run(o.page.next("contract revoke")), "1 (success)")
+	refusal, hasPrice := o.try(askLatest)
+	if hasPrice {
+		o.t.Errorf("a price is left: %s", refusal)
+	}
+	o.expect(refusal, strings.TrimSpace(o.run("cast sig 'NoPrice(string)'")))
+	o.run(`[ -z "$(gossip-price contract check acme --data)" ]`)
+}
+
+func (o *operator) expect(output, want string) {
+	o.t.Helper()
+	if !strings.Contains(output, want) {
+		o.t.Fatalf("want %q in:\n%s", want, output)
+	}
+}

@@ -1,0 +1,163 @@
+//go:build slow && unix
+
+package onchain_test
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/test/cluster"
+)
+
+// patience bounds each wait.
+const patience = 3 * time.Minute
+
+// shell is an operator's terminal: its variables stay from one command to the next.
+type shell struct {
+	t         *testing.T
+	dir       string
+	variables []string
+}
+
+// newShell returns a shell in an empty folder that has gossip-price, anvil and cast.
+func newShell(t *testing.T) *shell {
+	t.Helper()
+	s := &shell{t: t, dir: t.TempDir()}
+	tools := t.TempDir()
+	for _, name := range []string{"package.json", "package-lock.json"} {
+		s.check(os.WriteFile(filepath.Join(tools, name), []byte(s.read(name)), 0o600))
+	}
+	install := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts", "--silent")
+	install.Dir = tools
+	if out, err := install.CombinedOutput(); err != nil {
+		t.Fatalf("npm ci: %v\n%s", err, out)
+	}
+	path := []string{filepath.Dir(cluster.Build(t))}
+	for _, tool := range []string{"anvil", "cast"} { // without their wrappers, which a kill would not pass
+		platform := strings.Join([]string{tool, runtime.GOOS, runtime.GOARCH}, "-")
+		path = append(path, filepath.Join(tools, "node_modules", "@foundry-rs", platform, "bin"))
+	}
+	s.variables = []string{"HOME=" + s.dir, "PATH=" + strings.Join(append(path, os.Getenv("PATH")), ":")}
+	return s
+}
+
+func (s *shell) check(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *shell) read(file string) string {
+	s.t.Helper()
+	text, err := os.ReadFile(file)
+	s.check(err)
+	return string(text)
+}
+
+func (s *shell) command(script string) *exec.Cmd {
+	command := exec.CommandContext(s.t.Context(), "bash", "-aec", script)
+	command.Dir = s.dir
+	command.Env = s.variables
+	return command
+}
+
+// try runs commands until one fails, and returns what they print.
+func (s *shell) try(script string) (output string, succeeded bool) {
+	s.t.Helper()
+	out, err := s.command(script + "\nenv -0 >variables").CombinedOutput()
+	if err == nil {
+		saved := strings.TrimSuffix(s.read(filepath.Join(s.dir, "variables")), "\x00")
+		s.variables = strings.Split(saved, "\x00")
+	}
+	return string(out), err == nil
+}
+
+// run is try for commands that must succeed.
+func (s *shell) run(script string) string {
+	s.t.Helper()
+	output, succeeded := s.try(script)
+	if !succeeded {
+		s.t.Fatalf("%s\nfailed:\n%s", script, output)
+	}
+	return output
+}
+
+// await repeats commands until they succeed.
+func (s *shell) await(script string) (output string) {
+	s.t.Helper()
+	defer func() {
+		if s.t.Failed() {
+			s.t.Logf("the last try printed:\n%s", output)
+		}
+	}()
+	cluster.Eventually(s.t, patience, script, func() (succeeded bool) {
+		output, succeeded = s.try(script)
+		return succeeded
+	})
+	return output
+}
+
+// start runs one command in the background, until stop is called or the test ends.
+func (s *shell) start(line string) (stop func()) {
+	s.t.Helper()
+	var log strings.Builder
+	command := s.command("exec env " + line)
+	command.Stdout = &log
+	command.Stderr = &log
+	s.check(command.Start())
+	stop = sync.OnceFunc(func() {
+		_ = command.Process.Kill() // it may have ended
+		_ = command.Wait()
+	})
+	s.t.Cleanup(func() {
+		stop()
+		if s.t.Failed() {
+			s.t.Logf("%s\n%s", line, log.String())
+		}
+	})
+	return stop
+}
+
+// page hands out the blocks of commands of a document, in their order.
+type page struct {
+	t      *testing.T
+	blocks []string
+}
+
+// openPage fails the test at its end if a block is left.
+func openPage(t *testing.T, text string) *page {
+	t.Helper()
+	p := &page{t: t, blocks: regexp.MustCompile(`(?m)(^    .*\n)+|^`+"```").FindAllString(text, -1)}
+	t.Cleanup(func() {
+		if !t.Failed() && len(p.blocks) > 0 {
+			t.Errorf("nothing runs this block:\n%s", p.blocks[0])
+		}
+	})
+	return p
+}
+
+// next returns the next block, which must have a text. Pairs of an old and a new text replace placeholders.
+func (p *page) next(text string, replacements ...string) string {
+	p.t.Helper()
+	if len(p.blocks) == 0 || !strings.Contains(p.blocks[0], text) {
+		p.t.Fatalf("the next block lacks %q: %q", text, p.blocks)
+	}
+	block := p.blocks[0]
+	p.blocks = p.blocks[1:]
+	for pair := range slices.Chunk(replacements, 2) {
+		if !strings.Contains(block, pair[0]) {
+			p.t.Fatalf("this block lacks %q:\n%s", pair[0], block)
+		}
+		block = strings.ReplaceAll(block, pair[0], pair[1])
+	}
+	return block
+}
