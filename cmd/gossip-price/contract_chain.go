@@ -21,7 +21,7 @@ import (
 const chainTimeout = 30 * time.Second
 
 func rpcFlag(f *pflag.FlagSet, value *string) {
-	textFlag(f, value, "rpc", "JSON-RPC `URL` of the chain; default: GP_RELAYRPC, or the file of GP_RELAYRPC_FILE")
+	textFlag(f, value, "rpc", "JSON-RPC `URL` of the chain; default: GP_RELAYRPC or GP_RELAYRPC_FILE")
 }
 
 // chooseRPC returns the URL of the flag or of the settings. It may be empty. No error shows a part of it.
@@ -53,18 +53,17 @@ func askContract(ctx context.Context, rpc string, address signing.Address) (cont
 		return contractState{}, contracts.PlainError(err, rpc)
 	}
 	defer chain.Close()
-	state, err := readContract(ctx, chain, common.Address(address))
+	state, err := readContract(ctx, chain, address)
 	if errors.Is(err, contracts.ErrNoContract) {
 		return contractState{}, fmt.Errorf("%w: check the address, and that the RPC is of its chain", err)
 	}
 	return state, contracts.PlainError(err, rpc)
 }
 
-func readContract(ctx context.Context, chain *ethclient.Client, address common.Address) (contractState, error) {
-	deployed, err := contracts.Open(ctx, chain, address)
+func readContract(ctx context.Context, chain *ethclient.Client, at signing.Address) (contractState, error) {
+	deployed, err := contracts.Open(ctx, chain, common.Address(at))
 	if _, refused := errors.AsType[contracts.Refusal](err); refused {
-		return contractState{}, fmt.Errorf("%s is no GossipPrice: if it is a PriceFeed, its gossipPrice() names one",
-			address)
+		return contractState{}, fmt.Errorf("%s is no GossipPrice: a PriceFeed names one in gossipPrice()", at)
 	}
 	if err != nil {
 		return contractState{}, err
@@ -74,7 +73,7 @@ func readContract(ctx context.Context, chain *ethclient.Client, address common.A
 		return contractState{}, err
 	}
 	if len(settings.Terms) == 0 {
-		return contractState{}, fmt.Errorf("%s is no GossipPrice: it has no term", address)
+		return contractState{}, fmt.Errorf("%s is no GossipPrice: it has no term", at)
 	}
 	owner, err := deployed.Owner(ctx)
 	return contractState{

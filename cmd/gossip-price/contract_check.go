@@ -55,7 +55,7 @@ each coming date, and maxAge. Print the calls that the owner must send, in their
 The exit code is 0 only if nothing differs.` + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
   gossip-price contract check roster.txt --network acme --interval 10m --owner 0x.. --json
-  for data in $(gossip-price contract check acme --data); do cast send CONTRACT $data --private-key KEY; done`,
+  for data in $(gossip-price contract check acme --data); do cast send CONTRACT $data --ledger; done`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return p.checkContract(c.Context(), &flags, args[0]) },
 	}
@@ -66,7 +66,7 @@ The exit code is 0 only if nothing differs.` + networkHelp,
 	textFlag(f, &flags.owner, "owner", "`ADDRESS` that should own the contract")
 	f.BoolVar(&flags.data, "data", false,
 		"only the data of the calls that may be sent at once, a line each; the rest goes to stderr")
-	f.BoolVar(&flags.json, "json", false, "one JSON object: the contract's settings, the differences and the calls")
+	f.BoolVar(&flags.json, "json", false, "one JSON object: the settings, the differences and the calls")
 	c.MarkFlagsMutuallyExclusive("data", "json")
 	return c
 }

@@ -47,9 +47,9 @@ func (p *program) contractDeployCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "deploy DIR|ROSTER --owner ADDRESS",
 		Short: "Print the data that deploys a GossipPrice with the present members",
-		Long: `Print the data of a transaction that deploys a GossipPrice with the members that count today. What is
-in the data goes to stderr. 'contract check' then prints the calls for the roster's coming dates.` + networkHelp,
-		Example: `  cast send --rpc-url URL --private-key KEY --create $(gossip-price contract deploy acme --owner 0x..)
+		Long: `Print the data of a transaction that deploys a GossipPrice with the members that count today. What
+is in the data goes to stderr. 'contract check' then prints the calls for coming dates.` + networkHelp,
+		Example: `  cast send --private-key KEY --create $(gossip-price contract deploy acme --owner 0x..)
   gossip-price contract deploy roster.txt --network acme --interval 1m --owner 0x.. --json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return p.deployContract(&flags, args[0]) },
@@ -57,7 +57,7 @@ in the data goes to stderr. 'contract check' then prints the calls for the roste
 	f := c.Flags()
 	flags.register(f)
 	textFlag(f, &flags.owner, "owner", "`ADDRESS` that may change the members: a multisig or a timelock")
-	f.BoolVar(&flags.testChain, "test-chain", false, "accept the published keys of anvil and docker-compose.yaml")
+	f.BoolVar(&flags.testChain, "test-chain", false, "accept published keys, such as those of anvil")
 	f.BoolVar(&flags.json, "json", false, "one JSON object: the data, and what it is made of")
 	return c
 }

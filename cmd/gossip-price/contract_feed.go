@@ -35,9 +35,9 @@ func (p *program) contractFeedCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "feed CONTRACT",
 		Short: "Print the data that deploys a PriceFeed: one pair, as Chainlink's feeds show it",
-		Long: `Print the data of a transaction that deploys a PriceFeed for one pair of the GossipPrice at the address
-CONTRACT. With an RPC it first checks that contract.`,
-		Example: `  cast send --rpc-url URL --private-key KEY --create $(gossip-price contract feed 0x.. --pair ETH-USD)
+		Long: `Print the data of a transaction that deploys a PriceFeed for one pair of the GossipPrice at the
+address CONTRACT. With an RPC it first checks that contract.`,
+		Example: `  cast send --private-key KEY --create $(gossip-price contract feed 0x.. --pair ETH-USD)
   gossip-price contract feed 0x.. --pair BTC-ETH --decimals 18 --json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return p.deployFeed(c.Context(), &flags, args[0]) },

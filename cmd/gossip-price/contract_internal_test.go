@@ -48,7 +48,8 @@ func TestContractFollowsRoster(t *testing.T) {
 		expect(t, exitFailure, `"function":"schedule"`, "", "", chain.checkArgs(dir, address, "--json")...)
 		data := expect(t, exitFailure, "0x", step.difference, "", chain.checkArgs(dir, address, "--data")...)
 		chain.send(address, data)
-		expect(t, 0, `"differences":[],"warnings":[],"calls":[]`, "", "", chain.checkArgs(dir, address, "--json")...)
+		const nothing = `"differences":[],"warnings":[],"calls":[]`
+		expect(t, 0, nothing, "", "", chain.checkArgs(dir, address, "--json")...)
 	}
 	other := chain.deploy(dir)
 	chain.send(other, expect(t, 0, "0x", "1. Send before", "", "contract", "schedule", dir))
@@ -64,7 +65,8 @@ func TestContractDataHoldsBack(t *testing.T) {
 		address := chain.deploy(dir)
 		changeOrg(t, dir, "--add a --remove node1 "+change)
 		if revoke {
-			chain.send(address, expect(t, 0, "", "WARNING", "", "contract", "revoke", dir, "--stolen", "node1"))
+			data := expect(t, 0, "", "remove it sooner", "", "contract", "revoke", dir, "--stolen", "node1")
+			chain.send(address, data)
 		}
 		args := chain.checkArgs(dir, address, "--data")
 		if data := expect(t, exitFailure, "", "leaves out call 1", "", args...); data != "" {
@@ -107,7 +109,8 @@ func TestContractOfFirstRelease(t *testing.T) {
 	chain := newTestChain(t)
 	dir := newOrgFolder(t)
 	address := chain.deployFirstRelease(dir, "--max-age", "1h")
-	chain.send(address, expect(t, exitFailure, "0x", "first release", "", chain.checkArgs(dir, address, "--data")...))
+	data := expect(t, exitFailure, "0x", "first release", "", chain.checkArgs(dir, address, "--data")...)
+	chain.send(address, data)
 	expect(t, 0, "first release", "", "", chain.checkArgs(dir, address)...)
 	changeOrg(t, dir, "--add a --at 2126-12-24")
 	const window = "price of the round of 2126-12-24T00:00:00Z or a later one:\n   configure(["
@@ -158,7 +161,8 @@ func TestContractFeed(t *testing.T) {
 	address := chain.deploy(newOrgFolder(t))
 	args := []string{"contract", "feed", address, "--pair", "btc/eth", "--decimals", "18", "--rpc", chain.url}
 	feed := chain.create(expect(t, 0, "0x", "BTC-ETH", "", args...))
-	for function, want := range map[string]string{"description": "BTC-ETH", "decimals": "18", "gossipPrice": address} {
+	answers := map[string]string{"description": "BTC-ETH", "decimals": "18", "gossipPrice": address}
+	for function, want := range answers {
 		if got, err := chain.ask("PriceFeed", feed, function); err != nil || fmt.Sprint(got[0]) != want {
 			t.Errorf("%s: %v, %v, want %s", function, got, err, want)
 		}

@@ -127,8 +127,8 @@ func usualMaxAge(round, heartbeat time.Duration) time.Duration {
 	if round == 0 {
 		return 0
 	}
-	rounds := max(1, (heartbeat+round-1)/round)
-	return min(rounds*round+deliveryTime, longestMaxAge)
+	wholeRounds := (heartbeat + round - 1).Truncate(round)
+	return min(max(round, wholeRounds)+deliveryTime, longestMaxAge)
 }
 
 // needMaxAge fails unless the network has what configure takes.

@@ -37,12 +37,12 @@ func (p *program) contractRevokeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke DIR|ROSTER --stolen NAMES",
 		Short: "After a theft: print the call that drops the stolen keys and all stored prices",
-		Long: `Print the data of a call of revoke. It takes the stolen keys out of the contract at once, for all rounds,
-and drops all stored prices and all plans. First remove the keys from the roster: 'org change --at now'.
+		Long: `Print the data of a call of revoke. It takes the stolen keys out of the contract at once, for all
+rounds, and drops all stored prices and all plans. First remove the keys: 'org change --at now'.
 
-Fewer keys than a quorum can't sign a price. With --keep-prices the call is configure, which drops no price.` +
-			networkHelp,
-		Example: `  cast send CONTRACT $(gossip-price contract revoke acme --stolen node1,node2,node3) --private-key KEY
+Fewer keys than a quorum can't sign a price. With --keep-prices the call is configure, which drops no
+price.` + networkHelp,
+		Example: `  cast send CONTRACT $(gossip-price contract revoke acme --stolen node1,node2,node3) --ledger
   gossip-price contract revoke acme --stolen node1 --keep-prices --json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return p.revokeKeys(&flags, args[0]) },
@@ -103,7 +103,8 @@ func findStolen(members *roster.Roster, words []string) (stolen []signing.Addres
 func newRevocation(
 	network contractNetwork, stolen []signing.Address, keepPrices bool, now time.Time,
 ) (revocation, error) {
-	periods, err := periodsWithout(stolen, network, now)
+	all := network.Periods(now)
+	periods, err := periodsWithout(stolen, all)
 	if err != nil {
 		return revocation{}, err
 	}
@@ -120,14 +121,17 @@ func newRevocation(
 	if err != nil {
 		return revocation{}, err
 	}
-	warnings := append([]string{}, network.warnOfPeriods(periods, now)...)
-	warnings = append(warnings, network.warnOfKeys(signing.Address{}, now)...)
+	warnings := append([]string{}, network.warnOfKeys(signing.Address{}, now)...)
+	warnings = append(warnings, network.warnOfPeriods(periods, now)...)
+	if len(periods) < len(all) {
+		warnings = append(warnings, "the network counts a stolen key until "+rosterDate(periods[0].From)+
+			": remove it sooner, with 'org change --at now'")
+	}
 	return revocation{printedCall: calls[0], Stolen: stolen, QuorumIsStolen: isQuorum, Warnings: warnings}, nil
 }
 
 // periodsWithout returns the first period from which on no stolen key counts, and all later ones.
-func periodsWithout(stolen []signing.Address, network contractNetwork, now time.Time) ([]roster.Period, error) {
-	periods := network.Periods(now)
+func periodsWithout(stolen []signing.Address, periods []roster.Period) ([]roster.Period, error) {
 	var staying []signing.Address
 	for i, period := range periods {
 		staying = membersAmong(stolen, roster.Term{Members: period.PresentAndComing})

@@ -117,7 +117,7 @@ func (p *planner) skipLeavingKeys() {
 func (p *planner) correctPresent() {
 	present := p.periods[0]
 	before := present.From.Add(-time.Second)
-	isRecent := present.From.After(p.horizon()) && !present.From.After(p.now)
+	isRecent := present.From.Add(p.previousTermLasts()).After(p.now) && !present.From.After(p.now)
 	hasPrevious := p.actual.At(before).Equal(p.goal.Roster.At(before))
 	hasRoom := !p.planned.earliestSchedule(present.From).After(p.now)
 	if !isRecent || !hasPrevious || !hasRoom {
@@ -132,9 +132,8 @@ func (p *planner) correctPresent() {
 
 // correctMaxAge waits while a date is near, because configure drops the terms on one side of it.
 func (p *planner) correctMaxAge() {
-	age := min(p.actual.MaxAge, p.goal.MaxAge)
 	for _, period := range slices.Backward(p.periods) {
-		over := period.From.Add(age)
+		over := period.From.Add(p.previousTermLasts())
 		if over.After(p.now) && p.goal.isNear(period.From, p.now) {
 			p.differ("configure would lose prices around the change of %s: correct maxAge after %s",
 				formatDate(period.From), formatDate(over))
@@ -202,6 +201,9 @@ func (p *planner) schedule(date time.Time, term roster.Term) {
 	earlier := p.planned.termsBefore(date)
 	p.planned.Terms = slices.Concat(earlier, []Term{{From: date, Term: term}})
 }
+
+// previousTermLasts returns for how long after a date the prices of the previous term are of use.
+func (p *planner) previousTermLasts() time.Duration { return min(p.actual.MaxAge, p.goal.MaxAge) }
 
 // horizon is the time up to which the contract has forgotten its terms.
 func (p *planner) horizon() time.Time { return p.now.Add(-p.actual.MaxAge) }

@@ -157,6 +157,11 @@ func TestPlanWords(t *testing.T) {
 			want: "maxAge is 120 s, want 3600 s: the contract may refuse the newest price as too old | " +
 				"configure would lose prices around the change of 11:59: correct maxAge after 12:01",
 		},
+		"late, and maxAge": {
+			contract: "3abcd", network: "3abcd -1m:3bcde", maxAge: time.Minute,
+			want: "at present the contract lacks e; it has a left over | maxAge is 120 s, want 60 s: " +
+				"the contract takes older prices than it needs to | configure([b,c,d,e], 3, 60) at once",
+		},
 		"below two thirds": {
 			contract: "3abcd", network: "3abcd 1h:3abcde",
 			want: "from 13:00 the contract lacks e | from 13:00 no call helps, because a quorum of 3 of 5 is " +
@@ -198,7 +203,7 @@ func TestPlanFirstRelease(t *testing.T) {
 // owned is a GossipPrice as its owner sees it. It is a bind.ContractCaller.
 type owned struct{ *contract }
 
-// newOwned deploys a GossipPrice two days before noon. folder has its compiled form; empty: the committed one.
+// newOwned deploys a GossipPrice two days before noon. folder is that of chain.
 func newOwned(t *testing.T, folder string, term roster.Term) owned {
 	t.Helper()
 	c := newChain(t)
@@ -267,7 +272,7 @@ func (e owned) expectQuorums(keys []signing.Key, term roster.Term, round time.Ti
 	}
 }
 
-// randomTerms returns a text for planTerms, with up to so many dates from a day before noon to two years after.
+// randomTerms returns a text for planTerms, with dates from a day before noon to two years after.
 func randomTerms(random *rand.Rand, most int) string {
 	choices := strings.Fields("3abcd 4abcd 3bcde 4abcde 2abc 2efg 4cdefg 3defg")
 	minutes := []int{-1440, -3, -1, 0, 1, 2, 3, 10, 20, 30, 40, 50, 60, 70, 1440, 500_000, 600_000, 1_000_000}

@@ -89,7 +89,8 @@ func (o *operator) changeRoster() {
 	o.expect(o.run(o.page.next("--data")), "Nothing differs")
 
 	text := o.read(filepath.Join(o.dir, "acme", "roster.txt"))
-	date, err := time.Parse(time.RFC3339, regexp.MustCompile(`until=(2\S+) +# node1`).FindStringSubmatch(text)[1])
+	until := regexp.MustCompile(`until=(2\S+) +# node1`).FindStringSubmatch(text)[1]
+	date, err := time.Parse(time.RFC3339, until)
 	o.check(err)
 	o.awaitRoundAfter(date)
 	o.nodes["node1"]()
