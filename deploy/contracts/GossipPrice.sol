@@ -63,6 +63,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
 
     /// @notice Sets the members for the rounds from a time on, and drops changes scheduled for then or later.
     /// Sent before that time, it loses no price. Sent late, it counts at once. There are 8 terms at most.
+    /// The former members can sign for their rounds until maxAge after that time. {configure} ends that.
     /// @param from The date of the change in the network's roster, in unix seconds, within a year of today.
     /// The others are those of {configure}.
     function schedule(address[] calldata signers, uint8 quorum, uint64 from) external onlyOwner {
@@ -218,7 +219,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         Term[] memory all = terms();
         uint256 index = all.indexAt(round);
         bool isLast = index == all.length - 1;
-        // Otherwise former members could for ever sign one of their rounds with today's observedAt.
+        // A term ends for good maxAge after the next one begins. Otherwise its members could for ever sign an
+        // old round with today's observedAt.
         if (!isLast && all[index + 1].from + _maxAge <= block.timestamp) revert TooOld();
         return all[index];
     }

@@ -22,7 +22,7 @@ library History {
         uint16 newest; // an index
         uint16 count; // of entries
         uint16 size; // of the ring
-        uint16 reserved; // slots. The ring grows to this size when it next reaches its end
+        uint16 reserved; // how many slots are paid for: the size from the ring's next end on
     }
 
     /// @dev One entry for readers, and one for a price of this block.
@@ -40,14 +40,15 @@ library History {
         }
     }
 
-    /// @dev Honest members never observe a later round earlier, so both times must grow.
+    /// @dev An entry is newer if its round is later and it was not observed earlier.
     function isOlderThan(Head memory head, IGossipPrice.Entry memory entry) internal pure returns (bool) {
         if (entry.round <= head.round) return false;
         if (entry.observedAt < head.observedAt) return false;
         return true;
     }
 
-    /// @dev Stores the newest entry. Its times must not be later than the block, or they would not fit.
+    /// @dev Stores the newest entry. Its times are cut to 40 and 48 bits, so the caller must revert if they
+    /// are after the block.
     function add(Ring storage ring, Head memory head, IGossipPrice.Entry memory entry) internal {
         // No reader has seen an entry of this block, so a newer one replaces it. If it were refused instead,
         // anybody could keep the newest price out, block by block, with the rounds before it.
@@ -85,7 +86,7 @@ library History {
         if (age < head.count) return _entry(ring, head, age);
     }
 
-    /// @dev Returns the last entry up to a round, or zeros if it is gone or may still come.
+    /// @dev Returns the last entry up to a round. Zeros if it is gone, or the round is after the latest one.
     function entryOf(Ring storage ring, Head memory head, uint256 round)
         internal
         view
@@ -125,7 +126,7 @@ library History {
     function _advance(Ring storage ring, Head memory head) private {
         unchecked {
             head.newest++;
-            // Only at the end of the ring do new slots follow the newest entry and precede the oldest one.
+            // Grow only at the end: elsewhere the new slots would lie between entries.
             if (head.newest >= head.size) {
                 _reserve(ring, head, LEAST_SIZE);
                 head.size = head.reserved;

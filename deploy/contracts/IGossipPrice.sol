@@ -103,7 +103,8 @@ interface IGossipPrice {
         returns (bool found, Entry memory entry);
 
     /// @notice Checks a price in the transaction that uses it, and stores nothing. The caller chooses among
-    /// the prices of the last maxAge seconds. If the stored price is as new or newer, that one is returned.
+    /// the prices of the last maxAge seconds. If update would not store the price, read returns the stored
+    /// one, also one of this block.
     /// @param pair The pair that the caller wants. The signatures must be for it, whatever the report says.
     /// @param report Has the price of this pair alone.
     function read(string calldata pair, Report calldata report)
@@ -123,8 +124,9 @@ interface IGossipPrice {
     /// Reverts with NothingNew if there is none.
     function update(Report calldata report) external;
 
-    /// @notice Makes the contract keep at least so many prices of a pair; at first it keeps 2. The caller
-    /// pays for the storage, about 22,400 gas a price, so that update costs the same as before.
+    /// @notice Makes room for so many prices of a pair, counting one of this block; at first there is room
+    /// for 2. The new room is used once the present one is full. The caller pays for the storage, about
+    /// 22,400 gas a price, so that update costs the same as before.
     function keep(string calldata pair, uint16 prices) external;
 
     /// @notice For relays and monitors: returns what update compares a report with; zeros for no price.

@@ -70,7 +70,7 @@ contract PriceFeed is AggregatorV3Interface {
 
     /// @notice Returns the newest price that was stored before this block, however old it is.
     /// Reverts with NoPrice if there is none.
-    /// @return id When the round began, in unix seconds: it grows, and most numbers are never used.
+    /// @return id When the round began, in unix seconds. It grows but for a revoke; most are never used.
     /// @return answer The price times 10^decimals, rounded down; never 0.
     /// @return startedAt The same as id.
     /// @return updatedAt When the members saw the price, in unix seconds; never later than the block.
@@ -93,8 +93,9 @@ contract PriceFeed is AggregatorV3Interface {
         returns (uint80 id, int256 answer, uint256 startedAt, uint256 updatedAt, uint80 answeredInRound)
     {
         (bool found, IGossipPrice.Entry memory entry) = gossipPrice.tryRound(description(), roundId);
-        if (!found) revert NoDataPresent(roundId);
-        return _roundData(entry);
+        if (found) return _roundData(entry);
+        if (_latest().round == 0) revert IGossipPrice.NoPrice(description());
+        revert NoDataPresent(roundId);
     }
 
     /// @notice Returns the answer of latestRoundData, or 0 if there is no price: Aave then asks its fallback.

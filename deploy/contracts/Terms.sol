@@ -50,7 +50,7 @@ library Terms {
     {
         uint256 end = indexAt(terms, term.from - 1) + 1;
         uint256 first = indexAt(terms, expired);
-        if (first >= end) first = end - 1;
+        if (first >= end) first = end - 1; // one stays in any case: the first term is from 0
         changed = new IGossipPrice.Term[](end - first + 1);
         for (uint256 i = first; i < end; i++) {
             changed[i - first] = terms[i];

@@ -115,7 +115,8 @@ func (c *chain) deploy(name string, args ...any) (*contract, error) {
 		c.t.Fatal(err)
 	}
 	created.last = c.transact(nil, slices.Concat(created.Bytecode, input))
-	return created, created.failure()
+	err = created.failure()
+	return created, err
 }
 
 func (c *chain) compiled(name string) contracts.Contract {

@@ -38,7 +38,7 @@ func TestFeedWithoutPrice(t *testing.T) {
 	} {
 		feed.expect(want, method)
 	}
-	feed.expect("NoDataPresent", "getRoundData", new(big.Int))
+	feed.expect("NoPrice", "getRoundData", new(big.Int))
 	feed.expect("[0]", "getAnswer", id(feed.now))
 	feed.expect("[0]", "getTimestamp", id(feed.now))
 }

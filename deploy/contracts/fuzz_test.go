@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -63,16 +64,22 @@ func newFuzzed(f *testing.F) *fuzzed {
 
 func claim(pair string, entry ...any) string { return fmt.Sprint(pair, " ", entry) }
 
-// entries is what newest and readMany return.
-type entries = []struct {
-	Price      *big.Int `json:"price"`
-	Round      uint64   `json:"round"`
-	ObservedAt uint64   `json:"observedAt"`
+// contractEntry is the contract's struct Entry.
+type contractEntry struct {
+	Price      *big.Int
+	Round      uint64
+	ObservedAt uint64
 }
 
-// FuzzReport makes reports of pieces of others, true and false ones, and brings them one after the other.
+// entriesOf converts what newest and readMany return.
+func entriesOf(values []any) (entries []contractEntry) {
+	abi.ConvertType(values[0], &entries)
+	return entries
+}
+
+// FuzzContract makes reports of pieces of others, true and false ones, and brings them one after the other.
 // All that the contract returns or stores must have been signed by a quorum of its round.
-func FuzzReport(f *testing.F) {
+func FuzzContract(f *testing.F) {
 	original := newFuzzed(f)
 	for i := range original.reports {
 		f.Add(byte(i), []byte{0, 4, 2, 5, 2, 0, 3, 3, 11, 0, 0, 6, 10, 9, 9, 0})
@@ -117,7 +124,7 @@ func (c *fuzzed) bring(r *contracts.Report) {
 		}
 	}
 	if values, err := c.call("readMany", pairs, r); err == nil {
-		for i, e := range values[0].(entries) {
+		for i, e := range entriesOf(values) {
 			c.mustBeSigned("readMany", pairs[i], e.Price, e.Round, e.ObservedAt)
 		}
 	}
@@ -127,7 +134,7 @@ func (c *fuzzed) bring(r *contracts.Report) {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	for i, e := range values[0].(entries) {
+	for i, e := range entriesOf(values) {
 		if e.Price.Sign() > 0 || e.Round > 0 {
 			c.mustBeSigned("newest", pairs[i], e.Price, e.Round, e.ObservedAt)
 		}

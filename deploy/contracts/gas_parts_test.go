@@ -1,7 +1,6 @@
 package contracts_test
 
 import (
-	"bytes"
 	"fmt"
 	"testing"
 
@@ -38,9 +37,7 @@ func (b *bench) measureParts(count int) parts {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	zeros := uint64(bytes.Count(data, []byte{0}))
-	others := uint64(len(data)) - zeros
-	p := parts{calldata: int(zeros*params.TxDataZeroGas + others*params.TxDataNonZeroGasEIP2028)}
+	p := parts{calldata: calldataGas(data)}
 	b.tracer = &tracing.Hooks{OnOpcode: p.count}
 	sent := b.transact(&b.address, data)
 	if sent.Err != nil {

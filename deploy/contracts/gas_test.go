@@ -1,10 +1,13 @@
 package contracts_test
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
@@ -97,12 +100,27 @@ func (b *bench) pull(count int) int {
 	return b.inTransaction(b.contract, "readMany", pairs, r) / count
 }
 
-// inTransaction returns what a call adds to a transaction.
+// inTransaction returns what a call adds to a consumer's transaction that carries its arguments.
 func (b *bench) inTransaction(c *contract, method string, args ...any) int {
 	if _, err := c.call(method, args...); err != nil {
 		b.t.Fatal(err)
 	}
-	return int(c.last.UsedGas) - transactionGas
+	return int(c.last.UsedGas+params.ColdAccountAccessCostEIP2929) - transactionGas
+}
+
+// inContract returns what a call costs a consumer that has the arguments in its code.
+func (b *bench) inContract(c *contract, method string, args ...any) int {
+	data, err := c.ABI.Pack(method, args...)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return b.inTransaction(c, method, args...) - calldataGas(data)
+}
+
+func calldataGas(data []byte) int {
+	zeros := uint64(bytes.Count(data, []byte{0}))
+	others := uint64(len(data)) - zeros
+	return int(zeros*params.TxDataZeroGas + others*params.TxDataNonZeroGasEIP2028)
 }
 
 func withCommas(gas int) string {
@@ -159,9 +177,9 @@ func TestGasOfOtherCalls(t *testing.T) {
 	}
 	previous := id(b.now.Add(-blockTime - time.Second))
 	b.wait(blockTime)
-	add("`latest` in a consumer's transaction", b.inTransaction(b.contract, "latest", pair))
-	add("`latestRoundData` in a consumer's transaction", b.inTransaction(feed, "latestRoundData"))
-	add("`getRoundData` of the round before, of 64", b.inTransaction(feed, "getRoundData", previous))
+	add("`latest`, called by a contract", b.inContract(b.contract, "latest", pair))
+	add("`latestRoundData`, called by a contract", b.inContract(feed, "latestRoundData"))
+	add("`getRoundData` of the round before, of 64", b.inContract(feed, "getRoundData", previous))
 	b.expect(done, "keep", pair, uint16(164))
 	add("`keep`, for 100 prices more", int(b.last.UsedGas))
 	b.schedule(b.members, 3, b.now.Add(time.Hour))

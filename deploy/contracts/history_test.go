@@ -133,9 +133,9 @@ func TestKeep(t *testing.T) {
 	h := newHistory(t)
 	h.push(1, time.Second)
 	var costs []uint64
-	for _, size := range []int{2, 5, 12} {
+	for _, size := range []int{2, 5, 260} {
 		h.keep(size)
-		for range 2 * size {
+		for range size + 5 { // the room of before is used up first
 			h.wait(blockTime)
 			h.push(3000, time.Second)
 			costs = append(costs, h.last.UsedGas)

@@ -35,6 +35,8 @@ func TestOnlyNewerRoundsEnter(t *testing.T) {
 	next := round.Add(second)
 	c.expect(latest(3300, next), "read", "ETH-USD", eth(t, 3300, next, keys...))
 	c.expect(latest(3280, round), "latest", "ETH-USD") // read has stored nothing
+	seenAsBefore := certify(t, network, next, round, prices, keys...)
+	c.expect(done, "update", report(t, seenAsBefore, "ETH-USD"))
 	c.wait(maxAge)
 	c.expect("TooOld", "read", "ETH-USD", eth(t, 3300, next, keys...))
 }

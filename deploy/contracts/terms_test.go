@@ -60,8 +60,8 @@ func TestBadRosters(t *testing.T) {
 	}
 	c.expect(done, "configure", all[:3], uint8(2), maxAgeArgument)
 	c.expect(done, "configure", all, uint8(31), maxAgeArgument)
-	for hours := range time.Duration(7) { // the largest terms fit into the code of a contract
-		c.schedule(keys, 31, c.now.Add((1+hours)*time.Hour))
+	for hours := range 7 { // the largest terms fit into the code of a contract
+		c.schedule(keys, 31, c.now.Add(time.Duration(1+hours)*time.Hour))
 	}
 	c.expect("BadSettings", "schedule", all, uint8(31), unix(c.now.Add(8*time.Hour)))
 }
@@ -209,14 +209,15 @@ func TestRevoke(t *testing.T) {
 	}
 	c.schedule(stolen, 3, c.now.Add(time.Hour))
 
-	settings := []any{addressesOf(honest), uint8(3), maxAgeArgument}
+	settings := []any{addressesOf(honest), uint8(3), 2 * maxAgeArgument}
 	c.expect(done, "revoke", settings...)
 	c.expectEvents("Revoked []", fmt.Sprint("Configured ", settings))
+	c.expect(fmt.Sprint(settings), "settings")
 	c.expectTerms(term(0, 3, honest))
 	c.expect("NoPrice", "latest", "ETH-USD")
 	c.expect("[[{0 0 0}]]", "newest", []string{"ETH-USD"})
 	feed.expect("[0]", "latestAnswer")
-	feed.expect("NoDataPresent", "getRoundData", big.NewInt(round.Unix()))
+	feed.expect("NoPrice", "getRoundData", big.NewInt(round.Unix()))
 	c.expect("NotASigner", "update", eth(t, 1, round, stolen...))
 
 	c.expect(latest(3000, round), "read", "ETH-USD", eth(t, 3000, round, honest...))

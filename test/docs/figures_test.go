@@ -11,7 +11,7 @@ import (
 // numbers of that section. A number in the whole page would prove little: most small ones are there.
 func TestFigures(t *testing.T) {
 	t.Parallel()
-	link := regexp.MustCompile(`\]\((docs/(?:performance|reliability)\.md)#([\w-]+)\)`)
+	link := regexp.MustCompile(`\]\((docs/(?:performance|reliability|gas)\.md)#([\w-]+)\)`)
 	_, table, _ := strings.Cut(sectionAt(read(t, "README.md"), "figures"), "---|\n")
 	rows := regexp.MustCompile(`(?m)^\|.*`).FindAllString(table, -1)
 	if len(rows) == 0 {
@@ -20,7 +20,7 @@ func TestFigures(t *testing.T) {
 	for _, row := range rows {
 		source := link.FindStringSubmatch(row)
 		if source == nil {
-			t.Errorf("this row links to no section of performance.md or reliability.md: %s", row)
+			t.Errorf("this row links to no section of a page of measurements: %s", row)
 			continue
 		}
 		measured := figuresOf(sectionAt(read(t, source[1]), source[2]))
