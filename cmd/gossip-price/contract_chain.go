@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/ethclient"
+	ethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -17,8 +19,25 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// chainTimeout bounds all questions of a command to a chain together.
-const chainTimeout = 30 * time.Second
+const (
+	// chainTimeout bounds all questions of a command to a chain together.
+	chainTimeout = 30 * time.Second
+	// maxChainAnswer bounds an answer, in bytes. The longest is the contract's code.
+	maxChainAnswer = 1 << 20
+)
+
+// boundedTransport ends each answer at maxChainAnswer.
+type boundedTransport struct{}
+
+// RoundTrip implements http.RoundTripper.
+func (boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := http.DefaultTransport.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	response.Body = http.MaxBytesReader(nil, response.Body, maxChainAnswer)
+	return response, nil
+}
 
 func rpcFlag(f *pflag.FlagSet, value *string) {
 	textFlag(f, value, "rpc", "JSON-RPC `URL` of the chain; default: GP_RELAYRPC or GP_RELAYRPC_FILE")
@@ -48,12 +67,16 @@ type contractState struct {
 func askContract(ctx context.Context, rpc string, address signing.Address) (contractState, error) {
 	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
 	defer cancel()
-	chain, err := ethclient.DialContext(ctx, rpc)
+	client := &http.Client{Transport: boundedTransport{}}
+	connection, err := ethrpc.DialOptions(ctx, rpc, ethrpc.WithHTTPClient(client))
 	if err != nil {
 		return contractState{}, contracts.PlainError(err, rpc)
 	}
-	defer chain.Close()
-	state, err := readContract(ctx, chain, address)
+	defer connection.Close()
+	state, err := readContract(ctx, ethclient.NewClient(connection), address)
+	if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
+		return contractState{}, errors.New("the RPC's answer is longer than 1 MiB: is its URL right?")
+	}
 	if errors.Is(err, contracts.ErrNoContract) {
 		return contractState{}, fmt.Errorf("%w: check the address, and that the RPC is of its chain", err)
 	}

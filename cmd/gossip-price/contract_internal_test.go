@@ -282,6 +282,15 @@ func TestContractRefusesInput(t *testing.T) {
 	}
 }
 
+func TestContractBoundsAnswer(t *testing.T) {
+	t.Parallel()
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", maxChainAnswer))
+	}))
+	defer provider.Close()
+	expect(t, exitFailure, "", "longer than 1 MiB", "", "contract", "feed", chainOwner, "--rpc", provider.URL)
+}
+
 // TestContractHidesRPC sets the environment, so it does not run in parallel.
 func TestContractHidesRPC(t *testing.T) {
 	const secret = "the-key-of-the-provider"

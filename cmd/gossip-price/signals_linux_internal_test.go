@@ -67,7 +67,7 @@ func signalCases() []signalCase {
 		{"contract feed $ADDRESS", asking, exitFailure},
 		{"contract check acme", asking, exitFailure},
 		{"contract schedule fifo", reading, exitFailure},
-		{"contract revoke acme --stolen $ADDRESS", writing, exitFailure},
+		{"contract revoke fifo --stolen $ADDRESS", reading, exitFailure},
 		{"keygen --out new.key", writing, exitFailure},
 		{"config", writing, exitFailure},
 		{"version", writing, exitFailure},
