@@ -602,13 +602,14 @@ groups:
         keep_firing_for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The relay {{ $labels.instance }} can''t push prices'
+          summary: 'The contract of the relay {{ $labels.instance }} may be behind'
           description: >-
-            No node sends the relay prices, or a price is due and can't be pushed. The contract keeps its old
-            price.
+            The contract lacks a price, or has one that is older or further off than the relay's settings
+            promise. Or the relay can't tell, because no node sends it prices or the chain does not answer.
           action: >-
-            The log of {{ $labels.instance }} has the reason, in the last line "not pushed" or "no prices from
-            a node". Check the key's balance, GP_RELAYMAXFEE, GP_RELAYMAXSPEND, GP_RELAYRPC and GP_RELAYNODES.
+            `curl -s http://{{ $labels.instance }}/readyz` names the pair and the reason, and the address to
+            pay if coins are missing. The log has it in the last line "not pushed" or "no prices from a node".
+            Check the key's balance, GP_RELAYMAXFEE, GP_RELAYMAXSPEND, GP_RELAYRPC and GP_RELAYNODES.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynotready
 
       # Twice, because with GP_DEVIATIONTHRESHOLD the network has a pause of its own.

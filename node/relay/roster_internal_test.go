@@ -2,48 +2,21 @@ package relay
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"math/big"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/prometheus/client_golang/prometheus"
+	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/config"
-	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/test/forge"
 )
-
-// In these tests a letter from a to e is a member, and "3abcd" is a term: three of four members.
-
-func keysOf(t *testing.T, letters string) (keys []signing.Key) {
-	t.Helper()
-	all := forge.Keys(t, 5)
-	for _, letter := range letters {
-		keys = append(keys, all[letter-'a'])
-	}
-	return keys
-}
-
-func parseTerm(t *testing.T, term string) roster.Term {
-	t.Helper()
-	return roster.Term{Members: forge.Addresses(keysOf(t, term[1:])), Quorum: int(term[0] - '0')}
-}
 
 // writeRoster writes terms that follow each other: the second an hour after start, the third two hours.
 func writeRoster(t *testing.T, path string, start time.Time, terms ...string) {
@@ -66,19 +39,6 @@ func writeRoster(t *testing.T, path string, start time.Time, terms ...string) {
 	}
 }
 
-func signedBy(t *testing.T, row consensus.Row, letters string) consensus.Row {
-	t.Helper()
-	row.SignData = nil
-	for _, key := range keysOf(t, letters) {
-		signature, err := key.Sign(consensus.PricesDigest(signing.NewDomain(row.Network), row.Root()))
-		if err != nil {
-			t.Fatal(err)
-		}
-		row.SignData = append(row.SignData, consensus.Attestation{Signer: key.Address(), Signature: signature})
-	}
-	return row
-}
-
 // subsets returns each choice of so many letters.
 func subsets(letters string, size int) (all []string) {
 	if size == 0 {
@@ -92,47 +52,56 @@ func subsets(letters string, size int) (all []string) {
 	return all
 }
 
-func (c *testChain) configure(term string) {
-	c.t.Helper()
-	parsed := parseTerm(c.t, term)
-	signers := addresses(parsed.Members)
-	_, err := c.reader.contract.Transact(c.owner, "configure", signers, uint8(parsed.Quorum), uint32(90))
-	if err != nil {
-		c.t.Fatal(err)
+// withRoster gives a relay a roster that changes each hour from now on, and makes each price due.
+func (w *world) withRoster(terms ...string) func(*Options) {
+	return func(o *Options) {
+		o.Threshold = 0
+		o.SignersFile = filepath.Join(o.DataDir, "roster.txt")
+		writeRoster(w.t, o.SignersFile, time.Now(), terms...)
 	}
-	c.backend.Commit()
 }
 
-// rosterRelay returns a relay that pushes every price, and has a roster that changes each hour.
-func (c *testChain) rosterRelay(terms ...string) *Relay {
-	c.t.Helper()
-	o := c.options(0)
-	o.Threshold = 0
-	o.SignersFile = filepath.Join(o.DataDir, "roster.txt")
-	writeRoster(c.t, o.SignersFile, c.row("1", 0).RoundTime.Time, terms...)
-	return c.relay(o)
-}
-
-// arrives reports whether the relay brings a price to the contract. If the relay refuses the price, the
-// contract must refuse it too.
-func (c *testChain) arrives(r *Relay, usd, signers string) bool {
-	c.t.Helper()
-	row := signedBy(c.t, c.row(usd, 0), signers)
-	refused := r.take(row)
-	if err := c.blocks(3, r); err != nil {
-		c.t.Fatal(err)
-	}
-	if refused != nil {
-		_, err := r.transaction(c.t.Context(), []consensus.Row{withSigners(row, r.configured.Term)})
-		if !errors.Is(err, refusal("TooFewSignatures")) {
-			c.t.Errorf("the relay says %v, the contract %v", refused, err)
+// countLost lets each possible quorum of a term sign a price, and returns how many did not arrive. If the
+// relay refuses a price, the contract must refuse it too.
+func (r *running) countLost(term string) (lost int) {
+	w := r.world
+	w.t.Helper()
+	for _, signers := range subsets(term[1:], parseTerm(w.t, term).Quorum) {
+		usd := strconv.FormatInt(3000+time.Now().Unix()%86400, 10)
+		row := w.rowAt(time.Now(), usd, signers)
+		refused := r.receive(w.t.Context(), row)
+		w.wait(2 * soon)
+		if w.latest("ETH-USD") != usd+".00" {
+			lost++
+		}
+		if refused != nil && w.takes(row) {
+			w.t.Errorf("the contract takes what the relay refuses: %v", refused)
 		}
 	}
-	return c.has() == usd+".00"
+	return lost
 }
 
-// TestChangeOrders runs the orders of docs/onchain.md. A step is the network's term, a slash and the
-// contract's. In each step every possible quorum signs a price.
+// takes reports whether the contract takes a row with any choice of its signatures.
+func (w *world) takes(row consensus.Row) bool {
+	all := row.SignData
+	for choice := range 1 << len(all) {
+		row.SignData = nil
+		for i, signature := range all {
+			if choice>>i&1 == 1 {
+				row.SignData = append(row.SignData, signature)
+			}
+		}
+		report, err := contracts.NewReport([]consensus.Row{row})
+		w.check(err)
+		if w.contract.Call(nil, new([]any), "update", report) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// TestChangeOrders runs the orders for a contract of the first release. A step is the network's term, a
+// slash and the contract's. In each step every possible quorum signs a price.
 func TestChangeOrders(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -158,189 +127,180 @@ func TestChangeOrders(t *testing.T) {
 				networkTerms = append(networkTerms, network)
 				contractTerms = append(contractTerms, contract)
 			}
-			c := newChain(t)
-			r := c.rosterRelay(networkTerms...)
-			var offered, lost int
-			for i, term := range networkTerms {
-				c.configure(contractTerms[i])
-				if err := c.blocks(1, r); err != nil {
-					t.Fatal(err)
+			with(t, firstRelease, func(w *world) {
+				r := w.start(w.withRoster(networkTerms...))
+				lost := 0
+				for i, term := range networkTerms {
+					w.configure(contractTerms[i])
+					lost += r.countLost(term)
+					w.skip(time.Hour)
 				}
-				for _, signers := range subsets(term[1:], parseTerm(t, term).Quorum) {
-					offered++
-					if !c.arrives(r, strconv.Itoa(3000+offered), signers) {
-						lost++
-					}
+				if lost != test.lost {
+					w.t.Errorf("%d prices are lost, want %d", lost, test.lost)
 				}
-				c.wait(time.Hour)
-			}
-			t.Logf("%d of %d prices are lost", lost, offered)
-			if lost != test.lost {
-				t.Errorf("want %d", test.lost)
-			}
+			})
 		})
 	}
 }
 
-// The owner may send configure while a price waits for its turn.
-func TestConfigureWhilePriceWaits(t *testing.T) {
+// A scheduled change loses no price, even if it is mined after the relay's last look.
+func TestScheduledChange(t *testing.T) {
 	t.Parallel()
-	c := newChain(t)
-	c.configure("3abcd")
-	r := c.relay(c.options(0))
-	c.give(signedBy(t, c.row("3000", 0), "abce"), r)
-	c.configure("3bcde")
-	c.expect("with other signers", "3000.00", 1, r)
+	for name, test := range map[string]struct {
+		before, after string
+		notice        time.Duration
+	}{
+		"add":                   {"3abcd", "4abcde", 30 * time.Minute},
+		"remove":                {"4abcde", "3bcde", 30 * time.Minute},
+		"raise":                 {"3abcd", "4abcd", 30 * time.Minute},
+		"replace at one date":   {"3abcd", "3bcde", 30 * time.Minute},
+		"replace at short call": {"3abcd", "3bcde", 2 * time.Second},
+		"lower at short call":   {"4abcd", "3abcd", 2 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				w.configure(test.before)
+				date := time.Now().Add(time.Hour)
+				r := w.start(w.withRoster(test.before, test.after))
+				schedule := func() { w.govern("schedule", test.after, uint64(date.Unix())) }
+				if test.notice > time.Minute {
+					w.skip(time.Until(date) - test.notice)
+					schedule()
+				}
+				w.skip(time.Until(date) - time.Minute)
+				lost := r.countLost(test.before)
+				w.wait(time.Until(date) - 2*time.Second)
+				if test.notice <= time.Minute {
+					schedule()
+				}
+				w.wait(time.Until(date))
+				// The first price after the date is of a quorum that the earlier term does not have.
+				r.give(w.rowAt(date, "77", test.after[len(test.after)-parseTerm(w.t, test.after).Quorum:]))
+				w.wait(2 * soon)
+				lost += r.countLost(test.after)
+				if lost > 0 || r.log.count("price=77 ") != 1 {
+					w.t.Errorf("%d prices are lost:\n%s", lost, r.log)
+				}
+			})
+		})
+	}
+}
+
+// The last price of a term is pushed after its end, with the signature of the member that has left.
+func TestPriceOfEndedTerm(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		date := time.Now().Add(5 * time.Second)
+		w.govern("schedule", "3bcde", uint64(date.Unix()))
+		w.wait(settle)
+		r := w.start()
+		r.give(w.rowAt(date.Add(-time.Second), "3000", "abce"))
+		w.wait(settle)
+		w.expect("after the date", "3000.00", 1)
+		if err := r.receive(w.t.Context(), w.rowAt(date, "4000", "abc")); !errors.Is(err, global.ErrQuorum) {
+			w.t.Errorf("a later round of the former members: %v", err)
+		}
+	})
+}
+
+// Anybody can add a signature to a price, and the owner may send configure while a price waits.
+func TestSignaturesAreChosenLate(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.start()
+		r.give(w.rowAt(time.Now(), "3000", "abcei"))
+		w.configure("3bcde")
+		w.wait(settle)
+		w.expect("with other signers", "3000.00", 1)
+	})
+}
+
+func TestRevoke(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		w.deliver("1", r)
+		r.give(w.rowAt(time.Now().Add(24*time.Hour), "2", "abc"))
+		w.govern("revoke", "2de", uint32(testMaxAge))
+		w.wait(settle)
+		w.expect("after revoke", "none", 2)
+		r.expectMissing("after revoke", "ETH-USD has no price")
+		expectWords(w.t, r.log.String(), "a price is dropped")
+		r.give(w.rowAt(time.Now(), "3000", "de"))
+		w.wait(settle)
+		w.expect("the first honest price", "3000.00", 3)
+		r.stayReady(2 * usualPatience)
+	})
+}
+
+// The honest price may come before the relay has seen revoke.
+func TestHonestPriceRightAfterRevoke(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		r.give(w.rowAt(time.Now().Add(24*time.Hour), "2", "abc"))
+		w.govern("revoke", "2de", uint32(testMaxAge))
+		r.give(w.rowAt(time.Now(), "3001", "de"))
+		w.wait(settle)
+		w.expect("the first honest price", "3001.00", 2)
+	})
+}
+
+func TestUnfitSigners(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.startReady()
+		w.configure("4abcd")
+		w.wait(idle)
+		if err := r.receive(w.t.Context(), w.row("3000")); !errors.Is(err, global.ErrQuorum) {
+			w.t.Errorf("with a greater quorum: %v", err)
+		}
+		w.configure("3abcg") // g is the first payer
+		w.skip(idle)
+		r.expectMissing("with the relay's own key", "relay.key signs prices")
+		public := []common.Address{common.HexToAddress("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266")}
+		_, err := w.contract.Transact(w.owner, "configure", public, uint8(1), uint32(testMaxAge))
+		w.check(err)
+		w.wait(2 * time.Second)
+		w.skip(idle)
+		expectWords(w.t, r.log.String(), "anybody can forge prices")
+		w.configure("3abcd")
+		w.skip(idle)
+		w.deliver("3100", r)
+		w.expect("with the old signers", "3100.00", 2)
+	})
 }
 
 func TestStolenKey(t *testing.T) {
 	t.Parallel()
-	c := newChain(t)
-	c.configure("3abcd")
-	r := c.rosterRelay("3abcd", "3bcde")
-	var log bytes.Buffer
-	r.Log = slog.New(slog.NewTextHandler(&log, nil))
-	c.give(signedBy(t, c.row("3000", 0), "abc"), r)
-	c.expect("before its until=", "3000.00", 1, r)
-	c.wait(time.Hour)
-	for signers, want := range map[string]string{"abc": "by the roster", "abce": "of the contract"} {
-		err := r.take(signedBy(t, c.row("9000", 0), signers))
-		if !errors.Is(err, global.ErrQuorum) || !strings.Contains(err.Error(), want) {
-			t.Errorf("signed by %s: %v", signers, err)
+	withBoth(t, func(w *world) {
+		r := w.startReady(w.withRoster("3abcd", "3bcde"))
+		if r.log.count("needs other settings") != 1 {
+			w.t.Errorf("want one warning: %s", r.log)
 		}
-	}
-	c.expect("after its until=", "3000.00", 1, r)
-	if strings.Count(log.String(), "needs other settings") != 1 {
-		t.Errorf("want one warning: %s", &log)
-	}
-}
-
-// watchFor lets a relay follow its roster for some virtual time.
-func watchFor(t *testing.T, r *Relay, d time.Duration) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		ctx, cancel := context.WithTimeout(t.Context(), d)
-		defer cancel()
-		r.watchRoster(ctx)
+		w.skip(time.Hour)
+		for signers, want := range map[string]string{"abc": "by the roster", "abce": "of the contract"} {
+			err := r.receive(w.t.Context(), w.rowAt(time.Now(), "9000", signers))
+			if !errors.Is(err, global.ErrQuorum) || !strings.Contains(err.Error(), want) {
+				w.t.Errorf("signed by %s: %v", signers, err)
+			}
+		}
+		w.wait(settle)
+		w.expect("after its until=", "3000.00", 1)
 	})
 }
 
 func TestNewRosterDropsForgedPrice(t *testing.T) {
 	t.Parallel()
-	c := newChain(t)
-	c.configure("3abcd")
-	r := c.rosterRelay("3abcd")
-	c.give(signedBy(t, c.row("9000", 86400), "abc"), r)
-	writeRoster(t, r.SignersFile, time.Time{}, "3bcd")
-	watchFor(t, r, 11*time.Second)
-	c.expect("the forged price", "none", 0, r)
-	c.give(signedBy(t, c.row("3000", 0), "bcd"), r)
-	c.expect("an older, true one", "3000.00", 1, r)
-}
-
-func TestWarningsLeaveRelayReady(t *testing.T) {
-	t.Parallel()
-	c := newChain(t)
-	c.configure("4abcd")
-	r := c.rosterRelay("4abcd", "3abcd")
-	if err := os.Remove(r.SignersFile); err != nil {
-		t.Fatal(err)
-	}
-	watchFor(t, r, 11*time.Second)
-	r.streams.Add(1)
-	r.report(t.Context(), nil)
-	checks := fmt.Sprint(r.Checks())
-	for _, want := range []string{"roster warning read roster", "contract warning from", "], 3, 90) before"} {
-		if !strings.Contains(checks, want) || len(r.Ready()) > 0 {
-			t.Errorf("want %q and a ready relay: %s", want, checks)
-		}
-	}
-	if checks := c.reader.Checks(); len(checks) != 2 {
-		t.Errorf("without a roster: %v", checks)
-	}
-}
-
-func TestAdvice(t *testing.T) {
-	t.Parallel()
-	start := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
-	for _, test := range []struct{ contract, network, want string }{
-		{"3abcd", "3abcd 4abcde", ""},
-		{"3abcd", "3abcd 4abcd", ""},
-		{"4abcde", "3abcd", "configure([a,b,c,d], 3, 90) at once."},
-		{"4abcd", "4abcd 3abcd", "configure([a,b,c,d], 3, 90) before 01:00:00Z."},
-		{"4abcde", "4abcde 3bcde", "configure([b,c,d,e], 3, 90) before 01:00:00Z."},
-		{"4abcde", "5abcde 4abcde 3bcde", "configure([b,c,d,e], 3, 90) before 02:00:00Z."},
-		{"4abcd", "4abcd 4bcde", "configure([b,c,d,e], 3, 90) before 01:00:00Z."},
-		{"3abcd", "3abcd 4abcde 3bcde", "d,e], 3, 90) after the first round from 01:00:00Z and before 02:00:00Z."},
-		{"3abcd", "3abcd 3bcde", "Split the change"},
-		{"3abcd", "3abcd 3abcde", "Raise the quorum"},
-		{"3abc", "3abc 2abc", "configure([a,b,c], 2, 90) before"},
-	} {
-		path := filepath.Join(t.TempDir(), "roster.txt")
-		writeRoster(t, path, start, strings.Fields(test.network)...)
-		file, err := roster.Open(path, 0, start)
-		if err != nil {
-			t.Fatal(err)
-		}
-		settings := contractSettings{Term: parseTerm(t, test.contract), maxAge: 90}
-		check := settings.check(file.Current().Periods())
-		advice := strings.ReplaceAll(check.Remedy, "2027-01-01T", "")
-		for letter := range strings.SplitSeq("abcde", "") {
-			advice = strings.ReplaceAll(advice, keysOf(t, letter)[0].Address().String(), letter)
-		}
-		if !strings.Contains(advice, test.want) || (check.State == health.OK) != (test.want == "") {
-			t.Errorf("%+v: %s: %s", test, check.State, advice)
-		}
-	}
-}
-
-// stalled is a chain's node that answers what a starting relay asks, and has no blocks.
-type stalled struct {
-	Chain
-	signers []signing.Address
-}
-
-func (stalled) ChainID(context.Context) (*big.Int, error) { return big.NewInt(1), nil }
-
-func (stalled) HeaderByNumber(context.Context, *big.Int) (*types.Header, error) {
-	return nil, errors.New("no blocks")
-}
-
-func (s stalled) CallContract(_ context.Context, call ethereum.CallMsg, _ *big.Int) ([]byte, error) {
-	compiled, err := contracts.Read("GossipPrice")
-	if err != nil {
-		return nil, err
-	}
-	settings := compiled.ABI.Methods["settings"]
-	if bytes.Equal(call.Data, settings.ID) {
-		return settings.Outputs.Pack(addresses(s.signers), uint8(3), uint32(90))
-	}
-	return compiled.ABI.Methods["network"].Outputs.Pack("test")
-}
-
-func TestRunFollowsRoster(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := New(Options{
-			Relay:   config.Relay{SignersFile: filepath.Join(t.TempDir(), "roster.txt")},
-			Chain:   stalled{signers: parseTerm(t, "3abcd").Members},
-			Log:     slog.New(slog.DiscardHandler),
-			Metrics: prometheus.NewRegistry(),
-		})
-		go r.Run(t.Context())
-		expectAfter := func(d time.Duration, want string) {
-			t.Helper()
-			global.Wait(t.Context(), d)
-			synctest.Wait()
-			if !strings.Contains(fmt.Sprint(r.Checks()), want) {
-				t.Errorf("want %q: %v", want, r.Checks())
-			}
-		}
-		expectAfter(time.Second, "failing read roster")
-		writeRoster(t, r.SignersFile, time.Now(), "3abcd")
-		expectAfter(10*time.Second, "contract ok")
-		writeRoster(t, r.SignersFile, time.Now(), "3abcd", "3bcde")
-		expectAfter(10*time.Second, "contract warning from")
-		expectAfter(time.Hour, "contract warning at present")
+	with(t, newContract, func(w *world) {
+		r := w.start(w.withRoster("3abcd"))
+		r.give(w.rowAt(time.Now().Add(20*time.Second), "9000", "abc"))
+		writeRoster(w.t, r.SignersFile, time.Time{}, "3bcd")
+		w.wait(30 * time.Second)
+		w.expect("the forged price", "none", 0)
+		r.give(w.rowAt(time.Now().Add(-20*time.Second), "3000", "bcd"))
+		w.wait(settle)
+		w.expect("an older, true one", "3000.00", 1)
 	})
 }

@@ -182,7 +182,7 @@ func heartFiles(t *testing.T) []goFile {
 	return slices.DeleteFunc(projectFiles(t), func(f goFile) bool {
 		in := func(folder string) bool { return strings.HasPrefix(f.path, folder+"/") }
 		heart := in("consensus") || in("gossip") || in("global/source") || in("node")
-		return !heart || in("node/relay") || strings.HasSuffix(f.path, "_test.go")
+		return !heart || strings.HasSuffix(f.path, "_test.go")
 	})
 }
 

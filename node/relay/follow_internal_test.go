@@ -1,0 +1,134 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/relay/internal/held"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// fakeNode serves prices as a node does: as its latest ones, and on its stream.
+type fakeNode struct {
+	latest       []consensus.Row
+	streamed     []consensus.Row
+	beforeLatest func() // may be nil
+}
+
+func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/v1/stream" {
+		w.Header().Set("Content-Type", "text/event-stream")
+		for _, row := range n.streamed {
+			data, _ := json.Marshal(row)
+			fmt.Fprintf(w, "id: 1-1\nevent: certificate\ndata: %s\n\n", data)
+		}
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+		return
+	}
+	if n.beforeLatest != nil {
+		n.beforeLatest()
+	}
+	for _, row := range n.latest {
+		if string(row.Pair) == r.FormValue("pair") {
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(map[string]any{"proof": row})
+			return
+		}
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	_, _ = io.WriteString(w, `{"status":404}`)
+}
+
+// followUntil lets a relay without a chain follow a node until a condition holds.
+func followUntil(t *testing.T, node *fakeNode, pairs []price.Pair, done func(r *Relay, log string) bool) {
+	t.Helper()
+	server := httptest.NewServer(node)
+	defer server.Close()
+	log := new(logBook)
+	r := New(Options{
+		Relay:   config.Relay{Pairs: pairs},
+		Log:     slog.New(slog.NewTextHandler(log, nil)),
+		Metrics: prometheus.NewRegistry(),
+	})
+	terms := []contracts.Term{{Term: parseTerm(t, "3abcd")}}
+	r.held.SetRules(held.Rules{Network: "test", Contract: contracts.Settings{Terms: terms}})
+	var follower sync.WaitGroup
+	defer follower.Wait()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	follower.Go(func() { r.follow(ctx, api.NewClient(server.URL)) })
+	for !done(r, log.String()) {
+		if !global.Wait(ctx, 10*time.Millisecond) {
+			t.Fatal(log)
+		}
+	}
+}
+
+func holds(r *Relay, pair price.Pair) bool {
+	prices, _ := r.held.Of(pair)
+	return len(prices) > 0
+}
+
+func signedRow(t *testing.T, network string, pair price.Pair) consensus.Row {
+	t.Helper()
+	certificate := storetest.NewNetwork(t, network, 1, 1).Certify(t, 1000, 3000, pair)
+	return signedBy(t, certificate.Row(network, pair), "abc")
+}
+
+func TestFollowTakesLatestAndStreamed(t *testing.T) {
+	t.Parallel()
+	node := &fakeNode{
+		latest:   []consensus.Row{signedRow(t, "test", "BTC-USD")},
+		streamed: []consensus.Row{signedRow(t, "other", "SOL-USD"), signedRow(t, "test", "ETH-USD")},
+	}
+	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
+		isOpen := r.checkNodes().Detail == "1 nodes send prices" && strings.Contains(log, "a node sends prices")
+		return isOpen && holds(r, "BTC-USD") && holds(r, "ETH-USD")
+	})
+}
+
+// One price that does not hold, perhaps an old one of a former member, keeps no other one away.
+func TestFollowSaysWhatDoesNotHold(t *testing.T) {
+	t.Parallel()
+	node := &fakeNode{latest: []consensus.Row{signedRow(t, "other", "BTC-USD"), signedRow(t, "test", "ETH-USD")}}
+	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
+		isSaid := strings.Contains(log, "no prices from a node") && strings.Contains(log, "the contract is for")
+		return isSaid && r.streams.Load() == 0 && !holds(r, "BTC-USD") && holds(r, "ETH-USD")
+	})
+}
+
+// One by one, 1,000 pairs of a distant node would take longer than a stream may be silent.
+func TestFollowAsksForManyPairsAtOnce(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Int32
+	enough := make(chan struct{})
+	node := &fakeNode{beforeLatest: func() {
+		if asked.Add(1) == maxFetches {
+			close(enough)
+		}
+		select {
+		case <-enough:
+		case <-time.After(time.Minute):
+		}
+	}}
+	followUntil(t, node, storetest.Pairs(100), func(r *Relay, _ string) bool { return r.streams.Load() == 1 })
+}

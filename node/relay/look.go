@@ -1,0 +1,173 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"math/big"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
+	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
+)
+
+// view is the chain at one block. All is asked of that block: of several machines behind one URL some lag,
+// and a price that is there would be paid again.
+type view struct {
+	sender.Account
+	stored   []contracts.Stored // in the order of Pairs
+	readable []contracts.Stored // stored, but without first prices that count only from the next block on
+}
+
+func (v *view) block() uint64 { return v.Head.Number.Uint64() }
+
+func (v *view) time() time.Time { return time.Unix(int64(v.Head.Time), 0) }
+
+// hidesPrice reports whether the contract has a pair's first price, and readers don't get it yet.
+func (v *view) hidesPrice() bool {
+	sameRound := func(a, b contracts.Stored) bool { return a.Round.Equal(b.Round) }
+	return !slices.EqualFunc(v.stored, v.readable, sameRound)
+}
+
+// look reads the chain once, and sends a transaction if a price is due and it is this relay's turn. It
+// reports whether the next look has to come soon.
+func (r *Relay) look(ctx context.Context) (busy bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	v := new(view)
+	if err := r.recordRead(ctx, func(ctx context.Context) error { return r.read(ctx, v) }); err != nil {
+		return false, err
+	}
+	if err := r.countSpending(v); err != nil {
+		r.update(func(s *status) { s.pushErr = err })
+		return false, err
+	}
+	r.sender.Observe(ctx, v.Account, time.Now())
+	busy, err = r.push(ctx, v)
+	return busy || v.hidesPrice(), err
+}
+
+// read fills a view, and publishes it. Calls that don't depend on each other run at once.
+func (r *Relay) read(ctx context.Context, v *view) error {
+	began := time.Now()
+	var calls errgroup.Group
+	calls.Go(func() error { return r.readSettings(ctx) })
+	calls.Go(func() error { return r.readBlock(ctx, v) })
+	idErr := r.checkChainID(ctx)
+	err := calls.Wait()
+	if idErr != nil { // another chain explains all other errors
+		return idErr
+	}
+	if err != nil {
+		return err
+	}
+	r.pace.observe(v.Head, began, time.Now())
+	r.publish(v)
+	return nil
+}
+
+func (r *Relay) checkChainID(ctx context.Context) error {
+	id, err := r.Chain.ChainID(ctx)
+	if err != nil {
+		return fmt.Errorf("ask the chain for its id: %w", err)
+	}
+	if id.Cmp(r.chainID) != 0 {
+		return mismatchError(fmt.Sprintf("GP_RELAYRPC has chain id %s, and had %s when the relay started: "+
+			"mend the RPC, or restart the relay", id, r.chainID))
+	}
+	return nil
+}
+
+func (r *Relay) readBlock(ctx context.Context, v *view) error {
+	head, err := r.Chain.HeaderByNumber(ctx, nil)
+	if err != nil {
+		return fmt.Errorf("ask the chain for its last block: %w", err)
+	}
+	v.Head = head
+	payer := common.Address(r.Key.Address())
+	var calls errgroup.Group
+	calls.Go(func() (err error) {
+		if v.Nonce, err = r.Chain.NonceAt(ctx, payer, head.Number); err != nil {
+			return fmt.Errorf("ask the chain for the relay's nonce: %w", err)
+		}
+		return nil
+	})
+	calls.Go(func() (err error) {
+		if v.Balance, err = r.Chain.BalanceAt(ctx, payer, head.Number); err != nil {
+			return fmt.Errorf("ask the chain for the relay's balance: %w", err)
+		}
+		return nil
+	})
+	calls.Go(func() (err error) {
+		if v.stored, err = r.contract.Newest(ctx, head.Number, r.Pairs); err != nil {
+			return r.explainNoContract(err)
+		}
+		v.readable = r.withoutHidden(ctx, v)
+		return nil
+	})
+	return calls.Wait()
+}
+
+// withoutHidden returns the stored prices without those that are the first of their pair and of this very
+// block. It asks for the block before only when a pair has got its first price.
+func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
+	seen := r.snapshot().seen
+	gotFirst := false
+	for i, stored := range v.stored {
+		hadNone := seen == nil || seen[i].Price == nil
+		gotFirst = gotFirst || hadNone && stored.Price != nil
+	}
+	if !gotFirst || r.contract.FirstRelease {
+		return v.stored
+	}
+	before, err := r.contract.Newest(ctx, new(big.Int).Sub(v.Head.Number, big.NewInt(1)), r.Pairs)
+	if err != nil { // the node may keep no older state, and the next block shows the price anyway
+		return v.stored
+	}
+	readable := slices.Clone(v.stored)
+	for i := range readable {
+		if before[i].Price == nil {
+			readable[i] = contracts.Stored{}
+		}
+	}
+	return readable
+}
+
+// publish hands a view to the reporter and the metrics.
+func (r *Relay) publish(v *view) {
+	before := r.snapshot().seen
+	patience := r.patience()
+	seen := make([]seenPrice, len(r.Pairs))
+	for i, stored := range v.readable {
+		seen[i] = seenPrice{Stored: stored, patience: patience}
+		if before != nil && before[i].Round.Equal(stored.Round) {
+			seen[i].patience = before[i].patience
+		}
+		r.gauges.setRound(r.Pairs[i], stored)
+	}
+	r.gauges.balance.Set(spending.Coins(v.Balance))
+	r.update(func(s *status) {
+		s.seen = seen
+		s.block = v.block()
+		s.blockTime = v.time()
+		s.readAt = time.Now()
+		s.patience = patience
+	})
+	r.held.SetPace(time.Now(), v.time(), patience)
+}
+
+func (r *Relay) countSpending(v *view) error {
+	path := filepath.Join(r.DataDir, fmt.Sprintf("relay-%s-%s.spent", r.chainID, r.Key.Address()))
+	spent, err := spending.Count(path, v.Head.Time, v.Nonce, v.Balance, r.Log)
+	if err != nil {
+		return fmt.Errorf("count what is spent: %w", err)
+	}
+	v.Spent = spent
+	r.gauges.spent.Set(spending.Coins(spent))
+	return nil
+}

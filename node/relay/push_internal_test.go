@@ -1,0 +1,281 @@
+package relay
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+func TestThresholdAndHeartbeat(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.startReady()
+		w.expect("the first price", "3000.00", 1)
+		w.deliver("3014.99", r)
+		w.expect("less than the threshold", "3000.00", 1)
+		w.deliver("3015", r)
+		w.expect("the threshold", "3015.00", 2)
+		pushed := time.Now()
+		w.deliver("2999.92", r)
+		w.expect("the threshold downwards", "2999.92", 3)
+		w.skip(time.Hour - 2*settle)
+		w.deliver("3000", r)
+		w.expect("before the heartbeat", "2999.92", 3)
+		w.deliver("3000", r)
+		w.expect("the heartbeat", "3000.00", 4)
+		r.expectNoWarning()
+		if got := r.gauge("round_seconds"); got != float64(pushed.Add(time.Hour).Unix()) {
+			w.t.Errorf("the metric has round %f", got)
+		}
+	})
+}
+
+// Three relays, of which one is dead, push each price once, and stay ready.
+func TestTurns(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		others := func(o *Options) { o.Others = forge.Addresses(w.payers) }
+		one := w.start(others)
+		two := w.start(others, w.payer(1))
+		for i := range 8 {
+			usd := strconv.Itoa(3000 + 100*i)
+			w.deliver(usd, one, two)
+			w.wait(time.Second)
+			w.expect("in turns", usd+".00", i+1)
+		}
+		for _, r := range []*running{one, two} {
+			r.expectNoWarning()
+			if len(r.rpc.sent()) == 0 {
+				w.t.Error("the turns are always the same")
+			}
+		}
+	})
+}
+
+// New rounds must not send a relay back to the end of the queue.
+func TestTurnComesDespiteNewRounds(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.start(func(o *Options) { o.Others = forge.Addresses(w.payers) })
+		for range 9 {
+			for r.relaysBefore(consensus.Round(time.Now().Unix())) != 2 {
+				w.wait(time.Second)
+			}
+			r.give(w.row("3000"))
+			w.wait(time.Second)
+			if w.paid() > 0 {
+				return
+			}
+		}
+		w.t.Error("the turn never came")
+	})
+}
+
+// Of the machines behind the URL of a chain some lag. Nothing is paid or counted twice.
+func TestLaggingMachines(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.start()
+		old := result(hexutil.Big(*w.head().Number)).Result
+		w.deliver("3000", r)
+		spent := r.gauge("spent")
+		for _, usd := range []string{"3001", "3002"} {
+			r.rpc.set(on("eth_getBlockByNumber", func(c *call) answer {
+				c.Params[0] = old
+				return c.pass()
+			}))
+			w.deliver(usd, r)
+			r.rpc.set(fine)
+			w.wait(settle)
+		}
+		w.expect("after old blocks", "3000.00", 1)
+		if got := r.gauge("spent"); got != spent || spent <= 0 {
+			w.t.Errorf("%g count as spent, it was %g", got, spent)
+		}
+	})
+}
+
+// After a reorganisation a relay pushes again what is gone, and does not wait for the blocks of before.
+func TestReorganisation(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		before  uint64 // relays
+		weather weather
+	}{
+		"pushed":  {0, fine},
+		"sent":    {0, on(sendMethod, lose)},
+		"waiting": {2, fine},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				fork := w.head().Hash()
+				w.wait(30 * time.Second)
+				r := w.startIn(test.weather, func(o *Options) { o.Others = forge.Addresses(w.payers) })
+				for r.relaysBefore(consensus.Round(time.Now().Unix())) != test.before {
+					w.wait(time.Second)
+				}
+				r.give(w.row("3000"))
+				w.wait(5 * time.Second)
+				if (w.paid() == 1) != (name == "pushed") {
+					w.t.Errorf("%d transactions before the reorganisation", w.paid())
+				}
+				w.backend.outside(func() { w.check(w.backend.Fork(fork)) })
+				r.rpc.set(fine)
+				w.wait(settle + 2*soon)
+				w.expect("after it", "3000.00", 1)
+			})
+		})
+	}
+}
+
+// With short rounds the newest price is always too young for a chain whose clock lags.
+func TestClockOfChainLags(t *testing.T) {
+	t.Parallel()
+	for _, lag := range []time.Duration{40 * time.Second, 150 * time.Second} {
+		t.Run(lag.String(), func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				w.lag.Store(int64(lag))
+				w.wait(lag)
+				r := w.start()
+				usd := 3000
+				for end := time.Now().Add(lag + time.Minute); time.Now().Before(end); usd += 100 {
+					r.give(w.row(strconv.Itoa(usd)))
+					w.wait(2 * time.Second)
+				}
+				if w.paid() < 5 {
+					w.t.Errorf("%d prices arrived:\n%s", w.paid(), r.log)
+				}
+				if lag > maxClockLag {
+					r.expectMissing("with a long lag", "its clock lags")
+				} else {
+					r.expectReady("with a short lag")
+					r.expectNoWarning()
+				}
+			})
+		})
+	}
+}
+
+// A price that the contract finds too old is not offered, and keeps no other one away.
+func TestTooOld(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"BTC-USD", "ETH-USD"} })
+		old := w.rows(60_000, r.Pairs[:1])
+		w.skip(2 * testMaxAge * time.Second)
+		r.give(old...)
+		w.deliver("3000", r)
+		w.expect("beside an old price", "3000.00", 1)
+		r.expectMissing("with an old price", "BTC-USD has no price", "the contract takes 1m30s (TooOld)")
+		if estimates := len(r.rpc.received("eth_estimateGas")); estimates != 1 {
+			w.t.Errorf("%d estimates", estimates)
+		}
+		r.give(w.rows(60_000, r.Pairs[:1])...)
+		w.wait(settle)
+		r.expectReady("with a new price")
+	})
+}
+
+// Each kind of chain node has a code and words of its own for a revert. The relay must push the first price,
+// for which the first release reverts with NoPrice, and know that NothingNew is no trouble.
+func TestWordsOfChainNodes(t *testing.T) {
+	t.Parallel()
+	for name, say := range map[string]func(data any) rpcError{
+		"Geth":           func(data any) rpcError { return rpcError{3, "execution reverted", data} },
+		"Besu":           func(data any) rpcError { return rpcError{-32000, "Execution reverted", data} },
+		"without revert": func(data any) rpcError { return rpcError{-32015, "execution failed", data} },
+		"Nethermind": func(data any) rpcError {
+			return rpcError{-32015, "VM execution error.", fmt.Sprint("Reverted ", data)}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, firstRelease, func(w *world) {
+				dialect := func(c *call) answer {
+					a := c.pass()
+					if a.Error != nil && a.Error.Code == 3 {
+						a.Error = new(say(a.Error.Data))
+					}
+					return a
+				}
+				late := w.startIn(dialect)
+				w.deliver("3000", late)
+				w.expect("the first price", "3000.00", 1)
+				late.rpc.set(func(c *call) answer {
+					if c.Method == "eth_estimateGas" {
+						global.Wait(c.ctx, 2*time.Second) // the other relay is faster
+					}
+					return dialect(c)
+				})
+				w.deliver("3100", late, w.start(w.payer(1)))
+				w.expect("after both", "3100.00", 2)
+				late.expectNoWarning()
+				if estimates := len(late.rpc.received("eth_estimateGas")); estimates != 2 {
+					w.t.Errorf("%d estimates, want one for each price", estimates)
+				}
+			})
+		})
+	}
+}
+
+// withoutField takes a field out of each block.
+func withoutField(name string) weather {
+	return on("eth_getBlockByNumber", func(c *call) answer {
+		var block map[string]any
+		_ = json.Unmarshal(c.pass().Result, &block)
+		delete(block, name)
+		return result(block)
+	})
+}
+
+func TestChainsThatLackSomething(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		weather weather
+		txType  uint8
+	}{
+		"a tip":      {on("eth_maxPriorityFeePerGas", refuse("the method does not exist")), 2},
+		"a base fee": {withoutField("baseFeePerGas"), 0},
+		"receipts":   {on("eth_getTransactionReceipt", refuse("the method does not exist")), 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startIn(test.weather)
+				w.deliver("3000", r)
+				w.expect("without it", "3000.00", 1)
+				r.expectReady("without it")
+				r.expectNoWarning()
+				if sent := r.rpc.sent(); len(sent) != 1 || sent[0].Type() != test.txType {
+					w.t.Errorf("want one transaction of type %d: %v", test.txType, sent)
+				}
+			})
+		})
+	}
+}
+
+func TestByCertificate(t *testing.T) {
+	t.Parallel()
+	network := storetest.NewNetwork(t, "test", 1, 1)
+	early := storetest.Rows(network.Certify(t, 100, 1, "BTC-USD", "ETH-USD"), "test")
+	late := storetest.Rows(network.Certify(t, 200, 1, "BTC-USD", "SOL-USD"), "test")
+	groups := ByCertificate([]consensus.Row{late[1], early[1], late[0], early[0]})
+	sameID := func(a, b consensus.Row) bool { return a.ID == b.ID }
+	sameRows := func(a, b []consensus.Row) bool { return slices.EqualFunc(a, b, sameID) }
+	if !slices.EqualFunc(groups, [][]consensus.Row{early, late}, sameRows) {
+		t.Errorf("%v", groups)
+	}
+}

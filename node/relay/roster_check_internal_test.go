@@ -1,0 +1,93 @@
+package relay
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/node/health"
+)
+
+func TestChecksFollowRoster(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.start(func(o *Options) { o.SignersFile = filepath.Join(o.DataDir, "roster.txt") })
+		expectAfter := func(d time.Duration, words ...string) {
+			w.t.Helper()
+			w.skip(d)
+			expectWords(w.t, fmt.Sprint(r.Checks()), words...)
+		}
+		expectAfter(2*time.Second, "failing read roster")
+		writeRoster(w.t, r.SignersFile, time.Now(), "3abcd")
+		expectAfter(11*time.Second, "contract ok")
+		writeRoster(w.t, r.SignersFile, time.Now(), "3abcd", "3bcde")
+		expectAfter(11*time.Second, "contract warning from")
+		expectAfter(time.Hour, "contract warning at present")
+	})
+}
+
+func TestAdviceToSchedule(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		date := time.Now().Add(time.Hour)
+		r := w.start(w.withRoster("3abcd", "3bcde"))
+		call := fmt.Sprintf("], 3, %d) before %s", date.Unix(), date.UTC().Format(time.RFC3339))
+		expectWords(w.t, fmt.Sprint(r.Checks()), "contract warning", "sends schedule([0x", call)
+		w.govern("schedule", "3bcde", uint64(date.Unix()))
+		w.skip(idle)
+		expectWords(w.t, fmt.Sprint(r.Checks()), "contract ok")
+		w.skip(time.Hour)
+		expectWords(w.t, fmt.Sprint(r.Checks()), "contract ok")
+	})
+}
+
+func TestWarningsLeaveRelayReady(t *testing.T) {
+	t.Parallel()
+	with(t, firstRelease, func(w *world) {
+		r := w.startReady(w.withRoster("3abcd", "2abc"))
+		w.check(os.Remove(r.SignersFile))
+		r.stayReady(11 * time.Second)
+		expectWords(w.t, fmt.Sprint(r.Checks()), "roster warning read roster", "contract warning from")
+		if checks := w.start(w.payer(1)).Checks(); len(checks) != 2 {
+			w.t.Errorf("without a roster: %v", checks)
+		}
+	})
+}
+
+func TestAdviceForFirstRelease(t *testing.T) {
+	t.Parallel()
+	start := time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC)
+	for _, test := range []struct{ contract, network, want string }{
+		{"3abcd", "3abcd 4abcde", ""},
+		{"3abcd", "3abcd 4abcd", ""},
+		{"4abcde", "3abcd", "configure([a,b,c,d], 3, 90) at once."},
+		{"4abcd", "4abcd 3abcd", "configure([a,b,c,d], 3, 90) before 01:00:00Z."},
+		{"4abcde", "4abcde 3bcde", "configure([b,c,d,e], 3, 90) before 01:00:00Z."},
+		{"4abcde", "5abcde 4abcde 3bcde", "configure([b,c,d,e], 3, 90) before 02:00:00Z."},
+		{"4abcd", "4abcd 4bcde", "configure([b,c,d,e], 3, 90) before 01:00:00Z."},
+		{"3abcd", "3abcd 4abcde 3bcde", "d,e], 3, 90) after the first round from 01:00:00Z and before 02:00:00Z."},
+		{"3abcd", "3abcd 3bcde", "Split the change"},
+		{"3abcd", "3abcd 3abcde", "Raise the quorum"},
+		{"3abc", "3abc 2abc", "configure([a,b,c], 2, 90) before"},
+	} {
+		path := filepath.Join(t.TempDir(), "roster.txt")
+		writeRoster(t, path, start, strings.Fields(test.network)...)
+		file, err := roster.Open(path, 0, start)
+		if err != nil {
+			t.Fatal(err)
+		}
+		settings := firstReleaseSettings{Term: parseTerm(t, test.contract), maxAge: 90}
+		check := settings.check(file.Current().Periods())
+		advice := strings.ReplaceAll(check.Remedy, "2027-01-01T", "")
+		for letter := range strings.SplitSeq("abcde", "") {
+			advice = strings.ReplaceAll(advice, keysOf(t, letter)[0].Address().String(), letter)
+		}
+		if !strings.Contains(advice, test.want) || (check.State == health.OK) != (test.want == "") {
+			t.Errorf("%+v: %s: %s", test, check.State, advice)
+		}
+	}
+}

@@ -1,0 +1,194 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/big"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/forge"
+)
+
+const (
+	allIsWell = "prices reach the contract"
+	notPushed = "not pushed"
+)
+
+// running is a relay of a test, which plays its node.
+type running struct {
+	*Relay
+	world *world
+	rpc   *fakeRPC
+	log   *logBook
+	stop  func()
+}
+
+// start runs a relay. Without changes it is alone, and has the first payer's key and the usual settings.
+func (w *world) start(changes ...func(*Options)) *running { return w.startIn(fine, changes...) }
+
+func (w *world) startIn(first weather, changes ...func(*Options)) *running {
+	r := &running{world: w, rpc: w.newRPC(), log: new(logBook)}
+	r.rpc.set(first)
+	o := Options{
+		Relay: config.Relay{
+			RPC: testURL, Contract: signing.Address(w.address), Pairs: []price.Pair{"ETH-USD"},
+			Threshold: 5_000, Heartbeat: time.Hour, MaxFee: 50 * params.GWei, MaxSpend: big.NewInt(params.Ether),
+			DataDir: w.t.TempDir(),
+		},
+		Key:     w.payers[0],
+		Chain:   r.rpc.dial(),
+		Log:     slog.New(slog.NewTextHandler(r.log, nil)),
+		Metrics: prometheus.NewRegistry(),
+	}
+	for _, change := range changes {
+		change(&o)
+	}
+	r.Relay = New(o)
+	r.streams.Add(1)
+	ctx, cancel := context.WithCancel(w.t.Context())
+	var done sync.WaitGroup
+	done.Go(func() { r.Run(ctx) })
+	r.stop = func() {
+		cancel()
+		done.Wait()
+	}
+	w.t.Cleanup(r.stop)
+	synctest.Wait()
+	return r
+}
+
+// startReady runs a relay that has brought a price of 3000 to the contract.
+func (w *world) startReady(changes ...func(*Options)) *running {
+	w.t.Helper()
+	r := w.start(changes...)
+	w.deliver("3000", r)
+	r.expectReady("after the first price")
+	return r
+}
+
+func (w *world) payer(i int) func(*Options) { return func(o *Options) { o.Key = w.payers[i] } }
+
+// withoutReceipts takes from a relay's chain all methods that the interface Chain lacks.
+func withoutReceipts(o *Options) { o.Chain = struct{ Chain }{o.Chain} }
+
+func (r *running) give(rows ...consensus.Row) {
+	r.world.t.Helper()
+	r.world.check(r.receive(r.world.t.Context(), rows...))
+}
+
+// expectReady wants the checks, the metric and the log to say that the contract has all it should.
+func (r *running) expectReady(when string) {
+	r.world.t.Helper()
+	if len(r.Ready()) > 0 || r.gauge("ready") != 1 || r.log.count(allIsWell) == 0 {
+		r.world.t.Fatalf("%s: want a ready relay: %v\n%s", when, r.Ready(), r.log)
+	}
+}
+
+// expectMissing wants the checks, the metric and the log to say that something is missing.
+func (r *running) expectMissing(when string, words ...string) {
+	r.world.t.Helper()
+	log := r.log.String()
+	if r.gauge("ready") != 0 || strings.LastIndex(log, notPushed) <= strings.LastIndex(log, allIsWell) {
+		r.world.t.Fatalf("%s: want a relay that is not ready: %v\n%s", when, r.Ready(), log)
+	}
+	expectWords(r.world.t, fmt.Sprint(r.Ready()), words...)
+}
+
+// stayReady waits, and wants the relay to be ready at each second.
+func (r *running) stayReady(d time.Duration) {
+	r.world.t.Helper()
+	for range d / time.Second {
+		r.world.wait(time.Second)
+		if failing := r.Ready(); len(failing) > 0 {
+			r.world.t.Fatalf("not ready: %v\n%s", failing, r.log)
+		}
+	}
+}
+
+func (r *running) expectNoWarning() {
+	r.world.t.Helper()
+	if r.log.count("WARN") > 0 {
+		r.world.t.Errorf("want no warning:\n%s", r.log)
+	}
+}
+
+func (r *running) gauge(name string) float64 {
+	registry, _ := r.Metrics.(prometheus.Gatherer)
+	families, err := registry.Gather()
+	r.world.check(err)
+	for _, family := range families {
+		if family.GetName() == "gossip_price_relay_"+name {
+			return family.GetMetric()[0].GetGauge().GetValue()
+		}
+	}
+	return -1
+}
+
+func expectWords(t *testing.T, text string, words ...string) {
+	t.Helper()
+	for _, word := range words {
+		if !strings.Contains(text, word) {
+			t.Errorf("want %q in:\n%s", word, text)
+		}
+	}
+}
+
+// logBook is a log that may be read while it is written.
+type logBook struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logBook) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+func (l *logBook) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+func (l *logBook) count(words string) int { return strings.Count(l.String(), words) }
+
+func keysOf(t *testing.T, letters string) (keys []signing.Key) {
+	t.Helper()
+	all := forge.Keys(t, 9)
+	for _, letter := range letters {
+		keys = append(keys, all[letter-'a'])
+	}
+	return keys
+}
+
+func parseTerm(t *testing.T, term string) roster.Term {
+	t.Helper()
+	return roster.Term{Members: forge.Addresses(keysOf(t, term[1:])), Quorum: int(term[0] - '0')}
+}
+
+func signedBy(t *testing.T, row consensus.Row, letters string) consensus.Row {
+	t.Helper()
+	row.SignData = nil
+	for _, key := range keysOf(t, letters) {
+		signature, err := key.Sign(consensus.PricesDigest(signing.NewDomain(row.Network), row.Root()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		row.SignData = append(row.SignData, consensus.Attestation{Signer: key.Address(), Signature: signature})
+	}
+	return row
+}

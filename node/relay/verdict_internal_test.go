@@ -1,0 +1,278 @@
+package relay
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// usualPatience is that of a relay that is alone, with blocks of a second and an RPC that answers at once.
+const usualPatience = 23 * time.Second
+
+// moveEachSecond gives relays a price each second, of which each is due.
+func (w *world) moveEachSecond(d time.Duration, after func(), relays ...*running) {
+	for range d / time.Second {
+		row := w.row(strconv.FormatInt(4000+100*(time.Now().Unix()%3600), 10))
+		for _, r := range relays {
+			r.give(row)
+		}
+		w.wait(time.Second)
+		after()
+	}
+}
+
+func TestNotReadyBeforeFirstPrice(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.start()
+		w.wait(time.Second)
+		r.give(w.row("3000"))
+		w.wait(soon + time.Second/2)
+		w.stalled.Store(true) // the last block has the transaction
+		for range 10 {
+			isWell := len(r.Ready()) == 0 || r.log.count(allIsWell) > 0
+			if isWell && w.latest("ETH-USD") == "none" {
+				w.t.Fatalf("all is well, and readers get no price:\n%s", r.log)
+			}
+			w.wait(time.Second)
+		}
+		w.stalled.Store(false)
+		w.wait(settle)
+		w.expect("with blocks", "3000.00", 1)
+		r.expectReady("with blocks")
+		r.expectNoWarning()
+	})
+}
+
+// A relay that starts does not know for how long a price has been due.
+func TestNotReadyAfterRestartWhileBehind(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		w.startReady().stop()
+		r := w.startIn(on(sendMethod, lose))
+		w.moveEachSecond(settle, func() {
+			if len(r.Ready()) == 0 {
+				w.t.Fatal("ready")
+			}
+		}, r)
+	})
+}
+
+// In these tests something is due all the time.
+func TestGoodWeatherNeverFlaps(t *testing.T) {
+	t.Parallel()
+	alreadyKnown := func(words string) weather {
+		return on(sendMethod, func(c *call) answer {
+			c.pass()
+			return refuse(words)(c)
+		})
+	}
+	for name, good := range map[string]weather{
+		"fine":          fine,
+		"slow":          slow(2500 * time.Millisecond),
+		"already known": alreadyKnown("already known"),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startReady()
+				r.rpc.set(good)
+				w.moveEachSecond(time.Minute, func() { r.expectReady("while prices move") }, r)
+				r.expectNoWarning()
+				if r.log.count(allIsWell) != 1 || r.log.count("msg=sent") < 4 {
+					w.t.Error(r.log)
+				}
+			})
+		})
+	}
+}
+
+// Neither new rounds nor new tries start the allowed time again, and the log stays short.
+func TestBadWeather(t *testing.T) {
+	t.Parallel()
+	chatty := func(c *call) answer {
+		letters := strings.Map(func(r rune) rune { return 'a' + r%26 }, rand.Text())
+		return refuse("no, ticket " + letters)(c)
+	}
+	hang := slow(24 * time.Hour)
+	for name, test := range map[string]struct {
+		weather weather
+		says    string
+	}{
+		"lost":           {on(sendMethod, lose), "but it is not mined"},
+		"refused":        {on(sendMethod, refuse("limit exceeded")), "send transaction: limit exceeded"},
+		"in new words":   {on(sendMethod, chatty), "no, ticket"},
+		"nonce":          {on(sendMethod, refuse("nonce too low")), "nonce too low"},
+		"funds":          {on(sendMethod, refuse("insufficient funds for gas")), "send coins to 0x"},
+		"signature":      {on(sendMethod, refuse("Wrong chainId")), "for chain 1337"},
+		"sending hangs":  {on(sendMethod, hang), "the RPC has not taken it"},
+		"all hangs":      {hang, "the RPC does not answer"},
+		"no block":       {on("eth_getBlockByNumber", func(*call) answer { return result(nil) }), "last block"},
+		"too many calls": {respond(http.StatusTooManyRequests, "no project "+apiKey), "429"},
+		"HTML":           {respond(http.StatusOK, "<html>Sign in</html>"), "HTML instead of JSON"},
+		"HTML of a 502":  {respond(http.StatusBadGateway, "<html>Oh</html>"), "502 Bad Gateway, with HTML"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startReady()
+				r.rpc.set(test.weather)
+				w.moveEachSecond(usualPatience+time.Second, func() {}, r)
+				w.moveEachSecond(20*time.Second, func() { r.expectMissing("while prices move") }, r)
+				r.expectMissing("at the end", test.says)
+				if r.log.count("WARN") > 5 || r.log.count(allIsWell) != 1 || r.log.count(apiKey) > 0 {
+					w.t.Error(r.log)
+				}
+				r.rpc.set(fine)
+				w.wait(time.Minute)
+				r.expectReady("in good weather")
+			})
+		})
+	}
+}
+
+func TestMissingPriceIsDescribed(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.startReady()
+		r.rpc.set(on(sendMethod, refuse("not in your plan")))
+		r.give(w.row("3030"))
+		r.stayReady(usualPatience - 2*time.Second)
+		expectWords(w.t, fmt.Sprint(r.Checks()), "chain warning", "not in your plan")
+		w.wait(4 * time.Second)
+		r.expectMissing("after the allowed time", "ETH-USD is 35s old", "1.00 % off", "not in your plan")
+		w.deliver("3001", r)
+		r.expectReady("when the price has come back")
+	})
+}
+
+func TestChainStandsStill(t *testing.T) {
+	t.Parallel()
+	for name, stop := range map[string]func(*world, *running){
+		"no blocks": func(w *world, _ *running) { w.stalled.Store(true) },
+		"old head": func(w *world, r *running) {
+			old := result(hexutil.Big(*w.head().Number)).Result
+			r.rpc.set(on("eth_getBlockByNumber", func(c *call) answer {
+				c.Params[0] = old
+				return c.pass()
+			}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startReady()
+				stop(w, r)
+				w.moveEachSecond(usualPatience+2*soon, func() {}, r)
+				r.expectMissing("without new blocks", "the chain stands still")
+			})
+		})
+	}
+}
+
+func TestNodesSendNothingNew(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.startReady()
+		w.skip(r.Heartbeat + testMaxAge*time.Second - settle)
+		r.expectReady("within heartbeat and maxAge")
+		w.wait(usualPatience + time.Second)
+		r.expectMissing("after that", "ETH-USD is 1h1m54s old", "the nodes send no new prices")
+		r.give(w.row("3000"))
+		r.expectMissing("while the next price is on its way")
+		w.wait(settle)
+		r.expectReady("when it has arrived")
+	})
+}
+
+func TestPairThatNoNodeHas(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"ETH-USD", "XYZ-USD"} })
+		w.deliver("3000", r)
+		w.wait(usualPatience)
+		w.expect("the other pair", "3000.00", 1)
+		r.expectMissing("without the pair", "XYZ-USD has no price", "GP_PAIRS")
+	})
+}
+
+// The relay is ready, because the contract is well. It still says that it can't pay.
+func TestAnotherRelayDelivers(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		key, err := signing.GenerateKey()
+		w.check(err)
+		poor := w.start(func(o *Options) { o.Key = key })
+		w.deliver("3000", poor)
+		poor.expectMissing("alone", "send some to "+key.String())
+		other := w.start()
+		w.deliver("3000", poor, other)
+		w.deliver("3000", poor, other)
+		w.moveEachSecond(time.Minute, func() { poor.expectReady("beside the other") }, poor, other)
+		expectWords(w.t, fmt.Sprint(poor.Checks()), "chain warning", "send some to "+key.String())
+		if poor.log.count(allIsWell) != 1 || poor.log.count(notPushed) > 3 {
+			w.t.Error(poor.log)
+		}
+	})
+}
+
+// While nothing is due, one failed look is no alarm. A relay that stays blind can't vouch for the contract.
+func TestOutageWhileNothingIsDue(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		r.rpc.set(respond(http.StatusTooManyRequests, ""))
+		r.stayReady(idle + settle)
+		w.wait(usualPatience)
+		r.expectMissing("blind", "could not be read for", "429")
+		before := len(r.rpc.received("eth_chainId"))
+		w.skip(50 * time.Minute)
+		if looks := len(r.rpc.received("eth_chainId")) - before; looks < 50 || looks > 55 {
+			w.t.Errorf("%d looks in 50 minutes", looks)
+		}
+		r.rpc.set(fine)
+		w.wait(idle + time.Second)
+		r.expectReady("after the outage")
+	})
+}
+
+func TestOutageAtStart(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startIn(respond(http.StatusTooManyRequests, ""))
+		w.skip(time.Hour)
+		r.expectMissing("in the outage", "429")
+		if asked := len(r.rpc.received("eth_chainId")); asked < 60 || asked > 70 || r.log.count("WARN") > 7 {
+			w.t.Errorf("asked %d times in an hour:\n%s", asked, r.log)
+		}
+	})
+}
+
+func TestChainChangesUnderRelay(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		r.rpc.set(on("eth_chainId", func(*call) answer { return result("0xa") }))
+		w.deliver("3100", r)
+		w.expect("on another chain", "3000.00", 1)
+		r.expectMissing("on another chain", "chain id 10, and had 1337")
+	})
+}
+
+func TestNoContract(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.start(func(o *Options) { o.Contract = w.payers[2].Address() })
+		w.wait(2 * time.Second)
+		r.expectMissing("at once", "chain 1337 has no contract at GP_RELAYCONTRACT")
+	})
+}

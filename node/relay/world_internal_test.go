@@ -1,0 +1,288 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"math/big"
+	"os"
+	"reflect"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/eth/ethconfig"
+	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/ethereum/go-ethereum/ethclient/simulated"
+	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// The tests run relays in virtual time against go-ethereum's simulated chain, which makes a block each second.
+// A letter from a to e is a member, and "3abcd" is a term: three of four members.
+
+// The files of the two contracts.
+const (
+	newContract  = "../../deploy/contracts/GossipPrice.json"
+	firstRelease = "../../test/released/testdata/64e38eb/contracts/GossipPrice.json"
+)
+
+const (
+	testMaxAge = 90 // seconds
+	// settle is enough time for a price to arrive and be seen, in good weather.
+	settle = 10 * time.Second
+)
+
+type chainOption = func(*node.Config, *ethconfig.Config)
+
+// world is a chain with the contract of a network.
+type world struct {
+	t        *testing.T
+	backend  *backend
+	client   *ethclient.Client // without faults
+	network  *storetest.Network
+	address  common.Address
+	contract *bind.BoundContract
+	owner    *bind.TransactOpts
+	payers   []signing.Key // with a coin each
+	stalled  atomic.Bool   // the chain makes no blocks
+	lag      atomic.Int64  // of the chain's clock, as a Duration
+}
+
+// withBoth runs a test with each contract.
+func withBoth(t *testing.T, test func(*world), options ...chainOption) {
+	t.Helper()
+	for name, file := range map[string]string{"new": newContract, "first release": firstRelease} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, file, test, options...)
+		})
+	}
+}
+
+// with runs a test with one contract. It begins at noon, so that no day ends unless the test wants that.
+func with(t *testing.T, file string, test func(*world), options ...chainOption) {
+	t.Helper()
+	keys := forge.Keys(t, 9)[5:]
+	chain := newBackend(t, keys, options)
+	noon := time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour)
+	synctest.Test(t, func(t *testing.T) {
+		global.Wait(t.Context(), time.Until(noon))
+		w := &world{t: t, backend: chain, network: storetest.NewNetwork(t, "test", 1, 1), payers: keys[1:]}
+		w.client = w.newRPC().dial()
+		secret := keys[0].Secret()
+		w.owner = bind.NewKeyedTransactor(crypto.ToECDSAUnsafe(secret[:]), params.AllDevChainProtocolChanges.ChainID)
+		w.mine()
+		go w.keepMining(t.Context())
+		w.deploy(file)
+		test(w)
+	})
+}
+
+// backend is a simulated chain. It runs outside the bubble of virtual time, and so must each call of it.
+type backend struct {
+	*simulated.Backend
+	raw   *rpc.Client
+	calls chan func()
+	done  chan struct{}
+}
+
+func newBackend(t *testing.T, rich []signing.Key, options []chainOption) *backend {
+	t.Helper()
+	alloc := types.GenesisAlloc{}
+	for _, key := range rich {
+		alloc[common.Address(key.Address())] = types.Account{Balance: big.NewInt(params.Ether)}
+	}
+	todaysRules := func(_ *node.Config, chain *ethconfig.Config) {
+		rules := *chain.Genesis.Config
+		rules.BogotaTime = nil // a fork to come, with other gas prices
+		chain.Genesis.Config = &rules
+	}
+	b := &backend{
+		Backend: simulated.NewBackend(alloc, append([]chainOption{todaysRules}, options...)...),
+		calls:   make(chan func()),
+		done:    make(chan struct{}),
+	}
+	// The simulated client embeds the real one, and hides its connection.
+	client, _ := reflect.TypeAssert[*ethclient.Client](reflect.ValueOf(b.Client()).Field(0))
+	b.raw = client.Client()
+	go func() {
+		for call := range b.calls {
+			call()
+			b.done <- struct{}{}
+		}
+	}()
+	t.Cleanup(func() {
+		close(b.calls)
+		_ = b.Close()
+	})
+	return b
+}
+
+// outside runs a call outside the bubble. No virtual time passes.
+func (b *backend) outside(call func()) {
+	b.calls <- call
+	<-b.done
+}
+
+func (w *world) keepMining(ctx context.Context) {
+	global.Wait(ctx, time.Second/4) // a block never races with a step of the test
+	for global.Wait(ctx, time.Second) {
+		if !w.stalled.Load() {
+			w.mine()
+		}
+	}
+}
+
+// mine makes the block of this second. After a gap that block is empty, and so is the pool.
+func (w *world) mine() {
+	now := time.Now().Add(-time.Duration(w.lag.Load())).Unix()
+	gap := now - int64(w.head().Time)
+	w.backend.outside(func() {
+		if gap == 1 {
+			w.backend.Commit()
+		}
+		if gap > 1 {
+			w.backend.Rollback()
+			w.check(w.backend.AdjustTime(time.Duration(gap) * time.Second))
+		}
+	})
+}
+
+func (w *world) check(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Error(err)
+	}
+}
+
+func (w *world) head() *types.Header {
+	head, err := w.client.HeaderByNumber(context.Background(), nil)
+	w.check(err)
+	return head
+}
+
+// wait lets time pass.
+func (w *world) wait(d time.Duration) {
+	global.Wait(w.t.Context(), d)
+	synctest.Wait()
+}
+
+// skip lets much time pass, with a single block at its end.
+func (w *world) skip(d time.Duration) {
+	w.stalled.Store(true)
+	w.wait(d - time.Second)
+	w.stalled.Store(false)
+	w.wait(time.Second)
+}
+
+func (w *world) deploy(file string) {
+	w.t.Helper()
+	content, err := os.ReadFile(file)
+	w.check(err)
+	var compiled contracts.Contract
+	w.check(json.Unmarshal(content, &compiled))
+	signers, quorum := w.arguments("3abcd")
+	input, err := compiled.ABI.Pack("", "test", signers, quorum, uint32(testMaxAge), w.owner.From)
+	w.check(err)
+	w.address, _, err = bind.DeployContract(w.owner, compiled.Bytecode, w.client, input)
+	w.check(err)
+	w.contract = bind.NewBoundContract(w.address, compiled.ABI, w.client, w.client, w.client)
+	w.wait(3 * time.Second)
+}
+
+// arguments returns a term as the contract takes it.
+func (w *world) arguments(term string) (signers []common.Address, quorum uint8) {
+	parsed := parseTerm(w.t, term)
+	for _, member := range parsed.Members {
+		signers = append(signers, common.Address(member))
+	}
+	return signers, uint8(parsed.Quorum)
+}
+
+// govern lets the owner call configure, revoke or schedule, and waits for the block.
+func (w *world) govern(function, term string, last any) {
+	w.t.Helper()
+	signers, quorum := w.arguments(term)
+	_, err := w.contract.Transact(w.owner, function, signers, quorum, last)
+	w.check(err)
+	w.wait(2 * time.Second)
+}
+
+func (w *world) configure(term string) {
+	w.t.Helper()
+	w.govern("configure", term, uint32(testMaxAge))
+}
+
+// rowAt returns a price of ETH-USD of a round.
+func (w *world) rowAt(round time.Time, usd, signers string) consensus.Row {
+	w.t.Helper()
+	value, err := price.Parse(usd)
+	w.check(err)
+	certificate := w.network.CertifyPrice(w.t, consensus.Round(round.Unix()), "ETH-USD", value)
+	return signedBy(w.t, certificate.Row("test", "ETH-USD"), signers)
+}
+
+// row returns a price of ETH-USD of this moment.
+func (w *world) row(usd string) consensus.Row { return w.rowAt(time.Now(), usd, "abc") }
+
+// rows returns the prices of one certificate of this moment, from a price on.
+func (w *world) rows(from int, pairs []price.Pair) []consensus.Row {
+	rows := storetest.Rows(w.network.Certify(w.t, consensus.Round(time.Now().Unix()), from, pairs...), "test")
+	signatures := signedBy(w.t, rows[0], "abc").SignData
+	for i := range rows {
+		rows[i].SignData = signatures
+	}
+	return rows
+}
+
+// latest returns the price of a pair that readers get, or "none".
+func (w *world) latest(pair price.Pair) string {
+	var latest struct{ Price, Round, ObservedAt *big.Int }
+	if err := w.contract.Call(nil, &[]any{&latest}, "latest", string(pair)); err != nil {
+		return "none"
+	}
+	return new(big.Rat).SetFrac(latest.Price, big.NewInt(params.Ether)).FloatString(2)
+}
+
+// paid returns how many transactions of all relays were mined.
+func (w *world) paid() int {
+	sum := 0
+	for _, key := range w.payers {
+		nonce, err := w.client.NonceAt(w.t.Context(), common.Address(key.Address()), nil)
+		w.check(err)
+		sum += int(nonce)
+	}
+	return sum
+}
+
+// expect says which price of ETH-USD the contract has, and for how many transactions: one more is for nothing.
+func (w *world) expect(when, usd string, paid int) {
+	w.t.Helper()
+	if got := w.latest("ETH-USD"); got != usd || w.paid() != paid {
+		w.t.Errorf("%s: the contract has %s for %d transactions, want %s for %d", when, got, w.paid(), usd, paid)
+	}
+}
+
+// deliver gives relays a price of this moment, and waits for it to arrive.
+func (w *world) deliver(usd string, relays ...*running) {
+	w.t.Helper()
+	row := w.row(usd)
+	for _, r := range relays {
+		r.give(row)
+	}
+	w.wait(settle)
+}
