@@ -23,12 +23,17 @@ type Goal struct {
 func (g Goal) Periods(now time.Time) []roster.Period {
 	periods := g.Roster.PeriodsFrom(now)
 	first := 0
-	for i := 1; i < len(periods) && g.isNear(periods[i].From, now); i++ {
-		if len(periods[i-1].Without(periods[i].Term)) > 0 {
+	for i := 1; i < len(periods); i++ {
+		if g.losesKeySoon(periods[i-1], periods[i], now) {
 			first = i
 		}
 	}
 	return periods[first:]
+}
+
+// losesKeySoon reports whether a change looks like the answer to a theft.
+func (g Goal) losesKeySoon(previous, next roster.Period, now time.Time) bool {
+	return g.isNear(next.From, now) && len(previous.Without(next.Term)) > 0
 }
 
 // isNear reports whether a date is no later than that of `org change --at now`.

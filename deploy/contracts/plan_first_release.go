@@ -79,6 +79,9 @@ func (p *planner) planWindow(previous roster.Period, coming []roster.Period) {
 		call.When = "at " + formatDate(round) + "; prices around that time may be refused, " +
 			"unless the change is split into two dates as docs/onchain.md shows"
 	}
+	if !call.After.IsZero() && p.goal.losesKeySoon(previous, period, p.now) {
+		call.When += ". At once if a key was stolen"
+	}
 	p.add(call)
 }
 

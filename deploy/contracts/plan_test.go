@@ -189,6 +189,8 @@ func TestPlanFirstRelease(t *testing.T) {
 		{"4abcde", "4abcde 59m30s:3abcd", "configure([a,b,c,d], 3, 120) before 13:00"},
 		{"3abcd", "3abcd 1h:4abcde 2h:3bcde", priced + "13:00 or a later one, and before 14:00"},
 		{"3abcd", "3abcd 1h:3bcde", "split into two dates as docs/onchain.md shows"},
+		{"3abcd", "3abcd 1m:3bcde", "At once if a key was stolen"},
+		{"3abcd", "3abcd 1m:4abcde", "12:01 or a later one"},
 		{"3bcde", "3abcd 1m:3bcde", "so no call names it: earlier prices may be refused"},
 	} {
 		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
