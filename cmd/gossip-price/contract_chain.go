@@ -39,16 +39,16 @@ func (boundedTransport) RoundTrip(request *http.Request) (*http.Response, error)
 	return response, nil
 }
 
-func rpcFlag(f *pflag.FlagSet, value *string) {
-	textFlag(f, value, "rpc", "JSON-RPC `URL` of the chain; default: GP_RELAYRPC or GP_RELAYRPC_FILE")
+func rpcFlag(f *pflag.FlagSet) {
+	textFlag(f, new(string), "rpc", "JSON-RPC `URL` of the chain; default: GP_RELAYRPC or GP_RELAYRPC_FILE")
 }
 
 // chooseRPC returns the URL of the flag or of the settings. It may be empty. No error shows a part of it.
-func chooseRPC(flagged string) (string, error) {
-	if flagged == "" {
+func chooseRPC(f *pflag.FlagSet) (string, error) {
+	if !f.Changed("rpc") {
 		return config.RelayRPC()
 	}
-	rpc, err := input.HTTPURL(flagged)
+	rpc, err := input.HTTPURL(f.Lookup("rpc").Value.String())
 	if err != nil {
 		return "", fmt.Errorf("%w: --rpc: %w", global.ErrUsage, err)
 	}

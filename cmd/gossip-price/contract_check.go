@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,11 +14,11 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// contractCheckFlags are the flags of the command contract check.
+// contractCheckFlags are the flags of the command contract check. An empty one is refused: it is often a
+// variable that was not set, and the default may stand for another contract.
 type contractCheckFlags struct {
 	networkFlags
 	contract string
-	rpc      string
 	owner    string
 	data     bool
 	json     bool
@@ -62,7 +61,7 @@ The exit code is 0 only if nothing differs.` + networkHelp,
 	f := c.Flags()
 	flags.register(f)
 	textFlag(f, &flags.contract, "contract", "`ADDRESS` of the GossipPrice; default: GP_RELAYCONTRACT")
-	rpcFlag(f, &flags.rpc)
+	rpcFlag(f)
 	textFlag(f, &flags.owner, "owner", "`ADDRESS` that should own the contract")
 	f.BoolVar(&flags.data, "data", false,
 		"only the data of the calls that may be sent at once, a line each; the rest goes to stderr")
@@ -101,7 +100,7 @@ func (p *program) checkContract(ctx context.Context, flags *contractCheckFlags, 
 	return nil
 }
 
-// wantedOwner is zero without the flag. An empty flag is refused: it is often a variable that was not set.
+// wantedOwner is zero without the flag.
 func (flags *contractCheckFlags) wantedOwner() (signing.Address, error) {
 	if !flags.set.Changed("owner") {
 		return signing.Address{}, nil
@@ -110,7 +109,7 @@ func (flags *contractCheckFlags) wantedOwner() (signing.Address, error) {
 }
 
 func (flags *contractCheckFlags) target() (rpc string, contract signing.Address, err error) {
-	rpc, err = chooseRPC(flags.rpc)
+	rpc, err = chooseRPC(flags.set)
 	if err != nil {
 		return "", signing.Address{}, err
 	}
@@ -118,7 +117,10 @@ func (flags *contractCheckFlags) target() (rpc string, contract signing.Address,
 		return "", signing.Address{}, fmt.Errorf("%w: want --rpc or GP_RELAYRPC; without a chain, "+
 			"'contract schedule' prints the calls for the coming dates", global.ErrUsage)
 	}
-	text := cmp.Or(flags.contract, os.Getenv("GP_RELAYCONTRACT"))
+	text := os.Getenv("GP_RELAYCONTRACT")
+	if flags.set.Changed("contract") {
+		text = flags.contract
+	}
 	contract, err = parseChainAddress("--contract or GP_RELAYCONTRACT", text)
 	return rpc, contract, err
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -18,8 +19,9 @@ const maxDecimals = 18
 type feedFlags struct {
 	pair     price.Pair
 	decimals int
-	rpc      string
 	json     bool
+
+	set *pflag.FlagSet
 }
 
 // feedDeployment is the creation of a PriceFeed.
@@ -33,7 +35,7 @@ type feedDeployment struct {
 func (p *program) contractFeedCommand() *cobra.Command {
 	var flags feedFlags
 	c := &cobra.Command{
-		Use:   "feed CONTRACT",
+		Use:   "feed CONTRACT --pair PAIR",
 		Short: "Print the data that deploys a PriceFeed: one pair, as Chainlink's feeds show it",
 		Long: `Print the data of a transaction that deploys a PriceFeed for one pair of the GossipPrice at the
 address CONTRACT. With an RPC it first checks that contract.`,
@@ -43,9 +45,10 @@ address CONTRACT. With an RPC it first checks that contract.`,
 		RunE: func(c *cobra.Command, args []string) error { return p.deployFeed(c.Context(), &flags, args[0]) },
 	}
 	f := c.Flags()
-	pairFlag(f, &flags.pair, "ETH-USD", "`PAIR` of the feed")
+	flags.set = f
+	pairFlag(f, &flags.pair, "", "`PAIR` of the feed, such as ETH-USD")
 	intFlag(f, &flags.decimals, "decimals", 8, "an answer has `N` decimals; consumers expect 8 for dollars")
-	rpcFlag(f, &flags.rpc)
+	rpcFlag(f)
 	f.BoolVar(&flags.json, "json", false, "one JSON object: the data, and what it is made of")
 	return c
 }
@@ -55,10 +58,13 @@ func (p *program) deployFeed(ctx context.Context, flags *feedFlags, contract str
 	if err != nil {
 		return err
 	}
+	if flags.pair == "" { // a default would deploy a feed of the wrong pair, and nobody can change a feed
+		return fmt.Errorf("%w: want --pair, such as ETH-USD", global.ErrUsage)
+	}
 	if flags.decimals < 0 || flags.decimals > maxDecimals {
 		return fmt.Errorf("%w: --decimals %d, want 0 to %d", global.ErrUsage, flags.decimals, maxDecimals)
 	}
-	if err := checkFeedSource(ctx, flags.rpc, address); err != nil {
+	if err := checkFeedSource(ctx, flags.set, address); err != nil {
 		return err
 	}
 	created, err := newCreation("PriceFeed", address, string(flags.pair), uint8(flags.decimals))
@@ -74,8 +80,8 @@ func (p *program) deployFeed(ctx context.Context, flags *feedFlags, contract str
 }
 
 // checkFeedSource refuses an address that a PriceFeed refuses. Without an RPC it can't tell.
-func checkFeedSource(ctx context.Context, flaggedRPC string, address signing.Address) error {
-	rpc, err := chooseRPC(flaggedRPC)
+func checkFeedSource(ctx context.Context, flags *pflag.FlagSet, address signing.Address) error {
+	rpc, err := chooseRPC(flags)
 	if err != nil || rpc == "" {
 		return err
 	}

@@ -31,6 +31,10 @@ func changeOrg(t *testing.T, dir, flags string) {
 	expect(t, 0, "", "", "", orgChangeArgs(dir, flags)...)
 }
 
+func feedArgs(address, rpc string) []string {
+	return []string{"contract", "feed", address, "--pair", "ETH-USD", "--rpc", rpc}
+}
+
 func TestContractFollowsRoster(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
@@ -80,7 +84,7 @@ func TestContractDiffersOtherwise(t *testing.T) {
 	chain := newTestChain(t)
 	dir := newOrgFolder(t)
 	address := chain.deploy(dir)
-	feed := chain.create(expect(t, 0, "", "", "", "contract", "feed", address))
+	feed := chain.create(expect(t, 0, "", "", "", "contract", "feed", address, "--pair", "ETH-USD"))
 	file := filepath.Join(dir, "roster.txt")
 	for _, c := range []struct {
 		args           []string
@@ -90,12 +94,11 @@ func TestContractDiffersOtherwise(t *testing.T) {
 		{chain.checkArgs(dir, address, "--network", "other"), exitFailure, `"acme", not "other"`, ""},
 		{chain.checkArgs(newOrgFolder(t), address, "--network", "x", "--json"), exitFailure, `"calls":[]`, ""},
 		{chain.checkArgs(dir, address, "--owner", plainAddress(2)), exitFailure, "transferOwnership", ""},
-		{chain.checkArgs(dir, address, "--owner", ""), exitUsage, "", "--owner: want an address"},
 		{chain.checkArgs(dir, address, "--interval", "1m"), exitFailure, "maxAge is 660 s, want 120 s", ""},
 		{chain.checkArgs(file, address, "--quorum", "3"), 0, "maxAge is not compared", ""},
 		{chain.checkArgs(dir, feed), exitFailure, "", "is no GossipPrice"},
 		{chain.checkArgs(dir, plainAddress(2)), exitFailure, "", "no contract at"},
-		{[]string{"contract", "feed", feed, "--rpc", chain.url}, exitFailure, "", "is no GossipPrice"},
+		{feedArgs(feed, chain.url), exitFailure, "", "is no GossipPrice"},
 	} {
 		expect(t, c.code, c.stdout, c.stderr, "", c.args...)
 	}
@@ -115,7 +118,7 @@ func TestContractOfFirstRelease(t *testing.T) {
 	changeOrg(t, dir, "--add a --at 2126-12-24")
 	const window = "price of the round of 2126-12-24T00:00:00Z or a later one:\n   configure(["
 	expect(t, exitFailure, window, "", "", chain.checkArgs(dir, address)...)
-	expect(t, exitFailure, "", "deploy a new one", "", "contract", "feed", address, "--rpc", chain.url)
+	expect(t, exitFailure, "", "deploy a new one", "", feedArgs(address, chain.url)...)
 }
 
 // The contract has no key that has left, that comes later, or that leaves with the next round.
@@ -197,6 +200,46 @@ func TestContractRevoke(t *testing.T) {
 	}
 }
 
+// Members may share a name, or its first word. The command that `org change` prints works all the same.
+func TestContractRevokeWithSharedName(t *testing.T) {
+	t.Parallel()
+	dir := newOrgFolder(t)
+	stolen := hexOfMember(t, dir, "node1")
+	changeOrg(t, dir, "--quorum 4 --at +48h") // writes the roster's copy
+	names := strings.NewReplacer("# node1", "# Acme Berlin", "# node2", "# Acme Paris")
+	for _, name := range []string{"roster.txt", ".roster/roster.txt"} {
+		file := filepath.Join(dir, name)
+		if err := os.WriteFile(file, []byte(names.Replace(readFile(t, file))), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	steps := expect(t, 0, "", "", "", orgChangeArgs(dir, "--add b --remove 0x"+stolen+" --at now")...)
+	printed := regexp.MustCompile(`--stolen (.*)`).FindStringSubmatch(steps)[1]
+	for _, word := range []string{printed, "Acme Berlin"} {
+		data := expect(t, 0, "0x", "", "", "contract", "revoke", dir, "--stolen", word)
+		if strings.Contains(data, stolen) {
+			t.Errorf("--stolen %s: the data has the key", word)
+		}
+	}
+	expect(t, exitUsage, "", "several keys have the name", "", "contract", "revoke", dir, "--stolen", "Acme")
+}
+
+// An empty flag is often a variable that was not set. Then check must not judge the relay's contract instead.
+// This test sets the environment, so it does not run in parallel.
+func TestContractRefusesEmptyFlags(t *testing.T) {
+	chain := newTestChain(t)
+	dir := newOrgFolder(t)
+	address := chain.deploy(dir)
+	t.Setenv("GP_RELAYRPC", chain.url)
+	t.Setenv("GP_RELAYCONTRACT", address)
+	expect(t, 0, "Nothing differs", "", "", "contract", "check", dir)
+	for _, flag := range []string{"--contract", "--rpc", "--owner", "--network"} {
+		expect(t, exitUsage, "", flag, "", "contract", "check", dir, flag, "")
+	}
+	expect(t, exitUsage, "", "--rpc", "", feedArgs(address, "")...)
+	expect(t, exitUsage, "", "want --pair", "", "contract", "feed", address, "--pair", "")
+}
+
 // `calldata` suits both contracts, and the data of `contract revoke` drops its price.
 func TestCalldataOnBothContracts(t *testing.T) {
 	t.Parallel()
@@ -258,7 +301,7 @@ func TestContractRefusesInput(t *testing.T) {
 		"deploy THREE,PUBLIC FLAGS --quorum 3":   {exitFailure, "the member " + publicAddress},
 		"deploy THREE,quorum=2 --owner OWNER":    {exitUsage, "want --network"},
 		"feed KEY":                               {exitUsage, "want an address"},
-		"feed OWNER --decimals 19":               {exitUsage, "want 0 to 18"},
+		"feed OWNER --pair A-B --decimals 19":    {exitUsage, "want 0 to 18"},
 		"feed OWNER --pair ether":                {exitUsage, "want a pair"},
 		"check DIR":                              {exitUsage, "contract schedule"},
 		"check DIR --rpc ws://KEY":               {exitUsage, "--rpc"},
@@ -288,7 +331,7 @@ func TestContractBoundsAnswer(t *testing.T) {
 		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", maxChainAnswer))
 	}))
 	defer provider.Close()
-	expect(t, exitFailure, "", "longer than 1 MiB", "", "contract", "feed", chainOwner, "--rpc", provider.URL)
+	expect(t, exitFailure, "", "longer than 1 MiB", "", feedArgs(chainOwner, provider.URL)...)
 }
 
 // TestContractHidesRPC sets the environment, so it does not run in parallel.

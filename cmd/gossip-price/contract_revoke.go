@@ -84,20 +84,34 @@ func findStolen(members *roster.Roster, words []string) (stolen []signing.Addres
 		return nil, errors.New("want the names or the addresses of the stolen keys")
 	}
 	for _, word := range words {
-		word = input.Trim(word)
-		before := len(stolen)
-		for _, line := range members.MemberLines() {
-			if word != "" && (line.Name() == word || strings.EqualFold(line.Address.String(), word)) {
-				stolen = append(stolen, line.Address)
-			}
+		key, err := findKey(members, input.Trim(word))
+		if err != nil {
+			return nil, err
 		}
-		if len(stolen) == before {
-			return nil, fmt.Errorf("the roster has no member %.80q: a removed key keeps its line, with until=",
-				roster.HideKeys(word))
-		}
+		stolen = append(stolen, key)
 	}
 	slices.SortFunc(stolen, signing.Address.Compare)
 	return slices.Compact(stolen), nil
+}
+
+// findKey returns the one key of a roster that has a name or an address.
+func findKey(members *roster.Roster, word string) (signing.Address, error) {
+	var found []signing.Address
+	for _, line := range members.MemberLines() {
+		hasName := word != "" && (line.Name() == word || line.Comment == word)
+		if hasName || strings.EqualFold(line.Address.String(), word) {
+			found = append(found, line.Address)
+		}
+	}
+	found = slices.Compact(found)
+	switch len(found) {
+	case 0:
+		return signing.Address{}, fmt.Errorf(
+			"the roster has no member %.80q: a removed key keeps its line, with until=", roster.HideKeys(word))
+	case 1:
+		return found[0], nil
+	}
+	return signing.Address{}, fmt.Errorf("several keys have the name %.80q: want one of %v", word, found)
 }
 
 func newRevocation(

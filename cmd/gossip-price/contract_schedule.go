@@ -19,7 +19,7 @@ func (p *program) contractScheduleCommand() *cobra.Command {
 		Long: `Print the data of a call of schedule for each coming date of the roster, a line each, in the order to
 send them. What is in the data goes to stderr. This is for a contract that has today's members and no other
 plan; 'contract check' asks the contract instead.` + networkHelp,
-		Example: `  gossip-price contract schedule acme
+		Example: `  for data in $(gossip-price contract schedule acme); do cast send CONTRACT $data --ledger; done
   gossip-price contract schedule roster.txt --json`,
 		Args: cobra.ExactArgs(1),
 	}

@@ -20,7 +20,6 @@ func TestOrgChange(t *testing.T) {
 		"--add a --at 2126-12-24 --json":              {0, `"first_round":"2126-12-24T00:00:00Z"`, ""},
 		"--add a --at +1h --plan":                     {0, "Nothing is written", ""},
 		"--add a --remove node1 --at now":             {0, "send configure at once", ""},
-		"--add b --remove node1 --at now":             {0, " --stolen node1\n", ""},
 		"--add a --remove node1 --at 2126-12-24":      {0, "schedule before 2126-12-24T00:00:00Z", ""},
 		"--add a --quorum 3 --at +1h":                 {0, "no call helps", ""},
 		"--add a":                                     {exitUsage, "", "want --at"},

@@ -144,8 +144,8 @@ func (s *changeSteps) writeContract() {
 	}
 	s.linef("    gossip-price contract check %s     # prints what to send", s.shellDir())
 	if s.mayBeTheft() {
-		s.linef("If keys were stolen, send this at once instead:")
-		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedNames())
+		s.linef("If keys were stolen, send at once what this prints instead:")
+		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedKeys())
 	}
 	s.writeFirstRelease()
 }
@@ -154,12 +154,13 @@ func (s *changeSteps) suitsContract() bool { return 3*s.Quorum >= 2*len(s.Member
 
 func (s *changeSteps) mayBeTheft() bool { return s.options.At.IsZero() && len(s.Removed) > 0 }
 
-func (s *changeSteps) removedNames() string {
-	var names []string
+// removedKeys lists addresses, because several keys may have one name.
+func (s *changeSteps) removedKeys() string {
+	var keys []string
 	for _, m := range s.Removed {
-		names = append(names, cmp.Or(m.Name, m.Address.String()))
+		keys = append(keys, m.Address.String())
 	}
-	return devnet.ShellWord(strings.Join(names, ","))
+	return strings.Join(keys, ",")
 }
 
 // writeFirstRelease says when to send configure to a contract that lacks schedule.

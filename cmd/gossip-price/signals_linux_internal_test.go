@@ -64,7 +64,7 @@ func signalCases() []signalCase {
 		{"org new other", writing, exitFailure},
 		{"org change acme --add node5 --at +48h", writing, exitFailure},
 		{"contract deploy acme --owner $ADDRESS", writing, exitFailure},
-		{"contract feed $ADDRESS", asking, exitFailure},
+		{"contract feed $ADDRESS --pair ETH-USD", asking, exitFailure},
 		{"contract check acme", asking, exitFailure},
 		{"contract schedule fifo", reading, exitFailure},
 		{"contract revoke fifo --stolen $ADDRESS", reading, exitFailure},

@@ -69,7 +69,7 @@ func (c *change) planConfigure(date time.Time, o ChangeOptions) Contract {
 			contract.Before = c.folder.firstRoundFrom(coming[1].From)
 		}
 	default:
-		contract.Obstacle = "it may refuse prices between the change and configure"
+		contract.Obstacle = "the contract may refuse prices between the change and configure, whichever comes first"
 		if date.Equal(c.date) && len(coming) == 1 { // the second date could collide with a later change
 			contract.TwoDates = c.splitInTwo(before.Term, after.Term, o)
 		}
