@@ -1,7 +1,7 @@
 package contracts
 
 import (
-	"context"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,7 +25,7 @@ const (
 
 // Refusal is the error for a call that the contract reverts. It is the name of the contract's error, such as
 // TooOld, or else the words of the chain's node.
-type Refusal string
+type Refusal string //nolint:errname // it reads as a value: errors.Is(err, Refusal("TooOld"))
 
 // Error implements error.
 func (r Refusal) Error() string { return "the contract refuses it: " + string(r) }
@@ -37,14 +37,13 @@ func PlainError(err error, rpcURL string) error {
 	if err == nil {
 		return nil
 	}
-	plain := &plainError{causes: []error{err}}
-	text := err.Error()
-	if cause, words := explain(err); cause != nil {
-		text = strings.Replace(text, cause.Error(), words.Error(), 1)
-		plain.causes = append(plain.causes, words)
+	plain := &plainError{text: err.Error(), causes: []error{err}}
+	if better, found := reword(err); found {
+		plain.text = strings.Replace(plain.text, better.cause.Error(), better.words.Error(), 1)
+		plain.causes = append(plain.causes, better.words)
 	}
-	text = strings.Join(strings.Fields(hideSecrets(text, rpcURL)), " ")
-	plain.text = fmt.Sprintf("%.*s", maxErrorText, text)
+	oneLine := strings.Join(strings.Fields(hideSecrets(plain.text, rpcURL)), " ")
+	plain.text = fmt.Sprintf("%.*s", maxErrorText, oneLine)
 	return plain
 }
 
@@ -56,68 +55,70 @@ type plainError struct {
 func (e *plainError) Error() string   { return e.text }
 func (e *plainError) Unwrap() []error { return e.causes }
 
-// explain returns the cause of err that is hard to read, and what to say instead; or nil twice.
-func explain(err error) (cause, words error) {
-	if _, done := errors.AsType[*plainError](err); done {
-		return nil, nil
+// rewording is a cause of an error that is hard to read, and what to say instead.
+type rewording struct{ cause, words error }
+
+func reword(err error) (rewording, bool) {
+	_, isPlain := errors.AsType[*plainError](err)
+	_, isRefusal := errors.AsType[Refusal](err)
+	if isPlain || isRefusal {
+		return rewording{}, false
+	}
+	if better, found := rewordTransport(err); found {
+		return better, true
+	}
+	better := rewording{err, err}
+	if answer, ok := errors.AsType[rpc.Error](err); ok {
+		better = rewording{answer, errors.New(wordsOf(answer))}
 	}
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
-		if strings.HasPrefix(strings.TrimSpace(string(status.Body)), "<") {
-			return status, fmt.Errorf("the RPC answers %s, with HTML instead of JSON", status.Status)
-		}
-		return status, fmt.Errorf("the RPC answers %w", status)
+		better = rewording{status, fmt.Errorf("the RPC answers %w", status)}
+	}
+	compiled, _ := Read("GossipPrice") // without it a revert only lacks its name
+	if refusal, refused := findRefusal(better.cause, &compiled.ABI); refused {
+		better.words = refusal
+	}
+	return better, true
+}
+
+// rewordTransport is for errors that are no answer of a chain's node.
+func rewordTransport(err error) (rewording, bool) {
+	if status, ok := errors.AsType[rpc.HTTPError](err); ok && isHTML(status.Body) {
+		return rewording{status, fmt.Errorf("the RPC answers %s, with HTML instead of JSON", status.Status)}, true
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		if strings.Contains(syntax.Error(), "'<'") {
-			return syntax, errors.New("the RPC answers with HTML instead of JSON: is its URL right?")
+			return rewording{syntax, errors.New("the RPC answers with HTML instead of JSON: is its URL right?")}, true
 		}
-		return syntax, errors.New("the RPC does not answer with JSON: is its URL right?")
+		return rewording{syntax, errors.New("the RPC does not answer with JSON: is its URL right?")}, true
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
-		return request, explainSilence(request.Err)
+		if request.Timeout() {
+			return rewording{request, errors.New("the RPC does not answer in time")}, true
+		}
+		return rewording{request, fmt.Errorf("the RPC does not answer: %w", request.Err)}, true
 	}
-	if errors.Is(err, io.EOF) {
-		return io.EOF, errors.New("the RPC's answer is empty")
-	}
-	if answer, ok := errors.AsType[rpc.Error](err); ok {
-		return answer, explainAnswer(answer)
-	}
-	return nil, nil
+	return rewording{io.EOF, errors.New("the RPC's answer is empty")}, errors.Is(err, io.EOF)
 }
 
-func explainSilence(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return errors.New("the RPC does not answer in time")
-	}
-	return fmt.Errorf("the RPC does not answer: %w", err)
-}
-
-func explainAnswer(answer error) error {
-	compiled, err := Read("GossipPrice")
-	if err != nil {
-		return err
-	}
-	if refusal, refused := findRefusal(answer, &compiled.ABI); refused {
-		return refusal
-	}
-	return errors.New(wordsOf(answer))
-}
+func isHTML(body []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(body), []byte("<")) }
 
 // findRefusal reports whether an error is a revert. Geth and Besu give the revert's bytes as the error's
 // data. Nethermind has put them there behind "Reverted ", and into the message. Others nest them in objects.
 func findRefusal(err error, contract *abi.ABI) (Refusal, bool) {
-	answer, ok := errors.AsType[rpc.Error](err)
-	if !ok {
+	// A URL or a page may have the word "revert" too.
+	if _, isTransport := rewordTransport(err); err == nil || isTransport {
 		return "", false
 	}
-	words := wordsOf(answer)
+	words := wordsOf(err)
 	lower := strings.ToLower(words)
 	for name, known := range contract.Errors {
 		if strings.Contains(lower, hexutil.Encode(known.ID[:4])) {
 			return Refusal(name), true
 		}
 	}
-	return Refusal(words), answer.ErrorCode() == codeReverted || strings.Contains(lower, "revert")
+	answer, isAnswer := errors.AsType[rpc.Error](err)
+	return Refusal(words), strings.Contains(lower, "revert") || isAnswer && answer.ErrorCode() == codeReverted
 }
 
 // wordsOf returns the text of an error with its data, where Nethermind has the details.

@@ -128,7 +128,8 @@ type fakeRPC struct {
 func (w *world) newRPC() *fakeRPC { return &fakeRPC{world: w, weather: fine} }
 
 func (f *fakeRPC) dial() *ethclient.Client {
-	connection, err := rpc.DialOptions(f.world.t.Context(), testURL, rpc.WithHTTPClient(&http.Client{Transport: f}))
+	throughFake := rpc.WithHTTPClient(&http.Client{Transport: f})
+	connection, err := rpc.DialOptions(f.world.t.Context(), testURL, throughFake)
 	f.world.check(err)
 	return ethclient.NewClient(connection)
 }

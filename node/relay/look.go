@@ -119,7 +119,7 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 	seen := r.snapshot().seen
 	gotFirst := false
 	for i, stored := range v.stored {
-		hadNone := seen == nil || seen[i].Price == nil
+		hadNone := len(seen) == 0 || seen[i].Price == nil
 		gotFirst = gotFirst || hadNone && stored.Price != nil
 	}
 	if !gotFirst || r.contract.FirstRelease {
@@ -145,7 +145,7 @@ func (r *Relay) publish(v *view) {
 	seen := make([]seenPrice, len(r.Pairs))
 	for i, stored := range v.readable {
 		seen[i] = seenPrice{Stored: stored, patience: patience}
-		if before != nil && before[i].Round.Equal(stored.Round) {
+		if len(before) > 0 && before[i].Round.Equal(stored.Round) {
 			seen[i].patience = before[i].patience
 		}
 		r.gauges.setRound(r.Pairs[i], stored)

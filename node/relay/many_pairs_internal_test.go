@@ -3,6 +3,7 @@ package relay
 import (
 	"math/big"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -61,7 +62,7 @@ func TestMorePairsThanFit(t *testing.T) {
 	})
 }
 
-// Each of these ceilings has room for some of 70 first prices. All prices move all the time, and none starves.
+// Each ceiling has room for some of 70 first prices. All prices move all the time, and none starves.
 func TestCeilingsShrinkBatch(t *testing.T) {
 	t.Parallel()
 	longerThan := func(bytes int, bad weather) weather {
@@ -139,3 +140,23 @@ func (w *world) transfer(to common.Address, wei *big.Int) {
 	w.check(w.client.SendTransaction(w.t.Context(), tx))
 	w.wait(2 * time.Second)
 }
+
+// The gas cap of eth_call has no room for all pairs at once.
+func TestLookInParts(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.start(pairs(1000))
+		last := r.Pairs[999:]
+		r.give(w.rows(3000, last)...)
+		w.wait(settle)
+		seen := r.snapshot().seen
+		if len(seen) == 0 || seen[998].Price != nil || seen[999].Price == nil || w.paid() != 1 {
+			w.t.Errorf("%v\n%s", r.Ready(), r.log)
+		}
+		if calls := r.rpc.received("eth_call"); !slices.ContainsFunc(calls, isRefused) {
+			w.t.Error("the gas cap has room for all")
+		}
+	}, simulated.WithCallGasLimit(4_000_000))
+}
+
+func isRefused(c *call) bool { return c.pass().Error != nil }

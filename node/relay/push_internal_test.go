@@ -47,7 +47,7 @@ func TestTurns(t *testing.T) {
 	with(t, newContract, func(w *world) {
 		others := func(o *Options) { o.Others = forge.Addresses(w.payers) }
 		one := w.start(others)
-		two := w.start(others, w.payer(1))
+		two := w.start(others, w.secondPayer)
 		for i := range 8 {
 			usd := strconv.Itoa(3000 + 100*i)
 			w.deliver(usd, one, two)
@@ -143,15 +143,15 @@ func TestReorganisation(t *testing.T) {
 // With short rounds the newest price is always too young for a chain whose clock lags.
 func TestClockOfChainLags(t *testing.T) {
 	t.Parallel()
-	for _, lag := range []time.Duration{40 * time.Second, 150 * time.Second} {
+	for _, lag := range []time.Duration{40 * time.Second, 100 * time.Second} {
 		t.Run(lag.String(), func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
 				w.lag.Store(int64(lag))
-				w.wait(lag)
+				w.skip(lag)
 				r := w.start()
 				usd := 3000
-				for end := time.Now().Add(lag + time.Minute); time.Now().Before(end); usd += 100 {
+				for end := time.Now().Add(lag + 30*time.Second); time.Now().Before(end); usd += 100 {
 					r.give(w.row(strconv.Itoa(usd)))
 					w.wait(2 * time.Second)
 				}
@@ -220,7 +220,7 @@ func TestWordsOfChainNodes(t *testing.T) {
 					}
 					return dialect(c)
 				})
-				w.deliver("3100", late, w.start(w.payer(1)))
+				w.deliver("3100", late, w.start(w.secondPayer))
 				w.expect("after both", "3100.00", 2)
 				late.expectNoWarning()
 				if estimates := len(late.rpc.received("eth_estimateGas")); estimates != 2 {

@@ -52,7 +52,7 @@ func TestWarningsLeaveRelayReady(t *testing.T) {
 		w.check(os.Remove(r.SignersFile))
 		r.stayReady(11 * time.Second)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "roster warning read roster", "contract warning from")
-		if checks := w.start(w.payer(1)).Checks(); len(checks) != 2 {
+		if checks := w.start(w.secondPayer).Checks(); len(checks) != 2 {
 			w.t.Errorf("without a roster: %v", checks)
 		}
 	})

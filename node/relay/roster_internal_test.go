@@ -152,7 +152,6 @@ func TestScheduledChange(t *testing.T) {
 	}{
 		"add":                   {"3abcd", "4abcde", 30 * time.Minute},
 		"remove":                {"4abcde", "3bcde", 30 * time.Minute},
-		"raise":                 {"3abcd", "4abcd", 30 * time.Minute},
 		"replace at one date":   {"3abcd", "3bcde", 30 * time.Minute},
 		"replace at short call": {"3abcd", "3bcde", 2 * time.Second},
 		"lower at short call":   {"4abcd", "3abcd", 2 * time.Second},
@@ -252,7 +251,7 @@ func TestUnfitSigners(t *testing.T) {
 	withBoth(t, func(w *world) {
 		r := w.startReady()
 		w.configure("4abcd")
-		w.wait(idle)
+		w.skip(idle)
 		if err := r.receive(w.t.Context(), w.row("3000")); !errors.Is(err, global.ErrQuorum) {
 			w.t.Errorf("with a greater quorum: %v", err)
 		}

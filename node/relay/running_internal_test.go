@@ -79,7 +79,7 @@ func (w *world) startReady(changes ...func(*Options)) *running {
 	return r
 }
 
-func (w *world) payer(i int) func(*Options) { return func(o *Options) { o.Key = w.payers[i] } }
+func (w *world) secondPayer(o *Options) { o.Key = w.payers[1] }
 
 // withoutReceipts takes from a relay's chain all methods that the interface Chain lacks.
 func withoutReceipts(o *Options) { o.Chain = struct{ Chain }{o.Chain} }

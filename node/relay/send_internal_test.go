@@ -174,7 +174,7 @@ func TestCeilingsToTheWei(t *testing.T) {
 	})
 }
 
-// The ceiling of a day holds for a relay that starts with the file of the first release, and ends with the day.
+// The ceiling of a day holds across starts, also with a file of the first release, and ends with the day.
 func TestSpending(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
@@ -241,7 +241,7 @@ func TestRevertIsSaid(t *testing.T) {
 	t.Parallel()
 	withBoth(t, func(w *world) {
 		late := w.startIn(on(sendMethod, slow(2*time.Second)))
-		w.deliver("3000", late, w.start(w.payer(1)))
+		w.deliver("3000", late, w.start(w.secondPayer))
 		w.expect("after both", "3000.00", 2)
 		late.expectReady("after both")
 		cost := fmt.Sprintf("coins=%.9f", late.gauge("spent"))

@@ -127,13 +127,14 @@ func TestBadWeather(t *testing.T) {
 				r := w.startReady()
 				r.rpc.set(test.weather)
 				w.moveEachSecond(usualPatience+time.Second, func() {}, r)
-				w.moveEachSecond(20*time.Second, func() { r.expectMissing("while prices move") }, r)
+				w.moveEachSecond(settle, func() { r.expectMissing("while prices move") }, r)
 				r.expectMissing("at the end", test.says)
 				if r.log.count("WARN") > 5 || r.log.count(allIsWell) != 1 || r.log.count(apiKey) > 0 {
 					w.t.Error(r.log)
 				}
 				r.rpc.set(fine)
-				w.wait(time.Minute)
+				w.skip(lookTimeout)
+				w.deliver("3100", r)
 				r.expectReady("in good weather")
 			})
 		})
@@ -231,7 +232,8 @@ func TestOutageWhileNothingIsDue(t *testing.T) {
 	with(t, newContract, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(respond(http.StatusTooManyRequests, ""))
-		r.stayReady(idle + settle)
+		w.skip(idle)
+		r.stayReady(settle)
 		w.wait(usualPatience)
 		r.expectMissing("blind", "could not be read for", "429")
 		before := len(r.rpc.received("eth_chainId"))
@@ -240,7 +242,7 @@ func TestOutageWhileNothingIsDue(t *testing.T) {
 			w.t.Errorf("%d looks in 50 minutes", looks)
 		}
 		r.rpc.set(fine)
-		w.wait(idle + time.Second)
+		w.skip(idle + time.Second)
 		r.expectReady("after the outage")
 	})
 }

@@ -31,7 +31,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The tests run relays in virtual time against go-ethereum's simulated chain, which makes a block each second.
+// The tests run relays in virtual time against go-ethereum's simulated chain, with a block each second.
 // A letter from a to e is a member, and "3abcd" is a term: three of four members.
 
 // The files of the two contracts.
@@ -63,12 +63,12 @@ type world struct {
 }
 
 // withBoth runs a test with each contract.
-func withBoth(t *testing.T, test func(*world), options ...chainOption) {
+func withBoth(t *testing.T, test func(*world)) {
 	t.Helper()
 	for name, file := range map[string]string{"new": newContract, "first release": firstRelease} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			with(t, file, test, options...)
+			with(t, file, test)
 		})
 	}
 }
@@ -84,7 +84,8 @@ func with(t *testing.T, file string, test func(*world), options ...chainOption) 
 		w := &world{t: t, backend: chain, network: storetest.NewNetwork(t, "test", 1, 1), payers: keys[1:]}
 		w.client = w.newRPC().dial()
 		secret := keys[0].Secret()
-		w.owner = bind.NewKeyedTransactor(crypto.ToECDSAUnsafe(secret[:]), params.AllDevChainProtocolChanges.ChainID)
+		chainID := params.AllDevChainProtocolChanges.ChainID
+		w.owner = bind.NewKeyedTransactor(crypto.ToECDSAUnsafe(secret[:]), chainID)
 		w.mine()
 		go w.keepMining(t.Context())
 		w.deploy(file)
@@ -269,7 +270,7 @@ func (w *world) paid() int {
 	return sum
 }
 
-// expect says which price of ETH-USD the contract has, and for how many transactions: one more is for nothing.
+// expect says which price of ETH-USD the contract has, and for how many transactions.
 func (w *world) expect(when, usd string, paid int) {
 	w.t.Helper()
 	if got := w.latest("ETH-USD"); got != usd || w.paid() != paid {

@@ -57,5 +57,6 @@ func verifyByTerm(row consensus.Row, term roster.Term, verifier *consensus.Verif
 	if members := len(row.SignData); members < term.Quorum {
 		return row, fmt.Errorf("%w: %d of the signers are members, want %d", global.ErrQuorum, members, term.Quorum)
 	}
-	return row, verifier.Verify(&row)
+	err := verifier.Verify(&row)
+	return row, err
 }

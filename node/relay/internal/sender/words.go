@@ -40,6 +40,9 @@ func isCeiling(err error) bool {
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
 		return status.StatusCode == http.StatusRequestEntityTooLarge
 	}
+	if says(err, poolHoldsAnother) { // some nodes go on to compare fee caps
+		return false
+	}
 	return says(err, lacksCoins) || says(err, tooLarge)
 }
 

@@ -1,0 +1,113 @@
+package contracts_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/ethclient"
+
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+)
+
+// The tests of node/relay ask both contracts on a simulated chain.
+
+func TestPlainError(t *testing.T) {
+	t.Parallel()
+	const secret = "0123456789abcdef"
+	tooOld := hexutil.Encode(crypto.Keccak256([]byte("TooOld()"))[:4])
+	refusal := func(code int, message, data string) string {
+		return fmt.Sprintf(`{"id":1,"error":{"code":%d,"message":%q,"data":%s}}`, code, message, data)
+	}
+	quoted := strconv.Quote(tooOld)
+	const refused = "ask: the contract refuses it: "
+	for name, test := range map[string]struct {
+		status     int
+		body, want string
+	}{
+		"Geth":           {200, refusal(3, "execution reverted", quoted), refused + "TooOld"},
+		"Besu":           {200, refusal(-32000, "Execution reverted", quoted), refused + "TooOld"},
+		"Nethermind":     {200, refusal(-32015, "VM error", `"Reverted `+tooOld+`"`), refused + "TooOld"},
+		"in the message": {200, refusal(3, "execution reverted: "+tooOld, "null"), refused + "TooOld"},
+		"nested":         {200, refusal(-32603, "failed", `{"data":"`+tooOld+`"}`), refused + "TooOld"},
+		"with status":    {400, refusal(3, "execution reverted", quoted), refused + "TooOld"},
+		"without a name": {200, refusal(-32015, "VM error", `"revert"`), refused + "VM error (revert)"},
+		"no revert":      {200, refusal(-32005, "limit exceeded", "null"), "ask: limit exceeded"},
+		"HTML":           {200, "<html>", "ask: the RPC answers with HTML instead of JSON: is its URL right?"},
+		"other text":     {200, "Hello", "ask: the RPC does not answer with JSON: is its URL right?"},
+		"nothing":        {200, "", "ask: the RPC's answer is empty"},
+		"the key":        {401, "no\n" + secret, "ask: the RPC answers 401 Unauthorized: no (hidden)"},
+		"a page": {
+			502, "\n<style>all: revert", "ask: the RPC answers 502 Bad Gateway, with HTML instead of JSON",
+		},
+	} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.WriteHeader(test.status)
+			fmt.Fprint(w, test.body)
+		}))
+		err := askPlainly(t, server.URL+"/v3/"+secret)
+		server.Close()
+		_, isRefusal := errors.AsType[contracts.Refusal](err)
+		if fmt.Sprint(err) != test.want || isRefusal != strings.HasPrefix(test.want, refused) {
+			t.Errorf("%s: %v, want %s", name, err, test.want)
+		}
+	}
+}
+
+func TestPlainErrorOfClosedPort(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(nil)
+	server.Close()
+	host := server.Listener.Addr().String()
+	for _, url := range []string{host + "/noreverts/key", host + "/?token=key", "key:key@" + host} {
+		text := askPlainly(t, "http://"+url).Error()
+		if !strings.HasPrefix(text, "ask: the RPC does not answer: ") || strings.Contains(text, "key") {
+			t.Errorf("%s: %s", url, text)
+		}
+	}
+}
+
+// askPlainly passes its error through PlainError twice, as a caller of a caller does.
+func askPlainly(t *testing.T, url string) error {
+	t.Helper()
+	client, err := ethclient.DialContext(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	_, err = client.CallContract(t.Context(), ethereum.CallMsg{}, nil)
+	return contracts.PlainError(contracts.PlainError(fmt.Errorf("ask: %w", err), url), url)
+}
+
+// otherContract gives the same answer to each call.
+type otherContract struct{ code, answer []byte }
+
+func (c otherContract) CodeAt(context.Context, common.Address, *big.Int) ([]byte, error) {
+	return c.code, nil
+}
+
+func (c otherContract) CallContract(context.Context, ethereum.CallMsg, *big.Int) ([]byte, error) {
+	return c.answer, nil
+}
+
+func TestOpenOtherAddress(t *testing.T) {
+	t.Parallel()
+	_, err := contracts.Open(t.Context(), otherContract{}, common.Address{})
+	if !errors.Is(err, contracts.ErrNoContract) {
+		t.Errorf("without code: %v", err)
+	}
+	_, err = contracts.Open(t.Context(), otherContract{code: []byte{1}, answer: []byte{1}}, common.Address{})
+	if !strings.Contains(fmt.Sprint(err), "not that of a GossipPrice") {
+		t.Errorf("with another contract: %v", err)
+	}
+}

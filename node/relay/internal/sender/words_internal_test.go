@@ -1,0 +1,51 @@
+package sender
+
+import (
+	"errors"
+	"testing"
+)
+
+func TestWords(t *testing.T) {
+	t.Parallel()
+	classify := func(err error) string {
+		switch {
+		case says(err, alreadyKnown):
+			return "known"
+		case isCeiling(err):
+			return "ceiling"
+		case says(err, poolHoldsAnother):
+			return "another"
+		case says(err, nonceUsed):
+			return "nonce"
+		}
+		return "other"
+	}
+	for want, messages := range map[string][]string{
+		"known": {
+			"already known", "AlreadyKnown", "Known transaction", "known transaction: 0x12",
+			"transaction already imported", "INTERNAL_ERROR: existing tx with same hash",
+		},
+		"another": {
+			"replacement transaction underpriced", "Replacement transaction underpriced",
+			"replacement transaction underpriced: new tx gas fee cap 1 <= 2 queued",
+			"ReplacementNotAllowed", "OwnNonceAlreadyUsed", "could not replace existing tx",
+		},
+		"nonce": {"nonce too low: next nonce 5, tx nonce 4", "OldNonce, Current nonce: 5"},
+		"ceiling": {
+			"exceeds block gas limit", "GasLimitExceeded", "transaction gas limit too high", "oversized data",
+			"gas required exceeds allowance (5000000)", "out of gas", "Transaction fee cap exceeded",
+			"tx fee (1.20 ether) exceeds the configured cap (1.00 ether)", "InsufficientFunds",
+			"insufficient funds for gas * price + value", "Upfront cost exceeds account balance",
+		},
+		"other": {
+			"limit exceeded", "transaction underpriced", "unknown transaction type", "txpool is full",
+			"max fee per gas less than block base fee",
+		},
+	} {
+		for _, message := range messages {
+			if got := classify(errors.New(message)); got != want {
+				t.Errorf("%q is %s, want %s", message, got, want)
+			}
+		}
+	}
+}

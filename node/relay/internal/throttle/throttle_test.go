@@ -1,0 +1,51 @@
+package throttle_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/node/relay/internal/throttle"
+)
+
+func TestLinesOfAnHour(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		text func(second int) string
+		want int
+	}{
+		"the same words": {func(int) string { return "refused" }, 6},
+		"new figures":    {func(s int) string { return fmt.Sprintf("refused after %ds, id 0x%x", s, s) }, 6},
+		"new words":      {func(s int) string { return strings.Repeat("no ", s) }, 12},
+	} {
+		var warnings throttle.Throttle
+		lines := 0
+		for second := range 3600 {
+			if warnings.Allow(test.text(second), time.Unix(int64(second), 0)) {
+				lines++
+			}
+		}
+		if lines != test.want {
+			t.Errorf("%s: %d lines, want %d", name, lines, test.want)
+		}
+	}
+}
+
+func TestNewFaultAfterQuietTime(t *testing.T) {
+	t.Parallel()
+	var warnings throttle.Throttle
+	now := time.Unix(0, 0)
+	for i := range 10 {
+		now = now.Add(5 * time.Minute)
+		warnings.Allow(strings.Repeat("no ", i), now)
+	}
+	now = now.Add(time.Hour)
+	if !warnings.Allow("first", now) || !warnings.Allow("second", now.Add(5*time.Second)) {
+		t.Error("the gaps of the earlier fault still count")
+	}
+	warnings.Recovered()
+	if !warnings.Allow("second", now.Add(time.Minute)) {
+		t.Error("a fault that comes back is not said")
+	}
+}
