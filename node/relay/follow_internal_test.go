@@ -112,6 +112,7 @@ func TestFollowSaysWhatDoesNotHold(t *testing.T) {
 	node := &fakeNode{latest: []consensus.Row{signedRow(t, "other", "BTC-USD"), signedRow(t, "test", "ETH-USD")}}
 	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
 		isSaid := strings.Contains(log, "no prices from a node") && strings.Contains(log, "the contract is for")
+		isSaid = isSaid && r.snapshot().nodeErr != nil
 		return isSaid && r.streams.Load() == 0 && !holds(r, "BTC-USD") && holds(r, "ETH-USD")
 	})
 }

@@ -1,10 +1,12 @@
 package relay
 
 import (
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -278,4 +280,22 @@ func TestByCertificate(t *testing.T) {
 	if !slices.EqualFunc(groups, [][]consensus.Row{early, late}, sameRows) {
 		t.Errorf("%v", groups)
 	}
+}
+
+// A certificate that the contract refuses keeps no other one away.
+func TestRefusedCertificate(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		refuseBitcoin := on("eth_estimateGas", func(c *call) answer {
+			if strings.Contains(string(c.Params[0]), hex.EncodeToString([]byte("BTC-USD"))) {
+				return refuse("execution reverted: why not")(c)
+			}
+			return c.pass()
+		})
+		r := w.startIn(refuseBitcoin, func(o *Options) { o.Pairs = []price.Pair{"BTC-USD", "ETH-USD", "XYZ-USD"} })
+		r.give(w.rows(60_000, r.Pairs[:1])...)
+		w.deliver("3000", r)
+		w.expect("beside a refused price", "3000.00", 1)
+		r.expectMissing("with a refused price", "2 of 3 pairs are behind", "push BTC-USD", "why not")
+	})
 }

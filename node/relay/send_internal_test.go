@@ -265,3 +265,23 @@ func TestRevertsSlowDown(t *testing.T) {
 		}
 	})
 }
+
+// A transaction is mined just before its replacement comes. That is no fault.
+func TestReplacementComesTooLate(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		var first atomic.Pointer[call]
+		r := w.startIn(on(sendMethod, func(c *call) answer {
+			if first.CompareAndSwap(nil, c) {
+				return lose(c)
+			}
+			first.Load().pass()
+			return refuse("nonce too low")(c)
+		}))
+		w.deliver("3000", r)
+		w.wait(soon)
+		w.expect("after both", "3000.00", 1)
+		r.expectReady("after both")
+		r.expectNoWarning()
+	})
+}
