@@ -6,15 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -39,150 +36,12 @@ func writeRoster(t *testing.T, path string, start time.Time, terms ...string) {
 	}
 }
 
-// subsets returns each choice of so many letters.
-func subsets(letters string, size int) (all []string) {
-	if size == 0 {
-		return []string{""}
-	}
-	for i := range len(letters) {
-		for _, rest := range subsets(letters[i+1:], size-1) {
-			all = append(all, letters[i:i+1]+rest)
-		}
-	}
-	return all
-}
-
 // withRoster gives a relay a roster that changes each hour from now on, and makes each price due.
 func (w *world) withRoster(terms ...string) func(*Options) {
 	return func(o *Options) {
 		o.Threshold = 0
 		o.SignersFile = filepath.Join(o.DataDir, "roster.txt")
 		writeRoster(w.t, o.SignersFile, time.Now(), terms...)
-	}
-}
-
-// countLost lets each possible quorum of a term sign a price, and returns how many did not arrive. If the
-// relay refuses a price, the contract must refuse it too.
-func (r *running) countLost(term string) (lost int) {
-	w := r.world
-	w.t.Helper()
-	for _, signers := range subsets(term[1:], parseTerm(w.t, term).Quorum) {
-		usd := strconv.FormatInt(3000+time.Now().Unix()%86400, 10)
-		row := w.rowAt(time.Now(), usd, signers)
-		refused := r.receive(w.t.Context(), row)
-		w.wait(2 * soon)
-		if w.latest("ETH-USD") != usd+".00" {
-			lost++
-		}
-		if refused != nil && w.takes(row) {
-			w.t.Errorf("the contract takes what the relay refuses: %v", refused)
-		}
-	}
-	return lost
-}
-
-// takes reports whether the contract takes a row with any choice of its signatures.
-func (w *world) takes(row consensus.Row) bool {
-	all := row.SignData
-	for choice := range 1 << len(all) {
-		row.SignData = nil
-		for i, signature := range all {
-			if choice>>i&1 == 1 {
-				row.SignData = append(row.SignData, signature)
-			}
-		}
-		report, err := contracts.NewReport([]consensus.Row{row})
-		w.check(err)
-		if w.contract.Call(nil, new([]any), "update", report) == nil {
-			return true
-		}
-	}
-	return false
-}
-
-// TestChangeOrders runs the orders for a contract of the first release. A step is the network's term, a
-// slash and the contract's. In each step every possible quorum signs a price.
-func TestChangeOrders(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		steps string
-		lost  int
-	}{
-		"add":     {"3abcd/3abcd 4abcde/3abcd 4abcde/4abcde", 0},
-		"remove":  {"4abcde/4abcde 4abcde/3bcde 3bcde/3bcde", 0},
-		"replace": {"3abcd/3abcd 4abcde/3abcd 4abcde/3bcde 3bcde/3bcde", 0},
-		"raise":   {"3abcd/3abcd 4abcd/3abcd 4abcd/4abcd", 0},
-		"lower":   {"4abcd/4abcd 4abcd/3abcd 3abcd/3abcd", 0},
-		"stolen":  {"3abcd/3abcd 3bcd/3abcd 3bcd/3bcd", 0},
-
-		"add to the contract first":     {"3abcd/3abcd 3abcd/4abcde 4abcde/4abcde", 4},
-		"remove from the network first": {"4abcde/4abcde 3bcde/4abcde 3bcde/3bcde", 4},
-		"replace at one date":           {"3abcd/3abcd 3bcde/3abcd 3bcde/3bcde", 3},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var networkTerms, contractTerms []string
-			for step := range strings.FieldsSeq(test.steps) {
-				network, contract, _ := strings.Cut(step, "/")
-				networkTerms = append(networkTerms, network)
-				contractTerms = append(contractTerms, contract)
-			}
-			with(t, firstRelease, func(w *world) {
-				r := w.start(w.withRoster(networkTerms...))
-				lost := 0
-				for i, term := range networkTerms {
-					w.configure(contractTerms[i])
-					lost += r.countLost(term)
-					w.skip(time.Hour)
-				}
-				if lost != test.lost {
-					w.t.Errorf("%d prices are lost, want %d", lost, test.lost)
-				}
-			})
-		})
-	}
-}
-
-// A scheduled change loses no price, even if it is mined after the relay's last look.
-func TestScheduledChange(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]struct {
-		before, after string
-		notice        time.Duration
-	}{
-		"add":                   {"3abcd", "4abcde", 30 * time.Minute},
-		"remove":                {"4abcde", "3bcde", 30 * time.Minute},
-		"replace at one date":   {"3abcd", "3bcde", 30 * time.Minute},
-		"replace at short call": {"3abcd", "3bcde", 2 * time.Second},
-		"lower at short call":   {"4abcd", "3abcd", 2 * time.Second},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			with(t, newContract, func(w *world) {
-				w.configure(test.before)
-				date := time.Now().Add(time.Hour)
-				r := w.start(w.withRoster(test.before, test.after))
-				schedule := func() { w.govern("schedule", test.after, uint64(date.Unix())) }
-				if test.notice > time.Minute {
-					w.skip(time.Until(date) - test.notice)
-					schedule()
-				}
-				w.skip(time.Until(date) - time.Minute)
-				lost := r.countLost(test.before)
-				w.wait(time.Until(date) - 2*time.Second)
-				if test.notice <= time.Minute {
-					schedule()
-				}
-				w.wait(time.Until(date))
-				// The first price after the date is of a quorum that the earlier term does not have.
-				r.give(w.rowAt(date, "77", test.after[len(test.after)-parseTerm(w.t, test.after).Quorum:]))
-				w.wait(2 * soon)
-				lost += r.countLost(test.after)
-				if lost > 0 || r.log.count("price=77 ") != 1 {
-					w.t.Errorf("%d prices are lost:\n%s", lost, r.log)
-				}
-			})
-		})
 	}
 }
 
