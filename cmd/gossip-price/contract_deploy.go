@@ -124,7 +124,7 @@ func checkDeployable(network contractNetwork, owner signing.Address, testChain b
 	if err := contracts.CheckTerm(network.Periods(now)[0].Term); err != nil {
 		return fmt.Errorf("the contract would refuse the roster: %w", err)
 	}
-	if public := network.publicKeys(owner, now); len(public) > 0 && !testChain {
+	if public := network.publishedKeys(owner, now); len(public) > 0 && !testChain {
 		return fmt.Errorf("everybody knows the key of %s: take keys of your own, or add --test-chain",
 			strings.Join(public, ", "))
 	}
@@ -160,7 +160,7 @@ func (n contractNetwork) warnOfPeriods(periods []roster.Period, now time.Time) [
 }
 
 func (n contractNetwork) warnOfKeys(owner signing.Address, now time.Time) (warnings []string) {
-	if public := n.publicKeys(owner, now); len(public) > 0 {
+	if public := n.publishedKeys(owner, now); len(public) > 0 {
 		warnings = append(warnings,
 			"everybody knows the key of "+strings.Join(public, ", ")+": never let money depend on this contract")
 	}

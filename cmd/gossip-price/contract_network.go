@@ -31,8 +31,8 @@ const (
 	longestRound = 24 * time.Hour
 	// longestMaxAge is the bound of the contract.
 	longestMaxAge = 25 * time.Hour
-	// deliveryTime is how long a relay has to bring a price after the next one is due.
-	deliveryTime = time.Minute
+	// maxAgeMargin is how long a relay has to bring a price after the next one is due.
+	maxAgeMargin = time.Minute
 )
 
 // networkFlags say what a roster does not. They replace the settings of a folder.
@@ -128,7 +128,7 @@ func usualMaxAge(round, heartbeat time.Duration) time.Duration {
 		return 0
 	}
 	wholeRounds := (heartbeat + round - 1).Truncate(round)
-	return min(max(round, wholeRounds)+deliveryTime, longestMaxAge)
+	return min(max(round, wholeRounds)+maxAgeMargin, longestMaxAge)
 }
 
 // needMaxAge fails unless the network has what configure takes.
@@ -148,8 +148,8 @@ func (n contractNetwork) warnOfMaxAge() []string {
 	return []string{"maxAge is no longer than a round: the contract refuses a price that comes late in it"}
 }
 
-// publicKeys returns the addresses whose keys are published, of the owner and of present and coming members.
-func (n contractNetwork) publicKeys(owner signing.Address, now time.Time) (found []string) {
+// publishedKeys returns the owner and the present and coming members, if their keys are published.
+func (n contractNetwork) publishedKeys(owner signing.Address, now time.Time) (found []string) {
 	if health.DevelopmentKey(owner) {
 		found = append(found, "the owner "+owner.String())
 	}

@@ -38,7 +38,7 @@ func (p *program) contractRevokeCommand() *cobra.Command {
 		Use:   "revoke DIR|ROSTER --stolen NAMES",
 		Short: "After a theft: print the call that drops the stolen keys and all stored prices",
 		Long: `Print the data of a call of revoke. It takes the stolen keys out of the contract at once, for all
-rounds, and drops all stored prices and all plans. First remove the keys: 'org change --at now'.
+rounds, and drops all stored prices and scheduled changes. First remove the keys: 'org change --at now'.
 
 Fewer keys than a quorum can't sign a price. With --keep-prices the call is configure, which drops no
 price.` + networkHelp,
@@ -123,7 +123,7 @@ func newRevocation(
 		return revocation{}, err
 	}
 	call := contracts.Call{Function: "revoke", Term: periods[0].Term, MaxAge: network.MaxAge, When: "at once"}
-	isQuorum := isQuorumOnce(stolen, network.Roster)
+	isQuorum := wasEverQuorum(stolen, network.Roster)
 	if keepPrices && isQuorum {
 		return revocation{}, errors.New("the stolen keys are a quorum, so stored prices may be forged: " +
 			"leave out --keep-prices. For a contract of the first release, see docs/onchain.md")
@@ -157,8 +157,8 @@ func periodsWithout(stolen []signing.Address, periods []roster.Period) ([]roster
 		"'gossip-price org change DIR --remove NAME --add NEW --at now'", staying[0])
 }
 
-// isQuorumOnce reports whether some keys can sign for any period. The contract may still have a past one.
-func isQuorumOnce(keys []signing.Address, members *roster.Roster) bool {
+// wasEverQuorum reports whether some keys can sign for any period. The contract may still have a past one.
+func wasEverQuorum(keys []signing.Address, members *roster.Roster) bool {
 	return slices.ContainsFunc(members.Periods(), func(period roster.Period) bool {
 		return len(membersAmong(keys, period.Term)) >= period.Quorum
 	})
@@ -180,7 +180,7 @@ func (r *revocation) explain(members *roster.Roster) *explanation {
 	if r.Function == "revoke" && !r.QuorumIsStolen {
 		words.linef("These keys are no quorum. If no other key was stolen, --keep-prices is enough.")
 	}
-	words.linef("It drops all plans: 'gossip-price contract check' prints the calls for coming dates.")
+	words.linef("It drops all scheduled changes: 'gossip-price contract check' prints them again.")
 	words.writeWarnings(r.Warnings)
 	return &words
 }

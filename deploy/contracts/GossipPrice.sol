@@ -69,7 +69,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     function schedule(address[] calldata signers, uint8 quorum, uint64 from) external onlyOwner {
         if (from > block.timestamp + MAX_NOTICE || from + MAX_NOTICE < block.timestamp) revert BadSettings();
         Term memory term = Terms.make(signers, quorum, from);
-        _terms = terms().endWith(term, block.timestamp - _maxAge).save();
+        _terms = terms().withLast(term, block.timestamp - _maxAge).save();
         emit Scheduled(signers, quorum, from);
     }
 
@@ -96,7 +96,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
             entry.price = p.price;
             ids[i] = _id(pairHash, entry, proposer);
             History.Ring storage ring = _rings[pairHash];
-            History.Head memory head = ring.open(epoch);
+            History.Head memory head = ring.loadHead(epoch);
             if (head.isOlderThan(entry)) {
                 ring.add(head, entry);
                 emit PriceStored(bytes32(pair), entry.price, entry.round, entry.observedAt);
@@ -126,7 +126,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     /// @inheritdoc IGossipPrice
     function tryLatest(string calldata pair) public view returns (bool found, Entry memory entry) {
         History.Ring storage ring = _ring(pair);
-        entry = ring.latestEntry(ring.open(_epoch));
+        entry = ring.latestEntry(ring.loadHead(_epoch));
         found = entry.round > 0;
     }
 
@@ -137,7 +137,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         returns (bool found, Entry memory entry)
     {
         History.Ring storage ring = _ring(pair);
-        entry = ring.entryOf(ring.open(_epoch), round);
+        entry = ring.entryOf(ring.loadHead(_epoch), round);
         found = entry.round > 0;
     }
 
@@ -180,7 +180,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         entries = new Entry[](pairs.length);
         for (uint256 i = 0; i < pairs.length; i++) {
             History.Ring storage ring = _ring(pairs[i]);
-            entries[i] = ring.newestEntry(ring.open(_epoch));
+            entries[i] = ring.newestEntry(ring.loadHead(_epoch));
         }
     }
 
@@ -228,7 +228,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     /// @dev Returns the stored price instead of an entry that is not newer.
     function _unlessOutdated(string calldata pair, Entry memory entry) private view returns (Entry memory) {
         History.Ring storage ring = _ring(pair);
-        History.Head memory head = ring.open(_epoch);
+        History.Head memory head = ring.loadHead(_epoch);
         if (head.isOlderThan(entry)) return entry;
         return ring.newestEntry(head);
     }

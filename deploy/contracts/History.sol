@@ -29,7 +29,7 @@ library History {
     uint16 private constant LEAST_SIZE = 2;
 
     /// @dev Returns the head of a ring, without the entries of earlier epochs.
-    function open(Ring storage ring, uint32 epoch) internal view returns (Head memory head) {
+    function loadHead(Ring storage ring, uint32 epoch) internal view returns (Head memory head) {
         head = ring.head;
         if (head.epoch != epoch) {
             head.epoch = epoch;
@@ -50,8 +50,8 @@ library History {
     /// @dev Stores the newest entry. Its times are cut to 40 and 48 bits, so the caller must revert if they
     /// are after the block.
     function add(Ring storage ring, Head memory head, IGossipPrice.Entry memory entry) internal {
-        // No reader has seen an entry of this block, so a newer one replaces it. If it were refused instead,
-        // anybody could keep the newest price out, block by block, with the rounds before it.
+        // latest and tryRound don't show an entry of this block yet, so a newer one may replace it. If that
+        // were refused, anybody could keep the newest price out by pushing an older round in each block.
         if (head.storedAt != block.timestamp) _advance(ring, head);
         head.round = uint40(entry.round);
         head.observedAt = uint48(entry.observedAt);
@@ -82,7 +82,7 @@ library History {
         view
         returns (IGossipPrice.Entry memory entry)
     {
-        uint256 age = _hidden(head);
+        uint256 age = _pendingCount(head);
         if (age < head.count) return _entry(ring, head, age);
     }
 
@@ -93,7 +93,7 @@ library History {
         returns (IGossipPrice.Entry memory entry)
     {
         if (round > latestEntry(ring, head).round) return entry;
-        uint256 low = _hidden(head);
+        uint256 low = _pendingCount(head);
         uint256 high = head.count;
         while (low < high) {
             // A binary search that begins near the newest entry: most callers want the one before it.
@@ -108,7 +108,7 @@ library History {
     }
 
     /// @dev Returns how many entries readers don't see yet: a price counts from the next block on.
-    function _hidden(Head memory head) private view returns (uint256) {
+    function _pendingCount(Head memory head) private view returns (uint256) {
         if (head.storedAt == block.timestamp) return 1;
         return 0;
     }

@@ -11,7 +11,7 @@ interface IGossipPrice {
         uint128 price;
     }
 
-    /// @notice A signature as EIP-2098 has it: the highest bit of vs says which of the two keys made it.
+    /// @notice A compact signature (EIP-2098): vs is s, with the y parity in its highest bit.
     struct Signature {
         bytes32 r;
         bytes32 vs;

@@ -43,7 +43,7 @@ library Terms {
 
     /// @dev Returns the terms with a new last one, which replaces those that begin with it or later.
     /// Terms that ended by the time `expired` are left out.
-    function endWith(IGossipPrice.Term[] memory terms, IGossipPrice.Term memory term, uint256 expired)
+    function withLast(IGossipPrice.Term[] memory terms, IGossipPrice.Term memory term, uint256 expired)
         internal
         pure
         returns (IGossipPrice.Term[] memory changed)
@@ -77,12 +77,16 @@ library Terms {
         address[] memory signers = term.signers;
         uint256 next = 0; // both lists ascend, so nobody counts twice
         for (uint256 i = 0; i < signatures.length; i++) {
-            next = _after(_recover(digest, signatures[i]), signers, next);
+            next = _indexAfter(_recover(digest, signatures[i]), signers, next);
         }
     }
 
     /// @dev Looks for a signer from an index on, and returns the index after it.
-    function _after(address signer, address[] memory signers, uint256 start) private pure returns (uint256) {
+    function _indexAfter(address signer, address[] memory signers, uint256 start)
+        private
+        pure
+        returns (uint256)
+    {
         unchecked {
             for (uint256 i = start; i < signers.length; i++) {
                 if (signers[i] == signer) return i + 1;

@@ -2,10 +2,12 @@ package contracts
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
 // Goal is what a contract should have.
@@ -18,8 +20,9 @@ type Goal struct {
 	MaxAge time.Duration
 }
 
-// Periods returns the period to configure at a time, and all later ones. That is the present period, unless
-// a key leaves with the next round: `org change --at now` removes a stolen key so.
+// Periods returns the period to configure now, and all later ones. It starts with the present period. If a
+// key leaves with the next round, it starts after that change: the key may be stolen, because that is how
+// `org change --at now` removes one.
 func (g Goal) Periods(now time.Time) []roster.Period {
 	periods := g.Roster.PeriodsFrom(now)
 	first := 0
@@ -95,10 +98,10 @@ func (p *planner) planPresent() {
 		p.describePresent()
 		p.skipLeavingKeys()
 	}
-	hasStrangers := p.describePastTerms()
+	hasUnknownPastTerm := p.describePastTerms()
 	hasOtherAge := p.describeMaxAge()
 	switch {
-	case hasStrangers:
+	case hasUnknownPastTerm:
 		p.skipLeavingKeys()
 		p.configure()
 	case !p.actual.At(p.now).Equal(p.periods[0].Term):
@@ -110,11 +113,11 @@ func (p *planner) planPresent() {
 
 // skipLeavingKeys wants the members of the next round already, if a key leaves with it.
 func (p *planner) skipLeavingKeys() {
-	safe := p.goal.Periods(p.now)
-	if len(safe) < len(p.periods) {
-		p.periods = safe
-		p.differ("a key leaves at %s and may be stolen, so no call names it: earlier prices may be refused",
-			formatDate(safe[0].From))
+	remaining := p.goal.Periods(p.now)
+	if len(remaining) < len(p.periods) {
+		p.periods = remaining
+		p.addDifference("a key leaves at %s and may be stolen, so no call names it: earlier prices may be refused",
+			formatDate(remaining[0].From))
 	}
 }
 
@@ -140,7 +143,7 @@ func (p *planner) correctMaxAge() {
 	for _, period := range slices.Backward(p.periods) {
 		over := period.From.Add(p.previousTermLasts())
 		if over.After(p.now) && p.goal.isNear(period.From, p.now) {
-			p.differ("configure would lose prices around the change of %s: correct maxAge after %s",
+			p.addDifference("configure would lose prices around the change of %s: correct maxAge after %s",
 				formatDate(period.From), formatDate(over))
 			return
 		}
@@ -205,6 +208,24 @@ func (p *planner) schedule(date time.Time, term roster.Term) {
 	p.add(call)
 	earlier := p.planned.termsBefore(date)
 	p.planned.Terms = slices.Concat(earlier, []Term{{From: date, Term: term}})
+}
+
+// add plans a call. It warns if the call brings back a key that the owner may have taken out on purpose.
+func (p *planner) add(call Call) {
+	has := p.actual.At(p.now)
+	present := p.periods[0]
+	last := p.periods[len(p.periods)-1]
+	var leaving []signing.Address
+	for _, member := range call.Term.Without(has) {
+		if present.Has(member) && !last.Has(member) {
+			leaving = append(leaving, member)
+		}
+	}
+	if len(leaving) > 0 {
+		call.Warning = fmt.Sprintf("this call adds %s, which the roster removes later: "+
+			"never send it for a stolen key", p.names(leaving))
+	}
+	p.Calls = append(p.Calls, call)
 }
 
 // previousTermLasts returns for how long after a date the prices of the previous term are of use.

@@ -10,32 +10,14 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// This file has the sentences of a Plan.
+// This file finds the differences of a Plan, and puts them in words.
 
-func (p *planner) differ(format string, args ...any) {
+func (p *planner) addDifference(format string, args ...any) {
 	p.Differences = append(p.Differences, fmt.Sprintf(format, args...))
 }
 
-// add plans a call. It warns if the call brings back a key that the owner may have taken out on purpose.
-func (p *planner) add(call Call) {
-	has := p.actual.At(p.now)
-	present := p.periods[0]
-	last := p.periods[len(p.periods)-1]
-	var leaving []signing.Address
-	for _, member := range call.Term.Without(has) {
-		if present.Has(member) && !last.Has(member) {
-			leaving = append(leaving, member)
-		}
-	}
-	if len(leaving) > 0 {
-		call.Warning = fmt.Sprintf("this call adds %s, which the roster removes later: "+
-			"never send it for a stolen key", p.names(leaving))
-	}
-	p.Calls = append(p.Calls, call)
-}
-
 func (p *planner) describePresent() {
-	p.differ("at present the contract %s", p.compare(p.actual.At(p.now), p.periods[0].Term))
+	p.addDifference("at present the contract %s", p.compare(p.actual.At(p.now), p.periods[0].Term))
 }
 
 // describePastTerms reports whether an ended term, which still counts for its rounds, was never the roster's.
@@ -47,7 +29,7 @@ func (p *planner) describePastTerms() (found bool) {
 		isKnown := slices.ContainsFunc(known, func(period roster.Period) bool { return period.Equal(past) })
 		if stillCounts && !isKnown {
 			found = true
-			p.differ("for rounds before %s the contract %s",
+			p.addDifference("for rounds before %s the contract %s",
 				formatDate(next.From), p.compare(past, p.goal.Roster.At(next.From.Add(-time.Second))))
 		}
 	}
@@ -60,9 +42,10 @@ func (p *planner) describeMaxAge() bool {
 	wanted := p.goal.MaxAge / time.Second
 	switch {
 	case has < wanted:
-		p.differ("maxAge is %d s, want %d s: the contract may refuse the newest price as too old", has, wanted)
+		p.addDifference("maxAge is %d s, want %d s: the contract may refuse the newest price as too old",
+			has, wanted)
 	case has > wanted:
-		p.differ("maxAge is %d s, want %d s: the contract takes older prices than it needs to", has, wanted)
+		p.addDifference("maxAge is %d s, want %d s: the contract takes older prices than it needs to", has, wanted)
 	}
 	return has != wanted
 }
@@ -73,9 +56,9 @@ func (p *planner) describeDate(date time.Time, wanted roster.Term) {
 	switch {
 	case has.Equal(wanted):
 	case !wanted.Equal(p.wantedAt(before)):
-		p.differ("from %s the contract %s", formatDate(date), p.compare(has, wanted))
+		p.addDifference("from %s the contract %s", formatDate(date), p.compare(has, wanted))
 	case !has.Equal(p.actual.At(before)):
-		p.differ("the contract plans a change for %s that the roster does not have: from then on it %s",
+		p.addDifference("the contract plans a change for %s that the roster does not have: from then on it %s",
 			formatDate(date), p.compare(has, wanted))
 	}
 }
@@ -84,7 +67,7 @@ func (p *planner) describeDate(date time.Time, wanted roster.Term) {
 func (p *planner) describeRefusal(when string, term roster.Term) bool {
 	err := CheckTerm(term)
 	if err != nil {
-		p.differ("%s no call helps, because %v", when, err)
+		p.addDifference("%s no call helps, because %v", when, err)
 	}
 	return err != nil
 }
