@@ -7,6 +7,7 @@ package relay
 import (
 	"math/big"
 	"net/http"
+	"slices"
 	"testing"
 	"time"
 
@@ -16,6 +17,10 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient/simulated"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
+	"github.com/gossip-price/gossip-price/test/forge"
+	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
 // expectAllPairs wants a price of each of a relay's pairs in the contract.
@@ -122,4 +127,35 @@ func (w *world) transfer(to common.Address, wei *big.Int) {
 	w.check(err)
 	w.check(w.client.SendTransaction(w.t.Context(), tx))
 	w.wait(2 * time.Second)
+}
+
+// The relay whose turn it is needs many blocks for many batches. The others don't pay for the same ones.
+func TestRelaysShareManyBatches(t *testing.T) {
+	t.Parallel()
+	for name, alive := range map[string][]int{"all": {0, 1, 2}, "the first is dead": {1, 2}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				const batches = 5
+				rows := w.rows(3000, storetest.Pairs(batches*sender.MaxPrices))
+				others := forge.Addresses(w.payers)
+				var relays []*running
+				for _, key := range w.payers {
+					r := w.start(pairs(len(rows)), func(o *Options) {
+						o.Key = key
+						o.Others = others
+					})
+					if slices.Contains(alive, int(r.relaysBefore(rows[0].Round()))) {
+						relays = append(relays, r)
+						r.give(rows...)
+					}
+				}
+				w.wait((batches + 4) * soon)
+				relays[0].expectReady("after all batches")
+				if w.paid() != batches {
+					w.t.Errorf("%d transactions for %d batches", w.paid(), batches)
+				}
+			})
+		})
+	}
 }

@@ -48,6 +48,7 @@ func (r *Relay) look(ctx context.Context) (busy bool, err error) {
 		return false, err
 	}
 	r.sender.Observe(ctx, v.Account, time.Now())
+	r.publishProgress()
 	busy, err = r.push(ctx, v)
 	return busy || v.hidesPrice(), err
 }
@@ -71,15 +72,21 @@ func (r *Relay) read(ctx context.Context, v *view) error {
 	return nil
 }
 
+// checkChainID keeps the relay on the chain of its start, unless the chain itself has refused that id.
 func (r *Relay) checkChainID(ctx context.Context) error {
 	id, err := r.Chain.ChainID(ctx)
 	if err != nil {
 		return fmt.Errorf("ask the chain for its id: %w", err)
 	}
-	if id.Cmp(r.chainID) != 0 {
-		return mismatchError(fmt.Sprintf("GP_RELAYRPC has chain id %s, and had %s when the relay started: "+
-			"mend the RPC, or restart the relay", id, r.chainID))
+	known := r.chainID.Load()
+	if id.Cmp(known) == 0 {
+		return nil
 	}
+	if !r.sender.CorrectChainID(id) {
+		return mismatchError(fmt.Sprintf("GP_RELAYRPC has chain id %s, and had %s when the relay started: "+
+			"mend the RPC, or restart the relay", id, known))
+	}
+	r.chainID.Store(id)
 	return nil
 }
 
@@ -162,7 +169,7 @@ func (r *Relay) publish(v *view) {
 }
 
 func (r *Relay) countSpending(v *view) error {
-	path := filepath.Join(r.DataDir, fmt.Sprintf("relay-%s-%s.spent", r.chainID, r.Key.Address()))
+	path := filepath.Join(r.DataDir, fmt.Sprintf("relay-%s-%s.spent", r.chainID.Load(), r.Key.Address()))
 	spent, err := spending.Count(path, v.Head.Time, v.Nonce, v.Balance, r.Log)
 	if err != nil {
 		return fmt.Errorf("count what is spent: %w", err)

@@ -34,15 +34,14 @@ type batch struct {
 
 // push sends at most one transaction. It reports whether prices are left that the contract could take.
 func (r *Relay) push(ctx context.Context, v *view) (busy bool, err error) {
+	r.yieldTurns(v)
 	candidates := r.findCandidates(v)
 	waitsFor := ""
 	sent := false
 	if !r.sender.IsBusy(time.Now()) {
 		sent, waitsFor, err = r.sendOne(ctx, groupCandidates(candidates, v.time()))
 	}
-	if progress := r.sender.Progress(); progress != "" {
-		waitsFor = progress
-	}
+	r.publishProgress()
 	r.update(func(s *status) {
 		s.waitsFor = waitsFor
 		if sent || err != nil {
@@ -50,6 +49,11 @@ func (r *Relay) push(ctx context.Context, v *view) (busy bool, err error) {
 		}
 	})
 	return len(candidates) > 0, err
+}
+
+func (r *Relay) publishProgress() {
+	progress := r.sender.Progress()
+	r.update(func(s *status) { s.progress = progress })
 }
 
 // findCandidates returns a price for each pair that is due, and keeps their turns. The pair with the oldest

@@ -71,7 +71,7 @@ type Relay struct {
 	news    chan struct{} // capacity 1: a price or a roster came
 
 	// Set by begin.
-	chainID  *big.Int
+	chainID  atomic.Pointer[big.Int] // a look may correct it
 	contract *contracts.Deployed
 
 	// changingRules lets one goroutine at a time read and apply rules, so old ones never replace new ones.
@@ -84,6 +84,7 @@ type Relay struct {
 	sender *sender.Sender
 	pace   pace
 	turns  map[price.Pair]turn // of the pairs that are due
+	nonce  uint64              // at the last look
 
 	reported reported // only the reporter uses it
 }
@@ -126,15 +127,16 @@ func (r *Relay) begin(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	var err error
-	if r.chainID, err = r.Chain.ChainID(ctx); err != nil {
+	chainID, err := r.Chain.ChainID(ctx)
+	if err != nil {
 		return fmt.Errorf("ask the chain for its id: %w", err)
 	}
+	r.chainID.Store(chainID)
 	if r.contract, err = contracts.Open(ctx, r.Chain, common.Address(r.Contract)); err != nil {
 		return r.explainNoContract(err)
 	}
 	r.sender = sender.New(sender.Options{
-		Chain: r.Chain, RPC: r.RPC, ChainID: r.chainID, Contract: common.Address(r.Contract),
+		Chain: r.Chain, RPC: r.RPC, ChainID: chainID, Contract: common.Address(r.Contract),
 		Key: r.Key, MaxFee: r.MaxFee, MaxSpend: r.MaxSpend, Log: r.Log,
 	})
 	return r.readSettings(ctx)

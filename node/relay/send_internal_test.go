@@ -285,3 +285,15 @@ func TestReplacementComesTooLate(t *testing.T) {
 		r.expectNoWarning()
 	})
 }
+
+// The client returns an empty receipt with its error, and the status 0 of that is no revert.
+func TestUnreadableReceipt(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		odd := func(*call) answer { return result(map[string]any{"status": true}) }
+		r := w.startIn(on("eth_getTransactionReceipt", odd))
+		w.deliver("3000", r)
+		r.expectReady("with an odd receipt")
+		r.expectNoWarning()
+	})
+}

@@ -19,7 +19,7 @@ func (e mismatchError) Error() string { return string(e) }
 
 func (r *Relay) explainNoContract(err error) error {
 	if errors.Is(err, contracts.ErrNoContract) {
-		return fmt.Errorf("chain %s has no contract at GP_RELAYCONTRACT, %s", r.chainID, r.Contract)
+		return fmt.Errorf("chain %s has no contract at GP_RELAYCONTRACT, %s", r.chainID.Load(), r.Contract)
 	}
 	return err
 }
@@ -59,7 +59,7 @@ func (r *Relay) logTerms(terms []contracts.Term) {
 		if !term.From.IsZero() {
 			log = log.With("from", term.From)
 		}
-		log.Info("the contract takes prices of these signers", "chain", r.chainID, "contract", r.Contract,
+		log.Info("the contract takes prices of these signers", "chain", r.chainID.Load(), "contract", r.Contract,
 			"network", r.contract.Network, "signers", term.Members, "quorum", term.Quorum, "pays", r.Key)
 		if slices.ContainsFunc(term.Members, health.DevelopmentKey) {
 			log.Warn("anybody can forge prices of this contract: " +

@@ -24,6 +24,7 @@ type status struct {
 	unreadSince time.Time // when the first read began that has not succeeded; zero: none
 	readErr     error     // of the last read
 	pushErr     error     // of the last push, until one is taken
+	progress    string    // what became of the last transaction, unless that was a success
 	waitsFor    string    // why the last look sent nothing, if that is no fault
 	nodeErr     error     // why a stream ended last, until one opens
 }

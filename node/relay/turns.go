@@ -19,13 +19,37 @@ const blocksPerTurn = 2
 // turn is the wait of a pair that is due. Later rounds don't start it again.
 type turn struct {
 	round consensus.Round // that made the pair due; it sets the order of the relays
-	block uint64          // the first one that can have that price
+	block uint64          // from which the wait counts
+}
+
+// isOver reports whether the contract has got the price that was waited for.
+func (t turn) isOver(stored contracts.Stored) bool { return !stored.Round.Before(t.round.Start()) }
+
+// yieldTurns starts the waits of a round again if another relay has just delivered a batch of that round.
+// That relay goes on with the next batch, which would else be paid for twice.
+func (r *Relay) yieldTurns(v *view) {
+	deliveredItself := v.Nonce != r.nonce
+	r.nonce = v.Nonce
+	if deliveredItself {
+		return
+	}
+	underWay := map[consensus.Round]bool{}
+	for i, pair := range r.Pairs {
+		if t, found := r.turns[pair]; found && t.isOver(v.stored[i]) {
+			underWay[t.round] = true
+		}
+	}
+	for pair, t := range r.turns {
+		if underWay[t.round] {
+			r.turns[pair] = turn{round: t.round, block: v.block()}
+		}
+	}
 }
 
 // turnOf returns the wait of a pair whose price of a round is due: the running one, or a new one.
 func (r *Relay) turnOf(pair price.Pair, round consensus.Round, stored contracts.Stored, block uint64) turn {
 	running, found := r.turns[pair]
-	if !found || !stored.Round.Before(running.round.Start()) {
+	if !found || running.isOver(stored) {
 		return turn{round: round, block: block + 1}
 	}
 	running.block = min(running.block, block+1) // a reorganisation may shorten the chain

@@ -1,6 +1,7 @@
 package relay
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
@@ -145,8 +146,8 @@ func (s *status) causes(now time.Time) []string {
 	if s.pushErr != nil {
 		causes = append(causes, s.pushErr.Error())
 	}
-	if s.waitsFor != "" {
-		causes = append(causes, s.waitsFor)
+	if reason := cmp.Or(s.progress, s.waitsFor); reason != "" {
+		causes = append(causes, reason)
 	}
 	return causes
 }

@@ -278,3 +278,39 @@ func TestNoContract(t *testing.T) {
 		r.expectMissing("at once", "chain 1337 has no contract at GP_RELAYCONTRACT")
 	})
 }
+
+// The RPC names another id than its chain has, and is then mended.
+func TestWrongChainIDAtStart(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		wrongID := on("eth_chainId", func(*call) answer { return result("0xa") })
+		r := w.startIn(wrongID)
+		w.deliver("3000", r)
+		r.expectMissing("with the wrong id", "for chain 10", "1337")
+		r.rpc.set(fine)
+		w.deliver("3000", r)
+		r.expectReady("with the right id")
+
+		// Once the chain has taken a transaction, no refusal moves the relay to another id.
+		r.rpc.set(on(sendMethod, refuse("invalid chain id")))
+		w.deliver("3100", r)
+		r.rpc.set(wrongID)
+		w.wait(settle)
+		r.expectMissing("on another chain", "chain id 10, and had 1337")
+	})
+}
+
+// The next transaction is under way, and the last one is not said to be waiting.
+func TestMinedTransactionIsNoReason(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.start()
+		r.give(w.row("3000"))
+		w.wait(soon + time.Second)
+		r.rpc.set(on("eth_estimateGas", slow(time.Hour)))
+		w.deliver("3100", r)
+		w.wait(usualPatience)
+		w.expect("while the estimate hangs", "3000.00", 1)
+		r.expectMissing("while the estimate hangs", "the RPC has not taken it")
+	})
+}

@@ -55,8 +55,7 @@ func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
 	for i, tx := range s.sent {
 		if tx.Nonce() < s.account.Nonce {
 			s.sent[i].asks++
-			// An error is as good as no receipt: the contract shows whether the prices arrived.
-			calls.Go(func() { receipts[i], _ = chain.TransactionReceipt(ctx, tx.Hash()) })
+			calls.Go(func() { receipts[i] = askReceipt(ctx, chain, tx.Hash()) })
 		}
 	}
 	calls.Wait()
@@ -68,6 +67,15 @@ func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
 		}
 	}
 	s.sent = slices.DeleteFunc(s.sent, func(tx sentTx) bool { return settled[tx.Nonce()] || tx.asks >= maxAsks })
+}
+
+// askReceipt returns nil after an error: the contract shows whether the prices arrived.
+func askReceipt(ctx context.Context, chain receiptReader, hash common.Hash) *types.Receipt {
+	receipt, err := chain.TransactionReceipt(ctx, hash)
+	if err != nil { // the client also returns a receipt that it could not read
+		return nil
+	}
+	return receipt
 }
 
 func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *types.Receipt, now time.Time) {

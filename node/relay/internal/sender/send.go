@@ -72,6 +72,7 @@ func (s *Sender) sendBatch(ctx context.Context, rows []consensus.Row, fees offer
 	}
 	s.waiting = &waitingTx{hash: tx.Hash(), block: s.block(), known: err != nil}
 	s.toOutbid = &fees
+	s.idTaken = true
 	first := &rows[0]
 	s.Log.Info("sent", "pair", first.Pair, "price", first.Price, "prices", len(rows), "round", first.RoundTime,
 		"network", first.Network, "round_time", first.RoundTime, "tx", tx.Hash(), "nonce", tx.Nonce())
@@ -92,6 +93,7 @@ func (s *Sender) handleRefusal(err error, tx *types.Transaction) error {
 	case says(err, lacksCoins):
 		return fmt.Errorf("send coins to %s: the RPC refuses the transaction: %w", s.Key, err)
 	case says(err, wrongChain):
+		s.idRefused = true
 		return fmt.Errorf("send transaction for chain %s, which the RPC names as its own: %w", s.ChainID, err)
 	}
 	return fmt.Errorf("send transaction: %w", err)

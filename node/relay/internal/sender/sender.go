@@ -56,6 +56,9 @@ type Sender struct {
 	lastRevert  string // empty after a success
 	revertPause time.Duration
 	pausedUntil time.Time
+
+	idTaken   bool // the chain has taken a transaction for ChainID
+	idRefused bool // it has refused one because of ChainID
 }
 
 // waitingTx is the last transaction that the chain's node took.
@@ -79,6 +82,17 @@ func (s *Sender) Observe(ctx context.Context, account Account, now time.Time) {
 		s.waiting.block = min(s.waiting.block, s.block()) // a reorganisation may shorten the chain
 	}
 	s.readReceipts(ctx, now)
+}
+
+// CorrectChainID signs for another id from here on, if the chain has only ever refused the present one. It
+// reports whether it does.
+func (s *Sender) CorrectChainID(id *big.Int) bool {
+	if s.idTaken || !s.idRefused {
+		return false
+	}
+	s.ChainID = id
+	s.idRefused = false
+	return true
 }
 
 // IsBusy reports whether the next transaction has to wait: for the last one to be mined, or after reverts.
