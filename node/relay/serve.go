@@ -22,6 +22,8 @@ const (
 	callTimeout = 20 * time.Second
 	// maxIdleConnections to the RPC are enough for all calls that a look makes at once.
 	maxIdleConnections = 128
+	// maxAnswer bounds an answer of the RPC, in bytes. The longest is a block with its transactions' hashes.
+	maxAnswer = 8 << 20
 )
 
 // Serve runs a relay with its key, its chain and its HTTP server until ctx ends. Errors are those of the key
@@ -63,12 +65,25 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 }
 
 func newHTTPClient() *http.Client {
-	client := &http.Client{Timeout: callTimeout}
-	if standard, ok := http.DefaultTransport.(*http.Transport); ok {
-		transport := standard.Clone()
-		transport.MaxIdleConns = maxIdleConnections
-		transport.MaxIdleConnsPerHost = maxIdleConnections
-		client.Transport = transport
+	transport := http.DefaultTransport
+	if standard, ok := transport.(*http.Transport); ok {
+		own := standard.Clone()
+		own.MaxIdleConns = maxIdleConnections
+		own.MaxIdleConnsPerHost = maxIdleConnections
+		transport = own
 	}
-	return client
+	return &http.Client{Timeout: callTimeout, Transport: boundedTransport{transport}}
+}
+
+// boundedTransport ends each answer at maxAnswer.
+type boundedTransport struct{ next http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t boundedTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := t.next.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	response.Body = http.MaxBytesReader(nil, response.Body, maxAnswer)
+	return response, nil
 }
