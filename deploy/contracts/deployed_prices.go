@@ -24,11 +24,10 @@ const (
 	minSplit = 16
 )
 
-// Stored is the newest price that a contract has of a pair. Without a price all fields are zero.
+// Stored is the newest price that a contract has of a pair. Without a price both fields are zero.
 type Stored struct {
-	Price      *big.Int // times 10^18; nil without a price
-	Round      time.Time
-	ObservedAt time.Time
+	Price *big.Int // times 10^18; nil without a price
+	Round time.Time
 }
 
 // Newest returns what the contract has stored at a block, in the order of pairs; nil stands for the last
@@ -68,7 +67,7 @@ func (d *Deployed) askTogether(ctx context.Context, block *big.Int, pairs []pric
 		return fmt.Errorf("ask the contract for newest: %d answers for %d pairs", len(entries), len(pairs))
 	}
 	for i, entry := range entries {
-		into[i] = newStored(entry.Price, entry.Round, entry.ObservedAt)
+		into[i] = newStored(entry.Price, entry.Round)
 	}
 	return nil
 }
@@ -104,16 +103,12 @@ func (d *Deployed) askLatest(ctx context.Context, block *big.Int, pair price.Pai
 	if err != nil {
 		return Stored{}, err
 	}
-	return newStored(latest.Price, latest.Round.Uint64(), latest.ObservedAt.Uint64()), nil
+	return newStored(latest.Price, latest.Round.Uint64()), nil
 }
 
-func newStored(value *big.Int, round, observedAt uint64) Stored {
+func newStored(value *big.Int, round uint64) Stored {
 	if round == 0 {
 		return Stored{}
 	}
-	return Stored{
-		Price:      value,
-		Round:      time.Unix(int64(round), 0).UTC(),
-		ObservedAt: time.UnixMilli(int64(observedAt)).UTC(),
-	}
+	return Stored{Price: value, Round: time.Unix(int64(round), 0).UTC()}
 }
