@@ -1,0 +1,62 @@
+//go:build slow
+
+package weather_test
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/test/cluster"
+)
+
+// longestWait bounds each wait for a condition. Only a test that fails waits so long.
+const longestWait = 4 * time.Minute
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// inBackground runs a function whose context ends with the test.
+func inBackground(t *testing.T, run func(context.Context)) {
+	var running sync.WaitGroup
+	running.Go(func() { run(t.Context()) })
+	t.Cleanup(running.Wait)
+}
+
+func freePort(t *testing.T) int { return cluster.FreePortIn(t, 22000, 22499) }
+
+// startProgram runs gossip-price until the test ends, and returns the file of its output.
+func startProgram(t *testing.T, program string, environment []string, arguments ...string) string {
+	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	must(t, err)
+	defer output.Close()
+	process := exec.CommandContext(t.Context(), program, arguments...)
+	process.Env = append([]string{"GOMAXPROCS=2"}, environment...)
+	process.Stdout = output
+	process.Stderr = output
+	process.Cancel = func() error { return process.Process.Signal(syscall.SIGTERM) }
+	process.WaitDelay = 10 * time.Second
+	must(t, process.Start())
+	t.Cleanup(func() {
+		_ = process.Wait()
+		if t.Failed() {
+			t.Logf("the end of the output of %s:\n%s", arguments[0], tail(output.Name()))
+		}
+	})
+	return output.Name()
+}
+
+func tail(file string) []byte {
+	const most = 3000
+	content, _ := os.ReadFile(file)
+	return content[max(0, len(content)-most):]
+}
