@@ -81,7 +81,7 @@ func TestCeilingsShrinkBatch(t *testing.T) {
 				r := w.startIn(test.weather, pairs(70))
 				for i := range 6 {
 					r.give(w.rows(3000+1000*i, r.Pairs)...)
-					w.wait(soon)
+					w.wait(busyInterval)
 				}
 				r.expectAllPairs()
 				if r.log.count("msg=sent pair=COIN0000-USD price=3000 prices=70") > 0 {
@@ -150,7 +150,7 @@ func TestRelaysShareManyBatches(t *testing.T) {
 						r.give(rows...)
 					}
 				}
-				w.wait((batches + 4) * soon)
+				w.wait((batches + 4) * busyInterval)
 				relays[0].expectReady("after all batches")
 				if w.paid() != batches {
 					w.t.Errorf("%d transactions for %d batches", w.paid(), batches)

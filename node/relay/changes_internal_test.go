@@ -36,7 +36,7 @@ func (r *running) countLost(term string) (lost int) {
 		usd := strconv.FormatInt(3000+time.Now().Unix()%86400, 10)
 		row := w.rowAt(time.Now(), usd, signers)
 		refused := r.receive(w.t.Context(), row)
-		w.wait(2 * soon)
+		w.wait(2 * busyInterval)
 		if w.latest("ETH-USD") != usd+".00" {
 			lost++
 		}
@@ -109,7 +109,7 @@ func TestChangeOrders(t *testing.T) {
 	}
 }
 
-// A scheduled change loses no price, even if it is mined after the relay's last look.
+// A scheduled change loses no price, even if it is mined after the relay's last poll.
 func TestScheduledChange(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -142,7 +142,7 @@ func TestScheduledChange(t *testing.T) {
 				w.wait(time.Until(date))
 				// The first price after the date is of a quorum that the earlier term does not have.
 				r.give(w.rowAt(date, "77", test.after[len(test.after)-parseTerm(w.t, test.after).Quorum:]))
-				w.wait(2 * soon)
+				w.wait(2 * busyInterval)
 				lost += r.countLost(test.after)
 				if lost > 0 || r.log.count("price=77 ") != 1 {
 					w.t.Errorf("%d prices are lost:\n%s", lost, r.log)

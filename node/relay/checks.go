@@ -34,7 +34,7 @@ func (r *Relay) checkNodes() health.Check {
 }
 
 func (r *Relay) checkChain() health.Check {
-	v := r.judge()
+	v := r.assessContract()
 	switch {
 	case v.missing != "":
 		return health.Check{

@@ -94,22 +94,22 @@ func (r *Relay) receive(ctx context.Context, rows ...consensus.Row) error {
 	if !errors.Is(err, global.ErrQuorum) {
 		return err
 	}
-	// The owner may have changed the signers since the last look.
+	// The owner may have changed the signers since the last poll.
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if r.readSettings(ctx) != nil {
-		return err // the next look reports the chain's fault
+		return err // the next poll reports the chain's fault
 	}
 	return r.hold(rows)
 }
 
-// hold keeps the rows that hold, and returns the error of the first that does not.
+// hold keeps the valid rows, and returns the error of the first invalid one.
 func (r *Relay) hold(rows []consensus.Row) error {
 	var first error
 	for _, row := range rows {
 		added, err := r.held.Add(row, time.Now())
 		if added {
-			global.Notify(r.news)
+			global.Notify(r.wake)
 		}
 		if first == nil {
 			first = err

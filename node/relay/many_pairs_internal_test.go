@@ -21,7 +21,7 @@ func TestThousandPairsOnSlowRPC(t *testing.T) {
 			w.wait(100 * time.Millisecond)
 		}
 		calls := len(r.rpc.received("eth_call"))
-		w.t.Logf("the start and the first look take %s and %d calls of the contract", time.Since(began), calls)
+		w.t.Logf("the start and the first poll take %s and %d calls of the contract", time.Since(began), calls)
 		if time.Since(began) > 10*time.Second || !r.contract.FirstRelease && calls > 6 {
 			w.t.Error("that is too much")
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// gauges are the metrics that a look sets.
+// gauges are the metrics that a poll sets.
 type gauges struct {
 	rounds  *prometheus.GaugeVec
 	balance prometheus.Gauge

@@ -12,7 +12,7 @@ import (
 )
 
 // The first cases are the table of docs/relay.md.
-func TestPatience(t *testing.T) {
+func TestDeliveryTime(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		block, lag, read int // seconds
@@ -39,9 +39,9 @@ func TestPatience(t *testing.T) {
 		for number := range 3 {
 			head := &types.Header{Number: big.NewInt(int64(number)), Time: uint64(number * test.block)}
 			began := time.Unix(int64(number*test.block+test.lag), 0)
-			r.pace.observe(head, began, began.Add(time.Duration(test.read)*time.Second))
+			r.pace.record(head, began, began.Add(time.Duration(test.read)*time.Second))
 		}
-		if got := r.patience(); got != time.Duration(test.want)*time.Second {
+		if got := r.deliveryTime(); got != time.Duration(test.want)*time.Second {
 			t.Errorf("%+v: %s", test, got)
 		}
 	}

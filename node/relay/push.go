@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
 
-// maxCertificates bounds the certificates that one look offers to the contract.
+// maxCertificates bounds the certificates that one poll offers to the contract.
 const maxCertificates = 4
 
 // candidate is the price to push for a pair that is due.
@@ -72,7 +72,7 @@ func (r *Relay) findCandidates(v *view) []candidate {
 		}
 		turns[pair] = r.turnOf(pair, due[len(due)-1].Round(), v.stored[i], v.block())
 		if chosen, found := choosePrice(due, oldest, v.time()); found {
-			myTurn := r.hasCome(turns[pair], v.block())
+			myTurn := r.isMyTurn(turns[pair], v.block())
 			candidates = append(candidates, candidate{Price: chosen, replaces: v.stored[i].Round, myTurn: myTurn})
 		}
 	}
@@ -81,8 +81,8 @@ func (r *Relay) findCandidates(v *view) []candidate {
 	return candidates
 }
 
-// choosePrice returns the newest price that the contract takes in a block of that time. If all are too young,
-// it returns the first of them: some nodes estimate with the time of the next block.
+// choosePrice returns the newest price that the contract accepts in a block of that time. If all are later
+// than the block, it returns the oldest: some RPCs estimate gas with the time of the next block.
 func choosePrice(due []held.Price, oldest, block time.Time) (chosen held.Price, found bool) {
 	for _, p := range due {
 		if p.ObservedTime.Before(oldest) {
@@ -130,7 +130,7 @@ func (r *Relay) sendOne(ctx context.Context, batches []*batch) (sent bool, waits
 		switch {
 		case err == nil:
 			return true, "", nil
-		case errors.Is(err, sender.ErrOvertaken):
+		case errors.Is(err, sender.ErrNonceUsed):
 			return false, err.Error(), fault
 		case refused && b.early, errors.Is(err, contracts.Refusal("OfTheFuture")):
 			waitsFor = "the contract takes no price that is younger than the last block (OfTheFuture)"

@@ -135,7 +135,7 @@ func TestReorganisation(t *testing.T) {
 				}
 				w.backend.outside(func() { w.check(w.backend.Fork(fork)) })
 				r.rpc.set(fine)
-				w.wait(settle + 2*soon)
+				w.wait(settle + 2*busyInterval)
 				w.expect("after it", "3000.00", 1)
 			})
 		})

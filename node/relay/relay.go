@@ -1,12 +1,13 @@
 // Package relay pushes signed prices to the contract GossipPrice of a chain. It trusts no node: a price must
-// be signed by a quorum of the signers that the contract knows. With a roster, it must hold by that too.
+// be signed by a quorum of the signers that the contract knows. With a roster, it needs that quorum too.
 //
-// Three kinds of goroutines share the work:
+// Four kinds of goroutines share the work:
 //
-//   - A follower for each node verifies prices and holds them (follow.go).
-//   - One loop looks at the chain (look.go) and pushes what is due (push.go).
-//   - One reporter compares the contract with the held prices (verdict.go), and logs the result (report.go).
-//     It never waits for the chain, so it also speaks while a look hangs.
+//   - A follower for each node verifies prices and keeps them (follow.go, internal/held).
+//   - One loop reads the chain (poll.go) and pushes what is due (push.go).
+//   - One reporter compares the contract with the held prices (verdict.go), and logs the result (log.go).
+//     It never waits for the chain, so it keeps logging while the RPC hangs.
+//   - One watcher reloads the roster file, if there is one (roster.go).
 package relay
 
 import (
@@ -35,13 +36,13 @@ import (
 )
 
 const (
-	// idle is the time between two looks while nothing is due, and the longest one after faults.
-	idle = time.Minute
-	// soon is the time between two looks while something is due. A new price waits as long for the others of
-	// its round.
-	soon = 3 * time.Second
-	// lookTimeout bounds one look at the chain.
-	lookTimeout = time.Minute
+	// idleInterval is the time between two polls while nothing is due, and the longest one after faults.
+	idleInterval = time.Minute
+	// busyInterval is the time between two polls while something is due. A new price waits as long for the
+	// others of its round.
+	busyInterval = 3 * time.Second
+	// pollTimeout bounds one poll of the chain.
+	pollTimeout = time.Minute
 )
 
 // Chain is what a relay asks of a chain, as ethclient.Client has it. It must be safe for concurrent use.
@@ -68,10 +69,10 @@ type Relay struct {
 	gauges  gauges
 	held    *held.Prices
 	streams atomic.Int32  // that are open
-	news    chan struct{} // capacity 1: a price or a roster came
+	wake    chan struct{} // capacity 1: a price or a roster came
 
-	// Set by begin.
-	chainID  atomic.Pointer[big.Int] // a look may correct it
+	// Set by connect.
+	chainID  atomic.Pointer[big.Int] // a poll may correct it
 	contract *contracts.Deployed
 
 	// changingRules lets one goroutine at a time read and apply rules, so old ones never replace new ones.
@@ -84,7 +85,7 @@ type Relay struct {
 	sender *sender.Sender
 	pace   pace
 	turns  map[price.Pair]turn // of the pairs that are due
-	nonce  uint64              // at the last look
+	nonce  uint64              // at the last poll
 
 	reported reported // only the reporter uses it
 }
@@ -93,11 +94,11 @@ type Relay struct {
 func New(o Options) *Relay {
 	r := &Relay{
 		Options:       o,
-		news:          make(chan struct{}, 1),
+		wake:          make(chan struct{}, 1),
 		changingRules: semaphore.NewWeighted(1),
 	}
-	r.status.patience = r.patience()
-	r.held = held.New(o.Pairs, r.status.patience)
+	r.status.deliveryTime = r.deliveryTime()
+	r.held = held.New(o.Pairs, r.status.deliveryTime)
 	r.gauges = r.registerGauges()
 	return r
 }
@@ -108,7 +109,7 @@ func (r *Relay) Run(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	workers.Go(func() { r.keepReporting(ctx) })
-	for failures := 1; r.recordRead(ctx, r.begin) != nil; failures++ {
+	for failures := 1; r.recordRead(ctx, r.connect) != nil; failures++ {
 		if !global.Wait(ctx, backoff(failures)) {
 			return
 		}
@@ -117,15 +118,15 @@ func (r *Relay) Run(ctx context.Context) {
 	for _, node := range r.Nodes {
 		workers.Go(func() { r.follow(ctx, api.NewClient(node)) })
 	}
-	r.keepLooking(ctx)
+	r.keepPolling(ctx)
 }
 
-// begin reads the roster, asks the chain for what never changes, and the contract for its settings.
-func (r *Relay) begin(ctx context.Context) error {
+// connect reads the roster, asks the chain for what never changes, and the contract for its settings.
+func (r *Relay) connect(ctx context.Context) error {
 	if err := r.openRoster(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	chainID, err := r.Chain.ChainID(ctx)
 	if err != nil {
@@ -142,13 +143,13 @@ func (r *Relay) begin(ctx context.Context) error {
 	return r.readSettings(ctx)
 }
 
-func (r *Relay) keepLooking(ctx context.Context) {
+func (r *Relay) keepPolling(ctx context.Context) {
 	failures := 0
 	for ctx.Err() == nil {
-		wait := idle
-		busy, err := r.look(ctx)
+		wait := idleInterval
+		busy, err := r.poll(ctx)
 		if busy {
-			wait = soon
+			wait = busyInterval
 		}
 		if err == nil {
 			failures = 0
@@ -159,17 +160,17 @@ func (r *Relay) keepLooking(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(wait):
-		case <-r.news:
-			global.Wait(ctx, soon)
+		case <-r.wake:
+			global.Wait(ctx, busyInterval)
 		}
 	}
 }
 
-// waitAfter returns the time to the next look after faults in a row. It stays short while the contract keeps
-// its promise: another relay may deliver, and this one must see that in time.
+// waitAfter returns the time to the next poll after faults in a row. It stays short while the contract is up
+// to date: another relay may deliver, and this relay must see that within the delivery time.
 func (r *Relay) waitAfter(failures int) time.Duration {
-	if r.judge().missing == "" {
-		return min(backoff(failures), 2*soon)
+	if r.assessContract().missing == "" {
+		return min(backoff(failures), 2*busyInterval)
 	}
 	return backoff(failures)
 }
@@ -177,5 +178,5 @@ func (r *Relay) waitAfter(failures int) time.Duration {
 // backoff doubles with each fault, because the chain's node may count requests.
 func backoff(failures int) time.Duration {
 	const mostDoublings = 5
-	return min(soon<<min(failures-1, mostDoublings), idle)
+	return min(busyInterval<<min(failures-1, mostDoublings), idleInterval)
 }

@@ -36,6 +36,6 @@ func (r *Relay) watchRoster(ctx context.Context) {
 		}
 		defer r.changingRules.Release(1)
 		r.applyRules()
-		global.Notify(r.news)
+		global.Notify(r.wake)
 	})
 }

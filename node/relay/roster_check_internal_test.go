@@ -38,7 +38,7 @@ func TestAdviceToSchedule(t *testing.T) {
 		call := fmt.Sprintf("], 3, %d) before %s", date.Unix(), date.UTC().Format(time.RFC3339))
 		expectWords(w.t, fmt.Sprint(r.Checks()), "contract warning", "sends schedule([0x", call)
 		w.govern("schedule", "3bcde", uint64(date.Unix()))
-		w.skip(idle)
+		w.skip(idleInterval)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "contract ok")
 		w.skip(time.Hour)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "contract ok")

@@ -88,7 +88,7 @@ func TestRevoke(t *testing.T) {
 		r.give(w.rowAt(time.Now(), "3000", "de"))
 		w.wait(settle)
 		w.expect("the first honest price", "3000.00", 3)
-		r.stayReady(2 * usualPatience)
+		r.stayReady(2 * usualDeliveryTime)
 	})
 }
 
@@ -110,21 +110,21 @@ func TestUnfitSigners(t *testing.T) {
 	withBoth(t, func(w *world) {
 		r := w.startReady()
 		w.configure("4abcd")
-		w.skip(idle)
+		w.skip(idleInterval)
 		if err := r.receive(w.t.Context(), w.row("3000")); !errors.Is(err, global.ErrQuorum) {
 			w.t.Errorf("with a greater quorum: %v", err)
 		}
 		w.configure("3abcg") // g is the first payer
-		w.skip(idle)
+		w.skip(idleInterval)
 		r.expectMissing("with the relay's own key", "relay.key signs prices")
 		public := []common.Address{common.HexToAddress("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266")}
 		_, err := w.contract.Transact(w.owner, "configure", public, uint8(1), uint32(testMaxAge))
 		w.check(err)
 		w.wait(2 * time.Second)
-		w.skip(idle)
+		w.skip(idleInterval)
 		expectWords(w.t, r.log.String(), "anybody can forge prices")
 		w.configure("3abcd")
-		w.skip(idle)
+		w.skip(idleInterval)
 		w.deliver("3100", r)
 		w.expect("with the old signers", "3100.00", 2)
 	})

@@ -154,7 +154,7 @@ func TestCeilingsToTheWei(t *testing.T) {
 			})
 			defer r.stop()
 			r.give(row)
-			w.wait(soon + 2*time.Second)
+			w.wait(busyInterval + 2*time.Second)
 			return r.rpc.sent(), r.log.String()
 		}
 		much := big.NewInt(params.Ether)
@@ -279,7 +279,7 @@ func TestReplacementComesTooLate(t *testing.T) {
 			return refuse("nonce too low")(c)
 		}))
 		w.deliver("3000", r)
-		w.wait(soon)
+		w.wait(busyInterval)
 		w.expect("after both", "3000.00", 1)
 		r.expectReady("after both")
 		r.expectNoWarning()

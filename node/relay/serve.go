@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// callTimeout bounds one call of the RPC, so that a lost answer does not cost a whole look.
+	// callTimeout bounds one call of the RPC, so that a lost answer does not cost a whole poll.
 	callTimeout = 20 * time.Second
-	// maxIdleConnections to the RPC are enough for all calls that a look makes at once.
+	// maxIdleConnections to the RPC are enough for all calls that a poll makes at once.
 	maxIdleConnections = 128
 	// maxAnswer bounds an answer of the RPC, in bytes. The longest is a block with its transactions' hashes.
 	maxAnswer = 8 << 20

@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay/internal/held"
 )
 
-// mismatchError says that settings, key and chain don't belong together. No retry mends that, so the relay
-// is not ready at once.
+// mismatchError says that settings, key and chain don't belong together. A retry can't fix that, so the relay
+// stops being ready immediately, without waiting for the delivery time.
 type mismatchError string
 
 func (e mismatchError) Error() string { return string(e) }

@@ -14,25 +14,25 @@ type status struct {
 	settings     contracts.Settings
 	firstRelease bool
 
-	// Of the last look that could read the contract.
-	seen      []seenPrice // in the order of Pairs; nil before the first look
-	block     uint64
-	blockTime time.Time
-	readAt    time.Time
-	patience  time.Duration
+	// Of the last poll that could read the contract.
+	seen         []seenPrice // in the order of Pairs; nil before the first poll
+	block        uint64
+	blockTime    time.Time
+	readAt       time.Time
+	deliveryTime time.Duration
 
 	unreadSince time.Time // when the first read began that has not succeeded; zero: none
 	readErr     error     // of the last read
 	pushErr     error     // of the last push, until one is taken
 	progress    string    // what became of the last transaction, unless that was a success
-	waitsFor    string    // why the last look sent nothing, if that is no fault
+	waitsFor    string    // why the last poll sent nothing, if that is no fault
 	nodeErr     error     // why a stream ended last, until one opens
 }
 
 // seenPrice is a price that readers of the contract get.
 type seenPrice struct {
 	contracts.Stored
-	patience time.Duration // when it was first seen: a later change must not move its limit
+	deliveryTime time.Duration // the delivery time when the price was first seen; fixed, so its age limit is too
 }
 
 func (r *Relay) snapshot() status {

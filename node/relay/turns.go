@@ -56,8 +56,8 @@ func (r *Relay) turnOf(pair price.Pair, round consensus.Round, stored contracts.
 	return running
 }
 
-// hasCome reports whether the relays before this one have had their blocks.
-func (r *Relay) hasCome(t turn, block uint64) bool {
+// isMyTurn reports whether the relays before this one have had their blocks.
+func (r *Relay) isMyTurn(t turn, block uint64) bool {
 	before := r.relaysBefore(t.round)
 	return before == 0 || block >= t.block+blocksPerTurn*before
 }

@@ -22,7 +22,7 @@ type verdict struct {
 	fault   error  // of the last read or push, also if the contract lacks nothing
 }
 
-func (r *Relay) judge() verdict {
+func (r *Relay) assessContract() verdict {
 	s := r.snapshot()
 	now := time.Now()
 	v := verdict{fault: s.readErr}
@@ -35,8 +35,9 @@ func (r *Relay) judge() verdict {
 		v.missing = s.readErr.Error()
 	case s.seen == nil:
 		v.missing = "the relay is starting, and has not read the contract yet"
-	case s.unreadFor(now) > s.patience:
-		v.missing = fmt.Sprintf("the contract could not be read for %s: %s", short(s.unreadFor(now)), s.whyUnread())
+	case s.unreadFor(now) > s.deliveryTime:
+		unread := toSeconds(s.unreadFor(now))
+		v.missing = fmt.Sprintf("the contract could not be read for %s: %s", unread, s.whyUnread())
 	default:
 		v.missing = r.findMissing(&s, now)
 	}
@@ -87,7 +88,7 @@ func (r *Relay) isAsPromised(s *status, seen seenPrice, due []held.Price, now ti
 	}
 	// The contract's maxAge is meant to be the network's longest pause and a minute.
 	pause := min(s.settings.MaxAge, r.Heartbeat+maxExtraPause)
-	return s.clock(now).Sub(seen.Round) <= r.Heartbeat+pause+seen.patience
+	return s.clock(now).Sub(seen.Round) <= r.Heartbeat+pause+seen.deliveryTime
 }
 
 // clock returns the time by which ages count. Readers go by the chain's clock, unless that stands or lags.
@@ -103,7 +104,7 @@ func describe(pair price.Pair, seen seenPrice, prices []held.Price, now time.Tim
 	if seen.Price == nil {
 		return fmt.Sprintf("%s has no price in the contract", pair)
 	}
-	text := fmt.Sprintf("%s is %s old in the contract", pair, short(now.Sub(seen.Round)))
+	text := fmt.Sprintf("%s is %s old in the contract", pair, toSeconds(now.Sub(seen.Round)))
 	if len(prices) == 0 {
 		return text
 	}
@@ -121,12 +122,12 @@ func (r *Relay) explain(s *status, prices, due []held.Price, now time.Time) stri
 	}
 	age := s.clock(now).Sub(prices[len(prices)-1].ObservedTime.Time)
 	if len(due) == 0 {
-		return fmt.Sprintf("the nodes send no new prices; their last one is %s old", short(age))
+		return fmt.Sprintf("the nodes send no new prices; their last one is %s old", toSeconds(age))
 	}
 	causes := s.causes(now)
 	if age > s.settings.MaxAge {
 		causes = append(causes, fmt.Sprintf("the nodes' last price is %s old, the contract takes %s (TooOld)",
-			short(age), s.settings.MaxAge))
+			toSeconds(age), s.settings.MaxAge))
 	}
 	if len(causes) == 0 {
 		return "a newer price is due, and the RPC has not taken it yet"
@@ -141,7 +142,7 @@ func (s *status) causes(now time.Time) []string {
 		causes = append(causes, s.whyUnread())
 	} else if age := s.readAt.Sub(s.blockTime); age > maxBlockTime {
 		causes = append(causes, fmt.Sprintf("the last block, %d, is %s old: "+
-			"the chain stands still, its clock lags, or the RPC is behind", s.block, short(age)))
+			"the chain stands still, its clock lags, or the RPC is behind", s.block, toSeconds(age)))
 	}
 	if s.pushErr != nil {
 		causes = append(causes, s.pushErr.Error())
@@ -152,4 +153,4 @@ func (s *status) causes(now time.Time) []string {
 	return causes
 }
 
-func short(d time.Duration) time.Duration { return d.Round(time.Second) }
+func toSeconds(d time.Duration) time.Duration { return d.Round(time.Second) }

@@ -15,8 +15,9 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// usualPatience is that of a relay that is alone, with blocks of a second and an RPC that answers at once.
-const usualPatience = 23 * time.Second
+// usualDeliveryTime is that of a relay that is alone, with blocks of a second and an RPC that answers at
+// once.
+const usualDeliveryTime = 23 * time.Second
 
 // moveEachSecond gives relays a price each second, of which each is due.
 func (w *world) moveEachSecond(d time.Duration, after func(), relays ...*running) {
@@ -36,7 +37,7 @@ func TestNotReadyBeforeFirstPrice(t *testing.T) {
 		r := w.start()
 		w.wait(time.Second)
 		r.give(w.row("3000"))
-		w.wait(soon + time.Second/2)
+		w.wait(busyInterval + time.Second/2)
 		w.stalled.Store(true) // the last block has the transaction
 		for range 10 {
 			isWell := len(r.Ready()) == 0 || r.log.count(allIsWell) > 0
@@ -126,14 +127,14 @@ func TestBadWeather(t *testing.T) {
 			with(t, newContract, func(w *world) {
 				r := w.startReady()
 				r.rpc.set(test.weather)
-				w.moveEachSecond(usualPatience+time.Second, func() {}, r)
+				w.moveEachSecond(usualDeliveryTime+time.Second, func() {}, r)
 				w.moveEachSecond(settle, func() { r.expectMissing("while prices move") }, r)
 				r.expectMissing("at the end", test.says)
 				if r.log.count("WARN") > 5 || r.log.count(allIsWell) != 1 || r.log.count(apiKey) > 0 {
 					w.t.Error(r.log)
 				}
 				r.rpc.set(fine)
-				w.skip(lookTimeout)
+				w.skip(pollTimeout)
 				w.deliver("3100", r)
 				r.expectReady("in good weather")
 			})
@@ -147,7 +148,7 @@ func TestMissingPriceIsDescribed(t *testing.T) {
 		r := w.startReady()
 		r.rpc.set(on(sendMethod, refuse("not in your plan")))
 		r.give(w.row("3030"))
-		r.stayReady(usualPatience - 2*time.Second)
+		r.stayReady(usualDeliveryTime - 2*time.Second)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "chain warning", "not in your plan")
 		w.wait(4 * time.Second)
 		r.expectMissing("after the allowed time", "ETH-USD is 35s old", "1.00 % off", "not in your plan")
@@ -173,7 +174,7 @@ func TestChainStandsStill(t *testing.T) {
 			with(t, newContract, func(w *world) {
 				r := w.startReady()
 				stop(w, r)
-				w.moveEachSecond(usualPatience+2*soon, func() {}, r)
+				w.moveEachSecond(usualDeliveryTime+2*busyInterval, func() {}, r)
 				r.expectMissing("without new blocks", "the chain stands still")
 			})
 		})
@@ -186,7 +187,7 @@ func TestNodesSendNothingNew(t *testing.T) {
 		r := w.startReady()
 		w.skip(r.Heartbeat + testMaxAge*time.Second - settle)
 		r.expectReady("within heartbeat and maxAge")
-		w.wait(usualPatience + time.Second)
+		w.wait(usualDeliveryTime + time.Second)
 		r.expectMissing("after that", "ETH-USD is 1h1m54s old", "the nodes send no new prices")
 		r.give(w.row("3000"))
 		r.expectMissing("while the next price is on its way")
@@ -200,7 +201,7 @@ func TestPairThatNoNodeHas(t *testing.T) {
 	withBoth(t, func(w *world) {
 		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"ETH-USD", "XYZ-USD"} })
 		w.deliver("3000", r)
-		w.wait(usualPatience)
+		w.wait(usualDeliveryTime)
 		w.expect("the other pair", "3000.00", 1)
 		r.expectMissing("without the pair", "XYZ-USD has no price", "GP_PAIRS")
 	})
@@ -226,23 +227,23 @@ func TestAnotherRelayDelivers(t *testing.T) {
 	})
 }
 
-// While nothing is due, one failed look is no alarm. A relay that stays blind can't vouch for the contract.
+// While nothing is due, one failed poll is no alarm. A relay that stays blind can't vouch for the contract.
 func TestOutageWhileNothingIsDue(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(respond(http.StatusTooManyRequests, ""))
-		w.skip(idle)
+		w.skip(idleInterval)
 		r.stayReady(settle)
-		w.wait(usualPatience)
+		w.wait(usualDeliveryTime)
 		r.expectMissing("blind", "could not be read for", "429")
 		before := len(r.rpc.received("eth_chainId"))
 		w.skip(50 * time.Minute)
-		if looks := len(r.rpc.received("eth_chainId")) - before; looks < 50 || looks > 55 {
-			w.t.Errorf("%d looks in 50 minutes", looks)
+		if polls := len(r.rpc.received("eth_chainId")) - before; polls < 50 || polls > 55 {
+			w.t.Errorf("%d polls in 50 minutes", polls)
 		}
 		r.rpc.set(fine)
-		w.skip(idle + time.Second)
+		w.skip(idleInterval + time.Second)
 		r.expectReady("after the outage")
 	})
 }
@@ -306,10 +307,10 @@ func TestMinedTransactionIsNoReason(t *testing.T) {
 	with(t, newContract, func(w *world) {
 		r := w.start()
 		r.give(w.row("3000"))
-		w.wait(soon + time.Second)
+		w.wait(busyInterval + time.Second)
 		r.rpc.set(on("eth_estimateGas", slow(time.Hour)))
 		w.deliver("3100", r)
-		w.wait(usualPatience)
+		w.wait(usualDeliveryTime)
 		w.expect("while the estimate hangs", "3000.00", 1)
 		r.expectMissing("while the estimate hangs", "the RPC has not taken it")
 	})

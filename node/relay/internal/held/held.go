@@ -40,23 +40,23 @@ type Dropped struct {
 
 // Prices are the prices of some pairs. They are safe for concurrent use.
 type Prices struct {
-	mu       sync.Mutex
-	rules    Rules
-	verifier *consensus.Verifier
-	byPair   map[price.Pair][]Price // the oldest round first; a slice is replaced, never changed
-	heard    map[price.Pair]bool    // a price of the pair has held once
-	block    time.Time              // of the chain's last block
-	patience time.Duration          // from a price's arrival to its deadline
+	mu           sync.Mutex
+	rules        Rules
+	verifier     *consensus.Verifier
+	byPair       map[price.Pair][]Price // the oldest round first; a slice is replaced, never changed
+	heard        map[price.Pair]bool    // a price of the pair has held once
+	block        time.Time              // of the chain's last block
+	deliveryTime time.Duration          // from a price's arrival to its deadline
 }
 
-// New returns a place for the prices of some pairs. No row holds until SetRules is called. patience is the
-// time from a price's arrival to its deadline.
-func New(pairs []price.Pair, patience time.Duration) *Prices {
+// New returns a place for the prices of some pairs. No row holds until SetRules is called. deliveryTime
+// is the time from a price's arrival to its deadline.
+func New(pairs []price.Pair, deliveryTime time.Duration) *Prices {
 	p := &Prices{
-		verifier: newVerifier(),
-		byPair:   map[price.Pair][]Price{},
-		heard:    map[price.Pair]bool{},
-		patience: patience,
+		verifier:     newVerifier(),
+		byPair:       map[price.Pair][]Price{},
+		heard:        map[price.Pair]bool{},
+		deliveryTime: deliveryTime,
 	}
 	for _, pair := range pairs {
 		p.byPair[pair] = nil
@@ -92,7 +92,7 @@ func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
 	}
 	added := Price{Row: counted, received: now, signatures: row.SignData}
 	if p.heard[row.Pair] {
-		added.Deadline = now.Add(p.patience)
+		added.Deadline = now.Add(p.deliveryTime)
 	}
 	prices = append(slices.Clone(prices), added)
 	slices.SortFunc(prices, func(a, b Price) int { return a.RoundTime.Compare(b.RoundTime.Time) })
@@ -116,21 +116,21 @@ func thinOut(prices []Price) []Price {
 	return slices.Delete(prices, smallest, smallest+1)
 }
 
-// SetPace takes the time of the chain's last block and the patience that suits the chain. A longer patience
-// extends the deadlines that have not passed.
-func (p *Prices) SetPace(now, block time.Time, patience time.Duration) {
+// SetPace takes the time of the chain's last block and the delivery time that suits the chain. A longer
+// delivery time extends the deadlines that have not passed.
+func (p *Prices) SetPace(now, block time.Time, deliveryTime time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.block = block
-	p.patience = patience
+	p.deliveryTime = deliveryTime
 	for pair, prices := range p.byPair {
-		// A price is needless if its successor serves as well: that is late too, and the chain takes it.
+		// Drop the oldest price once the next one is overdue too, and old enough for the last block.
 		for len(prices) > 1 && prices[1].IsBefore(block) && now.After(prices[1].Deadline) {
 			prices = prices[1:]
 		}
 		prices = slices.Clone(prices)
 		for i, held := range prices {
-			extended := held.received.Add(patience)
+			extended := held.received.Add(deliveryTime)
 			if !now.After(held.Deadline) && extended.After(held.Deadline) {
 				prices[i].Deadline = extended
 			}

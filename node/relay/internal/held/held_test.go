@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-const patience = 20 * time.Second
+const deliveryTime = 20 * time.Second
 
 func at(second int) time.Time { return time.Unix(int64(second), 0) }
 
@@ -27,7 +27,7 @@ type fixture struct {
 
 func newFixture(t *testing.T) fixture {
 	t.Helper()
-	f := fixture{held.New([]price.Pair{"ETH-USD"}, patience), t, storetest.NewNetwork(t, "test", 2, 2)}
+	f := fixture{held.New([]price.Pair{"ETH-USD"}, deliveryTime), t, storetest.NewNetwork(t, "test", 2, 2)}
 	terms := []contracts.Term{{Term: roster.Term{Members: f.network.Roster, Quorum: 2}}}
 	f.SetRules(held.Rules{Network: "test", Contract: contracts.Settings{Terms: terms}})
 	return f
@@ -87,14 +87,14 @@ func TestDeadlines(t *testing.T) {
 	f.add(100, 100)
 	f.add(110, 110)
 	f.add(120, 120)
-	f.SetPace(at(135), at(0), 2*patience)
-	f.SetPace(at(135), at(0), patience)
+	f.SetPace(at(135), at(0), 2*deliveryTime)
+	f.SetPace(at(135), at(0), deliveryTime)
 	for i, want := range []time.Time{{}, at(130), at(160)} {
 		if got := f.prices()[i].Deadline; !got.Equal(want) {
 			t.Errorf("price %d has the deadline %s, want %s", i, got, want)
 		}
 	}
-	f.SetPace(at(135), at(135), patience)
+	f.SetPace(at(135), at(135), deliveryTime)
 	if prices := f.prices(); len(prices) != 2 || prices[0].Round() != 110 {
 		t.Errorf("want the last late price and its successor: %v", prices)
 	}

@@ -26,14 +26,14 @@ func (s *Sender) Send(ctx context.Context, rows []consensus.Row) error {
 	}
 	size := min(len(rows), MaxPrices)
 	err = s.sendBatch(ctx, rows[:size], fees)
-	for size > 1 && isCeiling(err) {
+	for size > 1 && needsSmallerBatch(err) {
 		size /= 2
 		err = s.sendBatch(ctx, rows[:size], fees)
 	}
 	switch {
 	case err == nil:
 		s.probeSize = 0
-	case isCeiling(err):
+	case needsSmallerBatch(err):
 		s.toOutbid = nil // the chain's own price may fit, and the pool may have lost what it took
 	case size > 1 && isUnknownRefusal(err):
 		return s.probe(ctx, rows[:size], fees)
@@ -64,10 +64,10 @@ func (s *Sender) sendBatch(ctx context.Context, rows []consensus.Row, fees offer
 		return err
 	}
 	err = contracts.PlainError(s.Chain.SendTransaction(ctx, tx), s.RPC)
-	if !isAnswer(err) || says(err, alreadyKnown) { // without an answer it may have arrived too
+	if !isAnswer(err) || matches(err, alreadyKnown) { // without an answer it may have arrived too
 		s.awaitReceipt(tx)
 	}
-	if err != nil && !says(err, alreadyKnown) {
+	if err != nil && !matches(err, alreadyKnown) {
 		return s.handleRefusal(err, tx)
 	}
 	s.waiting = &waitingTx{hash: tx.Hash(), block: s.block(), known: err != nil}
@@ -79,20 +79,20 @@ func (s *Sender) sendBatch(ctx context.Context, rows []consensus.Row, fees offer
 	return nil
 }
 
-// ErrOvertaken is returned if the transaction that was to be replaced has just been mined.
-var ErrOvertaken = errors.New("the RPC says that the transaction's nonce is used")
+// ErrNonceUsed is returned if the transaction that was to be replaced has just been mined.
+var ErrNonceUsed = errors.New("the RPC says that the transaction's nonce is used")
 
 func (s *Sender) handleRefusal(err error, tx *types.Transaction) error {
 	switch {
-	case says(err, poolHoldsAnother): // such as one of an earlier process
+	case matches(err, poolHoldsAnother): // such as one of an earlier process
 		s.toOutbid = &offer{tip: tx.GasTipCap(), feeCap: tx.GasFeeCap()}
 		s.waiting = nil
-	case says(err, nonceUsed) && s.waiting != nil:
+	case matches(err, nonceUsed) && s.waiting != nil:
 		s.waiting = nil
-		return ErrOvertaken
-	case says(err, lacksCoins):
+		return ErrNonceUsed
+	case matches(err, lacksCoins):
 		return fmt.Errorf("send coins to %s: the RPC refuses the transaction: %w", s.Key, err)
-	case says(err, wrongChain):
+	case matches(err, wrongChain):
 		s.idRefused = true
 		return fmt.Errorf("send transaction for chain %s, which the RPC names as its own: %w", s.ChainID, err)
 	}

@@ -68,11 +68,11 @@ type waitingTx struct {
 	known bool   // the node has said that its pool holds it
 }
 
-// New returns a sender. Call Observe before the other methods.
+// New returns a sender. Call SetAccount before the other methods.
 func New(o Options) *Sender { return &Sender{Options: o, gasRoom: firstGasRoom} }
 
-// Observe takes the account at the last block, and reads the receipts of what was mined.
-func (s *Sender) Observe(ctx context.Context, account Account, now time.Time) {
+// SetAccount takes the account at the last block, and reads the receipts of what was mined.
+func (s *Sender) SetAccount(ctx context.Context, account Account, now time.Time) {
 	if account.Nonce != s.account.Nonce {
 		s.waiting = nil
 		s.toOutbid = nil

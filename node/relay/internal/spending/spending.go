@@ -26,7 +26,8 @@ type record struct {
 func (r record) String() string { return fmt.Sprintln(r.day, r.nonce, r.spent, r.balance) }
 
 // Count takes the account's nonce and balance at a block, and returns the wei spent on the day (UTC) of that
-// block. All that left the account counts, for whatever reason.
+// block. It adds the fall of the balance whenever the nonce has grown, so transactions of other programs
+// count too. A deposit between two calls hides as much of the cost between them.
 func Count(path string, blockTime, nonce uint64, balance *big.Int, log *slog.Logger) (*big.Int, error) {
 	next := record{day: blockTime / secondsPerDay, nonce: nonce, spent: new(big.Int), balance: balance}
 	last, err := read(path)
@@ -39,7 +40,7 @@ func Count(path string, blockTime, nonce uint64, balance *big.Int, log *slog.Log
 	if last.day == next.day {
 		next.spent.Set(last.spent)
 	}
-	// After a reorganisation, or from a machine that lags: the transactions that come again are counted.
+	// The nonce fell: a reorganisation, or an RPC that lags. Keep the record, or transactions count twice.
 	if last.day == next.day && nonce < last.nonce {
 		return next.spent, nil
 	}

@@ -22,7 +22,7 @@ const (
 	tooLarge   = `out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|oversized|too (large|big)|size`
 )
 
-func says(err error, words string) bool {
+func matches(err error, words string) bool {
 	return err != nil && regexp.MustCompile(`(?i)`+words).MatchString(err.Error())
 }
 
@@ -32,23 +32,24 @@ func isAnswer(err error) bool {
 	return answered
 }
 
-// isCeiling reports whether a smaller batch may pass.
-func isCeiling(err error) bool {
+// needsSmallerBatch reports whether a smaller batch may pass.
+func needsSmallerBatch(err error) bool {
 	if _, own := errors.AsType[ceilingError](err); own {
 		return true
 	}
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
 		return status.StatusCode == http.StatusRequestEntityTooLarge
 	}
-	if says(err, poolHoldsAnother) { // some nodes go on to compare fee caps
+	if matches(err, poolHoldsAnother) { // some nodes go on to compare fee caps
 		return false
 	}
-	return says(err, lacksCoins) || says(err, tooLarge)
+	return matches(err, lacksCoins) || matches(err, tooLarge)
 }
 
 // isUnknownRefusal reports whether the chain's node refuses a batch, and the words don't show why.
 func isUnknownRefusal(err error) bool {
 	_, byContract := errors.AsType[contracts.Refusal](err)
-	understood := byContract || says(err, poolHoldsAnother) || says(err, nonceUsed) || says(err, wrongChain)
+	byPool := matches(err, poolHoldsAnother) || matches(err, nonceUsed) || matches(err, wrongChain)
+	understood := byContract || byPool
 	return isAnswer(err) && !understood
 }

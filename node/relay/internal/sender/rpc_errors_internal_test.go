@@ -9,13 +9,13 @@ func TestWords(t *testing.T) {
 	t.Parallel()
 	classify := func(err error) string {
 		switch {
-		case says(err, alreadyKnown):
+		case matches(err, alreadyKnown):
 			return "known"
-		case isCeiling(err):
+		case needsSmallerBatch(err):
 			return "ceiling"
-		case says(err, poolHoldsAnother):
+		case matches(err, poolHoldsAnother):
 			return "another"
-		case says(err, nonceUsed):
+		case matches(err, nonceUsed):
 			return "nonce"
 		}
 		return "other"

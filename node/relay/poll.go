@@ -16,8 +16,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
-// view is the chain at one block. All is asked of that block: of several machines behind one URL some lag,
-// and a price that is there would be paid again.
+// view is the chain's state at one block. Each call for it names that block: behind a load balancer some
+// servers lag, and the relay would pay again for a price that is already stored.
 type view struct {
 	sender.Account
 	stored   []contracts.Stored // in the order of Pairs
@@ -34,10 +34,10 @@ func (v *view) hidesPrice() bool {
 	return !slices.EqualFunc(v.stored, v.readable, sameRound)
 }
 
-// look reads the chain once, and sends a transaction if a price is due and it is this relay's turn. It
-// reports whether the next look has to come soon.
-func (r *Relay) look(ctx context.Context) (busy bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+// poll reads the chain once, and sends a transaction if a price is due and it is this relay's turn. It
+// reports whether the next poll has to come soon.
+func (r *Relay) poll(ctx context.Context) (busy bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	v := new(view)
 	if err := r.recordRead(ctx, func(ctx context.Context) error { return r.read(ctx, v) }); err != nil {
@@ -47,7 +47,7 @@ func (r *Relay) look(ctx context.Context) (busy bool, err error) {
 		r.update(func(s *status) { s.pushErr = err })
 		return false, err
 	}
-	r.sender.Observe(ctx, v.Account, time.Now())
+	r.sender.SetAccount(ctx, v.Account, time.Now())
 	r.publishProgress()
 	busy, err = r.push(ctx, v)
 	return busy || v.hidesPrice(), err
@@ -67,7 +67,7 @@ func (r *Relay) read(ctx context.Context, v *view) error {
 	if err != nil {
 		return err
 	}
-	r.pace.observe(v.Head, began, time.Now())
+	r.pace.record(v.Head, began, time.Now())
 	r.publish(v)
 	return nil
 }
@@ -120,8 +120,8 @@ func (r *Relay) readBlock(ctx context.Context, v *view) error {
 	return calls.Wait()
 }
 
-// withoutHidden returns the stored prices without those that are the first of their pair and of this very
-// block. It asks for the block before only when a pair has got its first price.
+// withoutHidden returns the stored prices, but clears a pair's first price if the last block stored it:
+// readers still get NoPrice. It reads the previous block only when a pair has just got its first price.
 func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 	seen := r.snapshot().seen
 	gotFirst := false
@@ -148,12 +148,12 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 // publish hands a view to the reporter and the metrics.
 func (r *Relay) publish(v *view) {
 	before := r.snapshot().seen
-	patience := r.patience()
+	deliveryTime := r.deliveryTime()
 	seen := make([]seenPrice, len(r.Pairs))
 	for i, stored := range v.readable {
-		seen[i] = seenPrice{Stored: stored, patience: patience}
+		seen[i] = seenPrice{Stored: stored, deliveryTime: deliveryTime}
 		if len(before) > 0 && before[i].Round.Equal(stored.Round) {
-			seen[i].patience = before[i].patience
+			seen[i].deliveryTime = before[i].deliveryTime
 		}
 		r.gauges.setRound(r.Pairs[i], stored)
 	}
@@ -163,9 +163,9 @@ func (r *Relay) publish(v *view) {
 		s.block = v.block()
 		s.blockTime = v.time()
 		s.readAt = time.Now()
-		s.patience = patience
+		s.deliveryTime = deliveryTime
 	})
-	r.held.SetPace(time.Now(), v.time(), patience)
+	r.held.SetPace(time.Now(), v.time(), deliveryTime)
 }
 
 func (r *Relay) countSpending(v *view) error {

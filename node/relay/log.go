@@ -35,8 +35,8 @@ func (r *Relay) report() {
 	if said.began.IsZero() {
 		said.began = now
 	}
-	v := r.judge()
-	starting := v.fault == nil && now.Sub(said.began) <= r.snapshot().patience
+	v := r.assessContract()
+	starting := v.fault == nil && now.Sub(said.began) <= r.snapshot().deliveryTime
 	switch {
 	case v.missing != "":
 		if said.ready || !starting {
