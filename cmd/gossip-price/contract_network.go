@@ -145,7 +145,7 @@ func (n contractNetwork) warnOfMaxAge() []string {
 	if n.MaxAge == 0 || n.MaxAge > n.Round {
 		return nil
 	}
-	return []string{"maxAge is no longer than a round: the contract refuses a price that comes late in it"}
+	return []string{"maxAge is a round or less: the contract refuses a price that comes late in a round"}
 }
 
 // publishedKeys returns the owner and the present and coming members, if their keys are published.
