@@ -69,13 +69,13 @@ func findMutants(t *testing.T, sources map[string]string) (mutants []mutant) {
 	return mutants
 }
 
-// failingTest runs the tests of this package with the contracts of a folder, and names the first that fails.
-func failingTest(t *testing.T, folder string) string {
+// failingTest runs compiled tests with the contracts of a folder, and names the first that fails.
+func failingTest(t *testing.T, program, folder string) string {
 	t.Helper()
 	const ofContracts = "^Test(Changed|Wrong|Read|Root|Only|EachPair|Price|History|Keep|Bad|Bounds|Owner|" +
 		"Configure|Schedule|Former|Revoke|Feed)"
 	flags := []string{"-test.run", ofContracts, "-test.failfast", "-test.short"}
-	tests := exec.CommandContext(t.Context(), os.Args[0], flags...)
+	tests := exec.CommandContext(t.Context(), program, flags...)
 	tests.Env = append(os.Environ(), compiledFolder+"="+folder)
 	out, err := tests.CombinedOutput()
 	if err == nil {
@@ -110,10 +110,13 @@ func TestEachCheck(t *testing.T) {
 		writeFiles(t, folders[what], map[string]string{m.file: source[:m.begin] + m.by + source[m.end:]})
 	}
 	run(t, root, nil, slices.AppendSeq([]string{"node", "build.js"}, maps.Values(folders))...)
+	// The tests run once for each check. With the race detector of this run they would take minutes more.
+	program := filepath.Join(root, "contracts.test")
+	run(t, ".", nil, "go", "test", "-c", "-buildvcs=false", "-o", program, ".")
 	for what, folder := range folders {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()
-			failing := failingTest(t, folder)
+			failing := failingTest(t, program, folder)
 			t.Logf("fails: %s", failing)
 			if (failing == "") != (what == "nothing") {
 				t.Fail()
