@@ -69,10 +69,25 @@ func (n *Node) backlog(writing WriterState) health.Backlog {
 	if stored := n.announcer.lastStored.Load(); stored != nil {
 		backlog.Stored = *stored
 	}
-	if oldest := n.oldestWaiting(writing); !oldest.IsZero() {
+	if oldest := n.oldestForCheck(writing); !oldest.IsZero() {
 		backlog.Due = oldest.Add(n.cfg.SettlePeriod)
 	}
 	return backlog
+}
+
+// oldestForCheck is like oldestWaiting, for the check backlog, which must not warn by chance.
+// "A hash picks the writer", so for many windows only one member may have seen a row.
+// That member is believed, unless this node has met a fault itself.
+func (n *Node) oldestForCheck(writing WriterState) time.Time {
+	if writing.leftover || writing.Err != nil {
+		return n.oldestWaiting(writing)
+	}
+	oldest, found := n.history.NextUnstored(writing.Backlog.Stored)
+	if !found {
+		return time.Time{}
+	}
+	start, _, _ := n.policy.Times(oldest)
+	return waitingSince(writing, start)
 }
 
 // oldestWaiting returns roughly when the oldest price was signed that is not known to be stored, or zero if
@@ -82,11 +97,20 @@ func (n *Node) oldestWaiting(writing WriterState) time.Time {
 	halfQuorum := (n.runningTerm().Quorum + 1) / 2
 	saidStored, _ := n.members.StoredUntil(writing.Store, halfQuorum)
 	oldest := n.history.NextCertified(max(saidStored, writing.Backlog.Stored))
-	if oldest == 0 || writing.Backlog.Waiting == 0 {
+	if oldest == 0 {
 		return time.Time{}
 	}
-	if oldest.Start().After(writing.Backlog.Since) {
-		return oldest.Start()
+	return waitingSince(writing, oldest.Start())
+}
+
+// waitingSince returns since when a price of an attempt with this start can have waited in the outbox, or
+// zero if nothing waits there.
+func waitingSince(writing WriterState, start time.Time) time.Time {
+	if writing.Backlog.Waiting == 0 {
+		return time.Time{}
+	}
+	if start.After(writing.Backlog.Since) {
+		return start
 	}
 	return writing.Backlog.Since
 }

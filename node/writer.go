@@ -30,6 +30,7 @@ type writer struct {
 	suspectIDs   []string  // of rows that the next turn reads again; at most 3 * maxFalse
 	markerMissed int       // turns in a row in which the marker was gone
 	earliest     time.Time // no waiting price reached this node before this time
+	dueCutoff    time.Time // prices signed up to this time were due in the last turn; zero: no turn yet
 	refusals     refusals
 
 	mu    sync.Mutex // guards state
@@ -137,6 +138,7 @@ func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
 func (t *turn) storeDuePrices(ctx context.Context) error {
 	window := t.runningWindow()
 	settled := t.now().Add(-t.cfg.SettlePeriod) // "A price is due GP_SETTLEPERIOD after its last attestation."
+	t.dueCutoff = settled
 	due, err := t.journal.DuePrices(ctx, settled, t.below, writeBatch)
 	if err != nil {
 		return err

@@ -15,6 +15,10 @@ type WriterState struct {
 	Err        error         // why the last turn failed, or nil
 	False      []string      // ids of the false rows that are known, at most 100
 	Unreadable []string      // ids of the entries that can't be read, at most 100
+
+	// leftover is true if a price still waits that was due in this node's last turn.
+	// A fetched certificate counts from about its arrival: see correctAge.
+	leftover bool
 }
 
 // State returns how the writing stands. It waits for no disk and no database.
@@ -47,6 +51,7 @@ func (w *writer) recordResult(ctx context.Context, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.state.Backlog = backlog
+	w.state.leftover = backlog.Waiting > 0 && !backlog.Since.After(w.dueCutoff)
 	w.state.Err = err
 	if err != nil {
 		w.state.Store = "" // the store that comes back may be another one

@@ -114,7 +114,7 @@ func checkBacklog(s *Snapshot) verdict {
 // minDelay is normal with any GP_FLUSHINTERVAL, because heartbeats must first say what others have stored.
 const minDelay = 30 * time.Second
 
-// normalDelay returns how long a due price may wait: one flush window for each member's turn, and two more.
+// normalDelay returns how long a due price may wait: one flush window for each member, and two more.
 func normalDelay(s *Snapshot) time.Duration {
 	turns := 1 // in an open network every node writes in each window
 	if !s.Policy.Open() {

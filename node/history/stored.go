@@ -77,6 +77,31 @@ func (h *History) StoredUntil(until consensus.Round, by signing.Address) (rows [
 	return rows
 }
 
+// NextUnstored returns the first attempt after a round that has a certified price of which neither this node
+// nor any member has seen a row.
+func (h *History) NextUnstored(after consensus.Round) (next consensus.Attempt, found bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	from, _ := slices.BinarySearchFunc(h.attempts, consensus.Attempt{Round: after + 1}, compareAttempt)
+	for _, a := range h.attempts[from:] {
+		if a.hasUnstored() {
+			return a.Attempt, true
+		}
+	}
+	return consensus.Attempt{}, false
+}
+
+func (a *attempt) hasUnstored() bool {
+	for _, c := range a.certificates {
+		for _, pair := range c.Pairs {
+			if _, known := a.stored[pair]; !known {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (a *attempt) markStored(s StoredPrice) {
 	if a.stored == nil {
 		a.stored = make(map[price.Pair]StoredPrice, a.certifiedPairs())
