@@ -26,7 +26,8 @@ main() {
     mapfile -t packages < <(go list ./... | grep -vE '/test/(faults|chaos|outages|load|idle)$')
     set -- "${packages[@]}"
   fi
-  go test -race -tags slow -timeout 40m "$@"
+  # -count 1: some tests build the program themselves, so Go's cache of results misses changes to it.
+  go test -race -tags slow -count 1 -timeout 40m "$@"
 }
 
 main "$@"
