@@ -76,6 +76,7 @@ func run(t *testing.T, folder, name string, arguments ...string) string {
 	command := exec.CommandContext(t.Context(), name, arguments...)
 	command.Dir = folder
 	command.Env = append(os.Environ(), "GOFLAGS=-buildvcs=true", "GOWORK=off", "GIT_CONFIG_GLOBAL="+os.DevNull,
+		"GOPROXY=direct", // with "off" Go ignores tags; the program has nothing to download
 		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@example.com",
 		"GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@example.com")
 	out, err := command.CombinedOutput()
