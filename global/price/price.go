@@ -4,7 +4,7 @@
 package price
 
 import (
-	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -44,16 +44,16 @@ type Price struct {
 // form (a sign, an exponent, a space, "NaN") is refused, as is a number that rounds to 0 or to 10^20: the error wraps
 // global.ErrMalformed.
 func Parse(s string) (Price, error) {
-	whole, fraction, point := strings.Cut(s, ".")
-	if !consistsOf(whole, maxWhole, false) || (point && !consistsOf(fraction, maxFraction, false)) {
+	whole, fraction, ok := cutDecimal(s)
+	if !ok {
 		return Price{}, fmt.Errorf("parse price %.60q: %w: want up to %d digits and up to %d decimals",
 			s, global.ErrMalformed, maxWhole, maxFraction)
 	}
 	kept := fraction[:min(len(fraction), Decimals)]
-	p := Price{}.with(whole).with(kept).with("000000000000000000"[len(kept):])
+	p := fromDigits(whole, kept)
 	rest := fraction[len(kept):]
 	half := "500000000000"[:len(rest)]
-	if rest > half || (rest == half && rest != "" && p.lo%2 == 1) {
+	if rest != "" && (rest > half || (rest == half && p.lo%2 == 1)) {
 		p = p.plus(1)
 	}
 	if p.IsZero() || p.Compare(Price{limit >> 64, limit & math.MaxUint64}) >= 0 {
@@ -66,36 +66,67 @@ func Parse(s string) (Price, error) {
 // ParseExact reads the one text that Price.String writes for a price, ^(0|[1-9][0-9]{0,19})(\.[0-9]{0,17}[1-9])?$ and
 // above 0, so that signed text has one form. Anything else is an error that wraps global.ErrMalformed.
 func ParseExact(s string) (Price, error) {
-	whole, fraction, point := strings.Cut(s, ".")
-	if (len(whole) > 1 && whole[0] == '0') || len(fraction) > Decimals || (point && strings.HasSuffix(fraction, "0")) {
+	whole, fraction, ok := cutDecimal(s)
+	if (len(whole) > 1 && whole[0] == '0') || len(fraction) > Decimals || strings.HasSuffix(fraction, "0") {
 		return Price{}, fmt.Errorf("parse price %.60q: %w: want no needless zeros and up to %d decimals",
 			s, global.ErrMalformed, Decimals)
 	}
-	return Parse(s)
+	if !ok || s == "0" {
+		return Parse(s) // for its error
+	}
+	return fromDigits(whole, fraction), nil
 }
 
-// with returns p with more decimal digits behind those that it has.
-func (p Price) with(digits string) Price {
-	for i := range len(digits) {
-		hi, lo := bits.Mul64(p.lo, 10)
-		p = Price{p.hi*10 + hi, lo}.plus(uint64(digits[i] - '0'))
+// cutDecimal cuts s at its first point, and reports whether it has the form that Parse reads.
+func cutDecimal(s string) (whole, fraction string, ok bool) {
+	point := countDigits(s)
+	if point == len(s) {
+		return s, "", point > 0 && point <= maxWhole
+	}
+	if s[point] != '.' {
+		whole, fraction, _ = strings.Cut(s, ".")
+		return whole, fraction, false
+	}
+	fraction = s[point+1:]
+	wholeOK := point > 0 && point <= maxWhole
+	fractionOK := fraction != "" && len(fraction) <= maxFraction && countDigits(fraction) == len(fraction)
+	return s[:point], fraction, wholeOK && fractionOK
+}
+
+// countDigits returns with how many digits s begins.
+func countDigits(s string) int {
+	for i := range len(s) {
+		if s[i] < '0' || s[i] > '9' {
+			return i
+		}
+	}
+	return len(s)
+}
+
+// fromDigits returns the price of at most maxWhole digits before the point and Decimals digits after it.
+func fromDigits(whole, fraction string) Price {
+	var p Price
+	for i := range len(whole) {
+		p = p.multiply(10).plus(uint64(whole[i] - '0'))
+	}
+	p = p.multiply(one)
+	unit := uint64(one)
+	for i := range len(fraction) {
+		unit /= 10
+		p = p.plus(unit * uint64(fraction[i]-'0'))
 	}
 	return p
+}
+
+// multiply returns p x n, which must fit into 128 bits.
+func (p Price) multiply(n uint64) Price {
+	hi, lo := bits.Mul64(p.lo, n)
+	return Price{p.hi*n + hi, lo}
 }
 
 func (p Price) plus(n uint64) Price {
 	lo, carry := bits.Add64(p.lo, n, 0)
 	return Price{p.hi + carry, lo}
-}
-
-// consistsOf reports whether s is one to most digits, or with letters set also capital letters.
-func consistsOf(s string, most int, letters bool) bool {
-	for i := range len(s) {
-		if c := s[i]; (c < '0' || c > '9') && (!letters || c < 'A' || c > 'Z') {
-			return false
-		}
-	}
-	return s != "" && len(s) <= most
 }
 
 // AppendText appends what String returns to b.
@@ -106,14 +137,13 @@ func (p Price) AppendText(b []byte) []byte {
 	}
 	b = append(b, '0'+byte(lower/one))
 	fraction := lower % one
-	if fraction == 0 {
-		return b
+	if fraction > 0 {
+		b = append(b, '.')
 	}
-	point := len(b)
-	b = strconv.AppendUint(b, one+fraction, 10) // a 1 and 18 digits
-	b[point] = '.'
-	for b[len(b)-1] == '0' {
-		b = b[:len(b)-1]
+	for fraction > 0 {
+		fraction *= 10
+		b = append(b, '0'+byte(fraction/one))
+		fraction %= one
 	}
 	return b
 }
@@ -145,7 +175,13 @@ func (p Price) IsZero() bool { return p == Price{} }
 
 // Compare returns -1, 0 or +1 if p is below, equal to or above other.
 func (p Price) Compare(other Price) int {
-	return cmp.Or(cmp.Compare(p.hi, other.hi), cmp.Compare(p.lo, other.lo))
+	switch {
+	case p == other:
+		return 0
+	case p.hi < other.hi || (p.hi == other.hi && p.lo < other.lo):
+		return -1
+	}
+	return +1
 }
 
 // Within reports whether p deviates from seen by at most ppm millionths of seen: |p - seen| x 10^6 <= seen x ppm,
@@ -154,16 +190,33 @@ func (p Price) Within(seen Price, ppm uint64) bool {
 	if p.IsZero() || seen.IsZero() {
 		return false
 	}
-	higher, lower := p, seen
-	if p.Compare(seen) < 0 {
-		higher, lower = seen, p
+	return p.distance(seen).product(million).atMost(seen.product(ppm))
+}
+
+// distance returns |p - other|.
+func (p Price) distance(other Price) Price {
+	if p.Compare(other) < 0 {
+		p, other = other, p
 	}
-	// Each product is below 2^127 x 2^64: it fits into 256 bits.
-	difference, allowed := higher.wide(), seen.wide()
-	difference.Sub(difference, lower.wide())
-	difference.Mul(difference, uint256.NewInt(million))
-	allowed.Mul(allowed, uint256.NewInt(ppm))
-	return !difference.Gt(allowed)
+	lo, borrow := bits.Sub64(p.lo, other.lo, 0)
+	return Price{p.hi - other.hi - borrow, lo}
+}
+
+// uint192 holds the product of a scaled price and a uint64.
+type uint192 struct{ hi, mid, lo uint64 }
+
+func (p Price) product(n uint64) uint192 {
+	overflow, lo := bits.Mul64(p.lo, n)
+	hi, mid := bits.Mul64(p.hi, n)
+	mid, carry := bits.Add64(mid, overflow, 0)
+	return uint192{hi + carry, mid, lo}
+}
+
+func (n uint192) atMost(other uint192) bool {
+	_, borrow := bits.Sub64(other.lo, n.lo, 0)
+	_, borrow = bits.Sub64(other.mid, n.mid, borrow)
+	_, borrow = bits.Sub64(other.hi, n.hi, borrow)
+	return borrow == 0
 }
 
 // Parts returns highest - lowest in millionths of p, rounded down, at most math.MaxInt64. It is 0 if lowest is not
@@ -172,9 +225,8 @@ func (p Price) Parts(lowest, highest Price) int64 {
 	if p.IsZero() || lowest.Compare(highest) >= 0 {
 		return 0
 	}
-	parts := highest.wide()
-	parts.Sub(parts, lowest.wide())
-	parts.Mul(parts, uint256.NewInt(million))
+	product := highest.distance(lowest).product(million)
+	parts := &uint256.Int{product.lo, product.mid, product.hi}
 	parts.Div(parts, p.wide())
 	if !parts.IsUint64() || parts.Uint64() > math.MaxInt64 {
 		return math.MaxInt64
@@ -183,7 +235,11 @@ func (p Price) Parts(lowest, highest Price) int64 {
 }
 
 // Word returns price x 10^18 as a uint256 of the Ethereum ABI: 32 bytes, big-endian, as EIP-712 hashes it.
-func (p Price) Word() [32]byte { return p.wide().Bytes32() }
+func (p Price) Word() (word [32]byte) {
+	binary.BigEndian.PutUint64(word[16:], p.hi)
+	binary.BigEndian.PutUint64(word[24:], p.lo)
+	return word
+}
 
 // Middle returns (p + other) / 2, rounded down.
 func (p Price) Middle(other Price) Price {
@@ -240,11 +296,21 @@ type Pair string
 // wraps global.ErrMalformed.
 func ParsePair(s string) (Pair, error) {
 	base, quote, _ := strings.Cut(s, "-")
-	if !consistsOf(base, maxSymbol, true) || !consistsOf(quote, maxSymbol, true) {
+	if !isSymbol(base) || !isSymbol(quote) {
 		return "", fmt.Errorf("parse pair %.40q: %w: want BASE-QUOTE, 1 to %d capital letters or digits each",
 			s, global.ErrMalformed, maxSymbol)
 	}
 	return Pair(s), nil
+}
+
+// isSymbol reports whether s is one to maxSymbol capital letters or digits.
+func isSymbol(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; (c < 'A' || c > 'Z') && (c < '0' || c > '9') {
+			return false
+		}
+	}
+	return s != "" && len(s) <= maxSymbol
 }
 
 // Base returns the symbol before the dash, "ETH" of "ETH-USD".
