@@ -155,7 +155,7 @@ linters:
       - path: _test\.go$
         linters: [funlen, gocyclo, containedctx]
       # The places that talk to a terminal and end the process.
-      - path: ^(cmd|test/idle)/
+      - path: ^(cmd|test/idle|test/cost)/
         linters: [forbidigo]
         text: fmt\.Print|os\.Exit
       # The linker sets the version.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Measures what prices cost, and prints tables: 1,000 a second through five nodes and a PostgreSQL, for 10 min; and nodes that have
 # nothing to do, beside the bare libraries; large tables; and large input. Linux only.
-# usage: scripts/bench.sh load [-pairs N] [-interval TIME] [-duration TIME]
+# usage: scripts/bench.sh cost [FLAG..]   CPU, bytes and time of a signed price, and overload, beside what is wanted; -h lists the flags
+#        scripts/bench.sh load [-pairs N] [-interval TIME] [-duration TIME]
 #        scripts/bench.sh idle [-duration TIME]
 #        scripts/bench.sh table [ROWS]    what nodes and readers ask of a price store with 10 million rows; takes 40 GB in /tmp
 #        scripts/bench.sh input           files and lists of the usual size, of ten times that, and beyond their limit
@@ -79,6 +80,7 @@ measure_start() {
 }
 
 case ${1:-} in
+  cost) exec go run ./test/cost "${@:2}" ;;
   load)
     need_postgres
     measure '^TestLoad$' ./test/load -args -- "${@:2}"
@@ -93,5 +95,5 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh load|idle|table|input|start [ARGUMENT..]" ;;
+  *) die "usage: scripts/bench.sh cost|load|idle|table|input|start [ARGUMENT..]" ;;
 esac

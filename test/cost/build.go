@@ -1,0 +1,49 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+)
+
+// version is a column of the table: ./node, built against one state of the product.
+type version struct {
+	name    string
+	program string
+}
+
+// buildScript builds ./node as $1: against the commit $2, or without one against the checkout.
+const buildScript = `set -eu
+cd "$(dirname "$(go env GOMOD)")"
+if [ -n "$2" ]; then
+  command -v git >/dev/null || { echo 'git is missing; on Debian: apt-get install git'; exit 1; }
+  git -c safe.directory='*' archive --output "$1.tar" --end-of-options "$2"
+  mkdir -p "$1.source/test/cost/node"
+  tar -x -f "$1.tar" -C "$1.source"
+  cp test/cost/node/main.go "$1.source/test/cost/node"
+  cd "$1.source"
+fi
+go build -buildvcs=false -o "$1" ./test/cost/node`
+
+// buildVersions builds the commit of -commit, if there is one, and the checkout, which comes last.
+func (b *bench) buildVersions(ctx context.Context, folder string) error {
+	if b.commit != "" {
+		if err := b.build(ctx, version{b.commit, filepath.Join(folder, "node-commit")}, b.commit); err != nil {
+			return err
+		}
+	}
+	return b.build(ctx, version{"this checkout", filepath.Join(folder, "node")}, "")
+}
+
+func (b *bench) build(ctx context.Context, v version, commit string) error {
+	b.sayf("building %s", v.name)
+	out, err := exec.CommandContext(ctx, "sh", "-c", buildScript, "build", v.program, commit).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("build %s: %w\n%s", v.name, err, out)
+	}
+	b.versions = append(b.versions, v)
+	return nil
+}

@@ -1,0 +1,101 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+var errNoPrice = errors.New("no price was signed")
+
+// priceGoals is what is wanted of a price.
+type priceGoals struct{ floors, kilobytes, toQuorum goal }
+
+func wantedFor(pairs int) priceGoals {
+	return map[int]priceGoals{
+		1:    {floors: atMost(10), kilobytes: atMost(10), toQuorum: atMost(5)},
+		1000: {floors: atMost(3), kilobytes: atMost(0.5), toQuorum: atMost(15)},
+	}[pairs]
+}
+
+// measurePrices measures one network that has the machine to itself, for each size.
+func (b *bench) measurePrices(ctx context.Context) (rows []row, err error) {
+	for _, pairs := range b.sizes {
+		var floors []time.Duration
+		results, err := b.alternate(counted(pairs, "pair"), func(v version, r *result) error {
+			samples, err := timeFloor(pairs)
+			if err != nil {
+				return err
+			}
+			floors = append(floors, samples...)
+			return runFleet(ctx, load{v.program, 1, pairs, time.Second}, func(ctx context.Context, f *fleet) error {
+				return b.measureFree(ctx, f, r)
+			})
+		})
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, priceRows(pairs, percentile(floors, 50), results)...)
+	}
+	return rows, nil
+}
+
+// alternate measures the versions in turn, so that a change of the machine's speed hits them alike.
+func (b *bench) alternate(title string, measure func(version, *result) error) ([]*result, error) {
+	results := make([]*result, len(b.versions))
+	for i := range results {
+		results[i] = &result{}
+	}
+	for run := range b.runs {
+		for i, v := range b.versions {
+			b.sayf("%s, %s: run %d of %d", v.name, title, run+1, b.runs)
+			if err := measure(v, results[i]); err != nil {
+				return nil, fmt.Errorf("%s, %s: %w", v.name, title, err)
+			}
+		}
+	}
+	return results, nil
+}
+
+func (b *bench) measureFree(ctx context.Context, f *fleet, r *result) error {
+	warm := time.Now().Add(b.warmUp)
+	if err := f.awaitCertificates(ctx); err != nil {
+		return err
+	}
+	if err := wait(ctx, time.Until(warm)); err != nil {
+		return err
+	}
+	if err := r.measureRounds(ctx, f, b.duration); err != nil {
+		return err
+	}
+	if r.prices == 0 {
+		return errNoPrice
+	}
+	if r.bytes <= 0 || r.cpu <= 0 {
+		return fmt.Errorf("the system counted %d bytes and %v of CPU", r.bytes, r.cpu)
+	}
+	return nil
+}
+
+func priceRows(pairs int, floor time.Duration, results []*result) []row {
+	cpu := func(r *result) float64 { return milliseconds(r.cpu) / float64(r.prices) }
+	floors := func(r *result) float64 { return cpu(r) * float64(pairs) / milliseconds(floor) }
+	kilobytes := func(r *result) float64 { return float64(r.bytes) / 1000 / float64(r.prices) }
+	segments := func(r *result) float64 { return float64(r.segments) / float64(r.prices) }
+	p50 := func(r *result) float64 { return milliseconds(percentile(r.toQuorum, 50)) }
+	p99 := func(r *result) float64 { return milliseconds(percentile(r.toQuorum, 99)) }
+	size := counted(pairs, "pair") + ": "
+	inFloors := fmt.Sprintf("CPU in multiples of the floor, which is %.2f ms", milliseconds(floor))
+	wanted := wantedFor(pairs)
+	return []row{
+		{size + inFloors, "%.2f", each(results, floors), wanted.floors},
+		{size + "ms of CPU a price", "%.3g", each(results, cpu), goal{}},
+		{size + "KB a price", "%.3g", each(results, kilobytes), wanted.kilobytes},
+		{size + "TCP segments a price", "%.3g", each(results, segments), goal{}},
+		{size + "ms to the quorum, p50", "%.0f", each(results, p50), wanted.toQuorum},
+		{size + "ms to the quorum, p99", "%.0f", each(results, p99), goal{}},
+	}
+}
