@@ -144,10 +144,11 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 		return nil, ignored("certificate without a quorum")
 	}
 	// "one of its pairs is in GP_PAIRS"
-	pairs := r.answeredAmong(e.policy.Pairs)
+	pairs := among(e.policy.Pairs, r.pairs)
 	if len(pairs) == 0 {
 		return nil, ignored("certificate of other pairs")
 	}
+	r.computeAnswers(e.domain, e.names)
 	if err := checkPastObservers(r, term); err != nil {
 		return nil, err
 	}
@@ -186,7 +187,7 @@ func checkPastObservers(r *Report, term roster.Term) error {
 func (e *Engine) Certified(c *Certificate) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.closePairs(c)
+	e.ledger.close(c)
 }
 
 // Forget undoes Certified for a certificate that lacks its quorum by a new roster. If its round still runs,
@@ -194,10 +195,5 @@ func (e *Engine) Certified(c *Certificate) {
 func (e *Engine) Forget(c *Certificate) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, pair := range c.Pairs {
-		delete(e.outcomes, roundPair{c.Round, pair})
-		if e.lastPrices[pair].Round == c.Round {
-			delete(e.lastPrices, pair)
-		}
-	}
+	e.ledger.reopen(c)
 }

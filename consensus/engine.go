@@ -15,7 +15,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
-	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // Engine runs the protocol for one node. It is safe for concurrent use.
@@ -26,6 +25,7 @@ import (
 type Engine struct {
 	policy Policy
 	domain signing.Domain
+	names  nameWords // of policy.Pairs
 	key    signing.Key
 	self   signing.Address
 
@@ -34,10 +34,8 @@ type Engine struct {
 	mu sync.Mutex
 	// attempts ascend. Step drops those that are further than GP_CLOCKSKEW from the present.
 	attempts []*attempt
-	// outcomes covers the running round and the rounds of attempts. Step drops the rest.
-	outcomes map[roundPair]outcome
-	// lastPrices has at most one entry for each pair that is or was in GP_PAIRS.
-	lastPrices map[price.Pair]LastPrice
+	// ledger covers the running round and the rounds of attempts. Step drops the rest.
+	ledger ledger
 	// early has attestations that came before their reports, the oldest first; at most maxEarly.
 	early []signedRoot
 	// completed has the certificates for the next Step; at most one for each proposal.
@@ -68,29 +66,15 @@ type proposal struct {
 	readySince time.Time   // when this node first could have co-signed it; zero until then
 }
 
-type roundPair struct {
-	round Round
-	pair  price.Pair
-}
-
-// outcome is what has become of a pair in a round.
-type outcome uint8
-
-const (
-	undecided outcome = iota
-	notDue            // still open, but not observed again
-	certified
-)
-
 // NewEngine returns the engine of a node that has seen nothing yet.
 func NewEngine(policy Policy, key signing.Key) *Engine {
 	return &Engine{
-		policy:     policy,
-		domain:     signing.NewDomain(policy.Network),
-		key:        key,
-		self:       key.Address(),
-		outcomes:   map[roundPair]outcome{},
-		lastPrices: map[price.Pair]LastPrice{},
+		policy: policy,
+		domain: signing.NewDomain(policy.Network),
+		names:  newNameWords(policy.Pairs),
+		key:    key,
+		self:   key.Address(),
+		ledger: newLedger(policy.Pairs),
 	}
 }
 
@@ -116,19 +100,6 @@ func (e *Engine) attemptOrEmpty(a Attempt) *attempt {
 func (e *Engine) searchAttempts(a Attempt) (index int, found bool) {
 	return slices.BinarySearchFunc(e.attempts, a, func(t *attempt, a Attempt) int {
 		return cmp.Or(cmp.Compare(t.Round, a.Round), cmp.Compare(t.Number, a.Number))
-	})
-}
-
-// openPairs returns the pairs "of GP_PAIRS for which the node has no certificate of the round", ascending.
-func (e *Engine) openPairs(round Round) []price.Pair {
-	return slices.DeleteFunc(slices.Clone(e.policy.Pairs), func(pair price.Pair) bool {
-		return e.outcomes[roundPair{round, pair}] == certified
-	})
-}
-
-func (e *Engine) hasOpenPair(r *Report) bool {
-	return slices.ContainsFunc(e.policy.Pairs, func(pair price.Pair) bool {
-		return e.outcomes[roundPair{r.Round, pair}] != certified && r.Answer(pair) != nil
 	})
 }
 
@@ -164,18 +135,15 @@ func (e *Engine) forgetOtherTimes(now time.Time) {
 		}
 	}
 
-	needed := map[Round]bool{e.policy.RoundAt(now): true}
-	for _, t := range e.attempts {
-		needed[t.Round] = true
-	}
-	maps.DeleteFunc(e.outcomes, func(key roundPair, _ outcome) bool { return !needed[key.round] })
+	running := e.policy.RoundAt(now)
+	e.ledger.forgetRounds(func(round Round) bool {
+		inRound := func(t *attempt) bool { return t.Round == round }
+		return round == running || slices.ContainsFunc(e.attempts, inRound)
+	})
 
 	// A pair is due if its last price is of a round "that begins later than in GP_CLOCKSKEW, as when clocks
 	// were set back".
-	horizon := now.Add(e.policy.ClockSkew)
-	maps.DeleteFunc(e.lastPrices, func(_ price.Pair, last LastPrice) bool {
-		return last.Round.Start().After(horizon)
-	})
+	e.ledger.forgetPricesAfter(now.Add(e.policy.ClockSkew))
 }
 
 // AttemptState is a snapshot of what a node saw of an attempt.

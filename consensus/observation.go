@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -37,12 +38,7 @@ func (o *Observation) Price(pair price.Pair) (p price.Price, seen bool) {
 func signObservation(
 	domain signing.Domain, key signing.Key, a Attempt, observedAt time.Time, quotes []price.Quote,
 ) (*Observation, error) {
-	lines := make([]string, 0, len(quotes))
-	for _, q := range quotes {
-		lines = append(lines, string(q.Pair)+" "+q.Price.String()+"\n")
-	}
-	slices.Sort(lines) // sorts by pair, because a space sorts before all characters of a pair
-	text := strings.Join(lines, "")
+	text := writePrices(quotes)
 	millis := uint64(observedAt.UnixMilli())
 	signature, err := key.Sign(observationDigest(domain, a, millis, text))
 	if err != nil {
@@ -58,6 +54,23 @@ func signObservation(
 		Prices:     text,
 		Signature:  signature[:],
 	})
+}
+
+// writePrices writes what readPrices reads.
+func writePrices(quotes []price.Quote) string {
+	ascending := make([]*price.Quote, len(quotes))
+	for i := range quotes {
+		ascending[i] = &quotes[i]
+	}
+	slices.SortFunc(ascending, func(a, b *price.Quote) int { return cmp.Compare(a.Pair, b.Pair) })
+	text := make([]byte, 0, len(quotes)*bytesPerPrice)
+	for _, q := range ascending {
+		text = append(text, q.Pair...)
+		text = append(text, ' ')
+		text = q.Price.AppendText(text)
+		text = append(text, '\n')
+	}
+	return string(text)
 }
 
 // readObservation checks the form of an observation, but not its signature.

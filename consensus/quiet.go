@@ -28,16 +28,18 @@ func (e *Engine) recordQuietPairs(t *attempt) {
 	}
 	t.finished = true
 	_, t.quiet = e.dueAndQuietPairs(t, t.observations())
-	for _, q := range t.quiet {
-		e.outcomes[roundPair{t.Round, q.Pair}] = notDue
+	pairs := make([]price.Pair, len(t.quiet))
+	for i, q := range t.quiet {
+		pairs[i] = q.Pair
 	}
+	e.ledger.record(t.Round, pairs, notDue)
 }
 
 // dueAndQuietPairs returns the "open pairs that are supported and due" by some observations of an attempt,
 // and the open pairs that are not due. Both lists ascend. A due pair without support is in neither.
 func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
 	own := t.held[e.self]
-	for pair, seen := range pricesByPair(observations, e.openPairs(t.Round)) {
+	for pair, seen := range pricesByPair(observations, e.ledger.openPairs(t.Round)) {
 		// "by the answer if it is supported, else by the price that it saw itself"
 		supported := e.policy.supported(seen, t.term.Quorum)
 		var current price.Price
@@ -48,7 +50,8 @@ func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due 
 		}
 
 		if !e.isDue(t.Round, pair, current) {
-			quiet = append(quiet, Quiet{Pair: pair, Price: current, Quorum: supported, Last: e.lastPrices[pair]})
+			last, _ := e.ledger.lastPrice(pair)
+			quiet = append(quiet, Quiet{Pair: pair, Price: current, Quorum: supported, Last: last})
 		} else if supported {
 			due = append(due, pair)
 		}
@@ -62,7 +65,7 @@ func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
 		return true
 	}
 	// "if the node has no certificate for the pair"
-	last, known := e.lastPrices[pair]
+	last, known := e.ledger.lastPrice(pair)
 	if !known {
 		return true
 	}

@@ -14,8 +14,8 @@ import (
 
 // This file is the first half of a round: prices and messages enter the engine. turns.go is the second half.
 //
-// Signatures are expensive, so each Receive method first checks that the node needs the message. It then
-// verifies the signatures without the lock, and checks the need again: a rival message may have come first.
+// Hashes and signatures are expensive, so each Receive method first checks that the node needs the message.
+// It then verifies it without the lock, and checks the need again: a rival message may have come first.
 
 const (
 	// maxDelay is how old an observation may be on arrival, on top of GP_CLOCKSKEW.
@@ -36,9 +36,7 @@ func (e *Engine) ToObserve(a Attempt) []price.Pair {
 			e.recordQuietPairs(t)
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(e.policy.Pairs), func(pair price.Pair) bool {
-		return e.outcomes[roundPair{a.Round, pair}] != undecided
-	})
+	return e.ledger.pairsWith(a.Round, undecided)
 }
 
 // Observe signs the prices that this node fetched in an attempt, and returns the message to publish.
@@ -163,6 +161,7 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	if err := e.policy.checkSupport(r); err != nil {
 		return err
 	}
+	r.computeAnswers(e.domain, e.names)
 	if err := r.verifySignatures(e.domain, verified); err != nil {
 		return err
 	}
@@ -199,7 +198,7 @@ func (e *Engine) checkReportNeeded(r *Report) error {
 		return ignored("second report of a proposer")
 	}
 	// "one of its pairs is open"
-	if !e.hasOpenPair(r) {
+	if !e.ledger.anyOpen(r.Round, r.pairs) {
 		return ignored("report without an open pair")
 	}
 	return nil
@@ -216,7 +215,7 @@ func (p *Policy) checkSupport(r *Report) error {
 			return ignored("report with the observation of a non-member")
 		}
 	}
-	for _, seen := range pricesByPair(r.Observations, r.pairs()) {
+	for _, seen := range pricesByPair(r.Observations, r.pairs) {
 		if !p.supported(seen, term.Quorum) {
 			return ignored("report with a pair that too few support")
 		}

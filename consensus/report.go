@@ -22,7 +22,8 @@ type Report struct {
 	ObservedAt   time.Time      // the lower median of the observations' times
 	Root         signing.Digest // what is signed, beside the domain
 
-	tree signing.Tree
+	pairs []price.Pair // those of Answers
+	tree  signing.Tree
 }
 
 // Answer is the price of a pair that follows from a report's observations.
@@ -52,24 +53,20 @@ type Certificate struct {
 	Completed time.Time
 }
 
-// computeReport returns the unsigned report that follows from at least one observation of one attempt. Both
-// lists ascend. "No setting of a node plays a part", so all nodes compute the same root.
-func computeReport(
-	domain signing.Domain, proposer signing.Address, observations []*Observation, pairs []price.Pair,
-) (*Report, error) {
-	a := observations[0].Attempt
-	observedAt := medianTime(observations)
-	answers := make([]Answer, 0, len(pairs))
-	leaves := make([]signing.Digest, 0, len(pairs)+1)
-	for pair, seen := range pricesByPair(observations, pairs) {
-		// "each pair is in an observation"
-		if len(seen) == 0 {
-			return nil, rejected("pair that nobody observed")
-		}
+// computeAnswers sets what follows from a report's observations and pairs: Answers, ObservedAt and Root.
+// "No setting of a node plays a part", so all nodes compute the same root. Its hashes are most of the work of
+// a large round.
+func (r *Report) computeAnswers(domain signing.Domain, names nameWords) {
+	r.ObservedAt = medianTime(r.Observations)
+	r.Answers = make([]Answer, 0, len(r.pairs))
+	leaves := make([]signing.Digest, 0, len(r.pairs)+1)
+	ids := domain.Hasher(answerType)
+	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
 		// "The price of a pair is the lower median"
 		median := price.LowerMedian(seen)
-		id := answerID(domain, pair, median, a.Round, observedAt, proposer)
-		answers = append(answers, Answer{
+		fields := answerFields(names.of(pair), median, r.Round, r.ObservedAt, r.Proposer)
+		id := ids.Digest(fields[:]...)
+		r.Answers = append(r.Answers, Answer{
 			ID:        id,
 			Pair:      pair,
 			Price:     median,
@@ -81,17 +78,9 @@ func computeReport(
 	}
 	// "An answer's root is that of its ids, in the order of pairs, and as the last leaf the digest of its
 	// Inputs"
-	leaves = append(leaves, inputsDigest(domain, observations))
-	tree := signing.NewTree(leaves)
-	return &Report{
-		Attempt:      a,
-		Proposer:     proposer,
-		Observations: observations,
-		Answers:      answers,
-		ObservedAt:   observedAt,
-		Root:         tree.Root(),
-		tree:         tree,
-	}, nil
+	leaves = append(leaves, inputsDigest(domain, r.Observations))
+	r.tree = signing.NewTree(leaves)
+	r.Root = r.tree.Root()
 }
 
 // medianTime returns "the lower median of the times of all observations in the report".
@@ -128,19 +117,46 @@ func pricesByPair(observations []*Observation, pairs []price.Pair) iter.Seq2[pri
 	}
 }
 
+const answerType = "Price(string pair,uint256 price,uint64 round,uint64 observedAt,address proposer)"
+
 // answerID returns the digest that names an answer and its row.
 func answerID(
 	domain signing.Domain, pair price.Pair, p price.Price,
 	round Round, observedAt time.Time, proposer signing.Address,
 ) signing.Digest {
-	return domain.Digest(
-		"Price(string pair,uint256 price,uint64 round,uint64 observedAt,address proposer)",
-		signing.StringWord(string(pair)),
+	fields := answerFields(signing.StringWord(string(pair)), p, round, observedAt, proposer)
+	return domain.Digest(answerType, fields[:]...)
+}
+
+func answerFields(
+	pair signing.Word, p price.Price, round Round, observedAt time.Time, proposer signing.Address,
+) [5]signing.Word {
+	return [...]signing.Word{
+		pair,
 		p.Word(),
 		signing.UintWord(uint64(round)),
 		signing.UintWord(uint64(observedAt.UnixMilli())),
 		signing.AddressWord(proposer),
-	)
+	}
+}
+
+// nameWords has the hashes of some pairs' names, which are the same in each round. It is never changed.
+type nameWords map[price.Pair]signing.Word
+
+func newNameWords(pairs []price.Pair) nameWords {
+	words := make(nameWords, len(pairs))
+	for _, pair := range pairs {
+		words[pair] = signing.StringWord(string(pair))
+	}
+	return words
+}
+
+// of returns the hash of any pair's name.
+func (words nameWords) of(pair price.Pair) signing.Word {
+	if word, known := words[pair]; known {
+		return word
+	}
+	return signing.StringWord(string(pair))
 }
 
 // inputsDigest covers the prices and times of observations, but not their observers and signatures.
@@ -177,24 +193,6 @@ func (r *Report) searchAnswers(pair price.Pair) (index int, found bool) {
 	return slices.BinarySearchFunc(r.Answers, pair, func(a Answer, pair price.Pair) int {
 		return cmp.Compare(a.Pair, pair)
 	})
-}
-
-// answeredAmong returns those of the pairs for which the report has an answer.
-func (r *Report) answeredAmong(pairs []price.Pair) (answered []price.Pair) {
-	for _, pair := range pairs {
-		if r.Answer(pair) != nil {
-			answered = append(answered, pair)
-		}
-	}
-	return answered
-}
-
-func (r *Report) pairs() []price.Pair {
-	pairs := make([]price.Pair, len(r.Answers))
-	for i := range r.Answers {
-		pairs[i] = r.Answers[i].Pair
-	}
-	return pairs
 }
 
 // Disagrees reports whether more than half of the answers are further than maxDeviation, in parts per

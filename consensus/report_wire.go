@@ -22,8 +22,12 @@ func (r *Report) Encode() ([]byte, error) {
 	for i, a := range r.Attestations {
 		attestations[i] = &wire.Attestation{Signer: a.Signer[:], Signature: a.Signature[:]}
 	}
+	names := make([]string, len(r.Answers))
+	for i := range r.Answers {
+		names[i] = string(r.Answers[i].Pair)
+	}
 	return proto.Marshal(&wire.Report{
-		Pairs:        pairNames(r.pairs()),
+		Pairs:        names,
 		Proposer:     r.Proposer[:],
 		Observations: observations,
 		Attestations: attestations,
@@ -42,11 +46,12 @@ func ReadCertificate(domain signing.Domain, data []byte) (*Certificate, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Certificate{Report: r, Pairs: r.pairs()}, nil
+	r.computeAnswers(domain, nil)
+	return &Certificate{Report: r, Pairs: slices.Clone(r.pairs)}, nil
 }
 
-// readReport checks the form of a report and computes its answers. It checks no signature. Observations that
-// equal those in verified are shared instead of parsed.
+// readReport checks the form of a report, but no signature. The result still lacks what computeAnswers sets.
+// Observations that equal those in verified are shared instead of parsed.
 func readReport(
 	domain signing.Domain, m *wire.Report, verified map[signing.Address]*Observation,
 ) (*Report, error) {
@@ -70,18 +75,38 @@ func readReport(
 	if err != nil {
 		return nil, err
 	}
-	if !strictlyAscending(m.GetPairs()) {
-		return nil, rejected("order of a report's pairs")
-	}
-	pairs := make([]price.Pair, len(m.GetPairs()))
-	for i, name := range m.GetPairs() {
-		pairs[i] = price.Pair(name) // computeReport rejects a name that no observation has
-	}
-	unsigned, err := computeReport(domain, proposer, observations, pairs)
+	pairs, err := readPairs(m.GetPairs(), observations)
 	if err != nil {
 		return nil, err
 	}
-	return unsigned.withAttestations(attestations), nil
+	return &Report{
+		Attempt:      observations[0].Attempt,
+		Proposer:     proposer,
+		Observations: observations,
+		Attestations: attestations,
+		pairs:        pairs,
+	}, nil
+}
+
+func readPairs(names []string, observations []*Observation) ([]price.Pair, error) {
+	if !strictlyAscending(names) {
+		return nil, rejected("order of a report's pairs")
+	}
+	pairs := make([]price.Pair, len(names))
+	for i, name := range names {
+		pairs[i] = price.Pair(name)
+	}
+	// "each pair is in an observation", so it has the form of a pair too
+	observed := make([]bool, len(pairs))
+	for _, o := range observations {
+		for i := range shared(pairs, o.Pairs) {
+			observed[i] = true
+		}
+		if !slices.Contains(observed, false) {
+			return pairs, nil
+		}
+	}
+	return nil, rejected("pair that nobody observed")
 }
 
 func readObservations(

@@ -98,27 +98,35 @@ func (p *Policy) stage() time.Duration { return min(500*time.Millisecond, p.Inte
 // sortByPlace sorts addresses by "the order by keccak256(round, attempt, address), 8 + 8 + 20 bytes,
 // big-endian; the lowest hash comes first".
 func (a Attempt) sortByPlace(addresses []signing.Address) {
-	sortByHash(a, addresses, func(address signing.Address) []byte { return address[:] })
+	sortByHash(a, addresses, func(b []byte, member signing.Address) []byte { return append(b, member[:]...) })
 }
 
 // SortPairs sorts pairs by keccak256(round, attempt, pair): the order in which they are fetched if that takes
 // several requests, "so that no pair is always the last".
 func (a Attempt) SortPairs(pairs []price.Pair) {
-	sortByHash(a, pairs, func(pair price.Pair) []byte { return []byte(pair) })
+	sortByHash(a, pairs, func(b []byte, pair price.Pair) []byte { return append(b, pair...) })
 }
 
-func sortByHash[T any](a Attempt, items []T, bytesOf func(T) []byte) {
+func sortByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) {
 	type hashed struct {
-		hash []byte
+		hash signing.Digest
 		item T
 	}
 	prefix := binary.BigEndian.AppendUint64(nil, uint64(a.Round))
 	prefix = binary.BigEndian.AppendUint64(prefix, a.Number)
-	order := make([]hashed, len(items))
+	keccak := crypto.NewKeccakState()
+	hashes := make([]hashed, len(items))
+	order := make([]*hashed, len(items))
+	input := prefix
 	for i, item := range items {
-		order[i] = hashed{crypto.Keccak256(prefix, bytesOf(item)), item}
+		input = appendItem(input[:len(prefix)], item)
+		keccak.Reset()
+		_, _ = keccak.Write(input) // a hash never fails
+		_, _ = keccak.Read(hashes[i].hash[:])
+		hashes[i].item = item
+		order[i] = &hashes[i]
 	}
-	slices.SortFunc(order, func(x, y hashed) int { return bytes.Compare(x.hash, y.hash) })
+	slices.SortFunc(order, func(x, y *hashed) int { return bytes.Compare(x.hash[:], y.hash[:]) })
 	for i := range order {
 		items[i] = order[i].item
 	}

@@ -96,7 +96,7 @@ func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
 	// "In its turn a node with open pairs proposes, once an attempt". After a restart the node may know its
 	// own report only from a peer.
 	proposed := t.turnUsed || t.proposalOf(e.self) != nil
-	if proposed || len(e.openPairs(t.Round)) == 0 {
+	if proposed || !e.ledger.anyOpen(t.Round, e.policy.Pairs) {
 		return nil
 	}
 	// "as soon as it holds an observation of every observer, at the latest (in an open network always) S
@@ -128,15 +128,13 @@ func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 		return nil
 	}
 	observations = e.withoutOversized(t, observations, pairs)
-	unsigned, err := computeReport(e.domain, e.self, observations, pairs)
+	r := &Report{Attempt: t.Attempt, Proposer: e.self, Observations: observations, pairs: pairs}
+	r.computeAnswers(e.domain, e.names)
+	own, err := e.attest(r.Root)
 	if err != nil {
 		return err
 	}
-	own, err := e.attest(unsigned.Root)
-	if err != nil {
-		return err
-	}
-	r := unsigned.withAttestations([]Attestation{own})
+	r.Attestations = []Attestation{own}
 	data, err := r.Encode()
 	if err != nil {
 		return err
@@ -191,7 +189,7 @@ func (e *Engine) approves(t *attempt, r *Report) bool {
 		return false
 	}
 	// 2: "one of the pairs is open, and observedAt lies in the attempt, give or take GP_CLOCKSKEW"
-	return e.hasOpenPair(r) && e.policy.timely(r.ObservedAt, r.Attempt)
+	return e.ledger.anyOpen(r.Round, r.pairs) && e.policy.timely(r.ObservedAt, r.Attempt)
 }
 
 // followsProposer reports whether, "of the report's observers that do not disagree in the sense of 1, the
@@ -257,7 +255,7 @@ func (e *Engine) addAttestation(now time.Time, p *proposal, a Attestation) {
 func (e *Engine) completeCertificate(now time.Time, p *proposal) {
 	// "For a pair and round the first certificate that a node has counts; of another one it takes only pairs
 	// that are open."
-	pairs := p.answeredAmong(e.openPairs(p.Round))
+	pairs := among(e.ledger.openPairs(p.Round), p.pairs)
 	if len(pairs) == 0 {
 		return
 	}
@@ -274,16 +272,6 @@ func (e *Engine) completeCertificate(now time.Time, p *proposal) {
 		Pairs:     pairs,
 		Completed: wholeMillis(now),
 	}
-	e.closePairs(c)
+	e.ledger.close(c)
 	e.completed = append(e.completed, c)
-}
-
-// closePairs marks the pairs of a certificate as certified, and remembers their newest prices.
-func (e *Engine) closePairs(c *Certificate) {
-	for _, pair := range c.Pairs {
-		e.outcomes[roundPair{c.Round, pair}] = certified
-		if c.Round > e.lastPrices[pair].Round {
-			e.lastPrices[pair] = LastPrice{Round: c.Round, Price: c.Answer(pair).Price}
-		}
-	}
 }

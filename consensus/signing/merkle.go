@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"math/bits"
 
-	"github.com/ethereum/go-ethereum/crypto"
-
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -22,7 +20,7 @@ func NewTree(leaves []Digest) Tree {
 	for i, leaf := range leaves {
 		t[2*n-2-i] = leaf
 	}
-	hasher := crypto.NewKeccakState()
+	hasher := newKeccak()
 	for i := n - 2; i >= 0; i-- {
 		t[i] = hashPair(hasher, t[2*i+1], t[2*i+2])
 	}
@@ -47,7 +45,7 @@ func (t Tree) Proof(i int) []Digest {
 
 // RootOf returns the root that a proof leads to from a hash.
 func RootOf(leaf Digest, proof []Digest) Digest {
-	hasher := crypto.NewKeccakState()
+	hasher := newKeccak()
 	for _, sibling := range proof {
 		leaf = hashPair(hasher, leaf, sibling)
 	}
@@ -66,7 +64,7 @@ func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []boo
 	for i := range leaves {
 		queue = append(queue, node{leaves[i], proofs[i]})
 	}
-	hasher := crypto.NewKeccakState()
+	hasher := newKeccak()
 	for len(queue) > 0 && len(queue[0].proof) > 0 { // ends, because each step shortens a proof
 		first := queue[0]
 		queue = queue[1:]
@@ -86,13 +84,11 @@ func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []boo
 	return proof, flags, nil
 }
 
-func hashPair(hasher crypto.KeccakState, a, b Digest) (parent Digest) {
+func hashPair(hasher *keccak, a, b Digest) Digest {
 	if bytes.Compare(a[:], b[:]) > 0 {
 		a, b = b, a
 	}
-	hasher.Reset()
-	hasher.Write(a[:])
-	hasher.Write(b[:])
-	_, _ = hasher.Read(parent[:]) // a hash never fails
-	return parent
+	hasher.add(a[:]...)
+	hasher.add(b[:]...)
+	return hasher.sum()
 }
