@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
@@ -45,6 +46,7 @@ type Journal struct {
 	fault      time.Time  // when the disk failed to read the file, until recheckDisk clears it
 	encoder    *zstd.Encoder
 	decoder    *zstd.Decoder
+	compressed []byte                   // the last report, whose memory the next one uses
 	unreturned []*consensus.Certificate // on disk, but not yet returned by Keep; see maxUnreturned
 	usedScopes int                      // how many scopes deleteUnusedScopes left in the file
 
@@ -53,6 +55,8 @@ type Journal struct {
 	terms   *sizedCache[string, Term]                     // by their JSON; maxTermBytes
 	scopes  *sizedCache[int64, *scope]                    // by their number; maxScopeBytes
 	waiting *sizedCache[int64, waitingList]               // by the certificate's number; maxWaitingBytes
+
+	scopeNumbers *sizedCache[string, int64] // by the scope's key; maxScopeKeyBytes
 }
 
 // Term says whose signatures counted, and how many were needed, when a certificate was taken.
@@ -160,23 +164,37 @@ func (j *Journal) insertCertificate(
 	if err != nil {
 		return err
 	}
-	scopeNumber, err := insertScope(ctx, tx, scope{Term: term, Pairs: c.Pairs})
+	scopeNumber, err := j.insertScope(ctx, tx, scope{Term: term, Pairs: c.Pairs})
 	if err != nil {
 		return err
 	}
-	var number int64
-	completed := c.Completed.UnixMilli()
-	err = tx.QueryRowContext(ctx, `
-		INSERT INTO certificates (round, root, term, completed, waiting, refused, due, marks)
-		VALUES (?, ?, ?, ?, ?, 0, ?, '{}') RETURNING number`,
-		c.Round, c.Root[:], scopeNumber, completed, len(c.Pairs), completed).Scan(&number)
+	number, err := insertRecord(ctx, tx, c, scopeNumber)
 	if err != nil {
 		return err
 	}
+	j.compressed = j.encoder.EncodeAll(report, j.compressed[:0])
 	// A report that has this number already belongs to no certificate: the disk has changed its number.
 	_, err = tx.ExecContext(ctx, "INSERT OR REPLACE INTO reports (number, report) VALUES (?, ?)",
-		number, j.encoder.EncodeAll(report, nil))
+		number, j.compressed)
 	return err
+}
+
+// insertRecord adds the line of the table certificates, and returns its number. It fails if the disk has lost
+// the scope, because no query would find that line.
+func insertRecord(
+	ctx context.Context, tx *sql.Tx, c *consensus.Certificate, scopeNumber int64,
+) (int64, error) {
+	result, err := tx.ExecContext(ctx, `
+		INSERT INTO certificates (round, root, term, completed, waiting, refused, due, marks)
+		SELECT ?1, ?2, number, ?3, ?4, 0, ?3, '{}' FROM terms WHERE number = ?5`,
+		c.Round, c.Root[:], c.Completed.UnixMilli(), len(c.Pairs), scopeNumber)
+	if err != nil {
+		return 0, err
+	}
+	if added, _ := result.RowsAffected(); added == 0 { // SQLite always counts them
+		return 0, fmt.Errorf("%w: term %d is missing", errDamaged, scopeNumber)
+	}
+	return result.LastInsertId()
 }
 
 // maxRecent bounds the reports in memory. A report with 1,000 prices takes about 200 KB.

@@ -93,7 +93,7 @@ func (j *Journal) transact(ctx context.Context, body statements) error {
 // dropCaches forgets what is known about the rows of the file. It may be untrue after a rollback, or when the
 // file is opened again.
 func (j *Journal) dropCaches() {
-	j.scopes.removeAll()
+	j.dropScopes()
 	j.waiting.removeAll()
 	j.usedScopes = 0
 }

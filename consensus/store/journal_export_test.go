@@ -38,3 +38,11 @@ func (j *Journal) FailNextCommit() {
 		return errors.New("disk full")
 	}
 }
+
+// Exec runs a statement in the journal's file, unknown to its caches.
+func (j *Journal) Exec(ctx context.Context, statement string) error {
+	return j.call(ctx, "change", func(ctx context.Context, tx *sql.Tx) error {
+		_, err := tx.ExecContext(ctx, statement)
+		return err
+	})
+}

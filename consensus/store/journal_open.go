@@ -63,6 +63,8 @@ func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
 		terms:   newSizedCache[string, Term](maxTermBytes),
 		scopes:  newSizedCache[int64, *scope](maxScopeBytes),
 		waiting: newSizedCache[int64, waitingList](maxWaitingBytes),
+
+		scopeNumbers: newSizedCache[string, int64](maxScopeKeyBytes),
 	}, nil
 }
 

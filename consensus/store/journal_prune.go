@@ -75,7 +75,7 @@ func (j *Journal) deleteUnusedScopes(ctx context.Context, tx *sql.Tx) error {
 	if count <= max(spareScopes, j.usedScopes+j.usedScopes/4) {
 		return nil
 	}
-	j.scopes.removeAll() // SQLite gives the numbers of deleted rows to new ones
+	j.dropScopes() // SQLite gives the numbers of deleted rows to new ones
 	_, err := tx.ExecContext(ctx, "DELETE FROM terms WHERE number NOT IN (SELECT term FROM certificates)")
 	if err != nil {
 		return err

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -23,6 +25,8 @@ type scope struct {
 const (
 	// maxScopeBytes bounds the scopes in memory: about 1,000 with 1,000 pairs each.
 	maxScopeBytes = 32 << 20
+	// maxScopeKeyBytes bounds the keys of scopes in memory: about 700 with 1,000 pairs each.
+	maxScopeKeyBytes = 8 << 20
 	// maxTermBytes bounds the terms in memory. Only a change of the settings makes a new one.
 	maxTermBytes = 1 << 20
 	// spareScopes is how many scopes the file may have before Prune searches for unused ones.
@@ -32,11 +36,41 @@ const (
 )
 
 // insertScope returns the number of a scope, and adds the scope if it is new.
-func insertScope(ctx context.Context, tx *sql.Tx, s scope) (number int64, err error) {
+func (j *Journal) insertScope(ctx context.Context, tx *sql.Tx, s scope) (int64, error) {
+	key := s.key()
+	if number, found := j.scopeNumbers.get(key); found {
+		return number, nil
+	}
 	const statement = `INSERT INTO terms (term) VALUES (?)
 		ON CONFLICT DO UPDATE SET term = term RETURNING number`
-	err = tx.QueryRowContext(ctx, statement, jsonText(s)).Scan(&number)
-	return number, err
+	var number int64
+	if err := tx.QueryRowContext(ctx, statement, jsonText(s)).Scan(&number); err != nil {
+		return 0, err
+	}
+	j.scopeNumbers.put(key, number, len(key))
+	return number, nil
+}
+
+// key tells scopes apart, as their JSON does. It is much cheaper to make.
+func (s *scope) key() string {
+	const usualPair = len("ABCDE-USDT ")
+	var key strings.Builder
+	key.Grow(usualPair*len(s.Pairs) + len(signing.Address{})*(len(s.Roster)+1))
+	key.WriteString(strconv.Itoa(s.Quorum) + " of " + strconv.Itoa(len(s.Roster)) + " ")
+	for i := range s.Roster {
+		key.Write(s.Roster[i][:])
+	}
+	for _, pair := range s.Pairs {
+		key.WriteString(string(pair))
+		key.WriteByte(' ')
+	}
+	return key.String()
+}
+
+// dropScopes forgets which scope has which number.
+func (j *Journal) dropScopes() {
+	j.scopes.removeAll()
+	j.scopeNumbers.removeAll()
 }
 
 // loadScope returns the scope of a record. Records share it, so it must not be changed.

@@ -62,6 +62,9 @@ func (k Kind) connect(address string) (*sql.DB, error) {
 	if k.hasReaders {
 		connector = walKeeper{connector}
 	}
+	if k.repeatsStatements {
+		connector = preparer{connector}
+	}
 	return sql.OpenDB(connector), nil
 }
 
