@@ -55,15 +55,12 @@ func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
 func (a *announcer) announceObserved(f fetchResult) {
 	a.history.Fetched(f.attempt, f.answers)
 	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.answers, f.err)
-	a.lastFetch.recordFetch(f.attempt.Round, result, len(f.answers))
+	a.lastFetch.recordFetch(f, result)
 	a.lastFetch.recordQuotes(f.quotes)
 	if len(f.quotes) == 0 {
 		return
 	}
-	a.metrics.fetchSeconds.Observe(f.took.Seconds())
-	for i := range f.quotes {
-		a.metrics.recordStep(stepFetched, f.attempt.Round, f.quotes[i].Pair)
-	}
+	a.metrics.countFetch(f.attempt.Round, f.quotes, f.took)
 	a.emit(Event{Kind: Observed, Attempt: f.attempt, Quotes: f.quotes})
 }
 
@@ -77,24 +74,25 @@ func (a *announcer) announceEnded(attempts []consensus.AttemptState) {
 		for _, observation := range attempt.Observations {
 			a.metrics.countObservation(observation.Observer)
 		}
-		for _, quiet := range attempt.Quiet {
-			if quiet.Quorum {
-				a.recordQuietRound(attempt.Round, quiet.Pair)
-			}
-		}
+		a.recordQuietPairs(attempt)
 	}
 }
 
-// recordQuietRound counts a round that needed no certificate like one that has it, so no alert fires.
-func (a *announcer) recordQuietRound(round consensus.Round, pair price.Pair) {
-	latest, known := a.history.Latest(pair, a.now())
-	if !known {
-		return
+// recordQuietPairs counts a round that needed no certificate like one that has it, so no alert fires.
+func (a *announcer) recordQuietPairs(attempt consensus.AttemptState) {
+	var verified, stored []price.Pair
+	for _, quiet := range attempt.Quiet {
+		isStored, known := a.history.LatestStored(quiet.Pair)
+		if !quiet.Quorum || !known {
+			continue
+		}
+		verified = append(verified, quiet.Pair)
+		if isStored {
+			stored = append(stored, quiet.Pair)
+		}
 	}
-	a.metrics.recordStep(stepVerified, round, pair)
-	if latest.Stored {
-		a.metrics.recordStep(stepStored, round, pair)
-	}
+	a.metrics.recordPairs(stepVerified, attempt.Round, verified)
+	a.metrics.recordPairs(stepStored, attempt.Round, stored)
 }
 
 // announceFetched tells of fetched certificates that are on disk. They get no lines in the log: a node may

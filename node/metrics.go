@@ -242,9 +242,7 @@ func (m *metrics) countObservation(observer signing.Address) {
 
 // countCertificate counts a certificate that this node has on disk.
 func (m *metrics) countCertificate(c *consensus.Certificate) {
-	for _, pair := range c.Pairs {
-		m.recordStep(stepVerified, c.Round, pair)
-	}
+	m.recordPairs(stepVerified, c.Round, c.Pairs)
 	prices := float64(len(c.Pairs))
 	m.steps.WithLabelValues("price_quorum").Add(prices)
 	if c.Proposer == m.self {
@@ -257,23 +255,50 @@ func (m *metrics) countCertificate(c *consensus.Certificate) {
 
 func (m *metrics) countStored(rows []consensus.Row) {
 	m.steps.WithLabelValues("price_stored").Add(float64(len(rows)))
-	for i := range rows {
-		m.recordStep(stepStored, rows[i].Round(), rows[i].Pair)
+	m.recordSteps(stepStored, len(rows), func(i int) (consensus.Round, price.Pair) {
+		return rows[i].Round(), rows[i].Pair
+	})
+}
+
+// countFetch counts a fetch that brought prices.
+func (m *metrics) countFetch(round consensus.Round, quotes []price.Quote, took time.Duration) {
+	m.fetchSeconds.Observe(took.Seconds())
+	m.recordSteps(stepFetched, len(quotes), func(i int) (consensus.Round, price.Pair) {
+		return round, quotes[i].Pair
+	})
+}
+
+// recordPairs records that pairs made a step in a round.
+func (m *metrics) recordPairs(step string, round consensus.Round, pairs []price.Pair) {
+	m.recordSteps(step, len(pairs), func(i int) (consensus.Round, price.Pair) { return round, pairs[i] })
+}
+
+// recordSteps records that so many prices made a step. priceAt returns the round and the pair of each.
+func (m *metrics) recordSteps(step string, prices int, priceAt func(i int) (consensus.Round, price.Pair)) {
+	now := m.now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var othersRound consensus.Round // the pairs without a label share a series, so one of a round is enough
+	for i := range prices {
+		round, pair := priceAt(i)
+		if label, has := m.pairLabels[pair]; has {
+			m.recordStep(pairStep{label, step}, round, now)
+		} else if round != othersRound {
+			m.recordStep(pairStep{allOthers, step}, round, now)
+			othersRound = round
+		}
 	}
 }
 
 // recordStep remembers the newest round in which a pair's price made a step. Older rounds may come later, as
-// after an outage of the price store.
-func (m *metrics) recordStep(step string, round consensus.Round, pair price.Pair) {
-	series := pairStep{cmp.Or(m.pairLabels[pair], allOthers), step}
-	m.mu.Lock()
-	defer m.mu.Unlock()
+// after an outage of the price store. The caller holds m.mu.
+func (m *metrics) recordStep(series pairStep, round consensus.Round, now time.Time) {
 	last := m.lastRounds[series]
 	// A last round in the future is from before the clock was set back.
-	if round > last || last.Start().After(m.now()) {
+	if round > last || last.Start().After(now) {
 		m.lastRounds[series] = round
 	}
-	if missed := m.missed[series.pair]; missed != nil && step == stepVerified {
+	if missed := m.missed[series.pair]; missed != nil && series.step == stepVerified {
 		missed.recordPrice(round)
 	}
 }

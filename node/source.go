@@ -2,12 +2,13 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
@@ -103,13 +104,13 @@ func (s *fetchStatus) recordRequest(name string, err error) {
 }
 
 // recordFetch keeps the result of a fetch, and logs if prices are missing.
-func (s *fetchStatus) recordFetch(round consensus.Round, result health.Source, answers int) {
+func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 	s.mu.Lock()
 	before := s.last
-	if answers == 0 { // only an answer tells whether the source replays
+	if len(f.answers) == 0 { // only an answer tells whether the source replays
 		result.Recorded = before.Recorded
 	}
-	s.last = result
+	s.last = keepMissing(result, before, f.pairs)
 	s.mu.Unlock()
 
 	if len(result.Missing) == 0 {
@@ -120,5 +121,26 @@ func (s *fetchStatus) recordFetch(round consensus.Round, result health.Source, a
 		log = s.log.Debug
 	}
 	log("prices missing", "missing", len(result.Missing), "first", result.Missing[0],
-		"round_time", roundTime(round), "err", result.Err)
+		"round_time", roundTime(f.attempt.Round), "err", result.Err)
+}
+
+// keepMissing adds the pairs to a result that had no price before, and were not fetched this time. An
+// overloaded node fetches its pairs in turn, and the checks would otherwise miss them in most rounds.
+func keepMissing(result, before health.Source, fetched []price.Pair) health.Source {
+	if len(before.Missing) == 0 {
+		return result
+	}
+	wasFetched := make(map[price.Pair]bool, len(fetched))
+	for _, pair := range fetched {
+		wasFetched[pair] = true
+	}
+	kept := slices.DeleteFunc(slices.Clone(before.Missing), func(p price.Pair) bool { return wasFetched[p] })
+	if len(kept) > 0 && len(result.Missing) == 0 { // Err must explain the first missing pair
+		result.Err = errors.New("the sources gave none when they were last asked")
+		if kept[0] == before.Missing[0] {
+			result.Err = before.Err
+		}
+	}
+	result.Missing = slices.Concat(result.Missing, kept)
+	return result
 }

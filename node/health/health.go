@@ -95,16 +95,14 @@ type Source struct {
 func SourceOf(
 	policy *consensus.Policy, now time.Time, pairs []price.Pair, quotes []price.Quote, err error,
 ) Source {
-	priced := make(map[price.Pair]bool, len(pairs))
+	missing := withoutPrice(pairs, quotes)
 	recorded := false
 	for i := range quotes {
-		priced[quotes[i].Pair] = !quotes[i].Price.IsZero()
 		recorded = recorded || quotes[i].Recorded
 	}
-	missing := slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool { return priced[pair] })
-	for _, q := range quotes {
-		if len(missing) > 0 && q.Pair == missing[0] && len(q.Sources) > 0 {
-			err = errors.New(history.SourcesOf(q, policy.MaxDeviation).Join(", "))
+	for i := range quotes {
+		if q := &quotes[i]; len(missing) > 0 && q.Pair == missing[0] && len(q.Sources) > 0 {
+			err = errors.New(history.SourcesOf(*q, policy.MaxDeviation).Join(", "))
 		}
 	}
 	return Source{
@@ -114,6 +112,20 @@ func SourceOf(
 		Err:      err,
 		Recorded: recorded,
 	}
+}
+
+// withoutPrice returns the pairs for which no quote has a price.
+func withoutPrice(pairs []price.Pair, quotes []price.Quote) []price.Pair {
+	// Sources usually answer in the order of the pairs, and then no map is needed.
+	for len(pairs) > 0 && len(quotes) > 0 && quotes[0].Pair == pairs[0] && !quotes[0].Price.IsZero() {
+		pairs = pairs[1:]
+		quotes = quotes[1:]
+	}
+	priced := make(map[price.Pair]bool, len(quotes))
+	for i := range quotes {
+		priced[quotes[i].Pair] = !quotes[i].Price.IsZero()
+	}
+	return slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool { return priced[pair] })
 }
 
 // Backlog has the prices that wait to be stored.

@@ -46,12 +46,12 @@ func (h *History) forgetFuturePrices(c *consensus.Certificate) {
 		h.release(h.attempts[i])
 		h.attempts = slices.Delete(h.attempts, i, i+1)
 	}
-	for _, pair := range c.Pairs {
-		if h.newestRound[pair] > lastBegun {
-			delete(h.newestRound, pair)
+	for _, newest := range h.newestOfAll(c.Pairs) {
+		if newest.certified > lastBegun {
+			newest.certified = 0
 		}
-		if h.quiet[pair] > lastBegun {
-			delete(h.quiet, pair)
+		if newest.quiet > lastBegun {
+			newest.quiet = 0
 		}
 	}
 }

@@ -14,9 +14,9 @@ func (h *History) Forget(list []*consensus.Certificate) {
 	defer h.mu.Unlock()
 	for _, c := range list {
 		h.removeCertificate(c)
-		for _, pair := range c.Pairs {
-			if h.newestRound[pair] == c.Round {
-				h.recomputeNewestRound(pair)
+		for pair, newest := range h.newestOfAll(c.Pairs) {
+			if newest.certified == c.Round {
+				newest.certified = h.lastCertified(pair)
 			}
 		}
 	}
@@ -36,13 +36,12 @@ func (h *History) removeCertificate(c *consensus.Certificate) {
 	h.trimMemory(a)
 }
 
-// recomputeNewestRound sets the newest round of a pair from the attempts that are in memory.
-func (h *History) recomputeNewestRound(pair price.Pair) {
-	delete(h.newestRound, pair)
+// lastCertified returns the newest round in memory that has a certificate for a pair, or 0.
+func (h *History) lastCertified(pair price.Pair) consensus.Round {
 	for _, a := range slices.Backward(h.attempts) {
 		if a.certificate(pair) != nil {
-			h.newestRound[pair] = a.Round
-			return
+			return a.Round
 		}
 	}
+	return 0
 }

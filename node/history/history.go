@@ -27,17 +27,15 @@ type History struct {
 	attempts []*attempt // ascending
 	bytes    int        // the size of attempts; at most MaxBytes
 
-	// For the latest prices. The maps only have pairs of GP_PAIRS.
-	newestRound map[price.Pair]consensus.Round // the newest round with a certificate
-	evictedRows map[price.Pair]answer          // the row of that round, once its attempt is forgotten
-	quiet       map[price.Pair]consensus.Round // the newest round in which a quorum saw no move
-	began       consensus.Round                // the node's first round; earlier ones may have been quiet
+	// For the latest prices. They only have pairs of GP_PAIRS.
+	newest      []newestRounds        // one for each of policy.Pairs
+	evictedRows map[price.Pair]answer // the row of the newest certificate, once its attempt is forgotten
+	began       consensus.Round       // the node's first round; earlier ones may have been quiet
 
 	tallies       []*tally // of the last rounds that ended; at most maxTallies
 	disagreements uint64   // own prices since the start that were too far from the answer
 
-	sources      []SourceState   // one for each price source
-	sourcesRound consensus.Round // the last round that sources includes
+	sources sourceTrackers
 }
 
 // NewWithClock returns the empty history of a node that is starting. now is the node's wall clock; it must
@@ -60,9 +58,8 @@ func newHistory(
 		self:        self,
 		now:         now,
 		began:       began,
-		newestRound: map[price.Pair]consensus.Round{},
+		newest:      make([]newestRounds, len(policy.Pairs)),
 		evictedRows: map[price.Pair]answer{},
-		quiet:       map[price.Pair]consensus.Round{},
 	}
 }
 
@@ -81,10 +78,8 @@ func (h *History) Certified(list []*consensus.Certificate) {
 		}
 		a := h.ensureAttempt(c.Attempt)
 		a.certificates = append(a.certificates, c)
-		for _, pair := range h.policy.Pairs {
-			if _, found := slices.BinarySearch(c.Pairs, pair); found {
-				h.newestRound[pair] = max(h.newestRound[pair], c.Round)
-			}
+		for _, newest := range h.newestOfAll(c.Pairs) {
+			newest.certified = max(newest.certified, c.Round)
 		}
 		h.trimMemory(a)
 	}
@@ -101,19 +96,29 @@ func (h *History) Ended(list []consensus.AttemptState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.forgetFutureAttempts()
-	lastBegun := h.lastBegun()
 	for _, state := range list {
 		a := h.ensureAttempt(state.Attempt)
 		a.state = state
-		for _, q := range state.Quiet {
-			last := h.quiet[q.Pair]
-			inFuture := last > lastBegun
-			if q.Quorum && (a.Round > last || inFuture) {
-				h.quiet[q.Pair] = a.Round
-			}
-		}
+		h.recordQuiet(state)
 		h.addToTally(a)
 		h.trimMemory(a)
+	}
+}
+
+// recordQuiet notes the pairs for which a quorum saw no move.
+func (h *History) recordQuiet(state consensus.AttemptState) {
+	lastBegun := h.lastBegun()
+	own := cursor{pairs: h.policy.Pairs}
+	for i := range state.Quiet {
+		position, found := own.find(state.Quiet[i].Pair)
+		if !found || !state.Quiet[i].Quorum {
+			continue
+		}
+		newest := &h.newest[position]
+		inFuture := newest.quiet > lastBegun
+		if state.Round > newest.quiet || inFuture {
+			newest.quiet = state.Round
+		}
 	}
 }
 

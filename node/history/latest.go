@@ -1,7 +1,8 @@
 package history
 
 import (
-	"maps"
+	"iter"
+	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -25,13 +26,41 @@ type Latest struct {
 	Proof     consensus.Row  `json:"proof"`  // what 'gossip-price verify' checks
 }
 
+// newestRounds has the newest rounds of a pair. Zero is none.
+type newestRounds struct {
+	certified consensus.Round // with a certificate
+	quiet     consensus.Round // in which a quorum saw no move
+}
+
+// newestOf returns the newest rounds of a pair. A pair outside GP_PAIRS has none.
+func (h *History) newestOf(pair price.Pair) newestRounds {
+	position, found := slices.BinarySearch(h.policy.Pairs, pair)
+	if !found {
+		return newestRounds{}
+	}
+	return h.newest[position]
+}
+
+// newestOfAll yields those of the pairs that are in GP_PAIRS, each with its newest rounds.
+func (h *History) newestOfAll(pairs []price.Pair) iter.Seq2[price.Pair, *newestRounds] {
+	return func(yield func(price.Pair, *newestRounds) bool) {
+		own := cursor{pairs: h.policy.Pairs}
+		for _, pair := range pairs {
+			position, found := own.find(pair)
+			if found && !yield(pair, &h.newest[position]) {
+				return
+			}
+		}
+	}
+}
+
 // Latest returns the current price of a pair, from the certificates that Certified was given. ok is false if
 // no round has one.
 func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	round, found := h.newestRound[pair]
-	if !found {
+	round := h.newestOf(pair).certified
+	if round == 0 {
 		return Latest{}, false
 	}
 	var newest answer
@@ -44,6 +73,23 @@ func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool
 	latest.Stored = newest.stored
 	latest.Stale = latest.Stale || h.unconfirmed(pair, now)
 	return latest, true
+}
+
+// LatestStored reports whether the current price of a pair is known to be in the price store, as
+// Latest.Stored does, but without the cost of a row. ok is false if no round has a price.
+func (h *History) LatestStored(pair price.Pair) (stored, ok bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	round := h.newestOf(pair).certified
+	if round == 0 {
+		return false, false
+	}
+	a := firstCertified(inRound(h.attempts, round), pair)
+	if a == nil {
+		return h.evictedRows[pair].stored, true
+	}
+	_, stored = a.stored[pair]
+	return stored, true
 }
 
 // LatestOf presents a row as the current price of its pair. Stored is left false.
@@ -72,7 +118,8 @@ func (h *History) unconfirmed(pair price.Pair, now time.Time) bool {
 	if h.policy.DeviationThreshold == 0 {
 		return false
 	}
-	confirmed := max(h.newestRound[pair], h.quiet[pair], h.began)
+	newest := h.newestOf(pair)
+	confirmed := max(newest.certified, newest.quiet, h.began)
 	deadline := confirmed.Start().Add(3*h.policy.Interval + h.policy.ClockSkew)
 	return !now.Before(deadline)
 }
@@ -82,11 +129,12 @@ func (h *History) unconfirmed(pair price.Pair, now time.Time) bool {
 func (h *History) LastRounds() map[price.Pair]consensus.Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	last := maps.Clone(h.newestRound)
-	for pair, round := range h.quiet {
-		last[pair] = max(last[pair], round)
-	}
 	lastBegun := h.lastBegun()
-	maps.DeleteFunc(last, func(_ price.Pair, round consensus.Round) bool { return round > lastBegun })
+	last := make(map[price.Pair]consensus.Round, len(h.newest))
+	for i, newest := range h.newest {
+		if round := max(newest.certified, newest.quiet); round != 0 && round <= lastBegun {
+			last[h.policy.Pairs[i]] = round
+		}
+	}
 	return last
 }

@@ -38,8 +38,8 @@ func (h *History) trimMemory(changed ...*attempt) {
 // release prepares the removal of an attempt. It saves the rows that are the latest of their pairs.
 func (h *History) release(a *attempt) {
 	for _, c := range a.certificates {
-		for _, pair := range c.Pairs {
-			if h.newestRound[pair] == a.Round {
+		for pair, newest := range h.newestOfAll(c.Pairs) {
+			if newest.certified == a.Round {
 				h.evictedRows[pair] = a.answer(h.policy.Network, pair)
 			}
 		}
@@ -65,8 +65,8 @@ func (a *attempt) size() int {
 	for o := range observations {
 		size += partSize + observedSize*len(o.Pairs)
 	}
-	for i := range a.quotes {
-		size += quoteSize + sourceSize*len(a.quotes[i].Sources)
+	if len(a.quotes) > 0 { // all have the same sources
+		size += len(a.quotes) * (quoteSize + sourceSize*len(a.quotes[0].Sources))
 	}
 	return size
 }

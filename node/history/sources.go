@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,16 +50,10 @@ type SourceState struct {
 	Problem  string // that problem in words
 	Frozen   string // a price that has not moved for an hour and six rounds, in words; empty: there is none
 	NotAsked int    // pairs that it was not asked for, because they were too many
-
-	silentRounds int // rounds in a row without any price
-	// badRounds counts the rounds in a row with a far or missing price, for each pair of GP_PAIRS that the
-	// source has ever had.
-	badRounds map[price.Pair]int
-	still     freezeDetector
 }
 
 // Fetched adds what the price sources answered in an attempt. Each quote must list the same sources in the
-// same order.
+// same order. The quotes may be those of some pairs only: what is known of the other pairs stays.
 func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -70,106 +63,8 @@ func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	h.trimMemory(a)
 
 	// Only the first fetch of a round counts: later attempts ask only for the pairs that are still open.
-	if wanted.Round == h.sourcesRound || len(quotes) == 0 {
-		return
-	}
-	h.sourcesRound = wanted.Round
-	if len(h.sources) != len(quotes[0].Sources) {
-		h.sources = newSourceStates(quotes[0].Sources)
-	}
-	for i := range h.sources {
-		h.sources[i].recordRound(i, wanted.Round, quotes, h.policy.MaxDeviation)
-	}
-}
-
-func newSourceStates(sources []price.SourcePrice) []SourceState {
-	states := make([]SourceState, len(sources))
-	for i, s := range sources {
-		states[i] = SourceState{
-			Source:    s.Source,
-			badRounds: map[price.Pair]int{},
-			still:     freezeDetector{prices: map[price.Pair]lastPrice{}},
-		}
-	}
-	return states
-}
-
-// recordRound updates the state with the answers of source i in a new round.
-func (s *SourceState) recordRound(i int, round consensus.Round, quotes []price.Quote, maxDeviation uint64) {
-	s.Frozen = s.still.recordRound(i, round, quotes)
-	s.NotAsked = countNotAsked(i, quotes)
-	s.Distance = 0
-	s.Rounds = 0
-	hasPrice := func(q price.Quote) bool { return !q.Sources[i].Price.IsZero() }
-	if !slices.ContainsFunc(quotes, hasPrice) {
-		if s.NotAsked == 0 || hasFailed(i, quotes) { // else its limit left out the pairs that it has
-			s.silentRounds++
-			s.Problem = fmt.Sprintf("no price: %v", firstError(i, quotes))
-		}
-		s.Rounds = s.silentRounds
-		return
-	}
-	s.silentRounds = 0
-	for _, q := range quotes {
-		s.recordPair(i, q, maxDeviation)
-	}
-}
-
-func countNotAsked(i int, quotes []price.Quote) int {
-	count := 0
-	for _, q := range quotes {
-		if errors.Is(q.Sources[i].Err, price.ErrNotAsked) {
-			count++
-		}
-	}
-	return count
-}
-
-// hasFailed reports whether source i, which gave no price, was asked for a pair that it may have.
-func hasFailed(i int, quotes []price.Quote) bool {
-	return slices.ContainsFunc(quotes, func(q price.Quote) bool {
-		err := q.Sources[i].Err
-		return !errors.Is(err, price.ErrNotAsked) && !errors.Is(err, price.ErrNoSuchPair)
-	})
-}
-
-// firstError returns the error of source i for the first pair that it was asked for.
-func firstError(i int, quotes []price.Quote) error {
-	for _, q := range quotes {
-		if err := q.Sources[i].Err; !errors.Is(err, price.ErrNotAsked) {
-			return err
-		}
-	}
-	return quotes[0].Sources[i].Err
-}
-
-// recordPair updates the state with the answer of source i for one pair.
-func (s *SourceState) recordPair(i int, q price.Quote, maxDeviation uint64) {
-	source := q.Sources[i]
-	if errors.Is(source.Err, price.ErrNotAsked) {
-		return
-	}
-	missing := source.Price.IsZero()
-	_, everHad := s.badRounds[q.Pair]
-	if missing && !everHad {
-		return // the source may not list the pair
-	}
-	away := distance(q.Sources, i)
-	s.Distance = max(s.Distance, away)
-	if !missing && away <= int64(maxDeviation) {
-		s.badRounds[q.Pair] = 0
-		return
-	}
-
-	s.badRounds[q.Pair]++
-	if s.badRounds[q.Pair] <= s.Rounds {
-		return // another pair's problem is at least as old
-	}
-	s.Rounds = s.badRounds[q.Pair]
-	if missing {
-		s.Problem = fmt.Sprintf("no price of %s: %v", q.Pair, source.Err)
-	} else {
-		s.Problem = fmt.Sprintf("%s is %.2f %% from the others", q.Pair, float64(away)/1e4)
+	if wanted.Round != h.sources.round && len(quotes) > 0 {
+		h.sources.recordRound(&h.policy, wanted.Round, quotes)
 	}
 }
 
@@ -177,7 +72,11 @@ func (s *SourceState) recordPair(i int, q price.Quote, maxDeviation uint64) {
 func (h *History) Sources() []SourceState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return slices.Clone(h.sources)
+	var states []SourceState
+	for i := range h.sources.trackers {
+		states = append(states, h.sources.trackers[i].SourceState)
+	}
+	return states
 }
 
 // describeSources returns the last answers of the sources in a round, ordered by pair.
@@ -198,8 +97,9 @@ func (h *History) describeSources(attempts []*attempt, only price.Pair) []PairSo
 // SourcesOf returns what a quote says of its sources. maxDeviation is GP_MAXDEVIATION in ppm.
 func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 	p := PairSources{Pair: q.Pair, Answers: []SourceAnswer{}, Recorded: q.Recorded}
-	for i, s := range q.Sources {
-		far := distance(q.Sources, i) > int64(maxDeviation)
+	all := mediansOf(q.Sources)
+	for _, s := range q.Sources {
+		far := all.distance(s.Price) > int64(maxDeviation)
 		a := SourceAnswer{Source: s.Source, Ms: s.Took.Milliseconds(), Far: far}
 		if !s.Price.IsZero() {
 			a.Price = &s.Price
@@ -211,22 +111,35 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 	return p
 }
 
-// distance returns how far the price of source i is from the median of the other sources, in millionths. An
-// even number of prices has two medians, and a price between them has distance 0. So of three sources only
-// the outlier is far, and two sources that differ are both far.
-func distance(sources []price.SourcePrice, i int) int64 {
-	others := make([]price.Price, 0, 16) // stays on the stack
-	for j, s := range sources {
-		if j != i && !s.Price.IsZero() {
-			others = append(others, s.Price)
+// medians are the middle prices of all sources of a pair. An odd number of prices has only one.
+type medians struct {
+	lower, upper price.Price
+	prices       int // how many sources have one
+}
+
+func mediansOf(sources []price.SourcePrice) medians {
+	prices := make([]price.Price, 0, 16) // stays on the stack
+	for i := range sources {
+		if !sources[i].Price.IsZero() {
+			prices = append(prices, sources[i].Price)
 		}
 	}
-	own := sources[i].Price
-	if own.IsZero() || len(others) == 0 {
-		return 0
+	if len(prices) == 0 {
+		return medians{}
 	}
-	slices.SortFunc(others, price.Price.Compare)
-	lower := others[(len(others)-1)/2]
-	upper := others[len(others)/2]
-	return max(lower.Parts(own, lower), upper.Parts(upper, own))
+	lower := price.LowerMedian(prices) // sorts them
+	return medians{lower: lower, upper: prices[len(prices)/2], prices: len(prices)}
+}
+
+// distance returns how far one of the prices is from the median of the others, in millionths. An even number
+// of other prices has two medians, and a price between them has distance 0. So of three sources only the
+// outlier is far, and two sources that differ are both far.
+func (m *medians) distance(own price.Price) int64 {
+	switch {
+	case own.IsZero():
+		return 0
+	case own.Compare(m.upper) < 0: // without this price, the upper median of all is the lower one of the rest
+		return m.upper.Parts(own, m.upper)
+	}
+	return m.lower.Parts(m.lower, own)
 }

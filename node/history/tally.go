@@ -12,6 +12,7 @@ import (
 const (
 	maxTallies   = 16   // "observations that came in the last 16 rounds"
 	maxObservers = 1024 // the largest roster
+	minFarRounds = 3    // for a pair that this node observes in some rounds only
 )
 
 // tally says whose observations arrived in a round, and how this node's own observation fared.
@@ -21,6 +22,7 @@ type tally struct {
 	observers map[signing.Address]bool // at most maxObservers
 	compared  bool                     // an attempt in which this node observed had an answer
 	included  bool                     // such an answer used this node's observation
+	observed  [][]price.Pair           // the pairs of this node's observations, each list ascending
 	far       []price.Pair             // pairs whose price this node saw too far from the answer
 }
 
@@ -36,6 +38,7 @@ func (h *History) addToTally(a *attempt) {
 	if own == nil {
 		return
 	}
+	t.observed = append(t.observed, own.Pairs)
 	for _, c := range a.certificates {
 		t.compared = true
 		// In an open network a report may have no room for all observations.
@@ -43,10 +46,9 @@ func (h *History) addToTally(a *attempt) {
 		if mayBeLeftOut || h.ownObservation(c.Observations) != nil {
 			t.included = true
 		}
-		for _, pair := range c.Pairs {
-			h.countIfFar(t, own, pair, c.Answer(pair).Price)
-		}
+		h.countFarAnswers(t, own, c)
 	}
+	seen := cursor{pairs: own.Pairs}
 	for _, q := range a.state.Quiet {
 		if !q.Quorum {
 			continue
@@ -55,7 +57,9 @@ func (h *History) addToTally(a *attempt) {
 			t.compared = true
 			t.included = true
 		}
-		h.countIfFar(t, own, q.Pair, q.Price)
+		if position, has := seen.find(q.Pair); has {
+			h.countIfFar(t, q.Pair, q.Price, own.Prices[position])
+		}
 	}
 }
 
@@ -91,10 +95,23 @@ func (h *History) ownObservation(list []*consensus.Observation) *consensus.Obser
 	return nil
 }
 
+// countFarAnswers compares this node's prices with the answers that a certificate has closed.
+func (h *History) countFarAnswers(t *tally, own *consensus.Observation, c *consensus.Certificate) {
+	closed := cursor{pairs: c.Pairs}
+	seen := cursor{pairs: own.Pairs}
+	for i := range c.Answers {
+		answer := &c.Answers[i]
+		_, counts := closed.find(answer.Pair)
+		position, has := seen.find(answer.Pair)
+		if counts && has {
+			h.countIfFar(t, answer.Pair, answer.Price, own.Prices[position])
+		}
+	}
+}
+
 // countIfFar counts a disagreement if the price that this node saw is too far from the answer.
-func (h *History) countIfFar(t *tally, own *consensus.Observation, pair price.Pair, answer price.Price) {
-	seen, has := own.Price(pair)
-	if has && !answer.Within(seen, h.policy.MaxDeviation) {
+func (h *History) countIfFar(t *tally, pair price.Pair, answer, seen price.Price) {
+	if !answer.Within(seen, h.policy.MaxDeviation) {
 		t.far = append(t.far, pair)
 		h.disagreements++
 	}
@@ -128,9 +145,11 @@ func (h *History) runningTerm() roster.Term {
 
 // Own is how this node's own observations compare with the answers of the last 16 rounds.
 type Own struct {
-	Rounds  int          // rounds with a certificate of an attempt in which this node observed
-	Missing int          // of them, those whose certificates lack this node's observation
-	Far     []price.Pair // pairs whose price was too far from the answer in more than half of them, ascending
+	Rounds  int // rounds with a certificate of an attempt in which this node observed
+	Missing int // of them, those whose certificates lack this node's observation
+	// Far has the pairs whose price was too far from the answer in more than half of them, ascending. For a
+	// pair that was far three times, only the rounds count in which this node observed it.
+	Far []price.Pair
 	// Disagreements counts the prices since the start that were too far from the answer.
 	Disagreements uint64
 }
@@ -154,10 +173,26 @@ func (h *History) Own() Own {
 		}
 	}
 	for pair, rounds := range far {
-		if 2*rounds > own.Rounds {
+		if 2*rounds > own.Rounds || (rounds >= minFarRounds && 2*rounds > h.comparedRounds(pair)) {
 			own.Far = append(own.Far, pair)
 		}
 	}
 	slices.Sort(own.Far)
 	return own
+}
+
+// comparedRounds returns in how many tallied rounds with an answer this node has observed a pair. An
+// overloaded node observes its pairs in turn.
+func (h *History) comparedRounds(pair price.Pair) int {
+	hasPair := func(pairs []price.Pair) bool {
+		_, found := slices.BinarySearch(pairs, pair)
+		return found
+	}
+	rounds := 0
+	for _, t := range h.tallies {
+		if t.compared && slices.ContainsFunc(t.observed, hasPair) {
+			rounds++
+		}
+	}
+	return rounds
 }

@@ -1,0 +1,131 @@
+package node
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// announcedRounds gives an announcer round after round of 1,000 pairs.
+type announcedRounds struct {
+	*announcer
+	round       consensus.Round
+	certificate *consensus.Certificate
+	pairs       []price.Pair     // in the order of a fetch
+	quotes      [2][]price.Quote // of even and odd rounds, so that prices move
+}
+
+func newAnnouncedRounds(tb testing.TB, sources int) *announcedRounds {
+	tb.Helper()
+	w := storetest.FixedNetwork(tb, "test", 4, 4)
+	w.Pairs = storetest.Pairs(1000)
+	r := &announcedRounds{round: 1_800_000_000, pairs: storetest.Pairs(1000)}
+	r.certificate = w.Certify(tb, r.round, 3000)
+	r.certificate.SortPairs(r.pairs)
+	key, err := signing.ParseKey(fmt.Sprintf("%064x", 1))
+	if err != nil || !slices.Contains(w.Roster, key.Address()) {
+		tb.Fatal("the node is no member", err)
+	}
+	self := identity{
+		cfg:    config.Config{Pairs: w.Pairs},
+		policy: w.Policy,
+		key:    key,
+		now:    func() time.Time { return r.round.Start() },
+		log:    slog.New(slog.DiscardHandler),
+	}
+	r.announcer = newAnnouncer(self, memory{
+		history:   history.NewWithClock(w.Policy, self.Address(), self.now),
+		lastFetch: &fetchStatus{log: self.log, madeUp: map[price.Pair]bool{}},
+		feed:      api.NewFeed(self.now(), func() bool { return false }),
+		metrics:   newMetrics(self, nil),
+	}, nil)
+	for odd := range r.quotes {
+		for _, pair := range r.pairs {
+			q := price.Quote{Pair: pair, Price: r.certificate.Answer(pair).Price}
+			for i := range sources {
+				p := q.Price.Times(uint64(10_000+odd+i*3%4), 10_000)
+				q.Sources = append(q.Sources, price.SourcePrice{Source: fmt.Sprint(i), Price: p})
+			}
+			r.quotes[odd] = append(r.quotes[odd], q)
+		}
+	}
+	return r
+}
+
+// next announces a fetch, its certificate, and the end of the attempt.
+func (r *announcedRounds) next() {
+	r.round++
+	report := *r.certificate.Report
+	report.Round = r.round
+	quotes := r.quotes[r.round%2]
+	r.announceObserved(fetchResult{attempt: report.Attempt, pairs: r.pairs, answers: quotes, quotes: quotes})
+	certificates := []*consensus.Certificate{{Report: &report, Pairs: r.certificate.Pairs}}
+	r.announceSigned(certificates, certificates)
+	r.announceEnded([]consensus.AttemptState{{Attempt: report.Attempt, Observations: report.Observations}})
+}
+
+// BenchmarkAnnounce measures what a node does with a round of 1,000 pairs outside the engine and the journal.
+func BenchmarkAnnounce(b *testing.B) {
+	for _, sources := range []int{1, 4} {
+		b.Run(fmt.Sprint("sources=", sources), func(b *testing.B) {
+			rounds := newAnnouncedRounds(b, sources)
+			b.ReportAllocs()
+			for b.Loop() {
+				rounds.next()
+			}
+		})
+	}
+	b.Run("quiet", func(b *testing.B) {
+		rounds := newAnnouncedRounds(b, 1)
+		rounds.next()
+		state := consensus.AttemptState{Attempt: consensus.Attempt{Round: rounds.round + 1}}
+		for _, pair := range rounds.policy.Pairs {
+			state.Quiet = append(state.Quiet, consensus.Quiet{Pair: pair, Quorum: true})
+		}
+		b.ReportAllocs()
+		for b.Loop() {
+			rounds.announceEnded([]consensus.AttemptState{state})
+		}
+	})
+	b.Run("stored", func(b *testing.B) {
+		rounds := newAnnouncedRounds(b, 1)
+		writer := rounds.certificate.Proposer
+		b.ReportAllocs()
+		for b.Loop() {
+			rounds.next()
+			rounds.announceRows(rounds.history.StoredUntil(rounds.round, writer), writer)
+		}
+	})
+}
+
+// Pairs without a label of their own share a series, which follows the newest round of any of them.
+func TestStepsOfManyPairs(t *testing.T) {
+	t.Parallel()
+	w := storetest.NewNetwork(t, "test", 1, 1)
+	pairs := storetest.Pairs(maxSeries + 2)
+	now := time.Unix(6000, 0)
+	self := identity{cfg: config.Config{Pairs: pairs}, policy: w.Policy, now: func() time.Time { return now }}
+	m := newMetrics(self, nil)
+	now = now.Add(time.Minute)
+	rounds := []consensus.Round{6002, 6001, 6003}
+	m.recordSteps(stepStored, 3, func(i int) (consensus.Round, price.Pair) {
+		return rounds[i], pairs[maxSeries-1+i]
+	})
+	for label, want := range map[string]consensus.Round{
+		string(pairs[0]): 6000, string(pairs[maxSeries-1]): 6002, allOthers: 6003,
+	} {
+		if got := m.lastRounds[pairStep{label, stepStored}]; got != want {
+			t.Errorf("%s: round %d, want %d", label, got, want)
+		}
+	}
+}
