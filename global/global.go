@@ -58,3 +58,10 @@ func Wait(ctx context.Context, d time.Duration) bool {
 		return true
 	}
 }
+
+// UntilTick returns the time until the clock shows the next multiple of period: more than zero, and at most
+// period. Loops that wait for it wake the process together, and a wake-up costs more than their work.
+func UntilTick(period time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(period).Add(period).Sub(now)
+}

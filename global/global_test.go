@@ -31,3 +31,16 @@ func TestTopic(t *testing.T) {
 		t.Errorf("Topic = %s", topic)
 	}
 }
+
+func TestUntilTick(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) { // the clock starts at midnight
+		if got := global.UntilTick(3 * time.Second); got != 3*time.Second {
+			t.Errorf("%v at a tick, want the whole period", got)
+		}
+		<-time.After(7 * time.Second)
+		if got := global.UntilTick(3 * time.Second); got != 2*time.Second {
+			t.Errorf("%v a second after a tick, want 2s", got)
+		}
+	})
+}

@@ -20,8 +20,9 @@ import (
 
 const (
 	// Run pauses for minTick after a member came or went. The pause grows to maxTick while nothing changes.
+	// maxTick is also the period of a node's checks, so both share one wake-up.
 	minTick = time.Second
-	maxTick = 5 * time.Second
+	maxTick = 3 * time.Second
 	// dialTimeout bounds a dial, including the identification of the peer.
 	dialTimeout = 10 * time.Second
 	// idleFor is how long a peer may be connected without taking part. A new peer needs a while to announce
@@ -77,7 +78,7 @@ func (n *Network) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 		case <-n.changed:
-		case <-time.After(pause):
+		case <-time.After(min(pause, global.UntilTick(maxTick))):
 		}
 		pause = min(pause*3/2, maxTick)
 	}

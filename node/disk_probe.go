@@ -16,6 +16,7 @@ import (
 type diskProbe struct {
 	inspect func() health.Machine
 	last    atomic.Pointer[health.Machine]
+	began   atomic.Pointer[time.Time] // of the running inspection; nil: none runs
 }
 
 // probeLimit is how long an inspection may take until the disk counts as hanging.
@@ -29,33 +30,25 @@ func newDiskProbe(cfg config.Config) *diskProbe {
 
 // Run inspects the disk every few seconds until ctx ends.
 func (p *diskProbe) Run(ctx context.Context) {
-	for global.Wait(ctx, health.Period) {
-		// Nothing interrupts a call to a disk that hangs, so a node that stops leaves this goroutine behind.
-		result := make(chan health.Machine, 1)
-		go func() { result <- p.inspect() }()
-		p.await(ctx, result)
-	}
-}
-
-// await publishes a result when it comes. While it is late, the checks learn that the disk does not answer.
-func (p *diskProbe) await(ctx context.Context, result <-chan health.Machine) {
-	late := time.After(probeLimit)
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case machine := <-result:
-			p.last.Store(&machine)
-			return
-		case <-late:
-			machine := p.lastResult()
-			machine.FreeErr = errors.New("the disk does not answer")
-			p.last.Store(&machine)
+	// Nothing interrupts a call to a disk that hangs, so a node that stops leaves this goroutine behind.
+	go func() {
+		for global.Wait(ctx, global.UntilTick(health.Period)) {
+			p.began.Store(new(time.Now()))
+			p.last.Store(new(p.inspect()))
+			p.began.Store(nil)
 		}
-	}
+	}()
+	<-ctx.Done()
 }
 
-func (p *diskProbe) lastResult() health.Machine { return *p.last.Load() }
+// lastResult returns the last inspection. While the next one is late, it says that the disk does not answer.
+func (p *diskProbe) lastResult() health.Machine {
+	machine := *p.last.Load()
+	if began := p.began.Load(); began != nil && time.Since(*began) >= probeLimit {
+		machine.FreeErr = errors.New("the disk does not answer")
+	}
+	return machine
+}
 
 func inspectDisk(cfg config.Config) (m health.Machine) {
 	m.Free, m.FreeErr = health.FreeSpace(cfg.DataDir)

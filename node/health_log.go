@@ -25,7 +25,7 @@ const (
 func logReadiness(ctx context.Context, board *health.Board, log *slog.Logger) {
 	lastReady := time.Now()
 	warned := false
-	for global.Wait(ctx, health.Period) {
+	for global.Wait(ctx, global.UntilTick(health.Period)) {
 		failing := board.Ready()
 		if len(failing) == 0 {
 			if warned {
