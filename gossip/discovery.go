@@ -16,7 +16,9 @@ const (
 	// dhtSuffix is what the DHT appends to its prefix (libp2p kad-dht specification).
 	dhtSuffix = "/kad/1.0.0"
 
-	// The pause between lookups doubles from minLookupPause to maxLookupPause while no member comes or goes.
+	// The pause between lookups grows by lookupBackoff from minLookupPause to maxLookupPause while no member
+	// comes or goes.
+	lookupBackoff  = 4
 	minLookupPause = time.Second
 	maxLookupPause = 5 * time.Minute
 	// wantedPeers is the number of connected members at which a node stops searching. It is ten times what
@@ -85,7 +87,7 @@ func (s *lookupSchedule) due(now time.Time, members int) bool {
 // advance schedules the lookup after the one that is starting.
 func (s *lookupSchedule) advance(now time.Time) {
 	s.next = now.Add(s.pause)
-	s.pause = min(2*s.pause, maxLookupPause)
+	s.pause = min(lookupBackoff*s.pause, maxLookupPause)
 }
 
 // lookup searches for the members closest to a random key. The DHT connects to them on the way.

@@ -35,6 +35,11 @@ const (
 	defaultMaxPeers = 256
 	// trimGrace is how long a new connection is safe from being closed for that reason.
 	trimGrace = 30 * time.Second
+	// trimPeriod is how often the connections are counted for that.
+	trimPeriod = 30 * time.Second
+	// rttPeriod is how often yamux measures a connection's round trip again. The result only tunes its
+	// windows: a dead connection is found by the keep-alive, after 30 s of silence.
+	rttPeriod = 10 * time.Minute
 
 	// maxPerAddress bounds the connections of one IP address. It allows 1000 nodes behind the address, with
 	// two connections each if both sides dial at once.
@@ -103,7 +108,8 @@ func NewHost(cfg HostConfig) (*Host, error) {
 		return nil, fmt.Errorf("start host: make resource manager: %w", err)
 	}
 	maxPeers := cmp.Or(cfg.MaxPeers, defaultMaxPeers)
-	conns, err := connmgr.NewConnManager(maxPeers*3/4, maxPeers, connmgr.WithGracePeriod(trimGrace))
+	conns, err := connmgr.NewConnManager(maxPeers*3/4, maxPeers,
+		connmgr.WithGracePeriod(trimGrace), connmgr.WithSilencePeriod(trimPeriod))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start host: make connection manager: %w", err), resources.Close())
 	}
@@ -134,7 +140,7 @@ func (cfg HostConfig) options() []libp2p.Option {
 		// With reuse of ports, two nodes with the same port would share connections.
 		libp2p.Transport(tcp.NewTCPTransport, tcp.DisableReuseport()),
 		libp2p.Security(noise.ID, noise.New),
-		libp2p.Muxer(yamux.ID, yamux.DefaultTransport),
+		libp2p.Muxer(yamux.ID, newMuxer()),
 		libp2p.DisableRelay(),
 		libp2p.DisableMetrics(), // the library would use the registry of the whole process
 		libp2p.DisableIdentifyAddressDiscovery(),
@@ -153,6 +159,12 @@ func (cfg HostConfig) options() []libp2p.Option {
 		return append(options, libp2p.PrivateNetwork(pnet.PSK(cfg.NetworkKey)))
 	}
 	return append(options, libp2p.Transport(libp2pquic.NewTransport))
+}
+
+func newMuxer() *yamux.Transport {
+	muxer := *yamux.DefaultTransport
+	muxer.MeasureRTTInterval = rttPeriod
+	return &muxer
 }
 
 // announced returns the addresses that peers get: the external ones if there are any, else the listen
