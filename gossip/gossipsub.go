@@ -13,6 +13,8 @@ import (
 	pb "github.com/libp2p/go-libp2p-pubsub/pb"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
 const (
@@ -40,21 +42,21 @@ const (
 )
 
 // joinTopics starts gossipsub, if there are topics, and returns them by name. Gossipsub runs until ctx ends.
-func (n *Network) joinTopics(ctx context.Context, configs []TopicConfig) (map[string]*Topic, error) {
-	topics := make(map[string]*Topic, len(configs))
-	if len(configs) == 0 {
+func (n *Network) joinTopics(ctx context.Context, cfg Config) (map[string]*Topic, error) {
+	topics := make(map[string]*Topic, len(cfg.Topics))
+	if len(cfg.Topics) == 0 {
 		return topics, nil
 	}
-	ps, err := pubsub.NewGossipSub(ctx, n.host, n.gossipOptions(configs)...)
+	ps, err := pubsub.NewGossipSub(ctx, n.host, n.gossipOptions(cfg)...)
 	if err != nil {
 		return nil, fmt.Errorf("start gossipsub: %w", err)
 	}
-	for _, cfg := range configs {
-		topic, err := n.joinTopic(ps, cfg)
+	for _, t := range cfg.Topics {
+		topic, err := n.joinTopic(ps, t)
 		if err != nil {
 			return nil, err
 		}
-		topics[cfg.Name] = topic
+		topics[t.Name] = topic
 	}
 	return topics, nil
 }
@@ -78,16 +80,17 @@ func (n *Network) joinTopic(ps *pubsub.PubSub, cfg TopicConfig) (*Topic, error) 
 	return &Topic{network: n, topic: topic, maxBytes: cfg.MaxBytes}, nil
 }
 
-func (n *Network) gossipOptions(topics []TopicConfig) []pubsub.Option {
+func (n *Network) gossipOptions(cfg Config) []pubsub.Option {
 	var names []string
 	longest := 0
-	for _, t := range topics {
+	for _, t := range cfg.Topics {
 		names = append(names, t.Name)
 		longest = max(longest, t.MaxBytes+len(t.Name))
 	}
 	score, thresholds := n.scoreParams()
 	return []pubsub.Option{
 		pubsub.WithGossipSubProtocols([]protocol.ID{n.gossipProtocol}, n.supportsFeature),
+		pubsub.WithGossipSubParams(meshParams(cfg.Nodes)),
 		pubsub.WithPeerExchange(false),
 		// All peers of the topic get a message at once, not only those in the mesh.
 		pubsub.WithFloodPublish(true),
@@ -107,6 +110,21 @@ func (n *Network) gossipOptions(topics []TopicConfig) []pubsub.Option {
 		pubsub.WithPeerScoreInspect(n.onScores, scorePeriod),
 		pubsub.WithLogger(slog.New(errorsOnly{n.log.Handler()})),
 	}
+}
+
+// meshParams returns the library's parameters, with a slower heartbeat for a network that fits into one mesh.
+// The heartbeat announces messages to the peers outside the mesh. Without such peers it only adds a new peer
+// to the mesh, and that peer gets the node's own messages before that too.
+func meshParams(nodes int) pubsub.GossipSubParams {
+	params := pubsub.DefaultGossipSubParams()
+	peers := nodes - 1
+	if nodes > 0 && peers <= params.Dlo {
+		params.HeartbeatInterval = maxTick
+		params.HistoryLength = 2 // in heartbeats: messages are cached about as long as by default
+		params.HistoryGossip = 1
+	}
+	params.HeartbeatInitialDelay = global.UntilTick(params.HeartbeatInterval)
+	return params
 }
 
 // supportsFeature allows only the mesh. With peer exchange and IDONTWANT, hostile peers could make an honest

@@ -44,6 +44,9 @@ type Config struct {
 	// Static leaves out discovery: only Bootstrap and Known are dialled, and there is no DHT. It is for
 	// simulations of networks so large that a DHT in each node would cost too much.
 	Static bool
+	// Nodes is how many nodes take part in the topics; zero is unknown. It only tunes gossipsub, which needs
+	// less upkeep in a small network: more nodes may join.
+	Nodes int
 	// Topics are the gossip topics. A node without topics runs no gossipsub and only helps others find each
 	// other: a bootstrap node.
 	Topics []TopicConfig
@@ -111,7 +114,7 @@ func New(h *Host, cfg Config) (*Network, error) {
 	if !cfg.Static {
 		n.dht, dhtErr = n.startDHT(prefix)
 	}
-	n.topics, topicsErr = n.joinTopics(ctx, cfg.Topics)
+	n.topics, topicsErr = n.joinTopics(ctx, cfg)
 	if err := errors.Join(dhtErr, topicsErr); err != nil {
 		return nil, errors.Join(fmt.Errorf("join network %s: %w", cfg.Network, err), n.Close())
 	}

@@ -98,6 +98,23 @@ func TestSimulatedCuts(t *testing.T) { //nolint:paralleltest // see simulate
 	})
 }
 
+// Two nodes of a small network reach each other only through a third one, which relays within 3 s.
+func TestSimulatedSmallNetworkRelays(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, func(sim *simNetwork) {
+		t := sim.t
+		middle := start(t, sim.host(1), gossip.Config{Nodes: 3, Static: true})
+		end := gossip.Config{Nodes: 3, Static: true, Bootstrap: middle.via().Bootstrap}
+		left := start(t, sim.host(2), end)
+		right := start(t, sim.host(3), end)
+		pass(3*time.Second + 2*latency)
+		left.publish(t, "relayed")
+		pass(4 * latency)
+		if right.inbox.count("relayed") != 1 || len(right.Peers()) != 1 {
+			t.Errorf("%d copies from %d peers", right.inbox.count("relayed"), len(right.Peers()))
+		}
+	})
+}
+
 // exchange publishes from every node and waits until all have it.
 func exchange(t *testing.T, nodes []*testNode, what string) {
 	t.Helper()

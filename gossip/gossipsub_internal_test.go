@@ -1,0 +1,16 @@
+package gossip
+
+import (
+	"testing"
+	"time"
+)
+
+// A peer outside the mesh learns of a lost message only by gossipsub's heartbeat.
+func TestHeartbeatIsSlowOnlyInOneMesh(t *testing.T) {
+	t.Parallel()
+	for nodes, want := range map[int]time.Duration{0: time.Second, 6: 3 * time.Second, 7: time.Second} {
+		if got := meshParams(nodes).HeartbeatInterval; got != want {
+			t.Errorf("%d nodes: every %v, want %v", nodes, got, want)
+		}
+	}
+}
