@@ -3,7 +3,6 @@ package source
 import (
 	"bytes"
 	"encoding/json"
-	"maps"
 	"math/big"
 	"net/http"
 	"regexp"
@@ -33,11 +32,11 @@ func (e *Exchange) readAnswer(
 ) ([]price.SourcePrice, *requestError) {
 	root := decodeJSON(body)
 	answers := slices.Repeat([]price.SourcePrice{{Err: price.ErrNoSuchPair}}, len(r.pairs))
+	search := newMatcher(e, r.call, root)
 	hasPair := false
 	for i, pair := range r.pairs {
-		pattern := decodeJSON([]byte(e.fill(r.call.Answer, pair)))
-		found := captures{}
-		if !found.capture(pattern, root) {
+		found, ok := search.find(pair)
+		if !ok {
 			continue
 		}
 		middle, err := found.middle(now)
@@ -77,69 +76,6 @@ func decodeJSON(text []byte) any {
 		return nil
 	}
 	return value
-}
-
-// captures maps the placeholders of a pattern, such as {BID}, to what an answer has in their places.
-type captures map[string]string
-
-// capture fills c from a JSON value. It returns false if the value does not match the pattern, whose rules
-// are those of Call.Answer.
-func (c captures) capture(pattern, value any) bool {
-	switch pattern := pattern.(type) {
-	case string:
-		return c.captureText(pattern, value)
-	case map[string]any:
-		object, _ := value.(map[string]any)
-		return c.captureObject(pattern, object)
-	case []any:
-		list, _ := value.([]any)
-		return c.captureList(pattern, list)
-	}
-	return true
-}
-
-func (c captures) captureText(pattern string, value any) bool {
-	if !strings.HasPrefix(pattern, "{") {
-		text, isString := value.(string)
-		return isString && text == pattern
-	}
-	switch value := value.(type) {
-	case string:
-		c[pattern] = value
-	case json.Number:
-		c[pattern] = value.String()
-	default:
-		return false
-	}
-	return true
-}
-
-func (c captures) captureObject(pattern, object map[string]any) bool {
-	for name, member := range pattern {
-		if name == "*" && len(object) == 1 {
-			name = slices.Collect(maps.Keys(object))[0]
-		}
-		if !c.capture(member, object[name]) {
-			return false
-		}
-	}
-	return true
-}
-
-func (c captures) captureList(pattern, list []any) bool {
-	if len(pattern) == 1 {
-		searched := list[:min(len(list), maxList)]
-		return slices.ContainsFunc(searched, func(element any) bool { return c.capture(pattern[0], element) })
-	}
-	if len(list) < len(pattern) {
-		return false
-	}
-	for i := range pattern {
-		if !c.capture(pattern[i], list[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 // middle returns the middle of bid and ask, unless they are crossed, far apart or old.

@@ -41,7 +41,8 @@ type Call struct {
 	//	{TIME}        seconds or milliseconds since 1970
 	//
 	// A list of one element matches any list that has such an element. Longer lists match by position, and
-	// null matches anything. The name "*" matches the only member of an object.
+	// null matches anything. The name "*" matches the only member of an object. An element of a list names
+	// its pair in at most one member, or at its first position.
 	Answer string
 }
 
@@ -262,19 +263,42 @@ func (e *Exchange) fill(text string, pair price.Pair) string {
 	if !strings.Contains(text, "{") {
 		return text
 	}
-	base := cmp.Or(e.Names[pair.Base()], pair.Base())
-	quote := cmp.Or(e.Names[pair.Quote()], pair.Quote())
-	colon := ""
-	if len(base) > 3 || len(quote) > 3 {
-		colon = ":"
+	filled := make([]byte, 0, 128) // stays on the stack
+	for {
+		end := strings.IndexByte(text, '}') + 1
+		if end == 0 {
+			return string(append(filled, text...))
+		}
+		start := max(0, strings.LastIndexByte(text[:end], '{'))
+		filled = append(filled, text[:start]...)
+		filled = append(filled, e.expand(text[start:end], pair)...)
+		text = text[end:]
 	}
-	return strings.NewReplacer(
-		"{Base}", pair.Base(),
-		"{Quote}", pair.Quote(),
-		"{BASE}", base,
-		"{QUOTE}", quote,
-		"{base}", strings.ToLower(base),
-		"{quote}", strings.ToLower(quote),
-		"{:}", colon,
-	).Replace(text)
 }
+
+// expand returns what a placeholder stands for. Other text stays as it is.
+func (e *Exchange) expand(placeholder string, pair price.Pair) string {
+	switch placeholder {
+	case "{Base}":
+		return pair.Base()
+	case "{Quote}":
+		return pair.Quote()
+	case "{BASE}":
+		return e.nameOf(pair.Base())
+	case "{QUOTE}":
+		return e.nameOf(pair.Quote())
+	case "{base}":
+		return strings.ToLower(e.nameOf(pair.Base()))
+	case "{quote}":
+		return strings.ToLower(e.nameOf(pair.Quote()))
+	case "{:}":
+		if len(e.nameOf(pair.Base())) > 3 || len(e.nameOf(pair.Quote())) > 3 {
+			return ":"
+		}
+		return ""
+	}
+	return placeholder
+}
+
+// nameOf returns the exchange's name for a symbol.
+func (e *Exchange) nameOf(symbol string) string { return cmp.Or(e.Names[symbol], symbol) }

@@ -3,7 +3,6 @@ package source
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -89,14 +88,15 @@ func (s *source) lacksCallForAll() bool { return time.Now().Before(s.singlesUnti
 // groupByPath returns the requests of a call for pairs. Pairs with the same path share a request.
 func (s *source) groupByPath(call Call, pairs []price.Pair) []request {
 	var requests []request
+	positions := map[string]int{} // in requests, by path
 	for _, pair := range pairs {
 		path := s.fill(call.Get, pair)
-		i := slices.IndexFunc(requests, func(r request) bool { return r.path == path })
-		if i < 0 {
-			requests = append(requests, request{call: call, path: path, pairs: []price.Pair{pair}})
-		} else {
+		if i, shared := positions[path]; shared {
 			requests[i].pairs = append(requests[i].pairs, pair)
+			continue
 		}
+		positions[path] = len(requests)
+		requests = append(requests, request{call: call, path: path, pairs: []price.Pair{pair}})
 	}
 	return requests
 }

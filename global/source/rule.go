@@ -108,7 +108,8 @@ type agreement struct {
 }
 
 func agreementOf(prices []price.Price, ppm uint64) agreement {
-	prices = slices.DeleteFunc(slices.Clone(prices), price.Price.IsZero)
+	prices = append(make([]price.Price, 0, 16), prices...) // a copy that stays on the stack
+	prices = slices.DeleteFunc(prices, price.Price.IsZero)
 	median := price.LowerMedian(prices)
 	near := 0
 	for _, p := range prices {
