@@ -31,7 +31,8 @@ go build -buildvcs=false -o "$1" ./test/cost/node`
 // buildVersions builds the commit of -commit, if there is one, and the checkout, which comes last.
 func (b *bench) buildVersions(ctx context.Context, folder string) error {
 	if b.commit != "" {
-		if err := b.build(ctx, version{b.commit, filepath.Join(folder, "node-commit")}, b.commit); err != nil {
+		older := version{b.commit, filepath.Join(folder, "node-commit")}
+		if err := b.build(ctx, older, b.commit); err != nil {
 			return err
 		}
 	}

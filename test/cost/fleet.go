@@ -38,8 +38,8 @@ type fleet struct {
 	abort   context.CancelCauseFunc // ends the run, and kills all processes
 }
 
-// runFleet starts the networks, calls measure, and leaves no process and no file behind. The context of
-// measure ends if a process does.
+// runFleet starts the networks, and calls measure when each has a certificate. The context of measure ends
+// if a process does. No process and no file is left behind.
 func runFleet(ctx context.Context, l load, measure func(context.Context, *fleet) error) error {
 	folder, err := os.MkdirTemp("/dev/shm", "gossip-price-cost-") // in memory, so no disk is measured
 	if err != nil {
@@ -54,6 +54,9 @@ func runFleet(ctx context.Context, l load, measure func(context.Context, *fleet)
 		if err := f.startNetwork(ctx, network); err != nil {
 			return err
 		}
+	}
+	if err := f.awaitCertificates(ctx); err != nil {
+		return err
 	}
 	if err := measure(ctx, f); err != nil {
 		return err
@@ -138,7 +141,6 @@ func (f *fleet) certificates(network int) (all []certificate, err error) {
 	return all, nil
 }
 
-// awaitCertificates returns when each network has shown that it works.
 func (f *fleet) awaitCertificates(ctx context.Context) error {
 	for network := range f.networks {
 		err := await(ctx, "the first certificate of a network", func() (bool, error) {

@@ -16,11 +16,9 @@ const (
 // measureIdle measures one network between two rounds.
 func (b *bench) measureIdle(ctx context.Context) ([]row, error) {
 	results, err := b.alternate("without work", func(v version, r *result) error {
-		return runFleet(ctx, load{v.program, 1, 1, idleRound}, func(ctx context.Context, f *fleet) error {
+		l := load{program: v.program, networks: 1, pairs: 1, interval: idleRound}
+		return runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
 			if err := wait(ctx, b.warmUp); err != nil {
-				return err
-			}
-			if err := awaitConnections(ctx, f); err != nil {
 				return err
 			}
 			if err := wait(ctx, untilQuiet(time.Now(), b.duration)); err != nil {
@@ -34,14 +32,6 @@ func (b *bench) measureIdle(ctx context.Context) ([]row, error) {
 	}
 	const title = "without work: ms of CPU a second, all nodes"
 	return []row{{title, "%.2f", each(results, (*result).cpuPerSecond), atMost(2.5)}}, nil
-}
-
-// awaitConnections returns when the members have as many sockets as a full mesh.
-func awaitConnections(ctx context.Context, f *fleet) error {
-	return await(ctx, "the connections of the members", func() (bool, error) {
-		t, err := readTraffic(ctx, f.members)
-		return t.sockets >= members*(members-1), err
-	})
 }
 
 // untilQuiet returns how long a window has to wait so that no round starts in it or near it.

@@ -118,7 +118,10 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 		}
 		b.sizes = append(b.sizes, size)
 	}
-	return b, b.checkLimits()
+	if err := b.checkLimits(); err != nil {
+		return nil, err
+	}
+	return b, nil
 }
 
 func (b *bench) checkLimits() error {
@@ -131,8 +134,8 @@ func (b *bench) checkLimits() error {
 		return errors.New("-warmup, -carried and -loops can't be negative")
 	case b.carried > mostNetworks || b.loops > mostLoops:
 		return fmt.Errorf("-carried is at most %d, and -loops at most %d", mostNetworks, mostLoops)
-	case slices.Contains(b.cases, "idle") && b.warmUp+b.duration > idleRound/2:
-		return fmt.Errorf("for idle, -warmup and -duration together are at most %v", idleRound/2)
+	case slices.Contains(b.cases, "idle") && b.duration > idleRound/2:
+		return fmt.Errorf("for idle, -duration is at most %v", idleRound/2)
 	}
 	return nil
 }

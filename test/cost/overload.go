@@ -49,8 +49,9 @@ func (b *bench) measureOverload(ctx context.Context) ([]row, error) {
 		running = append(running, float64(networks))
 		results = append(results, r)
 	}
+	size := counted(b.lastSize(), "pair")
 	return append([]row{
-		{"overload: networks of " + counted(b.lastSize(), "pair") + " that one core carries", "%.0f", carried, goal{}},
+		{"overload: networks of " + size + " that one core carries", "%.0f", carried, goal{}},
 		{"overload: networks at 133 % of that", "%.0f", running, goal{}},
 	}, overloadRows("overload: ", results)...), nil
 }
@@ -80,7 +81,7 @@ func (b *bench) measureStarved(ctx context.Context) ([]row, error) {
 func overloadRows(title string, results []*result) []row {
 	checkout := results[len(results)-1]
 	wanted := goal{
-		text: fmt.Sprintf("%d %%; otherwise each pair in turn, with gaps of at most %d", wantedPercent, wantedGap),
+		text: fmt.Sprintf("%d %%; otherwise each pair in turn: no gap above %d", wantedPercent, wantedGap),
 		metBy: func(whole float64) bool {
 			return whole >= wantedPercent || checkout.longestGap <= wantedGap && !checkout.unpriced
 		},
@@ -160,15 +161,17 @@ func search(estimate int, carries func(int) (bool, error)) (int, error) {
 }
 
 // measurePinned measures a crowd on one core. The networks start on all cores.
-func (b *bench) measurePinned(ctx context.Context, v version, c crowd, duration time.Duration) (*result, error) {
-	title := fmt.Sprintf("%s, %s and %s on one core", v.name, counted(c.networks, "network"), counted(c.loops, "loop"))
+func (b *bench) measurePinned(
+	ctx context.Context, v version, c crowd, duration time.Duration,
+) (*result, error) {
+	title := v.name + ", " + counted(c.networks, "network") + " on one core"
+	if c.loops > 0 {
+		title += " beside " + counted(c.loops, "busy loop")
+	}
 	b.sayf("%s: running for %v", title, b.warmUp+duration)
 	r := &result{}
-	l := load{v.program, c.networks, b.lastSize(), time.Second}
+	l := load{program: v.program, networks: c.networks, pairs: b.lastSize(), interval: time.Second}
 	err := runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
-		if err := f.awaitCertificates(ctx); err != nil {
-			return err
-		}
 		if err := startLoops(ctx, f, c.loops); err != nil {
 			return err
 		}

@@ -31,7 +31,8 @@ func (b *bench) measurePrices(ctx context.Context) (rows []row, err error) {
 				return err
 			}
 			floors = append(floors, samples...)
-			return runFleet(ctx, load{v.program, 1, pairs, time.Second}, func(ctx context.Context, f *fleet) error {
+			l := load{program: v.program, networks: 1, pairs: pairs, interval: time.Second}
+			return runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
 				return b.measureFree(ctx, f, r)
 			})
 		})
@@ -61,11 +62,7 @@ func (b *bench) alternate(title string, measure func(version, *result) error) ([
 }
 
 func (b *bench) measureFree(ctx context.Context, f *fleet, r *result) error {
-	warm := time.Now().Add(b.warmUp)
-	if err := f.awaitCertificates(ctx); err != nil {
-		return err
-	}
-	if err := wait(ctx, time.Until(warm)); err != nil {
+	if err := wait(ctx, b.warmUp); err != nil {
 		return err
 	}
 	if err := r.measureRounds(ctx, f, b.duration); err != nil {

@@ -69,12 +69,13 @@ func pin(pids []int) error {
 
 // renice gives processes the lowest priority, which needs no root.
 func renice(pids []int) error {
-	return changeThreads(pids, func(thread int) error { return unix.Setpriority(unix.PRIO_PROCESS, thread, 19) })
+	return changeThreads(pids, func(thread int) error {
+		return unix.Setpriority(unix.PRIO_PROCESS, thread, 19)
+	})
 }
 
 // traffic is what the open TCP sockets of some processes have sent.
 type traffic struct {
-	sockets  int
 	bytes    int // of payload
 	segments int // with payload
 }
@@ -97,7 +98,6 @@ func parseTraffic(text string, pids []int) (sum traffic) {
 			numbers[match[1]], _ = strconv.Atoi(match[2])
 		}
 		if slices.Contains(pids, numbers["pid"]) {
-			sum.sockets++
 			sum.bytes += numbers["bytes_sent"]
 			sum.segments += numbers["data_segs_out"]
 		}

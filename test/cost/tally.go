@@ -75,10 +75,12 @@ func (t *tally) addRound(certificates []certificate, gaps []int) {
 		t.whole++
 	}
 	if len(certificates) > 0 {
-		c := slices.MinFunc(certificates, func(a, b certificate) int { return cmp.Compare(a.completed, b.completed) })
-		t.toQuorum = append(t.toQuorum, time.Duration(c.completed-c.start)*time.Millisecond)
+		first := slices.MinFunc(certificates, byCompletion)
+		t.toQuorum = append(t.toQuorum, time.Duration(first.completed-first.start)*time.Millisecond)
 	}
 }
+
+func byCompletion(a, b certificate) int { return cmp.Compare(a.completed, b.completed) }
 
 func (t *tally) percentWhole() float64  { return percent(t.whole, t.rounds) }
 func (t *tally) percentAny() float64    { return percent(len(t.toQuorum), t.rounds) }
