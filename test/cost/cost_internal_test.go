@@ -100,7 +100,7 @@ func TestParseTraffic(t *testing.T) {
 func TestBadFlags(t *testing.T) {
 	t.Parallel()
 	for _, arguments := range []string{
-		"-only all", "-pairs 0", "-pairs 1,", "-pairs 10001", "-runs 0", "-duration 1500ms", "-duration 6m",
+		"-only all", "-pairs 0", "-pairs 1,", "-pairs 1501", "-runs 0", "-duration 1500ms", "-duration 6m",
 		"-carried -1", "-carried 101", "-loops 51", "overload",
 	} {
 		if _, err := parseFlags(strings.Fields(arguments), io.Discard); err == nil {

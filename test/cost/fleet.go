@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -19,6 +20,9 @@ const (
 	members = 4
 	quorum  = 3
 )
+
+// longestStart is how long a fleet waits for the certificates of its further networks.
+const longestStart = 10 * time.Second
 
 // load is what a fleet runs.
 type load struct {
@@ -38,8 +42,8 @@ type fleet struct {
 	abort   context.CancelCauseFunc // ends the run, and kills all processes
 }
 
-// runFleet starts the networks, and calls measure when each has a certificate. The context of measure ends
-// if a process does. No process and no file is left behind.
+// runFleet starts the networks, calls measure, and leaves no process and no file behind. The context of
+// measure ends if a process does.
 func runFleet(ctx context.Context, l load, measure func(context.Context, *fleet) error) error {
 	folder, err := os.MkdirTemp("/dev/shm", "gossip-price-cost-") // in memory, so no disk is measured
 	if err != nil {
@@ -50,18 +54,38 @@ func runFleet(ctx context.Context, l load, measure func(context.Context, *fleet)
 	f := &fleet{load: l, folder: folder, abort: abort}
 	defer f.running.Wait()
 	defer abort(nil)
-	for network := range l.networks {
-		if err := f.startNetwork(ctx, network); err != nil {
-			return err
-		}
-	}
-	if err := f.awaitCertificates(ctx); err != nil {
+	if err := f.startNetworks(ctx); err != nil {
 		return err
 	}
 	if err := measure(ctx, f); err != nil {
 		return err
 	}
 	return context.Cause(ctx)
+}
+
+// startNetworks returns when each network has a certificate. Only the first one must get it: the others may
+// be too much for the machine, which is a result.
+func (f *fleet) startNetworks(ctx context.Context) error {
+	if err := f.startNetwork(ctx, 0); err != nil {
+		return err
+	}
+	if err := f.awaitCertificate(ctx, 0); err != nil {
+		return err
+	}
+	for network := 1; network < f.networks; network++ {
+		if err := f.startNetwork(ctx, network); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, longestStart)
+	defer cancel()
+	for network := 1; network < f.networks; network++ {
+		err := f.awaitCertificate(ctx, network)
+		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+	}
+	return nil
 }
 
 func (f *fleet) startNetwork(ctx context.Context, network int) error {
@@ -141,15 +165,9 @@ func (f *fleet) certificates(network int) (all []certificate, err error) {
 	return all, nil
 }
 
-func (f *fleet) awaitCertificates(ctx context.Context) error {
-	for network := range f.networks {
-		err := await(ctx, "the first certificate of a network", func() (bool, error) {
-			list, err := f.certificates(network)
-			return len(list) > 0, err
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+func (f *fleet) awaitCertificate(ctx context.Context, network int) error {
+	return await(ctx, "the first certificate of a network", func() (bool, error) {
+		list, err := f.certificates(network)
+		return len(list) > 0, err
+	})
 }

@@ -22,8 +22,8 @@ import (
 	"time"
 )
 
-// mostPairs is what the names of the pairs in ./node allow.
-const mostPairs = 10_000
+// mostPairs of ./node fit into an observation.
+const mostPairs = 1500
 
 // bench is one run of the command.
 type bench struct {

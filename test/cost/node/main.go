@@ -36,7 +36,7 @@ const (
 
 func main() {
 	number := flag.Int("number", 0, "0 is the bootstrap node")
-	pairs := flag.Int("pairs", 1, "pairs of each round, at most 10,000")
+	pairs := flag.Int("pairs", 1, "pairs of each round")
 	interval := flag.Duration("interval", time.Second, "length of a round")
 	data := flag.String("data", "", "folder of the node")
 	bootstrap := flag.String("bootstrap", "", "address of the bootstrap node")
