@@ -40,6 +40,9 @@ type Engine struct {
 	early []signedRoot
 	// completed has the certificates for the next Step; at most one for each proposal.
 	completed []*Certificate
+	// lastObserved is the attempt in which the node observed last, for Pace. It may have left attempts.
+	lastObserved *attempt
+	load         Load
 }
 
 // attempt is what the node holds of one attempt.
@@ -56,6 +59,11 @@ type attempt struct {
 	proposals []*proposal                      // in order of arrival; at most MaxSigners and this node's own
 	finished  bool                             // the attempt is over, and quiet is final
 	quiet     []Quiet                          // ascending by pair
+
+	// For Pace.
+	observed         time.Time // when this node did
+	lastArrival      time.Time // of an observation
+	firstCertificate time.Time // when a proposal was complete; zero until then
 }
 
 // proposal is a report with the attestations that it has collected.

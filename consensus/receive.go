@@ -27,7 +27,7 @@ const (
 )
 
 // ToObserve begins an attempt: it finishes the earlier attempts of the round, and returns the pairs to fetch.
-// These are the open pairs, except those that were not due in an earlier attempt.
+// These are the open pairs, except those that were not due in an earlier attempt, or that the [Load] skips.
 func (e *Engine) ToObserve(a Attempt) []price.Pair {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -36,7 +36,7 @@ func (e *Engine) ToObserve(a Attempt) []price.Pair {
 			e.recordQuietPairs(t)
 		}
 	}
-	return e.ledger.pairsWith(a.Round, undecided)
+	return e.part(a, e.ledger.pairsWith(a.Round, undecided))
 }
 
 // Observe signs the prices that this node fetched in an attempt, and returns the message to publish.
@@ -59,6 +59,8 @@ func (e *Engine) Observe(now, observedAt time.Time, a Attempt, quotes []price.Qu
 		return nil, nil
 	}
 	e.addObservation(now, t, o)
+	t.observed = now
+	e.lastObserved = t
 	return proto.Marshal(o.message)
 }
 
@@ -68,6 +70,9 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	m := new(wire.Observation)
 	if err := Decode(data, m, MaxObservation); err != nil {
 		return err
+	}
+	if e.tooLate(now, m) {
+		return ignored("observation that is too late for a busy node")
 	}
 	o, err := readObservation(e.domain, m)
 	if err != nil {
@@ -123,6 +128,7 @@ func (e *Engine) addObservation(now time.Time, t *attempt, o *Observation) {
 		e.attempts = slices.Insert(e.attempts, i, t)
 	}
 	t.held[o.Observer] = o
+	t.lastArrival = now
 	// "All observers of whom it holds one have turns in the order of their places"
 	t.turns = append(t.turns, o.Observer)
 	t.sortByPlace(t.turns)
@@ -138,6 +144,9 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	m := new(wire.Report)
 	if err := Decode(data, m, MaxReport); err != nil {
 		return err
+	}
+	if len(m.GetObservations()) > 0 && e.tooLate(now, m.GetObservations()[0]) {
+		return ignored("report that is too late for a busy node")
 	}
 	verified := e.verifiedObservations(m)
 	r, err := readReport(e.domain, m, verified)

@@ -92,8 +92,8 @@ func (a Attempt) observersAmong(members []signing.Address) []signing.Address {
 	return first
 }
 
-// stage is S, the unit in which turns are measured: "500 ms, at most a fifteenth of a round".
-func (p *Policy) stage() time.Duration { return min(500*time.Millisecond, p.Interval/15) }
+// Stage returns S, the unit in which turns are measured: "500 ms, at most a fifteenth of a round".
+func (p *Policy) Stage() time.Duration { return min(500*time.Millisecond, p.Interval/15) }
 
 // sortByPlace sorts addresses by "the order by keccak256(round, attempt, address), 8 + 8 + 20 bytes,
 // big-endian; the lowest hash comes first".

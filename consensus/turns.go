@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // This file is the second half of a round. The observers take turns to propose a report, the others co-sign
-// it, and a quorum of attestations makes it a certificate. S in the quotes is Policy.stage.
+// it, and a quorum of attestations makes it a certificate. S in the quotes is Policy.Stage.
 
 // Step is the result of [Engine.Step]: the work that the caller must do.
 type Step struct {
@@ -42,17 +43,14 @@ func (e *Engine) Step(now time.Time, writable bool) (Step, error) {
 		if !e.maySignIn(now, t) {
 			continue
 		}
-		if err := e.proposeInTurn(now, t, &s); err != nil {
-			return s, err
-		}
-		if !writable {
-			continue
-		}
-		// "If several are ready at once, it signs in the order of their proposers' places."
-		for _, proposer := range t.turns {
-			if err := e.cosignInTurn(now, t, proposer, &s); err != nil {
+		// A report that waits for signatures comes first: it may make this node's own needless.
+		if writable {
+			if err := e.cosignReports(now, t, &s); err != nil {
 				return s, err
 			}
+		}
+		if err := e.proposeInTurn(now, t, &s); err != nil {
+			return s, err
 		}
 	}
 	s.Certificates = e.completed
@@ -102,8 +100,9 @@ func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
 	// "as soon as it holds an observation of every observer, at the latest (in an open network always) S
 	// after its turn began"
 	at := e.turnStart(t, e.self)
-	if e.policy.Open() || len(t.held) < len(t.observers) {
-		at = at.Add(e.policy.stage())
+	busyAndNotFirst := e.load.Busy && t.turns[0] != e.self
+	if e.policy.Open() || len(t.held) < len(t.observers) || busyAndNotFirst {
+		at = at.Add(e.patience())
 	}
 	if now.Before(at) {
 		s.wakeAt(at)
@@ -117,13 +116,14 @@ func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
 func (e *Engine) turnStart(t *attempt, observer signing.Address) time.Time {
 	const stagesPerTurn = 4
 	k := slices.Index(t.turns, observer)
-	return t.firstTurn.Add(time.Duration(k) * stagesPerTurn * e.policy.stage())
+	return t.firstTurn.Add(time.Duration(k) * stagesPerTurn * e.policy.Stage())
 }
 
 func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 	// "The report has all observations that it holds, and its open pairs that are supported and due."
 	observations := t.observations()
-	pairs, _ := e.dueAndQuietPairs(t, observations)
+	due, _ := e.dueAndQuietPairs(t, observations)
+	pairs := e.worthProposing(now, t, due)
 	if len(pairs) == 0 {
 		return nil
 	}
@@ -153,6 +153,16 @@ func (e *Engine) addProposal(now time.Time, t *attempt, r *Report, size int) *pr
 	return p
 }
 
+func (e *Engine) cosignReports(now time.Time, t *attempt, s *Step) error {
+	// "If several are ready at once, it signs in the order of their proposers' places."
+	for _, proposer := range t.turns {
+		if err := e.cosignInTurn(now, t, proposer, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // cosignInTurn co-signs the report of a proposer, or schedules a Step for the time to do so. The numbers in
 // the comments are those of the conditions under Co-sign in docs/protocol.md.
 func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Address, s *Step) error {
@@ -171,7 +181,7 @@ func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Addres
 	// 4: Just enough nodes sign at once. The others step in when "S has passed since 1 to 3 held".
 	at := p.readySince
 	if !e.followsProposer(p.Report, p.term.Quorum) {
-		at = at.Add(e.policy.stage())
+		at = at.Add(e.policy.Stage())
 	}
 	if now.Before(at) {
 		s.wakeAt(at)
@@ -273,5 +283,7 @@ func (e *Engine) completeCertificate(now time.Time, p *proposal) {
 		Completed: wholeMillis(now),
 	}
 	e.ledger.close(c)
+	t := e.attemptOrEmpty(p.Attempt)
+	t.firstCertificate = cmp.Or(t.firstCertificate, now)
 	e.completed = append(e.completed, c)
 }

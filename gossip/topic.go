@@ -25,6 +25,10 @@ var (
 	ErrClosed = errors.New("network is closed")
 )
 
+// ErrNoRelay is what a Validator returns for a message that it has accepted, but that no peer needs from this
+// node. The message is neither relayed nor announced.
+var ErrNoRelay = errors.New("message is not relayed")
+
 // Reasons to drop what a peer sent without reading it.
 var (
 	errLimited = errors.New("peer is beyond its rate limit")
@@ -46,7 +50,7 @@ type TopicConfig struct {
 
 // Validator checks and consumes the data of a message: there is no later delivery. If it returns nil, the
 // message is relayed. An error drops the message, and an error that wraps ErrInvalid also counts against the
-// sender.
+// sender. With ErrNoRelay the message counts as accepted.
 //
 // It is called concurrently, at most once for the same bytes within 120 s, and never for the node's own
 // messages. It must not change data. Network.Close waits for running validators.
@@ -151,6 +155,9 @@ func (n *Network) validate(cfg TopicConfig, from peer.ID, data []byte) pubsub.Va
 	case err == nil:
 		n.stats.count(func(c *Counts) { c.Accepted++ })
 		return pubsub.ValidationAccept
+	case errors.Is(err, ErrNoRelay):
+		n.stats.count(func(c *Counts) { c.Accepted++ })
+		return pubsub.ValidationIgnore
 	case errors.Is(err, ErrInvalid):
 		n.stats.count(func(c *Counts) { c.Rejected++ })
 		n.Penalize(from)

@@ -57,6 +57,7 @@ func (n *Node) snapshot() health.Snapshot {
 		FalseRows:  writing.False,
 		Unreadable: writing.Unreadable,
 		Machine:    machine,
+		Speed:      health.Speed(n.gauge.Reading()),
 	}
 }
 

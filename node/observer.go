@@ -8,6 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/load"
 )
 
 // observer fetches the node's own prices once an attempt, and gossips them as an observation. Each peer
@@ -17,6 +18,8 @@ type observer struct {
 	source        Source // a source.Market, unless Parts has another
 	engine        *consensus.Engine
 	engineChanged chan struct{} // wakes the signer
+	gauge         *load.Gauge
+	pacer         *pacer
 	link          *link
 	syncer        *syncer
 	announcer     *announcer
@@ -31,6 +34,8 @@ func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *
 		source:        source,
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
+		gauge:         m.gauge,
+		pacer:         newPacer(self, m, l, s),
 		link:          l,
 		syncer:        s,
 		announcer:     a,
@@ -47,8 +52,10 @@ func (o *observer) Run(ctx context.Context) {
 		if attempt.Number > 0 || justStarted {
 			o.askForCertificates(ctx, attempt)
 		}
-		o.observe(ctx, attempt, deadline)
+		o.pacer.beginAttempt()
+		fetched := o.observe(ctx, attempt, deadline)
 		o.waitForEnd(ctx, attempt)
+		o.pacer.endAttempt(attempt, fetched)
 		justStarted = false
 	}
 }
@@ -83,19 +90,34 @@ func (o *observer) askForCertificates(ctx context.Context, attempt consensus.Att
 	start, end, _ := o.policy.Times(attempt)
 	ctx, cancel := context.WithTimeout(ctx, end.Sub(start)/10)
 	defer cancel()
-	o.syncer.fetchRound(ctx, attempt.Round)
+	o.syncer.fetchRound(ctx, attempt.Round, askAtOnce)
 }
 
-// observe fetches the open pairs, and publishes their prices.
-func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) {
+// observe fetches the open pairs, and publishes their prices. It reports whether it asked for any.
+func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) bool {
+	began := time.Now()
 	open := o.engine.ToObserve(attempt)
 	if len(open) == 0 || !o.needsPrices(attempt) {
-		return
+		return false
 	}
 	attempt.SortPairs(open) // "so that no pair is always the last"
-	quotes := o.fetchPrices(ctx, attempt, open, deadline)
-	log := o.log.With("round_time", roundTime(attempt.Round))
-	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), attempt, quotes)
+	o.gauge.AddSince(began)
+
+	fetch := o.fetchPrices(ctx, attempt, open, deadline)
+	if ctx.Err() != nil && len(fetch.quotes) == 0 { // the node stops: the source is not at fault
+		return false
+	}
+	defer o.gauge.AddSince(time.Now())
+	o.announcer.announceObserved(fetch)
+	o.publish(ctx, fetch)
+	return true
+}
+
+// publish signs the prices of a fetch, and gossips them.
+func (o *observer) publish(ctx context.Context, fetch fetchResult) {
+	quotes := fetch.quotes
+	log := o.log.With("round_time", roundTime(fetch.attempt.Round))
+	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), fetch.attempt, quotes)
 	if err != nil {
 		log.Error("sign observation", "err", err)
 	}
@@ -107,7 +129,7 @@ func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadl
 	if len(quotes) == 1 {
 		log.Info("price observed", "pair", quotes[0].Pair, "price", quotes[0].Price)
 	} else {
-		log.Info("prices observed", "prices", len(quotes), "missing", len(open)-len(quotes))
+		log.Info("prices observed", "prices", len(quotes), "missing", len(fetch.pairs)-len(quotes))
 	}
 }
 
@@ -128,33 +150,32 @@ type fetchResult struct {
 	err     error
 }
 
-// fetchPrices returns the prices that the source gives until the deadline.
+// fetchPrices returns what the source gives until the deadline.
 func (o *observer) fetchPrices(
 	ctx context.Context, attempt consensus.Attempt, pairs []price.Pair, deadline time.Time,
-) []price.Quote {
+) fetchResult {
 	fetching, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	answers := make([]price.Quote, 0, len(pairs))
-	quotes := make([]price.Quote, 0, len(pairs))
 	began := time.Now()
-	err := o.source.Fetch(fetching, pairs, func(answer price.Quote) {
-		answers = append(answers, answer)
-		if !answer.Price.IsZero() {
-			quotes = append(quotes, answer)
-		}
-	})
-	if ctx.Err() != nil && len(quotes) == 0 { // the node stops: the source is not at fault
-		return nil
-	}
-	o.announcer.announceObserved(fetchResult{
+	err := o.source.Fetch(fetching, pairs, func(answer price.Quote) { answers = append(answers, answer) })
+	return fetchResult{
 		attempt: attempt,
 		pairs:   pairs,
 		answers: answers,
-		quotes:  quotes,
+		quotes:  withPrices(answers),
 		took:    time.Since(began),
 		err:     err,
-	})
-	return quotes
+	}
+}
+
+// withPrices returns the answers that have a price.
+func withPrices(answers []price.Quote) []price.Quote {
+	noPrice := func(answer price.Quote) bool { return answer.Price.IsZero() }
+	if !slices.ContainsFunc(answers, noPrice) {
+		return answers
+	}
+	return slices.DeleteFunc(slices.Clone(answers), noPrice)
 }
 
 // firstArrival dates an observation: "observedAt is when the first price came".
@@ -172,8 +193,11 @@ func (o *observer) waitForEnd(ctx context.Context, attempt consensus.Attempt) {
 	_, end, _ := o.policy.Times(attempt)
 	for o.runningAttempt() == attempt {
 		left := end.Sub(o.now())
-		if !global.Wait(ctx, min(left, longestWait)) {
+		pause := min(left, longestWait)
+		due := time.Now().Add(max(0, pause))
+		if !global.Wait(ctx, pause) {
 			return
 		}
+		o.gauge.AddSince(due) // the wait for a CPU
 	}
 }

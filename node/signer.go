@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/node/internal/copies"
+	"github.com/gossip-price/gossip-price/node/internal/load"
 )
 
 // signer drives the engine. It gossips the reports that the engine proposes and the attestations that it
@@ -16,6 +18,8 @@ type signer struct {
 	identity
 	engine        *consensus.Engine
 	engineChanged <-chan struct{} // the node has observed, or a peer's message has reached the engine
+	gauge         *load.Gauge
+	copies        *copies.Gate
 	link          *link
 	keeper        *keeper
 	announcer     *announcer
@@ -26,6 +30,8 @@ func newSigner(self identity, m memory, l *link, k *keeper, a *announcer) *signe
 		identity:      self,
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
+		gauge:         m.gauge,
+		copies:        m.copies,
 		link:          l,
 		keeper:        k,
 		announcer:     a,
@@ -46,6 +52,7 @@ func (s *signer) Run(ctx context.Context) {
 
 // step carries out what the engine decides. It returns how long the engine is idle if no message comes.
 func (s *signer) step(ctx context.Context) (idle time.Duration) {
+	defer s.gauge.AddSince(time.Now())
 	now := s.now()
 	writable := s.keeper.err() == nil // "its journal takes certificates"
 	step, err := s.engine.Step(now, writable)
@@ -57,6 +64,9 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	}
 	for _, attestation := range step.Attestations {
 		s.link.publish(ctx, attestationMessage, attestation)
+	}
+	if len(step.Certificates) > 0 {
+		s.copies.Certified()
 	}
 	s.keeper.enqueue(step.Certificates)
 	s.announcer.announceEnded(step.Ended)

@@ -12,6 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/copies"
+	"github.com/gossip-price/gossip-price/node/internal/load"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -28,6 +30,8 @@ type memory struct {
 	engine        *consensus.Engine
 	engineChanged chan struct{} // of capacity 1; wakes the signer
 	mustReview    chan struct{} // of capacity 1; wakes the reviewer
+	gauge         *load.Gauge
+	copies        *copies.Gate
 	members       *members.Members
 	history       *history.History
 	lastFetch     *fetchStatus
@@ -81,6 +85,8 @@ func restoreMemory(
 		engine:        consensus.NewEngine(self.policy, self.key),
 		engineChanged: make(chan struct{}, 1),
 		mustReview:    make(chan struct{}, 1),
+		gauge:         new(load.Gauge),
+		copies:        copies.NewGate(self.policy.Stage()),
 		members:       members.New(self.policy, self.Address()),
 		history:       history.NewWithClock(self.policy, self.Address(), self.now),
 		lastFetch:     lastFetch,

@@ -28,26 +28,38 @@ type syncer struct {
 	keeper  *keeper
 	link    *link
 	metrics *metrics
-	mustAsk atomic.Bool // askSoon was called
-	busy    sync.Map    // the IDs of the peers that are being asked: a peer answers one request at a time
+	missed  chan consensus.Round // of capacity 1: has ended without a certificate
+	mustAsk atomic.Bool          // askSoon was called
+	busy    sync.Map             // the IDs of the peers being asked: a peer answers one request at a time
 }
 
-// "Asked: two of the peers that come, one peer a minute, two before each later attempt; members first."
+// "Asked: two of the peers that come, one peer a minute, two before each later attempt, three after a round
+// whose last attempt lacked its certificate; members first."
 const (
-	askPeriod = time.Minute
-	askAtOnce = 2
+	askPeriod     = time.Minute
+	askAtOnce     = 2
+	askAfterRound = 3
 	// peerPoll is how often the syncer checks whether peers have come.
 	peerPoll = 3 * time.Second
 )
 
 func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keeper) *syncer {
-	return &syncer{identity: self, engine: m.engine, journal: journal, keeper: k, link: l, metrics: m.metrics}
+	return &syncer{
+		identity: self,
+		engine:   m.engine,
+		journal:  journal,
+		keeper:   k,
+		link:     l,
+		metrics:  m.metrics,
+		missed:   make(chan consensus.Round, 1),
+	}
 }
 
 // Run asks peers for what this node has missed, until ctx ends.
 func (s *syncer) Run(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
+	asking.Go(func() { s.fetchMissed(ctx) })
 	newcomers := rate.NewLimiter(rate.Every(askPeriod/askAtOnce), askAtOnce)
 	lastAsked := time.Now()
 	var before []peer.ID
@@ -65,6 +77,29 @@ func (s *syncer) Run(ctx context.Context) {
 			}
 		}
 		before = peers
+	}
+}
+
+// askForMissed makes Run ask for a round that has ended without a certificate, unless it is still asking for
+// earlier ones. Peers that have the certificate may have sent no copies of its messages.
+func (s *syncer) askForMissed(round consensus.Round) {
+	select {
+	case s.missed <- round:
+	default:
+	}
+}
+
+// fetchMissed does the work of askForMissed until ctx ends.
+func (s *syncer) fetchMissed(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case round := <-s.missed:
+			asking, cancel := context.WithTimeout(ctx, s.policy.Interval/2)
+			s.fetchRound(asking, round, askAfterRound)
+			cancel()
+		}
 	}
 }
 
@@ -98,11 +133,11 @@ func (s *syncer) catchUp(ctx context.Context, id peer.ID) {
 	}
 }
 
-// fetchRound asks two peers for the certificates of one round, and waits for their answers until ctx ends.
-func (s *syncer) fetchRound(ctx context.Context, round consensus.Round) {
+// fetchRound asks some peers for the certificates of one round, and waits for their answers until ctx ends.
+func (s *syncer) fetchRound(ctx context.Context, round consensus.Round, count int) {
 	var asking sync.WaitGroup
 	peers := s.peersToAsk()
-	for _, id := range peers[:min(askAtOnce, len(peers))] {
+	for _, id := range peers[:min(count, len(peers))] {
 		asking.Go(func() { s.askPeer(ctx, id, round, round) })
 	}
 	asking.Wait()

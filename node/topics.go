@@ -34,10 +34,17 @@ const (
 func roundTopics(self identity, m memory) []gossip.TopicConfig {
 	deliverTo := func(receive func(time.Time, []byte) error) gossip.Validator {
 		return func(data []byte) error {
-			if err := receive(self.now(), data); err != nil {
+			passOn := m.copies.Admit()
+			began := time.Now()
+			err := receive(self.now(), data)
+			m.gauge.AddSince(began)
+			if err != nil {
 				return blameSender(err)
 			}
 			global.Notify(m.engineChanged)
+			if !passOn() {
+				return gossip.ErrNoRelay
+			}
 			return nil
 		}
 	}

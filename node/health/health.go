@@ -72,6 +72,7 @@ type Snapshot struct {
 	Unreadable []string // ids of entries of the price store that can't be read
 	Backlog    Backlog
 	Machine    Machine
+	Speed      Speed
 
 	run run // the Board fills it in
 }

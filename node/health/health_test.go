@@ -85,6 +85,9 @@ func ills() []ill {
 		{"own_prices", warning, "too far from the answer: ETH-USD", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Far = 16, []price.Pair{"ETH-USD"}
 		}},
+		{"speed", warning, "too slow for rounds of 1m0s: the node's own work took 55s", func(s *health.Snapshot) {
+			s.Speed = health.Speed{Load: consensus.Load{Busy: true, Skipped: 4}, Worked: 55 * time.Second}
+		}},
 		{"clock", failing, "5.1s ahead of the median of 3 others, at most 5s is allowed", offset(5100 * time.Millisecond)},
 		{"clock", failing, "1h0m0s behind", offset(-time.Hour)},
 		{"clock", warning, "3s ahead", offset(3 * time.Second)},

@@ -26,6 +26,7 @@ type Rule struct {
 // come first. The checks that only package examine has come last.
 func Rules() []Rule {
 	return slices.Concat(
+		speedRules(),
 		quorumRules(),
 		storeRules(),
 		machineRules(),

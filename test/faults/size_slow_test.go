@@ -12,3 +12,5 @@ func nightRounds() int { return 300 }
 func nights() []time.Duration { return []time.Duration{15 * time.Second, time.Minute} }
 
 func changesToTry() []change { return changes() }
+
+func offsets() int { return 6 }

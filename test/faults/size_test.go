@@ -14,3 +14,5 @@ func nightRounds() int { return 20 }
 func nights() []time.Duration { return []time.Duration{15 * time.Second} }
 
 func changesToTry() []change { return []change{replacement()} }
+
+func offsets() int { return 1 }

@@ -46,7 +46,9 @@ type Network struct {
 	Choose func(node int, c *config.Config)
 	// Discovery lets nodes find each other by the DHT, through the first one. Otherwise they know all addresses.
 	Discovery bool
-	Log       slog.Level // what is shown if the test fails
+	// QuickSources lets each fetch take 1 to 3 ms, not 40 to 120.
+	QuickSources bool
+	Log          slog.Level // what is shown if the test fails
 
 	Links links
 	Nodes []*Node // by number
@@ -69,6 +71,7 @@ type links struct {
 	mu     sync.Mutex // guards all below
 	random *rand.Rand
 	loss   float64
+	near   bool
 	cut    func(from, to int) bool
 }
 
@@ -94,7 +97,17 @@ func (l *links) delay(p *simnet.Packet) time.Duration {
 		return lost
 	}
 	ms := latencies()[from%5][to%5] + min(20, 3*l.random.ExpFloat64())
+	if l.near {
+		ms /= 50
+	}
 	return time.Duration(ms * float64(time.Millisecond))
+}
+
+// Near puts all nodes into one region from now on: they are 1 to 3 ms apart.
+func (l *links) Near() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.near = true
 }
 
 // Lose loses a share of all packets from now on.

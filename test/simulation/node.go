@@ -27,6 +27,7 @@ type Node struct {
 	Behaviour  Behaviour    // set it before the start
 	Ahead      atomic.Int64 // of its clock, in nanoseconds
 	Late       atomic.Bool  // one of its sources hangs: it has its prices when the fetch must end
+	PerPrice   atomic.Int64 // how long its machine takes for each price that it observes, in nanoseconds
 	Metrics    *prometheus.Registry
 
 	network    *Network
@@ -98,6 +99,9 @@ func (n *Node) Stop() {
 }
 
 func (n *Node) observe(e node.Event) {
+	if work := n.PerPrice.Load() * int64(len(e.Quotes)); work > 0 {
+		Pass(time.Duration(work))
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.events = append(n.events, e)
@@ -144,7 +148,11 @@ func (s *feed) Fetch(ctx context.Context, pairs []price.Pair, found func(price.Q
 }
 
 func (n *Node) quotes(ctx context.Context, pairs []price.Pair) (quotes []price.Quote) {
-	global.Wait(ctx, time.Duration((40+80*n.network.Links.Random())*float64(time.Millisecond)))
+	ms := 40 + 80*n.network.Links.Random()
+	if n.network.QuickSources {
+		ms /= 40
+	}
+	global.Wait(ctx, time.Duration(ms*float64(time.Millisecond)))
 	policy := consensus.Policy{Interval: n.network.Settings.FetchPriceInterval}
 	for _, pair := range pairs {
 		if n.network.over.Load() {

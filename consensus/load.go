@@ -1,0 +1,98 @@
+package consensus
+
+import (
+	"math/bits"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// This file has what the engine leaves out on a machine that is too slow. No check of a message depends on
+// it, so the nodes of a network need not agree on their load.
+
+// Load is what a node has found out about its machine. The zero value is that of a machine with time to
+// spare.
+type Load struct {
+	// Busy says that the node's work has lately taken a good part of an attempt.
+	Busy bool
+	// Skipped is how many of the [Groups] of pairs the node leaves out in an attempt, at most all but one.
+	Skipped int
+}
+
+const (
+	// Groups is the number of groups into which pairs fall by the hash of their names.
+	Groups = 1 << groupBits
+
+	groupBits = 4
+	// fewPairs cost less than the messages that carry them, so it would not help to leave some out.
+	fewPairs = 64
+	// busyStages is how many times as long a busy node waits for the others.
+	busyStages = 4
+)
+
+// SetLoad tells the engine the load of its machine. It holds until the next call.
+func (e *Engine) SetLoad(load Load) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.load = load
+}
+
+// Observed returns about how many of some pairs a node with this load observes in an attempt.
+func (l Load) Observed(pairs int) int {
+	if pairs <= fewPairs {
+		return pairs
+	}
+	return pairs * (Groups - l.Skipped) / Groups
+}
+
+// part returns those of the pairs that the node observes in an attempt. "A smaller part lies within each
+// larger one", so nodes of different speeds still observe the same pairs.
+func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
+	if e.load.Observed(len(pairs)) == len(pairs) {
+		return pairs
+	}
+	shift := uint8(uint64(a.Round/e.policy.roundLength()) + a.Number)
+	return slices.DeleteFunc(pairs, func(pair price.Pair) bool {
+		group := e.names.of(pair)[0]
+		// With reversed bits a half has each second group and a quarter each fourth, so they take exact turns.
+		rank := int(bits.Reverse8(group+shift) >> (8 - groupBits))
+		return rank >= Groups-e.load.Skipped
+	})
+}
+
+// tooLate reports whether a busy node drops an observation, or the report that has it, before any other
+// check: its attempt is over. It locks e.mu itself.
+func (e *Engine) tooLate(now time.Time, m *wire.Observation) bool {
+	_, end, exists := e.policy.Times(Attempt{Round(m.GetRound()), m.GetAttempt()})
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.load.Busy && exists && !now.Before(end)
+}
+
+// patience is how long the node waits for a message of another before it goes on without it.
+func (e *Engine) patience() time.Duration {
+	if e.load.Busy {
+		return busyStages * e.policy.Stage()
+	}
+	return e.policy.Stage()
+}
+
+// worthProposing returns those of some due pairs that the node proposes. All nodes must check its report, so
+// a busy node proposes "nothing if less than S of the attempt is left, and no pair of an earlier turn's
+// report that it would sign".
+func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) []price.Pair {
+	if !e.load.Busy {
+		return pairs
+	}
+	if t.end.Sub(now) < e.policy.Stage() {
+		return nil
+	}
+	for _, earlier := range t.turns[:slices.Index(t.turns, e.self)] {
+		if p := t.proposalOf(earlier); p != nil && e.approves(t, p.Report) {
+			pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool { return p.Answer(pair) != nil })
+		}
+	}
+	return pairs
+}

@@ -1,0 +1,43 @@
+package consensus
+
+import "time"
+
+// Pace is how quickly an attempt went, as one node saw it.
+type Pace struct {
+	// Missed says that the node has observed, has no certificate, and can't tell that there was nothing to
+	// sign.
+	Missed bool
+	// Took is the time from its start until the node had observed, and had its first certificate. If there was
+	// nothing to sign, a quorum of observations stands for that. If either is lacking, it is the whole
+	// attempt.
+	Took time.Duration
+	// Swift says that "the node held an observation of every observer, and a certificate at most 50 ms after
+	// the last of them".
+	Swift bool
+}
+
+// swiftLimit has room for three messages and their checks in one region, but not across regions.
+const swiftLimit = 50 * time.Millisecond
+
+// Pace returns how quickly an attempt went. Ask at its end, before the node observes again.
+func (e *Engine) Pace(a Attempt) Pace {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	start, end, _ := e.policy.Times(a)
+	whole := end.Sub(start)
+	t := e.lastObserved
+	if t == nil || t.Attempt != a {
+		return Pace{Took: whole}
+	}
+	if !t.firstCertificate.IsZero() {
+		return Pace{
+			Took:  max(t.observed.Sub(start), t.firstCertificate.Sub(start)),
+			Swift: len(t.held) == len(t.observers) && t.firstCertificate.Sub(t.lastArrival) <= swiftLimit,
+		}
+	}
+	due, _ := e.dueAndQuietPairs(t, t.observations())
+	if t.firstTurn.IsZero() || len(due) > 0 {
+		return Pace{Missed: true, Took: whole}
+	}
+	return Pace{Took: max(t.observed.Sub(start), t.firstTurn.Sub(start))}
+}

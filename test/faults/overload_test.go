@@ -1,0 +1,141 @@
+package faults_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/test/simulation"
+)
+
+const manyPairs = 100
+
+// startLargeRounds starts a near network with many pairs, and returns the round that begins.
+func startLargeRounds(n *simulation.Network) consensus.Round {
+	n.SetPairs(manyPairs)
+	n.Links.Near()
+	return startQuickRounds(n)
+}
+
+// certifiedIn returns the pairs that the first node has a certificate for in some rounds.
+func certifiedIn(n *simulation.Network, first consensus.Round, rounds int) map[price.Pair]bool {
+	pairs := map[price.Pair]bool{}
+	for round := first; round < first+consensus.Round(rounds); round++ {
+		for _, c := range n.Nodes[0].Certificates(round) {
+			for _, pair := range c.Pairs {
+				pairs[pair] = true
+			}
+		}
+	}
+	return pairs
+}
+
+// passRounds lets rounds go by, and returns the first of them.
+func passRounds(n *simulation.Network, rounds int) consensus.Round {
+	first := n.NextRound()
+	for range rounds {
+		n.NextRound()
+	}
+	return first
+}
+
+func speedCheck(node *simulation.Node) (speed health.Check) {
+	for _, check := range node.Checks() {
+		if check.Name == "speed" {
+			speed = check
+		}
+	}
+	return speed
+}
+
+// TestTooSlow: machines that need two rounds for all pairs give each pair in turn, say so, and recover.
+func TestTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		startLargeRounds(n)
+		for i, node := range n.Nodes {
+			node.PerPrice.Store(int64(time.Duration(17+i) * time.Millisecond))
+		}
+		passRounds(n, 15)
+		const rounds, turn = 24, 8
+		first := passRounds(n, rounds)
+		for round := first; round < first+rounds; round++ {
+			if len(certifiedIn(n, round, 2)) == 0 {
+				t.Errorf("no price in round %d, nor in the next", round)
+			}
+		}
+		for round := first; round <= first+rounds-turn; round++ {
+			if pairs := len(certifiedIn(n, round, turn)); pairs < manyPairs {
+				t.Errorf("%d pairs have a price in the %d rounds from %d, want all", pairs, turn, round)
+			}
+		}
+		for _, node := range n.Nodes {
+			if c := speedCheck(node); c.State != health.Warning || !strings.Contains(c.Detail, "too slow") {
+				t.Errorf("node %d says %+v", node.Number, c)
+			}
+			node.PerPrice.Store(0)
+		}
+
+		passRounds(n, 4)
+		wantWholeRounds(n, 10)
+		if c := speedCheck(n.Nodes[0]); c.State != health.OK {
+			t.Errorf("afterwards a node says %+v", c)
+		}
+	})
+}
+
+// TestNotTooSlow: other reasons for late rounds cost no further prices, and don't blame the machine.
+func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	const tooSlow = int64(20 * time.Millisecond)
+	for name, trouble := range map[string]func(n *simulation.Network){ //nolint:paralleltest // as above
+		"another node is too slow": func(n *simulation.Network) {
+			n.Nodes[3].PerPrice.Store(tooSlow)
+		},
+		"the sources are late": func(n *simulation.Network) {
+			for _, node := range n.Nodes {
+				node.Late.Store(true)
+			}
+			passRounds(n, 8)
+		},
+		"a cut": func(n *simulation.Network) {
+			n.Links.Cut(func(from, to int) bool { return from%2 != to%2 })
+			simulation.Pass(3 * time.Second)
+			n.Links.Cut(nil)
+			passRounds(n, 4)
+		},
+		"one pause of all machines": func(n *simulation.Network) {
+			for _, perPrice := range []int64{tooSlow, 0} {
+				simulation.Pass(time.Second / 2)
+				for _, node := range n.Nodes {
+					node.PerPrice.Store(perPrice)
+				}
+				n.NextRound()
+			}
+			n.NextRound()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulation.Run(t, 4, func(n *simulation.Network) {
+				startLargeRounds(n)
+				trouble(n)
+				wantWholeRounds(n, 8)
+				if c := speedCheck(n.Nodes[0]); c.State != health.OK {
+					t.Errorf("a node says %+v", c)
+				}
+			})
+		})
+	}
+}
+
+func wantWholeRounds(n *simulation.Network, rounds int) {
+	n.T.Helper()
+	for range rounds {
+		round := consensus.Round(time.Now().Unix())
+		n.NextRound()
+		if pairs := len(certifiedIn(n, round, 1)); pairs < manyPairs {
+			n.T.Errorf("round %d has %d prices, want %d", round, pairs, manyPairs)
+		}
+	}
+}
