@@ -184,7 +184,7 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 	var written, refused []store.Outcome
 	var insertErr error
 	if t.mode == insertMissing {
-		written, refused, insertErr = t.insertRows(ctx, b.missingRows())
+		written, refused, insertErr = t.insertRows(ctx, b.missingRows(len(found)))
 	}
 	// A turn that only reads, and finds no rows, must not clear the failure.
 	if t.mode == insertMissing || len(found) > 0 {
@@ -203,7 +203,8 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 
 // matchRows "takes a price as stored if a row for its pair and round holds, of whatever certificate". Of
 // several such rows the first counts, as it does for readers.
-func (t *turn) matchRows(b batch, entries []store.Found) (found []store.Outcome) {
+func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
+	found := make([]store.Outcome, 0, len(entries))
 	for _, entry := range entries {
 		if entry.Row == nil {
 			t.verifier.reportPart(entry.ID, entry.Part, b.prices[slotOf(&entry.Part.Row)])
@@ -267,6 +268,7 @@ func (t *turn) insertRows(
 // batch is the due prices of some rounds.
 type batch struct {
 	rows   []consensus.Row // as this node would write them, the newest rounds first
+	due    []duePrice      // in the order of rows
 	prices map[slot]*duePrice
 }
 
@@ -288,21 +290,32 @@ func newBatch(network string, due []store.Kept) batch {
 	for i := range due {
 		count += len(due[i].Waiting)
 	}
-	rows := make([]consensus.Row, 0, count)
-	prices := make(map[slot]*duePrice, count)
+	b := batch{
+		rows:   make([]consensus.Row, count),
+		due:    make([]duePrice, count),
+		prices: make(map[slot]*duePrice, count),
+	}
+	next := 0
 	for i := range due {
 		for _, pair := range due[i].Waiting {
-			rows = append(rows, due[i].Row(network, pair))
-			row := &rows[len(rows)-1]
-			prices[slotOf(row)] = &duePrice{certificate: &due[i], row: row}
+			b.rows[next] = due[i].Row(network, pair)
+			b.due[next] = duePrice{certificate: &due[i], row: &b.rows[next]}
+			b.prices[slotOf(&b.rows[next])] = &b.due[next]
+			next++
 		}
 	}
-	return batch{rows: rows, prices: prices}
+	return b
 }
 
-func (b batch) missingRows() []consensus.Row {
-	isStored := func(row consensus.Row) bool { return b.prices[slotOf(&row)].stored }
-	return slices.DeleteFunc(slices.Clone(b.rows), isStored)
+// missingRows returns the rows of the prices that are not stored, given how many are.
+func (b batch) missingRows(stored int) []consensus.Row {
+	missing := make([]consensus.Row, 0, len(b.rows)-stored)
+	for i := range b.due {
+		if !b.due[i].stored {
+			missing = append(missing, b.rows[i])
+		}
+	}
+	return missing
 }
 
 func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }

@@ -87,7 +87,7 @@ func timeTurn(b *testing.B, w *writer) time.Duration {
 	return took
 }
 
-// noAnnouncer tells nobody of stored prices.
+// noAnnouncer drops the news of stored prices.
 type noAnnouncer struct{}
 
 func (noAnnouncer) announceStored(_, _ []store.Outcome) {}
@@ -116,7 +116,7 @@ func processTime() time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// serverClock returns a function that tells the CPU time of the server's processes for the nodes' connections.
+// serverClock returns a function that tells the CPU time of the server for the nodes' connections.
 func serverClock(b *testing.B, ownerURL string) func() time.Duration {
 	b.Helper()
 	conn, err := pgx.Connect(b.Context(), ownerURL)

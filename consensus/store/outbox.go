@@ -98,10 +98,14 @@ func firstRounds(records []record, limit int) []record {
 // Mark remembers how the price store took prices, in one transaction. Refused prices are due again an hour
 // after now. Mark ignores prices that the journal lacks, and certificates whose prices are all stored.
 func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error {
+	sizes := map[consensus.Round]int{}
+	for _, o := range list {
+		sizes[o.Round]++
+	}
 	rounds := map[consensus.Round]marks{}
 	for _, o := range list {
 		if rounds[o.Round] == nil {
-			rounds[o.Round] = marks{}
+			rounds[o.Round] = make(marks, sizes[o.Round])
 		}
 		rounds[o.Round][o.Pair] = newMark(o, now)
 	}

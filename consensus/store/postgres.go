@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -51,33 +52,6 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 	}, err
 }
 
-// readStatement looks up each pair in its own round, with one probe of an index for each. OFFSET 0 keeps the
-// planner from making a join of that, which might read the whole table.
-func (p *postgres) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
-	ids := make([]string, len(own))
-	rounds := make([]string, len(own))
-	pairs := make([]string, len(own))
-	for i := range own {
-		ids[i] = own[i].ID.String()
-		rounds[i] = timeText(own[i].RoundTime.Time)
-		pairs[i] = string(own[i].Pair)
-	}
-	text := fmt.Sprintf(`(SELECT %[4]s
-		FROM unnest(
-			string_to_array($2, E'\n'), string_to_array($3, E'\n')::timestamptz[], string_to_array($4, E'\n')
-		) WITH ORDINALITY AS own (own_id, own_round, own_pair, own_place),
-		LATERAL (
-			SELECT %[1]s FROM prices WHERE network = $1 AND round_time = own_round AND pair = own_pair OFFSET 0
-		) AS found
-		ORDER BY row_number() OVER (PARTITION BY own_place ORDER BY id = own_id DESC, created_time, id)
-		LIMIT %[2]d)
-		UNION ALL
-		(SELECT %[4]s FROM prices WHERE id = ANY($5::text[]) LIMIT %[3]d)`,
-		selected, 2*len(own), len(also), selectList(p, selected))
-	arguments := []any{networkOf(own), joinLines(ids), joinLines(rounds), joinLines(pairs), also}
-	return statement{text: text, arguments: arguments}
-}
-
 // insertStatement has one parameter for each column, with a line for each row.
 func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
 	written := columns.Written()
@@ -89,16 +63,37 @@ func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) 
 		for row, values := range encoded {
 			lines[row] = values[i]
 		}
+		// A single empty value splits into no lines, for which unnest returns NULL.
+		cast := fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type)
+		// The rows of a certificate share their signatures, which are a third of a row. They are sent once.
+		if column.Name == "sign_data" {
+			arguments = append(arguments, joinLines(replaceByNumbers(lines)))
+			cast = fmt.Sprintf(`(SELECT string_to_array($%d, E'\n')::jsonb[])[sign_data::int]`, len(arguments))
+		}
 		arguments = append(arguments, joinLines(lines))
 		arrays = append(arrays, fmt.Sprintf(`string_to_array($%d, E'\n')`, len(arguments)))
-		// A single empty value splits into no lines, for which unnest returns NULL.
-		casts = append(casts, fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type))
+		casts = append(casts, cast)
 	}
 	text := fmt.Sprintf(`INSERT INTO prices (%[1]s)
 		SELECT %[2]s FROM unnest(%[3]s) AS sent (%[1]s)
 		ON CONFLICT DO NOTHING RETURNING %[4]s`,
 		written, strings.Join(casts, ", "), strings.Join(arrays, ", "), selectList(p, returned))
 	return statement{text: text, arguments: arguments, writes: true}
+}
+
+// replaceByNumbers returns the distinct lines, and replaces each line by its number among them, from 1.
+func replaceByNumbers(lines []string) (distinct []string) {
+	numbers := map[string]string{}
+	for i, line := range lines {
+		number, known := numbers[line]
+		if !known {
+			distinct = append(distinct, line)
+			number = strconv.Itoa(len(distinct))
+			numbers[line] = number
+		}
+		lines[i] = number
+	}
+	return distinct
 }
 
 // timeAsText avoids a cast to text, which follows DateStyle and TimeZone. to_char would lose infinity and BC.
@@ -116,6 +111,9 @@ func joinLines(values []string) string { return strings.Join(values, "\n") }
 // query relies on pgx to cancel the statement on the server when ctx ends. Otherwise the locks of an
 // abandoned INSERT would block the next try.
 func (p *postgres) query(ctx context.Context, st statement, visit visitor) error {
+	if len(st.repeating) > 0 {
+		visit = fillRepeats(st.repeating, visit)
+	}
 	err := p.send(ctx, st, visit)
 	switch sqlState(err) {
 	case "42P01", "42703": // undefined table, undefined column

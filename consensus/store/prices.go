@@ -203,7 +203,7 @@ func clampedRange[T any](list []T, from, to int) []T {
 
 // readBatch runs one SELECT.
 func (p *prices) readBatch(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
-	var found []Found
+	found := make([]Found, 0, len(own)+len(also))
 	selected := columns.All()
 	err := p.run(ctx, p.readStatement(own, also, selected), func(values [][]byte) error {
 		row, err := selected.Decode(values)

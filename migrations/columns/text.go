@@ -44,6 +44,19 @@ func cached[T any](parse func(string) (T, error)) parser[T] {
 	}
 }
 
+// repeated returns a formatter for values that the rows of a certificate share. It remembers the last one.
+func repeated[T comparable](format func(T) string) func(T) string {
+	var last T
+	var lastText string
+	return func(value T) string {
+		if lastText == "" || value != last {
+			last = value
+			lastText = format(value)
+		}
+		return lastText
+	}
+}
+
 func formatString[T ~string](value T) string { return string(value) }
 
 func parseString(text []byte) (string, error) { return string(text), nil }
@@ -106,21 +119,48 @@ func formatProof(proof []signing.Digest) string {
 	return string(text)
 }
 
-// parseProof reads what formatProof writes, also with the spaces that Postgres adds.
-func parseProof(text []byte) ([]signing.Digest, error) {
-	text = bytes.TrimPrefix(text, []byte("["))
-	text = bytes.TrimSuffix(text, []byte("]"))
-	proof := make([]signing.Digest, 0, len(text)/hashLength)
-	for len(text) > 0 {
-		if len(text) < hashLength || !bytes.HasPrefix(text, []byte(hashOpening)) || text[hashLength-1] != '"' {
-			return nil, errors.New("proof is no list of hashes")
+// newProofParser returns a parser for what formatProof writes, also with the spaces that Postgres adds. It
+// remembers the last proof, because neighbours in a tree have most hashes in common.
+func newProofParser() parser[[]signing.Digest] {
+	var last [rememberedHashes]parsedHash
+	return func(text []byte) ([]signing.Digest, error) {
+		text = bytes.TrimPrefix(text, []byte("["))
+		text = bytes.TrimSuffix(text, []byte("]"))
+		proof := make([]signing.Digest, 0, len(text)/hashLength)
+		for len(text) > 0 {
+			hash, err := last[len(proof)%len(last)].parse(text)
+			if err != nil {
+				return nil, err
+			}
+			proof = append(proof, hash)
+			text = bytes.TrimLeft(text[hashLength:], ", ")
 		}
-		var hash signing.Digest
-		if _, err := hex.Decode(hash[:], text[len(hashOpening):hashLength-1]); err != nil {
-			return nil, err
-		}
-		proof = append(proof, hash)
-		text = bytes.TrimLeft(text[hashLength:], ", ")
+		return proof, nil
 	}
-	return proof, nil
+}
+
+// rememberedHashes is more than a proof of 1,000 pairs has.
+const rememberedHashes = 16
+
+// parsedHash is the hash that was last read at one position of a proof.
+type parsedHash struct {
+	text []byte // empty: none
+	hash signing.Digest
+}
+
+// parse reads the hash with which a text begins.
+func (p *parsedHash) parse(text []byte) (hash signing.Digest, err error) {
+	if len(text) < hashLength || !bytes.HasPrefix(text, []byte(hashOpening)) || text[hashLength-1] != '"' {
+		return hash, errors.New("proof is no list of hashes")
+	}
+	digits := text[len(hashOpening) : hashLength-1]
+	if bytes.Equal(digits, p.text) {
+		return p.hash, nil
+	}
+	if _, err := hex.Decode(hash[:], digits); err != nil {
+		return hash, err
+	}
+	p.text = append(p.text[:0], digits...)
+	p.hash = hash
+	return hash, nil
 }
