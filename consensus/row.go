@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"fmt"
+	"sort"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -33,7 +34,7 @@ type Row struct {
 
 // Row returns the row of one of the certificate's pairs.
 func (c *Certificate) Row(network string, pair price.Pair) Row {
-	i, _ := c.searchAnswers(pair)
+	i := sort.Search(len(c.Answers), func(i int) bool { return c.Answers[i].Pair >= pair })
 	a := &c.Answers[i]
 	return Row{
 		ID:             a.ID,

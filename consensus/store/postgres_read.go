@@ -2,29 +2,30 @@ package store
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// This file has the writer's SELECT for Postgres.
+// This file has the SELECT of Read for Postgres.
 
-// readText looks up each pair in its own round, with one probe of an index for each. The window function
+// entriesText looks up each pair in its own round, with one probe of an index for each. The window function
 // keeps the planner from making a join of that, which might read the whole table.
-const readText = `SELECT %[1]s FROM (
-		(SELECT %[2]s
-		FROM unnest(
-			string_to_array($2, E'\n'), string_to_array($3, E'\n')::timestamptz[], string_to_array($4, E'\n')
-		) WITH ORDINALITY AS own (own_id, own_round, own_pair, own_place),
+const entriesText = `(SELECT %[1]s FROM %[3]s,
 		LATERAL (
-			SELECT %[3]s, row_number() OVER (ORDER BY id = own_id DESC, created_time, id) AS own_rank
+			SELECT %[2]s, row_number() OVER (ORDER BY id = own_id DESC, created_time, id) AS own_rank
 			FROM prices WHERE network = $1 AND round_time = own_round AND pair = own_pair
 		) AS ranked
-		ORDER BY own_rank, own_place LIMIT %[4]d)
-		UNION ALL
-		(SELECT %[3]s FROM prices WHERE id = ANY($5::text[]) LIMIT %[5]d)
-	) AS found`
+		ORDER BY own_rank, own_place LIMIT %[4]s)
+	UNION ALL
+	(SELECT %[2]s FROM prices WHERE id = ANY($2::text[]) LIMIT %[5]d)`
+
+// placesOfRows is the table of places for entriesText, from a line for each row.
+const placesOfRows = `unnest(
+		string_to_array($3, E'\n'), string_to_array($4, E'\n')::timestamptz[], string_to_array($5, E'\n')
+	) WITH ORDINALITY AS own (own_id, own_round, own_pair, own_place)`
 
 func (p *postgres) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
 	ids := make([]string, len(own))
@@ -39,15 +40,25 @@ func (p *postgres) readStatement(own []consensus.Row, also []string, selected *c
 			rounds[i] = timeText(own[i].RoundTime.Time)
 		}
 	}
-	// Proofs become text before the sort. The server then sends all rows in one burst, and the node does not
-	// wake up for each few of them.
-	beforeSort := strings.Replace(selected.String(), "proof", "proof::text", 1)
+	entries := selectEntries(selected, placesOfRows, strconv.Itoa(2*len(own)), len(also))
 	result, repeating := p.selectWithoutRepeats(selected)
 	return statement{
-		text:      fmt.Sprintf(readText, result, selected, beforeSort, 2*len(own), len(also)),
-		arguments: []any{networkOf(own), joinLines(ids), joinLines(rounds), joinLines(pairs), also},
+		text:      fmt.Sprintf("SELECT %s FROM (%s) AS found", result, entries),
+		arguments: []any{networkOf(own), also, joinLines(ids), joinLines(rounds), joinLines(pairs)},
 		repeating: repeating,
 	}
+}
+
+// selectEntries returns SQL for the entries of some places of the network $1, up to a limit, and for those
+// with the ids of $2.
+func selectEntries(selected *columns.Set, places, limit string, ids int) string {
+	return fmt.Sprintf(entriesText, selected, withProofAsText(selected), places, limit, ids)
+}
+
+// withProofAsText lists columns so that proofs become text before a sort. The server then sends all rows in
+// one burst, and the node does not wake up for each few of them.
+func withProofAsText(selected *columns.Set) string {
+	return strings.Replace(selected.String(), "proof", "proof::text", 1)
 }
 
 // selectWithoutRepeats is selectList, but signatures and times are NULL if the row before has the same. The

@@ -211,6 +211,14 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 			}
 			return err
 		}},
+		{"what a writer has confirmed", func() error {
+			due := []store.Kept{{Certificate: newest, Waiting: newest.Pairs}}
+			confirmed, found, err := store.ReadBack(t.Context(), prices, w.Network, due, nil)
+			if err == nil && len(confirmed) != 1 && len(found) != len(own) {
+				err = fmt.Errorf("%d confirmed, %d found", len(confirmed), len(found))
+			}
+			return err
+		}},
 		{"what a writer inserts", func() error {
 			rows := slices.Clone(own)
 			for i := range rows {

@@ -178,21 +178,21 @@ func (p *prices) readStoreID(ctx context.Context) (id string, err error) {
 
 func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
 	var found []Found
-	// The batcher counts through own, and then through also.
 	err := p.reads.split(len(own)+len(also), func(from, to int) error {
-		ownPart := clampedRange(own, from, to)
-		alsoPart := clampedRange(also, from-len(own), to-len(own))
-		batch, err := p.readBatch(ctx, ownPart, alsoPart)
+		batch, err := p.readBatch(ctx, own, also, from, to)
 		found = append(found, batch...)
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read back prices: %w", err)
 	}
-	slices.SortFunc(found, func(a, b Found) int {
-		return cmp.Or(a.created().Compare(b.created()), cmp.Compare(a.ID, b.ID))
-	})
+	slices.SortFunc(found, compareFound)
 	return found, nil
+}
+
+// compareFound orders entries as readers choose.
+func compareFound(a, b Found) int {
+	return cmp.Or(a.created().Compare(b.created()), cmp.Compare(a.ID, b.ID))
 }
 
 // clampedRange returns list[from:to], without the part of that range that lies outside the list.
@@ -201,24 +201,32 @@ func clampedRange[T any](list []T, from, to int) []T {
 	return list[clamp(from):clamp(to)]
 }
 
-// readBatch runs one SELECT.
-func (p *prices) readBatch(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
+// readBatch runs one SELECT for a range that counts through own, and then through also.
+func (p *prices) readBatch(
+	ctx context.Context, own []consensus.Row, also []string, from, to int,
+) ([]Found, error) {
+	also = clampedRange(also, from-len(own), to-len(own))
+	own = clampedRange(own, from, to)
 	found := make([]Found, 0, len(own)+len(also))
 	selected := columns.All()
 	err := p.run(ctx, p.readStatement(own, also, selected), func(values [][]byte) error {
-		row, err := selected.Decode(values)
-		entry := Found{ID: selected.Text(values, "id"), Row: row}
-		if err != nil { // the writer reports it
-			entry.Part = new(Part)
-			entry.Part.Row, entry.Part.Unreadable = selected.DecodePart(values)
-		}
-		found = append(found, entry)
+		found = append(found, decodeEntry(selected, values))
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
 	return found, nil
+}
+
+func decodeEntry(selected *columns.Set, values [][]byte) Found {
+	row, err := selected.Decode(values)
+	entry := Found{ID: selected.Text(values, "id"), Row: row}
+	if err != nil { // the writer reports it
+		entry.Part = new(Part)
+		entry.Part.Row, entry.Part.Unreadable = selected.DecodePart(values)
+	}
+	return entry
 }
 
 func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {

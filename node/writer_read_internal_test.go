@@ -1,0 +1,202 @@
+//go:build slow
+
+package node
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/migrations"
+	"github.com/gossip-price/gossip-price/migrations/columns"
+	"github.com/gossip-price/gossip-price/test/postgrestest"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// readCase is a Postgres store with the rows of two certificates, whose writer had other signatures than the
+// reader. The reader has a third certificate, which is not written yet.
+type readCase struct {
+	network *storetest.Network
+	due     []*consensus.Certificate
+	rows    []consensus.Row
+	prices  store.Prices
+	owner   *pgx.Conn
+}
+
+func newReadCase(t *testing.T, server *postgrestest.Server, setUp string) *readCase {
+	t.Helper()
+	address := server.Database(t)
+	if _, err := migrations.Apply(t.Context(), address, ""); err != nil {
+		t.Fatal(err)
+	}
+	c := &readCase{network: storetest.FixedNetwork(t, "write", 4, 4)}
+	for i := range consensus.Round(3) {
+		c.due = append(c.due, c.network.Certify(t, writeRound+i, 95, storetest.Pairs(11)...))
+	}
+	c.network.Quorum = 3
+	c.rows = slices.Concat(storetest.Rows(c.due[0], "write"), storetest.Rows(c.due[1], "write"))
+	for i := range c.rows {
+		c.rows[i].SignData = c.rows[i].SignData[1:]
+	}
+	var err error
+	if c.owner, err = pgx.Connect(t.Context(), address); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.owner.Close(t.Context()) })
+	c.exec(t, setUp)
+	if c.prices, err = store.Open(t.Context(), address); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.prices.Close() })
+	c.refill(t)
+	return c
+}
+
+func (c *readCase) exec(t *testing.T, statement string) {
+	t.Helper()
+	if _, err := c.owner.Exec(t.Context(), statement); err != nil {
+		t.Fatalf("%s: %v", statement, err)
+	}
+}
+
+func (c *readCase) refill(t *testing.T) {
+	t.Helper()
+	c.exec(t, "DELETE FROM prices")
+	if done, err := c.prices.Insert(t.Context(), c.rows); err != nil || len(done.New) != len(c.rows) {
+		t.Fatalf("%+v, %v", done, err)
+	}
+}
+
+// readVerdict is all that a turn learns from the store.
+type readVerdict struct {
+	Stored            map[slot]*consensus.Row
+	False, Unreadable []string
+	Newest            int64
+}
+
+func (c *readCase) verdictOf(t *testing.T, prices store.Prices) readVerdict {
+	t.Helper()
+	w := newTestWriter(t, c.network, prices)
+	w.keep(t, c.due...)
+	if err := w.runTurn(t.Context(), leaveMissing); err != nil {
+		t.Fatal(err)
+	}
+	newest, err := w.journal.Newest(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	verdict := readVerdict{Stored: map[slot]*consensus.Row{}, Newest: newest.Created.UnixMilli()}
+	verdict.False = slices.Sorted(slices.Values(w.State().False))
+	verdict.Unreadable = slices.Sorted(slices.Values(w.State().Unreadable))
+	for _, told := range w.told {
+		verdict.Stored[slot{told.Round, told.Pair}] = told.Row
+	}
+	return verdict
+}
+
+// compareWithWholeRows returns the verdict of a turn, which must be that of a store that confirms nothing.
+func (c *readCase) compareWithWholeRows(t *testing.T, what string) readVerdict {
+	t.Helper()
+	got := c.verdictOf(t, c.prices)
+	want := c.verdictOf(t, struct{ store.Prices }{c.prices})
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s:\n%+v\nwant %+v", what, got, want)
+	}
+	return got
+}
+
+func TestWriterConfirmsCertificates(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	const alter = "ALTER TABLE prices DROP CONSTRAINT prices_digits, DROP CONSTRAINT prices_proof_array, "
+	for setUp, want := range map[string]int{
+		"": 2,
+		alter + "ALTER price TYPE numeric(38, 18), ALTER lowest TYPE numeric(38, 18)": 2,
+		`DO $$ BEGIN
+			EXECUTE format('ALTER DATABASE %I SET DateStyle = ''German''', current_database());
+			EXECUTE format('ALTER DATABASE %I SET TimeZone = ''Asia/Kolkata''', current_database()); END $$`: 2,
+		alter + "ALTER lowest TYPE text":                0,
+		alter + "ALTER highest TYPE double precision":   0,
+		alter + "ALTER proof TYPE json":                 0,
+		alter + "ALTER observed_time TYPE timestamp(3)": 0,
+	} {
+		c := newReadCase(t, server, setUp)
+		var due []store.Kept
+		for _, certificate := range c.due {
+			due = append(due, store.Kept{Certificate: certificate, Waiting: certificate.Pairs[1:]})
+		}
+		confirmed, whole, err := store.ReadBack(t.Context(), c.prices, "write", due, nil)
+		if err != nil || len(confirmed) != want || len(whole) != 10*(2-want) {
+			t.Errorf("%q: %d confirmed, %d whole rows, %v", setUp, len(confirmed), len(whole), err)
+		}
+		if verdict := c.compareWithWholeRows(t, setUp); len(verdict.Stored) != len(c.rows) {
+			t.Errorf("%q: %d prices are stored", setUp, len(verdict.Stored))
+		}
+	}
+}
+
+// changesByType has new values for a column, which is $.
+func changesByType() map[string][]string {
+	return map[string][]string{
+		"text":    {"NULL", "upper($)", `$ || E'\n'`, "translate($, '12', '21')"},
+		"integer": {"NULL", "-$"},
+		"numeric": {"NULL", "$ * 10", "$ * 0", "'NaN'", "round($, 18)", "round($, 31)", "$ + 1e-18"},
+		"timestamptz": {
+			"NULL", "$ + interval '1 ms'", "$ + interval '1 s'", "'infinity'", "'0100-01-01 BC'", "'10000-01-01'",
+		},
+		"jsonb": {
+			"NULL", "$ - 0", "$ || ($ -> 0)", "translate($::text, '12', '21')::jsonb", "to_jsonb($::text)",
+			"replace($::text, '0x', '0x ')::jsonb", "$ || to_jsonb(repeat('x', 5000))",
+		},
+	}
+}
+
+// tableChanges returns statements that lack only a WHERE.
+func tableChanges() []string {
+	others := strings.TrimPrefix(columns.All().String(), "id, ")
+	changes := []string{
+		"DELETE FROM prices",
+		"INSERT INTO prices SELECT * FROM prices",
+		fmt.Sprintf("INSERT INTO prices (id, %[1]s) SELECT reverse(id), %[1]s FROM prices", others),
+		fmt.Sprintf(`INSERT INTO prices (id, %[1]s)
+			SELECT id || n, %[1]s FROM prices, generate_series(1, 60) AS n`, others),
+	}
+	for _, column := range columns.All().Columns {
+		for _, value := range changesByType()[column.Type] {
+			value = strings.ReplaceAll(value, "$", column.Name)
+			changes = append(changes, fmt.Sprintf("UPDATE prices SET %s = %s", column.Name, value))
+		}
+	}
+	return changes
+}
+
+func TestWriterJudgesChangedRowsAlike(t *testing.T) {
+	t.Parallel()
+	c := newReadCase(t, postgrestest.Start(t), `DO $$ DECLARE name text; BEGIN
+		FOR name IN SELECT conname FROM pg_constraint WHERE conrelid = 'prices'::regclass AND contype <> 'n' LOOP
+			EXECUTE format('ALTER TABLE prices DROP CONSTRAINT %I', name);
+		END LOOP; END $$`)
+	for _, column := range columns.All().Columns {
+		c.exec(t, "ALTER TABLE prices ALTER "+column.Name+" DROP NOT NULL")
+	}
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, change := range tableChanges() {
+		row := c.rows[random.IntN(len(c.rows))]
+		scopes := []string{fmt.Sprintf("id = '%s'", row.ID)}
+		if strings.Contains(change, "SET sign_data") || random.IntN(4) == 0 {
+			scopes = append(scopes, fmt.Sprintf("round_time = to_timestamp(%d)", row.Round()))
+		}
+		for _, scope := range scopes {
+			c.refill(t)
+			c.exec(t, change+" WHERE "+scope)
+			c.compareWithWholeRows(t, change+" WHERE "+scope)
+		}
+	}
+}
