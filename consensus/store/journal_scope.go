@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -144,6 +143,11 @@ func unmarshalScope(text string) (*scope, error) {
 
 // fits reports whether a scope is intact, and the report answers each of its pairs.
 func (s *scope) fits(report *consensus.Report) bool {
-	unanswered := func(pair price.Pair) bool { return report.Answer(pair) == nil }
-	return len(s.Pairs) > 0 && s.Quorum != lostQuorum && !slices.ContainsFunc(s.Pairs, unanswered)
+	unanswered := s.Pairs
+	for i := range report.Answers { // both ascend
+		if len(unanswered) > 0 && unanswered[0] == report.Answers[i].Pair {
+			unanswered = unanswered[1:]
+		}
+	}
+	return len(s.Pairs) > 0 && s.Quorum != lostQuorum && len(unanswered) == 0
 }
