@@ -181,7 +181,7 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 		t.absentIDs = missingIDs(t.suspectIDs, answer.entries)
 	}
 	matched := t.matchRows(answer.rest, answer.entries)
-	found := append(answer.confirmed, matched...)
+	found := slices.Concat(answer.confirmed, matched)
 	var written, refused []store.Outcome
 	var insertErr error
 	if t.mode == insertMissing {

@@ -37,8 +37,8 @@ func newReadCase(t *testing.T, server *postgrestest.Server, setUp string) *readC
 		t.Fatal(err)
 	}
 	c := &readCase{network: storetest.FixedNetwork(t, "write", 4, 4)}
-	for i := range consensus.Round(3) {
-		c.due = append(c.due, c.network.Certify(t, writeRound+i, 95, storetest.Pairs(11)...))
+	for i, pairs := range []int{11, 11, 250} { // a few prices would be read as whole rows
+		c.due = append(c.due, c.network.Certify(t, writeRound+consensus.Round(i), 95, storetest.Pairs(pairs)...))
 	}
 	c.network.Quorum = 3
 	c.rows = slices.Concat(storetest.Rows(c.due[0], "write"), storetest.Rows(c.due[1], "write"))

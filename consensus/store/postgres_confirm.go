@@ -28,8 +28,8 @@ const confirmText = `WITH judged AS MATERIALIZED (
 // judgeText returns the pair of a certificate's newest row, or NULL if the certificate is not confirmed.
 //
 // A certificate that is not written yet costs one probe, for its first pair. A second entry for a pair is
-// enough to spoil the count, and long lines are left out, so memory is bounded. The lines come in the order of
-// the pairs. In another order they would only fail to match.
+// enough to spoil the count, and long lines are left out, so memory is bounded. The lines come in the order
+// of the pairs. In another order they would only fail to match.
 const judgeText = `SELECT (array_agg(own_pair ORDER BY created_time DESC))[1]
 	FROM (
 		SELECT sign_data AS first_sign_data FROM prices

@@ -95,8 +95,8 @@ func expectRows(network string, kept *Kept, added *columns.Set) expectedRows {
 	}
 }
 
-// proofText writes proofs as Postgres does. It remembers the last hash at each position, because neighbours in
-// a tree have most hashes in common.
+// proofText writes proofs as Postgres does. It remembers the last hash at each position, because neighbours
+// in a tree have most hashes in common.
 type proofText []hashText
 
 type hashText struct {

@@ -11,8 +11,12 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// fewPrices is up to how many prices in a certificate, on average, confirming saves nothing.
-const fewPrices = 8
+// Confirming costs more than reading for each statement and each certificate. It takes so many prices to make
+// up for that.
+const (
+	statementCost   = 200
+	certificateCost = 20
+)
 
 // ReadBack is Prices.Read for the Waiting prices of some certificates, but it may confirm a certificate in
 // place of returning its rows. For each of those prices the store then has one entry: the row that this node
@@ -24,7 +28,8 @@ const fewPrices = 8
 func ReadBack(
 	ctx context.Context, from Prices, network string, due []Kept, also []string,
 ) (confirmed map[int]*consensus.Row, found []Found, err error) {
-	if p, ok := from.(*prices); ok && countWaiting(due) > fewPrices*len(due) {
+	pays := countWaiting(due) > statementCost+certificateCost*len(due)
+	if p, ok := from.(*prices); ok && pays {
 		if db, ok := p.database.(*postgres); ok {
 			return p.readOrConfirm(ctx, db, network, due, also)
 		}
