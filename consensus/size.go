@@ -55,7 +55,7 @@ func containsAll(ascending, wanted []price.Pair) bool {
 // ReportSize returns how long an honest peer's report may be at present, in bytes; at most MaxReport. It is
 // for rate limits. It follows from this node's pairs, and grows while the node holds longer messages.
 func (e *Engine) ReportSize() int {
-	size := e.policy.MostObservers() * (bytesPerObserver + e.policy.pricesSize())
+	size := e.policy.ReportSize()
 
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -63,6 +63,12 @@ func (e *Engine) ReportSize() int {
 		size = max(size, t.longestReport())
 	}
 	return min(MaxReport, size)
+}
+
+// ReportSize returns how long a report with this node's pairs and all observers may be, in bytes; at most
+// MaxReport.
+func (p *Policy) ReportSize() int {
+	return min(MaxReport, p.MostObservers()*(bytesPerObserver+p.pricesSize()))
 }
 
 // MostObservers returns how many observers an attempt has at most, in any round.

@@ -102,7 +102,7 @@ func checkQuorumSize(s *Snapshot) verdict {
 
 func checkReportSize(s *Snapshot) verdict {
 	const kib = 1 << 10
-	size := consensus.NewEngine(s.Policy, signing.Key{}).ReportSize()
+	size := s.Policy.ReportSize()
 	size += kib - 1 // so that the division rounds up
 	if s.term().Quorum*size > largeReports {
 		return warning("a report with %d pairs has up to %d KiB, and in a bad attempt %d are sent",
