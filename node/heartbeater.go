@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
 )
@@ -70,11 +72,12 @@ func (h *heartbeater) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-h.wake:
+			pause = h.members.Interval()
 		case <-time.After(pause):
+			pause = h.members.Interval() - health.Period + global.UntilTick(health.Period) // wake with the checks
 		}
 		h.send(ctx)
 		problems.logChanges(h.link.survey().Problems)
-		pause = h.members.Interval()
 	}
 }
 

@@ -53,6 +53,7 @@ func joinNetwork(
 	}
 	role.Network = self.cfg.Network
 	role.Bootstrap = self.cfg.BootstrapAddr
+	role.Nodes = len(self.policy.Admitted(self.now()))
 	role.Log = self.log
 	network, err := gossip.New(host, role)
 	if err != nil {

@@ -63,7 +63,7 @@ func (s *syncer) Run(ctx context.Context) {
 	newcomers := rate.NewLimiter(rate.Every(askPeriod/askAtOnce), askAtOnce)
 	lastAsked := time.Now()
 	var before []peer.ID
-	for global.Wait(ctx, peerPoll) {
+	for global.Wait(ctx, global.UntilTick(peerPoll)) {
 		peers := s.peersToAsk()
 		mustAsk := s.mustAsk.Swap(false)
 		for i, id := range peers {
