@@ -40,8 +40,10 @@ func newSigner(self identity, m memory, l *link, k *keeper, a *announcer) *signe
 
 // Run steps the engine after each change, and at the times that the engine names, until ctx ends.
 func (s *signer) Run(ctx context.Context) {
+	defer s.copies.Close()
 	for ctx.Err() == nil {
 		idle := s.step(ctx)
+		idle = s.copies.ReleaseOverdue(idle)
 		select {
 		case <-ctx.Done():
 		case <-s.engineChanged:

@@ -81,12 +81,13 @@ func restoreMemory(
 		return memory{}, err
 	}
 	lastFetch := &fetchStatus{log: self.log, madeUp: map[price.Pair]bool{}}
+	engineChanged := make(chan struct{}, 1)
 	m := memory{
 		engine:        consensus.NewEngine(self.policy, self.key),
-		engineChanged: make(chan struct{}, 1),
+		engineChanged: engineChanged,
 		mustReview:    make(chan struct{}, 1),
 		gauge:         new(load.Gauge),
-		copies:        copies.NewGate(self.policy.Stage()),
+		copies:        copies.NewGate(self.policy.Stage(), engineChanged),
 		members:       members.New(self.policy, self.Address()),
 		history:       history.NewWithClock(self.policy, self.Address(), self.now),
 		lastFetch:     lastFetch,
