@@ -59,27 +59,28 @@ type Certificate struct {
 func (r *Report) computeAnswers(domain signing.Domain, names nameWords) {
 	r.ObservedAt = medianTime(r.Observations)
 	r.Answers = make([]Answer, 0, len(r.pairs))
-	leaves := make([]signing.Digest, 0, len(r.pairs)+1)
-	ids := domain.Hasher(answerType)
 	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
-		// "The price of a pair is the lower median"
-		median := price.LowerMedian(seen)
-		fields := answerFields(names.of(pair), median, r.Round, r.ObservedAt, r.Proposer)
-		id := ids.Digest(fields[:]...)
 		r.Answers = append(r.Answers, Answer{
-			ID:        id,
 			Pair:      pair,
-			Price:     median,
+			Price:     price.LowerMedian(seen), // "The price of a pair is the lower median"
 			Lowest:    seen[0],
 			Highest:   seen[len(seen)-1],
 			Observers: len(seen),
 		})
-		leaves = append(leaves, id)
 	}
+
+	ids := make([]signing.Digest, len(r.Answers), len(r.Answers)+1)
+	domain.Digests(ids, answerType, func(fields []signing.Word, i int) []signing.Word {
+		a := &r.Answers[i]
+		return appendAnswer(fields, names.of(a.Pair), a.Price, r.Round, r.ObservedAt, r.Proposer)
+	})
+	for i, id := range ids {
+		r.Answers[i].ID = id
+	}
+
 	// "An answer's root is that of its ids, in the order of pairs, and as the last leaf the digest of its
 	// Inputs"
-	leaves = append(leaves, inputsDigest(domain, r.Observations))
-	r.tree = signing.NewTree(leaves)
+	r.tree = signing.NewTree(append(ids, inputsDigest(domain, r.Observations)))
 	r.Root = r.tree.Root()
 }
 
@@ -124,20 +125,22 @@ func answerID(
 	domain signing.Domain, pair price.Pair, p price.Price,
 	round Round, observedAt time.Time, proposer signing.Address,
 ) signing.Digest {
-	fields := answerFields(signing.StringWord(string(pair)), p, round, observedAt, proposer)
-	return domain.Digest(answerType, fields[:]...)
+	fields := appendAnswer(nil, signing.StringWord(string(pair)), p, round, observedAt, proposer)
+	return domain.Digest(answerType, fields...)
 }
 
-func answerFields(
-	pair signing.Word, p price.Price, round Round, observedAt time.Time, proposer signing.Address,
-) [5]signing.Word {
-	return [...]signing.Word{
+// appendAnswer appends the fields of answerType.
+func appendAnswer(
+	fields []signing.Word, pair signing.Word, p price.Price,
+	round Round, observedAt time.Time, proposer signing.Address,
+) []signing.Word {
+	return append(fields,
 		pair,
 		p.Word(),
 		signing.UintWord(uint64(round)),
 		signing.UintWord(uint64(observedAt.UnixMilli())),
 		signing.AddressWord(proposer),
-	}
+	)
 }
 
 // nameWords has the hashes of some pairs' names, which are the same in each round. It is never changed.

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ethereum/go-ethereum/crypto"
-
+	"github.com/gossip-price/gossip-price/consensus/internal/keccak"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -108,26 +107,19 @@ func (a Attempt) SortPairs(pairs []price.Pair) {
 }
 
 func sortByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) {
-	type hashed struct {
-		hash signing.Digest
-		item T
-	}
-	prefix := binary.BigEndian.AppendUint64(nil, uint64(a.Round))
-	prefix = binary.BigEndian.AppendUint64(prefix, a.Number)
-	keccak := crypto.NewKeccakState()
-	hashes := make([]hashed, len(items))
-	order := make([]*hashed, len(items))
-	input := prefix
-	for i, item := range items {
-		input = appendItem(input[:len(prefix)], item)
-		keccak.Reset()
-		_, _ = keccak.Write(input) // a hash never fails
-		_, _ = keccak.Read(hashes[i].hash[:])
-		hashes[i].item = item
-		order[i] = &hashes[i]
-	}
-	slices.SortFunc(order, func(x, y *hashed) int { return bytes.Compare(x.hash[:], y.hash[:]) })
+	hashes := make([]signing.Digest, len(items))
+	keccak.SumEach(hashes, func(buffer []byte, i int) []byte {
+		buffer = binary.BigEndian.AppendUint64(buffer, uint64(a.Round))
+		buffer = binary.BigEndian.AppendUint64(buffer, a.Number)
+		return appendItem(buffer, items[i])
+	})
+	order := make([]int, len(items))
 	for i := range order {
-		items[i] = order[i].item
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int { return bytes.Compare(hashes[i][:], hashes[j][:]) })
+	unsorted := slices.Clone(items)
+	for place, i := range order {
+		items[place] = unsorted[i]
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/gossip-price/gossip-price/consensus/internal/keccak"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -66,44 +67,46 @@ type Domain struct{ separator [32]byte }
 // NewDomain returns the domain of a network: EIP712Domain(string name,string version,bytes32 salt) with name
 // "gossip-price", version "2" and salt keccak256(network).
 func NewDomain(network string) Domain {
-	hasher := Domain{}.Hasher("EIP712Domain(string name,string version,bytes32 salt)")
-	return Domain{hasher.hashStruct(StringWord(global.Name), StringWord(global.Version), StringWord(network))}
+	return Domain{hashStruct("EIP712Domain(string name,string version,bytes32 salt)",
+		StringWord(global.Name), StringWord(global.Version), StringWord(network))}
 }
 
 // Digest returns the signing hash of a struct in this domain: keccak256(0x1901 || separator || hashStruct).
 // The type is written as EIP-712 encodes it, such as "Price(string pair,uint256 price)".
 func (d Domain) Digest(encodeType string, fields ...Word) Digest {
-	return d.Hasher(encodeType).Digest(fields...)
+	message := d.appendMessage(nil, hashStruct(encodeType, fields...))
+	return Digest(crypto.Keccak256Hash(message))
 }
 
-// Hasher makes the signing hashes of many structs of one type, in two thirds of the time that
-// [Domain.Digest] takes. It is not safe for concurrent use.
-type Hasher struct {
-	separator [32]byte
-	typeHash  Word
-	keccak    *keccak
+// Digests sets each of digests to what [Domain.Digest] returns for a struct of one type, in a fraction of the
+// time. fields appends those of struct i to an empty list.
+func (d Domain) Digests(digests []Digest, encodeType string, fields func(list []Word, i int) []Word) {
+	typeHash := StringWord(encodeType)
+	var list []Word
+	keccak.SumEach(digests, func(buffer []byte, i int) []byte {
+		list = fields(list[:0], i)
+		return appendStruct(buffer, typeHash, list)
+	})
+	keccak.SumEach(digests, func(buffer []byte, i int) []byte { return d.appendMessage(buffer, digests[i]) })
 }
 
-// Hasher returns the Hasher of a type, written as for [Domain.Digest].
-func (d Domain) Hasher(encodeType string) Hasher {
-	return Hasher{separator: d.separator, typeHash: StringWord(encodeType), keccak: newKeccak()}
+func (d Domain) appendMessage(buffer []byte, structHash [32]byte) []byte {
+	buffer = append(buffer, 0x19, 0x01)
+	buffer = append(buffer, d.separator[:]...)
+	return append(buffer, structHash[:]...)
 }
 
-// Digest returns what [Domain.Digest] returns for a struct with these fields.
-func (h Hasher) Digest(fields ...Word) Digest {
-	structHash := h.hashStruct(fields...)
-	h.keccak.add(0x19, 0x01)
-	h.keccak.add(h.separator[:]...)
-	h.keccak.add(structHash[:]...)
-	return h.keccak.sum()
+func hashStruct(encodeType string, fields ...Word) [32]byte {
+	buffer := make([]byte, 0, len(Word{})*(1+len(fields)))
+	return crypto.Keccak256Hash(appendStruct(buffer, StringWord(encodeType), fields))
 }
 
-func (h Hasher) hashStruct(fields ...Word) Digest {
-	h.keccak.add(h.typeHash[:]...)
+func appendStruct(buffer []byte, typeHash Word, fields []Word) []byte {
+	buffer = append(buffer, typeHash[:]...)
 	for i := range fields {
-		h.keccak.add(fields[i][:]...)
+		buffer = append(buffer, fields[i][:]...)
 	}
-	return h.keccak.sum()
+	return buffer
 }
 
 func encodeHex(b []byte) string { return "0x" + hex.EncodeToString(b) }

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"math/bits"
 
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/gossip-price/gossip-price/consensus/internal/keccak"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -20,9 +23,13 @@ func NewTree(leaves []Digest) Tree {
 	for i, leaf := range leaves {
 		t[2*n-2-i] = leaf
 	}
-	hasher := newKeccak()
-	for i := n - 2; i >= 0; i-- {
-		t[i] = hashPair(hasher, t[2*i+1], t[2*i+2])
+	// The places from known on are filled, and they have the children of all places from half of that on.
+	for known := n - 1; known > 0; known /= 2 {
+		first := known / 2
+		keccak.SumEach(t[first:known], func(buffer []byte, i int) []byte {
+			left := 2*(first+i) + 1
+			return appendPair(buffer, &t[left], &t[left+1])
+		})
 	}
 	return t
 }
@@ -45,9 +52,8 @@ func (t Tree) Proof(i int) []Digest {
 
 // RootOf returns the root that a proof leads to from a hash.
 func RootOf(leaf Digest, proof []Digest) Digest {
-	hasher := newKeccak()
 	for _, sibling := range proof {
-		leaf = hashPair(hasher, leaf, sibling)
+		leaf = hashPair(leaf, sibling)
 	}
 	return leaf
 }
@@ -64,7 +70,6 @@ func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []boo
 	for i := range leaves {
 		queue = append(queue, node{leaves[i], proofs[i]})
 	}
-	hasher := newKeccak()
 	for len(queue) > 0 && len(queue[0].proof) > 0 { // ends, because each step shortens a proof
 		first := queue[0]
 		queue = queue[1:]
@@ -76,7 +81,7 @@ func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []boo
 			proof = append(proof, sibling)
 		}
 		flags = append(flags, known)
-		queue = append(queue, node{hashPair(hasher, first.hash, sibling), first.proof[1:]})
+		queue = append(queue, node{hashPair(first.hash, sibling), first.proof[1:]})
 	}
 	if len(queue) != 1 {
 		return nil, nil, fmt.Errorf("%w: the hashes are not of one tree, or not in its order", global.ErrMalformed)
@@ -84,11 +89,13 @@ func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []boo
 	return proof, flags, nil
 }
 
-func hashPair(hasher *keccak, a, b Digest) Digest {
+func hashPair(a, b Digest) Digest {
+	return Digest(crypto.Keccak256Hash(appendPair(make([]byte, 0, 2*len(a)), &a, &b)))
+}
+
+func appendPair(buffer []byte, a, b *Digest) []byte {
 	if bytes.Compare(a[:], b[:]) > 0 {
 		a, b = b, a
 	}
-	hasher.add(a[:]...)
-	hasher.add(b[:]...)
-	return hasher.sum()
+	return append(append(buffer, a[:]...), b[:]...)
 }

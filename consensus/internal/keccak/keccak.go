@@ -1,0 +1,77 @@
+// Package keccak computes keccak256 of many short inputs. These hashes are a quarter of the work of a round
+// with 1,000 pairs, and a processor with AVX2 makes four in little more time than one.
+package keccak
+
+import (
+	"encoding/binary"
+
+	"github.com/cloudflare/circl/simd/keccakf1600"
+	"github.com/ethereum/go-ethereum/crypto"
+)
+
+const (
+	lanes     = 4   // hashes that are made at once
+	blockSize = 136 // bytes of input that a permutation takes in
+	wordSize  = 8
+)
+
+// SumEach sets sums[i] to the keccak256 of what input appends to an empty buffer for i. input may read
+// sums[i], but no other element of sums.
+func SumEach[Sum ~[32]byte](sums []Sum, input func(buffer []byte, i int) []byte) {
+	var inputs [lanes][]byte
+	for first := 0; first < len(sums); first += lanes {
+		group := sums[first:min(first+lanes, len(sums))]
+		for lane := range group {
+			inputs[lane] = input(inputs[lane][:0], first+lane)
+		}
+		if len(group) == lanes && keccakf1600.IsEnabledX4() && haveSameBlocks(&inputs) {
+			sumFour(group, &inputs)
+			continue
+		}
+		for lane := range group {
+			group[lane] = Sum(crypto.Keccak256Hash(inputs[lane]))
+		}
+	}
+}
+
+func haveSameBlocks(inputs *[lanes][]byte) bool {
+	for _, input := range inputs {
+		if len(input)/blockSize != len(inputs[0])/blockSize {
+			return false
+		}
+	}
+	return true
+}
+
+// sumFour is Keccak's sponge for four inputs, which it pads in place. Word w of a lane's state is at
+// state[lanes*w + lane].
+func sumFour[Sum ~[32]byte](sums []Sum, inputs *[lanes][]byte) {
+	var permutation keccakf1600.StateX4
+	state := permutation.Initialize(false)
+	for lane := range inputs {
+		inputs[lane] = pad(inputs[lane])
+	}
+	for start := 0; start < len(inputs[0]); start += blockSize {
+		for lane := range inputs {
+			block := inputs[lane][start:]
+			for w := range blockSize / wordSize {
+				state[lanes*w+lane] ^= binary.LittleEndian.Uint64(block[wordSize*w:])
+			}
+		}
+		permutation.Permute()
+	}
+	for lane := range sums {
+		for w := range len(sums[lane]) / wordSize {
+			binary.LittleEndian.PutUint64(sums[lane][wordSize*w:], state[lanes*w+lane])
+		}
+	}
+}
+
+// pad fills the last block as Ethereum's Keccak does, which differs from SHA-3 in the first of these bytes.
+func pad(input []byte) []byte {
+	end := len(input)
+	input = append(input, make([]byte, blockSize-end%blockSize)...)
+	input[end] |= 0x01
+	input[len(input)-1] |= 0x80
+	return input
+}
