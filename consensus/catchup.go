@@ -126,7 +126,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 		return nil, rejected("length of a certificate")
 	}
 	verified := e.verifiedObservations(m)
-	r, err := readReport(e.domain, m, verified)
+	r, err := readReport(e.domain, e.known, m, verified)
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +148,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if len(pairs) == 0 {
 		return nil, ignored("certificate of other pairs")
 	}
-	r.computeAnswers(e.domain, e.names)
+	r.computeAnswers(e.domain, e.known)
 	if err := checkPastObservers(r, term); err != nil {
 		return nil, err
 	}

@@ -25,7 +25,7 @@ import (
 type Engine struct {
 	policy Policy
 	domain signing.Domain
-	names  nameWords // of policy.Pairs
+	known  knownPairs
 	key    signing.Key
 	self   signing.Address
 
@@ -76,13 +76,14 @@ type proposal struct {
 
 // NewEngine returns the engine of a node that has seen nothing yet.
 func NewEngine(policy Policy, key signing.Key) *Engine {
+	known := newKnownPairs(policy.Pairs)
 	return &Engine{
 		policy: policy,
 		domain: signing.NewDomain(policy.Network),
-		names:  newNameWords(policy.Pairs),
+		known:  known,
 		key:    key,
 		self:   key.Address(),
-		ledger: newLedger(policy.Pairs),
+		ledger: newLedger(known.pairs),
 	}
 }
 

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -114,28 +113,4 @@ func (l *ledger) forgetPricesAfter(horizon time.Time) {
 			l.last[i] = LastPrice{}
 		}
 	}
-}
-
-// shared yields the index in all of each pair that is also in some. Both lists ascend.
-func shared(all, some []price.Pair) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		next := 0 // index into some
-		for i, pair := range all {
-			for next < len(some) && some[next] < pair {
-				next++
-			}
-			if next < len(some) && some[next] == pair && !yield(i) {
-				return
-			}
-		}
-	}
-}
-
-// among returns the pairs that are in both of two ascending lists.
-func among(all, some []price.Pair) []price.Pair {
-	both := make([]price.Pair, 0, min(len(all), len(some)))
-	for i := range shared(all, some) {
-		both = append(both, all[i])
-	}
-	return both
 }

@@ -54,12 +54,15 @@ func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
 		return pairs
 	}
 	shift := uint8(uint64(a.Round/e.policy.roundLength()) + a.Number)
-	return slices.DeleteFunc(pairs, func(pair price.Pair) bool {
-		group := e.names.of(pair)[0]
+	var part []price.Pair
+	for i, hash := range e.known.wordsOf(pairs) {
 		// With reversed bits a half has each second group and a quarter each fourth, so they take exact turns.
-		rank := int(bits.Reverse8(group+shift) >> (8 - groupBits))
-		return rank >= Groups-e.load.Skipped
-	})
+		rank := int(bits.Reverse8(hash[0]+shift) >> (8 - groupBits))
+		if rank < Groups-e.load.Skipped {
+			part = append(part, pairs[i])
+		}
+	}
+	return part
 }
 
 // tooLate reports whether a busy node drops an observation, or the report that has it, before any other

@@ -36,7 +36,8 @@ func (o *Observation) Price(pair price.Pair) (p price.Price, seen bool) {
 
 // signObservation makes the observation of this node's quotes: at least one, and each pair once.
 func signObservation(
-	domain signing.Domain, key signing.Key, a Attempt, observedAt time.Time, quotes []price.Quote,
+	domain signing.Domain, known knownPairs, key signing.Key,
+	a Attempt, observedAt time.Time, quotes []price.Quote,
 ) (*Observation, error) {
 	text := writePrices(quotes)
 	millis := uint64(observedAt.UnixMilli())
@@ -46,7 +47,7 @@ func signObservation(
 	}
 	self := key.Address()
 	// Reading the message back ensures that this node publishes no form that its peers reject.
-	return readObservation(domain, &wire.Observation{
+	return readObservation(domain, known, &wire.Observation{
 		Observer:   self[:],
 		Round:      uint64(a.Round),
 		Attempt:    a.Number,
@@ -74,7 +75,7 @@ func writePrices(quotes []price.Quote) string {
 }
 
 // readObservation checks the form of an observation, but not its signature.
-func readObservation(domain signing.Domain, m *wire.Observation) (*Observation, error) {
+func readObservation(domain signing.Domain, known knownPairs, m *wire.Observation) (*Observation, error) {
 	if !isAddress(m.GetObserver()) || !isSignature(m.GetSignature()) {
 		return nil, rejected("form of an observation")
 	}
@@ -90,7 +91,7 @@ func readObservation(domain signing.Domain, m *wire.Observation) (*Observation, 
 		Attempt:    a,
 		Observer:   signing.Address(m.GetObserver()),
 		ObservedAt: time.UnixMilli(int64(m.GetObservedAt())).UTC(),
-		Pairs:      pairs,
+		Pairs:      known.reuse(pairs),
 		Prices:     prices,
 		digest:     observationDigest(domain, a, m.GetObservedAt(), m.GetPrices()),
 		message:    m,

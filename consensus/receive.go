@@ -47,7 +47,7 @@ func (e *Engine) Observe(now, observedAt time.Time, a Attempt, quotes []price.Qu
 	if !exists || !now.Before(end) || len(quotes) == 0 {
 		return nil, nil
 	}
-	o, err := signObservation(e.domain, e.key, a, observedAt, quotes)
+	o, err := signObservation(e.domain, e.known, e.key, a, observedAt, quotes)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	if e.tooLate(now, m) {
 		return ignored("observation that is too late for a busy node")
 	}
-	o, err := readObservation(e.domain, m)
+	o, err := readObservation(e.domain, e.known, m)
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 		return ignored("report that is too late for a busy node")
 	}
 	verified := e.verifiedObservations(m)
-	r, err := readReport(e.domain, m, verified)
+	r, err := readReport(e.domain, e.known, m, verified)
 	if err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	if err := e.policy.checkSupport(r); err != nil {
 		return err
 	}
-	r.computeAnswers(e.domain, e.names)
+	r.computeAnswers(e.domain, e.known)
 	if err := r.verifySignatures(e.domain, verified); err != nil {
 		return err
 	}

@@ -56,7 +56,7 @@ type Certificate struct {
 // computeAnswers sets what follows from a report's observations and pairs: Answers, ObservedAt and Root.
 // "No setting of a node plays a part", so all nodes compute the same root. Its hashes are most of the work of
 // a large round.
-func (r *Report) computeAnswers(domain signing.Domain, names nameWords) {
+func (r *Report) computeAnswers(domain signing.Domain, known knownPairs) {
 	r.ObservedAt = medianTime(r.Observations)
 	r.Answers = make([]Answer, 0, len(r.pairs))
 	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
@@ -69,10 +69,10 @@ func (r *Report) computeAnswers(domain signing.Domain, names nameWords) {
 		})
 	}
 
+	names := known.wordsOf(r.pairs)
 	ids := make([]signing.Digest, len(r.Answers), len(r.Answers)+1)
 	domain.Digests(ids, answerType, func(fields []signing.Word, i int) []signing.Word {
-		a := &r.Answers[i]
-		return appendAnswer(fields, names.of(a.Pair), a.Price, r.Round, r.ObservedAt, r.Proposer)
+		return appendAnswer(fields, names[i], r.Answers[i].Price, r.Round, r.ObservedAt, r.Proposer)
 	})
 	for i, id := range ids {
 		r.Answers[i].ID = id
@@ -103,11 +103,9 @@ func pricesByPair(observations []*Observation, pairs []price.Pair) iter.Seq2[pri
 		for _, pair := range pairs {
 			prices = prices[:0]
 			for i, o := range observations {
-				for next[i] < len(o.Pairs) && o.Pairs[next[i]] < pair {
-					next[i]++
-				}
-				if next[i] < len(o.Pairs) && o.Pairs[next[i]] == pair {
+				if seek(o.Pairs, &next[i], pair) {
 					prices = append(prices, o.Prices[next[i]])
+					next[i]++
 				}
 			}
 			slices.SortFunc(prices, price.Price.Compare)
@@ -141,25 +139,6 @@ func appendAnswer(
 		signing.UintWord(uint64(observedAt.UnixMilli())),
 		signing.AddressWord(proposer),
 	)
-}
-
-// nameWords has the hashes of some pairs' names, which are the same in each round. It is never changed.
-type nameWords map[price.Pair]signing.Word
-
-func newNameWords(pairs []price.Pair) nameWords {
-	words := make(nameWords, len(pairs))
-	for _, pair := range pairs {
-		words[pair] = signing.StringWord(string(pair))
-	}
-	return words
-}
-
-// of returns the hash of any pair's name.
-func (words nameWords) of(pair price.Pair) signing.Word {
-	if word, known := words[pair]; known {
-		return word
-	}
-	return signing.StringWord(string(pair))
 }
 
 // inputsDigest covers the prices and times of observations, but not their observers and signatures.
@@ -201,22 +180,18 @@ func (r *Report) searchAnswers(pair price.Pair) (index int, found bool) {
 // Disagrees reports whether more than half of the answers are further than maxDeviation, in parts per
 // million, from the prices of an observation; "a pair that it lacks does not count".
 func (r *Report) Disagrees(o *Observation, maxDeviation uint64) bool {
-	var shared, beyond int
+	var both, beyond int
 	next := 0 // index into o.Pairs, which ascend like the answers
 	for i := range r.Answers {
 		a := &r.Answers[i]
-		for next < len(o.Pairs) && o.Pairs[next] < a.Pair {
-			next++
+		if !seek(o.Pairs, &next, a.Pair) {
+			continue
 		}
-		if next == len(o.Pairs) {
-			break
+		both++
+		if !a.Price.Within(o.Prices[next], maxDeviation) {
+			beyond++
 		}
-		if o.Pairs[next] == a.Pair {
-			shared++
-			if !a.Price.Within(o.Prices[next], maxDeviation) {
-				beyond++
-			}
-		}
+		next++
 	}
-	return 2*beyond > shared
+	return 2*beyond > both
 }

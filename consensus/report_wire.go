@@ -42,18 +42,18 @@ func ReadCertificate(domain signing.Domain, data []byte) (*Certificate, error) {
 	if err := Decode(data, m, MaxReport); err != nil {
 		return nil, err
 	}
-	r, err := readReport(domain, m, nil)
+	r, err := readReport(domain, knownPairs{}, m, nil)
 	if err != nil {
 		return nil, err
 	}
-	r.computeAnswers(domain, nil)
+	r.computeAnswers(domain, knownPairs{})
 	return &Certificate{Report: r, Pairs: slices.Clone(r.pairs)}, nil
 }
 
 // readReport checks the form of a report, but no signature. The result still lacks what computeAnswers sets.
 // Observations that equal those in verified are shared instead of parsed.
 func readReport(
-	domain signing.Domain, m *wire.Report, verified map[signing.Address]*Observation,
+	domain signing.Domain, known knownPairs, m *wire.Report, verified map[signing.Address]*Observation,
 ) (*Report, error) {
 	if !isAddress(m.GetProposer()) || len(m.GetPairs()) == 0 || len(m.GetObservations()) == 0 {
 		return nil, rejected("form of a report")
@@ -62,7 +62,7 @@ func readReport(
 	if len(m.GetObservations()) > MaxSigners || len(m.GetAttestations()) > MaxSigners {
 		return nil, rejected("form of a report")
 	}
-	observations, err := readObservations(domain, m.GetObservations(), verified)
+	observations, err := readObservations(domain, known, m.GetObservations(), verified)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func readReport(
 		Proposer:     proposer,
 		Observations: observations,
 		Attestations: attestations,
-		pairs:        pairs,
+		pairs:        known.reuse(pairs),
 	}, nil
 }
 
@@ -110,11 +110,11 @@ func readPairs(names []string, observations []*Observation) ([]price.Pair, error
 }
 
 func readObservations(
-	domain signing.Domain, list []*wire.Observation, verified map[signing.Address]*Observation,
+	domain signing.Domain, known knownPairs, list []*wire.Observation, verified map[signing.Address]*Observation,
 ) ([]*Observation, error) {
 	observations := make([]*Observation, len(list))
 	for i, m := range list {
-		o, err := shareOrReadObservation(domain, m, verified)
+		o, err := shareOrReadObservation(domain, known, m, verified)
 		if err != nil {
 			return nil, err
 		}
@@ -132,15 +132,15 @@ func readObservations(
 }
 
 func shareOrReadObservation(
-	domain signing.Domain, m *wire.Observation, verified map[signing.Address]*Observation,
+	domain signing.Domain, known knownPairs, m *wire.Observation, verified map[signing.Address]*Observation,
 ) (*Observation, error) {
 	if isAddress(m.GetObserver()) {
-		known := verified[signing.Address(m.GetObserver())]
-		if known != nil && proto.Equal(known.message, m) {
-			return known, nil
+		held := verified[signing.Address(m.GetObserver())]
+		if held != nil && proto.Equal(held.message, m) {
+			return held, nil
 		}
 	}
-	return readObservation(domain, m)
+	return readObservation(domain, known, m)
 }
 
 func readAttestations(list []*wire.Attestation) ([]Attestation, error) {

@@ -94,7 +94,7 @@ func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
 	// "In its turn a node with open pairs proposes, once an attempt". After a restart the node may know its
 	// own report only from a peer.
 	proposed := t.turnUsed || t.proposalOf(e.self) != nil
-	if proposed || !e.ledger.anyOpen(t.Round, e.policy.Pairs) {
+	if proposed || !e.ledger.anyOpen(t.Round, e.known.pairs) {
 		return nil
 	}
 	// "as soon as it holds an observation of every observer, at the latest (in an open network always) S
@@ -128,8 +128,8 @@ func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 		return nil
 	}
 	observations = e.withoutOversized(t, observations, pairs)
-	r := &Report{Attempt: t.Attempt, Proposer: e.self, Observations: observations, pairs: pairs}
-	r.computeAnswers(e.domain, e.names)
+	r := &Report{Attempt: t.Attempt, Proposer: e.self, Observations: observations, pairs: e.known.reuse(pairs)}
+	r.computeAnswers(e.domain, e.known)
 	own, err := e.attest(r.Root)
 	if err != nil {
 		return err

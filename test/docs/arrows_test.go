@@ -15,15 +15,16 @@ const module = "github.com/gossip-price/gossip-price/"
 // keeps all others out.
 func arrows() map[string][]string {
 	return map[string][]string{
-		"global":            {},
-		"global/price":      {},
-		"global/input":      {},
-		"global/source":     {},
-		"global/config":     {"consensus/roster", "consensus/signing", "global/source"},
-		"consensus/signing": {},
-		"consensus/wire":    {},
-		"consensus/roster":  {"consensus/signing"},
-		"consensus":         {"consensus/roster", "consensus/signing", "consensus/wire"},
+		"global":                    {},
+		"global/price":              {},
+		"global/input":              {},
+		"global/source":             {},
+		"global/config":             {"consensus/roster", "consensus/signing", "global/source"},
+		"consensus/internal/keccak": {},
+		"consensus/signing":         {"consensus/internal/keccak"},
+		"consensus/wire":            {},
+		"consensus/roster":          {"consensus/signing"},
+		"consensus":                 {"consensus/internal/keccak", "consensus/roster", "consensus/signing", "consensus/wire"},
 		"consensus/store": {
 			"consensus", "consensus/signing", "migrations/columns", "migrations/grants", "migrations/pgurl",
 		},
