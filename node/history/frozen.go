@@ -70,7 +70,7 @@ func (s *freezeDetector) describeOldest(answers []lastAnswer, round consensus.Ro
 // isFrozen reports whether a price of this round stands still. A market may be quiet: that is believed if
 // other sources confirm the price, and other prices of this source move.
 func (s *freezeDetector) isFrozen(a *lastAnswer, round consensus.Round) bool {
-	longAgo := func(r consensus.Round) bool { return round-r >= frozenSeconds }
+	longAgo := func(r consensus.Round) bool { return round >= r+frozenSeconds }
 	if a.round != round || a.missing || a.last.rounds < frozenRounds || !longAgo(a.last.since) {
 		return false
 	}

@@ -68,3 +68,15 @@ func TestFrozenSourceWithGaps(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+func TestNoFrozenSourceWhenTheClockIsSetBack(t *testing.T) {
+	t.Parallel()
+	h := newNetwork(t, eth).history()
+	for i := range 8 {
+		round := first - 30*consensus.Round(i)
+		h.Fetched(consensus.Attempt{Round: round}, []price.Quote{answers(t, eth, "3000")})
+	}
+	if got := h.Sources()[0].Frozen; got != "" {
+		t.Errorf("after a few short rounds: %q", got)
+	}
+}
