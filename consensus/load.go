@@ -74,17 +74,20 @@ func (e *Engine) tooLate(now time.Time, m *wire.Observation) bool {
 	return e.load.Busy && exists && !now.Before(end)
 }
 
-// patience is how long the node waits for a message of another before it goes on without it.
-func (e *Engine) patience() time.Duration {
-	if e.load.Busy {
-		return busyStages * e.policy.Stage()
+// patience returns how long a node waits after its turn began, unless it proposes at once. left is what then
+// remains of the attempt. A busy node waits "4 S [..], but no longer than leaves 2 S of the attempt, and at
+// least S".
+func (e *Engine) patience(left time.Duration) time.Duration {
+	stage := e.policy.Stage()
+	if !e.load.Busy {
+		return stage
 	}
-	return e.policy.Stage()
+	return max(stage, min(busyStages*stage, left-2*stage))
 }
 
 // worthProposing returns those of some due pairs that the node proposes. All nodes must check its report, so
 // a busy node proposes "nothing if less than S of the attempt is left, and no pair of an earlier turn's
-// report that it would sign".
+// report that it has been ready to sign for less than 4 S".
 func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) []price.Pair {
 	if !e.load.Busy {
 		return pairs
@@ -93,7 +96,12 @@ func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) [
 		return nil
 	}
 	for _, earlier := range t.turns[:slices.Index(t.turns, e.self)] {
-		if p := t.proposalOf(earlier); p != nil && e.approves(t, p.Report) {
+		p := t.proposalOf(earlier)
+		if p == nil || p.readySince.IsZero() {
+			continue
+		}
+		// An older report without a quorum may never get one, as when its proposer has signed two.
+		if now.Sub(p.readySince) < busyStages*e.policy.Stage() {
 			pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool { return p.Answer(pair) != nil })
 		}
 	}

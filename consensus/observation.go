@@ -18,7 +18,7 @@ type Observation struct {
 	Attempt
 	Observer   signing.Address
 	ObservedAt time.Time     // when its first price came, by its clock: UTC, whole milliseconds
-	Pairs      []price.Pair  // ascending
+	Pairs      []price.Pair  // ascending; shared with other observations
 	Prices     []price.Price // one for each pair
 
 	digest  signing.Digest

@@ -30,9 +30,10 @@ func (e *Engine) Pace(a Attempt) Pace {
 		return Pace{Took: whole}
 	}
 	if !t.firstCertificate.IsZero() {
+		afterLast := t.firstCertificate.Sub(t.lastArrival)
 		return Pace{
 			Took:  max(t.observed.Sub(start), t.firstCertificate.Sub(start)),
-			Swift: len(t.held) == len(t.observers) && t.firstCertificate.Sub(t.lastArrival) <= swiftLimit,
+			Swift: len(t.held) == len(t.observers) && 0 <= afterLast && afterLast <= swiftLimit,
 		}
 	}
 	due, _ := e.dueAndQuietPairs(t, t.observations())

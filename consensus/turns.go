@@ -102,7 +102,7 @@ func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
 	at := e.turnStart(t, e.self)
 	busyAndNotFirst := e.load.Busy && t.turns[0] != e.self
 	if e.policy.Open() || len(t.held) < len(t.observers) || busyAndNotFirst {
-		at = at.Add(e.patience())
+		at = at.Add(e.patience(t.end.Sub(at)))
 	}
 	if now.Before(at) {
 		s.wakeAt(at)

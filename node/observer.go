@@ -53,9 +53,9 @@ func (o *observer) Run(ctx context.Context) {
 			o.askForCertificates(ctx, attempt)
 		}
 		o.pacer.beginAttempt()
-		fetched := o.observe(ctx, attempt, deadline)
+		fetch := o.observe(ctx, attempt, deadline)
 		o.waitForEnd(ctx, attempt)
-		o.pacer.endAttempt(attempt, fetched)
+		o.pacer.endAttempt(attempt, fetch)
 		justStarted = false
 	}
 }
@@ -93,24 +93,24 @@ func (o *observer) askForCertificates(ctx context.Context, attempt consensus.Att
 	o.syncer.fetchRound(ctx, attempt.Round, askAtOnce)
 }
 
-// observe fetches the open pairs, and publishes their prices. It reports whether it asked for any.
-func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) bool {
+// observe fetches the open pairs, and publishes their prices. It returns nil if it asked for none.
+func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) *fetchResult {
 	began := time.Now()
 	open := o.engine.ToObserve(attempt)
 	if len(open) == 0 || !o.needsPrices(attempt) {
-		return false
+		return nil
 	}
 	attempt.SortPairs(open) // "so that no pair is always the last"
 	o.gauge.AddSince(began)
 
 	fetch := o.fetchPrices(ctx, attempt, open, deadline)
 	if ctx.Err() != nil && len(fetch.quotes) == 0 { // the node stops: the source is not at fault
-		return false
+		return nil
 	}
 	defer o.gauge.AddSince(time.Now())
 	o.announcer.announceObserved(fetch)
 	o.publish(ctx, fetch)
-	return true
+	return &fetch
 }
 
 // publish signs the prices of a fetch, and gossips them.

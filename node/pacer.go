@@ -17,6 +17,8 @@ type pacer struct {
 	members *members.Members
 	link    *link
 	syncer  *syncer
+
+	peers int // on the topics when the running attempt began
 }
 
 func newPacer(self identity, m memory, l *link, s *syncer) *pacer {
@@ -32,27 +34,33 @@ func newPacer(self identity, m memory, l *link, s *syncer) *pacer {
 }
 
 func (p *pacer) beginAttempt() {
+	peers := p.link.connected()
+	p.peers = len(peers)
 	p.copies.BeginAttempt(copies.State{
-		Connected: p.members.AllConnected(p.now(), p.link.connected()),
+		Connected: p.members.AllConnected(p.now(), peers),
 		Busy:      p.gauge.Reading().Load.Busy,
 	})
 }
 
-// endAttempt judges an attempt that is over. fetched says that the node had prices to sign in it.
-func (p *pacer) endAttempt(attempt consensus.Attempt, fetched bool) {
+// endAttempt judges an attempt that is over. fetch is nil if the node asked for no prices in it.
+func (p *pacer) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
+	start, end, _ := p.policy.Times(attempt)
+	timing := load.Attempt{Length: end.Sub(start)}
 	var pace consensus.Pace
-	if fetched {
+	if fetch != nil {
 		pace = p.engine.Pace(attempt)
 		p.copies.EndAttempt(pace.Swift)
+		timing.Counts = len(fetch.quotes) > 0 && p.peers+1 >= p.policy.In(attempt.Round).Quorum
+		timing.Fetching = fetch.took
+		timing.Took = pace.Took
 	}
-	start, end, _ := p.policy.Times(attempt)
 	before := p.gauge.Reading().Load
-	next := p.gauge.EndAttempt(end.Sub(start), pace.Took)
+	next := p.gauge.EndAttempt(timing)
 	p.engine.SetLoad(next)
 	p.logChange(before, next)
 
 	// Before a later attempt of the same round the observer asks by itself.
-	if pace.Missed && !next.Busy && p.runningRound() != attempt.Round {
+	if pace.Missed && p.runningRound() != attempt.Round {
 		p.syncer.askForMissed(attempt.Round)
 	}
 }

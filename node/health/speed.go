@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -28,8 +29,11 @@ func checkSpeed(s *Snapshot) verdict {
 	if s.Speed.Load.Skipped == 0 {
 		return ok("the machine keeps up with rounds of %s", s.Policy.Interval)
 	}
+	detail := fmt.Sprintf("the machine is too slow for rounds of %s: the node's own work took %s",
+		s.Policy.Interval, s.Speed.Worked.Round(time.Millisecond))
 	pairs := len(s.Policy.Pairs)
-	return warning("the machine is too slow for rounds of %s: the node's own work took %s, "+
-		"and it observes about %d of %d pairs at a time",
-		s.Policy.Interval, s.Speed.Worked.Round(time.Millisecond), s.Speed.Load.Observed(pairs), pairs)
+	if part := s.Speed.Load.Observed(pairs); part < pairs {
+		return warning("%s, and it observes about %d of %d pairs at a time", detail, part, pairs)
+	}
+	return warning("%s", detail)
 }

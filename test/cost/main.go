@@ -34,7 +34,7 @@ type bench struct {
 	warmUp   time.Duration
 	duration time.Duration
 	carried  int // 0: search for it
-	loops    int // 0: estimate it
+	loops    int
 
 	versions []version
 	progress io.Writer
@@ -98,7 +98,7 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 	flags.DurationVar(&b.warmUp, "warmup", 8*time.Second, "how long the nodes run before they are measured")
 	flags.DurationVar(&b.duration, "duration", 15*time.Second, "how long a run is measured, in whole seconds")
 	flags.IntVar(&b.carried, "carried", 0, "overload: the `networks` that one core just carries; 0: search")
-	flags.IntVar(&b.loops, "loops", 0, "starved: the busy loops on the core; 0: so that half a round fits")
+	flags.IntVar(&b.loops, "loops", 2, "starved: the busy loops on the core")
 	if err := flags.Parse(arguments); err != nil {
 		return nil, fmt.Errorf("read the flags: %w", err)
 	}

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,15 +13,13 @@ import (
 
 const (
 	mostNetworks = 100 // that a core is said to carry; each takes five processes
-	mostTrials   = 6
 	mostLoops    = 50
+	mostTrials   = 6
 
 	carriedPercent = 95 // of the rounds have all their prices at a load that is carried
 	wantedPercent  = 90 // of the rounds should have all their prices under overload
 	wantedGap      = 10 // rounds; pairs take turns if none waits longer
 
-	// nicedShare is the milliseconds of a second that a thread with nice 19 gets beside one busy loop.
-	nicedShare = 1000 * 15.0 / 1024
 )
 
 // crowd is the load on one core.
@@ -56,26 +53,18 @@ func (b *bench) measureOverload(ctx context.Context) ([]row, error) {
 	}, overloadRows("overload: ", results)...), nil
 }
 
-// measureStarved measures one network whose round is too large for its machine: busy loops take all of the
-// core but about half of what a round needs.
+// measureStarved measures one network whose round is too large for its machine: it has the lowest priority
+// beside busy loops.
 func (b *bench) measureStarved(ctx context.Context) ([]row, error) {
-	var shares []float64
 	var results []*result
 	for _, v := range b.versions {
-		need, err := b.measureNeed(ctx, v)
+		r, err := b.measurePinned(ctx, v, crowd{networks: 1, loops: b.loops}, time.Duration(b.runs)*b.duration)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", v.name, err)
 		}
-		loops := cmp.Or(b.loops, min(int(math.Ceil(members*nicedShare/(need/2))), mostLoops))
-		r, err := b.measurePinned(ctx, v, crowd{networks: 1, loops: loops}, time.Duration(b.runs)*b.duration)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", v.name, err)
-		}
-		shares = append(shares, 100*r.cpuPerSecond()/need)
 		results = append(results, r)
 	}
-	title := "starved: CPU that one network of " + counted(b.lastSize(), "pair") + " gets, of what it needs"
-	return append([]row{{title, "%.0f %%", shares, goal{}}}, overloadRows("starved: ", results)...), nil
+	return overloadRows("starved: ", results), nil
 }
 
 func overloadRows(title string, results []*result) []row {

@@ -12,14 +12,14 @@ import (
 )
 
 // startQuickRounds starts a network with rounds of a second, and lets it settle until a round begins.
-func startQuickRounds(n *simulation.Network) consensus.Round {
+func startQuickRounds(n *simulation.Network) {
 	n.Log = slog.LevelError
 	n.Settings.FetchPriceInterval = time.Second
 	n.Settings.SettlePeriod = 5 * time.Second
 	n.Settings.FlushInterval = 5 * time.Second
 	n.StartAll()
 	simulation.Pass(8 * time.Second)
-	return n.NextRound()
+	n.NextRound()
 }
 
 // duplicates returns how many copies of known messages the nodes have received.
@@ -91,25 +91,34 @@ func TestLostWithoutCopies(t *testing.T) { //nolint:paralleltest // see simulati
 					n.Links.Near()
 					n.QuickSources = true
 					simulation.Pass(time.Duration(offset) * time.Second)
-					round := startQuickRounds(n)
+					startQuickRounds(n)
 					n.Links.Cut(cut)
-					for range 12 {
-						next := n.NextRound()
-						if !slices.ContainsFunc(n.Nodes, func(node *simulation.Node) bool {
-							return len(node.Certificates(round)) > 0
-						}) {
-							t.Errorf("round %d has no certificate at its end", round)
-						}
-						simulation.Pass(100 * time.Millisecond)
-						for _, node := range n.Nodes {
-							if len(node.Certificates(round)) == 0 {
-								t.Errorf("node %d lacks round %d after its end", node.Number, round)
-							}
-						}
-						round = next
-					}
+					wantEachRoundOnEachNode(n)
 				})
 			})
 		}
 	}
+}
+
+// wantEachRoundOnEachNode follows the running round and some further ones.
+func wantEachRoundOnEachNode(n *simulation.Network) {
+	n.T.Helper()
+	for range 12 {
+		round := consensus.Round(time.Now().Unix())
+		n.NextRound()
+		if !anyCertificate(n, round) {
+			n.T.Errorf("round %d has no certificate at its end", round)
+		}
+		simulation.Pass(100 * time.Millisecond)
+		for _, node := range n.Nodes {
+			if len(node.Certificates(round)) == 0 {
+				n.T.Errorf("node %d lacks round %d after its end", node.Number, round)
+			}
+		}
+	}
+}
+
+func anyCertificate(n *simulation.Network, round consensus.Round) bool {
+	has := func(node *simulation.Node) bool { return len(node.Certificates(round)) > 0 }
+	return slices.ContainsFunc(n.Nodes, has)
 }

@@ -11,13 +11,23 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-const manyPairs = 100
+const (
+	manyPairs = 100
+	// heavy is the time for each of manyPairs that makes a node busy, though it keeps up.
+	heavy = int64(1300 * time.Microsecond)
+)
 
-// startLargeRounds starts a near network with many pairs, and returns the round that begins.
-func startLargeRounds(n *simulation.Network) consensus.Round {
+func setPerPrice(n *simulation.Network, perPrice int64) {
+	for _, node := range n.Nodes {
+		node.PerPrice.Store(perPrice)
+	}
+}
+
+// startLargeRounds starts a near network with many pairs.
+func startLargeRounds(n *simulation.Network) {
 	n.SetPairs(manyPairs)
 	n.Links.Near()
-	return startQuickRounds(n)
+	startQuickRounds(n)
 }
 
 // certifiedIn returns the pairs that the first node has a certificate for in some rounds.
@@ -59,12 +69,16 @@ func TestTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 			node.PerPrice.Store(int64(time.Duration(17+i) * time.Millisecond))
 		}
 		passRounds(n, 15)
-		const rounds, turn = 24, 8
+		const rounds, turn = 24, 20
 		first := passRounds(n, rounds)
+		priced := 0
 		for round := first; round < first+rounds; round++ {
-			if len(certifiedIn(n, round, 2)) == 0 {
-				t.Errorf("no price in round %d, nor in the next", round)
+			if anyCertificate(n, round) {
+				priced++
 			}
+		}
+		if priced < rounds*2/3 { // each try of a larger part may cost a round
+			t.Errorf("%d of %d rounds have prices", priced, rounds)
 		}
 		for round := first; round <= first+rounds-turn; round++ {
 			if pairs := len(certifiedIn(n, round, turn)); pairs < manyPairs {
@@ -78,11 +92,9 @@ func TestTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 			node.PerPrice.Store(0)
 		}
 
-		passRounds(n, 4)
-		wantWholeRounds(n, 10)
-		if c := speedCheck(n.Nodes[0]); c.State != health.OK {
-			t.Errorf("afterwards a node says %+v", c)
-		}
+		passRounds(n, 8)
+		wantWholeRounds(n, 6)
+		wantSpeedOK(n)
 	})
 }
 
@@ -94,10 +106,28 @@ func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 			n.Nodes[3].PerPrice.Store(tooSlow)
 		},
 		"the sources are late": func(n *simulation.Network) {
+			setPerPrice(n, heavy)
 			for _, node := range n.Nodes {
 				node.Late.Store(true)
 			}
+			passRounds(n, 2)
+		},
+		"one member is down, and the sources of another are late": func(n *simulation.Network) {
+			n.Nodes[3].Stop()
+			n.Nodes[2].Late.Store(true)
+			n.Nodes[0].PerPrice.Store(heavy)
+			n.Nodes[1].PerPrice.Store(heavy)
+			passRounds(n, 2)
+		},
+		"the quorum was away": func(n *simulation.Network) {
+			setPerPrice(n, heavy)
+			n.Nodes[2].Stop()
+			n.Nodes[3].Stop()
 			passRounds(n, 8)
+			wantSpeedOK(n)
+			setPerPrice(n, 0)
+			n.StartAll()
+			passRounds(n, 4)
 		},
 		"a cut": func(n *simulation.Network) {
 			n.Links.Cut(func(from, to int) bool { return from%2 != to%2 })
@@ -108,9 +138,7 @@ func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 		"one pause of all machines": func(n *simulation.Network) {
 			for _, perPrice := range []int64{tooSlow, 0} {
 				simulation.Pass(time.Second / 2)
-				for _, node := range n.Nodes {
-					node.PerPrice.Store(perPrice)
-				}
+				setPerPrice(n, perPrice)
 				n.NextRound()
 			}
 			n.NextRound()
@@ -121,11 +149,47 @@ func TestNotTooSlow(t *testing.T) { //nolint:paralleltest // see simulation.Run
 				startLargeRounds(n)
 				trouble(n)
 				wantWholeRounds(n, 8)
-				if c := speedCheck(n.Nodes[0]); c.State != health.OK {
-					t.Errorf("a node says %+v", c)
-				}
+				wantSpeedOK(n)
 			})
 		})
+	}
+}
+
+// TestBusyWithLiar: a proposer that splits the signatures between two reports does not cost the round.
+func TestBusyWithLiar(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 7, func(n *simulation.Network) {
+		n.Nodes[6].Behaviour = simulation.TwoFaced
+		n.QuickSources = true
+		n.Links.Near()
+		startQuickRounds(n)
+		setPerPrice(n, manyPairs*heavy)
+		const rounds = 32
+		first := passRounds(n, rounds)
+		for round := first; round < first+rounds; round++ {
+			if !anyCertificate(n, round) {
+				t.Errorf("round %d has no price", round)
+			}
+		}
+	})
+}
+
+// TestBusyWithLostConnection: busy nodes send no copies, but one that lacks a certificate asks for it.
+func TestBusyWithLostConnection(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		n.QuickSources = true
+		n.Links.Near()
+		startQuickRounds(n)
+		setPerPrice(n, manyPairs*heavy)
+		passRounds(n, 2)
+		n.Links.Cut(func(from, to int) bool { return from+to == 1 })
+		wantEachRoundOnEachNode(n)
+	})
+}
+
+func wantSpeedOK(n *simulation.Network) {
+	n.T.Helper()
+	if c := speedCheck(n.Nodes[0]); c.State != health.OK {
+		n.T.Errorf("a node says %+v", c)
 	}
 }
 

@@ -19,8 +19,15 @@ const (
 	busyAttempts = 8
 	// overrunsInARow keeps a single pause of the machine from costing the prices of further rounds.
 	overrunsInARow = 2
-	// roomyInARow keeps a part from growing because its last groups happened to be small.
-	roomyInARow = 4
+	// roomyInARow keeps a part from growing because one attempt happened to be quick.
+	roomyInARow = 3
+
+	// How much of its time an attempt has used, in percent. On a crowded machine that varies by a third from
+	// round to round, and work that misses its end delays the next round too. So the aim is well below all.
+	ample   = 25
+	roomy   = 70
+	tight   = 85
+	overrun = 100
 )
 
 // Gauge measures the work of one node. The zero value is ready, and safe for concurrent use.
@@ -30,14 +37,31 @@ type Gauge struct {
 	mu       sync.Mutex // guards the fields below
 	reading  Reading
 	busyLeft int // attempts
-	overruns int // attempts that were heavy and late, since the last one in time
-	roomy    int // attempts in a row that had room for a further group
+	overruns int // heavy attempts that used all their time, since the last attempt that did not
+	roomies  int // attempts in a row that had room, since the part last grew for that
 }
 
 // Reading is the state of a Gauge after an attempt.
 type Reading struct {
 	Load   consensus.Load
 	Worked time.Duration // how long the node's own work took in that attempt
+}
+
+// Attempt is how an attempt went.
+type Attempt struct {
+	Length   time.Duration
+	Counts   bool          // with prices and a quorum of peers, a quick machine could have been in time
+	Fetching time.Duration // how long the node waited for its sources
+	Took     time.Duration // as in [consensus.Pace]
+}
+
+// used returns "how much of the time that its sources left" the node needed, in percent.
+func (a Attempt) used() int {
+	if a.Took >= a.Length {
+		return overrun
+	}
+	left := max(a.Length-a.Fetching, time.Millisecond)
+	return int(100 * max(0, a.Took-a.Fetching) / left)
 }
 
 // AddSince counts work, or a wait for a CPU, that ends at this moment.
@@ -50,72 +74,58 @@ func (g *Gauge) Reading() Reading {
 	return g.reading
 }
 
-// EndAttempt judges an attempt, and returns the load for the next one. took is that of [consensus.Pace].
-func (g *Gauge) EndAttempt(length, took time.Duration) consensus.Load {
+// EndAttempt judges an attempt, and returns the load for the next one.
+func (g *Gauge) EndAttempt(a Attempt) consensus.Load {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	a := attempt{
-		length: length,
-		took:   took,
-		worked: time.Duration(g.worked.Swap(0)),
-		groups: consensus.Groups - g.reading.Load.Skipped,
+	worked := time.Duration(g.worked.Swap(0))
+	heavy := worked > a.Length/8 // "the node's own work took more than an eighth of it"
+	g.busyLeft = max(0, g.busyLeft-1)
+	if heavy {
+		g.busyLeft = busyAttempts
 	}
-	g.count(a)
-	groups := min(consensus.Groups, g.nextGroups(a))
+
+	groups := consensus.Groups - g.reading.Load.Skipped
+	if g.busyLeft == 0 {
+		groups = consensus.Groups
+		g.overruns = 0
+	} else if a.Counts {
+		g.count(a.used(), heavy)
+		groups = min(consensus.Groups, g.resize(groups, a.used(), heavy))
+	}
 	load := consensus.Load{Busy: g.busyLeft > 0, Skipped: consensus.Groups - groups}
-	g.reading = Reading{Load: load, Worked: a.worked}
+	g.reading = Reading{Load: load, Worked: worked}
 	return load
 }
 
-func (g *Gauge) count(a attempt) {
-	g.busyLeft = max(0, g.busyLeft-1)
-	if a.heavy() {
-		g.busyLeft = busyAttempts
-	}
-	switch {
-	case !a.late() || g.busyLeft == 0:
+func (g *Gauge) count(used int, heavy bool) {
+	if used < overrun {
 		g.overruns = 0
-	case a.heavy():
+	} else if heavy {
 		g.overruns++
 	}
-	g.roomy++
-	if !a.roomy() {
-		g.roomy = 0
+	if used <= roomy {
+		g.roomies++
+	} else {
+		g.roomies = 0
 	}
 }
 
-// nextGroups returns how many groups of pairs the next attempt could have.
-func (g *Gauge) nextGroups(a attempt) int {
-	inParts := a.groups < consensus.Groups
+// resize returns how many groups of pairs the next attempt could have; at least one.
+func (g *Gauge) resize(groups, used int, heavy bool) int {
+	inParts := groups < consensus.Groups
 	switch {
-	case g.busyLeft == 0:
-		return consensus.Groups
-	case a.heavy() && a.late() && (inParts || g.overruns >= overrunsInARow):
-		return max(1, a.groups*3/4)
-	case !a.heavy() && !a.late():
-		return 2 * a.groups
-	case g.roomy >= roomyInARow:
-		g.roomy = 0
-		return a.groups + 1
+	case heavy && g.overruns >= overrunsInARow:
+		return max(1, groups*3/4)
+	case heavy && used > tight && inParts:
+		// A part of up to 4 groups stays: its messages cost more than its pairs.
+		return groups - (groups+3)/8
+	case used <= ample:
+		return groups + max(1, groups/2)
+	case g.roomies >= roomyInARow:
+		g.roomies = 0
+		return groups + 1
 	default:
-		return a.groups
+		return groups
 	}
-}
-
-// attempt is what was measured of one.
-type attempt struct {
-	length, took, worked time.Duration
-	groups               int
-}
-
-// heavy: "the node's own work took more than an eighth of it".
-func (a attempt) heavy() bool { return a.worked > a.length/8 }
-
-// late: "less than an eighth was left".
-func (a attempt) late() bool { return a.took > a.length*7/8 }
-
-// roomy reports whether the attempt would not have been late with a further group.
-func (a attempt) roomy() bool {
-	a.took += a.took / time.Duration(a.groups)
-	return !a.late()
 }

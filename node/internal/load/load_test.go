@@ -11,17 +11,27 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/load"
 )
 
-// groupsAfter returns how many groups a gauge allows after each of some attempts of a second. A capital
-// letter is a heavy attempt: l is late, t is tight but in time, r has room.
+// groupsAfter returns how many groups a gauge allows after each of some attempts of a second. A letter says
+// how an attempt went, and a capital one that it was heavy.
 func groupsAfter(attempts string) (groups []int, busy bool) {
-	took := map[rune]time.Duration{'l': time.Second, 't': 870 * time.Millisecond, 'r': 300 * time.Millisecond}
+	const ms = time.Millisecond
+	kinds := map[rune]load.Attempt{
+		'a': {Took: 250 * ms},                     // ample
+		'r': {Took: 700 * ms},                     // roomy
+		'f': {Took: 850 * ms},                     // fits
+		't': {Took: 990 * ms},                     // tight
+		'o': {Took: time.Second},                  // overrun
+		's': {Took: 900 * ms, Fetching: 750 * ms}, // slow sources
+	}
 	var gauge load.Gauge
 	for i, kind := range strings.ToLower(attempts) {
 		if rune(attempts[i]) != kind {
-			gauge.AddSince(time.Now().Add(-200 * time.Millisecond))
+			gauge.AddSince(time.Now().Add(-126 * ms))
 		}
-		next := gauge.EndAttempt(time.Second, took[kind])
-		groups = append(groups, consensus.Groups-next.Skipped)
+		attempt := kinds[kind]
+		attempt.Length = time.Second
+		attempt.Counts = kind != 'n' // no prices, or no peers
+		groups = append(groups, consensus.Groups-gauge.EndAttempt(attempt).Skipped)
 	}
 	return groups, gauge.Reading().Load.Busy
 }
@@ -34,15 +44,19 @@ func TestGauge(t *testing.T) {
 			groups   []int
 			busy     bool
 		}{
-			"others are late":       {"lll", []int{16, 16, 16}, false},
-			"heavy, but in time":    {"TTT", []int{16, 16, 16}, true},
-			"single pauses":         {"LlrL", []int{16, 16, 16, 16}, true},
-			"far too slow":          {"LLLLLLLLL", []int{16, 12, 9, 6, 4, 3, 2, 1, 1}, true},
-			"work spans two":        {"LlLlL", []int{16, 16, 12, 12, 9}, true},
-			"a part that just fits": {"LLTTTTT", []int{16, 12, 12, 12, 12, 12, 12}, true},
-			"room for more":         {"LLRRRRRL", []int{16, 12, 12, 12, 12, 13, 13, 9}, true},
-			"the load is gone":      {"LLLLrr", []int{16, 12, 9, 6, 12, 16}, true},
-			"then others are late":  {"LLllllllll", []int{16, 12, 12, 12, 12, 12, 12, 12, 12, 16}, false},
+			"others are late":          {"ooo", []int{16, 16, 16}, false},
+			"heavy, but in time":       {"TTT", []int{16, 16, 16}, true},
+			"single pauses":            {"OorO", []int{16, 16, 16, 16}, true},
+			"far too slow":             {"OOOOOOOOO", []int{16, 12, 9, 6, 4, 3, 2, 1, 1}, true},
+			"work spans two":           {"OoOoO", []int{16, 16, 12, 12, 9}, true},
+			"no time to fetch between": {"OnOnO", []int{16, 16, 12, 12, 9}, true},
+			"heavy without a quorum":   {"NNN", []int{16, 16, 16}, true},
+			"a part that fits":         {"OOFFFF", []int{16, 12, 12, 12, 12, 12}, true},
+			"a tight one":              {"OOOOTTTT", []int{16, 12, 9, 6, 5, 4, 4, 4}, true},
+			"room for more":            {"OORRRRO", []int{16, 12, 12, 12, 13, 13, 11}, true},
+			"room, but slow sources":   {"OOSSS", []int{16, 12, 12, 12, 13}, true},
+			"the load is gone":         {"OOOOaaa", []int{16, 12, 9, 6, 9, 13, 16}, true},
+			"then others are late":     {"OOoooooooo", []int{16, 12, 12, 12, 12, 12, 12, 12, 12, 16}, false},
 		} {
 			groups, busy := groupsAfter(c.attempts)
 			if !slices.Equal(groups, c.groups) || busy != c.busy {
