@@ -84,7 +84,7 @@ func (l *ledger) close(c *Certificate) {
 	}
 }
 
-// reopen undoes close.
+// reopen makes the pairs of a certificate undecided, and forgets their last prices if those are of its round.
 func (l *ledger) reopen(c *Certificate) {
 	l.record(c.Round, c.Pairs, undecided)
 	for i := range shared(l.pairs, c.Pairs) {

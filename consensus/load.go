@@ -17,7 +17,8 @@ import (
 type Load struct {
 	// Busy says that the node's work has lately taken a good part of an attempt.
 	Busy bool
-	// Skipped is how many of the [Groups] of pairs the node leaves out in an attempt, at most all but one.
+	// Skipped is how many of the [Groups] of pairs are too much for the machine, at most all but one. The
+	// node leaves them out of an attempt only if it has more than 64 pairs to observe.
 	Skipped int
 }
 

@@ -7,8 +7,8 @@ type Pace struct {
 	// Missed says that the node has observed, has no certificate, and can't tell that there was nothing to
 	// sign.
 	Missed bool
-	// Took is the time from its start until the node had observed, and had its first certificate. If there was
-	// nothing to sign, a quorum of observations stands for that. If either is lacking, it is the whole
+	// Took is the time from the attempt's start until the node was done: it had observed, and had a
+	// certificate or, with nothing to sign, a quorum of observations. If it never was, Took is the whole
 	// attempt.
 	Took time.Duration
 	// Swift says that "the node held an observation of every observer, and a certificate at most 50 ms after

@@ -22,7 +22,8 @@ func (t *turn) readBack(ctx context.Context, due []store.Kept, extraIDs []string
 		return storeAnswer{}, err
 	}
 	for i, newest := range confirmed {
-		if !t.holdsFor(&due[i], newest) { // each of its rows must be told with its id
+		// A row that does not hold is reported by its id, which a confirmation lacks. So read all due rows.
+		if !t.holdsFor(&due[i], newest) {
 			all := newBatch(t.policy.Network, due)
 			entries, err = t.prices.Read(ctx, all.rows, extraIDs)
 			return storeAnswer{rest: all, entries: entries}, err

@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// Confirming costs more than reading for each statement and each certificate. It takes so many prices to make
-// up for that.
+// What confirming costs more than reading, for each statement and for each certificate. The unit is what
+// confirming saves on one price.
 const (
 	statementCost   = 200
 	certificateCost = 20

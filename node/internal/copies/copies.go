@@ -41,7 +41,7 @@ type batch struct {
 // State is what a node knows at the start of an attempt.
 type State struct {
 	Connected bool // each member has a connection to each other, and this node has no further peers
-	Busy      bool // this node's machine is
+	Busy      bool // as in consensus.Load; with Connected, all copies are dropped at once
 }
 
 // NewGate returns a gate that lets all copies pass. Later it holds them back for wait at most, and notifies
