@@ -24,7 +24,9 @@ func arrows() map[string][]string {
 		"consensus/signing":         {"consensus/internal/keccak"},
 		"consensus/wire":            {},
 		"consensus/roster":          {"consensus/signing"},
-		"consensus":                 {"consensus/internal/keccak", "consensus/roster", "consensus/signing", "consensus/wire"},
+		"consensus": {
+			"consensus/internal/keccak", "consensus/roster", "consensus/signing", "consensus/wire",
+		},
 		"consensus/store": {
 			"consensus", "consensus/signing", "migrations/columns", "migrations/grants", "migrations/pgurl",
 		},
