@@ -29,8 +29,9 @@ const confirmText = `WITH judged AS MATERIALIZED (
 //
 // A certificate that is not written yet costs one probe, for its first pair. A second entry for a pair is
 // enough to spoil the count, and long lines are left out, so memory is bounded. The lines come in the order
-// of the pairs. In another order they would only fail to match.
-const judgeText = `SELECT (array_agg(own_pair ORDER BY created_time DESC))[1]
+// of the pairs. In another order they would only fail to match. So no aggregate has an ORDER BY, for which
+// Postgres 16 and later sort the input of all of them.
+const judgeText = `SELECT (array_agg(own_pair))[array_position(array_agg(created_time), max(created_time))]
 	FROM (
 		SELECT sign_data AS first_sign_data FROM prices
 		WHERE network = $1 AND round_time = own_round AND pair = split_part(own_pairs, ' ', 1) LIMIT 1
