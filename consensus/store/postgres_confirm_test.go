@@ -96,6 +96,28 @@ func TestConfirmThroughPoolers(t *testing.T) {
 	}
 }
 
+// TestConfirmFallsBack has databases that refuse the statement that confirms, but not that of Read.
+func TestConfirmFallsBack(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for name, change := range map[string]string{
+		"a type without a cast": `ALTER TABLE prices DROP CONSTRAINT prices_digits,
+			ALTER lowest TYPE json USING to_json(lowest)`,
+		"a function without the right": "REVOKE EXECUTE ON FUNCTION sha256 FROM PUBLIC",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			owner, node := server.NodeDatabase(t)
+			if _, err := migrations.Apply(t.Context(), owner, node); err != nil {
+				t.Fatal(err)
+			}
+			c := newConfirmCase(t, node)
+			run(t, owner, change)
+			c.expect(t, 0)
+		})
+	}
+}
+
 // inDatabase returns a URL with the name of another database.
 func inDatabase(t *testing.T, address, name string) string {
 	t.Helper()

@@ -39,6 +39,7 @@ func ReadBack(
 }
 
 // readOrConfirm confirms only if one statement takes all. A slow database gets the small batches of Read.
+// One that refuses the statement gets that of Read, which needs fewer casts and functions.
 func (p *prices) readOrConfirm(
 	ctx context.Context, db *postgres, network string, due []Kept, also []string,
 ) (confirmed map[int]*consensus.Row, found []Found, err error) {
@@ -47,7 +48,9 @@ func (p *prices) readOrConfirm(
 	err = p.reads.split(count, func(from, to int) (err error) {
 		if to-from == count {
 			confirmed, found, err = p.confirm(ctx, db, network, due, also)
-			return err
+			if !refusesStatement(err) {
+				return err
+			}
 		}
 		batch, err := p.readBatch(ctx, own(), also, from, to)
 		found = append(found, batch...)
@@ -59,6 +62,9 @@ func (p *prices) readOrConfirm(
 	slices.SortFunc(found, compareFound)
 	return confirmed, found, nil
 }
+
+// refusesStatement reports whether an error has the class "syntax error or access rule violation".
+func refusesStatement(err error) bool { return sqlState(err)[:2] == "42" }
 
 // confirm runs one SELECT.
 func (p *prices) confirm(
