@@ -51,6 +51,10 @@ func lineOfEntry(selected *columns.Set) string {
 			if i := slices.Index(values, column.Name); i >= 0 {
 				values[i] = fmt.Sprintf("trim_scale(%s::numeric)", column.Name)
 			}
+		case "boolean": // format alone writes t and f
+			if i := slices.Index(values, column.Name); i >= 0 {
+				values[i] = column.Name + "::text"
+			}
 		}
 	}
 	return fmt.Sprintf(lineText, strings.Join(types, " AND "), strings.Join(readable, " AND "),
