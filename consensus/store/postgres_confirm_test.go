@@ -118,6 +118,19 @@ func TestConfirmFallsBack(t *testing.T) {
 	}
 }
 
+// TestReadSignaturesAsJSON has a table whose owner prefers json, which has no operator =, to jsonb.
+func TestReadSignaturesAsJSON(t *testing.T) {
+	t.Parallel()
+	address := migrated(t, postgrestest.Start(t))
+	c := newConfirmCase(t, address)
+	run(t, address, `ALTER TABLE prices DROP CONSTRAINT prices_sign_data_array,
+		ALTER sign_data TYPE json`)
+	rows := storetest.Rows(c.due[0].Certificate, network)
+	if found, err := c.prices.Read(t.Context(), rows, nil); err != nil || len(found) != len(rows) {
+		t.Errorf("%d of %d rows, %v", len(found), len(rows), err)
+	}
+}
+
 // inDatabase returns a URL with the name of another database.
 func inDatabase(t *testing.T, address, name string) string {
 	t.Helper()

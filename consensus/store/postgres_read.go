@@ -58,7 +58,14 @@ func selectEntries(selected *columns.Set, places, limit string, ids int) string 
 // withProofAsText lists columns so that proofs become text before a sort. The server then sends all rows in
 // one burst, and the node does not wake up for each few of them.
 func withProofAsText(selected *columns.Set) string {
-	return strings.Replace(selected.String(), "proof", "proof::text", 1)
+	expressions := make([]string, len(selected.Columns))
+	for i, column := range selected.Columns {
+		expressions[i] = column.Name
+		if column.Name == "proof" {
+			expressions[i] += "::text"
+		}
+	}
+	return strings.Join(expressions, ", ")
 }
 
 // selectWithoutRepeats is selectList, but signatures and times are NULL if the row before has the same. The
@@ -69,7 +76,7 @@ func (p *postgres) selectWithoutRepeats(selected *columns.Set) (list string, rep
 	for i, column := range selected.Columns {
 		switch {
 		case column.Name == "sign_data":
-			expressions[i] = fmt.Sprintf(unlessRepeated, column.Name, column.Name+"::text")
+			expressions[i] = fmt.Sprintf(unlessRepeated, "sign_data::text", "sign_data::text") // json has no =
 			repeating = append(repeating, i)
 		case column.Type == "timestamptz":
 			expressions[i] = fmt.Sprintf(unlessRepeated, column.Name, p.timeAsText(column.Name))

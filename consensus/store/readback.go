@@ -63,7 +63,7 @@ func (p *prices) readOrConfirm(
 	return confirmed, found, nil
 }
 
-// refusesStatement reports whether an error has the class "syntax error or access rule violation".
+// refusesStatement reports whether an error is of the class of wrong syntax and missing rights.
 func refusesStatement(err error) bool { return sqlState(err)[:2] == "42" }
 
 // confirm runs one SELECT.
