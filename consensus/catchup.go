@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"iter"
 	"slices"
 	"time"
 
@@ -34,21 +35,22 @@ func (p *Policy) WantFrom(until Round) Round {
 	return until - min(until, span) // a clock without a battery starts at round 0
 }
 
-// NewWant returns the request for the certificates that this node lacks in some rounds, the last included.
-// have reports whether the node has a certificate for a round and pair. It is called with ascending rounds.
-func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) ([]byte, error) {
+// WantBeside returns the request for the certificates that this node lacks in some rounds, the last included.
+// certified yields the round and the ascending pairs of each certificate that it has.
+func (p *Policy) WantBeside(certified iter.Seq2[Round, []price.Pair], from, until Round) ([]byte, error) {
 	interval := p.roundLength()
 	rounds := int((until-from)/interval + 1)
 	// "a bit for each round and pair, number (round - from) / interval x pairs + pair, the lowest bit of a
 	// byte first: 1 if the asker has a certificate"
 	bits := make([]byte, (rounds*len(p.Pairs)+7)/8)
-	bit := 0
-	for round := from; round <= until; round += interval {
-		for _, pair := range p.Pairs {
-			if have(round, pair) {
-				bits[bit/8] |= 1 << (bit % 8)
-			}
-			bit++
+	for round, pairs := range certified {
+		if round < from || round > until || (round-from)%interval != 0 {
+			continue
+		}
+		first := int((round-from)/interval) * len(p.Pairs)
+		for i := range shared(p.Pairs, pairs) {
+			bit := first + i
+			bits[bit/8] |= 1 << (bit % 8)
 		}
 	}
 	return proto.Marshal(&wire.Want{
@@ -58,6 +60,20 @@ func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) (
 		Pairs:    pairNames(p.Pairs),
 		Have:     bits,
 	})
+}
+
+// NewWant is WantBeside for a function that reports whether the node has a certificate for a round and pair.
+// It is called with ascending rounds.
+func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) ([]byte, error) {
+	certified := func(yield func(Round, []price.Pair) bool) {
+		for round := from; round <= until; round += p.roundLength() {
+			lacking := func(pair price.Pair) bool { return !have(round, pair) }
+			if !yield(round, slices.DeleteFunc(slices.Clone(p.Pairs), lacking)) {
+				return
+			}
+		}
+	}
+	return p.WantBeside(certified, from, until)
 }
 
 // Want is a peer's request for the certificates that it lacks.
@@ -102,21 +118,25 @@ func hasValidRounds(m *wire.Want) bool {
 	return m.GetFrom()%interval == 0 && m.GetUntil()%interval == 0
 }
 
-// Lacks reports whether the asker wants a certificate for a round and pair.
-func (w *Want) Lacks(r Round, pair price.Pair) bool {
+// LacksAny reports whether the asker wants a certificate for a round and one of some ascending pairs.
+func (w *Want) LacksAny(r Round, pairs []price.Pair) bool {
 	interval := Round(w.message.GetInterval())
 	if r < w.From || r > w.Until || r%interval != 0 {
 		return false
 	}
-	pairs := w.message.GetPairs()
-	pairIndex, asked := slices.BinarySearch(pairs, string(pair))
-	if !asked {
-		return false
+	asked := w.message.GetPairs()
+	first := int((r-w.From)/interval) * len(asked)
+	for i := range shared(asked, pairs) {
+		bit := first + i
+		if w.message.GetHave()[bit/8]&(1<<(bit%8)) == 0 {
+			return true
+		}
 	}
-	roundIndex := int((r - w.From) / interval)
-	bit := roundIndex*len(pairs) + pairIndex
-	return w.message.GetHave()[bit/8]&(1<<(bit%8)) == 0
+	return false
 }
+
+// Lacks is LacksAny for one pair.
+func (w *Want) Lacks(r Round, pair price.Pair) bool { return w.LacksAny(r, []price.Pair{pair}) }
 
 // ReceiveCertificate checks a certificate that a peer sent in answer to a Want. It does not change the
 // engine. The caller writes the certificate to its journal, which knows the open pairs of past rounds, and

@@ -61,6 +61,32 @@ func TestWant(t *testing.T) {
 	})
 }
 
+// TestWantOfCertificates: a round may have several certificates, with other pairs than the node has, and the
+// journal may have rounds of an earlier interval.
+func TestWantOfCertificates(t *testing.T) {
+	t.Parallel()
+	policy := consensus.Policy{Pairs: []price.Pair{"B-B", "C-C", "D-D"}, Interval: time.Minute}
+	certified := func(yield func(consensus.Round, []price.Pair) bool) {
+		_ = yield(round-60, policy.Pairs) && yield(round, []price.Pair{"A-A", "B-B"}) &&
+			yield(round, []price.Pair{"D-D", "E-E"}) && yield(round+30, policy.Pairs) &&
+			yield(round+120, policy.Pairs)
+	}
+	data, err := policy.WantBeside(certified, round, round+60)
+	if err != nil {
+		t.Fatal(err)
+	}
+	w, err := consensus.ReadWant(data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if w.LacksAny(round, []price.Pair{"A-A", "B-B", "D-D", "E-E"}) {
+		t.Error("it lacks pairs that it has, or did not ask for")
+	}
+	if !w.LacksAny(round, policy.Pairs) || !w.LacksAny(round+60, []price.Pair{"A-A", "D-D"}) {
+		t.Error("it has a pair without a certificate")
+	}
+}
+
 // TestWantFrom: "It goes back 24 h, or as far as a Want of 64 KiB allows".
 func TestWantFrom(t *testing.T) {
 	t.Parallel()

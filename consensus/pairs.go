@@ -49,12 +49,12 @@ func (k knownPairs) wordsOf(pairs []price.Pair) []signing.Word {
 
 // seek moves an index forward to where a pair is or belongs in a list, and reports whether it is there. So
 // one pass over the list finds any number of ascending pairs.
-func seek(list []price.Pair, index *int, pair price.Pair) bool {
+func seek[Name ~string](list []Name, index *int, pair price.Pair) bool {
 	for ; *index < len(list); *index++ {
-		if list[*index] == pair {
+		if list[*index] == Name(pair) {
 			return true
 		}
-		if list[*index] > pair {
+		if list[*index] > Name(pair) {
 			return false
 		}
 	}
@@ -62,7 +62,7 @@ func seek(list []price.Pair, index *int, pair price.Pair) bool {
 }
 
 // shared yields the index in all of each pair that is also in some.
-func shared(all, some []price.Pair) iter.Seq[int] {
+func shared[Name ~string](all []Name, some []price.Pair) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		next := 0
 		for _, pair := range some {

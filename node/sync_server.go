@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"slices"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -11,7 +10,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
-	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
@@ -56,8 +54,7 @@ func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) 
 	}
 	var roots []signing.Digest
 	for _, entry := range entries {
-		lacks := func(pair price.Pair) bool { return want.Lacks(entry.Round, pair) }
-		if slices.ContainsFunc(entry.Pairs, lacks) && s.stillCounts(entry) {
+		if want.LacksAny(entry.Round, entry.Pairs) && s.stillCounts(entry) {
 			roots = append(roots, entry.Root)
 		}
 		if len(roots) == maxRoots {

@@ -192,18 +192,14 @@ func (s *syncer) makeWant(ctx context.Context, from, until consensus.Round) ([]b
 	if err != nil {
 		return nil, err
 	}
-	byRound := make(map[consensus.Round][]store.Entry, len(entries))
-	for _, entry := range entries {
-		byRound[entry.Round] = append(byRound[entry.Round], entry)
-	}
-	return s.policy.NewWant(from, until, func(round consensus.Round, pair price.Pair) bool {
-		for _, entry := range byRound[round] {
-			if _, found := slices.BinarySearch(entry.Pairs, pair); found {
-				return true
+	certified := func(yield func(consensus.Round, []price.Pair) bool) {
+		for _, entry := range entries {
+			if !yield(entry.Round, entry.Pairs) {
+				return
 			}
 		}
-		return false
-	})
+	}
+	return s.policy.WantBeside(certified, from, until)
 }
 
 // verifyFound returns those certificates of a peer's answer that a quorum signed, and that were asked for.
