@@ -39,22 +39,22 @@ func signObservation(
 	domain signing.Domain, known knownPairs, key signing.Key,
 	a Attempt, observedAt time.Time, quotes []price.Quote,
 ) (*Observation, error) {
-	text := writePrices(quotes)
-	millis := uint64(observedAt.UnixMilli())
-	signature, err := key.Sign(observationDigest(domain, a, millis, text))
-	if err != nil {
-		return nil, err
-	}
 	self := key.Address()
 	// Reading the message back ensures that this node publishes no form that its peers reject.
-	return readObservation(domain, known, &wire.Observation{
+	var signature signing.Signature
+	o, err := readObservation(domain, known, &wire.Observation{
 		Observer:   self[:],
 		Round:      uint64(a.Round),
 		Attempt:    a.Number,
-		ObservedAt: millis,
-		Prices:     text,
+		ObservedAt: uint64(observedAt.UnixMilli()),
+		Prices:     writePrices(quotes),
 		Signature:  signature[:],
 	})
+	if err != nil {
+		return nil, err
+	}
+	signature, err = key.Sign(o.digest) // fills the message's field
+	return o, err
 }
 
 // writePrices writes what readPrices reads.

@@ -60,9 +60,10 @@ func (r *Report) computeAnswers(domain signing.Domain, known knownPairs) {
 	r.ObservedAt = medianTime(r.Observations)
 	r.Answers = make([]Answer, 0, len(r.pairs))
 	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
+		median := price.LowerMedian(seen) // "The price of a pair is the lower median"; it sorts them
 		r.Answers = append(r.Answers, Answer{
 			Pair:      pair,
-			Price:     price.LowerMedian(seen), // "The price of a pair is the lower median"
+			Price:     median,
 			Lowest:    seen[0],
 			Highest:   seen[len(seen)-1],
 			Observers: len(seen),
@@ -94,8 +95,8 @@ func medianTime(observations []*Observation) time.Time {
 	return times[(len(times)-1)/2]
 }
 
-// pricesByPair yields each pair with its observed prices, ascending. The pairs must ascend, so that one pass
-// over each observation is enough. The slice of prices is reused for the next pair.
+// pricesByPair yields each pair with its observed prices. The pairs must ascend, so that one pass over each
+// observation is enough. The slice of prices is reused for the next pair.
 func pricesByPair(observations []*Observation, pairs []price.Pair) iter.Seq2[price.Pair, []price.Price] {
 	return func(yield func(price.Pair, []price.Price) bool) {
 		next := make([]int, len(observations)) // for each observation, an index into its pairs
@@ -108,7 +109,6 @@ func pricesByPair(observations []*Observation, pairs []price.Pair) iter.Seq2[pri
 					next[i]++
 				}
 			}
-			slices.SortFunc(prices, price.Price.Compare)
 			if !yield(pair, prices) {
 				return
 			}
