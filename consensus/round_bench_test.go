@@ -42,7 +42,7 @@ func observeAll(b *testing.B, engines []*consensus.Engine, a consensus.Attempt) 
 	for i, e := range engines {
 		seen, _ := price.Parse(fmt.Sprint("3000.2", i+1))
 		pairs := e.ToObserve(a)
-		a.SortPairs(pairs)
+		a.FetchOrder(pairs) // a node restores the order of the answers
 		quotes := make([]price.Quote, len(pairs))
 		for k, pair := range pairs {
 			quotes[k] = price.Quote{Pair: pair, Price: seen}

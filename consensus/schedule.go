@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -102,11 +103,22 @@ func (a Attempt) sortByPlace(addresses []signing.Address) {
 
 // SortPairs sorts pairs by keccak256(round, attempt, pair): the order in which they are fetched if that takes
 // several requests, "so that no pair is always the last".
-func (a Attempt) SortPairs(pairs []price.Pair) {
-	sortByHash(a, pairs, func(b []byte, pair price.Pair) []byte { return append(b, pair...) })
-}
+func (a Attempt) SortPairs(pairs []price.Pair) { sortByHash(a, pairs, appendPair) }
+
+// FetchOrder returns the indexes of some pairs in the order of SortPairs.
+func (a Attempt) FetchOrder(pairs []price.Pair) []int { return orderByHash(a, pairs, appendPair) }
+
+func appendPair(b []byte, pair price.Pair) []byte { return append(b, pair...) }
 
 func sortByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) {
+	unsorted := slices.Clone(items)
+	for place, i := range orderByHash(a, items, appendItem) {
+		items[place] = unsorted[i]
+	}
+}
+
+// orderByHash returns for each place the index of the item that has it.
+func orderByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) []int {
 	hashes := make([]signing.Digest, len(items))
 	keccak.SumEach(hashes, func(buffer []byte, i int) []byte {
 		buffer = binary.BigEndian.AppendUint64(buffer, uint64(a.Round))
@@ -117,9 +129,13 @@ func sortByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) 
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortFunc(order, func(i, j int) int { return bytes.Compare(hashes[i][:], hashes[j][:]) })
-	unsorted := slices.Clone(items)
-	for place, i := range order {
-		items[place] = unsorted[i]
+	slices.SortFunc(order, func(i, j int) int { return compareHashes(&hashes[i], &hashes[j]) })
+	return order
+}
+
+func compareHashes(a, b *signing.Digest) int {
+	if first := cmp.Compare(binary.BigEndian.Uint64(a[:]), binary.BigEndian.Uint64(b[:])); first != 0 {
+		return first
 	}
+	return bytes.Compare(a[:], b[:])
 }

@@ -100,10 +100,10 @@ func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadl
 	if len(open) == 0 || !o.needsPrices(attempt) {
 		return nil
 	}
-	attempt.SortPairs(open) // "so that no pair is always the last"
+	order := newFetchOrder(attempt, open)
 	o.gauge.AddSince(began)
 
-	fetch := o.fetchPrices(ctx, attempt, open, deadline)
+	fetch := fetchPrices(ctx, o.source, order, deadline)
 	if ctx.Err() != nil && len(fetch.quotes) == 0 { // the node stops: the source is not at fault
 		return nil
 	}
@@ -138,44 +138,6 @@ func (o *observer) publish(ctx context.Context, fetch fetchResult) {
 func (o *observer) needsPrices(attempt consensus.Attempt) bool {
 	isObserver := o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
 	return isObserver || o.policy.JoinRound(o.Address(), o.now()) != 0
-}
-
-// fetchResult is what one call of Source.Fetch brought.
-type fetchResult struct {
-	attempt consensus.Attempt
-	pairs   []price.Pair  // that were asked for
-	answers []price.Quote // with or without a price
-	quotes  []price.Quote // the answers with a price
-	took    time.Duration
-	err     error
-}
-
-// fetchPrices returns what the source gives until the deadline.
-func (o *observer) fetchPrices(
-	ctx context.Context, attempt consensus.Attempt, pairs []price.Pair, deadline time.Time,
-) fetchResult {
-	fetching, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	answers := make([]price.Quote, 0, len(pairs))
-	began := time.Now()
-	err := o.source.Fetch(fetching, pairs, func(answer price.Quote) { answers = append(answers, answer) })
-	return fetchResult{
-		attempt: attempt,
-		pairs:   pairs,
-		answers: answers,
-		quotes:  withPrices(answers),
-		took:    time.Since(began),
-		err:     err,
-	}
-}
-
-// withPrices returns the answers that have a price.
-func withPrices(answers []price.Quote) []price.Quote {
-	noPrice := func(answer price.Quote) bool { return answer.Price.IsZero() }
-	if !slices.ContainsFunc(answers, noPrice) {
-		return answers
-	}
-	return slices.DeleteFunc(slices.Clone(answers), noPrice)
 }
 
 // firstArrival dates an observation: "observedAt is when the first price came".

@@ -14,16 +14,16 @@ import (
 
 // sourceTrackers follows all price sources from round to round.
 type sourceTrackers struct {
-	round     consensus.Round    // of the last fetch
-	trackers  []sourceTracker    // in the order of GP_SOURCES
-	positions map[price.Pair]int // in sourceTracker.answers; bounded by GP_PAIRS
+	round    consensus.Round // of the last fetch
+	trackers []sourceTracker // in the order of GP_SOURCES
+	fetched  cursor          // over the pairs of sourceTracker.answers; bounded by GP_PAIRS
 }
 
 // sourceTracker follows one price source.
 type sourceTracker struct {
 	SourceState
 	silentRounds int          // rounds in a row without any price
-	answers      []lastAnswer // one for each pair that was ever fetched
+	answers      []lastAnswer // one for each pair that was ever fetched, ascending
 	still        freezeDetector
 }
 
@@ -45,7 +45,7 @@ type lastAnswer struct {
 // recordRound takes the first fetch of a round. It has at least one quote.
 func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.Round, quotes []price.Quote) {
 	t.round = round
-	if len(t.trackers) != len(quotes[0].Sources) || t.positions == nil {
+	if len(t.trackers) != len(quotes[0].Sources) {
 		t.start(quotes[0].Sources)
 	}
 	for k := range quotes {
@@ -70,7 +70,7 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 }
 
 func (t *sourceTrackers) start(sources []price.SourcePrice) {
-	t.positions = map[price.Pair]int{}
+	t.fetched = cursor{}
 	t.trackers = make([]sourceTracker, len(sources))
 	for i, s := range sources {
 		t.trackers[i] = sourceTracker{SourceState: SourceState{Source: s.Source}, still: newFreezeDetector()}
@@ -79,14 +79,13 @@ func (t *sourceTrackers) start(sources []price.SourcePrice) {
 
 // ensurePosition returns where the answers for a pair are, and makes room for them if necessary.
 func (t *sourceTrackers) ensurePosition(pair price.Pair) int {
-	position, known := t.positions[pair]
+	position, known := t.fetched.find(pair)
 	if known {
 		return position
 	}
-	position = len(t.positions)
-	t.positions[pair] = position
+	t.fetched.pairs = slices.Insert(t.fetched.pairs, position, pair)
 	for i := range t.trackers {
-		t.trackers[i].answers = append(t.trackers[i].answers, lastAnswer{pair: pair})
+		t.trackers[i].answers = slices.Insert(t.trackers[i].answers, position, lastAnswer{pair: pair})
 	}
 	return position
 }
