@@ -16,7 +16,7 @@ type attempt struct {
 	state        consensus.AttemptState     // empty until the attempt is over
 	certificates []*consensus.Certificate   // in the order of arrival
 	stored       map[price.Pair]StoredPrice // only pairs of the certificates
-	quotes       []price.Quote              // what this node's price sources answered
+	fetched      fetched                    // what this node's price sources answered
 	bytes        int                        // its share of History.bytes
 }
 

@@ -358,7 +358,7 @@ func TestAnyOrder(t *testing.T) {
 
 // Large rounds stay within the bound, by the history's own count and on the heap, and each pair keeps its last price.
 func TestMemory(t *testing.T) { //nolint:paralleltest // it measures the heap
-	const rounds = 50
+	const rounds = 80
 	w := storetest.NewNetwork(t, "test", 2, 2)
 	w.Pairs = storetest.Pairs(1000)
 	h := history.New(w.Policy, w.Roster[0], 0)

@@ -16,8 +16,9 @@ const (
 	signatureSize = 160 // with its time of arrival
 	observedSize  = 66  // a price in an observation, with its line of text
 	quietSize     = 64  // a pair that needed no certificate
-	quoteSize     = 104 // what the sources answered for a pair
-	sourceSize    = 64  // the answer of one source
+	fetchedSize   = 20  // a pair that the sources were asked for
+	sourceSize    = 28  // the answer of one source
+	errorSize     = 20  // room for an error of one source; most errors are shared
 )
 
 // trimMemory measures attempts that have changed, and forgets the oldest attempts until the rest fits into
@@ -65,8 +66,6 @@ func (a *attempt) size() int {
 	for o := range observations {
 		size += partSize + observedSize*len(o.Pairs)
 	}
-	if len(a.quotes) > 0 { // all have the same sources
-		size += len(a.quotes) * (quoteSize + sourceSize*len(a.quotes[0].Sources))
-	}
-	return size
+	f := &a.fetched
+	return size + fetchedSize*len(f.pairs) + sourceSize*len(f.answers) + errorSize*len(f.errs)
 }

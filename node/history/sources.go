@@ -59,7 +59,7 @@ func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	defer h.mu.Unlock()
 	h.forgetFutureAttempts()
 	a := h.ensureAttempt(wanted)
-	a.quotes = quotes
+	a.fetched = newFetched(quotes)
 	h.trimMemory(a)
 
 	// Only the first fetch of a round counts: later attempts ask only for the pairs that are still open.
@@ -83,9 +83,9 @@ func (h *History) Sources() []SourceState {
 func (h *History) describeSources(attempts []*attempt, only price.Pair) []PairSources {
 	var list []PairSources
 	for _, a := range slices.Backward(attempts) {
-		for _, q := range a.quotes {
-			if len(q.Sources) > 0 && (only == "" || q.Pair == only) {
-				list = append(list, SourcesOf(q, h.policy.MaxDeviation))
+		for i, pair := range a.fetched.pairs {
+			if only == "" || pair == only {
+				list = append(list, SourcesOf(a.fetched.quote(i), h.policy.MaxDeviation))
 			}
 		}
 	}
