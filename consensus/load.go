@@ -48,10 +48,13 @@ func (l Load) Observed(pairs int) int {
 	return pairs * (Groups - l.Skipped) / Groups
 }
 
+// LeavesOut reports whether a node with this load observes only a part of so many pairs.
+func (l Load) LeavesOut(pairs int) bool { return l.Observed(pairs) < pairs }
+
 // part returns those of the pairs that the node observes in an attempt. "A smaller part lies within each
 // larger one", so nodes of different speeds still observe the same pairs.
 func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
-	if e.load.Observed(len(pairs)) == len(pairs) {
+	if !e.load.LeavesOut(len(pairs)) {
 		return pairs
 	}
 	shift := uint8(uint64(a.Round/e.policy.roundLength()) + a.Number)
@@ -66,13 +69,34 @@ func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
 	return part
 }
 
+// pairsForTurn returns the pairs of which one must be open for the node to propose. A node that observes a
+// part "proposes only while a pair of that part is open": the others would wake it in each attempt in vain.
+func (e *Engine) pairsForTurn(t *attempt) []price.Pair {
+	if e.load.LeavesOut(len(e.known.pairs)) {
+		return t.held[e.self].Pairs
+	}
+	return e.known.pairs
+}
+
 // tooLate reports whether a busy node drops an observation, or the report that has it, before any other
-// check: its attempt is over. It locks e.mu itself.
-func (e *Engine) tooLate(now time.Time, m *wire.Observation) bool {
+// check: its attempt and a grace are over. It locks e.mu itself.
+func (e *Engine) tooLate(now time.Time, m *wire.Observation, grace time.Duration) bool {
 	_, end, exists := e.policy.Times(Attempt{Round(m.GetRound()), m.GetAttempt()})
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.load.Busy && exists && !now.Before(end)
+	return e.load.Busy && exists && !now.Before(end.Add(grace))
+}
+
+// grace returns for how long after an attempt's end a busy node takes its reports and co-signs them:
+// "GP_CLOCKSKEW, at most a round". Most of the attempt's work is done by then, and would be lost.
+func (p *Policy) grace() time.Duration { return min(p.ClockSkew, p.Interval) }
+
+// cosignsUntil returns when the node stops to co-sign in an attempt.
+func (e *Engine) cosignsUntil(t *attempt) time.Time {
+	if e.load.Busy {
+		return t.end.Add(e.policy.grace())
+	}
+	return t.end
 }
 
 // patience returns how long a node waits after its turn began, unless it proposes at once. left is what then
@@ -87,14 +111,11 @@ func (e *Engine) patience(left time.Duration) time.Duration {
 }
 
 // worthProposing returns those of some due pairs that the node proposes. All nodes must check its report, so
-// a busy node proposes "nothing if less than S of the attempt is left, and no pair of an earlier turn's
-// report that it has been ready to sign for less than 4 S".
+// a busy node "proposes no pair of an earlier turn's report that it has been ready to sign for less than
+// 4 S".
 func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) []price.Pair {
 	if !e.load.Busy {
 		return pairs
-	}
-	if t.end.Sub(now) < e.policy.Stage() {
-		return nil
 	}
 	for _, earlier := range t.turns[:slices.Index(t.turns, e.self)] {
 		p := t.proposalOf(earlier)

@@ -68,15 +68,65 @@ func TestBusyNodeDropsLateWork(t *testing.T) {
 	observation := g.Encode(g.Observation(g.keys[1], first(), end.Add(-time.Second), usual))
 	report := g.Encode(g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0]))
 	for _, c := range []struct {
-		busy bool
-		at   time.Time
-		want string
-	}{{false, end, "taken"}, {true, end.Add(-1), "taken"}, {true, end, "ignored"}} {
+		busy                bool
+		afterEnd            time.Duration
+		observation, report string
+	}{
+		{false, 0, "taken", "taken"},
+		{true, -1, "taken", "taken"},
+		{true, 0, "ignored", "taken"},
+		{true, skew - 1, "ignored", "taken"},
+		{true, skew, "ignored", "ignored"},
+	} {
 		e := g.engine(3)
 		e.SetLoad(consensus.Load{Busy: c.busy})
-		got := []string{verdict(e.ReceiveObservation(c.at, observation)), verdict(e.ReceiveReport(c.at, report))}
-		if got[0] != c.want || got[1] != c.want {
-			t.Errorf("busy %t, %v before the end: %s, want %s", c.busy, end.Sub(c.at), got, c.want)
+		at := end.Add(c.afterEnd)
+		got := []string{verdict(e.ReceiveObservation(at, observation)), verdict(e.ReceiveReport(at, report))}
+		if got[0] != c.observation || got[1] != c.report {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestBusyNodeFinishes(t *testing.T) {
+	t.Parallel()
+	end := start().Add(consensus.AttemptLength)
+	for _, c := range []struct {
+		busy     bool
+		afterEnd time.Duration
+		signs    bool
+	}{{false, -1, true}, {false, 0, false}, {true, 0, true}, {true, skew - 1, true}, {true, skew, false}} {
+		g := newGroup(t, 4, 3)
+		e := g.engine(1)
+		e.SetLoad(consensus.Load{Busy: c.busy})
+		g.observe(e, start(), 0, 2)
+		report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
+		g.take(e.ReceiveReport(end.Add(-1), g.Encode(report)))
+		s := step(t, e, end.Add(c.afterEnd))
+		proposesLate := c.afterEnd >= 0 && len(s.Reports) > 0
+		if (len(s.Attestations) == 1) != c.signs || proposesLate {
+			t.Errorf("%+v: %d attestations and %d reports", c, len(s.Attestations), len(s.Reports))
+		}
+	}
+}
+
+// The pairs outside its part stay open, but a node does not wake up for them.
+func TestNoTurnAfterOwnPart(t *testing.T) {
+	t.Parallel()
+	for skipped, wakes := range map[int]bool{0: true, 8: false} {
+		g := newGroup(t, 4, 3)
+		for i := range 100 {
+			g.policy.Pairs = append(g.policy.Pairs, price.Pair(fmt.Sprintf("P%03d-USD", i)))
+		}
+		e := g.engine(1)
+		e.SetLoad(consensus.Load{Busy: true, Skipped: skipped})
+		g.observe(e, start(), 0, 2, 3)
+		report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 2, 3), g.keys[0], g.keys[2], g.keys[3])
+		certificate, err := e.ReceiveCertificate(start(), report)
+		g.take(err)
+		e.Certified(certificate)
+		if next := step(t, e, start()).Next; next.Before(start().Add(consensus.AttemptLength)) != wakes {
+			t.Errorf("%d groups skipped: the next step is after %v", skipped, next.Sub(start()))
 		}
 	}
 }
@@ -84,7 +134,7 @@ func TestBusyNodeDropsLateWork(t *testing.T) {
 func TestBusyNodeProposes(t *testing.T) {
 	t.Parallel()
 	both := []string{"BTC-USD", "ETH-USD"}
-	const lastMoment = consensus.AttemptLength - stage
+	const lastMoment = consensus.AttemptLength - 1
 	for name, c := range map[string]struct {
 		member   int
 		others   []int

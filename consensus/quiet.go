@@ -21,9 +21,9 @@ type Quiet struct {
 }
 
 // recordQuietPairs runs once for an attempt that is over: "Pairs that were not due then are not observed
-// again in the round."
+// again in the round." Without GP_DEVIATIONTHRESHOLD there are none.
 func (e *Engine) recordQuietPairs(t *attempt) {
-	if t.finished {
+	if t.finished || e.policy.DeviationThreshold == 0 {
 		return
 	}
 	t.finished = true

@@ -71,7 +71,7 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	if err := Decode(data, m, MaxObservation); err != nil {
 		return err
 	}
-	if e.tooLate(now, m) {
+	if e.tooLate(now, m, 0) {
 		return ignored("observation that is too late for a busy node")
 	}
 	o, err := readObservation(e.domain, e.known, m)
@@ -145,7 +145,7 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	if err := Decode(data, m, MaxReport); err != nil {
 		return err
 	}
-	if len(m.GetObservations()) > 0 && e.tooLate(now, m.GetObservations()[0]) {
+	if len(m.GetObservations()) > 0 && e.tooLate(now, m.GetObservations()[0], e.policy.grace()) {
 		return ignored("report that is too late for a busy node")
 	}
 	verified := e.verifiedObservations(m)

@@ -28,9 +28,9 @@ type syncer struct {
 	keeper  *keeper
 	link    *link
 	metrics *metrics
-	missed  chan consensus.Round // of capacity 1: has ended without a certificate
-	mustAsk atomic.Bool          // askSoon was called
-	busy    sync.Map             // the IDs of the peers being asked: a peer answers one request at a time
+	missed  chan missedRound // of capacity 1
+	mustAsk atomic.Bool      // askSoon was called
+	busy    sync.Map         // the IDs of the peers being asked: a peer answers one request at a time
 }
 
 // "Asked: two of the peers that come, one peer a minute, two before each later attempt, three after a round
@@ -51,7 +51,7 @@ func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keep
 		keeper:   k,
 		link:     l,
 		metrics:  m.metrics,
-		missed:   make(chan consensus.Round, 1),
+		missed:   make(chan missedRound, 1),
 	}
 }
 
@@ -80,9 +80,15 @@ func (s *syncer) Run(ctx context.Context) {
 	}
 }
 
+// missedRound has ended without a certificate.
+type missedRound struct {
+	round consensus.Round
+	peers int // to ask for it
+}
+
 // askForMissed makes Run ask for a round that has ended without a certificate, unless it is still asking for
 // earlier ones. Peers that have the certificate may have sent no copies of its messages.
-func (s *syncer) askForMissed(round consensus.Round) {
+func (s *syncer) askForMissed(round missedRound) {
 	select {
 	case s.missed <- round:
 	default:
@@ -95,9 +101,9 @@ func (s *syncer) fetchMissed(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case round := <-s.missed:
+		case m := <-s.missed:
 			asking, cancel := context.WithTimeout(ctx, s.policy.Interval/2)
-			s.fetchRound(asking, round, askAfterRound)
+			s.fetchRound(asking, m.round, m.peers)
 			cancel()
 		}
 	}

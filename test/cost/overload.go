@@ -19,7 +19,6 @@ const (
 	carriedPercent = 95 // of the rounds have all their prices at a load that is carried
 	wantedPercent  = 90 // of the rounds should have all their prices under overload
 	wantedGap      = 10 // rounds; pairs take turns if none waits longer
-
 )
 
 // crowd is the load on one core.

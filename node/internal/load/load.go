@@ -17,10 +17,15 @@ import (
 const (
 	// "A node is busy for 8 attempts after a heavy one"
 	busyAttempts = 8
-	// overrunsInARow keeps a single pause of the machine from costing the prices of further rounds.
+	// overrunsInARow keeps a single pause of the machine from costing the prices of further rounds. It also
+	// gives a smaller part the time to show its effect.
 	overrunsInARow = 2
 	// roomyInARow keeps a part from growing because one attempt happened to be quick.
-	roomyInARow = 3
+	roomyInARow = 2
+	// quarter is a part whose messages cost more than its pairs. A smaller one saves little and makes the
+	// pairs wait much longer, so a node tries this one for overrunsAtQuarter.
+	quarter           = consensus.Groups / 4
+	overrunsAtQuarter = 8
 
 	// How much of its time an attempt has used, in percent. On a crowded machine that varies by a third from
 	// round to round, and work that misses its end delays the next round too. So the aim is well below all.
@@ -37,7 +42,7 @@ type Gauge struct {
 	mu       sync.Mutex // guards the fields below
 	reading  Reading
 	busyLeft int // attempts
-	overruns int // heavy attempts that used all their time, since the last attempt that did not
+	overruns int // heavy attempts that used all their time, since the last that did not, or the last halving
 	roomies  int // attempts in a row that had room, since the part last grew for that
 }
 
@@ -115,11 +120,11 @@ func (g *Gauge) count(used int, heavy bool) {
 func (g *Gauge) resize(groups, used int, heavy bool) int {
 	inParts := groups < consensus.Groups
 	switch {
-	case heavy && g.overruns >= overrunsInARow:
-		return max(1, groups*3/4)
-	case heavy && used > tight && inParts:
-		// A part of up to 4 groups stays: its messages cost more than its pairs.
-		return groups - (groups+3)/8
+	case g.overruns >= overrunsInARow && groups != quarter, g.overruns >= overrunsAtQuarter:
+		g.overruns = 0
+		return halve(groups)
+	case heavy && used > tight && inParts && groups > quarter:
+		return groups - 1
 	case used <= ample:
 		return groups + max(1, groups/2)
 	case g.roomies >= roomyInARow:
@@ -128,4 +133,12 @@ func (g *Gauge) resize(groups, used int, heavy bool) int {
 	default:
 		return groups
 	}
+}
+
+// halve stops at a quarter, and at one group.
+func halve(groups int) int {
+	if groups > quarter {
+		return max(quarter, groups/2)
+	}
+	return max(1, groups/2)
 }
