@@ -35,9 +35,11 @@ func (p *Policy) WantFrom(until Round) Round {
 	return until - min(until, span) // a clock without a battery starts at round 0
 }
 
-// WantBeside returns the request for the certificates that this node lacks in some rounds, the last included.
-// certified yields the round and the ascending pairs of each certificate that it has.
-func (p *Policy) WantBeside(certified iter.Seq2[Round, []price.Pair], from, until Round) ([]byte, error) {
+// NewWantByCertificates returns the request for the certificates that this node lacks in some rounds, the
+// last included. certified yields the round and the ascending pairs of each certificate that it has.
+func (p *Policy) NewWantByCertificates(
+	from, until Round, certified iter.Seq2[Round, []price.Pair],
+) ([]byte, error) {
 	interval := p.roundLength()
 	rounds := int((until-from)/interval + 1)
 	// "a bit for each round and pair, number (round - from) / interval x pairs + pair, the lowest bit of a
@@ -62,8 +64,8 @@ func (p *Policy) WantBeside(certified iter.Seq2[Round, []price.Pair], from, unti
 	})
 }
 
-// NewWant is WantBeside for a function that reports whether the node has a certificate for a round and pair.
-// It is called with ascending rounds.
+// NewWant is a slower NewWantByCertificates. have reports whether the node has a certificate for a round and
+// pair. It is called with ascending rounds.
 func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) ([]byte, error) {
 	certified := func(yield func(Round, []price.Pair) bool) {
 		for round := from; round <= until; round += p.roundLength() {
@@ -73,7 +75,7 @@ func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) (
 			}
 		}
 	}
-	return p.WantBeside(certified, from, until)
+	return p.NewWantByCertificates(from, until, certified)
 }
 
 // Want is a peer's request for the certificates that it lacks.

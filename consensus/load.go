@@ -70,7 +70,8 @@ func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
 }
 
 // pairsForTurn returns the pairs of which one must be open for the node to propose. A node that observes a
-// part "proposes only while a pair of that part is open": the others would wake it in each attempt in vain.
+// part "proposes only while a pair of its own observation is open". The other pairs would wake it in each
+// attempt in vain.
 func (e *Engine) pairsForTurn(t *attempt) []price.Pair {
 	if e.load.LeavesOut(len(e.known.pairs)) {
 		return t.held[e.self].Pairs
@@ -111,11 +112,14 @@ func (e *Engine) patience(left time.Duration) time.Duration {
 }
 
 // worthProposing returns those of some due pairs that the node proposes. All nodes must check its report, so
-// a busy node "proposes no pair of an earlier turn's report that it has been ready to sign for less than
-// 4 S".
+// a busy node "proposes nothing if less than S is left to co-sign, and no pair of an earlier turn's report
+// that it has been ready to sign for less than 4 S".
 func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) []price.Pair {
 	if !e.load.Busy {
 		return pairs
+	}
+	if e.cosignsUntil(t).Sub(now) < e.policy.Stage() {
+		return nil
 	}
 	for _, earlier := range t.turns[:slices.Index(t.turns, e.self)] {
 		p := t.proposalOf(earlier)

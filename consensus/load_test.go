@@ -110,6 +110,35 @@ func TestBusyNodeFinishes(t *testing.T) {
 	}
 }
 
+func TestGraceIsAtMostARound(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	g.policy.Interval = time.Second
+	report := g.Encode(g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0]))
+	for after, want := range map[time.Duration]string{2*time.Second - 1: "taken", 2 * time.Second: "ignored"} {
+		e := g.engine(3)
+		e.SetLoad(consensus.Load{Busy: true})
+		if got := verdict(e.ReceiveReport(start().Add(after), report)); got != want {
+			t.Errorf("after %v: %s, want %s", after, got, want)
+		}
+	}
+}
+
+// Without GP_CLOCKSKEW there is no grace, and a late report would be checked in vain.
+func TestNoProposalWithoutTimeToCosign(t *testing.T) {
+	t.Parallel()
+	for left, reports := range map[time.Duration]int{stage: 1, stage - 1: 0} {
+		g := newGroup(t, 4, 3)
+		g.policy.ClockSkew = 0
+		e := g.engine(0)
+		e.SetLoad(consensus.Load{Busy: true})
+		g.observe(e, start(), 1, 2, 3)
+		if s := step(t, e, start().Add(consensus.AttemptLength-left)); len(s.Reports) != reports {
+			t.Errorf("%v before the end: %d reports, want %d", left, len(s.Reports), reports)
+		}
+	}
+}
+
 // The pairs outside its part stay open, but a node does not wake up for them.
 func TestNoTurnAfterOwnPart(t *testing.T) {
 	t.Parallel()
@@ -121,6 +150,10 @@ func TestNoTurnAfterOwnPart(t *testing.T) {
 		e := g.engine(1)
 		e.SetLoad(consensus.Load{Busy: true, Skipped: skipped})
 		g.observe(e, start(), 0, 2, 3)
+		if next := step(t, e, start()).Next; next.Sub(start()) != 8*stage {
+			t.Errorf("%d groups skipped: with open pairs the next step is after %v", skipped, next.Sub(start()))
+		}
+
 		report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 2, 3), g.keys[0], g.keys[2], g.keys[3])
 		certificate, err := e.ReceiveCertificate(start(), report)
 		g.take(err)

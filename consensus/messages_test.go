@@ -71,7 +71,7 @@ func TestWantOfCertificates(t *testing.T) {
 			yield(round, []price.Pair{"D-D", "E-E"}) && yield(round+30, policy.Pairs) &&
 			yield(round+120, policy.Pairs)
 	}
-	data, err := policy.WantBeside(certified, round, round+60)
+	data, err := policy.NewWantByCertificates(round, round+60, certified)
 	if err != nil {
 		t.Fatal(err)
 	}

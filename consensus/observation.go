@@ -41,20 +41,23 @@ func signObservation(
 ) (*Observation, error) {
 	self := key.Address()
 	// Reading the message back ensures that this node publishes no form that its peers reject.
-	var signature signing.Signature
 	o, err := readObservation(domain, known, &wire.Observation{
 		Observer:   self[:],
 		Round:      uint64(a.Round),
 		Attempt:    a.Number,
 		ObservedAt: uint64(observedAt.UnixMilli()),
 		Prices:     writePrices(quotes),
-		Signature:  signature[:],
+		Signature:  make([]byte, len(signing.Signature{})), // set below: it needs the digest
 	})
 	if err != nil {
 		return nil, err
 	}
-	signature, err = key.Sign(o.digest) // fills the message's field
-	return o, err
+	signature, err := key.Sign(o.digest)
+	if err != nil {
+		return nil, err
+	}
+	o.message.Signature = signature[:]
+	return o, nil
 }
 
 // writePrices writes what readPrices reads.

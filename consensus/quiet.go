@@ -21,12 +21,15 @@ type Quiet struct {
 }
 
 // recordQuietPairs runs once for an attempt that is over: "Pairs that were not due then are not observed
-// again in the round." Without GP_DEVIATIONTHRESHOLD there are none.
+// again in the round."
 func (e *Engine) recordQuietPairs(t *attempt) {
-	if t.finished || e.policy.DeviationThreshold == 0 {
+	if t.finished {
 		return
 	}
 	t.finished = true
+	if e.policy.DeviationThreshold == 0 { // each pair is due
+		return
+	}
 	_, t.quiet = e.dueAndQuietPairs(t, t.observations())
 	pairs := make([]price.Pair, len(t.quiet))
 	for i, q := range t.quiet {

@@ -101,12 +101,12 @@ func (a Attempt) sortByPlace(addresses []signing.Address) {
 	sortByHash(a, addresses, func(b []byte, member signing.Address) []byte { return append(b, member[:]...) })
 }
 
-// SortPairs sorts pairs by keccak256(round, attempt, pair): the order in which they are fetched if that takes
-// several requests, "so that no pair is always the last".
-func (a Attempt) SortPairs(pairs []price.Pair) { sortByHash(a, pairs, appendPair) }
-
-// FetchOrder returns the indexes of some pairs in the order of SortPairs.
+// FetchOrder returns the indexes of pairs in the order of keccak256(round, attempt, pair). They are fetched
+// in that order if that takes several requests, "so that no pair is always the last".
 func (a Attempt) FetchOrder(pairs []price.Pair) []int { return orderByHash(a, pairs, appendPair) }
+
+// SortPairs sorts pairs into their [Attempt.FetchOrder].
+func (a Attempt) SortPairs(pairs []price.Pair) { sortByHash(a, pairs, appendPair) }
 
 func appendPair(b []byte, pair price.Pair) []byte { return append(b, pair...) }
 
@@ -117,7 +117,7 @@ func sortByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) 
 	}
 }
 
-// orderByHash returns for each place the index of the item that has it.
+// orderByHash returns the indexes of the items, the lowest hash first.
 func orderByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) []int {
 	hashes := make([]signing.Digest, len(items))
 	keccak.SumEach(hashes, func(buffer []byte, i int) []byte {
@@ -133,6 +133,7 @@ func orderByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte)
 	return order
 }
 
+// compareHashes is bytes.Compare, only quicker: the first 8 bytes nearly always decide.
 func compareHashes(a, b *signing.Digest) int {
 	if first := cmp.Compare(binary.BigEndian.Uint64(a[:]), binary.BigEndian.Uint64(b[:])); first != 0 {
 		return first

@@ -85,16 +85,20 @@ func (e *Engine) maySignIn(now time.Time, t *attempt) bool {
 	if t.firstTurn.IsZero() {
 		return false
 	}
-	// "After an attempt's end nobody proposes in it", and only a busy node co-signs.
+	// After an attempt's end "only a busy node co-signs".
 	return now.Before(e.cosignsUntil(t))
 }
 
 // proposeInTurn proposes, or schedules a Step for the time to do so.
 func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
+	// "After an attempt's end nobody proposes in it"
+	if !now.Before(t.end) {
+		return nil
+	}
 	// "In its turn a node with open pairs proposes, once an attempt". After a restart the node may know its
 	// own report only from a peer.
 	proposed := t.turnUsed || t.proposalOf(e.self) != nil
-	if proposed || !now.Before(t.end) || !e.ledger.anyOpen(t.Round, e.pairsForTurn(t)) {
+	if proposed || !e.ledger.anyOpen(t.Round, e.pairsForTurn(t)) {
 		return nil
 	}
 	// "as soon as it holds an observation of every observer, at the latest (in an open network always) S

@@ -28,7 +28,7 @@ func fetchPrices(ctx context.Context, source Source, order fetchOrder, deadline 
 	began := time.Now()
 	err := source.Fetch(fetching, asked, func(answer price.Quote) { answers = append(answers, answer) })
 	took := time.Since(began)
-	order.undo(answers)
+	order.restoreAscending(answers)
 	return fetchResult{
 		attempt: order.attempt,
 		pairs:   order.pairs,
@@ -67,9 +67,10 @@ func (o fetchOrder) asked() []price.Pair {
 	return asked
 }
 
-// undo makes the answers ascend, if each pair has one and they came in the order of asking. All later steps
-// take any order, but a round with 1,000 pairs needs 5 % less CPU time with this one.
-func (o fetchOrder) undo(answers []price.Quote) {
+// restoreAscending moves answer k to the index of the pair that was asked k-th, if each pair has an answer.
+// Answers that came in another order stay unsorted. That is harmless, because later steps take any order:
+// ascending answers only save 5 % of the CPU time of a round with 1,000 pairs.
+func (o fetchOrder) restoreAscending(answers []price.Quote) {
 	if len(answers) != len(o.indexes) {
 		return
 	}

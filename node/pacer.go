@@ -61,15 +61,15 @@ func (p *pacer) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
 
 	// Before a later attempt of the same round the observer asks by itself.
 	if pace.Missed && p.runningRound() != attempt.Round {
-		p.syncer.askForMissed(missedRound{round: attempt.Round, peers: p.peersToAsk(next)})
+		p.syncer.askForMissed(missedRound{round: attempt.Round, peerCount: p.countToAsk(next)})
 	}
 }
 
-// peersToAsk returns how many peers are asked for a missed round. On a machine that is too slow, three
+// countToAsk returns how many peers are asked for a missed round. On a machine that is too slow, three
 // requests would make the next round late too.
-func (p *pacer) peersToAsk(l consensus.Load) int {
+func (p *pacer) countToAsk(l consensus.Load) int {
 	if l.LeavesOut(len(p.policy.Pairs)) {
-		return 1
+		return askInParts
 	}
 	return askAfterRound
 }

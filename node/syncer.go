@@ -34,11 +34,12 @@ type syncer struct {
 }
 
 // "Asked: two of the peers that come, one peer a minute, two before each later attempt, three after a round
-// whose last attempt lacked its certificate; members first."
+// whose last attempt lacked its certificate, but one if the node observes parts; members first."
 const (
 	askPeriod     = time.Minute
 	askAtOnce     = 2
 	askAfterRound = 3
+	askInParts    = 1
 	// peerPoll is how often the syncer checks whether peers have come.
 	peerPoll = 3 * time.Second
 )
@@ -82,15 +83,15 @@ func (s *syncer) Run(ctx context.Context) {
 
 // missedRound has ended without a certificate.
 type missedRound struct {
-	round consensus.Round
-	peers int // to ask for it
+	round     consensus.Round
+	peerCount int // how many are asked for it
 }
 
 // askForMissed makes Run ask for a round that has ended without a certificate, unless it is still asking for
 // earlier ones. Peers that have the certificate may have sent no copies of its messages.
-func (s *syncer) askForMissed(round missedRound) {
+func (s *syncer) askForMissed(missed missedRound) {
 	select {
-	case s.missed <- round:
+	case s.missed <- missed:
 	default:
 	}
 }
@@ -101,9 +102,9 @@ func (s *syncer) fetchMissed(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case m := <-s.missed:
+		case missed := <-s.missed:
 			asking, cancel := context.WithTimeout(ctx, s.policy.Interval/2)
-			s.fetchRound(asking, m.round, m.peers)
+			s.fetchRound(asking, missed.round, missed.peerCount)
 			cancel()
 		}
 	}
@@ -205,7 +206,7 @@ func (s *syncer) makeWant(ctx context.Context, from, until consensus.Round) ([]b
 			}
 		}
 	}
-	return s.policy.WantBeside(certified, from, until)
+	return s.policy.NewWantByCertificates(from, until, certified)
 }
 
 // verifyFound returns those certificates of a peer's answer that a quorum signed, and that were asked for.

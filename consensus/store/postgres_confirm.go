@@ -29,8 +29,10 @@ const confirmText = `WITH judged AS MATERIALIZED (
 //
 // A certificate that is not written yet costs one probe, for its first pair. A second entry for a pair is
 // enough to spoil the count, and long lines are left out, so memory is bounded. The lines come in the order
-// of the pairs. In another order they would only fail to match. So no aggregate has an ORDER BY, for which
-// Postgres 16 and later sort the input of all of them.
+// of the pairs. In another order they would only fail to match.
+//
+// No aggregate may have an ORDER BY: Postgres 16 and later would sort the input of all of them by it. So
+// array_position finds the newest row.
 const judgeText = `SELECT (array_agg(own_pair))[array_position(array_agg(created_time), max(created_time))]
 	FROM (
 		SELECT sign_data AS first_sign_data FROM prices

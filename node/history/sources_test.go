@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"runtime"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
 )
@@ -136,5 +138,20 @@ func TestLimitedSourceIsNotSilent(t *testing.T) {
 		if s := h.Sources()[0]; s.Rounds != want {
 			t.Errorf("%s: %+v", second, s)
 		}
+	}
+}
+
+// A round shows each answer as the source gave it.
+func TestAnswersAreKept(t *testing.T) {
+	t.Parallel()
+	quotes := []price.Quote{answers(t, "BTC-USD", "90000 90001 90002"), answers(t, eth, "3000 - 3100")}
+	quotes[1].Recorded = true
+	quotes[1].Sources[2].Took = 42 * time.Millisecond
+	policy := consensus.Policy{Pairs: []price.Pair{"BTC-USD", eth}, Interval: time.Minute, MaxDeviation: 10_000}
+	h := history.New(policy, signing.Address{}, first)
+	h.Fetched(consensus.Attempt{Round: first}, quotes)
+	want := []history.PairSources{history.SourcesOf(quotes[0], 10_000), history.SourcesOf(quotes[1], 10_000)}
+	if got := h.Rounds(nil, history.Query{}, first.Start())[0].Sources; !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, want %+v", got, want)
 	}
 }

@@ -23,7 +23,7 @@ const (
 	// roomyInARow keeps a part from growing because one attempt happened to be quick.
 	roomyInARow = 2
 	// quarter is a part whose messages cost more than its pairs. A smaller one saves little and makes the
-	// pairs wait much longer, so a node tries this one for overrunsAtQuarter.
+	// pairs wait much longer, so a node leaves it only after overrunsAtQuarter.
 	quarter           = consensus.Groups / 4
 	overrunsAtQuarter = 8
 
@@ -120,7 +120,7 @@ func (g *Gauge) count(used int, heavy bool) {
 func (g *Gauge) resize(groups, used int, heavy bool) int {
 	inParts := groups < consensus.Groups
 	switch {
-	case g.overruns >= overrunsInARow && groups != quarter, g.overruns >= overrunsAtQuarter:
+	case g.overruns >= overrunsToHalve(groups):
 		g.overruns = 0
 		return halve(groups)
 	case heavy && used > tight && inParts && groups > quarter:
@@ -135,7 +135,14 @@ func (g *Gauge) resize(groups, used int, heavy bool) int {
 	}
 }
 
-// halve stops at a quarter, and at one group.
+func overrunsToHalve(groups int) int {
+	if groups == quarter {
+		return overrunsAtQuarter
+	}
+	return overrunsInARow
+}
+
+// halve returns half of the groups, at least 1. A part above a quarter shrinks no further than to a quarter.
 func halve(groups int) int {
 	if groups > quarter {
 		return max(quarter, groups/2)

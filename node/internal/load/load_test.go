@@ -44,10 +44,12 @@ func TestGauge(t *testing.T) {
 			groups   []int
 			busy     bool
 		}{
-			"others are late":          {"ooo", []int{16, 16, 16}, false},
-			"heavy, but in time":       {"TTT", []int{16, 16, 16}, true},
-			"single pauses":            {"OorO", []int{16, 16, 16, 16}, true},
-			"far too slow":             {"OOOOOOOOOOOOOOOO", []int{16, 8, 7, 4, 4, 4, 4, 4, 4, 4, 4, 2, 2, 1, 1, 1}, true},
+			"others are late":    {"ooo", []int{16, 16, 16}, false},
+			"heavy, but in time": {"TTT", []int{16, 16, 16}, true},
+			"single pauses":      {"OorO", []int{16, 16, 16, 16}, true},
+			"far too slow": {
+				"OOOOOOOOOOOOOOOO", []int{16, 8, 7, 4, 4, 4, 4, 4, 4, 4, 4, 2, 2, 1, 1, 1}, true,
+			},
 			"a quarter fits at last":   {"OOOOOOOOOOOFO", []int{16, 8, 7, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4}, true},
 			"work spans two":           {"OoOoO", []int{16, 16, 8, 8, 7}, true},
 			"no time to fetch between": {"OnOnO", []int{16, 16, 8, 8, 7}, true},

@@ -34,7 +34,7 @@ func TestOperatorsSlackStays(t *testing.T) { //nolint:paralleltest // the thread
 	}
 }
 
-// The runtime's monitor thread is older than any call, so it is not enough that new threads inherit the slack.
+// The runtime's monitor thread is older than any call, so it can't inherit the slack.
 func TestWidenReachesOlderThreads(t *testing.T) { //nolint:paralleltest // the threads are those of all tests
 	const kernelDefault = 50 * time.Microsecond
 	lockThread(t, kernelDefault)
