@@ -89,7 +89,7 @@ func (e *Engine) tooLate(now time.Time, m *wire.Observation, grace time.Duration
 }
 
 // grace returns for how long after an attempt's end a busy node takes its reports and co-signs them:
-// "GP_CLOCKSKEW, at most a round". Most of the attempt's work is done by then, and would be lost.
+// "GP_CLOCKSKEW, at most a round". Otherwise the work that the attempt has taken would be lost.
 func (p *Policy) grace() time.Duration { return min(p.ClockSkew, p.Interval) }
 
 // cosignsUntil returns when the node stops to co-sign in an attempt.

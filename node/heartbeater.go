@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -74,11 +75,24 @@ func (h *heartbeater) Run(ctx context.Context) {
 		case <-h.wake:
 			pause = h.members.Interval()
 		case <-time.After(pause):
-			pause = h.members.Interval() - health.Period + global.UntilTick(health.Period) // wake with the checks
+			pause = heartbeatPause(&h.policy, h.members.Interval())
 		}
 		h.send(ctx)
 		problems.logChanges(h.link.survey().Problems)
 	}
+}
+
+// heartbeatPause returns the time until the next heartbeat, at most interval. It shares a wake-up with the
+// checks, but avoids the start of a long round: there a lost heartbeat would hold up the round's messages,
+// which travel on the same stream.
+func heartbeatPause(policy *consensus.Policy, interval time.Duration) time.Duration {
+	pause := interval - health.Period + global.UntilTick(health.Period)
+	due := time.Now().Add(pause)
+	intoRound := due.Sub(policy.RoundAt(due).Start())
+	if policy.Interval >= interval && intoRound < time.Second {
+		return pause - health.Period
+	}
+	return pause
 }
 
 func (h *heartbeater) send(ctx context.Context) {
