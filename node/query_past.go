@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 )
@@ -110,5 +111,5 @@ func (n *Node) mayBeOfUnknownMembers(round consensus.Round) bool {
 func unknownMembersError(row *consensus.Row) error {
 	return fmt.Errorf("%w: the price of %s at %s is not by a quorum that this node knows; if the members have "+
 		"changed, give GP_SIGNERS a roster with dates",
-		api.ErrNotFound, row.Pair, row.RoundTime.Format(time.RFC3339))
+		api.ErrNotFound, row.Pair, global.RFC3339(row.RoundTime.Time))
 }

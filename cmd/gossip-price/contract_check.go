@@ -205,7 +205,7 @@ func (c *comparison) explain(withData bool) *explanation {
 	for _, term := range c.Terms {
 		since := ""
 		if !term.From.IsZero() {
-			since = " from " + rosterDate(term.From)
+			since = " from " + global.RFC3339(term.From)
 		}
 		words.linef("  %d of %d members%s", term.Quorum, len(term.Signers), since)
 	}

@@ -81,7 +81,7 @@ func (p *program) deployContract(flags *deployFlags, source string) error {
 	words.writeMembers(network.Roster, d.Signers)
 	if len(d.ComingDates) > 0 {
 		words.linef("The roster changes at %s. Before that, send what 'gossip-price contract check' prints.",
-			rosterDate(d.ComingDates[0]))
+			global.RFC3339(d.ComingDates[0]))
 	}
 	words.writeWarnings(d.Warnings)
 	return p.writeData(&words, d.Data)
@@ -149,11 +149,11 @@ func (n contractNetwork) warnOfPeriods(periods []roster.Period, now time.Time) [
 	warnings := n.warnOfMaxAge()
 	if first := periods[0].From; first.After(now) {
 		warnings = append(warnings, fmt.Sprintf("these are the members from %s on, because a key leaves then: "+
-			"the contract may refuse earlier prices", rosterDate(first)))
+			"the contract may refuse earlier prices", global.RFC3339(first)))
 	}
 	for _, period := range periods[1:] {
 		if err := contracts.CheckTerm(period.Term); err != nil {
-			warnings = append(warnings, fmt.Sprintf("from %s %v", rosterDate(period.From), err))
+			warnings = append(warnings, fmt.Sprintf("from %s %v", global.RFC3339(period.From), err))
 		}
 	}
 	return warnings

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // publicAddress is the first account of anvil.
@@ -41,7 +43,7 @@ func TestContractFollowsRoster(t *testing.T) {
 	dir := newOrgFolder(t)
 	address := chain.deploy(dir)
 	expect(t, 0, "Nothing differs", "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
-	date := rosterDate(time.Now().Add(48 * time.Hour).UTC())
+	date := global.RFC3339(time.Now().Add(48 * time.Hour).UTC())
 	for _, step := range []struct{ change, difference string }{
 		{"--add a --remove node1 --at " + date, "from " + date + " the contract lacks a (0x"},
 		{"--quorum 4 --at +24h", "has a quorum of 3 instead of 4"},
@@ -125,7 +127,7 @@ func TestContractOfFirstRelease(t *testing.T) {
 func TestContractDeploysPresentMembers(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	in := func(d time.Duration) string { return rosterDate(time.Now().Add(d).UTC()) }
+	in := func(d time.Duration) string { return global.RFC3339(time.Now().Add(d).UTC()) }
 	list := strings.Join([]string{
 		plainAddress(9), plainAddress(2) + " until=" + in(-time.Hour), plainAddress(3) + " from=" + in(time.Hour),
 		plainAddress(4) + " from=" + in(-time.Hour), plainAddress(5) + " until=" + in(time.Minute), plainAddress(6),

@@ -138,7 +138,7 @@ func newRevocation(
 	warnings := append([]string{}, network.warnOfKeys(signing.Address{}, now)...)
 	warnings = append(warnings, network.warnOfPeriods(periods, now)...)
 	if len(periods) < len(all) {
-		warnings = append(warnings, "the network counts a stolen key until "+rosterDate(periods[0].From)+
+		warnings = append(warnings, "the network counts a stolen key until "+global.RFC3339(periods[0].From)+
 			": remove it sooner, with 'org change --at now'")
 	}
 	return revocation{printedCall: calls[0], Stolen: stolen, QuorumIsStolen: isQuorum, Warnings: warnings}, nil

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 func (p *program) contractScheduleCommand() *cobra.Command {
@@ -52,7 +53,7 @@ func planSchedules(network contractNetwork, now time.Time) ([]printedCall, error
 	}
 	for _, period := range periods[1:] {
 		if err := contracts.CheckTerm(period.Term); err != nil {
-			return nil, fmt.Errorf("the contract would refuse the change of %s: %w", rosterDate(period.From), err)
+			return nil, fmt.Errorf("the contract would refuse the change of %s: %w", global.RFC3339(period.From), err)
 		}
 	}
 	assumed := contracts.Settings{

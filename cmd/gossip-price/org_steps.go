@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/devnet"
 	"github.com/gossip-price/gossip-price/node/org"
 )
@@ -41,12 +42,12 @@ type changeSteps struct {
 
 func (s *changeSteps) writeSummary() {
 	s.linef("%s: %d members, quorum %d, from the round of %s on",
-		s.Name, len(s.Members), s.Quorum, rosterDate(s.FirstRound))
+		s.Name, len(s.Members), s.Quorum, global.RFC3339(s.FirstRound))
 	added := "joins"
 	removed := "leaves"
 	switch {
 	case s.options.Cancel:
-		s.linef("That is without the change of %s.", rosterDate(s.At))
+		s.linef("That is without the change of %s.", global.RFC3339(s.At))
 		added = "stays"
 		removed = "does not join"
 	case s.options.Quorum == 0:
@@ -77,7 +78,7 @@ func (s *changeSteps) writeMembers(members []org.Member, verb string) {
 
 func (s *changeSteps) writeCopyStep(now time.Time) {
 	s.stepf("By %s (in %s), copy roster.txt to the bootstrap node first, then to all nodes,",
-		rosterDate(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second))
+		global.RFC3339(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second))
 	s.linef("   relays and people who verify prices. On each machine:")
 	s.linef("       install -m 0644 roster.txt /etc/gossip-price/")
 	s.linef("   'gossip-price status' names the members that lack it. It does not check bootstrap nodes.")
@@ -99,7 +100,7 @@ func (s *changeSteps) writeRestartStep() {
 }
 
 func (s *changeSteps) writeStartStep(m org.Member) {
-	s.stepf("Start %s before %s.", m.Name, rosterDate(s.FirstRound))
+	s.stepf("Start %s before %s.", m.Name, global.RFC3339(s.FirstRound))
 	if m.File == "" {
 		s.linef("   Its operator needs network.env, roster.txt, the secret GP_NETWORKKEY and, to write to your")
 		s.linef("   database, a role that 'migrate' makes.")
@@ -122,7 +123,7 @@ func (s *changeSteps) writeStopStep(m org.Member) {
 		s.stepf("Stop %s if it runs, unless it is still a member. Its files stay, for a later --add.", name)
 		return
 	}
-	s.stepf("After %s, stop %s and delete each copy of its key.", rosterDate(s.StopAfter), name)
+	s.stepf("After %s, stop %s and delete each copy of its key.", global.RFC3339(s.StopAfter), name)
 	if m.File != "" {
 		s.linef("       (cd %s && docker-compose rm --stop --force %s)     # if it runs here",
 			s.shellDir(), devnet.ShellWord(name))
@@ -138,9 +139,9 @@ func (s *changeSteps) writeContract() {
 	case !s.suitsContract():
 		s.linef("\nWith a contract: no call helps, it needs a quorum of two thirds of the members or more.")
 	case s.options.Cancel:
-		s.linef("\nWith a contract that has the change: its owner takes it back before %s.", rosterDate(s.At))
+		s.linef("\nWith a contract that has the change: its owner takes it back before %s.", global.RFC3339(s.At))
 	default:
-		s.linef("\nWith a contract: its owner sends schedule before %s, and no price is lost.", rosterDate(s.At))
+		s.linef("\nWith a contract: its owner sends schedule before %s, and no price is lost.", global.RFC3339(s.At))
 	}
 	s.linef("    gossip-price contract check %s     # prints what to send", s.shellDir())
 	if s.mayBeTheft() {
@@ -183,17 +184,17 @@ func (s *changeSteps) writeFirstRelease() {
 	}
 	for _, later := range c.Later {
 		s.linef("For the change of %s, in place of what was printed before: %s",
-			rosterDate(later.Round), cmp.Or(later.Obstacle, "send configure"))
+			global.RFC3339(later.Round), cmp.Or(later.Obstacle, "send configure"))
 		s.writeConfigure(later)
 	}
 }
 
 func (s *changeSteps) writeConfigure(c org.Contract) {
 	if !c.After.IsZero() {
-		s.linef("    when it has a price of the round of %s or a later one", rosterDate(c.After))
+		s.linef("    when it has a price of the round of %s or a later one", global.RFC3339(c.After))
 	}
 	if !c.Before.IsZero() {
-		s.linef("    before %s", rosterDate(c.Before))
+		s.linef("    before %s", global.RFC3339(c.Before))
 	}
 	var signers []string
 	for _, signer := range c.Signers {
@@ -206,7 +207,7 @@ func (s *changeSteps) writeTwoDates() {
 	s.linef("For that contract only, two dates lose no price. Send that configure between them:")
 	calls := s.Contract.TwoDates
 	if s.Applied {
-		calls = append([][]string{{"--cancel", rosterDate(s.At)}}, calls...)
+		calls = append([][]string{{"--cancel", global.RFC3339(s.At)}}, calls...)
 	}
 	for _, flags := range calls {
 		var words []string
@@ -225,5 +226,3 @@ func (s *changeSteps) stepf(format string, args ...any) {
 }
 
 func (s *changeSteps) linef(format string, args ...any) { fmt.Fprintf(&s.text, format+"\n", args...) }
-
-func rosterDate(date time.Time) string { return date.Format(time.RFC3339) }

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // Normalize returns a roster in the plain form, which a program can edit line by line: UTF-8 with LF, one
@@ -44,10 +45,10 @@ func (l *line) plainText() string {
 func (l *line) format(subject, comment string) string {
 	words := []string{subject}
 	if !l.from.IsZero() {
-		words = append(words, "from="+l.from.Format(time.RFC3339))
+		words = append(words, "from="+global.RFC3339(l.from))
 	}
 	if !l.until.IsZero() {
-		words = append(words, "until="+l.until.Format(time.RFC3339))
+		words = append(words, "until="+global.RFC3339(l.until))
 	}
 	if len(l.entries) <= 1 && slices.Equal(words, l.writtenWords()) {
 		return l.text + "\n"

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // Period is the time from one change of members or quorum to the next.
@@ -95,7 +96,7 @@ func (r *Roster) Check(now time.Time) error {
 		}
 		when := "at present"
 		if i > 0 {
-			when = "from " + p.From.Format(time.RFC3339)
+			when = "from " + global.RFC3339(p.From)
 		}
 		return fmt.Errorf("%s the quorum is %d, but the members are %d: add members, or lower the quorum",
 			when, p.Quorum, len(p.Members))

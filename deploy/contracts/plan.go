@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // Goal is what a contract should have.
@@ -117,7 +118,7 @@ func (p *planner) skipLeavingKeys() {
 	if len(remaining) < len(p.periods) {
 		p.periods = remaining
 		p.addDifference("a key leaves at %s and may be stolen, so no call names it: earlier prices may be refused",
-			formatDate(remaining[0].From))
+			global.RFC3339(remaining[0].From))
 	}
 }
 
@@ -144,7 +145,7 @@ func (p *planner) correctMaxAge() {
 		over := period.From.Add(p.previousTermLasts())
 		if over.After(p.now) && p.goal.isNear(period.From, p.now) {
 			p.addDifference("configure would lose prices around the change of %s: correct maxAge after %s",
-				formatDate(period.From), formatDate(over))
+				global.RFC3339(period.From), global.RFC3339(over))
 			return
 		}
 	}
@@ -193,13 +194,13 @@ func (p *planner) wantedAt(date time.Time) roster.Term {
 
 // schedule plans the call that gives a term to the rounds from a date on.
 func (p *planner) schedule(date time.Time, term roster.Term) {
-	if p.describeRefusal("from "+formatDate(date), term) {
+	if p.describeRefusal("from "+global.RFC3339(date), term) {
 		return
 	}
 	call := Call{Function: "schedule", Term: term, From: date, When: "at once"}
 	if date.After(p.now) {
 		call.Before = date
-		call.When = "before " + formatDate(date)
+		call.When = "before " + global.RFC3339(date)
 	}
 	if earliest := p.planned.earliestSchedule(date); earliest.After(p.now) {
 		call.After = earliest

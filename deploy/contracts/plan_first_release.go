@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // PlanFirstRelease is Plan for a contract of the first release. That knows no dates, so each change needs a
@@ -56,7 +57,7 @@ func (p *planner) awaitFirstRound() {
 // planWindow plans configure for the first of the coming periods.
 func (p *planner) planWindow(previous roster.Period, coming []roster.Period) {
 	period := coming[0]
-	if p.describeRefusal("from "+formatDate(period.From), period.Term) {
+	if p.describeRefusal("from "+global.RFC3339(period.From), period.Term) {
 		return
 	}
 	call := Call{Function: "configure", Term: period.Term, MaxAge: p.goal.MaxAge}
@@ -76,7 +77,7 @@ func (p *planner) planWindow(previous roster.Period, coming []roster.Period) {
 		call.When = describeWindow(call.After, call.Before)
 	default:
 		call.After = round
-		call.When = "at " + formatDate(round) + "; prices around that time may be refused, " +
+		call.When = "at " + global.RFC3339(round) + "; prices around that time may be refused, " +
 			"unless the change is split into two dates as docs/onchain.md shows"
 	}
 	if !call.After.IsZero() && p.goal.losesKeySoon(previous, period, p.now) {
@@ -96,11 +97,11 @@ func (p *planner) firstRoundFrom(date time.Time) time.Time {
 // describeWindow says when to send configure. One of the times may be zero.
 func describeWindow(round, before time.Time) string {
 	if round.IsZero() {
-		return "before " + formatDate(before)
+		return "before " + global.RFC3339(before)
 	}
-	when := fmt.Sprintf("when the contract has a price of the round of %s or a later one", formatDate(round))
+	when := fmt.Sprintf("when the contract has a price of the round of %s or a later one", global.RFC3339(round))
 	if before.IsZero() {
 		return when
 	}
-	return when + ", and before " + formatDate(before)
+	return when + ", and before " + global.RFC3339(before)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // This file finds the differences of a Plan, and puts them in words.
@@ -30,7 +31,7 @@ func (p *planner) describePastTerms() (found bool) {
 		if stillCounts && !isKnown {
 			found = true
 			p.addDifference("for rounds before %s the contract %s",
-				formatDate(next.From), p.compare(past, p.goal.Roster.At(next.From.Add(-time.Second))))
+				global.RFC3339(next.From), p.compare(past, p.goal.Roster.At(next.From.Add(-time.Second))))
 		}
 	}
 	return found
@@ -56,10 +57,10 @@ func (p *planner) describeDate(date time.Time, wanted roster.Term) {
 	switch {
 	case has.Equal(wanted):
 	case !wanted.Equal(p.wantedAt(before)):
-		p.addDifference("from %s the contract %s", formatDate(date), p.compare(has, wanted))
+		p.addDifference("from %s the contract %s", global.RFC3339(date), p.compare(has, wanted))
 	case !has.Equal(p.actual.At(before)):
 		p.addDifference("the contract plans a change for %s that the roster does not have: from then on it %s",
-			formatDate(date), p.compare(has, wanted))
+			global.RFC3339(date), p.compare(has, wanted))
 	}
 }
 
@@ -103,10 +104,8 @@ func (p *planner) names(addresses []signing.Address) string {
 func describeWait(earliest, date time.Time) string {
 	const reason = "a contract holds 8 terms, and takes a date a year ahead at most"
 	if earliest.Before(date) {
-		return fmt.Sprintf("after %s and before %s (%s)", formatDate(earliest), formatDate(date), reason)
+		return fmt.Sprintf("after %s and before %s (%s)", global.RFC3339(earliest), global.RFC3339(date), reason)
 	}
 	return fmt.Sprintf("at %s, so prices from %s until then may be refused (%s)",
-		formatDate(earliest), formatDate(date), reason)
+		global.RFC3339(earliest), global.RFC3339(date), reason)
 }
-
-func formatDate(date time.Time) string { return date.UTC().Format(time.RFC3339) }

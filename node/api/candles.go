@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -40,7 +40,7 @@ func listCandles(ctx context.Context, node Node, r *request) (Candles, error) {
 	}
 	var next *string
 	if !page.Next.IsZero() {
-		next = new(page.Next.Format(time.RFC3339))
+		next = new(global.RFC3339(page.Next))
 	}
 	return Candles{
 		Time:    n.Network().Time,

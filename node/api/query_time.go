@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
@@ -44,7 +45,7 @@ func spellOutSeconds(text string) string {
 	if err != nil {
 		return text
 	}
-	return time.Unix(int64(seconds), 0).UTC().Format(time.RFC3339)
+	return global.RFC3339(time.Unix(int64(seconds), 0))
 }
 
 // restorePlus puts a + in place of the last blank before a digit. A + that was not escaped, as in

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -17,10 +18,10 @@ func templateFuncs() template.FuncMap {
 		"span":   span,
 		"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
 		"clock":  input.FormatClock,
-		"stamp":  func(t time.Time) string { return t.UTC().Format(time.RFC3339) },
+		"stamp":  global.RFC3339,
 		"offset": offset,
 		"date":   input.FormatTime,
-		"count":  count,
+		"count":  global.Plural,
 		"clip":   clip,
 		"parts":  func(text string) []string { return strings.SplitN(text, ": ", 2) },
 		"join":   func(texts []string) string { return strings.Join(texts, "; ") },
@@ -89,19 +90,6 @@ func thousands(whole string) string {
 		whole = whole[:i] + "," + whole[i:]
 	}
 	return whole
-}
-
-// percent writes millionths as percent.
-func percent(millionths int64) string {
-	return fmt.Sprintf("%d.%04d %%", millionths/10_000, millionths%10_000)
-}
-
-// count says how many of something there are: "1 node", "3 nodes".
-func count(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %ss", n, one)
 }
 
 // maxText bounds texts that others wrote, in bytes.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -53,7 +54,7 @@ func placeInBand(latest *history.Latest) int {
 
 func describeNext(policy *consensus.Policy, now time.Time) string {
 	if policy.DeviationThreshold > 0 {
-		return fmt.Sprintf("when it moves by %g %%", float64(policy.DeviationThreshold)/1e4)
+		return "when it moves by " + global.Percent(policy.DeviationThreshold, -1)
 	}
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
 	return "in " + span(nextRound.Sub(now.Truncate(time.Second)))

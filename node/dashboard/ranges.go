@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
 )
@@ -170,7 +171,7 @@ type csvLinks struct {
 
 func newCSVLinks(r *priceRange, pair price.Pair) csvLinks {
 	from := cmp.Or(r.heldRound, r.candles[0].OpenRound)
-	query := url.Values{"pair": {string(pair)}, "from": {from.UTC().Format(time.RFC3339)}}
+	query := url.Values{"pair": {string(pair)}, "from": {global.RFC3339(from)}}
 	links := csvLinks{Prices: "v1/prices.csv?" + query.Encode()}
 	if !r.since.IsZero() {
 		query.Set("every", strconv.Itoa(int(r.every/time.Second))+"s")

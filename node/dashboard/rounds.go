@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -148,7 +149,7 @@ func distance(seen price.Price, answer *price.Price) string {
 	case seen == *answer:
 		return "0 %"
 	case seen.Compare(*answer) < 0:
-		return "−" + percent(answer.Parts(seen, *answer))
+		return "−" + global.Percent(answer.Parts(seen, *answer), 4)
 	}
-	return "+" + percent(answer.Parts(*answer, seen))
+	return "+" + global.Percent(answer.Parts(*answer, seen), 4)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
@@ -107,14 +108,6 @@ func (b *board) printStored(rows []consensus.Row) {
 		}
 	}
 	if saved := b.saved.total - before; saved > 0 {
-		fmt.Fprintf(b.out, "%s  %s saved\n", input.FormatClock(time.Now()), count(saved, "price"))
+		fmt.Fprintf(b.out, "%s  %s saved\n", input.FormatClock(time.Now()), global.Plural(saved, "price"))
 	}
-}
-
-// count returns a number with its noun, in the plural if necessary.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -282,7 +282,7 @@ func (d *devnet) printSummary() {
 	signed := d.board.signed.total
 	saved := d.board.saved.total
 	fmt.Fprintf(d.Out, "\n%s signed: %d saved, %d left for the next start to save.\n",
-		count(signed, "price"), saved, max(0, signed-saved))
+		global.Plural(signed, "price"), saved, max(0, signed-saved))
 	setting, _ := config.DatabaseURL() // a wrong one is not the URL in use
 	switch url := d.storeURL(); {
 	case url == input.Trim(setting):

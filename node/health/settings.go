@@ -2,10 +2,10 @@ package health
 
 import (
 	"slices"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // largeReports is how many bytes the reports of a quorum may have together without a warning.
@@ -77,10 +77,10 @@ func checkOpenNetwork(s *Snapshot) verdict {
 
 func checkMembership(s *Snapshot) verdict {
 	if first := s.Policy.JoinRound(s.Self, s.Now); first != 0 {
-		return ok("the signature of %s counts from %s", s.Self, first.Start().Format(time.RFC3339))
+		return ok("the signature of %s counts from %s", s.Self, global.RFC3339(first.Start()))
 	}
 	if left := s.Policy.LeaveRound(s.Self, s.Now); left != 0 {
-		v := warning("%s, this node, left the network at %s", s.Self, left.Start().Format(time.RFC3339))
+		v := warning("%s, this node, left the network at %s", s.Self, global.RFC3339(left.Start()))
 		v.remedy = "Stop the node, and delete its key."
 		return v
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -46,9 +47,9 @@ func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bo
 		return h.describeCertified(a, pair)
 	}
 	if q := lastQuiet(attempts, pair); q != nil {
-		percent := float64(h.policy.DeviationThreshold) / 1e4
+		threshold := global.Percent(h.policy.DeviationThreshold, -1)
 		signedAt := input.FormatClock(q.Last.Round.Start())
-		reason := fmt.Sprintf("within %g %% of %s, signed at %s", percent, q.Last.Price, signedAt)
+		reason := fmt.Sprintf("within %s of %s, signed at %s", threshold, q.Last.Price, signedAt)
 		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price, HeldRound: q.Last.Round}
 	}
 	state := Missing

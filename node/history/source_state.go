@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -185,5 +186,5 @@ func (a *lastAnswer) problem() string {
 	if a.missing {
 		return fmt.Sprintf("no price of %s: %v", a.pair, a.err)
 	}
-	return fmt.Sprintf("%s is %.2f %% from the others", a.pair, float64(a.distance)/1e4)
+	return fmt.Sprintf("%s is %s from the others", a.pair, global.Percent(a.distance, 2))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // This file describes the next change of the roster, and names the nodes that do not know of it.
@@ -38,14 +39,14 @@ type Change struct {
 // Sentences describes the roster for people. There are none unless a change comes, or the node has left.
 func (r RosterStatus) Sentences() (list []string) {
 	if !r.Left.IsZero() {
-		list = append(list, "This node left the network at "+r.Left.Format(time.RFC3339)+". Stop it.")
+		list = append(list, "This node left the network at "+global.RFC3339(r.Left.Time)+". Stop it.")
 	}
 	c := r.Next
 	if c == nil {
 		return list
 	}
 	list = append(list, fmt.Sprintf("From %s, %d of %d must sign.",
-		c.Round.Format(time.RFC3339), c.Quorum, c.Members))
+		global.RFC3339(c.Round.Time), c.Quorum, c.Members))
 	list = appendNames(list, "Joining", c.Joining)
 	list = appendNames(list, "Leaving", c.Leaving)
 	list = appendNames(list, "Not aware of it", c.Unaware)
@@ -127,10 +128,10 @@ func (m *Members) checkRosters(found findings, now time.Time, votes *vote) {
 		switch {
 		case view.lastChange > votes.own.lastChange:
 			found.add(OtherRoster, m.self, "%s, this node, does not know of the change at %s; %s does",
-				m.self.Short(), view.lastChange.Start().Format(time.RFC3339), a.Short())
+				m.self.Short(), global.RFC3339(view.lastChange.Start()), a.Short())
 		case missed != 0:
 			found.add(OtherRoster, a, "%s does not know of the change at %s%s",
-				a.Short(), missed.Start().Format(time.RFC3339), listHint(view))
+				a.Short(), global.RFC3339(missed.Start()), listHint(view))
 		default:
 			found.add(OtherRoster, a, "%s has another roster than this node%s", a.Short(), listHint(view))
 		}

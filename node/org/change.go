@@ -124,13 +124,13 @@ func chooseDate(f *folder, o ChangeOptions, now time.Time) (time.Time, error) {
 	switch {
 	case o.Cancel && tooSoon:
 		return time.Time{}, usagef("it is too late to cancel a change of %s: make the opposite change",
-			formatDate(date))
+			global.RFC3339(date))
 	case !o.Cancel && date.Before(now):
 		return time.Time{}, usagef("%s has passed, so true rows would fail: name a time after %s, or --at now",
-			formatDate(date), formatDate(now))
+			global.RFC3339(date), global.RFC3339(now))
 	case tooSoon:
 		return time.Time{}, usagef("%s is too soon, nodes need %s to read a roster: name a later time, or --at now",
-			formatDate(date), readingTime)
+			global.RFC3339(date), readingTime)
 	}
 	return date, nil
 }
@@ -163,7 +163,7 @@ func editRoster(old rosterText, o ChangeOptions, newcomers []newcomer, date time
 func adviseCancel(edited rosterText, date time.Time) string {
 	for _, later := range edited.PeriodsFrom(date)[1:] {
 		if len(later.Members) < later.Quorum {
-			return "; or first take back the later change with --cancel " + formatDate(later.From)
+			return "; or first take back the later change with --cancel " + global.RFC3339(later.From)
 		}
 	}
 	return ""
@@ -193,5 +193,3 @@ func (c *change) edits() []edit {
 	}
 	return edits
 }
-
-func formatDate(date time.Time) string { return date.Format(time.RFC3339) }

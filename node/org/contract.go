@@ -9,6 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
@@ -102,7 +103,7 @@ func (c *change) splitInTwo(before, after roster.Term, o ChangeOptions) [][]stri
 	}
 	secondDate := c.date.Add(max(configuringTime, 2*c.folder.interval))
 	return [][]string{
-		append(first, "--quorum", strconv.Itoa(between), "--at", formatDate(c.date)),
-		append(second, "--quorum", strconv.Itoa(after.Quorum), "--at", formatDate(secondDate)),
+		append(first, "--quorum", strconv.Itoa(between), "--at", global.RFC3339(c.date)),
+		append(second, "--quorum", strconv.Itoa(after.Quorum), "--at", global.RFC3339(secondDate)),
 	}
 }

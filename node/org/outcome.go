@@ -8,6 +8,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // Outcome is what Change has done, or would do. It has no secrets.
@@ -121,7 +122,7 @@ func (c *change) quorumWarnings() []string {
 			from = c.date
 		}
 		members := len(period.Members)
-		fact := fmt.Sprintf("from %s the quorum is %d of %d", formatDate(from), period.Quorum, members)
+		fact := fmt.Sprintf("from %s the quorum is %d of %d", global.RFC3339(from), period.Quorum, members)
 		if period.Quorum == members {
 			warnings = append(warnings, fact+": no node may be down or late")
 		}

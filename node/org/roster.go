@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
@@ -42,7 +43,7 @@ func (r rosterText) withMembers(
 		}
 	}
 	for _, n := range newcomers {
-		lines = append(lines, fmt.Sprintf("%s from=%s # %s\n", n.address, formatDate(date), n.name))
+		lines = append(lines, fmt.Sprintf("%s from=%s # %s\n", n.address, global.RFC3339(date), n.name))
 	}
 	return r.withLines(lines)
 }
@@ -53,7 +54,7 @@ func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
 	lines := r.lines()
 	added := ""
 	if quorum != r.At(date).Quorum {
-		added = fmt.Sprintf("quorum=%d from=%s\n", quorum, formatDate(date))
+		added = fmt.Sprintf("quorum=%d from=%s\n", quorum, global.RFC3339(date))
 	}
 	earlier := slices.DeleteFunc(r.QuorumLines(), func(q roster.QuorumLine) bool { return q.From.After(date) })
 	if len(earlier) == 0 {
@@ -78,13 +79,13 @@ func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 		case m.From.Equal(date) && endsEarlier:
 			// The key was removed before it joined, so it may be stolen. Its line keeps --add from reusing it.
 			from := regexp.MustCompile(`^([^#]*from=)[^\s#]+`)
-			lines[m.Line-1] = from.ReplaceAllString(lines[m.Line-1], "${1}"+formatDate(m.Until))
+			lines[m.Line-1] = from.ReplaceAllString(lines[m.Line-1], "${1}"+global.RFC3339(m.Until))
 		case m.From.Equal(date):
 			lines[m.Line-1] = ""
 		case m.Until.Equal(date):
 			lines[m.Line-1] = restoreEnd(lines[m.Line-1])
 		default: // otherwise restoreEnd could bring the cancelled date back
-			lines[m.Line-1] = strings.Replace(lines[m.Line-1], formerEnd+formatDate(date), "", 1)
+			lines[m.Line-1] = strings.Replace(lines[m.Line-1], formerEnd+global.RFC3339(date), "", 1)
 		}
 	}
 	for _, q := range r.QuorumLines() {
@@ -94,7 +95,7 @@ func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 	}
 	if slices.Equal(lines, r.lines()) {
 		return rosterText{}, usagef("no change has the date %s: name a from= or until= of %s",
-			formatDate(date), rosterFile)
+			global.RFC3339(date), rosterFile)
 	}
 	return r.withLines(lines)
 }
@@ -105,9 +106,9 @@ const formerEnd = " # was to leave at "
 
 func endLine(line string, former, date time.Time) string {
 	if !former.IsZero() {
-		line = strings.TrimRight(line, "\n") + formerEnd + formatDate(former) + "\n"
+		line = strings.TrimRight(line, "\n") + formerEnd + global.RFC3339(former) + "\n"
 	}
-	return replaceUntil(line, " until="+formatDate(date))
+	return replaceUntil(line, " until="+global.RFC3339(date))
 }
 
 // restoreEnd undoes endLine.

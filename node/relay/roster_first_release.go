@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
@@ -25,7 +25,7 @@ func (s firstReleaseSettings) check(periods []roster.Period) health.Check {
 	period := periods[i]
 	when := "at present"
 	if i > 0 {
-		when = "from " + period.From.Format(time.RFC3339)
+		when = "from " + global.RFC3339(period.From)
 	}
 	return health.Check{
 		Name:  "contract",
@@ -45,7 +45,7 @@ func (s firstReleaseSettings) advise(earlier []roster.Period, period roster.Peri
 	if len(earlier) == 0 {
 		return fmt.Sprintf("The contract's owner sends %s at once.", s.describeCall(period.Term))
 	}
-	date := period.From.Format(time.RFC3339)
+	date := global.RFC3339(period.From)
 	// No transaction is mined exactly between two rounds, so the settings must suit the previous period too.
 	previous := earlier[len(earlier)-1]
 	staying := previous.Quorum - len(previous.Without(period.Term))
@@ -61,7 +61,7 @@ func (s firstReleaseSettings) advise(earlier []roster.Period, period roster.Peri
 	}
 	window := "before " + date
 	if first > 0 {
-		date := earlier[first].From.Format(time.RFC3339)
+		date := global.RFC3339(earlier[first].From)
 		window = fmt.Sprintf("after the first round from %s and %s", date, window)
 	}
 	return fmt.Sprintf("The contract's owner sends %s %s.", s.describeCall(bridge), window)
