@@ -69,17 +69,13 @@ func (f *Follower) listRecent(ctx context.Context) ([]consensus.Row, error) {
 		query.Created = f.newest.Add(-overlap)
 	}
 	var rows []consensus.Row
-	for {
-		page, err := f.prices.List(ctx, query)
+	for page, err := range Pages(ctx, f.prices.List, query) {
 		if err != nil {
 			return nil, err
 		}
 		rows = append(rows, page.Rows...)
-		if page.Next == "" {
-			return rows, nil
-		}
-		query.Below = page.Next
 	}
+	return rows, nil
 }
 
 // lastCreated returns the highest created_time of rows, or floor if that is later.

@@ -6,6 +6,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"time"
 
@@ -28,30 +29,51 @@ type export struct {
 	pair   price.Pair // empty: all
 	kind   string     // of the records, for the file's name
 	header []string
-	// readPage returns the next records from the price store, and whether more follow.
-	readPage func(ctx context.Context) (records [][]string, more bool, err error)
+	pages  iter.Seq2[[][]string, error]
 }
 
-func exportPrices(n SeriesNode, r *request) (export, error) {
+func exportPrices(ctx context.Context, n SeriesNode, r *request) (export, error) {
 	q := store.Query{Pair: r.pair, Since: r.since, Until: r.until, Limit: maxLimit}
-	readPage := func(ctx context.Context) ([][]string, bool, error) {
-		page, err := n.StoredPrices(ctx, q)
-		more := page.Next != "" && page.Next != q.Below
-		q.Below = page.Next
-		return recordsOf(page.Rows, store.RowRecord), more, err
+	pages := func(yield func([][]string, error) bool) {
+		for page, err := range store.Pages(ctx, queued(n, r, q.Pair, n.StoredPrices), q) {
+			if !yield(recordsOf(page.Rows, store.RowRecord), err) {
+				return
+			}
+		}
 	}
-	return export{pair: r.pair, kind: "prices", header: store.RowHeader(), readPage: readPage}, nil
+	return export{pair: q.Pair, kind: "prices", header: store.RowHeader(), pages: pages}, nil
 }
 
-func exportCandles(n SeriesNode, r *request) (export, error) {
+func exportCandles(ctx context.Context, n SeriesNode, r *request) (export, error) {
 	q, err := candleQuery(n, r)
 	q.Limit = store.MaxRows
-	readPage := func(ctx context.Context) ([][]string, bool, error) {
-		page, err := n.Series().Candles(ctx, q)
-		q.Until = page.Next
-		return recordsOf(page.Candles, store.CandleRecord), !page.Next.IsZero(), err
+	pages := func(yield func([][]string, error) bool) {
+		for page, err := range store.CandlePages(ctx, queued(n, r, q.Pair, n.Series().Candles), q) {
+			if !yield(recordsOf(page.Candles, store.CandleRecord), err) {
+				return
+			}
+		}
 	}
-	return export{pair: q.Pair, kind: "candles", header: store.CandleHeader(), readPage: readPage}, err
+	return export{pair: q.Pair, kind: "candles", header: store.CandleHeader(), pages: pages}, err
+}
+
+// queued makes each call of list wait in the database queue and leave it afterwards, so that a slow client
+// doesn't keep others from the database while it downloads a page.
+func queued[Q, P any](
+	n SeriesNode, r *request, pair price.Pair, list func(context.Context, Q) (P, error),
+) func(context.Context, Q) (P, error) {
+	return func(ctx context.Context, q Q) (page P, err error) {
+		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		defer cancel()
+		defer r.leaveQueue()
+		if err := r.waitFor(ctx, r.queues.store); err != nil {
+			return page, err
+		}
+		if err := checkPair(ctx, n, pair); err != nil {
+			return page, err
+		}
+		return list(ctx, q)
+	}
 }
 
 // fileName says if the prices are not live, because the file has no column for that.
@@ -75,15 +97,14 @@ func recordsOf[T any](list []T, record func(*T) []string) [][]string {
 }
 
 // csvEndpoint returns an endpoint that sends the export of a function.
-func (s *Server) csvEndpoint(open func(SeriesNode, *request) (export, error)) endpoint {
+func (s *Server) csvEndpoint(open func(context.Context, SeriesNode, *request) (export, error)) endpoint {
 	serve := func(w http.ResponseWriter, r *http.Request, q query) error {
 		node, err := nodeAs[Node](s.node())
 		if err != nil {
 			return err
 		}
 		n := AsSeriesNode(node)
-		req := &request{query: q, queues: s.queues}
-		file, err := open(n, req)
+		file, err := open(r.Context(), n, &request{query: q, queues: s.queues})
 		if err != nil {
 			return err
 		}
@@ -91,48 +112,36 @@ func (s *Server) csvEndpoint(open func(SeriesNode, *request) (export, error)) en
 			return errFull
 		}
 		defer s.exports.Release(1)
-		return file.send(w, r, n, req)
+		return file.send(w, r, n)
 	}
 	return endpoint{media: mediaCSV, serve: serve}
 }
 
 // send reads the first page before it writes anything, so most faults still get their status.
-func (e *export) send(w http.ResponseWriter, r *http.Request, n SeriesNode, req *request) error {
-	records, more, err := e.nextPage(r.Context(), n, req)
-	if err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", mediaCSV+"; charset=utf-8")
-	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s"`, e.fileName(n)))
-	records = append([][]string{e.header}, records...)
-	for {
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
-		if err := csv.NewWriter(w).WriteAll(records); err != nil {
-			return errCutOff // the reader is gone or too slow
-		}
-		if !more || r.Method == http.MethodHead {
-			return nil
-		}
-		records, more, err = e.nextPage(r.Context(), n, req)
-		if err != nil {
+func (e *export) send(w http.ResponseWriter, r *http.Request, n SeriesNode) error {
+	begun := false
+	for records, err := range e.pages {
+		switch {
+		case err != nil && !begun:
+			return err
+		case err != nil:
 			if r.Context().Err() == nil {
 				faultlog.Record(r.Context(), r.Pattern+": "+errCutOff.Error(), err)
 			}
 			return errCutOff
+		case !begun:
+			begun = true
+			w.Header().Set("Content-Type", mediaCSV+"; charset=utf-8")
+			w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s"`, e.fileName(n)))
+			records = append([][]string{e.header}, records...)
+		}
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
+		if err := csv.NewWriter(w).WriteAll(records); err != nil {
+			return errCutOff // the reader is gone or too slow
+		}
+		if r.Method == http.MethodHead {
+			break
 		}
 	}
-}
-
-// nextPage holds a place in a queue only while it reads. So a slow reader keeps nobody from the price store.
-func (e *export) nextPage(ctx context.Context, n SeriesNode, req *request) ([][]string, bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	defer req.leaveQueue()
-	if err := req.waitFor(ctx, req.queues.store); err != nil {
-		return nil, false, err
-	}
-	if err := checkPair(ctx, n, e.pair); err != nil {
-		return nil, false, err
-	}
-	return e.readPage(ctx)
+	return nil
 }
