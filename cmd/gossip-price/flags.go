@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -61,10 +62,12 @@ func textFlag(f *pflag.FlagSet, value *string, name, usage string) {
 	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
 }
 
-// hostPortFlag is a flag for an address to listen at.
+// hostPortFlag is a flag for an address to listen at. As for net.Listen, an empty value means any free port on
+// all interfaces.
 func hostPortFlag(f *pflag.FlagSet, value *string, name, preset, usage string) {
 	*value = preset
-	f.Var(parsedFlag[string]{value, "string", input.HostPort}, name, usage)
+	parse := func(text string) (string, error) { return input.HostPort(cmp.Or(text, ":")) }
+	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
 }
 
 // pairFlag is the flag --pair. An empty value counts as not given.

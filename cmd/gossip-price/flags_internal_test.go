@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -55,6 +56,24 @@ func TestWrongPlacesInFlags(t *testing.T) {
 		if code == 0 || !strings.Contains(said, cause) || strings.Contains(said, "hunter2") {
 			t.Errorf("%s: exit code %d, %q; want %q", args, code, said, cause)
 		}
+	}
+}
+
+// As for net.Listen, an empty port means any free port.
+func TestListenAddressWithEmptyPort(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var stderr bytes.Buffer
+	stdout := &until{text: `"url":"http://127.0.0.1:`, done: cancel}
+	p := program{stdout: stdout, stderr: &stderr}
+	if code := p.run(ctx, []string{"replay-prices", "--json", "--addr", "127.0.0.1:"}); code != 0 {
+		t.Errorf("exit code %d: %s", code, &stderr)
+	}
+	// These commands accept the address, and then fail on another flag before they listen.
+	for _, address := range []string{"localhost:", "[::1]:", ":", ""} {
+		expect(t, exitUsage, "", "want at least 1s", "", "replay-prices", "--addr", address, "--step", "1ms")
+		expect(t, exitUsage, "", "want debug", "", "devnet", "--api", address, "--log", "loud")
 	}
 }
 

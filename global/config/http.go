@@ -10,10 +10,12 @@ import (
 
 // This file reads where a node serves HTTP, and where it asks.
 
-// parseAPIAddr refuses the name of a port, because commands such as status make a URL of the address.
+var numericPort = regexp.MustCompile(`^\S*:\d+$`)
+
+// parseAPIAddr rejects a named or empty port, because commands such as status make a URL of the address.
 func parseAPIAddr(text string) (string, error) {
 	addr, err := input.HostPort(text)
-	if err == nil && !regexp.MustCompile(`^\S*:\d+$`).MatchString(addr) {
+	if err == nil && !numericPort.MatchString(addr) {
 		return "", errors.New("want HOST:PORT with a number as port, such as 127.0.0.1:9000")
 	}
 	return addr, err

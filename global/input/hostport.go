@@ -9,7 +9,8 @@ import (
 
 const wantHostPort = "want HOST:PORT, such as 127.0.0.1:9000 or [::1]:9000"
 
-// HostPort reads an address to listen at. An empty host means all interfaces, and port 0 any free port.
+// HostPort reads an address to listen at. An empty host means all interfaces, and port 0 or an empty port
+// means any free port.
 func HostPort(text string) (string, error) {
 	text = Trim(text)
 	host, port, err := net.SplitHostPort(text)
@@ -33,5 +34,5 @@ func HostPort(text string) (string, error) {
 func lacksPort(text string) bool {
 	_, err := netip.ParseAddr(strings.Trim(text, "[]"))
 	isIP := err == nil && !strings.Contains(text, "]:")
-	return isIP || !strings.Contains(text, ":") || strings.HasSuffix(text, ":")
+	return isIP || !strings.Contains(text, ":")
 }

@@ -143,12 +143,14 @@ func TestWords(t *testing.T) {
 
 func TestHostPort(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{":0", "localhost:9000", "[::]:65535", "[fe80::1%eth0]:9000", ":http"} {
+	for _, text := range []string{
+		":0", "localhost:9000", "[::]:65535", "[fe80::1%eth0]:9000", ":http", "localhost:", "[::1]:", ":",
+	} {
 		checkForms(t, input.HostPort, map[string]string{text: text})
 	}
 	checkCauses(t, input.HostPort, map[string]string{
 		"127.0.0.1":             "no port",
-		"localhost:":            "no port",
+		"fe80::":                "no port",
 		"[::1]":                 "no port",
 		"::1":                   "no port",
 		"9000":                  "no host",
