@@ -3,6 +3,8 @@
 package store_test
 
 import (
+	"fmt"
+	"net/url"
 	"reflect"
 	"slices"
 	"testing"
@@ -74,4 +76,82 @@ func eraseSignData(t *testing.T, owner string, ids ...string) {
 	if _, err := conn.Exec(t.Context(), erase, ids); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// insertRound stores the rows of one certificate and returns them.
+func insertRound(t *testing.T, prices store.Prices) []consensus.Row {
+	t.Helper()
+	certificate := storetest.FixedNetwork(t, network, 3, 2).Certify(t, first, 1, storetest.Pairs(10)...)
+	rows := storetest.Rows(certificate, network)
+	if done, err := prices.Insert(t.Context(), rows); err != nil || len(done.New) != len(rows) {
+		t.Fatalf("Insert = %+v, %v", done, err)
+	}
+	return rows
+}
+
+// wantReadBack checks that Read returns exactly these rows.
+func wantReadBack(t *testing.T, prices store.Prices, rows []consensus.Row) {
+	t.Helper()
+	found, err := prices.Read(t.Context(), rows, nil)
+	if err != nil || len(found) != len(rows) {
+		t.Fatalf("%d of %d rows, %v", len(found), len(rows), err)
+	}
+	for _, entry := range found {
+		if entry.Row == nil {
+			t.Fatalf("row %s has unreadable columns %q", entry.ID, entry.Part.Unreadable)
+		}
+		entry.Row.CreatedTime = consensus.Time{}
+		if !slices.ContainsFunc(rows, func(row consensus.Row) bool { return reflect.DeepEqual(row, *entry.Row) }) {
+			t.Errorf("read %v, which was not inserted", *entry.Row)
+		}
+	}
+}
+
+// TestReadThroughPoolers uses a node's role, a separate schema, and unusual settings and encodings.
+func TestReadThroughPoolers(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t,
+		"-c", "datestyle=SQL,DMY", "-c", "timezone=Asia/Kolkata", "-c", "client_encoding=LATIN1",
+		"-c", "standard_conforming_strings=off", "-c", "bytea_output=escape", "-c", "extra_float_digits=-5",
+		"-c", "array_nulls=off", "-c", "transform_null_equals=on")
+	for _, encoding := range []string{"UTF8", "LATIN1", "SQL_ASCII"} {
+		t.Run(encoding, func(t *testing.T) {
+			t.Parallel()
+			owner, node := server.NodeDatabase(t)
+			name := "in_" + encoding
+			run(t, owner, fmt.Sprintf(`CREATE DATABASE %q TEMPLATE template0 ENCODING '%s'`, name, encoding))
+			owner, node = inDatabase(t, owner, name), inDatabase(t, node, name)
+			run(t, owner, "CREATE SCHEMA apart")
+			owner, node = owner+"&search_path=apart", node+"&search_path=apart"
+			if _, err := migrations.Apply(t.Context(), owner, node); err != nil {
+				t.Fatal(err)
+			}
+			prices := openPrices(t, server.Bouncer(t, node).Pooler(t).Through(t, node))
+			wantReadBack(t, prices, insertRound(t, prices))
+		})
+	}
+}
+
+// TestReadOtherColumnTypes reads a table whose owner has changed columns to json, which has no = operator
+// and no cast to numeric.
+func TestReadOtherColumnTypes(t *testing.T) {
+	t.Parallel()
+	address := migrated(t, postgrestest.Start(t))
+	prices := openPrices(t, address)
+	rows := insertRound(t, prices)
+	run(t, address, `ALTER TABLE prices
+		DROP CONSTRAINT prices_sign_data_array, ALTER sign_data TYPE json,
+		DROP CONSTRAINT prices_digits, ALTER lowest TYPE json USING to_json(lowest)`)
+	wantReadBack(t, prices, rows)
+}
+
+// inDatabase returns a URL with the name of another database.
+func inDatabase(t *testing.T, address, name string) string {
+	t.Helper()
+	parsed, err := url.Parse(address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	parsed.Path = "/" + name
+	return parsed.String()
 }

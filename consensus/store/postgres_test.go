@@ -181,7 +181,6 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 	if _, err := prices.Insert(t.Context(), own); err != nil {
 		t.Fatal(err)
 	}
-	unwritten := w.Certify(t, newest.Round+1, 1, storetest.Pairs(300)...)
 	rounds := rows / (len(w.Pairs) - 1)
 	fill(rounds)
 	list := func(want int, q store.Query) func() error {
@@ -209,17 +208,6 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 			found, err := prices.Read(t.Context(), own, nil)
 			if err == nil && len(found) != len(own) {
 				err = fmt.Errorf("%d found", len(found))
-			}
-			return err
-		}},
-		{"what a writer has confirmed", func() error {
-			due := []store.Kept{
-				{Certificate: newest, Waiting: newest.Pairs},
-				{Certificate: unwritten, Waiting: unwritten.Pairs},
-			}
-			confirmed, found, err := store.ReadBack(t.Context(), prices, w.Network, due, nil)
-			if err == nil && len(confirmed) != 1 && len(found) != len(own) {
-				err = fmt.Errorf("%d confirmed, %d found", len(confirmed), len(found))
 			}
 			return err
 		}},

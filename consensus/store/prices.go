@@ -177,56 +177,41 @@ func (p *prices) readStoreID(ctx context.Context) (id string, err error) {
 }
 
 func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
-	var found []Found
+	found := make([]Found, 0, len(own)+len(also))
+	selected := columns.All()
+	// A batch is a range that counts through own, and then through also.
 	err := p.reads.split(len(own)+len(also), func(from, to int) error {
-		batch, err := p.readBatch(ctx, own, also, from, to)
-		found = append(found, batch...)
+		read := p.readStatement(
+			clampedRange(own, from, to), clampedRange(also, from-len(own), to-len(own)), selected)
+		before := len(found)
+		err := p.run(ctx, read, func(values [][]byte) error {
+			row, err := selected.Decode(values)
+			entry := Found{ID: selected.Text(values, "id"), Row: row}
+			if err != nil { // the writer reports it
+				entry.Part = new(Part)
+				entry.Part.Row, entry.Part.Unreadable = selected.DecodePart(values)
+			}
+			found = append(found, entry)
+			return nil
+		})
+		if err != nil {
+			found = found[:before] // a smaller batch may read these entries again
+		}
 		return err
 	})
 	if err != nil {
 		return nil, fmt.Errorf("read back prices: %w", err)
 	}
-	slices.SortFunc(found, compareFound)
+	slices.SortFunc(found, func(a, b Found) int {
+		return cmp.Or(a.created().Compare(b.created()), cmp.Compare(a.ID, b.ID))
+	})
 	return found, nil
-}
-
-// compareFound orders entries as readers choose.
-func compareFound(a, b Found) int {
-	return cmp.Or(a.created().Compare(b.created()), cmp.Compare(a.ID, b.ID))
 }
 
 // clampedRange returns list[from:to], without the part of that range that lies outside the list.
 func clampedRange[T any](list []T, from, to int) []T {
 	clamp := func(i int) int { return min(max(i, 0), len(list)) }
 	return list[clamp(from):clamp(to)]
-}
-
-// readBatch runs one SELECT for a range that counts through own, and then through also.
-func (p *prices) readBatch(
-	ctx context.Context, own []consensus.Row, also []string, from, to int,
-) ([]Found, error) {
-	also = clampedRange(also, from-len(own), to-len(own))
-	own = clampedRange(own, from, to)
-	found := make([]Found, 0, len(own)+len(also))
-	selected := columns.All()
-	err := p.run(ctx, p.readStatement(own, also, selected), func(values [][]byte) error {
-		found = append(found, decodeEntry(selected, values))
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return found, nil
-}
-
-func decodeEntry(selected *columns.Set, values [][]byte) Found {
-	row, err := selected.Decode(values)
-	entry := Found{ID: selected.Text(values, "id"), Row: row}
-	if err != nil { // the writer reports it
-		entry.Part = new(Part)
-		entry.Part.Row, entry.Part.Unreadable = selected.DecodePart(values)
-	}
-	return entry
 }
 
 func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
@@ -312,4 +297,21 @@ func (p *prices) run(ctx context.Context, st statement, visit visitor) error {
 		return &statementTimeoutError{error: err, after: time.Since(began)}
 	}
 	return err
+}
+
+// ReadBack calls from.Read with the rows of the Waiting prices of the due certificates. It confirms no
+// certificate, so confirmed is always nil and found holds every matching entry.
+//
+// Deprecated: Use [Prices.Read].
+func ReadBack(
+	ctx context.Context, from Prices, network string, due []Kept, also []string,
+) (confirmed map[int]*consensus.Row, found []Found, err error) {
+	var own []consensus.Row
+	for _, kept := range due {
+		for _, pair := range kept.Waiting {
+			own = append(own, kept.Row(network, pair))
+		}
+	}
+	found, err = from.Read(ctx, own, also)
+	return nil, found, err
 }
