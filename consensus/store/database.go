@@ -33,8 +33,7 @@ type database interface {
 type statement struct {
 	text      string
 	arguments []any
-	writes    bool  // it adds rows
-	repeating []int // columns of the result in which NULL stands for the value of the row before
+	writes    bool // it adds rows
 }
 
 // visitor receives one row of a result, which is valid until the visitor returns.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -52,7 +51,65 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 	}, err
 }
 
-// insertStatement has one parameter for each column, with a line for each row.
+// readSQL selects the entries for the writer's own rows ($3, $4 and $5 have a line for each), and those with
+// the ids in $2.
+//
+// Each pair and round costs one index probe. The window function keeps the planner from turning the subquery
+// into a join, which might scan the whole table.
+const readSQL = `
+	(
+		SELECT %[1]s
+		FROM unnest(
+			string_to_array($3, E'\n'),
+			string_to_array($4, E'\n')::timestamptz[],
+			string_to_array($5, E'\n')
+		) WITH ORDINALITY AS own (own_id, own_round, own_pair, own_place),
+		LATERAL (
+			SELECT %[2]s, row_number() OVER (ORDER BY id = own_id DESC, created_time, id) AS own_rank
+			FROM prices
+			WHERE network = $1 AND round_time = own_round AND pair = own_pair
+		) AS ranked
+		ORDER BY own_rank, own_place
+		LIMIT %[3]d
+	)
+	UNION ALL
+	(SELECT %[2]s FROM prices WHERE id = ANY($2::text[]) LIMIT %[4]d)`
+
+func (p *postgres) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
+	ids := make([]string, len(own))
+	rounds := make([]string, len(own))
+	pairs := make([]string, len(own))
+	for i := range own {
+		ids[i] = own[i].ID.String()
+		rounds[i] = timeText(own[i].RoundTime.Time)
+		pairs[i] = string(own[i].Pair)
+	}
+	// Times and JSON are slow to format, so they become text before the sort. The server then sends all rows
+	// in one burst, instead of waking the node for every few rows.
+	asText := make([]string, len(selected.Columns))
+	for i, column := range selected.Columns {
+		switch column.Type {
+		case "timestamptz":
+			asText[i] = p.timeAsText(column.Name) + " AS " + column.Name
+		case "jsonb":
+			asText[i] = column.Name + "::text"
+		default:
+			asText[i] = column.Name
+		}
+	}
+	return statement{
+		text:      fmt.Sprintf(readSQL, selected, strings.Join(asText, ", "), 2*len(own), len(also)),
+		arguments: []any{networkOf(own), also, joinLines(ids), joinLines(rounds), joinLines(pairs)},
+	}
+}
+
+// insertSQL takes one parameter for each column, with a line for each row.
+const insertSQL = `
+	INSERT INTO prices (%[1]s)
+	SELECT %[2]s FROM unnest(%[3]s) AS sent (%[1]s)
+	ON CONFLICT DO NOTHING
+	RETURNING %[4]s`
+
 func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
 	written := columns.Written()
 	encoded := encodeByID(rows, written)
@@ -63,37 +120,14 @@ func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) 
 		for row, values := range encoded {
 			lines[row] = values[i]
 		}
-		// A single empty value splits into no lines, for which unnest returns NULL.
-		cast := fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type)
-		// The rows of a certificate share their signatures, which are a third of a row. They are sent once.
-		if column.Name == "sign_data" {
-			arguments = append(arguments, joinLines(replaceByNumbers(lines)))
-			cast = fmt.Sprintf(`(SELECT string_to_array($%d, E'\n')::jsonb[])[sign_data::int]`, len(arguments))
-		}
 		arguments = append(arguments, joinLines(lines))
-		arrays = append(arrays, fmt.Sprintf(`string_to_array($%d, E'\n')`, len(arguments)))
-		casts = append(casts, cast)
+		arrays = append(arrays, fmt.Sprintf(`string_to_array($%d, E'\n')`, i+1))
+		// A single empty value splits into no lines, for which unnest returns NULL.
+		casts = append(casts, fmt.Sprintf("coalesce(%s, '')::%s", column.Name, column.Type))
 	}
-	text := fmt.Sprintf(`INSERT INTO prices (%[1]s)
-		SELECT %[2]s FROM unnest(%[3]s) AS sent (%[1]s)
-		ON CONFLICT DO NOTHING RETURNING %[4]s`,
+	text := fmt.Sprintf(insertSQL,
 		written, strings.Join(casts, ", "), strings.Join(arrays, ", "), selectList(p, returned))
 	return statement{text: text, arguments: arguments, writes: true}
-}
-
-// replaceByNumbers returns the distinct lines, and replaces each line by its number among them, from 1.
-func replaceByNumbers(lines []string) (distinct []string) {
-	numbers := map[string]string{}
-	for i, line := range lines {
-		number, known := numbers[line]
-		if !known {
-			distinct = append(distinct, line)
-			number = strconv.Itoa(len(distinct))
-			numbers[line] = number
-		}
-		lines[i] = number
-	}
-	return distinct
 }
 
 // timeAsText avoids a cast to text, which follows DateStyle and TimeZone. to_char would lose infinity and BC.
@@ -111,9 +145,6 @@ func joinLines(values []string) string { return strings.Join(values, "\n") }
 // query relies on pgx to cancel the statement on the server when ctx ends. Otherwise the locks of an
 // abandoned INSERT would block the next try.
 func (p *postgres) query(ctx context.Context, st statement, visit visitor) error {
-	if len(st.repeating) > 0 {
-		visit = fillRepeats(st.repeating, visit)
-	}
 	err := p.send(ctx, st, visit)
 	switch sqlState(err) {
 	case "42P01", "42703": // undefined table, undefined column

@@ -18,7 +18,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// Values that repeat travel once, in both directions. No row may get those of its neighbour by that.
+// Encoding and decoding reuse the values that rows of a certificate share. A row that differs from its
+// neighbours must keep its own values.
 func TestRowsAmongNeighbours(t *testing.T) {
 	t.Parallel()
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
