@@ -41,9 +41,10 @@ type Journal struct {
 	commit  func(*sql.Tx) error     // tests replace it by a disk that is slow
 
 	// The running job of the queue owns the fields below.
-	mu         sync.Mutex // held through each transaction; tests lock it to make the journal hang
-	db         *sql.DB    // nil while the file can't be opened
-	fault      time.Time  // when the disk failed to read the file, until recheckDisk clears it
+	mu         sync.Mutex           // held through each transaction; tests lock it to make the journal hang
+	db         *sql.DB              // nil while the file can't be opened
+	prepared   map[string]*sql.Stmt // hotStatements, prepared on db
+	fault      time.Time            // when the disk failed to read the file, until recheckDisk clears it
 	encoder    *zstd.Encoder
 	decoder    *zstd.Decoder
 	compressed []byte                   // the last report, whose memory the next one uses
@@ -135,9 +136,11 @@ func (j *Journal) commitCertificates(
 	return nil
 }
 
+const selectRoundSQL = recordsWhere + "round = ?"
+
 // newPairs returns the pairs of a certificate that the journal lacks in its round.
 func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certificate) ([]price.Pair, error) {
-	earlier, err := j.selectRecords(ctx, tx, "round = ?", c.Round)
+	earlier, err := j.selectRecords(ctx, tx, selectRoundSQL, c.Round)
 	if err != nil {
 		return nil, err
 	}
@@ -156,6 +159,14 @@ func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certifi
 	return pairs, nil
 }
 
+const (
+	// insertRecordSQL adds nothing if the disk has lost the scope, because no query would find that record.
+	insertRecordSQL = `INSERT INTO certificates (round, root, term, completed, waiting, refused, due, marks)
+		SELECT ?1, ?2, number, ?3, ?4, 0, ?3, '{}' FROM terms WHERE number = ?5`
+	// A report that has this number already belongs to no certificate: the disk has changed its number.
+	insertReportSQL = "INSERT OR REPLACE INTO reports (number, report) VALUES (?, ?)"
+)
+
 // insertCertificate adds a certificate with all its prices waiting.
 func (j *Journal) insertCertificate(
 	ctx context.Context, tx *sql.Tx, term Term, c *consensus.Certificate,
@@ -168,33 +179,21 @@ func (j *Journal) insertCertificate(
 	if err != nil {
 		return err
 	}
-	number, err := insertRecord(ctx, tx, c, scopeNumber)
+	result, err := j.exec(ctx, tx, insertRecordSQL,
+		c.Round, c.Root[:], c.Completed.UnixMilli(), len(c.Pairs), scopeNumber)
+	if err != nil {
+		return err
+	}
+	if added, _ := result.RowsAffected(); added == 0 { // SQLite always counts them
+		return fmt.Errorf("%w: term %d is missing", errDamaged, scopeNumber)
+	}
+	number, err := result.LastInsertId()
 	if err != nil {
 		return err
 	}
 	j.compressed = j.encoder.EncodeAll(report, j.compressed[:0])
-	// A report that has this number already belongs to no certificate: the disk has changed its number.
-	_, err = tx.ExecContext(ctx, "INSERT OR REPLACE INTO reports (number, report) VALUES (?, ?)",
-		number, j.compressed)
+	_, err = j.exec(ctx, tx, insertReportSQL, number, j.compressed)
 	return err
-}
-
-// insertRecord adds the line of the table certificates, and returns its number. It fails if the disk has lost
-// the scope, because no query would find that line.
-func insertRecord(
-	ctx context.Context, tx *sql.Tx, c *consensus.Certificate, scopeNumber int64,
-) (int64, error) {
-	result, err := tx.ExecContext(ctx, `
-		INSERT INTO certificates (round, root, term, completed, waiting, refused, due, marks)
-		SELECT ?1, ?2, number, ?3, ?4, 0, ?3, '{}' FROM terms WHERE number = ?5`,
-		c.Round, c.Root[:], c.Completed.UnixMilli(), len(c.Pairs), scopeNumber)
-	if err != nil {
-		return 0, err
-	}
-	if added, _ := result.RowsAffected(); added == 0 { // SQLite always counts them
-		return 0, fmt.Errorf("%w: term %d is missing", errDamaged, scopeNumber)
-	}
-	return result.LastInsertId()
 }
 
 // maxRecent bounds the reports in memory. A report with 1,000 prices takes about 200 KB.

@@ -90,6 +90,51 @@ func (j *Journal) transact(ctx context.Context, body statements) error {
 	return j.diagnose(ctx, err)
 }
 
+// hotStatements run in every round. SQLite takes longer to parse them than to run them, so they are prepared
+// when the file is opened.
+var hotStatements = []string{
+	selectRoundSQL, insertRecordSQL, insertReportSQL, // Keep
+	selectDueSQL,                    // DuePrices
+	selectWaitingSQL, firstMarksSQL, // Mark
+	backlogSQL,                 // Backlog
+	loadStateSQL, saveStateSQL, // Newest and SetNewest
+	selectRangeSQL, // Index
+}
+
+func (j *Journal) prepareHotStatements(ctx context.Context) {
+	j.prepared = map[string]*sql.Stmt{}
+	for _, text := range hotStatements {
+		// A statement that can't be prepared runs unprepared, so only the calls that need it fail.
+		if stmt, err := j.db.PrepareContext(ctx, text); err == nil {
+			j.prepared[text] = stmt
+		}
+	}
+}
+
+// exec is tx.ExecContext, but uses the prepared statement if there is one.
+func (j *Journal) exec(ctx context.Context, tx *sql.Tx, text string, arguments ...any) (sql.Result, error) {
+	if stmt := j.prepared[text]; stmt != nil {
+		return tx.StmtContext(ctx, stmt).ExecContext(ctx, arguments...)
+	}
+	return tx.ExecContext(ctx, text, arguments...)
+}
+
+// query is tx.QueryContext, but uses the prepared statement if there is one.
+func (j *Journal) query(ctx context.Context, tx *sql.Tx, text string, arguments ...any) (*sql.Rows, error) {
+	if stmt := j.prepared[text]; stmt != nil {
+		return tx.StmtContext(ctx, stmt).QueryContext(ctx, arguments...)
+	}
+	return tx.QueryContext(ctx, text, arguments...)
+}
+
+// queryRow is tx.QueryRowContext, but uses the prepared statement if there is one.
+func (j *Journal) queryRow(ctx context.Context, tx *sql.Tx, text string, arguments ...any) *sql.Row {
+	if stmt := j.prepared[text]; stmt != nil {
+		return tx.StmtContext(ctx, stmt).QueryRowContext(ctx, arguments...)
+	}
+	return tx.QueryRowContext(ctx, text, arguments...)
+}
+
 // dropCaches forgets what is known about the rows of the file. It may be untrue after a rollback, or when the
 // file is opened again.
 func (j *Journal) dropCaches() {

@@ -103,6 +103,7 @@ func (j *Journal) openFile(ctx context.Context) error {
 	// Checking the log of a killed process leaves this file. With an exclusive lock SQLite uses none.
 	_ = os.Remove(j.path + "-shm")
 	j.db = db
+	j.prepareHotStatements(ctx)
 	return nil
 }
 
@@ -117,8 +118,9 @@ func (j *Journal) closeFile() error {
 	if j.db == nil {
 		return nil
 	}
-	err := j.db.Close()
+	err := j.db.Close() // also closes the prepared statements
 	j.db = nil
+	j.prepared = nil
 	j.dropCaches()
 	return err
 }

@@ -30,11 +30,12 @@ type Kept struct {
 	Waiting []price.Pair                  // not stored, and not refused by the store in the last hour
 }
 
+const selectRangeSQL = recordsWhere + "round BETWEEN ? AND ? ORDER BY round, certificates.number"
+
 // Index lists the certificates of some rounds, the last one included, the oldest first.
 func (j *Journal) Index(ctx context.Context, from, until consensus.Round) (list []Entry, err error) {
 	return queryJournal(ctx, j, "list certificates of", func(ctx context.Context, tx *sql.Tx) ([]Entry, error) {
-		records, err := j.selectRecords(ctx, tx,
-			"round BETWEEN ? AND ? ORDER BY round, certificates.number", from, until)
+		records, err := j.selectRecords(ctx, tx, selectRangeSQL, from, until)
 		if err != nil {
 			return nil, err
 		}
@@ -85,7 +86,7 @@ func (j *Journal) Certificates(
 ) (list []Kept, err error) {
 	return queryJournal(ctx, j, "read certificates of", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
 		records, err := j.selectRecords(ctx, tx,
-			"round BETWEEN ? AND ? ORDER BY round DESC LIMIT ?", from, until, limit)
+			recordsWhere+"round BETWEEN ? AND ? ORDER BY round DESC LIMIT ?", from, until, limit)
 		if err != nil {
 			return nil, err
 		}
@@ -105,13 +106,15 @@ type record struct {
 	refused     int // waiting prices that the store refused
 }
 
-// selectRecords returns the records that meet a condition, except those whose scope the disk has lost.
+// recordsWhere begins every query for records. It leaves out those whose scope the disk has lost.
+const recordsWhere = `SELECT certificates.number, round, root, certificates.term, completed, waiting, refused
+	FROM certificates JOIN terms ON terms.number = certificates.term WHERE `
+
+// selectRecords runs a query that begins with recordsWhere.
 func (j *Journal) selectRecords(
-	ctx context.Context, tx *sql.Tx, condition string, arguments ...any,
+	ctx context.Context, tx *sql.Tx, query string, arguments ...any,
 ) (list []record, err error) {
-	const query = `SELECT certificates.number, round, root, certificates.term, completed, waiting, refused
-		FROM certificates JOIN terms ON terms.number = certificates.term WHERE `
-	rows, err := tx.QueryContext(ctx, query+condition, arguments...)
+	rows, err := j.query(ctx, tx, query, arguments...)
 	if err != nil {
 		return nil, err
 	}

@@ -69,13 +69,18 @@ func (j *Journal) Newest(ctx context.Context) (newest Newest, err error) {
 	return loadState[Newest](ctx, j, callLimit(), "newest")
 }
 
+const (
+	loadStateSQL = "SELECT value FROM state WHERE name = ?"
+	saveStateSQL = "INSERT OR REPLACE INTO state (name, value) VALUES (?, ?)"
+)
+
 // loadState returns the value of a name, or the zero value if there is none.
 func loadState[T any](ctx context.Context, j *Journal, limit disk.Limit, name string) (T, error) {
 	var value, nothing T
 	err := j.callWithin(ctx, limit, "read "+name+" of", func(ctx context.Context, tx *sql.Tx) error {
 		value = nothing // an earlier run may have read half of a damaged value
 		var text []byte
-		err := tx.QueryRowContext(ctx, "SELECT value FROM state WHERE name = ?", name).Scan(&text)
+		err := j.queryRow(ctx, tx, loadStateSQL, name).Scan(&text)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil
 		}
@@ -93,7 +98,7 @@ func loadState[T any](ctx context.Context, j *Journal, limit disk.Limit, name st
 func (j *Journal) saveState(ctx context.Context, limit disk.Limit, name string, value any) error {
 	text := jsonText(value)
 	return j.callWithin(ctx, limit, "write "+name+" to", func(ctx context.Context, tx *sql.Tx) error {
-		_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO state (name, value) VALUES (?, ?)", name, text)
+		_, err := j.exec(ctx, tx, saveStateSQL, name, text)
 		return err
 	})
 }

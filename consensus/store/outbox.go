@@ -59,21 +59,22 @@ func (j *Journal) Due(
 	return j.selectDue(ctx, before, below, limit, everything)
 }
 
+const selectDueSQL = recordsWhere + `waiting > 0 AND round < ?1 AND (
+		due <= ?2
+		OR round * 1000 <= ?2 AND (                -- a quorum signed the round, so its date is right
+			completed > ?3 AND waiting > refused   -- completed in the future
+			OR due > ?3 + ?4))                     -- refused in the future
+	ORDER BY round DESC LIMIT ?5`
+
 func (j *Journal) selectDue(
 	ctx context.Context, before time.Time, below consensus.Round, limit int, want detail,
 ) ([]Kept, error) {
 	if below == 0 {
 		below = 1 << 62
 	}
-	const condition = `waiting > 0 AND round < ?1 AND (
-			due <= ?2
-			OR round * 1000 <= ?2 AND (                -- a quorum signed the round, so its date is right
-				completed > ?3 AND waiting > refused   -- completed in the future
-				OR due > ?3 + ?4))                     -- refused in the future
-		ORDER BY round DESC LIMIT ?5`
 	future := before.Add(maxLead)
 	return queryJournal(ctx, j, "read due prices of", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
-		records, err := j.selectRecords(ctx, tx, condition,
+		records, err := j.selectRecords(ctx, tx, selectDueSQL,
 			below, before.UnixMilli(), future.UnixMilli(), retryPeriod.Milliseconds(), limit+1)
 		if err != nil {
 			return nil, err
@@ -95,6 +96,8 @@ func firstRounds(records []record, limit int) []record {
 	return records
 }
 
+const selectWaitingSQL = recordsWhere + "round = ? AND waiting > 0"
+
 // Mark remembers how the price store took prices, in one transaction. Refused prices are due again an hour
 // after now. Mark ignores prices that the journal lacks, and certificates whose prices are all stored.
 func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error {
@@ -111,7 +114,7 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 	}
 	return j.call(ctx, "mark prices of", func(ctx context.Context, tx *sql.Tx) error {
 		for round, ofRound := range rounds {
-			records, err := j.selectRecords(ctx, tx, "round = ? AND waiting > 0", round)
+			records, err := j.selectRecords(ctx, tx, selectWaitingSQL, round)
 			if err != nil {
 				return err
 			}
@@ -153,21 +156,23 @@ func (j *Journal) DueAgain(ctx context.Context) error {
 	})
 }
 
+const backlogSQL = `SELECT
+		coalesce(sum(waiting), 0),
+		coalesce(sum(refused), 0),
+		coalesce(min(iif(completed > ?1 AND round * 1000 <= ?1, round * 1000, completed)), 0),
+		coalesce((SELECT max(round) FROM certificates WHERE round <
+			coalesce((SELECT min(round) FROM certificates WHERE waiting > 0), 9e18)), 0)
+	FROM certificates WHERE waiting > 0`
+
 // Backlog returns what waits for the price store. A certificate that is dated in the future, by the clock of
 // the system, counts from the start of its round.
 func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
-	const query = `SELECT
-			coalesce(sum(waiting), 0),
-			coalesce(sum(refused), 0),
-			coalesce(min(iif(completed > ?1 AND round * 1000 <= ?1, round * 1000, completed)), 0),
-			coalesce((SELECT max(round) FROM certificates WHERE round <
-				coalesce((SELECT min(round) FROM certificates WHERE waiting > 0), 9e18)), 0)
-		FROM certificates WHERE waiting > 0`
 	return queryJournal(ctx, j, "count prices of", func(ctx context.Context, tx *sql.Tx) (Backlog, error) {
 		var b Backlog
 		var since int64
 		future := time.Now().Add(clockSlack)
-		err := tx.QueryRowContext(ctx, query, future.UnixMilli()).Scan(&b.Waiting, &b.Refused, &since, &b.Stored)
+		err := j.queryRow(ctx, tx, backlogSQL, future.UnixMilli()).
+			Scan(&b.Waiting, &b.Refused, &since, &b.Stored)
 		if err != nil {
 			return Backlog{}, err
 		}
@@ -183,7 +188,7 @@ func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
 
 // loadReason returns why the store refused the oldest of the refused prices.
 func (j *Journal) loadReason(ctx context.Context, tx *sql.Tx) (string, error) {
-	records, err := j.selectRecords(ctx, tx, "waiting > 0 AND refused > 0 ORDER BY round LIMIT 1")
+	records, err := j.selectRecords(ctx, tx, recordsWhere+"waiting > 0 AND refused > 0 ORDER BY round LIMIT 1")
 	if err != nil || len(records) == 0 {
 		return "", err
 	}

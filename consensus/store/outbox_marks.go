@@ -39,6 +39,21 @@ type waitingPrice struct {
 // maxWaitingBytes bounds the waiting lists in memory.
 const maxWaitingBytes = 16 << 20
 
+const (
+	// firstMarksSQL sets the marks (?4) of a certificate that has none.
+	firstMarksSQL = "UPDATE certificates SET waiting = ?1, refused = ?2, due = ?3, marks = ?4 WHERE number = ?5"
+	// mergeMarksSQL also keeps the earlier marks of other pairs, unless they are redundant. SQLite copies the
+	// rows in them without decoding them.
+	mergeMarksSQL = `UPDATE certificates SET waiting = ?1, refused = ?2, due = ?3, marks = (
+		SELECT json_group_object(key, json(value)) FROM (
+			SELECT key, value FROM json_each(?4)
+			UNION ALL
+			SELECT key, value FROM json_each(marks)
+			WHERE key NOT IN (SELECT key FROM json_each(?4))
+				AND (?1 > 0 OR json_type(value, '$.Row') IS NOT NULL)))
+		WHERE number = ?5`
+)
+
 // markCertificate adds to a certificate the marks that concern its pairs.
 func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, ofRound marks) error {
 	s, err := j.loadScope(ctx, tx, r)
@@ -66,12 +81,11 @@ func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, ofR
 			added[pair] = m
 		}
 	}
-	value := mergedMarks
+	update := mergeMarksSQL
 	if r.isUnmarked(s) {
-		value = "?4"
+		update = firstMarksSQL
 	}
-	_, err = tx.ExecContext(ctx,
-		"UPDATE certificates SET waiting = ?1, refused = ?2, due = ?3, marks = "+value+" WHERE number = ?5",
+	_, err = j.exec(ctx, tx, update,
 		len(waiting), waiting.countRefused(), waiting.firstDue(r.completed).UnixMilli(), jsonText(added), r.number)
 	if err != nil {
 		return err
@@ -80,14 +94,6 @@ func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, ofR
 	j.cacheWaiting(r, waiting)
 	return nil
 }
-
-// mergedMarks is SQL for the added marks (?4), with the earlier marks of other pairs unless they are
-// redundant. SQLite copies the rows without decoding them.
-const mergedMarks = `(SELECT json_group_object(key, json(value)) FROM (
-	SELECT key, value FROM json_each(?4)
-	UNION ALL
-	SELECT key, value FROM json_each(marks)
-	WHERE key NOT IN (SELECT key FROM json_each(?4)) AND (?1 > 0 OR json_type(value, '$.Row') IS NOT NULL)))`
 
 // isUnmarked reports whether the store has answered none of a certificate's prices.
 func (r record) isUnmarked(s *scope) bool {

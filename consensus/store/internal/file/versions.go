@@ -39,14 +39,11 @@ type Kind struct {
 	needs         int      // the earliest version with all that the program relies on
 	remedy        string   // what to do about a file of a later version
 	hasReaders    bool     // other users and programs read these files
-
-	repeatsStatements bool // the program runs the same few statements all the time
 }
 
 // Journal returns the kind of a node's journal.
 func Journal() Kind {
 	k := newKind(0x67506a32, "journal")
-	k.repeatsStatements = true
 	k.needs = 0
 	k.remedy = "start that version again; " +
 		"or move the file away, and the node starts a new one with what its peers have"

@@ -62,9 +62,6 @@ func (k Kind) connect(address string) (*sql.DB, error) {
 	if k.hasReaders {
 		connector = walKeeper{connector}
 	}
-	if k.repeatsStatements {
-		connector = preparer{connector}
-	}
 	return sql.OpenDB(connector), nil
 }
 

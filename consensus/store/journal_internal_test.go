@@ -1,0 +1,39 @@
+package store
+
+import (
+	"log/slog"
+	"path/filepath"
+	"testing"
+)
+
+// TestSizedCache passes twice over slightly more than the cache holds: it stays bounded, and still helps.
+func TestSizedCache(t *testing.T) {
+	t.Parallel()
+	cache := newSizedCache[int, int](1000 << 20)
+	hits := 0
+	for i := range 2200 {
+		if _, found := cache.get(i % 1100); found {
+			hits++
+		}
+		cache.put(i%1100, i, 1<<20)
+	}
+	if len(cache.entries) != 999 || hits < 100 {
+		t.Errorf("%d entries, %d hits", len(cache.entries), hits)
+	}
+}
+
+// A statement that fails to prepare still works, only slower, so no other test would notice.
+func TestHotStatementsArePrepared(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "main.db")
+	j, err := OpenJournal(t.Context(), path, "main", slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer j.Close()
+	for _, text := range hotStatements {
+		if j.prepared[text] == nil {
+			t.Errorf("not prepared: %s", text)
+		}
+	}
+}
