@@ -84,18 +84,6 @@ func networkOf(rows []consensus.Row) string {
 	return rows[0].Network
 }
 
-// runDetached runs work in a new goroutine, and leaves that goroutine behind if ctx ends first.
-func runDetached(ctx context.Context, work func() error) error {
-	result := make(chan error, 1)
-	go func() { result <- work() }()
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // jsonText returns the JSON of a value whose encoding can't fail.
 func jsonText(value any) string {
 	text, _ := json.Marshal(value)

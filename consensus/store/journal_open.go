@@ -54,7 +54,7 @@ func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
 		path:    path,
 		log:     log,
 		domain:  signing.NewDomain(network),
-		queue:   disk.NewQueue(),
+		queue:   disk.NewQueue(1),
 		readAll: readAll,
 		commit:  (*sql.Tx).Commit,
 		encoder: encoder,
@@ -86,7 +86,7 @@ func (j *Journal) awaitFile(ctx context.Context) error {
 // such as that of a later version. It changes nothing. It finds no fault with a journal that is missing or in
 // use. It gives up when ctx ends, or after 5 minutes.
 func CheckJournal(ctx context.Context, path string) error {
-	err := disk.NewQueue().Run(ctx, disk.Job{
+	err := disk.NewQueue(1).Run(ctx, disk.Job{
 		Limit: bulkLimit(),
 		Work:  func() error { return file.Journal().Check(ctx, path) },
 	})

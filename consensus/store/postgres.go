@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/migrations/columns"
 	"github.com/gossip-price/gossip-price/migrations/grants"
@@ -238,10 +239,11 @@ func (p *postgres) Rights(ctx context.Context) (excess, missing []string, err er
 func (p *postgres) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), postgresCloseTimeout)
 	defer cancel()
-	err := runDetached(ctx, func() error {
+	// The pool's Close takes no context, like a system call on a disk.
+	err := disk.Do(ctx, func() error {
 		p.pool.Close()
 		return nil
-	})
+	}, nil)
 	if err != nil {
 		return errors.New("close price store: the server does not answer")
 	}

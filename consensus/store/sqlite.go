@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	sqlite3 "modernc.org/sqlite/lib"
 
+	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 	"github.com/gossip-price/gossip-price/consensus/store/internal/file"
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -32,17 +32,13 @@ const (
 )
 
 // sqliteFile is a price store in an SQLite file, which several processes may share.
-//
-// No context ends a system call on a disk that hangs. So each use of the disk runs in a goroutine of its own,
-// which the caller can leave behind.
 type sqliteFile struct {
 	sqliteDialect
 	db       *sql.DB
 	path     string
-	opened   os.FileInfo   // the file that was at the path when it was opened
-	slots    chan struct{} // one entry for each goroutine that uses the disk, at most maxConns
-	closing  sync.Once     // two calls of awaitIdle at once would wait for each other
-	retrying atomic.Bool   // a later checkpoint is scheduled
+	opened   os.FileInfo // the file that was at the path when it was opened
+	queue    *disk.Queue // runs every use of the file, at most maxConns at once
+	retrying atomic.Bool // a later checkpoint is scheduled
 }
 
 // CheckPriceFile returns an error that wraps global.ErrSchema if this program can't use the SQLite price
@@ -51,7 +47,7 @@ type sqliteFile struct {
 func CheckPriceFile(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	err := runDetached(ctx, func() error { return file.Prices().Check(ctx, path) })
+	err := disk.Do(ctx, func() error { return file.Prices().Check(ctx, path) }, nil)
 	if err != nil {
 		return fmt.Errorf("check price store %s: %w", path, err)
 	}
@@ -61,28 +57,20 @@ func CheckPriceFile(ctx context.Context, path string) error {
 func openSQLite(ctx context.Context, path string) (database, error) {
 	ctx, cancel := context.WithTimeout(ctx, sqliteOpenTimeout)
 	defer cancel()
-	opened := make(chan *sqliteFile) // unbuffered, so that the file always has an owner who closes it
-	failed := make(chan error, 1)
-	go func() {
-		s, err := openSQLiteWhenFree(ctx, path)
-		if err != nil {
-			failed <- err
-			return
-		}
-		select {
-		case opened <- s:
-		case <-ctx.Done():
+	var s *sqliteFile
+	open := func() (err error) {
+		s, err = openSQLiteWhenFree(ctx, path)
+		return err
+	}
+	closeAbandoned := func() {
+		if s != nil {
 			_ = s.db.Close()
 		}
-	}()
-	select {
-	case s := <-opened:
-		return s, nil
-	case err := <-failed:
-		return nil, fmt.Errorf("%s: %w", path, err)
-	case <-ctx.Done():
-		return nil, fmt.Errorf("%s: %w", path, ctx.Err())
 	}
+	if err := disk.Do(ctx, open, closeAbandoned); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return s, nil
 }
 
 // openSQLiteWhenFree tries again while the file is locked: the change to WAL mode does not wait by itself.
@@ -93,7 +81,7 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 		if err == nil {
 			db.SetMaxOpenConns(maxConns)
 			opened, _ := os.Stat(path) // checkSameFile reports an error
-			s := &sqliteFile{db: db, path: path, opened: opened, slots: make(chan struct{}, maxConns)}
+			s := &sqliteFile{db: db, path: path, opened: opened, queue: disk.NewQueue(maxConns)}
 			s.checkpoint(ctx) // the WAL has the new tables, or the rows of a killed node
 			return s, nil
 		}
@@ -107,46 +95,23 @@ func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 }
 
 func (s *sqliteFile) query(ctx context.Context, st statement, visit visitor) error {
-	select {
-	case s.slots <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	// visit writes to the caller's variables, so a goroutine that was left behind must not call it.
-	var mu sync.Mutex // guards returned, and is held while visit runs
-	returned := false
-	defer func() {
-		mu.Lock()
-		defer mu.Unlock()
-		returned = true
-	}()
-	visitUnlessReturned := func(values [][]byte) error {
-		mu.Lock()
-		defer mu.Unlock()
-		if returned {
-			return ctx.Err()
+	var rows result
+	err := s.queue.Run(ctx, disk.Job{Work: func() (err error) {
+		if st.writes {
+			if err := s.checkSameFile(); err != nil {
+				return err
+			}
 		}
-		return visit(values)
-	}
-	return runDetached(ctx, func() error {
-		defer func() { <-s.slots }()
-		return s.queryOnDisk(ctx, st, visitUnlessReturned)
-	})
-}
-
-// queryOnDisk runs a statement. It blocks for as long as the disk does.
-func (s *sqliteFile) queryOnDisk(ctx context.Context, st statement, visit visitor) error {
-	if !st.writes {
-		return visitRows(ctx, s.db, st, visit)
-	}
-	if err := s.checkSameFile(); err != nil {
+		rows, err = querySQLite(ctx, s.db, st)
+		if st.writes && err == nil {
+			s.checkpoint(ctx)
+		}
+		return err
+	}})
+	if err != nil {
 		return err
 	}
-	if err := visitRows(ctx, s.db, st, visit); err != nil {
-		return err
-	}
-	s.checkpoint(ctx)
-	return nil
+	return rows.each(visit)
 }
 
 // checkpoint puts all rows into the file itself, because people copy that file without its WAL.
@@ -163,10 +128,11 @@ func (s *sqliteFile) checkpoint(ctx context.Context) {
 
 // retryCheckpoint does nothing after Close.
 func (s *sqliteFile) retryCheckpoint(ctx context.Context) {
-	s.slots <- struct{}{}
-	defer func() { <-s.slots }()
-	s.retrying.Store(false)
-	s.checkpoint(ctx)
+	_ = s.queue.Run(ctx, disk.Job{Work: func() error {
+		s.retrying.Store(false)
+		s.checkpoint(ctx)
+		return nil
+	}})
 }
 
 // checkSameFile keeps rows out of a deleted file, where they would be lost when the process ends.
@@ -180,25 +146,10 @@ func (s *sqliteFile) checkSameFile() error {
 
 // Close also waits for the goroutines that callers have left behind, because they hold the file open.
 func (s *sqliteFile) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), sqliteCloseTimeout)
-	defer cancel()
-	err := runDetached(ctx, func() error {
-		err := s.db.Close()
-		s.closing.Do(s.awaitIdle)
-		return err
-	})
-	if ctx.Err() != nil {
+	limit := disk.Limit{Idle: sqliteCloseTimeout, Total: sqliteCloseTimeout}
+	err := s.queue.Close(context.Background(), limit, s.db.Close)
+	if errors.Is(err, disk.ErrStalled) {
 		return errors.New("close price store: the disk does not answer")
 	}
 	return err
-}
-
-// awaitIdle returns when no goroutine uses the disk.
-func (s *sqliteFile) awaitIdle() {
-	for range maxConns {
-		s.slots <- struct{}{}
-	}
-	for range maxConns {
-		<-s.slots
-	}
 }

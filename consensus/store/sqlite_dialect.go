@@ -70,29 +70,40 @@ func (sqliteDialect) Rights(context.Context) (excess, missing []string, err erro
 	return nil, nil, nil
 }
 
-// visitRows runs a statement, and calls visit for each row of its result.
-func visitRows(ctx context.Context, db *sql.DB, st statement, visit visitor) (err error) {
-	rows, err := db.QueryContext(ctx, strings.ReplaceAll(st.text, "$", "?"), st.arguments...)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	names, err := rows.Columns()
-	if err != nil {
-		return err
-	}
-	values := make([][]byte, len(names))
-	targets := make([]any, len(names))
-	for i := range values {
-		targets[i] = (*sql.RawBytes)(&values[i])
-	}
-	for rows.Next() {
-		if err := rows.Scan(targets...); err != nil {
-			return err
-		}
+// result holds all rows of a statement, whose LIMIT bounds them. Visitors write to the caller's variables, so
+// they can't run in a disk job: the job may outlive the caller.
+type result [][][]byte
+
+func (r result) each(visit visitor) error {
+	for _, values := range r {
 		if err := visit(values); err != nil {
 			return err
 		}
 	}
-	return rows.Err()
+	return nil
+}
+
+// querySQLite runs a statement. It blocks for as long as the disk does.
+func querySQLite(ctx context.Context, db *sql.DB, st statement) (all result, err error) {
+	rows, err := db.QueryContext(ctx, strings.ReplaceAll(st.text, "$", "?"), st.arguments...)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	names, err := rows.Columns()
+	if err != nil {
+		return nil, err
+	}
+	targets := make([]any, len(names))
+	for rows.Next() {
+		values := make([][]byte, len(names))
+		for i := range values {
+			targets[i] = &values[i]
+		}
+		if err := rows.Scan(targets...); err != nil {
+			return nil, err
+		}
+		all = append(all, values)
+	}
+	return all, rows.Err()
 }

@@ -1,11 +1,11 @@
 package store
 
 import (
-	"bytes"
 	"context"
 	"database/sql"
 	"fmt"
 
+	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 	"github.com/gossip-price/gossip-price/consensus/store/internal/file"
 )
 
@@ -13,14 +13,14 @@ import (
 // lock while its caller waits, and nodes may start and stop at any time.
 type sqliteReader struct {
 	sqliteDialect
-	path string
-	slot chan struct{} // has an entry while the one goroutine runs that may use the disk
+	path  string
+	queue *disk.Queue // runs one statement at a time
 }
 
 func openSQLiteReader(ctx context.Context, path string) (database, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	r := &sqliteReader{path: path, slot: make(chan struct{}, 1)}
+	r := &sqliteReader{path: path, queue: disk.NewQueue(1)}
 	if err := r.query(ctx, statement{text: "SELECT id FROM prices LIMIT 0"}, nil); err != nil {
 		return nil, err
 	}
@@ -28,41 +28,17 @@ func openSQLiteReader(ctx context.Context, path string) (database, error) {
 }
 
 func (r *sqliteReader) query(ctx context.Context, st statement, visit visitor) error {
-	select {
-	case r.slot <- struct{}{}:
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	var rows [][][]byte // the LIMIT of the statement bounds them
-	err := runDetached(ctx, func() error {
-		defer func() { <-r.slot }()
+	var rows result
+	err := r.queue.Run(ctx, disk.Job{Work: func() error {
 		return file.ReadPrices(ctx, r.path, func(db *sql.DB) (err error) {
-			rows, err = collectRows(ctx, db, st)
+			rows, err = querySQLite(ctx, db, st)
 			return err
 		})
-	})
+	}})
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.path, err)
 	}
-	for _, values := range rows {
-		if err := visit(values); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// collectRows returns the whole result of a statement.
-func collectRows(ctx context.Context, db *sql.DB, st statement) (rows [][][]byte, err error) {
-	err = visitRows(ctx, db, st, func(values [][]byte) error {
-		row := make([][]byte, len(values))
-		for i, value := range values {
-			row[i] = bytes.Clone(value)
-		}
-		rows = append(rows, row)
-		return nil
-	})
-	return rows, err
+	return rows.each(visit)
 }
 
 func (r *sqliteReader) Close() error { return nil }

@@ -1,7 +1,8 @@
 // Package disk puts a limit on waits for a disk.
 //
 // Nothing interrupts a system call on a disk that hangs. So the work runs in a goroutine of its own, and the
-// caller stops waiting for it. Only one job runs at a time, so goroutines don't pile up behind a hang.
+// caller stops waiting for it. A Queue also limits how many jobs run at once, so that goroutines don't pile up
+// behind a hang.
 package disk
 
 import (
@@ -14,11 +15,43 @@ import (
 	"time"
 )
 
+// Do runs work in a new goroutine and returns its error, or gives up when ctx ends. Work runs to its end in
+// either case, so it must not share memory that the caller uses after an error.
+//
+// If Do gives up, abandoned runs when work has ended, to release what the caller never received. It may be
+// nil.
+func Do(ctx context.Context, work func() error, abandoned func()) error {
+	_, err := do(ctx, work, abandoned)
+	return err
+}
+
+// do is Do, and also reports whether the error is the result of work.
+func do(ctx context.Context, work func() error, abandoned func()) (finished bool, err error) {
+	// Without a buffer both sides agree on whether the result arrived, and so on which of them cleans up.
+	result := make(chan error)
+	go func() {
+		err := work()
+		select {
+		case result <- err:
+		case <-ctx.Done():
+			if abandoned != nil {
+				abandoned()
+			}
+		}
+	}()
+	select {
+	case err := <-result:
+		return true, err
+	case <-ctx.Done():
+		return false, reason(ctx)
+	}
+}
+
 // ErrStalled is wrapped by the error of a wait that reached its Limit.
 var ErrStalled = errors.New("the disk hangs or is too slow")
 
 // Limit bounds the wait for a job, including the wait for the jobs before it. It has two parts, because a job
-// that reads many rows takes long on a healthy disk too.
+// that reads many rows takes long on a healthy disk too. The zero Limit leaves the bound to the context.
 type Limit struct {
 	Idle  time.Duration // without progress of any job
 	Total time.Duration // with or without progress
@@ -34,9 +67,10 @@ type Job struct {
 	Collect func()
 }
 
-// Queue runs jobs one at a time, in the order of their arrival. It is safe for concurrent use.
+// Queue runs a limited number of jobs at a time, in the order of their arrival. It is safe for concurrent
+// use. Job.Collect and Stalled are meant for a queue with one slot.
 type Queue struct {
-	slot     chan struct{} // full while a job runs
+	slots    chan struct{} // has an entry for each running job
 	made     time.Time
 	progress atomic.Int64              // when a job last began or advanced, as a time.Duration since made
 	running  atomic.Pointer[time.Time] // when the running job began; nil: none runs
@@ -46,9 +80,9 @@ type Queue struct {
 	closeErr  error         // of the last job; written before closed is closed
 }
 
-// NewQueue returns an empty queue. It has no goroutine while it is idle.
-func NewQueue() *Queue {
-	return &Queue{slot: make(chan struct{}, 1), made: time.Now(), closed: make(chan struct{})}
+// NewQueue returns an empty queue that runs up to slots jobs at once. It has no goroutine while it is idle.
+func NewQueue(slots int) *Queue {
+	return &Queue{slots: make(chan struct{}, slots), made: time.Now(), closed: make(chan struct{})}
 }
 
 // Run waits for the job's turn, runs it, and returns its error. It gives up when ctx ends or the job's limit
@@ -60,34 +94,22 @@ func (q *Queue) Run(ctx context.Context, job Job) error {
 	ctx, stop := q.withLimit(ctx, job.Limit)
 	defer stop()
 	select {
-	case q.slot <- struct{}{}:
+	case q.slots <- struct{}{}:
 	case <-q.closed:
 		return fs.ErrClosed
 	case <-ctx.Done():
 		return reason(ctx)
 	}
 	q.beginJob()
-
-	// Without a buffer both sides agree on whether the result arrived, and so on which of them ends the job.
-	result := make(chan error)
-	go func() {
-		err := job.Work()
-		select {
-		case result <- err:
-		case <-ctx.Done():
-			q.endJob()
-		}
-	}()
-	select {
-	case err := <-result:
-		defer q.endJob()
-		if err == nil && job.Collect != nil {
-			job.Collect()
-		}
+	finished, err := do(ctx, job.Work, q.endJob)
+	if !finished {
 		return err
-	case <-ctx.Done():
-		return reason(ctx)
 	}
+	defer q.endJob()
+	if err == nil && job.Collect != nil {
+		job.Collect()
+	}
+	return err
 }
 
 func (q *Queue) beginJob() {
@@ -97,7 +119,7 @@ func (q *Queue) beginJob() {
 
 func (q *Queue) endJob() {
 	q.running.Store(nil)
-	<-q.slot
+	<-q.slots
 }
 
 // NoteProgress records that the disk has answered. A long job calls it after each of its steps.
@@ -119,7 +141,9 @@ func (q *Queue) Stalled(limit Limit) error {
 func (q *Queue) Close(ctx context.Context, limit Limit, last func() error) error {
 	q.closeOnce.Do(func() {
 		go func() {
-			q.slot <- struct{}{} // never given back
+			for range cap(q.slots) {
+				q.slots <- struct{}{} // never given back
+			}
 			q.beginJob()
 			q.closeErr = last()
 			q.running.Store(nil)
@@ -138,6 +162,9 @@ func (q *Queue) Close(ctx context.Context, limit Limit, last func() error) error
 
 // withLimit returns a context that also ends when a wait that begins with this call reaches its limit.
 func (q *Queue) withLimit(ctx context.Context, limit Limit) (context.Context, context.CancelFunc) {
+	if limit == (Limit{}) {
+		return ctx, func() {}
+	}
 	began := time.Now()
 	ctx, cancel := context.WithCancelCause(ctx)
 	// Most waits end before the timer fires, and need no goroutine.
@@ -163,7 +190,7 @@ func (q *Queue) timeLeft(began time.Time, limit Limit) time.Duration {
 	return min(limit.Idle-idle, limit.Total-time.Since(began))
 }
 
-// reason returns why a context of withLimit has ended.
+// reason returns why a context has ended: ErrStalled if it reached its Limit.
 func reason(ctx context.Context) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
 		return cause

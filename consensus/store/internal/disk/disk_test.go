@@ -1,6 +1,7 @@
 package disk_test
 
 import (
+	"context"
 	"errors"
 	"runtime"
 	"testing"
@@ -17,7 +18,7 @@ func TestLongJob(t *testing.T) {
 	t.Parallel()
 	for seconds, want := range map[int]error{59: nil, 61: disk.ErrStalled} {
 		synctest.Test(t, func(t *testing.T) {
-			q := disk.NewQueue()
+			q := disk.NewQueue(1)
 			work := func() error {
 				for range seconds {
 					<-time.After(time.Second)
@@ -39,7 +40,7 @@ func TestLongJob(t *testing.T) {
 // TestNothingPilesUp: callers that give up behind a hang leave no goroutine and no work.
 func TestNothingPilesUp(t *testing.T) { //nolint:paralleltest // it counts the goroutines of the process
 	synctest.Test(t, func(t *testing.T) {
-		q := disk.NewQueue()
+		q := disk.NewQueue(1)
 		free := make(chan struct{})
 		runs := 0
 		work := func() error {
@@ -59,6 +60,57 @@ func TestNothingPilesUp(t *testing.T) { //nolint:paralleltest // it counts the g
 		close(free)
 		if err := q.Close(t.Context(), limit(), work); err != nil || runs != 2 {
 			t.Errorf("%d jobs ran, %v; want the first and the last", runs, err)
+		}
+	})
+}
+
+// TestDo checks that abandoned runs after the work, and only if Do gave up.
+func TestDo(t *testing.T) {
+	t.Parallel()
+	for took, want := range map[time.Duration]error{time.Second: nil, time.Hour: context.DeadlineExceeded} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			began := time.Now()
+			abandoned := make(chan time.Duration, 1)
+			err := disk.Do(ctx, func() error {
+				<-time.After(took)
+				return nil
+			}, func() { abandoned <- time.Since(began) })
+			if !errors.Is(err, want) || time.Since(began) != min(took, time.Minute) {
+				t.Errorf("work of %v: %v after %v, want %v", took, err, time.Since(began), want)
+			}
+			select {
+			case after := <-abandoned:
+				if want == nil || after != took {
+					t.Errorf("work of %v was abandoned after %v", took, after)
+				}
+			case <-time.After(2 * time.Hour):
+				if want != nil {
+					t.Errorf("work of %v was not cleaned up", took)
+				}
+			}
+		})
+	}
+}
+
+// TestCloseWaitsForAllSlots checks that the last job of a queue with several slots runs after all others.
+func TestCloseWaitsForAllSlots(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		q := disk.NewQueue(3)
+		began := time.Now()
+		for _, took := range []time.Duration{time.Minute, time.Hour} {
+			work := func() error {
+				<-time.After(took)
+				return nil
+			}
+			go func() { _ = q.Run(t.Context(), disk.Job{Work: work}) }()
+		}
+		synctest.Wait()
+		err := q.Close(t.Context(), disk.Limit{}, func() error { return nil })
+		if err != nil || time.Since(began) != time.Hour {
+			t.Errorf("Close = %v after %v, want nil after the longest job", err, time.Since(began))
 		}
 	})
 }
