@@ -40,6 +40,9 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 	}
 	policy := Policy(cfg)
 	cfg.Signers = policy.Roster // sorted: nodes may name the members in different orders
+	for _, warning := range cfg.Warnings() {
+		parts.Log.Warn(warning)
+	}
 	if cfg.IgnoredRosterFile != "" {
 		parts.Log.Warn("GP_SIGNERS lists other members than GP_ROSTERFILE: the list counts. "+
 			"To follow the file, set GP_SIGNERS to its path", "file", cfg.IgnoredRosterFile)

@@ -61,8 +61,13 @@ type Config struct {
 	// IgnoredRosterFile is GP_ROSTERFILE if it has given way to a list of other members.
 	IgnoredRosterFile string
 
-	values []Setting // in force, for Values
+	values   []Setting // in force, for Values
+	warnings []string
 }
+
+// Warnings returns a message for each setting, or item of a list, that Load accepted but ignores. Each
+// message names the variable and the fix, and contains no secret.
+func (c Config) Warnings() []string { return c.warnings }
 
 // Values returns the settings in force of a Config that Load has made, in the order of the documentation.
 // Secrets are redacted.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/kelseyhightower/envconfig"
@@ -62,6 +63,7 @@ func load(readFiles func(*parser, *raw, *Config)) (Config, error) {
 		return Config{}, err
 	}
 	c.values = settingsOf(&r)
+	c.warnings = slices.Sorted(slices.Values(p.warnings))
 	return c, nil
 }
 
@@ -81,8 +83,8 @@ func (p *parser) parseConfig(r *raw) Config {
 	return Config{
 		Bootstrap:          parseOne(p, &r.Bootstrap, input.Bool),
 		BootstrapAddr:      p.bootstrapPeers(&r.BootstrapAddr),
-		ConnectionAddr:     parseList(p, &r.ConnectionAddr, parseMultiaddr),
-		ExternalAddr:       parseList(p, &r.ExternalAddr, parseMultiaddr),
+		ConnectionAddr:     parseList(p, &r.ConnectionAddr, parseListenAddr),
+		ExternalAddr:       p.skipPortless(&r.ExternalAddr, parseList(p, &r.ExternalAddr, parseMultiaddr)),
 		Network:            parseOne(p, &r.Network, parseNetwork),
 		NetworkKey:         parseOne(p, &r.NetworkKey, input.Key),
 		Signers:            signers,

@@ -17,7 +17,15 @@ const (
 )
 
 // parser reads variables and collects their faults. An unset or wrong variable gives the zero value.
-type parser struct{ faults []string }
+type parser struct {
+	faults   []string
+	warnings []string
+}
+
+// warnf records a problem that does not stop a node from starting.
+func (p *parser) warnf(format string, args ...any) {
+	p.warnings = append(p.warnings, roster.HideKeys(fmt.Sprintf(format, args...)))
+}
 
 // refuse records that a variable is wrong.
 func (p *parser) refuse(v *variable, cause error) { p.refuseItem(v, v.text, cause) }

@@ -31,10 +31,14 @@ func parsePeerID(text string) (peer.ID, error) {
 	return id, nil
 }
 
-// bootstrapPeers joins the addresses of each peer.
+// bootstrapPeers joins the addresses of each peer. A peer stays in the list even if none of its addresses is
+// usable, because it is still allowed to connect to this node.
 func (p *parser) bootstrapPeers(v *variable) []peer.AddrInfo {
 	addrs := parseList(p, v, parseBootstrapAddr)
 	peers, _ := peer.AddrInfosFromP2pAddrs(addrs...) // fails only without a peer ID
+	for i := range peers {
+		peers[i].Addrs = p.skipPortless(v, peers[i].Addrs)
+	}
 	return peers
 }
 
@@ -44,23 +48,55 @@ func parseBootstrapAddr(text string) (multiaddr.Multiaddr, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w%s", err, withID)
 	}
-	if _, id := peer.SplitAddr(addr); id == "" {
+	transport, id := peer.SplitAddr(addr)
+	switch {
+	case len(transport) > 0 && id != "":
+		return addr, nil
+	case !hasPort(addr):
+		return nil, fmt.Errorf("%w%s", errNoPort, withID)
+	default:
 		return nil, fmt.Errorf("it has no peer ID: want %s%s", addr, withID)
 	}
-	return addr, nil
 }
 
-// parseMultiaddr reads an address with a port. Each error ends in an example.
+var errNoPort = errors.New("it has no port: want a multiaddr such as " + exampleMultiaddr)
+
+// skipPortless drops the addresses without a port, with a warning. Nobody can dial them, but a node works
+// without them.
+func (p *parser) skipPortless(v *variable, addrs []multiaddr.Multiaddr) []multiaddr.Multiaddr {
+	var usable []multiaddr.Multiaddr
+	for _, addr := range addrs {
+		if hasPort(addr) {
+			usable = append(usable, addr)
+			continue
+		}
+		p.warnf("%s: skipping %s because it has no port. Add one after the host, such as /tcp/8000",
+			v.name, v.quote(addr.String()))
+	}
+	return usable
+}
+
+// parseListenAddr requires a port: a node does not start unless it can listen on all of its addresses.
+func parseListenAddr(text string) (multiaddr.Multiaddr, error) {
+	addr, err := parseMultiaddr(text)
+	if err == nil && !hasPort(addr) {
+		return nil, errNoPort
+	}
+	return addr, err
+}
+
+// parseMultiaddr reads an address. Its error ends in an example.
 func parseMultiaddr(text string) (multiaddr.Multiaddr, error) {
 	addr, err := multiaddr.NewMultiaddr(text)
 	if err != nil {
 		return nil, fmt.Errorf("want a multiaddr such as %s", suggestMultiaddr(text))
 	}
-	// The port of a /dnsaddr is in its DNS record.
-	if !hasProtocol(addr, multiaddr.P_TCP, multiaddr.P_UDP, multiaddr.P_DNSADDR) {
-		return nil, fmt.Errorf("it has no port: want a multiaddr such as %s", exampleMultiaddr)
-	}
 	return addr, nil
+}
+
+// hasPort is also true for a /dnsaddr, whose port is in its DNS record.
+func hasPort(addr multiaddr.Multiaddr) bool {
+	return hasProtocol(addr, multiaddr.P_TCP, multiaddr.P_UDP, multiaddr.P_DNSADDR)
 }
 
 func hasProtocol(addr multiaddr.Multiaddr, codes ...int) bool {

@@ -151,7 +151,17 @@ func (e *examination) checkSettings(context.Context) []health.Check {
 		const alone = "GP_BOOTSTRAPADDR is unset: this node finds no others, except those of its last run"
 		checks = append(checks, warned("bootstrap", alone)...)
 	}
-	return append(passed("settings", "all %d settings are valid", len(config.Settings())), checks...)
+	return append(checkIgnored(e.cfg.Warnings()), checks...)
+}
+
+// checkIgnored returns the check "settings" for valid settings. It warns if some of them are ignored.
+func checkIgnored(warnings []string) []health.Check {
+	if len(warnings) == 0 {
+		return passed("settings", "all %d settings are valid", len(config.Settings()))
+	}
+	check := health.New("settings", health.Warning, health.Named(warnings, "; "))
+	check.Meaning = "The node starts, but ignores these values."
+	return []health.Check{check}
 }
 
 func (e *examination) checkKey(context.Context) []health.Check {

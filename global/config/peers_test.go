@@ -1,0 +1,39 @@
+package config_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// An address without a port is skipped with a warning, even if it is the only one. Its peer stays in the
+// list, because bootstrap nodes may connect without being members.
+func TestAddressWithoutPortIsSkipped(t *testing.T) {
+	t.Setenv("HOME", home)
+	const (
+		usable   = "/ip4/10.0.0.1/tcp/8000"
+		portless = "/dns4/boot.example"
+		id       = "/p2p/" + peerID
+	)
+	for _, test := range []struct{ name, value, bootstrap, external string }{
+		{"GP_BOOTSTRAPADDR", portless + id + "," + usable + id, "[{" + peerID + ": [" + usable + "]}]", "[]"},
+		{"GP_BOOTSTRAPADDR", portless + id, "[{" + peerID + ": []}]", "[]"},
+		{"GP_EXTERNALADDR", usable + "," + portless, "[]", "[" + usable + "]"},
+		{"GP_EXTERNALADDR", portless, "[]", "[]"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c, err := load(t, map[string]string{test.name: test.value})
+			if err != nil {
+				t.Fatalf("%s: %v", test.value, err)
+			}
+			if fmt.Sprint(c.BootstrapAddr) != test.bootstrap || fmt.Sprint(c.ExternalAddr) != test.external {
+				t.Errorf("%s: bootstrap nodes %v, external addresses %v", test.value, c.BootstrapAddr, c.ExternalAddr)
+			}
+			warnings := c.Warnings()
+			if len(warnings) != 1 || !strings.HasPrefix(warnings[0], test.name) ||
+				!strings.Contains(warnings[0], portless) {
+				t.Errorf("%s: warnings %q", test.value, warnings)
+			}
+		})
+	}
+}
