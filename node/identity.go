@@ -43,10 +43,6 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 	for _, warning := range cfg.Warnings() {
 		parts.Log.Warn(warning)
 	}
-	if cfg.IgnoredRosterFile != "" {
-		parts.Log.Warn("GP_SIGNERS lists other members than GP_ROSTERFILE: the list counts. "+
-			"To follow the file, set GP_SIGNERS to its path", "file", cfg.IgnoredRosterFile)
-	}
 	var rosterFile *roster.File
 	if cfg.SignersFile != "" {
 		rosterFile, err = roster.Open(cfg.SignersFile, cfg.MinimumSignerCount, parts.Now())

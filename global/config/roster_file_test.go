@@ -1,8 +1,10 @@
 package config_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/gossip-price/gossip-price/global/config"
@@ -34,6 +36,43 @@ func TestRosterFileBesideList(t *testing.T) {
 		}
 		if warns := c.IgnoredRosterFile == path; warns != (test.file == "") {
 			t.Errorf("%s: unused roster %q", name, c.IgnoredRosterFile)
+		}
+		if warns := strings.Contains(strings.Join(c.Warnings(), ""), path); warns != (test.file == "") {
+			t.Errorf("%s: warnings %q", name, c.Warnings())
+		}
+	}
+}
+
+// GP_ROSTERFILE overrides a file in GP_SIGNERS. That is a conflict only if they are two different files.
+func TestRosterFileBesideFile(t *testing.T) {
+	dir := t.TempDir()
+	t.Chdir(dir)
+	inForce, other := filepath.Join(dir, "roster.txt"), filepath.Join(dir, "other.txt")
+	err := errors.Join(
+		os.WriteFile(inForce, []byte(anvil+"\n"), 0o600),
+		os.WriteFile(other, []byte(anvil2+"\n"), 0o600),
+		os.Symlink(inForce, "symlink.txt"),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for signers, conflicts := range map[string]bool{
+		other:                             true,
+		inForce:                           false,
+		"./roster.txt":                    false,
+		"symlink.txt":                     false,
+		filepath.Join(dir, "missing.txt"): false, // as in the containers after 'org change'
+	} {
+		c := mustLoad(t, map[string]string{
+			"GP_SIGNERS": signers, "GP_ROSTERFILE": inForce, "GP_MINIMUMSIGNERCOUNT": "1",
+		})
+		if c.SignersFile != inForce || c.Signers[0].String() != anvil || c.IgnoredRosterFile != "" {
+			t.Errorf("%s: file %q, members %v, ignored %q", signers, c.SignersFile, c.Signers, c.IgnoredRosterFile)
+		}
+		text := strings.Join(c.Warnings(), "\n")
+		namesBoth := strings.Contains(text, signers) && strings.Contains(text, inForce)
+		if conflicts && !namesBoth || !conflicts && text != "" {
+			t.Errorf("%s: warnings %q", signers, text)
 		}
 	}
 }

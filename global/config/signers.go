@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -45,7 +46,7 @@ func (p *parser) addresses(v *variable) []signing.Address {
 // readRoster sets Roster and Signers from the file, if the settings name one.
 func (p *parser) readRoster(r *raw, c *Config) {
 	now := time.Now()
-	preferEditedList(c, now)
+	p.chooseRoster(r, c, now)
 	if c.SignersFile == "" {
 		return
 	}
@@ -67,14 +68,29 @@ func (p *parser) readRoster(r *raw, c *Config) {
 	}
 }
 
-// preferEditedList chooses between a list and a file: the folder of 'org new' has both. An edit of the
-// list must count, as it does in the first release: it may take out a stolen key.
-func preferEditedList(c *Config, now time.Time) {
-	hasBoth := len(c.Signers) > 0 && c.SignersFile != ""
-	if hasBoth && matchesNoPeriod(c.Signers, c.SignersFile, now) {
-		c.IgnoredRosterFile = c.SignersFile
+// chooseRoster decides between GP_SIGNERS and GP_ROSTERFILE, and warns if they conflict. The directory of
+// 'org new' sets both. GP_ROSTERFILE wins, except against an edited list: the edit may remove a stolen key.
+func (p *parser) chooseRoster(r *raw, c *Config, now time.Time) {
+	signers, rosterFile := r.Signers.text, r.RosterFile.text
+	switch {
+	case signers == "" || rosterFile == "":
+	case len(c.Signers) > 0 && matchesNoPeriod(c.Signers, rosterFile, now):
+		c.IgnoredRosterFile = rosterFile
 		c.SignersFile = ""
+		p.warnf("GP_SIGNERS lists other members than GP_ROSTERFILE: the list counts. "+
+			"To follow the file, set GP_SIGNERS to its path, %s", rosterFile)
+	case !roster.IsList(signers) && areDifferentFiles(signers, rosterFile):
+		p.warnf("GP_SIGNERS and GP_ROSTERFILE name different files: %s is in force, and %s is ignored. "+
+			"Set both to the same file, or unset one of them", rosterFile, signers)
 	}
+}
+
+// areDifferentFiles reports whether two paths both exist and lead to different files. A missing file is no
+// conflict: after 'org change', GP_SIGNERS has the path for other machines, which the containers don't have.
+func areDifferentFiles(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && !os.SameFile(infoA, infoB)
 }
 
 // matchesNoPeriod reports whether a list differs from the members of each period of a valid file.
