@@ -74,7 +74,7 @@ func (r *Relay) read(ctx context.Context, v *view) error {
 
 // checkChainID keeps the relay on the chain of its start, unless the chain itself has refused that id.
 func (r *Relay) checkChainID(ctx context.Context) error {
-	id, err := r.Chain.ChainID(ctx)
+	id, err := r.chain.ChainID(ctx)
 	if err != nil {
 		return fmt.Errorf("ask the chain for its id: %w", err)
 	}
@@ -91,7 +91,7 @@ func (r *Relay) checkChainID(ctx context.Context) error {
 }
 
 func (r *Relay) readBlock(ctx context.Context, v *view) error {
-	head, err := r.Chain.HeaderByNumber(ctx, nil)
+	head, err := r.chain.HeaderByNumber(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("ask the chain for its last block: %w", err)
 	}
@@ -99,13 +99,13 @@ func (r *Relay) readBlock(ctx context.Context, v *view) error {
 	payer := common.Address(r.Key.Address())
 	var calls errgroup.Group
 	calls.Go(func() (err error) {
-		if v.Nonce, err = r.Chain.NonceAt(ctx, payer, head.Number); err != nil {
+		if v.Nonce, err = r.chain.NonceAt(ctx, payer, head.Number); err != nil {
 			return fmt.Errorf("ask the chain for the relay's nonce: %w", err)
 		}
 		return nil
 	})
 	calls.Go(func() (err error) {
-		if v.Balance, err = r.Chain.BalanceAt(ctx, payer, head.Number); err != nil {
+		if v.Balance, err = r.chain.BalanceAt(ctx, payer, head.Number); err != nil {
 			return fmt.Errorf("ask the chain for the relay's balance: %w", err)
 		}
 		return nil

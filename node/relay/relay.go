@@ -19,8 +19,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/semaphore"
@@ -45,15 +43,6 @@ const (
 	pollTimeout = time.Minute
 )
 
-// Chain is what a relay asks of a chain, as ethclient.Client has it. It must be safe for concurrent use.
-//
-// If it also has that client's TransactionReceipt, the relay logs transactions that revert.
-type Chain interface {
-	bind.ContractBackend
-	ethereum.ChainIDReader
-	ethereum.ChainStateReader
-}
-
 // Options are the settings of a relay. All are needed.
 type Options struct {
 	config.Relay
@@ -66,6 +55,7 @@ type Options struct {
 // Relay pushes prices.
 type Relay struct {
 	Options
+	chain   *sharedChain // all calls go through it, none to Options.Chain
 	gauges  gauges
 	held    *held.Prices
 	streams atomic.Int32  // that are open
@@ -94,6 +84,7 @@ type Relay struct {
 func New(o Options) *Relay {
 	r := &Relay{
 		Options:       o,
+		chain:         newSharedChain(o.Chain),
 		wake:          make(chan struct{}, 1),
 		changingRules: semaphore.NewWeighted(1),
 	}
@@ -128,16 +119,16 @@ func (r *Relay) connect(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	chainID, err := r.Chain.ChainID(ctx)
+	chainID, err := r.chain.ChainID(ctx)
 	if err != nil {
 		return fmt.Errorf("ask the chain for its id: %w", err)
 	}
 	r.chainID.Store(chainID)
-	if r.contract, err = contracts.Open(ctx, r.Chain, common.Address(r.Contract)); err != nil {
+	if r.contract, err = contracts.Open(ctx, r.chain, common.Address(r.Contract)); err != nil {
 		return r.explainNoContract(err)
 	}
 	r.sender = sender.New(sender.Options{
-		Chain: r.Chain, RPC: r.RPC, ChainID: chainID, Contract: common.Address(r.Contract),
+		Chain: r.chain, RPC: r.RPC, ChainID: chainID, Contract: common.Address(r.Contract),
 		Key: r.Key, MaxFee: r.MaxFee, MaxSpend: r.MaxSpend, Log: r.Log,
 	})
 	return r.readSettings(ctx)

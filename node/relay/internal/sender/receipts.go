@@ -27,11 +27,6 @@ const (
 	maxRevertPause   = 5 * time.Minute
 )
 
-// receiptReader is a chain that has receipts.
-type receiptReader interface {
-	TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error)
-}
-
 // sentTx is a transaction that may have reached the pool.
 type sentTx struct {
 	*types.Transaction
@@ -46,16 +41,12 @@ func (s *Sender) awaitReceipt(tx *types.Transaction) {
 
 // readReceipts finds out which transaction of each used nonce was mined, and how it ended.
 func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
-	chain, hasReceipts := s.Chain.(receiptReader)
-	if !hasReceipts {
-		return
-	}
 	receipts := make([]*types.Receipt, len(s.sent))
 	var calls sync.WaitGroup
 	for i, tx := range s.sent {
 		if tx.Nonce() < s.account.Nonce {
 			s.sent[i].asks++
-			calls.Go(func() { receipts[i] = askReceipt(ctx, chain, tx.Hash()) })
+			calls.Go(func() { receipts[i] = askReceipt(ctx, s.Chain, tx.Hash()) })
 		}
 	}
 	calls.Wait()
@@ -70,7 +61,7 @@ func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
 }
 
 // askReceipt returns nil after an error: the contract shows whether the prices arrived.
-func askReceipt(ctx context.Context, chain receiptReader, hash common.Hash) *types.Receipt {
+func askReceipt(ctx context.Context, chain Chain, hash common.Hash) *types.Receipt {
 	receipt, err := chain.TransactionReceipt(ctx, hash)
 	if err != nil { // the client also returns a receipt that it could not read
 		return nil

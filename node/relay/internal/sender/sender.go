@@ -12,7 +12,7 @@ import (
 	"math/big"
 	"time"
 
-	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
@@ -22,10 +22,21 @@ import (
 // blocksToMine is how many blocks a transaction gets before it is replaced.
 const blocksToMine = 2
 
+// Chain has the calls that a Sender makes. It must be safe for concurrent use.
+type Chain interface {
+	ethereum.ContractCaller
+	ethereum.GasEstimator
+	ethereum.GasPricer
+	ethereum.GasPricer1559
+	ethereum.TransactionSender
+	TransactionByHash(ctx context.Context, hash common.Hash) (tx *types.Transaction, pending bool, err error)
+	TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error)
+}
+
 // Options are the settings of a Sender. All are needed.
 type Options struct {
-	Chain    bind.ContractBackend // may also have TransactionReceipt
-	RPC      string               // the chain's URL, to keep it out of errors
+	Chain    Chain
+	RPC      string // the chain's URL, to keep it out of errors
 	ChainID  *big.Int
 	Contract common.Address
 	Key      signing.Key

@@ -1,0 +1,113 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"math"
+	"math/big"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/accounts/abi/bind/v2"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/ethclient"
+	"golang.org/x/sync/semaphore"
+)
+
+// Chain is what a relay asks of a chain, as ethclient.Client has it. If it also has that client's
+// TransactionReceipt, the relay logs transactions that revert.
+//
+// A Chain need not be safe for concurrent use: a relay makes one call at a time. The exception is a plain
+// *ethclient.Client, which is called concurrently. That matters with many pairs and a contract of the first
+// release, which needs a call for each pair.
+type Chain interface {
+	bind.ContractBackend
+	ethereum.ChainIDReader
+	ethereum.ChainStateReader
+}
+
+// sharedChain makes a Chain safe for concurrent use. It has only the methods that the relay calls, and does
+// not embed the Chain, so that no call can bypass the lock.
+type sharedChain struct {
+	chain Chain
+	calls *semaphore.Weighted
+}
+
+func newSharedChain(chain Chain) *sharedChain {
+	maxCalls := int64(1)
+	if _, concurrent := chain.(*ethclient.Client); concurrent {
+		maxCalls = math.MaxInt64
+	}
+	return &sharedChain{chain: chain, calls: semaphore.NewWeighted(maxCalls)}
+}
+
+// locked runs a call once the chain is free. The wait ends with ctx.
+func locked[T any](ctx context.Context, c *sharedChain, call func() (T, error)) (T, error) {
+	if err := c.calls.Acquire(ctx, 1); err != nil {
+		var zero T
+		return zero, err
+	}
+	defer c.calls.Release(1)
+	return call()
+}
+
+func (c *sharedChain) ChainID(ctx context.Context) (*big.Int, error) {
+	return locked(ctx, c, func() (*big.Int, error) { return c.chain.ChainID(ctx) })
+}
+
+func (c *sharedChain) HeaderByNumber(ctx context.Context, block *big.Int) (*types.Header, error) {
+	return locked(ctx, c, func() (*types.Header, error) { return c.chain.HeaderByNumber(ctx, block) })
+}
+
+func (c *sharedChain) NonceAt(ctx context.Context, account common.Address, block *big.Int) (uint64, error) {
+	return locked(ctx, c, func() (uint64, error) { return c.chain.NonceAt(ctx, account, block) })
+}
+
+func (c *sharedChain) BalanceAt(ctx context.Context, account common.Address, block *big.Int) (*big.Int, error) {
+	return locked(ctx, c, func() (*big.Int, error) { return c.chain.BalanceAt(ctx, account, block) })
+}
+
+func (c *sharedChain) CodeAt(ctx context.Context, account common.Address, block *big.Int) ([]byte, error) {
+	return locked(ctx, c, func() ([]byte, error) { return c.chain.CodeAt(ctx, account, block) })
+}
+
+func (c *sharedChain) CallContract(ctx context.Context, call ethereum.CallMsg, block *big.Int) ([]byte, error) {
+	return locked(ctx, c, func() ([]byte, error) { return c.chain.CallContract(ctx, call, block) })
+}
+
+func (c *sharedChain) EstimateGas(ctx context.Context, call ethereum.CallMsg) (uint64, error) {
+	return locked(ctx, c, func() (uint64, error) { return c.chain.EstimateGas(ctx, call) })
+}
+
+func (c *sharedChain) SuggestGasPrice(ctx context.Context) (*big.Int, error) {
+	return locked(ctx, c, func() (*big.Int, error) { return c.chain.SuggestGasPrice(ctx) })
+}
+
+func (c *sharedChain) SuggestGasTipCap(ctx context.Context) (*big.Int, error) {
+	return locked(ctx, c, func() (*big.Int, error) { return c.chain.SuggestGasTipCap(ctx) })
+}
+
+func (c *sharedChain) SendTransaction(ctx context.Context, tx *types.Transaction) error {
+	_, err := locked(ctx, c, func() (struct{}, error) { return struct{}{}, c.chain.SendTransaction(ctx, tx) })
+	return err
+}
+
+func (c *sharedChain) TransactionByHash(ctx context.Context, hash common.Hash) (*types.Transaction, bool, error) {
+	pending := false
+	tx, err := locked(ctx, c, func() (tx *types.Transaction, err error) {
+		tx, pending, err = c.chain.TransactionByHash(ctx, hash)
+		return tx, err
+	})
+	return tx, pending, err
+}
+
+// TransactionReceipt returns errors.ErrUnsupported if the Chain does not have this method.
+func (c *sharedChain) TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error) {
+	reader, ok := c.chain.(interface {
+		TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error)
+	})
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return locked(ctx, c, func() (*types.Receipt, error) { return reader.TransactionReceipt(ctx, hash) })
+}
