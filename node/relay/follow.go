@@ -12,7 +12,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/relay/internal/throttle"
 )
 
 const (
@@ -24,7 +23,7 @@ const (
 
 // follow takes the prices of a node until ctx ends.
 func (r *Relay) follow(ctx context.Context, node *api.Client) {
-	var warnings throttle.Throttle
+	warnings := newThrottle()
 	announce := true
 	for ctx.Err() == nil {
 		err := r.readStream(ctx, node, func() {

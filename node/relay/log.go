@@ -6,18 +6,23 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/relay/internal/throttle"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
 // reportEvery is how often the log is compared with the verdict.
 const reportEvery = time.Second
+
+// newThrottle returns the backoff of a relay's warnings, as docs/relay.md describes it.
+func newThrottle() faultlog.Throttle {
+	return faultlog.Throttle{MinGap: 5 * time.Second, MaxGap: 10 * time.Minute}
+}
 
 // reported is what the log has said.
 type reported struct {
 	began    time.Time // of the first report
 	ready    bool      // the log has said that prices arrive, and not that one is missing
 	warned   bool      // its last line about pushes is a warning
-	warnings throttle.Throttle
+	warnings faultlog.Throttle
 	contract health.Check
 }
 

@@ -87,6 +87,7 @@ func New(o Options) *Relay {
 		chain:         newSharedChain(o.Chain),
 		wake:          make(chan struct{}, 1),
 		changingRules: semaphore.NewWeighted(1),
+		reported:      reported{warnings: newThrottle()},
 	}
 	r.status.deliveryTime = r.deliveryTime()
 	r.held = held.New(o.Pairs, r.status.deliveryTime)

@@ -1,37 +1,84 @@
-// Package faultlog logs why HTTP requests failed. Readers don't get the causes, which name the users, hosts
-// and files of the operator. The log travels in a request's context, so the API and the page share it.
+// Package faultlog keeps recurring faults from flooding the log. Throttle decides which repetitions get a
+// line, and Log applies that to failed HTTP requests.
 package faultlog
 
 import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
+	"unicode"
 )
 
-// Readers decide how many requests fail, so the log is bounded.
+// Throttle decides which repetitions of a warning are logged. A warning with new text passes after a gap that
+// doubles from MinGap to MaxGap while warnings keep coming. The same text passes again after MaxGap.
+// It is not safe for concurrent use.
+type Throttle struct {
+	MinGap, MaxGap time.Duration
+
+	words   string // of the last warning that passed
+	passed  time.Time
+	offered time.Time
+	gap     time.Duration
+}
+
+// Allow reports whether to log a warning.
+func (t *Throttle) Allow(text string, now time.Time) bool {
+	if now.Sub(t.offered) >= t.MaxGap {
+		t.gap = 0
+	}
+	t.offered = now
+	words := withoutFigures(text)
+	waited := now.Sub(t.passed)
+	if waited < t.gap || words == t.words && waited < t.MaxGap {
+		return false
+	}
+	t.words = words
+	t.passed = now
+	t.gap = min(max(2*t.gap, t.MinGap), t.MaxGap)
+	return true
+}
+
+// Recovered says that the fault has ended, so the same words are news again. The gap stays.
+func (t *Throttle) Recovered() { t.words = "" }
+
+// withoutFigures drops the words with a digit: ages, amounts, hashes and the ids of requests.
+func withoutFigures(text string) string {
+	var kept []string
+	for word := range strings.FieldsSeq(text) {
+		if !strings.ContainsFunc(word, unicode.IsDigit) {
+			kept = append(kept, word)
+		}
+	}
+	return strings.Join(kept, " ")
+}
+
+// Clients decide how many requests fail, so both the rate and the length of lines are bounded.
 const (
-	pause    = time.Minute // between two lines of one kind
-	maxCause = 4096        // characters; enough for the stack of a panic
+	requestGap = time.Minute // between two lines of one kind
+	maxCause   = 4096        // characters; enough for the stack of a panic
 )
 
-// Log writes at most one line a minute for each kind of fault. It is safe for concurrent use.
+// Log logs why HTTP requests failed, at most once a minute for each kind of fault. Clients don't get the
+// causes, which name the operator's users, hosts and files. A Log travels in a request's context, so the API
+// and the dashboard share it. It is safe for concurrent use.
 type Log struct {
 	log *slog.Logger
 
 	mu    sync.Mutex // guards kinds
-	kinds map[string]tally
+	kinds map[string]*failures
 }
 
-// tally is the state of one kind of fault.
-type tally struct {
-	quietUntil time.Time
-	requests   int // that failed since the last line
+// failures is the state of one kind of fault.
+type failures struct {
+	throttle Throttle
+	requests int // that failed since the last line
 }
 
 // New returns a Log that writes warnings to a logger.
-func New(log *slog.Logger) *Log { return &Log{log: log, kinds: map[string]tally{}} }
+func New(log *slog.Logger) *Log { return &Log{log: log, kinds: map[string]*failures{}} }
 
 type key struct{}
 
@@ -56,12 +103,16 @@ func Record(ctx context.Context, kind string, cause error) {
 func (l *Log) count(kind string) (requests int, due bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	t := l.kinds[kind]
-	t.requests++
-	if time.Now().Before(t.quietUntil) {
-		l.kinds[kind] = t
-		return t.requests, false
+	f := l.kinds[kind]
+	if f == nil {
+		f = &failures{throttle: Throttle{MinGap: requestGap, MaxGap: requestGap}}
+		l.kinds[kind] = f
 	}
-	l.kinds[kind] = tally{quietUntil: time.Now().Add(pause)}
-	return t.requests, true
+	f.requests++
+	requests = f.requests
+	due = f.throttle.Allow(kind, time.Now())
+	if due {
+		f.requests = 0
+	}
+	return requests, due
 }

@@ -1,4 +1,4 @@
-package throttle_test
+package faultlog_test
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gossip-price/gossip-price/node/relay/internal/throttle"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
 func TestLinesOfAnHour(t *testing.T) {
@@ -19,7 +19,7 @@ func TestLinesOfAnHour(t *testing.T) {
 		"new figures":    {func(s int) string { return fmt.Sprintf("refused after %ds, id 0x%x", s, s) }, 6},
 		"new words":      {func(s int) string { return strings.Repeat("no ", s) }, 12},
 	} {
-		var warnings throttle.Throttle
+		warnings := faultlog.Throttle{MinGap: 5 * time.Second, MaxGap: 10 * time.Minute}
 		lines := 0
 		for second := range 3600 {
 			if warnings.Allow(test.text(second), time.Unix(int64(second), 0)) {
@@ -34,7 +34,7 @@ func TestLinesOfAnHour(t *testing.T) {
 
 func TestNewFaultAfterQuietTime(t *testing.T) {
 	t.Parallel()
-	var warnings throttle.Throttle
+	warnings := faultlog.Throttle{MinGap: 5 * time.Second, MaxGap: 10 * time.Minute}
 	now := time.Unix(0, 0)
 	for i := range 10 {
 		now = now.Add(5 * time.Minute)
