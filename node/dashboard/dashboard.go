@@ -4,19 +4,17 @@
 // applies the differences. All links are relative, so the page works under any path. What other nodes send is
 // always shown as text, never as markup.
 //
-// This file routes requests, cache.go shares pages between readers, and page.go gathers the data for the
-// templates in pages/. The larger parts of the page have files of their own. A chart goes from
-// ranges_stored.go (read) through ranges.go (the newest rounds, the figures) to chart.go (drawn).
+// page.go gathers the data for the templates in pages/. A chart is read in ranges.go and drawn in chart.go.
 package dashboard
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"sync"
-	"time"
+
+	"github.com/klauspost/compress/gzhttp"
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -28,10 +26,20 @@ import (
 // under /assets/. The list of pairs has their change only if the node is an api.SeriesNode.
 func New(n api.Node, version string) http.Handler {
 	s := &nodeSite{
-		node:   api.AsSeriesNode(n),
-		pages:  newPageCache(),
-		ranges: newStoreCache[priceRange]("chart", chartWait, chartTimeout),
-		pairs:  newStoreCache[storedPairs]("change of pairs", pairsTimeout, pairsTimeout),
+		node:  api.AsSeriesNode(n),
+		pages: newCache[content](pageWait, 0),
+		ranges: storeQuery[priceRange]{
+			name:    "chart",
+			timeout: chartTimeout,
+			read:    readRange,
+			cache:   newCache[*priceRange](chartWait, storeBackoff),
+		},
+		pairs: storeQuery[storedPairs]{
+			name:    "change of pairs",
+			timeout: pairsTimeout,
+			read:    readPairs,
+			cache:   newCache[*storedPairs](pairsTimeout, storeBackoff),
+		},
 	}
 	return newHandler(version, s.page, func() price.Pair { return s.node.Pairs()[0] })
 }
@@ -39,9 +47,9 @@ func New(n api.Node, version string) http.Handler {
 // nodeSite makes the pages of a gossip node.
 type nodeSite struct {
 	node   api.SeriesNode
-	pages  *pageCache
-	ranges *storeCache[priceRange]
-	pairs  *storeCache[storedPairs]
+	pages  *cache[content]
+	ranges storeQuery[priceRange]
+	pairs  storeQuery[storedPairs]
 }
 
 func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
@@ -51,19 +59,15 @@ func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
 	if !found {
 		return renderUnknownPair(f, r.URL.Query().Get("pair"), pairs)
 	}
-	// The price store is read before the cache is locked, so that other pages never wait for it.
+	// The price store is read before the page is rendered, so that other pages never wait for it.
 	var stored storedParts
 	if v.period != "" {
-		stored.prices = s.ranges.fetch(ctx, v, func(ctx context.Context) (*priceRange, time.Duration, error) {
-			return readRange(ctx, s.node, v)
-		})
+		stored.prices = s.ranges.get(ctx, s.node, v)
 	}
 	if len(pairs) > 1 {
-		stored.pairs = s.pairs.fetch(ctx, view{}, func(ctx context.Context) (*storedPairs, time.Duration, error) {
-			return readPairs(ctx, s.node)
-		})
+		stored.pairs = s.pairs.get(ctx, s.node, view{})
 	}
-	return s.pages.getOrRender(v, func() ([]byte, error) {
+	return cachedPage(s.pages, v, func() (content, error) {
 		return f.render("node.html", newNodePage(ctx, s.node, v, stored, f.frame))
 	})
 }
@@ -71,9 +75,9 @@ func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
 // NewBootstrap returns the handler of a bootstrap node's page. The page shows the node's checks, and the
 // paragraphs that text returns.
 func NewBootstrap(n api.Checker, version string, text func() []string) http.Handler {
-	cache := newPageCache()
+	pages := newCache[content](pageWait, 0)
 	page := func(_ *http.Request, f *files) (content, error) {
-		return cache.getOrRender(view{}, func() ([]byte, error) {
+		return cachedPage(pages, view{}, func() (content, error) {
 			return f.render("bootstrap.html", newBootstrapPage(n, text(), f.frame))
 		})
 	}
@@ -114,13 +118,13 @@ type handler struct {
 
 type pageMaker func(*http.Request, *files) (content, error)
 
-func newHandler(version string, page pageMaker, examplePair func() price.Pair) *handler {
+func newHandler(version string, page pageMaker, examplePair func() price.Pair) http.Handler {
 	loaded := sync.OnceValue(func() *files { return loadFiles(version) })
 	manual := sync.OnceValues(func() (content, error) {
-		body, err := loaded().render("api.html", newManualPage(examplePair(), loaded().frame))
-		return newContent(mediaHTML, body), err
+		return loaded().render("api.html", newManualPage(examplePair(), loaded().frame))
 	})
-	return &handler{files: loaded, manual: manual, page: page}
+	compress, _ := gzhttp.NewWrapper(gzhttp.MinSize(0), gzhttp.EnableZstd(false)) // the options are valid
+	return compress(&handler{files: loaded, manual: manual, page: page})
 }
 
 // ServeHTTP serves /, /api and /assets/.
@@ -133,7 +137,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f := h.files()
 	if asset, ok := f.assets[strings.TrimPrefix(r.URL.Path, "/")]; ok {
 		header.Set("Cache-Control", "public, max-age=31536000, immutable") // other content has another name
-		asset.send(w, r)
+		asset.send(w)
 		return
 	}
 	header.Set("Cache-Control", "no-store")
@@ -154,5 +158,5 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "The page can't be made; the node's log has the cause.", http.StatusServiceUnavailable)
 		return
 	}
-	page.send(w, r)
+	page.send(w)
 }

@@ -6,6 +6,8 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"net/http"
+	"strconv"
 	"strings"
 )
 
@@ -32,7 +34,7 @@ func loadFiles(version string) *files {
 		digest := sha256.Sum256(body)
 		stem, extension, _ := strings.Cut(names[0], ".")
 		link = fmt.Sprintf("assets/%s.%x.%s", stem, digest[:6], extension)
-		assets[link] = newContent(media, body)
+		assets[link] = content{status: http.StatusOK, media: media, body: body}
 		return link
 	}
 	shared := frame{
@@ -46,8 +48,22 @@ func loadFiles(version string) *files {
 }
 
 // render executes a template.
-func (f *files) render(name string, data any) ([]byte, error) {
+func (f *files) render(name string, data any) (content, error) {
 	var b bytes.Buffer
 	err := f.templates.ExecuteTemplate(&b, name, data)
-	return b.Bytes(), err
+	return content{status: http.StatusOK, media: "text/html; charset=utf-8", body: b.Bytes()}, err
+}
+
+// content is a page or an asset.
+type content struct {
+	status int
+	media  string
+	body   []byte
+}
+
+func (c *content) send(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", c.media)
+	w.Header().Set("Content-Length", strconv.Itoa(len(c.body)))
+	w.WriteHeader(c.status)
+	_, _ = w.Write(c.body) // fails only if the reader is gone or too slow
 }

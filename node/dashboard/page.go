@@ -48,8 +48,8 @@ func renderUnknownPair(f *files, asked string, pairs []price.Pair) (content, err
 	const mostPairs = 30
 	data := unknownPairPage{frame: f.frame, Asked: asked, Pairs: pairs[:min(len(pairs), mostPairs)]}
 	data.Title = "No such pair"
-	body, err := f.render("unknown.html", &data)
-	page := content{status: http.StatusNotFound, media: mediaHTML, body: body} // not cached, so not compressed
+	page, err := f.render("unknown.html", &data)
+	page.status = http.StatusNotFound
 	return page, err
 }
 

@@ -401,8 +401,15 @@ func TestAssets(t *testing.T) {
 			t.Errorf("%s: %d %v", link[1], got.Code, got.Header())
 		}
 		r, w := httptest.NewRequest(http.MethodGet, "/"+link[1], http.NoBody), httptest.NewRecorder()
-		r.Header.Set("Accept-Encoding", "br, gzip")
+		r.Header.Set("Accept-Encoding", "br, gzip, zstd")
 		h.ServeHTTP(w, r)
+		for name, want := range map[string]string{
+			"Content-Encoding": "gzip", "Vary": "Accept-Encoding", "Content-Type": got.Header().Get("Content-Type"),
+		} {
+			if values := w.Header().Values(name); len(values) != 1 || values[0] != want {
+				t.Errorf("%s: %s is %q, want %q", link[1], name, values, want)
+			}
+		}
 		zipped, err := gzip.NewReader(w.Body)
 		if err != nil {
 			t.Fatalf("%s: %v", link[1], err)

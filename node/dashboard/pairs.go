@@ -36,7 +36,7 @@ type storedPairs struct {
 }
 
 // readPairs also returns how long its result may be cached.
-func readPairs(ctx context.Context, n api.SeriesNode) (*storedPairs, time.Duration, error) {
+func readPairs(ctx context.Context, n api.SeriesNode, _ view) (*storedPairs, time.Duration, error) {
 	policy := n.Policy()
 	pairs := n.Pairs()
 	now := n.Network().Time.Time
