@@ -97,10 +97,18 @@ func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleL
 	if flags.all || (flags.from != "" && !hasLimit) {
 		limit = noLimit
 	}
-	return &candleListing{
+	l := &candleListing{
 		query: store.CandleQuery{Pair: flags.pair, Every: every, Since: since, Until: until},
 		limit: limit,
-		out:   &candleWriter{out: p.stdout, formatFlags: flags.formatFlags},
 		notes: p.stderr,
-	}, nil
+	}
+	l.out = &listWriter[store.Candle]{
+		out:     p.stdout,
+		format:  flags.formatFlags,
+		header:  store.CandleHeader(),
+		record:  store.CandleRecord,
+		columns: candleColumns,
+		cells:   l.cells,
+	}
+	return l, nil
 }

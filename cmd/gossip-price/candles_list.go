@@ -16,10 +16,11 @@ import (
 type candleListing struct {
 	query store.CandleQuery
 	limit int
-	out   *candleWriter
+	out   *listWriter[store.Candle]
 	notes io.Writer // gets a note for everything that is left out
 
 	pace       store.Pace // zero if a node is asked
+	places     int        // the most decimals of the prices so far
 	isGapNoted bool
 }
 
@@ -88,7 +89,7 @@ func (l *candleListing) run(ctx context.Context, reader candleReader) error {
 		if err != nil {
 			return err
 		}
-		if err := l.out.write(page.Candles); err != nil {
+		if err := l.write(page.Candles); err != nil {
 			return err
 		}
 		shown += len(page.Candles)

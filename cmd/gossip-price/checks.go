@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -104,17 +103,21 @@ func (p *program) configCommand() *cobra.Command {
 			}
 			return json.NewEncoder(p.stdout).Encode(values)
 		}
-		tab := tabwriter.NewWriter(p.stdout, 0, 0, 2, ' ', 0)
+		var text strings.Builder
+		var lines [][]string
 		for _, s := range cfg.Values() {
-			if *explain {
-				fmt.Fprintf(tab, "# %s\n", s.Description)
-			}
-			fmt.Fprintf(tab, "%s\t%s\n", s.Name, s.Value)
+			lines = append(lines, []string{s.Name, s.Value})
 			if s.File != "" {
-				fmt.Fprintf(tab, "%s\t%s\n", s.Name+config.FileSuffix, s.File)
+				lines = append(lines, []string{s.Name + config.FileSuffix, s.File})
+			}
+			if *explain { // each setting is a table of its own, below its description
+				fmt.Fprintf(&text, "# %s\n%s", s.Description, table(lines))
+				lines = nil
 			}
 		}
-		return tab.Flush()
+		text.WriteString(table(lines))
+		_, err = io.WriteString(p.stdout, text.String())
+		return err
 	}
 	return c
 }

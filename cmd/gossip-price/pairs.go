@@ -37,7 +37,7 @@ For a database give --heartbeat.`,
 			if err != nil {
 				return err
 			}
-			return p.writePairs(pairs, format)
+			return newPairWriter(p.stdout, format).write(pairs)
 		},
 	}
 	where.register(c)
@@ -105,37 +105,36 @@ func storedPairs(ctx context.Context, series *store.Series) ([]api.Pair, error) 
 	return pairs, err
 }
 
-func (p *program) writePairs(pairs []api.Pair, format formatFlags) error {
-	if format.json {
-		return writeJSONLines(p.stdout, pairs)
+func newPairWriter(out io.Writer, format formatFlags) *listWriter[api.Pair] {
+	return &listWriter[api.Pair]{
+		out:    out,
+		format: format,
+		header: []string{
+			"pair", "price", "round_time", "open_24h", "open_time", "change_24h_percent", "stale", "made_up",
+		},
+		record: pairRecord,
+		columns: []column{
+			{title: "pair"},
+			{title: "round"},
+			{title: "price", right: true},
+			{title: "change", right: true},
+			{title: "since", right: true},
+			{right: true}, // a note, if there is one
+		},
+		cells: pairCells,
 	}
-	if format.csv {
-		records := [][]string{
-			{"pair", "price", "round_time", "open_24h", "open_time", "change_24h_percent", "stale", "made_up"},
-		}
-		for i := range pairs {
-			records = append(records, pairRecord(&pairs[i]))
-		}
-		return writeCSV(p.stdout, records)
-	}
-	records := [][]string{{"pair", "round", "price", "change", "since", ""}}
-	for i := range pairs {
-		records = append(records, pairCells(&pairs[i]))
-	}
-	return writeTable(p.stdout, records, 2)
 }
 
 // pairRecord returns a line of CSV. What is not known is empty.
 func pairRecord(pair *api.Pair) []string {
-	stamp := func(t time.Time) string { return t.UTC().Format(consensus.TimeFormat) }
 	record := []string{string(pair.Pair), "", "", "", "", "", "", ""}
 	if pair.Price != nil {
 		record[1] = pair.Price.String()
-		record[2] = stamp(pair.RoundTime.Time)
+		record[2] = pair.RoundTime.UTC().Format(consensus.TimeFormat)
 	}
 	if pair.Open != nil && pair.Change != nil {
 		record[3] = pair.Open.String()
-		record[4] = stamp(pair.OpenTime.Time)
+		record[4] = pair.OpenTime.UTC().Format(consensus.TimeFormat)
 		record[5] = *pair.Change
 	}
 	if pair.Stale != nil { // only a node knows these two
@@ -156,15 +155,14 @@ func pairCells(pair *api.Pair) []string {
 		change = formatChange(*pair.Open, *pair.Price)
 		since = input.FormatTime(pair.OpenTime.Time)
 	}
-	note := ""
+	cells := []string{string(pair.Pair), input.FormatTime(pair.RoundTime.Time), pair.Price.String(), change, since}
 	switch {
 	case pair.MadeUp:
-		note = "made up"
+		cells = append(cells, "made up")
 	case pair.Stale != nil && *pair.Stale:
-		note = "old"
+		cells = append(cells, "old")
 	}
-	round := input.FormatTime(pair.RoundTime.Time)
-	return []string{string(pair.Pair), round, pair.Price.String(), change, since, note}
+	return cells
 }
 
 func formatChange(from, to price.Price) string {

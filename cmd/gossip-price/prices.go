@@ -96,7 +96,7 @@ func (p *program) newListing(flags *pricesFlags, hasLimit bool) (*listing, error
 		query:  store.Query{Pair: flags.pair, Since: since, Until: until},
 		limit:  flags.limit,
 		follow: flags.follow,
-		out:    &rowWriter{out: p.stdout, formatFlags: flags.formatFlags},
+		out:    newPriceWriter(p.stdout, flags.formatFlags),
 		notes:  p.stderr,
 	}
 	boundedByTime := flags.at != "" || (flags.from != "" && !flags.follow)

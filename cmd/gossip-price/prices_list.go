@@ -26,7 +26,7 @@ type listing struct {
 	at     *time.Time // one round, by a time in it; nil: any
 	limit  int
 	follow bool
-	out    *rowWriter
+	out    *listWriter[consensus.Row]
 	notes  io.Writer // gets a note for everything that is left out
 }
 

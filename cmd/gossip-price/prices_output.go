@@ -1,58 +1,38 @@
 package main
 
 import (
-	"bytes"
-	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-const tableLine = "%-20s  %-12s  %20v  %4v  %6v  %s\n"
-
-// rowWriter writes rows as JSON lines, as CSV, or as a table for people.
-type rowWriter struct {
-	formatFlags
-	out   io.Writer
-	begun bool // the header is written
-}
-
-// write writes rows, and the header before the first ones.
-func (w *rowWriter) write(rows []consensus.Row) error {
-	withHeader := !w.begun
-	w.begun = true
-	switch {
-	case w.json:
-		return writeJSONLines(w.out, rows)
-	case w.csv:
-		return writeCSV(w.out, rowRecords(rows, withHeader))
+// newPriceWriter returns a writer whose table has fixed widths, so that the rows of --follow line up.
+func newPriceWriter(out io.Writer, format formatFlags) *listWriter[consensus.Row] {
+	return &listWriter[consensus.Row]{
+		out:    out,
+		format: format,
+		header: store.RowHeader(),
+		record: store.RowRecord,
+		columns: []column{
+			{title: "round", width: 20},
+			{title: "pair", width: 12},
+			{title: "price", width: 20, right: true},
+			{title: "seen", width: 4, right: true},
+			{title: "signed", width: 6, right: true},
+			{title: "id"},
+		},
+		cells: func(r *consensus.Row) []string {
+			return []string{
+				input.FormatTime(r.RoundTime.Time),
+				string(r.Pair),
+				r.Price.String(),
+				strconv.Itoa(r.Observers),
+				strconv.Itoa(len(r.SignData)),
+				r.ID.Short(),
+			}
+		},
 	}
-	return writeResult(w.out, rowTable(rows, withHeader))
-}
-
-func rowRecords(rows []consensus.Row, withHeader bool) [][]string {
-	var records [][]string
-	if withHeader {
-		records = append(records, store.RowHeader())
-	}
-	for i := range rows {
-		records = append(records, store.RowRecord(&rows[i]))
-	}
-	return records
-}
-
-// rowTable has columns of a fixed width, so that rows which follow later fit below.
-func rowTable(rows []consensus.Row, withHeader bool) *bytes.Buffer {
-	var text bytes.Buffer
-	if withHeader {
-		fmt.Fprintf(&text, tableLine, "round", "pair", "price", "seen", "signed", "id")
-	}
-	for i := range rows {
-		r := &rows[i]
-		round := input.FormatTime(r.RoundTime.Time)
-		fmt.Fprintf(&text, tableLine, round, r.Pair, r.Price, r.Observers, len(r.SignData), r.ID.Short())
-	}
-	return &text
 }

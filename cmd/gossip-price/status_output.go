@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/input"
@@ -62,17 +61,19 @@ func (s *status) isStarting() bool {
 
 // writePrices writes a line for each pair of a round.
 func writePrices(b *strings.Builder, prices []history.Price) {
-	tab := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	var lines [][]string
 	for i := range prices[:min(len(prices), maxPairs)] {
 		p := &prices[i]
+		pair := "  " + string(p.Pair)
 		if p.Price == nil {
-			fmt.Fprintf(tab, "  %s\t%s\t%s\n", p.Pair, p.State, p.Reason)
+			lines = append(lines, []string{pair, string(p.State), p.Reason})
 			continue
 		}
-		fmt.Fprintf(tab, "  %s\t%s\tseen by %d, from %s to %s; signed by %d; %s\n",
-			p.Pair, p.Price, p.Observers, p.Lowest, p.Highest, p.Signers, storage(p))
+		detail := fmt.Sprintf("seen by %d, from %s to %s; signed by %d; %s",
+			p.Observers, p.Lowest, p.Highest, p.Signers, storage(p))
+		lines = append(lines, []string{pair, p.Price.String(), detail})
 	}
-	_ = tab.Flush() // into memory
+	b.WriteString(table(lines))
 	if more := len(prices) - maxPairs; more > 0 {
 		fmt.Fprintf(b, "  and %d more\n", more)
 	}
@@ -92,8 +93,7 @@ func storage(p *history.Price) string {
 
 func (s *status) writeMembers(b *strings.Builder) {
 	n := s.Network
-	tab := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(tab, "member\theard\tclock\tversion\tunsaved\tconnected to")
+	lines := [][]string{{"member", "heard", "clock", "version", "unsaved", "connected to"}}
 	for i := range n.Members[:min(len(n.Members), maxMembers)] {
 		m := &n.Members[i]
 		heard := "never"
@@ -115,10 +115,9 @@ func (s *status) writeMembers(b *strings.Builder) {
 		if len(m.ConnectedTo)+len(m.Received) == 0 { // no heartbeat of it lists this node's members
 			connections = "-"
 		}
-		fmt.Fprintf(tab, "%s\t%s\t%s\t%s\t%d\t%s\n",
-			m.Address.Short(), heard, clock, version, m.Waiting, connections)
+		lines = append(lines, []string{m.Address.Short(), heard, clock, version, fmt.Sprint(m.Waiting), connections})
 	}
-	_ = tab.Flush() // into memory
+	b.WriteString(table(lines))
 	if more := len(n.Members) - maxMembers; more > 0 {
 		fmt.Fprintf(b, "and %d more\n", more)
 	}

@@ -154,7 +154,7 @@ func TestPagesOfJunk(t *testing.T) {
 	rows, _ := signedRows(t, "acme", 1)
 	for limit, at := range map[int]*time.Time{noLimit: nil, 1: nil, 20: &rows[0].RoundTime.Time} {
 		var out, notes bytes.Buffer
-		writer := &rowWriter{out: &out, formatFlags: formatFlags{json: true}}
+		writer := newPriceWriter(&out, formatFlags{json: true})
 		l := &listing{out: writer, notes: &notes, limit: limit, at: at}
 		if err := l.run(t.Context(), junkFirst{rows[0]}); err != nil || strings.Count(out.String(), "\n") != 1 {
 			t.Errorf("limit %d: %v, %q", limit, err, out.String())

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/input"
@@ -39,7 +38,7 @@ func explain(r *history.Round) string {
 
 func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
 	fmt.Fprintf(b, "\nAttempt %d, began %s\n", a.Number, clockTime(a.Start))
-	tab := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	var lines [][]string
 	for i := range a.Observations {
 		o := &a.Observations[i]
 		seen := []string{strconv.Itoa(len(o.Prices)) + " prices"}
@@ -53,8 +52,8 @@ func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
 				seen = append(seen, text)
 			}
 		}
-		fmt.Fprintf(tab, "  %s\tsaw\t%s\tat %s\n",
-			o.Observer.Short(), strings.Join(seen, ", "), clockTime(o.ObservedTime))
+		at := "at " + clockTime(o.ObservedTime)
+		lines = append(lines, []string{"  " + o.Observer.Short(), "saw", strings.Join(seen, ", "), at})
 	}
 	for i := range a.Proposals {
 		p := &a.Proposals[i]
@@ -71,10 +70,10 @@ func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
 			if s.After != nil {
 				after = fmt.Sprintf("after %d ms", *s.After)
 			}
-			fmt.Fprintf(tab, "  %s\t%s\t%s\t%s\n", s.Signer.Short(), did, after, note)
+			lines = append(lines, []string{"  " + s.Signer.Short(), did, after, note})
 		}
 	}
-	_ = tab.Flush() // into memory
+	b.WriteString(table(lines))
 }
 
 // clockTime is how instants within a round are shown.
