@@ -17,10 +17,9 @@ import (
 
 // candlesFlags are the flags of the command candles.
 type candlesFlags struct {
-	storeFlags
+	sourceFlags
 	rangeFlags
 	formatFlags
-	pace  paceFlags
 	pair  price.Pair
 	every time.Duration
 	limit int
@@ -45,10 +44,10 @@ the next heartbeat is due. A node knows these times. For a database see --interv
 		Args: pairIsFlag,
 		RunE: func(c *cobra.Command, _ []string) error { return p.candles(c, &flags) },
 	}
-	flags.storeFlags.register(c)
+	flags.sourceFlags.register(c)
 	flags.rangeFlags.register(c)
 	flags.formatFlags.register(c)
-	flags.pace.register(c)
+	flags.registerTiming(c)
 	f := c.Flags()
 	pairFlag(f, &flags.pair, "", "the `PAIR`, such as ETH-USD; needed if the network has several")
 	f.Var(parsedFlag[time.Duration]{&flags.every, "duration", store.ParseEvery}, "every",
@@ -73,14 +72,7 @@ func (p *program) candles(c *cobra.Command, flags *candlesFlags) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
-	if flags.node != "" {
-		return l.askNode(ctx, flags.node)
-	}
-	l.pace, err = flags.pace.withSettings()
-	if err != nil {
-		return err
-	}
-	return p.readStore(ctx, &flags.storeFlags, func(s *networkStore) error { return l.readStore(ctx, s) })
+	return flags.read(ctx, p.stderr, func(source priceSource) error { return l.run(ctx, source) })
 }
 
 func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleListing, error) {

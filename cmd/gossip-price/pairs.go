@@ -1,26 +1,20 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
 func (p *program) pairsCommand() *cobra.Command {
-	var where storeFlags
-	var pace paceFlags
+	var flags sourceFlags
 	var format formatFlags
 	c := &cobra.Command{
 		Use:   "pairs",
@@ -33,76 +27,19 @@ For a database give --heartbeat.`,
   gossip-price pairs --url http://10.0.0.7:9000 --json`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			pairs, err := p.readPairs(c.Context(), &where, &pace)
-			if err != nil {
-				return err
-			}
-			return newPairWriter(p.stdout, format).write(pairs)
+			return flags.read(c.Context(), p.stderr, func(source priceSource) error {
+				pairs, err := source.Pairs(c.Context())
+				if err != nil {
+					return err
+				}
+				return newPairWriter(p.stdout, format).write(pairs)
+			})
 		},
 	}
-	where.register(c)
-	pace.register(c)
+	flags.register(c)
+	flags.registerTiming(c)
 	format.register(c)
 	return c
-}
-
-func (p *program) readPairs(ctx context.Context, where *storeFlags, flags *paceFlags) ([]api.Pair, error) {
-	if where.node != "" {
-		node, err := client(where.node)
-		if err != nil {
-			return nil, err
-		}
-		answer, err := askPairs(ctx, node)
-		noteReplay(p.stderr, &answer, "")
-		return answer.Pairs, err
-	}
-	pace, err := flags.withSettings()
-	if err != nil {
-		return nil, err
-	}
-	var pairs []api.Pair
-	err = p.readStore(ctx, where, func(s *networkStore) error {
-		pace, err := s.completePace(ctx, pace, "")
-		if err != nil {
-			return err
-		}
-		pairs, err = storedPairs(ctx, s.series(pace))
-		return err
-	})
-	return pairs, err
-}
-
-func askPairs(ctx context.Context, node *api.Client) (answer api.Pairs, err error) {
-	err = node.Get(ctx, "/v1/pairs", nil, &answer)
-	if errors.Is(err, api.ErrNotFound) {
-		err = fmt.Errorf("%w; ask a gossip node of this version, or read its store with --database", err)
-	}
-	return answer, err
-}
-
-// noteReplay says if a node's prices are not live: those of a pair, or of all if it is empty.
-func noteReplay(notes io.Writer, answer *api.Pairs, pair price.Pair) {
-	isMadeUp := func(p api.Pair) bool { return p.MadeUp && p.Pair == pair }
-	switch {
-	case slices.ContainsFunc(answer.Pairs, isMadeUp):
-		fmt.Fprintf(notes, "the prices of %s are made up by this node's source\n", pair)
-	case answer.Source != "":
-		fmt.Fprintln(notes, "this node's prices are recorded, not live")
-	}
-}
-
-// storedPairs returns all pairs of which the store has a price.
-func storedPairs(ctx context.Context, series *store.Series) ([]api.Pair, error) {
-	names, err := series.Pairs(ctx)
-	if err != nil {
-		return nil, err
-	}
-	tickers, err := series.Tickers(ctx, names, time.Now().Add(-api.ChangeRange))
-	pairs := make([]api.Pair, len(tickers))
-	for i := range tickers {
-		pairs[i] = api.PairOf(&tickers[i])
-	}
-	return pairs, err
 }
 
 func newPairWriter(out io.Writer, format formatFlags) *listWriter[api.Pair] {

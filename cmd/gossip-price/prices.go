@@ -16,7 +16,7 @@ import (
 
 // pricesFlags are the flags of the command prices.
 type pricesFlags struct {
-	storeFlags
+	sourceFlags
 	rangeFlags
 	formatFlags
 	pair   price.Pair
@@ -46,7 +46,7 @@ func (p *program) pricesCommand() *cobra.Command {
 }
 
 func (p *pricesFlags) register(c *cobra.Command) {
-	p.storeFlags.register(c)
+	p.sourceFlags.register(c)
 	p.rangeFlags.register(c)
 	f := c.Flags()
 	pairFlag(f, &p.pair, "", "only this `PAIR`, such as ETH-USD")
@@ -70,17 +70,8 @@ func (p *program) prices(c *cobra.Command, flags *pricesFlags) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
-	if flags.node != "" {
-		node, err := client(flags.node)
-		if err != nil {
-			return err
-		}
-		return l.run(c.Context(), node)
-	}
-	return p.readStore(c.Context(), &flags.storeFlags, func(s *networkStore) error {
-		l.query.Network = s.network
-		return l.run(c.Context(), s.prices)
-	})
+	ctx := c.Context()
+	return flags.read(ctx, p.stderr, func(source priceSource) error { return l.run(ctx, source) })
 }
 
 func (p *program) newListing(flags *pricesFlags, hasLimit bool) (*listing, error) {
