@@ -330,7 +330,7 @@ func TestContractRefusesInput(t *testing.T) {
 func TestContractBoundsAnswer(t *testing.T) {
 	t.Parallel()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", maxChainAnswer))
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", 1<<20))
 	}))
 	defer provider.Close()
 	expect(t, exitFailure, "", "longer than 1 MiB", "", feedArgs(chainOwner, provider.URL)...)

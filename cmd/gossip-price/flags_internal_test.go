@@ -4,16 +4,12 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/global/input"
 )
 
 // A new flag that uses a parser of pflag fails here.
@@ -74,17 +70,6 @@ func TestListenAddressWithEmptyPort(t *testing.T) {
 	for _, address := range []string{"localhost:", "[::1]:", ":", ""} {
 		expect(t, exitUsage, "", "want at least 1s", "", "replay-prices", "--addr", address, "--step", "1ms")
 		expect(t, exitUsage, "", "want debug", "", "devnet", "--api", address, "--log", "loud")
-	}
-}
-
-func TestWhyReadsPrintedTimes(t *testing.T) {
-	t.Parallel()
-	at := consensus.Time{Time: time.Now().Add(-time.Hour).UTC()}
-	want := strconv.FormatInt(at.Unix(), 10)
-	for _, text := range []string{want, want + "000", clockTime(at), input.FormatTime(at.Time)} {
-		if round, err := parseAsked(text, nil); err != nil || round != want {
-			t.Errorf("%q: round %s, %v; want %s", text, round, err, want)
-		}
 	}
 }
 

@@ -30,12 +30,13 @@ func (s *stalled) Write(b []byte) (int, error) {
 // A reader of the log that stands still stops nobody. What does not fit is dropped and counted.
 func TestQueueNeverBlocks(t *testing.T) {
 	t.Parallel()
+	const capacity = 1024
 	synctest.Test(t, func(t *testing.T) {
 		file := &stalled{release: make(chan struct{})}
 		q := newQueue(file)
 		_, _ = q.Write([]byte("first\n")) // the writer of the queue takes it, and hangs
 		synctest.Wait()
-		for range maxLines + 7 {
+		for range capacity + 7 {
 			if n, err := q.Write([]byte("line\n")); n != 5 || err != nil {
 				t.Fatalf("Write = %d, %v", n, err)
 			}
@@ -45,7 +46,7 @@ func TestQueueNeverBlocks(t *testing.T) {
 		q.close()
 		text := file.out.String()
 		const note = "gossip-price: 7 lines dropped, because nobody read them\n"
-		if strings.Count(text, "line\n") != maxLines || !strings.HasSuffix(text, note) {
+		if strings.Count(text, "line\n") != capacity || !strings.HasSuffix(text, note) {
 			t.Errorf("%d lines written, and at the end %q", strings.Count(text, "\n"), text[len(text)-80:])
 		}
 	})

@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // What a range or a limit leaves out is told on stderr, and nothing else is.
@@ -45,39 +47,32 @@ func TestPricesTellWhatIsLeftOut(t *testing.T) {
 
 func TestRoundsThatHaveNotEndedAreNoGap(t *testing.T) {
 	t.Parallel()
-	minute := func(n int) consensus.Round { return consensus.Round(first().Unix() + 60*int64(n)) }
-	now := minute(2).Start().Add(10 * time.Second)
-	expected := roundRange{interval: time.Minute}
-	if err := expected.set(first(), first().Add(time.Hour), now); err != nil {
-		t.Fatal(err)
-	}
+	signed, signer := signedRows(t, "acme", 6)
+	gapLine := regexp.MustCompile(`(?m)^(GAP|DOUBLE) .*`)
 	for _, test := range []struct {
-		rounds []consensus.Round
-		want   string
+		minutes  []int // of the rows, after 18:30
+		to, want string
 	}{
-		{[]consensus.Round{minute(0), minute(1)}, `^$`},
-		{[]consensus.Round{minute(0), minute(1), minute(2), minute(3)}, `^$`}, // the reader's clock is behind
-		{[]consensus.Round{minute(0)}, `^GAP .* 18:31:00Z, rounds without a price: 1$`},
-		{nil, `^GAP .* 18:31:00Z, rounds without a price: 2$`},
-		{[]consensus.Round{minute(0), minute(1), minute(2), minute(2)}, `^DOUBLE .* 18:32:00Z$`},
+		{[]int{0, 1}, "18:35", `^$`},
+		{[]int{0, 1}, "now", `^$`},
+		{[]int{0, 1, 2, 3}, "18:35", `^$`}, // the reader's clock is behind
+		{[]int{0}, "18:35", `^GAP .* 18:31:00Z, rounds without a price: 1$`},
+		{[]int{5}, "18:35", `^GAP .* 18:31:00Z, rounds without a price: 2$`}, // no row in the range
+		{[]int{0, 1, 2, 2}, "18:35", `^DOUBLE .* 18:32:00Z$`},
 	} {
-		found := strings.Join(expected.findGaps("ETH-USD", test.rounds), "\n")
-		if !regexp.MustCompile(test.want).MatchString(found) {
-			t.Errorf("%v: %q, want %s", test.rounds, found, test.want)
+		var rows []consensus.Row
+		for _, minute := range test.minutes {
+			rows = append(rows, signed[2*minute])
 		}
-	}
-}
-
-func TestRangeUntilNowSparesTheRunningRound(t *testing.T) {
-	t.Parallel()
-	now := first().Add(70 * time.Second)
-	expected := roundRange{interval: time.Minute}
-	if err := expected.set(first(), now, now); err != nil {
-		t.Fatal(err)
-	}
-	rounds := []consensus.Round{consensus.Round(first().Unix())}
-	if found := expected.findGaps("ETH-USD", rounds); len(found) > 0 {
-		t.Error(found)
+		synctest.Test(t, func(t *testing.T) {
+			global.Wait(t.Context(), time.Until(first().Add(2*time.Minute+10*time.Second)))
+			code, out, notes := gp(t, jsonOf(t, rows), "verify", "--quorum", "1", "--signers", signer.String(),
+				"--complete", "--interval", "1m", "--from", "2026-11-27T18:30:00Z", "--to", test.to)
+			found := strings.Join(gapLine.FindAllString(out, -1), "\n")
+			if !regexp.MustCompile(test.want).MatchString(found) || (code == 0) != (found == "") {
+				t.Errorf("%v until %s: exit code %d, want %s\n%s%s", test.minutes, test.to, code, test.want, out, notes)
+			}
+		})
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -108,6 +110,28 @@ func TestPrices(t *testing.T) {
 		"prices", "--network", "acme", "--database", url, "--pair", "SOL-USD")
 	expect(t, exitFailure, "", "no price of 2026-11-26 00:00:00Z or before", "",
 		"prices", "--network", "acme", "--database", url, "--at", "2026-11-26")
+}
+
+// However much junk is in the table, the prices behind it are shown.
+func TestPagesOfJunk(t *testing.T) {
+	t.Parallel()
+	rows, _ := signedRows(t, "acme", 1)
+	lastPage := `{"prices":` + jsonOf(t, rows[:1]) + `}`
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if r.FormValue("cursor") == "" {
+			fmt.Fprint(w, `{"prices":[],"junk":7,"next":"next"}`)
+			return
+		}
+		fmt.Fprint(w, lastPage)
+	}))
+	defer node.Close()
+	for _, flag := range []string{"--all", "--limit=1", "--at=2026-11-27T18:30:00Z"} {
+		code, out, notes := gp(t, "", "prices", "--json", "--url", node.URL, flag)
+		if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(notes, "7 entries") {
+			t.Errorf("%s: exit code %d, %q\n%s", flag, code, notes, out)
+		}
+	}
 }
 
 // What 'prices --json' writes, 'verify' takes; and what Postgres makes of the same row. Nothing else holds.

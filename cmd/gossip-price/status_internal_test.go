@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -138,16 +140,36 @@ func TestWhy(t *testing.T) {
 	expect(t, exitFailure, "", "SOL-USD is not in GP_PAIRS", "", "why", "--url", url, "1795804260", "--pair", "SOL-USD")
 }
 
+// Each time that why prints can be passed back to it.
+func TestWhyReadsPrintedTimes(t *testing.T) {
+	t.Parallel()
+	start := consensus.Time{Time: time.Now().Add(-time.Hour).UTC()}
+	unix := strconv.FormatInt(start.Unix(), 10)
+	round := history.Round{
+		Round: consensus.Round(start.Unix()), RoundTime: start, Attempts: []history.Attempt{{Start: start}},
+	}
+	url := nodeWith(t, map[string]any{"/v1/rounds/" + unix: round})
+	out := expect(t, 0, "", "", "", "why", "--url", url, unix)
+	printed := regexp.MustCompile(`Round (\d+), (.+)\n+Attempt 0, began (.+)`).FindStringSubmatch(out)
+	if printed == nil {
+		t.Fatalf("no times in:\n%s", out)
+	}
+	for _, text := range append(printed[1:], unix+"000") {
+		expect(t, 0, out, "", "", "why", "--url", url, text)
+	}
+}
+
 // A former member says so at the top, and connections that are not known are not called 0.
 func TestStatusOfFormerMember(t *testing.T) {
 	t.Parallel()
-	s := status{Ready: true, Network: &members.Network{
+	responses := answers(t, health.OK)
+	responses["/v1/network"] = members.Network{
 		Roster:  members.RosterStatus{Left: consensus.Time{Time: first()}},
 		Members: []members.Member{{Address: signing.Address{1}}},
-	}}
-	screen := s.String()
+	}
+	screen := expect(t, 0, "READY", "", "", "status", "--url", nodeWith(t, responses))
 	lines := strings.Split(screen, "\n")
-	if !strings.HasPrefix(lines[2], "This node left") || !strings.HasSuffix(screen, " -\n") {
+	if len(lines) < 3 || !strings.HasPrefix(lines[2], "This node left") || !strings.HasSuffix(screen, " -\n") {
 		t.Error(screen)
 	}
 }

@@ -1,17 +1,11 @@
 package main
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/store"
 )
 
 func jsonOf(t *testing.T, value any) string {
@@ -135,32 +129,5 @@ func TestComplete(t *testing.T) {
 		"--complete --from 2026-11-27 --to 2026-11-28 --interval 1ms",
 	} {
 		expect(t, exitUsage, "", "interval", "", append([]string{"verify", "--signers", signer.String()}, strings.Fields(arguments)...)...)
-	}
-}
-
-// junkFirst has a page of what are no prices before that with a row.
-type junkFirst struct{ row consensus.Row }
-
-func (s junkFirst) List(_ context.Context, q store.Query) (store.Page, error) {
-	if q.Below == "" {
-		return store.Page{Junk: 7, Next: "next"}, nil
-	}
-	return store.Page{Rows: []consensus.Row{s.row}}, nil
-}
-
-// However much junk is in the table, the prices behind it are shown.
-func TestPagesOfJunk(t *testing.T) {
-	t.Parallel()
-	rows, _ := signedRows(t, "acme", 1)
-	for limit, at := range map[int]*time.Time{noLimit: nil, 1: nil, 20: &rows[0].RoundTime.Time} {
-		var out, notes bytes.Buffer
-		writer := newPriceWriter(&out, formatFlags{json: true})
-		l := &listing{out: writer, notes: &notes, limit: limit, at: at}
-		if err := l.run(t.Context(), junkFirst{rows[0]}); err != nil || strings.Count(out.String(), "\n") != 1 {
-			t.Errorf("limit %d: %v, %q", limit, err, out.String())
-		}
-		if !strings.HasPrefix(notes.String(), "7 entries") {
-			t.Errorf("limit %d: %s", limit, notes.String())
-		}
 	}
 }
