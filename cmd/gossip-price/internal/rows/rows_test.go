@@ -210,13 +210,18 @@ func TestStreams(t *testing.T) {
 	}
 }
 
-func TestEndlessRow(t *testing.T) {
+func TestEndlessLine(t *testing.T) {
 	t.Parallel()
-	long := strings.Repeat("a", 1<<16)
-	for start, rest := range map[string]string{"": long, "{": long + "\n", "id,sign_data\n\"": long + "\n"} {
-		err := rows.Read(io.MultiReader(strings.NewReader(start), &endless{text: rest}), nil)
-		if err == nil || !strings.Contains(err.Error(), "64 MiB") {
-			t.Errorf("%q: %v", start, err)
-		}
+	checkEndless(t, "", "")
+}
+
+// checkEndless reads a start and then endless text, with a separator after every 64 KiB. The reader must give
+// up at its limit.
+func checkEndless(t *testing.T, start, separator string) {
+	t.Helper()
+	rest := &endless{text: strings.Repeat("a", 1<<16) + separator}
+	err := rows.Read(io.MultiReader(strings.NewReader(start), rest), nil)
+	if err == nil || !strings.Contains(err.Error(), "64 MiB") {
+		t.Errorf("%q: %v", start, err)
 	}
 }

@@ -1,0 +1,12 @@
+//go:build slow
+
+package rows_test
+
+import "testing"
+
+// A JSON object and a quoted cell can span lines, so each has its own limit.
+func TestEndlessRow(t *testing.T) {
+	t.Parallel()
+	checkEndless(t, "{", "\n")
+	checkEndless(t, "id,sign_data\n\"", "\n")
+}
