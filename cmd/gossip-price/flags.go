@@ -43,15 +43,15 @@ func (f parsedFlag[T]) String() string {
 func (f parsedFlag[T]) Type() string { return f.kind }
 
 // intFlag is like pflag's IntVar. The command checks the bounds.
-func intFlag(f *pflag.FlagSet, value *int, name string, preset int, usage string) {
-	*value = preset
+func intFlag(f *pflag.FlagSet, value *int, name string, defaultValue int, usage string) {
+	*value = defaultValue
 	parse := func(text string) (int, error) { return input.Int(text, math.MinInt, math.MaxInt) }
 	f.Var(parsedFlag[int]{value, "int", parse}, name, usage)
 }
 
 // durationFlag is like pflag's DurationVar. The command checks the bounds.
-func durationFlag(f *pflag.FlagSet, value *time.Duration, name string, preset time.Duration, usage string) {
-	*value = preset
+func durationFlag(f *pflag.FlagSet, value *time.Duration, name string, defaultValue time.Duration, usage string) {
+	*value = defaultValue
 	f.Var(parsedFlag[time.Duration]{value, "duration", input.Duration}, name, usage)
 }
 
@@ -64,18 +64,18 @@ func textFlag(f *pflag.FlagSet, value *string, name, usage string) {
 
 // hostPortFlag is a flag for an address to listen at. As for net.Listen, an empty value means any free port on
 // all interfaces.
-func hostPortFlag(f *pflag.FlagSet, value *string, name, preset, usage string) {
-	*value = preset
+func hostPortFlag(f *pflag.FlagSet, value *string, name, defaultValue, usage string) {
+	*value = defaultValue
 	parse := func(text string) (string, error) { return input.HostPort(cmp.Or(text, ":")) }
 	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
 }
 
 // pairFlag is the flag --pair. An empty value counts as not given.
-func pairFlag(f *pflag.FlagSet, value *price.Pair, preset price.Pair, usage string) {
-	*value = preset
+func pairFlag(f *pflag.FlagSet, value *price.Pair, defaultValue price.Pair, usage string) {
+	*value = defaultValue
 	parse := func(text string) (price.Pair, error) {
 		if input.Trim(text) == "" {
-			return preset, nil
+			return defaultValue, nil
 		}
 		return input.Pair(text)
 	}

@@ -75,10 +75,12 @@ afterwards. Start no pg_dump in that time: it would save an empty table. Look at
 	return c
 }
 
+var createsDottedRole = regexp.MustCompile(`^CREATE ROLE "[^"]*\.`)
+
 // noteDottedRole warns of a new role that may be a pooler's ROLE.PROJECT. If the owner connects directly,
 // migrate can't tell the suffix from the name.
 func (p *program) noteDottedRole(statements []string) {
-	if slices.ContainsFunc(statements, regexp.MustCompile(`^CREATE ROLE "[^"]*\.`).MatchString) {
+	if slices.ContainsFunc(statements, createsDottedRole.MatchString) {
 		fmt.Fprintln(p.stderr, "the new role has a dot in its name: if your pooler wants users as ROLE.PROJECT, "+
 			"run migrate with a GP_NODEDATABASEURL that has ROLE alone, or with both URLs through the pooler")
 	}

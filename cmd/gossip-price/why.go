@@ -73,6 +73,8 @@ func (p *program) whyCommand() *cobra.Command {
 	return c
 }
 
+var idPrefix = regexp.MustCompile(`^0x([0-9a-f]{2}){1,32}$`)
+
 // parseAsked reads the argument of why: it returns a round, or adds an id to the query. Errors wrap
 // global.ErrUsage.
 func parseAsked(what string, query url.Values) (round string, err error) {
@@ -80,7 +82,7 @@ func parseAsked(what string, query url.Values) (round string, err error) {
 	if word == "latest" {
 		return "", nil
 	}
-	if regexp.MustCompile(`^0x([0-9a-f]{2}){1,32}$`).MatchString(word) {
+	if idPrefix.MatchString(word) {
 		query.Set("id", word)
 		return "", nil
 	}

@@ -54,7 +54,7 @@ func (e *Entry) CheckContent() error {
 }
 
 func (e *Entry) missingNames() []string {
-	return slices.DeleteFunc(provenNames(), func(name string) bool { return e.record.values[name] != "" })
+	return slices.DeleteFunc(slices.Clone(provenNames), func(name string) bool { return e.record.values[name] != "" })
 }
 
 // likelyChange returns nothing if the row shows no trace of another program.

@@ -116,7 +116,7 @@ func (o object) refuseLocalForms() error {
 	if text := o.text("price"); strings.Trim(text, numberCharacters) != "" {
 		return fmt.Errorf("price %.60q: in JSON, want a number such as 3270.54", text)
 	}
-	for _, name := range signedTimes() {
+	for _, name := range signedTimes {
 		text := o.text(name)
 		year := text[:min(len(text), len("2006"))]
 		if strings.Trim(year, digits) != "" {

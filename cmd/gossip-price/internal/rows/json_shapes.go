@@ -89,7 +89,7 @@ func plainForm(name, text string) string {
 	if plain, err := input.Point.Decimal(text); err == nil && name == "price" {
 		return plain
 	}
-	if t, err := input.Time(text); err == nil && slices.Contains(signedTimes(), name) {
+	if t, err := input.Time(text); err == nil && slices.Contains(signedTimes, name) {
 		return t.String()
 	}
 	return text

@@ -16,11 +16,11 @@ import (
 const maxText = 64 << 20
 
 // framePattern matches the lines that SQL shells print around a result. None of them can hold a price.
-const framePattern = `^(` +
+var framePattern = regexp.MustCompile(`^(` +
 	`[-+|: ┌├└]*(---|───)[-+|: ─┬┼┴┐┤┘]*` +
 	`|\(\d+ (rows?|Zeilen?|lignes?|filas?)\)` +
 	`|row_to_json|to_jsonb?|jsonb?_agg|jsonb_pretty|array_to_json|jsonb?_build_object` +
-	`)$`
+	`)$`)
 
 // maxFrame bounds the lines that are compared with framePattern, in bytes.
 const maxFrame = 1 << 20
@@ -31,11 +31,6 @@ type lineReader struct {
 	number int
 
 	source *bufio.Reader
-	frame  *regexp.Regexp
-}
-
-func newLineReader(source *bufio.Reader) *lineReader {
-	return &lineReader{source: source, frame: regexp.MustCompile(framePattern)}
 }
 
 // skipToContent moves on to the next line that is not empty, or returns io.EOF.
@@ -53,7 +48,7 @@ func (r *lineReader) next() error {
 	line, err := r.readLine()
 	r.text = strings.TrimRight(line, "\n\x1a") // DOS ends a file with Ctrl-Z
 	trimmed := input.Trim(r.text)
-	if trimmed == "" || (len(trimmed) <= maxFrame && r.frame.MatchString(trimmed)) {
+	if trimmed == "" || (len(trimmed) <= maxFrame && framePattern.MatchString(trimmed)) {
 		r.text = ""
 	}
 	return err

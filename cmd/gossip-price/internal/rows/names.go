@@ -7,14 +7,12 @@ import (
 	"unicode"
 )
 
-// provenNames returns the columns that verification needs.
-func provenNames() []string {
-	return []string{
-		"id", "network", "pair", "price", "round_time", "observed_time", "first_signer", "sign_data", "proof",
-	}
+// provenNames are the columns that verification needs.
+var provenNames = []string{
+	"id", "network", "pair", "price", "round_time", "observed_time", "first_signer", "sign_data", "proof",
 }
 
-func signedTimes() []string { return []string{"round_time", "observed_time"} }
+var signedTimes = []string{"round_time", "observed_time"}
 
 // checkNames refuses columns of which a reader could take the wrong one.
 func checkNames(names []string) error {
@@ -39,7 +37,7 @@ func apparentName(name string) string {
 	name = strings.ToLower(name)
 	stem, _, _ := strings.Cut(name, ".")
 	stem = strings.Trim(stem, ` "'`)
-	if slices.Contains(provenNames(), stem) {
+	if slices.Contains(provenNames, stem) {
 		return stem
 	}
 	return name

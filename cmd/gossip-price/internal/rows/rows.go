@@ -34,7 +34,7 @@ func Read(in io.Reader, handle func(*Entry) error) error {
 	if err != nil {
 		return fmt.Errorf("read input: %w", err)
 	}
-	lines := newLineReader(text)
+	lines := &lineReader{source: text}
 	err = lines.skipToContent()
 	switch {
 	case errors.Is(err, io.EOF):

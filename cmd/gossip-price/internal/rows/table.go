@@ -59,7 +59,7 @@ func openTable(lines *lineReader) (*tableReader, error) {
 
 // isHeader asks for two known names only, so that the message can name the missing ones.
 func isHeader(names []string) bool {
-	known := slices.DeleteFunc(provenNames(), func(name string) bool { return !slices.Contains(names, name) })
+	known := slices.DeleteFunc(slices.Clone(provenNames), func(name string) bool { return !slices.Contains(names, name) })
 	return len(known) >= 2
 }
 

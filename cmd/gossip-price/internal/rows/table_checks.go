@@ -55,7 +55,7 @@ func checkHeader(line string, own rune) error {
 func hasProvenName(line string, separator rune) bool {
 	for cell := range strings.SplitSeq(line, string(separator)) {
 		name := strings.Join(strings.Fields(input.Trim(cell)), "_")
-		if slices.Contains(provenNames(), apparentName(name)) {
+		if slices.Contains(provenNames, apparentName(name)) {
 			return true
 		}
 	}
