@@ -28,11 +28,13 @@ func (l *candleListing) run(ctx context.Context, source priceSource) error {
 	if err != nil {
 		return err
 	}
-	q := l.query
-	q.Pair = series.Pair
-	for shown := 0; shown < l.limit; {
+	l.query.Pair = series.Pair
+	shown := 0
+	list := func(ctx context.Context, q store.CandleQuery) (store.CandlePage, error) {
 		q.Limit = min(l.limit-shown, store.MaxRows)
-		page, err := series.Candles(ctx, q)
+		return series.Candles(ctx, q)
+	}
+	for page, err := range store.CandlePages(ctx, list, l.query) {
 		if err != nil {
 			return err
 		}
@@ -42,15 +44,17 @@ func (l *candleListing) run(ctx context.Context, source priceSource) error {
 		shown += len(page.Candles)
 		l.noteCut(page.Candles)
 		l.noteGap(page.Candles, series.Pace.Longest())
-		if shown == 0 {
-			fmt.Fprintln(l.notes, explainEmpty(q.Since, q.Until))
-		}
 		if page.Next.IsZero() || len(page.Candles) == 0 {
-			return nil
+			break
 		}
-		q.Until = page.Next
+		if shown >= l.limit {
+			fmt.Fprintf(l.notes, "only the newest %d shown: there are more candles, see --all or --limit\n", l.limit)
+			break
+		}
 	}
-	fmt.Fprintf(l.notes, "only the newest %d shown: there are more candles, see --all or --limit\n", l.limit)
+	if shown == 0 {
+		fmt.Fprintln(l.notes, explainEmpty(l.query.Since, l.query.Until))
+	}
 	return nil
 }
 

@@ -126,25 +126,26 @@ func readPages(
 	ctx context.Context, prices store.Lister, q store.Query, limit int, handle func([]consensus.Row) error,
 ) (pagesRead, error) {
 	var read pagesRead
-	for {
-		missing := limit - read.rows
-		q.Limit = min(missing, store.MaxRows-1) + 1 // one row beyond the limit shows that there are more
-		page, err := prices.List(ctx, q)
+	list := func(ctx context.Context, q store.Query) (store.Page, error) {
+		q.Limit = min(limit-read.rows, store.MaxRows-1) + 1 // one row beyond the limit shows that there are more
+		return prices.List(ctx, q)
+	}
+	for page, err := range store.Pages(ctx, list, q) {
 		if err != nil {
 			return read, err
 		}
-		rows := page.Rows[:min(missing, len(page.Rows))]
+		rows := page.Rows[:min(limit-read.rows, len(page.Rows))]
 		if err := handle(rows); err != nil {
 			return read, err
 		}
 		read.rows += len(rows)
 		read.junk += page.Junk
-		read.hasMore = len(page.Rows) > missing
-		if read.hasMore || page.Next == "" {
-			return read, nil
+		read.hasMore = len(rows) < len(page.Rows)
+		if read.hasMore {
+			break
 		}
-		q.Below = page.Next
 	}
+	return read, nil
 }
 
 // collectPages is readPages into memory.
