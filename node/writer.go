@@ -18,7 +18,7 @@ import (
 // writer brings the prices that wait in the journal to the price store. In its turn it reads which rows are
 // there, inserts the missing ones, and marks both as stored in the journal.
 //
-// writer_schedule.go says when windows begin, writer_read.go how the store is asked, writer_verify.go which
+// writer_schedule.go says when windows begin, writer_verify.go which
 // rows count, writer_setback.go how lost rows are noticed, writer_refusal.go when the store is failing, and
 // writer_state.go what other parts see.
 type writer struct {
@@ -172,20 +172,20 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
 	// "Nobody writes a certificate that lacks the quorum of its round." The reviewer soon shelves it.
 	fails := func(kept store.Kept) bool { return !hasRoundQuorum(&t.policy, kept.Certificate) }
-	answer, err := t.readBack(ctx, slices.DeleteFunc(slices.Clone(due), fails), extraIDs)
+	b := newBatch(t.policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
+	entries, err := t.prices.Read(ctx, b.rows, extraIDs)
 	if err != nil {
 		return err
 	}
-	t.marker.searchIn(answer.entries)
+	t.marker.searchIn(entries)
 	if len(extraIDs) > 0 {
-		t.absentIDs = missingIDs(t.suspectIDs, answer.entries)
+		t.absentIDs = missingIDs(t.suspectIDs, entries)
 	}
-	matched := t.matchRows(answer.rest, answer.entries)
-	found := slices.Concat(answer.confirmed, matched)
+	found := t.matchRows(b, entries)
 	var written, refused []store.Outcome
 	var insertErr error
 	if t.mode == insertMissing {
-		written, refused, insertErr = t.insertRows(ctx, answer.rest.missingRows(len(matched)))
+		written, refused, insertErr = t.insertRows(ctx, b.missingRows(len(found)))
 	}
 	// A turn that only reads, and finds no rows, must not clear the failure.
 	if t.mode == insertMissing || len(found) > 0 {

@@ -4,8 +4,8 @@ package node
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -37,7 +37,7 @@ func newReadCase(t *testing.T, server *postgrestest.Server, setUp string) *readC
 		t.Fatal(err)
 	}
 	c := &readCase{network: storetest.FixedNetwork(t, "write", 4, 4)}
-	for i, pairs := range []int{11, 11, 250} { // a few prices would be read as whole rows
+	for i, pairs := range []int{11, 11, 250} {
 		c.due = append(c.due, c.network.Certify(t, writeRound+consensus.Round(i), 95, storetest.Pairs(pairs)...))
 	}
 	c.network.Quorum = 3
@@ -74,70 +74,58 @@ func (c *readCase) refill(t *testing.T) {
 	}
 }
 
-// readVerdict is all that a turn learns from the store.
-type readVerdict struct {
-	Stored            map[slot]*consensus.Row
-	False, Unreadable []string
-	Newest            int64
-}
-
-func (c *readCase) verdictOf(t *testing.T, prices store.Prices) readVerdict {
+// storedByTurn returns the prices that a new node finds stored.
+func (c *readCase) storedByTurn(t *testing.T) map[slot]bool {
 	t.Helper()
-	w := newTestWriter(t, c.network, prices)
+	w := newTestWriter(t, c.network, c.prices)
 	w.keep(t, c.due...)
 	if err := w.runTurn(t.Context(), leaveMissing); err != nil {
 		t.Fatal(err)
 	}
-	newest, err := w.journal.Newest(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	verdict := readVerdict{Stored: map[slot]*consensus.Row{}, Newest: newest.Created.UnixMilli()}
-	verdict.False = slices.Sorted(slices.Values(w.State().False))
-	verdict.Unreadable = slices.Sorted(slices.Values(w.State().Unreadable))
+	stored := map[slot]bool{}
 	for _, told := range w.told {
-		verdict.Stored[slot{told.Round, told.Pair}] = told.Row
+		stored[slot{told.Round, told.Pair}] = true
 	}
-	return verdict
+	return stored
 }
 
-// compareWithWholeRows returns the verdict of a turn, which must be that of a store that confirms nothing.
-func (c *readCase) compareWithWholeRows(t *testing.T, what string) readVerdict {
+// validRows returns the prices for which a reader of the table finds a valid row.
+func (c *readCase) validRows(t *testing.T) map[slot]bool {
 	t.Helper()
-	got := c.verdictOf(t, c.prices)
-	want := c.verdictOf(t, struct{ store.Prices }{c.prices})
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s:\n%+v\nwant %+v", what, got, want)
+	verifier := c.network.Verifier()
+	valid := map[slot]bool{}
+	for page, err := range store.Pages(t.Context(), c.prices.List, store.Query{Network: "write"}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, row := range page.Rows {
+			if verifier.Verify(&row) == nil {
+				valid[slotOf(&row)] = true
+			}
+		}
 	}
-	return got
+	return valid
 }
 
-func TestWriterConfirmsCertificates(t *testing.T) {
+func TestWriterReadsAlteredTables(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	const alter = "ALTER TABLE prices DROP CONSTRAINT prices_digits, DROP CONSTRAINT prices_proof_array, "
-	for setUp, want := range map[string]int{
-		"": 2,
-		alter + "ALTER price TYPE numeric(38, 18), ALTER lowest TYPE numeric(38, 18)": 2,
+	for _, setUp := range []string{
+		"",
+		alter + "ALTER price TYPE numeric(38, 18), ALTER lowest TYPE numeric(38, 18)",
 		`DO $$ BEGIN
 			EXECUTE format('ALTER DATABASE %I SET DateStyle = ''German''', current_database());
-			EXECUTE format('ALTER DATABASE %I SET TimeZone = ''Asia/Kolkata''', current_database()); END $$`: 2,
-		alter + "ALTER lowest TYPE text":                0,
-		alter + "ALTER highest TYPE double precision":   0,
-		alter + "ALTER proof TYPE json":                 0,
-		alter + "ALTER observed_time TYPE timestamp(3)": 0,
+			EXECUTE format('ALTER DATABASE %I SET TimeZone = ''Asia/Kolkata''', current_database()); END $$`,
+		alter + "ALTER lowest TYPE text",
+		alter + "ALTER highest TYPE double precision",
+		alter + "ALTER proof TYPE json",
+		alter + "ALTER observed_time TYPE timestamp(3)",
+		"ALTER TABLE prices ADD first_sign_data jsonb",
 	} {
 		c := newReadCase(t, server, setUp)
-		var due []store.Kept
-		for _, certificate := range c.due {
-			due = append(due, store.Kept{Certificate: certificate, Waiting: certificate.Pairs[1:]})
-		}
-		confirmed, whole, err := store.ReadBack(t.Context(), c.prices, "write", due, nil)
-		if err != nil || len(confirmed) != want || len(whole) != 10*(2-want) {
-			t.Errorf("%q: %d confirmed, %d whole rows, %v", setUp, len(confirmed), len(whole), err)
-		}
-		if verdict := c.compareWithWholeRows(t, setUp); len(verdict.Stored) != len(c.rows) {
-			t.Errorf("%q: %d prices are stored", setUp, len(verdict.Stored))
+		if stored := c.storedByTurn(t); len(stored) != len(c.rows) {
+			t.Errorf("%q: %d prices are stored, want %d", setUp, len(stored), len(c.rows))
 		}
 	}
 }
@@ -177,7 +165,8 @@ func tableChanges() []string {
 	return changes
 }
 
-func TestWriterJudgesChangedRowsAlike(t *testing.T) {
+// Whatever is done to the table, the writer takes a price as stored only if readers find a valid row for it.
+func TestWriterRejectsChangedRows(t *testing.T) {
 	t.Parallel()
 	c := newReadCase(t, postgrestest.Start(t), `DO $$ DECLARE name text; BEGIN
 		FOR name IN SELECT conname FROM pg_constraint WHERE conrelid = 'prices'::regclass AND contype <> 'n' LOOP
@@ -196,7 +185,9 @@ func TestWriterJudgesChangedRowsAlike(t *testing.T) {
 		for _, scope := range scopes {
 			c.refill(t)
 			c.exec(t, change+" WHERE "+scope)
-			c.compareWithWholeRows(t, change+" WHERE "+scope)
+			if stored, valid := c.storedByTurn(t), c.validRows(t); !maps.Equal(stored, valid) {
+				t.Errorf("%s WHERE %s: %d prices count as stored, %d have a valid row", change, scope, len(stored), len(valid))
+			}
 		}
 	}
 }
