@@ -2,13 +2,132 @@ package recording
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
 
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
 )
+
+// The names of columns, as columnKey writes them. If a file has several of a list, the earliest counts.
+const (
+	timeNames = "roundtime unix unixtime unixtimestamp epoch timestamp datetime time ts tsevent opentime " +
+		"timeopen starttime start timeperiodstart windowstart closetime timeclose transacttime snappedat " +
+		"gmttime localtime uhrzeit zeit heure hora t"
+	dayNames   = "date day observationdate tradedate datum fecha"
+	priceNames = "close closeprice closingprice priceclose closelast price last lastprice adjclose " +
+		"schlusskurs schluss zuletzt kurs preis prix precio mid rate value c"
+	symbolNames = "pair currencypair tradingpair symbol symbolid ticker market product productid instrument " +
+		"instrumentname instid asset coin"
+)
+
+const absent = -1 // the index of a column that a file does not have
+
+// openTable reads a file up to its header.
+func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
+	text, err := global.Text(file)
+	if err != nil {
+		return nil, err
+	}
+	start, _ := text.Peek(1)
+	isJSON := strings.ContainsAny(string(start), "[{")
+	var widest []string // most likely what was meant as the header
+	isHeader := func(names []string) bool {
+		if len(names) > len(widest) {
+			widest = names
+		}
+		c := matchColumns(columnKeys(names, pair), pair)
+		return c.price != absent && (c.time != absent || c.day != absent)
+	}
+	table, err := input.NewTable(text, isHeader, maxRowBytes)
+	switch {
+	case errors.Is(err, global.ErrMalformed) && isJSON:
+		return nil, fmt.Errorf("%w: it is JSON: want CSV with a header such as time,close", global.ErrMalformed)
+	case errors.Is(err, input.ErrNoHeader):
+		return nil, fmt.Errorf("%w: want a line that names a time (time, date, timestamp) and a price "+
+			"(close, price, last), such as time,close; found %.80q", err, strings.Join(widest, ","))
+	default:
+		return table, err
+	}
+}
+
+func hasOptionalTimes(table *input.Table) bool {
+	return table.Separator == ',' && slices.Equal(table.Names, []string{"time", "close"})
+}
+
+// findColumns returns the columns of a table, unless it has two candidates for the price.
+func findColumns(table *input.Table, pair price.Pair) (columns, error) {
+	keys := columnKeys(table.Names, pair)
+	c := matchColumns(keys, pair)
+	c.separator = table.Separator
+	if slices.Contains(keys[c.price+1:], keys[c.price]) {
+		return c, refuse(table.HeaderLine, "several columns are named %q: keep one of them", keys[c.price])
+	}
+	return c, nil
+}
+
+func matchColumns(keys []string, pair price.Pair) columns {
+	c := columns{
+		time:   indexOfAny(keys, timeNames),
+		day:    indexOfAny(keys, dayNames),
+		price:  indexOfAny(keys, priceNames+" "+columnKey(string(pair), pair)),
+		symbol: indexOfAny(keys, symbolNames),
+	}
+	// pandas writes its index first: without a name, or under "Price" for data from Yahoo.
+	hasIndex := c.price > 0 && (keys[0] == "" || keys[0] == "price")
+	if hasIndex && c.time == absent && c.day == absent && keys[c.price] == "close" {
+		c.time = 0
+	}
+	return c
+}
+
+func indexOfAny(keys []string, names string) int {
+	for name := range strings.FieldsSeq(names) {
+		if i := slices.Index(keys, name); i != absent {
+			return i
+		}
+	}
+	return absent
+}
+
+func columnKeys(names []string, pair price.Pair) []string {
+	keys := make([]string, len(names))
+	for i, name := range names {
+		keys[i] = columnKey(name, pair)
+	}
+	return keys
+}
+
+// columnKey drops the marks and units of a name: <CLOSE>, Close (USD) and close_usd are all close.
+func columnKey(name string, pair price.Pair) string {
+	if i := strings.IndexAny(name, "(["); i > 0 {
+		name = name[:i]
+	}
+	key := plainName(name)
+	_, quote := currencies(pair)
+	for _, unit := range []string{"utc", "ms", quote} {
+		key = strings.TrimSuffix(key, unit)
+	}
+	return key
+}
+
+// plainName returns the letters and digits of a name, in lower case. % stays: "Close %" is not a price.
+func plainName(name string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.IsLetter(c) || unicode.IsDigit(c) || c == '%' {
+			return unicode.ToLower(c)
+		}
+		return -1
+	}, name)
+}
 
 const maxCell = 128 // bytes that are kept of a cell: no time or price is longer
 
