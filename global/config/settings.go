@@ -1,5 +1,18 @@
 package config
 
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/agext/levenshtein"
+
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
 // raw holds the variables of a node. It is the one list of settings: the documentation's table and the help
 // are made from its tags.
 //
@@ -67,3 +80,133 @@ func Settings() []Setting { return settingsOf(new(raw)) }
 
 // RelaySettings returns all variables that only a relay reads, in the order of the documentation.
 func RelaySettings() []Setting { return settingsOf(new(rawRelay)) }
+
+// prefix begins the name of every variable.
+const prefix = "GP"
+
+// variable is a field of raw or rawRelay.
+type variable struct {
+	name      string
+	tag       reflect.StructTag
+	text      string // trimmed, or the default; empty: unset
+	untrimmed string // as the environment has it
+	file      string // the path of a secret that is in a file
+}
+
+// Decode implements envconfig.Decoder.
+func (v *variable) Decode(value string) error {
+	v.text = input.Trim(value)
+	v.untrimmed = value
+	return nil
+}
+
+func (v *variable) setDefault(value string) {
+	if v.text == "" && value != "" {
+		v.text = value
+		v.untrimmed = value
+	}
+}
+
+func (v *variable) isSecret() bool { return v.tag.Get("secret") != "" }
+
+func (v *variable) isURL() bool { return v.tag.Get("secret") == "url" }
+
+// nameVariables gives each field of a *raw or *rawRelay its name and its tag, and returns the fields.
+func nameVariables(table any) []*variable {
+	var variables []*variable
+	for field, value := range reflect.ValueOf(table).Elem().Fields() {
+		v, _ := reflect.TypeAssert[*variable](value.Addr()) // the tables have no other type
+		v.name = prefix + "_" + strings.ToUpper(field.Name)
+		v.tag = field.Tag
+		variables = append(variables, v)
+	}
+	return variables
+}
+
+// applyTags makes a table ready to be parsed: its variables get their names and their defaults.
+func applyTags(table any) {
+	for _, v := range nameVariables(table) {
+		v.setDefault(v.tag.Get("preset"))
+	}
+}
+
+// settingsOf returns the variables of a table, without secrets.
+func settingsOf(table any) []Setting {
+	var settings []Setting
+	for _, v := range nameVariables(table) {
+		settings = append(settings, Setting{
+			Name:        v.name,
+			Default:     v.tag.Get("preset"),
+			Description: v.tag.Get("desc"),
+			Value:       v.redacted(),
+			Secret:      v.isSecret(),
+			File:        v.file,
+		})
+	}
+	return settings
+}
+
+const (
+	// settingName finds a name also behind what shells and YAML put before it. Only the name is ever shown: the
+	// rest of a line such as "GP_X: value" may be a secret.
+	settingName = `^(?i:export\s+|set\s+|\$env:|-\s+)?["']?(GP_[\w.-]{0,64})`
+
+	// serviceLink matches the variables that Kubernetes gives each pod for a Service called gp or gp-node1.
+	serviceLink = `^GP_([^=]+_)?(SERVICE_HOST=|SERVICE_PORT(_[^=]+)?=|` +
+		`PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?=|PORT=[a-z]+://)`
+)
+
+// nameFaults finds variables that were meant as settings, but would not be read.
+func nameFaults(environ []string) []string {
+	setting := regexp.MustCompile(settingName)
+	service := regexp.MustCompile(serviceLink)
+	known := knownNames()
+	var faults []string
+	for _, entry := range environ {
+		written, value, _ := strings.Cut(entry, "=")
+		match := setting.FindStringSubmatch(input.Trim(written))
+		if match == nil || input.Trim(value) == "" || service.MatchString(entry) {
+			continue
+		}
+		name := match[1]
+		if err := checkName(name, written, known); err != nil {
+			faults = append(faults, fmt.Sprintf("%s: %v", name, err))
+		}
+	}
+	return faults
+}
+
+// knownNames returns the names of all variables that a node or a relay reads.
+func knownNames() (names []string) {
+	for _, s := range append(Settings(), RelaySettings()...) {
+		names = append(names, s.Name)
+		if s.Secret {
+			names = append(names, s.Name+FileSuffix)
+		}
+	}
+	return names
+}
+
+// checkName checks a name, and all that was written before the equals sign.
+func checkName(name, written string, known []string) error {
+	removed := []string{"GP_PROPOSERS", "GP_PRICEFRESHNESS", "GP_STAGEDELAY"}
+	switch {
+	case slices.Contains(removed, name):
+		return errors.New("not used since version 2: remove it")
+	case !slices.Contains(known, name):
+		return fmt.Errorf("no such setting; the nearest is %s", nearestName(name, known))
+	case written == name:
+		return nil
+	case strings.HasPrefix(written, "\ufeff"):
+		return errors.New("its file begins with a byte order mark: save it as UTF-8 without one")
+	case input.Trim(written) == name:
+		return fmt.Errorf("there is a blank beside its name: want %s=VALUE", name)
+	default:
+		return fmt.Errorf("there is text beside its name, such as export or a colon: want %s=VALUE", name)
+	}
+}
+
+func nearestName(name string, known []string) string {
+	distance := func(other string) int { return levenshtein.Distance(strings.ToUpper(name), other, nil) }
+	return slices.MinFunc(known, func(a, b string) int { return distance(a) - distance(b) })
+}

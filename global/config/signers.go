@@ -14,8 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// This file reads GP_SIGNERS: a comma list of addresses, or the path of a roster.
-
 // maxSigners bounds a list of members.
 const maxSigners = 1024
 

@@ -10,6 +10,7 @@ package input
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -77,4 +78,30 @@ func cutSign(text string) (unsigned string, negative bool) {
 func plainBlanks(text string) string {
 	text = strings.ReplaceAll(text, "\u00a0", " ")
 	return strings.ReplaceAll(text, "\u202f", " ")
+}
+
+const (
+	quoteMarks    = "\"'`‘’“”„"
+	shellComment  = `(^|[\s\pZ])#`
+	shellVariable = `(\$[A-Za-z_{(]|%[A-Za-z_]{3}\w*%)` // but not the escapes of a%C3%A4
+
+	hasQuotes   = "it has a quote, which only a shell removes: want the value without quotes"
+	hasComment  = "it has a comment, which only a shell removes: want the comment on a line of its own"
+	hasVariable = "it has a variable, which only a shell expands: want the value of the variable"
+)
+
+// CheckLiteral refuses a value that was written for a shell, but has not passed one: it begins with a quote
+// or a variable, or a comment follows it. 'docker run --env-file' passes all of these on.
+func CheckLiteral(text string) error {
+	text = Trim(text)
+	switch {
+	case regexp.MustCompile(`^[` + quoteMarks + `]`).MatchString(text):
+		return refuse(hasQuotes)
+	case regexp.MustCompile(shellComment).MatchString(text):
+		return refuse(hasComment)
+	case regexp.MustCompile(`^` + shellVariable).MatchString(text):
+		return refuse(hasVariable)
+	default:
+		return nil
+	}
 }
