@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -188,4 +190,118 @@ func serve(ctx context.Context, listener net.Listener, server *http.Server) erro
 		return fmt.Errorf("serve HTTP: %w", err)
 	}
 	return nil
+}
+
+// maxScrapers bounds the connections to that address that are kept open. As many again get one answer,
+// and are closed.
+const maxScrapers = 64
+
+// listenForMetrics opens the address. Without one it returns nil.
+func listenForMetrics(ctx context.Context, addr string) (listener net.Listener, err error) {
+	if addr != "" {
+		listener, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("listen for metrics at GP_METRICSADDR: %w", err)
+	}
+	return listener, nil
+}
+
+// MetricsAddr returns the address at which only /metrics is served, HOST:PORT. It is empty if there is none.
+func (s *Server) MetricsAddr() string {
+	if s.metricsListener == nil {
+		return ""
+	}
+	return s.metricsListener.Addr().String()
+}
+
+func (s *Server) serveMetrics(ctx context.Context) error {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", s.routeHandler(route{endpoint: s.metricsEndpoint()}))
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
+		sendProblem(w, problemf(http.StatusNotFound, "this is GP_METRICSADDR, which serves only /metrics: "+
+			"ask GP_APIADDR, or run the command on the node's machine without --url"))
+	})
+	server := newHTTPServer(logRequests(s.options.Log, mux), s.options.Log)
+	conns.Limit(ctx, server, maxScrapers, maxScrapers)
+	return serve(ctx, s.metricsListener, server)
+}
+
+// logRequests returns a handler that logs each request at debug level, when its answer has ended.
+func logRequests(log *slog.Logger, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		ctx := r.Context()
+		if !log.Enabled(ctx, slog.LevelDebug) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		began := time.Now()
+		answer := &statusWriter{ResponseWriter: w, status: http.StatusOK}
+		defer func() { // an answer that is cut off ends in a panic
+			// The query stays out: a proxy in front may take its tokens there.
+			log.DebugContext(ctx, "HTTP request",
+				"method", fmt.Sprintf("%.16s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
+				"status", answer.status, "from", r.RemoteAddr, "ms", time.Since(began).Milliseconds())
+		}()
+		next.ServeHTTP(answer, r)
+	})
+}
+
+// statusWriter remembers the status of an answer.
+type statusWriter struct {
+	http.ResponseWriter
+	status int
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w *statusWriter) WriteHeader(status int) {
+	w.status = status
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// Flush implements http.Flusher, by which the compression passes a part of an answer on.
+func (w *statusWriter) Flush() { _ = w.FlushError() }
+
+// FlushError lets a stream notice that its reader has gone.
+func (w *statusWriter) FlushError() error {
+	return http.NewResponseController(w.ResponseWriter).Flush()
+}
+
+// Unwrap lets http.ResponseController set deadlines.
+func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// allowOrigins lets scripts of some origins read the answers (CORS: the Fetch standard, section 3.2).
+// The origin "*" stands for all.
+func allowOrigins(origins []string, h http.Handler) http.Handler {
+	if len(origins) == 0 {
+		return h
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		header := w.Header()
+		header.Add("Vary", "Origin")
+		i := slices.IndexFunc(origins, func(o string) bool { return o == "*" || o == r.Header.Get("Origin") })
+		if i < 0 {
+			h.ServeHTTP(w, r)
+			return
+		}
+		header.Set("Access-Control-Allow-Origin", origins[i])
+		header.Set("Access-Control-Expose-Headers", "Retry-After")
+		if r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "" {
+			answerPreflight(w, r)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}
+
+// answerPreflight allows all headers that a script wants to send: no header gives a reader more rights. They
+// are named one by one, because "*" does not cover Authorization, which a proxy may need.
+func answerPreflight(w http.ResponseWriter, r *http.Request) {
+	allowed := append([]string{"Last-Event-ID"}, r.Header.Values("Access-Control-Request-Headers")...)
+	header := w.Header()
+	header.Add("Vary", "Access-Control-Request-Headers")
+	header.Set("Access-Control-Allow-Methods", "GET, HEAD")
+	header.Set("Access-Control-Allow-Headers", strings.Join(allowed, ", "))
+	header.Set("Access-Control-Max-Age", "86400")
+	w.WriteHeader(http.StatusNoContent)
 }

@@ -13,8 +13,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// This file answers how the node and its network are.
-
 // Alive is the answer of /healthz.
 type Alive struct {
 	Status  string `json:"status"`

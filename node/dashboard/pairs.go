@@ -13,8 +13,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// This file has the list of pairs. Its prices come from memory, and their past from the price store.
-
 const (
 	// pairsTimeout bounds both the wait for the price store and its answer. Each page with the list waits.
 	pairsTimeout = time.Second
