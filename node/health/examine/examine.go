@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -219,4 +221,29 @@ func warned(name, format string, args ...any) []health.Check {
 
 func failed(name string, err error) []health.Check {
 	return []health.Check{health.New(name, health.Failing, err.Error())}
+}
+
+// checkSecretFiles warns of a secret that every user may read. A node starts with it, because Docker and
+// Kubernetes use that mode by default, and a container has no other users.
+func (e *examination) checkSecretFiles(context.Context) []health.Check {
+	const othersRead = 0o004
+	var files, exposed []string
+	for _, setting := range e.cfg.Values() {
+		info, err := os.Stat(setting.File)
+		if err != nil { // the setting is not from a file
+			continue
+		}
+		files = append(files, setting.File)
+		if info.Mode()&othersRead != 0 && runtime.GOOS != "windows" {
+			exposed = append(exposed, setting.File)
+		}
+	}
+	switch {
+	case len(exposed) > 0:
+		return warned("secret_files", "every user may read %s", health.Named(exposed, ", "))
+	case len(files) > 0:
+		return passed("secret_files", "other users can't read %s", health.Named(files, ", "))
+	default:
+		return nil
+	}
 }
