@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -254,4 +256,198 @@ func (s Settings) termsBefore(date time.Time) []Term {
 		count++
 	}
 	return s.Terms[:count]
+}
+
+func (p *planner) addDifference(format string, args ...any) {
+	p.Differences = append(p.Differences, fmt.Sprintf(format, args...))
+}
+
+func (p *planner) describePresent() {
+	p.addDifference("at present the contract %s", p.compare(p.actual.At(p.now), p.periods[0].Term))
+}
+
+// describePastTerms reports whether an ended term, which still counts for its rounds, was never the roster's.
+func (p *planner) describePastTerms() (found bool) {
+	known := p.goal.Roster.PeriodsFrom(p.horizon())
+	for i, next := range p.actual.Terms[1:] {
+		past := p.actual.Terms[i].Term
+		stillCounts := next.From.After(p.horizon()) && !next.From.After(p.now)
+		isKnown := slices.ContainsFunc(known, func(period roster.Period) bool { return period.Equal(past) })
+		if stillCounts && !isKnown {
+			found = true
+			p.addDifference("for rounds before %s the contract %s",
+				global.RFC3339(next.From), p.compare(past, p.goal.Roster.At(next.From.Add(-time.Second))))
+		}
+	}
+	return found
+}
+
+// describeMaxAge reports whether maxAge differs.
+func (p *planner) describeMaxAge() bool {
+	has := p.actual.MaxAge / time.Second
+	wanted := p.goal.MaxAge / time.Second
+	switch {
+	case has < wanted:
+		p.addDifference("maxAge is %d s, want %d s: the contract may refuse the newest price as too old",
+			has, wanted)
+	case has > wanted:
+		p.addDifference("maxAge is %d s, want %d s: the contract takes older prices than it needs to", has, wanted)
+	}
+	return has != wanted
+}
+
+func (p *planner) describeDate(date time.Time, wanted roster.Term) {
+	before := date.Add(-time.Second)
+	has := p.actual.At(date)
+	switch {
+	case has.Equal(wanted):
+	case !wanted.Equal(p.wantedAt(before)):
+		p.addDifference("from %s the contract %s", global.RFC3339(date), p.compare(has, wanted))
+	case !has.Equal(p.actual.At(before)):
+		p.addDifference("the contract plans a change for %s that the roster does not have: from then on it %s",
+			global.RFC3339(date), p.compare(has, wanted))
+	}
+}
+
+// describeRefusal reports whether the contract refuses a term.
+func (p *planner) describeRefusal(when string, term roster.Term) bool {
+	err := CheckTerm(term)
+	if err != nil {
+		p.addDifference("%s no call helps, because %v", when, err)
+	}
+	return err != nil
+}
+
+// compare returns the rest of a sentence that begins with "the contract". The terms must differ.
+func (p *planner) compare(has, wanted roster.Term) string {
+	var parts []string
+	if lacking := wanted.Without(has); len(lacking) > 0 {
+		parts = append(parts, "lacks "+p.names(lacking))
+	}
+	if surplus := has.Without(wanted); len(surplus) > 0 {
+		parts = append(parts, "has "+p.names(surplus)+" left over")
+	}
+	if has.Quorum != wanted.Quorum {
+		parts = append(parts, fmt.Sprintf("has a quorum of %d instead of %d", has.Quorum, wanted.Quorum))
+	}
+	return strings.Join(parts, "; it ")
+}
+
+// names lists addresses, with their names if the roster has some.
+func (p *planner) names(addresses []signing.Address) string {
+	names := make([]string, len(addresses))
+	for i, address := range addresses {
+		names[i] = address.String()
+		if name := p.goal.Roster.NameOf(address); name != "" {
+			names[i] = fmt.Sprintf("%.40s (%s)", name, address)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// describeWait says when to send a schedule that the contract does not take yet.
+func describeWait(earliest, date time.Time) string {
+	const reason = "a contract holds 8 terms, and takes a date a year ahead at most"
+	if earliest.Before(date) {
+		return fmt.Sprintf("after %s and before %s (%s)", global.RFC3339(earliest), global.RFC3339(date), reason)
+	}
+	return fmt.Sprintf("at %s, so prices from %s until then may be refused (%s)",
+		global.RFC3339(earliest), global.RFC3339(date), reason)
+}
+
+// PlanFirstRelease is Plan for a contract of the first release. That knows no dates, so each change needs a
+// configure in the time in which the network's term satisfies the contract's, old and new.
+func (s Settings) PlanFirstRelease(goal Goal, now time.Time) Plan {
+	p := newPlanner(s, goal, now)
+	has := s.At(now)
+	switch {
+	case p.isAhead():
+		p.periods = p.periods[1:]
+	case !has.Equal(p.periods[0].Term):
+		p.describePresent()
+		p.skipLeavingKeys()
+	}
+	if p.describeMaxAge() {
+		p.skipLeavingKeys()
+	}
+	if s.MaxAge != p.goal.MaxAge || !has.Equal(p.periods[0].Term) {
+		p.configure()
+		p.awaitFirstRound()
+	}
+	for i, period := range p.periods[1:] {
+		p.describeDate(period.From, period.Term)
+		p.planWindow(p.periods[i], p.periods[i+1:])
+	}
+	return p.Plan
+}
+
+// isAhead reports whether the contract has the next term, and takes the present prices with it.
+func (p *planner) isAhead() bool {
+	has := p.actual.At(p.now)
+	return len(p.periods) > 1 && has.Equal(p.periods[1].Term) && p.periods[0].Satisfies(has)
+}
+
+// awaitFirstRound delays the present configure if it would refuse a price of the previous term.
+func (p *planner) awaitFirstRound() {
+	present := p.periods[0]
+	previous := p.goal.Roster.At(present.From.Add(-time.Second))
+	round := p.firstRoundFrom(present.From)
+	isRecent := round.After(p.horizon()) && !present.From.After(p.now)
+	canWait := present.Satisfies(p.actual.At(p.now))
+	if len(p.Calls) > 0 && isRecent && canWait && !previous.Satisfies(present.Term) {
+		p.Calls[0].After = round
+		p.Calls[0].When = describeWindow(round, time.Time{})
+	}
+}
+
+// planWindow plans configure for the first of the coming periods.
+func (p *planner) planWindow(previous roster.Period, coming []roster.Period) {
+	period := coming[0]
+	if p.describeRefusal("from "+global.RFC3339(period.From), period.Term) {
+		return
+	}
+	call := Call{Function: "configure", Term: period.Term, MaxAge: p.goal.MaxAge}
+	round := p.firstRoundFrom(period.From)
+	switch {
+	case previous.Satisfies(period.Term):
+		call.Before = round
+		if begin := p.firstRoundFrom(previous.From); begin.After(p.horizon()) {
+			call.After = begin
+		}
+		call.When = describeWindow(call.After, call.Before)
+	case period.Satisfies(previous.Term):
+		call.After = round
+		if len(coming) > 1 {
+			call.Before = p.firstRoundFrom(coming[1].From)
+		}
+		call.When = describeWindow(call.After, call.Before)
+	default:
+		call.After = round
+		call.When = "at " + global.RFC3339(round) + "; prices around that time may be refused, " +
+			"unless the change is split into two dates as docs/onchain.md shows"
+	}
+	if !call.After.IsZero() && p.goal.losesKeySoon(previous, period, p.now) {
+		call.When += ". At once if a key was stolen"
+	}
+	p.add(call)
+}
+
+func (p *planner) firstRoundFrom(date time.Time) time.Time {
+	if date.IsZero() {
+		return date
+	}
+	policy := consensus.Policy{Interval: p.goal.Round}
+	return policy.FirstRoundFrom(date).Start().UTC()
+}
+
+// describeWindow says when to send configure. One of the times may be zero.
+func describeWindow(round, before time.Time) string {
+	if round.IsZero() {
+		return "before " + global.RFC3339(before)
+	}
+	when := fmt.Sprintf("when the contract has a price of the round of %s or a later one", global.RFC3339(round))
+	if before.IsZero() {
+		return when
+	}
+	return when + ", and before " + global.RFC3339(before)
 }
