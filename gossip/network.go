@@ -5,7 +5,8 @@
 //
 // To read the code, start with topic.go, which follows a message from Publish to the Validator of a peer, and
 // requests.go, which follows a request to its response. connections.go has the loop that keeps peers
-// connected.
+// connected. Each receiver of a message runs admitRPC, which applies bans and rate limits, and then validate,
+// which decides whether gossipsub relays the message. Each request has its own stream.
 //
 // A member, in this package, is a connected peer that speaks the network's protocols and is not banned.
 // Bootstrap nodes are members too.

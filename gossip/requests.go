@@ -15,9 +15,6 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// This file follows a request: the sender's side, the receiver's side, and last the framing that both use.
-// Each request has its own stream.
-
 const (
 	// A request or response must move minProgress bytes in each progressTime. Otherwise a slow peer could
 	// keep a node from catching up.

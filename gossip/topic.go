@@ -11,9 +11,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// This file follows a message. The sender calls Publish. Each receiver runs admitRPC, which applies bans and
-// rate limits, and then validate, which decides whether gossipsub relays the message.
-
 // Errors of Topic.Publish.
 var (
 	// ErrTooLarge is returned for data that is longer than the topic's MaxBytes.

@@ -18,8 +18,6 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// This file has the network whose prices the tests bring.
-
 const (
 	network = "contract test"
 	maxAge  = 2 * time.Minute

@@ -211,7 +211,8 @@ func (r *Relay) LogAttr() slog.Attr {
 	return logGroup(r.values, hosts)
 }
 
-// logGroup returns the settings that are set. A value in replaced is logged instead of the real one.
+// logGroup returns the settings that are set. A value in replaced is logged instead of the real one: logs go
+// to other machines and other people, so they get less than 'gossip-price config' shows.
 func logGroup(settings []Setting, replaced map[string]string) slog.Attr {
 	var attrs []slog.Attr
 	for _, s := range settings {

@@ -1,9 +1,8 @@
 // Package source fetches prices from exchanges.
 //
-// A fetch reads downwards from Market.Fetch: plan.go chooses the requests, ask.go sends and repeats them as
-// limit.go allows, client.go sends one, answer.go and match.go find the prices in its answer, and rule.go
-// makes one price of those of all sources. exchange.go has the table of exchanges, and replay.go a stand-in
-// that answers from recorded prices.
+// Market.Fetch queries all sources and combines their prices by a Rule. schedule.go decides which requests go
+// to a source and when, and client.go sends one request and parses its response. exchange.go has the table of
+// exchanges, and replay.go a mock server that plays recorded prices.
 package source
 
 import (

@@ -5,11 +5,10 @@
 //  1. routes.go has the table of all routes, and below it the steps that they share.
 //  2. query.go parses the parameters.
 //  3. prices.go, candles.go, pairs.go, rounds.go or status.go asks the Node. Costly work first waits in a
-//     queue (queues.go).
-//  4. response.go sends the answer, csv.go a file, or problem.go the error.
+//     queue.
+//  4. response.go sends the result or the error, and csv.go a file.
 //
-// server.go listens and stops. stream.go sends the events of feed.go. openapi.go describes the routes for
-// programs, and manual.go for people. cors.go lets other web pages read the answers.
+// server.go listens and stops, stream.go sends events, and openapi.go describes the routes.
 package api
 
 import (

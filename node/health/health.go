@@ -6,8 +6,8 @@
 //
 // To add a check:
 //
-//  1. Add a Rule to the table in the file of its subject: quorum.go, store.go, machine.go, settings.go,
-//     roster.go or network.go.
+//  1. Add a Rule to the table in the file of its subject: quorum.go, store.go, machine.go, settings.go or
+//     network.go.
 //  2. Write its function below that table.
 //  3. Run UPDATE_DOCS=1 go test ./test/docs, which writes it into the documents.
 //

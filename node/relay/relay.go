@@ -5,7 +5,7 @@
 //
 //   - A follower for each node verifies prices and keeps them (follow.go, internal/held).
 //   - One loop reads the chain (poll.go) and pushes what is due (push.go).
-//   - One reporter compares the contract with the held prices (verdict.go), and logs the result (log.go).
+//   - One reporter compares the contract with the held prices (verdict.go), and logs the result (report.go).
 //     It never waits for the chain, so it keeps logging while the RPC hangs.
 //   - One watcher reloads the roster file, if there is one (roster.go).
 package relay

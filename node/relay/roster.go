@@ -13,7 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// openRoster reads the file, if the settings name one.
+// openRoster reads the file, if the settings name one. The contract's owner may need days to remove a key.
+// With the roster, the relay stops counting a key when the network does.
 func (r *Relay) openRoster() error {
 	if r.SignersFile == "" || r.snapshot().roster != nil {
 		return nil
