@@ -16,53 +16,54 @@ import (
 // raw holds the variables of a node. It is the one list of settings: the documentation's table and the help
 // are made from its tags.
 //
-// The tag of a default is "preset". With "default", envconfig would treat unset and empty differently.
+// The tag of a default is "defaultValue". With "default", envconfig would apply it itself: only to unset
+// variables, not to empty ones, and before the files of secrets are read.
 type raw struct {
-	Bootstrap          variable `preset:"false" desc:"run as a bootstrap node, which only connects others: no price, no signature, no database"`
+	Bootstrap          variable `defaultValue:"false" desc:"run as a bootstrap node, which only connects others: no price, no signature, no database"`
 	BootstrapAddr      variable `desc:"addresses of bootstrap nodes, comma list of multiaddrs that end in /p2p/ID"`
-	ConnectionAddr     variable `preset:"/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000" desc:"where to listen for peers, comma list of multiaddrs; the default works without IPv6 too"`
+	ConnectionAddr     variable `defaultValue:"/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000" desc:"where to listen for peers, comma list of multiaddrs; the default works without IPv6 too"`
 	ExternalAddr       variable `desc:"the public address of this node, if it is behind NAT or in a container; comma list of multiaddrs"`
-	Network            variable `preset:"gossip-price" desc:"name of the network; networks of different names never mix"`
+	Network            variable `defaultValue:"gossip-price" desc:"name of the network; networks of different names never mix"`
 	NetworkKey         variable `secret:"true" desc:"32 bytes hex shared by the network; nobody connects without it"`
 	Signers            variable `desc:"the roster: a file with members, quorum and their dates, read every 5 s, or a comma list of addresses; unset: an open network, everybody is a member"`
 	RosterFile         variable `desc:"path of the roster, set by the compose file and local.sh of org new; overrides GP_SIGNERS, unless that is a list that matches no period of the file"`
 	AllowedPeers       variable `desc:"peer IDs that may connect besides the roster and the bootstrap nodes, comma list"`
-	MinimumSignerCount variable `preset:"3" desc:"quorum: how many members must sign a price, at most 31; not used if the file of GP_SIGNERS names a quorum"`
+	MinimumSignerCount variable `defaultValue:"3" desc:"quorum: how many members must sign a price, at most 31; not used if the file of GP_SIGNERS names a quorum"`
 	PrivateKey         variable `secret:"true" desc:"the node's secp256k1 key, 64 hex digits: signer and peer identity"`
 	KeyFile            variable `desc:"file with the key instead; unset: node.key in GP_DATADIR, made on the first start"`
 	DataDir            variable `desc:"folder for the key, the journal and the embedded price store, an absolute path; default ~/.gossip-price"`
 	DatabaseURL        variable `secret:"url" desc:"price store: postgres://USER:PASSWORD@HOST/DB or sqlite:FILE; unset: prices.db in GP_DATADIR"`
 	NodeDatabaseURL    variable `secret:"url" desc:"read by migrate only: the nodes' GP_DATABASEURL; migrate makes its user and gives it the rights of a node"`
-	Pairs              variable `preset:"ETH-USD" desc:"the pairs to price, comma list of BASE-QUOTE; about 1,000 at most"`
-	Sources            variable `preset:"coinbase,kraken,bitstamp,gemini" desc:"where prices come from, comma list of names in docs/sources.md, the first one first; coinbase alone if GP_PRICEURL is set"`
-	PriceRule          variable `preset:"first" desc:"first: the price of the first source, unless the others agree that it is wrong; median: that of all sources, if most agree"`
+	Pairs              variable `defaultValue:"ETH-USD" desc:"the pairs to price, comma list of BASE-QUOTE; about 1,000 at most"`
+	Sources            variable `defaultValue:"coinbase,kraken,bitstamp,gemini" desc:"where prices come from, comma list of names in docs/sources.md, the first one first; coinbase alone if GP_PRICEURL is set"`
+	PriceRule          variable `defaultValue:"first" desc:"first: the price of the first source, unless the others agree that it is wrong; median: that of all sources, if most agree"`
 	MinimumSources     variable `desc:"how many sources must have a price of a pair; unset: as many as the rule needs"`
 	PriceURL           variable `secret:"url" desc:"a server that answers like the sources, each at /NAME, or like the only one; unset: the sources themselves"`
-	FetchPriceInterval variable `preset:"10m" desc:"length of a round; a bare number is seconds"`
-	MaxDeviation       variable `preset:"1%" desc:"how far from the price that this node saw a price may be to be signed"`
+	FetchPriceInterval variable `defaultValue:"10m" desc:"length of a round; a bare number is seconds"`
+	MaxDeviation       variable `defaultValue:"1%" desc:"how far from the price that this node saw a price may be to be signed"`
 	DeviationThreshold variable `desc:"sign a price only when it has moved by more than that, such as 0.5%, or after GP_HEARTBEAT; unset: in each round"`
-	Heartbeat          variable `preset:"1h" desc:"with GP_DEVIATIONTHRESHOLD: how long after its last one a price is signed again though it did not move, at most 24h"`
-	SettlePeriod       variable `preset:"30s" desc:"how long after its last signature a price is written"`
-	FlushInterval      variable `preset:"30s" desc:"how often settled prices are written"`
-	ClockSkew          variable `preset:"5s" desc:"how far apart the clocks of nodes may be; others ignore the prices of a node beyond it"`
-	Archive            variable `preset:"48h" desc:"how long signed prices, and what each node saw, are kept in GP_DATADIR, at least 24h"`
-	APIAddr            variable `preset:"127.0.0.1:9000" desc:"where HTTP is served: / for people, /healthz, /readyz, /metrics, and /v1, which /v1/openapi.json describes; HOST:PORT"`
+	Heartbeat          variable `defaultValue:"1h" desc:"with GP_DEVIATIONTHRESHOLD: how long after its last one a price is signed again though it did not move, at most 24h"`
+	SettlePeriod       variable `defaultValue:"30s" desc:"how long after its last signature a price is written"`
+	FlushInterval      variable `defaultValue:"30s" desc:"how often settled prices are written"`
+	ClockSkew          variable `defaultValue:"5s" desc:"how far apart the clocks of nodes may be; others ignore the prices of a node beyond it"`
+	Archive            variable `defaultValue:"48h" desc:"how long signed prices, and what each node saw, are kept in GP_DATADIR, at least 24h"`
+	APIAddr            variable `defaultValue:"127.0.0.1:9000" desc:"where HTTP is served: / for people, /healthz, /readyz, /metrics, and /v1, which /v1/openapi.json describes; HOST:PORT"`
 	APIOrigins         variable `desc:"web pages whose scripts may read the API, comma list of origins such as https://example.com, or *; unset: none"`
 	MetricsAddr        variable `desc:"a second address that serves /metrics and nothing else, for a Prometheus on another machine; HOST:PORT"`
-	LogLevel           variable `preset:"info" desc:"debug, info, warn or error"`
-	LogFormat          variable `preset:"auto" desc:"text, json, or auto: text on a terminal, json elsewhere"`
+	LogLevel           variable `defaultValue:"info" desc:"debug, info, warn or error"`
+	LogFormat          variable `defaultValue:"auto" desc:"text, json, or auto: text on a terminal, json elsewhere"`
 }
 
 // rawRelay holds the variables that only a relay reads.
 type rawRelay struct {
-	RelayNodes     variable `preset:"http://127.0.0.1:9000" secret:"url" desc:"URLs of the nodes whose prices the relay takes, comma list"`
+	RelayNodes     variable `defaultValue:"http://127.0.0.1:9000" secret:"url" desc:"URLs of the nodes whose prices the relay takes, comma list"`
 	RelayRPC       variable `secret:"url" desc:"JSON-RPC URL of the chain, http or https"`
 	RelayContract  variable `desc:"address of the contract GossipPrice"`
-	RelayThreshold variable `preset:"0.5%" desc:"push a price if it moved by that much from the contract's"`
-	RelayHeartbeat variable `preset:"1h" desc:"push a price if its round began that long after the round of the contract's price"`
+	RelayThreshold variable `defaultValue:"0.5%" desc:"push a price if it moved by that much from the contract's"`
+	RelayHeartbeat variable `defaultValue:"1h" desc:"push a price if its round began that long after the round of the contract's price"`
 	RelayOthers    variable `desc:"addresses of the other relays of this contract, comma list: they take turns"`
-	RelayMaxFee    variable `preset:"50" desc:"the most to pay for a unit of gas, in gwei; while the chain wants more, nothing is pushed"`
-	RelayMaxSpend  variable `preset:"0.05" desc:"the most to spend in a day (UTC), in the chain's coin"`
+	RelayMaxFee    variable `defaultValue:"50" desc:"the most to pay for a unit of gas, in gwei; while the chain wants more, nothing is pushed"`
+	RelayMaxSpend  variable `defaultValue:"0.05" desc:"the most to spend in a day (UTC), in the chain's coin"`
 }
 
 // Setting is one variable.
@@ -126,7 +127,7 @@ func nameVariables(table any) []*variable {
 // applyTags makes a table ready to be parsed: its variables get their names and their defaults.
 func applyTags(table any) {
 	for _, v := range nameVariables(table) {
-		v.setDefault(v.tag.Get("preset"))
+		v.setDefault(v.tag.Get("defaultValue"))
 	}
 }
 
@@ -136,7 +137,7 @@ func settingsOf(table any) []Setting {
 	for _, v := range nameVariables(table) {
 		settings = append(settings, Setting{
 			Name:        v.name,
-			Default:     v.tag.Get("preset"),
+			Default:     v.tag.Get("defaultValue"),
 			Description: v.tag.Get("desc"),
 			Value:       v.redacted(),
 			Secret:      v.isSecret(),

@@ -90,14 +90,14 @@ func parameterTexts(r *http.Request, names []string) (map[string]string, error) 
 }
 
 func unknownParameter(name string, known []string) error {
-	wayOut := fmt.Sprintf("known: %q", known)
+	hint := fmt.Sprintf("known: %q", known)
 	switch {
 	case name == "format":
-		wayOut = "CSV is at /v1/prices.csv and /v1/candles.csv"
+		hint = "CSV is at /v1/prices.csv and /v1/candles.csv"
 	case len(known) == 0:
-		wayOut = "this route takes none"
+		hint = "this route takes none"
 	}
-	return problemf(http.StatusBadRequest, "there is no parameter %.40q here; %s", name, wayOut)
+	return problemf(http.StatusBadRequest, "there is no parameter %.40q here; %s", name, hint)
 }
 
 // setRange reads both ends together, because the meaning of the end depends on the begin. Each end has two

@@ -45,11 +45,11 @@ type hit struct {
 
 // newChart draws a range. It returns nil if there is just one price, or none.
 func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format priceFormat) *chart {
-	pace := store.PaceOf(policy)
+	updates := store.PaceOf(policy)
 	points := r.candles
-	if len(points) > 0 && pace.Holds() && !r.since.IsZero() {
+	if len(points) > 0 && updates.Holds() && !r.since.IsZero() {
 		last := points[len(points)-1]
-		if age := now.Sub(last.CloseRound); age > 0 && age <= pace.Longest() {
+		if age := now.Sub(last.CloseRound); age > 0 && age <= updates.Longest() {
 			points = append(slices.Clip(points), repeatedAt(now, last.Close))
 		}
 	}
@@ -58,14 +58,14 @@ func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format pri
 	}
 	gap := max(r.every, policy.Interval*3/2)
 	if !r.since.IsZero() { // in memory, quiet rounds have points of their own
-		gap += pace.Heartbeat
+		gap += updates.Heartbeat
 	}
 	p := plot{
-		// The axis reaches nearly to the present, so that missing prices show as empty space.
+		// The axis reaches nearly to the present, so that missing prices show as empty supdates.
 		timeAxis:  newTimeAxis(points, r.since, now.Add(-2*policy.Interval)),
 		priceAxis: newPriceAxis(points),
 		points:    points,
-		runs:      splitAtGaps(points, gap, pace.Holds()),
+		runs:      splitAtGaps(points, gap, updates.Holds()),
 	}
 	grid, levels := p.levels()
 	hits := p.hits(format)

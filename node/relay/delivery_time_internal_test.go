@@ -39,7 +39,7 @@ func TestDeliveryTime(t *testing.T) {
 		for number := range 3 {
 			head := &types.Header{Number: big.NewInt(int64(number)), Time: uint64(number * test.block)}
 			began := time.Unix(int64(number*test.block+test.lag), 0)
-			r.pace.record(head, began, began.Add(time.Duration(test.read)*time.Second))
+			r.timing.record(head, began, began.Add(time.Duration(test.read)*time.Second))
 		}
 		if got := r.deliveryTime(); got != time.Duration(test.want)*time.Second {
 			t.Errorf("%+v: %s", test, got)

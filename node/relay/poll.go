@@ -70,7 +70,7 @@ func (r *Relay) read(ctx context.Context, v *view) error {
 	if err != nil {
 		return err
 	}
-	r.pace.record(v.Head, began, time.Now())
+	r.timing.record(v.Head, began, time.Now())
 	r.publish(v)
 	return nil
 }
@@ -168,7 +168,7 @@ func (r *Relay) publish(v *view) {
 		s.readAt = time.Now()
 		s.deliveryTime = deliveryTime
 	})
-	r.held.SetPace(time.Now(), v.time(), deliveryTime)
+	r.held.SetTiming(time.Now(), v.time(), deliveryTime)
 }
 
 func (r *Relay) countSpending(v *view) error {

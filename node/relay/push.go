@@ -67,7 +67,7 @@ func (r *Relay) publishProgress() {
 func (r *Relay) findCandidates(v *view) []candidate {
 	maxAge := r.snapshot().settings.MaxAge
 	// A price that expires on its way would be paid for nothing.
-	oldest := v.time().Add(min(r.pace.blockTime(), maxAge/4) - maxAge)
+	oldest := v.time().Add(min(r.timing.blockTime(), maxAge/4) - maxAge)
 	turns := map[price.Pair]turn{}
 	var candidates []candidate
 	for i, pair := range r.Pairs {

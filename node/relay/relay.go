@@ -74,7 +74,7 @@ type Relay struct {
 
 	// Only the loop uses what follows.
 	sender *sender.Sender
-	pace   pace
+	timing chainTiming
 	turns  map[price.Pair]turn // of the pairs that are due
 	nonce  uint64              // at the last poll
 

@@ -173,31 +173,31 @@ const (
 	maxDeliveryTime = 10 * time.Minute
 )
 
-// pace is how fast a chain and its RPC are.
-type pace struct {
+// chainTiming is the measured speed of a chain and its RPC.
+type chainTiming struct {
 	first, last *types.Header // that were seen
 	readTime    time.Duration // of the last poll
 	clockLag    time.Duration // the age of the last block when it was first seen
 }
 
-func (p *pace) record(head *types.Header, began, now time.Time) {
-	p.readTime = min(now.Sub(began), maxReadTime)
-	if p.last == nil || head.Number.Cmp(p.last.Number) > 0 {
-		p.clockLag = min(max(began.Sub(time.Unix(int64(head.Time), 0)), 0), maxClockLag)
+func (t *chainTiming) record(head *types.Header, began, now time.Time) {
+	t.readTime = min(now.Sub(began), maxReadTime)
+	if t.last == nil || head.Number.Cmp(t.last.Number) > 0 {
+		t.clockLag = min(max(began.Sub(time.Unix(int64(head.Time), 0)), 0), maxClockLag)
 	}
-	if p.first == nil || head.Number.Cmp(p.first.Number) < 0 || head.Time < p.first.Time {
-		p.first = head
+	if t.first == nil || head.Number.Cmp(t.first.Number) < 0 || head.Time < t.first.Time {
+		t.first = head
 	}
-	p.last = head
+	t.last = head
 }
 
 // blockTime returns the average time from one block to the next.
-func (p *pace) blockTime() time.Duration {
-	if p.first == nil || p.last.Number.Cmp(p.first.Number) == 0 {
+func (t *chainTiming) blockTime() time.Duration {
+	if t.first == nil || t.last.Number.Cmp(t.first.Number) == 0 {
 		return assumedBlockTime
 	}
-	blocks := p.last.Number.Int64() - p.first.Number.Int64()
-	elapsed := time.Unix(int64(p.last.Time), 0).Sub(time.Unix(int64(p.first.Time), 0))
+	blocks := t.last.Number.Int64() - t.first.Number.Int64()
+	elapsed := time.Unix(int64(t.last.Time), 0).Sub(time.Unix(int64(t.first.Time), 0))
 	return min(elapsed/time.Duration(max(blocks, 1)), maxBlockTime)
 }
 
@@ -205,8 +205,8 @@ func (p *pace) blockTime() time.Duration {
 // contract. It has a step for the pending transaction, one for each other relay's turn, and one for each
 // batch.
 func (r *Relay) deliveryTime() time.Duration {
-	step := busyInterval + blocksPerTurn*r.pace.blockTime() + readsPerPoll*r.pace.readTime
+	step := busyInterval + blocksPerTurn*r.timing.blockTime() + readsPerPoll*r.timing.readTime
 	batches := (len(r.Pairs) + sender.MaxPrices - 1) / sender.MaxPrices
 	steps := 1 + len(r.otherRelays()) + batches
-	return min(basePatience+r.pace.clockLag+time.Duration(steps)*step, maxDeliveryTime)
+	return min(basePatience+r.timing.clockLag+time.Duration(steps)*step, maxDeliveryTime)
 }

@@ -121,9 +121,9 @@ func thinOut(prices []Price) []Price {
 	return slices.Delete(prices, smallest, smallest+1)
 }
 
-// SetPace takes the time of the chain's last block and the delivery time that suits the chain. A longer
+// SetTiming takes the time of the chain's last block and the delivery time that suits the chain. A longer
 // delivery time extends the deadlines that have not passed.
-func (p *Prices) SetPace(now, block time.Time, deliveryTime time.Duration) {
+func (p *Prices) SetTiming(now, block time.Time, deliveryTime time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.block = block

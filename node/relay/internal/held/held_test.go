@@ -87,14 +87,14 @@ func TestDeadlines(t *testing.T) {
 	f.add(100, 100)
 	f.add(110, 110)
 	f.add(120, 120)
-	f.SetPace(at(135), at(0), 2*deliveryTime)
-	f.SetPace(at(135), at(0), deliveryTime)
+	f.SetTiming(at(135), at(0), 2*deliveryTime)
+	f.SetTiming(at(135), at(0), deliveryTime)
 	for i, want := range []time.Time{{}, at(130), at(160)} {
 		if got := f.prices()[i].Deadline; !got.Equal(want) {
 			t.Errorf("price %d has the deadline %s, want %s", i, got, want)
 		}
 	}
-	f.SetPace(at(135), at(135), deliveryTime)
+	f.SetTiming(at(135), at(135), deliveryTime)
 	if prices := f.prices(); len(prices) != 2 || prices[0].Round() != 110 {
 		t.Errorf("want the last late price and its successor: %v", prices)
 	}
