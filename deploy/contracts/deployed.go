@@ -214,10 +214,11 @@ func (d *Deployed) askTogether(ctx context.Context, block *big.Int, pairs []pric
 	return nil
 }
 
+var tooLarge = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
+
 // isTooLarge reports whether a call met a limit of gas or of bytes.
 func isTooLarge(err error) bool {
-	const words = `(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`
-	return regexp.MustCompile(words).MatchString(wordsOf(err))
+	return tooLarge.MatchString(wordsOf(err))
 }
 
 func (d *Deployed) askOneByOne(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {

@@ -120,10 +120,12 @@ func EmbeddedStore(storeURL string) (file string, ok bool) {
 // NetworkRule describes the valid names of networks.
 const NetworkRule = "1 to 32 of a-z, 0-9 and -, not beginning with -, and not 'prices'"
 
+var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
+
 // ValidNetwork reports whether a network can have the name. The journal of "prices" would be prices.db, which
 // is the embedded price store.
 func ValidNetwork(name string) bool {
-	return name != "prices" && regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`).MatchString(name)
+	return name != "prices" && networkName.MatchString(name)
 }
 
 // String has the name of the network alone. So a Config that is printed or logged by mistake shows no secret,

@@ -117,10 +117,14 @@ func DatabaseURL() (string, error) {
 }
 
 const (
-	hidden    = "(hidden)"   // stands for a secret
-	masked    = "xxxxx"      // stands for a part of a URL, as in package url
-	apiToken  = `[\w-]{32,}` // in the path of a URL
-	maxQuoted = 200          // characters of a value in a message
+	hidden    = "(hidden)" // stands for a secret
+	masked    = "xxxxx"    // stands for a part of a URL, as in package url
+	maxQuoted = 200        // characters of a value in a message
+)
+
+var (
+	apiToken    = regexp.MustCompile(`[\w-]{32,}`) // in the path of a URL
+	credentials = regexp.MustCompile(`(?is):.*@|password\s*=|://.*(\?|` + apiToken.String() + `)`)
 )
 
 // RedactURL returns a database or price URL without its password, be it before the host or in the query, and
@@ -151,7 +155,7 @@ func maskTokens(u *url.URL) {
 	if u.User != nil && password == "" {
 		u.User = url.User(masked)
 	}
-	u.Path = regexp.MustCompile(apiToken).ReplaceAllString(u.Path, masked)
+	u.Path = apiToken.ReplaceAllString(u.Path, masked)
 }
 
 // redacted returns a valid value for Config.Values.
@@ -188,7 +192,6 @@ func (v *variable) mayHoldSecret() bool {
 	if v.isSecret() && !isFile || isInPlaceOfFile {
 		return true
 	}
-	credentials := regexp.MustCompile(`(?is):.*@|password\s*=|://.*(\?|` + apiToken + `)`)
 	return credentials.MatchString(v.text) || roster.HideKeys(v.text) != v.text
 }
 
@@ -252,11 +255,12 @@ func shorten(value string) string {
 	return fmt.Sprintf("%s.. (%d characters)", string(characters[:maxLogged]), len(characters))
 }
 
+var nodeSettingsOfRelay = []string{
+	"GP_SIGNERS", "GP_ROSTERFILE", "GP_MINIMUMSIGNERCOUNT", "GP_DATADIR", "GP_PAIRS",
+	"GP_APIADDR", "GP_METRICSADDR", "GP_LOGLEVEL", "GP_LOGFORMAT",
+}
+
 // usedByRelay returns those of a node's settings that a relay uses.
 func usedByRelay(node []Setting) []Setting {
-	used := []string{
-		"GP_SIGNERS", "GP_ROSTERFILE", "GP_MINIMUMSIGNERCOUNT", "GP_DATADIR", "GP_PAIRS",
-		"GP_APIADDR", "GP_METRICSADDR", "GP_LOGLEVEL", "GP_LOGFORMAT",
-	}
-	return slices.DeleteFunc(slices.Clone(node), func(s Setting) bool { return !slices.Contains(used, s.Name) })
+	return slices.DeleteFunc(slices.Clone(node), func(s Setting) bool { return !slices.Contains(nodeSettingsOfRelay, s.Name) })
 }

@@ -147,26 +147,24 @@ func settingsOf(table any) []Setting {
 	return settings
 }
 
-const (
+var (
 	// settingName finds a name also behind what shells and YAML put before it. Only the name is ever shown: the
 	// rest of a line such as "GP_X: value" may be a secret.
-	settingName = `^(?i:export\s+|set\s+|\$env:|-\s+)?["']?(GP_[\w.-]{0,64})`
+	settingName = regexp.MustCompile(`^(?i:export\s+|set\s+|\$env:|-\s+)?["']?(GP_[\w.-]{0,64})`)
 
 	// serviceLink matches the variables that Kubernetes gives each pod for a Service called gp or gp-node1.
-	serviceLink = `^GP_([^=]+_)?(SERVICE_HOST=|SERVICE_PORT(_[^=]+)?=|` +
-		`PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?=|PORT=[a-z]+://)`
+	serviceLink = regexp.MustCompile(`^GP_([^=]+_)?(SERVICE_HOST=|SERVICE_PORT(_[^=]+)?=|` +
+		`PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?=|PORT=[a-z]+://)`)
 )
 
 // nameFaults finds variables that were meant as settings, but would not be read.
 func nameFaults(environ []string) []string {
-	setting := regexp.MustCompile(settingName)
-	service := regexp.MustCompile(serviceLink)
 	known := knownNames()
 	var faults []string
 	for _, entry := range environ {
 		written, value, _ := strings.Cut(entry, "=")
-		match := setting.FindStringSubmatch(input.Trim(written))
-		if match == nil || input.Trim(value) == "" || service.MatchString(entry) {
+		match := settingName.FindStringSubmatch(input.Trim(written))
+		if match == nil || input.Trim(value) == "" || serviceLink.MatchString(entry) {
 			continue
 		}
 		name := match[1]

@@ -81,13 +81,18 @@ func plainBlanks(text string) string {
 }
 
 const (
-	quoteMarks    = "\"'`‘’“”„"
-	shellComment  = `(^|[\s\pZ])#`
-	shellVariable = `(\$[A-Za-z_{(]|%[A-Za-z_]{3}\w*%)` // but not the escapes of a%C3%A4
+	quoteMarks = "\"'`‘’“”„"
 
 	hasQuotes   = "it has a quote, which only a shell removes: want the value without quotes"
 	hasComment  = "it has a comment, which only a shell removes: want the comment on a line of its own"
 	hasVariable = "it has a variable, which only a shell expands: want the value of the variable"
+)
+
+var (
+	shellComment    = regexp.MustCompile(`(^|[\s\pZ])#`)
+	shellVariable   = regexp.MustCompile(`(\$[A-Za-z_{(]|%[A-Za-z_]{3}\w*%)`) // but not the escapes of a%C3%A4
+	leadingVariable = regexp.MustCompile(`^` + shellVariable.String())
+	leadingQuote    = regexp.MustCompile(`^[` + quoteMarks + `]`)
 )
 
 // CheckLiteral refuses a value that was written for a shell, but has not passed one: it begins with a quote
@@ -95,11 +100,11 @@ const (
 func CheckLiteral(text string) error {
 	text = Trim(text)
 	switch {
-	case regexp.MustCompile(`^[` + quoteMarks + `]`).MatchString(text):
+	case leadingQuote.MatchString(text):
 		return refuse(hasQuotes)
-	case regexp.MustCompile(shellComment).MatchString(text):
+	case shellComment.MatchString(text):
 		return refuse(hasComment)
-	case regexp.MustCompile(`^` + shellVariable).MatchString(text):
+	case leadingVariable.MatchString(text):
 		return refuse(hasVariable)
 	default:
 		return nil

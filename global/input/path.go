@@ -14,7 +14,7 @@ import (
 const maxPath = 4096
 
 // pastedSecret matches a key, a URL, and the keywords of libpq with a password.
-const pastedSecret = `^(0[xX])?[[:xdigit:]]{48,}$|^\w{2,}://|\bpassword=`
+var pastedSecret = regexp.MustCompile(`^(0[xX])?[[:xdigit:]]{48,}$|^\w{2,}://|\bpassword=`)
 
 // Path reads the path of a file or a folder. It refuses what a shell would have removed or expanded: quotes,
 // variables, ~ and a comment. Otherwise a node would begin in a folder of that odd name, with a new key.
@@ -34,7 +34,7 @@ func Path(text string) (string, error) {
 		return withBlanks, nil
 	}
 	// The error of opening it would show the secret.
-	if regexp.MustCompile(pastedSecret).MatchString(path) {
+	if pastedSecret.MatchString(path) {
 		return "", refuse("it looks like a key or a URL: want a path")
 	}
 	if err := checkNewNames(missingPart(path)); err != nil {
@@ -55,15 +55,17 @@ func missingPart(path string) string {
 	return path
 }
 
+var apostrophe = regexp.MustCompile(`\pL['’]\pL`)
+
 func checkNewNames(names string) error {
 	if err := CheckLiteral(names); err != nil {
 		return err
 	}
-	withoutApostrophes := regexp.MustCompile(`\pL['’]\pL`).ReplaceAllString(names, "")
+	withoutApostrophes := apostrophe.ReplaceAllString(names, "")
 	switch {
 	case strings.ContainsAny(withoutApostrophes, quoteMarks):
 		return refuse(hasQuotes)
-	case regexp.MustCompile(shellVariable).MatchString(names):
+	case shellVariable.MatchString(names):
 		return refuse(hasVariable)
 	case strings.Contains("/"+names, "/~"):
 		return refuse("it has a ~, which only a shell expands: want the full path")

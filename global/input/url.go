@@ -20,6 +20,15 @@ const (
 		"want %40 for @, %23 for #, %2F for /, %3F for ?, %25 for %, %20 for a blank, and %XX for others"
 )
 
+var (
+	libpqKeyword  = regexp.MustCompile(`^\w+\s*=`)
+	secondAt      = regexp.MustCompile(`^\w+://[^/@]*@[^/?]*@`)
+	userInfo      = regexp.MustCompile(`://[^/@]*@`)
+	secondURL     = regexp.MustCompile(`[\s;]https?://`)
+	variableInURL = regexp.MustCompile(`\$\{\w+\}|\$[A-Za-z_(][^@]*$`)
+	postgresParts = regexp.MustCompile(`(?is)^(postgres(?:ql)?://(?:[^/?#]*@)?)([^/?#]*)(.*)$`)
+)
+
 // HTTPURL reads an http or https URL with a host. No error shows a part of it.
 func HTTPURL(text string) (string, error) {
 	text = Trim(text)
@@ -63,7 +72,7 @@ func StoreURL(text string) (string, error) {
 }
 
 func isKeywords(text string) bool {
-	return regexp.MustCompile(`^\w+\s*=`).MatchString(Trim(text)) && !strings.Contains(text, "://")
+	return libpqKeyword.MatchString(Trim(text)) && !strings.Contains(text, "://")
 }
 
 func sqliteURL(file string) (string, error) {
@@ -89,7 +98,7 @@ func CheckPostgres(text string) error {
 		return err
 	}
 	// Postgres ends the password at the first @, and package url at the last one.
-	hasSecondAt := regexp.MustCompile(`^\w+://[^/@]*@[^/?]*@`).MatchString(text)
+	hasSecondAt := secondAt.MatchString(text)
 	if hasSecondAt || u.Fragment != "" || strings.Contains(u.Path, "@") || hasAtInParameterName(u) {
 		return refuse("%s", mustEscape)
 	}
@@ -112,16 +121,16 @@ func parseURL(text, want string) (*url.URL, error) {
 		return nil, refuse("it is longer than %d bytes: %s", maxURL, want)
 	}
 	// A blank and a # before the first @ are part of a password, and no comment.
-	if err := CheckLiteral(regexp.MustCompile(`://[^/@]*@`).ReplaceAllString(text, "://")); err != nil {
+	if err := CheckLiteral(userInfo.ReplaceAllString(text, "://")); err != nil {
 		return nil, err
 	}
 	u, err := SplitURL(text)
 	switch {
-	case regexp.MustCompile(`[\s;]https?://`).MatchString(text):
+	case secondURL.MatchString(text):
 		return nil, refuse("it has several URLs: want one, or commas between those of a list")
 	case err == nil && !strings.Contains(u.Host, "$"):
 		return u, nil
-	case regexp.MustCompile(`\$\{\w+\}|\$[A-Za-z_(][^@]*$`).MatchString(text):
+	case variableInURL.MatchString(text):
 		return nil, refuse(hasVariable)
 	case isRightWithoutUser(text):
 		return nil, refuse("%s", mustEscape)
@@ -133,7 +142,7 @@ func parseURL(text, want string) (*url.URL, error) {
 // SplitURL is url.Parse that also takes the list of hosts in a Postgres URL, such as [::1]:5432,db2. Host
 // then has the whole list. Errors quote the URL, so they may show a password.
 func SplitURL(text string) (*url.URL, error) {
-	parts := regexp.MustCompile(`(?is)^(postgres(?:ql)?://(?:[^/?#]*@)?)([^/?#]*)(.*)$`).FindStringSubmatch(text)
+	parts := postgresParts.FindStringSubmatch(text)
 	if parts == nil {
 		return url.Parse(text)
 	}

@@ -469,10 +469,11 @@ func (s *source) allowFirstRequest() {
 	}
 }
 
+var rateLimitText = regexp.MustCompile(`(?i)too many requests|rate limit|too frequent`)
+
 // isRateLimited reports whether an answer without prices blames the limit. Kraken does so with status 200.
 func isRateLimited(status int, body []byte) bool {
-	return status == http.StatusTooManyRequests ||
-		regexp.MustCompile(`(?i)too many requests|rate limit|too frequent`).Match(body)
+	return status == http.StatusTooManyRequests || rateLimitText.Match(body)
 }
 
 // retryAfter returns how long a source wants to be left alone, at most maxRetryAfter. A date counts from the

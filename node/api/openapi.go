@@ -56,10 +56,9 @@ func describeAPI(routes []route, version string) object {
 }
 
 func describeParameters(r route) []object {
-	table := parameters()
 	described := []object{}
 	for _, name := range r.params {
-		p := table[name]
+		p := parameters[name]
 		in := "query"
 		if strings.Contains(r.path, "{"+name+"}") {
 			in = "path"
@@ -155,12 +154,11 @@ type FieldDoc struct {
 
 // Manual describes all routes, from the same tables as /v1/openapi.json.
 func Manual() []RouteDoc {
-	table := parameters()
 	var docs []RouteDoc
 	for _, r := range new(Server).routes() {
 		var params []FieldDoc
 		for _, name := range r.params {
-			params = append(params, FieldDoc{Name: name, About: table[name].about})
+			params = append(params, FieldDoc{Name: name, About: parameters[name].about})
 		}
 		docs = append(docs, RouteDoc{
 			Path:       r.path,

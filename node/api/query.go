@@ -40,7 +40,7 @@ type query struct {
 }
 
 // parseQuery reads the named parameters of a request.
-func parseQuery(r *http.Request, names []string, table map[string]parameter) (query, error) {
+func parseQuery(r *http.Request, names []string) (query, error) {
 	texts, err := parameterTexts(r, names)
 	if err != nil {
 		return query{}, err
@@ -51,7 +51,7 @@ func parseQuery(r *http.Request, names []string, table map[string]parameter) (qu
 		if !given {
 			continue
 		}
-		if err := table[name].set(&q, text); err != nil {
+		if err := parameters[name].set(&q, text); err != nil {
 			return query{}, problemf(http.StatusBadRequest, "%s is %.80q: %s", name, text, err)
 		}
 	}
@@ -127,42 +127,40 @@ type parameter struct {
 	set     func(q *query, text string) error
 }
 
-// parameters returns the parameters of all routes by name.
-func parameters() map[string]parameter {
-	return map[string]parameter{
-		"pair": {
-			about: "a pair such as ETH-USD or eth/usd",
-			set:   setter(input.Pair, func(q *query) *price.Pair { return &q.pair }),
-		},
-		"id": {
-			about:   aboutID,
-			pattern: `^(0x)?([0-9a-fA-F]{2}){1,32}$`,
-			set:     setter(parseID, func(q *query) *[]byte { return &q.id }),
-		},
-		"round": atParameter(),
-		"at":    atParameter(),
-		"from":  startParameter("rounds that start then or later: " + aboutTime + "; 24h is 24 hours ago"),
-		"to":    endParameter("rounds that start before: " + aboutTime),
-		"since": startParameter("another name for from"),
-		"until": endParameter("another name for to"),
-		"every": {
-			about: "the length of a candle: one that divides a day, such as 5m or 1d, or 7d; 1h if it is not given",
-			set:   setter(store.ParseEvery, func(q *query) *time.Duration { return &q.every }),
-		},
-		"limit": {
-			about:   "1 to 500; 100 if it is not given",
-			pattern: `^[0-9]+$`,
-			set:     setter(parseLimit, func(q *query) *int { return &q.limit }),
-		},
-		"cursor": {
-			about: aboutCursor,
-			set:   setter(parseCursor, func(q *query) *store.Cursor { return &q.cursor }),
-		},
-		"verify": {
-			about: "1 or true to have the node check the proofs; 0 or false",
-			set:   setter(input.Bool, func(q *query) *bool { return &q.verify }),
-		},
-	}
+// parameters has the parameters of all routes by name.
+var parameters = map[string]parameter{
+	"pair": {
+		about: "a pair such as ETH-USD or eth/usd",
+		set:   setter(input.Pair, func(q *query) *price.Pair { return &q.pair }),
+	},
+	"id": {
+		about:   aboutID,
+		pattern: `^(0x)?([0-9a-fA-F]{2}){1,32}$`,
+		set:     setter(parseID, func(q *query) *[]byte { return &q.id }),
+	},
+	"round": atParameter(),
+	"at":    atParameter(),
+	"from":  startParameter("rounds that start then or later: " + aboutTime + "; 24h is 24 hours ago"),
+	"to":    endParameter("rounds that start before: " + aboutTime),
+	"since": startParameter("another name for from"),
+	"until": endParameter("another name for to"),
+	"every": {
+		about: "the length of a candle: one that divides a day, such as 5m or 1d, or 7d; 1h if it is not given",
+		set:   setter(store.ParseEvery, func(q *query) *time.Duration { return &q.every }),
+	},
+	"limit": {
+		about:   "1 to 500; 100 if it is not given",
+		pattern: `^[0-9]+$`,
+		set:     setter(parseLimit, func(q *query) *int { return &q.limit }),
+	},
+	"cursor": {
+		about: aboutCursor,
+		set:   setter(parseCursor, func(q *query) *store.Cursor { return &q.cursor }),
+	},
+	"verify": {
+		about: "1 or true to have the node check the proofs; 0 or false",
+		set:   setter(input.Bool, func(q *query) *bool { return &q.verify }),
+	},
 }
 
 // setter returns a function that parses a text into a field of a query.

@@ -163,10 +163,9 @@ func (s *Server) newHandler() http.Handler {
 
 // routeHandler returns a handler that parses the route's parameters and calls its endpoint.
 func (s *Server) routeHandler(rt route) http.Handler {
-	table := parameters()
 	handler := s.reportErrors(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Cache-Control", "no-store")
-		q, err := parseQuery(r, rt.params, table)
+		q, err := parseQuery(r, rt.params)
 		if err != nil {
 			return err
 		}

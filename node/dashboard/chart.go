@@ -251,14 +251,15 @@ func (a timeAxis) timeLabels() []timeLabel {
 	return labels
 }
 
+var timeSteps = []time.Duration{
+	time.Minute, 2 * time.Minute, 5 * time.Minute, 15 * time.Minute,
+	time.Hour, 2 * time.Hour, 6 * time.Hour,
+	day, 2 * day, 7 * day,
+}
+
 // roundStep rounds a duration up to one that people count in. It leaves more than a week as it is.
 func roundStep(least time.Duration) time.Duration {
-	steps := []time.Duration{
-		time.Minute, 2 * time.Minute, 5 * time.Minute, 15 * time.Minute,
-		time.Hour, 2 * time.Hour, 6 * time.Hour,
-		day, 2 * day, 7 * day,
-	}
-	for _, step := range steps {
+	for _, step := range timeSteps {
 		if step >= least {
 			return step
 		}

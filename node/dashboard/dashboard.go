@@ -199,7 +199,7 @@ func loadFiles(version string) *files {
 		Script:  addAsset("text/javascript; charset=utf-8", "live.js", "chart.js"),
 		Icon:    addAsset("image/svg+xml", "icon.svg"),
 	}
-	templates := template.Must(template.New("").Funcs(templateFuncs()).ParseFS(embedded, "pages/*.html"))
+	templates := template.Must(template.New("").Funcs(templateFuncs).ParseFS(embedded, "pages/*.html"))
 	return &files{templates: templates, assets: assets, frame: shared}
 }
 

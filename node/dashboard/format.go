@@ -14,20 +14,18 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// templateFuncs returns the functions that the templates call.
-func templateFuncs() template.FuncMap {
-	return template.FuncMap{
-		"span":   span,
-		"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-		"clock":  input.FormatClock,
-		"stamp":  global.RFC3339,
-		"offset": offset,
-		"date":   input.FormatTime,
-		"count":  global.Plural,
-		"clip":   clip,
-		"parts":  func(text string) []string { return strings.SplitN(text, ": ", 2) },
-		"join":   func(texts []string) string { return strings.Join(texts, "; ") },
-	}
+// templateFuncs has the functions that the templates call.
+var templateFuncs = template.FuncMap{
+	"span":   span,
+	"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
+	"clock":  input.FormatClock,
+	"stamp":  global.RFC3339,
+	"offset": offset,
+	"date":   input.FormatTime,
+	"count":  global.Plural,
+	"clip":   clip,
+	"parts":  func(text string) []string { return strings.SplitN(text, ": ", 2) },
+	"join":   func(texts []string) string { return strings.Join(texts, "; ") },
 }
 
 // span says how long something is.

@@ -111,7 +111,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedPar
 		Health:   status,
 		Price:    present,
 		Pairs:    newPairList(n, stored.pairs, v.pair, format, now),
-		Periods:  periods(),
+		Periods:  periods,
 		Period:   v.period,
 		Figures:  newFigures(shown, v.pair, &policy, format),
 		Chart:    newChart(shown, &policy, now, format),

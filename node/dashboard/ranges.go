@@ -32,20 +32,18 @@ type period struct {
 	length time.Duration
 }
 
-// periods returns the choices, the shortest first. The first one shows the rounds that are in memory.
-func periods() []period {
-	return []period{
-		{Name: "Latest"},
-		{"Hour", "hour", time.Hour},
-		{"Day", "day", api.ChangeRange},
-		{"Week", "week", 7 * day},
-		{"Month", "month", 30 * day},
-	}
+// periods has the choices, the shortest first. The first one shows the rounds that are in memory.
+var periods = []period{
+	{Name: "Latest"},
+	{"Hour", "hour", time.Hour},
+	{"Day", "day", api.ChangeRange},
+	{"Week", "week", 7 * day},
+	{"Month", "month", 30 * day},
 }
 
 // periodIndex returns the place of a key in periods, or -1.
 func periodIndex(key string) int {
-	return slices.IndexFunc(periods(), func(p period) bool { return p.Key == key })
+	return slices.IndexFunc(periods, func(p period) bool { return p.Key == key })
 }
 
 // readRange returns the stored prices of a view, and how long they may be cached.
@@ -53,7 +51,7 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 	policy := n.Policy()
 	series := n.Series()
 	now := n.Network().Time.Time
-	since := now.Add(-periods()[periodIndex(v.period)].length)
+	since := now.Add(-periods[periodIndex(v.period)].length)
 	held, err := series.HeldAt(ctx, v.pair, since)
 	if err != nil {
 		return nil, 0, err
@@ -97,16 +95,17 @@ func readDetail(ctx context.Context, s *store.Series, q store.CandleQuery) (_ st
 	return page, page.Next.IsZero()
 }
 
+var candleLengths = []time.Duration{
+	time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
+	time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute,
+	time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, day,
+}
+
 // candleLength returns the shortest length of candles with which a time fits into a chart. If a candle for
 // each round fits, it returns the longest length with at most one round a candle.
 func candleLength(shown, interval time.Duration) time.Duration {
-	lengths := []time.Duration{
-		time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
-		time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute,
-		time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, day,
-	}
-	for i, length := range lengths[:len(lengths)-1] {
-		nextHasTwoRounds := lengths[i+1] > interval
+	for i, length := range candleLengths[:len(candleLengths)-1] {
+		nextHasTwoRounds := candleLengths[i+1] > interval
 		if nextHasTwoRounds && length*chartPoints >= shown {
 			return length
 		}

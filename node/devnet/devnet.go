@@ -298,9 +298,11 @@ func (d *devnet) printSummary() {
 	fmt.Fprintf(d.Out, "Verify them:  %s --all --json | %s\n", show, verify)
 }
 
+var plainWord = regexp.MustCompile(`^[\w/.:-]+$`)
+
 // ShellWord returns a text as one word of the shell's command line, for commands that people copy.
 func ShellWord(s string) string {
-	if regexp.MustCompile(`^[\w/.:-]+$`).MatchString(s) {
+	if plainWord.MatchString(s) {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"

@@ -13,13 +13,13 @@ const installedRoster = "/etc/gossip-price/roster.txt"
 
 // assignment matches a variable of an env file. Its groups are the name, and the value with its quotes. A
 // value in quotes may have several lines.
-const assignment = `(?m)^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=` +
-	`([ \t]*'[^']*'|[ \t]*"[^"]*"|.*?);?(?:[ \t]+#.*)?[ \t]*$`
+var assignment = regexp.MustCompile(`(?m)^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=` +
+	`([ \t]*'[^']*'|[ \t]*"[^"]*"|.*?);?(?:[ \t]+#.*)?[ \t]*$`)
 
 // parseEnv returns the variables of an env file. As in a shell, the last line of a name counts.
 func parseEnv(text string) map[string]string {
 	variables := map[string]string{}
-	for _, match := range regexp.MustCompile(assignment).FindAllStringSubmatch(text, -1) {
+	for _, match := range assignment.FindAllStringSubmatch(text, -1) {
 		variables[match[1]] = unquoteEnv(match[2])
 	}
 	return variables
@@ -49,9 +49,8 @@ func quoteEnv(value string) string {
 // pointSettingsToRoster replaces the list of members in network.env, which a change makes wrong. The compose
 // file and local.sh name their own path in GP_ROSTERFILE.
 func pointSettingsToRoster(settings string) string {
-	variable := regexp.MustCompile(assignment)
-	return variable.ReplaceAllStringFunc(settings, func(line string) string {
-		match := variable.FindStringSubmatch(line)
+	return assignment.ReplaceAllStringFunc(settings, func(line string) string {
+		match := assignment.FindStringSubmatch(line)
 		value := unquoteEnv(match[2])
 		if match[1] != "GP_SIGNERS" || value == "" || !roster.IsList(value) {
 			return line

@@ -65,9 +65,11 @@ func (f *folder) prepareNewcomer(request string) (newcomer, error) {
 	return f.generateNode(name)
 }
 
+var validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,29}$`)
+
 // checkName accepts names that can stand for a file, a service of compose and a database role.
 func checkName(name string) error {
-	if !regexp.MustCompile(`^[a-z][a-z0-9-]{0,29}$`).MatchString(name) {
+	if !validName.MatchString(name) {
 		return usagef("name %.42q, want NAME or NAME=0xADDRESS: a-z, then at most 29 of a-z, 0-9 and -",
 			roster.HideKeys(name))
 	}
@@ -144,7 +146,7 @@ func (f *folder) envFileToCopy() (file string, found bool) {
 }
 
 // databaseLogin matches scheme, role and password of a URL. The rest is copied as people wrote it.
-const databaseLogin = `^(postgres(?:ql)?://)([^:@/]+)[^/]*@`
+var databaseLogin = regexp.MustCompile(`^(postgres(?:ql)?://)([^:@/]+)[^/]*@`)
 
 // databaseFor returns the URL of another node for a new one, with a new role unless the nodes share one.
 func (f *folder) databaseFor(node, modelURL string) string {
@@ -152,12 +154,12 @@ func (f *folder) databaseFor(node, modelURL string) string {
 		return modelURL
 	}
 	role := strings.ReplaceAll(f.network+"_"+node, "-", "_")
-	return regexp.MustCompile(databaseLogin).ReplaceAllString(modelURL, "${1}"+role+":"+rand.Text()+"@")
+	return databaseLogin.ReplaceAllString(modelURL, "${1}"+role+":"+rand.Text()+"@")
 }
 
 // ownRole returns the role of a node's database URL. It is empty if there is none, or several files name it.
 func (f *folder) ownRole(url string) string {
-	login := regexp.MustCompile(databaseLogin).FindStringSubmatch(url)
+	login := databaseLogin.FindStringSubmatch(url)
 	if login == nil {
 		return ""
 	}

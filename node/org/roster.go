@@ -20,6 +20,13 @@ type rosterText struct {
 	text string // in the form of roster.Normalize: no edit of a line can touch another member
 }
 
+var (
+	firstField       = regexp.MustCompile(`^\s*\S+`)
+	fromField        = regexp.MustCompile(`^([^#]*from=)[^\s#]+`)
+	untilField       = regexp.MustCompile(`\s+until=\S+`)
+	formerEndComment = regexp.MustCompile(`^(.*)` + formerEnd + `(\S+)(.*\n)`)
+)
+
 func parseRoster(text string, quorum int) (rosterText, error) {
 	plain, err := roster.Normalize(strings.NewReader(text))
 	if err != nil {
@@ -65,8 +72,7 @@ func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
 	if !last.From.Equal(date) {
 		return r.withLines(slices.Insert(lines, last.Line, added))
 	}
-	count := regexp.MustCompile(`^\s*\S+`)
-	lines[last.Line-1] = count.ReplaceAllString(lines[last.Line-1], fmt.Sprintf("quorum=%d", quorum))
+	lines[last.Line-1] = firstField.ReplaceAllString(lines[last.Line-1], fmt.Sprintf("quorum=%d", quorum))
 	return r.withLines(lines)
 }
 
@@ -78,8 +84,7 @@ func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 		switch {
 		case m.From.Equal(date) && endsEarlier:
 			// The key was removed before it joined, so it may be stolen. Its line keeps --add from reusing it.
-			from := regexp.MustCompile(`^([^#]*from=)[^\s#]+`)
-			lines[m.Line-1] = from.ReplaceAllString(lines[m.Line-1], "${1}"+global.RFC3339(m.Until))
+			lines[m.Line-1] = fromField.ReplaceAllString(lines[m.Line-1], "${1}"+global.RFC3339(m.Until))
 		case m.From.Equal(date):
 			lines[m.Line-1] = ""
 		case m.Until.Equal(date):
@@ -113,7 +118,7 @@ func endLine(line string, former, date time.Time) string {
 
 // restoreEnd undoes endLine.
 func restoreEnd(line string) string {
-	match := regexp.MustCompile(`^(.*)` + formerEnd + `(\S+)(.*\n)`).FindStringSubmatch(line)
+	match := formerEndComment.FindStringSubmatch(line)
 	if match == nil {
 		return replaceUntil(line, "")
 	}
@@ -123,7 +128,7 @@ func restoreEnd(line string) string {
 func replaceUntil(line, until string) string {
 	content, _, _ := strings.Cut(line, "#")
 	words := strings.TrimRight(content, " \t\n")
-	return regexp.MustCompile(`\s+until=\S+`).ReplaceAllString(words, "") + until + line[len(words):]
+	return untilField.ReplaceAllString(words, "") + until + line[len(words):]
 }
 
 func (r rosterText) lines() []string { return slices.Collect(strings.Lines(r.text)) }

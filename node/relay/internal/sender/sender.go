@@ -222,18 +222,20 @@ func (s *Sender) handleRefusal(err error, tx *types.Transaction) error {
 
 // Chain nodes have no common codes for their refusals. These expressions match the words of Geth, Erigon,
 // Nethermind, Besu, Reth, anvil and OpenEthereum, in any case.
-const (
-	alreadyKnown     = `already[ _]?(known|imported|exists|in)\b|\bknown transaction|tx with same hash`
-	poolHoldsAnother = `replacement.*(underpriced|too low|not ?allowed)|could not replace|` +
-		`same nonce|OwnNonceAlreadyUsed`
-	nonceUsed  = `nonce (is )?too low|OldNonce`
-	lacksCoins = `insufficient ?(funds|balance)|exceeds account balance`
-	wrongChain = `chain ?id|invalid sender`
-	tooLarge   = `out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|oversized|too (large|big)|size`
+var (
+	alreadyKnown     = anyCase(`already[ _]?(known|imported|exists|in)\b|\bknown transaction|tx with same hash`)
+	poolHoldsAnother = anyCase(`replacement.*(underpriced|too low|not ?allowed)|could not replace|` +
+		`same nonce|OwnNonceAlreadyUsed`)
+	nonceUsed  = anyCase(`nonce (is )?too low|OldNonce`)
+	lacksCoins = anyCase(`insufficient ?(funds|balance)|exceeds account balance`)
+	wrongChain = anyCase(`chain ?id|invalid sender`)
+	tooLarge   = anyCase(`out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|oversized|too (large|big)|size`)
 )
 
-func matches(err error, words string) bool {
-	return err != nil && regexp.MustCompile(`(?i)`+words).MatchString(err.Error())
+func anyCase(pattern string) *regexp.Regexp { return regexp.MustCompile(`(?i)` + pattern) }
+
+func matches(err error, words *regexp.Regexp) bool {
+	return err != nil && words.MatchString(err.Error())
 }
 
 // isAnswer reports whether an error is the answer of a chain's node, and not a fault on the way to it.
