@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// TestRoutes compares what the API says of itself: each route, parameter and field of the first release is
+// TestRoutes compares what the API says of itself: each route, parameter and field of each release is
 // there, with the same type.
 func TestRoutes(t *testing.T) {
 	t.Parallel()
@@ -44,9 +44,11 @@ func TestRoutes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if lost := missing("", parse(t, read(t, "answers/openapi.json")), parse(t, text)); len(lost) > 0 {
-		t.Errorf("gone or changed:\n%s", strings.Join(lost, "\n"))
-	}
+	forEachRelease(t, func(t *testing.T, r release) {
+		if lost := missing("", parse(t, r.read(t, "answers/openapi.json")), parse(t, text)); len(lost) > 0 {
+			t.Errorf("gone or changed:\n%s", strings.Join(lost, "\n"))
+		}
+	})
 }
 
 func parse(t *testing.T, text []byte) (value any) {
@@ -75,7 +77,7 @@ func TestMissing(t *testing.T) {
 }
 
 // words are the parts of an OpenAPI description that people read.
-func words() []string { return []string{"summary", "description", "title", "version"} }
+var words = []string{"summary", "description", "title", "version"}
 
 // isParameterPattern reports whether a path leads to the pattern of a parameter. That may go: the parameter
 // then takes more values.
@@ -89,7 +91,7 @@ func missing(path string, old, today any) (lost []string) {
 	case map[string]any:
 		object, _ := today.(map[string]any)
 		for name, value := range old {
-			if text, isText := value.(string); isText && slices.Contains(words(), name) && text != "" {
+			if text, isText := value.(string); isText && slices.Contains(words, name) && text != "" {
 				continue
 			}
 			if other, has := object[name]; has {
@@ -114,45 +116,61 @@ func missing(path string, old, today any) (lost []string) {
 	return lost
 }
 
-// TestMetrics: each metric of the first release is documented, and so there.
+var (
+	metricType = regexp.MustCompile(`(?m)^# TYPE (gossip_price_\w+) (\w+)$`)
+	checkName  = regexp.MustCompile(`(?m)^gossip_price_check\{name="(\w+)"\}`)
+)
+
+// TestMetrics looks for each released metric and health check in docs/metrics.md, which test/docs keeps equal
+// to the code.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	documented, err := os.ReadFile("../../docs/metrics.md")
+	documented, err := os.ReadFile(root + "/docs/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	typed := regexp.MustCompile(`(?m)^# TYPE (gossip_price_\w+) (\w+)$`)
-	names := typed.FindAllSubmatch(read(t, "answers/metrics.txt"), -1)
-	if len(names) < 30 {
-		t.Errorf("%d metrics", len(names))
-	}
-	for _, m := range names {
-		if row := fmt.Sprintf("| `%s` | %s |", m[1], m[2]); !strings.Contains(string(documented), row) {
-			t.Errorf("no metric %s", row)
+	forEachRelease(t, func(t *testing.T, r release) {
+		recorded := r.read(t, "answers/metrics.txt")
+		metrics, checks := metricType.FindAllSubmatch(recorded, -1), checkName.FindAllSubmatch(recorded, -1)
+		if len(metrics) < 30 || len(checks) < 10 {
+			t.Errorf("%d metrics and %d checks are recorded", len(metrics), len(checks))
 		}
-	}
+		for _, m := range metrics {
+			if row := fmt.Sprintf("| `%s` | %s |", m[1], m[2]); !strings.Contains(string(documented), row) {
+				t.Errorf("no metric %s", row)
+			}
+		}
+		for _, m := range checks {
+			row := fmt.Sprintf("`gossip_price_check` \\| gauge \\|[^|]* %s[, ]", m[1])
+			if !regexp.MustCompile(row).Match(documented) {
+				t.Errorf("no check %s", m[1])
+			}
+		}
+	})
 }
 
-// TestContracts: each function, event and error of the first release's contracts is there, with the same
+// TestContracts: each function, event and error of each release's contracts is there, with the same
 // types.
 func TestContracts(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
-		today, err := os.ReadFile("../../deploy/contracts/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		now := signatures(t, today)
-		then := signatures(t, read(t, "contracts/"+name))
-		if len(then) < 5 {
-			t.Errorf("%s had %d functions, events and errors", name, len(then))
-		}
-		for _, signature := range then {
-			if !slices.Contains(now, signature) {
-				t.Errorf("%s has no %s", name, signature)
+	forEachRelease(t, func(t *testing.T, r release) {
+		for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
+			today, err := os.ReadFile(root + "/deploy/contracts/" + name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			now := signatures(t, today)
+			then := signatures(t, r.read(t, "contracts/"+name))
+			if len(then) < 5 {
+				t.Errorf("%s had %d functions, events and errors", name, len(then))
+			}
+			for _, signature := range then {
+				if !slices.Contains(now, signature) {
+					t.Errorf("%s has no %s", name, signature)
+				}
 			}
 		}
-	}
+	})
 }
 
 // signatures lists what a contract's ABI has, but for its constructor: a new contract may be deployed in

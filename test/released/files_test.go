@@ -1,8 +1,9 @@
 package released_test
 
 import (
+	"bytes"
+	"encoding/json"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -14,20 +15,22 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/test/cluster"
-	"github.com/gossip-price/gossip-price/test/released"
 )
 
-// waiting is how many prices wait in each of the recorded journals.
-const waiting = 7
+const (
+	// unstored is how many prices each recorded journal holds that are not in the database.
+	unstored = 7
+	// shelved is how many of these are on the shelf in the journal "shelved". The others wait to be stored.
+	shelved = 5
+)
 
-// folderOf copies a recorded folder to one that may change.
-func folderOf(t *testing.T, name string) string {
-	t.Helper()
-	folder := t.TempDir()
-	if err := os.CopyFS(folder, os.DirFS(filepath.Join("testdata", released.Commit, name))); err != nil {
-		t.Fatal(err)
+// journals returns the directories with recorded journals, and how many prices wait in each.
+func (r release) journals() map[string]int {
+	waiting := map[string]int{"stopped": unstored, "killed": unstored}
+	if r.datedRoster {
+		waiting["shelved"] = unstored - shelved
 	}
-	return folder
+	return waiting
 }
 
 // setting returns the value of a setting.
@@ -64,71 +67,93 @@ func roster(t *testing.T, settings []string) (list []signing.Address) {
 	return list
 }
 
-// TestJournals opens journals of nodes that were stopped, and killed. Nothing that waits is lost.
+// TestJournals opens the journals of released nodes. No waiting or shelved price is lost.
 func TestJournals(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"stopped", "killed"} {
-		folder := folderOf(t, name)
-		v := verifier(t, environment(t, folder, "node.env"))
-		for range 2 { // the second time it has the version of today
-			log := new(strings.Builder)
-			path := filepath.Join(folder, cluster.Network+".db")
-			journal, err := store.OpenJournal(t.Context(), path, cluster.Network, slog.New(slog.NewTextHandler(log, nil)))
-			if err != nil {
-				t.Fatal(err)
-			}
-			list, err := journal.Certificates(t.Context(), 0, 1<<40, 1000)
-			found, rows := 0, 0
-			for _, k := range list {
-				found += len(k.Waiting)
-				for _, pair := range k.Pairs {
-					row := k.Row(cluster.Network, pair)
-					if err := v.Verify(&row); err != nil {
-						t.Errorf("%s: %v", name, err)
-					}
-					rows++
+	forEachRelease(t, func(t *testing.T, r release) {
+		for name, waiting := range r.journals() {
+			t.Run(name, func(t *testing.T) {
+				dir := r.copyOf(t, name)
+				for range 2 { // the second time, the file has today's version
+					checkJournal(t, dir, verifier(t, r.nodeSettings(t)), waiting)
 				}
-			}
-			if err != nil || found != waiting || rows <= waiting || log.Len() > 0 {
-				t.Errorf("%s: %d of %d prices wait, want %d; %v, log %s", name, found, rows, waiting, err, log)
-			}
-			if err := journal.Close(); err != nil {
-				t.Error(err)
-			}
-			if left, _ := filepath.Glob(filepath.Join(folder, "*.db-*")); len(left) > 0 {
-				t.Errorf("%s: beside the closed journal there is %q", name, left)
-			}
+			})
 		}
+	})
+}
+
+func checkJournal(t *testing.T, dir string, v *consensus.Verifier, wantWaiting int) {
+	log := new(strings.Builder)
+	path := filepath.Join(dir, cluster.Network+".db")
+	journal, err := store.OpenJournal(t.Context(), path, cluster.Network, slog.New(slog.NewTextHandler(log, nil)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	list, err := journal.Certificates(t.Context(), 0, 1<<40, 1000)
+	if err != nil {
+		t.Error(err)
+	}
+	shelf, err := journal.Shelved(t.Context(), 0)
+	if err != nil || len(shelf.Certificates) != unstored-wantWaiting {
+		t.Errorf("%d certificates are shelved, want %d; %v", len(shelf.Certificates), unstored-wantWaiting, err)
+	}
+	waiting, certificates := 0, shelf.Certificates
+	for _, k := range list {
+		waiting += len(k.Waiting)
+		certificates = append(certificates, k.Certificate)
+	}
+	if waiting != wantWaiting || len(certificates) <= unstored || log.Len() > 0 {
+		t.Errorf("%d of %d prices wait, want %d; log: %s", waiting, len(certificates), wantWaiting, log)
+	}
+	for _, c := range certificates {
+		row := c.Row(cluster.Network, recordedPair)
+		if err := v.Verify(&row); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := journal.Close(); err != nil {
+		t.Error(err)
+	}
+	if left, _ := filepath.Glob(path + "-*"); len(left) > 0 {
+		t.Errorf("files are left beside the closed journal: %q", left)
 	}
 }
 
 // TestPriceFile opens a price store in a file, reads and verifies all rows, and adds one.
 func TestPriceFile(t *testing.T) {
 	t.Parallel()
-	folder := folderOf(t, ".")
-	settings := environment(t, folder, "stopped/node.env")
-	prices, err := store.Open(t.Context(), "sqlite:"+filepath.Join(folder, "prices.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = prices.Close() }()
-	page, err := prices.List(t.Context(), store.Query{Network: cluster.Network})
-	want := rowsOf(t, "rows/prices.jsonl")
-	if err != nil || !reflect.DeepEqual(page.Rows, want) || page.Junk > 0 {
-		t.Errorf("%d rows and %d that are none, %v; want %d", len(page.Rows), page.Junk, err, len(want))
-	}
-	v := verifier(t, settings)
-	for i := range page.Rows {
-		if err := v.Verify(&page.Rows[i]); err != nil {
+	forEachRelease(t, func(t *testing.T, r release) {
+		folder := r.copyOf(t, ".")
+		prices, err := store.Open(t.Context(), "sqlite:"+filepath.Join(folder, "prices.db"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = prices.Close() }()
+		page, err := prices.List(t.Context(), store.Query{Network: cluster.Network})
+		var want []consensus.Row
+		for line := range bytes.Lines(r.read(t, "rows/prices.jsonl")) {
+			var row consensus.Row
+			if err := json.Unmarshal(line, &row); err != nil {
+				t.Fatal(err)
+			}
+			want = append(want, row)
+		}
+		if err != nil || !reflect.DeepEqual(page.Rows, want) || page.Junk > 0 {
+			t.Errorf("%d rows and %d that are none, %v; want %d", len(page.Rows), page.Junk, err, len(want))
+		}
+		v := verifier(t, r.nodeSettings(t))
+		for i := range page.Rows {
+			if err := v.Verify(&page.Rows[i]); err != nil {
+				t.Error(err)
+			}
+		}
+		if _, err := prices.Check(t.Context()); err != nil {
 			t.Error(err)
 		}
-	}
-	if _, err := prices.Check(t.Context()); err != nil {
-		t.Error(err)
-	}
-	last := want[0]
-	last.ID[0]++ // another row, though a false one
-	if done, err := prices.Insert(t.Context(), []consensus.Row{last}); err != nil || len(done.New) != 1 {
-		t.Errorf("Insert = %+v, %v", done, err)
-	}
+		last := want[0]
+		last.ID[0]++ // another row, though a false one
+		if done, err := prices.Insert(t.Context(), []consensus.Row{last}); err != nil || len(done.New) != 1 {
+			t.Errorf("Insert = %+v, %v", done, err)
+		}
+	})
 }

@@ -10,26 +10,31 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// TestMessages gives an engine of today what nodes of the first release sent each other: it takes each kind,
+// TestMessages gives an engine of today what released nodes sent each other: it takes each kind,
 // and certifies the same prices.
 func TestMessages(t *testing.T) {
 	t.Parallel()
+	forEachRelease(t, replayMessages)
+}
+
+func replayMessages(t *testing.T, r release) {
 	var list []message
-	if err := json.Unmarshal(read(t, "messages.json"), &list); err != nil {
+	if err := json.Unmarshal(r.read(t, "messages.json"), &list); err != nil {
 		t.Fatal(err)
 	}
-	settings := environment(t, folderOf(t, "stopped"), "node.env")
+	settings := r.nodeSettings(t)
 	quorum, _ := strconv.Atoi(setting(t, settings, "GP_MINIMUMSIGNERCOUNT"))
 	interval, err := time.ParseDuration(setting(t, settings, "GP_FETCHPRICEINTERVAL"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	policy := consensus.Policy{
-		Network: cluster.Network, Pairs: pairs(), Interval: interval, Quorum: quorum, Roster: roster(t, settings),
+		Network: cluster.Network, Pairs: []price.Pair{recordedPair}, Interval: interval, Quorum: quorum, Roster: roster(t, settings),
 		MaxDeviation: 10_000, ClockSkew: 5 * time.Second,
 	}
 	key, err := signing.GenerateKey()

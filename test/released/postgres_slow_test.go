@@ -4,7 +4,6 @@ package released_test
 
 import (
 	"net/url"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -15,14 +14,16 @@ import (
 	"github.com/gossip-price/gossip-price/migrations"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
-	"github.com/gossip-price/gossip-price/test/released"
 )
 
-// TestDatabase restores a database of the first release. Today's migration leaves its decimals as they are,
-// nodes with the roles of then use it, and the first release goes on with it afterwards.
+// TestDatabase restores each release's database. Today's migration leaves its decimals as they are, today's
+// code uses it with the roles that the release created, and the release can still read it afterwards.
 func TestDatabase(t *testing.T) {
 	t.Parallel()
-	old := released.Build(t)
+	forEachRelease(t, restoreDatabase)
+}
+
+func restoreDatabase(t *testing.T, r release) {
 	owner := postgrestest.Start(t).Database(t)
 	connection, err := pgx.Connect(t.Context(), owner)
 	if err != nil {
@@ -31,10 +32,18 @@ func TestDatabase(t *testing.T) {
 	defer func() { _ = connection.Close(t.Context()) }()
 	const roles = "CREATE ROLE released_node1 LOGIN PASSWORD 'password';" +
 		"CREATE ROLE released_node2 LOGIN PASSWORD 'password';"
-	dump := string(read(t, "postgres.sql"))
+	dump := string(r.read(t, "postgres.sql"))
 	if _, err := connection.PgConn().Exec(t.Context(), roles+dump).ReadAll(); err != nil {
 		t.Fatal(err)
 	}
+	shownPrices := func() (text string) {
+		const query = "SELECT string_agg(price::text, ' ' ORDER BY id) FROM public.prices"
+		if err := connection.QueryRow(t.Context(), query).Scan(&text); err != nil {
+			t.Fatal(err)
+		}
+		return text
+	}
+	before := shownPrices()
 	if _, err := migrations.Apply(t.Context(), owner, ""); err != nil {
 		t.Fatal(err)
 	}
@@ -42,10 +51,8 @@ func TestDatabase(t *testing.T) {
 	if err != nil || len(statements) > 0 {
 		t.Errorf("a second migration ran %q, %v", statements, err)
 	}
-	var decimals int
-	err = connection.QueryRow(t.Context(), "SELECT min(scale(price)) FROM public.prices").Scan(&decimals)
-	if err != nil || decimals != 18 {
-		t.Errorf("prices have %d decimals, %v", decimals, err)
+	if after := shownPrices(); after != before {
+		t.Errorf("the migration changed the prices from %s to %s", before, after)
 	}
 	address, err := url.Parse(owner)
 	if err != nil {
@@ -68,7 +75,7 @@ func TestDatabase(t *testing.T) {
 	if err != nil || len(page.Rows) < 4 || page.Junk > 0 {
 		t.Fatalf("%d rows, %d that are none, %v", len(page.Rows), page.Junk, err)
 	}
-	v := verifier(t, environment(t, folderOf(t, "stopped"), "node.env"))
+	v := verifier(t, r.nodeSettings(t))
 	for i := range page.Rows {
 		if err := v.Verify(&page.Rows[i]); err != nil {
 			t.Error(err)
@@ -79,11 +86,9 @@ func TestDatabase(t *testing.T) {
 	if done, err := prices.Insert(t.Context(), added); err != nil || len(done.New) != 1 {
 		t.Errorf("Insert = %+v, %v", done, err)
 	}
-	command := exec.CommandContext(t.Context(), old, "prices", "--json", "--all",
-		"--network", cluster.Network, "--database", address.String())
-	command.Env = []string{"HOME=" + t.TempDir()}
-	out, err := command.Output()
-	if rows := strings.Count(string(out), "\n"); err != nil || rows != len(page.Rows)+1 {
-		t.Errorf("the first release reads %d rows, %v; want %d", rows, err, len(page.Rows)+1)
+	out := mustRun(t, r.program(t), "", nil,
+		"prices", "--json", "--all", "--network", cluster.Network, "--database", address.String())
+	if rows := strings.Count(out, "\n"); rows != len(page.Rows)+1 {
+		t.Errorf("the release reads %d rows, want %d", rows, len(page.Rows)+1)
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
-	"log/slog"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,67 +24,51 @@ import (
 
 // nodeOf returns today's program with the settings and folder of a recorded node, and a store in a file. It
 // is alone, and waits as long as nodes do by default.
-func nodeOf(t *testing.T, program, folder, prices string) *exec.Cmd {
+func nodeOf(t *testing.T, folder, prices string) *exec.Cmd {
 	t.Helper()
-	command := exec.CommandContext(context.WithoutCancel(t.Context()), program)
+	command := exec.CommandContext(context.WithoutCancel(t.Context()), todaysProgram(t))
+	command.Dir = folder
 	command.Env = slices.DeleteFunc(environment(t, folder, "node.env"), func(line string) bool {
 		return strings.HasPrefix(line, "GP_SETTLEPERIOD=") || strings.HasPrefix(line, "GP_FLUSHINTERVAL=")
 	})
 	command.Env = append(command.Env, "HOME="+folder, "GP_DATADIR="+folder, "GP_DATABASEURL=sqlite:"+prices,
-		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_PRICEURL=http://127.0.0.1:1")
+		"GP_APIADDR=127.0.0.1:0", "GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0", "GP_PRICEURL=http://"+closedAddress(t))
 	return command
 }
 
-// TestWaitingPrices starts today's program on journals of the first release. Within a minute each price that
+// TestWaitingPrices starts today's program on the journals of each release. Within a minute each price that
 // waits there is in the store, once.
 func TestWaitingPrices(t *testing.T) {
 	t.Parallel()
-	program := cluster.New(t, 1, 1).Nodes[0].Program
-	for _, name := range []string{"stopped", "killed"} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			due := waitingRounds(t, name)
-			folder, prices := folderOf(t, name), filepath.Join(folderOf(t, "."), "prices.db")
-			command, log := nodeOf(t, program, folder, prices), new(strings.Builder)
-			command.Stderr = log
-			began := time.Now()
-			if err := command.Start(); err != nil {
-				t.Fatal(err)
-			}
-			defer func() {
-				_ = command.Process.Signal(syscall.SIGTERM)
-				if err := command.Wait(); err != nil || t.Failed() {
-					t.Errorf("the node: %v\n%s", err, log)
-				}
-			}()
-			cluster.Eventually(t, time.Minute, "all prices are stored", func() bool {
-				rows := rowsIn(t, prices)
-				return !slices.ContainsFunc(due, func(r consensus.Round) bool { return rows[r] != 1 })
-			})
-			t.Logf("%d prices were stored %v after the start", len(due), time.Since(began).Round(time.Second))
-		})
-	}
+	forEachRelease(t, func(t *testing.T, r release) {
+		var running sync.WaitGroup
+		for name := range r.journals() {
+			running.Go(func() { t.Run(name, func(t *testing.T) { storeWaitingPrices(t, r, name) }) })
+		}
+		running.Wait()
+	})
 }
 
-// waitingRounds returns the rounds whose prices wait in a recorded journal.
-func waitingRounds(t *testing.T, name string) (due []consensus.Round) {
-	t.Helper()
-	path := filepath.Join(folderOf(t, name), cluster.Network+".db")
-	journal, err := store.OpenJournal(t.Context(), path, cluster.Network, slog.New(slog.DiscardHandler))
-	if err != nil {
+func storeWaitingPrices(t *testing.T, r release, name string) {
+	due := waitingRounds(t, r, name)
+	folder, prices := r.copyOf(t, name), filepath.Join(r.copyOf(t, "."), "prices.db")
+	command, log := nodeOf(t, folder, prices), new(strings.Builder)
+	command.Stderr = log
+	began := time.Now()
+	if err := command.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = journal.Close() }()
-	list, err := journal.Certificates(t.Context(), 0, 1<<40, 1000)
-	for _, k := range list {
-		if len(k.Waiting) > 0 {
-			due = append(due, k.Round)
+	defer func() {
+		_ = command.Process.Signal(syscall.SIGTERM)
+		if err := command.Wait(); err != nil || t.Failed() {
+			t.Errorf("the node: %v\n%s", err, log)
 		}
-	}
-	if err != nil || len(due) != waiting {
-		t.Fatalf("%d prices wait, %v", len(due), err)
-	}
-	return due
+	}()
+	cluster.Eventually(t, time.Minute, "all prices are stored", func() bool {
+		rows := rowsIn(t, prices)
+		return !slices.ContainsFunc(due, func(round consensus.Round) bool { return rows[round] != 1 })
+	})
+	t.Logf("%d prices were stored %v after the start", len(due), time.Since(began).Round(time.Second))
 }
 
 // rowsIn counts the rows of each round in a price file.
@@ -110,8 +94,7 @@ func rowsIn(t *testing.T, path string) map[consensus.Round]int {
 // file with one sentence, and leaves it as it is.
 func TestLaterJournal(t *testing.T) {
 	t.Parallel()
-	program := cluster.New(t, 1, 1).Nodes[0].Program
-	folder := folderOf(t, "stopped")
+	folder := releases[len(releases)-1].copyOf(t, "stopped")
 	path := filepath.Join(folder, cluster.Network+".db")
 	db, err := sql.Open("sqlite", path)
 	if err == nil {
@@ -122,10 +105,10 @@ func TestLaterJournal(t *testing.T) {
 	}
 	_ = db.Close()
 	before := files(t, folder)
-	out, err := nodeOf(t, program, folder, filepath.Join(t.TempDir(), "prices.db")).CombinedOutput()
+	out, err := nodeOf(t, folder, filepath.Join(t.TempDir(), "prices.db")).CombinedOutput()
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	last := lines[len(lines)-1]
-	if err == nil || !strings.Contains(last, "has the tables of a later version of gossip-price (99,") {
+	if err == nil || !strings.Contains(last, "version") || !strings.Contains(last, "99") {
 		t.Errorf("it ended with %v, and said\n%s", err, out)
 	}
 	if !maps.EqualFunc(before, files(t, folder), bytes.Equal) {

@@ -3,10 +3,10 @@
 package released_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"os"
@@ -31,35 +31,47 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
-	"github.com/gossip-price/gossip-price/test/released"
 )
 
-// TestRecord runs the first release and writes what it leaves behind to a new folder:
+// TestRecord runs a release's program and records what it writes. Add the release to the table, and run:
 //
-//	go test -tags record -run TestRecord ./test/released -args /tmp/recorded
+//	go test -tags record -run TestRecord/COMMIT ./test/released
 //
-// What is in testdata stays true for ever: copy only a new kind of thing there.
+// It adds the files that testdata/COMMIT does not have yet, and never changes a recorded file. The files of
+// the step "network" belong together, so record them in one run. Steps can be run alone:
+// -run TestRecord/COMMIT/commands.
 func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of some seconds
-	folder := flag.Arg(0)
-	if err := os.Mkdir(folder, 0o755); err != nil {
-		t.Fatalf("name a new folder after -args: %v", err)
+	for _, release := range releases {
+		t.Run(release.commit, func(t *testing.T) {
+			step := func(name string, record func(*recorder)) {
+				t.Run(name, func(t *testing.T) { record(&recorder{T: t, release: release, program: release.program(t)}) })
+			}
+			step("commands", (*recorder).commands)
+			step("organisation", (*recorder).organisation)
+			step("contracts", (*recorder).contracts)
+			step("network", (*recorder).network)
+			step("outputs", (*recorder).outputs)
+		})
 	}
-	r := recorder{T: t, program: released.Build(t), folder: folder}
-	r.commands()
-	r.organisation()
-	r.contracts()
-	r.network()
 }
 
-// recorder writes what the program does to a folder.
+// recorder writes what a release's program does to its directory in testdata.
 type recorder struct {
 	*testing.T
-	program, folder string
+	release release
+	program string
 }
 
+// write records a file, unless it exists.
 func (r *recorder) write(name string, data []byte) {
 	r.Helper()
-	path := filepath.Join(r.folder, name)
+	path := r.release.path(name)
+	if _, err := os.Stat(path); err == nil {
+		return
+	}
+	if temporary := filepath.Join(os.TempDir(), "TestRecord"); bytes.Contains(data, []byte(temporary)) {
+		r.Errorf("%s contains a path of this machine: %s", name, temporary)
+	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		r.Fatal(err)
 	}
@@ -71,24 +83,27 @@ func (r *recorder) write(name string, data []byte) {
 // run runs the program with these settings alone.
 func (r *recorder) run(settings []string, arguments ...string) []byte {
 	r.Helper()
-	command := exec.CommandContext(r.Context(), r.program, arguments...)
-	command.Env = append([]string{"HOME=/home/user"}, settings...)
-	out, err := command.Output()
-	if err != nil {
-		r.Fatalf("%s: %v", arguments, err)
+	return []byte(mustRun(r.T, r.program, "", settings, arguments...))
+}
+
+// outputs records what the commands that programs read print for the recorded network.
+func (r *recorder) outputs() {
+	for name, out := range r.release.outputs(r.T, r.program) {
+		r.write(name, []byte(out))
 	}
-	return out
 }
 
 // commands keeps the help of each command, which has its flags, and the settings.
 func (r *recorder) commands() {
-	listed := regexp.MustCompile(`(?m)^  ([a-z-]+) {2,}[A-Z]`)
+	listed := regexp.MustCompile(`(?m)^  ([a-z-]+) +[A-Z]`)
 	var visit func(path []string)
 	visit = func(path []string) {
 		help := r.run(nil, append(path, "--help")...)
 		r.write(filepath.Join("help", strings.Join(append([]string{"gossip-price"}, path...), "_")+".txt"), help)
 		for _, m := range listed.FindAllSubmatch(help, -1) {
-			visit(append(slices.Clone(path), string(m[1])))
+			if name := string(m[1]); name != "gossip-price" { // an example
+				visit(append(slices.Clone(path), name))
+			}
 		}
 	}
 	visit(nil)
@@ -98,7 +113,7 @@ func (r *recorder) commands() {
 // contracts keeps the compiled contracts.
 func (r *recorder) contracts() {
 	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
-		compiled, err := exec.CommandContext(r.Context(), "git", "show", released.Commit+":deploy/contracts/"+name).Output()
+		compiled, err := exec.CommandContext(r.Context(), "git", "show", r.release.commit+":deploy/contracts/"+name).Output()
 		if err != nil {
 			r.Fatal(err)
 		}
@@ -108,19 +123,21 @@ func (r *recorder) contracts() {
 
 // organisation keeps a folder of "org new", with the settings that its files stand for.
 func (r *recorder) organisation() {
-	folder := filepath.Join(r.TempDir(), "org")
-	r.run(nil, "org", "new", "released", "--dir", folder)
+	parent := r.TempDir()
+	mustRun(r.T, r.program, parent, nil, "org", "new", "released", "--dir", "org")
+	folder := filepath.Join(parent, "org")
 	names, _ := filepath.Glob(filepath.Join(folder, "*"))
 	for _, name := range names {
-		if filepath.Base(name) == ".roster" { // a folder with a copy of roster.txt
-			continue
+		file := filepath.Base(name)
+		if file == ".roster" { // a directory with a copy of roster.txt
+			file, name = ".roster/roster.txt", filepath.Join(name, "roster.txt")
 		}
 		data, err := os.ReadFile(name)
 		if err != nil {
 			r.Fatal(err)
 		}
 		// Hidden files get another name: by one of them git would leave out the whole folder.
-		r.write(filepath.Join("org", strings.Replace("/"+filepath.Base(name), "/.", "dot.", 1)), data)
+		r.write(filepath.Join("org", strings.Replace("/"+file, "/.", "dot.", 1)), data)
 	}
 	r.write("org-settings.json", r.run(environment(r.T, folder, "network.env", "node1.env"), "config", "--json"))
 	key := filepath.Join(r.TempDir(), "node.key")
@@ -133,7 +150,7 @@ const recordedInterval = 5 * time.Second
 
 // network runs four nodes, first with Postgres, then with a file, and last without a store.
 func (r *recorder) network() {
-	c := cluster.New(r, 4, 3)
+	c := newNetwork(r.T, r.program)
 	listener := forge.Keys(r, 6)[5]
 	id, err := node.PeerID(listener)
 	if err != nil {
@@ -141,9 +158,6 @@ func (r *recorder) network() {
 	}
 	c.Settings = append(c.Settings, "GP_SETTLEPERIOD=1s", "GP_FLUSHINTERVAL=1s", fmt.Sprint("GP_ALLOWEDPEERS=", id),
 		fmt.Sprint("GP_FETCHPRICEINTERVAL=", recordedInterval))
-	for _, p := range c.Nodes {
-		p.Program = r.program
-	}
 	common := slices.Clone(c.Settings)
 	use := func(address string) { c.Settings = append(slices.Clone(common), "GP_DATABASEURL="+address) }
 	waiting := func(p *cluster.Process) (count int) {
@@ -161,17 +175,15 @@ func (r *recorder) network() {
 	r.messages(c, listener)
 	r.answers(c.Nodes[1])
 	r.stop(c)
-	r.rows(c.Settings)
 	r.copy("prices.db", prices)
 
-	use("postgres://nobody:nothing@127.0.0.1:1/none") // nobody listens there
+	use("postgres://nobody:nothing@" + closedAddress(r.T) + "/none")
 	c.StartAll()
-	const wanted = 7
 	ends := []func(){c.Nodes[1].Kill, c.Nodes[2].Stop}
 	ended := make([]bool, len(ends))
-	cluster.Eventually(r, 2*time.Minute, "seven prices wait", func() bool {
+	cluster.Eventually(r, 2*time.Minute, "enough prices wait", func() bool {
 		for i, end := range ends {
-			if !ended[i] && waiting(c.Nodes[i+1]) == wanted {
+			if !ended[i] && waiting(c.Nodes[i+1]) == unstored {
 				end()
 				ended[i] = true
 			}
@@ -179,18 +191,51 @@ func (r *recorder) network() {
 		return !slices.Contains(ended, false)
 	})
 	r.stop(c)
-	for i, name := range []string{"killed", "stopped"} {
-		for _, suffix := range []string{"", "-wal"} {
-			r.copy(filepath.Join(name, "cluster.db"+suffix), filepath.Join(c.Nodes[i+1].Folder, "cluster.db"+suffix))
-		}
-		settings := slices.DeleteFunc(c.Nodes[i+1].Environ(), func(line string) bool {
-			name, _, _ := strings.Cut(line, "=")
-			return !strings.HasPrefix(line, "GP_") || slices.Contains([]string{
-				"GP_DATADIR", "GP_DATABASEURL", "GP_PRICEURL", "GP_APIADDR", "GP_CONNECTIONADDR", "GP_EXTERNALADDR", "GP_BOOTSTRAPADDR",
-			}, name)
-		})
-		r.write(filepath.Join(name, "node.env"), []byte(strings.Join(settings, "\n")+"\n"))
+	r.journal("killed", c.Nodes[1])
+	r.journal("stopped", c.Nodes[2])
+	if r.release.datedRoster {
+		r.shelve(c, c.Nodes[2])
 	}
+}
+
+// journal records a node's journal, and the settings that do not depend on this machine.
+func (r *recorder) journal(name string, p *cluster.Process, overrides ...string) {
+	for _, suffix := range []string{"", "-wal"} {
+		r.copy(filepath.Join(name, "cluster.db"+suffix), filepath.Join(p.Folder, "cluster.db"+suffix))
+	}
+	local := []string{
+		"GP_DATADIR", "GP_DATABASEURL", "GP_PRICEURL", "GP_APIADDR", "GP_CONNECTIONADDR", "GP_EXTERNALADDR", "GP_BOOTSTRAPADDR",
+	}
+	for _, line := range overrides {
+		name, _, _ := strings.Cut(line, "=")
+		local = append(local, name)
+	}
+	settings := slices.DeleteFunc(p.Environ(), func(line string) bool {
+		name, _, _ := strings.Cut(line, "=")
+		return !strings.HasPrefix(line, "GP_") || slices.Contains(local, name)
+	})
+	r.write(filepath.Join(name, "node.env"), []byte(strings.Join(append(settings, overrides...), "\n")+"\n"))
+}
+
+// shelve restarts a node with a dated roster by which its newest certificates lack their quorum, and records
+// the roster and the journal.
+func (r *recorder) shelve(c *cluster.Cluster, p *cluster.Process) {
+	due := waitingRounds(r.T, r.release, "stopped")
+	date := time.Unix(int64(due[len(due)-shelved]), 0).UTC().Format(time.RFC3339)
+	text := fmt.Sprintf("quorum=3\nquorum=4 from=%s\n%s until=%[1]s # node1\n", date, c.Roster[0])
+	for i, member := range c.Roster[1:] {
+		text += fmt.Sprintf("%s # node%d\n", member, i+2)
+	}
+	text += fmt.Sprintf("0x1111111111111111111111111111111111111111 from=%s # node5\n", date)
+	r.write("shelved/roster.txt", []byte(text))
+	p.Set("GP_SIGNERS=" + r.release.path("shelved/roster.txt"))
+	p.Start()
+	cluster.Eventually(r, time.Minute, "the node shelves certificates", func() bool {
+		log, _ := os.ReadFile(p.LogFile)
+		return bytes.Contains(log, []byte("certificates shelved"))
+	})
+	p.Stop()
+	r.journal("shelved", p, "GP_SIGNERS=roster.txt")
 }
 
 func (r *recorder) copy(name, path string) {
@@ -240,26 +285,29 @@ func (r *recorder) postgres(c *cluster.Cluster, use func(string)) {
 	r.write("postgres.sql", regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(out, nil))
 }
 
-// rows keeps what "prices" prints.
-func (r *recorder) rows(settings []string) {
-	r.write("rows/prices.jsonl", r.run(settings, "prices", "--all", "--json"))
-	r.write("rows/prices.csv", r.run(settings, "prices", "--all", "--csv"))
-}
-
 // answers keeps what the API answers.
 func (r *recorder) answers(p *cluster.Process) {
 	cluster.Eventually(r, time.Minute, "there are stored prices", func() bool {
 		return strings.Count(string(r.run(p.Environ(), "prices", "--json")), "\n") >= 4
 	})
-	for name, path := range map[string]string{
+	paths := map[string]string{
 		"healthz.json": "/healthz", "readyz.json": "/readyz", "metrics.txt": "/metrics", "openapi.json": "/v1/openapi.json",
 		"checks.json": "/v1/checks", "prices.json": "/v1/prices?limit=3", "latest.json": "/v1/prices/latest",
 		"rounds.json": "/v1/rounds?limit=2", "network.json": "/v1/network",
-	} {
+	}
+	if r.release.candles {
+		paths["pairs.json"], paths["candles.json"] = "/v1/pairs", "/v1/candles?every=1m"
+	}
+	for name, path := range paths {
 		body, ok := p.Get(path)
 		if !ok {
 			r.Fatalf("%s: %s", path, body)
 		}
+		if name == "metrics.txt" { // most of the text is about Go and libp2p
+			body = strings.Join(regexp.MustCompile(`(?m)^(# TYPE )?gossip_price_.*\n`).FindAllString(body, -1), "")
+		}
+		// Health checks name the files of the node.
+		body = strings.ReplaceAll(body, filepath.Dir(filepath.Dir(p.Folder)), "/data")
 		r.write(filepath.Join("answers", name), []byte(body))
 	}
 }
@@ -339,7 +387,7 @@ func (r *recorder) messages(c *cluster.Cluster, listener signing.Key) {
 func (r *recorder) found(
 	ctx context.Context, network *gossip.Network, protocol string, hear func(kind string) func([]byte) error,
 ) {
-	policy := consensus.Policy{Interval: recordedInterval, Pairs: pairs()}
+	policy := consensus.Policy{Interval: recordedInterval, Pairs: []price.Pair{recordedPair}}
 	until := policy.RoundAt(time.Now())
 	hasNone := func(consensus.Round, price.Pair) bool { return false }
 	want, err := policy.NewWant(until-consensus.Round(4*recordedInterval/time.Second), until, hasNone)

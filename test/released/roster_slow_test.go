@@ -14,23 +14,29 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/members"
 	"github.com/gossip-price/gossip-price/test/cluster"
-	"github.com/gossip-price/gossip-price/test/released"
 )
 
-// TestListBesideFile has two nodes of the first release with a list, and two of today with a file that says
-// the same. They sign together, and neither side warns until the file says something else.
+// TestListBesideFile runs two released nodes and two of today. Two have a list of members, and two a roster
+// file that says the same. They sign together, and none warns until the file says something else.
 func TestListBesideFile(t *testing.T) {
 	t.Parallel()
-	old := released.Build(t)
-	c := cluster.New(t, 4, 3)
+	forEachRelease(t, listBesideFile)
+}
+
+func listBesideFile(t *testing.T, r release) {
+	c := newNetwork(t, todaysProgram(t))
 	c.Settings = append(c.Settings, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval))
 	file := filepath.Join(t.TempDir(), "roster.txt")
 	writeRoster(t, file, c, 3)
 	nodes := c.Nodes[1:]
 	for _, p := range nodes[:2] {
-		p.Program = old
+		p.Program = r.program(t)
 	}
-	for _, p := range nodes[2:] {
+	withFile := nodes[2:]
+	if r.datedRoster {
+		withFile = nodes[1:3] // one node of each version
+	}
+	for _, p := range withFile {
 		p.Set("GP_SIGNERS="+file, "GP_MINIMUMSIGNERCOUNT=2") // heartbeats must name the quorum of the file
 	}
 	c.StartAll()

@@ -5,40 +5,50 @@ package released_test
 import (
 	"fmt"
 	"maps"
-	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
-	"github.com/gossip-price/gossip-price/test/released"
 )
 
 // interval is the length of a round while nodes are upgraded.
 const interval = 10 * time.Second
 
-// TestUpgrade has two nodes of the first release and two of today in one network and on one store. Each is
-// upgraded, and then taken back. No round is lost, and none has two rows.
+// TestUpgrade runs two released nodes and two of today in one network and on one database. It upgrades the
+// released nodes one by one, and then rolls all nodes back. No round is lost, and none has two rows.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	old := released.Build(t)
-	for name, address := range map[string]string{
-		"postgres": postgrestest.Start(t).Database(t),
-		"sqlite":   "sqlite:" + filepath.Join(t.TempDir(), "prices.db"),
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			upgrade(t, old, address)
-		})
+	// Build everything first, so that no compiler takes the CPU from running nodes.
+	todaysProgram(t)
+	for _, r := range releases {
+		r.program(t)
 	}
+	server := postgrestest.Start(t)
+	forEachRelease(t, func(t *testing.T, r release) {
+		var running sync.WaitGroup
+		for name, address := range map[string]string{
+			"postgres": server.Database(t),
+			"sqlite":   "sqlite:" + filepath.Join(t.TempDir(), "prices.db"),
+		} {
+			running.Go(func() { t.Run(name, func(t *testing.T) { upgrade(t, r, address) }) })
+		}
+		running.Wait()
+	})
 }
 
-func upgrade(t *testing.T, old, address string) {
-	c := cluster.New(t, 4, 3)
-	today := c.Nodes[1].Program
+func upgrade(t *testing.T, r release, address string) {
+	old, today := r.program(t), todaysProgram(t)
+	c := newNetwork(t, today)
+	if r.datedRoster {
+		file := filepath.Join(t.TempDir(), "roster.txt")
+		writeRoster(t, file, c, 3)
+		c.Settings = append(c.Settings, "GP_SIGNERS="+file)
+	}
 	c.Settings = append(c.Settings, "GP_DATABASEURL="+address, fmt.Sprint("GP_FETCHPRICEINTERVAL=", interval),
 		"GP_SETTLEPERIOD=3s", "GP_FLUSHINTERVAL=3s")
 	bootstrap := c.Nodes[0]
@@ -59,7 +69,7 @@ func upgrade(t *testing.T, old, address string) {
 
 	restart(t, old, c.Nodes[1:]...)
 	restart(t, old, bootstrap)
-	migrate(t, today, address, "--decimals", "18") // so late that old nodes alone have had both forms
+	migrate(t, today, address, "--decimals", r.decimals) // so late that old nodes alone have had both forms
 	migrate(t, old, address)
 
 	last := time.Now().Truncate(interval).Add(interval)
@@ -88,11 +98,7 @@ func migrate(t *testing.T, program, address string, flags ...string) {
 	if strings.HasPrefix(address, "sqlite:") {
 		return
 	}
-	command := exec.CommandContext(t.Context(), program, append([]string{"migrate"}, flags...)...)
-	command.Env = []string{"HOME=" + t.TempDir(), "GP_DATABASEURL=" + address}
-	if out, err := command.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", command, err, out)
-	}
+	mustRun(t, program, "", []string{"GP_DATABASEURL=" + address}, append([]string{"migrate"}, flags...)...)
 }
 
 // restart starts one node after the other with a program.

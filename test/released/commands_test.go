@@ -1,0 +1,226 @@
+package released_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/test/cluster"
+)
+
+var flagLine = regexp.MustCompile(`(?m)^ +(?:(-\w), | {4})(--[a-z0-9-]+)( \S+)?  `)
+
+// flagsIn returns the flags in a command's help, and how each is written: "-h", "-h VALUE", " VALUE" or "".
+func flagsIn(help string) map[string]string {
+	flags := map[string]string{}
+	for _, m := range flagLine.FindAllStringSubmatch(help, -1) {
+		flags[m[2]] = m[1]
+		if m[3] != "" {
+			flags[m[2]] += " VALUE"
+		}
+	}
+	return flags
+}
+
+// TestFlags finds each released command and flag in today's help. The wording of the help may change.
+func TestFlags(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r release) {
+		pages, err := os.ReadDir(r.path("help"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		program, count := todaysProgram(t), 0
+		for _, page := range pages {
+			words := strings.Split(strings.TrimSuffix(page.Name(), ".txt"), "_")
+			command := strings.Join(words, " ")
+			help, code := run(t, program, "", nil, append(words[1:], "--help")...)
+			// For an unknown command, the program may print the help of its parent.
+			if code != 0 || !strings.Contains(help, "Usage:\n  "+command) {
+				t.Errorf("no command %q", command)
+				continue
+			}
+			today := flagsIn(help)
+			for flag, then := range flagsIn(string(r.read(t, "help/"+page.Name()))) {
+				count++
+				now, found := today[flag]
+				if !found {
+					t.Errorf("%s has no flag %s", command, flag)
+				} else if !strings.HasSuffix(now, then) || strings.HasSuffix(now, "VALUE") != strings.HasSuffix(then, "VALUE") {
+					t.Errorf("%s: %s has the form %q, and had %q", command, flag, now, then)
+				}
+			}
+		}
+		if len(pages) < 20 || count < 60 {
+			t.Errorf("%d commands and %d flags are recorded", len(pages), count)
+		}
+	})
+}
+
+// TestSettings compares the defaults, and the settings that the env files of "org new" stand for.
+func TestSettings(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r release) {
+		for recorded, settings := range map[string][]string{
+			"settings.json":     nil,
+			"org-settings.json": environment(t, r.path("org"), "network.env", "node1.env"),
+		} {
+			var then map[string]any
+			if err := json.Unmarshal(r.read(t, recorded), &then); err != nil || len(then) < 25 {
+				t.Fatalf("%d settings, %v", len(then), err)
+			}
+			if r.ipv4Only { // see the corrected results in docs/compatibility.md
+				then["GP_CONNECTIONADDR"] = "/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000"
+			}
+			now := mustRun(t, todaysProgram(t), "", settings, "config", "--json")
+			if lost := missing("", then, parse(t, []byte(now))); len(lost) > 0 {
+				t.Errorf("%s: gone or changed:\n%s", recorded, strings.Join(lost, "\n"))
+			}
+		}
+	})
+}
+
+// TestVerify verifies the recorded rows in each of their forms.
+func TestVerify(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r release) {
+		verify := func(want int, signers, file string) {
+			t.Helper()
+			out, code := run(t, todaysProgram(t), r.path("."), nil,
+				"verify", "--signers", signers, "--quorum", "3", "--network", cluster.Network, file)
+			if code != want {
+				t.Errorf("verify %s by %s: exit code %d, want %d\n%s", file, signers, code, want, out)
+			}
+		}
+		for _, file := range []string{
+			"rows/prices.jsonl", "rows/prices.csv", "rows/psql.csv", "rows/row_to_json.jsonl",
+			"answers/prices.json", "answers/latest.json",
+		} {
+			verify(0, setting(t, r.nodeSettings(t), "GP_SIGNERS"), file)
+		}
+		verify(1, "org/roster.txt", "rows/prices.csv") // these members did not sign the rows
+		if r.datedRoster {
+			verify(0, "shelved/roster.txt", "rows/prices.csv") // the rows are older than its change
+		}
+	})
+}
+
+// TestOrganisation replaces a member in the directory that a release's "org new" created, and reads a key file.
+func TestOrganisation(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r release) {
+		dir := r.copyOf(t, "org")
+		hidden, _ := filepath.Glob(filepath.Join(dir, "dot.*"))
+		for _, name := range hidden {
+			if err := os.Rename(name, filepath.Join(dir, strings.TrimPrefix(filepath.Base(name), "dot"))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		mustRun(t, todaysProgram(t), dir, nil, "org", "change", ".", "--add", "node5", "--remove", "node1", "--at", "+2h")
+		roster, err := os.ReadFile(filepath.Join(dir, "roster.txt"))
+		if err != nil || !strings.Contains(string(roster), " until=") || !strings.Contains(string(roster), "node5") {
+			t.Errorf("the roster after the change: %v\n%s", err, roster)
+		}
+
+		if err := os.WriteFile(filepath.Join(dir, "node.key"), r.read(t, "node.key"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		out := mustRun(t, todaysProgram(t), dir, nil, "keygen", "--from", "node.key")
+		for line := range strings.Lines(string(r.read(t, "key.txt"))) { // the address and the peer ID
+			if words := strings.Fields(line); !strings.Contains(out, words[len(words)-1]) {
+				t.Errorf("the key does not have the %s; it has\n%s", line, out)
+			}
+		}
+	})
+}
+
+// serveResponses serves the recorded responses of a released node, and returns the server's URL.
+func (r release) serveResponses(t *testing.T) string {
+	t.Helper()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
+		http.ServeFile(w, request, r.path("answers/"+path.Base(request.URL.Path)+".json"))
+	}))
+	t.Cleanup(node.Close)
+	return node.URL
+}
+
+// TestReleasedNode runs today's commands against the responses of a released node.
+func TestReleasedNode(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r release) {
+		node := r.serveResponses(t)
+		for command, want := range map[string]string{
+			"status": recordedPair, "healthcheck --ready": "", "why latest": recordedPair, "prices --limit 3": recordedPair,
+		} {
+			out := mustRun(t, todaysProgram(t), "", nil, append(strings.Fields(command), "--url", node)...)
+			if !strings.Contains(out, want) {
+				t.Errorf("%s does not print %q:\n%s", command, want, out)
+			}
+		}
+	})
+}
+
+// outputs runs the commands whose output is meant for programs, on the release's recorded database and
+// responses. It returns what they print, by the name of the file in which that is recorded.
+func (r release) outputs(t *testing.T, program string) map[string]string {
+	t.Helper()
+	const database = " --network " + cluster.Network + " --database sqlite:prices.db"
+	url := r.serveResponses(t)
+	node := " --url " + url
+	commands := map[string]string{
+		"rows/prices.jsonl":     "prices --all --json" + database,
+		"rows/prices.csv":       "prices --all --csv" + database,
+		"output/why.jsonl":      "why latest --json" + node,
+		"output/calldata.jsonl": "calldata latest --json" + node,
+		"output/verify.jsonl":   "verify answers/prices.json --json --signers " + setting(t, r.nodeSettings(t), "GP_SIGNERS"),
+		"output/keygen.jsonl":   "keygen --from node.key --json",
+		"output/status.jsonl":   "status --json" + node,
+	}
+	if r.candles {
+		commands["output/candles.jsonl"] = "candles --all --every 1m --json" + database
+		commands["output/candles.csv"] = "candles --all --every 1m --csv" + database
+		commands["output/pairs.jsonl"] = "pairs --json" + node
+		commands["output/pairs.csv"] = "pairs --csv" + node
+	}
+	dir := r.copyOf(t, ".")
+	if err := os.Chmod(filepath.Join(dir, "node.key"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	outputs := map[string]string{}
+	for name, command := range commands {
+		out := mustRun(t, program, dir, nil, strings.Fields(command)...)
+		outputs[name] = strings.ReplaceAll(out, url, "NODE")
+	}
+	return outputs
+}
+
+// TestOutputs compares today's JSON and CSV output with each release's. Fields may be added, and columns may
+// be appended.
+func TestOutputs(t *testing.T) {
+	t.Parallel()
+	forEachRelease(t, func(t *testing.T, r release) {
+		for name, out := range r.outputs(t, todaysProgram(t)) {
+			then := strings.Split(strings.TrimSpace(string(r.read(t, name))), "\n")
+			now := strings.Split(strings.TrimSpace(out), "\n")
+			if len(now) != len(then) {
+				t.Errorf("%s has %d lines, and had %d:\n%s", name, len(now), len(then), out)
+				continue
+			}
+			for i := range then {
+				if path.Ext(name) == ".csv" {
+					if !strings.HasPrefix(now[i]+",", then[i]+",") {
+						t.Errorf("%s, line %d:\n%s\nwas\n%s", name, i+1, now[i], then[i])
+					}
+				} else if lost := missing("", parse(t, []byte(then[i])), parse(t, []byte(now[i]))); len(lost) > 0 {
+					t.Errorf("%s, line %d: gone or changed:\n%s", name, i+1, strings.Join(lost, "\n"))
+				}
+			}
+		}
+	})
+}

@@ -1,0 +1,72 @@
+//go:build slow || record
+
+package released_test
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/test/cluster"
+	"github.com/gossip-price/gossip-price/test/forge"
+)
+
+// program returns the path of the release's program, built from git.
+func (r release) program(t *testing.T) string {
+	t.Helper()
+	// safe.directory: in a container, root works in the checkout of another user.
+	return build(t, r.commit, `mkdir "$1.source"
+git -c safe.directory='*' archive -o "$1.tar" `+r.commit+` || { echo "in a shallow clone, run: git fetch --unshallow"; exit 1; }
+cd "$1.source"
+tar -xf "$1.tar"
+go build -buildvcs=false -o "$1" ./cmd/gossip-price`)
+}
+
+// newNetwork returns a bootstrap node and four members with a quorum of three. It starts none of them.
+// Unlike cluster.New, it does not build a program.
+func newNetwork(t *testing.T, program string) *cluster.Cluster {
+	t.Helper()
+	keys := forge.Keys(t, 5)
+	c := cluster.NewDirect(t, program, keys[0])
+	var signers []string
+	for _, key := range keys[1:] {
+		c.Add(key)
+		c.Roster = append(c.Roster, key.Address())
+		signers = append(signers, key.Address().String())
+	}
+	c.Settings = append(c.Settings, "GP_MINIMUMSIGNERCOUNT=3", "GP_SIGNERS="+strings.Join(signers, ","))
+	return c
+}
+
+// waitingRounds returns the rounds whose prices wait in a recorded journal, oldest first.
+func waitingRounds(t *testing.T, r release, name string) (due []consensus.Round) {
+	t.Helper()
+	path := filepath.Join(r.copyOf(t, name), cluster.Network+".db")
+	journal, err := store.OpenJournal(t.Context(), path, cluster.Network, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = journal.Close() }()
+	list, err := journal.Certificates(t.Context(), 0, 1<<40, 1000)
+	for _, k := range list {
+		if len(k.Waiting) > 0 {
+			due = append(due, k.Round)
+		}
+	}
+	if err != nil || len(due) != r.journals()[name] {
+		t.Fatalf("%d prices wait, %v", len(due), err)
+	}
+	slices.Sort(due)
+	return due
+}
+
+// closedAddress returns a loopback address at which nothing listens.
+func closedAddress(t *testing.T) string {
+	t.Helper()
+	return fmt.Sprint("127.0.0.1:", cluster.FreePort(t))
+}

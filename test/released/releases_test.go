@@ -1,0 +1,184 @@
+package released_test
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// release is a released commit. What its program wrote is in testdata/COMMIT; see TestRecord.
+type release struct {
+	commit      string
+	decimals    string // the form of prices in the tables that it creates, as "migrate --decimals" names it
+	datedRoster bool   // it reads roster files, and shelves certificates that lack their quorum
+	candles     bool   // it has candles and the list of pairs
+	ipv4Only    bool   // by default it does not listen on IPv6
+}
+
+// releases lists all releases, oldest first.
+var releases = []release{
+	{commit: "64e38eb", decimals: "18", ipv4Only: true},
+	{commit: "2ebcaa2", decimals: "signed", datedRoster: true, candles: true},
+}
+
+// forEachRelease runs a subtest for each release.
+func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	t.Helper()
+	// Most slow tests wait for rounds. With t.Parallel, only as many would wait at once as there are CPUs.
+	var running sync.WaitGroup
+	for _, r := range releases {
+		running.Go(func() { t.Run(r.commit, func(t *testing.T) { test(t, r) }) })
+	}
+	running.Wait()
+}
+
+// path returns the path of a recorded file or directory.
+func (r release) path(name string) string { return filepath.Join("testdata", r.commit, name) }
+
+// read returns a recorded file.
+func (r release) read(t *testing.T, name string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(r.path(name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return data
+}
+
+// copyOf copies a recorded directory to one that the test may change.
+func (r release) copyOf(t *testing.T, name string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS(r.path(name))); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// nodeSettings returns the settings of a node of the recorded network.
+func (r release) nodeSettings(t *testing.T) []string {
+	t.Helper()
+	return environment(t, r.path("stopped"), "node.env")
+}
+
+// environment returns the settings of env files, as NAME=VALUE.
+func environment(t *testing.T, folder string, files ...string) (settings []string) {
+	t.Helper()
+	for _, name := range files {
+		text, err := os.ReadFile(filepath.Join(folder, name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(text)) {
+			if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+				settings = append(settings, line)
+			}
+		}
+	}
+	return settings
+}
+
+// message is a protocol message that a released node sent.
+type message struct {
+	Kind string
+	Time time.Time // when it arrived
+	Data []byte
+}
+
+// recordedPair is the only pair of the recorded networks.
+const recordedPair = "ETH-USD"
+
+// root is the module's directory.
+const root = "../.."
+
+// programs holds the programs that the tests have built, so that each is built once.
+var programs struct {
+	dir    string
+	builds sync.Map // name -> func() error
+}
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "released")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	programs.dir = dir
+	m.Run()
+}
+
+// todaysProgram returns the path of the program built from the working tree.
+func todaysProgram(t *testing.T) string {
+	t.Helper()
+	dependOnSources(t)
+	return build(t, "today", `go build -buildvcs=false -o "$1" ./cmd/gossip-price`)
+}
+
+// build runs a shell script in the module's directory, once for each name. The script writes a program to $1.
+// It should pass no compiler flags to "go build", so that it shares the build cache with a plain build.
+func build(t *testing.T, name, script string) string {
+	t.Helper()
+	program := filepath.Join(programs.dir, "gossip-price-"+name)
+	once, _ := programs.builds.LoadOrStore(name, sync.OnceValue(func() error {
+		command := exec.CommandContext(context.WithoutCancel(t.Context()), "sh", "-euc", script, "build", program)
+		command.Dir = root
+		if out, err := command.CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: %w\n%s", name, err, out)
+		}
+		return nil
+	}))
+	if err := once.(func() error)(); err != nil { //nolint:errcheck // the map holds no other type
+		t.Fatal(err)
+	}
+	return program
+}
+
+// dependOnSources lists the module's directories, which makes "go test" discard its cached result when a file
+// in them changes. It does not see the files that a child process, such as "go build", reads.
+func dependOnSources(t *testing.T) {
+	t.Helper()
+	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && path != root && (entry.Name()[0] == '.' || entry.Name() == "node_modules") {
+			return fs.SkipDir
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// run runs a program in a directory with only the given settings, and returns its stdout and exit code.
+func run(t *testing.T, program, dir string, settings []string, arguments ...string) (stdout string, code int) {
+	t.Helper()
+	command := exec.CommandContext(t.Context(), program, arguments...)
+	command.Dir = dir
+	command.Env = append([]string{"HOME=/home/user"}, settings...)
+	stderr := new(strings.Builder)
+	command.Stderr = stderr
+	out, err := command.Output()
+	if command.ProcessState == nil {
+		t.Fatal(err)
+	}
+	if err != nil {
+		t.Logf("%s %s: %v\n%s", filepath.Base(program), strings.Join(arguments, " "), err, stderr)
+	}
+	return string(out), command.ProcessState.ExitCode()
+}
+
+// mustRun is like run, but ends the test unless the program succeeds.
+func mustRun(t *testing.T, program, dir string, settings []string, arguments ...string) string {
+	t.Helper()
+	out, code := run(t, program, dir, settings, arguments...)
+	if code != 0 {
+		t.Fatalf("exit code %d, stdout:\n%s", code, out)
+	}
+	return out
+}
