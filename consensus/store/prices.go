@@ -5,10 +5,14 @@ package store
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -133,6 +137,43 @@ func openDatabase(ctx context.Context, databaseURL string, openFile fileOpener) 
 	const want = "want a URL postgres://USER:PASSWORD@HOST:PORT/NAME or sqlite:FILE"
 	return nil, fmt.Errorf("%w: %s", global.ErrMalformed, want)
 }
+
+// database is what differs between Postgres and SQLite.
+type database interface {
+	// readStatement returns the SELECT of Read. A place is a pair in a round. The statement ranks the entries
+	// of each place, the own id first, and its limit cuts the highest ranks: a crowded place hides no other.
+	readStatement(own []consensus.Row, also []string, selected *columns.Set) statement
+	// insertStatement returns the INSERT of at least one row. Its result has the rows that were new.
+	insertStatement(rows []consensus.Row, returned *columns.Set) statement
+	// timeAsText returns SQL for the text of a time, in a form that no setting of the session changes.
+	timeAsText(expression string) string
+	// query runs a statement, and calls visit for each row of its result. It returns when ctx ends.
+	query(ctx context.Context, st statement, visit visitor) error
+	// classify says what an error of query means. For nil it returns otherError.
+	classify(err error) errorKind
+	Rights(ctx context.Context) (excess, missing []string, err error)
+	Close() error
+}
+
+// statement is SQL with the parameters $1, $2 .. and their values.
+type statement struct {
+	text      string
+	arguments []any
+	writes    bool // it adds rows
+}
+
+// visitor receives one row of a result, which is valid until the visitor returns.
+type visitor func(values [][]byte) error
+
+// errorKind tells the errors of a database apart by what helps against them.
+type errorKind int
+
+const (
+	otherError      errorKind = iota
+	rowRefused                // one of the rows is at fault, not the database
+	writersConflict           // another writer added rows at the same time
+	serverTimeout             // the server has ended the statement
+)
 
 // prices implements Prices for both databases.
 type prices struct {
@@ -298,6 +339,147 @@ func (p *prices) run(ctx context.Context, st statement, visit visitor) error {
 	}
 	return err
 }
+
+const (
+	// shrinkFactor is by how much a batch gets smaller after a timeout.
+	shrinkFactor = 4
+	// quickFactor is how many times a quick batch fits into the time after which the last timeout came.
+	// Twice as many rows then still fit, with time to spare.
+	quickFactor = 3
+	// probeAfter is after how many split calls without a timeout batches double, even if they are not quick.
+	// The server's limit may have been raised, or the time may not depend on the number of rows.
+	probeAfter = 8
+)
+
+// batcher splits the rows of a call into batches that the database finishes in time. Without it a slow
+// database would get the same large statement in each turn, and never finish one.
+type batcher struct {
+	largest  int           // rows of a batch while the database is well
+	patience time.Duration // a call that has run for so long ends with its next timeout
+
+	mu        sync.Mutex    // guards the fields below
+	size      int           // rows of the next batch, from 1 to largest
+	quick     time.Duration // batches grow if they take less than this
+	calmCalls int           // split calls since the last timeout or probe
+}
+
+func newBatcher(largest int, patience time.Duration) *batcher {
+	return &batcher{largest: largest, patience: patience, size: largest}
+}
+
+// statementTimeoutError is the error of a statement that our time limit or the server's has ended.
+type statementTimeoutError struct {
+	error
+	after time.Duration
+}
+
+func (e *statementTimeoutError) Unwrap() error { return e.error }
+
+// split calls send for consecutive ranges of count rows, until all are sent or one fails.
+// After a timeout the next try is smaller: in this call while patience lasts, otherwise in the next call.
+func (b *batcher) split(count int, send func(from, to int) error) error {
+	callBegan := time.Now()
+	for from := 0; from < count; {
+		size := min(b.nextSize(), count-from)
+		began := time.Now()
+		err := send(from, from+size)
+		if timeout, ok := errors.AsType[*statementTimeoutError](err); ok {
+			b.shrink(size, timeout.after)
+			if size > 1 && time.Since(callBegan) < b.patience {
+				continue
+			}
+		}
+		if err != nil {
+			return err
+		}
+		b.growIfQuick(size, time.Since(began))
+		from += size
+	}
+	b.growIfCalm(count)
+	return nil
+}
+
+func (b *batcher) nextSize() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.size
+}
+
+// shrink records that a batch of a size has timed out.
+func (b *batcher) shrink(size int, after time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.size = max(1, size/shrinkFactor)
+	b.quick = after / quickFactor
+	b.calmCalls = 0
+}
+
+// growIfQuick records that a batch of a size has succeeded.
+func (b *batcher) growIfQuick(size int, took time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if took < b.quick && 2*size > b.size {
+		b.size = min(2*size, b.largest)
+	}
+}
+
+// growIfCalm records that a call with count rows has succeeded.
+func (b *batcher) growIfCalm(count int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if count <= b.size {
+		return // a short call says nothing about larger batches
+	}
+	b.calmCalls++
+	if b.calmCalls == probeAfter {
+		b.calmCalls = 0
+		b.size = min(2*b.size, b.largest)
+	}
+}
+
+// selectList returns the SQL that selects columns in the form that Decode reads.
+func selectList(db database, selected *columns.Set) string {
+	list := make([]string, len(selected.Columns))
+	for i, column := range selected.Columns {
+		list[i] = column.Name
+		if column.Type == "timestamptz" {
+			list[i] = db.timeAsText(column.Name)
+		}
+	}
+	return strings.Join(list, ", ")
+}
+
+// encodeByID returns the values of rows, ordered by id. All writers lock rows in that order. Otherwise two of
+// them could deadlock.
+func encodeByID(rows []consensus.Row, written *columns.Set) [][]string {
+	// Encode before sorting: neighbours from one certificate share the text of their signatures.
+	byID := make(map[string][]string, len(rows))
+	for i := range rows {
+		byID[string(rows[i].ID[:])] = written.Encode(&rows[i])
+	}
+	encoded := make([][]string, 0, len(rows))
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		encoded = append(encoded, byID[id])
+	}
+	return encoded
+}
+
+// networkOf returns the network of a writer's rows, which all have the same one.
+func networkOf(rows []consensus.Row) string {
+	if len(rows) == 0 {
+		return ""
+	}
+	return rows[0].Network
+}
+
+// jsonText returns the JSON of a value whose encoding can't fail.
+func jsonText(value any) string {
+	text, _ := json.Marshal(value)
+	return string(text)
+}
+
+// timeText returns a time as the table's columns have it. SQLite compares times as text.
+func timeText(t time.Time) string { return t.UTC().Format(consensus.TimeFormat) }
 
 // ReadBack calls from.Read with the rows of the Waiting prices of the due certificates. It confirms no
 // certificate, so confirmed is always nil and found holds every matching entry.
