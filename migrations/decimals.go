@@ -20,12 +20,12 @@ const (
 	digitsCheck = "prices_digits"
 )
 
-func priceColumns() []string { return []string{"price", "lowest", "highest"} }
+var priceColumns = []string{"price", "lowest", "highest"}
 
 // keepDecimals leaves a table of the first release as it is: its owner decides when to write all of it.
 func keepDecimals(current, wanted *schema.Table) {
 	fixed := 0
-	for _, name := range priceColumns() {
+	for _, name := range priceColumns {
 		stored, exists := current.Column(name)
 		if !exists {
 			continue
@@ -38,7 +38,7 @@ func keepDecimals(current, wanted *schema.Table) {
 		column.Type.Type = stored.Type.Type
 		fixed++
 	}
-	if fixed == len(priceColumns()) { // the type does what the check is for
+	if fixed == len(priceColumns) { // the type does what the check is for
 		wanted.Attrs = slices.DeleteFunc(wanted.Attrs, func(attribute schema.Attr) bool {
 			check, is := attribute.(*schema.Check)
 			return is && check.Name == digitsCheck
@@ -57,7 +57,7 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 		return err
 	}
 	var changes []string
-	for _, column := range priceColumns() {
+	for _, column := range priceColumns {
 		change := "ALTER COLUMN " + column + " TYPE " + fixedType
 		if decimals == signedDecimals {
 			change = "ALTER COLUMN " + column + " TYPE numeric USING trim_scale(" + column + ")"
@@ -88,13 +88,13 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 func (m *migration) showsDecimals(ctx context.Context, decimals string) (bool, error) {
 	const fixed = `SELECT attname FROM pg_attribute WHERE attrelid = 'prices'::regclass
 		AND attname = ANY(string_to_array($1, ' ')) AND format_type(atttypid, atttypmod) = $2`
-	columns, err := m.texts(ctx, fixed, strings.Join(priceColumns(), " "), fixedType)
+	columns, err := m.texts(ctx, fixed, strings.Join(priceColumns, " "), fixedType)
 	if err != nil {
 		return false, fmt.Errorf("read the types of prices: %w", err)
 	}
 	if decimals == allDecimals {
 		checked, err := m.hasDigitsCheck(ctx)
-		return len(columns) == len(priceColumns()) && !checked, err
+		return len(columns) == len(priceColumns) && !checked, err
 	}
 	if len(columns) > 0 {
 		return false, nil

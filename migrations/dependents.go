@@ -57,7 +57,7 @@ ORDER BY description`
 // priceViews returns the views that use the prices, each after those that it uses itself. An error names what
 // else depends on the type of the prices: migrate could not make it again as it was.
 func (m *migration) priceViews(ctx context.Context) ([]string, error) {
-	names := strings.Join(priceColumns(), " ")
+	names := strings.Join(priceColumns, " ")
 	others, err := m.texts(ctx, otherDependents, names)
 	if err != nil {
 		return nil, fmt.Errorf("find what uses the prices: %w", err)

@@ -22,13 +22,14 @@ type fill struct {
 	expression    string // of other columns of the row
 }
 
+var fillAttribute = regexp.MustCompile(`(?m)^(\s*)fill(\s*=)`)
+
 // readFills reads the attribute "fill" of columns. It refuses a new column without which older nodes could
 // not insert rows.
 func readFills(text []byte, wanted *schema.Schema) ([]fill, error) {
 	// Atlas passes over an attribute that it does not know. As a default it can read it.
-	attribute := regexp.MustCompile(`(?m)^(\s*)fill(\s*=)`)
 	var asDefaults schema.Schema
-	err := postgres.EvalHCLBytes(attribute.ReplaceAll(text, []byte("${1}default$2")), &asDefaults, nil)
+	err := postgres.EvalHCLBytes(fillAttribute.ReplaceAll(text, []byte("${1}default$2")), &asDefaults, nil)
 	if err != nil {
 		return nil, err
 	}

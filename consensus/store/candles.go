@@ -494,7 +494,7 @@ func (s *Series) oldestRoundStoredSince(ctx context.Context, stored time.Time) (
 		) AS recent HAVING count(*) < %[1]d`, maxNewRows, s.db.timeAsText("min(round_time)"))
 	err = s.db.run(ctx, statement{text: text, arguments: []any{timeText(stored)}}, func(values [][]byte) error {
 		if values[0] == nil {
-			oldest = endOfTime()
+			oldest = endOfTime
 		} else {
 			oldest, _ = input.Time(string(values[0]))
 		}

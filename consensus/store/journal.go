@@ -111,13 +111,13 @@ func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
 // awaitFile runs the first transaction, and repeats it while the disk fails to read the file.
 func (j *Journal) awaitFile(ctx context.Context) error {
 	nothing := func(context.Context, *sql.Tx) error { return nil }
-	err := j.callWithin(ctx, bulkLimit(), "open", nothing)
+	err := j.callWithin(ctx, bulkLimit, "open", nothing)
 	if errors.Is(err, errDisk) {
 		j.log.Warn("the disk does not read the journal: trying again", "for", readPatience, "err", err)
 	}
 	deadline := time.Now().Add(2 * readPatience) // enough for recheckDisk to decide
 	for errors.Is(err, errDisk) && time.Now().Before(deadline) && global.Wait(ctx, readRetry) {
-		err = j.callWithin(ctx, bulkLimit(), "open", nothing)
+		err = j.callWithin(ctx, bulkLimit, "open", nothing)
 	}
 	return err
 }
@@ -127,7 +127,7 @@ func (j *Journal) awaitFile(ctx context.Context) error {
 // use. It gives up when ctx ends, or after 5 minutes.
 func CheckJournal(ctx context.Context, path string) error {
 	err := disk.NewQueue(1).Run(ctx, disk.Job{
-		Limit: bulkLimit(),
+		Limit: bulkLimit,
 		Work:  func() error { return file.Journal().Check(ctx, path) },
 	})
 	return explainJournalError("check", path, err)
@@ -150,7 +150,7 @@ func (j *Journal) openFile(ctx context.Context) error {
 // Close gives the file back, after the calls that are under way. It gives up on a disk that hangs, as other
 // calls do. The file is then closed when the disk answers, and nothing is lost if the process ends before.
 func (j *Journal) Close() error {
-	return j.explain("close", j.queue.Close(context.Background(), callLimit(), j.closeFile))
+	return j.explain("close", j.queue.Close(context.Background(), callLimit, j.closeFile))
 }
 
 // closeFile closes the file, if it is open. The next transaction opens it again.
@@ -167,20 +167,16 @@ func (j *Journal) closeFile() error {
 
 // callLimit bounds an ordinary call. The repair of a damaged file may take longer, and then goes on without
 // the caller.
-func callLimit() disk.Limit {
-	return disk.Limit{Idle: 4 * time.Second, Total: time.Minute}
-}
+var callLimit = disk.Limit{Idle: 4 * time.Second, Total: time.Minute}
 
 // bulkLimit bounds the start of a node and work on the whole file. A single statement may then pass over
 // gigabytes, or sync many times.
-func bulkLimit() disk.Limit {
-	return disk.Limit{Idle: 5 * time.Minute, Total: 5 * time.Minute}
-}
+var bulkLimit = disk.Limit{Idle: 5 * time.Minute, Total: 5 * time.Minute}
 
 // Stalled returns an error that wraps ErrJournal while the disk holds up a call: it has not answered for 4 s,
 // or the call has run for a minute. The journal takes nothing in that time. Stalled never blocks.
 func (j *Journal) Stalled() error {
-	return j.explain("wait for", j.queue.Stalled(callLimit()))
+	return j.explain("wait for", j.queue.Stalled(callLimit))
 }
 
 // statements are the body of a transaction. They may run several times, and after their caller has given up.
@@ -204,7 +200,7 @@ func queryJournal[T any](
 
 // call runs statements in one transaction, and waits for it within callLimit. Errors begin with the action.
 func (j *Journal) call(ctx context.Context, action string, body statements) error {
-	return j.callWithin(ctx, callLimit(), action, body)
+	return j.callWithin(ctx, callLimit, action, body)
 }
 
 func (j *Journal) callWithin(ctx context.Context, limit disk.Limit, action string, body statements) error {

@@ -14,7 +14,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Term says whose signatures counted, and how many were needed, when a certificate was taken.
+// Term is the membership under which a certificate was accepted: whose signatures counted, and how many of
+// them were needed.
 type Term struct {
 	Roster []signing.Address // none: an open network
 	Quorum int
@@ -66,7 +67,7 @@ func (j *Journal) KeepByRound(
 		copies[i].Pairs = slices.Clone(c.Pairs)
 	}
 	err = j.queue.Run(ctx, disk.Job{
-		Limit: callLimit(),
+		Limit: callLimit,
 		Work:  func() error { return j.commitCertificates(ctx, termOf, copies) },
 		Collect: func() {
 			kept = j.unreturned

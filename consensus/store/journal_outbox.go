@@ -251,7 +251,7 @@ func loadMarks(ctx context.Context, tx *sql.Tx, r record, expression string) (ma
 // DueAgain forgets all marks and the Newest row: "the store was set back: all that the journal has is due
 // again".
 func (j *Journal) DueAgain(ctx context.Context) error {
-	return j.callWithin(ctx, bulkLimit(), "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
+	return j.callWithin(ctx, bulkLimit, "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `DELETE FROM state WHERE name = 'newest';
 			UPDATE certificates SET refused = 0, due = completed, marks = '{}',
 				waiting = coalesce(

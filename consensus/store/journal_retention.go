@@ -33,7 +33,7 @@ func (j *Journal) Prune(ctx context.Context, before consensus.Round) (err error)
 		return j.deleteUnusedScopes(ctx, tx)
 	}
 	for {
-		err = j.callWithin(ctx, bulkLimit(), "prune", step)
+		err = j.callWithin(ctx, bulkLimit, "prune", step)
 		if err != nil || !more {
 			return err
 		}

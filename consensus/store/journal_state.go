@@ -34,7 +34,7 @@ const maxEras = 100
 // Begin remembers which term counts from a round on, and returns the terms before it, the oldest first, at
 // most 100. It returns them with the error if it can read but not write, as on a full disk.
 func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (earlier []Era, err error) {
-	eras, err := loadState[[]Era](ctx, j, bulkLimit(), "eras")
+	eras, err := loadState[[]Era](ctx, j, bulkLimit, "eras")
 	if err != nil {
 		return nil, err
 	}
@@ -46,27 +46,27 @@ func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (e
 		last.Until = round
 	}
 	earlier = eras[max(0, len(eras)-maxEras):]
-	return earlier, j.saveState(ctx, bulkLimit(), "eras", append(earlier, Era{Term: now}))
+	return earlier, j.saveState(ctx, bulkLimit, "eras", append(earlier, Era{Term: now}))
 }
 
 // SavePeers remembers the peers that the node knows. The journal does not interpret the JSON.
 func (j *Journal) SavePeers(ctx context.Context, peers json.RawMessage) error {
-	return j.saveState(ctx, callLimit(), "peers", peers)
+	return j.saveState(ctx, callLimit, "peers", peers)
 }
 
 // Peers returns what SavePeers was last given, or nil.
 func (j *Journal) Peers(ctx context.Context) (peers json.RawMessage, err error) {
-	return loadState[json.RawMessage](ctx, j, callLimit(), "peers")
+	return loadState[json.RawMessage](ctx, j, callLimit, "peers")
 }
 
 // SetNewest remembers the newest row that the node saw.
 func (j *Journal) SetNewest(ctx context.Context, newest Newest) error {
-	return j.saveState(ctx, callLimit(), "newest", newest)
+	return j.saveState(ctx, callLimit, "newest", newest)
 }
 
 // Newest returns what SetNewest was last given, or the zero value. DueAgain clears it.
 func (j *Journal) Newest(ctx context.Context) (newest Newest, err error) {
-	return loadState[Newest](ctx, j, callLimit(), "newest")
+	return loadState[Newest](ctx, j, callLimit, "newest")
 }
 
 const (

@@ -150,12 +150,12 @@ func (q *Query) conditions() (whereClause, error) {
 // boundRange returns both bounds of a range, even if it names none. They keep out rows with infinite times.
 func boundRange(since, until time.Time) (boundSince, boundUntil time.Time) {
 	if until.IsZero() {
-		until = endOfTime()
+		until = endOfTime
 	}
 	return later(since, time.Unix(0, 0)), until
 }
 
-func endOfTime() time.Time { return time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC) }
+var endOfTime = time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
 
 // stepTimes lists the first multiples of a step between two times for SQL: at least one, at most MaxRows.
 func stepTimes(since, until time.Time, step time.Duration) string {
