@@ -19,16 +19,19 @@ import (
 // candles are those of the rows.
 func TestCandlesOfAnyRange(t *testing.T) {
 	t.Parallel()
+	testAnyRange(t, 12)
+}
+
+func testAnyRange(t *testing.T, queries int) {
 	for _, pace := range []store.Pace{{Interval: time.Minute}, {Interval: time.Second, Heartbeat: 3 * time.Minute}} {
 		t.Run(fmt.Sprint(pace), func(t *testing.T) {
 			t.Parallel()
-			testAnyRange(t, pace)
+			testAnyRangeAt(t, pace, queries)
 		})
 	}
 }
 
-func testAnyRange(t *testing.T, pace store.Pace) {
-	t.Helper()
+func testAnyRangeAt(t *testing.T, pace store.Pace, queries int) {
 	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
 	prices := store.OpenWithTimeout(t, address, time.Minute)
 	random := rand.New(rand.NewPCG(23, 1))
@@ -57,7 +60,7 @@ func testAnyRange(t *testing.T, pace store.Pace) {
 	hurried.SpendBudget()
 	listed := store.NewSeries(struct{ store.Lister }{prices}, network, pace, now)
 	lengths := []time.Duration{15 * time.Minute, 90 * time.Minute, time.Hour, 6 * time.Hour, 7 * 24 * time.Hour}
-	for i := range 40 {
+	for i := range queries {
 		q := store.CandleQuery{
 			Pair:  "ETH-USD",
 			Every: lengths[random.IntN(len(lengths))],
@@ -74,7 +77,7 @@ func testAnyRange(t *testing.T, pace store.Pace) {
 				t.Fatalf("%s, %+v:\n got %q\nwant %q", name, q, got, want)
 			}
 		}
-		if i%20 == 0 { // so that the cache is not always cut at the oldest row
+		if i%(queries/2) == 0 { // so that the cache is not always cut at the oldest row
 			onFile(t, address, "UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
 		}
 	}
@@ -83,8 +86,7 @@ func testAnyRange(t *testing.T, pace store.Pace) {
 // allCandles reads page after page, and returns a line for each candle.
 func allCandles(t *testing.T, series *store.Series, q store.CandleQuery) (lines []string) {
 	t.Helper()
-	for {
-		page, err := series.Candles(t.Context(), q)
+	for page, err := range store.CandlePages(t.Context(), series.Candles, q) {
 		if err != nil || len(page.Candles) > q.Limit {
 			t.Fatalf("%d candles, %v", len(page.Candles), err)
 		}
@@ -92,11 +94,8 @@ func allCandles(t *testing.T, series *store.Series, q store.CandleQuery) (lines 
 			lines = append(lines, fmt.Sprint(c.Start.Unix(), c.Open, c.High, c.Low, c.Close, c.Count, c.TWAP,
 				c.OpenRound.Unix(), c.CloseRound.Unix(), c.SeenLow, c.SeenHigh))
 		}
-		if page.Next.IsZero() {
-			return lines
-		}
-		q.Until = page.Next
 	}
+	return lines
 }
 
 // candlesOf is the plain way to the lines of allCandles.

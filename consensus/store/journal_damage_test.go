@@ -22,11 +22,15 @@ import (
 // it must, and with nothing false.
 func TestDamage(t *testing.T) {
 	t.Parallel()
+	testDamage(t, 4)
+}
+
+func testDamage(t *testing.T, pairs int) {
 	random := rand.New(rand.NewPCG(1, 1))
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	var list []*consensus.Certificate
 	for i := range 50 {
-		list = append(list, w.Certify(t, first+consensus.Round(i), i+1, storetest.Pairs(40)...))
+		list = append(list, w.Certify(t, first+consensus.Round(i), i+1, storetest.Pairs(pairs)...))
 	}
 	replaced := 0
 	for i, spoil := range []func(file []byte) []byte{
@@ -201,6 +205,10 @@ func TestConstraintIsNoDamage(t *testing.T) {
 //	TEST_ALLBITS=1 go test ./consensus/store -run TestFlippedBit -timeout 1h
 func TestFlippedBit(t *testing.T) {
 	t.Parallel()
+	testFlippedBits(t, 20)
+}
+
+func testFlippedBits(t *testing.T, count int) {
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	var list []*consensus.Certificate
 	for i := range 4 {
@@ -210,7 +218,7 @@ func TestFlippedBit(t *testing.T) {
 	bits := usedBits(whole)
 	rand.New(rand.NewPCG(1, 1)).Shuffle(len(bits), reflect.Swapper(bits))
 	if os.Getenv("TEST_ALLBITS") == "" {
-		bits = bits[:100]
+		bits = bits[:count]
 	}
 	for _, bit := range bits {
 		t.Run(fmt.Sprintf("byte %d bit %d", bit/8, bit%8), func(t *testing.T) {

@@ -77,17 +77,13 @@ func mustInsert(t *testing.T, prices store.Prices, rows []consensus.Row) {
 // all lists by pages of a length.
 func all(t *testing.T, prices store.Prices, q store.Query) (list []consensus.Row, junk int) {
 	t.Helper()
-	for {
-		page, err := prices.List(t.Context(), q)
+	for page, err := range store.Pages(t.Context(), prices.List, q) {
 		if err != nil {
 			t.Fatal(err)
 		}
 		list, junk = append(list, page.Rows...), junk+page.Junk
-		q.Below = page.Next
-		if page.Next == "" {
-			return list, junk
-		}
 	}
+	return list, junk
 }
 
 func ids(rows []consensus.Row) []string {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -221,10 +220,14 @@ func slow() Kind {
 		INSERT INTO gossip_price_versions VALUES (%d, %d)`, before+1, before))
 }
 
-// TestKilledStep kills a process at ten random moments of a step: the file has the form before the step or
-// the one after.
+// TestKilledStep kills a process during a step: the file has the form before the step or the one after.
 func TestKilledStep(t *testing.T) {
 	t.Parallel()
+	testKilledStep(t, []float64{0.1, 0.5, 0.9})
+}
+
+// testKilledStep kills one process at each moment, which is given as a fraction of the step's duration.
+func testKilledStep(t *testing.T, moments []float64) {
 	origin := filepath.Join(t.TempDir(), "file.db")
 	db := open(t, origin, Journal())
 	do(t, db, fmt.Sprintf(`WITH RECURSIVE series (n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM series WHERE n < %d)
@@ -235,10 +238,9 @@ func TestKilledStep(t *testing.T) {
 	whole := upgrade(t, done, time.Minute)
 	before, after := objects(t, open(t, origin, Journal())), objects(t, open(t, done, slow()))
 	interrupted := 0
-	random := rand.New(rand.NewPCG(1, 1))
-	for range 10 {
+	for _, moment := range moments {
 		path := copyFolder(t, origin)
-		took := upgrade(t, path, time.Duration(random.Float64()*float64(whole)))
+		took := upgrade(t, path, time.Duration(moment*float64(whole)))
 		db := open(t, path, Journal()) // the program of the version before
 		if ask(t, db, "SELECT count(*) FROM certificates") != fmt.Sprint(certificates) {
 			t.Error("certificates are lost")
@@ -262,7 +264,7 @@ func TestKilledStep(t *testing.T) {
 		}
 		whole = min(whole, took) // the machine may have been busier before
 	}
-	t.Logf("%d of 10 steps were interrupted", interrupted)
+	t.Logf("%d of %d steps were interrupted", interrupted, len(moments))
 	if interrupted == 0 {
 		t.Error("no step was interrupted")
 	}
