@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -10,7 +11,9 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -169,17 +172,49 @@ func BenchmarkJournalRound(b *testing.B) {
 		b.Run(fmt.Sprintf("pairs=%d", pairs), func(b *testing.B) {
 			j := open(b, filepath.Join(b.TempDir(), "main.db"))
 			c := w.Certify(b, first, 1, storetest.Pairs(pairs)...)
+			report := *c.Report
+			domain := signing.NewDomain(network)
 			b.ReportAllocs()
 			for b.Loop() {
-				keep(b, j, w, c)
+				report.Round++
+				report.Root = consensus.PricesDigest(domain, report.Root)
+				keep(b, j, w, &consensus.Certificate{Report: new(report), Pairs: c.Pairs, Completed: c.Completed})
+				newest, newestErr := j.Newest(b.Context())
 				var outcomes []store.Outcome
 				for _, pair := range duePairs(b, j, c.Completed) {
-					outcomes = append(outcomes, store.Outcome{Round: first, Pair: pair})
+					outcomes = append(outcomes, store.Outcome{Round: report.Round, Pair: pair})
 				}
 				markPrices(b, j, c.Completed, outcomes...)
-				if err := j.Prune(b.Context(), first+1); err != nil {
-					b.Fatal(err)
+				newest.ID = report.Root
+				backlog, backlogErr := j.Backlog(b.Context())
+				err := errors.Join(newestErr, backlogErr, j.SetNewest(b.Context(), newest))
+				if err != nil || len(outcomes) != pairs || backlog.Waiting != 0 {
+					b.Fatalf("%d prices were due and %d still wait: %v", len(outcomes), backlog.Waiting, err)
 				}
+			}
+		})
+	}
+}
+
+// BenchmarkKeep measures the journal's part of a round. With TMPDIR=/dev/shm the time is that of the CPU.
+func BenchmarkKeep(b *testing.B) {
+	for _, size := range []struct{ pairs, scopes int }{{1, 1}, {1000, 1}, {1000, 300}} {
+		b.Run(fmt.Sprintf("pairs=%d/scopes=%d", size.pairs, size.scopes), func(b *testing.B) {
+			w := storetest.FixedNetwork(b, network, 4, 3)
+			j := open(b, filepath.Join(b.TempDir(), "main.db"))
+			c := w.Certify(b, first, 1, storetest.Pairs(size.pairs)...)
+			report := *c.Report
+			domain := signing.NewDomain(network)
+			lists := make([][]price.Pair, size.scopes)
+			for i := range lists {
+				lists[i] = c.Pairs[i:]
+			}
+			b.ReportAllocs()
+			for b.Loop() {
+				report.Round++
+				report.Root = consensus.PricesDigest(domain, report.Root)
+				pairs := lists[int(report.Round)%len(lists)]
+				keep(b, j, w, &consensus.Certificate{Report: new(report), Pairs: pairs})
 			}
 		})
 	}
