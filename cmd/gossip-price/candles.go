@@ -2,7 +2,11 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"io"
+	"slices"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -12,8 +16,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 )
-
-// This file has the command. candles_list.go reads the candles, and candles_output.go writes them.
 
 // candlesFlags are the flags of the command candles.
 type candlesFlags struct {
@@ -103,4 +105,110 @@ func (p *program) newCandleListing(flags *candlesFlags, hasLimit bool) (*candleL
 		cells:   l.cells,
 	}
 	return l, nil
+}
+
+// candleListing says which candles are shown.
+type candleListing struct {
+	query store.CandleQuery
+	limit int
+	out   *listWriter[store.Candle]
+	notes io.Writer // gets a note for everything that is left out
+
+	places     int // the most decimals of the prices so far
+	isGapNoted bool
+}
+
+// run writes the candles page by page.
+func (l *candleListing) run(ctx context.Context, source priceSource) error {
+	series, err := source.Series(ctx, l.query.Pair)
+	if err != nil {
+		return err
+	}
+	l.query.Pair = series.Pair
+	shown := 0
+	list := func(ctx context.Context, q store.CandleQuery) (store.CandlePage, error) {
+		q.Limit = min(l.limit-shown, store.MaxRows)
+		return series.Candles(ctx, q)
+	}
+	for page, err := range store.CandlePages(ctx, list, l.query) {
+		if err != nil {
+			return err
+		}
+		if err := l.write(page.Candles); err != nil {
+			return err
+		}
+		shown += len(page.Candles)
+		l.noteCut(page.Candles)
+		l.noteGap(page.Candles, series.Pace.Longest())
+		if page.Next.IsZero() || len(page.Candles) == 0 {
+			break
+		}
+		if shown >= l.limit {
+			fmt.Fprintf(l.notes, "only the newest %d shown: there are more candles, see --all or --limit\n", l.limit)
+			break
+		}
+	}
+	if shown == 0 {
+		fmt.Fprintln(l.notes, explainEmpty(l.query.Since, l.query.Until))
+	}
+	return nil
+}
+
+// noteCut says which candles have only a part of their period, because the range begins or ends within it.
+func (l *candleListing) noteCut(candles []store.Candle) {
+	const note = "the candle of %s has only the rounds %s %s\n"
+	for i := range candles {
+		start := candles[i].Start.Time
+		if start.Before(l.query.Since) {
+			fmt.Fprintf(l.notes, note, input.FormatTime(start), "since", input.FormatTime(l.query.Since))
+		}
+		if !l.query.Until.IsZero() && start.Add(l.query.Every).After(l.query.Until) {
+			fmt.Fprintf(l.notes, note, input.FormatTime(start), "before", input.FormatTime(l.query.Until))
+		}
+	}
+}
+
+// noteGap says once that time is left out. That is right after an outage, but wrong if the network signs
+// less often than the command assumes.
+func (l *candleListing) noteGap(candles []store.Candle, longest time.Duration) {
+	if l.isGapNoted || !slices.ContainsFunc(candles, func(c store.Candle) bool { return c.HasGap }) {
+		return
+	}
+	l.isGapNoted = true
+	fmt.Fprintf(l.notes, "some prices are more than %s apart, and twap leaves the rest of that time out; "+
+		"if the network signs less often, give --interval or --heartbeat\n", longest)
+}
+
+var candleColumns = []column{
+	{title: "start"},
+	{title: "pair"},
+	{title: "open", right: true},
+	{title: "high", right: true},
+	{title: "low", right: true},
+	{title: "close", right: true},
+	{title: "count", right: true},
+	{title: "twap", right: true},
+}
+
+// write writes a page of candles. A table pads all prices to the most decimals seen so far.
+func (l *candleListing) write(candles []store.Candle) error {
+	for i := range candles {
+		c := &candles[i]
+		l.places = max(l.places, c.Open.Places(), c.High.Places(), c.Low.Places(), c.Close.Places())
+	}
+	return l.out.write(candles)
+}
+
+// cells returns a line of the table, in the order of candleColumns.
+func (l *candleListing) cells(c *store.Candle) []string {
+	return []string{
+		input.FormatTime(c.Start.Time),
+		string(c.Pair),
+		c.Open.Fixed(l.places),
+		c.High.Fixed(l.places),
+		c.Low.Fixed(l.places),
+		c.Close.Fixed(l.places),
+		strconv.Itoa(c.Count),
+		c.TWAP.Fixed(l.places + 2),
+	}
 }

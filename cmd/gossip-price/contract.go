@@ -1,10 +1,18 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
+	"io"
+	"strings"
+	"time"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/spf13/cobra"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -23,4 +31,107 @@ key and send nothing: give the data to cast, a wallet or a multisig. docs/onchai
 		p.contractDeployCommand(), p.contractFeedCommand(), p.contractCheckCommand(),
 		p.contractScheduleCommand(), p.contractRevokeCommand())
 	return c
+}
+
+// printedCall is a transaction of a contract's owner, as --json has it.
+type printedCall struct {
+	Function string            `json:"function"`
+	Signers  []signing.Address `json:"signers"`
+	Quorum   int               `json:"quorum"`
+	From     time.Time         `json:"from,omitzero"`
+	MaxAge   int64             `json:"max_age_seconds,omitzero"`
+	Call     string            `json:"call"`
+	Data     hexutil.Bytes     `json:"data"`
+	When     string            `json:"when"`
+	After    time.Time         `json:"after,omitzero"`
+	Before   time.Time         `json:"before,omitzero"`
+	Warning  string            `json:"warning,omitempty"`
+}
+
+// encodeCalls never returns a nil list without an error.
+func encodeCalls(calls ...contracts.Call) ([]printedCall, error) {
+	printed := []printedCall{}
+	for _, call := range calls {
+		data, err := call.Calldata()
+		if err != nil {
+			return nil, err
+		}
+		printed = append(printed, printedCall{
+			Function: call.Function,
+			Signers:  call.Term.Members,
+			Quorum:   call.Term.Quorum,
+			From:     call.From.UTC(),
+			MaxAge:   int64(call.MaxAge / time.Second),
+			Call:     call.String(),
+			Data:     data,
+			When:     call.When,
+			After:    call.After.UTC(),
+			Before:   call.Before.UTC(),
+			Warning:  call.Warning,
+		})
+	}
+	return printed, nil
+}
+
+// dueData returns the data of the calls that a script may send: up to the first that must wait, or that a
+// person must look at. Later calls depend on that one.
+func dueData(calls []printedCall) (due []hexutil.Bytes) {
+	for _, call := range calls {
+		if !call.After.IsZero() || call.Warning != "" {
+			break
+		}
+		due = append(due, call.Data)
+	}
+	return due
+}
+
+// explanation collects text for people.
+type explanation struct{ strings.Builder }
+
+func (e *explanation) linef(format string, args ...any) { fmt.Fprintf(e, format+"\n", args...) }
+
+func (e *explanation) writeWarnings(warnings []string) {
+	for _, warning := range warnings {
+		e.linef("WARNING: %s.", warning)
+	}
+}
+
+func (e *explanation) writeMembers(members *roster.Roster, addresses []signing.Address) {
+	for _, address := range addresses {
+		e.linef("%s", strings.TrimRight(fmt.Sprintf("  %s  %.40s", address, members.NameOf(address)), " "))
+	}
+}
+
+func (e *explanation) writeCalls(calls []printedCall, withData bool) {
+	for i, call := range calls {
+		e.linef("%d. Send %s:", i+1, call.When)
+		e.linef("   %s", call.Call)
+		if withData {
+			e.linef("   %s", call.Data)
+		}
+		if call.Warning != "" {
+			e.linef("   WARNING: %s.", call.Warning)
+		}
+	}
+	if due := len(dueData(calls)); !withData && due < len(calls) {
+		e.linef("The data leaves out call %d and later ones. --json has all.", due+1)
+	}
+}
+
+// writeData prints a line for each transaction, so that a shell can take them. The words go to stderr.
+func (p *program) writeData(words *explanation, transactions ...hexutil.Bytes) error {
+	_, _ = io.WriteString(p.stderr, words.String()) // never fails
+	for _, data := range transactions {
+		if _, err := fmt.Fprintln(p.stdout, data); err != nil {
+			return fmt.Errorf("write data: %w", err)
+		}
+	}
+	return nil
+}
+
+func (p *program) writeContractJSON(result any) error {
+	if err := json.NewEncoder(p.stdout).Encode(result); err != nil {
+		return fmt.Errorf("write JSON: %w", err)
+	}
+	return nil
 }

@@ -1,13 +1,17 @@
 package rows
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"strings"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
@@ -163,4 +167,270 @@ func (r *jsonReader) readObject(line int, text []byte) error {
 		}
 	}
 	return nil
+}
+
+// object is a JSON object that all readers understand alike.
+type object map[string]json.RawMessage
+
+// parseObject reads valid JSON by the rules of consensus.CheckJSON.
+func parseObject(text []byte) (object, error) {
+	if !isObject(text) {
+		return nil, errors.New("a row must be a JSON object with the names of the columns; " +
+			"in pandas use to_json(orient='records')")
+	}
+	err := consensus.CheckJSON(text)
+	if err != nil {
+		err = consensus.CheckJSON(respell(text))
+	}
+	if err != nil {
+		return nil, malformed(err)
+	}
+	return asObject(text), nil
+}
+
+func isObject(text []byte) bool { return bytes.HasPrefix(text, []byte("{")) }
+
+// asObject returns nil for any other value. As a row, that fails for its missing sign_data.
+func asObject(text []byte) (o object) {
+	_ = json.Unmarshal(text, &o)
+	return o
+}
+
+// respell rewrites what CheckJSON refuses though it is harmless: exponents, and the names that pandas adds.
+func respell(text []byte) []byte {
+	plain := make([]byte, 0, len(text))
+	for len(text) > 0 {
+		token := text[:tokenLength(text)]
+		plain = append(plain, respellToken(token)...)
+		text = text[len(token):]
+	}
+	return plain
+}
+
+// tokenLength returns the length of the string or number with which valid JSON begins, or else 1.
+func tokenLength(text []byte) int {
+	if text[0] != '"' {
+		return max(1, len(text)-len(bytes.TrimLeft(text, numberCharacters)))
+	}
+	end := 1
+	for ; text[end] != '"'; end++ {
+		if text[end] == '\\' {
+			end++
+		}
+	}
+	return end + 1
+}
+
+func respellToken(token []byte) []byte {
+	switch string(token) {
+	case `"Unnamed: 0"`:
+		return []byte(`"unnamed_0"`)
+	case `"primaryKey"`, `"extDtype"`:
+		return bytes.ToLower(token)
+	}
+	if token[0] == '"' || !bytes.ContainsAny(token, "eE") {
+		return token
+	}
+	plain, err := input.Point.Decimal(string(token))
+	if err != nil {
+		return token
+	}
+	return []byte(plain)
+}
+
+// text returns a string without its quotes, nothing for null, and any other value as it is written.
+func (o object) text(name string) string {
+	value := string(o[name])
+	switch {
+	case value == "null":
+		return ""
+	case !strings.HasPrefix(value, `"`):
+		return value
+	case !strings.Contains(value, `\`):
+		return value[1 : len(value)-1]
+	}
+	_ = json.Unmarshal(o[name], &value) // a valid string
+	return value
+}
+
+func (o object) record() record {
+	r := record{values: make(map[string]string, len(o)), mark: input.Point}
+	for name := range o {
+		r.values[name] = o.text(name)
+	}
+	r.priceIsText = bytes.HasPrefix(o["price"], []byte(`"`))
+	return r
+}
+
+func (o object) entry(line int) *Entry {
+	if err := o.refuseLocalForms(); err != nil {
+		return &Entry{Line: line, Fault: err}
+	}
+	return newEntry(line, o.record())
+}
+
+// refuseLocalForms refuses the forms of spreadsheets. JavaScript reads 3,270.5 as 3, and 05.11.2026 as May.
+func (o object) refuseLocalForms() error {
+	if text := o.text("price"); strings.Trim(text, numberCharacters) != "" {
+		return fmt.Errorf("price %.60q: in JSON, want a number such as 3270.54", text)
+	}
+	for _, name := range signedTimes {
+		text := o.text(name)
+		year := text[:min(len(text), len("2006"))]
+		if strings.Trim(year, digits) != "" {
+			return fmt.Errorf("%s %.60q: in JSON, want the form %s or a unix time", name, text, consensus.TimeFormat)
+		}
+	}
+	return nil
+}
+
+var errDiffersFromProof = errors.New("pair, price or round_time are not those of the proof")
+
+// unwrap returns the rows of an answer of the API, or of a data frame of pandas. Any other object is a row.
+func (o object) unwrap() ([]object, error) {
+	switch {
+	case isObject(o["sign_data"]):
+		return o.unwrapColumns()
+	case o.text("prices") != "" || isObject(o["proof"]): // the proof of a row is a list
+		return o.unwrapAnswer()
+	case o["data"] != nil && o.hasOnly("schema", "data"): // orient='table'
+		return o.list("data")
+	case o["data"] != nil && o.hasOnly("columns", "index", "data"):
+		return o.unwrapSplit()
+	case o.isIndex():
+		return o.unwrapIndex(), nil
+	default:
+		return []object{o}, nil
+	}
+}
+
+func (o object) hasOnly(names ...string) bool {
+	for name := range o {
+		if !slices.Contains(names, name) {
+			return false
+		}
+	}
+	return true
+}
+
+// list returns the objects of a field, and none if the field is missing.
+func (o object) list(name string) ([]object, error) {
+	var items []json.RawMessage
+	if o[name] != nil && json.Unmarshal(o[name], &items) != nil {
+		return nil, fmt.Errorf("%s is no list of rows", name)
+	}
+	rows := make([]object, len(items))
+	for i, item := range items {
+		rows[i] = asObject(item)
+	}
+	return rows, nil
+}
+
+// unwrapAnswer returns the rows of a page, and the proof of a single price.
+func (o object) unwrapAnswer() ([]object, error) {
+	rows, err := o.list("prices")
+	if err != nil {
+		return nil, err
+	}
+	proof := asObject(o["proof"])
+	if !o.agreesWith(proof, "pair", "price", "round_time") {
+		return nil, errDiffersFromProof
+	}
+	if proof == nil {
+		return rows, nil
+	}
+	if !o.agreesWith(proof, "network", "observed_time") {
+		return nil, errors.New("network or observed_time are not those of the proof")
+	}
+	return append(rows, proof), o.refuseLocalForms()
+}
+
+// agreesWith reports whether each of some fields is missing, or says the same as in the proof.
+func (o object) agreesWith(proof object, names ...string) bool {
+	for _, name := range names {
+		beside := o.text(name)
+		if beside != "" && plainForm(name, beside) != plainForm(name, proof.text(name)) {
+			return false
+		}
+	}
+	return true
+}
+
+// plainForm returns the same text for all forms of a price or a time.
+func plainForm(name, text string) string {
+	if plain, err := input.Point.Decimal(text); err == nil && name == "price" {
+		return plain
+	}
+	if t, err := input.Time(text); err == nil && slices.Contains(signedTimes, name) {
+		return t.String()
+	}
+	return text
+}
+
+// unwrapColumns reads the default of pandas: {"price": {"0": 3270.5, "1": 3271}, ..}.
+func (o object) unwrapColumns() ([]object, error) {
+	rows := map[string]object{}
+	for name, column := range o {
+		if !isObject(column) {
+			return nil, errors.New("sign_data is no list")
+		}
+		for label, value := range asObject(column) {
+			if rows[label] == nil {
+				rows[label] = object{}
+			}
+			rows[label][name] = value
+		}
+	}
+	if len(rows) == 0 {
+		return nil, errNoSignData
+	}
+	return sortByLabel(rows), nil
+}
+
+// unwrapSplit reads orient='split': {"columns": ["price", ..], "data": [[3270.5, ..], ..]}.
+func (o object) unwrapSplit() ([]object, error) {
+	var names []string
+	var data [][]json.RawMessage
+	if json.Unmarshal(o["columns"], &names) != nil || json.Unmarshal(o["data"], &data) != nil {
+		return nil, errors.New("want a list of names in columns, and a list of lists in data")
+	}
+	rows := make([]object, len(data))
+	for i, values := range data {
+		if len(values) != len(names) {
+			return nil, fmt.Errorf("row %d of data has %d values for %d columns", i+1, len(values), len(names))
+		}
+		rows[i] = object{}
+		for j, name := range names {
+			rows[i][name] = values[j]
+		}
+	}
+	return rows, checkNames(names)
+}
+
+// isIndex recognises orient='index': {"0": {"price": 3270.5, ..}, ..}. A label must be a number, because a
+// name such as btc_usd would say something that nobody signed.
+func (o object) isIndex() bool {
+	for label, value := range o {
+		if !isObject(value) || strings.Trim(label, digits) != "" {
+			return false
+		}
+	}
+	return len(o) > 0
+}
+
+func (o object) unwrapIndex() []object {
+	rows := map[string]object{}
+	for label, value := range o {
+		rows[label] = asObject(value)
+	}
+	return sortByLabel(rows)
+}
+
+// sortByLabel puts 9 before 10.
+func sortByLabel(rows map[string]object) (sorted []object) {
+	byNumber := func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
+	for _, label := range slices.SortedFunc(maps.Keys(rows), byNumber) {
+		sorted = append(sorted, rows[label])
+	}
+	return sorted
 }

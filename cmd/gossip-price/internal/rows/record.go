@@ -2,10 +2,13 @@ package rows
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -146,4 +149,87 @@ func parseTime(text string) (consensus.Time, error) {
 		return consensus.Time{}, fmt.Errorf("%w; a program may have reformatted it: %s", err, keepTimes)
 	}
 	return consensus.Time{Time: t}, nil
+}
+
+// parseSignData refuses "any other name inside `sign_data`".
+func parseSignData(text string) (signData []consensus.Attestation, err error) {
+	text = listAsJSON(text)
+	if err := json.Unmarshal([]byte(text), &signData); err != nil {
+		return nil, err
+	}
+	if hasUsualNames(text, len(signData)) {
+		return signData, nil // the strict reader is several times slower
+	}
+	var strict consensus.Row
+	err = strict.UnmarshalJSON([]byte(`{"sign_data":` + text + `}`))
+	return strict.SignData, err
+}
+
+// hasUsualNames reports whether a list has a signer and a signature for each item, and no other name.
+func hasUsualNames(text string, items int) bool {
+	return strings.Count(text, `"signer":`) == items &&
+		strings.Count(text, `"signature":`) == items &&
+		strings.Count(text, ":") == 2*items &&
+		!strings.Contains(text, `\`)
+}
+
+func parseProof(text string) (proof []signing.Digest, err error) {
+	err = json.Unmarshal([]byte(listAsJSON(text)), &proof)
+	return proof, err
+}
+
+// listAsJSON rewrites ['0x12'] of Python and [0x12] of DuckDB.
+func listAsJSON(text string) string {
+	if strings.Contains(text, `"`) {
+		return text
+	}
+	var quoted strings.Builder
+	wasInWord := false
+	for _, c := range text {
+		inWord := !strings.ContainsRune("[]{}:,' \n", c)
+		if inWord != wasInWord {
+			quoted.WriteByte('"')
+		}
+		if c != '\'' {
+			quoted.WriteRune(c)
+		}
+		wasInWord = inWord
+	}
+	return quoted.String()
+}
+
+// provenNames are the columns that verification needs.
+var provenNames = []string{
+	"id", "network", "pair", "price", "round_time", "observed_time", "first_signer", "sign_data", "proof",
+}
+
+var signedTimes = []string{"round_time", "observed_time"}
+
+// checkNames refuses columns of which a reader could take the wrong one.
+func checkNames(names []string) error {
+	seen := map[string]bool{}
+	for _, name := range names {
+		if strings.ContainsFunc(name, isUnusual) {
+			return fmt.Errorf("the column %+.40q has unusual characters and may look like another: rename it", name)
+		}
+		name = apparentName(name)
+		if seen[name] && name != "" {
+			return fmt.Errorf("a column is there twice: remove one %.40q", name)
+		}
+		seen[name] = true
+	}
+	return nil
+}
+
+func isUnusual(c rune) bool { return c > unicode.MaxLatin1 || !unicode.IsPrint(c) }
+
+// apparentName returns price for Price, 'price' and price.1, as pandas calls a second column of that name.
+func apparentName(name string) string {
+	name = strings.ToLower(name)
+	stem, _, _ := strings.Cut(name, ".")
+	stem = strings.Trim(stem, ` "'`)
+	if slices.Contains(provenNames, stem) {
+		return stem
+	}
+	return name
 }
