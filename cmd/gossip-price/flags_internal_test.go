@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 )
 
 // A new flag that uses a parser of pflag fails here.
@@ -62,7 +64,7 @@ func TestListenAddressWithEmptyPort(t *testing.T) {
 	defer cancel()
 	var stderr bytes.Buffer
 	stdout := &until{text: `"url":"http://127.0.0.1:`, done: cancel}
-	p := program{stdout: stdout, stderr: &stderr}
+	p := program{Env: cli.Env{Stdout: stdout, Stderr: &stderr}}
 	if code := p.run(ctx, []string{"replay-prices", "--json", "--addr", "127.0.0.1:"}); code != 0 {
 		t.Errorf("exit code %d: %s", code, &stderr)
 	}
@@ -80,7 +82,7 @@ func TestLogHasUTC(t *testing.T) {
 		var out bytes.Buffer
 		line := slog.NewRecord(india, slog.LevelInfo, "banned", 0)
 		line.Add("until", india)
-		err := (&program{stderr: &out}).logger(slog.LevelInfo, format).Handler().Handle(t.Context(), line)
+		err := (&cli.Env{Stderr: &out}).Logger(slog.LevelInfo, format).Handler().Handle(t.Context(), line)
 		if err != nil || strings.Count(out.String(), "T18:30:00") != 2 {
 			t.Errorf("%q, %v", out.String(), err)
 		}

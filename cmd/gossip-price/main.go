@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
@@ -15,32 +14,35 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/contract"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/inspect"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/operate"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/read"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/serve"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/verify"
 	"github.com/gossip-price/gossip-price/global"
 )
 
 func main() {
-	stderr := newQueue(os.Stderr)
-	p := &program{
-		stdin:       os.Stdin,
-		stdout:      plain{os.Stdout},
-		stderr:      plain{stderr},
-		screen:      os.Stdout,
-		terminal:    term.IsTerminal(int(os.Stdout.Fd())),
-		logTerminal: term.IsTerminal(int(os.Stderr.Fd())),
-	}
+	stderr := cli.NewQueue(os.Stderr)
+	p := &program{Env: cli.Env{
+		Stdin:       os.Stdin,
+		Stdout:      cli.Plain{Writer: os.Stdout},
+		Stderr:      cli.Plain{Writer: stderr},
+		Screen:      os.Stdout,
+		Terminal:    term.IsTerminal(int(os.Stdout.Fd())),
+		LogTerminal: term.IsTerminal(int(os.Stderr.Fd())),
+	}}
 	code := p.start(os.Args[1:])
-	stderr.close()
+	stderr.Close()
 	os.Exit(code)
 }
 
 // program is the command line with its surroundings.
 type program struct {
-	stdin          io.Reader
-	stdout, stderr io.Writer     // without control sequences
-	screen         io.Writer     // stdout as it is
-	terminal       bool          // stdout is one
-	logTerminal    bool          // stderr is one
-	stopRules      chan stopRule // takes the rule of the one command that runs
+	cli.Env
+	stopRules chan stopRule // takes the rule of the one command that runs
 }
 
 // Exit codes. 0 is success only.
@@ -65,7 +67,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	case err == nil:
 		return 0
 	case !parsed || errors.Is(err, global.ErrUsage):
-		fmt.Fprintf(p.stderr, "%s: %v\nSee '%[1]s --help'.\n", command.CommandPath(), err)
+		fmt.Fprintf(p.Stderr, "%s: %v\nSee '%[1]s --help'.\n", command.CommandPath(), err)
 		return exitUsage
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		return p.reportStop(stopRuleOf(command))
@@ -76,12 +78,14 @@ func (p *program) run(ctx context.Context, args []string) int {
 
 // fail reports an error and returns the exit code for it.
 func (p *program) fail(err error) int {
-	fmt.Fprintf(p.stderr, "gossip-price: %v\n", err)
+	fmt.Fprintf(p.Stderr, "gossip-price: %v\n", err)
 	return exitFailure
 }
 
 // root returns the command tree.
 func (p *program) root() *cobra.Command {
+	env := &p.Env
+	env.Version = version()
 	root := &cobra.Command{
 		Use:   "gossip-price",
 		Short: "A price oracle network: nodes that sign what they see",
@@ -92,24 +96,25 @@ Results go to stdout, logs and errors to stderr. The exit code is 0 only on succ
 done or is not well, 2 if the command was asked wrongly.`,
 		Example: `  gossip-price devnet     # a whole network to try out, with nothing to install
   GP_BOOTSTRAPADDR=/dns/HOST/tcp/8000/p2p/ID GP_SIGNERS=0x..,0x..,0x.. gossip-price`,
-		Version:       version(),
+		Version:       env.Version,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Args:          noCommand,
-		RunE:          func(c *cobra.Command, _ []string) error { return p.runNode(c.Context()) },
+		RunE:          func(c *cobra.Command, _ []string) error { return serve.Node(c.Context(), env) },
 	}
-	root.SetOut(p.stdout)
-	root.SetErr(p.stderr)
+	root.SetOut(p.Stdout)
+	root.SetErr(p.Stderr)
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand(root))
-	addGroup(root, "run", "Run:", p.devnetCommand(), p.relayCommand(), p.replayCommand())
+	addGroup(root, "run", "Run:", serve.DevnetCommand(env), serve.RelayCommand(env), serve.ReplayCommand(env))
 	addGroup(root, "read", "Read:",
-		p.pricesCommand(), p.candlesCommand(), p.pairsCommand(),
-		p.statusCommand(), p.whyCommand(), p.calldataCommand())
+		read.PricesCommand(env), read.CandlesCommand(env), read.PairsCommand(env),
+		inspect.StatusCommand(env), inspect.WhyCommand(env), contract.CalldataCommand(env))
 	addGroup(root, "check", "Check:",
-		p.verifyCommand(), p.doctorCommand(), p.healthCommand(), p.versionCommand())
+		verify.Command(env), inspect.DoctorCommand(env), inspect.HealthcheckCommand(env), p.versionCommand())
 	addGroup(root, "operate", "Operate:",
-		p.orgCommand(), p.contractCommand(), p.keygenCommand(), p.configCommand(), p.migrateCommand())
+		operate.OrgCommand(env), contract.Command(env), operate.KeygenCommand(env),
+		operate.ConfigCommand(env), operate.MigrateCommand(env))
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()

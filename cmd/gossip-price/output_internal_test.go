@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/test/forge"
 )
@@ -33,7 +34,7 @@ func TestQueueNeverBlocks(t *testing.T) {
 	const capacity = 1024
 	synctest.Test(t, func(t *testing.T) {
 		file := &stalled{release: make(chan struct{})}
-		q := newQueue(file)
+		q := cli.NewQueue(file)
 		_, _ = q.Write([]byte("first\n")) // the writer of the queue takes it, and hangs
 		synctest.Wait()
 		for range capacity + 7 {
@@ -43,7 +44,7 @@ func TestQueueNeverBlocks(t *testing.T) {
 		}
 		close(file.release)
 		synctest.Wait()
-		q.close()
+		q.Close()
 		text := file.out.String()
 		const note = "gossip-price: 7 lines dropped, because nobody read them\n"
 		if strings.Count(text, "line\n") != capacity || !strings.HasSuffix(text, note) {
@@ -57,10 +58,10 @@ func TestQueueCloses(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		file := &stalled{release: make(chan struct{})}
-		q := newQueue(file)
+		q := cli.NewQueue(file)
 		_, _ = q.Write([]byte("line\n"))
 		began := time.Now()
-		q.close()
+		q.Close()
 		if took := time.Since(began); took > time.Second {
 			t.Errorf("close took %s", took)
 		}
@@ -79,7 +80,7 @@ func TestLogNamesNodes(t *testing.T) {
 	}
 	for _, format := range []string{"text", "json"} {
 		var out bytes.Buffer
-		(&program{stderr: &out}).logger(slog.LevelInfo, format).Info("peer banned", "peer", id, "for", time.Minute)
+		(&cli.Env{Stderr: &out}).Logger(slog.LevelInfo, format).Info("peer banned", "peer", id, "for", time.Minute)
 		if text := out.String(); !strings.Contains(text, key.Address().Short()) || strings.Contains(text, id.String()) ||
 			!strings.Contains(text, "1m0s") {
 			t.Error(text)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
@@ -17,7 +18,12 @@ import (
 func gp(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, err bytes.Buffer
-	p := program{stdin: strings.NewReader(stdin), stdout: plain{&out}, stderr: plain{&err}, screen: &out}
+	p := program{Env: cli.Env{
+		Stdin:  strings.NewReader(stdin),
+		Stdout: cli.Plain{Writer: &out},
+		Stderr: cli.Plain{Writer: &err},
+		Screen: &out,
+	}}
 	code = p.run(t.Context(), args)
 	return code, out.String(), err.String()
 }
@@ -138,7 +144,7 @@ func TestPlain(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	if _, err := (plain{&out}).Write(encoded); err != nil {
+	if _, err := (cli.Plain{Writer: &out}).Write(encoded); err != nil {
 		t.Fatal(err)
 	}
 	var back string

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -193,7 +194,7 @@ func TestFullDisk(t *testing.T) {
 		"verify --quorum 1 --signers " + signer.String(), "verify --json --quorum 1 --signers " + signer.String(),
 		"prices --network acme --database " + storeOf(t, rows), "keygen", "version", "config", "calldata -",
 	} {
-		p := program{stdin: strings.NewReader(jsonOf(t, rows)), stdout: full, stderr: io.Discard}
+		p := program{Env: cli.Env{Stdin: strings.NewReader(jsonOf(t, rows)), Stdout: full, Stderr: io.Discard}}
 		if code := p.run(t.Context(), strings.Fields(args)); code != exitFailure {
 			t.Errorf("%s: exit code %d", args, code)
 		}
@@ -233,7 +234,7 @@ func TestFollow(t *testing.T) {
 		}
 	}}
 	all := &until{text: "18:32:00Z  ETH-USD", done: cancel}
-	p := program{stdout: io.MultiWriter(out, all), stderr: io.Discard}
+	p := program{Env: cli.Env{Stdout: io.MultiWriter(out, all), Stderr: io.Discard}}
 	if code := p.run(ctx, []string{"prices", "--network", "acme", "--database", url, "--follow"}); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
@@ -242,7 +243,7 @@ func TestFollow(t *testing.T) {
 	}
 	watching, stop := context.WithCancel(t.Context())
 	defer stop()
-	p.stdout = &until{text: "no node answers", done: stop}
+	p.Stdout = &until{text: "no node answers", done: stop}
 	if code := p.run(watching, []string{"status", "--watch", "--url", "http://127.0.0.1:1"}); code != 0 {
 		t.Errorf("status --watch: exit code %d", code)
 	}

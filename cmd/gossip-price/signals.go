@@ -61,7 +61,7 @@ func (p *program) adoptStopRule(ctx context.Context, c *cobra.Command) context.C
 		return context.WithoutCancel(ctx) // otherwise the command could blame its server, just before the exit
 	}
 	if rule.grace > shortGrace {
-		p.stdout = &stopAwareWriter{out: p.stdout, stopping: ctx.Done()}
+		p.Stdout = &stopAwareWriter{out: p.Stdout, stopping: ctx.Done()}
 	}
 	return ctx
 }

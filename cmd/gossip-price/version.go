@@ -70,11 +70,11 @@ func (p *program) versionCommand() *cobra.Command {
 	asJSON := c.Flags().Bool("json", false, "one JSON object")
 	c.RunE = func(*cobra.Command, []string) error {
 		if *asJSON {
-			return json.NewEncoder(p.stdout).Encode(map[string]string{
-				"version": version(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
+			return json.NewEncoder(p.Stdout).Encode(map[string]string{
+				"version": p.Version, "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
 			})
 		}
-		_, err := fmt.Fprintln(p.stdout, "gossip-price", version(), runtime.Version(), runtime.GOOS+"/"+runtime.GOARCH)
+		_, err := fmt.Fprintln(p.Stdout, "gossip-price", p.Version, runtime.Version(), runtime.GOOS+"/"+runtime.GOARCH)
 		return err
 	}
 	return c

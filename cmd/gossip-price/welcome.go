@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/term"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 )
 
 // welcomeText follows the help, so it stays on the screen. Its argument is the name of the program.
@@ -32,7 +34,7 @@ func (p *program) start(args []string) int {
 		return p.runUntilSignal(args)
 	}
 	p.run(context.Background(), []string{"--help"})
-	fmt.Fprintf(p.stdout, welcomeText, calledAs())
+	fmt.Fprintf(p.Stdout, welcomeText, cli.CalledAs())
 	return exitUsage // a script that wanted a node must not see a success
 }
 
@@ -43,7 +45,7 @@ func hasSettings() bool {
 
 // isInteractive reports whether a person waits for this process at a terminal.
 func (p *program) isInteractive() bool {
-	onTerminal := p.terminal && p.logTerminal && term.IsTerminal(int(os.Stdin.Fd()))
+	onTerminal := p.Terminal && p.LogTerminal && term.IsTerminal(int(os.Stdin.Fd()))
 	return onTerminal && isForeground() && !isService()
 }
 

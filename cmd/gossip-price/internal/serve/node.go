@@ -1,0 +1,27 @@
+// Package serve implements the commands that run until they are stopped: a node, devnet, relay and
+// replay-prices.
+package serve
+
+import (
+	"context"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node"
+)
+
+// Node runs a node or a bootstrap node until ctx ends.
+func Node(ctx context.Context, env *cli.Env) error {
+	signal.Ignore(syscall.SIGPIPE) // the reader of the log may go; the node stays
+	cfg, err := config.Load()
+	if err != nil {
+		return err
+	}
+	log := env.Logger(cfg.LogLevel, cfg.LogFormat)
+	gossip.RouteLogs(log.Handler())
+	return node.Serve(ctx, cfg, node.Parts{Log: log, Now: time.Now}, env.Version)
+}

@@ -1,0 +1,183 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/node/api"
+)
+
+// replayOptions are the flags of replay-prices.
+type replayOptions struct {
+	addr   string
+	file   string
+	pair   price.Pair
+	also   []string
+	step   time.Duration
+	lie    []string
+	silent []string
+	status []string
+	json   bool
+}
+
+// ReplayCommand returns the command replay-prices.
+func ReplayCommand(env *cli.Env) *cobra.Command {
+	var o replayOptions
+	c := &cobra.Command{
+		Use:   "replay-prices",
+		Short: "Serve recorded prices in place of all sources, for tests or without internet",
+		Long: "Serve recorded prices in place of all sources, for tests or without internet.\n\n" +
+			"It answers at /NAME as the source NAME does, and can do so wrongly.",
+		Args: cobra.NoArgs,
+		Example: `  gossip-price replay-prices --addr 127.0.0.1:8080
+  GP_PRICEURL=http://127.0.0.1:8080 GP_SOURCES=coinbase,kraken,bitstamp,gemini gossip-price
+  gossip-price replay-prices --lie kraken=+3% --silent gemini --error bitstamp=451`,
+		RunE: func(c *cobra.Command, _ []string) error { return runReplay(c.Context(), env, &o) },
+	}
+	o.register(c.Flags())
+	return c
+}
+
+func (o *replayOptions) register(f *pflag.FlagSet) {
+	cli.HostPortFlag(f, &o.addr, "addr", "127.0.0.1:8080", "`HOST:PORT` to serve at")
+	f.StringVar(&o.file, "file", "", "recorded prices, a `CSV` file with columns such as time and close; "+
+		"default: ETH-USD at Coinbase in November 2025")
+	cli.PairFlag(f, &o.pair, "ETH-USD", "the `PAIR` that was recorded")
+	f.StringSliceVar(&o.also, "also", nil, "`LIST` of other pairs to serve, with made-up prices")
+	cli.DurationFlag(f, &o.step, "step", time.Minute, "`TIME` for which each price is served")
+	f.StringSliceVar(&o.lie, "lie", nil, "`NAME=PERCENT` to add to the prices of a source, such as kraken=+3%")
+	f.StringSliceVar(&o.silent, "silent", nil, "`NAME` of a source that never answers")
+	f.StringSliceVar(&o.status, "error", nil,
+		"`NAME=STATUS` that a source answers instead of prices, such as gemini=429")
+	f.BoolVar(&o.json, "json", false, "one JSON object with the URL, as soon as it is served")
+}
+
+func runReplay(ctx context.Context, env *cli.Env, o *replayOptions) error {
+	replay, err := o.open()
+	if err != nil {
+		return err
+	}
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.addr)
+	if err != nil {
+		return fmt.Errorf("listen for HTTP: %w", err)
+	}
+	url := "http://" + listener.Addr().String()
+	fmt.Fprintf(env.Stderr, "replaying recorded prices, not live ones, at %s\n", url)
+	if o.json {
+		if err := json.NewEncoder(env.Stdout).Encode(map[string]any{"url": url, "pair": o.pair}); err != nil {
+			return errors.Join(err, listener.Close())
+		}
+	}
+	return api.Serve(ctx, listener, replay)
+}
+
+func (o *replayOptions) open() (*source.Replay, error) {
+	pairs := []price.Pair{o.pair}
+	for _, name := range input.List(strings.Join(o.also, ",")) {
+		pair, err := input.Pair(name)
+		if err != nil {
+			return nil, fmt.Errorf("%w: --also %q: %w", global.ErrUsage, name, err)
+		}
+		pairs = append(pairs, pair)
+	}
+	if o.step < time.Second {
+		return nil, fmt.Errorf("%w: --step %s, want at least 1s", global.ErrUsage, o.step)
+	}
+	faults, err := o.faults()
+	if err != nil {
+		return nil, err
+	}
+	csv := source.Recorded()
+	if o.file != "" {
+		f, err := os.Open(o.file)
+		if err != nil {
+			return nil, fmt.Errorf("open recorded prices: %w", err)
+		}
+		defer func() { _ = f.Close() }()
+		csv = f
+	}
+	replay, err := source.NewReplay(csv, pairs, o.step, time.Now)
+	if err != nil {
+		return nil, err
+	}
+	replay.Fault = func(name string) source.Fault { return faults[name] }
+	return replay, nil
+}
+
+// sourceFaults says by name what replay-prices does wrong for each source.
+type sourceFaults map[string]source.Fault
+
+// faults reads --lie, --silent and --error.
+func (o *replayOptions) faults() (sourceFaults, error) {
+	faults := sourceFaults{}
+	return faults, cmp.Or(
+		faults.add("--lie", o.lie, setLie),
+		faults.add("--silent", o.silent, setSilent),
+		faults.add("--error", o.status, setStatus),
+	)
+}
+
+// add reads the items of one flag, each NAME or NAME=VALUE.
+func (s sourceFaults) add(flag string, items []string, set func(*source.Fault, string) error) error {
+	for _, item := range items {
+		name, value, _ := strings.Cut(item, "=")
+		name = strings.ToLower(input.Trim(name))
+		if !slices.Contains(source.Names(), name) {
+			names := strings.Join(source.Names(), ", ")
+			return fmt.Errorf("%w: %s %q: the sources are %s", global.ErrUsage, flag, item, names)
+		}
+		fault := s[name]
+		if err := set(&fault, input.Trim(value)); err != nil {
+			return fmt.Errorf("%w: %s %q: %w", global.ErrUsage, flag, item, err)
+		}
+		s[name] = fault
+	}
+	return nil
+}
+
+// setLie also accepts a number without %: kraken=3 means 3%.
+func setLie(fault *source.Fault, value string) error {
+	const percent = 10_000 // in ppm
+	ppm, err := input.Percent(strings.TrimSuffix(value, "%") + "%")
+	if err != nil {
+		return err
+	}
+	if ppm <= -100*percent || ppm > 1000*percent {
+		return errors.New("want more than -100% and at most 1000%")
+	}
+	fault.Lie = ppm
+	return nil
+}
+
+func setSilent(fault *source.Fault, value string) error {
+	if value != "" {
+		return errors.New("want the name alone")
+	}
+	fault.Silent = true
+	return nil
+}
+
+func setStatus(fault *source.Fault, value string) error {
+	status, err := input.Int(value, 400, 599)
+	if err != nil {
+		return fmt.Errorf("the status behind NAME=: %w", err)
+	}
+	fault.Status = status
+	return nil
+}
