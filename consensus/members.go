@@ -8,32 +8,34 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// This file says who counts, and when.
-
-// In returns who counts for a round, and how many are needed. Every part of a node asks it.
-func (p *Policy) In(round Round) roster.Term {
+// Members returns the roster in force: the dated one, or else the plain list. Every question about members goes
+// through it. The result doesn't change when a new roster file arrives.
+func (p *Policy) Members() *roster.Roster {
 	if p.Dated != nil {
-		return p.Dated.Current().At(round.Start())
+		return p.Dated.Current()
 	}
-	return roster.Term{Members: p.Roster, Quorum: p.Quorum, Open: p.Open()}
+	return roster.Plain(p.Roster, p.Quorum)
 }
 
+// In returns who counts for a round, and how many are needed.
+func (p *Policy) In(round Round) roster.Term { return p.Members().At(round.Start()) }
+
 // At is In for the round of a time.
-func (p *Policy) At(now time.Time) roster.Term {
-	if p.Dated == nil { // all rounds are alike, and such a Policy may lack an Interval
-		return p.In(0)
+func (p *Policy) At(now time.Time) roster.Term { return p.Members().At(p.roundStart(now)) }
+
+// roundStart returns when the round of a time began. A Policy that is only used to verify rows may have no
+// Interval.
+func (p *Policy) roundStart(now time.Time) time.Time {
+	if p.roundLength() == 0 {
+		return now
 	}
-	return p.In(p.RoundAt(now))
+	return p.RoundAt(now).Start()
 }
 
 // Admitted returns whose connections and messages a node accepts at a time, ascending: present and coming
 // members, and those whose last messages may still arrive. It returns none in an open network.
 func (p *Policy) Admitted(now time.Time) []signing.Address {
-	if p.Dated == nil {
-		return p.Roster
-	}
-	oldest := p.RoundAt(now.Add(-p.ClockSkew))
-	return p.Dated.Current().PeriodsFrom(oldest.Start())[0].PresentAndComing
+	return p.Members().PeriodsFrom(p.roundStart(now.Add(-p.ClockSkew)))[0].PresentAndComing
 }
 
 // Admits reports whether an address is one of Admitted, or the network is open.
@@ -44,10 +46,7 @@ func (p *Policy) Admits(a signing.Address, now time.Time) bool {
 // JoinRound returns the first round of a coming member. It returns 0 for an address that counts at this time
 // already, or never will.
 func (p *Policy) JoinRound(a signing.Address, now time.Time) Round {
-	if p.Dated == nil {
-		return 0
-	}
-	periods := p.Dated.Current().PeriodsFrom(p.RoundAt(now).Start())
+	periods := p.Members().PeriodsFrom(p.roundStart(now))
 	first := slices.IndexFunc(periods, func(period roster.Period) bool { return period.Has(a) })
 	if first <= 0 {
 		return 0
@@ -58,11 +57,8 @@ func (p *Policy) JoinRound(a signing.Address, now time.Time) Round {
 // LeaveRound returns the round after the last one of a former member. It returns 0 for an address that counts
 // at this time or later, or never did.
 func (p *Policy) LeaveRound(a signing.Address, now time.Time) Round {
-	if p.Dated == nil {
-		return 0
-	}
-	running := p.RoundAt(now).Start()
-	periods := p.Dated.Current().Periods()
+	running := p.roundStart(now)
+	periods := p.Members().Periods()
 	for i := len(periods) - 1; i > 0 && !periods[i].Has(a); i-- {
 		if periods[i-1].Has(a) && !periods[i].From.After(running) {
 			return p.FirstRoundFrom(periods[i].From)
@@ -74,8 +70,27 @@ func (p *Policy) LeaveRound(a signing.Address, now time.Time) Round {
 // Open reports whether the network has no roster. Everybody is then a member.
 func (p *Policy) Open() bool { return p.Dated == nil && len(p.Roster) == 0 }
 
-// Member reports whether an address counts by the field Roster, which has no dates. [Policy.In] knows them.
-func (p *Policy) Member(a signing.Address) bool { return p.Open() || contains(p.Roster, a) }
+// Member reports whether an address is in the field Roster or, if that is empty, a member after the last change
+// of the roster. [Policy.In] answers for a given round, and is the right way to check a signature.
+func (p *Policy) Member(a signing.Address) bool {
+	if len(p.Roster) > 0 {
+		return contains(p.Roster, a)
+	}
+	periods := p.Members().Periods()
+	return periods[len(periods)-1].Has(a)
+}
+
+// MostObservers returns how many observers an attempt has at most, in any round.
+func (p *Policy) MostObservers() int {
+	most := 0
+	for _, period := range p.Members().Periods() {
+		if period.Open {
+			return MaxSigners
+		}
+		most = max(most, len(period.Members))
+	}
+	return min(MaxSigners, most)
+}
 
 // HasQuorum reports whether attestations name a quorum of a term's members. It verifies no signature.
 func HasQuorum(attestations []Attestation, term roster.Term) bool {

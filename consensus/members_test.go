@@ -1,12 +1,14 @@
 package consensus_test
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
 // replaceable is a roster that a test replaces, as a new file does.
@@ -145,5 +147,53 @@ func TestForgetMakesPriceDue(t *testing.T) {
 	g.observe(e, start())
 	if got := len(step(t, e, start()).Certificates); got != 1 {
 		t.Errorf("%d certificates", got)
+	}
+}
+
+// A plain list and a file with the same members answer every question alike.
+func TestPlainListIsRoster(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 5, 3)
+	plain, dated := g.policy, g.policy
+	dated.Roster = nil
+	dated.Dated = g.datedRoster(nil)
+	answers := func(p *consensus.Policy, a signing.Address) []any {
+		now := start()
+		return []any{
+			p.In(round), p.At(now), p.Open(), p.Admitted(now), p.MostObservers(), len(p.Members().Periods()),
+			p.Member(a), p.Admits(a, now), p.JoinRound(a, now), p.LeaveRound(a, now),
+		}
+	}
+	for _, a := range []signing.Address{g.keys[0].Address(), {1}} {
+		if got, want := answers(&dated, a), answers(&plain, a); !reflect.DeepEqual(got, want) {
+			t.Errorf("for %s the file answers %v, the list %v", a, got, want)
+		}
+	}
+	if plain.Members().Dated() || !dated.Members().Dated() {
+		t.Error("only the file has dates")
+	}
+}
+
+// Member has no time to go by, so it must not accept a key that the roster has retired.
+func TestMemberOfDatedRoster(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 5, 3)
+	g.policy.Roster = nil
+	g.policy.Dated = g.datedRoster(map[int]string{0: "until=" + date(0), 1: "from=" + date(0)})
+	for i, want := range []bool{false, true, true} {
+		if got := g.policy.Member(g.keys[i].Address()); got != want {
+			t.Errorf("Member(key %d) = %v", i, got)
+		}
+	}
+}
+
+// Programs that only verify rows fill in no Interval.
+func TestPlainListWithoutInterval(t *testing.T) {
+	t.Parallel()
+	a := signing.Address{1}
+	p := consensus.Policy{Roster: []signing.Address{a}, Quorum: 1}
+	now := start()
+	if !p.At(now).Has(a) || !p.Admits(a, now) || p.JoinRound(a, now) != 0 || p.LeaveRound(a, now) != 0 {
+		t.Error("the only member doesn't count at all times")
 	}
 }

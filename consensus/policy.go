@@ -37,7 +37,7 @@ type Policy struct {
 	Heartbeat time.Duration
 
 	// Dated is the roster with dates, if GP_SIGNERS names a file. Roster and Quorum are then not used. All
-	// copies of a Policy share it, so they all follow a new file.
+	// copies of a Policy share it, so they all follow a new file. Read all three through [Policy.Members].
 	Dated roster.Source `json:"-"`
 }
 

@@ -71,22 +71,6 @@ func (p *Policy) ReportSize() int {
 	return min(MaxReport, p.MostObservers()*(bytesPerObserver+p.pricesSize()))
 }
 
-// MostObservers returns how many observers an attempt has at most, in any round.
-func (p *Policy) MostObservers() int {
-	if p.Open() {
-		return MaxSigners
-	}
-	if p.Dated == nil {
-		return min(MaxSigners, len(p.Roster))
-	}
-	most := 0
-	periods := p.Dated.Current().Periods()
-	for i := range periods {
-		most = max(most, len(periods[i].Members))
-	}
-	return min(MaxSigners, most)
-}
-
 func (t *attempt) longestReport() int {
 	// "All observations held of an attempt count as one such report": honest peers pass on an oversized
 	// observation even if no report has it.

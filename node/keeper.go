@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
 // keeper puts each certificate into the journal, and only then announces it: "It is on disk, synced, before
@@ -139,19 +140,16 @@ func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate)
 func (k *keeper) keepWithQuorum(
 	ctx context.Context, list []*consensus.Certificate,
 ) ([]*consensus.Certificate, error) {
-	policy := k.policy
-	if policy.Dated != nil {
-		policy.Dated = policy.Dated.Current() // the check and the term must come from one roster
-	}
+	members := k.policy.Members() // the check and the recorded term must come from the same roster
 	var withQuorum []*consensus.Certificate
 	for _, c := range list {
-		if hasRoundQuorum(&policy, c) {
+		if consensus.HasQuorum(c.Attestations, members.At(c.Round.Start())) {
 			withQuorum = append(withQuorum, c)
 		} else {
 			k.engine.Forget(c)
 		}
 	}
-	termOf := func(round consensus.Round) store.Term { return journalTerm(policy.In(round)) }
+	termOf := func(round consensus.Round) store.Term { return past.ToJournal(members.At(round.Start())) }
 	return k.journal.KeepByRound(ctx, termOf, withQuorum)
 }
 
@@ -159,7 +157,7 @@ func (k *keeper) keepWithQuorum(
 // run before the commit.
 func (k *keeper) reviewIfNeeded(kept []*consensus.Certificate) {
 	for _, c := range kept {
-		if !hasRoundQuorum(&k.policy, c) {
+		if !past.StillCounts(&k.policy, c) {
 			global.Notify(k.mustReview)
 		}
 	}

@@ -17,16 +17,11 @@ import (
 func TestPriceByEarlierMembers(t *testing.T) {
 	t.Parallel()
 	founder, members, prices := storetest.NewNetwork(t, "write", 1, 1), writeNetwork(t), newSharedStore(t)
-	w := newTestWriter(t, members, prices)
+	journal := newTestKeeper(t, members).journal
 	n := &Node{stores: stores{prices: prices}}
 	n.cfg.Network, n.policy = "write", members.Policy
-	for i, term := range []store.Term{founder.Term(), members.Term(), members.Term()} { // starts of the node
-		var err error
-		if n.earlier, err = w.journal.Begin(t.Context(), term, writeRound+consensus.Round(10*i)); err != nil {
-			t.Fatal(err)
-		}
-		_ = w.journal.Close()
-		w.start(t, prices)
+	for i, network := range []*storetest.Network{founder, members, members} { // starts of the node
+		n.earlier = listsAt(t, journal, &network.Policy, writeRound+consensus.Round(10*i))
 	}
 	old, now := founder.Certify(t, writeRound+10, 1), members.Certify(t, writeRound+11, 2)
 	for _, c := range []*consensus.Certificate{old, now, founder.Certify(t, writeRound+12, 3)} {

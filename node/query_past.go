@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -81,31 +80,13 @@ func (n *Node) rowsUntil(ctx context.Context, pair price.Pair, at time.Time) ite
 // namesQuorum reports whether a row names a quorum of its round. It verifies no signature, so rows of
 // strangers cost next to nothing.
 func (n *Node) namesQuorum(row *consensus.Row) bool {
-	if consensus.HasQuorum(row.SignData, n.policy.In(row.Round())) {
-		return true
-	}
-	if n.policy.Dated != nil {
-		return false
-	}
-	// A plain list has no dates. The lists of this node's earlier runs stand in for them.
-	return slices.ContainsFunc(n.earlier, func(era store.Era) bool {
-		then := rosterTerm(era.Term)
-		return row.Round() <= era.Until && !then.Open && consensus.HasQuorum(row.SignData, then)
-	})
+	return consensus.HasQuorum(row.SignData, n.policy.In(row.Round())) || n.earlier.NameQuorum(row)
 }
 
-// mayBeOfUnknownMembers reports whether a round is too old for a node with a plain list to know its members.
-// The node knows them from its first change of the list on, or else from its start.
+// mayBeOfUnknownMembers reports whether a round exists, but is too old for the node to know its members.
 func (n *Node) mayBeOfUnknownMembers(round consensus.Round) bool {
-	if n.policy.Dated != nil {
-		return false
-	}
-	knownFrom := n.began
-	if len(n.earlier) > 0 {
-		knownFrom = n.earlier[0].Until
-	}
 	_, _, exists := n.policy.Times(consensus.Attempt{Round: round})
-	return exists && (knownFrom == 0 || round < knownFrom)
+	return exists && n.earlier.Unknown(round)
 }
 
 func unknownMembersError(row *consensus.Row) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
 // reviewer makes the journal agree with the roster, at the start and after each new file. A node that got the
@@ -44,7 +45,7 @@ func (r *reviewer) Run(ctx context.Context) {
 			global.Wait(ctx, reviewRetry)
 			continue
 		}
-		if r.policy.Dated != nil {
+		if r.policy.Members().Dated() {
 			r.syncer.askSoon()
 		}
 		select {
@@ -56,7 +57,7 @@ func (r *reviewer) Run(ctx context.Context) {
 
 // shelveWithoutQuorum shelves the certificates that lack the quorum of their rounds.
 func (r *reviewer) shelveWithoutQuorum(ctx context.Context) error {
-	if r.policy.Dated == nil {
+	if !r.policy.Members().Dated() { // nothing would fail, so spare the reads
 		return nil
 	}
 	rounds, err := r.doubtfulRounds(ctx)
@@ -84,7 +85,7 @@ func (r *reviewer) doubtfulRounds(ctx context.Context) ([]consensus.Round, error
 	}
 	var rounds []consensus.Round
 	for _, entry := range entries {
-		if !rosterTerm(*entry.Term).Equal(r.policy.In(entry.Round)) {
+		if !past.FromJournal(*entry.Term).Equal(r.policy.In(entry.Round)) {
 			rounds = append(rounds, entry.Round)
 		}
 	}
@@ -102,7 +103,7 @@ func (r *reviewer) findWithoutQuorum(
 			return nil, err
 		}
 		for _, kept := range list {
-			if !hasRoundQuorum(&r.policy, kept.Certificate) {
+			if !past.StillCounts(&r.policy, kept.Certificate) {
 				failing = append(failing, kept.Certificate)
 			}
 		}

@@ -3,9 +3,6 @@ package node
 import (
 	"context"
 
-	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/roster"
-	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -33,20 +30,4 @@ func (n *Node) applyRoster() {
 	n.metrics.labelMembers(n.policy.Admitted(n.now()))
 	global.Notify(n.heartbeater.wake)
 	global.Notify(n.mustReview)
-}
-
-// hasRoundQuorum reports whether a certificate has the quorum of its round. A plain list does not say who
-// counted in the past, so a certificate that was kept goes on counting.
-func hasRoundQuorum(policy *consensus.Policy, c *consensus.Certificate) bool {
-	return policy.Dated == nil || consensus.HasQuorum(c.Attestations, policy.In(c.Round))
-}
-
-// journalTerm returns a term in the form that the journal keeps.
-func journalTerm(term roster.Term) store.Term {
-	return store.Term{Roster: term.Members, Quorum: term.Quorum}
-}
-
-// rosterTerm is the reverse of journalTerm.
-func rosterTerm(kept store.Term) roster.Term {
-	return roster.Term{Members: kept.Roster, Quorum: kept.Quorum, Open: len(kept.Roster) == 0}
 }

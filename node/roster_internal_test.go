@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -84,6 +85,16 @@ func TestKeeperFollowsRoster(t *testing.T) {
 	}
 }
 
+// listsAt returns what a node knows of earlier lists if it starts in a round.
+func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, round consensus.Round) past.Lists {
+	t.Helper()
+	lists, err := past.Load(t.Context(), journal, policy, round)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return lists
+}
+
 // A node with a plain list can't tell former members from strangers. It says so for rounds before its start,
 // instead of giving an older price.
 func TestPriceAtOfFormerMembers(t *testing.T) {
@@ -96,14 +107,15 @@ func TestPriceAtOfFormerMembers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n := &Node{stores: stores{prices: prices, began: writeRound + 2}}
+	n := &Node{stores: stores{prices: prices}}
+	n.earlier = listsAt(t, newTestKeeper(t, present).journal, &present.Policy, writeRound+2)
 	n.cfg.Network = "write"
 	n.policy = present.Policy
 	at := (writeRound + 1).Start()
 	if _, err := n.PriceAt(t.Context(), "ETH-USD", at); !errors.Is(err, api.ErrNotFound) {
 		t.Errorf("before its start: %v", err)
 	}
-	n.began = writeRound + 1
+	n.earlier = listsAt(t, newTestKeeper(t, present).journal, &present.Policy, writeRound+1)
 	if row, err := n.PriceAt(t.Context(), "ETH-USD", at); err != nil || row.Round() != writeRound {
 		t.Errorf("after its start: %v, %v", row.RoundTime, err)
 	}
@@ -138,9 +150,12 @@ func TestRosterOverridesJournal(t *testing.T) {
 	network := writeNetwork(t)
 	c := network.Certify(t, writeRound, 1)
 	row := &storetest.Rows(c, "write")[0]
-	n := &Node{stores: stores{earlier: []store.Era{{Term: network.Term(), Until: writeRound}}}}
+	journal := newTestKeeper(t, network).journal
+	n := new(Node)
 	n.policy = network.Policy
+	listsAt(t, journal, &n.policy, writeRound)
 	n.policy.Dated = raisedAt(t, network, writeRound)
+	n.earlier = listsAt(t, journal, &n.policy, writeRound)
 	if n.namesQuorum(row) {
 		t.Error("the row counts by an era")
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -21,8 +22,7 @@ import (
 type stores struct {
 	journal *store.Journal
 	prices  store.Prices
-	earlier []store.Era     // the plain lists and quorums of earlier runs
-	began   consensus.Round // of this run
+	earlier past.Lists
 }
 
 // memory is what the parts of a node share in memory. Each field is safe for concurrent use.
@@ -53,12 +53,7 @@ func openStores(ctx context.Context, self identity, prices store.Prices, opened 
 		return stores{}, err
 	}
 	opened.add(journal.Close)
-	var list store.Term // stays empty with a roster file, and PriceAt ignores an empty era
-	if self.policy.Dated == nil {
-		list = journalTerm(self.runningTerm())
-	}
-	began := self.runningRound()
-	earlier, err := journal.Begin(ctx, list, began)
+	earlier, err := past.Load(ctx, journal, &self.policy, self.runningRound())
 	if err != nil {
 		self.log.Warn("remember members", "err", err) // a node starts with a full disk too
 	}
@@ -69,7 +64,7 @@ func openStores(ctx context.Context, self identity, prices store.Prices, opened 
 		}
 		opened.add(prices.Close)
 	}
-	return stores{journal: journal, prices: prices, earlier: earlier, began: began}, nil
+	return stores{journal: journal, prices: prices, earlier: earlier}, nil
 }
 
 // restoreMemory returns a memory that knows the journal's last certificates.
@@ -95,7 +90,7 @@ func restoreMemory(
 		metrics:       newMetrics(self, registerer),
 	}
 	for _, kept := range last {
-		if !hasRoundQuorum(&self.policy, kept.Certificate) {
+		if !past.StillCounts(&self.policy, kept.Certificate) {
 			continue
 		}
 		m.engine.Certified(kept.Certificate)

@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
 // syncServer answers the syncers of peers from the journal.
@@ -71,7 +72,7 @@ func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) 
 // stillCounts reports whether an asker with this node's roster takes a certificate: "Those that were taken by
 // a smaller quorum than their round has, or by a roster with further members, are left out".
 func (s *syncServer) stillCounts(entry store.Entry) bool {
-	then := rosterTerm(*entry.Term)
+	then := past.FromJournal(*entry.Term)
 	term := s.policy.In(entry.Round)
 	return then.Satisfies(term) && len(then.Without(term)) == 0
 }

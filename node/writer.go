@@ -13,6 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
 // writer brings the prices that wait in the journal to the price store. In its turn it reads which rows are
@@ -118,7 +119,7 @@ const (
 func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
 	// "A node with a file writes no round that has not begun by its own clock." It may be outvoted in it.
 	var below consensus.Round
-	if w.policy.Dated != nil {
+	if w.policy.Members().Dated() {
 		below = w.runningRound() + 1
 	}
 	marker, err := w.loadMarker(ctx)
@@ -171,7 +172,7 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 // storeBatch costs "one SELECT and one INSERT".
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
 	// "Nobody writes a certificate that lacks the quorum of its round." The reviewer soon shelves it.
-	fails := func(kept store.Kept) bool { return !hasRoundQuorum(&t.policy, kept.Certificate) }
+	fails := func(kept store.Kept) bool { return !past.StillCounts(&t.policy, kept.Certificate) }
 	b := newBatch(t.policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
 	entries, err := t.prices.Read(ctx, b.rows, extraIDs)
 	if err != nil {

@@ -8,12 +8,13 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
 // rowVerifier decides which rows of the store count, and collects the suspect ones. It lives for one turn.
 type rowVerifier struct {
-	byRound   *consensus.Verifier
-	plainList bool // GP_SIGNERS has no dates
+	policy  *consensus.Policy
+	byRound *consensus.Verifier
 	// verified has the signatures that the store's rows had for a root, at most writeBatch roots. The rows of a
 	// certificate share their signatures, so they are verified once.
 	verified      map[signing.Digest][]consensus.Attestation
@@ -37,9 +38,9 @@ const (
 
 func newRowVerifier(policy *consensus.Policy) *rowVerifier {
 	return &rowVerifier{
-		byRound:   policy.Verifier(),
-		plainList: policy.Dated == nil,
-		verified:  map[signing.Digest][]consensus.Attestation{},
+		byRound:  policy.Verifier(),
+		policy:   policy,
+		verified: map[signing.Digest][]consensus.Attestation{},
 	}
 }
 
@@ -99,10 +100,10 @@ func (v *rowVerifier) knowsSignatures(row *consensus.Row, certificate *store.Kep
 // with its own certificate".
 func (v *rowVerifier) verifyProof(row *consensus.Row, due *duePrice) error {
 	err := v.byRound.Verify(row)
-	if !v.plainList || due == nil || !errors.Is(err, global.ErrQuorum) {
+	if due == nil || !errors.Is(err, global.ErrQuorum) {
 		return err
 	}
-	then := rosterTerm(due.certificate.Term)
+	then := past.Term(v.policy, row.Round(), due.certificate.Term)
 	return consensus.NewVerifier(then.Has, then.Quorum).Verify(row)
 }
 

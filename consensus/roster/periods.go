@@ -25,11 +25,16 @@ type Period struct {
 
 // Periods returns all periods, the earliest first; at least one. They are shared, so they must not be
 // changed. The first call takes time and memory for each pair of a date and a line, which Check bounds.
-func (r *Roster) Periods() []Period { return r.periods() }
+func (r *Roster) Periods() []Period {
+	if !r.Dated() {
+		return r.plain
+	}
+	return r.periods()
+}
 
 // PeriodsFrom returns the period of the round that begins at a time, and all later ones.
 func (r *Roster) PeriodsFrom(start time.Time) []Period {
-	periods := r.periods()
+	periods := r.Periods()
 	first := len(periods) - 1
 	for first > 0 && periods[first].From.After(start) {
 		first--

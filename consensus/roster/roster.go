@@ -27,7 +27,7 @@ import (
 type Term struct {
 	Members []signing.Address // ascending, each once; shared, so it must not be changed
 	Quorum  int
-	Open    bool // everybody counts, and Members is empty. No term of a Roster is open
+	Open    bool // everybody counts, and Members is empty. Only an empty plain list is open
 }
 
 // Has reports whether the signatures of an address count.
@@ -83,8 +83,11 @@ type QuorumLine struct {
 	Line  int       // counted from 1
 }
 
-// Roster has the members and the quorum of all rounds. It never changes, and is safe for concurrent use.
+// Roster has the members and the quorum of all rounds. It comes from a text ([Parse]) or from a plain list
+// ([Plain]). It never changes, and is safe for concurrent use.
 type Roster struct {
+	plain []Period // the only period of a plain list, which sets no other field
+
 	members  []MemberLine // ascending by address
 	quorums  []QuorumLine // ascending by From
 	fallback int          // the quorum if no line names one
@@ -93,6 +96,17 @@ type Roster struct {
 	terms   *lru.Cache[int, Term] // by the number of dates that have passed; at most maxTerms
 	periods func() []Period       // computes them once
 }
+
+// Plain returns the roster of a list without dates. It has one period, without a digest, and no lines. An empty
+// list is an open network. The members must ascend, each once, and are not copied.
+func Plain(members []signing.Address, quorum int) *Roster {
+	term := Term{Members: members, Quorum: quorum, Open: len(members) == 0}
+	return &Roster{plain: []Period{{Term: term, PresentAndComing: members}}}
+}
+
+// Dated reports whether the roster is the authority for past and future rounds too, as every parsed text is.
+// A plain list is not: operators replace it node by node, and it says nothing about the lists before it.
+func (r *Roster) Dated() bool { return r.plain == nil }
 
 // maxTerms bounds the terms that a Roster remembers. Nearly all questions are about the last two.
 const maxTerms = 16
@@ -126,6 +140,9 @@ func datesOf(members []MemberLine, quorums []QuorumLine) []time.Time {
 
 // At returns who counts for the round that begins at a time, and how many are needed.
 func (r *Roster) At(start time.Time) Term {
+	if !r.Dated() {
+		return r.plain[0].Term
+	}
 	passed, isDate := slices.BinarySearchFunc(r.dates, start, time.Time.Compare)
 	if isDate {
 		passed++

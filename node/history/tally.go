@@ -67,7 +67,7 @@ func (h *History) addToTally(a *attempt) {
 // leaves its observations out, which says nothing about this node.
 func (h *History) isNewMember(round consensus.Round) bool {
 	tallied := maxTallies * h.policy.Interval
-	return h.policy.Dated != nil && !h.policy.At(round.Start().Add(-tallied)).Has(h.self)
+	return !h.policy.At(round.Start().Add(-tallied)).Has(h.self)
 }
 
 // ensureTally returns the tally of a round, and creates it if necessary.

@@ -38,10 +38,10 @@ type Own struct {
 func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, error) {
 	term := m.policy.At(now)
 	status := own.status(term.Members)
-	if m.policy.Dated != nil {
+	status.Roster = m.summarizeRoster(now)
+	if status.GetRoster() != nil {
 		// "GP_SIGNERS and GP_MINIMUMSIGNERCOUNT are those of the running round"
 		maps.Copy(status.GetSettings(), termSettings(term))
-		status.Roster = m.summarizeRoster(now)
 	}
 	data, err := consensus.NewHeartbeat(m.domain, key, now, status)
 	if err != nil {

@@ -190,7 +190,7 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 		return nil
 	}
 	ours := m.own.Status.GetSettings()
-	dated := m.policy.Dated != nil || h.Status.GetRoster() != nil && !m.policy.Open()
+	dated := m.own.Status.GetRoster() != nil || h.Status.GetRoster() != nil && !m.policy.Open()
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
 		theirs, said := h.Status.GetSettings()[name]
 		switch {

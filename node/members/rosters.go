@@ -29,9 +29,12 @@ func termSettings(term roster.Term) map[string]string {
 	}
 }
 
-// summarizeRoster returns what heartbeats say of this node's roster with dates.
+// summarizeRoster returns what heartbeats say of this node's roster, or nil for a plain list.
 func (m *Members) summarizeRoster(now time.Time) *wire.RosterSummary {
-	dated := m.policy.Dated.Current()
+	dated := m.policy.Members()
+	if !dated.Dated() {
+		return nil
+	}
 	periods := dated.PeriodsFrom(m.policy.RoundAt(now).Start())
 	last := &periods[len(periods)-1]
 	summary := &wire.RosterSummary{
@@ -168,14 +171,11 @@ func (m *Members) countDisconnected(now time.Time, votes *vote) {
 }
 
 func (m *Members) ownView(now time.Time, term roster.Term) *rosterView {
-	if m.policy.Dated == nil && m.own != nil {
+	summary := m.summarizeRoster(now)
+	if summary == nil && m.own != nil { // a plain list never changes, so the last heartbeat describes it
 		return new(viewOf(m.own.Status, now))
 	}
-	status := &wire.Status{Settings: termSettings(term)}
-	if m.policy.Dated != nil {
-		status.Roster = m.summarizeRoster(now)
-	}
-	return new(viewOf(status, now))
+	return new(viewOf(&wire.Status{Settings: termSettings(term), Roster: summary}, now))
 }
 
 func (v *vote) count(a signing.Address, view *rosterView) {

@@ -46,7 +46,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 // awaitsVotes reports whether a node has just started, and may yet hear that its file is out of date: "until
 // more than half of the members agree with it, for two intervals of heartbeats at most".
 func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
-	if m.policy.Dated == nil || m.own == nil {
+	if !rosters.own.dated || m.own == nil {
 		return false
 	}
 	started := time.UnixMilli(int64(m.own.Status.GetStart()))
