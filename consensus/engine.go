@@ -1,8 +1,8 @@
 // Package consensus is the protocol of gossip-price as a pure state machine. It does no I/O and has no clock:
 // every call gets the time. docs/protocol.md is the specification; comments in quotation marks quote it.
 //
-// A round reads downwards through three files. In receive.go prices, observations and reports enter the
-// [Engine], and in receive_attestation.go the attestations. In turns.go the node proposes and co-signs, and a
+// A round reads downwards through two files. In receive.go prices, observations, reports and attestations enter
+// the [Engine]. In turns.go the node proposes and co-signs, and a
 // quorum of attestations makes a [Certificate]. In catchup.go a node fetches the certificates that it missed.
 package consensus
 

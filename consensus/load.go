@@ -9,9 +9,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// This file has what the engine leaves out on a machine that is too slow. No check of a message depends on
-// it, so the nodes of a network need not agree on their load.
-
 // Load is what a node has found out about its machine. The zero value is that of a machine with time to
 // spare.
 type Load struct {
@@ -132,4 +129,45 @@ func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) [
 		}
 	}
 	return pairs
+}
+
+// Pace is how quickly an attempt went, as one node saw it.
+type Pace struct {
+	// Missed says that the node has observed, has no certificate, and can't tell that there was nothing to
+	// sign.
+	Missed bool
+	// Took is the time from the attempt's start until the node was done: it had observed, and had a
+	// certificate or, with nothing to sign, a quorum of observations. If it never was, Took is the whole
+	// attempt.
+	Took time.Duration
+	// Swift says that "the node held an observation of every observer, and a certificate at most 50 ms after
+	// the last of them".
+	Swift bool
+}
+
+// swiftLimit has room for three messages and their checks in one region, but not across regions.
+const swiftLimit = 50 * time.Millisecond
+
+// Pace returns how quickly an attempt went. Ask at its end, before the node observes again.
+func (e *Engine) Pace(a Attempt) Pace {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	start, end, _ := e.policy.Times(a)
+	whole := end.Sub(start)
+	t := e.lastObserved
+	if t == nil || t.Attempt != a {
+		return Pace{Took: whole}
+	}
+	if !t.firstCertificate.IsZero() {
+		afterLast := t.firstCertificate.Sub(t.lastArrival)
+		return Pace{
+			Took:  max(t.observed.Sub(start), t.firstCertificate.Sub(start)),
+			Swift: len(t.held) == len(t.observers) && 0 <= afterLast && afterLast <= swiftLimit,
+		}
+	}
+	due, _ := e.dueAndQuietPairs(t, t.observations())
+	if t.firstTurn.IsZero() || len(due) > 0 {
+		return Pace{Missed: true, Took: whole}
+	}
+	return Pace{Took: max(t.observed.Sub(start), t.firstTurn.Sub(start))}
 }

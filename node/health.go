@@ -1,13 +1,23 @@
 package node
 
 import (
+	"context"
 	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // newBoard returns the checks of a node, and logs what is wrong with its settings. registerer may be nil.
@@ -114,4 +124,118 @@ func waitingSince(writing WriterState, start time.Time) time.Time {
 		return start
 	}
 	return writing.Backlog.Since
+}
+
+const (
+	// unreadyGrace is how long a node may be unready before its log says why. Most need seconds to start.
+	unreadyGrace = 20 * time.Second
+	// maxLogged bounds the problems of the network that are logged at once.
+	maxLogged = 8
+)
+
+// logReadiness runs the checks until ctx ends, also if nobody asks for them. It logs why the node is not
+// ready, and when that is over.
+func logReadiness(ctx context.Context, board *health.Board, log *slog.Logger) {
+	lastReady := time.Now()
+	warned := false
+	for global.Wait(ctx, global.UntilTick(health.Period)) {
+		failing := board.Ready()
+		if len(failing) == 0 {
+			if warned {
+				log.Info("the node is ready")
+			}
+			lastReady = time.Now()
+			warned = false
+			continue
+		}
+		if !warned && time.Since(lastReady) >= unreadyGrace {
+			first := failing[0]
+			log.Warn("the node is not ready: "+first.Detail, "check", first.Name, "remedy", first.Remedy)
+			warned = true
+		}
+	}
+}
+
+// problemLog logs what is wrong with the network. It belongs to one goroutine.
+type problemLog struct {
+	log    *slog.Logger
+	logged map[string]bool // for each problem of the last call: whether its start was logged
+}
+
+// logChanges logs the problems that have begun since the last call, and the end of those that it has logged.
+func (l *problemLog) logChanges(problems []members.Problem) {
+	present := map[string]bool{}
+	room := maxLogged
+	for _, problem := range problems {
+		name := problemName(problem)
+		logged, known := l.logged[name]
+		if !known && room > 0 {
+			l.log.Warn("network: "+problem.Text, "kind", problem.Kind)
+			logged = true
+			room--
+		}
+		present[name] = logged
+	}
+	for _, name := range slices.Sorted(maps.Keys(l.logged)) {
+		_, lasts := present[name]
+		if l.logged[name] && !lasts {
+			l.log.Info("network: well again", "problem", name)
+		}
+	}
+	l.logged = present
+}
+
+func problemName(problem members.Problem) string {
+	words := []string{string(problem.Kind)}
+	for _, member := range problem.Members {
+		words = append(words, member.Short())
+	}
+	return strings.Join(words, " ")
+}
+
+// diskProbe measures the free space and inspects the key file, so that the checks never wait for a disk.
+type diskProbe struct {
+	inspect func() health.Machine
+	last    atomic.Pointer[health.Machine]
+	began   atomic.Pointer[time.Time] // of the running inspection; nil: none runs
+}
+
+// probeLimit is how long an inspection may take until the disk counts as hanging.
+const probeLimit = 4 * time.Second
+
+func newDiskProbe(cfg config.Config) *diskProbe {
+	p := &diskProbe{inspect: func() health.Machine { return inspectDisk(cfg) }}
+	p.last.Store(new(p.inspect()))
+	return p
+}
+
+// Run inspects the disk every few seconds until ctx ends.
+func (p *diskProbe) Run(ctx context.Context) {
+	// Nothing interrupts a call to a disk that hangs, so a node that stops leaves this goroutine behind.
+	go func() {
+		for global.Wait(ctx, global.UntilTick(health.Period)) {
+			p.began.Store(new(time.Now()))
+			p.last.Store(new(p.inspect()))
+			p.began.Store(nil)
+		}
+	}()
+	<-ctx.Done()
+}
+
+// lastResult returns the last inspection. While the next one is late, it says that the disk does not answer.
+func (p *diskProbe) lastResult() health.Machine {
+	machine := *p.last.Load()
+	if began := p.began.Load(); began != nil && time.Since(*began) >= probeLimit {
+		machine.FreeErr = errors.New("the disk does not answer")
+	}
+	return machine
+}
+
+func inspectDisk(cfg config.Config) (m health.Machine) {
+	m.Free, m.FreeErr = health.FreeSpace(cfg.DataDir)
+	if cfg.PrivateKey.IsZero() {
+		m.KeyFile = cfg.KeyPath()
+		m.KeyErr = signing.CheckKeyFile(m.KeyFile)
+	}
+	return m
 }

@@ -2,11 +2,16 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // signer drives the engine. It gossips the reports that the engine proposes and the attestations that it
@@ -76,4 +81,115 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 		return longestWait
 	}
 	return min(step.Next.Sub(now), longestWait)
+}
+
+// messageKind is a kind of gossiped message. Each kind has a topic.
+type messageKind string
+
+const (
+	observationMessage messageKind = "observation"
+	reportMessage      messageKind = "report"
+	attestationMessage messageKind = "attestation"
+	heartbeatMessage   messageKind = "heartbeat"
+)
+
+func (k messageKind) topic(network string) string { return global.Topic(network, string(k)+"s") }
+
+// Budgets count with these sizes of honest messages.
+const (
+	attestationBytes        = 256
+	heartbeatBytes          = 2 << 10
+	heartbeatBytesPerMember = 2
+)
+
+// roundTopics returns the topics of a round. Their messages go to the engine, and wake the signer.
+func roundTopics(self identity, m memory) []gossip.TopicConfig {
+	deliverTo := func(receive func(time.Time, []byte) error) gossip.Validator {
+		return func(data []byte) error {
+			passOn := m.copies.Admit()
+			began := time.Now()
+			err := receive(self.now(), data)
+			m.gauge.AddSince(began)
+			if err != nil {
+				return blameSender(err)
+			}
+			global.Notify(m.engineChanged)
+			if !passOn() {
+				return gossip.ErrNoRelay
+			}
+			return nil
+		}
+	}
+	// "In an attempt an honest peer sends at most one observation an observer, one report a proposer, and one
+	// attestation for each proposer and signer: that is its budget in messages; in bytes it is twice the
+	// longest report held for each observer."
+	onePerObserver := func() gossip.Limit {
+		return attemptBudget(&self.policy, self.policy.MostObservers(), m.engine.ReportSize())
+	}
+	onePerProposerAndSigner := func() gossip.Limit {
+		observers := self.policy.MostObservers()
+		return attemptBudget(&self.policy, observers*observers, attestationBytes)
+	}
+	return []gossip.TopicConfig{
+		{
+			Name:     observationMessage.topic(self.policy.Network),
+			MaxBytes: consensus.WireSize(consensus.MaxObservation),
+			Limit:    onePerObserver,
+			Validate: deliverTo(m.engine.ReceiveObservation),
+		},
+		{
+			Name:     reportMessage.topic(self.policy.Network),
+			MaxBytes: consensus.WireSize(consensus.MaxReport),
+			Limit:    onePerObserver,
+			Validate: deliverTo(m.engine.ReceiveReport),
+		},
+		{
+			Name:     attestationMessage.topic(self.policy.Network),
+			MaxBytes: consensus.WireSize(consensus.MaxAttestation),
+			Limit:    onePerProposerAndSigner,
+			Validate: deliverTo(m.engine.ReceiveAttestation),
+		},
+	}
+}
+
+// attemptBudget allows a peer so many messages of a size in each attempt. Clocks differ, so the messages of
+// several attempts may come at once.
+func attemptBudget(policy *consensus.Policy, messages, size int) gossip.Limit {
+	attempt := min(consensus.AttemptLength, policy.Interval)
+	skewedAttempts := int((2*policy.ClockSkew + attempt - 1) / attempt) // rounded up
+	attempts := 1 + skewedAttempts
+	return gossip.Limit{
+		Messages: attempts * messages,
+		Bytes:    int64(attempts*messages) * int64(size),
+		Every:    time.Duration(attempts) * attempt,
+	}
+}
+
+// heartbeatTopic returns the topic of heartbeats. They tell how the members are, and what they have stored.
+func heartbeatTopic(self identity, heard *members.Members, w *writer, a *announcer) gossip.TopicConfig {
+	return gossip.TopicConfig{
+		Name:     heartbeatMessage.topic(self.policy.Network),
+		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
+		Limit: func() gossip.Limit {
+			senders := max(consensus.MaxSigners, len(self.policy.Admitted(self.now())))
+			messages := 2 * senders // "two an interval"
+			size := heartbeatBytes + heartbeatBytesPerMember*senders
+			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
+		},
+		Validate: func(data []byte) error {
+			if err := heard.Receive(self.now(), data); err != nil {
+				return blameSender(err)
+			}
+			a.announceStoredByOthers(w.State().Store)
+			return nil
+		},
+	}
+}
+
+// blameSender makes gossip count a rejected message against its sender. Other errors stay as they are.
+func blameSender(err error) error {
+	if errors.Is(err, consensus.ErrRejected) {
+		return fmt.Errorf("%w: %w", gossip.ErrInvalid, err)
+	}
+	return err
 }

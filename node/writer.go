@@ -18,10 +18,6 @@ import (
 
 // writer brings the prices that wait in the journal to the price store. In its turn it reads which rows are
 // there, inserts the missing ones, and marks both as stored in the journal.
-//
-// writer_schedule.go says when windows begin, writer_verify.go which
-// rows count, writer_setback.go how lost rows are noticed, writer_refusal.go when the store is failing, and
-// writer_state.go what other parts see.
 type writer struct {
 	identity
 	stores
@@ -321,3 +317,133 @@ func (b batch) missingRows(stored int) []consensus.Row {
 }
 
 func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }
+
+// rota says whose turn it is: "In each window of GP_FLUSHINTERVAL one node writes". members.Members is one.
+type rota interface {
+	// Writes reports whether this node writes in the window of a time, if it uses the store with this id.
+	Writes(now time.Time, store string, window time.Duration) bool
+	// WriteDelay returns how long this node waits before it writes. That is less than spread.
+	WriteDelay(now time.Time, window, spread time.Duration) time.Duration
+}
+
+const (
+	// startDelay is when a node that starts may first write. It knows the others by their second heartbeats.
+	startDelay = secondHeartbeat + 3*time.Second
+	// stopTimeout bounds the turn of a node that stops.
+	stopTimeout = 5 * time.Second
+	// stopSpread bounds the delay before that turn.
+	stopSpread = time.Second
+)
+
+// connect checks the store and asks for its id, unless all was well the last time.
+func (w *writer) connect(ctx context.Context) error {
+	if w.State().Store != "" {
+		return nil
+	}
+	id, err := w.prices.Check(ctx)
+	w.recordStoreID(id)
+	return err
+}
+
+func (w *writer) hasTurn() bool { return w.rota.Writes(w.now(), w.State().Store, w.cfg.FlushInterval) }
+
+// mustLookUp keeps the outbox of a node without turns from growing for ever: "a node that is no member looks
+// its prices up when they are due for as many windows as there are members".
+func (w *writer) mustLookUp() bool {
+	oldest := w.State().Backlog.Since
+	if w.isMember() || oldest.IsZero() {
+		return false
+	}
+	windows := time.Duration(len(w.runningTerm().Members)) * w.cfg.FlushInterval
+	return w.now().Sub(oldest) >= w.cfg.SettlePeriod+windows
+}
+
+// runningWindow returns the number of the flush window. Windows are whole seconds, counted from 1970.
+func (w *writer) runningWindow() int64 { return w.now().Unix() / w.windowSeconds() }
+
+func (w *writer) untilNextWindow() time.Duration {
+	next := time.Unix((w.runningWindow()+1)*w.windowSeconds(), 0)
+	return next.Sub(w.now())
+}
+
+func (w *writer) windowSeconds() int64 { return int64(w.cfg.FlushInterval / time.Second) }
+
+// WriterState is how the writing of prices stands.
+type WriterState struct {
+	Store      string        // id of the price store; empty: it was not reached yet
+	Backlog    store.Backlog // the prices that wait for it
+	Err        error         // why the last turn failed, or nil
+	False      []string      // ids of the false rows that are known, at most 100
+	Unreadable []string      // ids of the entries that can't be read, at most 100
+
+	// leftover is true if a price still waits that was due in this node's last turn.
+	// A fetched certificate counts from about its arrival: see correctAge.
+	leftover bool
+}
+
+// State returns how the writing stands. It waits for no disk and no database.
+func (w *writer) State() WriterState {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.state
+}
+
+// recordResult remembers how a use of the store ended and what still waits. It logs when a fault begins or
+// ends.
+func (w *writer) recordResult(ctx context.Context, err error) {
+	backlog, backlogErr := w.journal.Backlog(ctx)
+	if ctx.Err() != nil {
+		return // the node stops
+	}
+	err = errors.Join(err, backlogErr)
+	before := w.State()
+	if backlogErr != nil {
+		backlog = before.Backlog // those prices wait even if the journal can't count them
+	} else {
+		w.correctAge(&backlog)
+	}
+	if err != nil && before.Err == nil {
+		w.log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
+	}
+	if err == nil && before.Err != nil {
+		w.log.Info("the price store takes prices again", "waiting", backlog.Waiting)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.Backlog = backlog
+	w.state.leftover = backlog.Waiting > 0 && !backlog.Since.After(w.dueCutoff)
+	w.state.Err = err
+	if err != nil {
+		w.state.Store = "" // the store that comes back may be another one
+	}
+}
+
+// correctAge leaves out the time before a price reached this node. A fetched certificate is dated by its
+// attempt, so the database would seem to be late after each cut.
+func (w *writer) correctAge(backlog *store.Backlog) {
+	now := w.now().UTC() // without the monotonic reading
+	if backlog.Waiting == 0 {
+		w.earliest = now
+		return
+	}
+	if w.earliest.After(now) { // the clock was set back
+		w.earliest = time.Time{}
+	}
+	if backlog.Since.Before(w.earliest) {
+		backlog.Since = w.earliest
+	}
+	w.earliest = backlog.Since
+}
+
+func (w *writer) recordStoreID(id string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.Store = id
+}
+
+func (w *writer) recordSuspectRows(falseIDs, unreadableIDs []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.False = falseIDs
+	w.state.Unreadable = unreadableIDs
+}

@@ -1,11 +1,16 @@
 package roster
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
 // maxAddresses bounds the member lines of a roster.
@@ -99,4 +104,169 @@ func checkQuorums(lines []QuorumLine) error {
 		}
 	}
 	return nil
+}
+
+const (
+	maxLines     = 100_000  // the scanner limits each to 64 KiB
+	maxTextBytes = 32 << 20 // a small gzip file may hold much more
+)
+
+// scanLines calls handle for each line, and adds the line's number to its error.
+func scanLines(in io.Reader, handle func(number int, text string) error) error {
+	text, err := global.Text(in)
+	if err != nil {
+		return err
+	}
+	lines := bufio.NewScanner(text)
+	size := 0
+	number := 1
+	// After an error the scanner still gives the line that the error has cut.
+	for ; lines.Scan() && lines.Err() == nil; number++ {
+		size += len(lines.Bytes())
+		if number > maxLines || size > maxTextBytes {
+			return fmt.Errorf("more than %d lines or %d MiB", maxLines, maxTextBytes>>20)
+		}
+		if err := handle(number, lines.Text()); err != nil {
+			return fmt.Errorf("line %d: %w", number, err)
+		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return fmt.Errorf("line %d: it is longer than 64 KiB: give each address its own line", number)
+	}
+	if err := lines.Err(); err != nil {
+		return fmt.Errorf("line %d: %w", number, err)
+	}
+	return nil
+}
+
+// rareBreaks end a line in some editors, and not in others.
+const rareBreaks = "\v\f\u0085\u2028\u2029"
+
+// hidesLine reports whether an address or a quorum follows a rare line break in a comment. People would
+// disagree on whether it counts.
+func hidesLine(comment string) bool {
+	start := strings.IndexAny(comment, rareBreaks)
+	if start < 0 {
+		return false
+	}
+	return strings.Contains(comment[start:], "0x") || strings.Contains(comment[start:], "quorum=")
+}
+
+// cell is the words between two separators of CSV, or in quotes.
+type cell []string
+
+// splitCells returns the cells that have a word.
+func splitCells(text string) []cell {
+	var cells []cell
+	quoted := false
+	for part := range strings.SplitSeq(text, `"`) {
+		endsCell := func(c rune) bool { return !quoted && isCellSeparator(c) }
+		for cellText := range strings.FieldsFuncSeq(part, endsCell) {
+			if words := splitWords(cellText); len(words) > 0 {
+				cells = append(cells, words)
+			}
+		}
+		quoted = !quoted
+	}
+	return cells
+}
+
+// splitWords keeps an apostrophe inside a word, as in O'Brien.
+func splitWords(text string) []string {
+	endsWord := func(c rune) bool { return isSeparator(c) && c != '\'' && c != '’' }
+	var words []string
+	for word := range strings.FieldsFuncSeq(text, endsWord) {
+		if trimmed := trimSeparators(word); trimmed != "" {
+			words = append(words, trimmed)
+		}
+	}
+	return words
+}
+
+// firstWord is empty if a text has no word.
+func firstWord(text string) string {
+	text = strings.TrimLeftFunc(text, isSeparator)
+	return strings.TrimSuffix(text, strings.TrimLeftFunc(text, isInWord))
+}
+
+func cutLastWord(text string) (before, word string) {
+	text = strings.TrimRightFunc(text, isSeparator)
+	before = strings.TrimRightFunc(text, isInWord)
+	return before, text[len(before):]
+}
+
+func trimSeparators(text string) string { return strings.TrimFunc(text, isSeparator) }
+
+func isInWord(c rune) bool { return !isSeparator(c) }
+
+func isCellSeparator(c rune) bool {
+	return isSeparator(c) && strings.ContainsRune(",;|\t"+rareBreaks, c)
+}
+
+// isSeparator reports whether a character stands between words, and means nothing else.
+func isSeparator(c rune) bool {
+	switch c {
+	case ',', ';', '|', '"', '\'', '[', ']':
+		return true
+	}
+	if ' ' < c && c <= unicode.MaxASCII {
+		return false
+	}
+	return unicode.IsSpace(c) || unicode.In(c, unicode.Cf, unicode.Quotation_Mark)
+}
+
+// Normalize returns a roster in the plain form, which a program can edit line by line: UTF-8 with LF, one
+// address a line, times in RFC 3339, and names behind #. Comments stay, and so does the layout of lines that
+// have this form. Errors are those of Parse.
+func Normalize(in io.Reader) (string, error) {
+	var p parser
+	var text strings.Builder
+	if err := p.read(in, func(l line) { text.WriteString(l.plainText()) }); err != nil {
+		return "", err
+	}
+	return text.String(), nil
+}
+
+// plainText returns the lines that say the same in the plain form. A header or a bracket gives none.
+func (l *line) plainText() string {
+	switch {
+	case l.quorum > 0:
+		return l.format("quorum="+strconv.Itoa(l.quorum), l.comment)
+	case len(l.entries) == 1:
+		return l.format(l.entries[0].address.String(), l.member(l.entries[0]).Comment)
+	case len(l.writtenWords()) == 0:
+		return l.text + "\n"
+	}
+	var text strings.Builder
+	if l.comment != "" {
+		text.WriteString("# " + l.comment + "\n")
+	}
+	for _, e := range l.entries {
+		text.WriteString(l.format(e.address.String(), e.name))
+	}
+	return text.String()
+}
+
+// format returns an address or a quorum with the line's dates.
+func (l *line) format(subject, comment string) string {
+	words := []string{subject}
+	if !l.from.IsZero() {
+		words = append(words, "from="+global.RFC3339(l.from))
+	}
+	if !l.until.IsZero() {
+		words = append(words, "until="+global.RFC3339(l.until))
+	}
+	if len(l.entries) <= 1 && slices.Equal(words, l.writtenWords()) {
+		return l.text + "\n"
+	}
+	if comment != "" {
+		words = append(words, "#", comment)
+	}
+	return strings.Join(words, " ") + "\n"
+}
+
+// writtenWords splits the part before # as the plain form does: only at spaces and tabs.
+func (l *line) writtenWords() []string {
+	content, _, _ := strings.Cut(l.text, "#")
+	return strings.FieldsFunc(content, func(c rune) bool { return c == ' ' || c == '\t' })
 }

@@ -3,7 +3,7 @@
 //
 // heartbeat.go makes and receives heartbeats. The other files answer questions from the last heartbeat of
 // each member: who writes to the price store (store.go), how the members are (network.go), who has the same
-// roster (rosters.go, change.go), and what is wrong (problems.go).
+// roster (rosters.go), and what is wrong (problems.go).
 package members
 
 import (
