@@ -142,6 +142,10 @@ func (a *announcer) announceQuorum(c *consensus.Certificate) {
 
 // announceStored tells of the prices that the writer found in the price store, and of those that it wrote.
 func (a *announcer) announceStored(found, written []store.Outcome) {
+	if len(written) > 0 {
+		log := logOfRounds(a.log, written, roundOfOutcome)
+		log.Info("prices written to the price store", "prices", len(written))
+	}
 	var nobody signing.Address // the node has seen the rows itself
 	foundRows := a.recordStored(found)
 	a.announceRows(foundRows, nobody)

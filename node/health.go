@@ -17,8 +17,20 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
 )
+
+// WriterState describes the prices that wait for the database.
+//
+// Deprecated: no function returns it. Use [Node.Checks].
+type WriterState struct {
+	Store      string
+	Backlog    store.Backlog
+	Err        error
+	False      []string
+	Unreadable []string
+}
 
 // newBoard returns the checks of a node, and logs what is wrong with its settings. registerer may be nil.
 func newBoard(
@@ -71,7 +83,7 @@ func (n *Node) snapshot() health.Snapshot {
 	}
 }
 
-func (n *Node) backlog(writing WriterState) health.Backlog {
+func (n *Node) backlog(writing writer.State) health.Backlog {
 	backlog := health.Backlog{
 		Waiting: writing.Backlog.Waiting,
 		Refused: writing.Backlog.Refused,
@@ -89,8 +101,8 @@ func (n *Node) backlog(writing WriterState) health.Backlog {
 // oldestForCheck is like oldestWaiting, for the check backlog, which must not warn by chance.
 // "A hash picks the writer", so for many windows only one member may have seen a row.
 // That member is believed, unless this node has met a fault itself.
-func (n *Node) oldestForCheck(writing WriterState) time.Time {
-	if writing.leftover || writing.Err != nil {
+func (n *Node) oldestForCheck(writing writer.State) time.Time {
+	if writing.Leftover || writing.Err != nil {
 		return n.oldestWaiting(writing)
 	}
 	oldest, found := n.history.NextUnstored(writing.Backlog.Stored)
@@ -104,7 +116,7 @@ func (n *Node) oldestForCheck(writing WriterState) time.Time {
 // oldestWaiting returns roughly when the oldest price was signed that is not known to be stored, or zero if
 // there is none. A price is known to be stored if this node has seen its row, or if half of a quorum say so.
 // One liar can't hide a fault that way.
-func (n *Node) oldestWaiting(writing WriterState) time.Time {
+func (n *Node) oldestWaiting(writing writer.State) time.Time {
 	halfQuorum := (n.runningTerm().Quorum + 1) / 2
 	saidStored, _ := n.members.StoredUntil(writing.Store, halfQuorum)
 	oldest := n.history.NextCertified(max(saidStored, writing.Backlog.Stored))
@@ -116,7 +128,7 @@ func (n *Node) oldestWaiting(writing WriterState) time.Time {
 
 // waitingSince returns since when a price of an attempt with this start can have waited in the outbox, or
 // zero if nothing waits there.
-func waitingSince(writing WriterState, start time.Time) time.Time {
+func waitingSince(writing writer.State, start time.Time) time.Time {
 	if writing.Backlog.Waiting == 0 {
 		return time.Time{}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -24,14 +25,14 @@ type heartbeater struct {
 	members  *members.Members
 	history  *history.History
 	link     *link
-	writer   *writer
+	writer   *writer.Writer
 	wake     chan struct{} // of capacity 1: the others should hear of a new roster at once
 }
 
 // secondHeartbeat is when a node sends its second heartbeat. The first one may have found no peers.
 const secondHeartbeat = 2 * time.Second
 
-func newHeartbeater(self identity, m memory, l *link, w *writer, version string) *heartbeater {
+func newHeartbeater(self identity, m memory, l *link, w *writer.Writer, version string) *heartbeater {
 	return &heartbeater{
 		identity: self,
 		started:  self.now(),

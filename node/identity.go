@@ -112,8 +112,6 @@ func Policy(cfg config.Config) consensus.Policy {
 // Address returns the node's signer address.
 func (i *identity) Address() signing.Address { return i.key.Address() }
 
-func (i *identity) isMember() bool { return i.runningTerm().Has(i.Address()) }
-
 func (i *identity) runningTerm() roster.Term { return i.policy.At(i.now()) }
 
 func (i *identity) runningRound() consensus.Round { return i.policy.RoundAt(i.now()) }

@@ -24,6 +24,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
 )
 
 // Parts are what a node is made of besides its settings. Log and Now are needed. Other parts that are nil are
@@ -68,7 +69,7 @@ type Node struct {
 	observer    *observer
 	signer      *signer
 	keeper      *keeper
-	writer      *writer
+	writer      *writer.Writer
 	syncer      *syncer
 	reviewer    *reviewer
 	heartbeater *heartbeater
@@ -114,7 +115,18 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	}
 	announcer := newAnnouncer(self, memory, parts.Observe)
 	keeper := newKeeper(self, memory, stores.journal, announcer)
-	writer := newWriter(self, stores, memory.members, announcer)
+	writer := writer.New(writer.Config{
+		Policy:        self.policy,
+		Self:          self.Address(),
+		SettlePeriod:  cfg.SettlePeriod,
+		FlushInterval: cfg.FlushInterval,
+		Journal:       stores.journal,
+		Prices:        stores.prices,
+		Schedule:      memory.members,
+		Now:           self.now,
+		Log:           self.log,
+		Stored:        announcer.announceStored,
+	})
 
 	// From here on messages arrive.
 	link, err := joinNetwork(self, parts, memory.members, opened, gossip.Config{

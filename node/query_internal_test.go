@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"database/sql"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +18,8 @@ import (
 // A network began with one member. Prices that it signed alone count for that time, and for no later one.
 func TestPriceByEarlierMembers(t *testing.T) {
 	t.Parallel()
-	founder, members, prices := storetest.NewNetwork(t, "write", 1, 1), writeNetwork(t), newSharedStore(t)
+	founder, members := storetest.NewNetwork(t, "write", 1, 1), writeNetwork(t)
+	prices, _ := newStore(t)
 	journal := newTestKeeper(t, members).journal
 	n := &Node{stores: stores{prices: prices}}
 	n.cfg.Network, n.policy = "write", members.Policy
@@ -69,4 +72,30 @@ func TestAnswersBesideHangingStore(t *testing.T) {
 			t.Errorf("%d rounds, %v", len(rounds), err)
 		}
 	})
+}
+
+// The store may have the price, so the answer does not say that it has none.
+func TestPriceAtBehindUnreadableEntry(t *testing.T) {
+	t.Parallel()
+	prices, path := newStore(t)
+	network := writeNetwork(t)
+	rows := storetest.Rows(network.Certify(t, writeRound, 1), "write")
+	if _, err := prices.Insert(t.Context(), rows); err != nil {
+		t.Fatal(err)
+	}
+	db, err := sql.Open("sqlite", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if _, err := db.ExecContext(t.Context(), "UPDATE prices SET lowest = ''"); err != nil {
+		t.Fatal(err)
+	}
+	n := &Node{stores: stores{prices: prices}}
+	n.cfg.Network = "write"
+	n.policy = network.Policy
+	_, err = n.PriceAt(t.Context(), "ETH-USD", writeRound.Start())
+	if err == nil || !strings.Contains(err.Error(), "1 entries can't be read") {
+		t.Errorf("PriceAt = %v", err)
+	}
 }

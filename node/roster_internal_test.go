@@ -2,10 +2,8 @@ package node
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -14,61 +12,10 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/internal/past"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
-
-// raisedAt returns the roster of a network whose quorum is one more from a round on.
-func raisedAt(t *testing.T, network *storetest.Network, round consensus.Round) *roster.Roster {
-	t.Helper()
-	lines := []string{
-		fmt.Sprint("quorum=", network.Quorum),
-		fmt.Sprintf("quorum=%d from=%s", network.Quorum+1, round.Start().Format(time.RFC3339)),
-	}
-	for _, member := range network.Roster {
-		lines = append(lines, member.String())
-	}
-	dated, err := roster.Parse(strings.NewReader(strings.Join(lines, "\n")), 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return dated
-}
-
-// The writer may have its turn between a new file and the review of the journal.
-func TestWriterFollowsRoster(t *testing.T) {
-	t.Parallel()
-	network := writeNetwork(t)
-	prices := newSharedStore(t)
-	w := newTestWriter(t, network, prices)
-	w.keep(t, network.Certify(t, writeRound, 1), network.Certify(t, writeRound+1, 2))
-	w.policy.Dated = raisedAt(t, network, writeRound+1)
-	state := w.turn(t)
-	if rows := prices.rows(t); len(rows) != 1 || rows[0].Round() != writeRound || len(state.False) > 0 {
-		t.Errorf("%d rows, %+v", len(rows), state)
-	}
-}
-
-// A node whose clock is behind gets certificates of a round before it can know that it is outvoted in it.
-func TestWriterWaitsForRound(t *testing.T) {
-	t.Parallel()
-	network := writeNetwork(t)
-	prices := newSharedStore(t)
-	w := newTestWriter(t, network, prices)
-	w.policy.Dated = raisedAt(t, network, 2*writeRound)
-	early := network.Certify(t, writeRound, 1)
-	early.Completed = writeRound.Start().Add(-time.Second - w.cfg.SettlePeriod)
-	w.keep(t, early)
-	for want, now := range []time.Time{writeRound.Start().Add(-time.Second), writeRound.Start()} {
-		w.now = now
-		w.flush(t.Context(), 0)
-		if rows := len(prices.rows(t)); rows != want {
-			t.Errorf("at %v: %d rows", now, rows)
-		}
-	}
-}
 
 // A new file may come while a certificate is on its way to the journal.
 func TestKeeperFollowsRoster(t *testing.T) {
@@ -78,7 +25,7 @@ func TestKeeperFollowsRoster(t *testing.T) {
 	overtaken := network.Certify(t, writeRound+1, 2)
 	k.engine.Certified(overtaken)
 	k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1), overtaken})
-	k.policy.Dated = raisedAt(t, network, writeRound+1)
+	k.policy.Dated = network.RaisedAt(t, writeRound+1)
 	k.keepWaiting(t.Context())
 	if open := k.engine.ToObserve(overtaken.Attempt); len(k.announced) != 1 || len(open) != 1 {
 		t.Errorf("%d certificates announced, open pairs: %v", len(k.announced), open)
@@ -100,7 +47,7 @@ func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, rou
 func TestPriceAtOfFormerMembers(t *testing.T) {
 	t.Parallel()
 	present := writeNetwork(t)
-	prices := newSharedStore(t)
+	prices, _ := newStore(t)
 	for i, network := range []*storetest.Network{present, writeNetwork(t)} {
 		c := network.Certify(t, writeRound+consensus.Round(i), 1)
 		if _, err := prices.Insert(t.Context(), storetest.Rows(c, "write")); err != nil {
@@ -121,47 +68,19 @@ func TestPriceAtOfFormerMembers(t *testing.T) {
 	}
 }
 
-// overtakenRota ends a writer's turn, and the round, while the writer waits.
-type overtakenRota struct{ *testWriter }
-
-func (r overtakenRota) WriteDelay(time.Time, time.Duration, time.Duration) time.Duration {
-	r.now = r.now.Add(r.policy.Interval)
-	r.writes.Store(false)
-	return 0
-}
-
-// A change may begin during the delay of a writer, and outvote it.
-func TestWriterLosesTurn(t *testing.T) {
-	t.Parallel()
-	network := writeNetwork(t)
-	prices := newSharedStore(t)
-	w := newTestWriter(t, network, prices)
-	w.rota = overtakenRota{w}
-	w.keep(t, network.Certify(t, writeRound, 1))
-	w.turn(t)
-	if rows := len(prices.rows(t)); rows > 0 {
-		t.Errorf("%d rows", rows)
-	}
-}
-
 // With a file, no row counts by what the journal remembers of earlier rosters.
 func TestRosterOverridesJournal(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
-	c := network.Certify(t, writeRound, 1)
-	row := &storetest.Rows(c, "write")[0]
+	row := &storetest.Rows(network.Certify(t, writeRound, 1), "write")[0]
 	journal := newTestKeeper(t, network).journal
 	n := new(Node)
 	n.policy = network.Policy
 	listsAt(t, journal, &n.policy, writeRound)
-	n.policy.Dated = raisedAt(t, network, writeRound)
+	n.policy.Dated = network.RaisedAt(t, writeRound)
 	n.earlier = listsAt(t, journal, &n.policy, writeRound)
 	if n.namesQuorum(row) {
 		t.Error("the row counts by an era")
-	}
-	due := &duePrice{certificate: &store.Kept{Certificate: c, Term: network.Term()}}
-	if err := newRowVerifier(&n.policy).verifyProof(row, due); !errors.Is(err, global.ErrQuorum) {
-		t.Errorf("by the term of a certificate: %v", err)
 	}
 }
 
@@ -169,7 +88,7 @@ func TestRosterOverridesJournal(t *testing.T) {
 func TestRosterComesDuringWrite(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
-	raised := raisedAt(t, network, writeRound)
+	raised := network.RaisedAt(t, writeRound)
 	k := newTestKeeper(t, network)
 	k.announcer.emit = func(Event) { k.policy.Dated = raised }
 	k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1)})

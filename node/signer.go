@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
+	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -166,7 +167,7 @@ func attemptBudget(policy *consensus.Policy, messages, size int) gossip.Limit {
 }
 
 // heartbeatTopic returns the topic of heartbeats. They tell how the members are, and what they have stored.
-func heartbeatTopic(self identity, heard *members.Members, w *writer, a *announcer) gossip.TopicConfig {
+func heartbeatTopic(self identity, heard *members.Members, w *writer.Writer, a *announcer) gossip.TopicConfig {
 	return gossip.TopicConfig{
 		Name:     heartbeatMessage.topic(self.policy.Network),
 		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -57,5 +58,30 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 			t.Errorf("%s: %d certificates, %v; want %d", name, len(found.GetReports()), err, test.given)
 		}
 		_ = journal.Close()
+	}
+}
+
+// A machine starts with a clock that is 9 h ahead, and the node fetches what it missed. Then NTP sets the
+// clock right. The price must not wait for those 9 h.
+func TestClockAheadAtBoot(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	k := newTestKeeper(t, network)
+	now := writeRound.Start().Add(time.Hour)
+	report, err := network.Certify(t, writeRound, 1).Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := &syncer{identity: testIdentity(t, network), engine: k.engine}
+	s.now = func() time.Time { return now.Add(9 * time.Hour) }
+	missed, err := s.verifyFound(encodeFound([][]byte{report}), writeRound, writeRound)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := k.keepFetched(t.Context(), missed); err != nil {
+		t.Fatal(err)
+	}
+	if due, err := k.journal.DuePrices(t.Context(), now, 0, 1); err != nil || len(due) != 1 {
+		t.Errorf("%d certificates are due, want 1; %v", len(due), err)
 	}
 }

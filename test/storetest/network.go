@@ -4,10 +4,12 @@ package storetest
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -130,4 +132,21 @@ func (w *Network) certify(
 	}
 	t.Fatal("the members do not agree")
 	return nil
+}
+
+// RaisedAt returns the roster of the network, whose quorum is one more from a round on.
+func (w *Network) RaisedAt(t testing.TB, round consensus.Round) *roster.Roster {
+	t.Helper()
+	lines := []string{
+		fmt.Sprint("quorum=", w.Quorum),
+		fmt.Sprintf("quorum=%d from=%s", w.Quorum+1, round.Start().Format(time.RFC3339)),
+	}
+	for _, member := range w.Roster {
+		lines = append(lines, member.String())
+	}
+	dated, err := roster.Parse(strings.NewReader(strings.Join(lines, "\n")), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dated
 }

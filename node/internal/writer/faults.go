@@ -1,4 +1,4 @@
-package node
+package writer
 
 import (
 	"context"
@@ -25,8 +25,8 @@ type marker struct {
 // setBackTurns is in how many turns in a row the marker must be gone. Once may be a replica that lags.
 const setBackTurns = 2
 
-func (w *writer) loadMarker(ctx context.Context) (*marker, error) {
-	saved, err := w.journal.Newest(ctx)
+func (w *Writer) loadMarker(ctx context.Context) (*marker, error) {
+	saved, err := w.Journal.Newest(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func (m *marker) isGone() bool {
 
 // checkSetBack ends a turn. It moves the marker on, or makes all prices due again if "the row with the
 // highest created_time that the node saw is gone in two of its turns in a row".
-func (w *writer) checkSetBack(ctx context.Context, m *marker) error {
+func (w *Writer) checkSetBack(ctx context.Context, m *marker) error {
 	if !m.isGone() {
 		w.markerMissed = 0
 		return w.moveMarker(ctx, m)
@@ -66,16 +66,16 @@ func (w *writer) checkSetBack(ctx context.Context, m *marker) error {
 	w.markerMissed = 0
 	w.recordStoreID("") // it may be another store
 	w.refusals = refusals{}
-	w.log.Warn("the price store was set back: all prices of the journal are checked, "+
+	w.Log.Warn("the price store was set back: all prices of the journal are checked, "+
 		"and written where they are missing", "missing", m.saved.ID, "created", m.saved.Created)
-	return w.journal.DueAgain(ctx)
+	return w.Journal.DueAgain(ctx)
 }
 
-func (w *writer) moveMarker(ctx context.Context, m *marker) error {
+func (w *Writer) moveMarker(ctx context.Context, m *marker) error {
 	if !m.newest.Created.After(m.saved.Created) {
 		return nil
 	}
-	return w.journal.SetNewest(ctx, m.newest)
+	return w.Journal.SetNewest(ctx, m.newest)
 }
 
 // refusals tells a store that refuses some rows from a store that refuses all. A row that is at fault itself

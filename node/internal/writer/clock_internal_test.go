@@ -1,4 +1,4 @@
-package node
+package writer
 
 import (
 	"context"
@@ -40,9 +40,9 @@ func TestTwoWriters(t *testing.T) {
 			<-time.After(writeFlush - time.Second) // their first turns come in the middle of a window
 			for _, address := range c.writers {
 				w := newTestWriter(t, network, prices)
-				w.writer.now = time.Now
-				w.cfg.FlushInterval = c.window
-				w.rota = members.New(consensus.Policy{Roster: c.roster}, address)
+				w.Writer.Now = time.Now
+				w.FlushInterval = c.window
+				w.Schedule = members.New(consensus.Policy{Roster: c.roster}, address)
 				writers = append(writers, w)
 				running.Go(func() { w.Run(ctx) })
 			}
@@ -85,30 +85,6 @@ func TestWaitingPricesOfManyRounds(t *testing.T) {
 	state := w.turn(t)
 	if rows := prices.rows(t); len(rows) != 100 || state.Backlog.Waiting > 0 {
 		t.Errorf("%d rows for 100 prices, %d wait", len(rows), state.Backlog.Waiting)
-	}
-}
-
-// A machine starts with a clock that is 9 h ahead, and the node fetches what it missed. Then NTP sets the
-// clock right. The price must not wait for those 9 h.
-func TestClockAheadAtBoot(t *testing.T) {
-	t.Parallel()
-	prices := newSharedStore(t)
-	network := writeNetwork(t)
-	w := newTestWriter(t, network, prices)
-	report, err := network.Certify(t, writeRound, 1).Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := &syncer{identity: w.identity, engine: consensus.NewEngine(network.Policy, w.key)}
-	s.now = func() time.Time { return w.now.Add(9 * time.Hour) }
-	missed, err := s.verifyFound(encodeFound([][]byte{report}), writeRound, writeRound)
-	if err != nil {
-		t.Fatal(err)
-	}
-	w.keep(t, missed...)
-	w.turn(t)
-	if rows := prices.rows(t); len(rows) != 1 {
-		t.Errorf("%d rows after the next turn, want 1", len(rows))
 	}
 }
 

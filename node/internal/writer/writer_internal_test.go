@@ -1,4 +1,4 @@
-package node
+package writer
 
 import (
 	"context"
@@ -17,7 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
-	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
@@ -108,7 +107,7 @@ type toldPrice struct {
 
 // testWriter is a writer with its journal, and a clock that the test sets.
 type testWriter struct {
-	*writer
+	*Writer
 	network *storetest.Network
 	path    string
 	now     time.Time
@@ -127,7 +126,7 @@ func newTestWriter(t *testing.T, network *storetest.Network, prices store.Prices
 	}
 	w.writes.Store(true)
 	w.start(t, prices)
-	t.Cleanup(func() { _ = w.journal.Close() })
+	t.Cleanup(func() { _ = w.Journal.Close() })
 	return w
 }
 
@@ -138,25 +137,18 @@ func (w *testWriter) start(t *testing.T, prices store.Prices) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	self := testIdentity(t, w.network)
-	self.now = func() time.Time { return w.now }
-	w.writer = newWriter(self, stores{journal: journal, prices: prices}, w, w)
-}
-
-// testIdentity returns a node of a network that is no member.
-func testIdentity(t *testing.T, network *storetest.Network) identity {
-	t.Helper()
-	key, err := signing.GenerateKey()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return identity{
-		cfg:    config.Config{SettlePeriod: writeSettle, FlushInterval: writeFlush},
-		policy: network.Policy,
-		key:    key,
-		now:    time.Now,
-		log:    slog.New(slog.DiscardHandler),
-	}
+	w.Writer = New(Config{
+		Policy:        w.network.Policy,
+		Self:          signing.Address{9}, // not a member
+		SettlePeriod:  writeSettle,
+		FlushInterval: writeFlush,
+		Journal:       journal,
+		Prices:        prices,
+		Schedule:      w,
+		Now:           func() time.Time { return w.now },
+		Log:           slog.New(slog.DiscardHandler),
+		Stored:        w.announceStored,
+	})
 }
 
 func (w *testWriter) announceStored(found, written []store.Outcome) {
@@ -170,13 +162,13 @@ func (w *testWriter) announceStored(found, written []store.Outcome) {
 
 func (w *testWriter) keep(t *testing.T, list ...*consensus.Certificate) {
 	t.Helper()
-	if _, err := w.journal.Keep(t.Context(), w.network.Term(), list); err != nil {
+	if _, err := w.Journal.Keep(t.Context(), w.network.Term(), list); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // turn lets a window pass.
-func (w *testWriter) turn(t *testing.T) WriterState {
+func (w *testWriter) turn(t *testing.T) State {
 	t.Helper()
 	w.now = w.now.Add(writeFlush)
 	w.flush(t.Context(), 0)
@@ -190,7 +182,7 @@ func writeNetwork(t *testing.T) *storetest.Network {
 
 // "So a window costs one SELECT and one INSERT, whatever the number of nodes": the first one writes, the others find
 // the rows in their turns, also where their own certificates are others.
-func TestWriterStatements(t *testing.T) {
+func TestStatements(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	pairs := storetest.Pairs(20)
@@ -228,7 +220,7 @@ func TestWriterRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, prices := writeNetwork(t), newSharedStore(t)
 		w := newTestWriter(t, network, prices)
-		w.writer.now = time.Now
+		w.Writer.Now = time.Now
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		go func() { w.Run(ctx); close(done) }()
@@ -259,7 +251,7 @@ func TestWriterRun(t *testing.T) {
 		if len(prices.rows(t)) != 2 {
 			t.Errorf("%d rows after the stop", len(prices.rows(t)))
 		}
-		_ = w.journal.Close()
+		_ = w.Journal.Close()
 		_ = prices.Close()
 	})
 }
@@ -277,10 +269,10 @@ func TestWritersStartTogether(t *testing.T) {
 		var running sync.WaitGroup
 		for i := range 2 {
 			w := newTestWriter(t, network, prices)
-			w.writer.now = time.Now
+			w.Writer.Now = time.Now
 			w.keep(t, network.Certify(t, round, 1+i))
 			running.Go(func() { w.Run(ctx) })
-			time.AfterFunc(secondHeartbeat+time.Second, func() { w.writes.Store(i == 0) })
+			time.AfterFunc(3*time.Second, func() { w.writes.Store(i == 0) })
 		}
 		<-time.After(5 * writeFlush)
 		cancel()
@@ -392,7 +384,7 @@ func TestWriterOfNonMember(t *testing.T) {
 	if state := w.turn(t); state.Backlog.Waiting > 0 || len(w.told) != 1 || w.told[0].wrote {
 		t.Errorf("%+v, told of %+v", state, w.told)
 	}
-	w.policy.Roster = []signing.Address{w.Address()} // a member has its turn later
+	w.Policy.Roster = []signing.Address{w.Self} // a member has its turn later
 	w.keep(t, network.Certify(t, writeRound+1, 1))
 	for range 20 {
 		w.turn(t)
@@ -412,7 +404,7 @@ func TestWriterRosterChanged(t *testing.T) {
 	}
 	w := newTestWriter(t, old, prices)
 	w.keep(t, own)
-	_ = w.journal.Close()
+	_ = w.Journal.Close()
 	w.network = writeNetwork(t)
 	w.start(t, prices)
 	if state := w.turn(t); state.Backlog.Waiting > 0 || len(prices.rows(t)) != 1 || len(state.False) > 0 {
@@ -528,7 +520,7 @@ func TestWriterLosesNothing(t *testing.T) {
 			}
 			if random.IntN(4) == 0 {
 				w := nodes[random.IntN(len(nodes))]
-				_ = w.journal.Close()
+				_ = w.Journal.Close()
 				w.start(t, prices)
 			}
 			turn := random.IntN(len(nodes) + 1)

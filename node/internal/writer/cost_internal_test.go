@@ -1,6 +1,6 @@
 //go:build slow && linux
 
-package node
+package writer
 
 import (
 	"fmt"
@@ -42,7 +42,7 @@ func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Durat
 	b.Helper()
 	const pairs, roundsInWindow = 1000, 3
 	network := storetest.FixedNetwork(b, "write", 4, 3)
-	writers := []*writer{newCostWriter(b, network, databaseURL), newCostWriter(b, network, databaseURL)}
+	writers := []*Writer{newCostWriter(b, network, databaseURL), newCostWriter(b, network, databaseURL)}
 	costs := make([]turnCost, len(writers))
 	round := writeRound
 	for b.Loop() {
@@ -52,7 +52,7 @@ func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Durat
 			window = append(window, network.Certify(b, round, 3000, storetest.Pairs(pairs)...))
 		}
 		for i, w := range writers {
-			if _, err := w.journal.Keep(b.Context(), network.Term(), window); err != nil {
+			if _, err := w.Journal.Keep(b.Context(), network.Term(), window); err != nil {
 				b.Fatal(err)
 			}
 			costs[i].server -= serverTime()
@@ -75,7 +75,7 @@ func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Durat
 }
 
 // timeTurn returns the CPU time of a turn that leaves nothing waiting.
-func timeTurn(b *testing.B, w *writer) time.Duration {
+func timeTurn(b *testing.B, w *Writer) time.Duration {
 	b.Helper()
 	began := processTime()
 	err := w.runTurn(b.Context(), insertMissing)
@@ -87,12 +87,7 @@ func timeTurn(b *testing.B, w *writer) time.Duration {
 	return took
 }
 
-// noAnnouncer drops the news of stored prices.
-type noAnnouncer struct{}
-
-func (noAnnouncer) announceStored(_, _ []store.Outcome) {}
-
-func newCostWriter(b *testing.B, network *storetest.Network, databaseURL string) *writer {
+func newCostWriter(b *testing.B, network *storetest.Network, databaseURL string) *Writer {
 	b.Helper()
 	log := slog.New(slog.DiscardHandler)
 	journal, err := store.OpenJournal(b.Context(), filepath.Join(b.TempDir(), "write.db"), "write", log)
@@ -105,9 +100,15 @@ func newCostWriter(b *testing.B, network *storetest.Network, databaseURL string)
 		b.Fatal(err)
 	}
 	b.Cleanup(func() { _ = prices.Close() })
-	self := identity{policy: network.Policy, now: time.Now, log: log}
-	self.cfg.FlushInterval = writeFlush
-	return newWriter(self, stores{journal: journal, prices: prices}, nil, noAnnouncer{})
+	return New(Config{
+		Policy:        network.Policy,
+		FlushInterval: writeFlush,
+		Journal:       journal,
+		Prices:        prices,
+		Now:           time.Now,
+		Log:           log,
+		Stored:        func(_, _ []store.Outcome) {},
+	})
 }
 
 func processTime() time.Duration {

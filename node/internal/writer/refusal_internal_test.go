@@ -1,4 +1,4 @@
-package node
+package writer
 
 import (
 	"slices"
@@ -12,7 +12,7 @@ import (
 
 const refuseAll = `CREATE TRIGGER no BEFORE INSERT ON prices BEGIN SELECT RAISE(ABORT, 'no partition'); END`
 
-func wantRefusal(t *testing.T, when string, state WriterState) {
+func wantRefusal(t *testing.T, when string, state State) {
 	t.Helper()
 	if state.Err == nil || !strings.Contains(state.Err.Error(), "no partition") {
 		t.Errorf("%s: %+v, want a failure with its cause", when, state)
@@ -37,7 +37,7 @@ func TestStoreRefusesAll(t *testing.T) {
 		w.writes.Store(false)
 		wantRefusal(t, "in the turn of another node", w.turn(t))
 		w.writes.Store(true)
-		_ = w.journal.Close()
+		_ = w.Journal.Close()
 		w.start(t, prices.Prices)
 		wantRefusal(t, "after a restart", w.turn(t))
 		prices.exec(t, "DROP TRIGGER no")
@@ -104,7 +104,7 @@ func TestStoreRefusesOnePair(t *testing.T) {
 	turn("when only this pair has moved", 2)
 	w.keep(t, network.Certify(t, writeRound+2, 1, pairs[1]))
 	turn("when only the other has moved", 2)
-	_ = w.journal.Close()
+	_ = w.Journal.Close()
 	w.start(t, prices)
 	w.now = w.now.Add(time.Hour)
 	turn("at the next try, after a restart", 2)
@@ -163,25 +163,6 @@ func TestStoreDropsAll(t *testing.T) {
 	prices.exec(t, "DROP TRIGGER no")
 	if state := w.turn(t); state.Err != nil || len(prices.rows(t)) != 1 {
 		t.Errorf("%+v, %d rows", state, len(prices.rows(t)))
-	}
-}
-
-// The store may have the price, so the answer does not say that it has none.
-func TestPriceAtBehindUnreadableEntry(t *testing.T) {
-	t.Parallel()
-	prices := newSharedStore(t)
-	network := writeNetwork(t)
-	rows := storetest.Rows(network.Certify(t, writeRound, 1), "write")
-	if _, err := prices.Insert(t.Context(), rows); err != nil {
-		t.Fatal(err)
-	}
-	prices.exec(t, "UPDATE prices SET lowest = ''")
-	n := &Node{stores: stores{prices: prices}}
-	n.cfg.Network = "write"
-	n.policy = network.Policy
-	_, err := n.PriceAt(t.Context(), "ETH-USD", writeRound.Start())
-	if err == nil || !strings.Contains(err.Error(), "1 entries can't be read") {
-		t.Errorf("PriceAt = %v", err)
 	}
 }
 

@@ -1,9 +1,16 @@
-package node
+// Package writer stores signed prices in the database.
+//
+// Every node keeps every certificate in its journal, where its prices wait until the node itself has seen their
+// rows. Time is divided into flush windows, and in each window one member has the turn. It reads the rows of
+// its due prices, verifies them, inserts those that are missing, and marks all of them as stored in the journal.
+// A crash between any two steps loses nothing: the prices are still waiting, and the next turn finds the rows.
+package writer
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -16,13 +23,25 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
-// writer brings the prices that wait in the journal to the price store. In its turn it reads which rows are
-// there, inserts the missing ones, and marks both as stored in the journal.
-type writer struct {
-	identity
-	stores
-	rota      rota
-	announcer storedAnnouncer
+// Config holds a Writer's dependencies. All of them are required.
+type Config struct {
+	Policy        consensus.Policy
+	Self          signing.Address
+	SettlePeriod  time.Duration // GP_SETTLEPERIOD
+	FlushInterval time.Duration // GP_FLUSHINTERVAL, the length of a window
+	Journal       *store.Journal
+	Prices        store.Prices
+	Schedule      Schedule
+	Now           func() time.Time // the wall clock
+	Log           *slog.Logger
+
+	// Stored is called with the prices whose rows the writer found, and with those that it inserted.
+	Stored func(found, written []store.Outcome)
+}
+
+// Writer stores the journal's prices in the database.
+type Writer struct {
+	Config
 
 	// Only Run's goroutine uses these.
 	suspectIDs   []string  // of rows that the next turn reads again; at most 3 * maxFalse
@@ -32,23 +51,17 @@ type writer struct {
 	refusals     refusals
 
 	mu    sync.Mutex // guards state
-	state WriterState
-}
-
-// storedAnnouncer is the part of the announcer that the writer uses.
-type storedAnnouncer interface {
-	announceStored(found, written []store.Outcome)
+	state State
 }
 
 // writeBatch bounds the prices that a turn holds in memory. A round is never split.
 const writeBatch = 4000
 
-func newWriter(self identity, s stores, r rota, a storedAnnouncer) *writer {
-	return &writer{identity: self, stores: s, rota: r, announcer: a}
-}
+// New returns a Writer that does nothing until Run is called.
+func New(c Config) *Writer { return &Writer{Config: c} }
 
 // Run writes in this node's windows until ctx ends, and then once more if the window is its own.
-func (w *writer) Run(ctx context.Context) {
+func (w *Writer) Run(ctx context.Context) {
 	err := w.connect(ctx) // heartbeats need the store's id
 	w.recordResult(ctx, err)
 	flushed := w.runningWindow()
@@ -59,18 +72,18 @@ func (w *writer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		if window := w.runningWindow(); window != flushed {
 			flushed = window
-			w.flush(ctx, w.cfg.FlushInterval/2)
+			w.flush(ctx, w.FlushInterval/2)
 		}
 		global.Wait(ctx, min(w.untilNextWindow(), longestWait))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	w.flush(ctx, min(stopSpread, w.cfg.FlushInterval/2))
+	w.flush(ctx, min(stopSpread, w.FlushInterval/2))
 }
 
 // flush does this node's work in the running window, and records how that went. spread bounds the delay that
 // keeps the writers of a cut network apart.
-func (w *writer) flush(ctx context.Context, spread time.Duration) {
+func (w *Writer) flush(ctx context.Context, spread time.Duration) {
 	err := w.connect(ctx)
 	if err != nil {
 		w.recordResult(ctx, err)
@@ -79,7 +92,7 @@ func (w *writer) flush(ctx context.Context, spread time.Duration) {
 	switch {
 	case w.hasTurn():
 		round := w.runningRound()
-		delay := w.rota.WriteDelay(w.now(), w.cfg.FlushInterval, spread)
+		delay := w.Schedule.WriteDelay(w.Now(), w.FlushInterval, spread)
 		if !global.Wait(ctx, delay) {
 			return
 		}
@@ -95,7 +108,7 @@ func (w *writer) flush(ctx context.Context, spread time.Duration) {
 
 // turn is the work of a writer in one flush window.
 type turn struct {
-	*writer
+	*Writer
 	mode      turnMode
 	below     consensus.Round // it stores only earlier rounds; 0: all
 	verifier  *rowVerifier
@@ -112,17 +125,17 @@ const (
 )
 
 // runTurn stores the prices that are due.
-func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
+func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
 	// "A node with a file writes no round that has not begun by its own clock." It may be outvoted in it.
 	var below consensus.Round
-	if w.policy.Members().Dated() {
+	if w.Policy.Members().Dated() {
 		below = w.runningRound() + 1
 	}
 	marker, err := w.loadMarker(ctx)
 	if err != nil {
 		return err
 	}
-	t := turn{writer: w, mode: mode, below: below, verifier: newRowVerifier(&w.policy), marker: marker}
+	t := turn{Writer: w, mode: mode, below: below, verifier: newRowVerifier(&w.Policy), marker: marker}
 	if err := t.storeDuePrices(ctx); err != nil {
 		w.suspectIDs = addIDs(w.suspectIDs, t.verifier.suspectIDs()...)
 		return err
@@ -135,9 +148,9 @@ func (w *writer) runTurn(ctx context.Context, mode turnMode) error {
 // storeDuePrices works through the due prices in batches, the newest rounds first, until the window ends.
 func (t *turn) storeDuePrices(ctx context.Context) error {
 	window := t.runningWindow()
-	settled := t.now().Add(-t.cfg.SettlePeriod) // "A price is due GP_SETTLEPERIOD after its last attestation."
+	settled := t.Now().Add(-t.SettlePeriod) // "A price is due GP_SETTLEPERIOD after its last attestation."
 	t.dueCutoff = settled
-	due, err := t.journal.DuePrices(ctx, settled, t.below, writeBatch)
+	due, err := t.Journal.DuePrices(ctx, settled, t.below, writeBatch)
 	if err != nil {
 		return err
 	}
@@ -158,7 +171,7 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 		}
 		extraIDs = nil
 		oldest := due[len(due)-1].Round
-		due, err = t.journal.DuePrices(ctx, settled, oldest, writeBatch)
+		due, err = t.Journal.DuePrices(ctx, settled, oldest, writeBatch)
 		if err != nil || len(due) == 0 {
 			return err
 		}
@@ -168,9 +181,9 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 // storeBatch costs "one SELECT and one INSERT".
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
 	// "Nobody writes a certificate that lacks the quorum of its round." The reviewer soon shelves it.
-	fails := func(kept store.Kept) bool { return !past.StillCounts(&t.policy, kept.Certificate) }
-	b := newBatch(t.policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
-	entries, err := t.prices.Read(ctx, b.rows, extraIDs)
+	fails := func(kept store.Kept) bool { return !past.StillCounts(&t.Policy, kept.Certificate) }
+	b := newBatch(t.Policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
+	entries, err := t.Prices.Read(ctx, b.rows, extraIDs)
 	if err != nil {
 		return err
 	}
@@ -194,8 +207,8 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 	if len(outcomes) == 0 {
 		return insertErr
 	}
-	markErr := t.journal.Mark(ctx, t.now(), outcomes)
-	t.announcer.announceStored(found, written)
+	markErr := t.Journal.Mark(ctx, t.Now(), outcomes)
+	t.Stored(found, written)
 	return errors.Join(insertErr, markErr)
 }
 
@@ -234,7 +247,7 @@ func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 func (t *turn) insertRows(
 	ctx context.Context, rows []consensus.Row,
 ) (written, refused []store.Outcome, err error) {
-	result, err := t.prices.Insert(ctx, rows)
+	result, err := t.Prices.Insert(ctx, rows)
 	added := make(map[signing.Digest]bool, len(result.New))
 	for _, id := range result.New {
 		added[id] = true
@@ -255,10 +268,6 @@ func (t *turn) insertRows(
 		case err == nil: // another node was faster, or a false row has this id
 			t.verifier.reportOccupied(row.ID.String())
 		}
-	}
-	if len(written) > 0 {
-		log := logOfRounds(t.log, written, roundOfOutcome)
-		log.Info("prices written to the price store", "prices", len(written))
 	}
 	return written, refused, err
 }
@@ -318,8 +327,8 @@ func (b batch) missingRows(stored int) []consensus.Row {
 
 func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }
 
-// rota says whose turn it is: "In each window of GP_FLUSHINTERVAL one node writes". members.Members is one.
-type rota interface {
+// Schedule says whose turn it is: "In each window of GP_FLUSHINTERVAL one node writes". members.Members is one.
+type Schedule interface {
 	// Writes reports whether this node writes in the window of a time, if it uses the store with this id.
 	Writes(now time.Time, store string, window time.Duration) bool
 	// WriteDelay returns how long this node waits before it writes. That is less than spread.
@@ -328,7 +337,9 @@ type rota interface {
 
 const (
 	// startDelay is when a node that starts may first write. It knows the others by their second heartbeats.
-	startDelay = secondHeartbeat + 3*time.Second
+	startDelay = 5 * time.Second
+	// longestWait bounds the wait for the next window, so that the writer notices when the clock is set.
+	longestWait = time.Minute
 	// stopTimeout bounds the turn of a node that stops.
 	stopTimeout = 5 * time.Second
 	// stopSpread bounds the delay before that turn.
@@ -336,53 +347,56 @@ const (
 )
 
 // connect checks the store and asks for its id, unless all was well the last time.
-func (w *writer) connect(ctx context.Context) error {
+func (w *Writer) connect(ctx context.Context) error {
 	if w.State().Store != "" {
 		return nil
 	}
-	id, err := w.prices.Check(ctx)
+	id, err := w.Prices.Check(ctx)
 	w.recordStoreID(id)
 	return err
 }
 
-func (w *writer) hasTurn() bool { return w.rota.Writes(w.now(), w.State().Store, w.cfg.FlushInterval) }
+func (w *Writer) hasTurn() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
 
 // mustLookUp keeps the outbox of a node without turns from growing for ever: "a node that is no member looks
 // its prices up when they are due for as many windows as there are members".
-func (w *writer) mustLookUp() bool {
+func (w *Writer) mustLookUp() bool {
 	oldest := w.State().Backlog.Since
-	if w.isMember() || oldest.IsZero() {
+	term := w.Policy.At(w.Now())
+	if term.Has(w.Self) || oldest.IsZero() {
 		return false
 	}
-	windows := time.Duration(len(w.runningTerm().Members)) * w.cfg.FlushInterval
-	return w.now().Sub(oldest) >= w.cfg.SettlePeriod+windows
+	windows := time.Duration(len(term.Members)) * w.FlushInterval
+	return w.Now().Sub(oldest) >= w.SettlePeriod+windows
 }
+
+func (w *Writer) runningRound() consensus.Round { return w.Policy.RoundAt(w.Now()) }
 
 // runningWindow returns the number of the flush window. Windows are whole seconds, counted from 1970.
-func (w *writer) runningWindow() int64 { return w.now().Unix() / w.windowSeconds() }
+func (w *Writer) runningWindow() int64 { return w.Now().Unix() / w.windowSeconds() }
 
-func (w *writer) untilNextWindow() time.Duration {
+func (w *Writer) untilNextWindow() time.Duration {
 	next := time.Unix((w.runningWindow()+1)*w.windowSeconds(), 0)
-	return next.Sub(w.now())
+	return next.Sub(w.Now())
 }
 
-func (w *writer) windowSeconds() int64 { return int64(w.cfg.FlushInterval / time.Second) }
+func (w *Writer) windowSeconds() int64 { return int64(w.FlushInterval / time.Second) }
 
-// WriterState is how the writing of prices stands.
-type WriterState struct {
+// State is how the writing of prices stands.
+type State struct {
 	Store      string        // id of the price store; empty: it was not reached yet
 	Backlog    store.Backlog // the prices that wait for it
 	Err        error         // why the last turn failed, or nil
 	False      []string      // ids of the false rows that are known, at most 100
 	Unreadable []string      // ids of the entries that can't be read, at most 100
 
-	// leftover is true if a price still waits that was due in this node's last turn.
+	// Leftover is true if a price still waits that was due in this node's last turn.
 	// A fetched certificate counts from about its arrival: see correctAge.
-	leftover bool
+	Leftover bool
 }
 
 // State returns how the writing stands. It waits for no disk and no database.
-func (w *writer) State() WriterState {
+func (w *Writer) State() State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.state
@@ -390,8 +404,8 @@ func (w *writer) State() WriterState {
 
 // recordResult remembers how a use of the store ended and what still waits. It logs when a fault begins or
 // ends.
-func (w *writer) recordResult(ctx context.Context, err error) {
-	backlog, backlogErr := w.journal.Backlog(ctx)
+func (w *Writer) recordResult(ctx context.Context, err error) {
+	backlog, backlogErr := w.Journal.Backlog(ctx)
 	if ctx.Err() != nil {
 		return // the node stops
 	}
@@ -403,15 +417,15 @@ func (w *writer) recordResult(ctx context.Context, err error) {
 		w.correctAge(&backlog)
 	}
 	if err != nil && before.Err == nil {
-		w.log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
+		w.Log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
 	}
 	if err == nil && before.Err != nil {
-		w.log.Info("the price store takes prices again", "waiting", backlog.Waiting)
+		w.Log.Info("the price store takes prices again", "waiting", backlog.Waiting)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.state.Backlog = backlog
-	w.state.leftover = backlog.Waiting > 0 && !backlog.Since.After(w.dueCutoff)
+	w.state.Leftover = backlog.Waiting > 0 && !backlog.Since.After(w.dueCutoff)
 	w.state.Err = err
 	if err != nil {
 		w.state.Store = "" // the store that comes back may be another one
@@ -420,8 +434,8 @@ func (w *writer) recordResult(ctx context.Context, err error) {
 
 // correctAge leaves out the time before a price reached this node. A fetched certificate is dated by its
 // attempt, so the database would seem to be late after each cut.
-func (w *writer) correctAge(backlog *store.Backlog) {
-	now := w.now().UTC() // without the monotonic reading
+func (w *Writer) correctAge(backlog *store.Backlog) {
+	now := w.Now().UTC() // without the monotonic reading
 	if backlog.Waiting == 0 {
 		w.earliest = now
 		return
@@ -435,13 +449,13 @@ func (w *writer) correctAge(backlog *store.Backlog) {
 	w.earliest = backlog.Since
 }
 
-func (w *writer) recordStoreID(id string) {
+func (w *Writer) recordStoreID(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.state.Store = id
 }
 
-func (w *writer) recordSuspectRows(falseIDs, unreadableIDs []string) {
+func (w *Writer) recordSuspectRows(falseIDs, unreadableIDs []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.state.False = falseIDs

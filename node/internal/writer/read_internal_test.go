@@ -1,6 +1,6 @@
 //go:build slow
 
-package node
+package writer
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
 //go:build slow
 
-package node
+package writer
 
 import (
 	"context"
@@ -79,7 +79,7 @@ func (d *database) writer(w *testWriter) *testWriter {
 		d.t.Fatal(err)
 	}
 	d.t.Cleanup(func() { _ = prices.Close() })
-	_ = w.journal.Close()
+	_ = w.Journal.Close()
 	w.start(d.t, prices)
 	return w
 }
@@ -96,7 +96,7 @@ func (w *testWriter) rounds(t *testing.T, from, until int) {
 // holds checks that the database has each of the rounds once, and that nothing waits.
 func (w *testWriter) holds(t *testing.T, rounds int) {
 	t.Helper()
-	page, err := w.prices.List(t.Context(), store.Query{Network: "write"})
+	page, err := w.Prices.List(t.Context(), store.Query{Network: "write"})
 	if err != nil || len(page.Rows) != rounds || w.State().Backlog.Waiting > 0 || w.State().Err != nil {
 		t.Errorf("%d rows, %v, %+v; want %d rows", len(page.Rows), err, w.State(), rounds)
 	}
@@ -134,7 +134,7 @@ func TestDatabases(t *testing.T) {
 			t.Cleanup(func() { d.run("DROP DATABASE %d_copy WITH (FORCE)") })
 			copied := *d
 			copied.node = strings.Replace(d.node, d.name, d.name+"_copy", 1)
-			other := copied.writer(newTestWriter(t, w.network, w.prices))
+			other := copied.writer(newTestWriter(t, w.network, w.Prices))
 			for i := range consensus.Round(6) { // they believe each other, for the copy has the same id
 				c := w.network.Certify(t, writeRound+2+i, 1)
 				w.keep(t, c)
