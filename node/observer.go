@@ -19,7 +19,7 @@ type observer struct {
 	engine        *consensus.Engine
 	engineChanged chan struct{} // wakes the signer
 	gauge         *load.Gauge
-	pacer         *pacer
+	tuner         *tuner
 	link          *link
 	syncer        *syncer
 	announcer     *announcer
@@ -35,7 +35,7 @@ func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *
 		engine:        m.engine,
 		engineChanged: m.engineChanged,
 		gauge:         m.gauge,
-		pacer:         newPacer(self, m, l, s),
+		tuner:         newTuner(self, m, l, s),
 		link:          l,
 		syncer:        s,
 		announcer:     a,
@@ -52,10 +52,10 @@ func (o *observer) Run(ctx context.Context) {
 		if attempt.Number > 0 || justStarted {
 			o.askForCertificates(ctx, attempt)
 		}
-		o.pacer.beginAttempt()
+		o.tuner.beginAttempt()
 		fetch := o.observe(ctx, attempt, deadline)
 		o.waitForEnd(ctx, attempt)
-		o.pacer.endAttempt(attempt, fetch)
+		o.tuner.endAttempt(attempt, fetch)
 		justStarted = false
 	}
 }

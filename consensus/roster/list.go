@@ -11,11 +11,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
+var (
+	listStart = regexp.MustCompile(`^0[xX]\w*($|[^\w./-])`)
+	longHex   = regexp.MustCompile(`[0-9a-fA-F]{48,}`)
+)
+
 // IsList reports whether the value of a setting or a flag is a list of addresses, and not the path of a
 // roster: its first word begins with 0x, and is no file name such as 0xdao.txt. An empty value is an empty
 // list.
 func IsList(text string) bool {
-	listStart := regexp.MustCompile(`^0[xX]\w*($|[^\w./-])`)
 	return input.Trim(text) == "" || listStart.MatchString(strings.TrimLeftFunc(text, isSeparator))
 }
 
@@ -56,7 +60,7 @@ const hidden = "(hidden)"
 // HideKeys returns a text without anything that may be a private key: 48 hex digits or more in a row. An
 // address stays, even with a few digits too many. Use it for errors that repeat what was given as an address.
 func HideKeys(text string) string {
-	return regexp.MustCompile(`[0-9a-fA-F]{48,}`).ReplaceAllString(text, "(hidden: it may be a private key)")
+	return longHex.ReplaceAllString(text, "(hidden: it may be a private key)")
 }
 
 // quote returns a word for an error. Errors reach the log and the API, and the file may be one with secrets.

@@ -147,15 +147,17 @@ func checkAccess(mode fs.FileMode, owner, user int, path string) error {
 }
 
 // labelledKey finds the key in the output of keygen, with or without --json.
-const labelledKey = `(?im)(?:^\s*private key:?\s+|"private_key"\s*:\s*")(\w+)`
+var labelledKey = regexp.MustCompile(`(?im)(?:^\s*private key:?\s+|"private_key"\s*:\s*")(\w+)`)
+
+var bareKey = regexp.MustCompile(`[[:xdigit:]]{64}`)
 
 func parseKeyFile(content []byte) (Key, error) {
 	text, err := global.ReadText(bytes.NewReader(content), maxKeyFile)
 	if err != nil {
 		return Key{}, fmt.Errorf("%w: it is no short text: want a key of 64 hex digits", global.ErrMalformed)
 	}
-	labelled := regexp.MustCompile(labelledKey).FindStringSubmatch(text)
-	keys := regexp.MustCompile(`[[:xdigit:]]{64}`).FindAllString(text, -1)
+	labelled := labelledKey.FindStringSubmatch(text)
+	keys := bareKey.FindAllString(text, -1)
 	switch {
 	case labelled != nil && len(keys) > 1: // the key without a label may be the new one
 		return Key{}, fmt.Errorf("%w: it has %d keys: want one", global.ErrMalformed, len(keys))

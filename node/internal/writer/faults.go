@@ -12,9 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// marker is the newest row that the node has seen in the store. A store that has lost it was set back, by a
-// failover or an old backup. Each turn asks for the marker, and moves it on to a newer row.
-type marker struct {
+// canary is the newest row that the node has seen in the store. A store that has lost it was set back, by a
+// failover or an old backup. Each turn asks for the canary, and moves it on to a newer row.
+type canary struct {
 	saved    store.Newest // by an earlier turn; zero: none
 	id       string       // of saved, as the store has it
 	searched bool         // this turn has read from the store
@@ -22,60 +22,60 @@ type marker struct {
 	newest   store.Newest // of the rows that this turn has found or written
 }
 
-// setBackTurns is in how many turns in a row the marker must be gone. Once may be a replica that lags.
+// setBackTurns is in how many turns in a row the canary must be gone. Once may be a replica that lags.
 const setBackTurns = 2
 
-func (w *Writer) loadMarker(ctx context.Context) (*marker, error) {
+func (w *Writer) loadCanary(ctx context.Context) (*canary, error) {
 	saved, err := w.Journal.Newest(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &marker{saved: saved, id: saved.ID.String()}, nil
+	return &canary{saved: saved, id: saved.ID.String()}, nil
 }
 
-// searchIn notes whether an answer of the store has the marker.
-func (m *marker) searchIn(entries []store.Found) {
-	m.searched = true
-	if slices.ContainsFunc(entries, func(entry store.Found) bool { return entry.ID == m.id }) {
-		m.found = true
+// searchIn notes whether an answer of the store has the canary.
+func (c *canary) searchIn(entries []store.Found) {
+	c.searched = true
+	if slices.ContainsFunc(entries, func(entry store.Found) bool { return entry.ID == c.id }) {
+		c.found = true
 	}
 }
 
-// noteRow makes a row the next marker, if it is the newest of this turn.
-func (m *marker) noteRow(id signing.Digest, created time.Time) {
-	if created.After(m.newest.Created) {
-		m.newest = store.Newest{ID: id, Created: created}
+// noteRow makes a row the next canary, if it is the newest of this turn.
+func (c *canary) noteRow(id signing.Digest, created time.Time) {
+	if created.After(c.newest.Created) {
+		c.newest = store.Newest{ID: id, Created: created}
 	}
 }
 
-func (m *marker) isGone() bool {
-	return m.saved.ID != signing.Digest{} && m.searched && !m.found
+func (c *canary) isGone() bool {
+	return c.saved.ID != signing.Digest{} && c.searched && !c.found
 }
 
-// checkSetBack ends a turn. It moves the marker on, or makes all prices due again if "the row with the
+// checkSetBack ends a turn. It moves the canary on, or makes all prices due again if "the row with the
 // highest created_time that the node saw is gone in two of its turns in a row".
-func (w *Writer) checkSetBack(ctx context.Context, m *marker) error {
-	if !m.isGone() {
-		w.markerMissed = 0
-		return w.moveMarker(ctx, m)
+func (w *Writer) checkSetBack(ctx context.Context, c *canary) error {
+	if !c.isGone() {
+		w.canaryMissed = 0
+		return w.moveCanary(ctx, c)
 	}
-	w.markerMissed++
-	if w.markerMissed < setBackTurns {
+	w.canaryMissed++
+	if w.canaryMissed < setBackTurns {
 		return nil
 	}
-	w.markerMissed = 0
+	w.canaryMissed = 0
 	w.recordStoreID("") // it may be another store
 	w.refusals = refusals{}
 	w.Log.Warn("the price store was set back: all prices of the journal are checked, "+
-		"and written where they are missing", "missing", m.saved.ID, "created", m.saved.Created)
+		"and written where they are missing", "missing", c.saved.ID, "created", c.saved.Created)
 	return w.Journal.DueAgain(ctx)
 }
 
-func (w *Writer) moveMarker(ctx context.Context, m *marker) error {
-	if !m.newest.Created.After(m.saved.Created) {
+func (w *Writer) moveCanary(ctx context.Context, c *canary) error {
+	if !c.newest.Created.After(c.saved.Created) {
 		return nil
 	}
-	return w.Journal.SetNewest(ctx, m.newest)
+	return w.Journal.SetNewest(ctx, c.newest)
 }
 
 // refusals tells a store that refuses some rows from a store that refuses all. A row that is at fault itself

@@ -45,7 +45,7 @@ type Writer struct {
 
 	// Only Run's goroutine uses these.
 	suspectIDs   []string  // of rows that the next turn reads again; at most 3 * maxFalse
-	markerMissed int       // turns in a row in which the marker was gone
+	canaryMissed int       // turns in a row in which the canary was gone
 	earliest     time.Time // no waiting price reached this node before this time
 	dueCutoff    time.Time // prices signed up to this time were due in the last turn; zero: no turn yet
 	refusals     refusals
@@ -112,7 +112,7 @@ type turn struct {
 	mode      turnMode
 	below     consensus.Round // it stores only earlier rounds; 0: all
 	verifier  *rowVerifier
-	marker    *marker  // the newest row that the node has seen; if it is gone, the store has lost rows
+	canary    *canary  // the newest row that the node has seen; if it is gone, the store has lost rows
 	absentIDs []string // the suspectIDs that the store does not have
 }
 
@@ -131,18 +131,18 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
 	if w.Policy.Members().Dated() {
 		below = w.runningRound() + 1
 	}
-	marker, err := w.loadMarker(ctx)
+	canary, err := w.loadCanary(ctx)
 	if err != nil {
 		return err
 	}
-	t := turn{Writer: w, mode: mode, below: below, verifier: newRowVerifier(&w.Policy), marker: marker}
+	t := turn{Writer: w, mode: mode, below: below, verifier: newRowVerifier(&w.Policy), canary: canary}
 	if err := t.storeDuePrices(ctx); err != nil {
 		w.suspectIDs = addIDs(w.suspectIDs, t.verifier.suspectIDs()...)
 		return err
 	}
 	w.suspectIDs = t.verifier.suspectIDs()
 	w.recordSuspectRows(t.verifier.falseIDs, t.verifier.unreadableIDs)
-	return w.checkSetBack(ctx, marker)
+	return w.checkSetBack(ctx, canary)
 }
 
 // storeDuePrices works through the due prices in batches, the newest rounds first, until the window ends.
@@ -157,11 +157,11 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 	if len(due) == 0 {
 		t.refusals.failure = nil
 	}
-	if len(due) == 0 && len(t.suspectIDs) == 0 && t.markerMissed == 0 {
+	if len(due) == 0 && len(t.suspectIDs) == 0 && t.canaryMissed == 0 {
 		return nil // there is no reason to ask the store
 	}
-	// The first SELECT also asks whether the marker and the suspect rows of the last turn are still there.
-	extraIDs := append([]string{t.marker.id}, t.suspectIDs...)
+	// The first SELECT also asks whether the canary and the suspect rows of the last turn are still there.
+	extraIDs := append([]string{t.canary.id}, t.suspectIDs...)
 	for {
 		if err := t.storeBatch(ctx, due, extraIDs); err != nil {
 			return err
@@ -187,7 +187,7 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 	if err != nil {
 		return err
 	}
-	t.marker.searchIn(entries)
+	t.canary.searchIn(entries)
 	if len(extraIDs) > 0 {
 		t.absentIDs = missingIDs(t.suspectIDs, entries)
 	}
@@ -238,7 +238,7 @@ func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 			outcome.Row = entry.Row // the node shows this price instead of its own
 		}
 		found = append(found, outcome)
-		t.marker.noteRow(entry.Row.ID, entry.Row.CreatedTime.Time)
+		t.canary.noteRow(entry.Row.ID, entry.Row.CreatedTime.Time)
 	}
 	return found
 }
@@ -251,7 +251,7 @@ func (t *turn) insertRows(
 	added := make(map[signing.Digest]bool, len(result.New))
 	for _, id := range result.New {
 		added[id] = true
-		t.marker.noteRow(id, result.Created)
+		t.canary.noteRow(id, result.Created)
 	}
 	for i := range rows {
 		row := &rows[i]

@@ -7,9 +7,9 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// pacer lets a node learn from each attempt for the next: whether its machine keeps up, and whether its peers
+// tuner lets a node learn from each attempt for the next: whether its machine keeps up, and whether its peers
 // need copies of the messages. The observer calls it.
-type pacer struct {
+type tuner struct {
 	identity
 	engine  *consensus.Engine
 	gauge   *load.Gauge
@@ -21,8 +21,8 @@ type pacer struct {
 	peers int // on the topics when the running attempt began
 }
 
-func newPacer(self identity, m memory, l *link, s *syncer) *pacer {
-	return &pacer{
+func newTuner(self identity, m memory, l *link, s *syncer) *tuner {
+	return &tuner{
 		identity: self,
 		engine:   m.engine,
 		gauge:    m.gauge,
@@ -33,7 +33,7 @@ func newPacer(self identity, m memory, l *link, s *syncer) *pacer {
 	}
 }
 
-func (p *pacer) beginAttempt() {
+func (p *tuner) beginAttempt() {
 	peers := p.link.connected()
 	p.peers = len(peers)
 	p.copies.BeginAttempt(copies.State{
@@ -43,7 +43,7 @@ func (p *pacer) beginAttempt() {
 }
 
 // endAttempt judges an attempt that is over. fetch is nil if the node asked for no prices in it.
-func (p *pacer) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
+func (p *tuner) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
 	start, end, _ := p.policy.Times(attempt)
 	timing := load.Attempt{Length: end.Sub(start)}
 	var pace consensus.Pace
@@ -67,14 +67,14 @@ func (p *pacer) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
 
 // countToAsk returns how many peers are asked for a missed round. On a machine that is too slow, three
 // requests would make the next round late too.
-func (p *pacer) countToAsk(l consensus.Load) int {
+func (p *tuner) countToAsk(l consensus.Load) int {
 	if l.LeavesOut(len(p.policy.Pairs)) {
 		return askInParts
 	}
 	return askAfterRound
 }
 
-func (p *pacer) logChange(before, next consensus.Load) {
+func (p *tuner) logChange(before, next consensus.Load) {
 	if before.Skipped == 0 && next.Skipped > 0 {
 		p.log.Warn("the machine is too slow for the rounds", "check", "speed")
 	}
