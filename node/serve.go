@@ -7,17 +7,12 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/internal/slack"
 )
 
 // Serve runs a gossip node, or a bootstrap node if the settings say so, with its HTTP server until ctx ends.
 // The server answers from before the node starts until after it has stopped. Serve returns nil after a clean
 // stop.
-//
-// On Linux it lets all timers of the process fire up to a millisecond late, which saves a seventh of the CPU
-// time. New and NewBootstrap leave the process as it is.
 func Serve(ctx context.Context, cfg config.Config, parts Parts, version string) error {
-	slack.Widen()
 	parts.Log.Info("settings in force", cfg.LogAttr())
 	server, err := api.Listen(ctx, api.Options{
 		Addr:        cfg.APIAddr,

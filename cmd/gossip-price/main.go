@@ -25,6 +25,9 @@ import (
 )
 
 func main() {
+	if len(os.Args) == 1 { // the process will run a node
+		widenTimerSlack()
+	}
 	stderr := cli.NewQueue(os.Stderr)
 	p := &program{Env: cli.Env{
 		Stdin:       os.Stdin,

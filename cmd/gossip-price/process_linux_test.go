@@ -4,6 +4,8 @@ package main_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -11,6 +13,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,7 +33,9 @@ func TestProcess(t *testing.T) {
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", program, ".").CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
-	for name, test := range map[string]func(*testing.T, string){"log": tryLog, "nohup": tryNohup, "compose": tryCompose} {
+	for name, test := range map[string]func(*testing.T, string){
+		"log": tryLog, "nohup": tryNohup, "compose": tryCompose, "timer slack": tryTimerSlack,
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, program)
@@ -167,6 +172,33 @@ func tryCompose(t *testing.T, program string) {
 		out, err := command.CombinedOutput()
 		if own := strings.HasPrefix(file, ".."); err != nil || own && strings.Count(string(out), "GP_CLOCKSKEW: 7s") != 5 {
 			t.Errorf("%s: %v\n%s", file, err, out)
+		}
+	}
+}
+
+// Every thread of a node has a timer slack of 1 ms, unless the operator has chosen another one.
+func tryTimerSlack(t *testing.T, program string) {
+	runtime.LockOSThread() // children inherit this thread's slack, and the thread ends with the test
+	for inherited, want := range map[uintptr]string{50_000: "1000000\n", 10_000: "10000\n"} {
+		if err := unix.Prctl(unix.PR_SET_TIMERSLACK, inherited, 0, 0, 0); err != nil {
+			t.Skip("this system has no timer slack:", err)
+		}
+		process := fmt.Sprintf("/proc/%d/", start(t, io.Discard, program).Process.Pid)
+		if name, err := os.ReadFile(process + "comm"); string(name) != "gossip-price\n" {
+			t.Errorf("the process is named %q, %v", name, err)
+		}
+		threads, err := os.ReadDir(process + "task")
+		if err != nil || len(threads) < 2 {
+			t.Fatalf("%d threads, %v", len(threads), err)
+		}
+		for _, thread := range threads {
+			slack, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
+			if errors.Is(err, os.ErrPermission) {
+				t.Skip("reading the slack of another process needs CAP_SYS_NICE")
+			}
+			if string(slack) != want {
+				t.Errorf("started with %d ns, a thread has %q, %v", inherited, slack, err)
+			}
 		}
 	}
 }

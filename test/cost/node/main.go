@@ -5,7 +5,7 @@
 // certificate: the start of its round and its completion in Unix milliseconds, and a digit for each pair of
 // the network, 1 if the certificate has it.
 //
-// It is built against older commits too, so it is one file, and uses only names of the first release.
+// It is built against older commits too, so this file uses only names that 64e38eb has.
 package main
 
 import (

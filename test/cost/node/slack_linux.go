@@ -1,0 +1,18 @@
+package main
+
+import (
+	"os"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// init gives the process the timer slack that the gossip-price command gives itself. This file is not copied
+// into older commits, so each commit is measured the way its own command runs.
+func init() { //nolint:gochecknoinits // main.go can't call into a file that older commits don't have
+	if must(unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)) == int(50*time.Microsecond) {
+		check(unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(time.Millisecond), 0, 0, 0))
+		check(syscall.Exec(must(os.Executable()), os.Args, os.Environ()))
+	}
+}
