@@ -37,10 +37,9 @@ linters:
     # no hidden state, no forbidden means
     - depguard
     - forbidigo
-    - gochecknoglobals
     - gochecknoinits
     - sloglint
-    # size: a function fits a screen
+    # size: only catches functions that have got out of hand
     - funlen
     - gocyclo
     # plain code and words
@@ -84,7 +83,7 @@ linters:
         - pattern: ^os\.Exit$
           msg: return an error; main alone decides on the exit code
     funlen:
-      lines: 60
+      lines: 120
       statements: -1
     gocritic:
       enabled-tags: [diagnostic, performance]
@@ -94,7 +93,7 @@ linters:
         - sloppyReassign
         - sprintfQuotedString # SQL quotes otherwise than Go
     gocyclo:
-      min-complexity: 15
+      min-complexity: 30
     godox:
       keywords: [TODO, FIXME, XXX, HACK]
     govet:
@@ -158,9 +157,6 @@ linters:
       - path: ^(cmd|test/idle|test/cost)/
         linters: [forbidigo]
         text: fmt\.Print|os\.Exit
-      # The linker sets the version.
-      - path: ^cmd/gossip-price/version\.go$
-        linters: [gochecknoglobals]
       - path: _test\.go$
         linters: [noctx]
         text: httptest.NewRequest

@@ -53,7 +53,7 @@ const (
 )
 
 // Exchanges returns the table of sources.
-func Exchanges() []Exchange { //nolint:funlen // a table
+func Exchanges() []Exchange {
 	return []Exchange{
 		{
 			Name:    "coinbase",

@@ -19,7 +19,7 @@ const unknown = "does not have the pair"
 
 // answers are what exchanges send for ETH-USD, or ETH-USDT where there are no dollars, and what becomes of it: a price, or
 // a part of the error. SEC and MS stand for the time.
-var answers = map[string][]struct { //nolint:gochecknoglobals // a table
+var answers = map[string][]struct {
 	status     int
 	body, want string
 }{

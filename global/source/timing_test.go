@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-var defaults = []string{"coinbase", "kraken", "bitstamp", "gemini"} //nolint:gochecknoglobals // GP_SOURCES
+var defaults = []string{"coinbase", "kraken", "bitstamp", "gemini"}
 
 // sources is a stand-in for the default sources whose faults and delays a test may change between two fetches.
 type sources struct {

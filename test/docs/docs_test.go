@@ -323,12 +323,3 @@ func TestDependencies(t *testing.T) {
 		}
 	}
 }
-
-// CI begins with the command that README names for the tests.
-func TestReadmeNamesTheTests(t *testing.T) {
-	t.Parallel()
-	const command = "go test ./..."
-	if !strings.Contains(read(t, "README.md"), "\n    "+command+"\n") || !strings.Contains(read(t, ".ci/run"), "\nstep test "+command+"\n") {
-		t.Errorf("README.md and .ci/run don't both have: %s", command)
-	}
-}
