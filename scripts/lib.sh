@@ -81,6 +81,12 @@ need_monitoring() {
   ln -s "$(command -v prometheus-alertmanager)" "$folder/usr/bin/alertmanager" # Debian renames it
 }
 
+# slow_packages prints the packages that have tests with the build tag slow, except those with a script of their own.
+slow_packages() {
+  grep -rlE --include='*_test.go' '^//go:build.* slow\b' . | xargs dirname | sort -u |
+    grep -vE '^\./test/(faults|chaos|outages|load)$' | xargs go list -tags slow
+}
+
 # wait_for polls a command until it succeeds: wait_for SECONDS WHAT COMMAND..
 wait_for() {
   local limit=$1 what=$2 begin=$SECONDS

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Runs the slow tests with the race detector: those that need PostgreSQL, Chromium, shells or real processes.
-# usage: scripts/slow.sh [arguments of go test]    default: all but simulations, chaos, outages and measurements, which have scripts of their own
+# usage: scripts/slow.sh [arguments of go test]
+#
+# The default is every package that has such tests. Simulations, chaos, outages and benchmarks have their own scripts.
 #
 # What is missing is installed when it runs as root on Debian.
 set -euo pipefail
@@ -23,7 +25,7 @@ main() {
   [ "$(uname)" != Linux ] || need strace strace
   need_postgres
   if [ $# = 0 ]; then
-    mapfile -t packages < <(go list ./... | grep -vE '/test/(faults|chaos|outages|load|idle)$')
+    mapfile -t packages < <(slow_packages)
     set -- "${packages[@]}"
   fi
   # -count 1: some tests build the program themselves, so Go's cache of results misses changes to it.

@@ -13,13 +13,27 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  checks:
+  check:
+    name: ${{ matrix.step }}
+    strategy:
+      fail-fast: false
+      matrix: # the steps of .ci/run --all
+        step: [test, lint, race, upgrade, compose, release, slow, faults, fuzz, outages, chaos]
     runs-on: ubuntu-latest
     container: # root on Debian, where .ci/run installs what is missing
       image: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
       options: --privileged # for the engine of the compose cluster
-    timeout-minutes: 90
+    timeout-minutes: 45
+    env:
+      GOCACHE: /cache/build
+      GOMODCACHE: /cache/modules
+      GOLANGCI_LINT_CACHE: /cache/lint
     steps:
       - uses: actions/checkout@v4
-        with: {fetch-depth: 0} # scripts/api.sh compares with a released commit
-      - run: .ci/run
+        with: {fetch-depth: 0} # lint and upgrade build the released commits
+      - uses: actions/cache@v4
+        with: # one cache per step, because the steps compile with different flags
+          path: /cache
+          key: go-${{ matrix.step }}-${{ hashFiles('go.sum', 'scripts/tools/*.sum', '.github/workflows/ci.yml') }}
+          restore-keys: go-${{ matrix.step }}-
+      - run: .ci/run ${{ matrix.step }}

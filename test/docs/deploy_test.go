@@ -44,3 +44,15 @@ func TestUnit(t *testing.T) {
 		}
 	}
 }
+
+// The GitHub workflow has a job for each step of .ci/run --all.
+func TestWorkflowRunsAllSteps(t *testing.T) {
+	t.Parallel()
+	var steps []string
+	for _, list := range regexp.MustCompile(`(?:USUAL|EXTRA)=\((.*)\)`).FindAllStringSubmatch(read(t, ".ci/run"), -1) {
+		steps = append(steps, strings.Fields(list[1])...)
+	}
+	if want := "step: [" + strings.Join(steps, ", ") + "]"; !strings.Contains(read(t, ".github/workflows/ci.yml"), want) {
+		t.Errorf("the workflow's matrix should be %s", want)
+	}
+}
