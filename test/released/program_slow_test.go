@@ -36,8 +36,8 @@ func nodeOf(t *testing.T, folder, prices string) *exec.Cmd {
 	return command
 }
 
-// TestWaitingPrices starts today's program on the journals of each release. Within a minute each price that
-// waits there is in the store, once.
+// TestWaitingPrices starts today's program on the journals of each release. It soon stores each price that
+// waits there, once.
 func TestWaitingPrices(t *testing.T) {
 	t.Parallel()
 	forEachRelease(t, func(t *testing.T, r release) {
@@ -64,7 +64,11 @@ func storeWaitingPrices(t *testing.T, r release, name string) {
 			t.Errorf("the node: %v\n%s", err, log)
 		}
 	}()
-	cluster.Eventually(t, time.Minute, "all prices are stored", func() bool {
+	limit := time.Minute
+	if name == "shelved" {
+		limit += 30 * time.Second // with a dated roster, a node first waits for two heartbeats of its peers
+	}
+	cluster.Eventually(t, limit, "all prices are stored", func() bool {
 		rows := rowsIn(t, prices)
 		return !slices.ContainsFunc(due, func(round consensus.Round) bool { return rows[round] != 1 })
 	})
