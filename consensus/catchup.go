@@ -22,8 +22,8 @@ const (
 	pairOverhead = 2  // bytes of tag and length before each pair
 )
 
-// WantFrom returns the first round of a Want whose last round is until: "It goes back 24 h, or as far as a
-// Want of 64 KiB allows".
+// WantFrom returns the first round of a Want whose last round is until: it goes back 24 h, or as far as a
+// Want of 64 KiB allows (rule 7.1).
 func (p *Policy) WantFrom(until Round) Round {
 	room := MaxWant - wantOverhead
 	for _, pair := range p.Pairs {
@@ -42,8 +42,8 @@ func (p *Policy) NewWantByCertificates(
 ) ([]byte, error) {
 	interval := p.roundLength()
 	rounds := int((until-from)/interval + 1)
-	// "a bit for each round and pair, number (round - from) / interval x pairs + pair, the lowest bit of a
-	// byte first: 1 if the asker has a certificate"
+	// Rule 7.1: a bit for each round and pair, number (round - from) / interval x pairs + pair, the lowest
+	// bit of a byte first: 1 if the asker has a certificate.
 	bits := make([]byte, (rounds*len(p.Pairs)+7)/8)
 	for round, pairs := range certified {
 		if round < from || round > until || (round-from)%interval != 0 {
@@ -80,7 +80,7 @@ func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) (
 
 // Want is a peer's request for the certificates that it lacks.
 type Want struct {
-	Interval    time.Duration // of the asker's rounds: "With another interval Found is empty."
+	Interval    time.Duration // of the asker's rounds: with another interval Found is empty (rule 7.1).
 	From, Until Round         // the first and the last round
 	message     *wire.Want
 }
@@ -116,7 +116,7 @@ func hasValidRounds(m *wire.Want) bool {
 	if m.GetFrom() > m.GetUntil() || m.GetUntil() > maxRound {
 		return false
 	}
-	// "the first and the last round, both multiples of the interval"
+	// Rule 7.1: the first and the last round, both multiples of the interval.
 	return m.GetFrom()%interval == 0 && m.GetUntil()%interval == 0
 }
 
@@ -152,12 +152,12 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if err != nil {
 		return nil, err
 	}
-	// "round and attempt exist with this node's interval, and the round has begun"
+	// Rule 7.2: round and attempt exist with this node's interval, and the round has begun.
 	_, end, exists := e.policy.Times(r.Attempt)
 	if !exists || now.Before(r.Round.Start()) {
 		return nil, ignored("certificate of another time")
 	}
-	// "quorum attestations are of members; the others are dropped"
+	// Rule 7.2: quorum attestations are of members; the others are dropped.
 	term := e.policy.In(r.Round)
 	r.Attestations = slices.DeleteFunc(r.Attestations, func(a Attestation) bool {
 		return !term.Has(a.Signer)
@@ -165,7 +165,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if len(r.Attestations) < term.Quorum {
 		return nil, ignored("certificate without a quorum")
 	}
-	// "one of its pairs is in GP_PAIRS"
+	// Rule 7.2: one of its pairs is in GP_PAIRS.
 	pairs := among(e.policy.Pairs, r.pairs)
 	if len(pairs) == 0 {
 		return nil, ignored("certificate of other pairs")
@@ -174,12 +174,12 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if err := checkPastObservers(r, term); err != nil {
 		return nil, err
 	}
-	// "every signature, of the observations too". The root does not cover those. A peer could damage one, and
-	// other peers would penalize this node for serving it.
+	// Rule 7.2: every signature, of the observations too. The root does not cover those. A peer could damage
+	// one, and other peers would penalize this node for serving it.
 	if err := r.verifySignatures(e.domain, verified); err != nil {
 		return nil, err
 	}
-	// "A fetched certificate counts as signed when it arrives, at the latest when its attempt ended."
+	// Rule 7.3: a fetched certificate counts as signed when it arrives, at the latest when its attempt ended.
 	completed := now
 	if end.Before(now) {
 		completed = end
@@ -187,8 +187,8 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	return &Certificate{Report: r, Pairs: pairs, Completed: wholeMillis(completed)}, nil
 }
 
-// checkPastObservers checks of a fetched certificate that "its observers are members, and at least quorum of
-// them have each pair". The quorum has checked the rest, by settings that may have changed since.
+// checkPastObservers checks of a fetched certificate that its observers are members, and at least quorum of
+// them have each pair (rule 7.2). The quorum has checked the rest, by settings that may have changed since.
 func checkPastObservers(r *Report, term roster.Term) error {
 	// The root does not cover the observers' names, so any peer could sign an observation with its own key.
 	for _, o := range r.Observations {

@@ -1,9 +1,9 @@
 // Package consensus is the protocol of gossip-price as a pure state machine. It does no I/O and has no clock:
-// every call gets the time. docs/protocol.md is the specification; comments in quotation marks quote it.
+// every call gets the time. docs/protocol.md is the specification; comments cite its numbered rules.
 //
 // A round reads downwards through two files. In receive.go prices, observations, reports and attestations enter
-// the [Engine]. In turns.go the node proposes and co-signs, and a
-// quorum of attestations makes a [Certificate]. In catchup.go a node fetches the certificates that it missed.
+// the [Engine]. In turns.go the node proposes and co-signs, and a quorum of attestations makes a [Certificate].
+// In catchup.go a node fetches the certificates that it missed.
 package consensus
 
 import (
@@ -136,7 +136,7 @@ func (e *Engine) forgetOtherTimes(now time.Time) {
 		return !e.policy.timely(now, t.Attempt)
 	})
 
-	// "A node whose clock was set forgets what it observed for attempts that have not begun"
+	// Rule 4.3: a node whose clock was set forgets what it observed for attempts that have not begun.
 	for _, t := range e.attempts {
 		if now.Before(t.start) {
 			delete(t.held, e.self)
@@ -150,8 +150,8 @@ func (e *Engine) forgetOtherTimes(now time.Time) {
 		return round == running || slices.ContainsFunc(e.attempts, inRound)
 	})
 
-	// A pair is due if its last price is of a round "that begins later than in GP_CLOCKSKEW, as when clocks
-	// were set back".
+	// A pair is due if its last price is of a round that begins later than in GP_CLOCKSKEW, as when clocks
+	// were set back (rule 4.6).
 	e.ledger.forgetPricesAfter(now.Add(e.policy.ClockSkew))
 }
 

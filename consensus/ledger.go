@@ -29,7 +29,8 @@ func newLedger(pairs []price.Pair) ledger {
 	return ledger{pairs: pairs, outcomes: map[Round][]outcome{}, last: make([]LastPrice, len(pairs))}
 }
 
-// openPairs returns the pairs "of GP_PAIRS for which the node has no certificate of the round", ascending.
+// openPairs returns the pairs of GP_PAIRS for which the node has no certificate of the round (rule 1.1),
+// ascending.
 func (l *ledger) openPairs(round Round) []price.Pair { return l.pairsWith(round, undecided, notDue) }
 
 // pairsWith returns the pairs that have one of some outcomes in a round, ascending.

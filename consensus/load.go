@@ -48,8 +48,8 @@ func (l Load) Observed(pairs int) int {
 // LeavesOut reports whether a node with this load observes only a part of so many pairs.
 func (l Load) LeavesOut(pairs int) bool { return l.Observed(pairs) < pairs }
 
-// part returns those of the pairs that the node observes in an attempt. "A smaller part lies within each
-// larger one", so nodes of different speeds still observe the same pairs.
+// part returns those of the pairs that the node observes in an attempt. A smaller part lies within each
+// larger one (rule 6.4), so nodes of different speeds still observe the same pairs.
 func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
 	if !e.load.LeavesOut(len(pairs)) {
 		return pairs
@@ -67,8 +67,8 @@ func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
 }
 
 // pairsForTurn returns the pairs of which one must be open for the node to propose. A node that observes a
-// part "proposes only while a pair of its own observation is open". The other pairs would wake it in each
-// attempt in vain.
+// part proposes only while a pair of its own observation is open (rule 6.3). The other pairs would wake it in
+// each attempt in vain.
 func (e *Engine) pairsForTurn(t *attempt) []price.Pair {
 	if e.load.LeavesOut(len(e.known.pairs)) {
 		return t.held[e.self].Pairs
@@ -86,7 +86,7 @@ func (e *Engine) tooLate(now time.Time, m *wire.Observation, grace time.Duration
 }
 
 // grace returns for how long after an attempt's end a busy node takes its reports and co-signs them:
-// "GP_CLOCKSKEW, at most a round". Otherwise the work that the attempt has taken would be lost.
+// GP_CLOCKSKEW, at most a round (rule 6.2). Otherwise the work that the attempt has taken would be lost.
 func (p *Policy) grace() time.Duration { return min(p.ClockSkew, p.Interval) }
 
 // cosignsUntil returns when the node stops to co-sign in an attempt.
@@ -98,8 +98,8 @@ func (e *Engine) cosignsUntil(t *attempt) time.Time {
 }
 
 // patience returns how long a node waits after its turn began, unless it proposes at once. left is what then
-// remains of the attempt. A busy node waits "4 S [..], but no longer than leaves 2 S of the attempt, and at
-// least S".
+// remains of the attempt. A busy node waits 4 S, but no longer than leaves 2 S of the attempt, and at least S
+// (rule 6.2).
 func (e *Engine) patience(left time.Duration) time.Duration {
 	stage := e.policy.Stage()
 	if !e.load.Busy {
@@ -109,8 +109,8 @@ func (e *Engine) patience(left time.Duration) time.Duration {
 }
 
 // worthProposing returns those of some due pairs that the node proposes. All nodes must check its report, so
-// a busy node "proposes nothing if less than S is left to co-sign, and no pair of an earlier turn's report
-// that it has been ready to sign for less than 4 S".
+// a busy node proposes nothing if less than S is left to co-sign, and no pair of an earlier turn's report
+// that it has been ready to sign for less than 4 S (rule 6.2).
 func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) []price.Pair {
 	if !e.load.Busy {
 		return pairs
@@ -140,8 +140,8 @@ type Pace struct {
 	// certificate or, with nothing to sign, a quorum of observations. If it never was, Took is the whole
 	// attempt.
 	Took time.Duration
-	// Swift says that "the node held an observation of every observer, and a certificate at most 50 ms after
-	// the last of them".
+	// Swift says that the node held an observation of every observer, and a certificate at most 50 ms after
+	// the last of them (rule 5.2).
 	Swift bool
 }
 

@@ -27,9 +27,9 @@ func rejected(why string) error { return fmt.Errorf("%w: %s", ErrRejected, why) 
 
 func ignored(why string) error { return fmt.Errorf("%w: %s", ErrIgnored, why) }
 
-// WireSize returns how long a message may be whose known fields take size bytes: "A message that is longer
-// than its known fields alone by more than a quarter and 1 KiB is ignored". The rest is room for fields of
-// later versions.
+// WireSize returns how long a message may be whose known fields take size bytes: a message that is longer
+// than its known fields alone by more than a quarter and 1 KiB is ignored (rule 3.2). The rest is room for
+// fields of later versions.
 func WireSize(size int) int { return size + size/4 + 1<<10 }
 
 // Decode reads a message whose known fields take at most limit bytes. Errors wrap ErrRejected or ErrIgnored.
@@ -97,7 +97,7 @@ func isSignature(b []byte) bool { return len(b) == len(signing.Signature{}) }
 
 func isDigest(b []byte) bool { return len(b) == len(signing.Digest{}) }
 
-// strictlyAscending checks that "Pairs ascend by bytes [..]; each once".
+// strictlyAscending checks that pairs ascend by bytes; each once (rule 3.1).
 func strictlyAscending(pairs []string) bool {
 	for i := 1; i < len(pairs); i++ {
 		if pairs[i-1] >= pairs[i] {

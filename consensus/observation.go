@@ -101,8 +101,8 @@ func readObservation(domain signing.Domain, known knownPairs, m *wire.Observatio
 	}, nil
 }
 
-// readPrices reads "one line for each pair, `ETH-USD 3280.25\n`, ascending by bytes, each pair once, at least
-// one".
+// readPrices reads one line for each pair, `ETH-USD 3280.25\n`, ascending by bytes, each pair once, at least
+// one (rule 2.2).
 func readPrices(text string) ([]price.Pair, []price.Price, error) {
 	if !strings.HasSuffix(text, "\n") {
 		return nil, nil, rejected("prices of an observation")

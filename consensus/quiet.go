@@ -1,8 +1,6 @@
 package consensus
 
-import (
-	"github.com/gossip-price/gossip-price/global/price"
-)
+import "github.com/gossip-price/gossip-price/global/price"
 
 // This file decides which prices are due. With GP_DEVIATIONTHRESHOLD, a pair that has hardly moved is quiet.
 
@@ -20,8 +18,8 @@ type Quiet struct {
 	Last   LastPrice   // the price that it stayed close to
 }
 
-// recordQuietPairs runs once for an attempt that is over: "Pairs that were not due then are not observed
-// again in the round."
+// recordQuietPairs runs once for an attempt that is over: pairs that were not due then are not observed again
+// in the round (rule 4.7).
 func (e *Engine) recordQuietPairs(t *attempt) {
 	if t.finished {
 		return
@@ -38,12 +36,12 @@ func (e *Engine) recordQuietPairs(t *attempt) {
 	e.ledger.record(t.Round, pairs, notDue)
 }
 
-// dueAndQuietPairs returns the "open pairs that are supported and due" by some observations of an attempt,
-// and the open pairs that are not due. Both lists ascend. A due pair without support is in neither.
+// dueAndQuietPairs returns the open pairs that are supported and due (rule 4.8) by some observations of an
+// attempt, and the open pairs that are not due. Both lists ascend. A due pair without support is in neither.
 func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
 	own := t.held[e.self]
 	for pair, seen := range pricesByPair(observations, e.ledger.openPairs(t.Round)) {
-		// "by the answer if it is supported, else by the price that it saw itself"
+		// Rule 4.7: by the answer if it is supported, else by the price that it saw itself.
 		supported := e.policy.supported(seen, t.term.Quorum)
 		var current price.Price
 		if supported {
@@ -63,19 +61,19 @@ func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due 
 }
 
 func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
-	// "Unless GP_DEVIATIONTHRESHOLD is set, every open pair is due in every round."
+	// Rule 4.6: unless GP_DEVIATIONTHRESHOLD is set, every open pair is due in every round.
 	if e.policy.DeviationThreshold == 0 {
 		return true
 	}
-	// "if the node has no certificate for the pair"
+	// Rule 4.6: if the node has no certificate for the pair.
 	last, known := e.ledger.lastPrice(pair)
 	if !known {
 		return true
 	}
-	// "or if its newest one is of a round that began GP_HEARTBEAT or longer before this one"
+	// Rule 4.6: or if its newest one is of a round that began GP_HEARTBEAT or longer before this one.
 	if round.Start().Sub(last.Round.Start()) >= e.policy.maxQuiet() {
 		return true
 	}
-	// "or if the price is further than GP_DEVIATIONTHRESHOLD from that certificate's"
+	// Rule 4.6: or if the price is further than GP_DEVIATIONTHRESHOLD from that certificate's.
 	return !current.Within(last.Price, e.policy.DeviationThreshold)
 }

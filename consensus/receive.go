@@ -30,7 +30,7 @@ func (e *Engine) ToObserve(a Attempt) []price.Pair {
 
 // Observe signs the prices that this node fetched in an attempt, and returns the message to publish.
 // observedAt is when the first price came. The message is nil if there is nothing to publish: only an
-// observer publishes, "once an attempt and never after its end".
+// observer publishes, once an attempt and never after its end (rule 4.1).
 func (e *Engine) Observe(now, observedAt time.Time, a Attempt, quotes []price.Quote) ([]byte, error) {
 	_, end, exists := e.policy.Times(a)
 	if !exists || !now.Before(end) || len(quotes) == 0 {
@@ -77,7 +77,7 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	if !needed {
 		return ignored("observation of a non-member, or not the first")
 	}
-	// "abs(now - observedAt) <= GP_CLOCKSKEW + 5 s"
+	// Rule 4.2: abs(now - observedAt) <= GP_CLOCKSKEW + 5 s.
 	if now.Sub(o.ObservedAt).Abs() > e.policy.ClockSkew+maxDelay {
 		return ignored("observation by a wrong clock")
 	}
@@ -96,14 +96,14 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 }
 
 func (e *Engine) needsObservation(t *attempt, observer signing.Address) bool {
-	// "observation: of an observer of the attempt, and its first"
+	// Rule 4.2: only the first observation of each observer of the attempt counts.
 	if t.held[observer] != nil {
 		return false
 	}
 	if !e.policy.Open() {
 		return contains(t.observers, observer)
 	}
-	// "in an open network everybody, and a node holds its own observation and the first 30 others"
+	// Rule 1.1: in an open network a node holds its own observation and the first 30 others.
 	others := len(t.held)
 	if t.held[e.self] != nil {
 		others--
@@ -118,10 +118,11 @@ func (e *Engine) addObservation(now time.Time, t *attempt, o *Observation) {
 	}
 	t.held[o.Observer] = o
 	t.lastArrival = now
-	// "All observers of whom it holds one have turns in the order of their places"
+	// Rule 4.4: all observers of whom it holds one have turns in the order of their places.
 	t.turns = append(t.turns, o.Observer)
 	t.sortByPlace(t.turns)
-	// "In each attempt a node starts a timer when it holds observations of quorum observers; its own counts"
+	// Rule 4.4: in each attempt a node starts a timer when it holds observations of quorum observers; its own
+	// counts.
 	if t.firstTurn.IsZero() && len(t.held) >= t.term.Quorum {
 		t.firstTurn = now
 	}
@@ -142,7 +143,7 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	if err != nil {
 		return err
 	}
-	// "on the topic it has one attestation, the proposer's"
+	// Rule 4.2: on the topic it has one attestation, the proposer's.
 	if len(r.Attestations) != 1 || r.Attestations[0].Signer != r.Proposer {
 		return rejected("attestations of a report")
 	}
@@ -191,11 +192,11 @@ func (e *Engine) verifiedObservations(m *wire.Report) map[signing.Address]*Obser
 
 func (e *Engine) checkReportNeeded(r *Report) error {
 	t := e.attemptOrEmpty(r.Attempt)
-	// "the first of its proposer in the attempt, of which the node holds fewer than 31 reports"
+	// Rule 4.2: the first of its proposer in the attempt, of which the node holds fewer than 31 reports.
 	if t.proposalOf(r.Proposer) != nil || len(t.proposals) >= MaxSigners {
 		return ignored("second report of a proposer")
 	}
-	// "one of its pairs is open"
+	// Rule 4.2: one of its pairs is open.
 	if !e.ledger.anyOpen(r.Round, r.pairs) {
 		return ignored("report without an open pair")
 	}
@@ -205,7 +206,7 @@ func (e *Engine) checkReportNeeded(r *Report) error {
 // checkSupport checks that a quorum of the attempt's observers saw each price of a report. This rule keeps
 // false prices out.
 func (p *Policy) checkSupport(r *Report) error {
-	// "its observers are observers of the attempt"
+	// Rule 4.2: its observers are observers of the attempt.
 	term := p.In(r.Round)
 	observers := r.observersAmong(term.Members)
 	for _, o := range r.Observations {
@@ -221,13 +222,13 @@ func (p *Policy) checkSupport(r *Report) error {
 	return nil
 }
 
-// supported reports for the prices seen of one pair whether "at least quorum of the report's observations lie
-// within GP_MAXDEVIATION of its price".
+// supported reports for the prices seen of one pair whether at least quorum of the report's observations lie
+// within GP_MAXDEVIATION of its price (rule 4.5).
 func (p *Policy) supported(seen []price.Price, quorum int) bool {
 	answer := price.LowerMedian(seen)
 	near := 0
 	for _, s := range seen {
-		// "|price - seen| x 10^6 <= seen x ppm"
+		// Rule 4.5: |price - seen| x 10^6 <= seen x ppm.
 		if answer.Within(s, p.MaxDeviation) {
 			near++
 		}
@@ -238,14 +239,14 @@ func (p *Policy) supported(seen []price.Price, quorum int) bool {
 // addReceivedReport holds a needed and verified report, whose message has size bytes.
 func (e *Engine) addReceivedReport(now time.Time, r *Report, size int) {
 	t := e.attemptOrEmpty(r.Attempt)
-	// "An observation inside a report is held like one that came alone, whatever its age"
+	// Rule 4.3: an observation inside a report is held like one that came alone, whatever its age.
 	for _, o := range r.Observations {
 		if e.needsObservation(t, o.Observer) {
 			e.addObservation(now, t, o)
 		}
 	}
 	p := e.addProposal(now, t, r, size)
-	// "An attestation may arrive before its report"
+	// Rule 4.3: an attestation may arrive before its report.
 	for _, a := range e.early {
 		if a.root == r.Root && e.needsAttestation(p, a.Signer) {
 			e.addAttestation(now, p, a.Attestation)
@@ -253,7 +254,8 @@ func (e *Engine) addReceivedReport(now time.Time, r *Report, size int) {
 	}
 }
 
-// Of attestations that come before their reports a node holds "the last 4 of each member, 124 in all".
+// Of attestations that come before their reports a node holds the last 4 of each member, 124 in all
+// (rule 4.3).
 const (
 	maxEarlyPerSigner = 4
 	maxEarly          = maxEarlyPerSigner * MaxSigners
@@ -288,7 +290,7 @@ func (e *Engine) ReceiveAttestation(now time.Time, data []byte) error {
 	}
 	p := e.proposalWithRoot(a.root)
 	if p == nil {
-		// "if its signature is good it is held for that report [..], but not passed on"
+		// Rule 4.3: if its signature is good it is held for that report, but not passed on.
 		e.addEarlyAttestation(a)
 		return ignored("attestation before its report")
 	}
@@ -327,7 +329,7 @@ func (e *Engine) checkAttestationNeeded(now time.Time, a signedRoot) error {
 	if !e.policy.timely(now, p.Attempt) {
 		return ignored("attestation of another time")
 	}
-	// "and new; the node holds its report, without a quorum"
+	// Rule 4.2: the attestation must be new, and the node must hold its report, still without a quorum.
 	if !e.needsAttestation(p, a.Signer) {
 		return ignored("attestation that is not needed")
 	}

@@ -47,22 +47,22 @@ type Attestation struct {
 // roster.
 type Certificate struct {
 	*Report
-	// Pairs are the pairs that it closed on this node, ascending: "For a pair and round the first certificate
-	// that a node has counts".
+	// Pairs are the pairs that it closed on this node, ascending: for a pair and round the first certificate
+	// that a node has counts (rule 4.11).
 	Pairs []price.Pair
 	// Completed is when its last attestation came, by this node's clock: UTC, whole milliseconds. For a
 	// fetched certificate it is the end of the attempt at the latest.
 	Completed time.Time
 }
 
-// computeAnswers sets what follows from a report's observations and pairs: Answers, ObservedAt and Root.
-// "No setting of a node plays a part", so all nodes compute the same root. Its hashes are most of the work of
-// a large round.
+// computeAnswers sets what follows from a report's observations and pairs: Answers, ObservedAt and Root. No
+// setting of a node plays a part (rule 2.3), so all nodes compute the same root. Its hashes are most of the
+// work of a large round.
 func (r *Report) computeAnswers(domain signing.Domain, known knownPairs) {
 	r.ObservedAt = medianTime(r.Observations)
 	r.Answers = make([]Answer, 0, len(r.pairs))
 	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
-		median := price.LowerMedian(seen) // "The price of a pair is the lower median"; it sorts them
+		median := price.LowerMedian(seen) // the price of a pair is the lower median (rule 2.3); it sorts them
 		r.Answers = append(r.Answers, Answer{
 			Pair:      pair,
 			Price:     median,
@@ -81,13 +81,13 @@ func (r *Report) computeAnswers(domain signing.Domain, known knownPairs) {
 		r.Answers[i].ID = id
 	}
 
-	// "An answer's root is that of its ids, in the order of pairs, and as the last leaf the digest of its
-	// Inputs"
+	// Rule 2.4: an answer's root is that of its ids, in the order of pairs, and as the last leaf the digest
+	// of its Inputs.
 	r.tree = signing.NewTree(append(ids, inputsDigest(domain, r.Observations)))
 	r.Root = r.tree.Root()
 }
 
-// medianTime returns "the lower median of the times of all observations in the report".
+// medianTime returns the lower median of the times of all observations in the report (rule 2.3).
 func medianTime(observations []*Observation) time.Time {
 	times := make([]time.Time, len(observations))
 	for i, o := range observations {
@@ -180,7 +180,7 @@ func (r *Report) searchAnswers(pair price.Pair) (index int, found bool) {
 }
 
 // Disagrees reports whether more than half of the answers are further than maxDeviation, in parts per
-// million, from the prices of an observation; "a pair that it lacks does not count".
+// million, from the prices of an observation; a pair that it lacks does not count (rule 4.10).
 func (r *Report) Disagrees(o *Observation, maxDeviation uint64) bool {
 	var both, beyond int
 	next := 0 // index into o.Pairs, which ascend like the answers
@@ -244,7 +244,7 @@ func readReport(
 	if !isAddress(m.GetProposer()) || len(m.GetPairs()) == 0 || len(m.GetObservations()) == 0 {
 		return nil, rejected("form of a report")
 	}
-	// "at most 31 observations and 31 attestations"
+	// Rule 3.1: at most 31 observations and 31 attestations.
 	if len(m.GetObservations()) > MaxSigners || len(m.GetAttestations()) > MaxSigners {
 		return nil, rejected("form of a report")
 	}
@@ -252,7 +252,7 @@ func readReport(
 	if err != nil {
 		return nil, err
 	}
-	// "its proposer is one of their observers"
+	// Rule 4.2: its proposer is one of their observers.
 	proposer := signing.Address(m.GetProposer())
 	if !slices.ContainsFunc(observations, func(o *Observation) bool { return o.Observer == proposer }) {
 		return nil, rejected("proposer without an observation")
@@ -282,7 +282,7 @@ func readPairs(names []string, observations []*Observation) ([]price.Pair, error
 	for i, name := range names {
 		pairs[i] = price.Pair(name)
 	}
-	// "each pair is in an observation", so it has the form of a pair too
+	// Rule 4.2: each pair is in an observation, so it has the form of a pair too
 	observed := make([]bool, len(pairs))
 	for _, o := range observations {
 		for i := range shared(pairs, o.Pairs) {
@@ -305,11 +305,11 @@ func readObservations(
 			return nil, err
 		}
 		observations[i] = o
-		// "a report's observations have one round and attempt"
+		// Rule 4.2: a report's observations have one round and attempt.
 		if o.Attempt != observations[0].Attempt {
 			return nil, rejected("report of several attempts")
 		}
-		// "observations by observer [..]; each once"
+		// Rule 3.1: observations by observer; each once.
 		if i > 0 && observations[i-1].Observer.Compare(o.Observer) >= 0 {
 			return nil, rejected("order of a report's observations")
 		}
@@ -332,12 +332,12 @@ func shareOrReadObservation(
 func readAttestations(list []*wire.Attestation) ([]Attestation, error) {
 	var attestations []Attestation
 	for i, m := range list {
-		// "`root` is only there if an attestation travels alone"
+		// Rule 3.1: `root` is only there if an attestation travels alone.
 		if !isAddress(m.GetSigner()) || !isSignature(m.GetSignature()) || len(m.GetRoot()) != 0 {
 			return nil, rejected("form of a report's attestation")
 		}
 		a := Attestation{signing.Address(m.GetSigner()), signing.Signature(m.GetSignature())}
-		// "attestations by signer; each once"
+		// Rule 3.1: attestations by signer; each once.
 		if i > 0 && attestations[i-1].Signer.Compare(a.Signer) >= 0 {
 			return nil, rejected("order of a report's attestations")
 		}
@@ -346,8 +346,8 @@ func readAttestations(list []*wire.Attestation) ([]Attestation, error) {
 	return attestations, nil
 }
 
-// verifySignatures checks "every signature, unless the same bytes were verified for the same signer and
-// digest before". verified is the map that readReport was given.
+// verifySignatures checks every signature, unless the same bytes were verified for the same signer and digest
+// before (rule 4.2). verified is the map that readReport was given.
 func (r *Report) verifySignatures(domain signing.Domain, verified map[signing.Address]*Observation) error {
 	for _, o := range r.Observations {
 		if o == verified[o.Observer] {

@@ -98,9 +98,9 @@ func NewVerifier(member func(signing.Address) bool, quorum int) *Verifier {
 	return &Verifier{in: in, good: map[signedDigest]bool{}}
 }
 
-// Verify checks that "A row holds if its id is the digest of its content, `proof` leads from the id to a
-// root, each signature in `sign_data` is its signer's over that root, the signers ascend, and quorum signers
-// are members". Errors wrap global.ErrMalformed or global.ErrSignature if the row is false, and
+// Verify checks that the row's id is the digest of its content, `proof` leads from the id to a root,
+// each signature in `sign_data` is its signer's over that root, the signers ascend, and quorum signers are
+// members (rule 8.1). Errors wrap global.ErrMalformed or global.ErrSignature if the row is false, and
 // global.ErrQuorum if only members are missing.
 func (v *Verifier) Verify(r *Row) error {
 	domain := signing.NewDomain(r.Network)
@@ -223,7 +223,7 @@ func trimZeros(number string) string {
 	return number
 }
 
-// signatures refuse "any other name inside `sign_data`".
+// signatures refuse any other name inside `sign_data` (rule 8.1).
 type signatures []Attestation
 
 func (s *signatures) UnmarshalJSON(b []byte) error {
@@ -232,8 +232,9 @@ func (s *signatures) UnmarshalJSON(b []byte) error {
 	return d.Decode((*[]Attestation)(s))
 }
 
-// CheckJSON refuses valid JSON that readers disagree about: "names that are there twice or have other
-// characters than small letters, digits and _, numbers that a float64 rounds, and text that is not Unicode".
+// CheckJSON refuses valid JSON that readers disagree about: names that are there twice or have other
+// characters than small letters, digits and _, numbers that a float64 rounds, and text that is not Unicode
+// (rule 8.1).
 func CheckJSON(b []byte) error {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.UseNumber()

@@ -45,8 +45,8 @@ func (p *Policy) FirstRoundFrom(date time.Time) Round { return p.RoundAt(date.Ad
 // roundLength is the difference between two consecutive rounds.
 func (p *Policy) roundLength() Round { return Round(p.Interval / time.Second) }
 
-// AttemptAt returns the attempt of a time: "30 s of a round, counted from 0. A remainder below 30 s belongs
-// to the last one; a shorter round has one".
+// AttemptAt returns the attempt of a time: 30 s of a round, counted from 0. A remainder below 30 s belongs to
+// the last one; a shorter round has one (rule 1.1).
 func (p *Policy) AttemptAt(now time.Time) Attempt {
 	round := p.RoundAt(now)
 	number := uint64(now.Sub(round.Start()) / AttemptLength)
@@ -68,15 +68,15 @@ func (p *Policy) Times(a Attempt) (start, end time.Time, exists bool) {
 	return start, start.Add(AttemptLength), true
 }
 
-// timely checks that "round and attempt exist with this node's interval; the attempt's start - GP_CLOCKSKEW
-// <= now <= its end + GP_CLOCKSKEW".
+// timely checks that round and attempt exist with this node's interval; the attempt's start - GP_CLOCKSKEW <=
+// now <= its end + GP_CLOCKSKEW (rule 4.2).
 func (p *Policy) timely(now time.Time, a Attempt) bool {
 	start, end, exists := p.Times(a)
 	return exists && !now.Before(start.Add(-p.ClockSkew)) && !now.After(end.Add(p.ClockSkew))
 }
 
-// Observers returns who may observe in an attempt, ascending by address: "all of them; of a roster above 31
-// the first 31 by place". It returns none in an open network, where everybody may.
+// Observers returns who may observe in an attempt, ascending by address: all of them; of a roster above 31
+// the first 31 by place (rule 1.1). It returns none in an open network, where everybody may.
 func (p *Policy) Observers(a Attempt) []signing.Address {
 	return a.observersAmong(p.In(a.Round).Members)
 }
@@ -92,17 +92,17 @@ func (a Attempt) observersAmong(members []signing.Address) []signing.Address {
 	return first
 }
 
-// Stage returns S, the unit in which turns are measured: "500 ms, at most a fifteenth of a round".
+// Stage returns S, the unit in which turns are measured: 500 ms, at most a fifteenth of a round (rule 4.4).
 func (p *Policy) Stage() time.Duration { return min(500*time.Millisecond, p.Interval/15) }
 
-// sortByPlace sorts addresses by "the order by keccak256(round, attempt, address), 8 + 8 + 20 bytes,
-// big-endian; the lowest hash comes first".
+// sortByPlace sorts addresses by keccak256(round, attempt, address), 8 + 8 + 20 bytes,
+// big-endian; the lowest hash comes first (rule 1.1).
 func (a Attempt) sortByPlace(addresses []signing.Address) {
 	sortByHash(a, addresses, func(b []byte, member signing.Address) []byte { return append(b, member[:]...) })
 }
 
 // FetchOrder returns the indexes of pairs in the order of keccak256(round, attempt, pair). They are fetched
-// in that order if that takes several requests, "so that no pair is always the last".
+// in that order if that takes several requests, so that no pair is always the last (rule 4.1).
 func (a Attempt) FetchOrder(pairs []price.Pair) []int { return orderByHash(a, pairs, appendPair) }
 
 // SortPairs sorts pairs into their [Attempt.FetchOrder].

@@ -14,9 +14,9 @@ const (
 	bytesPerObserver = 150 // an observation without its prices
 )
 
-// withoutOversized "leaves out each oversized observation of another node, the longest first, if all pairs of
-// the report stay supported and due without it". Otherwise one member could inflate every certificate in
-// every journal. The condition keeps prices coming while GP_PAIRS grows node by node.
+// withoutOversized leaves out each oversized observation of another node, the longest first, if all pairs of
+// the report stay supported and due without it (rule 4.9). Otherwise one member could inflate every
+// certificate in every journal. The condition keeps prices coming while GP_PAIRS grows node by node.
 func (e *Engine) withoutOversized(t *attempt, all []*Observation, pairs []price.Pair) []*Observation {
 	kept := all
 	for _, long := range e.oversized(all) {
@@ -31,7 +31,7 @@ func (e *Engine) withoutOversized(t *attempt, all []*Observation, pairs []price.
 
 // oversized returns the oversized observations of other nodes, the longest first.
 func (e *Engine) oversized(observations []*Observation) []*Observation {
-	// "an observation is oversized if its prices are longer than twice that and 1 KiB"
+	// Rule 4.9: an observation is oversized if its prices are longer than twice that and 1 KiB.
 	limit := 2*e.policy.pricesSize() + 1<<10
 	var long []*Observation
 	for _, o := range observations {
@@ -72,8 +72,8 @@ func (p *Policy) ReportSize() int {
 }
 
 func (t *attempt) longestReport() int {
-	// "All observations held of an attempt count as one such report": honest peers pass on an oversized
-	// observation even if no report has it.
+	// Rule 4.3: all observations held of an attempt count as one such report: honest peers pass on an
+	// oversized observation even if no report has it.
 	size := 0
 	for _, o := range t.held {
 		size += bytesPerObserver + o.pricesSize()
@@ -84,7 +84,8 @@ func (t *attempt) longestReport() int {
 	return size
 }
 
-// pricesSize estimates the prices of one observation: "A node's pairs need their names and 30 bytes each".
+// pricesSize estimates the prices of one observation: a node's pairs need their names and 30 bytes each
+// (rule 4.9).
 func (p *Policy) pricesSize() int {
 	size := 0
 	for _, pair := range p.Pairs {

@@ -77,7 +77,7 @@ func (e *Engine) endAttempts(now time.Time, s *Step) {
 }
 
 func (e *Engine) maySignIn(now time.Time, t *attempt) bool {
-	// "A node without an observation of its own neither proposes nor co-signs"
+	// Rule 4.1: a node without an observation of its own neither proposes nor co-signs.
 	if t.held[e.self] == nil {
 		return false
 	}
@@ -85,24 +85,24 @@ func (e *Engine) maySignIn(now time.Time, t *attempt) bool {
 	if t.firstTurn.IsZero() {
 		return false
 	}
-	// After an attempt's end "only a busy node co-signs".
+	// Rule 4.10: after an attempt's end only a busy node co-signs.
 	return now.Before(e.cosignsUntil(t))
 }
 
 // proposeInTurn proposes, or schedules a Step for the time to do so.
 func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
-	// "After an attempt's end nobody proposes in it"
+	// Rule 4.10: after an attempt's end nobody proposes in it.
 	if !now.Before(t.end) {
 		return nil
 	}
-	// "In its turn a node with open pairs proposes, once an attempt". After a restart the node may know its
-	// own report only from a peer.
+	// Rule 4.8: in its turn a node with open pairs proposes, once an attempt. After a restart the node may
+	// know its own report only from a peer.
 	proposed := t.turnUsed || t.proposalOf(e.self) != nil
 	if proposed || !e.ledger.anyOpen(t.Round, e.pairsForTurn(t)) {
 		return nil
 	}
-	// "as soon as it holds an observation of every observer, at the latest (in an open network always) S
-	// after its turn began"
+	// Rule 4.8: as soon as it holds an observation of every observer, at the latest (in an open network
+	// always) S after its turn began.
 	at := e.turnStart(t, e.self)
 	busyAndNotFirst := e.load.Busy && t.turns[0] != e.self
 	if e.policy.Open() || len(t.held) < len(t.observers) || busyAndNotFirst {
@@ -116,7 +116,8 @@ func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
 	return e.propose(now, t, s)
 }
 
-// turnStart returns when the turn of an observer in t.turns begins: "turn k, from 0, begins 4 k S later".
+// turnStart returns when the turn of an observer in t.turns begins: turn k, from 0, begins 4 k S later
+// (rule 4.4).
 func (e *Engine) turnStart(t *attempt, observer signing.Address) time.Time {
 	const stagesPerTurn = 4
 	k := slices.Index(t.turns, observer)
@@ -124,7 +125,7 @@ func (e *Engine) turnStart(t *attempt, observer signing.Address) time.Time {
 }
 
 func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
-	// "The report has all observations that it holds, and its open pairs that are supported and due."
+	// Rule 4.8: the report has all observations that it holds, and its open pairs that are supported and due.
 	observations := t.observations()
 	due, _ := e.dueAndQuietPairs(t, observations)
 	pairs := e.worthProposing(now, t, due)
@@ -158,7 +159,7 @@ func (e *Engine) addProposal(now time.Time, t *attempt, r *Report, size int) *pr
 }
 
 func (e *Engine) cosignReports(now time.Time, t *attempt, s *Step) error {
-	// "If several are ready at once, it signs in the order of their proposers' places."
+	// Rule 4.10: if several are ready at once, it signs in the order of their proposers' places.
 	for _, proposer := range t.turns {
 		if err := e.cosignInTurn(now, t, proposer, s); err != nil {
 			return err
@@ -174,7 +175,7 @@ func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Addres
 	if p == nil || !e.needsAttestation(p, e.self) || !e.approves(t, p.Report) {
 		return nil
 	}
-	// 3: "the proposer's turn has begun"
+	// Rule 4.10, condition 3: the proposer's turn has begun.
 	if turn := e.turnStart(t, proposer); now.Before(turn) {
 		s.wakeAt(turn)
 		return nil
@@ -182,7 +183,7 @@ func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Addres
 	if p.readySince.IsZero() {
 		p.readySince = now
 	}
-	// 4: Just enough nodes sign at once. The others step in when "S has passed since 1 to 3 held".
+	// Rule 4.10, condition 4: just enough nodes sign at once. The others step in S after conditions 1 to 3 held.
 	at := p.readySince
 	if !e.followsProposer(p.Report, p.term.Quorum) {
 		at = at.Add(e.policy.Stage())
@@ -197,17 +198,18 @@ func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Addres
 // approves reports whether this node would sign the content of a report. That a quorum saw its prices was
 // checked when the report arrived.
 func (e *Engine) approves(t *attempt, r *Report) bool {
-	// 1: "the node has observed in this attempt, and disagrees (beyond GP_MAXDEVIATION) with at most half of
-	// the prices that it has seen too"
+	// Rule 4.10, condition 1: the node has observed in this attempt, and disagrees (beyond GP_MAXDEVIATION)
+	// with at most half of the prices that it has seen too.
 	if r.Disagrees(t.held[e.self], e.policy.MaxDeviation) {
 		return false
 	}
-	// 2: "one of the pairs is open, and observedAt lies in the attempt, give or take GP_CLOCKSKEW"
+	// Rule 4.10, condition 2: one of the pairs is open, and observedAt lies in the attempt, give or take
+	// GP_CLOCKSKEW.
 	return e.ledger.anyOpen(r.Round, r.pairs) && e.policy.timely(r.ObservedAt, r.Attempt)
 }
 
-// followsProposer reports whether, "of the report's observers that do not disagree in the sense of 1, the
-// node is among the quorum - 1 that follow the proposer by place (after the last comes the first)".
+// followsProposer reports whether, of the report's observers that do not disagree in the sense of 1, the node
+// is among the quorum - 1 that follow the proposer by place (after the last comes the first) (rule 4.10).
 func (e *Engine) followsProposer(r *Report, quorum int) bool {
 	ring := make([]signing.Address, 0, len(r.Observations))
 	for _, o := range r.Observations {
@@ -230,7 +232,7 @@ func (e *Engine) cosign(now time.Time, p *proposal, s *Step) error {
 	if err != nil {
 		return err
 	}
-	// "It publishes its attestation alone."
+	// Rule 4.10: it publishes its attestation alone.
 	m := &wire.Attestation{Signer: own.Signer[:], Signature: own.Signature[:], Root: p.Root[:]}
 	data, err := proto.Marshal(m)
 	if err != nil {
@@ -259,7 +261,7 @@ func (e *Engine) needsAttestation(p *proposal, signer signing.Address) bool {
 // addAttestation counts a needed and verified attestation, this node's or a peer's.
 func (e *Engine) addAttestation(now time.Time, p *proposal, a Attestation) {
 	p.Signed = append(p.Signed, Signed{Attestation: a, At: wholeMillis(now)})
-	// "Quorum attestations make a report complete, with a quorum of 1 the proposal itself"
+	// Rule 4.11: quorum attestations make a report complete, with a quorum of 1 the proposal itself.
 	if len(p.Signed) == p.term.Quorum {
 		e.completeCertificate(now, p)
 	}
@@ -267,8 +269,8 @@ func (e *Engine) addAttestation(now time.Time, p *proposal, a Attestation) {
 
 // completeCertificate turns a proposal with a quorum into a certificate, for Step to return.
 func (e *Engine) completeCertificate(now time.Time, p *proposal) {
-	// "For a pair and round the first certificate that a node has counts; of another one it takes only pairs
-	// that are open."
+	// Rule 4.11: for a pair and round the first certificate that a node has counts; of another one it takes
+	// only pairs that are open.
 	pairs := among(e.ledger.openPairs(p.Round), p.pairs)
 	if len(pairs) == 0 {
 		return

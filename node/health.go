@@ -98,9 +98,9 @@ func (n *Node) backlog(writing writer.State) health.Backlog {
 	return backlog
 }
 
-// oldestForCheck is like oldestWaiting, for the check backlog, which must not warn by chance.
-// "A hash picks the writer", so for many windows only one member may have seen a row.
-// That member is believed, unless this node has met a fault itself.
+// oldestForCheck is like oldestWaiting, for the check backlog, which must not warn by chance. A hash picks
+// the writer (rule 8.5), so for many windows only one member may have seen a row. That member is believed,
+// unless this node has met a fault itself.
 func (n *Node) oldestForCheck(writing writer.State) time.Time {
 	if writing.Leftover || writing.Err != nil {
 		return n.oldestWaiting(writing)

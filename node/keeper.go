@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
-// keeper puts each certificate into the journal, and only then announces it: "It is on disk, synced, before
-// log, API or sync tell of it." In the journal its prices wait for the writer.
+// keeper puts each certificate into the journal, and only then announces it: it is on disk, synced, before
+// log, API or sync tell of it (rule 4.11). In the journal its prices wait for the writer.
 type keeper struct {
 	journal    *store.Journal
 	policy     consensus.Policy

@@ -112,8 +112,8 @@ func admission(self identity, addresses addressCache) func(peer.ID) bool {
 	}
 }
 
-// publish gossips a message. A failure is only logged, because "nothing is ever sent again": the next attempt
-// makes up for it.
+// publish gossips a message. A failure is only logged, because nothing is ever sent again (rule 4.1): the
+// next attempt makes up for it.
 func (l *link) publish(ctx context.Context, kind messageKind, data []byte) {
 	err := l.network.Topic(kind.topic(l.policy.Network)).Publish(ctx, data)
 	if err == nil || errors.Is(err, gossip.ErrClosed) {

@@ -60,8 +60,8 @@ func (o *observer) Run(ctx context.Context) {
 	}
 }
 
-// waitForPeers lets a node begin "as soon as quorum - 1 peers are on the topic, or when the next
-// attempt begins".
+// waitForPeers lets a node begin as soon as quorum - 1 peers are on the topic, or when the next attempt
+// begins (rule 4.1).
 func (o *observer) waitForPeers(ctx context.Context) {
 	first := o.runningAttempt()
 	for len(o.link.topicPeers()) < o.policy.In(first.Round).Quorum-1 && o.runningAttempt() == first {
@@ -73,16 +73,16 @@ func (o *observer) waitForPeers(ctx context.Context) {
 
 func (o *observer) runningAttempt() consensus.Attempt { return o.policy.AttemptAt(o.now()) }
 
-// fetchDeadline ends a fetch "at the latest when a quarter of the attempt is left". It is a time of the
-// process's own clock, because the wall clock may be set.
+// fetchDeadline ends a fetch at the latest when a quarter of the attempt is left (rule 4.1). It is a time of
+// the process's own clock, because the wall clock may be set.
 func (o *observer) fetchDeadline(attempt consensus.Attempt) time.Time {
 	_, end, _ := o.policy.Times(attempt)
 	left := end.Sub(o.now())
 	return time.Now().Add(left * 3 / 4)
 }
 
-// askForCertificates saves work that others have done: "At the start of a later attempt each node with open
-// pairs first asks two peers for certificates, for a tenth of the attempt at most."
+// askForCertificates saves work that others have done: at the start of a later attempt each node with open
+// pairs first asks two peers for certificates, for a tenth of the attempt at most (rule 4.1).
 func (o *observer) askForCertificates(ctx context.Context, attempt consensus.Attempt) {
 	if len(o.engine.ToObserve(attempt)) == 0 {
 		return
@@ -140,7 +140,7 @@ func (o *observer) needsPrices(attempt consensus.Attempt) bool {
 	return isObserver || o.policy.JoinRound(o.Address(), o.now()) != 0
 }
 
-// firstArrival dates an observation: "observedAt is when the first price came".
+// firstArrival dates an observation: observedAt is when the first price came (rule 4.1).
 func firstArrival(quotes []price.Quote) (first time.Time) {
 	for i := range quotes {
 		if i == 0 || quotes[i].At.Before(first) {
@@ -203,7 +203,8 @@ func withPrices(answers []price.Quote) []price.Quote {
 	return slices.DeleteFunc(slices.Clone(answers), noPrice)
 }
 
-// fetchOrder is the order in which an attempt asks for its pairs, "so that no pair is always the last".
+// fetchOrder is the order in which an attempt asks for its pairs, so that no pair is always the last
+// (rule 4.1).
 type fetchOrder struct {
 	attempt consensus.Attempt
 	pairs   []price.Pair // ascending

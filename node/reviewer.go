@@ -16,7 +16,8 @@ import (
 )
 
 // reviewer makes the journal agree with the roster, at the start and after each new file. A node that got the
-// file late has certificates without the quorum of their rounds. "It shelves them, and asks its peers."
+// file late has certificates without the quorum of their rounds. It shelves them, and asks its peers
+// (rule 9.5).
 type reviewer struct {
 	identity
 	memory

@@ -62,7 +62,7 @@ func (s *signer) Run(ctx context.Context) {
 func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	defer s.gauge.AddSince(time.Now())
 	now := s.now()
-	writable := s.keeper.err() == nil // "its journal takes certificates"
+	writable := s.keeper.err() == nil // its journal takes certificates (rule 4.10)
 	step, err := s.engine.Step(now, writable)
 	if err != nil {
 		s.log.Error("sign", "round_time", roundTime(s.policy.RoundAt(now)), "err", err)
@@ -121,9 +121,9 @@ func roundTopics(self identity, m memory) []gossip.TopicConfig {
 			return nil
 		}
 	}
-	// "In an attempt an honest peer sends at most one observation an observer, one report a proposer, and one
-	// attestation for each proposer and signer: that is its budget in messages; in bytes it is twice the
-	// longest report held for each observer."
+	// Rule 4.3: in an attempt an honest peer sends at most one observation an observer, one report a
+	// proposer, and one attestation for each proposer and signer: that is its budget in messages; in bytes it
+	// is twice the longest report held for each observer.
 	onePerObserver := func() gossip.Limit {
 		return attemptBudget(&self.policy, self.policy.MostObservers(), m.engine.ReportSize())
 	}
@@ -173,7 +173,7 @@ func heartbeatTopic(self identity, heard *members.Members, w *writer.Writer, a *
 		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
 		Limit: func() gossip.Limit {
 			senders := max(consensus.MaxSigners, len(self.policy.Admitted(self.now())))
-			messages := 2 * senders // "two an interval"
+			messages := 2 * senders // two an interval (rule 8.7)
 			size := heartbeatBytes + heartbeatBytesPerMember*senders
 			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
 		},

@@ -37,8 +37,8 @@ type syncer struct {
 	busy    sync.Map         // the IDs of the peers being asked: a peer answers one request at a time
 }
 
-// "Asked: two of the peers that come, one peer a minute, two before each later attempt, three after a round
-// whose last attempt lacked its certificate, but one if the node observes parts; members first."
+// Rule 7.4: a node asks two of the peers that come, one peer a minute, two before each later attempt, three after
+// a round whose last attempt lacked its certificate, but one if the node observes parts; members first.
 const (
 	askPeriod     = time.Minute
 	askAtOnce     = 2
@@ -133,7 +133,7 @@ func (s *syncer) peersToAsk() []peer.ID {
 	return append(members, others...)
 }
 
-// catchUp asks a peer for all that this node lacks, "again while that helps".
+// catchUp asks a peer for all that this node lacks, again while that helps (rule 7.1).
 func (s *syncer) catchUp(ctx context.Context, id peer.ID) {
 	for ctx.Err() == nil {
 		until := s.runningRound()
@@ -259,13 +259,13 @@ func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeCo
 	}
 }
 
-// answerWant returns a Found with "the certificates that the asker lacks, the oldest first".
+// answerWant returns a Found with the certificates that the asker lacks, the oldest first (rule 7.1).
 func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
 	want, err := consensus.ReadWant(request)
 	if err != nil {
 		return nil, blameSender(err)
 	}
-	if want.Interval != s.policy.Interval { // "With another interval Found is empty."
+	if want.Interval != s.policy.Interval { // with another interval Found is empty (rule 7.1).
 		return nil, nil
 	}
 	entries, err := s.journal.Index(ctx, want.From, want.Until)
@@ -288,8 +288,8 @@ func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) 
 	return encodeFound(reports), nil
 }
 
-// stillCounts reports whether an asker with this node's roster takes a certificate: "Those that were taken by
-// a smaller quorum than their round has, or by a roster with further members, are left out".
+// stillCounts reports whether an asker with this node's roster takes a certificate: those that were taken by
+// a smaller quorum than their round has, or by a roster with further members, are left out (rule 7.1).
 func (s *syncServer) stillCounts(entry store.Entry) bool {
 	then := past.FromJournal(*entry.Term)
 	term := s.policy.In(entry.Round)

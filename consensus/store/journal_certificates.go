@@ -123,7 +123,7 @@ func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certifi
 		if err != nil {
 			return nil, err
 		}
-		// "For a pair and round the first certificate that a node has counts"
+		// Rule 4.11: for a pair and round the first certificate that a node has counts.
 		pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool {
 			_, found := slices.BinarySearch(s.Pairs, pair)
 			return found

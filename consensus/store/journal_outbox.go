@@ -105,7 +105,7 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 func newMark(o Outcome, now time.Time) mark {
 	m := mark{Reason: o.Refused}
 	if o.Refused != "" {
-		// "tried again each hour": by the wall clock, in memory as in the file
+		// Rule 8.6: tried again each hour: by the wall clock, in memory as in the file
 		m.Retry = now.Add(retryPeriod).Round(0)
 	}
 	if o.Row != nil {
@@ -248,8 +248,8 @@ func loadMarks(ctx context.Context, tx *sql.Tx, r record, expression string) (ma
 	return marked, err
 }
 
-// DueAgain forgets all marks and the Newest row: "the store was set back: all that the journal has is due
-// again".
+// DueAgain forgets all marks and the Newest row: the store was set back: all that the journal has is due
+// again (rule 8.6).
 func (j *Journal) DueAgain(ctx context.Context) error {
 	return j.callWithin(ctx, bulkLimit, "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `DELETE FROM state WHERE name = 'newest';

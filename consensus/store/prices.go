@@ -35,10 +35,11 @@ type Prices interface {
 	// Price returns the row with an id, or nil if there is none. For an entry that is no row the error wraps
 	// global.ErrMalformed.
 	Price(ctx context.Context, id signing.Digest) (*consensus.Row, error)
-	// Read is for the writer. It returns the entries that have the pair and round of a row of own,
-	// "rows under its own ids first, at most twice as many as it has prices", and those with the ids of also.
+	// Read is for the writer. It returns the entries that have the pair and round of a row of own, rows under
+	// its own ids first, at most twice as many as it has prices (rule 8.4), and those with the ids of also.
 	// Many entries for one pair and round don't displace those of others. The result is sorted as readers
-	// choose: "the lower created_time, then the lower id". Read is one statement unless the database is slow.
+	// choose: the lower created_time, then the lower id (rule 8.6). Read is one statement unless the database
+	// is slow.
 	Read(ctx context.Context, own []consensus.Row, also []string) ([]Found, error)
 	// Insert adds the rows whose ids the store lacks, in statements of at most MaxInsert rows, and of fewer
 	// after a timeout. Each statement adds all of its rows or none. With an error Insert also returns what it
@@ -289,7 +290,7 @@ func (p *prices) insertBatch(
 	// Ids are hashes, so their order mixes pairs and rounds: a run of refused ones does not block the others.
 	rows = slices.Clone(rows)
 	slices.SortFunc(rows, func(a, b consensus.Row) int { return slices.Compare(a.ID[:], b.ID[:]) })
-	// "they are tried one by one"
+	// Rule 8.6: they are tried one by one.
 	for one := range slices.Chunk(rows, 1) {
 		if err := p.insertBatch(ctx, one, refusalLimit, done); err != nil {
 			return err

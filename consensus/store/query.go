@@ -18,8 +18,8 @@ import (
 
 // Lister lists prices: a price store, or a node that is asked for them.
 type Lister interface {
-	// List returns rows, the newest rounds first, and in a round by pair. Of several rows for a pair and round
-	// the first is the one that readers choose: "the lower created_time, then the lower id".
+	// List returns rows, the newest rounds first, and in a round by pair. Of several rows for a pair and
+	// round the first is the one that readers choose: the lower created_time, then the lower id (rule 8.6).
 	List(ctx context.Context, q Query) (Page, error)
 }
 

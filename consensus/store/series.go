@@ -13,9 +13,9 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// Series reads the prices of one network as time series, for the API, the commands and the page: candles
-// and the change of each pair. Of several rows for a pair and round it takes "the lower created_time, then
-// the lower id". It checks no signatures. It is safe for concurrent use.
+// Series reads the prices of one network as time series, for the API, the commands and the page: candles and
+// the change of each pair. Of several rows for a pair and round it takes the lower created_time, then the
+// lower id (rule 8.6). It checks no signatures. It is safe for concurrent use.
 type Series struct {
 	network string
 	pace    Pace

@@ -40,7 +40,7 @@ func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, e
 	status := own.status(term.Members)
 	status.Roster = m.summarizeRoster(now)
 	if status.GetRoster() != nil {
-		// "GP_SIGNERS and GP_MINIMUMSIGNERCOUNT are those of the running round"
+		// Rule 9.4: GP_SIGNERS and GP_MINIMUMSIGNERCOUNT are those of the running round.
 		maps.Copy(status.GetSettings(), termSettings(term))
 	}
 	data, err := consensus.NewHeartbeat(m.domain, key, now, status)
@@ -66,7 +66,7 @@ func (o *Own) status(roster []signing.Address) *wire.Status {
 	for name, value := range o.Settings {
 		settings[name] = shorten(value)
 	}
-	// "a bit (lowest first) and [..] a number for each member, by address"
+	// Rule 8.7: a bit (lowest first) and a number for each member, by address.
 	connected := make([]byte, (len(roster)+7)/8)
 	received := make([]uint32, len(roster))
 	for i, a := range roster {
@@ -90,7 +90,7 @@ func (o *Own) status(roster []signing.Address) *wire.Status {
 	}
 }
 
-// shorten returns the value of a setting "as text or its keccak256 if longer than 64 bytes".
+// shorten returns the value of a setting as text or its keccak256 if longer than 64 bytes (rule 8.7).
 func shorten(value string) string {
 	if len(value) <= maxText {
 		return value
@@ -134,7 +134,7 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	}
 	m.record(now, h)
 
-	// "It is passed on if it is alive, two an interval."
+	// Rule 8.7: it is passed on if it is alive, two an interval.
 	isThird := now.Sub(h.passedOn[0]).Abs() < m.interval()
 	if !m.alive(now, h) || isThird {
 		return ignored("heartbeat by a wrong clock, or the third of an interval")
@@ -149,8 +149,8 @@ func (m *Members) wants(now time.Time, h *heartbeat) bool {
 	if last == nil {
 		return !m.full() || m.longestSilent(now) != nil
 	}
-	// "A heartbeat replaces the last one of its signer if its clock is later, or if it is alive and the last
-	// one is not"
+	// Rule 8.7: a heartbeat replaces the last one of its signer if its clock is later, or if it is alive and
+	// the last one is not.
 	revives := m.alive(now, h) && !m.alive(now, last)
 	return h.Clock.After(last.Clock) || revives
 }

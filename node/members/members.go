@@ -1,5 +1,5 @@
 // Package members tracks the members of a network by their heartbeats. It does no I/O and has no clock: every
-// call gets the time. Comments in quotation marks quote docs/protocol.md.
+// call gets the time. Numbered rules are those of docs/protocol.md.
 //
 // heartbeat.go makes and receives heartbeats. The other files answer questions from the last heartbeat of
 // each member: who writes to the price store (store.go), how the members are (network.go), who has the same
@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// "every 15 s (x members / 64 beyond 64) from each member"
+	// Rule 8.7: every 15 s (x members / 64 beyond 64) from each member.
 	shortestInterval = 15 * time.Second
 	manyMembers      = 64
-	// "A member is alive if its last heartbeat's clock is within three intervals of this node's."
+	// Rule 8.7: a member is alive if its last heartbeat's clock is within three intervals of this node's.
 	aliveIntervals = 3
 	// maxOpen bounds the remembered members of an open network.
 	maxOpen = 256

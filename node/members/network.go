@@ -178,7 +178,7 @@ func (m *Members) protocols(a signing.Address, h *heartbeat) []uint32 {
 		return nil
 	}
 	named := h.Status.GetProtocols()
-	if len(named) == 0 { // "A member that names none speaks 2."
+	if len(named) == 0 { // a member that names none speaks 2 (rule 8.7).
 		return []uint32{2}
 	}
 	return named[:min(len(named), maxProtocols)]
@@ -272,8 +272,8 @@ func (n *Network) OtherProtocol(a signing.Address) uint32 {
 	return theirs[0]
 }
 
-// AllConnected reports whether "its peers are the other members, and the heartbeat of each says that it is
-// connected to all others". peers are the addresses of all peers on this node's topics.
+// AllConnected reports whether its peers are the other members, and the heartbeat of each says that it is
+// connected to all others (rule 5.2). peers are the addresses of all peers on this node's topics.
 func (m *Members) AllConnected(now time.Time, peers []signing.Address) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -72,8 +72,8 @@ type rosterView struct {
 	lastChange    consensus.Round
 }
 
-// viewOf reads a status for the round of now. The status may be of an earlier round: "Once the next or the
-// last change of a heartbeat has begun, the receiver takes its digest as the sender's running one".
+// viewOf reads a status for the round of now. The status may be of an earlier round: once the next or the
+// last change of a heartbeat has begun, the receiver takes its digest as the sender's running one (rule 9.4).
 func viewOf(status *wire.Status, now time.Time) rosterView {
 	summary := status.GetRoster()
 	quorum, _ := strconv.Atoi(status.GetSettings()[quorumSetting]) // 0 if it names none
@@ -150,8 +150,8 @@ func (m *Members) countVotes(now time.Time) *vote {
 	return votes
 }
 
-// countDisconnected keeps a late node outvoted after the others have disconnected it: "If more than half of
-// the members last disagreed with it and knew of a later change, they count as alive".
+// countDisconnected keeps a late node outvoted after the others have disconnected it: if more than half of
+// the members last disagreed with it and knew of a later change, they count as alive (rule 9.5).
 func (m *Members) countDisconnected(now time.Time, votes *vote) {
 	newer := map[signing.Address]*rosterView{}
 	for a, h := range m.heard {
@@ -191,8 +191,8 @@ func (v *vote) count(a signing.Address, view *rosterView) {
 	}
 }
 
-// outvoted reports whether "more members that are alive disagree with it than agree, or as many and one of
-// them has a larger quorum".
+// outvoted reports whether more members that are alive disagree with it than agree, or as many and one of
+// them has a larger quorum (rule 9.5).
 func (v *vote) outvoted() bool {
 	return v.different > v.same || v.different == v.same && v.largerQuorum
 }

@@ -13,11 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Writes reports whether this node writes to a price store in the window of now: "of the members that are
+// Writes reports whether this node writes to a price store in the window of now: of the members that are
 // alive and name the same store, the one with the lowest keccak256(floor(unix time / GP_FLUSHINTERVAL),
-// address)".
+// address) (rule 8.2).
 func (m *Members) Writes(now time.Time, store string, window time.Duration) bool {
-	if m.policy.Open() { // "as does every node of an open network"
+	if m.policy.Open() { // as does every node of an open network (rule 8.2)
 		return true
 	}
 	own := writerHash(now, window, m.self)
@@ -25,7 +25,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	rosters := m.countVotes(now)
-	// "An outvoted node has no turn"
+	// Rule 9.5: an outvoted node has no turn.
 	if rosters.outvoted() || m.awaitsVotes(now, rosters) {
 		return false
 	}
@@ -35,7 +35,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 		if !hasTurns || m.heard[a].Status.GetStore() != store {
 			continue
 		}
-		// "a node that is no member writes only if no member shares its store"
+		// Rule 8.2: a node that is no member writes only if no member shares its store.
 		if !isMember || bytes.Compare(writerHash(now, window, a), own) < 0 {
 			return false
 		}
@@ -43,8 +43,8 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 	return true
 }
 
-// awaitsVotes reports whether a node has just started, and may yet hear that its file is out of date: "until
-// more than half of the members agree with it, for two intervals of heartbeats at most".
+// awaitsVotes reports whether a node has just started, and may yet hear that its file is out of date: until
+// more than half of the members agree with it, for two intervals of heartbeats at most (rule 9.5).
 func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
 	if !rosters.own.dated || m.own == nil {
 		return false
@@ -71,7 +71,7 @@ func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.D
 		share := gap * time.Duration(binary.BigEndian.Uint16(own)) / (1 << 16)
 		return time.Duration(len(members))*gap + share
 	}
-	// "one gap for each member of the roster with a lower hash, alive or not"
+	// Rule 8.3: one gap for each member of the roster with a lower hash, alive or not.
 	var delay time.Duration
 	for _, member := range members {
 		if bytes.Compare(writerHash(now, window, member), own) < 0 {

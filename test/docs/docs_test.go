@@ -309,6 +309,29 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+// TestRuleNumbers: each rule that the code cites is in the specification.
+func TestRuleNumbers(t *testing.T) {
+	t.Parallel()
+	protocol := read(t, "docs/protocol.md")
+	citation := regexp.MustCompile(`\b[Rr]ule (\d+\.\d+)`)
+	cited := 0
+	err := filepath.WalkDir(root, func(path string, _ os.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(path, ".go") {
+			return err
+		}
+		for _, m := range citation.FindAllStringSubmatch(read(t, strings.TrimPrefix(path, root)), -1) {
+			cited++
+			if !strings.Contains(protocol, "\n**"+m[1]+" ") && !strings.Contains(protocol, "\n**"+m[1]+"**") {
+				t.Errorf("%s cites rule %s, which docs/protocol.md does not have", path, m[1])
+			}
+		}
+		return nil
+	})
+	if err != nil || cited == 0 {
+		t.Errorf("found %d citations: %v", cited, err)
+	}
+}
+
 // TestDependencies: docs/dependencies.md has a line for each direct dependency.
 func TestDependencies(t *testing.T) {
 	t.Parallel()

@@ -1,4 +1,4 @@
-// Package copies decides whether a node passes on the messages of a round. Comments in quotation marks quote
+// Package copies decides whether a node passes on the messages of a round. See rules 5.1 to 5.3 in
 // docs/protocol.md.
 //
 // Each node sends its own messages to all its peers. If those pass them on, each message of four nodes

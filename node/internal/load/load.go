@@ -1,5 +1,5 @@
 // Package load finds out whether a node's machine keeps up with its rounds, and how many of its pairs the
-// node leaves out if it does not. Comments in quotation marks quote docs/protocol.md.
+// node leaves out if it does not. Numbered rules are those of docs/protocol.md.
 //
 // A late attempt alone proves nothing, because peers and exchanges can be late too. So the node also measures
 // its own work, by the time that passes. That includes the waits for a CPU, whatever their cause: a slow
@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// "A node is busy for 8 attempts after a heavy one"
+	// Rule 6.2: a node is busy for 8 attempts after a heavy one.
 	busyAttempts = 8
 	// overrunsInARow keeps a single pause of the machine from costing the prices of further rounds. It also
 	// gives a smaller part the time to show its effect.
@@ -60,7 +60,7 @@ type Attempt struct {
 	Took     time.Duration // as in [consensus.Pace]
 }
 
-// used returns "how much of the time that its sources left" the node needed, in percent.
+// used returns how much of the time that its sources left (rule 6.1) the node needed, in percent.
 func (a Attempt) used() int {
 	if a.Took >= a.Length {
 		return overrun
@@ -84,7 +84,7 @@ func (g *Gauge) EndAttempt(a Attempt) consensus.Load {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	worked := time.Duration(g.worked.Swap(0))
-	heavy := worked > a.Length/8 // "the node's own work took more than an eighth of it"
+	heavy := worked > a.Length/8 // the node's own work took more than an eighth of it (rule 6.1)
 	g.busyLeft = max(0, g.busyLeft-1)
 	if heavy {
 		g.busyLeft = busyAttempts

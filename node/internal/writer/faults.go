@@ -52,8 +52,8 @@ func (c *canary) isGone() bool {
 	return c.saved.ID != signing.Digest{} && c.searched && !c.found
 }
 
-// checkSetBack ends a turn. It moves the canary on, or makes all prices due again if "the row with the
-// highest created_time that the node saw is gone in two of its turns in a row".
+// checkSetBack ends a turn. It moves the canary on, or makes all prices due again if the row with the highest
+// created_time that the node saw is gone in two of its turns in a row (rule 8.6).
 func (w *Writer) checkSetBack(ctx context.Context, c *canary) error {
 	if !c.isGone() {
 		w.canaryMissed = 0

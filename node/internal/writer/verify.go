@@ -31,7 +31,7 @@ type rowVerdict int
 
 const (
 	rowIsFalse rowVerdict = iota
-	// rowIsForeign has "good signatures, but of no quorum that the node knows". That is no alarm.
+	// rowIsForeign has good signatures, but of no quorum that the node knows (rule 8.6). That is no alarm.
 	rowIsForeign
 	rowHolds
 )
@@ -96,8 +96,8 @@ func (v *rowVerifier) knowsSignatures(row *consensus.Row, certificate *store.Kep
 	return slices.Equal(row.SignData, known)
 }
 
-// verifyProof verifies a row "by the members and quorum of its round, with a plain list also by those kept
-// with its own certificate".
+// verifyProof verifies a row by the members and quorum of its round, with a plain list also by those kept
+// with its own certificate (rule 8.4).
 func (v *rowVerifier) verifyProof(row *consensus.Row, due *duePrice) error {
 	err := v.byRound.Verify(row)
 	if due == nil || !errors.Is(err, global.ErrQuorum) {

@@ -65,7 +65,7 @@ func (w *Writer) Run(ctx context.Context) {
 	err := w.connect(ctx) // heartbeats need the store's id
 	w.recordResult(ctx, err)
 	flushed := w.runningWindow()
-	// "A node writes nothing in its first 5 s". Otherwise nodes that start together would all write.
+	// Rule 8.2: a node writes nothing in its first 5 s. Otherwise nodes that start together would all write.
 	if !global.Wait(ctx, startDelay) {
 		return
 	}
@@ -126,7 +126,8 @@ const (
 
 // runTurn stores the prices that are due.
 func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
-	// "A node with a file writes no round that has not begun by its own clock." It may be outvoted in it.
+	// Rule 9.5: a node with a file writes no round that has not begun by its own clock. It may be outvoted in
+	// it.
 	var below consensus.Round
 	if w.Policy.Members().Dated() {
 		below = w.runningRound() + 1
@@ -148,7 +149,7 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
 // storeDuePrices works through the due prices in batches, the newest rounds first, until the window ends.
 func (t *turn) storeDuePrices(ctx context.Context) error {
 	window := t.runningWindow()
-	settled := t.Now().Add(-t.SettlePeriod) // "A price is due GP_SETTLEPERIOD after its last attestation."
+	settled := t.Now().Add(-t.SettlePeriod) // a price is due GP_SETTLEPERIOD after its last attestation (rule 8.2).
 	t.dueCutoff = settled
 	due, err := t.Journal.DuePrices(ctx, settled, t.below, writeBatch)
 	if err != nil {
@@ -178,9 +179,9 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 	}
 }
 
-// storeBatch costs "one SELECT and one INSERT".
+// storeBatch costs one SELECT and one INSERT (rule 8.4).
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
-	// "Nobody writes a certificate that lacks the quorum of its round." The reviewer soon shelves it.
+	// Rule 9.5: nobody writes a certificate that lacks the quorum of its round. The reviewer soon shelves it.
 	fails := func(kept store.Kept) bool { return !past.StillCounts(&t.Policy, kept.Certificate) }
 	b := newBatch(t.Policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
 	entries, err := t.Prices.Read(ctx, b.rows, extraIDs)
@@ -212,8 +213,8 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 	return errors.Join(insertErr, markErr)
 }
 
-// matchRows "takes a price as stored if a row for its pair and round holds, of whatever certificate". Of
-// several such rows the first counts, as it does for readers.
+// matchRows takes a price as stored if a row for its pair and round holds, of whatever certificate
+// (rule 8.4). Of several such rows the first counts, as it does for readers.
 func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 	found := make([]store.Outcome, 0, len(entries))
 	for _, entry := range entries {
@@ -327,7 +328,8 @@ func (b batch) missingRows(stored int) []consensus.Row {
 
 func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }
 
-// Schedule says whose turn it is: "In each window of GP_FLUSHINTERVAL one node writes". members.Members is one.
+// Schedule says whose turn it is: in each window of GP_FLUSHINTERVAL one node writes (rule 8.2).
+// members.Members is one.
 type Schedule interface {
 	// Writes reports whether this node writes in the window of a time, if it uses the store with this id.
 	Writes(now time.Time, store string, window time.Duration) bool
@@ -358,8 +360,8 @@ func (w *Writer) connect(ctx context.Context) error {
 
 func (w *Writer) hasTurn() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
 
-// mustLookUp keeps the outbox of a node without turns from growing for ever: "a node that is no member looks
-// its prices up when they are due for as many windows as there are members".
+// mustLookUp keeps the outbox of a node without turns from growing for ever: a node that is no member looks
+// its prices up when they are due for as many windows as there are members (rule 8.4).
 func (w *Writer) mustLookUp() bool {
 	oldest := w.State().Backlog.Since
 	term := w.Policy.At(w.Now())
