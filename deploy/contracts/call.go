@@ -45,7 +45,7 @@ func (c Call) Calldata() ([]byte, error) {
 	if err := CheckTerm(c.Term); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", c.Function, err)
 	}
-	compiled, err := Read("GossipPrice")
+	compiled, err := readGossipPrice()
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"sync"
 
 	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
@@ -37,6 +38,9 @@ func Read(name string) (Contract, error) {
 	}
 	return c, nil
 }
+
+// readGossipPrice parses the contract once. The result is shared, so callers must not change it.
+var readGossipPrice = sync.OnceValues(func() (Contract, error) { return Read("GossipPrice") })
 
 // Report is what GossipPrice.update and GossipPrice.read take: prices of one certificate, and what proves them.
 type Report struct {
@@ -100,7 +104,7 @@ func NewReport(rows []consensus.Row) (Report, error) {
 
 // Calldata returns what a transaction has to carry to call GossipPrice.update with the report.
 func (r *Report) Calldata() ([]byte, error) {
-	c, err := Read("GossipPrice")
+	c, err := readGossipPrice()
 	if err != nil {
 		return nil, err
 	}

@@ -68,7 +68,7 @@ type Deployed struct {
 // Open asks the contract at an address for what never changes. The error wraps ErrNoContract if the address
 // has no code. Nothing needs to be closed.
 func Open(ctx context.Context, chain bind.ContractCaller, address common.Address) (*Deployed, error) {
-	compiled, err := Read("GossipPrice")
+	compiled, err := readGossipPrice()
 	if err != nil {
 		return nil, err
 	}
@@ -316,7 +316,7 @@ func reword(err error) (rewording, bool) {
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
 		better = rewording{status, fmt.Errorf("the RPC answers %w", status)}
 	}
-	compiled, _ := Read("GossipPrice") // without it a revert only lacks its name
+	compiled, _ := readGossipPrice() // without it a revert only lacks its name
 	if refusal, refused := findRefusal(better.cause, &compiled.ABI); refused {
 		better.words = refusal
 	}
