@@ -100,11 +100,7 @@ func (h *history) compare() (kept int) {
 // Whatever is pushed, kept and revoked, the contract has the newest prices without a gap, and no others.
 func TestHistory(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(8)
-	if testing.Short() {
-		seeds = 1
-	}
-	for seed := range seeds {
+	for seed := range uint64(historySeeds) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		h := newHistory(t)
 		for step := range 120 {

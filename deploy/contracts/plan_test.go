@@ -308,7 +308,7 @@ func randomContract(t *testing.T, random *rand.Rand, keys []signing.Key, wanted 
 func TestPlanEndsDifferences(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
-	for seed := range uint64(40) {
+	for seed := range uint64(planSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
