@@ -5,6 +5,7 @@
 package relay
 
 import (
+	"fmt"
 	"math/big"
 	"net/http"
 	"slices"
@@ -37,14 +38,15 @@ func (r *running) expectAllPairs() {
 func TestMorePairsThanFit(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		r := w.start(pairs(1000))
+		r := w.start(pairs(manyPairs))
 		r.give(w.rows(3000, r.Pairs)...)
 		w.wait(40 * time.Second)
 		r.expectReady("after the first prices")
 		r.give(w.rows(6000, r.Pairs)...)
 		r.stayReady(35 * time.Second)
 		r.expectNoWarning()
-		if last := w.latest(r.Pairs[999]); w.paid() != 20 || last != "6999.00" {
+		last := w.latest(r.Pairs[manyPairs-1])
+		if w.paid() != 2*manyPairs/sender.MaxPrices || last != fmt.Sprintf("%d.00", 6000+manyPairs-1) {
 			w.t.Errorf("%d transactions, and the last pair has %s", w.paid(), last)
 		}
 	})

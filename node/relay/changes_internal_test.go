@@ -14,6 +14,9 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 )
 
+// termLength is longer than the contract's maxAge, and than the time in which all quorums sign their prices.
+const termLength = 4 * time.Minute
+
 // subsets returns each choice of so many letters.
 func subsets(letters string, size int) (all []string) {
 	if size == 0 {
@@ -94,12 +97,12 @@ func TestChangeOrders(t *testing.T) {
 				contractTerms = append(contractTerms, contract)
 			}
 			with(t, firstRelease, func(w *world) {
-				r := w.start(w.withRoster(networkTerms...))
+				r := w.start(w.withRoster(termLength, networkTerms...))
 				lost := 0
 				for i, term := range networkTerms {
 					w.configure(contractTerms[i])
 					lost += r.countLost(term)
-					w.skip(time.Hour)
+					w.skip(termLength)
 				}
 				if lost != test.lost {
 					w.t.Errorf("%d prices are lost, want %d", lost, test.lost)
@@ -116,9 +119,9 @@ func TestScheduledChange(t *testing.T) {
 		before, after string
 		notice        time.Duration
 	}{
-		"add":                   {"3abcd", "4abcde", 30 * time.Minute},
-		"remove":                {"4abcde", "3bcde", 30 * time.Minute},
-		"replace at one date":   {"3abcd", "3bcde", 30 * time.Minute},
+		"add":                   {"3abcd", "4abcde", 2 * idleInterval},
+		"remove":                {"4abcde", "3bcde", 2 * idleInterval},
+		"replace at one date":   {"3abcd", "3bcde", 2 * idleInterval},
 		"replace at short call": {"3abcd", "3bcde", 2 * time.Second},
 		"lower at short call":   {"4abcd", "3abcd", 2 * time.Second},
 	} {
@@ -126,8 +129,8 @@ func TestScheduledChange(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {
 				w.configure(test.before)
-				date := time.Now().Add(time.Hour)
-				r := w.start(w.withRoster(test.before, test.after))
+				date := time.Now().Add(termLength)
+				r := w.start(w.withRoster(termLength, test.before, test.after))
 				schedule := func() { w.govern("schedule", test.after, uint64(date.Unix())) }
 				if test.notice > time.Minute {
 					w.skip(time.Until(date) - test.notice)

@@ -22,9 +22,9 @@ func TestChecksFollowRoster(t *testing.T) {
 			expectWords(w.t, fmt.Sprint(r.Checks()), words...)
 		}
 		expectAfter(2*time.Second, "failing read roster")
-		writeRoster(w.t, r.SignersFile, time.Now(), "3abcd")
+		writeRoster(w.t, r.SignersFile, time.Now(), time.Hour, "3abcd")
 		expectAfter(11*time.Second, "contract ok")
-		writeRoster(w.t, r.SignersFile, time.Now(), "3abcd", "3bcde")
+		writeRoster(w.t, r.SignersFile, time.Now(), time.Hour, "3abcd", "3bcde")
 		expectAfter(11*time.Second, "contract warning from")
 		expectAfter(time.Hour, "contract warning at present")
 	})
@@ -34,7 +34,7 @@ func TestAdviceToSchedule(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		date := time.Now().Add(time.Hour)
-		r := w.start(w.withRoster("3abcd", "3bcde"))
+		r := w.start(w.withRoster(time.Hour, "3abcd", "3bcde"))
 		call := fmt.Sprintf("], 3, %d) before %s", date.Unix(), date.UTC().Format(time.RFC3339))
 		expectWords(w.t, fmt.Sprint(r.Checks()), "contract warning", "sends schedule([0x", call)
 		w.govern("schedule", "3bcde", uint64(date.Unix()))
@@ -48,7 +48,7 @@ func TestAdviceToSchedule(t *testing.T) {
 func TestWarningsLeaveRelayReady(t *testing.T) {
 	t.Parallel()
 	with(t, firstRelease, func(w *world) {
-		r := w.startReady(w.withRoster("3abcd", "2abc"))
+		r := w.startReady(w.withRoster(time.Hour, "3abcd", "2abc"))
 		w.check(os.Remove(r.SignersFile))
 		r.stayReady(11 * time.Second)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "roster warning read roster", "contract warning from")
@@ -75,7 +75,7 @@ func TestAdviceForFirstRelease(t *testing.T) {
 		{"3abc", "3abc 2abc", "configure([a,b,c], 2, 90) before"},
 	} {
 		path := filepath.Join(t.TempDir(), "roster.txt")
-		writeRoster(t, path, start, strings.Fields(test.network)...)
+		writeRoster(t, path, start, time.Hour, strings.Fields(test.network)...)
 		file, err := roster.Open(path, 0, start)
 		if err != nil {
 			t.Fatal(err)

@@ -15,14 +15,14 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// writeRoster writes terms that follow each other: the second an hour after start, the third two hours.
-func writeRoster(t *testing.T, path string, start time.Time, terms ...string) {
+// writeRoster writes terms that follow each other from start on, each of the same length.
+func writeRoster(t *testing.T, path string, start time.Time, length time.Duration, terms ...string) {
 	t.Helper()
-	date := func(name string, hours int) string {
-		if hours == 0 || hours == len(terms) {
+	date := func(name string, index int) string {
+		if index == 0 || index == len(terms) {
 			return ""
 		}
-		return name + "=" + start.Add(time.Duration(hours)*time.Hour).UTC().Format(time.RFC3339)
+		return name + "=" + start.Add(time.Duration(index)*length).UTC().Format(time.RFC3339)
 	}
 	var text bytes.Buffer
 	for i, term := range terms {
@@ -36,12 +36,12 @@ func writeRoster(t *testing.T, path string, start time.Time, terms ...string) {
 	}
 }
 
-// withRoster gives a relay a roster that changes each hour from now on, and makes each price due.
-func (w *world) withRoster(terms ...string) func(*Options) {
+// withRoster gives a relay a roster that changes after each length of time, and makes each price due.
+func (w *world) withRoster(length time.Duration, terms ...string) func(*Options) {
 	return func(o *Options) {
 		o.Threshold = 0
 		o.SignersFile = filepath.Join(o.DataDir, "roster.txt")
-		writeRoster(w.t, o.SignersFile, time.Now(), terms...)
+		writeRoster(w.t, o.SignersFile, time.Now(), length, terms...)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestUnfitSigners(t *testing.T) {
 func TestStolenKey(t *testing.T) {
 	t.Parallel()
 	withBoth(t, func(w *world) {
-		r := w.startReady(w.withRoster("3abcd", "3bcde"))
+		r := w.startReady(w.withRoster(time.Hour, "3abcd", "3bcde"))
 		if r.log.count("needs other settings") != 1 {
 			w.t.Errorf("want one warning: %s", r.log)
 		}
@@ -152,9 +152,9 @@ func TestStolenKey(t *testing.T) {
 func TestNewRosterDropsForgedPrice(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		r := w.start(w.withRoster("3abcd"))
+		r := w.start(w.withRoster(time.Hour, "3abcd"))
 		r.give(w.rowAt(time.Now().Add(20*time.Second), "9000", "abc"))
-		writeRoster(w.t, r.SignersFile, time.Time{}, "3bcd")
+		writeRoster(w.t, r.SignersFile, time.Time{}, time.Hour, "3bcd")
 		w.wait(30 * time.Second)
 		w.expect("the forged price", "none", 0)
 		r.give(w.rowAt(time.Now().Add(-20*time.Second), "3000", "bcd"))

@@ -166,11 +166,17 @@ func (l *logBook) String() string {
 
 func (l *logBook) count(words string) int { return strings.Count(l.String(), words) }
 
+// testKeys are five members, the owner and three payers. They are derived once, because that is slow.
+var testKeys struct {
+	once sync.Once
+	all  []signing.Key
+}
+
 func keysOf(t *testing.T, letters string) (keys []signing.Key) {
 	t.Helper()
-	all := forge.Keys(t, 9)
+	testKeys.once.Do(func() { testKeys.all = forge.Keys(t, 9) })
 	for _, letter := range letters {
-		keys = append(keys, all[letter-'a'])
+		keys = append(keys, testKeys.all[letter-'a'])
 	}
 	return keys
 }

@@ -27,7 +27,6 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/test/forge"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -76,7 +75,7 @@ func withBoth(t *testing.T, test func(*world)) {
 // with runs a test with one contract. It begins at noon, so that no day ends unless the test wants that.
 func with(t *testing.T, file string, test func(*world), options ...chainOption) {
 	t.Helper()
-	keys := forge.Keys(t, 9)[5:]
+	keys := keysOf(t, "fghi")
 	chain := newBackend(t, keys, options)
 	noon := time.Now().Truncate(24 * time.Hour).Add(36 * time.Hour)
 	synctest.Test(t, func(t *testing.T) {

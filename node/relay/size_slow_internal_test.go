@@ -1,0 +1,5 @@
+//go:build slow
+
+package relay
+
+const manyPairs = 1000
