@@ -1,7 +1,7 @@
 // Package node is a whole gossip node: it observes prices, co-signs the answers of others and stores what a
 // quorum signed.
 //
-// A price passes four parts, each in the file of its name: observer, signer, keeper, writer. The syncer
+// A price passes the observer, the signer, the keeper and the writer (in internal/writer). The syncer
 // fetches what the node has missed. This file makes the parts, and runs them.
 package node
 

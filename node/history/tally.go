@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxTallies   = 16   // "observations that came in the last 16 rounds"
+	maxTallies   = 16   // Rule 8.7: heartbeats count the observations of the last 16 rounds.
 	maxObservers = 1024 // the largest roster
 	minFarRounds = 3    // for a pair that this node observes in some rounds only
 )
