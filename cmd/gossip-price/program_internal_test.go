@@ -166,6 +166,8 @@ func TestConfig(t *testing.T) {
 	}
 	expect(t, 0, "# how long after its last signature", "", "", "config", "--explain")
 	expect(t, 0, `"GP_SETTLEPERIOD":"7s"`, "", "", "config", "--json")
+	t.Setenv("GP_EXTERNALADDR", "/ip4/10.0.0.7")
+	expect(t, 0, "GP_SETTLEPERIOD", "warning: GP_EXTERNALADDR", "", "config")
 	if out := expect(t, 0, "--database", "", "", "devnet", "--help"); strings.Contains(out, "secret") {
 		t.Errorf("a password is shown:\n%s", out)
 	}

@@ -64,7 +64,7 @@ func arrows() map[string][]string {
 		"deploy/contracts": {"consensus", "consensus/roster", "consensus/signing"},
 		"node/relay": {
 			"consensus", "consensus/roster", "consensus/signing", "deploy/contracts", "global/config",
-			"node/api", "node/health",
+			"node/api", "node/health", "node/internal/faultlog",
 		},
 		"deploy/contracts/demo": {
 			"consensus/signing", "deploy/contracts", "global/config", "node/api", "node/devnet", "node/relay",

@@ -30,6 +30,9 @@ func ConfigCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		for _, warning := range cfg.Warnings() {
+			fmt.Fprintln(env.Stderr, "warning:", warning)
+		}
 		if *asJSON {
 			values := make(map[string]string)
 			for _, s := range cfg.Values() {

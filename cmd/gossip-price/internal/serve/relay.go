@@ -27,7 +27,11 @@ If GP_SIGNERS names a file, the relay follows it, and warns before the contract 
 			if err != nil {
 				return err
 			}
-			return relay.Serve(c.Context(), settings, env.Logger(cfg.LogLevel, cfg.LogFormat), env.Version)
+			log := env.Logger(cfg.LogLevel, cfg.LogFormat)
+			for _, warning := range cfg.Warnings() {
+				log.Warn(warning)
+			}
+			return relay.Serve(c.Context(), settings, log, env.Version)
 		},
 	}
 }
