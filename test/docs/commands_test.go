@@ -14,6 +14,7 @@ func elsewhere() map[string]string {
 	return map[string]string{
 		"go install":            ".ci/run has the tests",
 		"go test ./...":         "these are the steps of .ci/run",
+		"flowchart TD":          "a Mermaid diagram, not a command",
 		"systemctl enable":      "needs systemd as the first process. follow.sh runs the node as the unit does",
 		"export GP_RELAYRPC":    "needs a chain. The tests of node/relay have one",
 		"cast send CONTRACT":    "needs a chain, and a program of Foundry's",
