@@ -160,6 +160,9 @@ linters:
       - path: _test\.go$
         linters: [noctx]
         text: httptest.NewRequest
+      # Closing the database closes its prepared statements, and ending a transaction closes its copies of them.
+      - path: ^consensus/store/journal\.go$
+        linters: [sqlclosecheck]
       # Examples are written as their readers would.
       - path: ^docs/examples/
         linters: [depguard, forbidigo]

@@ -114,7 +114,7 @@ done or is not well, 2 if the command was asked wrongly.`,
 		read.PricesCommand(env), read.CandlesCommand(env), read.PairsCommand(env),
 		inspect.StatusCommand(env), inspect.WhyCommand(env), contract.CalldataCommand(env))
 	addGroup(root, "check", "Check:",
-		verify.Command(env), inspect.DoctorCommand(env), inspect.HealthcheckCommand(env), p.versionCommand())
+		verify.Command(env), inspect.DoctorCommand(env), inspect.HealthcheckCommand(), p.versionCommand())
 	addGroup(root, "operate", "Operate:",
 		operate.OrgCommand(env), contract.Command(env), operate.KeygenCommand(env),
 		operate.ConfigCommand(env), operate.MigrateCommand(env))

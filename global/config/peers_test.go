@@ -15,7 +15,7 @@ func TestAddressWithoutPortIsSkipped(t *testing.T) {
 		portless = "/dns4/boot.example"
 		id       = "/p2p/" + peerID
 	)
-	for _, test := range []struct{ name, value, bootstrap, external string }{
+	for _, test := range []struct{ name, value, bootstrap, external string }{ //nolint:paralleltest // load sets the environment
 		{"GP_BOOTSTRAPADDR", portless + id + "," + usable + id, "[{" + peerID + ": [" + usable + "]}]", "[]"},
 		{"GP_BOOTSTRAPADDR", portless + id, "[{" + peerID + ": []}]", "[]"},
 		{"GP_EXTERNALADDR", usable + "," + portless, "[]", "[" + usable + "]"},

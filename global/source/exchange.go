@@ -53,7 +53,7 @@ const (
 )
 
 // Exchanges returns the table of sources.
-func Exchanges() []Exchange {
+func Exchanges() []Exchange { //nolint:funlen // a table
 	return []Exchange{
 		{
 			Name:    "coinbase",

@@ -41,7 +41,7 @@ import (
 // the step "network" belong together, so record them in one run. Steps can be run alone:
 // -run TestRecord/COMMIT/commands.
 func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of some seconds
-	for _, release := range releases {
+	for _, release := range releases { //nolint:paralleltest // as above
 		t.Run(release.commit, func(t *testing.T) {
 			step := func(name string, record func(*recorder)) {
 				t.Run(name, func(t *testing.T) { record(&recorder{T: t, release: release, program: release.program(t)}) })

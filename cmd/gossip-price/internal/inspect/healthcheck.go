@@ -13,7 +13,7 @@ import (
 )
 
 // HealthcheckCommand returns the command healthcheck.
-func HealthcheckCommand(env *cli.Env) *cobra.Command {
+func HealthcheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "healthcheck",
 		Short: "For containers: exit code 0 if the node answers, with --ready if it is ready",

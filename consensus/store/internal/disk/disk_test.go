@@ -101,11 +101,11 @@ func TestCloseWaitsForAllSlots(t *testing.T) {
 		q := disk.NewQueue(3)
 		began := time.Now()
 		for _, took := range []time.Duration{time.Minute, time.Hour} {
-			work := func() error {
+			job := disk.Job{Work: func() error {
 				<-time.After(took)
 				return nil
-			}
-			go func() { _ = q.Run(t.Context(), disk.Job{Work: work}) }()
+			}}
+			go func() { _ = q.Run(t.Context(), job) }()
 		}
 		synctest.Wait()
 		err := q.Close(t.Context(), disk.Limit{}, func() error { return nil })
