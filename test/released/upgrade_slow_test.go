@@ -62,7 +62,10 @@ func upgrade(t *testing.T, r release, address string) {
 		awaitReady(t, p)
 	}
 	first := time.Now().Add(interval).Truncate(interval)
-	<-time.After(interval) // a round of two old nodes and two new ones
+	// Neither version has a quorum alone, so this row proves that they sign together.
+	cluster.Eventually(t, time.Minute, "a round of both versions is stored", func() bool {
+		return len(count(t, address, first, first)) > 0
+	})
 
 	restart(t, today, c.Nodes[1], c.Nodes[2], bootstrap)
 	migrate(t, today, address, "--decimals", "signed")
