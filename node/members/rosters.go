@@ -334,6 +334,9 @@ func (m *Members) checkRosters(found findings, now time.Time, votes *vote) {
 
 // firstUnknownChange returns the running or coming change that another node lacks, or 0.
 func (m *Members) firstUnknownChange(now time.Time, votes *vote, other *rosterView) consensus.Round {
+	if !votes.own.dated {
+		return 0
+	}
 	periods := m.policy.Members().PeriodsFrom(m.policy.RoundAt(now).Start())
 	if votes.own.agreesSoFar(other) {
 		periods = periods[1:]

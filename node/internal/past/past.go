@@ -26,14 +26,6 @@ func FromJournal(recorded store.Term) roster.Term {
 	return roster.Plain(recorded.Roster, recorded.Quorum).Periods()[0].Term
 }
 
-// Term returns the members and the quorum of a round for which the journal has recorded a term.
-func Term(policy *consensus.Policy, round consensus.Round, recorded store.Term) roster.Term {
-	if members := policy.Members(); members.Dated() {
-		return members.At(round.Start())
-	}
-	return FromJournal(recorded)
-}
-
 // StillCounts reports whether a certificate of the journal has the quorum of its round. It can lose the quorum
 // only when a new roster file arrives late.
 func StillCounts(policy *consensus.Policy, c *consensus.Certificate) bool {

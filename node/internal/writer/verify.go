@@ -100,10 +100,10 @@ func (v *rowVerifier) knowsSignatures(row *consensus.Row, certificate *store.Kep
 // with its own certificate (rule 8.4).
 func (v *rowVerifier) verifyProof(row *consensus.Row, due *duePrice) error {
 	err := v.byRound.Verify(row)
-	if due == nil || !errors.Is(err, global.ErrQuorum) {
+	if due == nil || !errors.Is(err, global.ErrQuorum) || v.policy.Members().Dated() {
 		return err
 	}
-	then := past.Term(v.policy, row.Round(), due.certificate.Term)
+	then := past.FromJournal(due.certificate.Term)
 	return consensus.NewVerifier(then.Has, then.Quorum).Verify(row)
 }
 
