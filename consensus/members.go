@@ -70,15 +70,9 @@ func (p *Policy) LeaveRound(a signing.Address, now time.Time) Round {
 // Open reports whether the network has no roster. Everybody is then a member.
 func (p *Policy) Open() bool { return p.Dated == nil && len(p.Roster) == 0 }
 
-// Member reports whether an address is in the field Roster or, if that is empty, a member after the last change
-// of the roster. [Policy.In] answers for a given round, and is the right way to check a signature.
-func (p *Policy) Member(a signing.Address) bool {
-	if len(p.Roster) > 0 {
-		return contains(p.Roster, a)
-	}
-	periods := p.Members().Periods()
-	return periods[len(periods)-1].Has(a)
-}
+// Member reports whether an address is a member now, by the system clock. The engine never calls it. To check a
+// signature, use [Policy.In] with the round that was signed.
+func (p *Policy) Member(a signing.Address) bool { return p.At(time.Now()).Has(a) }
 
 // MostObservers returns how many observers an attempt has at most, in any round.
 func (p *Policy) MostObservers() int {

@@ -174,15 +174,16 @@ func TestPlainListIsRoster(t *testing.T) {
 	}
 }
 
-// Member has no time to go by, so it must not accept a key that the roster has retired.
 func TestMemberOfDatedRoster(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 5, 3)
 	g.policy.Roster = nil
-	g.policy.Dated = g.datedRoster(map[int]string{0: "until=" + date(0), 1: "from=" + date(0)})
-	for i, want := range []bool{false, true, true} {
+	const past, future = "2001-01-01T00:00:00Z", "2201-01-01T00:00:00Z"
+	dates := map[int]string{0: "until=" + past, 1: "from=" + past, 2: "until=" + future, 3: "from=" + future}
+	g.policy.Dated = g.datedRoster(dates)
+	for i, want := range []bool{false, true, true, false, true} {
 		if got := g.policy.Member(g.keys[i].Address()); got != want {
-			t.Errorf("Member(key %d) = %v", i, got)
+			t.Errorf("%q: Member = %v", dates[i], got)
 		}
 	}
 }
