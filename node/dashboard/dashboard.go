@@ -9,6 +9,7 @@ package dashboard
 
 import (
 	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	"embed"
 	"fmt"
@@ -19,8 +20,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-
-	"github.com/klauspost/compress/gzhttp"
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -129,8 +128,7 @@ func newHandler(version string, page pageMaker, examplePair func() price.Pair) h
 	manual := sync.OnceValues(func() (content, error) {
 		return loaded().render("api.html", newManualPage(examplePair(), loaded().frame))
 	})
-	compress, _ := gzhttp.NewWrapper(gzhttp.MinSize(0), gzhttp.EnableZstd(false)) // the options are valid
-	return compress(&handler{files: loaded, manual: manual, page: page})
+	return &handler{files: loaded, manual: manual, page: page}
 }
 
 // ServeHTTP serves /, /api and /assets/.
@@ -143,7 +141,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f := h.files()
 	if asset, ok := f.assets[strings.TrimPrefix(r.URL.Path, "/")]; ok {
 		header.Set("Cache-Control", "public, max-age=31536000, immutable") // other content has another name
-		asset.send(w)
+		asset.send(w, r)
 		return
 	}
 	header.Set("Cache-Control", "no-store")
@@ -164,7 +162,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "The page can't be made; the node's log has the cause.", http.StatusServiceUnavailable)
 		return
 	}
-	page.send(w)
+	page.send(w, r)
 }
 
 //go:embed assets pages
@@ -190,7 +188,7 @@ func loadFiles(version string) *files {
 		digest := sha256.Sum256(body)
 		stem, extension, _ := strings.Cut(names[0], ".")
 		link = fmt.Sprintf("assets/%s.%x.%s", stem, digest[:6], extension)
-		assets[link] = content{status: http.StatusOK, media: media, body: body}
+		assets[link] = newContent(media, body)
 		return link
 	}
 	shared := frame{
@@ -207,19 +205,34 @@ func loadFiles(version string) *files {
 func (f *files) render(name string, data any) (content, error) {
 	var b bytes.Buffer
 	err := f.templates.ExecuteTemplate(&b, name, data)
-	return content{status: http.StatusOK, media: "text/html; charset=utf-8", body: b.Bytes()}, err
+	return newContent("text/html; charset=utf-8", b.Bytes()), err
 }
 
-// content is a page or an asset.
+// content is a page or an asset. It is compressed once for all readers: compressing for each one, as the API
+// does, takes about 1 MiB for as long as that reader is slow, and there can be 2,048 of them.
 type content struct {
-	status int
-	media  string
-	body   []byte
+	status       int
+	media        string
+	body, zipped []byte
 }
 
-func (c *content) send(w http.ResponseWriter) {
+func newContent(media string, body []byte) content {
+	var zipped bytes.Buffer
+	z := gzip.NewWriter(&zipped)
+	_, _ = z.Write(body) // writing to a buffer can't fail
+	_ = z.Close()
+	return content{status: http.StatusOK, media: media, body: body, zipped: zipped.Bytes()}
+}
+
+func (c *content) send(w http.ResponseWriter, r *http.Request) {
+	body := c.body
+	w.Header().Add("Vary", "Accept-Encoding")
+	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
+		w.Header().Set("Content-Encoding", "gzip")
+		body = c.zipped
+	}
 	w.Header().Set("Content-Type", c.media)
-	w.Header().Set("Content-Length", strconv.Itoa(len(c.body)))
+	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(c.status)
-	_, _ = w.Write(c.body) // fails only if the reader is gone or too slow
+	_, _ = w.Write(body) // fails only if the reader is gone or too slow
 }
