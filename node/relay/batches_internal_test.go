@@ -37,6 +37,7 @@ func (r *running) expectAllPairs() {
 // More prices than a transaction has room for go in several, and the time for that is allowed.
 func TestMorePairsThanFit(t *testing.T) {
 	t.Parallel()
+	const manyPairs = 1000 // the documented limit
 	with(t, newContract, func(w *world) {
 		r := w.start(pairs(manyPairs))
 		r.give(w.rows(3000, r.Pairs)...)

@@ -1,5 +1,0 @@
-//go:build slow
-
-package relay
-
-const manyPairs = 1000
