@@ -29,16 +29,18 @@ type Chain interface {
 // sharedChain makes a Chain safe for concurrent use. It has only the methods that the relay calls, and does
 // not embed the Chain, so that no call can bypass the lock.
 type sharedChain struct {
-	chain Chain
-	calls *semaphore.Weighted
+	chain      Chain
+	concurrent bool // calls may overlap
+	calls      *semaphore.Weighted
 }
 
 func newSharedChain(chain Chain) *sharedChain {
 	maxCalls := int64(1)
-	if _, concurrent := chain.(*ethclient.Client); concurrent {
+	_, concurrent := chain.(*ethclient.Client)
+	if concurrent {
 		maxCalls = math.MaxInt64
 	}
-	return &sharedChain{chain: chain, calls: semaphore.NewWeighted(maxCalls)}
+	return &sharedChain{chain: chain, concurrent: concurrent, calls: semaphore.NewWeighted(maxCalls)}
 }
 
 // locked runs a call once the chain is free. The wait ends with ctx.

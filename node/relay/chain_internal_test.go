@@ -50,6 +50,24 @@ func TestCustomChainGetsOneCallAtATime(t *testing.T) {
 	})
 }
 
+// With one call for each pair and one call at a time, a poll takes longer than pollTimeout. It must still finish.
+func TestCustomChainWithManyPairs(t *testing.T) {
+	t.Parallel()
+	with(t, firstRelease, func(w *world) {
+		r := w.startIn(slow(800*time.Millisecond), pairs(80), func(o *Options) {
+			client, _ := o.Chain.(*ethclient.Client)
+			o.Chain = customChain{client}
+		})
+		for i := range 4 {
+			w.wait(50 * time.Second)
+			r.give(w.rows(3000+1000*i, r.Pairs)...)
+		}
+		if w.paid() == 0 {
+			w.t.Errorf("no transaction was sent: %+v", r.Checks())
+		}
+	})
+}
+
 // A call that waits for its turn behind a hanging call ends with its context.
 func TestWaitForCustomChainEnds(t *testing.T) {
 	t.Parallel()

@@ -40,7 +40,11 @@ func (v *view) hidesPrice() bool {
 // poll reads the chain once, and sends a transaction if a price is due and it is this relay's turn. It
 // reports whether the next poll has to come soon.
 func (r *Relay) poll(ctx context.Context) (busy bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
+	timeout := pollTimeout
+	if r.contract.FirstRelease && !r.chain.concurrent { // one call for each pair, one after the other
+		timeout += time.Duration(len(r.Pairs)) * time.Second
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	v := new(view)
 	if err := r.recordRead(ctx, func(ctx context.Context) error { return r.read(ctx, v) }); err != nil {
