@@ -16,22 +16,6 @@ trap 'rm -rf "$folder"' EXIT
 apidiff=$(go tool -modfile=scripts/tools/apidiff.mod -n apidiff)
 module=$(go list -m)
 
-# breaking filters apidiff's report down to the changes that break other programs.
-#
-# apidiff reports a change when a type moves to an internal package and leaves an alias behind, and does not
-# compare that type's methods and fields. TestExportedNames in test/released compares them.
-breaking() {
-  awk -v module="$module" '
-    $2 ~ /^\.\/(test|docs)\// || $2 == "package" && index($3, module "/") == 1 && substr($3, length(module) + 2) ~ /^(test|docs)\// { next }
-    /^- .*: changed from .* to / {
-      own = module substr($2, 2); sub(/\.[A-Z(].*/, "", own)
-      change = $0; sub(/^[^:]*: changed from /, "", change)
-      gsub(/\/internal\/[a-z0-9_\/]+\./, ".", change); gsub(own "\\.", "", change)
-      if (split(change, types, " to ") == 2 && types[1] == types[2]) next
-    }
-    /^- /'
-}
-
 # compare fails if a name of a release is gone or changed: compare COMMIT
 compare() {
   local release=$1 changes
@@ -40,7 +24,8 @@ compare() {
   mkdir "$folder/$release"
   here archive "$release" | tar -x -C "$folder/$release"
   (cd "$folder/$release" && "$apidiff" -m -w "$folder/released.api" "$module")
-  changes=$("$apidiff" -m -incompatible "$folder/released.api" "$folder/today.api" | breaking)
+  changes=$("$apidiff" -m -incompatible "$folder/released.api" "$folder/today.api")
+  changes=$(grep '^- ' <<<"$changes" | grep -vE "^- (package $module|\.)/(test|docs)/" || true)
   [ -z "$changes" ] || die "exported names of $release are gone or changed:
 $changes
 Keep the old name as one line that calls the new one, marked with a comment \"Deprecated: use NEW.\"
