@@ -1,3 +1,5 @@
+//go:build slow
+
 package faults_test
 
 import (
@@ -15,8 +17,6 @@ import (
 )
 
 // These tests show changes of the roster that do not go by the book.
-
-func replacement() change { return changes()[2] }
 
 func raisedQuorum() change { return changes()[3] }
 

@@ -227,3 +227,5 @@ func wantAllRounds(n *simulation.Network, first consensus.Round) {
 	}
 	n.T.Logf("%d rounds", (end-first)/length)
 }
+
+func replacement() change { return changes()[2] }
