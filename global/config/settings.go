@@ -26,7 +26,7 @@ type raw struct {
 	Network            variable `defaultValue:"gossip-price" desc:"name of the network; networks of different names never mix"`
 	NetworkKey         variable `secret:"true" desc:"32 bytes hex shared by the network; nobody connects without it"`
 	Signers            variable `desc:"the roster: a file with members, quorum and their dates, read every 5 s, or a comma list of addresses; unset: an open network, everybody is a member"`
-	RosterFile         variable `desc:"path of the roster, set by the compose file and local.sh of org new; overrides GP_SIGNERS, unless that is a list that matches no period of the file. A conflict between the two gives a warning"`
+	RosterFile         variable `desc:"path of the roster, set by the compose file and local.sh of org new; overrides GP_SIGNERS, unless that is a list that matches no period of the file. If both name existing but different files, the node warns"`
 	AllowedPeers       variable `desc:"peer IDs that may connect besides the roster and the bootstrap nodes, comma list"`
 	MinimumSignerCount variable `defaultValue:"3" desc:"quorum: how many members must sign a price, at most 31; not used if the file of GP_SIGNERS names a quorum"`
 	PrivateKey         variable `secret:"true" desc:"the node's secp256k1 key, 64 hex digits: signer and peer identity"`
