@@ -41,7 +41,7 @@ func (e *Engine) recordQuietPairs(t *attempt) {
 func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
 	own := t.held[e.self]
 	for pair, seen := range pricesByPair(observations, e.ledger.openPairs(t.Round)) {
-		// Rule 4.7: by the answer if it is supported, else by the price that it saw itself.
+		// Rule 4.7: judge the pair by its median if that is supported, otherwise by this node's own price.
 		supported := e.policy.supported(seen, t.term.Quorum)
 		var current price.Price
 		if supported {
@@ -65,15 +65,15 @@ func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
 	if e.policy.DeviationThreshold == 0 {
 		return true
 	}
-	// Rule 4.6: if the node has no certificate for the pair.
+	// Rule 4.6: a pair without a certificate is due.
 	last, known := e.ledger.lastPrice(pair)
 	if !known {
 		return true
 	}
-	// Rule 4.6: or if its newest one is of a round that began GP_HEARTBEAT or longer before this one.
+	// Rule 4.6: a pair is due if its newest certificate is at least GP_HEARTBEAT old.
 	if round.Start().Sub(last.Round.Start()) >= e.policy.maxQuiet() {
 		return true
 	}
-	// Rule 4.6: or if the price is further than GP_DEVIATIONTHRESHOLD from that certificate's.
+	// Rule 4.6: a pair is due if its price has moved by more than GP_DEVIATIONTHRESHOLD since then.
 	return !current.Within(last.Price, e.policy.DeviationThreshold)
 }

@@ -236,7 +236,7 @@ func ReadCertificate(domain signing.Domain, data []byte) (*Certificate, error) {
 	return &Certificate{Report: r, Pairs: slices.Clone(r.pairs)}, nil
 }
 
-// readReport checks the form of a report, but no signature. The result still lacks what computeAnswers sets.
+// readReport validates the format of a report. It verifies no signature and does not call computeAnswers.
 // Observations that equal those in verified are shared instead of parsed.
 func readReport(
 	domain signing.Domain, known knownPairs, m *wire.Report, verified map[signing.Address]*Observation,

@@ -105,7 +105,7 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 func newMark(o Outcome, now time.Time) mark {
 	m := mark{Reason: o.Refused}
 	if o.Refused != "" {
-		// Rule 8.6: tried again each hour: by the wall clock, in memory as in the file
+		// Rule 8.6: rejected rows are retried every hour. Both memory and the file use the wall clock.
 		m.Retry = now.Add(retryPeriod).Round(0)
 	}
 	if o.Row != nil {

@@ -290,7 +290,7 @@ func (p *prices) insertBatch(
 	// Ids are hashes, so their order mixes pairs and rounds: a run of refused ones does not block the others.
 	rows = slices.Clone(rows)
 	slices.SortFunc(rows, func(a, b consensus.Row) int { return slices.Compare(a.ID[:], b.ID[:]) })
-	// Rule 8.6: they are tried one by one.
+	// Rule 8.6: the rows of a rejected batch are retried one by one.
 	for one := range slices.Chunk(rows, 1) {
 		if err := p.insertBatch(ctx, one, refusalLimit, done); err != nil {
 			return err

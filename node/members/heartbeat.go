@@ -66,7 +66,7 @@ func (o *Own) status(roster []signing.Address) *wire.Status {
 	for name, value := range o.Settings {
 		settings[name] = shorten(value)
 	}
-	// Rule 8.7: a bit (lowest first) and a number for each member, by address.
+	// Rule 8.7: each member, in address order, has a bit in connected (lowest first) and a count in received.
 	connected := make([]byte, (len(roster)+7)/8)
 	received := make([]uint32, len(roster))
 	for i, a := range roster {

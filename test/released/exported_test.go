@@ -83,8 +83,8 @@ func publicPackages(t *testing.T) (packages []*types.Package) {
 	return packages
 }
 
-// namesOf returns the lines of a package in the list. An alias has the lines of the type that it stands for, so
-// moving a type to an internal package below its own does not change the list.
+// namesOf returns the lines of a package in the list. An alias lists the fields and methods of the type that it
+// refers to, because it exposes all of them.
 func namesOf(pkg *types.Package) []string {
 	prefix := strings.TrimPrefix(pkg.Path(), module)
 	lines := []string{prefix + " package"}

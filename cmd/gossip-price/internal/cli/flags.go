@@ -119,7 +119,7 @@ func ParseDatabase(name, text string) (string, error) {
 	return url, nil
 }
 
-// ReadSigners reads a comma list or a file. roster.Open would be too strict: a reader may use a pipe, or the
+// ReadSigners reads a comma-separated list or a roster file. Unlike roster.Open, it accepts a pipe, and the
 // roster of a network that has ended.
 func ReadSigners(listOrPath string, quorum int) (*roster.Roster, error) {
 	if roster.IsList(listOrPath) { // each item is a line, so it may have its own dates

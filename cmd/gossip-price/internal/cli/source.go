@@ -217,8 +217,9 @@ func openPrices(ctx context.Context, url string) (store.Prices, error) {
 	return store.OpenReader(ctx, url)
 }
 
-// chooseNetwork says what the store has if it lacks the network, and takes its only one in place of the
-// default. A network that the user has named stays: a script must not get the prices of another one.
+// chooseNetwork handles a database without the requested network: it reports which networks are there, and
+// switches to the only one if the user named none. It never overrides a network that the user named, so that a
+// script can't get another network's prices.
 func (d *databaseSource) chooseNetwork(ctx context.Context, notes io.Writer, isNamed bool) error {
 	networks, err := d.series(d.timing).Networks(ctx)
 	switch {
@@ -314,7 +315,7 @@ func choosePair(named price.Pair, pairs []price.Pair) (price.Pair, error) {
 	}
 }
 
-// listNames joins the first of some names.
+// listNames joins names for a message, and truncates a long list.
 func listNames[S ~string](names []S) string {
 	const most = 10
 	var shown []string

@@ -137,7 +137,7 @@ const (
 	maxMembers = 32
 )
 
-// String returns the screen: first whether all is well and what to do, then prices and members.
+// String formats the status: health and remedies first, then prices and members.
 func (s *status) String() string {
 	var b strings.Builder
 	state := "READY"

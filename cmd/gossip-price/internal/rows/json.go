@@ -345,7 +345,7 @@ func (o object) unwrapAnswer() ([]object, error) {
 	return append(rows, proof), o.refuseLocalForms()
 }
 
-// agreesWith reports whether each of some fields is missing, or says the same as in the proof.
+// agreesWith reports whether each named field is missing or has the same value as in the proof.
 func (o object) agreesWith(proof object, names ...string) bool {
 	for _, name := range names {
 		beside := o.text(name)
