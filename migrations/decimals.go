@@ -10,11 +10,11 @@ import (
 	"ariga.io/atlas/sql/schema"
 )
 
-// The columns that hold prices have one of two types. Both hold the same numbers, and nodes of all versions
-// write to both.
+// The price columns have one of two types. Both represent the same values, and every node version can write
+// to either.
 const (
-	signedDecimals = "signed" // numeric, with digitsCheck: 3192.43, as it was signed
-	allDecimals    = "18"     // numeric(38,18): 3192.430000000000000000, as in tables of the first release
+	signedDecimals = "signed" // numeric with digitsCheck: 3192.43, exactly as signed
+	allDecimals    = "18"     // numeric(38,18), as created by release 64e38eb: 3192.430000000000000000
 
 	fixedType   = "numeric(38,18)"
 	digitsCheck = "prices_digits"
@@ -22,7 +22,8 @@ const (
 
 var priceColumns = []string{"price", "lowest", "highest"}
 
-// keepDecimals leaves a table of the first release as it is: its owner decides when to write all of it.
+// keepDecimals preserves price columns of fixedType. Converting them rewrites the whole table, so the owner
+// chooses when that happens.
 func keepDecimals(current, wanted *schema.Table) {
 	fixed := 0
 	for _, name := range priceColumns {
@@ -38,7 +39,7 @@ func keepDecimals(current, wanted *schema.Table) {
 		column.Type.Type = stored.Type.Type
 		fixed++
 	}
-	if fixed == len(priceColumns) { // the type does what the check is for
+	if fixed == len(priceColumns) { // the type already enforces what the constraint checks
 		wanted.Attrs = slices.DeleteFunc(wanted.Attrs, func(attribute schema.Attr) bool {
 			check, is := attribute.(*schema.Check)
 			return is && check.Name == digitsCheck
@@ -46,13 +47,13 @@ func keepDecimals(current, wanted *schema.Table) {
 	}
 }
 
-// setDecimals changes the type of the columns that hold prices, unless the table shows them so already.
-// digits is what the check on digits demands.
+// setDecimals converts the price columns to the given format, unless they already use it. digits is the
+// expression of the digitsCheck constraint.
 func (m *migration) setDecimals(ctx context.Context, decimals, digits string) error {
 	if decimals == "" {
 		return nil
 	}
-	done, err := m.showsDecimals(ctx, decimals)
+	done, err := m.usesDecimals(ctx, decimals)
 	if err != nil || done {
 		return err
 	}
@@ -68,14 +69,14 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 	if err != nil {
 		return err
 	}
-	// The check is made anew even where it stays. On a column of fixedType Postgres drops its casts as needless,
-	// and what is left of it would take 1e30.
+	// An existing constraint is always dropped and, if needed, recreated. On a column of fixedType, Postgres
+	// optimizes away the casts in the expression, and what remains would accept 1e30.
 	if checked {
 		changes = append(changes, "DROP CONSTRAINT "+digitsCheck)
 	}
 	if decimals == signedDecimals {
 		if digits == "" {
-			return fmt.Errorf("schema.hcl has no check %s", digitsCheck)
+			return fmt.Errorf("schema.hcl has no check constraint %s", digitsCheck)
 		}
 		changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
 	}
@@ -84,13 +85,13 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 	})
 }
 
-// showsDecimals reports whether the table shows prices in a form.
-func (m *migration) showsDecimals(ctx context.Context, decimals string) (bool, error) {
+// usesDecimals reports whether the table already stores prices in the given format.
+func (m *migration) usesDecimals(ctx context.Context, decimals string) (bool, error) {
 	const fixed = `SELECT attname FROM pg_attribute WHERE attrelid = 'prices'::regclass
 		AND attname = ANY(string_to_array($1, ' ')) AND format_type(atttypid, atttypmod) = $2`
-	columns, err := m.texts(ctx, fixed, strings.Join(priceColumns, " "), fixedType)
+	columns, err := m.queryStrings(ctx, fixed, strings.Join(priceColumns, " "), fixedType)
 	if err != nil {
-		return false, fmt.Errorf("read the types of prices: %w", err)
+		return false, fmt.Errorf("read types of the price columns: %w", err)
 	}
 	if decimals == allDecimals {
 		checked, err := m.hasDigitsCheck(ctx)
@@ -99,27 +100,27 @@ func (m *migration) showsDecimals(ctx context.Context, decimals string) (bool, e
 	if len(columns) > 0 {
 		return false, nil
 	}
-	// Rows that were copied from a table of the first release still have all decimals.
+	// Rows copied from a table of fixedType keep their trailing zeros.
 	const long = `SELECT id FROM prices WHERE scale(price) > min_scale(price)
 		OR scale(lowest) > min_scale(lowest) OR scale(highest) > min_scale(highest) LIMIT 1`
-	rows, err := m.texts(ctx, long)
+	rows, err := m.queryStrings(ctx, long)
 	if err != nil {
-		return false, fmt.Errorf("look for prices with needless zeros: %w", err)
+		return false, fmt.Errorf("check prices for trailing zeros: %w", err)
 	}
 	return len(rows) == 0, nil
 }
 
-// hasDigitsCheck reports whether the table has a check on digits.
+// hasDigitsCheck reports whether the prices table has the digitsCheck constraint.
 func (m *migration) hasDigitsCheck(ctx context.Context) (bool, error) {
 	const query = "SELECT conname FROM pg_constraint WHERE conrelid = 'prices'::regclass AND conname = $1"
-	found, err := m.texts(ctx, query, digitsCheck)
+	found, err := m.queryStrings(ctx, query, digitsCheck)
 	if err != nil {
-		return false, fmt.Errorf("look for check %s: %w", digitsCheck, err)
+		return false, fmt.Errorf("look up constraint %s: %w", digitsCheck, err)
 	}
 	return len(found) > 0, nil
 }
 
-// digitsExpression returns what the check on digits demands, or nothing if the schema has no such check.
+// digitsExpression returns the expression of the digitsCheck constraint, or "" if the schema has none.
 func digitsExpression(wanted *schema.Schema) string {
 	prices, exists := wanted.Table("prices")
 	if !exists {

@@ -521,7 +521,7 @@ func decimalsPassedRight(t *testing.T, address string) {
 		SET ROLE pg_monitor;
 		GRANT SELECT ON latest TO PUBLIC`)
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address, Decimals: "signed"})
-	if err == nil || !strings.Contains(err.Error(), "view public.latest has rights that pg_monitor passed on") {
+	if err == nil || !strings.Contains(err.Error(), "view public.latest has privileges granted by pg_monitor") {
 		t.Errorf("Run = %v", err)
 	}
 }

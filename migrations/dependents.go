@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// dependents finds what uses the columns $1 of prices and of its partitions, directly or through views. It
-// leaves out what Postgres itself adapts when a type changes: constraints, indexes, statistics, and the
-// defaults of these columns.
+// dependents finds the objects that depend on the columns $1 of prices and its partitions, directly or
+// through views. It excludes objects that Postgres updates itself when a column type changes: constraints,
+// indexes, statistics, and the defaults of these columns.
 const dependents = `WITH RECURSIVE family (relation) AS (
 	SELECT 'prices'::regclass::oid
 	UNION
@@ -27,7 +27,7 @@ const dependents = `WITH RECURSIVE family (relation) AS (
 		JOIN pg_class view ON view.oid = ev_class AND relkind = 'v'
 		JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = view.oid
 			OR refclassid = 'pg_type'::regclass AND refobjid = reltype
-	WHERE deptype <> 'i' AND objid <> rule.oid AND depth < 100 -- views can use each other in a circle
+	WHERE deptype <> 'i' AND objid <> rule.oid AND depth < 100 -- view dependencies can be cyclic
 ), views AS (
 	SELECT view.oid, format('%I.%I', nspname, relname) AS name, max(depth) AS depth
 	FROM found
@@ -38,10 +38,10 @@ const dependents = `WITH RECURSIVE family (relation) AS (
 )`
 
 const (
-	// plainViews are views that can be dropped and made again, each after those that it uses.
+	// plainViews selects the views that can be dropped and recreated, dependencies first.
 	plainViews = dependents + " SELECT name FROM views ORDER BY depth, name"
-	// otherDependents are described as Postgres does in its errors, but for a generated column and a
-	// materialised view: there it names a default and a rule.
+	// otherDependents selects all other dependents, described as in Postgres error messages. Generated columns
+	// and materialized views are named directly, where Postgres would name their default or rewrite rule.
 	otherDependents = dependents + `
 SELECT DISTINCT CASE
 	WHEN ev_class IS NOT NULL THEN pg_describe_object('pg_class'::regclass, ev_class, 0)
@@ -54,21 +54,22 @@ WHERE ev_class IS NULL OR ev_class NOT IN (SELECT oid FROM views)
 ORDER BY description`
 )
 
-// priceViews returns the views that use the prices, each after those that it uses itself. An error names what
-// else depends on the type of the prices: migrate could not make it again as it was.
+// priceViews returns the views that depend on the price columns, dependencies first. If other kinds of
+// objects depend on those columns, it returns an error that lists them, because they can't be recreated
+// faithfully.
 func (m *migration) priceViews(ctx context.Context) ([]string, error) {
 	names := strings.Join(priceColumns, " ")
-	others, err := m.texts(ctx, otherDependents, names)
+	others, err := m.queryStrings(ctx, otherDependents, names)
 	if err != nil {
-		return nil, fmt.Errorf("find what uses the prices: %w", err)
+		return nil, fmt.Errorf("find objects that depend on the price columns: %w", err)
 	}
 	if len(others) > 0 {
-		return nil, fmt.Errorf("these depend on the type of the prices: %s; "+
-			"drop them, run this again, and then make them again", strings.Join(others, ", "))
+		return nil, fmt.Errorf("cannot convert the price columns while these objects depend on them: %s; "+
+			"drop them, run migrate again, then recreate them", strings.Join(others, ", "))
 	}
-	views, err := m.texts(ctx, plainViews, names)
+	views, err := m.queryStrings(ctx, plainViews, names)
 	if err != nil {
-		return nil, fmt.Errorf("find the views of the prices: %w", err)
+		return nil, fmt.Errorf("find views that depend on the price columns: %w", err)
 	}
 	return views, nil
 }

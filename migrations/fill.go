@@ -15,19 +15,19 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
-// fill says which value a column gets in rows that were written without one.
+// fill defines how to compute a column for rows that were inserted without it.
 type fill struct {
 	table, column string
-	kind          string // the type of the column, as SQL
-	expression    string // of other columns of the row
+	kind          string // the column's SQL type
+	expression    string // SQL over the row's other columns
 }
 
 var fillAttribute = regexp.MustCompile(`(?m)^(\s*)fill(\s*=)`)
 
-// readFills reads the attribute "fill" of columns. It refuses a new column without which older nodes could
-// not insert rows.
+// readFills parses the "fill" attributes of the schema's columns. It rejects a new column that would make
+// inserts from older nodes fail.
 func readFills(text []byte, wanted *schema.Schema) ([]fill, error) {
-	// Atlas passes over an attribute that it does not know. As a default it can read it.
+	// Atlas ignores unknown attributes, so parse the schema again with "fill" renamed to "default".
 	var asDefaults schema.Schema
 	err := postgres.EvalHCLBytes(fillAttribute.ReplaceAll(text, []byte("${1}default$2")), &asDefaults, nil)
 	if err != nil {
@@ -46,7 +46,7 @@ func readFills(text []byte, wanted *schema.Schema) ([]fill, error) {
 				}
 				fills = append(fills, f)
 			case table.Name == "prices" && !allNodesCanInsert(column):
-				return nil, fmt.Errorf("column %s: older nodes insert rows without it; "+
+				return nil, fmt.Errorf("column %s would break inserts from older nodes, which omit it; "+
 					"give it fill = sql(\"..\"), a default, or null = true", column.Name)
 			}
 		}
@@ -57,10 +57,10 @@ func readFills(text []byte, wanted *schema.Schema) ([]fill, error) {
 func newFill(table *schema.Table, column *schema.Column, value schema.Expr) (fill, error) {
 	expression, is := value.(*schema.RawExpr)
 	if !is {
-		return fill{}, errors.New("want fill = sql(\"..\")")
+		return fill{}, errors.New("fill must have the form sql(\"..\")")
 	}
 	if column.Type.Null {
-		return fill{}, errors.New("a column with fill has null = false")
+		return fill{}, errors.New("a column with fill must have null = false")
 	}
 	kind, err := postgres.FormatType(column.Type.Type)
 	return fill{table.Name, column.Name, kind, expression.X}, err
@@ -81,7 +81,7 @@ func allNodesCanInsert(column *schema.Column) bool {
 	return identity || generated(column) != nil
 }
 
-// addFilled adds the new columns that have a fill to tables that exist. It returns the other changes.
+// addFilled applies the changes that add a column with a fill to an existing table, and returns the rest.
 func (m *migration) addFilled(
 	ctx context.Context, changes []schema.Change, fills []fill,
 ) (others []schema.Change, err error) {
@@ -111,7 +111,7 @@ func (m *migration) addFilled(
 	return others, nil
 }
 
-// fillOf returns the fill of the column that a change of a table adds, or nil.
+// fillOf returns the fill of the column that change adds, or nil.
 func fillOf(table *schema.Table, change schema.Change, fills []fill) *fill {
 	added, is := change.(*schema.AddColumn)
 	if !is {
@@ -125,9 +125,9 @@ func fillOf(table *schema.Table, change schema.Change, fills []fill) *fill {
 	return nil
 }
 
-// fillTable adds columns to a table and fills them, all in one pass. It writes a new table row by row, so it
-// needs room for a second one on the disk, and little memory. An UPDATE takes three times as long, leaves a
-// table of twice the size, and fires the triggers of users.
+// fillTable adds columns to a table and backfills them in a single table rewrite. That needs disk space for a
+// second copy of the table, but little memory. An UPDATE would take three times as long, double the size of
+// the table, and fire the user's triggers.
 func (m *migration) fillTable(ctx context.Context, table *schema.Table, added []fill) error {
 	if len(added) == 0 {
 		return nil
@@ -146,17 +146,17 @@ func (m *migration) fillTable(ctx context.Context, table *schema.Table, added []
 	return m.rewrite(ctx, "ALTER TABLE "+name+" "+strings.Join(values, ", "))
 }
 
-// fillInserts has the database fill the columns of rows that older nodes insert. Like a check, the trigger is
-// compared by name.
+// fillInserts creates the triggers that fill columns in rows inserted by older nodes. Like check constraints,
+// the triggers are compared by name only.
 func (m *migration) fillInserts(ctx context.Context, schemaName string, fills []fill) error {
 	const query = "SELECT tgname FROM pg_trigger WHERE tgrelid = $1::regclass AND tgname = $2"
 	for _, f := range fills {
-		// The expression names columns without "NEW.", as schema.hcl does, so the function selects it from the new
-		// row.
+		// Expressions in schema.hcl refer to columns without the "NEW." prefix, so the function evaluates them in
+		// a SELECT over the new row.
 		trigger := f.table + "_fill_" + f.column
-		found, err := m.texts(ctx, query, f.table, trigger)
+		found, err := m.queryStrings(ctx, query, f.table, trigger)
 		if err != nil {
-			return fmt.Errorf("look for trigger %s: %w", trigger, err)
+			return fmt.Errorf("look up trigger %s: %w", trigger, err)
 		}
 		if len(found) > 0 {
 			continue

@@ -92,8 +92,9 @@ func roleByPassfile(t *testing.T, owner, node string) {
 // rolePasswordRefused has servers that refuse the hashed password, at once or at the commit. The advice of
 // the error works.
 func rolePasswordRefused(t *testing.T, owner, node string) {
-	const advice = "CREATE ROLE NAME LOGIN PASSWORD 'PLAIN'"
 	u, name, _ := parse(t, node)
+	advice := "plaintext password, which migrate never sends; have an administrator run CREATE ROLE " + name +
+		" LOGIN PASSWORD '<password>'"
 	u.User = url.UserPassword(u.User.Username(), u.User.Username()) // the module passwordcheck refuses this one
 	node = u.String()
 	_, err := migrations.Apply(t.Context(), owner+"&session_preload_libraries=passwordcheck", node)
@@ -121,7 +122,7 @@ func rolePasswordRefused(t *testing.T, owner, node string) {
 func roleByAdministrator(t *testing.T, admin, node string) {
 	owner := ordinaryOwner(t, admin, node)
 	_, err := migrations.Apply(t.Context(), owner, node)
-	if err == nil || !strings.Contains(err.Error(), "let an administrator run CREATE ROLE") {
+	if err == nil || !strings.Contains(err.Error(), "requires a superuser or CREATEROLE; have an administrator run CREATE ROLE") {
 		t.Errorf("without the role: %v", err)
 	}
 	_, name, password := parse(t, node)

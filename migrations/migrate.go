@@ -1,7 +1,9 @@
-// Package migrations brings a Postgres database to the schema that schema.hcl describes, by the Atlas
-// library, and makes the database role of nodes (package grants). Changes are additive only: whatever would
-// drop or alter a thing that exists is refused, unless Options.Decimals asks for it. What a user added to the
-// same database, be it tables, columns, indexes or checks, is left alone.
+// Package migrations applies the schema in schema.hcl to a Postgres database, using the Atlas library, and
+// creates the database role for nodes (see package grants).
+//
+// Migrations are additive. A change that would drop or alter an existing object is rejected, except for the
+// conversion that Options.Decimals requests. Tables, columns, indexes and check constraints that the user has
+// added are left untouched.
 package migrations
 
 import (
@@ -23,56 +25,58 @@ import (
 //go:embed schema.hcl
 var schemaHCL []byte
 
-// ErrDestructive is wrapped by the errors that refuse a change because it would drop or alter a thing that
-// exists.
+// ErrDestructive is wrapped by errors that reject a migration because it would drop or alter an existing
+// object.
 var ErrDestructive = errors.New("not an additive change")
 
 const (
-	// lockKey is the advisory lock that keeps migrations of one database apart: "gossip-p" as a number.
+	// lockKey identifies the advisory lock that serializes migrations of a database. It is "gossip-p" in ASCII.
 	lockKey = 0x676f737369702d70
-	// lockWait bounds the wait for that lock, and for those of the tables.
-	lockWait = time.Minute
+	// lockTimeout limits the wait for the advisory lock and for each table lock.
+	lockTimeout = time.Minute
 )
 
-// Options say what Run does.
+// Options configures Run.
 type Options struct {
-	DatabaseURL string // of the owner of the tables
-	NodeURL     string // of a role for nodes, which is made or mended; may be empty
-	// Decimals is how the table shows prices: "signed" as 3192.43, "18" as 3192.430000000000000000, which is
-	// what the first release has. Both are the same numbers. Empty: it stays as it is. A change writes the
-	// whole table.
+	DatabaseURL string // connects as the owner of the tables
+	NodeURL     string // optional; the node role to create or repair
+	// Decimals selects the format of the price columns: "signed" stores 3192.43, and "18" stores
+	// 3192.430000000000000000, as release 64e38eb does. The values are equal either way. Changing the format
+	// rewrites the whole table. If Decimals is empty, the table keeps its format.
 	Decimals string
-	PlanOnly bool // change nothing
-	// Progress is called from time to time while a statement takes long, with the time since it began. It may be
-	// nil.
+	PlanOnly bool // report the statements without applying them
+	// Progress, if not nil, is called periodically during a long statement with the elapsed time.
 	Progress func(statement string, running time.Duration)
 
-	schema []byte // in place of schema.hcl, for tests
+	schema []byte // overrides schema.hcl in tests
 }
 
-// Apply brings the database of the owner's URL to the schema, and the role of the nodes' URL to what a node
-// needs (see package grants). Other roles of nodes get the rights on tables and columns that they lack. It
-// works in one transaction, all or nothing, and returns the SQL statements that it ran, passwords hidden;
-// none if all was up to date. Several processes at once are safe: one works while the others wait, at most a
-// minute.
+// Apply migrates the database at databaseURL, which must connect as the owner of the tables. If nodeURL is
+// not empty, Apply also creates or repairs the role it names (see package grants). Any other node roles are
+// granted the table and column privileges they are missing.
 //
-// Errors wrap ErrDestructive, and then show the SQL that was refused, grants.ErrUnfit for the nodes' URL or
-// its role, or global.ErrMalformed for a URL; others are those of the server.
+// Apply runs in a single transaction and returns the SQL statements it executed, with passwords redacted. It
+// returns none if the database is up to date. Concurrent migrations are safe: one runs while the others wait
+// for up to a minute.
+//
+// Errors wrap ErrDestructive (and include the rejected SQL), grants.ErrUnfit for an unsuitable nodeURL or
+// role, or global.ErrMalformed for an invalid URL. Other errors come from the server.
 func Apply(ctx context.Context, databaseURL, nodeURL string) ([]string, error) {
 	return Run(ctx, Options{DatabaseURL: databaseURL, NodeURL: nodeURL})
 }
 
-// Plan returns the SQL statements that Apply would run. It runs them in a transaction that it rolls back, so
-// it needs the same rights, takes the same locks and has the same errors. Only statements that write a whole
-// table are not run.
+// Plan returns the SQL statements that Apply would execute. It runs them in a transaction and rolls back, so
+// it needs the same privileges, takes the same locks and fails in the same ways as Apply. Statements that
+// rewrite a whole table are listed but not run.
 func Plan(ctx context.Context, databaseURL, nodeURL string) ([]string, error) {
 	return Run(ctx, Options{DatabaseURL: databaseURL, NodeURL: nodeURL, PlanOnly: true})
 }
 
-// Run is Apply, or Plan, with more options. An unknown option is an error that wraps global.ErrUsage.
+// Run is Apply or Plan with more options. An invalid Options.Decimals returns an error that wraps
+// global.ErrUsage.
 func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if !slices.Contains([]string{"", signedDecimals, allDecimals}, o.Decimals) {
-		return nil, fmt.Errorf("%w: decimals %q, want %s or %s",
+		return nil, fmt.Errorf("%w: invalid decimals %q: must be %s or %s",
 			global.ErrUsage, o.Decimals, signedDecimals, allDecimals)
 	}
 	if o.schema == nil {
@@ -82,7 +86,7 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	digits := digitsExpression(wanted) // migrateSchema may take the check out
+	digits := digitsExpression(wanted) // read first, because migrateSchema may remove the constraint from wanted
 	config, err := pgurl.Parse(o.DatabaseURL)
 	if err != nil {
 		return nil, err
@@ -96,12 +100,13 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	}
 	db := stdlib.OpenDB(*config.ConnConfig)
 	defer func() { err = errors.Join(err, db.Close()) }()
-	// By another isolation it would see the tables as they were before it waited for its turn.
+	// At a stricter isolation level, the transaction would see the tables as they were before it waited for the
+	// advisory lock.
 	tx, err := db.BeginTx(ctx, &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 	if err != nil {
-		return nil, fmt.Errorf("connect: %w", err)
+		return nil, fmt.Errorf("connect to database: %w", err)
 	}
-	defer func() { _ = tx.Rollback() }() // without effect after a commit
+	defer func() { _ = tx.Rollback() }() // no-op after a commit
 	if err := prepare(ctx, tx, config.ConnConfig.RuntimeParams["search_path"]); err != nil {
 		return nil, err
 	}
@@ -125,8 +130,8 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	return m.ran, grants.AddPasswordHint(m.finish(), m.ran...)
 }
 
-// prepare gives the transaction its settings and limits, and waits until no other migration runs. searchPath
-// is that of the URL, or empty. It is set again because a pooler may drop the parameters of a connection.
+// prepare configures the transaction and waits for any other migration to finish. searchPath comes from the
+// URL and may be empty. It is set again here because a connection pooler may drop startup parameters.
 func prepare(ctx context.Context, tx *sql.Tx, searchPath string) error {
 	if searchPath != "" {
 		if _, err := tx.ExecContext(ctx, "SELECT set_config('search_path', $1, true)", searchPath); err != nil {
@@ -134,23 +139,24 @@ func prepare(ctx context.Context, tx *sql.Tx, searchPath string) error {
 		}
 	}
 	for _, statement := range []string{
-		// Views are made again from their text. With other settings their constants may change on the way.
+		// Views are recreated from their SQL text. These settings make their constants survive the round trip.
 		"SET LOCAL datestyle = ISO",
 		"SET LOCAL extra_float_digits = 3",
 		"SET LOCAL client_encoding = UTF8",
 		"SET LOCAL standard_conforming_strings = on",
-		fmt.Sprintf("SET LOCAL lock_timeout = %d", lockWait.Milliseconds()),
-		"SET LOCAL statement_timeout = 0",                   // an index over a large table takes its time
-		"SET LOCAL idle_in_transaction_session_timeout = 0", // a login of the nodes' role may take long
-		// A migration whose process was killed must not keep the tables locked. Other systems than Linux may refuse
-		// it.
+		fmt.Sprintf("SET LOCAL lock_timeout = %d", lockTimeout.Milliseconds()),
+		"SET LOCAL statement_timeout = 0",                   // indexing a large table is slow
+		"SET LOCAL idle_in_transaction_session_timeout = 0", // the test login as the node role can be slow
+		// Release the table locks if this process is killed. Non-Linux servers may reject the setting.
 		`SELECT set_config(name, '5s', true) FROM pg_settings
 			WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'`,
-		fmt.Sprintf("SELECT pg_advisory_xact_lock(%d)", lockKey),
 	} {
 		if _, err := tx.ExecContext(ctx, statement); err != nil {
 			return fmt.Errorf("run %q: %w", statement, err)
 		}
+	}
+	if _, err := tx.ExecContext(ctx, fmt.Sprintf("SELECT pg_advisory_xact_lock(%d)", lockKey)); err != nil {
+		return fmt.Errorf("acquire migration lock: %w", explainLockTimeout(err, migrationRunning))
 	}
 	return nil
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// lockTimeout is the SQLSTATE of a statement that waited for a lock too long.
-const lockTimeout = "55P03"
+// lockNotAvailable is the SQLSTATE of a statement that exceeded lock_timeout.
+const lockNotAvailable = "55P03"
 
-// migration runs statements in one transaction, and keeps them to show them.
+// migration executes statements in one transaction and records them for display.
 type migration struct {
 	tx       *sql.Tx
 	planOnly bool
@@ -22,29 +22,36 @@ type migration struct {
 	ran      []string
 }
 
-// run runs a statement.
+// run executes and records a statement.
 func (m *migration) run(ctx context.Context, statement string) error {
-	stop := m.report(statement)
+	stop := m.reportProgress(statement)
 	_, err := m.tx.ExecContext(ctx, statement)
 	stop()
 	if err != nil {
-		return fmt.Errorf("run %q: %w", statement, explainWait(err))
+		return fmt.Errorf("run %q: %w", statement, explainLockTimeout(err, tableInUse))
 	}
 	m.ran = append(m.ran, statement)
 	return nil
 }
 
-// explainWait adds what to do to the error of a statement that waited for a lock too long.
-func explainWait(err error) error {
-	answer, is := errors.AsType[*pgconn.PgError](err)
-	if !is || answer.Code != lockTimeout {
+// The causes of a lock timeout.
+const (
+	migrationRunning = "another migration is running on this database"
+	tableInUse       = "another session, such as a long query or pg_dump, is using the table"
+)
+
+// explainLockTimeout adds the cause and the remedy to a lock timeout. Other errors are returned unchanged.
+func explainLockTimeout(err error, cause string) error {
+	pgErr, is := errors.AsType[*pgconn.PgError](err)
+	if !is || pgErr.Code != lockNotAvailable {
 		return err
 	}
-	return fmt.Errorf("%w; others have used the table for %s, such as a report or pg_dump. "+
-		"Nothing was changed: try again later", err, lockWait)
+	return fmt.Errorf("%w; gave up after %s because %s; nothing was changed, try again later",
+		err, lockTimeout, cause)
 }
 
-// rewrite runs a statement that writes a whole table. A plan only shows it: the work would be for nothing.
+// rewrite runs a statement that rewrites a whole table. A plan only records it, because the work would be
+// rolled back anyway.
 func (m *migration) rewrite(ctx context.Context, statement string) error {
 	if m.planOnly {
 		m.ran = append(m.ran, statement)
@@ -53,24 +60,24 @@ func (m *migration) rewrite(ctx context.Context, statement string) error {
 	return m.run(ctx, statement)
 }
 
-// finish commits the statements, or takes back those of a plan.
+// finish commits the transaction, or rolls it back for a plan.
 func (m *migration) finish() error {
 	end := m.tx.Commit
 	if m.planOnly {
 		end = m.tx.Rollback
 	}
 	if err := end(); err != nil {
-		return fmt.Errorf("finish migration: %w", err)
+		return fmt.Errorf("end migration transaction: %w", err)
 	}
 	return nil
 }
 
-// firstReport is how long a statement runs before it is reported. Each later report comes after twice the
-// wait.
-const firstReport = 2 * time.Second
+// firstProgressDelay is how long a statement runs before its first progress report. The delay doubles after
+// each report.
+const firstProgressDelay = 2 * time.Second
 
-// report reports a statement for as long as it runs, which ends with stop.
-func (m *migration) report(statement string) (stop func()) {
+// reportProgress reports on a running statement until stop is called.
+func (m *migration) reportProgress(statement string) (stop func()) {
 	if m.progress == nil {
 		return func() {}
 	}
@@ -78,7 +85,7 @@ func (m *migration) report(statement string) (stop func()) {
 	done := make(chan struct{})
 	var reporter sync.WaitGroup
 	reporter.Go(func() {
-		for wait := firstReport; ; wait *= 2 {
+		for wait := firstProgressDelay; ; wait *= 2 {
 			select {
 			case <-done:
 				return
@@ -93,8 +100,10 @@ func (m *migration) report(statement string) (stop func()) {
 	}
 }
 
-// texts returns the one column of a query's rows.
-func (m *migration) texts(ctx context.Context, query string, arguments ...any) (texts []string, err error) {
+// queryStrings runs a single-column query and returns the values.
+func (m *migration) queryStrings(
+	ctx context.Context, query string, arguments ...any,
+) (texts []string, err error) {
 	rows, err := m.tx.QueryContext(ctx, query, arguments...)
 	if err != nil {
 		return nil, err

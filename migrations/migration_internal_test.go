@@ -1,10 +1,14 @@
 package migrations
 
 import (
+	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // A statement that takes long is reported less and less often, and no more once it has ended.
@@ -18,7 +22,7 @@ func TestReport(t *testing.T) {
 			}
 			reports = append(reports, running)
 		}}
-		stop := m.report("ALTER")
+		stop := m.reportProgress("ALTER")
 		<-time.After(time.Minute)
 		stop()
 		<-time.After(time.Minute)
@@ -27,4 +31,21 @@ func TestReport(t *testing.T) {
 			t.Errorf("reported after %v, want %v", reports, want)
 		}
 	})
+}
+
+func TestExplainLockTimeout(t *testing.T) {
+	t.Parallel()
+	timeout := &pgconn.PgError{Code: lockNotAvailable}
+	for cause, want := range map[string]string{
+		migrationRunning: "gave up after 1m0s because another migration is running",
+		tableInUse:       "gave up after 1m0s because another session",
+	} {
+		if err := explainLockTimeout(timeout, cause); !errors.Is(err, timeout) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	other := &pgconn.PgError{Code: "42501"}
+	if err := explainLockTimeout(other, tableInUse); err.Error() != other.Error() {
+		t.Errorf("another error became %v", err)
+	}
 }

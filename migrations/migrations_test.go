@@ -23,13 +23,13 @@ func TestServerAway(t *testing.T) {
 func TestNewColumns(t *testing.T) {
 	t.Parallel()
 	for column, want := range map[string]string{
-		`null = false`:                        "older nodes insert rows without it",
+		`null = false`:                        "would break inserts from older nodes",
 		`null = true`:                         "",
 		`default = 0`:                         "",
 		`as = "1"`:                            "",
 		`fill = sql("highest - lowest")`:      "",
-		`fill = "highest - lowest"`:           `want fill = sql("..")`,
-		"null = true\n fill = sql(\"1\")":     "has null = false",
+		`fill = "highest - lowest"`:           `fill must have the form sql("..")`,
+		"null = true\n fill = sql(\"1\")":     "must have null = false",
 		"default = 0\n fill = sql(\"1\")":     "Attribute redefined",
 		"identity {\n generated = ALWAYS\n }": "",
 	} {

@@ -110,7 +110,7 @@ func roleMade(t *testing.T, owner, node string) {
 	upToDate(t, owner, node)
 	insert(t, node)
 	storeID(t, node)
-	if _, err := migrations.Apply(t.Context(), node, ""); !strings.Contains(fmt.Sprint(err), "must be that of the tables' owner") {
+	if _, err := migrations.Apply(t.Context(), node, ""); !strings.Contains(fmt.Sprint(err), "must connect as the owner of the tables") {
 		t.Errorf("with the nodes' URL in place of the owner's: %v", err)
 	}
 }
@@ -241,7 +241,7 @@ func rolePassword(t *testing.T, owner, node string) {
 	insert(t, u.String())
 	do(t, owner, "ALTER ROLE "+user(t, node)+" VALID UNTIL '2026-01-01'")
 	_, err := migrations.Apply(t.Context(), owner, u.String())
-	_, remedy, found := strings.Cut(fmt.Sprint(err), "let an administrator run: ")
+	_, remedy, found := strings.Cut(fmt.Sprint(err), "have an administrator run: ")
 	if !errors.Is(err, grants.ErrUnfit) || !found {
 		t.Fatalf("after the password has expired: %v", err)
 	}
@@ -272,7 +272,7 @@ func roleRowSecurity(t *testing.T, owner, node string) {
 		t.Fatal(err)
 	}
 	defer func() { _ = prices.Close() }()
-	if _, err := prices.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "row level security") {
+	if _, err := prices.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "row-level security") {
 		t.Errorf("Check = %v", err)
 	}
 }
@@ -302,7 +302,7 @@ func schemaRights(t *testing.T, admin, node string) {
 	_, name, password := parse(t, node)
 	do(t, admin, "REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE "+name+" LOGIN PASSWORD '"+password+"'")
 	_, err := migrations.Apply(t.Context(), node, "")
-	_, remedy, found := strings.Cut(fmt.Sprint(err), "let an administrator run: ")
+	_, remedy, found := strings.Cut(fmt.Sprint(err), "have an administrator run: ")
 	if !found {
 		t.Fatalf("Apply = %v", err)
 	}
@@ -332,7 +332,7 @@ func roleOfOthers(t *testing.T, owner, node string) {
 	const verifier = "SELECT rolpassword FROM pg_authid WHERE quote_ident(rolname) = "
 	before := ask(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'")
 	_, err := migrations.Apply(t.Context(), owner, node)
-	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "its password is left alone") {
+	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "its password was not reset") {
 		t.Errorf("Apply = %v", err)
 	}
 	if after := ask(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'"); after != before {
@@ -343,7 +343,7 @@ func roleOfOthers(t *testing.T, owner, node string) {
 // roleAllOrNothing: a role that can't be made fit leaves the schema as it is too.
 func roleAllOrNothing(t *testing.T, owner, node string) {
 	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO PUBLIC")
-	if _, err := migrations.Apply(t.Context(), owner, node); !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "DELETE on prices by PUBLIC") {
+	if _, err := migrations.Apply(t.Context(), owner, node); !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "DELETE on prices via PUBLIC") {
 		t.Fatalf("Apply = %v", err)
 	}
 	if n := ask(t, owner, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"); n != "0" {
@@ -434,19 +434,19 @@ func unfitRoles() map[string][2]string {
 	return map[string][2]string{
 		"superuser":         {"ALTER ROLE %s SUPERUSER", "superuser"},
 		"CREATEROLE":        {"ALTER ROLE %s CREATEROLE", "CREATEROLE"},
-		"becomes superuser": {"CREATE ROLE %q SUPERUSER; ALTER ROLE %s NOINHERIT; GRANT %q TO %s", "superuser by role "},
-		"becomes owner":     {"CREATE ROLE %q; ALTER TABLE prices OWNER TO %q; GRANT %q TO %s", "owner of the tables by role "},
+		"becomes superuser": {"CREATE ROLE %q SUPERUSER; ALTER ROLE %s NOINHERIT; GRANT %q TO %s", "superuser via role "},
+		"becomes owner":     {"CREATE ROLE %q; ALTER TABLE prices OWNER TO %q; GRANT %q TO %s", "owner of the tables via role "},
 		"owns a table":      {"ALTER TABLE price_store OWNER TO %s", "owner of the tables"},
 		"owns the schema":   {"ALTER SCHEMA public OWNER TO %s", "owner of the schema"},
-		"writes all data":   {"GRANT pg_write_all_data TO %s", "DELETE on prices by role pg_write_all_data"},
-		"runs programs":     {"GRANT pg_execute_server_program TO %s", "membership of pg_execute_server_program"},
+		"writes all data":   {"GRANT pg_write_all_data TO %s", "DELETE on prices via role pg_write_all_data"},
+		"runs programs":     {"GRANT pg_execute_server_program TO %s", "membership in pg_execute_server_program"},
 		"creator by another": {
 			"CREATE ROLE %q; GRANT CREATE ON DATABASE %d TO %q WITH GRANT OPTION; SET ROLE %q; GRANT CREATE ON DATABASE %d TO %s; RESET ROLE",
-			"has CREATE on the database;",
+			"excess privileges: CREATE on the database;",
 		},
-		"everybody": {"GRANT UPDATE (price) ON prices TO PUBLIC", "UPDATE on prices by PUBLIC"},
-		"member":    {"CREATE ROLE %q; GRANT TRUNCATE ON prices TO %q; GRANT %q TO %s", "TRUNCATE on prices by role "},
-		"no login":  {"ALTER ROLE %s NOLOGIN", "still lacks LOGIN"},
+		"everybody": {"GRANT UPDATE (price) ON prices TO PUBLIC", "UPDATE on prices via PUBLIC"},
+		"member":    {"CREATE ROLE %q; GRANT TRUNCATE ON prices TO %q; GRANT %q TO %s", "TRUNCATE on prices via role "},
+		"no login":  {"ALTER ROLE %s NOLOGIN", "still missing privileges: LOGIN"},
 		"given by another": {
 			"CREATE ROLE %q; GRANT DELETE ON prices TO %q WITH GRANT OPTION; SET ROLE %q; GRANT DELETE ON prices TO %s; RESET ROLE",
 			"DELETE on prices",

@@ -7,13 +7,13 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// nodeGrants writes the GRANT statements that the roles of nodes lack for the tables of this version.
-// $1 lists the columns that nodes write.
+// nodeGrants generates the GRANT statements that node roles are missing for the current schema. $1 lists the
+// columns that nodes write.
 //
-// Each node may have a role of its own. A role belongs to nodes if it was given the right to insert into the
-// column id and may read prices, as every node must. What a role has through a group is not granted again.
-// Rights on the database and the schema don't change with a version, so a role that lacks them was locked out
-// on purpose.
+// Each node may have its own role. A role is considered a node role if it was granted INSERT on the id column
+// and can read prices, as every node must. Privileges inherited from a group are not granted again. Database
+// and schema privileges are never granted here: they don't change between versions, so a role without them
+// was locked out deliberately.
 const nodeGrants = `WITH nodes AS (
 	SELECT DISTINCT role.oid, rolname
 	FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid,
@@ -32,12 +32,11 @@ const nodeGrants = `WITH nodes AS (
 SELECT format('GRANT %s ON TABLE %I.%I TO %I', rights, current_schema(), relation, rolname)
 FROM lacking ORDER BY rolname, relation, rights`
 
-// grantToNodes gives the roles of all nodes what this version's nodes need of the tables. It takes nothing
-// away.
+// grantToNodes grants every node role the table privileges that this version needs. It never revokes any.
 func (m *migration) grantToNodes(ctx context.Context) error {
-	statements, err := m.texts(ctx, nodeGrants, columns.Written().String())
+	statements, err := m.queryStrings(ctx, nodeGrants, columns.Written().String())
 	if err != nil {
-		return fmt.Errorf("read rights of the nodes' roles: %w", err)
+		return fmt.Errorf("read privileges of node roles: %w", err)
 	}
 	for _, statement := range statements {
 		if err := m.run(ctx, statement); err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
-// readSchema reads schema.hcl, or another text in its place.
+// readSchema parses a schema in the format of schema.hcl.
 func readSchema(text []byte) (*schema.Schema, []fill, error) {
 	var wanted schema.Schema
 	if err := postgres.EvalHCLBytes(text, &wanted, nil); err != nil {
@@ -29,7 +29,7 @@ func readSchema(text []byte) (*schema.Schema, []fill, error) {
 	return &wanted, fills, nil
 }
 
-// migrateSchema adds what the current schema lacks of the wanted one.
+// migrateSchema adds the objects of the wanted schema that are missing from the database.
 func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fills []fill) error {
 	driver, err := postgres.Open(m.tx)
 	if err != nil {
@@ -40,7 +40,8 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 		return fmt.Errorf("find schema: %w", err)
 	}
 	if !name.Valid {
-		return errors.New("find schema: search_path names no schema that exists")
+		return fmt.Errorf("find schema: search_path contains no schema that user %q can access; "+
+			"create the schema, or grant USAGE on it", user.String)
 	}
 	wanted.Name = name.String
 	changes, err := additions(ctx, driver, wanted)
@@ -58,7 +59,7 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 	for _, statement := range statements {
 		err := m.run(ctx, statement)
 		if grants.Denied(err) {
-			return fmt.Errorf("%w; let an administrator run: GRANT CREATE ON SCHEMA %s TO %s",
+			return fmt.Errorf("%w; have an administrator run: GRANT CREATE ON SCHEMA %s TO %s",
 				err, pgx.Identifier{name.String}.Sanitize(), pgx.Identifier{user.String}.Sanitize())
 		}
 		if err != nil {
@@ -68,15 +69,15 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 	if err := m.fillInserts(ctx, name.String, fills); err != nil {
 		return err
 	}
-	return m.identify(ctx)
+	return m.ensureStoreID(ctx)
 }
 
-// identify gives the price store its random id, unless it has one.
-func (m *migration) identify(ctx context.Context) error {
+// ensureStoreID assigns the database a random ID if it has none.
+func (m *migration) ensureStoreID(ctx context.Context) error {
 	const statement = "INSERT INTO price_store (id) VALUES (gen_random_uuid()::text) ON CONFLICT DO NOTHING"
 	result, err := m.tx.ExecContext(ctx, statement)
 	if grants.Denied(err) {
-		err = fmt.Errorf("%w; GP_DATABASEURL must be that of the tables' owner", err)
+		err = fmt.Errorf("%w; GP_DATABASEURL must connect as the owner of the tables", err)
 	}
 	if err != nil {
 		return fmt.Errorf("run %q: %w", statement, err)
@@ -91,8 +92,8 @@ func (m *migration) identify(ctx context.Context) error {
 	return nil
 }
 
-// additions returns the changes that lead from the database to the wanted schema. Anything but an addition is
-// refused.
+// additions returns the changes that bring the database to the wanted schema. It fails if any of them is not
+// additive.
 func additions(ctx context.Context, driver migrate.Driver, wanted *schema.Schema) ([]schema.Change, error) {
 	options := &schema.InspectOptions{Mode: schema.InspectTables}
 	for _, table := range wanted.Tables {
@@ -106,8 +107,9 @@ func additions(ctx context.Context, driver migrate.Driver, wanted *schema.Schema
 	prices, exists := current.Table("prices")
 	if exists {
 		if _, exists := prices.Column("proof"); !exists {
-			return nil, fmt.Errorf("%w: there is a table prices of another program. Give gossip-price a database "+
-				"of its own, or rename that table: ALTER TABLE prices RENAME TO other_prices", ErrDestructive)
+			return nil, fmt.Errorf("%w: table prices belongs to another application (it has no proof column); "+
+				"give gossip-price its own database, or rename that table: ALTER TABLE prices RENAME TO other_prices",
+				ErrDestructive)
 		}
 		desired, _ := wanted.Table("prices")
 		keepPartitions(prices, desired)
@@ -118,17 +120,19 @@ func additions(ctx context.Context, driver migrate.Driver, wanted *schema.Schema
 	if err != nil {
 		return nil, fmt.Errorf("compare schemas: %w", err)
 	}
-	added, refused := sift(changes)
-	if len(refused) > 0 {
-		statements, err := render(ctx, driver, refused)
-		refusal := fmt.Errorf("%w, refused:\n%s", ErrDestructive, strings.Join(statements, ";\n"))
-		return nil, errors.Join(refusal, err)
+	added, rejected := splitChanges(changes)
+	if len(rejected) > 0 {
+		statements, err := render(ctx, driver, rejected)
+		rejection := fmt.Errorf("%w: the database differs from the expected schema, and migrate does not drop or "+
+			"alter existing objects; if this SQL is safe for your data, run it yourself and retry:\n%s",
+			ErrDestructive, strings.Join(statements, ";\n"))
+		return nil, errors.Join(rejection, err)
 	}
 	return added, nil
 }
 
-// keepPartitions leaves partitions, which are a user's, as they are. Their key has to be in the primary key
-// too.
+// keepPartitions preserves partitioning that the user has set up. It also keeps the current primary key,
+// which Postgres requires to include the partition key.
 func keepPartitions(current, wanted *schema.Table) {
 	isPartition := func(a schema.Attr) bool {
 		_, is := a.(*postgres.Partition)
@@ -142,7 +146,8 @@ func keepPartitions(current, wanted *schema.Table) {
 	wanted.PrimaryKey = current.PrimaryKey
 }
 
-// keepExpressions compares generated columns by name: Postgres writes their expressions in a form of its own.
+// keepExpressions excludes the expressions of generated columns from the diff, because Postgres normalizes
+// them and they would never match schema.hcl.
 func keepExpressions(current, wanted *schema.Table) {
 	for _, column := range wanted.Columns {
 		stored, exists := current.Column(column.Name)
@@ -162,46 +167,46 @@ func generated(column *schema.Column) *schema.GeneratedExpr {
 	return nil
 }
 
-// sift separates additions from changes that are refused. What only the database has is a user's: it is in
-// neither list.
-func sift(changes []schema.Change) (additions, refused []schema.Change) {
+// splitChanges separates additive changes from those that must be rejected. Objects that exist only in the
+// database belong to the user, so changes that would drop them appear in neither list.
+func splitChanges(changes []schema.Change) (additions, rejected []schema.Change) {
 	for _, change := range changes {
 		switch change := change.(type) {
 		case *schema.AddTable, *schema.AddColumn, *schema.AddIndex, *schema.AddCheck:
 			additions = append(additions, change)
 		case *schema.ModifyTable:
-			add, refuse := sift(change.Changes)
+			add, reject := splitChanges(change.Changes)
 			if len(add) > 0 {
 				additions = append(additions, &schema.ModifyTable{T: change.T, Changes: add})
 			}
-			if len(refuse) > 0 {
-				refused = append(refused, &schema.ModifyTable{T: change.T, Changes: refuse})
+			if len(reject) > 0 {
+				rejected = append(rejected, &schema.ModifyTable{T: change.T, Changes: reject})
 			}
 		case *schema.DropColumn, *schema.DropIndex, *schema.DropForeignKey, *schema.DropCheck:
-		case *schema.DropAttr, *schema.ModifyAttr: // comments: schema.hcl sets none
+		case *schema.DropAttr, *schema.ModifyAttr: // SQL comments; schema.hcl sets none
 		case *schema.ModifyColumn:
 			if change.Change != schema.ChangeComment {
-				refused = append(refused, change)
+				rejected = append(rejected, change)
 			}
 		case *schema.ModifyIndex:
 			if change.Change != schema.ChangeComment {
-				refused = append(refused, change)
+				rejected = append(rejected, change)
 			}
 		default:
-			refused = append(refused, change)
+			rejected = append(rejected, change)
 		}
 	}
-	return additions, refused
+	return additions, rejected
 }
 
-// render returns the SQL of changes.
+// render converts changes to SQL statements.
 func render(ctx context.Context, driver migrate.Driver, changes []schema.Change) ([]string, error) {
 	if len(changes) == 0 {
 		return nil, nil
 	}
 	plan, err := driver.PlanChanges(ctx, "gossip-price", changes)
 	if err != nil {
-		return nil, fmt.Errorf("write SQL: %w", err)
+		return nil, fmt.Errorf("generate SQL: %w", err)
 	}
 	statements := make([]string, len(plan.Changes))
 	for i, change := range plan.Changes {

@@ -1,39 +1,41 @@
-# The one source of the Postgres schema. `gossip-price migrate` applies it: additive only. Checks are compared
-# by name, so a check with another meaning needs another name.
+# This file is the source of truth for the Postgres schema. `gossip-price migrate` applies it, making additive
+# changes only. Check constraints are compared by name, so changing one requires a new name.
 #
-# A new column of prices must not stop older nodes, which insert rows without it. So it has one of these:
+# Older nodes insert rows without any column that is added later, so a new column in prices needs one of:
 #
-#   null    = true                       rows may lack a value
-#   default = 0                          one value for all rows
-#   fill    = sql("highest - lowest")    a value from the other columns of the row, never null
+#   null    = true                       the value is optional
+#   default = 0                          the same value for every row
+#   fill    = sql("highest - lowest")    computed from the row's other columns, never null
 #
-# With fill, `migrate` adds the column and fills the rows that are there. A trigger fills the rows that older
-# nodes insert. It is compared by name: a changed fill does not reach a database that has the column.
+# With fill, `migrate` adds the column, backfills existing rows, and creates a trigger that fills the rows
+# inserted by older nodes. The trigger is also compared by name, so changing the expression has no effect on a
+# database that already has the column.
 #
-# A new column is three edits:
+# To add a column, edit three files:
 #
-#   this file                       the column
-#   consensus/row.go                the field of Row, with the column's name in JSON; Certificate.Row sets it
-#   migrations/columns/columns.go   a line of the table; it ends in .orNull() if the column has null = true
+#   this file                       add the column
+#   consensus/row.go                add a Row field with the column's name in JSON; set it in Certificate.Row
+#   migrations/columns/columns.go   add an entry to table; append .orNull() if the column has null = true
 #
-# Statements follow from that line, and so do the rights that `migrate` gives to the roles of all nodes.
-# SQLite files need a step in consensus/store/internal/file/prices, and its number as `needs`: see versions.go
-# beside that folder. SQLite has no fill, so write an UPDATE and a trigger. docs/consuming.md describes the
-# columns. This command names what is missing in the code:
+# The SQL statements, and the privileges that `migrate` grants to node roles, are generated from that entry.
+# SQLite also needs a migration in consensus/store/internal/file/prices, with `minVersion` set to its number
+# (see consensus/store/internal/file/versions.go). SQLite migrations don't support fill, so write an UPDATE
+# and a trigger. Document the column in docs/guides/prices.md. This command reports anything missing in the
+# code:
 #
 #   go test -run TestTableMatches ./migrations/columns ./consensus/store
 #
-# The API and `prices --json` show the new field. The columns of CSV are chosen in
-# consensus/store/csv.go; a new one goes last. Tests that spell out a whole row or GRANT, such as
-# TestVectors and TestRole, have to learn the column too.
+# The API and `prices --json` include the new field automatically. CSV columns are listed in
+# consensus/store/csv.go, where a new one goes last. Also update the tests that spell out a whole row or GRANT
+# statement, such as TestVectors and TestRole.
 
 schema "public" {}
 
-# One row for each pair and round: a price with its proof and signatures. Anyone can check them offline.
+# One row per pair and round: a price with its Merkle proof and signatures, which anyone can verify offline.
 table "prices" {
   schema = schema.public
 
-  # The EIP-712 digest of the price, 0x and 64 lower-case hex digits.
+  # The EIP-712 digest of the price: 0x and 64 lowercase hex digits.
   column "id" {
     type = text
     null = false
@@ -46,29 +48,30 @@ table "prices" {
     type = text
     null = false
   }
-  # Without a scale, a price is shown as it was signed: 3192.43. In tables of the first release price, lowest
-  # and highest have numeric(38, 18), until the owner runs `gossip-price migrate --decimals signed`.
+  # The type has no scale, so a price reads exactly as it was signed: 3192.43. Tables created by release
+  # 64e38eb use numeric(38, 18) for price, lowest and highest until the owner runs `gossip-price migrate
+  # --decimals signed`.
   column "price" {
     type = numeric
     null = false
   }
-  # The address of the member who proposed the price, EIP-55.
+  # The address of the member who proposed the price, with an EIP-55 checksum.
   column "first_signer" {
     type = text
     null = false
   }
-  # [{"signer": "0x..", "signature": "0x.."}, ..], ascending by signer.
+  # [{"signer": "0x..", "signature": "0x.."}, ..], sorted by signer.
   column "sign_data" {
     type = jsonb
     null = false
   }
-  # The hashes that lead from the id to the root that was signed: ["0x..", ..].
+  # The Merkle proof from the id to the signed root: ["0x..", ..].
   column "proof" {
     type = jsonb
     null = false
   }
-  # Of the prices that were observed: the lowest, the highest, and how many. For people: no signature covers
-  # them.
+  # The lowest and highest observed price, and the number of observations. These are informational: no
+  # signature covers them.
   column "lowest" {
     type = numeric
     null = false
@@ -102,23 +105,23 @@ table "prices" {
   primary_key {
     columns = [column.id]
   }
-  # The newest rounds, and what is stored of a round.
+  # Finds the latest rounds, and the rows of a given round.
   index "prices_round_time" {
     columns = [column.round_time, column.network, column.pair]
   }
-  # The newest rounds of a pair, also of one that has had none for long.
+  # Finds the latest rounds of a pair, even if its last price is old.
   index "prices_pair" {
     columns = [column.network, column.pair, column.round_time]
   }
-  # The rows as they land: who follows the table reads on from the last created_time and id.
+  # Lets readers tail the table in insertion order, resuming from the last created_time and id.
   index "prices_created_time" {
     columns = [column.created_time, column.id]
   }
-  # NaN is above all numbers to Postgres.
+  # Postgres treats NaN as greater than any number.
   check "prices_price_positive" {
     expr = "price > 0 AND price <> 'NaN'"
   }
-  # What numeric(38, 18) takes: up to 20 digits before the point and 18 behind it, and no infinity.
+  # Enforces the range of numeric(38, 18): at most 20 integer digits and 18 decimals, and no infinity.
   check "prices_digits" {
     expr = <<-SQL
       price = price::numeric(38, 18) AND scale(price) <= 18
@@ -126,7 +129,8 @@ table "prices" {
       AND highest = highest::numeric(38, 18) AND scale(highest) <= 18
     SQL
   }
-  # Whoever may insert could otherwise make readers run out of memory. 31 signers and 1,500 pairs take 8 KiB.
+  # Keeps a role with INSERT from exhausting readers' memory. A row with 31 signers and 1,500 pairs takes 8
+  # KiB.
   check "prices_length" {
     expr = "octet_length(id || network || pair || first_signer || sign_data::text || proof::text) <= 16384"
   }
@@ -136,13 +140,13 @@ table "prices" {
   check "prices_proof_array" {
     expr = "jsonb_typeof(proof) = 'array'"
   }
-  # Otherwise false rows of the far future would be the newest ones for ever.
+  # Without this, an invalid row dated far in the future would remain the latest row indefinitely.
   check "prices_round_begun" {
     expr = "round_time < created_time + interval '1 hour'"
   }
 }
 
-# One row: the random id by which nodes know that they share this store.
+# A single row with a random ID, which nodes compare to detect that they share this database.
 table "price_store" {
   schema = schema.public
 

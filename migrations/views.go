@@ -9,14 +9,14 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
-// withoutViews makes a change of the type of the prices, which Postgres refuses while a view uses them. It
-// drops these views before, and makes them again as they were.
+// withoutViews drops the views that depend on the price columns, calls change, and recreates the views.
+// Postgres can't change the type of a column while a view uses it.
 func (m *migration) withoutViews(ctx context.Context, change func() error) error {
 	views, err := m.priceViews(ctx)
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Backward(views) { // in the order of readers, or each would wait for the other
+	for _, name := range slices.Backward(views) { // lock in the same order as readers, to avoid deadlocks
 		if err := m.lockView(ctx, name); err != nil {
 			return err
 		}
@@ -47,62 +47,64 @@ func (m *migration) withoutViews(ctx context.Context, change func() error) error
 	return nil
 }
 
-// lockView keeps others from changing a view, so that none of their changes is lost when it is made again.
-// LOCK TABLE would also lock the tables that the view uses, by the rights of the view's owner.
+// lockView blocks concurrent changes to a view, which would be lost when it is recreated. It uses a no-op
+// ALTER VIEW because LOCK TABLE would also lock the underlying tables, with the privileges of the view's
+// owner.
 func (m *migration) lockView(ctx context.Context, name string) error {
 	const sameOwner = `SELECT format('ALTER VIEW %s OWNER TO %I', $1::text, pg_get_userbyid(relowner))
 		FROM pg_class WHERE oid = $1::regclass`
-	statements, err := m.texts(ctx, sameOwner, name)
+	statements, err := m.queryStrings(ctx, sameOwner, name)
 	if err != nil {
 		return fmt.Errorf("read owner of view %s: %w", name, err)
 	}
 	for _, statement := range statements {
 		_, err := m.tx.ExecContext(ctx, statement)
 		if grants.Denied(err) {
-			err = fmt.Errorf("%w; a superuser, or a member of the role that owns the view, may change it", err)
+			err = fmt.Errorf("%w; run migrate as a superuser or as a member of the role that owns the view", err)
 		}
 		if err != nil {
-			return fmt.Errorf("lock view %s: %w", name, explainWait(err))
+			return fmt.Errorf("lock view %s: %w", name, explainLockTimeout(err, tableInUse))
 		}
 	}
 	return nil
 }
 
-// checkGrantors refuses a view with rights that are not from its owner. Only the role that gave them could
-// give them again, so that they end with its own.
+// checkGrantors rejects a view with privileges granted by a role other than its owner. Such a grant is
+// revoked together with the grantor's own, and only the grantor could recreate it that way.
 func (m *migration) checkGrantors(ctx context.Context, name string) error {
 	const query = `SELECT DISTINCT pg_get_userbyid(grantor) AS role
 		FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid, aclexplode(nullif(relacl || attacl, '{}'))
 		WHERE pg_class.oid = $1::regclass AND grantor <> relowner ORDER BY role`
-	roles, err := m.texts(ctx, query, name)
+	roles, err := m.queryStrings(ctx, query, name)
 	if err != nil {
-		return fmt.Errorf("read who gave rights on view %s: %w", name, err)
+		return fmt.Errorf("read grantors of view %s: %w", name, err)
 	}
 	if len(roles) > 0 {
-		return fmt.Errorf("view %s has rights that %s passed on: revoke them before, and give them again after",
+		return fmt.Errorf("view %s has privileges granted by %s rather than by its owner; "+
+			"revoke them, run migrate again, then grant them again",
 			name, strings.Join(roles, ", "))
 	}
 	return nil
 }
 
-// view is a view as it was stored.
+// view holds everything needed to recreate a view.
 type view struct {
-	name       string // with its schema, quoted
-	definition string // the statement that makes it
+	name       string // schema-qualified and quoted
+	definition string // the CREATE VIEW statement
 	columns    string
-	properties []string // statements that set its owner and its comments
-	rights     []right
+	properties []string // statements that restore the owner and comments
+	privileges []privilege
 }
 
-// right is what a role may do with a view.
-type right struct {
+// privilege is a privilege that a role holds on a view or on one of its columns.
+type privilege struct {
 	what, role string
 	grantable  bool
 }
 
 func (m *migration) readView(ctx context.Context, name string) (view, error) {
 	v := view{name: name}
-	// The columns are compared without their precision, which is what changes.
+	// Column types are read without their precision, because the conversion changes it.
 	const definition = `SELECT format('CREATE VIEW %s%s AS%s', $1::text,
 			' WITH (' || array_to_string(reloptions, ', ') || ')', rtrim(pg_get_viewdef(oid), ';')),
 		(SELECT string_agg(format('%I %s', attname, atttypid::regtype), ', ' ORDER BY attnum) FROM pg_attribute
@@ -119,16 +121,16 @@ func (m *migration) readView(ctx context.Context, name string) (view, error) {
 			coalesce('COLUMN ' || $1 || '.' || quote_ident(attname), 'VIEW ' || $1), description)
 		FROM pg_description LEFT JOIN pg_attribute ON attrelid = objoid AND attnum = objsubid AND attnum > 0
 		WHERE classoid = 'pg_class'::regclass AND objoid = $1::regclass ORDER BY objsubid)`
-	v.properties, err = m.texts(ctx, properties, name)
+	v.properties, err = m.queryStrings(ctx, properties, name)
 	if err != nil {
 		return v, fmt.Errorf("read owner and comments of view %s: %w", name, err)
 	}
-	v.rights, err = m.viewRights(ctx, name)
+	v.privileges, err = m.viewPrivileges(ctx, name)
 	return v, err
 }
 
-// viewRights returns who may do what with a view and its columns, in order.
-func (m *migration) viewRights(ctx context.Context, name string) (rights []right, err error) {
+// viewPrivileges returns the privileges on a view and its columns, sorted.
+func (m *migration) viewPrivileges(ctx context.Context, name string) (privileges []privilege, err error) {
 	const query = `SELECT privilege_type || coalesce(' (' || quote_ident(attname) || ')', '') AS what,
 			CASE grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(grantee)) END AS role,
 			bool_or(is_grantable)
@@ -141,27 +143,27 @@ func (m *migration) viewRights(ctx context.Context, name string) (rights []right
 		) all_given GROUP BY what, role ORDER BY what, role`
 	rows, err := m.tx.QueryContext(ctx, query, name)
 	if err != nil {
-		return nil, fmt.Errorf("read rights on view %s: %w", name, err)
+		return nil, fmt.Errorf("read privileges on view %s: %w", name, err)
 	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
-		var r right
+		var r privilege
 		if err := rows.Scan(&r.what, &r.role, &r.grantable); err != nil {
-			return nil, fmt.Errorf("read rights on view %s: %w", name, err)
+			return nil, fmt.Errorf("read privileges on view %s: %w", name, err)
 		}
-		rights = append(rights, r)
+		privileges = append(privileges, r)
 	}
-	return rights, rows.Err()
+	return privileges, rows.Err()
 }
 
-// restoreView makes a view again, and compares it with what it was.
+// restoreView recreates a view and verifies that it matches the original.
 func (m *migration) restoreView(ctx context.Context, v view) error {
 	for _, statement := range append([]string{v.definition}, v.properties...) {
 		if err := m.run(ctx, statement); err != nil {
 			return err
 		}
 	}
-	if err := m.restoreRights(ctx, v); err != nil {
+	if err := m.restorePrivileges(ctx, v); err != nil {
 		return err
 	}
 	now, err := m.readView(ctx, v.name)
@@ -169,28 +171,29 @@ func (m *migration) restoreView(ctx context.Context, v view) error {
 		return err
 	}
 	same := now.columns == v.columns &&
-		slices.Equal(now.properties, v.properties) && slices.Equal(now.rights, v.rights)
+		slices.Equal(now.properties, v.properties) && slices.Equal(now.privileges, v.privileges)
 	if !same {
-		return fmt.Errorf("view %s can't be made again as it was: drop it before, and make it again after", v.name)
+		return fmt.Errorf("cannot recreate view %s exactly; drop it, run migrate again, then recreate it", v.name)
 	}
 	return nil
 }
 
-// restoreRights grants what the roles had, and revokes what new views get by default.
-func (m *migration) restoreRights(ctx context.Context, v view) error {
-	byDefault, err := m.viewRights(ctx, v.name)
+// restorePrivileges restores a view's original privileges, and revokes any extra ones that the new view
+// received by default.
+func (m *migration) restorePrivileges(ctx context.Context, v view) error {
+	byDefault, err := m.viewPrivileges(ctx, v.name)
 	if err != nil {
 		return err
 	}
 	for _, r := range byDefault {
-		if slices.Contains(v.rights, r) {
+		if slices.Contains(v.privileges, r) {
 			continue
 		}
 		if err := m.run(ctx, "REVOKE "+r.what+" ON "+v.name+" FROM "+r.role); err != nil {
 			return err
 		}
 	}
-	for _, r := range v.rights {
+	for _, r := range v.privileges {
 		if slices.Contains(byDefault, r) {
 			continue
 		}

@@ -1,6 +1,6 @@
-// Package columns names the columns of the table prices, and converts between their text and a consensus.Row.
-// The statements of the price store and the rights of the nodes' roles are made from its table.
-// The top of migrations/schema.hcl says how to add a column.
+// Package columns defines the columns of the prices table and converts between their text form and
+// consensus.Row. SQL statements and the privileges of node roles are generated from these definitions. See
+// the top of migrations/schema.hcl for how to add a column.
 package columns
 
 import (
@@ -15,8 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// table has a line for each column: its name, its type in Postgres, its field of r, how that is written, and
-// how it is read. Values are text without line breaks, which Postgres and SQLite both take.
+// table defines each column: its name, its Postgres type, its field in r, its formatter and its parser.
+// Values are single-line text in a form that both Postgres and SQLite accept.
 func table(r *consensus.Row) []Column {
 	return []Column{
 		column("id", "text", &r.ID, signing.Digest.String, uncached(signing.ParseDigest)),
@@ -33,17 +33,18 @@ func table(r *consensus.Row) []Column {
 		column("round_time", "timestamptz", &r.RoundTime, repeated(formatTime), cached(parseStoredTime)),
 		column("observed_time", "timestamptz", &r.ObservedTime, repeated(formatTime), cached(parseStoredTime)),
 		column("lastsigned_time", "timestamptz", &r.LastSignedTime, repeated(formatTime), cached(parseStoredTime)),
-		// Nodes may not write it. Readers follow the table by it, so a future time would hide later rows.
+		// Only the database sets created_time. Readers tail the table by it, so a future value would hide later
+		// rows.
 		column("created_time", "timestamptz", &r.CreatedTime, nil, cached(parseStoredTime)),
 	}
 }
 
-// Column is a column of the table prices.
+// Column is a column of the prices table.
 type Column struct {
 	Name string
-	Type string // in Postgres, without a precision
+	Type string // the Postgres type, without precision
 
-	null   bool               // NULL is read as the field's zero value
+	null   bool               // NULL decodes to the field's zero value
 	format func() string      // returns the field as text; nil if the database fills the column
 	parse  func([]byte) error // sets the field
 }
@@ -66,11 +67,11 @@ func (c Column) orNull() Column {
 	return c
 }
 
-// Set is the columns of a statement, in its order. It is not safe for concurrent use.
+// Set is an ordered list of the columns used by a statement. It is not safe for concurrent use.
 type Set struct {
 	Columns []Column
 
-	row *consensus.Row // the columns read and set its fields
+	row *consensus.Row // scratch row that the columns format from and parse into
 }
 
 // All returns all columns.
@@ -83,7 +84,7 @@ func Written() *Set {
 	return filter(func(c Column) bool { return c.format != nil })
 }
 
-// Named returns the columns that have one of these names.
+// Named returns the columns with the given names, in table order.
 func Named(names ...string) *Set {
 	return filter(func(c Column) bool { return slices.Contains(names, c.Name) })
 }
@@ -94,7 +95,7 @@ func filter(keep func(Column) bool) *Set {
 	return &Set{Columns: kept, row: row}
 }
 
-// String returns the names as a list for SQL: "id, network, ..".
+// String returns the column names as a comma-separated SQL list.
 func (s *Set) String() string {
 	names := make([]string, len(s.Columns))
 	for i, c := range s.Columns {
@@ -103,7 +104,7 @@ func (s *Set) String() string {
 	return strings.Join(names, ", ")
 }
 
-// Encode returns the text of each column of a row. The set must have only columns that nodes write.
+// Encode returns the text of each column of row. The set must contain only columns that nodes write.
 func (s *Set) Encode(row *consensus.Row) []string {
 	*s.row = *row
 	values := make([]string, len(s.Columns))
@@ -113,8 +114,8 @@ func (s *Set) Encode(row *consensus.Row) []string {
 	return values
 }
 
-// Decode reads a row of a statement that selected the set. A nil value is NULL. It checks the form of each
-// value and verifies nothing. Errors wrap global.ErrMalformed.
+// Decode parses a result row that contains the set's columns. A nil value is NULL. Decode checks only the
+// format of each value, not the proof or signatures. Errors wrap global.ErrMalformed.
 func (s *Set) Decode(values [][]byte) (*consensus.Row, error) {
 	*s.row = consensus.Row{}
 	for i, c := range s.Columns {
@@ -129,8 +130,8 @@ func (s *Set) Decode(values [][]byte) (*consensus.Row, error) {
 	return &row, nil
 }
 
-// DecodePart is Decode for values of which some can't be read. It returns the names of those columns, whose
-// fields mean nothing.
+// DecodePart is like Decode but skips values it can't parse. It returns the names of those columns; their
+// fields in row are undefined.
 func (s *Set) DecodePart(values [][]byte) (row consensus.Row, unreadable []string) {
 	*s.row = consensus.Row{}
 	for i, c := range s.Columns {
@@ -144,7 +145,7 @@ func (s *Set) DecodePart(values [][]byte) (row consensus.Row, unreadable []strin
 	return *s.row, unreadable
 }
 
-// Text returns one of the values that Decode takes, unchecked. It is empty if the set lacks the column.
+// Text returns the raw value of the named column, or "" if the column is not in the set.
 func (s *Set) Text(values [][]byte, name string) string {
 	for i, c := range s.Columns {
 		if c.Name == name {

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// parser reads the text of a column. It must not keep the bytes.
+// parser parses the text of a column. It must not retain the slice.
 type parser[T any] = func(text []byte) (T, error)
 
 // uncached returns a parser for values that differ from row to row.
@@ -22,7 +22,7 @@ func uncached[T any](parse func(string) (T, error)) parser[T] {
 	return func(text []byte) (T, error) { return parse(string(text)) }
 }
 
-// maxCached bounds the values that a cached parser remembers.
+// maxCached is the maximum number of values that a cached parser remembers.
 const maxCached = 1024
 
 // cached returns a parser for values that the rows of a certificate share. It parses each text once.
@@ -44,7 +44,7 @@ func cached[T any](parse func(string) (T, error)) parser[T] {
 	}
 }
 
-// repeated returns a formatter for values that the rows of a certificate share. It remembers the last one.
+// repeated returns a formatter for values that the rows of a certificate share. It caches the last result.
 func repeated[T comparable](format func(T) string) func(T) string {
 	var last T
 	var lastText string
@@ -63,27 +63,27 @@ func parseString(text []byte) (string, error) { return string(text), nil }
 
 func formatTime(t consensus.Time) string { return t.UTC().Format(consensus.TimeFormat) }
 
-// parseStoredTime reads a time that begins with the year, in any zone.
+// parseStoredTime parses a timestamp that starts with the year, in any time zone.
 func parseStoredTime(text string) (consensus.Time, error) {
-	// SQLite sorts times as text. In another form, an old row could pass for the newest.
+	// SQLite sorts timestamps as text, so an old row in another format could sort as the newest.
 	if strings.IndexByte(text, ':') != len("2006-01-02 15") || strings.IndexByte(text, '-') != len("2006") {
-		return consensus.Time{}, fmt.Errorf("time %.40q: want the form %s", text, consensus.TimeFormat)
+		return consensus.Time{}, fmt.Errorf("timestamp %.40q: expected the format %s", text, consensus.TimeFormat)
 	}
 	t, err := input.Time(text)
 	if err != nil {
-		return consensus.Time{}, fmt.Errorf("time %.40q: %w", text, err)
+		return consensus.Time{}, fmt.Errorf("timestamp %.40q: %w", text, err)
 	}
 	return consensus.Time{Time: t}, nil
 }
 
-// newSignDataFormatter returns a function that writes signatures as JSON. It remembers the last ones, because
-// the rows of a certificate share them.
+// newSignDataFormatter returns a function that encodes signatures as JSON. It caches the last result, because
+// the rows of a certificate share their signatures.
 func newSignDataFormatter() func([]consensus.Attestation) string {
 	var last []consensus.Attestation
 	var lastText string
 	return func(signData []consensus.Attestation) string {
 		if lastText == "" || !slices.Equal(signData, last) {
-			text, _ := json.Marshal(signData) // attestations have no value that fails
+			text, _ := json.Marshal(signData) // marshaling attestations can't fail
 			last = slices.Clone(signData)
 			lastText = string(text)
 		}
@@ -91,7 +91,8 @@ func newSignDataFormatter() func([]consensus.Attestation) string {
 	}
 }
 
-// parseSignData reads sign_data by the rules of consensus.Row: no other names, and none twice.
+// parseSignData parses sign_data with the strict decoder of consensus.Row, which rejects unknown and
+// duplicate keys.
 func parseSignData(text string) ([]consensus.Attestation, error) {
 	var row consensus.Row
 	err := json.Unmarshal([]byte(`{"sign_data":`+text+`}`), &row)
@@ -103,7 +104,8 @@ const (
 	hashLength  = len(hashOpening) + 2*len(signing.Digest{}) + len(`"`)
 )
 
-// formatProof writes a JSON array of hashes. Each row has its own, and encoding/json is too slow for so many.
+// formatProof encodes a proof as a JSON array of hashes. Every row has a different proof, and encoding/json
+// is too slow at that volume.
 func formatProof(proof []signing.Digest) string {
 	text := make([]byte, 0, len(proof)*(hashLength+len(","))+len("[]"))
 	text = append(text, '[')
@@ -119,10 +121,10 @@ func formatProof(proof []signing.Digest) string {
 	return string(text)
 }
 
-// newProofParser returns a parser for what formatProof writes, also with the spaces that Postgres adds. It
-// remembers the last proof, because neighbours in a tree have most hashes in common.
+// newProofParser returns a parser for the output of formatProof, with or without the spaces that Postgres
+// adds. It caches the last proof, because neighboring leaves of a Merkle tree share most of their hashes.
 func newProofParser() parser[[]signing.Digest] {
-	var last [rememberedHashes]parsedHash
+	var last [cachedHashes]parsedHash
 	return func(text []byte) ([]signing.Digest, error) {
 		text = bytes.TrimPrefix(text, []byte("["))
 		text = bytes.TrimSuffix(text, []byte("]"))
@@ -139,19 +141,19 @@ func newProofParser() parser[[]signing.Digest] {
 	}
 }
 
-// rememberedHashes is more than a proof of 1,000 pairs has.
-const rememberedHashes = 16
+// cachedHashes exceeds the length of a proof for 1,000 pairs.
+const cachedHashes = 16
 
-// parsedHash is the hash that was last read at one position of a proof.
+// parsedHash caches the last hash parsed at one position in a proof.
 type parsedHash struct {
-	text []byte // empty: none
+	text []byte // empty until the first parse
 	hash signing.Digest
 }
 
-// parse reads the hash with which a text begins.
+// parse parses the quoted hash at the start of text.
 func (p *parsedHash) parse(text []byte) (hash signing.Digest, err error) {
 	if len(text) < hashLength || !bytes.HasPrefix(text, []byte(hashOpening)) || text[hashLength-1] != '"' {
-		return hash, errors.New("proof is no list of hashes")
+		return hash, errors.New("proof is not an array of hashes")
 	}
 	digits := text[len(hashOpening) : hashLength-1]
 	if bytes.Equal(digits, p.text) {

@@ -1,5 +1,5 @@
-// Package grants gives nodes a database role of their own, which can add prices and read them, and nothing else. So a
-// broken-in node can't delete, change or backdate stored prices.
+// Package grants manages the least-privilege database role for nodes. The role can only insert and read
+// prices, so a compromised node can't delete, modify or backdate stored rows.
 package grants
 
 import (
@@ -10,28 +10,30 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// querier asks a database: a transaction of a migration, or the connections of a store.
+// querier is implemented by *sql.Tx and *sql.DB.
 type querier interface {
 	QueryContext(ctx context.Context, query string, arguments ...any) (*sql.Rows, error)
 }
 
-// Compare lists what a role may do beyond what a node needs, and what it lacks: a short text each, in order; none for a
-// fit role. An empty name stands for the connection's user, and any user may ask. The text of a right that comes from
-// elsewhere says so: "DELETE on prices by role x", or "by PUBLIC". The tables are those of the current schema, and must
-// exist. What every role may do on a new server (temporary tables, large objects) is not listed. Errors are those of the
-// server.
+// Compare checks a role's privileges against those a node needs. It returns sorted descriptions of the excess
+// and the missing privileges; both are empty for a correctly configured role. An indirect privilege names its
+// origin, as in "DELETE on prices via role x" or "via PUBLIC". Privileges that every role has on a new server
+// (temporary tables, large objects) are not listed.
+//
+// An empty role means the current user. Any user may call Compare, but the tables must exist in the current
+// schema. Errors come from the server.
 func Compare(ctx context.Context, db querier, role string) (excess, missing []string, err error) {
-	if excess, err = list(ctx, db, excessQuery, role); err == nil {
-		missing, err = list(ctx, db, missingQuery, role, columns.Written().String())
+	if excess, err = queryStrings(ctx, db, excessQuery, role); err == nil {
+		missing, err = queryStrings(ctx, db, missingQuery, role, columns.Written().String())
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("read rights of the database user: %w", err)
+		return nil, nil, fmt.Errorf("read privileges of the database user: %w", err)
 	}
 	return excess, missing, nil
 }
 
-// list returns the one column of a query's rows.
-func list(ctx context.Context, db querier, query string, arguments ...any) (texts []string, err error) {
+// queryStrings runs a single-column query and returns the values.
+func queryStrings(ctx context.Context, db querier, query string, arguments ...any) (texts []string, err error) {
 	rows, err := db.QueryContext(ctx, query, arguments...)
 	if err != nil {
 		return nil, err
@@ -47,12 +49,12 @@ func list(ctx context.Context, db querier, query string, arguments ...any) (text
 	return texts, rows.Err()
 }
 
-// Written are the columns of the table prices that nodes of every version fill: those of the first release.
-// A role gets the right to fill those of this version, which columns.Written returns.
+// Written lists the columns of the prices table that every node version writes, back to release 64e38eb.
+// Roles are granted INSERT on the columns that the current version writes, which columns.Written returns.
 const Written = "id, network, pair, price, first_signer, sign_data, proof, lowest, highest, observers, " +
 	"round_time, observed_time, lastsigned_time"
 
-// missingQuery lists what role $1 lacks. $2 lists the columns that nodes write.
+// missingQuery lists the privileges that role $1 is missing. $2 lists the columns that nodes write.
 const missingQuery = `WITH node AS (
 	SELECT oid, rolcanlogin FROM pg_roles WHERE rolname = coalesce(nullif($1, ''), current_user)
 )
@@ -66,23 +68,23 @@ SELECT what FROM node, LATERAL (
 	SELECT 'SELECT on ' || name FROM unnest(ARRAY['prices', 'price_store']) name
 	WHERE NOT has_table_privilege(oid, name, 'SELECT')
 	UNION ALL
-	SELECT 'INSERT of ' || name || ' on prices' FROM unnest(string_to_array($2, ', ')) name
+	SELECT 'INSERT (' || name || ') on prices' FROM unnest(string_to_array($2, ', ')) name
 	WHERE NOT has_column_privilege(oid, 'prices', name, 'INSERT')
 ) lacks (what) ORDER BY what`
 
-// excessQuery lists what a role may do too much: $1. The names of predefined roles all begin with pg_, and no others
-// do.
+// excessQuery lists the privileges that role $1 should not have. It recognizes predefined roles by the
+// reserved prefix pg_.
 const excessQuery = `WITH node AS (
 	SELECT oid, rolsuper FROM pg_roles WHERE rolname = coalesce(nullif($1, ''), current_user)
 ), who AS (
-	SELECT r.*, CASE WHEN r.oid = node.oid THEN '' ELSE ' by role ' || r.rolname END AS origin
+	SELECT r.*, CASE WHEN r.oid = node.oid THEN '' ELSE ' via role ' || r.rolname END AS origin
 	FROM pg_roles r, node
 	WHERE r.oid = node.oid OR NOT node.rolsuper AND pg_has_role(node.oid, r.oid, 'MEMBER')
 ), tables AS (
 	SELECT c.oid, c.relname, c.relowner FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 	WHERE n.nspname = current_schema() AND c.relname IN ('prices', 'price_store')
 ), holders AS (
-	SELECT oid, origin FROM who UNION ALL SELECT 0, ' by PUBLIC'
+	SELECT oid, origin FROM who UNION ALL SELECT 0, ' via PUBLIC'
 ), excess AS (
 	SELECT what, origin FROM who, LATERAL (VALUES
 		('superuser', rolsuper),
@@ -95,11 +97,11 @@ const excessQuery = `WITH node AS (
 		('owner of the tables', oid IN (SELECT relowner FROM tables))
 	) attributes (what, has) WHERE has
 	UNION ALL
-	SELECT 'membership of ' || rolname, '' FROM who WHERE rolname LIKE 'pg\_%'
+	SELECT 'membership in ' || rolname, '' FROM who WHERE rolname LIKE 'pg\_%'
 	UNION ALL
 	SELECT 'CREATE on the database', origin FROM holders WHERE has_database_privilege(oid, current_database(), 'CREATE')
 	UNION ALL
-	SELECT 'CREATE on the schema', origin FROM holders -- before Postgres 15 everybody has it in public
+	SELECT 'CREATE on the schema', origin FROM holders -- PUBLIC has this on schema public before Postgres 15
 	WHERE has_schema_privilege(oid, current_schema(), 'CREATE')
 		AND NOT has_schema_privilege('public', current_schema(), 'CREATE')
 	UNION ALL
@@ -109,7 +111,7 @@ const excessQuery = `WITH node AS (
 		WHEN privilege IN ('INSERT', 'UPDATE', 'REFERENCES') THEN has_any_column_privilege(holders.oid, tables.oid, privilege)
 		ELSE has_table_privilege(holders.oid, tables.oid, privilege) END
 	UNION ALL
-	SELECT 'INSERT of created_time on prices', origin
+	SELECT 'INSERT (created_time) on prices', origin
 	FROM holders, tables JOIN pg_attribute ON attrelid = tables.oid AND attname = 'created_time'
 	WHERE relname = 'prices' AND has_column_privilege(holders.oid, tables.oid, attnum, 'INSERT')
 )

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"net/url"
+	"os"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -12,24 +13,23 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
 
-// This file reads the nodes' URL, and refuses one that is unfit for them.
-
-// maxName bounds a role's name in bytes: Postgres cuts a longer one without an error.
+// maxName is the maximum length of a role name in bytes. Postgres silently truncates longer names.
 const maxName = 63
 
-// Parse reads the URL that nodes have as GP_DATABASEURL. ownerURL is that of the tables' owner, for the same
-// database. Parse connects to nothing. Errors wrap ErrUnfit, or global.ErrMalformed if one is no URL.
+// Parse validates nodeURL, the URL that nodes use as GP_DATABASEURL, and returns its role. ownerURL must
+// connect to the same database as the owner of the tables. Parse opens no connection. Errors wrap ErrUnfit,
+// or global.ErrMalformed if either URL is invalid.
 func Parse(ownerURL, nodeURL string) (Role, error) {
 	owner, err := pgurl.Parse(ownerURL)
 	if err != nil {
 		return Role{}, err
 	}
-	node, err := pgurl.Parse(withOwnPassword(nodeURL))
+	node, err := pgurl.Parse(withoutDefaultPassword(nodeURL))
 	if err != nil {
 		return Role{}, fmt.Errorf("GP_NODEDATABASEURL: %w", err)
 	}
-	if fault := unfit(nodeURL, node.ConnConfig, owner.ConnConfig); fault != "" {
-		return Role{}, fmt.Errorf("GP_NODEDATABASEURL: %w: %s", ErrUnfit, fault)
+	if problem := urlProblem(nodeURL, node.ConnConfig, owner.ConnConfig); problem != "" {
+		return Role{}, fmt.Errorf("GP_NODEDATABASEURL: %w: %s", ErrUnfit, problem)
 	}
 	role := Role{login: node.ConnConfig, ownerLogin: owner.ConnConfig.User}
 	if node.ConnConfig.Password == "" {
@@ -41,11 +41,11 @@ func Parse(ownerURL, nodeURL string) (Role, error) {
 	return role, err
 }
 
-// withOwnPassword keeps PGPASSWORD and the default passfile away from a URL that has no password. They may
-// have the owner's.
-func withOwnPassword(nodeURL string) string {
+// withoutDefaultPassword stops pgx from falling back to PGPASSWORD or the default passfile for a URL without
+// a password. Either could contain the owner's password.
+func withoutDefaultPassword(nodeURL string) string {
 	u, err := input.SplitURL(nodeURL)
-	if err != nil || !logsInByFile(u) {
+	if err != nil || !usesCredentialFile(u) {
 		return nodeURL
 	}
 	nodeURL = strings.TrimSuffix(nodeURL, "&") + "&password="
@@ -55,54 +55,61 @@ func withOwnPassword(nodeURL string) string {
 	return nodeURL
 }
 
-// logsInByFile reports whether a URL names a passfile or a client certificate in place of a password.
-func logsInByFile(u *url.URL) bool {
+// usesCredentialFile reports whether a URL names a passfile or a client certificate instead of a password.
+func usesCredentialFile(u *url.URL) bool {
 	password, _ := u.User.Password()
 	query := u.Query()
 	return password == "" && !query.Has("password") && query.Get("passfile")+query.Get("sslcert") != ""
 }
 
-// unfit returns what is wrong with the nodes' URL, or nothing. The user must be in it, and the password or
-// its file: by default pgx would take them from PGUSER, PGPASSWORD or ~/.pgpass, where the owner's may be.
-func unfit(nodeURL string, node, owner *pgx.ConnConfig) string {
+// urlProblem describes what is wrong with the node URL, or returns "". The URL itself must name the user and
+// the password or credential file. Otherwise pgx would fall back to PGUSER, PGPASSWORD or the default
+// passfile, which may hold the owner's credentials.
+func urlProblem(nodeURL string, node, owner *pgx.ConnConfig) string {
 	u, err := input.SplitURL(nodeURL)
 	if err != nil || u.User.Username() == "" || u.User.Username() != node.User {
-		return "want postgres://USER:PASSWORD@HOST:PORT/NAME with a user for nodes alone"
+		return "expected postgres://USER:PASSWORD@HOST:PORT/NAME with a dedicated user for nodes"
 	}
 	path := node.RuntimeParams["search_path"]
-	passwordFault := unfitPassword(u, node.Password, owner.Password)
+	badPassword := passwordProblem(u, node.Password, owner.Password)
 	switch {
 	case len(node.User) > maxName:
-		return fmt.Sprintf("the user's name has %d bytes; want at most %d", len(node.User), maxName)
-	case passwordFault != "":
-		return passwordFault
+		return fmt.Sprintf("the user name is %d bytes long; the limit is %d", len(node.User), maxName)
+	case badPassword != "":
+		return badPassword
 	case node.User == owner.User:
-		return fmt.Sprintf("%q is the user who owns the tables; nodes need one of their own", node.User)
+		return fmt.Sprintf("user %q owns the tables; choose a separate user for nodes", node.User)
 	case node.Database != owner.Database:
-		return fmt.Sprintf("it is for the database %s, GP_DATABASEURL for %s", node.Database, owner.Database)
+		return fmt.Sprintf("the URL names database %q, but GP_DATABASEURL names %q",
+			node.Database, owner.Database)
 	case path != "" && path != owner.RuntimeParams["search_path"]:
-		return "its search_path is not that of GP_DATABASEURL"
+		return fmt.Sprintf("search_path is %q, but GP_DATABASEURL has %q; use the same value in both",
+			path, owner.RuntimeParams["search_path"])
 	}
 	return ""
 }
 
-// unfitPassword returns what is wrong with the password that pgx has found for the nodes' URL, or nothing.
-func unfitPassword(u *url.URL, password, ofOwner string) string {
+// passwordProblem describes what is wrong with the password that pgx resolved for the node URL, or returns
+// "".
+func passwordProblem(u *url.URL, password, ownerPassword string) string {
 	inURL, _ := u.User.Password()
-	byFile := logsInByFile(u)
-	mayChange := func(c rune) bool { return c < ' ' || c > '~' } // in SASLprep
+	byFile := usesCredentialFile(u)
+	mayChange := func(c rune) bool { return c < ' ' || c > '~' } // SASLprep may normalize these
 	switch {
 	case byFile && password == "" && u.Query().Get("passfile") != "":
-		return "its passfile can't be read, or has no line HOST:PORT:DATABASE:USER:PASSWORD " +
-			"for its first host and its user"
-	case byFile && password != "" && password == ofOwner:
-		return "its passfile gives it the password of the owner; add a line with one of its own"
+		if _, err := os.ReadFile(u.Query().Get("passfile")); err != nil { // pgx ignores this error
+			return "cannot read the passfile: " + err.Error()
+		}
+		return "the passfile has no entry for the URL's first host and user; " +
+			"add a line HOST:PORT:DATABASE:USER:PASSWORD"
+	case byFile && password != "" && password == ownerPassword:
+		return "the passfile gives this user the owner's password; add an entry with a different password"
 	case !byFile && (inURL == "" || inURL != password):
-		return "it has no password; put one into it that nothing else has (openssl rand -hex 16 makes one), " +
-			"or name a passfile or sslcert"
+		return "the URL has no password; add a unique one (generate it with openssl rand -hex 16), " +
+			"or set the passfile or sslcert parameter"
 	case strings.ContainsFunc(password, mayChange):
-		return "the password has other characters than printable ASCII; " +
-			"choose another one (openssl rand -hex 16 makes one)"
+		return "the password must contain only printable ASCII characters; " +
+			"generate a new one with openssl rand -hex 16"
 	}
 	return ""
 }

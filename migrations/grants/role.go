@@ -18,28 +18,32 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// ErrUnfit is wrapped by the errors that refuse a URL or a role for nodes. They say what would be right, and
-// show no password.
-var ErrUnfit = errors.New("not a database role for nodes")
+// ErrUnfit is wrapped by errors that reject a URL or role as unsuitable for nodes. These errors name the fix
+// and never contain a password.
+var ErrUnfit = errors.New("unsuitable database role for nodes")
 
-// Role is the role by which nodes log in.
+// Role is the database role that nodes log in as.
 type Role struct {
-	login      *pgx.ConnConfig // as a node does
-	verifier   string          // of the password; empty: the role logs in by a certificate alone
-	ownerLogin string          // the user in the URL of the owner
+	login      *pgx.ConnConfig // the nodes' connection settings
+	verifier   string          // SCRAM verifier of the password; empty for certificate authentication
+	ownerLogin string          // the user in the owner's URL
 
-	tx   *sql.Tx // of Apply
-	user string  // the name of the role
+	tx   *sql.Tx // set by Apply
+	user string  // the role name
 	name string  // user, quoted
 	ran  []string
 }
 
-// Apply makes the role, or gives it the password, settings and rights of a node. The tables must exist. It
-// returns the statements that it ran, with the password hidden; none if the role was up to date. Errors wrap
-// ErrUnfit for a role that can't be made fit, and others are those of the server; the caller then rolls back.
+// Apply creates or repairs the role so that it has the password, settings and privileges that a node needs.
+// The tables must exist. Apply returns the statements it executed, with the password redacted, or none if the
+// role was up to date.
+//
+// Errors wrap ErrUnfit if the role can't be repaired, and otherwise come from the server. The caller must
+// roll back after an error.
 func (r Role) Apply(ctx context.Context, tx *sql.Tx) ([]string, error) {
 	r.tx = tx
-	for _, step := range []func(context.Context) error{r.resolveName, r.password, r.settings, r.rights} {
+	steps := []func(context.Context) error{r.resolveName, r.ensureLogin, r.ensureSettings, r.ensurePrivileges}
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return nil, err
 		}
@@ -47,12 +51,12 @@ func (r Role) Apply(ctx context.Context, tx *sql.Tx) ([]string, error) {
 	return r.ran, nil
 }
 
-// resolveName finds the name of the role. Some poolers want users as ROLE.PROJECT, and pass on the role
-// alone. The owner's session shows that, and what the project is.
+// resolveName determines the role name. Some poolers expect user names of the form ROLE.PROJECT and forward
+// only ROLE. Comparing the owner's login with its session user reveals the suffix.
 func (r *Role) resolveName(ctx context.Context) error {
 	var owner string
 	if err := r.tx.QueryRowContext(ctx, "SELECT session_user").Scan(&owner); err != nil {
-		return fmt.Errorf("read the name of the owner: %w", err)
+		return fmt.Errorf("read session user: %w", err)
 	}
 	r.user = r.login.User
 	if project, found := strings.CutPrefix(r.ownerLogin, owner+"."); found {
@@ -62,26 +66,30 @@ func (r *Role) resolveName(ctx context.Context) error {
 	return nil
 }
 
-// AddPasswordHint adds what to do to a server's refusal of a transaction that sets a password. Some providers
-// take no hashed one, and say so only at the commit. A plain one is never sent, because the server may log
-// it. statements are those that Apply returned, with any others. Other errors stay as they are.
+// AddPasswordHint adds a remedy to a server error from a transaction that sets a password. Other errors are
+// returned unchanged. statements are the transaction's statements, including those that Apply returned.
+//
+// Some hosting providers reject hashed passwords, and only report that on commit. Apply never sends a
+// plaintext password, because the server may log it.
 func AddPasswordHint(err error, statements ...string) error {
-	setsPassword := slices.ContainsFunc(statements, func(s string) bool { return strings.HasSuffix(s, hidden) })
-	if _, refused := errors.AsType[*pgconn.PgError](err); !refused || !setsPassword {
+	i := slices.IndexFunc(statements, func(s string) bool { return strings.HasSuffix(s, hidden) })
+	if _, fromServer := errors.AsType[*pgconn.PgError](err); !fromServer || i < 0 {
 		return err
 	}
-	return fmt.Errorf("%w; if the server wants a plain password, or this user may not set one, "+
-		"let an administrator run CREATE ROLE NAME LOGIN PASSWORD 'PLAIN' (or ALTER ROLE) for the nodes' role, "+
-		"and then run migrate again", err)
+	if !Denied(err) {
+		err = fmt.Errorf("%w; the server may require a plaintext password, which migrate never sends", err)
+	}
+	return fmt.Errorf("%w; have an administrator run %s'<password>' with the password from GP_NODEDATABASEURL, "+
+		"then run migrate again", err, strings.TrimSuffix(statements[i], hidden))
 }
 
-// hidden stands for the password's verifier in a statement that is shown.
+// hidden replaces the password verifier in displayed statements.
 const hidden = "'(hidden)'"
 
-// Denied reports whether the server refused a statement because the user lacks a right.
+// Denied reports whether the server rejected a statement for insufficient privileges.
 func Denied(err error) bool {
-	answer, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && answer.Code == "42501" // insufficient privilege
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && pgErr.Code == "42501" // insufficient_privilege
 }
 
 func (r *Role) run(ctx context.Context, statement string) error {
@@ -91,8 +99,7 @@ func (r *Role) run(ctx context.Context, statement string) error {
 	}
 	if _, err := r.tx.ExecContext(ctx, text); err != nil {
 		if Denied(err) {
-			err = fmt.Errorf("%w; it takes the owner of database and tables, "+
-				"and CREATEROLE to make or alter a role, or a superuser", err)
+			err = fmt.Errorf("%w; %s", err, requiredPrivilege(statement))
 		}
 		return fmt.Errorf("run %q: %w", statement, AddPasswordHint(err, statement))
 	}
@@ -100,13 +107,21 @@ func (r *Role) run(ctx context.Context, statement string) error {
 	return nil
 }
 
-// password makes the role, or sets its password if it can't log in: only a superuser could compare the
-// password with what the server has.
-func (r *Role) password(ctx context.Context) error {
-	const look = "SELECT coalesce(rolvaliduntil < now(), false)::text FROM pg_roles WHERE rolname = $1"
-	expired, err := list(ctx, r.tx, look, r.user)
+// requiredPrivilege describes who may run one of the statements of Apply.
+func requiredPrivilege(statement string) string {
+	if strings.HasPrefix(statement, "GRANT ") || strings.HasPrefix(statement, "REVOKE ") {
+		return "changing privileges requires a superuser or the owner of the database and its tables"
+	}
+	return "creating or altering a role requires a superuser or CREATEROLE"
+}
+
+// ensureLogin creates the role, or resets its password if a test login fails. A login is the only practical
+// test, because reading the stored password requires a superuser.
+func (r *Role) ensureLogin(ctx context.Context) error {
+	const query = "SELECT coalesce(rolvaliduntil < now(), false)::text FROM pg_roles WHERE rolname = $1"
+	expired, err := queryStrings(ctx, r.tx, query, r.user)
 	if err != nil {
-		return fmt.Errorf("look for role %s: %w", r.name, err)
+		return fmt.Errorf("look up role %s: %w", r.name, err)
 	}
 	exists := len(expired) > 0
 	if !exists && r.verifier == "" {
@@ -115,35 +130,37 @@ func (r *Role) password(ctx context.Context) error {
 	if !exists {
 		return r.run(ctx, "CREATE ROLE "+r.name+" LOGIN PASSWORD "+hidden)
 	}
-	conn, refusal := pgx.ConnectConfig(ctx, r.login)
-	if refusal == nil {
+	conn, loginErr := pgx.ConnectConfig(ctx, r.login)
+	if loginErr == nil {
 		return conn.Close(ctx)
 	}
 	if ctx.Err() != nil {
-		return refusal
+		return loginErr
 	}
-	if expired[0] == "true" && r.verifier != "" { // a new password would not let it in
-		return fmt.Errorf("%w: the password of %s has expired (VALID UNTIL); let an administrator run: "+
+	if expired[0] == "true" && r.verifier != "" { // a new password would not fix the login
+		return fmt.Errorf("%w: the password of role %s has expired (VALID UNTIL); have an administrator run: "+
 			"ALTER ROLE %[2]s VALID UNTIL 'infinity'", ErrUnfit, r.name)
 	}
 	_, missing, err := Compare(ctx, r.tx, r.user)
 	if err != nil {
 		return err
 	}
-	if slices.Contains(missing, "SELECT on prices") { // it is somebody else's, perhaps of the nodes of another database
-		return fmt.Errorf("%w: %s exists, has no right on these tables, and its login fails, so its password is left alone; "+
-			"choose another user, or the right password: %w", ErrUnfit, r.name, refusal)
+	if slices.Contains(missing, "SELECT on prices") { // not our role; it may serve another database's nodes
+		return fmt.Errorf("%w: role %s exists and its login failed; its password was not reset because it has "+
+			"no access to these tables and may be in use elsewhere; use its current password or choose another "+
+			"user: %w", ErrUnfit, r.name, loginErr)
 	}
-	if r.verifier == "" { // certificates are a matter of pg_hba.conf
+	if r.verifier == "" { // certificate authentication is configured in pg_hba.conf
 		return nil
 	}
 	return r.run(ctx, "ALTER ROLE "+r.name+" PASSWORD "+hidden)
 }
 
-// settingsQuery lists what to do about the settings with which the sessions of role $1 begin, as the end of
-// ALTER ROLE. A broken-in node can change them, and so lock out all nodes of its role: a search_path that
-// leads nowhere, sessions that only read. What only a superuser may set stays. Nodes must find the tables in
-// a schema that is not public too. (The view pg_settings has no line for role.)
+// settingsQuery returns the ALTER ROLE clauses that repair the session defaults of role $1. A compromised
+// node can change these defaults and lock out every node that shares the role, for example with a bogus
+// search_path or read-only transactions. Settings that only a superuser can change are kept. If the tables
+// are not in the public schema, search_path is set so that nodes find them. The "role" setting is matched by
+// name because pg_settings omits it.
 const settingsQuery = `WITH settings AS (
 	SELECT datname, split_part(setting, '=', 1) AS name,
 		setting = 'search_path=' || quote_ident(current_schema()) AS wanted
@@ -157,22 +174,23 @@ UNION ALL
 SELECT format(' IN DATABASE %I SET search_path = %I', current_database(), current_schema())
 	WHERE current_schema() <> 'public' AND NOT EXISTS (SELECT FROM settings WHERE wanted)`
 
-func (r *Role) settings(ctx context.Context) error {
-	changes, err := list(ctx, r.tx, settingsQuery, r.user)
+func (r *Role) ensureSettings(ctx context.Context) error {
+	changes, err := queryStrings(ctx, r.tx, settingsQuery, r.user)
 	if err != nil {
-		return fmt.Errorf("read settings of the role: %w", err)
+		return fmt.Errorf("read settings of role %s: %w", r.name, err)
 	}
-	for _, end := range changes {
-		if err := r.run(ctx, "ALTER ROLE "+r.name+end); err != nil {
+	for _, clause := range changes {
+		if err := r.run(ctx, "ALTER ROLE "+r.name+clause); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// rights gives the role the rights of a node, and takes all others. What it has as a member of another role,
-// as everybody or by an attribute can't be taken from it alone: it is refused.
-func (r *Role) rights(ctx context.Context) error {
+// ensurePrivileges grants the role the privileges that a node needs and revokes all others. It rejects a role
+// with excess privileges that can't be revoked this way: those from another role, from PUBLIC, or from a role
+// attribute.
+func (r *Role) ensurePrivileges(ctx context.Context) error {
 	excess, missing, err := Compare(ctx, r.tx, r.user)
 	if err != nil || len(excess)+len(missing) == 0 {
 		return err
@@ -180,7 +198,7 @@ func (r *Role) rights(ctx context.Context) error {
 	var schema, database string
 	row := r.tx.QueryRowContext(ctx, "SELECT quote_ident(current_schema()), quote_ident(current_database())")
 	if err := row.Scan(&schema, &database); err != nil {
-		return fmt.Errorf("read the name of the schema: %w", err)
+		return fmt.Errorf("read schema and database names: %w", err)
 	}
 	prices, store := schema+".prices", schema+".price_store"
 	var statements []string
@@ -201,33 +219,33 @@ func (r *Role) rights(ctx context.Context) error {
 			return err
 		}
 	}
-	// The server only warns if the user may not grant or revoke.
+	// Check again: if the user may not grant or revoke a privilege, Postgres only issues a warning.
 	excess, missing, err = Compare(ctx, r.tx, r.user)
 	switch {
 	case err != nil:
 		return err
 	case len(excess) > 0:
-		return fmt.Errorf("%w: %s has %s; take that away, or choose another user",
+		return fmt.Errorf("%w: role %s has excess privileges: %s; revoke them or choose another user",
 			ErrUnfit, r.name, strings.Join(excess, ", "))
 	case len(missing) > 0:
-		return fmt.Errorf("%w: %s still lacks %s; let an administrator grant it",
+		return fmt.Errorf("%w: role %s is still missing privileges: %s; have an administrator grant them",
 			ErrUnfit, r.name, strings.Join(missing, ", "))
 	}
 	return nil
 }
 
 const (
-	// iterations is Postgres's own default, and the least that RFC 7677 allows.
+	// iterations is the Postgres default, and the minimum that RFC 7677 recommends.
 	iterations = 4096
-	saltLength = 16 // bytes, as Postgres's own
+	saltLength = 16 // bytes, the same as in Postgres
 )
 
-// verifier returns what Postgres keeps of a password: RFC 5802, section 3, with SHA-256. It is made here so
-// that the password is in no statement, and so in no log of the server.
+// verifier returns the SCRAM-SHA-256 verifier that Postgres stores for a password (RFC 5802, section 3).
+// Computing it here keeps the password out of SQL statements, and therefore out of the server log.
 func verifier(password string, salt []byte) (string, error) {
 	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
 	if err != nil {
-		return "", fmt.Errorf("derive key of the nodes' password: %w", err)
+		return "", fmt.Errorf("hash password of the node role: %w", err)
 	}
 	stored := sha256.Sum256(mac(salted, "Client Key"))
 	encode := base64.StdEncoding.EncodeToString

@@ -20,10 +20,10 @@ func TestEnvironment(t *testing.T) {
 	t.Setenv("PGPASSWORD", "hunter2")
 	const owner = "postgres://postgres@h/d"
 	for address, want := range map[string]string{
-		"postgres://h/d":     "with a user for nodes alone",
-		"postgres://:pw@h/d": "with a user for nodes alone",
-		"postgres:///d?host=h&user=nodes&password=abc": "with a user for nodes alone",
-		"postgres://nodes:pw@h/d?user=postgres":        "with a user for nodes alone",
+		"postgres://h/d":     "with a dedicated user for nodes",
+		"postgres://:pw@h/d": "with a dedicated user for nodes",
+		"postgres:///d?host=h&user=nodes&password=abc": "with a dedicated user for nodes",
+		"postgres://nodes:pw@h/d?user=postgres":        "with a dedicated user for nodes",
 		"postgres://nodes@h/d":                         "has no password",
 		"postgres://nodes:@h/d":                        "has no password",
 		"postgres://nodes:pw@h/d?password=":            "has no password",
@@ -40,8 +40,8 @@ func TestPassfile(t *testing.T) {
 	passfile := filepath.Join(t.TempDir(), "passfile")
 	for line, want := range map[string]string{
 		"h:5432:d:nodes:own": "",
-		"h:5432:d:other:own": "has no line",
-		"*:*:*:*:hunter2":    "the password of the owner",
+		"h:5432:d:other:own": "has no entry",
+		"*:*:*:*:hunter2":    "the owner's password",
 	} {
 		if err := os.WriteFile(passfile, []byte(line), 0o600); err != nil {
 			t.Fatal(err)
@@ -50,6 +50,10 @@ func TestPassfile(t *testing.T) {
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("with the line %s: %v, want %q", line, err, want)
 		}
+	}
+	_, err := grants.Parse("postgres://postgres@h/d", "postgres://nodes@h/d?passfile="+passfile+".missing")
+	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "cannot read the passfile: open "+passfile) {
+		t.Errorf("with a missing passfile: %v", err)
 	}
 }
 
@@ -65,10 +69,10 @@ func TestParse(t *testing.T) {
 		{tcp, "postgres://nodes:hunter2@/prices?host=/run/pg", ""},
 		{tcp + "?search_path=apart", "postgres://nodes:hunter2@db/prices?search_path=apart", ""},
 		{tcp + "?search_path=apart", "postgres://nodes:hunter2@db/prices", ""},
-		{tcp, "postgres://postgres:hunter2@db/prices", `"postgres" is the user who owns the tables`},
+		{tcp, "postgres://postgres:hunter2@db/prices", `user "postgres" owns the tables`},
 		{socket, "postgres://postgres:hunter2@localhost/prices", "owns the tables"},
-		{tcp, "postgres://nodes:hunter2@db/price", "it is for the database price, GP_DATABASEURL for prices"},
-		{tcp, "postgres://nodes:hunter2@db/prices?search_path=apart", "search_path"},
+		{tcp, "postgres://nodes:hunter2@db/price", `names database "price", but GP_DATABASEURL names "prices"`},
+		{tcp, "postgres://nodes:hunter2@db/prices?search_path=apart", `search_path is "apart"`},
 		{tcp, "postgres://nodes:hunter2%C3%A9@db/prices", "printable ASCII"},
 		{tcp, "postgres://nodes:hunter2%0A@db/prices", "printable ASCII"},
 		{tcp, "postgres://nodes:hunter2%7F@db/prices", "printable ASCII"},

@@ -1,5 +1,4 @@
-// Package pgurl reads Postgres URLs for all that connect to the database, and keeps their secrets out of
-// errors.
+// Package pgurl parses Postgres URLs into connection settings, and keeps credentials out of its errors.
 package pgurl
 
 import (
@@ -23,94 +22,97 @@ import (
 )
 
 const (
-	// connectTimeout bounds one attempt to connect, unless the URL sets connect_timeout.
+	// connectTimeout limits each connection attempt, unless the URL sets connect_timeout.
 	connectTimeout = 5 * time.Second
-	// hostTimeout bounds the wait for a sign of life from one of several hosts. It leaves time to repeat a
-	// lost packet, and a reader of the API, who waits for 5 s, still gets an answer from the next host.
+	// hostTimeout limits the wait for one host when the URL lists several. It is long enough to retransmit a
+	// lost packet, and short enough to fail over to the next host within the 5 s that an API request waits.
 	hostTimeout = 1500 * time.Millisecond
 )
 
-// Parse reads a URL postgres://USER:PASSWORD@HOST:PORT/NAME with the parameters that pgx and pgxpool know. It
-// connects to nothing. Errors wrap global.ErrMalformed and show no part of the URL, which may be a password.
+// Parse parses a URL of the form postgres://USER:PASSWORD@HOST:PORT/NAME, with any parameters that pgx and
+// pgxpool support. It opens no connection. Errors wrap global.ErrMalformed and never quote the URL, since any
+// part of a malformed URL could be a password.
 //
-// The connection works through PgBouncer in transaction mode: it prepares no statements, and sends only the
-// startup parameters that PgBouncer takes. Add no others; use SET LOCAL. Results are text.
+// The settings are compatible with PgBouncer in transaction mode: connections prepare no statements, receive
+// results as text, and send only startup parameters that PgBouncer accepts. Use SET LOCAL instead of adding
+// startup parameters.
 //
-// A pool reads certificates, keys and the passfile again for each connection.
+// A pool rereads certificates, keys and the passfile for each new connection.
 func Parse(databaseURL string) (*pgxpool.Config, error) {
 	if err := input.CheckPostgres(databaseURL); err != nil {
 		return nil, fmt.Errorf("parse database URL: %w", err)
 	}
 	config, err := pgxpool.ParseConfig(databaseURL)
 	if err != nil {
-		return nil, fmt.Errorf("parse database URL: %w: %s", global.ErrMalformed, reason(err))
+		return nil, fmt.Errorf("parse database URL: %w: %s", global.ErrMalformed, describeError(err))
 	}
 	connection := config.ConnConfig
 	connection.DefaultQueryExecMode = pgx.QueryExecModeExec
 	if connection.ConnectTimeout == 0 {
 		connection.ConnectTimeout = connectTimeout
 	}
-	connection.RuntimeParams["datestyle"] = "ISO" // pgx reads no other form of times
+	connection.RuntimeParams["datestyle"] = "ISO" // the only date format that pgx parses
 	if connection.RuntimeParams["application_name"] == "" {
 		connection.RuntimeParams["application_name"] = global.Name
 	}
 	if hasSeveralHosts(&connection.Config) {
 		connection.DialFunc = (&net.Dialer{Timeout: hostTimeout}).DialContext
 		if config.PingTimeout == 0 {
-			config.PingTimeout = hostTimeout // the host of an idle connection may be gone
+			config.PingTimeout = hostTimeout // the host behind an idle connection may be down
 		}
 	}
-	config.BeforeConnect = (&credentials{databaseURL: databaseURL, last: connection.Copy()}).renew
+	config.BeforeConnect = (&credentials{databaseURL: databaseURL, last: connection.Copy()}).reload
 	return config, nil
 }
 
-// hasSeveralHosts does not count the second try of a host, without TLS, that sslmode=prefer adds.
+// hasSeveralHosts reports whether c lists more than one host. It ignores the non-TLS fallback to the same
+// host that sslmode=prefer adds.
 func hasSeveralHosts(c *pgconn.Config) bool {
 	return slices.ContainsFunc(c.Fallbacks, func(other *pgconn.FallbackConfig) bool {
 		return other.Host != c.Host || other.Port != c.Port
 	})
 }
 
-// credentials are what a connection takes from the files that a URL names.
+// credentials reloads the certificates, keys and passfile that a URL refers to.
 type credentials struct {
 	databaseURL string
 
 	mu   sync.Mutex      // guards last
-	last *pgx.ConnConfig // from the last time that the files could be read
+	last *pgx.ConnConfig // from the last successful reload
 }
 
-// renew gives a new connection the content of the files. In the middle of a renewal a file may be missing, or
-// a key may not fit its certificate. The connection then gets the content from before.
-func (c *credentials) renew(_ context.Context, connection *pgx.ConnConfig) error {
+// reload applies the current contents of the credential files to a new connection. During a rotation, a file
+// may be missing or a key may not match its certificate. The connection then uses the previous credentials.
+func (c *credentials) reload(_ context.Context, connection *pgx.ConnConfig) error {
 	fresh, err := pgx.ParseConfig(c.databaseURL)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err == nil {
-		fresh.Password = cmp.Or(fresh.Password, c.last.Password) // pgx ignores a passfile that it can't read
+		fresh.Password = cmp.Or(fresh.Password, c.last.Password) // pgx ignores an unreadable passfile
 		c.last = fresh
 	}
 	last := c.last.Copy()
 	connection.Password = last.Password
-	connection.Host = last.Host // it belongs to its TLSConfig, and may come from a service file
+	connection.Host = last.Host // must match TLSConfig, and may come from a service file
 	connection.Port = last.Port
 	connection.TLSConfig = last.TLSConfig
 	connection.Fallbacks = last.Fallbacks
 	return nil
 }
 
-// want is what a broken URL should have been.
-const want = "want postgres://USER:PASSWORD@HOST:PORT/DATABASE"
+// expectedFormat is the hint for a malformed URL.
+const expectedFormat = "expected postgres://USER:PASSWORD@HOST:PORT/DATABASE"
 
-// reason says what is wrong in words that can't have a password in them. The text of pgx's own error has the
-// URL, and the cause of a broken URL quotes the broken part.
-func reason(err error) string {
+// describeError describes a parse error without revealing a password. The pgx error includes the whole URL,
+// and a url.Error quotes the malformed part.
+func describeError(err error) string {
 	parse, ok := errors.AsType[*pgconn.ParseConfigError](err)
 	_, broken := errors.AsType[*url.Error](err)
 	if !ok || broken || errors.Unwrap(parse) == nil {
-		return want
+		return expectedFormat
 	}
-	if _, file := errors.AsType[*fs.PathError](err); file { // of sslrootcert, missing or not for this user
+	if _, file := errors.AsType[*fs.PathError](err); file { // for example, a missing or unreadable sslrootcert
 		return errors.Unwrap(parse).Error()
 	}
-	return errors.Unwrap(parse).Error() + "; " + want
+	return errors.Unwrap(parse).Error() + "; " + expectedFormat
 }

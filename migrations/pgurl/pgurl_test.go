@@ -66,7 +66,7 @@ func TestSecretsStayHidden(t *testing.T) {
 func TestReason(t *testing.T) {
 	t.Parallel()
 	for address, want := range map[string]string{
-		"postgres://u:p@h/d?sslmode=perhaps":                                 "sslmode is invalid; want postgres://USER",
+		"postgres://u:p@h/d?sslmode=perhaps":                                 "sslmode is invalid; expected postgres://USER",
 		"postgres://u:p@h/d?sslmode=verify-full&sslrootcert=/nowhere/ca.pem": "open /nowhere/ca.pem: no such file or directory",
 	} {
 		if _, err := pgurl.Parse(address); !strings.Contains(fmt.Sprint(err), want) ||
