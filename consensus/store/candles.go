@@ -14,10 +14,10 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Candles are made in three steps: Series.readRounds reads rounds, the rounds add up to blocks of at most an
-// hour, and a scan joins the blocks into candles. The blocks of long reads are cached.
+// Candles are built in three steps: Series.readRounds reads rounds, the rounds are aggregated into blocks of
+// at most an hour, and a scan merges the blocks into candles. Blocks from expensive reads are cached.
 
-// Candle sums up the signed prices of a pair in a period. A period without a price has no candle.
+// Candle summarizes the signed prices of a pair over a period. A period without prices has no candle.
 type Candle struct {
 	Start consensus.Time `json:"start" jsonschema:"start of the period, RFC 3339"`
 	Pair  price.Pair     `json:"pair"`
@@ -25,53 +25,53 @@ type Candle struct {
 	High  price.Price    `json:"high"`
 	Low   price.Price    `json:"low"`
 	Close price.Price    `json:"close"`
-	Count int            `json:"count" jsonschema:"rounds with a price"`
-	// TWAP is the time-weighted average price, to 12 significant digits. Each price counts until the next
-	// one, for Pace.Longest at most, and never beyond the range or the present. If the pace Holds, a price
-	// from before the period counts too.
-	TWAP price.Price `json:"twap" jsonschema:"time-weighted average price, a decimal"`
+	Count int            `json:"count" jsonschema:"number of rounds with a price"`
+	// TWAP is the time-weighted average price, to 12 significant digits. Each price is weighted by the time
+	// until the next one, capped at Pace.Longest and cut off at the end of the range or the current time. If
+	// Pace.Holds is true, a price carried over from before the period is included.
+	TWAP price.Price `json:"twap" jsonschema:"time-weighted average price as a decimal string"`
 
-	// The fields below are for people: charts and notes.
-	HasGap     bool        `json:"-"` // between two of its prices there is a time without a price
+	// The remaining fields are only used for display.
+	HasGap     bool        `json:"-"` // a price expired before the next one was signed
 	OpenRound  time.Time   `json:"-"`
 	CloseRound time.Time   `json:"-"`
-	SeenLow    price.Price `json:"-"` // the lowest price that a node saw in CloseRound
-	SeenHigh   price.Price `json:"-"` // the highest one
+	SeenLow    price.Price `json:"-"` // the lowest observation in CloseRound
+	SeenHigh   price.Price `json:"-"` // the highest observation in CloseRound
 }
 
-// CandleQuery says which candles are asked for. Since and Until select rounds, as in a Query. So a range
-// that begins or ends within a period has only a part of that period's candle.
+// CandleQuery selects the candles to return. Since and Until filter rounds, as in Query, so a range that
+// starts or ends inside a period yields a partial candle for that period.
 type CandleQuery struct {
 	Pair  price.Pair
 	Every time.Duration // the length of a period; see ParseEvery
-	Since time.Time     // zero: from the first price on
-	Until time.Time     // zero: up to the present
-	Limit int           // how many candles at most; below 1 or above MaxRows it is MaxRows
+	Since time.Time     // if zero, starts at the first price
+	Until time.Time     // if zero, ends at the current time
+	Limit int           // maximum number of candles; MaxRows if below 1 or above MaxRows
 }
 
-// CandlePage is an answer to a CandleQuery.
+// CandlePage is one page of results for a CandleQuery.
 type CandlePage struct {
-	Candles []Candle  // the newest first
-	Next    time.Time // pass it as Until to get the next page; zero: this is the last page
+	Candles []Candle  // newest first
+	Next    time.Time // pass as Until for the next page; zero on the last page
 }
 
 const (
 	oneDay  = 24 * time.Hour
 	oneWeek = 7 * oneDay
 
-	// readBudget is the time after which Candles begins no further statement, if it has a whole candle.
+	// readBudget is how long Candles keeps starting new queries, provided it has at least one complete candle.
 	readBudget = time.Second
-	// Neither a short range nor a slow disk should pay for a long statement. So the first one reads minBatch
-	// rows, and each quick one doubles that, up to maxBatch.
-	minBatch       = 500
-	maxBatch       = 8000
-	quickStatement = 100 * time.Millisecond
+	// Large queries are wasteful for a short range and risky on a slow disk. The first query therefore reads
+	// minBatch rows, and the batch size doubles after each fast query, up to maxBatch.
+	minBatch      = 500
+	maxBatch      = 8000
+	fastStatement = 100 * time.Millisecond
 )
 
-var errEvery = errors.New("want a length that divides a day, such as 30s, 5m, 1h or 1d, or else 7d")
+var errEvery = errors.New("must be 7d or a duration that divides a day evenly, such as 30s, 5m, 1h or 1d")
 
-// ParseEvery reads the length of candles: whole seconds that divide a day, or a week. Periods count from
-// midnight in UTC, weeks from Monday.
+// ParseEvery parses a candle length: either a whole number of seconds that divides a day evenly, or one week.
+// Periods are aligned to midnight UTC, and weeks start on Monday.
 func ParseEvery(text string) (time.Duration, error) {
 	every, err := input.Duration(text)
 	if err != nil || !isEvery(every) {
@@ -85,11 +85,11 @@ func isEvery(length time.Duration) bool {
 	return dividesDay || length == oneWeek
 }
 
-// Candles returns the newest candles of a range. After a second of reading it returns fewer than the limit,
-// and Next says where to go on.
+// Candles returns the newest candles in a range. If reading takes more than a second, it returns fewer than
+// the limit, and CandlePage.Next marks where to continue.
 func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error) {
 	if !isEvery(q.Every) {
-		return CandlePage{}, fmt.Errorf("read candles of %s: %w", q.Every, errEvery)
+		return CandlePage{}, fmt.Errorf("invalid candle length %s: %w", q.Every, errEvery)
 	}
 	if q.Limit < 1 || q.Limit > MaxRows {
 		q.Limit = MaxRows
@@ -110,24 +110,24 @@ func (s *Series) Candles(ctx context.Context, q CandleQuery) (CandlePage, error)
 	return scan.page(ctx)
 }
 
-// scan is one call of Candles. It goes back in time.
+// scan holds the state of one call to Candles, which reads backward in time.
 type scan struct {
 	CandleQuery
 	series      *Series
 	blockLength time.Duration
 	deadline    time.Time
-	batch       int // rows of the next statement
+	batch       int // the row limit for the next query
 
-	reached time.Time // all rounds from here to Until are in blocks
-	blocks  []block   // the newest first; about Limit periods, and a batch more
-	periods int       // how many periods have a block
+	reached time.Time // blocks covers all rounds from this time to Until
+	blocks  []block   // newest first; about Limit periods plus one batch
+	periods int       // the number of periods that have a block
 }
 
-// run reads the range with the help of the cache. It keeps the blocks after an error too, so that the next
-// try of a read that was too slow gets further.
+// run reads the range, using cached blocks where possible. It caches its progress even on error, so that a
+// read that timed out gets further on the next attempt.
 func (s *scan) run(ctx context.Context) error {
 	key := cacheKey{s.Pair, s.blockLength}
-	cached, err := s.series.freshStretch(ctx, key)
+	cached, err := s.series.freshSpan(ctx, key)
 	if err != nil {
 		return err
 	}
@@ -137,8 +137,8 @@ func (s *scan) run(ctx context.Context) error {
 	return err
 }
 
-// readAround reads the rounds after and before some blocks that are known.
-func (s *scan) readAround(ctx context.Context, known stretch) error {
+// readAround reads the rounds on either side of the cached span known.
+func (s *scan) readAround(ctx context.Context, known span) error {
 	if known.isEmpty() {
 		return s.readBackTo(ctx, s.Since)
 	}
@@ -155,7 +155,7 @@ func (s *scan) readAround(ctx context.Context, known stretch) error {
 	return s.readBackTo(ctx, s.Since)
 }
 
-// readBackTo reads rounds until it has reached a time, or the page is full.
+// readBackTo reads rounds until it reaches since or shouldStop is true.
 func (s *scan) readBackTo(ctx context.Context, since time.Time) error {
 	for s.reached.After(since) && !s.shouldStop() {
 		began := time.Now()
@@ -168,15 +168,15 @@ func (s *scan) readBackTo(ctx context.Context, since time.Time) error {
 			s.add(blockOf(r))
 		}
 		s.reached = reached
-		if time.Since(began) < quickStatement {
+		if time.Since(began) < fastStatement {
 			s.batch = min(2*s.batch, maxBatch)
 		}
 	}
 	return nil
 }
 
-// shouldStop reports whether the page is full, or the time is up. The oldest period does not count, because
-// it may have more rounds.
+// shouldStop reports whether the page is full or the time budget is spent. It ignores the oldest period,
+// which may be incomplete.
 func (s *scan) shouldStop() bool {
 	whole := s.periods - 1
 	return whole >= s.Limit || (whole > 0 && s.isPastDeadline())
@@ -202,13 +202,13 @@ func (s *scan) add(older block) {
 	s.blocks = append(s.blocks, older)
 }
 
-// wholeBlocks returns the blocks of which all rounds were read.
-func (s *scan) wholeBlocks() stretch {
-	read := stretch{since: s.reached, until: s.Until, blocks: s.blocks}
+// wholeBlocks returns the blocks whose rounds have all been read.
+func (s *scan) wholeBlocks() span {
+	read := span{since: s.reached, until: s.Until, blocks: s.blocks}
 	return read.cut(roundUp(s.reached, s.blockLength), s.Until.Truncate(s.blockLength))
 }
 
-// page returns the candles of the periods that were read whole.
+// page returns the candles of the completely read periods.
 func (s *scan) page(ctx context.Context) (page CandlePage, err error) {
 	periods := s.joinBlocks()
 	whole := len(periods)
@@ -233,7 +233,7 @@ func (s *scan) page(ctx context.Context) (page CandlePage, err error) {
 	return page, nil
 }
 
-// joinBlocks returns one block for each period.
+// joinBlocks merges the blocks into one per period.
 func (s *scan) joinBlocks() []block {
 	var periods []block
 	for _, b := range s.blocks {
@@ -247,7 +247,7 @@ func (s *scan) joinBlocks() []block {
 	return periods
 }
 
-// candle presents the block of a period. before is the last price before it, and may be zero.
+// candle converts a period's block to a Candle. before is the last price before the period, and may be zero.
 func (s *scan) candle(b *block, before Point) Candle {
 	start := b.start(s.Every)
 	end := earlier(start.Add(s.Every), earlier(s.Until, s.series.now()))
@@ -268,7 +268,7 @@ func (s *scan) candle(b *block, before Point) Candle {
 	}
 }
 
-// roundUp returns the first multiple of a length that is not before a time.
+// roundUp rounds t up to a multiple of length.
 func roundUp(t time.Time, length time.Duration) time.Time { return t.Add(length - 1).Truncate(length) }
 
 func earlier(a, b time.Time) time.Time {
@@ -285,22 +285,23 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// twapDigits are the significant digits of an average: more than prices have, and few enough for a float.
+// twapDigits is the number of significant digits in a TWAP: more than exchanges quote, but few enough to fit
+// in a float64.
 const twapDigits = 12
 
-// block sums up the prices of successive rounds. Two blocks add up to exactly the block of all their rounds.
-// So only figures that can be merged belong here: a median can't.
+// block aggregates the prices of consecutive rounds. Merging two blocks must give exactly the same result as
+// aggregating all their rounds, so only mergeable statistics belong here. A median, for example, does not.
 type block struct {
 	first     Point
 	last      pricedRound
 	low, high price.Price
 	count     int
-	hasGap    bool       // a price ran out before the next one came
-	mean      price.Mean // of all prices but the last, each weighted by the milliseconds for which it held
+	hasGap    bool       // a price expired before the next one was signed
+	mean      price.Mean // of all prices except the last, weighted by duration in milliseconds
 }
 
-// blockLength returns the longest time that divides both an hour and a period. So all periods of whole hours
-// share their blocks.
+// blockLength returns the greatest common divisor of an hour and every. All candle lengths that are a whole
+// number of hours therefore share their blocks.
 func blockLength(every time.Duration) time.Duration {
 	length := time.Hour
 	for rest := every; rest > 0; {
@@ -315,23 +316,23 @@ func blockOf(r pricedRound) block {
 	return block{first: r.Point, last: r, low: r.Price, high: r.Price, count: 1}
 }
 
-// start returns the start of the period of some length in which the block lies.
+// start returns the start of the period of the given length that contains the block.
 func (b *block) start(length time.Duration) time.Time { return b.first.Time.Truncate(length) }
 
-// prepend adds the block that comes right before.
+// prepend merges the immediately preceding block into b.
 func (b *block) prepend(older block, pace Pace) {
-	runsOut := older.last.Time.Add(pace.Longest())
+	expiry := older.last.Time.Add(pace.Longest())
 	b.mean.Merge(older.mean)
-	b.mean.Add(older.last.Price, milliseconds(older.last.Time, earlier(b.first.Time, runsOut)))
-	b.hasGap = b.hasGap || older.hasGap || runsOut.Before(b.first.Time)
+	b.mean.Add(older.last.Price, milliseconds(older.last.Time, earlier(b.first.Time, expiry)))
+	b.hasGap = b.hasGap || older.hasGap || expiry.Before(b.first.Time)
 	b.first = older.first
 	b.low = price.Min(b.low, older.low)
 	b.high = price.Max(b.high, older.high)
 	b.count += older.count
 }
 
-// average returns the time-weighted average between two times, for a block with all rounds between them.
-// before is the last price before the block, and may be zero.
+// average returns the time-weighted average between from and to. The block must contain all rounds in that
+// range. before is the last price before the block, and may be zero.
 func (b *block) average(from, to time.Time, before Point, pace Pace) price.Price {
 	mean := b.mean
 	low := b.low
@@ -343,47 +344,48 @@ func (b *block) average(from, to time.Time, before Point, pace Pace) price.Price
 		low = price.Min(low, before.Price)
 		high = price.Max(high, before.Price)
 	}
-	// Rounding may leave the range of the prices, and a single price may not have lasted any time yet.
+	// Clamp the result: rounding can push it outside the price range, and a lone price may have no weight yet.
 	return price.Max(low, price.Min(high, mean.Price(twapDigits)))
 }
 
 func milliseconds(from, to time.Time) uint64 { return uint64(max(0, to.Sub(from).Milliseconds())) }
 
-// A month of short rounds has a million rows, and no database reads them in a moment. So a Series keeps the
-// blocks of long reads. Before it uses them, it asks which rows were stored since.
+// A month of short rounds is about a million rows, too many to read for every request. A Series therefore
+// caches the blocks of expensive reads, and checks for newly stored rows before reusing them.
 
 const (
-	// minCachedRounds is the size of a read that is worth keeping, even if it was quick.
+	// minCachedRounds is the number of rounds at which a read is cached even if it was fast.
 	minCachedRounds = 5000
-	// maxStretches and maxBlocks bound the cache to 32 x 10,000 x about 200 bytes. That is a year of hours.
-	maxStretches = 32
-	maxBlocks    = 10_000
-	// maxCacheAge bounds how long a row that the owner has deleted or changed stays in candles.
+	// maxSpans and maxBlocks limit the cache to 32 x 10,000 blocks of about 200 bytes. 10,000 hourly blocks
+	// cover more than a year.
+	maxSpans  = 32
+	maxBlocks = 10_000
+	// maxCacheAge limits how long a deleted or modified row can still affect candles.
 	maxCacheAge = time.Hour
-	// maxNewRows bounds the rows that are checked for late ones. With more the blocks are read again.
+	// maxNewRows limits how many new rows are checked for late arrivals. Beyond that, the blocks are reread.
 	maxNewRows = 100_000
 )
 
-// stretch has the blocks of all rounds between two times. Its blocks are never changed.
-type stretch struct {
-	since, until time.Time // multiples of the blocks' length
-	blocks       []block   // the newest first
+// span holds the blocks for all rounds between two times. Its blocks are immutable.
+type span struct {
+	since, until time.Time // multiples of the block length
+	blocks       []block   // newest first
 }
 
-func (s stretch) isEmpty() bool { return !s.since.Before(s.until) }
+func (s span) isEmpty() bool { return !s.since.Before(s.until) }
 
-// cut returns the part of a stretch between two multiples of the blocks' length.
-func (s stretch) cut(since, until time.Time) stretch {
-	part := stretch{since: later(s.since, since), until: earlier(s.until, until)}
+// cut returns the part of the span between since and until, which must be multiples of the block length.
+func (s span) cut(since, until time.Time) span {
+	part := span{since: later(s.since, since), until: earlier(s.until, until)}
 	if part.isEmpty() {
-		return stretch{}
+		return span{}
 	}
 	part.blocks = s.blocks[s.countFrom(part.until):s.countFrom(part.since)]
 	return part
 }
 
-// countFrom returns how many blocks begin at a time or later.
-func (s stretch) countFrom(t time.Time) int {
+// countFrom returns the number of blocks that start at or after t.
+func (s span) countFrom(t time.Time) int {
 	count, _ := slices.BinarySearchFunc(s.blocks, t, func(b block, t time.Time) int {
 		if b.first.Time.Before(t) {
 			return 1
@@ -393,27 +395,27 @@ func (s stretch) countFrom(t time.Time) int {
 	return count
 }
 
-// cachedStretch is a stretch, and what tells when it is out of date.
-type cachedStretch struct {
-	stretch
-	// The blocks have all rows that were stored until validAt, by the database's clock. If that is zero, late
-	// rows can't be found, and the blocks are not kept.
+// cachedSpan is a span with the information needed to invalidate it.
+type cachedSpan struct {
+	span
+	// The blocks include all rows stored up to validAt, by the database's clock. If validAt is zero, late rows
+	// can't be detected and the span is not cached.
 	validAt time.Time
 	expires time.Time
 }
 
-// extend returns the stretch with blocks that were read after its validAt. If there is a gap between
-// them, only the new blocks remain.
-func (c cachedStretch) extend(read stretch) cachedStretch {
+// extend merges in blocks that were read after validAt. If the two spans neither touch nor overlap, only the
+// new blocks are kept.
+func (c cachedSpan) extend(read span) cachedSpan {
 	if read.isEmpty() {
 		return c
 	}
 	if c.isEmpty() || c.until.Before(read.since) || read.until.Before(c.since) {
-		return cachedStretch{stretch: read, validAt: c.validAt, expires: time.Now().Add(maxCacheAge)}
+		return cachedSpan{span: read, validAt: c.validAt, expires: time.Now().Add(maxCacheAge)}
 	}
 	newer := c.cut(read.until, c.until)
 	older := c.cut(c.since, read.since)
-	c.stretch = stretch{
+	c.span = span{
 		since:  earlier(c.since, read.since),
 		until:  later(c.until, read.until),
 		blocks: slices.Concat(newer.blocks, read.blocks, older.blocks),
@@ -423,24 +425,24 @@ func (c cachedStretch) extend(read stretch) cachedStretch {
 
 type cacheKey struct {
 	pair   price.Pair
-	length time.Duration // of the blocks
+	length time.Duration // the block length
 }
 
-// blockCache has one stretch for a pair and length. It is safe for concurrent use.
+// blockCache holds one span per pair and block length. It is safe for concurrent use.
 type blockCache struct {
-	stretches *lru.Cache[cacheKey, cachedStretch]
+	spans     *lru.Cache[cacheKey, cachedSpan]
 	minRounds int // see minCachedRounds
 }
 
 func newBlockCache() *blockCache {
-	stretches, _ := lru.New[cacheKey, cachedStretch](maxStretches) // fails only for a size below 1
-	return &blockCache{stretches: stretches, minRounds: minCachedRounds}
+	spans, _ := lru.New[cacheKey, cachedSpan](maxSpans) // fails only for a size below 1
+	return &blockCache{spans: spans, minRounds: minCachedRounds}
 }
 
-// keep caches a stretch, if reading it again would take long.
-func (c *blockCache) keep(key cacheKey, s cachedStretch, wasSlow bool) {
+// keep caches a span if it would be expensive to read again.
+func (c *blockCache) keep(key cacheKey, s cachedSpan, wasSlow bool) {
 	if len(s.blocks) > maxBlocks {
-		s.stretch = s.cut(s.blocks[maxBlocks-1].start(key.length), s.until)
+		s.span = s.cut(s.blocks[maxBlocks-1].start(key.length), s.until)
 	}
 	rounds := 0
 	for i := range s.blocks {
@@ -450,33 +452,34 @@ func (c *blockCache) keep(key cacheKey, s cachedStretch, wasSlow bool) {
 	if !isWorthIt || s.validAt.IsZero() {
 		return
 	}
-	s.blocks = slices.Clone(s.blocks) // a part would hold the memory of the whole
-	c.stretches.Add(key, s)
+	s.blocks = slices.Clone(s.blocks) // a subslice would pin the whole backing array
+	c.spans.Add(key, s)
 }
 
-// freshStretch returns the cached blocks that are older than every newly stored row. There may be none.
-func (s *Series) freshStretch(ctx context.Context, key cacheKey) (cachedStretch, error) {
+// freshSpan returns the cached blocks that are still valid: those before the oldest round that has received a
+// new row. The result may be empty.
+func (s *Series) freshSpan(ctx context.Context, key cacheKey) (cachedSpan, error) {
 	if s.db == nil {
-		return cachedStretch{}, nil
+		return cachedSpan{}, nil
 	}
 	now, err := s.databaseTime(ctx)
 	if err != nil {
-		return cachedStretch{}, err
+		return cachedSpan{}, err
 	}
-	cached, found := s.cache.stretches.Get(key)
+	cached, found := s.cache.spans.Get(key)
 	if !found || time.Now().After(cached.expires) || now.Before(cached.validAt) {
-		return cachedStretch{validAt: now}, nil
+		return cachedSpan{validAt: now}, nil
 	}
 	unchangedUntil, err := s.oldestRoundStoredSince(ctx, cached.validAt.Add(-overlap))
 	if err != nil {
-		return cachedStretch{}, err
+		return cachedSpan{}, err
 	}
-	cached.stretch = cached.cut(cached.since, unchangedUntil.Truncate(key.length))
+	cached.span = cached.cut(cached.since, unchangedUntil.Truncate(key.length))
 	cached.validAt = now
 	return cached, nil
 }
 
-// databaseTime reads the clock that sets created_time. It returns the zero time for an unknown form.
+// databaseTime reads the clock that sets created_time. It returns the zero time if it can't parse the result.
 func (s *Series) databaseTime(ctx context.Context) (now time.Time, err error) {
 	text := "SELECT " + s.db.timeAsText("CURRENT_TIMESTAMP")
 	err = s.db.run(ctx, statement{text: text}, func(values [][]byte) error {
@@ -486,8 +489,8 @@ func (s *Series) databaseTime(ctx context.Context) (now time.Time, err error) {
 	return now, err
 }
 
-// oldestRoundStoredSince returns the start of the oldest round that got a row at a time or later. That is
-// the end of time if there is no such row, and the zero time if it can't be told.
+// oldestRoundStoredSince returns the start of the oldest round with a row created at or after stored. It
+// returns endOfTime if there is no such row, and the zero time if the round can't be determined.
 func (s *Series) oldestRoundStoredSince(ctx context.Context, stored time.Time) (oldest time.Time, err error) {
 	text := fmt.Sprintf(`SELECT %[2]s FROM (
 			SELECT round_time FROM prices WHERE created_time >= $1 ORDER BY created_time LIMIT %[1]d

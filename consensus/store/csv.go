@@ -7,9 +7,9 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 )
 
-// This file has the columns of CSV, for the commands and the API. A new column goes last.
+// This file defines the CSV format of the commands and the API. Add new columns at the end.
 
-// RowHeader names the cells of RowRecord.
+// RowHeader returns the CSV header for RowRecord.
 func RowHeader() []string {
 	return []string{
 		"round_time", "pair", "price", "lowest", "highest", "observers", "network", "id", "first_signer",
@@ -17,9 +17,9 @@ func RowHeader() []string {
 	}
 }
 
-// RowRecord returns the cells of a row. 'gossip-price verify' reads them.
+// RowRecord returns a row as a CSV record, in a format that 'gossip-price verify' accepts.
 func RowRecord(r *consensus.Row) []string {
-	proof, _ := json.Marshal(r.Proof) // hashes and signatures have JSON
+	proof, _ := json.Marshal(r.Proof) // marshaling hashes and signatures can't fail
 	signed, _ := json.Marshal(r.SignData)
 	return []string{
 		r.RoundTime.Format(consensus.TimeFormat),
@@ -39,12 +39,12 @@ func RowRecord(r *consensus.Row) []string {
 	}
 }
 
-// CandleHeader names the cells of CandleRecord.
+// CandleHeader returns the CSV header for CandleRecord.
 func CandleHeader() []string {
 	return []string{"start", "pair", "open", "high", "low", "close", "count", "twap"}
 }
 
-// CandleRecord returns the cells of a candle.
+// CandleRecord returns a candle as a CSV record.
 func CandleRecord(c *Candle) []string {
 	return []string{
 		timeText(c.Start.Time),

@@ -10,21 +10,21 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// overlap is how far a Follower looks back. A row's created_time is when its statement began, but readers see
-// the row only when that statement ends.
+// overlap is how far back a Follower rereads. A row's created_time is the start of its INSERT, but the row
+// only becomes visible when that statement commits.
 const overlap = callTimeout + 5*time.Second
 
-// Follower reads the rows of a store as they land, each once. It is not safe for concurrent use.
+// Follower tails the database, returning each new row once. It is not safe for concurrent use.
 type Follower struct {
 	prices Lister
 	query  Query
-	shown  time.Time                    // rows stored until then are not returned
-	newest time.Time                    // the highest created_time so far
-	seen   map[signing.Digest]time.Time // created_time by id, of the rows within the overlap
+	shown  time.Time                    // rows stored at or before this time are skipped
+	newest time.Time                    // the latest created_time seen
+	seen   map[signing.Digest]time.Time // created_time by ID, for the rows within the overlap
 }
 
-// Follow returns a Follower of the rows that match a query and land after those in shown, which List
-// returned. If shown is empty, the Follower starts with the rows that are already there.
+// Follow returns a Follower for the rows that match query and are stored after those in shown, an earlier
+// result of List. If shown is empty, the Follower starts with the existing rows.
 func Follow(prices Lister, query Query, shown []consensus.Row) *Follower {
 	query.Limit = MaxRows
 	query.Below = ""
@@ -38,8 +38,8 @@ func Follow(prices Lister, query Query, shown []consensus.Row) *Follower {
 	}
 }
 
-// Next returns the rows that it has not returned yet, in the order in which they were stored.
-// It does not wait for any. An error loses no rows: the next call returns them.
+// Next returns the rows that it has not returned yet, in the order they were stored. It doesn't wait for new
+// rows. No rows are lost on error: the next call returns them.
 func (f *Follower) Next(ctx context.Context) ([]consensus.Row, error) {
 	recent, err := f.listRecent(ctx)
 	if err != nil {
@@ -62,7 +62,7 @@ func (f *Follower) Next(ctx context.Context) ([]consensus.Row, error) {
 	return fresh, nil
 }
 
-// listRecent returns all rows from the start of the overlap on.
+// listRecent returns all rows stored since the start of the overlap.
 func (f *Follower) listRecent(ctx context.Context) ([]consensus.Row, error) {
 	query := f.query
 	if !f.newest.IsZero() {
@@ -78,7 +78,7 @@ func (f *Follower) listRecent(ctx context.Context) ([]consensus.Row, error) {
 	return rows, nil
 }
 
-// lastCreated returns the highest created_time of rows, or floor if that is later.
+// lastCreated returns the latest created_time in rows, or floor if that is later.
 func lastCreated(rows []consensus.Row, floor time.Time) time.Time {
 	last := floor
 	for _, row := range rows {

@@ -21,52 +21,55 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// ErrJournal is wrapped by all errors of a Journal.
+// ErrJournal is wrapped by every error that a Journal returns.
 var ErrJournal = errors.New("journal")
 
-// Journal is what a node keeps for itself: its certificates, which of their prices wait for the price store,
-// and the peers that it knows. Every change is on disk, synced, when its call returns without an error. The
-// file may be lost: the node then fetches certificates from its peers.
+// Journal is a node's local SQLite file. It holds the node's certificates, which of their prices are still
+// pending, and the known peers. A change is synced to disk by the time its call returns successfully. Losing
+// the file is survivable: the node fetches certificates from its peers again.
 //
-// A Journal is safe for concurrent use; calls take turns. A call gives up when its context ends, when the
-// disk has not answered for 4 s, and in any case after a minute. Begin, DueAgain and each step of Prune wait
-// up to 5 minutes instead. The change of a call that gave up may still be made, whole, when the disk answers.
+// A Journal is safe for concurrent use, and calls are serialized. A call gives up when its context is
+// canceled, when the disk makes no progress for 4 s, or after a minute in total. Begin, DueAgain and each
+// step of Prune wait for up to 5 minutes instead. The transaction of a call that gave up may still commit,
+// atomically, once the disk responds.
 type Journal struct {
 	path    string
 	log     *slog.Logger
 	domain  signing.Domain
-	queue   *disk.Queue             // all work on the file is a job of it
-	readAll func(path string) error // tests replace it by a disk that fails
-	commit  func(*sql.Tx) error     // tests replace it by a disk that is slow
+	queue   *disk.Queue             // serializes all access to the file
+	readAll func(path string) error // replaced in tests to simulate a failing disk
+	commit  func(*sql.Tx) error     // replaced in tests to simulate a slow disk
 
-	// The running job of the queue owns the fields below.
-	mu         sync.Mutex           // held through each transaction; tests lock it to make the journal hang
-	db         *sql.DB              // nil while the file can't be opened
+	// The fields below are owned by the queue's running job.
+	mu         sync.Mutex           // held during each transaction; tests lock it to simulate a hang
+	db         *sql.DB              // nil while the file is not open
 	prepared   map[string]*sql.Stmt // hotStatements, prepared on db
-	fault      time.Time            // when the disk failed to read the file, until recheckDisk clears it
+	fault      time.Time            // when a disk read failed; cleared by recheckDisk
 	encoder    *zstd.Encoder
 	decoder    *zstd.Decoder
-	compressed []byte                   // the last report, whose memory the next one uses
-	unreturned []*consensus.Certificate // on disk, but not yet returned by Keep; see maxUnreturned
-	usedScopes int                      // how many scopes deleteUnusedScopes left in the file
+	compressed []byte                   // reusable buffer for compressing reports
+	unreturned []*consensus.Certificate // committed, but not yet returned by Keep; see maxUnreturned
+	usedScopes int                      // the number of scopes left after the last deleteUnusedScopes
 
-	// Caches, which the running job owns too.
-	recent  *lru.Cache[signing.Digest, *consensus.Report] // the last reports, by root; maxRecent
-	terms   *sizedCache[string, Term]                     // by their JSON; maxTermBytes
-	scopes  *sizedCache[int64, *scope]                    // by their number; maxScopeBytes
-	waiting *sizedCache[int64, waitingList]               // by the certificate's number; maxWaitingBytes
+	// Caches, also owned by the running job. Each comment gives the key and the size limit.
+	recent  *lru.Cache[signing.Digest, *consensus.Report] // by root; maxRecent
+	terms   *sizedCache[string, Term]                     // by JSON text; maxTermBytes
+	scopes  *sizedCache[int64, *scope]                    // by scope number; maxScopeBytes
+	pending *sizedCache[int64, pendingList]               // by certificate number; maxPendingBytes
 
-	scopeNumbers *sizedCache[string, int64] // by the scope's key; maxScopeKeyBytes
+	scopeNumbers *sizedCache[string, int64] // by scope key; maxScopeKeyBytes
 }
 
-// OpenJournal opens the journal file of a network, and makes it, with its folder, where there is none. Only
-// one process can have it open: another one, or another Journal, gets global.ErrInUse at once. A file of an
-// earlier version is brought up to this one. A file that is something else, or of a later version that this
-// one can't follow, stays as it is: the error wraps global.ErrSchema. A damaged file is set aside with its
-// -wal and -shm, and a new one begins, also while it is in use: log gets a warning.
+// OpenJournal opens the journal of a network, creating the file and its directory if necessary. The file is
+// locked exclusively: opening it a second time, from any process, fails immediately with global.ErrInUse.
 //
-// OpenJournal gives up when ctx ends, or after about 5 minutes on a disk that hangs. It then gives the file
-// back as Close does.
+// A file from an earlier version is migrated. A file that is not a journal, or comes from an incompatible
+// later version, is left untouched, and the error wraps global.ErrSchema. If the file turns out to be
+// corrupt, at startup or later, the journal renames it along with its -wal and -shm files, starts a new one,
+// and logs a warning.
+//
+// OpenJournal gives up when ctx is canceled, or after about 5 minutes if the disk hangs. It then releases the
+// file as Close does.
 func OpenJournal(ctx context.Context, path, network string, log *slog.Logger) (*Journal, error) {
 	j, err := newJournal(path, network, log)
 	if err != nil {
@@ -102,29 +105,29 @@ func newJournal(path, network string, log *slog.Logger) (*Journal, error) {
 		recent:  recent,
 		terms:   newSizedCache[string, Term](maxTermBytes),
 		scopes:  newSizedCache[int64, *scope](maxScopeBytes),
-		waiting: newSizedCache[int64, waitingList](maxWaitingBytes),
+		pending: newSizedCache[int64, pendingList](maxPendingBytes),
 
 		scopeNumbers: newSizedCache[string, int64](maxScopeKeyBytes),
 	}, nil
 }
 
-// awaitFile runs the first transaction, and repeats it while the disk fails to read the file.
+// awaitFile runs the first transaction, retrying while the disk returns read errors.
 func (j *Journal) awaitFile(ctx context.Context) error {
 	nothing := func(context.Context, *sql.Tx) error { return nil }
 	err := j.callWithin(ctx, bulkLimit, "open", nothing)
 	if errors.Is(err, errDisk) {
-		j.log.Warn("the disk does not read the journal: trying again", "for", readPatience, "err", err)
+		j.log.Warn("disk error while reading the journal, retrying", "for", diskFaultGrace, "err", err)
 	}
-	deadline := time.Now().Add(2 * readPatience) // enough for recheckDisk to decide
+	deadline := time.Now().Add(2 * diskFaultGrace) // long enough for recheckDisk to decide
 	for errors.Is(err, errDisk) && time.Now().Before(deadline) && global.Wait(ctx, readRetry) {
 		err = j.callWithin(ctx, bulkLimit, "open", nothing)
 	}
 	return err
 }
 
-// CheckJournal returns an error that wraps global.ErrSchema if this program can't use the journal at a path,
-// such as that of a later version. It changes nothing. It finds no fault with a journal that is missing or in
-// use. It gives up when ctx ends, or after 5 minutes.
+// CheckJournal checks, without modifying it, whether this program can use the journal at path. If it can't,
+// for example because a later version wrote the file, the error wraps global.ErrSchema. A journal that is
+// missing or in use is not an error. CheckJournal gives up when ctx is canceled or after 5 minutes.
 func CheckJournal(ctx context.Context, path string) error {
 	err := disk.NewQueue(1).Run(ctx, disk.Job{
 		Limit: bulkLimit,
@@ -133,27 +136,27 @@ func CheckJournal(ctx context.Context, path string) error {
 	return explainJournalError("check", path, err)
 }
 
-// openFile opens and locks the file, and brings it to the version of this program.
+// openFile opens, locks and migrates the file.
 func (j *Journal) openFile(ctx context.Context) error {
 	db, err := file.Open(ctx, j.path, file.Journal(), "locking_mode(EXCLUSIVE)")
 	if err != nil {
 		return err
 	}
-	db.SetMaxOpenConns(1) // that connection holds the lock
-	// Checking the log of a killed process leaves this file. With an exclusive lock SQLite uses none.
+	db.SetMaxOpenConns(1) // the single connection holds the lock
+	// Checking the WAL of a killed process leaves a -shm file behind. SQLite doesn't use it in exclusive mode.
 	_ = os.Remove(j.path + "-shm")
 	j.db = db
 	j.prepareHotStatements(ctx)
 	return nil
 }
 
-// Close gives the file back, after the calls that are under way. It gives up on a disk that hangs, as other
-// calls do. The file is then closed when the disk answers, and nothing is lost if the process ends before.
+// Close waits for calls in progress and then releases the file. Like other calls, it gives up if the disk
+// hangs. The file is then closed once the disk responds, and nothing is lost if the process exits first.
 func (j *Journal) Close() error {
 	return j.explain("close", j.queue.Close(context.Background(), callLimit, j.closeFile))
 }
 
-// closeFile closes the file, if it is open. The next transaction opens it again.
+// closeFile closes the file if it is open. The next transaction reopens it.
 func (j *Journal) closeFile() error {
 	if j.db == nil {
 		return nil
@@ -165,25 +168,26 @@ func (j *Journal) closeFile() error {
 	return err
 }
 
-// callLimit bounds an ordinary call. The repair of a damaged file may take longer, and then goes on without
-// the caller.
+// callLimit is the timeout for ordinary calls. Repairing a corrupt file may take longer, and then continues
+// in the background.
 var callLimit = disk.Limit{Idle: 4 * time.Second, Total: time.Minute}
 
-// bulkLimit bounds the start of a node and work on the whole file. A single statement may then pass over
-// gigabytes, or sync many times.
+// bulkLimit is the timeout for startup and for operations on the whole file, where a single statement may
+// scan gigabytes or sync many times.
 var bulkLimit = disk.Limit{Idle: 5 * time.Minute, Total: 5 * time.Minute}
 
-// Stalled returns an error that wraps ErrJournal while the disk holds up a call: it has not answered for 4 s,
-// or the call has run for a minute. The journal takes nothing in that time. Stalled never blocks.
+// Stalled returns an error that wraps ErrJournal while a call is stuck on the disk: there has been no
+// progress for 4 s, or the call has run for a minute. The journal can't accept writes in that state. Stalled
+// never blocks.
 func (j *Journal) Stalled() error {
 	return j.explain("wait for", j.queue.Stalled(callLimit))
 }
 
-// statements are the body of a transaction. They may run several times, and after their caller has given up.
-// So they must not use memory that the caller of an exported method may change.
-type statements func(context.Context, *sql.Tx) error
+// txFunc is the body of a transaction. It may run more than once, and may run after its caller has given up,
+// so it must not use memory that the caller of an exported method could modify.
+type txFunc func(context.Context, *sql.Tx) error
 
-// queryJournal is call for statements with a result.
+// queryJournal is like call, for a transaction that returns a value.
 func queryJournal[T any](
 	ctx context.Context, j *Journal, action string, query func(context.Context, *sql.Tx) (T, error),
 ) (T, error) {
@@ -198,12 +202,12 @@ func queryJournal[T any](
 	return result, nil
 }
 
-// call runs statements in one transaction, and waits for it within callLimit. Errors begin with the action.
-func (j *Journal) call(ctx context.Context, action string, body statements) error {
+// call runs body in one transaction, waiting up to callLimit. Errors are prefixed with action.
+func (j *Journal) call(ctx context.Context, action string, body txFunc) error {
 	return j.callWithin(ctx, callLimit, action, body)
 }
 
-func (j *Journal) callWithin(ctx context.Context, limit disk.Limit, action string, body statements) error {
+func (j *Journal) callWithin(ctx context.Context, limit disk.Limit, action string, body txFunc) error {
 	err := j.queue.Run(ctx, disk.Job{
 		Limit: limit,
 		Work:  func() error { return j.transactOrRepair(ctx, body) },
@@ -211,9 +215,9 @@ func (j *Journal) callWithin(ctx context.Context, limit disk.Limit, action strin
 	return j.explain(action, err)
 }
 
-// transact runs statements in one transaction, which an error rolls back.
-func (j *Journal) transact(ctx context.Context, body statements) error {
-	// A cancelled transaction would close the connection, and so release the lock on the file.
+// transact runs body in one transaction, and rolls back on error.
+func (j *Journal) transact(ctx context.Context, body txFunc) error {
+	// A canceled transaction would close the connection, and so release the lock on the file.
 	ctx = context.WithoutCancel(ctx)
 	if j.db == nil {
 		if err := j.openFile(ctx); err != nil {
@@ -240,7 +244,7 @@ func (j *Journal) transact(ctx context.Context, body statements) error {
 var hotStatements = []string{
 	selectRoundSQL, insertRecordSQL, insertReportSQL, // Keep
 	selectDueSQL,                    // DuePrices
-	selectWaitingSQL, firstMarksSQL, // Mark
+	selectPendingSQL, firstMarksSQL, // Mark
 	backlogSQL,                 // Backlog
 	loadStateSQL, saveStateSQL, // Newest and SetNewest
 	selectRangeSQL, // Index
@@ -280,15 +284,14 @@ func (j *Journal) queryRow(ctx context.Context, tx *sql.Tx, text string, argumen
 	return tx.QueryRowContext(ctx, text, arguments...)
 }
 
-// dropCaches forgets what is known about the rows of the file. It may be untrue after a rollback, or when the
-// file is opened again.
+// dropCaches clears the caches that mirror rows in the file, which may be stale after a rollback or a reopen.
 func (j *Journal) dropCaches() {
 	j.dropScopes()
-	j.waiting.removeAll()
+	j.pending.removeAll()
 	j.usedScopes = 0
 }
 
-// explain names the action and the file, and says what helps.
+// explain adds the action, the path and, where possible, a remedy to an error.
 func (j *Journal) explain(action string, err error) error {
 	return explainJournalError(action, j.path, err)
 }
@@ -298,12 +301,12 @@ func explainJournalError(action, path string, err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, disk.ErrStalled):
-		err = fmt.Errorf("%w: check the disk and its load, or put GP_DATADIR on a faster, local one", err)
+		err = fmt.Errorf("%w; check the disk and its load, or move GP_DATADIR to a faster local disk", err)
 	case file.HasCode(err, sqlite3.SQLITE_BUSY):
-		err = fmt.Errorf("%w, stop that one first: %w", global.ErrInUse, err)
+		err = fmt.Errorf("%w (%w); stop that process, or use a different GP_DATADIR", global.ErrInUse, err)
 	case file.HasCode(err, sqlite3.SQLITE_ERROR):
-		err = fmt.Errorf("%w: a statement does not fit the file's tables (%w): "+
-			"move the file away, and the node starts a new one with what its peers have", global.ErrSchema, err)
+		err = fmt.Errorf("%w: the file does not have the expected tables (%w); "+
+			"move the file away and the node will rebuild it from its peers", global.ErrSchema, err)
 	}
 	return fmt.Errorf("%s %w %s: %w", action, ErrJournal, path, err)
 }

@@ -14,41 +14,41 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Term is the membership under which a certificate was accepted: whose signatures counted, and how many of
-// them were needed.
+// Term is the roster and quorum under which a certificate was accepted.
 type Term struct {
-	Roster []signing.Address // none: an open network
+	Roster []signing.Address // empty for an open network
 	Quorum int
 }
 
-// Entry is a certificate without its content. Entries share Term and Pairs, so these must not be changed.
+// Entry describes a certificate without its content. Term and Pairs are shared between entries and must not
+// be modified.
 type Entry struct {
 	Round consensus.Round
 	Root  signing.Digest
 	Term  *Term
-	Pairs []price.Pair // for which it counts, ascending
+	Pairs []price.Pair // the pairs that this certificate is used for, sorted
 }
 
-// Kept is a certificate of the journal, and how far its prices have come.
+// Kept is a certificate in the journal, with the storage status of its prices.
 type Kept struct {
-	*consensus.Certificate // its Pairs are those for which it counts
+	*consensus.Certificate // Pairs lists only the pairs that this certificate is used for
 
 	Term    Term
-	Stored  []price.Pair                  // this node has seen or made a row for these pairs
-	Rows    map[price.Pair]*consensus.Row // the stored rows that come from other certificates
-	Waiting []price.Pair                  // not stored, and not refused by the store in the last hour
+	Stored  []price.Pair                  // pairs whose row this node has seen or inserted
+	Rows    map[price.Pair]*consensus.Row // stored rows that came from other certificates
+	Waiting []price.Pair                  // pending pairs, except those rejected in the last hour
 }
 
-// maxUnreturned bounds the certificates that earlier calls of Keep leave to a later one. Beyond it the oldest
-// stay in the file without being returned.
+// maxUnreturned limits how many certificates from abandoned Keep calls are held for a later call. Beyond
+// that, the oldest remain in the file but are never returned.
 const maxUnreturned = 4096
 
-// Keep adds certificates, in one transaction. It returns them with Pairs cut down to those that are new,
-// without those that bring nothing.
+// Keep adds certificates in one transaction. It returns those that contain new pairs, with Pairs reduced to
+// the new ones.
 //
-// If Keep gives up and its transaction commits later, the next Keep that succeeds returns those certificates,
-// once, before its own. Repeat a failed call with the same list, or an empty one: that needs no further sync,
-// so it succeeds even on a disk whose syncs all take too long.
+// If Keep gives up but its transaction commits later, the next successful Keep returns those certificates,
+// once, ahead of its own. Retry a failed call with the same list or an empty one. The retry needs no further
+// sync, so it succeeds even on a disk where every sync exceeds the timeout.
 func (j *Journal) Keep(
 	ctx context.Context, term Term, list []*consensus.Certificate,
 ) (kept []*consensus.Certificate, err error) {
@@ -56,7 +56,8 @@ func (j *Journal) Keep(
 	return j.KeepByRound(ctx, func(consensus.Round) Term { return term }, list)
 }
 
-// KeepByRound is Keep for certificates of several terms. termOf may be called after KeepByRound has given up.
+// KeepByRound is like Keep, for certificates from several terms. termOf may be called after KeepByRound has
+// given up and returned.
 func (j *Journal) KeepByRound(
 	ctx context.Context, termOf func(consensus.Round) Term, list []*consensus.Certificate,
 ) (kept []*consensus.Certificate, err error) {
@@ -77,7 +78,7 @@ func (j *Journal) KeepByRound(
 	return kept, j.explain("write certificates to", err)
 }
 
-// commitCertificates puts the certificates with new pairs on disk, and then appends them to j.unreturned.
+// commitCertificates commits the certificates that contain new pairs, then appends them to j.unreturned.
 func (j *Journal) commitCertificates(
 	ctx context.Context, termOf func(consensus.Round) Term, list []consensus.Certificate,
 ) error {
@@ -111,7 +112,7 @@ func (j *Journal) commitCertificates(
 
 const selectRoundSQL = recordsWhere + "round = ?"
 
-// newPairs returns the pairs of a certificate that the journal lacks in its round.
+// newPairs returns the pairs of c that the journal doesn't have for that round yet.
 func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certificate) ([]price.Pair, error) {
 	earlier, err := j.selectRecords(ctx, tx, selectRoundSQL, c.Round)
 	if err != nil {
@@ -123,7 +124,7 @@ func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certifi
 		if err != nil {
 			return nil, err
 		}
-		// Rule 4.11: for a pair and round the first certificate that a node has counts.
+		// Rule 4.11: the first certificate that a node has for a pair and round wins.
 		pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool {
 			_, found := slices.BinarySearch(s.Pairs, pair)
 			return found
@@ -133,14 +134,15 @@ func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certifi
 }
 
 const (
-	// insertRecordSQL adds nothing if the disk has lost the scope, because no query would find that record.
+	// insertRecordSQL inserts nothing if the scope was lost to corruption, because no query would find the
+	// record.
 	insertRecordSQL = `INSERT INTO certificates (round, root, term, completed, waiting, refused, due, marks)
 		SELECT ?1, ?2, number, ?3, ?4, 0, ?3, '{}' FROM terms WHERE number = ?5`
-	// A report that has this number already belongs to no certificate: the disk has changed its number.
+	// An existing report with this number is an orphan whose number was corrupted, so it is safe to replace.
 	insertReportSQL = "INSERT OR REPLACE INTO reports (number, report) VALUES (?, ?)"
 )
 
-// insertCertificate adds a certificate with all its prices waiting.
+// insertCertificate adds a certificate with all its prices pending.
 func (j *Journal) insertCertificate(
 	ctx context.Context, tx *sql.Tx, term Term, c *consensus.Certificate,
 ) error {
@@ -157,8 +159,8 @@ func (j *Journal) insertCertificate(
 	if err != nil {
 		return err
 	}
-	if added, _ := result.RowsAffected(); added == 0 { // SQLite always counts them
-		return fmt.Errorf("%w: term %d is missing", errDamaged, scopeNumber)
+	if added, _ := result.RowsAffected(); added == 0 { // never fails in SQLite
+		return fmt.Errorf("%w: term %d is missing", errCorrupt, scopeNumber)
 	}
 	number, err := result.LastInsertId()
 	if err != nil {
@@ -169,30 +171,32 @@ func (j *Journal) insertCertificate(
 	return err
 }
 
-// maxRecent bounds the reports in memory. A report with 1,000 prices takes about 200 KB.
+// maxRecent limits the number of cached reports. A report with 1,000 prices takes about 200 KB.
 const maxRecent = 100
 
-// cacheReport keeps a report in memory, without its observations. The writer soon asks for each report, and
-// computing the answers again would take most of its time.
+// cacheReport caches a report without its observations. The writer requests every report soon after it is
+// added, and would otherwise spend most of its time recomputing the medians.
 func (j *Journal) cacheReport(report *consensus.Report) {
 	cached := *report
 	cached.Observations = nil
 	j.recent.Add(report.Root, &cached)
 }
 
-// DuePrices returns the certificates that were completed at or before a time and have prices Waiting, from
-// the rounds below one (0: all rounds). The newest rounds come first, whole, until they have limit such
-// prices. The certificates have no Rows, and may lack their observations.
+// DuePrices returns the certificates that have Waiting prices and were completed at or before the time
+// before. If below is not 0, it considers only earlier rounds. It returns whole rounds, newest first, until
+// they contain at least limit pending prices. The certificates have no Rows, and their observations may be
+// omitted.
 //
-// The time must be at most an hour before the present. A completion or a refusal that is dated later still
-// comes from a clock that was ahead, and holds no price back.
+// before must be no more than an hour in the past. A completion or rejection dated more than an hour after
+// before is attributed to a clock that was ahead, and doesn't delay the price.
 func (j *Journal) DuePrices(
 	ctx context.Context, before time.Time, below consensus.Round, limit int,
 ) (list []Kept, err error) {
 	return j.selectDue(ctx, before, below, limit, pricesOnly)
 }
 
-// Due is DuePrices with the Rows of each certificate. They can be megabytes, so the writer does not call it.
+// Due is like DuePrices but also loads each certificate's Rows. These can be megabytes, so the writer uses
+// DuePrices.
 func (j *Journal) Due(
 	ctx context.Context, before time.Time, below consensus.Round, limit int,
 ) (list []Kept, err error) {
@@ -201,9 +205,9 @@ func (j *Journal) Due(
 
 const selectDueSQL = recordsWhere + `waiting > 0 AND round < ?1 AND (
 		due <= ?2
-		OR round * 1000 <= ?2 AND (                -- a quorum signed the round, so its date is right
+		OR round * 1000 <= ?2 AND (                -- a quorum signed the round, so its time is trusted
 			completed > ?3 AND waiting > refused   -- completed in the future
-			OR due > ?3 + ?4))                     -- refused in the future
+			OR due > ?3 + ?4))                     -- rejected in the future
 	ORDER BY round DESC LIMIT ?5`
 
 func (j *Journal) selectDue(
@@ -213,7 +217,7 @@ func (j *Journal) selectDue(
 		below = 1 << 62
 	}
 	future := before.Add(maxLead)
-	return queryJournal(ctx, j, "read due prices of", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
+	return queryJournal(ctx, j, "read due prices from", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
 		records, err := j.selectRecords(ctx, tx, selectDueSQL,
 			below, before.UnixMilli(), future.UnixMilli(), retryPeriod.Milliseconds(), limit+1)
 		if err != nil {
@@ -223,7 +227,7 @@ func (j *Journal) selectDue(
 	})
 }
 
-// firstRounds cuts records off after the round in which their waiting prices reach a limit.
+// firstRounds truncates records after the round in which the number of pending prices reaches limit.
 func firstRounds(records []record, limit int) []record {
 	prices := 0
 	for i, r := range records {
@@ -238,9 +242,9 @@ func firstRounds(records []record, limit int) []record {
 
 const selectRangeSQL = recordsWhere + "round BETWEEN ? AND ? ORDER BY round, certificates.number"
 
-// Index lists the certificates of some rounds, the last one included, the oldest first.
+// Index lists the certificates of the rounds from through until (inclusive), oldest first.
 func (j *Journal) Index(ctx context.Context, from, until consensus.Round) (list []Entry, err error) {
-	return queryJournal(ctx, j, "list certificates of", func(ctx context.Context, tx *sql.Tx) ([]Entry, error) {
+	return queryJournal(ctx, j, "list certificates in", func(ctx context.Context, tx *sql.Tx) ([]Entry, error) {
 		records, err := j.selectRecords(ctx, tx, selectRangeSQL, from, until)
 		if err != nil {
 			return nil, err
@@ -257,19 +261,19 @@ func (j *Journal) Index(ctx context.Context, from, until consensus.Round) (list 
 	})
 }
 
-// Reports returns the encoded wire.Report of each root, in the order of the roots, as far as they fit into a
-// message of limit bytes. It skips reports that it lacks.
+// Reports returns the encoded wire.Report for each root, in order, stopping before they would exceed a
+// message of limit bytes. Unknown roots are skipped.
 func (j *Journal) Reports(
 	ctx context.Context, roots []signing.Digest, limit int,
 ) (reports [][]byte, err error) {
-	const frame = 6 // tag and length of a field
-	const ofRoot = "number = (SELECT number FROM certificates WHERE root = ? LIMIT 1)"
+	const frame = 6 // protobuf tag and length prefix
+	const byRoot = "number = (SELECT number FROM certificates WHERE root = ? LIMIT 1)"
 	roots = slices.Clone(roots) // the transaction may outlive this call
-	return queryJournal(ctx, j, "read reports of", func(ctx context.Context, tx *sql.Tx) ([][]byte, error) {
+	return queryJournal(ctx, j, "read reports from", func(ctx context.Context, tx *sql.Tx) ([][]byte, error) {
 		var found [][]byte
 		size := 0
 		for _, root := range roots {
-			report, err := j.loadEncodedReport(ctx, tx, ofRoot, root[:])
+			report, err := j.loadEncodedReport(ctx, tx, byRoot, root[:])
 			if err != nil {
 				return nil, err
 			}
@@ -285,12 +289,12 @@ func (j *Journal) Reports(
 	})
 }
 
-// Certificates returns the certificates of some rounds, the last one included, the newest first, at most
-// limit. It decodes their reports and rows, so it costs far more than Index.
+// Certificates returns up to limit certificates of the rounds from through until (inclusive), newest first.
+// It decodes their reports and rows, so it is far more expensive than Index.
 func (j *Journal) Certificates(
 	ctx context.Context, from, until consensus.Round, limit int,
 ) (list []Kept, err error) {
-	return queryJournal(ctx, j, "read certificates of", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
+	return queryJournal(ctx, j, "read certificates from", func(ctx context.Context, tx *sql.Tx) ([]Kept, error) {
 		records, err := j.selectRecords(ctx, tx,
 			recordsWhere+"round BETWEEN ? AND ? ORDER BY round DESC LIMIT ?", from, until, limit)
 		if err != nil {
@@ -300,19 +304,20 @@ func (j *Journal) Certificates(
 	})
 }
 
-// record has the small columns of a line of the table certificates. Scope, report and marks can be large, so
-// each is loaded only where it is needed.
+// record holds the small columns of a row in the certificates table. The scope, report and marks can be
+// large, so they are loaded on demand.
 type record struct {
 	number      int64
 	round       consensus.Round
 	root        signing.Digest
 	scopeNumber int64
 	completed   time.Time
-	waiting     int // prices that are not known to be stored
-	refused     int // waiting prices that the store refused
+	waiting     int // the number of pending prices
+	refused     int // the number of pending prices that the database rejected
 }
 
-// recordsWhere begins every query for records. It leaves out those whose scope the disk has lost.
+// recordsWhere is the prefix of every query for records. The join skips records whose scope was lost to
+// corruption.
 const recordsWhere = `SELECT certificates.number, round, root, certificates.term, completed, waiting, refused
 	FROM certificates JOIN terms ON terms.number = certificates.term WHERE `
 
@@ -341,16 +346,16 @@ func (j *Journal) selectRecords(
 	return list, rows.Err()
 }
 
-// detail says how much of a certificate to load.
+// detail selects how much of a certificate to load.
 type detail int
 
 const (
 	everything detail = iota
-	pricesOnly        // no Rows, and perhaps no observations
+	pricesOnly        // no Rows, and possibly no observations
 )
 
-// loadCertificates returns the certificates of some records, with the prices that are Waiting at a time. It
-// deletes damaged certificates, so that the node fetches them again.
+// loadCertificates loads the certificates for records, computing Waiting as of the time at. It deletes
+// corrupt certificates so that the node fetches them again.
 func (j *Journal) loadCertificates(
 	ctx context.Context, tx *sql.Tx, records []record, at time.Time, want detail,
 ) ([]Kept, error) {
@@ -379,10 +384,10 @@ func (j *Journal) loadCertificate(
 		return Kept{}, false, err
 	}
 	report, err := j.loadReport(ctx, tx, r, want)
-	if err != nil || report == nil || !s.fits(report) {
+	if err != nil || report == nil || !s.matches(report) {
 		return Kept{}, false, err
 	}
-	waiting, err := j.loadWaiting(ctx, tx, r)
+	waiting, err := j.loadPending(ctx, tx, r)
 	if err != nil {
 		return Kept{}, false, err
 	}
@@ -402,7 +407,7 @@ func (j *Journal) loadCertificate(
 	}, true, nil
 }
 
-// loadReport returns the report of a record, or nil if it is missing or damaged.
+// loadReport returns the report of a record, or nil if it is missing or corrupt.
 func (j *Journal) loadReport(
 	ctx context.Context, tx *sql.Tx, r record, want detail,
 ) (*consensus.Report, error) {
@@ -415,12 +420,12 @@ func (j *Journal) loadReport(
 	}
 	c, err := consensus.ReadCertificate(j.domain, data)
 	if err != nil || c.Root != r.root || c.Round != r.round {
-		return nil, nil //nolint:nilerr // the damage is to this report, not to the file
+		return nil, nil //nolint:nilerr // only this report is corrupt, not the file
 	}
 	return c.Report, nil
 }
 
-// loadEncodedReport returns the report that meets a condition, or nothing if it is missing or damaged.
+// loadEncodedReport returns the report that matches condition, or nil if it is missing or corrupt.
 func (j *Journal) loadEncodedReport(
 	ctx context.Context, tx *sql.Tx, condition string, argument any,
 ) ([]byte, error) {
@@ -432,7 +437,7 @@ func (j *Journal) loadEncodedReport(
 	j.queue.NoteProgress()
 	report, err := j.decoder.DecodeAll(compressed, nil) // verifies a checksum
 	if err != nil {
-		return nil, nil //nolint:nilerr // the damage is to this report, not to the file
+		return nil, nil //nolint:nilerr // only this report is corrupt, not the file
 	}
 	return report, nil
 }

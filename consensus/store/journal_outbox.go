@@ -13,66 +13,66 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// The outbox is the part of the journal that tracks prices on their way to the price store. The writer gets
-// them from DuePrices, and reports the store's answers to Mark.
+// The outbox is the part of the journal that tracks pending prices. The writer fetches them with DuePrices
+// and records the results with Mark.
 
-// Outcome is how the price store took a price.
+// Outcome is the result of trying to store a price.
 type Outcome struct {
 	Round   consensus.Round
 	Pair    price.Pair
-	Row     *consensus.Row // the stored row, if it comes from another certificate than the node's own
-	Refused string         // why the store does not take the price; empty: it is stored
+	Row     *consensus.Row // the stored row, if it came from a certificate other than the node's own
+	Refused string         // why the database rejected the price; empty if it is stored
 }
 
-// Backlog is what waits for the price store.
+// Backlog summarizes the prices that are not stored yet.
 type Backlog struct {
-	Waiting int             // prices, with those that the store refused
-	Since   time.Time       // when the oldest of them was certified; zero: none
-	Refused int             // prices that the store refused when it was last tried
-	Reason  string          // why it refused one of them
-	Stored  consensus.Round // the last round up to which all prices of the journal are stored; 0: none
+	Waiting int             // the number of pending prices, including rejected ones
+	Since   time.Time       // when the oldest pending price was certified; zero if there is none
+	Refused int             // the number of prices that the database rejected on the last attempt
+	Reason  string          // the reason for one of those rejections
+	Stored  consensus.Round // all prices in the journal up to this round are stored; 0 if there is none
 }
 
 const (
-	// retryPeriod is how long a price waits after the store has refused it.
+	// retryPeriod is the delay before a rejected price is retried.
 	retryPeriod = time.Hour
-	// clockSlack is how far a date may lie in the future without counting as wrong.
+	// clockSlack is how far in the future a timestamp may be before it is considered wrong.
 	clockSlack = time.Minute
-	// maxLead is how far a right date can lie after the time that DuePrices is given. That is the present
-	// less GP_SETTLEPERIOD, which is an hour at most.
+	// maxLead is how far a correct timestamp can be ahead of the time passed to DuePrices. That time is now
+	// minus GP_SETTLEPERIOD, which is at most an hour.
 	maxLead = time.Hour + clockSlack
 )
 
-// The column marks of a certificate is a JSON object with a mark for each price that the store has answered.
-// If the store has the rows of another certificate, the marks hold those rows: megabytes with 1,000 pairs.
-// One member that signs two reports can cause that in each round. So only loadMarkedRows decodes rows,
-// and the outbox works on a waitingList.
+// A certificate's marks column is a JSON object with a mark for each price that has an outcome. If the
+// database has rows from another certificate, the marks include those rows, which adds up to megabytes with
+// 1,000 pairs. A single member that signs two reports can cause that in every round. For that reason only
+// loadMarkedRows decodes the rows, and the rest of the outbox works on a pendingList.
 
-// mark is an Outcome in the file.
+// mark is the on-disk form of an Outcome.
 type mark struct {
 	Row    *consensus.Row `json:",omitempty"`
-	Reason string         `json:",omitempty"` // why the store refused the price; empty: it is stored
-	Retry  time.Time      `json:",omitzero"`  // when to try a refused price again
+	Reason string         `json:",omitempty"` // why the database rejected the price; empty if it is stored
+	Retry  time.Time      `json:",omitzero"`  // when to retry a rejected price
 }
 
-// marks are the marks of a certificate, or of a round.
+// marks holds the marks of a certificate or a round, by pair.
 type marks map[price.Pair]mark
 
-// waitingList has the prices of a certificate that are not stored, in the order of its pairs.
-type waitingList []waitingPrice
+// pendingList holds the pending prices of a certificate, sorted by pair.
+type pendingList []pendingPrice
 
-type waitingPrice struct {
-	pair    price.Pair
-	refusal *mark // nil: the store has not answered
+type pendingPrice struct {
+	pair      price.Pair
+	rejection *mark // nil unless the database rejected the price
 }
 
-// maxWaitingBytes bounds the waiting lists in memory.
-const maxWaitingBytes = 16 << 20
+// maxPendingBytes limits the memory used by cached pending lists.
+const maxPendingBytes = 16 << 20
 
-const selectWaitingSQL = recordsWhere + "round = ? AND waiting > 0"
+const selectPendingSQL = recordsWhere + "round = ? AND waiting > 0"
 
-// Mark remembers how the price store took prices, in one transaction. Refused prices are due again an hour
-// after now. Mark ignores prices that the journal lacks, and certificates whose prices are all stored.
+// Mark records outcomes in one transaction. Rejected prices become due again an hour after now. Mark ignores
+// prices that are not in the journal, and certificates whose prices are all stored.
 func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error {
 	sizes := map[consensus.Round]int{}
 	for _, o := range list {
@@ -85,14 +85,14 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 		}
 		rounds[o.Round][o.Pair] = newMark(o, now)
 	}
-	return j.call(ctx, "mark prices of", func(ctx context.Context, tx *sql.Tx) error {
-		for round, ofRound := range rounds {
-			records, err := j.selectRecords(ctx, tx, selectWaitingSQL, round)
+	return j.call(ctx, "mark prices in", func(ctx context.Context, tx *sql.Tx) error {
+		for round, roundMarks := range rounds {
+			records, err := j.selectRecords(ctx, tx, selectPendingSQL, round)
 			if err != nil {
 				return err
 			}
 			for _, r := range records {
-				if err := j.markCertificate(ctx, tx, r, ofRound); err != nil {
+				if err := j.markCertificate(ctx, tx, r, roundMarks); err != nil {
 					return err
 				}
 			}
@@ -101,11 +101,12 @@ func (j *Journal) Mark(ctx context.Context, now time.Time, list []Outcome) error
 	})
 }
 
-// newMark returns the mark of an outcome. It copies the row, because the transaction may outlive Mark.
+// newMark converts an outcome to a mark. It copies the row, because the transaction may outlive Mark.
 func newMark(o Outcome, now time.Time) mark {
 	m := mark{Reason: o.Refused}
 	if o.Refused != "" {
-		// Rule 8.6: rejected rows are retried every hour. Both memory and the file use the wall clock.
+		// Rule 8.6: rejected rows are retried every hour. Round(0) strips the monotonic reading, so the cached
+		// and the on-disk value both follow the wall clock.
 		m.Retry = now.Add(retryPeriod).Round(0)
 	}
 	if o.Row != nil {
@@ -119,8 +120,8 @@ func newMark(o Outcome, now time.Time) mark {
 const (
 	// firstMarksSQL sets the marks (?4) of a certificate that has none.
 	firstMarksSQL = "UPDATE certificates SET waiting = ?1, refused = ?2, due = ?3, marks = ?4 WHERE number = ?5"
-	// mergeMarksSQL also keeps the earlier marks of other pairs, unless they are redundant. SQLite copies the
-	// rows in them without decoding them.
+	// mergeMarksSQL also keeps the existing marks of other pairs, unless they are redundant. The merge runs in
+	// SQLite, so the rows inside the marks are never decoded.
 	mergeMarksSQL = `UPDATE certificates SET waiting = ?1, refused = ?2, due = ?3, marks = (
 		SELECT json_group_object(key, json(value)) FROM (
 			SELECT key, value FROM json_each(?4)
@@ -131,29 +132,29 @@ const (
 		WHERE number = ?5`
 )
 
-// markCertificate adds to a certificate the marks that concern its pairs.
-func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, ofRound marks) error {
+// markCertificate applies the marks of a round that belong to the certificate's pairs.
+func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, roundMarks marks) error {
 	s, err := j.loadScope(ctx, tx, r)
 	if err != nil {
 		return err
 	}
 	isMarked := func(pair price.Pair) bool {
-		_, marked := ofRound[pair]
+		_, marked := roundMarks[pair]
 		return marked
 	}
 	if !slices.ContainsFunc(s.Pairs, isMarked) {
 		return nil
 	}
-	waiting, err := j.loadWaiting(ctx, tx, r)
+	waiting, err := j.loadPending(ctx, tx, r)
 	if err != nil {
 		return err
 	}
-	waiting = waiting.withMarks(s.Pairs, ofRound)
+	waiting = waiting.withMarks(s.Pairs, roundMarks)
 
 	added := marks{}
 	for _, pair := range s.Pairs {
-		m, marked := ofRound[pair]
-		// A mark without a row is redundant once nothing is waiting.
+		m, marked := roundMarks[pair]
+		// A mark without a row is redundant once nothing is pending.
 		if marked && (len(waiting) > 0 || m.Row != nil) {
 			added[pair] = m
 		}
@@ -163,23 +164,23 @@ func (j *Journal) markCertificate(ctx context.Context, tx *sql.Tx, r record, ofR
 		update = firstMarksSQL
 	}
 	_, err = j.exec(ctx, tx, update,
-		len(waiting), waiting.countRefused(), waiting.firstDue(r.completed).UnixMilli(), jsonText(added), r.number)
+		len(waiting), waiting.countRejected(), waiting.firstDue(r.completed).UnixMilli(), jsonText(added), r.number)
 	if err != nil {
 		return err
 	}
 	j.queue.NoteProgress()
-	j.cacheWaiting(r, waiting)
+	j.cachePending(r, waiting)
 	return nil
 }
 
-// isUnmarked reports whether the store has answered none of a certificate's prices.
+// isUnmarked reports whether none of the certificate's prices has an outcome yet.
 func (r record) isUnmarked(s *scope) bool {
 	return r.waiting == len(s.Pairs) && r.refused == 0
 }
 
-// loadWaiting returns the waiting prices of a record. It reads marks only for a certificate that is partly
-// marked and not in the cache, as after a start.
-func (j *Journal) loadWaiting(ctx context.Context, tx *sql.Tx, r record) (waitingList, error) {
+// loadPending returns the pending prices of a record. It only reads the marks if the certificate is partly
+// marked and not cached, for example after a restart.
+func (j *Journal) loadPending(ctx context.Context, tx *sql.Tx, r record) (pendingList, error) {
 	if r.waiting == 0 {
 		return nil, nil
 	}
@@ -187,12 +188,12 @@ func (j *Journal) loadWaiting(ctx context.Context, tx *sql.Tx, r record) (waitin
 	if err != nil {
 		return nil, err
 	}
-	// This comes before the cache, so an entry that outlives its marks does no harm: markCertificate replaces
-	// the entry when the number has marks again.
+	// Checking this before the cache makes a stale entry harmless: markCertificate replaces the entry as soon
+	// as the certificate number has marks again.
 	if r.isUnmarked(s) {
-		return allWaiting(s.Pairs), nil
+		return allPending(s.Pairs), nil
 	}
-	if waiting, found := j.waiting.get(r.number); found {
+	if waiting, found := j.pending.get(r.number); found {
 		return waiting, nil
 	}
 	const withoutRows = "(SELECT json_group_object(key, json_remove(value, '$.Row')) FROM json_each(marks))"
@@ -201,22 +202,22 @@ func (j *Journal) loadWaiting(ctx context.Context, tx *sql.Tx, r record) (waitin
 		return nil, err
 	}
 	j.queue.NoteProgress()
-	waiting := allWaiting(s.Pairs).withMarks(s.Pairs, marked)
-	j.cacheWaiting(r, waiting)
+	waiting := allPending(s.Pairs).withMarks(s.Pairs, marked)
+	j.cachePending(r, waiting)
 	return waiting, nil
 }
 
-func (j *Journal) cacheWaiting(r record, waiting waitingList) {
+func (j *Journal) cachePending(r record, waiting pendingList) {
 	if len(waiting) == 0 {
-		j.waiting.remove(r.number)
+		j.pending.remove(r.number)
 		return
 	}
 	const priceBytes = 64
-	const refusalBytes = 256
-	j.waiting.put(r.number, waiting, priceBytes*len(waiting)+refusalBytes*waiting.countRefused())
+	const rejectionBytes = 256
+	j.pending.put(r.number, waiting, priceBytes*len(waiting)+rejectionBytes*waiting.countRejected())
 }
 
-// loadMarkedRows returns the rows of other certificates that the store has for some pairs of a record.
+// loadMarkedRows returns, for the given pairs of a record, the stored rows that came from other certificates.
 func loadMarkedRows(
 	ctx context.Context, tx *sql.Tx, r record, pairs []price.Pair,
 ) (map[price.Pair]*consensus.Row, error) {
@@ -233,13 +234,13 @@ func loadMarkedRows(
 	return rows, nil
 }
 
-// loadMarks returns the marks that an SQL expression yields for a record.
+// loadMarks evaluates an SQL expression for a record and decodes the result as marks.
 func loadMarks(ctx context.Context, tx *sql.Tx, r record, expression string) (marked marks, err error) {
 	var text []byte
 	query := "SELECT " + expression + " FROM certificates WHERE number = ?"
 	err = tx.QueryRowContext(ctx, query, r.number).Scan(&text)
-	if errors.Is(err, sql.ErrNoRows) { // selectRecords has just seen it
-		return nil, fmt.Errorf("%w: certificate %d is missing", errDamaged, r.number)
+	if errors.Is(err, sql.ErrNoRows) { // selectRecords just returned this record
+		return nil, fmt.Errorf("%w: certificate %d is missing", errCorrupt, r.number)
 	}
 	if err != nil {
 		return nil, err
@@ -248,15 +249,15 @@ func loadMarks(ctx context.Context, tx *sql.Tx, r record, expression string) (ma
 	return marked, err
 }
 
-// DueAgain forgets all marks and the Newest row: the store was set back: all that the journal has is due
-// again (rule 8.6).
+// DueAgain clears all marks and the Newest row, which makes every price in the journal due again. The writer
+// calls it after the database was rolled back (rule 8.6).
 func (j *Journal) DueAgain(ctx context.Context) error {
-	return j.callWithin(ctx, bulkLimit, "make all prices due in", func(ctx context.Context, tx *sql.Tx) error {
+	return j.callWithin(ctx, bulkLimit, "requeue all prices in", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `DELETE FROM state WHERE name = 'newest';
 			UPDATE certificates SET refused = 0, due = completed, marks = '{}',
 				waiting = coalesce(
 					(SELECT json_array_length(term, '$.Pairs') FROM terms WHERE number = certificates.term),
-					0) -- the disk has lost its pairs`)
+					0) -- the scope was lost to corruption`)
 		return err
 	})
 }
@@ -269,10 +270,10 @@ const backlogSQL = `SELECT
 			coalesce((SELECT min(round) FROM certificates WHERE waiting > 0), 9e18)), 0)
 	FROM certificates WHERE waiting > 0`
 
-// Backlog returns what waits for the price store. A certificate that is dated in the future, by the clock of
-// the system, counts from the start of its round.
+// Backlog summarizes the pending prices. A certificate that is dated in the future, by the system clock, is
+// aged from the start of its round.
 func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
-	return queryJournal(ctx, j, "count prices of", func(ctx context.Context, tx *sql.Tx) (Backlog, error) {
+	return queryJournal(ctx, j, "count pending prices in", func(ctx context.Context, tx *sql.Tx) (Backlog, error) {
 		var b Backlog
 		var since int64
 		future := time.Now().Add(clockSlack)
@@ -291,46 +292,46 @@ func (j *Journal) Backlog(ctx context.Context) (b Backlog, err error) {
 	})
 }
 
-// loadReason returns why the store refused the oldest of the refused prices.
+// loadReason returns the rejection reason of the oldest rejected price.
 func (j *Journal) loadReason(ctx context.Context, tx *sql.Tx) (string, error) {
 	records, err := j.selectRecords(ctx, tx, recordsWhere+"waiting > 0 AND refused > 0 ORDER BY round LIMIT 1")
 	if err != nil || len(records) == 0 {
 		return "", err
 	}
-	waiting, err := j.loadWaiting(ctx, tx, records[0])
+	waiting, err := j.loadPending(ctx, tx, records[0])
 	if err != nil {
 		return "", err
 	}
 	for _, p := range waiting {
-		if p.refusal != nil {
-			return p.refusal.Reason, nil
+		if p.rejection != nil {
+			return p.rejection.Reason, nil
 		}
 	}
 	return "", nil
 }
 
-func allWaiting(pairs []price.Pair) waitingList {
-	list := make(waitingList, len(pairs))
+func allPending(pairs []price.Pair) pendingList {
+	list := make(pendingList, len(pairs))
 	for i, pair := range pairs {
 		list[i].pair = pair
 	}
 	return list
 }
 
-// withMarks returns the list that results when a certificate with these pairs gets more marks.
-func (l waitingList) withMarks(pairs []price.Pair, added marks) (result waitingList) {
+// withMarks returns the pending list after applying added to a certificate with the given pairs.
+func (l pendingList) withMarks(pairs []price.Pair, added marks) (result pendingList) {
 	for _, pair := range pairs {
 		m, marked := added[pair]
-		waits := l.startsWith(pair)
-		// The copies keep a cached list from holding on to the text of its whole scope.
+		isPending := l.startsWith(pair)
+		// Clone the pair so that a cached list doesn't pin the text of its whole scope.
 		switch {
 		case m.Reason != "":
-			refusal := &mark{Reason: m.Reason, Retry: m.Retry}
-			result = append(result, waitingPrice{pair: clonePair(pair), refusal: refusal})
-		case waits && !marked:
-			result = append(result, waitingPrice{pair: clonePair(pair), refusal: l[0].refusal})
+			rejection := &mark{Reason: m.Reason, Retry: m.Retry}
+			result = append(result, pendingPrice{pair: clonePair(pair), rejection: rejection})
+		case isPending && !marked:
+			result = append(result, pendingPrice{pair: clonePair(pair), rejection: l[0].rejection})
 		}
-		if waits {
+		if isPending {
 			l = l[1:]
 		}
 	}
@@ -341,8 +342,8 @@ func clonePair(pair price.Pair) price.Pair {
 	return price.Pair(strings.Clone(string(pair)))
 }
 
-// storedOf returns those of the certificate's pairs that are not in the list.
-func (l waitingList) storedOf(pairs []price.Pair) (stored []price.Pair) {
+// storedOf returns the pairs that are not in the list.
+func (l pendingList) storedOf(pairs []price.Pair) (stored []price.Pair) {
 	for _, pair := range pairs {
 		if l.startsWith(pair) {
 			l = l[1:]
@@ -353,27 +354,27 @@ func (l waitingList) storedOf(pairs []price.Pair) (stored []price.Pair) {
 	return stored
 }
 
-func (l waitingList) startsWith(pair price.Pair) bool {
+func (l pendingList) startsWith(pair price.Pair) bool {
 	return len(l) > 0 && l[0].pair == pair
 }
 
-// dueAt returns the pairs that no refusal holds back at a time.
-func (l waitingList) dueAt(at time.Time) (pairs []price.Pair) {
-	latest := at.Add(maxLead + retryPeriod) // a later retry was dated by a clock that was ahead
+// dueAt returns the pairs that are not waiting out a retry delay at the given time.
+func (l pendingList) dueAt(at time.Time) (pairs []price.Pair) {
+	latest := at.Add(maxLead + retryPeriod) // any later retry time was set by a clock that was ahead
 	for _, p := range l {
-		if p.refusal == nil || !p.refusal.Retry.After(at) || p.refusal.Retry.After(latest) {
+		if p.rejection == nil || !p.rejection.Retry.After(at) || p.rejection.Retry.After(latest) {
 			pairs = append(pairs, p.pair)
 		}
 	}
 	return pairs
 }
 
-// firstDue returns when the first price may be written, apart from the settle period.
-func (l waitingList) firstDue(completed time.Time) (first time.Time) {
+// firstDue returns the earliest time at which any of the prices may be written, ignoring the settle period.
+func (l pendingList) firstDue(completed time.Time) (first time.Time) {
 	for i, p := range l {
 		due := completed
-		if p.refusal != nil {
-			due = p.refusal.Retry
+		if p.rejection != nil {
+			due = p.rejection.Retry
 		}
 		if i == 0 || due.Before(first) {
 			first = due
@@ -382,9 +383,9 @@ func (l waitingList) firstDue(completed time.Time) (first time.Time) {
 	return first
 }
 
-func (l waitingList) countRefused() (count int) {
+func (l pendingList) countRejected() (count int) {
 	for _, p := range l {
-		if p.refusal != nil {
+		if p.rejection != nil {
 			count++
 		}
 	}

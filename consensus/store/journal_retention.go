@@ -11,14 +11,14 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// These bound what one transaction of Prune deletes, because Keep waits for it.
+// These limit how much one Prune transaction deletes, because it blocks Keep.
 const (
 	pruneCertificates = 500
-	pruneMarkBytes    = 16 << 20 // marks are large if they hold the rows of other certificates
+	pruneMarkBytes    = 16 << 20 // marks are large if they include rows from other certificates
 )
 
-// Prune deletes the certificates of rounds before one whose prices are all stored. It works in steps, and
-// other calls get their turns between them.
+// Prune deletes the certificates from rounds earlier than before, except those with pending prices. It works
+// in small transactions, so other calls can run in between.
 func (j *Journal) Prune(ctx context.Context, before consensus.Round) (err error) {
 	var more bool
 	step := func(ctx context.Context, tx *sql.Tx) (err error) {
@@ -40,7 +40,7 @@ func (j *Journal) Prune(ctx context.Context, before consensus.Round) (err error)
 	}
 }
 
-// deleteOldest is one step of Prune. It reports whether it stopped at a bound.
+// deleteOldest is one step of Prune. It reports whether it stopped at its limit.
 func deleteOldest(ctx context.Context, tx *sql.Tx, before consensus.Round) (more bool, err error) {
 	const oldest = "round < ? AND waiting = 0 ORDER BY round LIMIT ?"
 	// octet_length does not load the text.
@@ -55,7 +55,8 @@ func deleteOldest(ctx context.Context, tx *sql.Tx, before consensus.Round) (more
 	return deleted == limit, err
 }
 
-// deleteCertificates deletes the certificates that meet a condition, with their reports, and counts them.
+// deleteCertificates deletes the certificates that match condition, along with their reports, and returns how
+// many it deleted.
 func deleteCertificates(ctx context.Context, tx *sql.Tx, condition string, arguments ...any) (int64, error) {
 	where := "WHERE number IN (SELECT number FROM certificates WHERE " + condition + ")"
 	if _, err := tx.ExecContext(ctx, "DELETE FROM reports "+where, arguments...); err != nil {
@@ -68,8 +69,8 @@ func deleteCertificates(ctx context.Context, tx *sql.Tx, condition string, argum
 	return result.RowsAffected()
 }
 
-// deleteUnusedScopes deletes the scopes that no certificate has. That takes a pass over all certificates, so
-// it waits until the scopes have grown by a quarter.
+// deleteUnusedScopes deletes the scopes that no certificate refers to. That requires a scan of all
+// certificates, so it only runs once the number of scopes has grown by a quarter.
 func (j *Journal) deleteUnusedScopes(ctx context.Context, tx *sql.Tx) error {
 	const countScopes = "SELECT count(*) FROM terms"
 	var count int
@@ -79,7 +80,7 @@ func (j *Journal) deleteUnusedScopes(ctx context.Context, tx *sql.Tx) error {
 	if count <= max(spareScopes, j.usedScopes+j.usedScopes/4) {
 		return nil
 	}
-	j.dropScopes() // SQLite gives the numbers of deleted rows to new ones
+	j.dropScopes() // SQLite reuses the numbers of deleted rows
 	_, err := tx.ExecContext(ctx, "DELETE FROM terms WHERE number NOT IN (SELECT term FROM certificates)")
 	if err != nil {
 		return err
@@ -87,19 +88,19 @@ func (j *Journal) deleteUnusedScopes(ctx context.Context, tx *sql.Tx) error {
 	return tx.QueryRowContext(ctx, countScopes).Scan(&j.usedScopes)
 }
 
-// The shelf has the certificates that lack their quorum by the roster in force. They are not deleted, because
-// that roster may be a wrong file.
+// The shelf holds certificates that don't meet their quorum under the current roster. They are kept rather
+// than deleted because the roster file may be wrong.
 
-// shelfPage bounds the certificates that one call of Shelved returns.
+// shelfPage is the maximum number of certificates that one call to Shelved returns.
 const shelfPage = 32
 
-// Shelve moves certificates to the shelf, in one transaction. Their prices stop waiting, and Keep takes other
-// certificates in their place. Prune deletes them as if they were of the round now.
+// Shelve moves certificates to the shelf in one transaction. Their prices stop being pending, and Keep
+// accepts other certificates for the same pairs and rounds. Prune treats them as belonging to the round now.
 func (j *Journal) Shelve(ctx context.Context, now consensus.Round, roots []signing.Digest) error {
 	const copyToShelf = `INSERT OR REPLACE INTO shelf (root, since, completed, report)
 		SELECT root, ?, completed, report FROM certificates JOIN reports USING (number) WHERE root = ?`
 	roots = slices.Clone(roots) // the transaction may outlive this call
-	return j.call(ctx, "shelve certificates of", func(ctx context.Context, tx *sql.Tx) error {
+	return j.call(ctx, "shelve certificates in", func(ctx context.Context, tx *sql.Tx) error {
 		for _, root := range roots {
 			if _, err := tx.ExecContext(ctx, copyToShelf, now, root[:]); err != nil {
 				return err
@@ -109,20 +110,20 @@ func (j *Journal) Shelve(ctx context.Context, now consensus.Round, roots []signi
 			}
 			j.queue.NoteProgress()
 		}
-		j.waiting.removeAll() // SQLite gives the numbers of deleted rows to new ones
+		j.pending.removeAll() // SQLite reuses the numbers of deleted rows
 		return nil
 	})
 }
 
-// ShelfPage is a part of the shelf.
+// ShelfPage is one page of shelved certificates.
 type ShelfPage struct {
-	Certificates []*consensus.Certificate // with all pairs of their reports; damaged ones are left out
-	Next         int64                    // where the next page begins; 0: there is none
+	Certificates []*consensus.Certificate // with all pairs of their reports; corrupt ones are skipped
+	Next         int64                    // pass to Shelved for the next page; 0 at the end
 }
 
-// Shelved returns a page of the shelf. The first page begins at 0.
+// Shelved returns a page of shelved certificates. Pass 0 for the first page.
 func (j *Journal) Shelved(ctx context.Context, from int64) (ShelfPage, error) {
-	return queryJournal(ctx, j, "read shelf of", func(ctx context.Context, tx *sql.Tx) (ShelfPage, error) {
+	return queryJournal(ctx, j, "read shelf from", func(ctx context.Context, tx *sql.Tx) (ShelfPage, error) {
 		return j.selectShelved(ctx, tx, from)
 	})
 }
@@ -154,7 +155,7 @@ func (j *Journal) selectShelved(ctx context.Context, tx *sql.Tx, from int64) (pa
 	return page, rows.Err()
 }
 
-// deleteShelved is one step of Prune. It reports whether it stopped at its bound.
+// deleteShelved is one step of Prune. It reports whether it stopped at its limit.
 func deleteShelved(ctx context.Context, tx *sql.Tx, before consensus.Round) (more bool, err error) {
 	const statement = "DELETE FROM shelf WHERE number IN (SELECT number FROM shelf WHERE since < ? LIMIT ?)"
 	result, err := tx.ExecContext(ctx, statement, before, pruneCertificates)

@@ -13,28 +13,29 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// scope says what a certificate counts for: its term and its pairs. The table terms has each scope once, as
-// JSON. An honest network has few, but a proposer that leaves out pairs can cause a new one in each round. So
-// a scope has to be cheap to read.
+// scope is a certificate's term and the pairs that it is used for. The terms table stores each distinct scope
+// once, as JSON. A healthy network has few scopes, but a proposer that omits pairs can create a new one every
+// round, so scopes must be cheap to load.
 type scope struct {
 	Term
-	Pairs []price.Pair // ascending
+	Pairs []price.Pair // sorted
 }
 
 const (
-	// maxScopeBytes bounds the scopes in memory: about 1,000 with 1,000 pairs each.
+	// maxScopeBytes limits the scope cache to about 1,000 scopes of 1,000 pairs.
 	maxScopeBytes = 32 << 20
-	// maxScopeKeyBytes bounds the keys of scopes in memory: about 700 with 1,000 pairs each.
+	// maxScopeKeyBytes limits the scope key cache to about 700 keys of 1,000 pairs.
 	maxScopeKeyBytes = 8 << 20
-	// maxTermBytes bounds the terms in memory. Only a change of the settings makes a new one.
+	// maxTermBytes limits the term cache. Only a change of roster or quorum creates a new term.
 	maxTermBytes = 1 << 20
-	// spareScopes is how many scopes the file may have before Prune searches for unused ones.
+	// spareScopes is the number of scopes that the file may contain before Prune looks for unused ones.
 	spareScopes = 100
-	// lostQuorum stands for a quorum that is missing in the file. This program always writes one.
+	// lostQuorum marks a scope whose quorum is missing from the file. That implies corruption, because the
+	// quorum is always written.
 	lostQuorum = -1
 )
 
-// insertScope returns the number of a scope, and adds the scope if it is new.
+// insertScope returns the number of a scope, inserting the scope if it is new.
 func (j *Journal) insertScope(ctx context.Context, tx *sql.Tx, s scope) (int64, error) {
 	key := s.key()
 	if number, found := j.scopeNumbers.get(key); found {
@@ -50,7 +51,7 @@ func (j *Journal) insertScope(ctx context.Context, tx *sql.Tx, s scope) (int64, 
 	return number, nil
 }
 
-// key tells scopes apart, as their JSON does. It is much cheaper to make.
+// key returns a unique cache key for the scope. It is much cheaper to compute than the JSON.
 func (s *scope) key() string {
 	const usualPair = len("ABCDE-USDT ")
 	var key strings.Builder
@@ -66,21 +67,21 @@ func (s *scope) key() string {
 	return key.String()
 }
 
-// dropScopes forgets which scope has which number.
+// dropScopes clears the caches that map between scopes and their numbers.
 func (j *Journal) dropScopes() {
 	j.scopes.removeAll()
 	j.scopeNumbers.removeAll()
 }
 
-// loadScope returns the scope of a record. Records share it, so it must not be changed.
+// loadScope returns the scope of a record. The result is shared and must not be modified.
 func (j *Journal) loadScope(ctx context.Context, tx *sql.Tx, r record) (*scope, error) {
 	if s, found := j.scopes.get(r.scopeNumber); found {
 		return s, nil
 	}
 	var text string
 	err := tx.QueryRowContext(ctx, "SELECT term FROM terms WHERE number = ?", r.scopeNumber).Scan(&text)
-	if errors.Is(err, sql.ErrNoRows) { // selectRecords has just seen it
-		return nil, fmt.Errorf("%w: term %d is missing", errDamaged, r.scopeNumber)
+	if errors.Is(err, sql.ErrNoRows) { // selectRecords just joined on this row
+		return nil, fmt.Errorf("%w: term %d is missing", errCorrupt, r.scopeNumber)
 	}
 	if err != nil {
 		return nil, err
@@ -95,8 +96,7 @@ func (j *Journal) loadScope(ctx context.Context, tx *sql.Tx, r record) (*scope, 
 	return s, nil
 }
 
-// parseScope gives the same result as unmarshalScope, but parses each roster only once, and allocates nothing
-// for a pair.
+// parseScope is a faster unmarshalScope. It parses each roster only once and doesn't allocate per pair.
 func (j *Journal) parseScope(text string) (*scope, error) {
 	termText, pairs, plain := splitScope(text)
 	if !plain {
@@ -114,8 +114,8 @@ func (j *Journal) parseScope(text string) (*scope, error) {
 	return &scope{Term: term, Pairs: pairs}, nil
 }
 
-// splitScope returns the JSON of a scope's term, and its pairs. It reports false unless the text ends in a
-// plain list of pairs, as insertScope writes it.
+// splitScope splits a scope's JSON into the JSON of its term and its pairs. plain is false unless the text
+// ends with a list of pairs without escapes, as insertScope writes it.
 func splitScope(text string) (termText string, pairs []price.Pair, plain bool) {
 	termText, list, _ := strings.Cut(text, `,"Pairs":["`)
 	list, plain = strings.CutSuffix(list, `"]}`)
@@ -141,25 +141,25 @@ func unmarshalScope(text string) (*scope, error) {
 	return s, nil
 }
 
-// fits reports whether a scope is intact, and the report answers each of its pairs.
-func (s *scope) fits(report *consensus.Report) bool {
-	unanswered := s.Pairs
-	for i := range report.Answers { // both ascend
-		if len(unanswered) > 0 && unanswered[0] == report.Answers[i].Pair {
-			unanswered = unanswered[1:]
+// matches reports whether the scope is intact and the report has a median for each of its pairs.
+func (s *scope) matches(report *consensus.Report) bool {
+	unmatched := s.Pairs
+	for i := range report.Answers { // both lists are sorted
+		if len(unmatched) > 0 && unmatched[0] == report.Answers[i].Pair {
+			unmatched = unmatched[1:]
 		}
 	}
-	return len(s.Pairs) > 0 && s.Quorum != lostQuorum && len(unanswered) == 0
+	return len(s.Pairs) > 0 && s.Quorum != lostQuorum && len(unmatched) == 0
 }
 
-// sizedCache is a map with a bound on its memory. It is not safe for concurrent use.
+// sizedCache is a map with a memory limit. It is not safe for concurrent use.
 //
-// It evicts arbitrary entries. Queries pass over the same rounds again and again, so a cache that evicted the
-// oldest entry would miss every time once it is slightly too small.
+// It evicts arbitrary entries. Queries scan the same rounds repeatedly, so a cache that evicted the oldest
+// entry would miss every time once it was slightly too small.
 type sizedCache[K comparable, V any] struct {
 	entries map[K]sizedEntry[V]
-	size    int // bytes of all entries
-	maxSize int // exceeded only by a single entry that is larger
+	size    int // total bytes of all entries
+	maxSize int // exceeded only if a single entry is larger
 }
 
 type sizedEntry[V any] struct {
@@ -178,7 +178,7 @@ func (c *sizedCache[K, V]) get(key K) (value V, found bool) {
 
 // put adds or replaces a value that takes about size bytes.
 func (c *sizedCache[K, V]) put(key K, value V, size int) {
-	const overhead = 128 // of an entry of the map
+	const overhead = 128 // per map entry
 	size += overhead
 	c.remove(key)
 	for other := range c.entries {

@@ -13,26 +13,27 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 )
 
-// The journal also keeps some single values, each under its name: the terms before the present one, the peers
-// that the node knows, and the newest row that it saw.
+// The journal's state table is a small key-value store. It holds the history of terms, the known peers, and
+// the newest row that the node has seen.
 
-// Era is a Term that counted for rounds up to one.
+// Era is a Term with the last round that it applied to.
 type Era struct {
 	Term
-	Until consensus.Round // 0: it counts at present
+	Until consensus.Round // 0 for the current term
 }
 
-// Newest is the row with the highest created_time that the node saw in the price store.
+// Newest identifies the row with the latest created_time that the node has seen in the database.
 type Newest struct {
-	ID      signing.Digest // zero: none
+	ID      signing.Digest // zero if there is none
 	Created time.Time
 }
 
-// maxEras bounds the earlier terms that the journal remembers.
+// maxEras limits the number of past terms that the journal keeps.
 const maxEras = 100
 
-// Begin remembers which term counts from a round on, and returns the terms before it, the oldest first, at
-// most 100. It returns them with the error if it can read but not write, as on a full disk.
+// Begin records that the term now applies from round onward, and returns up to 100 earlier terms, oldest
+// first. If the journal is readable but not writable, as on a full disk, it returns the terms along with the
+// error.
 func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (earlier []Era, err error) {
 	eras, err := loadState[[]Era](ctx, j, bulkLimit, "eras")
 	if err != nil {
@@ -49,22 +50,22 @@ func (j *Journal) Begin(ctx context.Context, now Term, round consensus.Round) (e
 	return earlier, j.saveState(ctx, bulkLimit, "eras", append(earlier, Era{Term: now}))
 }
 
-// SavePeers remembers the peers that the node knows. The journal does not interpret the JSON.
+// SavePeers saves the node's known peers. The JSON is opaque to the journal.
 func (j *Journal) SavePeers(ctx context.Context, peers json.RawMessage) error {
 	return j.saveState(ctx, callLimit, "peers", peers)
 }
 
-// Peers returns what SavePeers was last given, or nil.
+// Peers returns the last value passed to SavePeers, or nil.
 func (j *Journal) Peers(ctx context.Context) (peers json.RawMessage, err error) {
 	return loadState[json.RawMessage](ctx, j, callLimit, "peers")
 }
 
-// SetNewest remembers the newest row that the node saw.
+// SetNewest saves the newest row that the node has seen.
 func (j *Journal) SetNewest(ctx context.Context, newest Newest) error {
 	return j.saveState(ctx, callLimit, "newest", newest)
 }
 
-// Newest returns what SetNewest was last given, or the zero value. DueAgain clears it.
+// Newest returns the last value passed to SetNewest, or the zero value. DueAgain clears it.
 func (j *Journal) Newest(ctx context.Context) (newest Newest, err error) {
 	return loadState[Newest](ctx, j, callLimit, "newest")
 }
@@ -74,11 +75,11 @@ const (
 	saveStateSQL = "INSERT OR REPLACE INTO state (name, value) VALUES (?, ?)"
 )
 
-// loadState returns the value of a name, or the zero value if there is none.
+// loadState returns the value saved under name, or the zero value if there is none.
 func loadState[T any](ctx context.Context, j *Journal, limit disk.Limit, name string) (T, error) {
 	var value, nothing T
-	err := j.callWithin(ctx, limit, "read "+name+" of", func(ctx context.Context, tx *sql.Tx) error {
-		value = nothing // an earlier run may have read half of a damaged value
+	err := j.callWithin(ctx, limit, "read "+name+" from", func(ctx context.Context, tx *sql.Tx) error {
+		value = nothing // an earlier attempt may have partly decoded a corrupt value
 		var text []byte
 		err := j.queryRow(ctx, tx, loadStateSQL, name).Scan(&text)
 		if errors.Is(err, sql.ErrNoRows) {

@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	// maxAnswer bounds a row in bytes. The table's check "prices_length" allows a quarter of it, but an owner
-	// can drop that check.
-	maxAnswer = 64 << 10
-	// postgresCloseTimeout bounds the wait of Close for a server that does not answer.
+	// maxRowBytes limits the size of a result row. The prices_length constraint allows only a quarter of this,
+	// but the table's owner can drop that constraint.
+	maxRowBytes = 64 << 10
+	// postgresCloseTimeout limits how long Close waits for an unresponsive server.
 	postgresCloseTimeout = time.Second
 )
 
-// postgres is a Postgres database. All values are sent and read as text: that needs no prepared statements.
-// A pooler may drop the parameters with which a connection starts, so no statement relies on them.
+// postgres implements database for Postgres. Values are sent and received as text, which avoids prepared
+// statements. No statement relies on startup parameters, because a connection pooler may drop them.
 type postgres struct {
 	pool          *pgxpool.Pool
-	searchPath    string // of the URL; empty: that of the session
-	hasNoPassword bool   // neither the URL nor a passfile gave one at the start
+	searchPath    string // from the URL; if empty, the session default applies
+	hasNoPassword bool   // neither the URL nor a passfile supplied a password at startup
 }
 
 func openPostgres(ctx context.Context, databaseURL string) (database, error) {
@@ -43,7 +43,7 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 	}
 	config.MaxConns = min(config.MaxConns, maxConns)
 	config.ConnConfig.RuntimeParams["timezone"] = "UTC" // for the owner's triggers and defaults
-	config.ConnConfig.MaxProtocolMessageBodyLen = maxAnswer
+	config.ConnConfig.MaxProtocolMessageBodyLen = maxRowBytes
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	return &postgres{
 		pool:          pool,
@@ -52,8 +52,8 @@ func openPostgres(ctx context.Context, databaseURL string) (database, error) {
 	}, err
 }
 
-// readSQL selects the entries for the writer's own rows ($3, $4 and $5 have a line for each), and those with
-// the ids in $2.
+// readSQL selects the rows that match the writer's own rows, plus the rows with the IDs in $2. $3, $4 and $5
+// contain one line per own row.
 //
 // Each pair and round costs one index probe. The window function keeps the planner from turning the subquery
 // into a join, which might scan the whole table.
@@ -85,8 +85,8 @@ func (p *postgres) readStatement(own []consensus.Row, also []string, selected *c
 		rounds[i] = timeText(own[i].RoundTime.Time)
 		pairs[i] = string(own[i].Pair)
 	}
-	// Times and JSON are slow to format, so they become text before the sort. The server then sends all rows
-	// in one burst, instead of waking the node for every few rows.
+	// Timestamps and JSON are slow to format, so convert them to text before the sort. The server then sends
+	// all rows in one burst instead of waking the node every few rows.
 	asText := make([]string, len(selected.Columns))
 	for i, column := range selected.Columns {
 		switch column.Type {
@@ -104,7 +104,7 @@ func (p *postgres) readStatement(own []consensus.Row, also []string, selected *c
 	}
 }
 
-// insertSQL takes one parameter for each column, with a line for each row.
+// insertSQL has one parameter per column, each with one line per row.
 const insertSQL = `
 	INSERT INTO prices (%[1]s)
 	SELECT %[2]s FROM unnest(%[3]s) AS sent (%[1]s)
@@ -131,20 +131,21 @@ func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) 
 	return statement{text: text, arguments: arguments, writes: true}
 }
 
-// timeAsText avoids a cast to text, which follows DateStyle and TimeZone. to_char would lose infinity and BC.
-// Such a time is in no true row, but a Cursor must be able to name it.
+// timeAsText avoids a cast to text, whose output depends on DateStyle and TimeZone. It falls back to to_json
+// for infinite and BC timestamps, which to_char would lose. No valid row has such a timestamp, but a Cursor
+// must be able to point at one.
 func (p *postgres) timeAsText(expression string) string {
 	return fmt.Sprintf(`CASE WHEN %[1]s BETWEEN '0001-01-01 00:00+00' AND '9999-12-31 00:00+00'
 		THEN to_char(%[1]s AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')
 		ELSE to_json(%[1]s) #>> '{}' END`, expression)
 }
 
-// joinLines makes one parameter of values that have no line breaks. That is faster than an array, in which
-// the many quotes of signatures and proofs would have to be escaped.
+// joinLines packs single-line values into one parameter. That is faster than an array, which would require
+// escaping the many quotes in signatures and proofs.
 func joinLines(values []string) string { return strings.Join(values, "\n") }
 
-// query relies on pgx to cancel the statement on the server when ctx ends. Otherwise the locks of an
-// abandoned INSERT would block the next try.
+// query relies on pgx to cancel the statement on the server when ctx is canceled. Otherwise the locks of an
+// abandoned INSERT would block the retry.
 func (p *postgres) query(ctx context.Context, st statement, visit visitor) error {
 	err := p.send(ctx, st, visit)
 	switch sqlState(err) {
@@ -152,18 +153,18 @@ func (p *postgres) query(ctx context.Context, st statement, visit visitor) error
 		return fmt.Errorf("%w: %w; run: gossip-price migrate", global.ErrSchema, err)
 	case "28P01": // invalid password
 		if p.hasNoPassword {
-			return fmt.Errorf("%w; the URL has no password: this user must be able to read its passfile, "+
-				"and a line of that file must fit the first host", err)
+			return fmt.Errorf("%w; no password was found at startup: add one to the URL, or check that the "+
+				"passfile is readable and has an entry for the first host", err)
 		}
 	case "25006": // read-only transaction
-		p.pool.Reset() // new connections may find the server that writes
-		return fmt.Errorf("the database takes no writes: with several hosts in the URL, "+
-			"target_session_attrs=read-write finds the one that does: %w", err)
+		p.pool.Reset() // new connections may reach the primary
+		return fmt.Errorf("the database is read-only (if the URL lists several hosts, add "+
+			"target_session_attrs=read-write to select the primary): %w", err)
 	}
 	return err
 }
 
-// send runs a statement with the search_path of the URL.
+// send runs a statement with the search_path from the URL.
 func (p *postgres) send(ctx context.Context, st statement, visit visitor) error {
 	if p.searchPath == "" {
 		rows, err := p.pool.Query(ctx, st.text, st.arguments...)
@@ -180,7 +181,7 @@ func (p *postgres) send(ctx context.Context, st statement, visit visitor) error 
 	return p.pool.SendBatch(ctx, &batch).Close()
 }
 
-// setSearchPath lasts until the end of the transaction, so other clients of a pooler don't get it.
+// setSearchPath is scoped to the transaction, so the setting doesn't leak to other clients of a pooler.
 const setSearchPath = "SELECT set_config('search_path', $1, true)"
 
 func visitPostgresRows(rows pgx.Rows, visit visitor) error {
@@ -202,18 +203,18 @@ func (p *postgres) classify(err error) errorKind {
 		return serverTimeout
 	}
 	switch class := state[:2]; class {
-	case "22", "23", "54", "P0": // a value, a constraint, a limit such as that of an index entry, a trigger
-		return rowRefused
+	case "22", "23", "54", "P0": // bad data, constraint violation, limit (such as index entry size), trigger error
+		return rowRejected
 	}
 	return otherError
 }
 
-// sqlState returns the code of a server's error (PostgreSQL documentation, appendix A), or else that of
-// success.
+// sqlState returns the SQLSTATE of a server error (PostgreSQL manual, appendix A), or "00000" for any other
+// error.
 func sqlState(err error) string {
-	answer, ok := errors.AsType[*pgconn.PgError](err)
-	if ok && len(answer.Code) == 5 {
-		return answer.Code
+	pgErr, ok := errors.AsType[*pgconn.PgError](err)
+	if ok && len(pgErr.Code) == 5 {
+		return pgErr.Code
 	}
 	return "00000"
 }
@@ -222,12 +223,12 @@ func (p *postgres) Rights(ctx context.Context) (excess, missing []string, err er
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	db := stdlib.OpenDBFromPool(p.pool)
-	defer func() { _ = db.Close() }() // which leaves the pool open
+	defer func() { _ = db.Close() }() // leaves the pool open
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
-		return nil, nil, fmt.Errorf("read rights of the database user: %w", err)
+		return nil, nil, fmt.Errorf("read privileges of the database user: %w", err)
 	}
-	defer func() { _ = tx.Rollback() }() // it has only read
+	defer func() { _ = tx.Rollback() }() // the transaction only reads
 	if p.searchPath != "" {
 		if _, err := tx.ExecContext(ctx, setSearchPath, p.searchPath); err != nil {
 			return nil, nil, fmt.Errorf("set search_path: %w", err)
@@ -239,13 +240,13 @@ func (p *postgres) Rights(ctx context.Context) (excess, missing []string, err er
 func (p *postgres) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), postgresCloseTimeout)
 	defer cancel()
-	// The pool's Close takes no context, like a system call on a disk.
+	// Pool.Close takes no context, so bound the wait the same way as for a disk operation.
 	err := disk.Do(ctx, func() error {
 		p.pool.Close()
 		return nil
 	}, nil)
 	if err != nil {
-		return errors.New("close price store: the server does not answer")
+		return errors.New("close database: timed out waiting for the server")
 	}
 	return nil
 }

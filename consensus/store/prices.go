@@ -1,5 +1,5 @@
-// Package store has what a node keeps: the journal, which is its own, and the price store, which it may share
-// with other nodes.
+// Package store implements a node's storage: the journal, a local SQLite file of certificates, and the
+// database of prices (Postgres or SQLite), which several nodes may share.
 package store
 
 import (
@@ -21,68 +21,70 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// Prices is a price store. It is safe for concurrent use, and several processes may use the same one.
-// Each statement ends with its context, and after 20 s at most.
+// Prices is a database of signed prices. It is safe for concurrent use, and several processes may share one
+// database. Each statement is canceled with its context, or after 20 s.
 type Prices interface {
 	Lister
-	// Check returns the random id that was made with the store: nodes that see the same id share the store.
-	// It fails if this user can't read and write the store. If a table is missing or of another version, the
-	// error wraps global.ErrSchema and says what to run. Check writes nothing.
+	// Check verifies that the current user can read and write the database, without writing anything. It
+	// returns the database's random ID: nodes that see the same ID share the database. If a table or column is
+	// missing, the error wraps global.ErrSchema and names the command to run.
 	Check(ctx context.Context) (id string, err error)
-	// Rights returns the rights that this user has beyond those of a node, and those that the user lacks.
-	// For an SQLite file both are empty.
+	// Rights compares the current user's privileges with those a node needs, and returns the excess and the
+	// missing ones. Both are empty for SQLite.
 	Rights(ctx context.Context) (excess, missing []string, err error)
-	// Price returns the row with an id, or nil if there is none. For an entry that is no row the error wraps
-	// global.ErrMalformed.
+	// Price returns the row with the given ID, or nil if there is none. If the row is unreadable, the error
+	// wraps global.ErrMalformed.
 	Price(ctx context.Context, id signing.Digest) (*consensus.Row, error)
-	// Read is for the writer. It returns the entries that have the pair and round of a row of own, rows under
-	// its own ids first, at most twice as many as it has prices (rule 8.4), and those with the ids of also.
-	// Many entries for one pair and round don't displace those of others. The result is sorted as readers
-	// choose: the lower created_time, then the lower id (rule 8.6). Read is one statement unless the database
+	// Read returns the stored rows that a writer must check before inserting own: the rows for the same pairs
+	// and rounds, plus the rows whose IDs are in also.
+	//
+	// It returns at most 2*len(own) rows of the first kind, preferring those with the IDs in own (rule 8.4).
+	// Many rows for one pair and round can't crowd out the rows for others. The result is sorted in the order
+	// readers use, by created_time and then by ID (rule 8.6). Read uses a single statement unless the database
 	// is slow.
 	Read(ctx context.Context, own []consensus.Row, also []string) ([]Found, error)
-	// Insert adds the rows whose ids the store lacks, in statements of at most MaxInsert rows, and of fewer
-	// after a timeout. Each statement adds all of its rows or none. With an error Insert also returns what it
-	// did before.
+	// Insert adds the rows whose IDs are not in the database yet. Each statement is atomic and inserts up to
+	// MaxInsert rows, or fewer after a timeout. On error, the result describes the rows processed so far.
 	Insert(ctx context.Context, rows []consensus.Row) (Inserted, error)
-	// Close ends the connections. It gives up within seconds if the server or the disk hangs.
+	// Close closes all connections. It gives up within seconds if the server or the disk hangs.
 	Close() error
 }
 
 const (
-	// MaxInsert bounds the rows of a statement that inserts.
+	// MaxInsert is the maximum number of rows in one INSERT statement.
 	MaxInsert = 1000
 
-	// maxConns bounds a node's connections: one writes, the others read.
+	// maxConns limits a node's connections: one for the writer and the rest for readers.
 	maxConns = 4
-	// callTimeout bounds a statement, including the wait for a connection, a network or a disk.
+	// callTimeout limits a statement, including time spent waiting for a connection, the network or the disk.
 	callTimeout = 20 * time.Second
-	// maxConflicts bounds how often a statement is repeated because another writer was faster.
+	// maxConflicts limits how often a statement is retried after a conflict with another writer.
 	maxConflicts = 10
-	// maxRefused bounds the rows that an Insert tries one by one while the store refuses them all.
-	// Beyond that the store is at fault, not the rows.
-	maxRefused = 100
+	// maxRejected limits how many rows Insert retries individually while all of them are rejected. Beyond that,
+	// the problem is assumed to be the database rather than the rows.
+	maxRejected = 100
 )
 
-// Found is an entry of the table.
+// Found is a row returned by Read, which may be unreadable.
 type Found struct {
-	ID   string         // as it is there
-	Row  *consensus.Row // nil: it can't be read
-	Part *Part          // only without a Row
+	ID   string         // the raw value of the id column
+	Row  *consensus.Row // nil if the row is unreadable
+	Part *Part          // set only if Row is nil
 }
 
-// Part is what can be read of an entry that is no row. It never counts, but may show that the entry is false.
+// Part holds the readable columns of an unreadable row. It is never used as a price, but it may be enough to
+// prove the row invalid.
 type Part struct {
 	Row        consensus.Row
-	Unreadable []string // names of the columns whose fields of Row mean nothing
+	Unreadable []string // columns whose fields in Row are undefined
 }
 
-// Lacks reports whether one of these columns can't be read.
+// Lacks reports whether any of the named columns is unreadable.
 func (p *Part) Lacks(names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(p.Unreadable, name) })
 }
 
-// created returns the created_time of the row, or the zero time for an entry that is no row.
+// created returns the row's created_time, or the zero time if the row is unreadable.
 func (f Found) created() time.Time {
 	if f.Row == nil {
 		return time.Time{}
@@ -90,40 +92,41 @@ func (f Found) created() time.Time {
 	return f.Row.CreatedTime.Time
 }
 
-// Inserted says what an Insert did.
+// Inserted is the result of Insert.
 type Inserted struct {
-	New     []signing.Digest          // ids of the rows that were not there before
-	Created time.Time                 // created_time of the last of them
-	Refused map[signing.Digest]string // rows that the store does not take, with its reason
+	New     []signing.Digest          // IDs of the rows that were added
+	Created time.Time                 // created_time of the last row added
+	Refused map[signing.Digest]string // the database's error for each rejected row
 }
 
-// Open returns the price store that a URL names: postgres://.. (or postgresql://..) or sqlite:FILE.
-// A Postgres server need not be there yet. A missing SQLite file is made, with its folder.
-// Errors wrap global.ErrMalformed for a bad URL, and never show its secrets. They wrap global.ErrSchema for a
-// file that is no price store.
+// Open opens the database at a URL of the form postgres://..., postgresql://... or sqlite:FILE. A Postgres
+// server doesn't have to be reachable yet. A missing SQLite file is created, along with its directory.
+//
+// Errors wrap global.ErrMalformed for an invalid URL, and never include its credentials. They wrap
+// global.ErrSchema for an SQLite file with an incompatible schema.
 func Open(ctx context.Context, databaseURL string) (Prices, error) {
 	db, err := openDatabase(ctx, databaseURL, openSQLite)
 	if err != nil {
-		return nil, fmt.Errorf("open price store: %w", err)
+		return nil, fmt.Errorf("open database: %w", err)
 	}
 	return newPrices(db, callTimeout), nil
 }
 
-// OpenReader is Open for a program that only reads. It needs no right to write an SQLite file or its folder,
-// and never makes, upgrades or changes the file: Insert and Check fail there. The error for a missing file
-// wraps fs.ErrNotExist.
+// OpenReader is like Open, for programs that only read. It needs no write access to an SQLite file or its
+// directory, and never creates, migrates or modifies the file, so Insert and Check fail. The error for a
+// missing file wraps fs.ErrNotExist.
 //
-// A process that has the same file from Open must read through that store, because file locks belong to the
-// whole process.
+// A process that already has the file open through Open must read through that handle instead, because file
+// locks are per process.
 func OpenReader(ctx context.Context, databaseURL string) (Prices, error) {
 	db, err := openDatabase(ctx, databaseURL, openSQLiteReader)
 	if err != nil {
-		return nil, fmt.Errorf("open price store: %w", err)
+		return nil, fmt.Errorf("open database: %w", err)
 	}
 	return newPrices(db, callTimeout), nil
 }
 
-// fileOpener opens an SQLite file, for a writer or for a reader.
+// fileOpener opens an SQLite file, either read-write or read-only.
 type fileOpener func(ctx context.Context, path string) (database, error)
 
 func openDatabase(ctx context.Context, databaseURL string, openFile fileOpener) (database, error) {
@@ -135,51 +138,51 @@ func openDatabase(ctx context.Context, databaseURL string, openFile fileOpener) 
 	case scheme == "sqlite" && namesFile:
 		return openFile(ctx, rest)
 	}
-	const want = "want a URL postgres://USER:PASSWORD@HOST:PORT/NAME or sqlite:FILE"
+	const want = "expected a URL of the form postgres://USER:PASSWORD@HOST:PORT/NAME or sqlite:FILE"
 	return nil, fmt.Errorf("%w: %s", global.ErrMalformed, want)
 }
 
-// database is what differs between Postgres and SQLite.
+// database abstracts the differences between Postgres and SQLite.
 type database interface {
-	// readStatement returns the SELECT of Read. A place is a pair in a round. The statement ranks the entries
-	// of each place, the own id first, and its limit cuts the highest ranks: a crowded place hides no other.
+	// readStatement builds the SELECT for Read. It ranks the rows of each pair and round, the writer's own ID
+	// first, and its limit drops the worst ranks. That way a crowded pair and round can't hide another.
 	readStatement(own []consensus.Row, also []string, selected *columns.Set) statement
-	// insertStatement returns the INSERT of at least one row. Its result has the rows that were new.
+	// insertStatement builds the INSERT for one or more rows. The statement returns the rows that it added.
 	insertStatement(rows []consensus.Row, returned *columns.Set) statement
-	// timeAsText returns SQL for the text of a time, in a form that no setting of the session changes.
+	// timeAsText returns SQL that formats a timestamp independently of session settings.
 	timeAsText(expression string) string
-	// query runs a statement, and calls visit for each row of its result. It returns when ctx ends.
+	// query runs a statement and calls visit for each result row. It returns early if ctx is canceled.
 	query(ctx context.Context, st statement, visit visitor) error
-	// classify says what an error of query means. For nil it returns otherError.
+	// classify categorizes an error from query. It returns otherError for nil.
 	classify(err error) errorKind
 	Rights(ctx context.Context) (excess, missing []string, err error)
 	Close() error
 }
 
-// statement is SQL with the parameters $1, $2 .. and their values.
+// statement is SQL text with placeholders $1, $2, ... and their values.
 type statement struct {
 	text      string
 	arguments []any
-	writes    bool // it adds rows
+	writes    bool // the statement inserts rows
 }
 
-// visitor receives one row of a result, which is valid until the visitor returns.
+// visitor receives one result row. The values are only valid until it returns.
 type visitor func(values [][]byte) error
 
-// errorKind tells the errors of a database apart by what helps against them.
+// errorKind categorizes database errors by how the caller should handle them.
 type errorKind int
 
 const (
 	otherError      errorKind = iota
-	rowRefused                // one of the rows is at fault, not the database
-	writersConflict           // another writer added rows at the same time
-	serverTimeout             // the server has ended the statement
+	rowRejected               // the problem is one of the rows, not the database
+	writersConflict           // another writer inserted rows concurrently
+	serverTimeout             // the server canceled the statement
 )
 
-// prices implements Prices for both databases.
+// prices implements Prices for both Postgres and SQLite.
 type prices struct {
 	database
-	timeout time.Duration // of one statement
+	timeout time.Duration // per statement
 	reads   *batcher
 	inserts *batcher
 }
@@ -188,7 +191,7 @@ func newPrices(db database, timeout time.Duration) *prices {
 	return &prices{
 		database: db,
 		timeout:  timeout,
-		reads:    newBatcher(math.MaxInt, timeout), // the writer bounds what it asks for
+		reads:    newBatcher(math.MaxInt, timeout), // the writer limits its own batches
 		inserts:  newBatcher(MaxInsert, timeout),
 	}
 }
@@ -196,12 +199,12 @@ func newPrices(db database, timeout time.Duration) *prices {
 func (p *prices) Check(ctx context.Context) (string, error) {
 	id, err := p.readStoreID(ctx)
 	if err != nil {
-		return "", fmt.Errorf("check price store: %w", err)
+		return "", fmt.Errorf("check database: %w", err)
 	}
-	// An INSERT of no rows needs the same columns and rights as any other.
+	// An INSERT of zero rows needs the same columns and privileges as a real one.
 	text := fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices WHERE false", columns.Written())
 	if err := p.run(ctx, statement{text: text}, nil); err != nil {
-		return "", fmt.Errorf("check price store: %w", err)
+		return "", fmt.Errorf("check database: %w", err)
 	}
 	return id, nil
 }
@@ -212,8 +215,8 @@ func (p *prices) readStoreID(ctx context.Context) (id string, err error) {
 		return nil
 	})
 	if err == nil && id == "" {
-		return "", fmt.Errorf("%w: the table price_store is empty, or row level security hides its row from "+
-			"this user; run: gossip-price migrate, or turn row level security off", global.ErrSchema)
+		return "", fmt.Errorf("%w: table price_store returned no row; disable row-level security on it if "+
+			"that is enabled, otherwise run: gossip-price migrate", global.ErrSchema)
 	}
 	return id, err
 }
@@ -221,7 +224,7 @@ func (p *prices) readStoreID(ctx context.Context) (id string, err error) {
 func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) ([]Found, error) {
 	found := make([]Found, 0, len(own)+len(also))
 	selected := columns.All()
-	// A batch is a range that counts through own, and then through also.
+	// Batch offsets index the concatenation of own and also.
 	err := p.reads.split(len(own)+len(also), func(from, to int) error {
 		read := p.readStatement(
 			clampedRange(own, from, to), clampedRange(also, from-len(own), to-len(own)), selected)
@@ -229,7 +232,7 @@ func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) (
 		err := p.run(ctx, read, func(values [][]byte) error {
 			row, err := selected.Decode(values)
 			entry := Found{ID: selected.Text(values, "id"), Row: row}
-			if err != nil { // the writer reports it
+			if err != nil { // the writer reports unreadable rows
 				entry.Part = new(Part)
 				entry.Part.Row, entry.Part.Unreadable = selected.DecodePart(values)
 			}
@@ -237,7 +240,7 @@ func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) (
 			return nil
 		})
 		if err != nil {
-			found = found[:before] // a smaller batch may read these entries again
+			found = found[:before] // a retry with a smaller batch may return these rows again
 		}
 		return err
 	})
@@ -250,7 +253,7 @@ func (p *prices) Read(ctx context.Context, own []consensus.Row, also []string) (
 	return found, nil
 }
 
-// clampedRange returns list[from:to], without the part of that range that lies outside the list.
+// clampedRange returns list[from:to], with both bounds clamped to the list.
 func clampedRange[T any](list []T, from, to int) []T {
 	clamp := func(i int) int { return min(max(i, 0), len(list)) }
 	return list[clamp(from):clamp(to)]
@@ -259,11 +262,11 @@ func clampedRange[T any](list []T, from, to int) []T {
 func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
 	done := Inserted{Refused: map[signing.Digest]string{}}
 	err := p.inserts.split(len(rows), func(from, to int) error {
-		refusalLimit := maxRefused
+		rejectionLimit := maxRejected
 		if to-from < min(len(rows), MaxInsert) {
-			refusalLimit = MaxInsert // a small batch is no fair sample of the rows
+			rejectionLimit = MaxInsert // a reduced batch is not a representative sample
 		}
-		return p.insertBatch(ctx, rows[from:to], refusalLimit, &done)
+		return p.insertBatch(ctx, rows[from:to], rejectionLimit, &done)
 	})
 	if err != nil {
 		return done, fmt.Errorf("insert prices: %w", err)
@@ -271,35 +274,36 @@ func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, er
 	return done, nil
 }
 
-// insertBatch adds the rows that the database accepts, and records the outcome in done. It fails when
-// done has refusalLimit refused rows and no new one.
+// insertBatch inserts the rows that the database accepts and records the outcome in done. It fails once
+// rejectionLimit rows have been rejected and none has been added.
 func (p *prices) insertBatch(
-	ctx context.Context, rows []consensus.Row, refusalLimit int, done *Inserted,
+	ctx context.Context, rows []consensus.Row, rejectionLimit int, done *Inserted,
 ) error {
 	err := p.insertAllOrNone(ctx, rows, done)
-	if p.classify(err) != rowRefused {
+	if p.classify(err) != rowRejected {
 		return err
 	}
 	if len(rows) == 1 {
 		done.Refused[rows[0].ID] = err.Error()
-		if len(done.Refused) >= refusalLimit && len(done.New) == 0 {
+		if len(done.Refused) >= rejectionLimit && len(done.New) == 0 {
 			return err
 		}
 		return nil
 	}
-	// Ids are hashes, so their order mixes pairs and rounds: a run of refused ones does not block the others.
+	// IDs are hashes, so sorting by ID shuffles pairs and rounds. A run of rejected rows then can't use up the
+	// limit before the others are tried.
 	rows = slices.Clone(rows)
 	slices.SortFunc(rows, func(a, b consensus.Row) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	// Rule 8.6: the rows of a rejected batch are retried one by one.
 	for one := range slices.Chunk(rows, 1) {
-		if err := p.insertBatch(ctx, one, refusalLimit, done); err != nil {
+		if err := p.insertBatch(ctx, one, rejectionLimit, done); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// insertAllOrNone runs one INSERT, and repeats it after a conflict with another writer.
+// insertAllOrNone runs one INSERT, retrying after a conflict with another writer.
 func (p *prices) insertAllOrNone(ctx context.Context, rows []consensus.Row, done *Inserted) error {
 	returned := columns.Named("id", "created_time")
 	insert := p.insertStatement(rows, returned)
@@ -326,14 +330,14 @@ func (p *prices) insertAllOrNone(ctx context.Context, rows []consensus.Row, done
 	}
 }
 
-// run runs a statement within its time limit.
+// run runs a statement with the statement timeout.
 func (p *prices) run(ctx context.Context, st statement, visit visitor) error {
 	limited, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()
 	began := time.Now()
 	err := p.query(limited, st, visit)
 	if err == nil || ctx.Err() != nil {
-		return err // a caller that gives up says nothing about the database
+		return err // cancellation by the caller doesn't mean that the database is slow
 	}
 	if limited.Err() != nil || p.classify(err) == serverTimeout {
 		return &statementTimeoutError{error: err, after: time.Since(began)}
@@ -342,33 +346,33 @@ func (p *prices) run(ctx context.Context, st statement, visit visitor) error {
 }
 
 const (
-	// shrinkFactor is by how much a batch gets smaller after a timeout.
+	// shrinkFactor divides the batch size after a timeout.
 	shrinkFactor = 4
-	// quickFactor is how many times a quick batch fits into the time after which the last timeout came.
-	// Twice as many rows then still fit, with time to spare.
-	quickFactor = 3
-	// probeAfter is after how many split calls without a timeout batches double, even if they are not quick.
-	// The server's limit may have been raised, or the time may not depend on the number of rows.
+	// A batch is fast if it takes less than 1/fastFactor of the time after which the last timeout occurred. A
+	// batch twice that size should then finish with time to spare.
+	fastFactor = 3
+	// probeAfter is the number of successful multi-batch calls after which the batch size doubles, even if no
+	// batch was fast. The server's timeout may have been raised, or latency may not depend on the batch size.
 	probeAfter = 8
 )
 
-// batcher splits the rows of a call into batches that the database finishes in time. Without it a slow
-// database would get the same large statement in each turn, and never finish one.
+// batcher splits the rows of a call into batches that are small enough to finish before the timeout. Without
+// it, a slow database would receive the same large statement every turn and never complete it.
 type batcher struct {
-	largest  int           // rows of a batch while the database is well
-	patience time.Duration // a call that has run for so long ends with its next timeout
+	largest     int           // the batch size while the database is healthy
+	retryBudget time.Duration // once a call has run this long, a timeout is not retried
 
-	mu        sync.Mutex    // guards the fields below
-	size      int           // rows of the next batch, from 1 to largest
-	quick     time.Duration // batches grow if they take less than this
-	calmCalls int           // split calls since the last timeout or probe
+	mu          sync.Mutex    // guards the fields below
+	size        int           // the next batch size, from 1 to largest
+	fast        time.Duration // batches grow if they take less than this
+	stableCalls int           // successful multi-batch calls since the last timeout or probe
 }
 
-func newBatcher(largest int, patience time.Duration) *batcher {
-	return &batcher{largest: largest, patience: patience, size: largest}
+func newBatcher(largest int, retryBudget time.Duration) *batcher {
+	return &batcher{largest: largest, retryBudget: retryBudget, size: largest}
 }
 
-// statementTimeoutError is the error of a statement that our time limit or the server's has ended.
+// statementTimeoutError wraps the error of a statement that hit the client's or the server's timeout.
 type statementTimeoutError struct {
 	error
 	after time.Duration
@@ -376,8 +380,9 @@ type statementTimeoutError struct {
 
 func (e *statementTimeoutError) Unwrap() error { return e.error }
 
-// split calls send for consecutive ranges of count rows, until all are sent or one fails.
-// After a timeout the next try is smaller: in this call while patience lasts, otherwise in the next call.
+// split calls send for consecutive ranges of count rows, until all are sent or one fails. A timeout reduces
+// the batch size. The smaller batch is tried immediately if retryBudget allows, and otherwise on the next
+// call.
 func (b *batcher) split(count int, send func(from, to int) error) error {
 	callBegan := time.Now()
 	for from := 0; from < count; {
@@ -386,17 +391,17 @@ func (b *batcher) split(count int, send func(from, to int) error) error {
 		err := send(from, from+size)
 		if timeout, ok := errors.AsType[*statementTimeoutError](err); ok {
 			b.shrink(size, timeout.after)
-			if size > 1 && time.Since(callBegan) < b.patience {
+			if size > 1 && time.Since(callBegan) < b.retryBudget {
 				continue
 			}
 		}
 		if err != nil {
 			return err
 		}
-		b.growIfQuick(size, time.Since(began))
+		b.growIfFast(size, time.Since(began))
 		from += size
 	}
-	b.growIfCalm(count)
+	b.growIfStable(count)
 	return nil
 }
 
@@ -406,39 +411,39 @@ func (b *batcher) nextSize() int {
 	return b.size
 }
 
-// shrink records that a batch of a size has timed out.
+// shrink reduces the batch size after a batch of size rows timed out.
 func (b *batcher) shrink(size int, after time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.size = max(1, size/shrinkFactor)
-	b.quick = after / quickFactor
-	b.calmCalls = 0
+	b.fast = after / fastFactor
+	b.stableCalls = 0
 }
 
-// growIfQuick records that a batch of a size has succeeded.
-func (b *batcher) growIfQuick(size int, took time.Duration) {
+// growIfFast increases the batch size if a successful batch of size rows was fast.
+func (b *batcher) growIfFast(size int, took time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if took < b.quick && 2*size > b.size {
+	if took < b.fast && 2*size > b.size {
 		b.size = min(2*size, b.largest)
 	}
 }
 
-// growIfCalm records that a call with count rows has succeeded.
-func (b *batcher) growIfCalm(count int) {
+// growIfStable records a successful call with count rows, and doubles the batch size every probeAfter calls.
+func (b *batcher) growIfStable(count int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if count <= b.size {
-		return // a short call says nothing about larger batches
+		return // a single batch is no evidence that larger ones would work
 	}
-	b.calmCalls++
-	if b.calmCalls == probeAfter {
-		b.calmCalls = 0
+	b.stableCalls++
+	if b.stableCalls == probeAfter {
+		b.stableCalls = 0
 		b.size = min(2*b.size, b.largest)
 	}
 }
 
-// selectList returns the SQL that selects columns in the form that Decode reads.
+// selectList returns the SELECT list for the given columns, in the format that Decode expects.
 func selectList(db database, selected *columns.Set) string {
 	list := make([]string, len(selected.Columns))
 	for i, column := range selected.Columns {
@@ -450,10 +455,10 @@ func selectList(db database, selected *columns.Set) string {
 	return strings.Join(list, ", ")
 }
 
-// encodeByID returns the values of rows, ordered by id. All writers lock rows in that order. Otherwise two of
-// them could deadlock.
+// encodeByID encodes rows and sorts them by ID. All writers lock rows in that order. Otherwise two of them
+// could deadlock.
 func encodeByID(rows []consensus.Row, written *columns.Set) [][]string {
-	// Encode before sorting: neighbours from one certificate share the text of their signatures.
+	// Encode before sorting, so that consecutive rows of a certificate reuse their encoded signatures.
 	byID := make(map[string][]string, len(rows))
 	for i := range rows {
 		byID[string(rows[i].ID[:])] = written.Encode(&rows[i])
@@ -465,7 +470,7 @@ func encodeByID(rows []consensus.Row, written *columns.Set) [][]string {
 	return encoded
 }
 
-// networkOf returns the network of a writer's rows, which all have the same one.
+// networkOf returns the network of a writer's rows, which all belong to the same one.
 func networkOf(rows []consensus.Row) string {
 	if len(rows) == 0 {
 		return ""
@@ -473,13 +478,13 @@ func networkOf(rows []consensus.Row) string {
 	return rows[0].Network
 }
 
-// jsonText returns the JSON of a value whose encoding can't fail.
+// jsonText encodes a value that can't fail to marshal.
 func jsonText(value any) string {
 	text, _ := json.Marshal(value)
 	return string(text)
 }
 
-// timeText returns a time as the table's columns have it. SQLite compares times as text.
+// timeText formats a time in the table's format. The format matters because SQLite compares times as text.
 func timeText(t time.Time) string { return t.UTC().Format(consensus.TimeFormat) }
 
 // ReadBack calls from.Read with the rows of the Waiting prices of the due certificates. It confirms no

@@ -16,40 +16,41 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// Lister lists prices: a price store, or a node that is asked for them.
+// Lister lists prices, either from a database or from a node's API.
 type Lister interface {
-	// List returns rows, the newest rounds first, and in a round by pair. Of several rows for a pair and
-	// round the first is the one that readers choose: the lower created_time, then the lower id (rule 8.6).
+	// List returns rows ordered by round, newest first, and then by pair. Several rows for the same pair and
+	// round are ordered by created_time and then by ID, so the one that readers should use comes first
+	// (rule 8.6).
 	List(ctx context.Context, q Query) (Page, error)
 }
 
 const (
-	// MaxRows bounds the rows that one List returns.
+	// MaxRows is the maximum number of rows that one call to List returns.
 	MaxRows = 1000
-	// maxStatements bounds the statements of one List, which reads on where it finds junk.
+	// maxStatements limits the queries that one call makes to get past unreadable rows.
 	maxStatements = 10
 )
 
-// Query says which rows are asked for.
+// Query selects the rows to list. Except for Network, a zero field doesn't filter.
 type Query struct {
 	Network string
-	Pair    price.Pair    // empty: of all pairs
-	Since   time.Time     // rounds that start then or later; zero: all
-	Until   time.Time     // rounds that start before; zero: all
-	Step    time.Duration // only rounds that start at a multiple of it; needs Since; zero: all
-	Created time.Time     // only rows that were stored then or later; zero: all
-	Below   Cursor        // Next of the page before; empty: from the newest on
-	Limit   int           // how many rows at most; below 1 or above MaxRows it is MaxRows
+	Pair    price.Pair    // only this pair
+	Since   time.Time     // only rounds that start at or after this time
+	Until   time.Time     // only rounds that start before this time
+	Step    time.Duration // only rounds that start at a multiple of Step; requires Since
+	Created time.Time     // only rows stored at or after this time
+	Below   Cursor        // the previous page's Next; empty for the first page
+	Limit   int           // maximum number of rows; MaxRows if below 1 or above MaxRows
 }
 
-// Page is an answer to a Query.
+// Page is one page of results for a Query.
 type Page struct {
 	Rows []consensus.Row
-	Junk int    // entries of the table that were left out because they can't be read
-	Next Cursor // for Query.Below; empty: there are no more
+	Junk int    // number of unreadable rows that were skipped
+	Next Cursor // pass as Query.Below for the next page; empty on the last page
 }
 
-// Cursor is a place in a listing, as text that can stand in a URL.
+// Cursor is an opaque, URL-safe position in a listing.
 type Cursor string
 
 func (p *prices) Price(ctx context.Context, id signing.Digest) (*consensus.Row, error) {
@@ -79,15 +80,15 @@ func (p *prices) List(ctx context.Context, q Query) (Page, error) {
 		if len(page.Rows) == q.Limit || page.Next == "" {
 			break
 		}
-		// Junk has taken the place of rows, and there may be much more of it.
+		// Unreadable rows used up part of the limit, and there may be many more.
 		q.Below = page.Next
 		entries = MaxRows
 	}
 	return page, nil
 }
 
-// extendPage selects up to a number of entries, and adds them to a page until it is full.
-// It leaves page.Next empty if the listing has ended.
+// extendPage selects up to entries rows and appends them to page until it is full. It leaves page.Next empty
+// at the end of the listing.
 func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries int) error {
 	where, err := q.conditions()
 	if err != nil {
@@ -101,7 +102,7 @@ func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries in
 	visited := 0
 	return p.run(ctx, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
 		if len(page.Rows) == q.Limit {
-			return nil // the entry belongs to the next page
+			return nil // this row belongs to the next page
 		}
 		visited++
 		row, err := selected.Decode(values)
@@ -123,7 +124,8 @@ func (q *Query) conditions() (whereClause, error) {
 	if q.Created.IsZero() {
 		where.add("network = #", q.Network)
 	} else {
-		// The expression keeps the planner off the indexes on network. That on created_time is far better.
+		// The expression stops the planner from using an index on network. The created_time index is far better
+		// here.
 		where.add("network || '' = #", q.Network)
 		where.add("created_time >= #", timeText(q.Created))
 	}
@@ -147,7 +149,7 @@ func (q *Query) conditions() (whereClause, error) {
 	return where, nil
 }
 
-// boundRange returns both bounds of a range, even if it names none. They keep out rows with infinite times.
+// boundRange replaces open ends of a range with finite bounds, which exclude rows with infinite timestamps.
 func boundRange(since, until time.Time) (boundSince, boundUntil time.Time) {
 	if until.IsZero() {
 		until = endOfTime
@@ -157,7 +159,8 @@ func boundRange(since, until time.Time) (boundSince, boundUntil time.Time) {
 
 var endOfTime = time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
 
-// stepTimes lists the first multiples of a step between two times for SQL: at least one, at most MaxRows.
+// stepTimes returns an SQL list of the multiples of step between since and until: at least one, and at most
+// the first MaxRows.
 func stepTimes(since, until time.Time, step time.Duration) string {
 	seconds := max(1, int64(step/time.Second))
 	roundedUp := (since.Unix() + seconds - 1) / seconds * seconds
@@ -173,13 +176,13 @@ func stepTimes(since, until time.Time, step time.Duration) string {
 	return strings.Join(list, ", ")
 }
 
-// whereClause collects conditions that must all hold.
+// whereClause collects conditions to be joined with AND.
 type whereClause struct {
 	texts     []string
 	arguments []any
 }
 
-// add adds a condition in which each # stands for the next of the values.
+// add appends a condition, binding each # to the next value.
 func (w *whereClause) add(condition string, values ...string) {
 	for _, value := range values {
 		w.arguments = append(w.arguments, value)
@@ -188,7 +191,7 @@ func (w *whereClause) add(condition string, values ...string) {
 	w.texts = append(w.texts, condition)
 }
 
-// sortKey is the content of a Cursor. It holds the database's own text, because the entry may be junk.
+// sortKey is a decoded Cursor. It holds raw column text because the row it points to may be unreadable.
 type sortKey struct{ round, pair, created, id string }
 
 func sortKeyOf(selected *columns.Set, values [][]byte) sortKey {

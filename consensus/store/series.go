@@ -13,22 +13,23 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// Series reads the prices of one network as time series, for the API, the commands and the page: candles and
-// the change of each pair. Of several rows for a pair and round it takes the lower created_time, then the
-// lower id (rule 8.6). It checks no signatures. It is safe for concurrent use.
+// Series reads the prices of one network as time series (candles, tickers and samples) for the API, the
+// commands and the status page. If a pair and round has several rows, it uses the one with the earliest
+// created_time, then the lowest ID (rule 8.6). It doesn't verify signatures. It is safe for concurrent use.
 type Series struct {
 	network string
 	pace    Pace
 	now     func() time.Time
 	lister  Lister
-	db      *prices // nil: the lister is no price store of this package
+	db      *prices // nil unless lister came from Open or OpenReader
 	cache   *blockCache
 	budget  time.Duration // see readBudget
 }
 
-// Pace says how often a network signs a price. It tells a price that holds from a time without a price.
+// Pace describes how often a network signs prices. It distinguishes an unchanged price from a gap in the
+// data.
 type Pace struct {
-	Interval  time.Duration // of the rounds
+	Interval  time.Duration // the length of a round
 	Heartbeat time.Duration // GP_HEARTBEAT; zero in a network without GP_DEVIATIONTHRESHOLD
 }
 
@@ -37,17 +38,16 @@ func PaceOf(policy *consensus.Policy) Pace {
 	return Pace{Interval: policy.Interval, Heartbeat: policy.LongestPause() - policy.Interval}
 }
 
-// Holds reports whether the network leaves out prices that did not move, so that a price holds beyond its
-// round.
+// Holds reports whether the network skips unchanged prices, so that a price stays current after its round.
 func (p Pace) Holds() bool { return p.Heartbeat > 0 }
 
-// Longest returns how long after the start of its round a price is in force at most.
+// Longest returns the maximum time that a price stays current, measured from the start of its round.
 func (p Pace) Longest() time.Duration { return p.Interval + p.Heartbeat }
 
-// NewSeries returns the series of a network. now is the wall clock.
+// NewSeries returns a Series for a network. now is the wall clock.
 //
-// A Lister that is not from Open or OpenReader gives the same candles, but slower. It gives no tickers, no
-// samples and no names.
+// If lister did not come from Open or OpenReader, Candles is slower, and Tickers, Samples, Networks and Pairs
+// return no data.
 func NewSeries(lister Lister, network string, pace Pace, now func() time.Time) *Series {
 	db, _ := lister.(*prices)
 	return &Series{
@@ -61,29 +61,30 @@ func NewSeries(lister Lister, network string, pace Pace, now func() time.Time) *
 	}
 }
 
-// maxAhead is how far a round may lie in the future of a reader's clock.
+// maxAhead is how far a round may be ahead of the reader's clock.
 const maxAhead = time.Minute
 
-// horizon returns the time from which on rounds are left out. The table takes rows of up to an hour ahead,
-// but nobody can have signed them yet.
+// horizon returns the time after which rounds are ignored. The table accepts rows up to an hour in the
+// future, but those can't have been signed yet.
 func (s *Series) horizon() time.Time { return s.now().Add(maxAhead) }
 
-// Point is the price of a round. The zero value stands for no price.
+// Point is the price of a round. The zero value means no price.
 type Point struct {
 	Time  time.Time // start of the round
 	Price price.Price
 }
 
-// HeldAt returns the price that holds at a time from a round before it. There is none unless the pace Holds.
+// HeldAt returns the price from an earlier round that is still current at t. It returns the zero Point if
+// there is none, which is always the case unless Pace.Holds is true.
 func (s *Series) HeldAt(ctx context.Context, pair price.Pair, t time.Time) (Point, error) {
 	if !s.pace.Holds() {
 		return Point{}, nil
 	}
-	const entries = 20 // the first one that is a price counts
+	const entries = 20 // allows for unreadable rows; the first readable one is used
 	q := Query{Pair: pair, Since: t.Add(-s.pace.Longest()), Until: t, Limit: entries}
 	rounds, _, err := s.readRounds(ctx, q)
 	if err != nil {
-		return Point{}, fmt.Errorf("read the price that holds: %w", err)
+		return Point{}, fmt.Errorf("read carried-over price: %w", err)
 	}
 	if len(rounds) == 0 {
 		return Point{}, nil
@@ -91,21 +92,21 @@ func (s *Series) HeldAt(ctx context.Context, pair price.Pair, t time.Time) (Poin
 	return rounds[0].Point, nil
 }
 
-// pricedRound is what a candle needs of a row.
+// pricedRound holds the fields of a row that candles need.
 type pricedRound struct {
 	Point
-	lowest, highest price.Price // of what the nodes saw
+	lowest, highest price.Price // the range of the observations
 }
 
-// readRounds returns the newest rounds of a query, the newest first. It also returns how far back it has
-// read, which is always before q.Until.
+// readRounds returns the newest rounds that match q, newest first. It also returns how far back it has read,
+// which is always before q.Until.
 func (s *Series) readRounds(ctx context.Context, q Query) ([]pricedRound, time.Time, error) {
 	q.Network = s.network
 	var rounds []pricedRound
 	reached := q.Until
 	more, err := s.visitRowsWithoutProofs(ctx, q, func(row *consensus.Row) {
 		at := row.RoundTime.Time
-		if at.Before(reached) && !at.Before(q.Since) { // of the rows of a round the first one counts
+		if at.Before(reached) && !at.Before(q.Since) { // use only the first row of each round
 			rounds = append(rounds, pricedRound{Point{at, row.Price}, row.Lowest, row.Highest})
 			reached = at
 		}
@@ -116,13 +117,14 @@ func (s *Series) readRounds(ctx context.Context, q Query) ([]pricedRound, time.T
 	case !more:
 		return rounds, q.Since, nil
 	case len(rounds) == 0:
-		return nil, time.Time{}, fmt.Errorf("%d entries of %s before %s can't be read, and may hide prices",
+		return nil, time.Time{}, fmt.Errorf("%d unreadable %s rows before %s may be hiding prices",
 			q.Limit, q.Pair, timeText(q.Until))
 	}
 	return rounds, reached, nil
 }
 
-// visitRowsWithoutProofs is a faster List. It reports whether the limit was reached.
+// visitRowsWithoutProofs is a faster List that selects only the columns that candles need. It reports whether
+// it reached the limit.
 func (s *Series) visitRowsWithoutProofs(
 	ctx context.Context, q Query, visit func(*consensus.Row),
 ) (bool, error) {
@@ -143,7 +145,7 @@ func (s *Series) visitRowsWithoutProofs(
 	entries := 0
 	err = s.db.run(ctx, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
 		entries++
-		if row, err := selected.Decode(values); err == nil { // List counts the others
+		if row, err := selected.Decode(values); err == nil { // skip unreadable rows; List reports them
 			visit(row)
 		}
 		return nil
@@ -151,10 +153,10 @@ func (s *Series) visitRowsWithoutProofs(
 	return entries == q.Limit, err
 }
 
-// maxNames bounds the networks or pairs that are named.
+// maxNames limits the results of Networks and Pairs.
 const maxNames = 5000
 
-// Networks returns the networks of which the store has rows, in the order of the database.
+// Networks returns the networks that have rows, in the database's sort order.
 func (s *Series) Networks(ctx context.Context) ([]string, error) {
 	networks, err := s.distinct(ctx, "network", "true")
 	if err != nil {
@@ -163,7 +165,7 @@ func (s *Series) Networks(ctx context.Context) ([]string, error) {
 	return networks, nil
 }
 
-// Pairs returns the pairs of which the network has rows, in the order of the database.
+// Pairs returns the pairs that have rows in this network, in the database's sort order.
 func (s *Series) Pairs(ctx context.Context) ([]price.Pair, error) {
 	names, err := s.distinct(ctx, "pair", "network = $1", s.network)
 	if err != nil {
@@ -171,15 +173,15 @@ func (s *Series) Pairs(ctx context.Context) ([]price.Pair, error) {
 	}
 	var pairs []price.Pair
 	for _, name := range names {
-		if pair, err := price.ParsePair(name); err == nil { // other names are junk
+		if pair, err := price.ParsePair(name); err == nil { // skip malformed names
 			pairs = append(pairs, pair)
 		}
 	}
 	return pairs, nil
 }
 
-// distinct returns the values of a column. SELECT DISTINCT would read all rows, so this statement jumps
-// from one value to the next in an index.
+// distinct returns the distinct values of a column. It emulates an index skip scan, because SELECT DISTINCT
+// would read every row.
 func (s *Series) distinct(ctx context.Context, column, where string, arguments ...any) ([]string, error) {
 	if s.db == nil {
 		return nil, nil
@@ -199,15 +201,15 @@ func (s *Series) distinct(ctx context.Context, column, where string, arguments .
 	return names, err
 }
 
-// Ticker has the two prices from which the change of a pair follows. Either may be zero.
+// Ticker holds the two prices needed to compute a pair's change over a range. Either may be zero.
 type Ticker struct {
 	Pair   price.Pair
-	Open   Point // the first price of the range
-	Newest Point // it may be older than the range
+	Open   Point // the first price in the range
+	Newest Point // the latest price, which may predate the range
 }
 
-// Tickers returns a ticker for each pair, for the range from a time up to the present. It reads two or three
-// rows of a pair, however many there are. A price that holds when the range begins is its first price.
+// Tickers returns a ticker for each pair, for the range from since until now. It reads only two or three rows
+// per pair, regardless of the table size. An earlier price that is still current at since is used as Open.
 func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Time) ([]Ticker, error) {
 	const (
 		newest = iota
@@ -224,7 +226,7 @@ func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Tim
 	}
 	found, err := s.lookUp(ctx, pairs, lookups)
 	if err != nil {
-		return nil, fmt.Errorf("read the change of pairs: %w", err)
+		return nil, fmt.Errorf("read price changes: %w", err)
 	}
 	tickers := make([]Ticker, len(pairs))
 	for i, points := range found {
@@ -236,7 +238,8 @@ func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Tim
 	return tickers, nil
 }
 
-// Samples returns for each pair the last price before each of a few times. The caller bounds both lists.
+// Samples returns, for each pair, the last price before each of the given times. The caller must limit the
+// length of both lists.
 func (s *Series) Samples(ctx context.Context, pairs []price.Pair, times []time.Time) ([][]Point, error) {
 	lookups := make([]lookup, len(times))
 	for i, t := range times {
@@ -244,20 +247,20 @@ func (s *Series) Samples(ctx context.Context, pairs []price.Pair, times []time.T
 	}
 	found, err := s.lookUp(ctx, pairs, lookups)
 	if err != nil {
-		return nil, fmt.Errorf("read samples of pairs: %w", err)
+		return nil, fmt.Errorf("read price samples: %w", err)
 	}
 	return found, nil
 }
 
-// lookup finds the first or last price of a range with one probe of an index.
+// lookup finds the first or last price in a range with one index probe.
 type lookup struct {
-	since, until time.Time // as in a Query
-	order        string    // of the rounds: ASC finds the first, DESC the last
+	since, until time.Time // as in Query
+	order        string    // ASC finds the first price, DESC the last
 }
 
 func lastBefore(t time.Time) lookup { return lookup{until: t, order: "DESC"} }
 
-// subquery returns SQL for "TIME PRICE" of the pair in wanted.column1. It passes over some entries first.
+// subquery returns SQL that selects "TIME PRICE" for the pair in wanted.column1, at the offset skipped.
 func (l lookup) subquery(db database, skipped int) string {
 	since, until := boundRange(l.since, l.until)
 	return fmt.Sprintf(`(SELECT %s || ' ' || price FROM prices
@@ -266,8 +269,8 @@ func (l lookup) subquery(db database, skipped int) string {
 		db.timeAsText("round_time"), timeText(since), timeText(until), l.order, skipped)
 }
 
-// lookUp does each lookup for each pair. The result is indexed by pair, then by lookup. That is one
-// statement, and one more for each entry that can't be read and stands before a price.
+// lookUp runs every lookup for every pair. The result is indexed by pair, then by lookup. It uses one
+// statement, plus one more for each unreadable row that precedes a price.
 func (s *Series) lookUp(ctx context.Context, pairs []price.Pair, lookups []lookup) ([][]Point, error) {
 	found := make([][]Point, len(pairs))
 	for i := range found {
@@ -284,10 +287,10 @@ func (s *Series) lookUp(ctx context.Context, pairs []price.Pair, lookups []looku
 			return found, err
 		}
 	}
-	return nil, fmt.Errorf("%d entries of %s can't be read, and may hide prices", maxStatements, unreadable)
+	return nil, fmt.Errorf("%d unreadable %s rows may be hiding prices", maxStatements, unreadable)
 }
 
-// lookupStatement returns a SELECT with a row for each pair: its name, and a value for each lookup.
+// lookupStatement returns a SELECT with one row per pair: the pair's name, then one value per lookup.
 func (s *Series) lookupStatement(pairs []price.Pair, lookups []lookup, skipped int) statement {
 	arguments := []any{s.network}
 	var wanted []string
@@ -304,8 +307,8 @@ func (s *Series) lookupStatement(pairs []price.Pair, lookups []lookup, skipped i
 	return statement{text: text, arguments: arguments}
 }
 
-// fillPoints runs a lookupStatement, and sets the points that are still zero. It returns a pair that has an
-// entry that can't be read, if there is one.
+// fillPoints runs a lookupStatement and fills in the points that are still zero. If it encounters unreadable
+// rows, it returns one of the affected pairs.
 func (s *Series) fillPoints(
 	ctx context.Context, found [][]Point, pairs []price.Pair, st statement,
 ) (unreadable price.Pair, err error) {
@@ -326,11 +329,11 @@ func (s *Series) fillPoints(
 	return unreadable, err
 }
 
-// parsePoint reads "TIME PRICE". It returns the zero value for any other text.
+// parsePoint parses "TIME PRICE". It returns the zero Point for malformed text.
 func parsePoint(text string) Point {
-	blank := strings.LastIndexByte(text, ' ')
-	at, timeErr := input.Time(text[:blank+1])
-	p, priceErr := price.Parse(text[blank+1:])
+	space := strings.LastIndexByte(text, ' ')
+	at, timeErr := input.Time(text[:space+1])
+	p, priceErr := price.Parse(text[space+1:])
 	if timeErr != nil || priceErr != nil {
 		return Point{}
 	}

@@ -43,7 +43,7 @@ func TestSeriesWithUnreadableEntries(t *testing.T) {
 	_, tickersErr := series.Tickers(t.Context(), pairs, begin)
 	_, heldErr := series.HeldAt(t.Context(), "ETH-USD", end)
 	for _, err := range []error{tickersErr, heldErr} {
-		if err == nil || !strings.Contains(err.Error(), "can't be read") ||
+		if err == nil || !strings.Contains(err.Error(), "unreadable") ||
 			strings.Contains(err.Error(), "delete") {
 			t.Errorf("behind many such entries: %v", err)
 		}

@@ -21,39 +21,40 @@ import (
 )
 
 const (
-	// busyWait bounds the wait for the write lock, in milliseconds. Writers hold it for one statement at most.
+	// busyWait limits the wait for the write lock, in milliseconds. Writers hold the lock for only one
+	// statement.
 	busyWait = "15000"
-	// openWait is how long to try to open a file that other processes open at the same time.
+	// openWait is how long to keep trying to open a file that another process has locked.
 	openWait = 15 * time.Second
-	// openRetry is the time between two such tries.
+	// openRetry is the delay between those attempts.
 	openRetry = 10 * time.Millisecond
-	// sqliteOpenTimeout bounds the whole opening. An upgrade of the tables may have to rewrite each row.
+	// sqliteOpenTimeout limits the whole open, including migrations that may rewrite every row.
 	sqliteOpenTimeout = 10 * time.Minute
-	// sqliteCloseTimeout bounds Close. Giving up loses nothing, because each commit was synced.
+	// sqliteCloseTimeout limits Close. Giving up loses nothing, because every commit is synced.
 	sqliteCloseTimeout = 5 * time.Second
-	// checkpointRetry is the time after which a checkpoint is repeated if another connection was in its way.
+	// checkpointRetry is the delay before retrying a checkpoint that another connection blocked.
 	checkpointRetry = time.Second
 )
 
-// sqliteFile is a price store in an SQLite file, which several processes may share.
+// sqliteFile implements database for an SQLite file, which several processes may share.
 type sqliteFile struct {
 	sqliteDialect
 	db       *sql.DB
 	path     string
-	opened   os.FileInfo // the file that was at the path when it was opened
-	queue    *disk.Queue // runs every use of the file, at most maxConns at once
-	retrying atomic.Bool // a later checkpoint is scheduled
+	opened   os.FileInfo // identifies the file that was opened
+	queue    *disk.Queue // runs all file access, up to maxConns jobs at a time
+	retrying atomic.Bool // a checkpoint retry is scheduled
 }
 
-// CheckPriceFile returns an error that wraps global.ErrSchema if this program can't use the SQLite price
-// store at a path, such as that of a later version. It changes nothing. A missing file is no error.
-// It waits for the disk until ctx ends, and for 20 s at most.
+// CheckPriceFile checks, without modifying it, whether this program can use the SQLite database at path. If
+// it can't, for example because a later version wrote the file, the error wraps global.ErrSchema. A missing
+// file is not an error. CheckPriceFile gives up when ctx is canceled or after 20 s.
 func CheckPriceFile(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	err := disk.Do(ctx, func() error { return file.Prices().Check(ctx, path) }, nil)
 	if err != nil {
-		return fmt.Errorf("check price store %s: %w", path, err)
+		return fmt.Errorf("check database %s: %w", path, err)
 	}
 	return nil
 }
@@ -77,16 +78,16 @@ func openSQLite(ctx context.Context, path string) (database, error) {
 	return s, nil
 }
 
-// openSQLiteWhenFree tries again while the file is locked: the change to WAL mode does not wait by itself.
+// openSQLiteWhenFree retries while the file is locked, because switching to WAL mode ignores busy_timeout.
 func openSQLiteWhenFree(ctx context.Context, path string) (*sqliteFile, error) {
 	began := time.Now()
 	for {
 		db, err := file.Open(ctx, path, file.Prices(), "busy_timeout("+busyWait+")")
 		if err == nil {
 			db.SetMaxOpenConns(maxConns)
-			opened, _ := os.Stat(path) // checkSameFile reports an error
+			opened, _ := os.Stat(path) // on failure, checkSameFile reports the error later
 			s := &sqliteFile{db: db, path: path, opened: opened, queue: disk.NewQueue(maxConns)}
-			s.checkpoint(ctx) // the WAL has the new tables, or the rows of a killed node
+			s.checkpoint(ctx) // the WAL may contain new tables, or rows from a node that was killed
 			return s, nil
 		}
 		if !file.HasCode(err, sqlite3.SQLITE_BUSY) || time.Since(began) > openWait {
@@ -118,9 +119,9 @@ func (s *sqliteFile) query(ctx context.Context, st statement, visit visitor) err
 	return rows.each(visit)
 }
 
-// checkpoint puts all rows into the file itself, because people copy that file without its WAL.
+// checkpoint moves all rows from the WAL into the main file, because people often copy that file alone.
 func (s *sqliteFile) checkpoint(ctx context.Context) {
-	busy, _ := file.Checkpoint(ctx, s.db) // after an error the rows are safe in the WAL, until the next insert
+	busy, _ := file.Checkpoint(ctx, s.db) // on error, the rows stay safe in the WAL until the next insert
 	if !busy {
 		return
 	}
@@ -139,27 +140,28 @@ func (s *sqliteFile) retryCheckpoint(ctx context.Context) {
 	}})
 }
 
-// checkSameFile keeps rows out of a deleted file, where they would be lost when the process ends.
+// checkSameFile prevents writes to a deleted or replaced file, where rows would be lost when the process
+// exits.
 func (s *sqliteFile) checkSameFile() error {
 	found, err := os.Stat(s.path)
 	if err != nil || !os.SameFile(found, s.opened) {
-		return fmt.Errorf("%s was deleted or replaced while it is in use: start the node again", s.path)
+		return fmt.Errorf("%s was deleted or replaced while in use; restart the node", s.path)
 	}
 	return nil
 }
 
-// Close also waits for the goroutines that callers have left behind, because they hold the file open.
+// Close also waits for jobs that their callers abandoned, because those jobs keep the file open.
 func (s *sqliteFile) Close() error {
 	limit := disk.Limit{Idle: sqliteCloseTimeout, Total: sqliteCloseTimeout}
 	err := s.queue.Close(context.Background(), limit, s.db.Close)
 	if errors.Is(err, disk.ErrStalled) {
-		return errors.New("close price store: the disk does not answer")
+		return errors.New("close database: timed out waiting for the disk")
 	}
 	return err
 }
 
-// sqliteReader reads a price store in an SQLite file. It opens the file for each statement, so it holds no
-// lock while its caller waits, and nodes may start and stop at any time.
+// sqliteReader implements database for a read-only SQLite file. It reopens the file for each statement, so it
+// holds no lock between statements and nodes can start and stop at any time.
 type sqliteReader struct {
 	sqliteDialect
 	path  string
@@ -192,18 +194,19 @@ func (r *sqliteReader) query(ctx context.Context, st statement, visit visitor) e
 
 func (r *sqliteReader) Close() error { return nil }
 
-// sqliteDialect has the statements and errors of SQLite, for writers and readers.
+// sqliteDialect implements the SQL generation and error handling that sqliteFile and sqliteReader share.
 type sqliteDialect struct{}
 
-// readStatement looks up each pair in its own round. CROSS JOIN makes that one probe of an index for each.
+// readStatement looks up each pair in its own round. CROSS JOIN fixes the join order, so each lookup is one
+// index probe.
 func (sqliteDialect) readStatement(own []consensus.Row, also []string, selected *columns.Set) statement {
-	places := map[string]map[price.Pair]string{} // own ids by round and pair
+	ownIDs := map[string]map[price.Pair]string{} // the writer's own IDs, by round and pair
 	for i := range own {
 		round := timeText(own[i].RoundTime.Time)
-		if places[round] == nil {
-			places[round] = map[price.Pair]string{}
+		if ownIDs[round] == nil {
+			ownIDs[round] = map[price.Pair]string{}
 		}
-		places[round][own[i].Pair] = own[i].ID.String()
+		ownIDs[round][own[i].Pair] = own[i].ID.String()
 	}
 	text := fmt.Sprintf(`SELECT %[1]s FROM prices WHERE rowid IN (
 			SELECT prices.rowid
@@ -215,7 +218,7 @@ func (sqliteDialect) readStatement(own []consensus.Row, also []string, selected 
 		UNION ALL
 		SELECT %[1]s FROM prices WHERE id IN (SELECT value FROM json_each($3))`,
 		selected, 2*len(own))
-	return statement{text: text, arguments: []any{networkOf(own), jsonText(places), jsonText(also)}}
+	return statement{text: text, arguments: []any{networkOf(own), jsonText(ownIDs), jsonText(also)}}
 }
 
 func (sqliteDialect) insertStatement(rows []consensus.Row, returned *columns.Set) statement {
@@ -238,7 +241,7 @@ func (sqliteDialect) timeAsText(expression string) string { return expression }
 
 func (sqliteDialect) classify(err error) errorKind {
 	if file.HasCode(err, sqlite3.SQLITE_CONSTRAINT, sqlite3.SQLITE_TOOBIG, sqlite3.SQLITE_MISMATCH) {
-		return rowRefused
+		return rowRejected
 	}
 	return otherError
 }
@@ -247,8 +250,8 @@ func (sqliteDialect) Rights(context.Context) (excess, missing []string, err erro
 	return nil, nil, nil
 }
 
-// result holds all rows of a statement, whose LIMIT bounds them. Visitors write to the caller's variables, so
-// they can't run in a disk job: the job may outlive the caller.
+// result buffers all rows of a statement, bounded by its LIMIT. Visitors write to the caller's variables, so
+// they can't run inside a disk job, which may outlive the caller.
 type result [][][]byte
 
 func (r result) each(visit visitor) error {
@@ -260,7 +263,7 @@ func (r result) each(visit visitor) error {
 	return nil
 }
 
-// querySQLite runs a statement. It blocks for as long as the disk does.
+// querySQLite runs a statement. It blocks indefinitely if the disk hangs.
 func querySQLite(ctx context.Context, db *sql.DB, st statement) (all result, err error) {
 	rows, err := db.QueryContext(ctx, strings.ReplaceAll(st.text, "$", "?"), st.arguments...)
 	if err != nil {

@@ -175,13 +175,13 @@ func TestReaderRefuses(t *testing.T) {
 	for want, spoil := range map[string]func(path string){
 		"no such file":       func(path string) { noError(t, os.Remove(path)) },
 		"copy the -wal":      func(path string) { noError(t, os.Truncate(path, 0)) },
-		"make it again":      func(path string) { noError(t, os.Truncate(path, 8192)) },
-		"want the prices.db": func(path string) { noError(t, os.WriteFile(path, []byte("time,close\n"), 0o600)) },
+		"take a new one":     func(path string) { noError(t, os.Truncate(path, 8192)) },
+		"a node's prices.db": func(path string) { noError(t, os.WriteFile(path, []byte("time,close\n"), 0o600)) },
 		"no tables":          run("DROP TABLE prices; DROP TABLE price_store; DROP TABLE gossip_price_versions"),
-		"journal of a node":  run("PRAGMA application_id = 0x67506a32"),
+		"a node's journal":   run("PRAGMA application_id = 0x67506a32"),
 		"another program":    run("PRAGMA application_id = 1"),
 		"later version":      run("PRAGMA user_version = 99"),
-		"is a folder": func(path string) {
+		"is a directory": func(path string) {
 			noError(t, os.Remove(path))
 			noError(t, os.Mkdir(path, 0o700))
 		},

@@ -16,8 +16,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// Bouncer starts PgBouncer in transaction mode before the server, and returns the server as its clients see
-// it. It lets in the owner, and the users of these URLs. Without pgbouncer in PATH the test is skipped.
+// Bouncer starts PgBouncer in transaction mode in front of s and returns a Server that connects through it.
+// PgBouncer admits the superuser and the users in the given URLs. The test is skipped if pgbouncer is not in
+// PATH.
 func (s *Server) Bouncer(t testing.TB, users ...string) *Server {
 	t.Helper()
 	binary, err := exec.LookPath("pgbouncer")
@@ -30,25 +31,25 @@ func (s *Server) Bouncer(t testing.TB, users ...string) *Server {
 		password, _ := user.Password()
 		logins += fmt.Sprintf("%q %q\n", user.Username(), password)
 	}
-	folder := socketFolder(t)
-	settings := filepath.Join(folder, "settings")
-	loginFile := filepath.Join(folder, "logins")
+	dir := socketDir(t)
+	settings := filepath.Join(dir, "settings")
+	loginFile := filepath.Join(dir, "logins")
 	writeFile(t, loginFile, logins)
 	writeFile(t, settings, fmt.Sprintf("[databases]\n* = host=%s port=%s\n[pgbouncer]\n"+
 		"pool_mode = transaction\nlisten_addr =\nlisten_port = %[2]s\nunix_socket_dir = %s\n"+
-		"auth_type = trust\nauth_file = %s\n", s.folder(), s.port(), folder, loginFile))
-	as := unprivileged(t, folder, settings, loginFile)
+		"auth_type = trust\nauth_file = %s\n", s.dir(), s.port(), dir, loginFile))
+	as := unprivileged(t, dir, settings, loginFile)
 	log := serve(t, as, "TERM", []string{binary, settings})
-	bouncer := serverAt(folder, s.port())
+	bouncer := serverAt(dir, s.port())
 	bouncer.await(t, log)
 	return bouncer
 }
 
-// Pooler returns the server behind a pooler that drops all start-up parameters but user and database. Users
-// may log in as ROLE.PROJECT: it passes on the role.
+// Pooler returns a Server that connects to s through a fake pooler. The pooler drops all startup parameters
+// except user and database. It accepts user names of the form ROLE.PROJECT and forwards only ROLE.
 func (s *Server) Pooler(t testing.TB) *Server {
 	t.Helper()
-	pooler := serverAt(socketFolder(t), s.port())
+	pooler := serverAt(socketDir(t), s.port())
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "unix", pooler.socket())
 	if err != nil {
 		t.Fatal(err)
@@ -60,7 +61,7 @@ func (s *Server) Pooler(t testing.TB) *Server {
 			if err != nil {
 				return
 			}
-			running.Go(func() { s.passOn(t, client) })
+			running.Go(func() { s.proxy(t, client) })
 		}
 	})
 	t.Cleanup(func() {
@@ -70,8 +71,8 @@ func (s *Server) Pooler(t testing.TB) *Server {
 	return pooler
 }
 
-// passOn serves one client of a pooler, until one side hangs up or the test is over.
-func (s *Server) passOn(t testing.TB, client net.Conn) {
+// proxy forwards one client connection until either side closes it or the test ends.
+func (s *Server) proxy(t testing.TB, client net.Conn) {
 	defer func() { _ = client.Close() }()
 	_ = client.SetDeadline(time.Now().Add(startTimeout))
 	first, err := pgproto3.NewBackend(client, client).ReceiveStartupMessage()
@@ -88,7 +89,7 @@ func (s *Server) passOn(t testing.TB, client net.Conn) {
 		return
 	}
 	message, _ := first.Encode(nil) // it was just decoded
-	_, _ = server.Write(message)    // the copies see a failure too
+	_, _ = server.Write(message)    // a failure also ends the copies below
 	ended := make(chan struct{}, 2)
 	copyAll := func(to, from net.Conn) {
 		_, _ = io.Copy(to, from)
@@ -103,12 +104,12 @@ func (s *Server) passOn(t testing.TB, client net.Conn) {
 	_ = server.Close()
 }
 
-// Through returns a URL of another server with the address of this one, such as a Pooler before it.
+// Through rewrites a database URL so that it connects through s, which is typically a Pooler or a Bouncer.
 func (s *Server) Through(t testing.TB, address string) string {
 	t.Helper()
 	u := parse(t, address)
 	query := u.Query()
-	query.Set("host", s.folder())
+	query.Set("host", s.dir())
 	u.RawQuery = query.Encode()
 	return u.String()
 }

@@ -1,6 +1,8 @@
-// Package postgrestest gives tests a real Postgres server, each test a database of its own. The server's binaries are in
-// the folder that TEST_POSTGRESBIN names, in PATH, or in /usr/lib/postgresql/*/bin, the highest version first. Where
-// there are none a test fails; with -short it is skipped.
+// Package postgrestest runs a real Postgres server for tests and gives each test its own database.
+//
+// It looks for the server binaries in the directory named by TEST_POSTGRESBIN, then in PATH, then in
+// /usr/lib/postgresql/*/bin (highest version first). If there are none, the test fails, or is skipped with
+// -short.
 package postgrestest
 
 import (
@@ -22,24 +24,26 @@ import (
 )
 
 const (
-	startTimeout = 60 * time.Second      // of initdb, and of the wait until the server answers
-	pollInterval = 20 * time.Millisecond // of that wait
-	socketPort   = "5432"                // in the name of a socket
+	startTimeout = 60 * time.Second      // for initdb, and again for the server to accept connections
+	pollInterval = 20 * time.Millisecond // between connection attempts during startup
+	socketPort   = "5432"                // only used in the socket's file name
 )
 
-// Server is a Postgres server for the time of one test and its subtests. Its owner's role needs no password, others do.
-type Server struct{ admin url.URL } // of a database from which others can be created
+// Server is a Postgres server that runs for the duration of a test and its subtests. The superuser needs no
+// password; other roles do.
+type Server struct{ admin url.URL } // admin is used to create databases
 
-// Start returns a server that runs until t, with its subtests, is over. Starting one takes about two seconds, so tests
-// share it: one top-level test calls Start and its parallel subtests call Database. Options are those of postgres, such
-// as "-c", "fsync=on"; without them it is fast and forgets all in a power cut.
+// Start starts a server that runs until t and its subtests finish. Startup takes about two seconds, so share
+// the server: call Start in a top-level test and Database in its parallel subtests. options are passed to
+// postgres, for example "-c", "fsync=on". By default, durability is turned off for speed.
 func Start(t testing.TB, options ...string) *Server {
 	t.Helper()
 	return start(t, socketPort, options)
 }
 
-// access lets the owner of all in without a password. StartTCP describes the rules for TCP.
-const access = `local all postgres trust
+// hbaConf is the server's pg_hba.conf. It trusts the superuser on the Unix socket. See StartTCP for the TCP
+// rules.
+const hbaConf = `local all postgres trust
 local all all scram-sha-256
 hostssl all cert_node all cert
 host all all all scram-sha-256
@@ -48,10 +52,10 @@ host all all all scram-sha-256
 func start(t testing.TB, port string, options []string) *Server {
 	t.Helper()
 	bin := binaries(t)
-	folder := socketFolder(t)
-	data, rules := filepath.Join(folder, "data"), filepath.Join(folder, "access")
-	writeFile(t, rules, access)
-	as := unprivileged(t, folder, rules)
+	dir := socketDir(t)
+	data, rules := filepath.Join(dir, "data"), filepath.Join(dir, "access")
+	writeFile(t, rules, hbaConf)
+	as := unprivileged(t, dir, rules)
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	initdb := exec.CommandContext(ctx, filepath.Join(bin, "initdb"), "--pgdata", data, "--username", "postgres",
@@ -61,57 +65,59 @@ func start(t testing.TB, port string, options []string) *Server {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
 	log := serve(t, as, "INT", append([]string{
-		filepath.Join(bin, "postgres"), "-D", data, "-k", folder, "-c", "listen_addresses=", "-c", "port=" + port,
+		filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-c", "listen_addresses=", "-c", "port=" + port,
 		"-c", "fsync=off", "-c", "synchronous_commit=off", "-c", "full_page_writes=off",
 		"-c", "max_connections=200", "-c", "hba_file=" + rules,
 	}, options...))
-	s := serverAt(folder, port)
+	s := serverAt(dir, port)
 	s.await(t, log)
 	return s
 }
 
-// socketFolder returns a folder for the time of a test. A socket's path has room for 107 characters, and
-// t.TempDir() is too long.
-func socketFolder(t testing.TB) string {
+// socketDir returns a temporary directory that is removed when the test ends. Paths from t.TempDir can exceed
+// the 107-character limit for a Unix socket.
+func socketDir(t testing.TB) string {
 	t.Helper()
-	folder, err := os.MkdirTemp("", "pg")
+	dir, err := os.MkdirTemp("", "pg")
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = os.RemoveAll(folder) })
-	return folder
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
 }
 
-func serverAt(folder, port string) *Server {
+func serverAt(dir, port string) *Server {
 	return &Server{url.URL{
 		Scheme: "postgres", User: url.User("postgres"), Path: "/postgres",
-		RawQuery: url.Values{"host": {folder}, "port": {port}}.Encode(),
+		RawQuery: url.Values{"host": {dir}, "port": {port}}.Encode(),
 	}}
 }
 
-func (s *Server) folder() string { return s.admin.Query().Get("host") }
+func (s *Server) dir() string { return s.admin.Query().Get("host") }
 
 func (s *Server) port() string { return s.admin.Query().Get("port") }
 
-func (s *Server) socket() string { return filepath.Join(s.folder(), ".s.PGSQL."+s.port()) }
+func (s *Server) socket() string { return filepath.Join(s.dir(), ".s.PGSQL."+s.port()) }
 
-// await ends the test with the server's log, unless the server answers in time.
+// await waits for the server to accept connections. On a timeout, it fails the test and prints the server
+// log.
 func (s *Server) await(t testing.TB, log string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	if err := waitFor(ctx, s.admin.String()); err != nil {
 		text, _ := os.ReadFile(log)
-		t.Fatalf("the server does not answer: %v\n%s", err, text)
+		t.Fatalf("the server did not accept connections: %v\n%s", err, text)
 	}
 }
 
-// serve starts the server, stops it by a signal when t is over, and returns the path of its log.
+// serve starts a server process and returns the path of its log. The process is stopped with signal when the
+// test ends.
 func serve(t testing.TB, as *syscall.SysProcAttr, signal string, command []string) (log string) {
 	t.Helper()
-	// It runs until its standard input ends: when the test says so, or when the test's process dies.
+	// The wrapper stops the server when its stdin closes, which also happens if the test process dies.
 	script := `"$0" "$@" </dev/null & server=$!; cat >/dev/null; kill -` + signal + ` $server; wait $server`
-	// Not t.Context(): that ends before the clean-up, which stops the server gently.
+	// t.Context is canceled before the cleanup runs, which would prevent a graceful shutdown.
 	server := exec.CommandContext(context.WithoutCancel(t.Context()), "sh", append([]string{"-c", script}, command...)...)
 	server.SysProcAttr = as
 	file, err := os.Create(filepath.Join(t.TempDir(), "server.log"))
@@ -133,7 +139,8 @@ func serve(t testing.TB, as *syscall.SysProcAttr, signal string, command []strin
 	return file.Name()
 }
 
-// unprivileged returns how to run the server, which refuses to run as root, as another user, and gives them the paths.
+// unprivileged returns the process attributes for running a server, which won't start as root. If the test
+// runs as root, it picks another user and makes that user the owner of paths.
 func unprivileged(t testing.TB, paths ...string) *syscall.SysProcAttr {
 	t.Helper()
 	if os.Geteuid() != 0 {
@@ -144,12 +151,12 @@ func unprivileged(t testing.TB, paths ...string) *syscall.SysProcAttr {
 		other, err = user.Lookup("nobody")
 	}
 	if err != nil {
-		t.Fatalf("find a user that is not root: %v", err)
+		t.Fatalf("find a non-root user: %v", err)
 	}
 	uid, uidErr := strconv.ParseUint(other.Uid, 10, 32)
 	gid, gidErr := strconv.ParseUint(other.Gid, 10, 32)
 	if uidErr != nil || gidErr != nil {
-		t.Fatalf("user %s has no numeric ids", other.Username)
+		t.Fatalf("user %s has a non-numeric UID or GID", other.Username)
 	}
 	for _, path := range paths {
 		if err := os.Chown(path, int(uid), int(gid)); err != nil {
@@ -159,7 +166,7 @@ func unprivileged(t testing.TB, paths ...string) *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}}
 }
 
-// waitFor asks the server until it answers.
+// waitFor polls the server until it accepts a connection.
 func waitFor(ctx context.Context, address string) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -176,7 +183,8 @@ func waitFor(ctx context.Context, address string) error {
 	}
 }
 
-// binaries returns the folder with initdb and postgres, or ends the test.
+// binaries returns the directory that contains initdb and postgres. If there is none, it fails or skips the
+// test.
 func binaries(t testing.TB) string {
 	t.Helper()
 	if bin := os.Getenv("TEST_POSTGRESBIN"); bin != "" {
@@ -185,26 +193,26 @@ func binaries(t testing.TB) string {
 	if path, err := exec.LookPath("postgres"); err == nil {
 		return filepath.Dir(path)
 	}
-	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin") // errs on a bad pattern only
+	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin") // only fails for a bad pattern
 	if len(found) > 0 {
-		return slices.Max(found) // two digits
+		return slices.Max(found) // two-digit versions sort correctly as strings
 	}
 	if testing.Short() {
 		t.Skip("no Postgres binaries")
 	}
-	t.Fatal("no Postgres: set TEST_POSTGRESBIN (folder with initdb and postgres), or install the Debian package postgresql; " +
-		"-short skips these tests")
+	t.Fatal("no Postgres binaries found: install the Debian package postgresql, set TEST_POSTGRESBIN to the " +
+		"directory with initdb and postgres, or skip these tests with -short")
 	return ""
 }
 
-// Database makes an empty database and returns its URL.
+// Database creates an empty database and returns its URL.
 func (s *Server) Database(t testing.TB) string {
 	t.Helper()
 	own := s.admin
 	name := "gossip_price_test_" + strings.ToLower(rand.Text())
 	own.Path = "/" + name
 	query := own.Query()
-	query.Set("connect_timeout", "60") // a busy machine is not a server that is away
+	query.Set("connect_timeout", "60") // don't mistake a busy machine for an outage
 	own.RawQuery = query.Encode()
 	conn, err := pgx.Connect(t.Context(), s.admin.String())
 	if err != nil {
@@ -217,7 +225,8 @@ func (s *Server) Database(t testing.TB) string {
 	return own.String()
 }
 
-// NodeDatabase is Database with a second URL: that of a role for nodes, with a password. The role is not made.
+// NodeDatabase is like Database but also returns a URL, with a password, for a node role. It does not create
+// the role.
 func (s *Server) NodeDatabase(t testing.TB) (owner, node string) {
 	t.Helper()
 	owner = s.Database(t)

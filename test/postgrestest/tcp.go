@@ -15,10 +15,10 @@ import (
 	"time"
 )
 
-// Certificate is a self-signed certificate, so it is its own authority. Both fields are paths of PEM files.
+// Certificate is a self-signed certificate that serves as its own CA. Both fields are paths of PEM files.
 type Certificate struct{ Cert, Key string }
 
-// NewCertificate makes a certificate of a user, or of a server on the loopback addresses.
+// NewCertificate generates a certificate for the named user, or for a server on the loopback addresses.
 func NewCertificate(t testing.TB, name string) Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -39,22 +39,22 @@ func NewCertificate(t testing.TB, name string) Certificate {
 	if err != nil {
 		t.Fatal(err)
 	}
-	folder := socketFolder(t)
-	c := Certificate{Cert: filepath.Join(folder, "cert.pem"), Key: filepath.Join(folder, "key.pem")}
+	dir := socketDir(t)
+	c := Certificate{Cert: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
 	writeFile(t, c.Cert, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signed})))
 	writeFile(t, c.Key, string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})))
-	unprivileged(t, folder, c.Cert, c.Key)
+	unprivileged(t, dir, c.Cert, c.Key)
 	return c
 }
 
-// StartTCP is Start for a server that also listens on a loopback address. It returns that as HOST:PORT.
-// There, the user cert_node needs a client certificate, and the others need a password.
-// If the machine lacks the address, the test is skipped.
+// StartTCP is like Start, but the server also listens on the loopback address ip. Over TCP, the user
+// cert_node authenticates with a client certificate and all other users with a password. The test is skipped
+// if the machine doesn't have that address.
 func StartTCP(t testing.TB, ip string, options ...string) (server *Server, hostPort string) {
 	t.Helper()
 	free, err := new(net.ListenConfig).Listen(t.Context(), "tcp", net.JoinHostPort(ip, "0"))
 	if err != nil {
-		t.Skipf("no address %s: %v", ip, err)
+		t.Skipf("cannot listen on %s: %v", ip, err)
 	}
 	hostPort = free.Addr().String()
 	_ = free.Close()
@@ -62,8 +62,8 @@ func StartTCP(t testing.TB, ip string, options ...string) (server *Server, hostP
 	return start(t, port, append([]string{"-c", "listen_addresses=" + ip}, options...)), hostPort
 }
 
-// BlackHole returns the HOST:PORT of a loopback address that answers no attempt to connect, like a machine
-// without power. It is a listener whose queue is full.
+// BlackHole returns a loopback HOST:PORT where connection attempts time out, as if the machine were powered
+// off. It works by filling a listener's accept queue.
 func BlackHole(t testing.TB) string {
 	t.Helper()
 	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
@@ -80,7 +80,7 @@ func BlackHole(t testing.TB) string {
 	name, _ := syscall.Getsockname(socket)
 	bound, ok := name.(*syscall.SockaddrInet4)
 	if !ok {
-		t.Fatalf("the listener has the address %v", name)
+		t.Fatalf("unexpected listener address %v", name)
 	}
 	address := net.JoinHostPort("127.0.0.1", strconv.Itoa(bound.Port))
 	dialer := net.Dialer{Timeout: 500 * time.Millisecond}
@@ -91,6 +91,6 @@ func BlackHole(t testing.TB) string {
 		}
 		t.Cleanup(func() { _ = conn.Close() })
 	}
-	t.Skip("the queue of a listener does not fill on this system")
+	t.Skip("cannot fill a listener's accept queue on this system")
 	return ""
 }

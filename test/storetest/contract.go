@@ -17,20 +17,20 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// network is that of the contract, firstRound the first one of its tests.
+// The network name and first round used throughout the suite.
 const (
 	network    = "contract"
 	firstRound = 1_763_800_200
 )
 
-// Run checks the contract of store.Prices. fresh returns the URL of a new, empty store for each subtest, and exec runs
-// a statement on a store past the contract, as its owner could.
+// Run runs the conformance suite for store.Prices. fresh returns the URL of a new, empty database for each
+// subtest. exec runs SQL directly on a database, as its owner could.
 func Run(t *testing.T, fresh func(t *testing.T) string, exec func(t *testing.T, url, statement string)) {
 	t.Helper()
 	for name, test := range map[string]func(*testing.T, store.Prices, func(statement string)){
-		"empty": empty, "exact": exact, "insert": insert, "refused": refused, "list": list, "two rows": twoRows,
-		"read": read, "junk": junk, "follow": follow, "several writers": severalWriters, "cancelled": cancelled,
-		"many rounds": manyRounds, "crowded place": crowdedPlace,
+		"empty": empty, "exact": exact, "insert": insert, "refused": rejected, "list": list, "two rows": twoRows,
+		"read": read, "junk": unreadableRows, "follow": follow, "several writers": severalWriters, "cancelled": canceled,
+		"many rounds": manyRounds, "crowded place": crowdedSlot,
 		"candles": candles, "late row": lateRow, "tickers": tickers,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func Run(t *testing.T, fresh func(t *testing.T) string, exec func(t *testing.T, 
 	}
 }
 
-// rows returns a row for each pair of n rounds, the newest rounds first.
+// rows returns a row for each pair in each of n rounds, newest rounds first.
 func rows(t *testing.T, n int, pairs ...price.Pair) []consensus.Row {
 	t.Helper()
 	w := NewNetwork(t, network, 3, 2)
@@ -74,7 +74,7 @@ func mustInsert(t *testing.T, prices store.Prices, rows []consensus.Row) {
 	}
 }
 
-// all lists by pages of a length.
+// all collects every page of a query.
 func all(t *testing.T, prices store.Prices, q store.Query) (list []consensus.Row, junk int) {
 	t.Helper()
 	for page, err := range store.Pages(t.Context(), prices.List, q) {
@@ -100,7 +100,7 @@ func empty(t *testing.T, prices store.Prices, _ func(string)) {
 		t.Errorf("Check = %q, then %q, %v", id, again, err)
 	}
 	if done, err := prices.Insert(t.Context(), nil); err != nil || len(done.New) > 0 {
-		t.Errorf("insert of nothing: %v, %v", done, err)
+		t.Errorf("empty insert: %v, %v", done, err)
 	}
 	if page, err := prices.List(t.Context(), store.Query{}); err != nil || !reflect.DeepEqual(page, store.Page{}) {
 		t.Errorf("List = %v, %v", page, err)
@@ -110,7 +110,7 @@ func empty(t *testing.T, prices store.Prices, _ func(string)) {
 	}
 }
 
-// exact stores values at the edges of what a row holds and wants all of them back, and the proofs with them.
+// exact checks that extreme values, and their proofs, survive a round trip.
 func exact(t *testing.T, prices store.Prices, _ func(string)) {
 	w := NewNetwork(t, network, 2, 2)
 	before := time.Now()
@@ -141,7 +141,7 @@ func exact(t *testing.T, prices store.Prices, _ func(string)) {
 	}
 }
 
-// insert wants each row once, whoever else brings it.
+// insert checks that rows that already exist are skipped.
 func insert(t *testing.T, prices store.Prices, _ func(string)) {
 	rows := rows(t, 3, Pairs(store.MaxInsert/2)...) // two statements
 	mustInsert(t, prices, rows[1:])
@@ -150,29 +150,29 @@ func insert(t *testing.T, prices store.Prices, _ func(string)) {
 		t.Errorf("%d new rows, %v; want the one that was missing", len(done.New), err)
 	}
 	if row, err := prices.Price(t.Context(), rows[0].ID); err != nil || !row.CreatedTime.Equal(done.Created) {
-		t.Errorf("created %v, %v; Insert said %v", row, err, done.Created)
+		t.Errorf("created %v, %v; Insert returned %v", row, err, done.Created)
 	}
 }
 
-// refused has the store refuse one of many rows, and then all: the others are stored, and a store that takes none is
-// not asked for each.
-func refused(t *testing.T, prices store.Prices, _ func(string)) {
+// rejected checks that one rejected row doesn't block the others, and that Insert stops retrying row by row
+// when the database rejects them all.
+func rejected(t *testing.T, prices store.Prices, _ func(string)) {
 	rows := rows(t, 1, Pairs(3*100)...)
 	rows[7].RoundTime.Time = time.Now().Add(2 * time.Hour) // "CHECK (round_time < created_time + 1 hour)"
 	done, err := prices.Insert(t.Context(), rows[:50])
 	if err != nil || len(done.New) != 49 || len(done.Refused) != 1 || done.Refused[rows[7].ID] == "" {
-		t.Errorf("%d rows new, refused %v, %v", len(done.New), done.Refused, err)
+		t.Errorf("%d rows new, rejected %v, %v", len(done.New), done.Refused, err)
 	}
 	for i := range rows {
 		rows[i].RoundTime = rows[7].RoundTime
 	}
 	if done, err := prices.Insert(t.Context(), rows[50:]); err == nil || len(done.New) > 0 || len(done.Refused) != 100 {
-		t.Errorf("%d rows new, %d refused, %v; want an error after 100", len(done.New), len(done.Refused), err)
+		t.Errorf("%d rows new, %d rejected, %v; want an error after 100", len(done.New), len(done.Refused), err)
 	}
 }
 
 func list(t *testing.T, prices store.Prices, _ func(string)) {
-	rows := rows(t, 12, "BTC-USD", "ETH-USD", "SOL-USD") // as List returns them
+	rows := rows(t, 12, "BTC-USD", "ETH-USD", "SOL-USD") // in List order
 	mustInsert(t, prices, slices.Concat(rows[20:], rows[:20]))
 	mustInsert(t, prices, Rows(NewNetwork(t, "other", 1, 1).Certify(t, firstRound, 1), "other"))
 	start := func(i int) time.Time { return time.Unix(firstRound+int64(i), 0) }
@@ -199,17 +199,16 @@ func list(t *testing.T, prices store.Prices, _ func(string)) {
 		for _, limit := range []int{0, 1, 4, len(test.want), 100} {
 			test.query.Limit = limit
 			if got, _ := all(t, prices, test.query); !slices.Equal(ids(got), ids(test.want)) {
-				t.Errorf("%s by %d: %d rows, want %d, or another order", name, limit, len(got), len(test.want))
+				t.Errorf("%s with limit %d: wrong rows or order; got %d rows, want %d", name, limit, len(got), len(test.want))
 			}
 		}
 	}
 	if _, err := prices.List(t.Context(), store.Query{Below: "x"}); !errors.Is(err, global.ErrMalformed) {
-		t.Errorf("a broken cursor: %v", err)
+		t.Errorf("malformed cursor: %v", err)
 	}
 }
 
-// twoRows wants of two rows for a pair and round that first which readers take: "the lower created_time, then the lower
-// id".
+// twoRows checks that rows for the same pair and round are listed by created_time, then by ID (rule 8.6).
 func twoRows(t *testing.T, prices store.Prices, _ func(string)) {
 	w := NewNetwork(t, network, 3, 2)
 	var rows []consensus.Row
@@ -217,40 +216,40 @@ func twoRows(t *testing.T, prices store.Prices, _ func(string)) {
 		rows = append(rows, w.Certify(t, firstRound, base+1).Row(network, "ETH-USD"))
 	}
 	mustInsert(t, prices, rows[:2])
-	<-time.After(2 * time.Millisecond) // created_time has milliseconds
+	<-time.After(2 * time.Millisecond) // created_time has millisecond precision
 	mustInsert(t, prices, rows[2:])
 	if rows[0].ID.String() > rows[1].ID.String() {
 		rows[0], rows[1] = rows[1], rows[0]
 	}
 	for limit := range 3 {
 		if got, _ := all(t, prices, store.Query{Network: network, Limit: limit}); !slices.Equal(ids(got), ids(rows)) {
-			t.Errorf("by %d: %v, want %v", limit, ids(got), ids(rows))
+			t.Errorf("limit %d: %v, want %v", limit, ids(got), ids(rows))
 		}
 	}
 }
 
-// read asks as a writer does: "rows under its own ids first, at most twice as many as it has prices".
+// read checks that Read prefers rows with the writer's own IDs, and returns at most two rows per price.
 func read(t *testing.T, prices store.Prices, exec func(string)) {
 	w := NewNetwork(t, network, 3, 2)
 	own := w.Certify(t, firstRound, 1).Row(network, "ETH-USD")
 	if found, err := prices.Read(t.Context(), []consensus.Row{own}, nil); err != nil || len(found) > 0 {
-		t.Errorf("%v in an empty store, %v", found, err)
+		t.Errorf("%v in an empty database, %v", found, err)
 	}
-	for base := range 5 { // of other certificates, other pairs, and another round
+	for base := range 5 { // rows from other certificates, including another pair
 		mustInsert(t, prices, Rows(w.Certify(t, firstRound, base+2, "BTC-USD", "ETH-USD"), network))
 	}
 	later := w.Certify(t, firstRound+1, 1).Row(network, "ETH-USD")
 	mustInsert(t, prices, []consensus.Row{later, own})
 	found, err := prices.Read(t.Context(), []consensus.Row{own}, []string{later.ID.String(), "nothing", `"\` + "\t"})
 	if err != nil || len(found) != 3 {
-		t.Fatalf("%v, %v; want the own row, one other and the later one", found, err)
+		t.Fatalf("%v, %v; want the writer's own row, one other row and the later row", found, err)
 	}
 	if row := found[0].Row; row.Pair != "ETH-USD" || row.Round() != firstRound || row.ID == own.ID {
-		t.Errorf("%v comes first, want the one that was there first", row)
+		t.Errorf("%v comes first, want the oldest row", row)
 	}
 	isOwn := func(f store.Found) bool { return f.ID == own.ID.String() && f.Row.Price == own.Price }
 	if !slices.ContainsFunc(found, isOwn) {
-		t.Errorf("%v has not the own row", found)
+		t.Errorf("%v does not include the writer's own row", found)
 	}
 	const odd = "two\nlines"
 	exec("UPDATE prices SET id = '" + odd + "' WHERE id = '" + later.ID.String() + "'")
@@ -259,8 +258,8 @@ func read(t *testing.T, prices store.Prices, exec func(string)) {
 	}
 }
 
-// manyRounds has one waiting price in each of ten rounds, and rows of other certificates for all pairs.
-// The writer would add a second row for each price that Read misses.
+// manyRounds checks Read with one pending price in each of ten rounds, when other certificates have already
+// stored all pairs. The writer would insert a duplicate for any price that Read missed.
 func manyRounds(t *testing.T, prices store.Prices, _ func(string)) {
 	w := NewNetwork(t, network, 1, 1)
 	pairs := Pairs(10)
@@ -276,9 +275,9 @@ func manyRounds(t *testing.T, prices store.Prices, _ func(string)) {
 	mustFind(t, prices, own, want, len(want))
 }
 
-// crowdedPlace has many false rows for the first and the last of ten pairs, and a few for another one.
-// They are older than the true rows, and must not hide those of other pairs or the writer's own.
-func crowdedPlace(t *testing.T, prices store.Prices, exec func(string)) {
+// crowdedSlot inserts many invalid rows for the first and last of ten pairs, and a few for a third. Although
+// they are older than the valid rows, they must not hide the writer's own rows or the rows of other pairs.
+func crowdedSlot(t *testing.T, prices store.Prices, exec func(string)) {
 	w := NewNetwork(t, network, 1, 1)
 	own := Rows(w.Certify(t, firstRound, 1, Pairs(10)...), network)
 	rivals := Rows(w.Certify(t, firstRound, 100, Pairs(10)...), network)
@@ -297,7 +296,7 @@ func crowdedPlace(t *testing.T, prices store.Prices, exec func(string)) {
 	mustFind(t, prices, own, want, 2*len(own))
 }
 
-// mustFind checks that Read returns count entries for own, and that the wanted rows are among them.
+// mustFind checks that Read returns count rows for own, including all rows in want.
 func mustFind(t *testing.T, prices store.Prices, own, want []consensus.Row, count int) {
 	t.Helper()
 	found, err := prices.Read(t.Context(), own, nil)
@@ -311,8 +310,8 @@ func mustFind(t *testing.T, prices store.Prices, own, want []consensus.Row, coun
 	}
 }
 
-// junk has entries that are no rows: they are left out of listings and counted, and end none.
-func junk(t *testing.T, prices store.Prices, exec func(string)) {
+// unreadableRows checks that List skips and counts unreadable rows, and continues past them.
+func unreadableRows(t *testing.T, prices store.Prices, exec func(string)) {
 	rows := rows(t, 12)
 	mustInsert(t, prices, rows)
 	for i, change := range []string{
@@ -325,7 +324,7 @@ func junk(t *testing.T, prices store.Prices, exec func(string)) {
 	for _, limit := range []int{1, 3, 100} {
 		got, junk := all(t, prices, store.Query{Network: network, Limit: limit})
 		if !slices.Equal(ids(got), ids(rows)) || junk != 8 {
-			t.Errorf("by %d: %d rows and %d of junk, want 4 and 8", limit, len(got), junk)
+			t.Errorf("limit %d: %d readable and %d unreadable rows, want 4 and 8", limit, len(got), junk)
 		}
 	}
 }
@@ -339,7 +338,7 @@ func follow(t *testing.T, prices store.Prices, _ func(string)) {
 	}
 	f := store.Follow(prices, store.Query{Network: network}, shown.Rows)
 	for _, want := range [][]consensus.Row{nil, rows[4:8], nil, rows[:4]} {
-		<-time.After(2 * time.Millisecond) // created_time has milliseconds
+		<-time.After(2 * time.Millisecond) // created_time has millisecond precision
 		mustInsert(t, prices, want)
 		got, err := f.Next(t.Context())
 		if err != nil || !slices.Equal(ids(got), ids(want)) {
@@ -348,7 +347,7 @@ func follow(t *testing.T, prices store.Prices, _ func(string)) {
 	}
 }
 
-// severalWriters insert the same rows at once: each is new to one of them.
+// severalWriters checks that when writers insert the same rows concurrently, each row is new to exactly one.
 func severalWriters(t *testing.T, prices store.Prices, _ func(string)) {
 	rows := rows(t, 4, Pairs(50)...)
 	var wg sync.WaitGroup
@@ -373,7 +372,7 @@ func severalWriters(t *testing.T, prices store.Prices, _ func(string)) {
 	}
 }
 
-func cancelled(t *testing.T, prices store.Prices, _ func(string)) {
+func canceled(t *testing.T, prices store.Prices, _ func(string)) {
 	rows := rows(t, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

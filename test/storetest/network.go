@@ -1,4 +1,4 @@
-// Package storetest holds the contract of price stores as tests, and makes certificates for tests.
+// Package storetest provides a conformance suite for store.Prices, and generates certificates for tests.
 package storetest
 
 import (
@@ -15,19 +15,19 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Network makes certificates as its members would.
+// Network is a simulated network whose members sign certificates.
 type Network struct {
 	consensus.Policy
 	keys []signing.Key
 }
 
-// NewNetwork returns a network of n members with fresh keys, rounds of a second and one pair.
+// NewNetwork returns a network of n members with random keys, one-second rounds and one pair.
 func NewNetwork(t testing.TB, name string, n, quorum int) *Network {
 	t.Helper()
 	return newNetwork(t, name, n, quorum, func(int) (signing.Key, error) { return signing.GenerateKey() })
 }
 
-// FixedNetwork is NewNetwork with the same keys each time, so its certificates have the same bytes too.
+// FixedNetwork is like NewNetwork but uses fixed keys, so its certificates are deterministic.
 func FixedNetwork(t testing.TB, name string, n, quorum int) *Network {
 	t.Helper()
 	return newNetwork(t, name, n, quorum, func(member int) (signing.Key, error) {
@@ -53,10 +53,10 @@ func newNetwork(t testing.TB, name string, n, quorum int, keyOf func(int) (signi
 	return w
 }
 
-// Term returns by which signatures the network's certificates are taken.
+// Term returns the network's roster and quorum.
 func (w *Network) Term() store.Term { return store.Term{Roster: w.Roster, Quorum: w.Quorum} }
 
-// Pairs returns n pairs, ascending.
+// Pairs returns n synthetic pairs in ascending order.
 func Pairs(n int) []price.Pair {
 	pairs := make([]price.Pair, n)
 	for i := range pairs {
@@ -65,8 +65,8 @@ func Pairs(n int) []price.Pair {
 	return pairs
 }
 
-// Certify returns the certificate of a round for some pairs (none: those of the network), at prices from base on.
-// Members other than the first quorum are away.
+// Certify returns a certificate for a round, with prices starting at base. pairs defaults to the network's
+// pairs. Only the first Quorum members take part.
 func (w *Network) Certify(t testing.TB, round consensus.Round, base int, pairs ...price.Pair) *consensus.Certificate {
 	t.Helper()
 	if len(pairs) == 0 {
@@ -75,7 +75,7 @@ func (w *Network) Certify(t testing.TB, round consensus.Round, base int, pairs .
 	return w.certify(t, round, pairs, func(member, pair int) string { return fmt.Sprintf("%d.%02d", base+pair, member) })
 }
 
-// CertifyPrice returns the certificate of one price.
+// CertifyPrice returns a certificate for a single price.
 func (w *Network) CertifyPrice(
 	t testing.TB, round consensus.Round, pair price.Pair, p price.Price,
 ) *consensus.Certificate {
@@ -107,10 +107,10 @@ func (w *Network) certify(
 	}
 	for _, e := range engines {
 		for _, m := range messages {
-			_ = e.ReceiveObservation(now, m) // its own is ignored
+			_ = e.ReceiveObservation(now, m) // an engine ignores its own observation
 		}
 	}
-	for range 60 * len(engines) { // as many turns as there may be
+	for range 60 * len(engines) { // enough steps for every proposer's turn
 		for _, e := range engines {
 			s, err := e.Step(now, true)
 			if err != nil {
@@ -130,11 +130,11 @@ func (w *Network) certify(
 		}
 		now = now.Add(policy.Interval / 60)
 	}
-	t.Fatal("the members do not agree")
+	t.Fatal("the members did not reach a quorum")
 	return nil
 }
 
-// RaisedAt returns the roster of the network, whose quorum is one more from a round on.
+// RaisedAt returns a roster for the network in which the quorum increases by one at round.
 func (w *Network) RaisedAt(t testing.TB, round consensus.Round) *roster.Roster {
 	t.Helper()
 	lines := []string{

@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Unsigned returns a row of the right form with a price at a round. Its nodes saw 0.1 % less and more. It
-// has no signatures, so it is for tests of what reads many rows and checks none.
+// Unsigned returns a well-formed row without signatures, for tests that read many rows but don't verify them.
+// Lowest and Highest are 0.1% below and above the price.
 func Unsigned(t testing.TB, network string, pair price.Pair, round time.Time, decimal string) consensus.Row {
 	t.Helper()
 	p, err := price.Parse(decimal)
@@ -37,12 +37,12 @@ func Unsigned(t testing.TB, network string, pair price.Pair, round time.Time, de
 	}
 }
 
-// monday returns a time of Monday, 24 November 2025, or so long after its midnight.
+// monday returns the time at the given offset from midnight UTC on Monday, November 24, 2025.
 func monday(after time.Duration) time.Time {
 	return time.Date(2025, time.November, 24, 0, 0, 0, 0, time.UTC).Add(after)
 }
 
-// insertAt inserts prices of ETH-USD by their time on that Monday.
+// insertAt inserts ETH-USD prices, keyed by their offset from that midnight.
 func insertAt(t *testing.T, prices store.Prices, byTime map[time.Duration]string) {
 	t.Helper()
 	for after, decimal := range byTime {
@@ -50,13 +50,14 @@ func insertAt(t *testing.T, prices store.Prices, byTime map[time.Duration]string
 	}
 }
 
-// seriesOf returns a series whose clock stands at 03:20 of that Monday.
+// seriesOf returns a series whose clock is fixed at 03:20 on that Monday.
 func seriesOf(prices store.Prices, interval, heartbeat time.Duration) *store.Series {
 	now := func() time.Time { return monday(3*time.Hour + 20*time.Minute) }
 	return store.NewSeries(prices, network, store.Pace{Interval: interval, Heartbeat: heartbeat}, now)
 }
 
-// candleLines returns candles as "START OPEN HIGH LOW CLOSE COUNT TWAP", and where the next page ends.
+// candleLines formats each candle as "START OPEN HIGH LOW CLOSE COUNT TWAP", followed by the next-page
+// cursor.
 func candleLines(t *testing.T, series *store.Series, q store.CandleQuery) string {
 	t.Helper()
 	q.Pair = "ETH-USD"
@@ -81,16 +82,16 @@ func candles(t *testing.T, prices store.Prices, exec func(string)) {
 	insertAt(t, prices, map[time.Duration]string{
 		-minute: "7", 0: "100", 10 * minute: "9.5", 30 * minute: "1000", 45 * minute: "200",
 		3 * hour: "300", 3*hour + 10*minute: "301",
-		3*hour + 30*minute: "5", // of the future
+		3*hour + 30*minute: "5", // in the future
 	})
 	exec("UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
 	mustInsert(t, prices, []consensus.Row{
-		Unsigned(t, network, "ETH-USD", monday(10*minute), "1"), // a second row of a round
+		Unsigned(t, network, "ETH-USD", monday(10*minute), "1"), // a second row for the same round
 		Unsigned(t, network, "BTC-USD", monday(hour), "5"),
 		Unsigned(t, "other", "ETH-USD", monday(hour), "5"),
 	})
 	const (
-		running = "Mon 03:00 300 301 300 301 2 300.5" // its last price counts until now
+		running = "Mon 03:00 300 301 300 301 2 300.5" // the last price is weighted up to the current time
 		first   = "Mon 00:00 100 1000 9.5 200 4 319.833333333"
 		sunday  = "Sun 23:00 7 7 7 7 1 7"
 	)
@@ -108,21 +109,22 @@ func candles(t *testing.T, prices store.Prices, exec func(string)) {
 			t.Errorf("%+v:\n got %s\nwant %s", q, got, want)
 		}
 	}
-	// With a heartbeat the 200 of 00:45 holds into the next period, but is none of its prices.
+	// With a heartbeat interval, the price of 200 from 00:45 carries over into the next period. It affects that
+	// period's TWAP, but not its open, high, low or count.
 	for heartbeat, twap := range map[time.Duration]string{hour: "300.5", 95 * minute: "250.25", 9 * hour: "225.125"} {
 		got := candleLines(t, seriesOf(prices, 0, heartbeat), store.CandleQuery{Every: 2 * hour, Since: monday(hour)})
 		if got != "Mon 02:00 300 301 300 301 2 "+twap {
-			t.Errorf("a heartbeat of %s: %s", heartbeat, got)
+			t.Errorf("heartbeat interval %s: %s", heartbeat, got)
 		}
 	}
 	for _, every := range []time.Duration{0, -hour, 7 * minute, 48 * hour, 500 * time.Millisecond} {
 		if _, err := series.Candles(t.Context(), store.CandleQuery{Pair: "ETH-USD", Every: every}); err == nil {
-			t.Errorf("candles of %s are not refused", every)
+			t.Errorf("candle length %s was accepted", every)
 		}
 	}
 }
 
-// lateRow has a range that is long enough to be cached.
+// lateRow checks that a late row invalidates cached candles. The range is long enough to be cached.
 func lateRow(t *testing.T, prices store.Prices, exec func(string)) {
 	var rows []consensus.Row
 	for i := 1; i < 3*3600; i += 2 {
@@ -138,7 +140,7 @@ func lateRow(t *testing.T, prices store.Prices, exec func(string)) {
 	}
 	exec("DELETE FROM prices WHERE id = '" + rows[1].ID.String() + "'")
 	if got := candleLines(t, series, q); got != before {
-		t.Errorf("the rows were read again: %s", got)
+		t.Errorf("the cache was not used: %s", got)
 	}
 	mustInsert(t, prices, []consensus.Row{Unsigned(t, network, "ETH-USD", monday(90*time.Minute), "11999")})
 	if got := candleLines(t, series, q); !strings.HasPrefix(got, "Mon 00:00 100 11999 100 100 5401 101.1") {
@@ -151,7 +153,7 @@ func tickers(t *testing.T, prices store.Prices, exec func(string)) {
 	insertAt(t, prices, map[time.Duration]string{-hour: "7", hour: "100.5", 2 * hour: "9.5", 4 * hour: "2"})
 	exec("UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
 	mustInsert(t, prices, []consensus.Row{
-		Unsigned(t, network, "ETH-USD", monday(hour), "1"), // second rows of their rounds
+		Unsigned(t, network, "ETH-USD", monday(hour), "1"), // second rows for the same rounds
 		Unsigned(t, network, "ETH-USD", monday(2*hour), "1"),
 		Unsigned(t, network, "OLD-USD", monday(-48*hour), "5"),
 		Unsigned(t, "other", "NO-USD", monday(hour), "5"),
@@ -168,7 +170,7 @@ func tickers(t *testing.T, prices store.Prices, exec func(string)) {
 			got = append(got, fmt.Sprint(ticker.Pair, " ", ticker.Open.Price, ticker.Newest.Price))
 		}
 		if err != nil || strings.Join(got, "; ") != want {
-			t.Errorf("prices hold for %s: %q, %v", hold, got, err)
+			t.Errorf("heartbeat interval %s: %q, %v", hold, got, err)
 		}
 	}
 	series := seriesOf(prices, time.Second, 0)

@@ -12,18 +12,20 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// canary is the newest row that the node has seen in the store. A store that has lost it was set back, by a
-// failover or an old backup. Each turn asks for the canary, and moves it on to a newer row.
+// canary tracks the newest row that the node has seen in the database. If that row disappears, the database
+// was rolled back, for example by a failover or a restore from backup. Each turn looks for the canary and
+// then advances it to a newer row.
 type canary struct {
-	saved    store.Newest // by an earlier turn; zero: none
-	id       string       // of saved, as the store has it
-	searched bool         // this turn has read from the store
-	found    bool         // and saved was there
-	newest   store.Newest // of the rows that this turn has found or written
+	saved    store.Newest // the canary from an earlier turn; zero if there is none
+	id       string       // saved.ID as stored in the database
+	searched bool         // this turn has queried the database
+	found    bool         // this turn found the saved row
+	newest   store.Newest // the newest row that this turn found or inserted
 }
 
-// setBackTurns is in how many turns in a row the canary must be gone. Once may be a replica that lags.
-const setBackTurns = 2
+// rollbackTurns is the number of consecutive turns in which the canary must be missing. A single miss could
+// be replication lag.
+const rollbackTurns = 2
 
 func (w *Writer) loadCanary(ctx context.Context) (*canary, error) {
 	saved, err := w.Journal.Newest(ctx)
@@ -33,7 +35,7 @@ func (w *Writer) loadCanary(ctx context.Context) (*canary, error) {
 	return &canary{saved: saved, id: saved.ID.String()}, nil
 }
 
-// searchIn notes whether an answer of the store has the canary.
+// searchIn records whether a query result contains the canary.
 func (c *canary) searchIn(entries []store.Found) {
 	c.searched = true
 	if slices.ContainsFunc(entries, func(entry store.Found) bool { return entry.ID == c.id }) {
@@ -41,104 +43,106 @@ func (c *canary) searchIn(entries []store.Found) {
 	}
 }
 
-// noteRow makes a row the next canary, if it is the newest of this turn.
+// noteRow makes a row the next canary if it is the newest seen in this turn.
 func (c *canary) noteRow(id signing.Digest, created time.Time) {
 	if created.After(c.newest.Created) {
 		c.newest = store.Newest{ID: id, Created: created}
 	}
 }
 
-func (c *canary) isGone() bool {
+func (c *canary) isMissing() bool {
 	return c.saved.ID != signing.Digest{} && c.searched && !c.found
 }
 
-// checkSetBack ends a turn. It moves the canary on, or makes all prices due again if the row with the highest
-// created_time that the node saw is gone in two of its turns in a row (rule 8.6).
-func (w *Writer) checkSetBack(ctx context.Context, c *canary) error {
-	if !c.isGone() {
+// checkRollback advances the canary at the end of a turn. If the canary has been missing for rollbackTurns
+// turns, it makes all prices in the journal due again instead (rule 8.6).
+func (w *Writer) checkRollback(ctx context.Context, c *canary) error {
+	if !c.isMissing() {
 		w.canaryMissed = 0
-		return w.moveCanary(ctx, c)
+		return w.advanceCanary(ctx, c)
 	}
 	w.canaryMissed++
-	if w.canaryMissed < setBackTurns {
+	if w.canaryMissed < rollbackTurns {
 		return nil
 	}
 	w.canaryMissed = 0
-	w.recordStoreID("") // it may be another store
-	w.refusals = refusals{}
-	w.Log.Warn("the price store was set back: all prices of the journal are checked, "+
-		"and written where they are missing", "missing", c.saved.ID, "created", c.saved.Created)
+	w.recordStoreID("") // this may be a different database
+	w.rejections = rejections{}
+	w.Log.Warn("database was rolled back, rewriting missing prices from the journal",
+		"missing", c.saved.ID, "created", c.saved.Created)
 	return w.Journal.DueAgain(ctx)
 }
 
-func (w *Writer) moveCanary(ctx context.Context, c *canary) error {
+func (w *Writer) advanceCanary(ctx context.Context, c *canary) error {
 	if !c.newest.Created.After(c.saved.Created) {
 		return nil
 	}
 	return w.Journal.SetNewest(ctx, c.newest)
 }
 
-// refusals tells a store that refuses some rows from a store that refuses all. A row that is at fault itself
-// waits for an hour. Any other stays due, so it is tried in each turn and stored as soon as that is possible.
-type refusals struct {
-	storedRound  consensus.Round     // the newest round of which the node has seen a true row
-	refusedPairs map[price.Pair]bool // while others were stored; at most the journal's pairs
-	failure      error               // why the store takes no row at all; nil: it takes some
+// rejections distinguishes a database that rejects specific rows from one that rejects every row. If the row
+// itself is the problem, it is retried after an hour. Any other rejected row stays due, so it is retried
+// every turn and stored as soon as the database recovers.
+type rejections struct {
+	storedRound   consensus.Round     // the newest round for which the node has seen a valid row
+	rejectedPairs map[price.Pair]bool // rejected while other pairs were stored; bounded by the journal's pairs
+	failure       error               // why the database rejects every row; nil if it accepts some
 }
 
-// noteStored records that the store has a true row of a round.
-func (r *refusals) noteStored(round consensus.Round) { r.storedRound = max(r.storedRound, round) }
+// noteStored records that the database has a valid row for round.
+func (r *rejections) noteStored(round consensus.Round) { r.storedRound = max(r.storedRound, round) }
 
-// classifyRefusals returns the rows that are at fault themselves: the store has a row of the same or a later
-// round, or is known to refuse their pair. If it refused any other row and wrote none, it is failing: then
-// r.failure is set, and no row is returned.
-func (r *refusals) classifyRefusals(found, written, refused []store.Outcome) []store.Outcome {
+// classifyRejections returns the rejected rows that are themselves the problem: the database has a row from
+// the same or a later round, or is known to reject their pair. If it rejected any other row and wrote
+// nothing, the database is failing. In that case classifyRejections sets r.failure and returns nil.
+func (r *rejections) classifyRejections(found, written, rejected []store.Outcome) []store.Outcome {
 	stored := slices.Concat(found, written)
 	for _, outcome := range stored {
 		r.noteStored(outcome.Round)
 	}
 	r.failure = nil
-	var blamed []store.Outcome
-	for _, outcome := range refused {
+	var badRows []store.Outcome
+	for _, outcome := range rejected {
 		switch {
-		case outcome.Round <= r.storedRound || r.refusedPairs[outcome.Pair]:
-			blamed = append(blamed, outcome)
+		case outcome.Round <= r.storedRound || r.rejectedPairs[outcome.Pair]:
+			badRows = append(badRows, outcome)
 		case len(written) == 0:
-			r.failure = fmt.Errorf("all new prices are refused: %s", outcome.Refused)
+			r.failure = fmt.Errorf("the database rejects all new prices: %s", outcome.Refused)
 			return nil
 		}
 	}
-	r.notePairs(stored, blamed)
-	return blamed
+	r.notePairs(stored, badRows)
+	return badRows
 }
 
-// notePairs remembers the pairs that the store refuses. With GP_DEVIATIONTHRESHOLD a turn may have no others.
-// A pair that was just stored is never among them, so a store that refuses all rows is still noticed.
-func (r *refusals) notePairs(stored, blamed []store.Outcome) {
+// notePairs remembers which pairs the database rejects, because with GP_DEVIATIONTHRESHOLD a turn may contain
+// only those pairs. A pair that was just stored is removed from the set, so a database that starts rejecting
+// every row is still detected.
+func (r *rejections) notePairs(stored, badRows []store.Outcome) {
 	if len(stored) == 0 {
 		return
 	}
-	if r.refusedPairs == nil {
-		r.refusedPairs = map[price.Pair]bool{}
+	if r.rejectedPairs == nil {
+		r.rejectedPairs = map[price.Pair]bool{}
 	}
-	for _, outcome := range blamed {
-		r.refusedPairs[outcome.Pair] = true
+	for _, outcome := range badRows {
+		r.rejectedPairs[outcome.Pair] = true
 	}
 	for _, outcome := range stored {
-		delete(r.refusedPairs, outcome.Pair)
+		delete(r.rejectedPairs, outcome.Pair)
 	}
 }
 
-// droppedReason stands for the error that a store does not give.
-const droppedReason = "the store neither adds the row nor has it: a trigger or rule may drop it"
+// droppedReason is the rejection reason for a row that the database discarded without an error.
+const droppedReason = "the database silently discarded the row; check for a trigger or rule on table prices"
 
-// wasDropped reports whether the store dropped a new row without an error: an earlier INSERT skipped it too,
-// yet no row has its id.
+// wasDropped reports whether the database silently discarded a new row: an earlier INSERT skipped it too, yet
+// no row with its ID exists.
 func (t *turn) wasDropped(row *consensus.Row) bool {
-	return row.Round() > t.refusals.storedRound && slices.Contains(t.absentIDs, row.ID.String())
+	return row.Round() > t.rejections.storedRound && slices.Contains(t.absentIDs, row.ID.String())
 }
 
-// missingIDs returns the ids that an answer of the store lacks.
+// missingIDs returns the IDs that don't appear in a query result.
 func missingIDs(ids []string, entries []store.Found) []string {
 	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
 		return slices.ContainsFunc(entries, func(entry store.Found) bool { return entry.ID == id })

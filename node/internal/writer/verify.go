@@ -11,29 +11,30 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
-// rowVerifier decides which rows of the store count, and collects the suspect ones. It lives for one turn.
+// rowVerifier verifies stored rows and collects the IDs of suspect ones. Each turn creates its own.
 type rowVerifier struct {
 	policy  *consensus.Policy
 	byRound *consensus.Verifier
-	// verified has the signatures that the store's rows had for a root, at most writeBatch roots. The rows of a
-	// certificate share their signatures, so they are verified once.
+	// verified caches the signatures found in stored rows, by root, for at most writeBatch roots. The rows of a
+	// certificate share their signatures, so each set is verified only once.
 	verified      map[signing.Digest][]consensus.Attestation
-	falseIDs      []string // at most maxFalse
-	unreadableIDs []string // of entries that may be true or false; at most maxFalse
-	occupiedIDs   []string // of rows that could not be inserted because their id is in use; at most maxFalse
+	invalidIDs    []string // at most maxSuspects
+	unreadableIDs []string // rows that may or may not be valid; at most maxSuspects
+	occupiedIDs   []string // rows not inserted because their ID was taken; at most maxSuspects
 }
 
-// maxFalse bounds the false rows that each turn reads again, until somebody deletes them.
-const maxFalse = 100
+// maxSuspects limits each list of suspect rows. Every turn rereads these rows until they are deleted.
+const maxSuspects = 100
 
-// rowVerdict is what a row of the store is worth.
+// rowVerdict is the result of verifying a stored row.
 type rowVerdict int
 
 const (
-	rowIsFalse rowVerdict = iota
-	// rowIsForeign has good signatures, but of no quorum that the node knows (rule 8.6). That is no alarm.
-	rowIsForeign
-	rowHolds
+	rowInvalid rowVerdict = iota
+	// rowForeign has correct signatures, but not from a quorum that the node knows (rule 8.6). It raises no
+	// alert.
+	rowForeign
+	rowValid
 )
 
 func newRowVerifier(policy *consensus.Policy) *rowVerifier {
@@ -44,39 +45,39 @@ func newRowVerifier(policy *consensus.Policy) *rowVerifier {
 	}
 }
 
-// verifyRow checks a row of the store. due is the node's price for the same pair and round, or nil.
+// verifyRow verifies a stored row. due is the node's own price for the same pair and round, or nil.
 func (v *rowVerifier) verifyRow(row *consensus.Row, due *duePrice) rowVerdict {
 	hasOwnID := due != nil && row.ID == due.row.ID
 	hasOwnContent := hasOwnID && sameContent(row, due.row)
 	if hasOwnContent && v.knowsSignatures(row, due.certificate) {
-		return rowHolds
+		return rowValid
 	}
 	err := v.verifyProof(row, due)
-	if errors.Is(err, global.ErrQuorum) && !hasOwnID { // under the node's own id it keeps out the true row
-		return rowIsForeign
+	if errors.Is(err, global.ErrQuorum) && !hasOwnID { // with the node's own ID, it would block the valid row
+		return rowForeign
 	}
 	if err != nil {
-		return rowIsFalse
+		return rowInvalid
 	}
 	if hasOwnContent {
 		v.rememberSignatures(row, due.certificate)
 	}
-	return rowHolds
+	return rowValid
 }
 
-// isPartFalse reports whether the columns that can be read prove an entry false. Otherwise a forger
-// could hide behind any one column.
-func (v *rowVerifier) isPartFalse(part *store.Part, due *duePrice) bool {
+// isPartInvalid reports whether the readable columns of a row prove it invalid. Without this check, a forger
+// could evade detection by corrupting any one column.
+func (v *rowVerifier) isPartInvalid(part *store.Part, due *duePrice) bool {
 	switch {
 	case part.Lacks("id", "network", "pair", "price", "round_time", "observed_time", "first_signer"):
 		return false
 	case part.Lacks("sign_data", "proof"):
 		return part.Row.VerifyID() != nil
 	}
-	return v.verifyRow(&part.Row, due) == rowIsFalse
+	return v.verifyRow(&part.Row, due) == rowInvalid
 }
 
-// sameContent reports whether two rows say the same, and their proofs lead to the same root.
+// sameContent reports whether two rows have the same signed fields and proof, and therefore the same root.
 func sameContent(a, b *consensus.Row) bool {
 	return a.Network == b.Network &&
 		a.Pair == b.Pair &&
@@ -87,7 +88,8 @@ func sameContent(a, b *consensus.Row) bool {
 		slices.Equal(a.Proof, b.Proof)
 }
 
-// knowsSignatures reports whether this node has verified the row's signatures for the certificate's root.
+// knowsSignatures reports whether this node has already verified the row's signatures for the certificate's
+// root.
 func (v *rowVerifier) knowsSignatures(row *consensus.Row, certificate *store.Kept) bool {
 	known, found := v.verified[certificate.Root]
 	if !found {
@@ -96,15 +98,15 @@ func (v *rowVerifier) knowsSignatures(row *consensus.Row, certificate *store.Kep
 	return slices.Equal(row.SignData, known)
 }
 
-// verifyProof verifies a row by the members and quorum of its round, with a plain list also by those kept
-// with its own certificate (rule 8.4).
+// verifyProof verifies a row against the members and quorum of its round. If the roster is a plain list, it
+// falls back to the term saved with the node's own certificate (rule 8.4).
 func (v *rowVerifier) verifyProof(row *consensus.Row, due *duePrice) error {
 	err := v.byRound.Verify(row)
 	if due == nil || !errors.Is(err, global.ErrQuorum) || v.policy.Members().Dated() {
 		return err
 	}
-	then := past.FromJournal(due.certificate.Term)
-	return consensus.NewVerifier(then.Has, then.Quorum).Verify(row)
+	savedTerm := past.FromJournal(due.certificate.Term)
+	return consensus.NewVerifier(savedTerm.Has, savedTerm.Quorum).Verify(row)
 }
 
 func (v *rowVerifier) rememberSignatures(row *consensus.Row, certificate *store.Kept) {
@@ -114,12 +116,12 @@ func (v *rowVerifier) rememberSignatures(row *consensus.Row, certificate *store.
 	v.verified[certificate.Root] = row.SignData
 }
 
-func (v *rowVerifier) reportFalse(id string) { v.falseIDs = addIDs(v.falseIDs, id) }
+func (v *rowVerifier) reportInvalid(id string) { v.invalidIDs = addIDs(v.invalidIDs, id) }
 
-// reportPart reports an entry that can't be read as a whole.
+// reportPart records a partly unreadable row as either invalid or unreadable.
 func (v *rowVerifier) reportPart(id string, part *store.Part, due *duePrice) {
-	if v.isPartFalse(part, due) {
-		v.reportFalse(id)
+	if v.isPartInvalid(part, due) {
+		v.reportInvalid(id)
 		return
 	}
 	v.unreadableIDs = addIDs(v.unreadableIDs, id)
@@ -127,15 +129,15 @@ func (v *rowVerifier) reportPart(id string, part *store.Part, due *duePrice) {
 
 func (v *rowVerifier) reportOccupied(id string) { v.occupiedIDs = addIDs(v.occupiedIDs, id) }
 
-// suspectIDs returns the ids of the rows that the next turn must read again.
+// suspectIDs returns the IDs of the rows that the next turn must read again.
 func (v *rowVerifier) suspectIDs() []string {
-	return slices.Concat(v.falseIDs, v.unreadableIDs, v.occupiedIDs)
+	return slices.Concat(v.invalidIDs, v.unreadableIDs, v.occupiedIDs)
 }
 
-// addIDs appends the ids that a list lacks, until it has maxFalse.
+// addIDs appends the IDs that are not already in list, up to a length of maxSuspects.
 func addIDs(list []string, ids ...string) []string {
 	for _, id := range ids {
-		if len(list) < maxFalse && !slices.Contains(list, id) {
+		if len(list) < maxSuspects && !slices.Contains(list, id) {
 			list = append(list, id)
 		}
 	}

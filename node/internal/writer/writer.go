@@ -1,9 +1,10 @@
 // Package writer stores signed prices in the database.
 //
-// Every node keeps every certificate in its journal, where its prices wait until the node itself has seen their
-// rows. Time is divided into flush windows, and in each window one member has the turn. It reads the rows of
-// its due prices, verifies them, inserts those that are missing, and marks all of them as stored in the journal.
-// A crash between any two steps loses nothing: the prices are still waiting, and the next turn finds the rows.
+// Every node keeps every certificate in its journal, where the prices stay pending until the node itself has
+// seen their rows. Time is divided into flush windows, and members take turns writing, one per window. The
+// writer reads the rows for its due prices, verifies them, inserts the missing ones, and marks the prices as
+// stored in the journal. A crash between any two steps loses nothing: the prices are still pending, and the
+// next turn finds the rows.
 package writer
 
 import (
@@ -35,7 +36,7 @@ type Config struct {
 	Now           func() time.Time // the wall clock
 	Log           *slog.Logger
 
-	// Stored is called with the prices whose rows the writer found, and with those that it inserted.
+	// Stored is called with the prices that the writer found in the database and those that it inserted.
 	Stored func(found, written []store.Outcome)
 }
 
@@ -44,33 +45,34 @@ type Writer struct {
 	Config
 
 	// Only Run's goroutine uses these.
-	suspectIDs   []string  // of rows that the next turn reads again; at most 3 * maxFalse
-	canaryMissed int       // turns in a row in which the canary was gone
-	earliest     time.Time // no waiting price reached this node before this time
-	dueCutoff    time.Time // prices signed up to this time were due in the last turn; zero: no turn yet
-	refusals     refusals
+	suspectIDs   []string  // rows to check again in the next turn; at most 3 * maxSuspects
+	canaryMissed int       // consecutive turns in which the canary was missing
+	earliest     time.Time // no pending price reached this node before this time
+	dueCutoff    time.Time // prices signed up to this time were due in the last turn; zero before the first
+	rejections   rejections
 
 	mu    sync.Mutex // guards state
 	state State
 }
 
-// writeBatch bounds the prices that a turn holds in memory. A round is never split.
+// writeBatch limits the number of prices that a turn holds in memory. A round is never split across batches.
 const writeBatch = 4000
 
 // New returns a Writer that does nothing until Run is called.
 func New(c Config) *Writer { return &Writer{Config: c} }
 
-// Run writes in this node's windows until ctx ends, and then once more if the window is its own.
+// Run writes during this node's windows until ctx is canceled. It then flushes once more if the current
+// window is its own.
 func (w *Writer) Run(ctx context.Context) {
-	err := w.connect(ctx) // heartbeats need the store's id
+	err := w.connect(ctx) // status heartbeats carry the database ID
 	w.recordResult(ctx, err)
-	flushed := w.runningWindow()
+	flushed := w.currentWindow()
 	// Rule 8.2: a node writes nothing in its first 5 s. Otherwise nodes that start together would all write.
 	if !global.Wait(ctx, startDelay) {
 		return
 	}
 	for ctx.Err() == nil {
-		if window := w.runningWindow(); window != flushed {
+		if window := w.currentWindow(); window != flushed {
 			flushed = window
 			w.flush(ctx, w.FlushInterval/2)
 		}
@@ -81,8 +83,8 @@ func (w *Writer) Run(ctx context.Context) {
 	w.flush(ctx, min(stopSpread, w.FlushInterval/2))
 }
 
-// flush does this node's work in the running window, and records how that went. spread bounds the delay that
-// keeps the writers of a cut network apart.
+// flush does this node's work for the current window and records the result. spread limits the delay that
+// staggers the writers of a partitioned network.
 func (w *Writer) flush(ctx context.Context, spread time.Duration) {
 	err := w.connect(ctx)
 	if err != nil {
@@ -91,16 +93,16 @@ func (w *Writer) flush(ctx context.Context, spread time.Duration) {
 	}
 	switch {
 	case w.hasTurn():
-		round := w.runningRound()
+		round := w.currentRound()
 		delay := w.Schedule.WriteDelay(w.Now(), w.FlushInterval, spread)
 		if !global.Wait(ctx, delay) {
 			return
 		}
-		if w.runningRound() != round && !w.hasTurn() { // a change of the roster may have begun
+		if w.currentRound() != round && !w.hasTurn() { // a roster change may have taken effect
 			break
 		}
 		err = w.runTurn(ctx, insertMissing)
-	case w.mustLookUp(), w.refusals.failure != nil: // another node has stored rows, so the store works
+	case w.mustLookUp(), w.rejections.failure != nil: // check whether other nodes have stored the prices
 		err = w.runTurn(ctx, leaveMissing)
 	}
 	w.recordResult(ctx, err)
@@ -110,13 +112,13 @@ func (w *Writer) flush(ctx context.Context, spread time.Duration) {
 type turn struct {
 	*Writer
 	mode      turnMode
-	below     consensus.Round // it stores only earlier rounds; 0: all
+	below     consensus.Round // only rounds before this one are stored; 0 means no limit
 	verifier  *rowVerifier
-	canary    *canary  // the newest row that the node has seen; if it is gone, the store has lost rows
-	absentIDs []string // the suspectIDs that the store does not have
+	canary    *canary  // detects whether the database has lost rows
+	absentIDs []string // the suspectIDs that are not in the database
 }
 
-// turnMode says what a turn does with the prices that the store lacks.
+// turnMode selects what a turn does with prices that are missing from the database.
 type turnMode int
 
 const (
@@ -126,11 +128,11 @@ const (
 
 // runTurn stores the prices that are due.
 func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
-	// Rule 9.5: a node with a file writes no round that has not begun by its own clock. It may be outvoted in
-	// it.
+	// Rule 9.5: a node with a roster file doesn't write a round that hasn't started by its own clock, because
+	// it may be outvoted in that round.
 	var below consensus.Round
 	if w.Policy.Members().Dated() {
-		below = w.runningRound() + 1
+		below = w.currentRound() + 1
 	}
 	canary, err := w.loadCanary(ctx)
 	if err != nil {
@@ -142,32 +144,32 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
 		return err
 	}
 	w.suspectIDs = t.verifier.suspectIDs()
-	w.recordSuspectRows(t.verifier.falseIDs, t.verifier.unreadableIDs)
-	return w.checkSetBack(ctx, canary)
+	w.recordSuspectRows(t.verifier.invalidIDs, t.verifier.unreadableIDs)
+	return w.checkRollback(ctx, canary)
 }
 
-// storeDuePrices works through the due prices in batches, the newest rounds first, until the window ends.
+// storeDuePrices processes the due prices in batches, newest rounds first, until the window ends.
 func (t *turn) storeDuePrices(ctx context.Context) error {
-	window := t.runningWindow()
-	settled := t.Now().Add(-t.SettlePeriod) // a price is due GP_SETTLEPERIOD after its last attestation (rule 8.2).
+	window := t.currentWindow()
+	settled := t.Now().Add(-t.SettlePeriod) // rule 8.2: due GP_SETTLEPERIOD after the last attestation
 	t.dueCutoff = settled
 	due, err := t.Journal.DuePrices(ctx, settled, t.below, writeBatch)
 	if err != nil {
 		return err
 	}
 	if len(due) == 0 {
-		t.refusals.failure = nil
+		t.rejections.failure = nil
 	}
 	if len(due) == 0 && len(t.suspectIDs) == 0 && t.canaryMissed == 0 {
-		return nil // there is no reason to ask the store
+		return nil // nothing to query
 	}
-	// The first SELECT also asks whether the canary and the suspect rows of the last turn are still there.
+	// The first SELECT also checks whether the canary and the previous turn's suspect rows still exist.
 	extraIDs := append([]string{t.canary.id}, t.suspectIDs...)
 	for {
 		if err := t.storeBatch(ctx, due, extraIDs); err != nil {
 			return err
 		}
-		if len(due) == 0 || t.runningWindow() != window {
+		if len(due) == 0 || t.currentWindow() != window {
 			return nil
 		}
 		extraIDs = nil
@@ -179,9 +181,9 @@ func (t *turn) storeDuePrices(ctx context.Context) error {
 	}
 }
 
-// storeBatch costs one SELECT and one INSERT (rule 8.4).
+// storeBatch stores a batch of prices with one SELECT and one INSERT (rule 8.4).
 func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []string) error {
-	// Rule 9.5: nobody writes a certificate that lacks the quorum of its round. The reviewer soon shelves it.
+	// Rule 9.5: skip certificates that don't meet the quorum of their round. The reviewer will shelve them.
 	fails := func(kept store.Kept) bool { return !past.StillCounts(&t.Policy, kept.Certificate) }
 	b := newBatch(t.Policy.Network, slices.DeleteFunc(slices.Clone(due), fails))
 	entries, err := t.Prices.Read(ctx, b.rows, extraIDs)
@@ -193,18 +195,18 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 		t.absentIDs = missingIDs(t.suspectIDs, entries)
 	}
 	found := t.matchRows(b, entries)
-	var written, refused []store.Outcome
+	var written, rejected []store.Outcome
 	var insertErr error
 	if t.mode == insertMissing {
-		written, refused, insertErr = t.insertRows(ctx, b.missingRows(len(found)))
+		written, rejected, insertErr = t.insertRows(ctx, b.missingRows(len(found)))
 	}
-	// A turn that only reads, and finds no rows, must not clear the failure.
+	// A read-only turn that finds no rows must not clear the failure.
 	if t.mode == insertMissing || len(found) > 0 {
-		refused = t.refusals.classifyRefusals(found, written, refused)
+		rejected = t.rejections.classifyRejections(found, written, rejected)
 	}
-	insertErr = cmp.Or(t.refusals.failure, insertErr)
-	// An insert that failed may have written some rows.
-	outcomes := slices.Concat(found, written, refused)
+	insertErr = cmp.Or(t.rejections.failure, insertErr)
+	// A failed insert may still have written some rows.
+	outcomes := slices.Concat(found, written, rejected)
 	if len(outcomes) == 0 {
 		return insertErr
 	}
@@ -213,8 +215,9 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 	return errors.Join(insertErr, markErr)
 }
 
-// matchRows takes a price as stored if a row for its pair and round holds, of whatever certificate
-// (rule 8.4). Of several such rows the first counts, as it does for readers.
+// matchRows returns the due prices that are already stored. A price is stored if there is a valid row for its
+// pair and round, from any certificate (rule 8.4). If there are several, the first one wins, as it does for
+// readers.
 func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 	found := make([]store.Outcome, 0, len(entries))
 	for _, entry := range entries {
@@ -222,21 +225,21 @@ func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 			t.verifier.reportPart(entry.ID, entry.Part, b.prices[slotOf(&entry.Part.Row)])
 			continue
 		}
-		due := b.prices[slotOf(entry.Row)] // nil for a row of extraIDs
+		due := b.prices[slotOf(entry.Row)] // nil for a row requested through extraIDs
 		verdict := t.verifier.verifyRow(entry.Row, due)
-		if verdict == rowIsFalse {
-			t.verifier.reportFalse(entry.ID)
+		if verdict == rowInvalid {
+			t.verifier.reportInvalid(entry.ID)
 		}
-		if verdict == rowHolds {
-			t.refusals.noteStored(entry.Row.Round()) // restores storedRound after a restart
+		if verdict == rowValid {
+			t.rejections.noteStored(entry.Row.Round()) // restores storedRound after a restart
 		}
-		if verdict != rowHolds || due == nil || due.stored {
+		if verdict != rowValid || due == nil || due.stored {
 			continue
 		}
 		due.stored = true
 		outcome := store.Outcome{Round: entry.Row.Round(), Pair: entry.Row.Pair}
 		if entry.Row.ID != due.row.ID {
-			outcome.Row = entry.Row // the node shows this price instead of its own
+			outcome.Row = entry.Row // the node serves this price instead of its own
 		}
 		found = append(found, outcome)
 		t.canary.noteRow(entry.Row.ID, entry.Row.CreatedTime.Time)
@@ -244,10 +247,10 @@ func (t *turn) matchRows(b batch, entries []store.Found) []store.Outcome {
 	return found
 }
 
-// insertRows adds rows to the store, and returns which it took and which it refused.
+// insertRows inserts rows and returns those that the database accepted and those that it rejected.
 func (t *turn) insertRows(
 	ctx context.Context, rows []consensus.Row,
-) (written, refused []store.Outcome, err error) {
+) (written, rejected []store.Outcome, err error) {
 	result, err := t.Prices.Insert(ctx, rows)
 	added := make(map[signing.Digest]bool, len(result.New))
 	for _, id := range result.New {
@@ -262,35 +265,35 @@ func (t *turn) insertRows(
 			written = append(written, outcome)
 		case result.Refused[row.ID] != "":
 			outcome.Refused = result.Refused[row.ID]
-			refused = append(refused, outcome)
+			rejected = append(rejected, outcome)
 		case err == nil && t.wasDropped(row):
 			outcome.Refused = droppedReason
-			refused = append(refused, outcome)
-		case err == nil: // another node was faster, or a false row has this id
+			rejected = append(rejected, outcome)
+		case err == nil: // another node was faster, or an invalid row has this ID
 			t.verifier.reportOccupied(row.ID.String())
 		}
 	}
-	return written, refused, err
+	return written, rejected, err
 }
 
-// batch is the due prices of some rounds.
+// batch holds the due prices of one or more rounds.
 type batch struct {
-	rows   []consensus.Row // as this node would write them, the newest rounds first
-	due    []duePrice      // in the order of rows
+	rows   []consensus.Row // as this node would write them, newest rounds first
+	due    []duePrice      // parallel to rows
 	prices map[slot]*duePrice
 }
 
-// slot is a pair in a round. The store should have one row for it.
+// slot identifies a pair in a round. The database should have one row per slot.
 type slot struct {
 	round consensus.Round
 	pair  price.Pair
 }
 
-// duePrice is a price that waits for the store.
+// duePrice is a pending price that is due to be written.
 type duePrice struct {
 	certificate *store.Kept
-	row         *consensus.Row // of that certificate
-	stored      bool           // the store has a row that holds
+	row         *consensus.Row // built from certificate
+	stored      bool           // the database has a valid row for the slot
 }
 
 func newBatch(network string, due []store.Kept) batch {
@@ -315,7 +318,8 @@ func newBatch(network string, due []store.Kept) batch {
 	return b
 }
 
-// missingRows returns the rows of the prices that are not stored, given how many are.
+// missingRows returns the rows that are not stored yet. stored is the number of the others, and only sizes
+// the result.
 func (b batch) missingRows(stored int) []consensus.Row {
 	missing := make([]consensus.Row, 0, len(b.rows)-stored)
 	for i := range b.due {
@@ -328,27 +332,29 @@ func (b batch) missingRows(stored int) []consensus.Row {
 
 func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }
 
-// Schedule says whose turn it is: in each window of GP_FLUSHINTERVAL one node writes (rule 8.2).
-// members.Members is one.
+// Schedule decides which node writes in each GP_FLUSHINTERVAL window (rule 8.2). members.Members implements
+// it.
 type Schedule interface {
-	// Writes reports whether this node writes in the window of a time, if it uses the store with this id.
+	// Writes reports whether this node is the writer for the window containing now, among the nodes that use
+	// the database with the ID store.
 	Writes(now time.Time, store string, window time.Duration) bool
-	// WriteDelay returns how long this node waits before it writes. That is less than spread.
+	// WriteDelay returns how long this node waits before writing. The delay is less than spread.
 	WriteDelay(now time.Time, window, spread time.Duration) time.Duration
 }
 
 const (
-	// startDelay is when a node that starts may first write. It knows the others by their second heartbeats.
+	// startDelay is how long a node waits after startup before it writes. By then it has learned about the
+	// other nodes from their second status heartbeats.
 	startDelay = 5 * time.Second
-	// longestWait bounds the wait for the next window, so that the writer notices when the clock is set.
+	// longestWait limits the sleep until the next window, so that the writer notices clock changes.
 	longestWait = time.Minute
-	// stopTimeout bounds the turn of a node that stops.
+	// stopTimeout limits the final turn during shutdown.
 	stopTimeout = 5 * time.Second
-	// stopSpread bounds the delay before that turn.
+	// stopSpread limits the delay before the final turn.
 	stopSpread = time.Second
 )
 
-// connect checks the store and asks for its id, unless all was well the last time.
+// connect checks the database and reads its ID, unless the ID is already known. Any error clears the ID.
 func (w *Writer) connect(ctx context.Context) error {
 	if w.State().Store != "" {
 		return nil
@@ -360,8 +366,9 @@ func (w *Writer) connect(ctx context.Context) error {
 
 func (w *Writer) hasTurn() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
 
-// mustLookUp keeps the outbox of a node without turns from growing for ever: a node that is no member looks
-// its prices up when they are due for as many windows as there are members (rule 8.4).
+// mustLookUp reports whether a non-member should check the database for its pending prices. Such a node gets
+// no turns, so its outbox would otherwise grow forever. It checks once a price has been due for as many
+// windows as there are members (rule 8.4).
 func (w *Writer) mustLookUp() bool {
 	oldest := w.State().Backlog.Since
 	term := w.Policy.At(w.Now())
@@ -372,57 +379,58 @@ func (w *Writer) mustLookUp() bool {
 	return w.Now().Sub(oldest) >= w.SettlePeriod+windows
 }
 
-func (w *Writer) runningRound() consensus.Round { return w.Policy.RoundAt(w.Now()) }
+func (w *Writer) currentRound() consensus.Round { return w.Policy.RoundAt(w.Now()) }
 
-// runningWindow returns the number of the flush window. Windows are whole seconds, counted from 1970.
-func (w *Writer) runningWindow() int64 { return w.Now().Unix() / w.windowSeconds() }
+// currentWindow returns the index of the current flush window. Windows are a whole number of seconds long and
+// are counted from the Unix epoch.
+func (w *Writer) currentWindow() int64 { return w.Now().Unix() / w.windowSeconds() }
 
 func (w *Writer) untilNextWindow() time.Duration {
-	next := time.Unix((w.runningWindow()+1)*w.windowSeconds(), 0)
+	next := time.Unix((w.currentWindow()+1)*w.windowSeconds(), 0)
 	return next.Sub(w.Now())
 }
 
 func (w *Writer) windowSeconds() int64 { return int64(w.FlushInterval / time.Second) }
 
-// State is how the writing of prices stands.
+// State is a snapshot of the writer's status.
 type State struct {
-	Store      string        // id of the price store; empty: it was not reached yet
-	Backlog    store.Backlog // the prices that wait for it
+	Store      string        // the database ID; empty until connected, and after an error
+	Backlog    store.Backlog // the pending prices
 	Err        error         // why the last turn failed, or nil
-	False      []string      // ids of the false rows that are known, at most 100
-	Unreadable []string      // ids of the entries that can't be read, at most 100
+	False      []string      // IDs of known invalid rows, at most 100
+	Unreadable []string      // IDs of known unreadable rows, at most 100
 
-	// Leftover is true if a price still waits that was due in this node's last turn.
-	// A fetched certificate counts from about its arrival: see correctAge.
+	// Leftover reports whether a price that was due in this node's last turn is still pending. A certificate
+	// fetched from a peer is aged from roughly when it arrived; see correctAge.
 	Leftover bool
 }
 
-// State returns how the writing stands. It waits for no disk and no database.
+// State returns the writer's status. It never blocks on the disk or the database.
 func (w *Writer) State() State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.state
 }
 
-// recordResult remembers how a use of the store ended and what still waits. It logs when a fault begins or
-// ends.
+// recordResult records the result of a database operation and the current backlog. It logs when writes start
+// failing and when they recover.
 func (w *Writer) recordResult(ctx context.Context, err error) {
 	backlog, backlogErr := w.Journal.Backlog(ctx)
 	if ctx.Err() != nil {
-		return // the node stops
+		return // the node is shutting down
 	}
 	err = errors.Join(err, backlogErr)
 	before := w.State()
 	if backlogErr != nil {
-		backlog = before.Backlog // those prices wait even if the journal can't count them
+		backlog = before.Backlog // the prices are still pending even if the journal can't count them
 	} else {
 		w.correctAge(&backlog)
 	}
 	if err != nil && before.Err == nil {
-		w.Log.Warn("prices wait for the price store", "waiting", backlog.Waiting, "err", err)
+		w.Log.Warn("cannot store prices, keeping them in the journal", "waiting", backlog.Waiting, "err", err)
 	}
 	if err == nil && before.Err != nil {
-		w.Log.Info("the price store takes prices again", "waiting", backlog.Waiting)
+		w.Log.Info("database writes recovered", "waiting", backlog.Waiting)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -430,19 +438,20 @@ func (w *Writer) recordResult(ctx context.Context, err error) {
 	w.state.Leftover = backlog.Waiting > 0 && !backlog.Since.After(w.dueCutoff)
 	w.state.Err = err
 	if err != nil {
-		w.state.Store = "" // the store that comes back may be another one
+		w.state.Store = "" // the connection may come back to a different database
 	}
 }
 
-// correctAge leaves out the time before a price reached this node. A fetched certificate is dated by its
-// attempt, so the database would seem to be late after each cut.
+// correctAge excludes the time before a price reached this node from the age of the backlog. A certificate
+// fetched from a peer is dated by its attempt, so the database would otherwise look slow after every network
+// partition.
 func (w *Writer) correctAge(backlog *store.Backlog) {
-	now := w.Now().UTC() // without the monotonic reading
+	now := w.Now().UTC() // also strips the monotonic clock reading
 	if backlog.Waiting == 0 {
 		w.earliest = now
 		return
 	}
-	if w.earliest.After(now) { // the clock was set back
+	if w.earliest.After(now) { // the clock moved backward
 		w.earliest = time.Time{}
 	}
 	if backlog.Since.Before(w.earliest) {
@@ -457,9 +466,9 @@ func (w *Writer) recordStoreID(id string) {
 	w.state.Store = id
 }
 
-func (w *Writer) recordSuspectRows(falseIDs, unreadableIDs []string) {
+func (w *Writer) recordSuspectRows(invalidIDs, unreadableIDs []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.state.False = falseIDs
+	w.state.False = invalidIDs
 	w.state.Unreadable = unreadableIDs
 }

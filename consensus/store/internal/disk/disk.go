@@ -1,7 +1,7 @@
-// Package disk puts a limit on waits for a disk.
+// Package disk adds timeouts to disk I/O.
 //
-// Nothing interrupts a system call on a disk that hangs. So the work runs in a goroutine of its own, and the
-// caller stops waiting for it. A Queue also limits how many jobs run at once, so that goroutines don't pile up
+// A system call on a hung disk can't be interrupted, so the work runs in its own goroutine and the caller
+// stops waiting for it. A Queue also limits the number of concurrent jobs, so that goroutines don't pile up
 // behind a hang.
 package disk
 
@@ -15,19 +15,20 @@ import (
 	"time"
 )
 
-// Do runs work in a new goroutine and returns its error, or gives up when ctx ends. Work runs to its end in
-// either case, so it must not share memory that the caller uses after an error.
+// Do runs work in a new goroutine and returns its error, or gives up when ctx is canceled. work runs to
+// completion either way, so it must not share memory that the caller uses after an error.
 //
-// If Do gives up, abandoned runs when work has ended, to release what the caller never received. It may be
-// nil.
+// If Do gives up and abandoned is not nil, abandoned runs after work finishes, to release any resources that
+// the caller never received.
 func Do(ctx context.Context, work func() error, abandoned func()) error {
 	_, err := do(ctx, work, abandoned)
 	return err
 }
 
-// do is Do, and also reports whether the error is the result of work.
+// do is like Do but also reports whether err came from work.
 func do(ctx context.Context, work func() error, abandoned func()) (finished bool, err error) {
-	// Without a buffer both sides agree on whether the result arrived, and so on which of them cleans up.
+	// The channel is unbuffered so that both sides agree on whether the result was delivered, and therefore on
+	// who cleans up.
 	result := make(chan error)
 	go func() {
 		err := work()
@@ -43,50 +44,52 @@ func do(ctx context.Context, work func() error, abandoned func()) (finished bool
 	case err := <-result:
 		return true, err
 	case <-ctx.Done():
-		return false, reason(ctx)
+		return false, contextError(ctx)
 	}
 }
 
-// ErrStalled is wrapped by the error of a wait that reached its Limit.
-var ErrStalled = errors.New("the disk hangs or is too slow")
+// ErrStalled is wrapped by the error that is returned when a wait exceeds its Limit.
+var ErrStalled = errors.New("disk I/O is stalled or too slow")
 
-// Limit bounds the wait for a job, including the wait for the jobs before it. It has two parts, because a job
-// that reads many rows takes long on a healthy disk too. The zero Limit leaves the bound to the context.
+// Limit is the timeout for a job, including its time in the queue. It has two parts because a job that reads
+// many rows is slow even on a healthy disk. With the zero Limit, only the context ends the wait.
 type Limit struct {
-	Idle  time.Duration // without progress of any job
-	Total time.Duration // with or without progress
+	Idle  time.Duration // maximum time without progress by any job
+	Total time.Duration // maximum time overall
 }
 
-// Job is work on the disk.
+// Job is a unit of disk I/O.
 type Job struct {
 	Limit Limit
-	// Work runs to its end once it has begun, even if the caller gives up. So it must not share memory that the
-	// caller uses after an error.
+	// Work runs to completion once it has started, even if the caller gives up. It must not share memory that
+	// the caller uses after an error.
 	Work func() error
-	// Collect, if set, runs exactly if Run returns nil: after Work, and before the next job. It must not block.
+	// Collect, if set, runs after Work and before the next job, if and only if Run returns nil. It must not
+	// block.
 	Collect func()
 }
 
-// Queue runs a limited number of jobs at a time, in the order of their arrival. It is safe for concurrent
-// use. Job.Collect and Stalled are meant for a queue with one slot.
+// Queue runs a limited number of jobs at a time, in FIFO order. It is safe for concurrent use. Job.Collect
+// and Stalled are intended for queues with one slot.
 type Queue struct {
-	slots    chan struct{} // has an entry for each running job
-	made     time.Time
-	progress atomic.Int64              // when a job last began or advanced, as a time.Duration since made
-	running  atomic.Pointer[time.Time] // when the running job began; nil: none runs
+	slots    chan struct{} // semaphore with one element per running job
+	created  time.Time
+	progress atomic.Int64              // when a job last started or made progress, as a time.Duration since created
+	running  atomic.Pointer[time.Time] // when the running job started; nil if idle
 
 	closeOnce sync.Once
 	closed    chan struct{} // closed after the last job
-	closeErr  error         // of the last job; written before closed is closed
+	closeErr  error         // the last job's error; set before closed is closed
 }
 
-// NewQueue returns an empty queue that runs up to slots jobs at once. It has no goroutine while it is idle.
+// NewQueue returns a queue that runs up to slots jobs concurrently. An idle queue has no goroutines.
 func NewQueue(slots int) *Queue {
-	return &Queue{slots: make(chan struct{}, slots), made: time.Now(), closed: make(chan struct{})}
+	return &Queue{slots: make(chan struct{}, slots), created: time.Now(), closed: make(chan struct{})}
 }
 
-// Run waits for the job's turn, runs it, and returns its error. It gives up when ctx ends or the job's limit
-// is reached. A job that has not begun at that time never runs. After Close it returns fs.ErrClosed.
+// Run waits for a free slot, runs the job and returns its error. It gives up when ctx is canceled or the
+// job's limit is exceeded. A job that hasn't started by then never runs. After Close, Run returns
+// fs.ErrClosed.
 func (q *Queue) Run(ctx context.Context, job Job) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -98,7 +101,7 @@ func (q *Queue) Run(ctx context.Context, job Job) error {
 	case <-q.closed:
 		return fs.ErrClosed
 	case <-ctx.Done():
-		return reason(ctx)
+		return contextError(ctx)
 	}
 	q.beginJob()
 	finished, err := do(ctx, job.Work, q.endJob)
@@ -122,12 +125,12 @@ func (q *Queue) endJob() {
 	<-q.slots
 }
 
-// NoteProgress records that the disk has answered. A long job calls it after each of its steps.
+// NoteProgress resets the idle timeout. A long job calls it after each step.
 func (q *Queue) NoteProgress() {
-	q.progress.Store(int64(time.Since(q.made)))
+	q.progress.Store(int64(time.Since(q.created)))
 }
 
-// Stalled returns an error that wraps ErrStalled while the running job is past a limit. It never blocks.
+// Stalled returns an error that wraps ErrStalled if the running job has exceeded limit. It never blocks.
 func (q *Queue) Stalled(limit Limit) error {
 	began := q.running.Load()
 	if began == nil || q.timeLeft(*began, limit) > 0 {
@@ -136,13 +139,13 @@ func (q *Queue) Stalled(limit Limit) error {
 	return stalledSince(*began)
 }
 
-// Close runs a last job after those that are under way, and returns its error. It gives up as Run does, but
-// the job still runs when its turn comes. Further calls wait for the job of the first one.
+// Close runs last after the jobs in progress, and returns its error. It gives up like Run, but last still
+// runs eventually. Subsequent calls wait for the first call's job.
 func (q *Queue) Close(ctx context.Context, limit Limit, last func() error) error {
 	q.closeOnce.Do(func() {
 		go func() {
 			for range cap(q.slots) {
-				q.slots <- struct{}{} // never given back
+				q.slots <- struct{}{} // never released
 			}
 			q.beginJob()
 			q.closeErr = last()
@@ -156,18 +159,18 @@ func (q *Queue) Close(ctx context.Context, limit Limit, last func() error) error
 	case <-q.closed:
 		return q.closeErr
 	case <-ctx.Done():
-		return reason(ctx)
+		return contextError(ctx)
 	}
 }
 
-// withLimit returns a context that also ends when a wait that begins with this call reaches its limit.
+// withLimit returns a context that is also canceled when limit, measured from now, is exceeded.
 func (q *Queue) withLimit(ctx context.Context, limit Limit) (context.Context, context.CancelFunc) {
 	if limit == (Limit{}) {
 		return ctx, func() {}
 	}
 	began := time.Now()
 	ctx, cancel := context.WithCancelCause(ctx)
-	// Most waits end before the timer fires, and need no goroutine.
+	// Most waits end before the timer fires, so they never start a goroutine.
 	timer := time.AfterFunc(min(limit.Idle, limit.Total), func() {
 		for left := q.timeLeft(began, limit); left > 0; left = q.timeLeft(began, limit) {
 			select {
@@ -184,14 +187,14 @@ func (q *Queue) withLimit(ctx context.Context, limit Limit) (context.Context, co
 	}
 }
 
-// timeLeft returns how long a wait may go on without further progress.
+// timeLeft returns how much longer a wait may last if there is no further progress.
 func (q *Queue) timeLeft(began time.Time, limit Limit) time.Duration {
-	idle := time.Since(q.made) - time.Duration(q.progress.Load())
+	idle := time.Since(q.created) - time.Duration(q.progress.Load())
 	return min(limit.Idle-idle, limit.Total-time.Since(began))
 }
 
-// reason returns why a context has ended: ErrStalled if it reached its Limit.
-func reason(ctx context.Context) error {
+// contextError returns the error of a finished context, which wraps ErrStalled if its Limit was exceeded.
+func contextError(ctx context.Context) error {
 	if cause := context.Cause(ctx); errors.Is(cause, ErrStalled) {
 		return cause
 	}

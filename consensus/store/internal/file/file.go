@@ -1,8 +1,8 @@
-// Package file opens the SQLite files of a node: its journal, and the price store that needs no server.
+// Package file opens and migrates a node's SQLite files: the journal and the embedded database.
 //
-// The tables of a file have a version. A program brings a file of an earlier version up to its own, step by
-// step, in one transaction: a step that is interrupted has changed nothing. It refuses a file that a later
-// version has changed in a way that it can't follow, and leaves it as it is.
+// Each file has a schema version. An older file is migrated in a single transaction, so an interrupted
+// migration changes nothing. A file that a later version has changed incompatibly is rejected and left
+// untouched.
 package file
 
 import (
@@ -17,41 +17,42 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Open opens a file in WAL mode, synced at each commit, and makes it, with its folder, where there is none.
-// Transactions take the write lock when they begin, so that they never have to be repeated for want of it.
-// Errors wrap global.ErrSchema for a file of another program or of a later version.
+// Open opens a file in WAL mode with a sync on every commit, creating the file and its directory if
+// necessary. Transactions take the write lock up front, so they never need a retry to upgrade a read lock.
+// Errors wrap global.ErrSchema if the file belongs to another program or an incompatible later version.
 func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.DB, error) {
 	path, err := resolve(path)
 	if err != nil {
 		return nil, fmt.Errorf("resolve path: %w", err)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("make folder: %w", err)
+		return nil, fmt.Errorf("create directory: %w", err)
 	}
 	if err := kind.Check(ctx, path); err != nil {
 		return nil, err
 	}
 	createIfMissing(path)
-	pragmas = append(pragmas, "temp_store(MEMORY)") // containers may have no folder for temporary files
+	pragmas = append(pragmas, "temp_store(MEMORY)") // containers may have no temporary directory
 	if kind.hasReaders {
-		// The WAL outlives the node, and must be empty then: its pages would damage a backup that is restored.
+		// The WAL file persists after the node exits and must be empty by then. Stale pages would corrupt a
+		// restored backup.
 		pragmas = append(pragmas, "journal_size_limit(0)")
 	}
-	// The pragmas come before the modes.
-	db, err := kind.connect(address(path, url.Values{
+	// The driver applies _pragma before _journal_mode and _synchronous.
+	db, err := kind.connect(dsn(path, url.Values{
 		"_pragma": pragmas, "_journal_mode": {"WAL"}, "_synchronous": {"FULL"}, "_txlock": {"immediate"},
 	}))
 	if err != nil {
 		return nil, err
 	}
-	if err := kind.update(ctx, db); err != nil {
+	if err := kind.migrate(ctx, db); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
 }
 
-// createIfMissing makes an empty file that only its owner can read. SQLite gives the same mode to the files
-// beside it, and reports the error if there is no file afterwards.
+// createIfMissing creates an empty file that only its owner can access. SQLite gives the -wal and -shm files
+// the same mode. Errors are ignored, because SQLite reports them when it opens the file.
 func createIfMissing(path string) {
 	// An existing file must not be opened here: closing it would release this process's locks on it.
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
@@ -62,33 +63,33 @@ func createIfMissing(path string) {
 	syncParents(filepath.Dir(path))
 }
 
-// syncParents syncs the folders above one. SQLite syncs only the folder of its file. If that folder is new
-// too, a loss of power could remove it with all its content. Errors are ignored, because not every system
-// lets every user sync a folder.
-func syncParents(folder string) {
-	for folder != filepath.Dir(folder) {
-		folder = filepath.Dir(folder)
-		if parent, err := os.Open(folder); err == nil {
+// syncParents syncs the ancestors of dir. SQLite only syncs the directory that contains its file, so a power
+// failure could lose a newly created directory with all its contents. Errors are ignored, because not every
+// system lets every user sync a directory.
+func syncParents(dir string) {
+	for dir != filepath.Dir(dir) {
+		dir = filepath.Dir(dir)
+		if parent, err := os.Open(dir); err == nil {
 			_ = parent.Sync()
 			_ = parent.Close()
 		}
 	}
 }
 
-// Check returns an error that wraps global.ErrSchema if this program can't use a file. It changes nothing,
-// which Open can't promise: SQLite changes even a file that it only closes, for it moves the WAL of a killed
-// process into it. A file that can't be reached, or is in use or damaged, is left to Open.
+// Check returns an error that wraps global.ErrSchema if this program can't use the file. Unlike Open, it
+// never modifies the file: even closing a writable connection checkpoints the WAL of a killed process. A file
+// that is inaccessible, locked or corrupt is left for Open to report.
 func (k Kind) Check(ctx context.Context, path string) error {
 	path, err := resolve(path)
 	if err != nil {
-		return nil // there is no file
+		return nil // left for Open to report
 	}
 	options := url.Values{"mode": {"ro"}}
 	wal, err := os.Stat(path + walSuffix)
 	if err != nil || wal.Size() == 0 {
-		options.Set("immutable", "1") // otherwise SQLite makes files beside it
+		options.Set("immutable", "1") // otherwise SQLite creates -wal and -shm files
 	}
-	db, err := sql.Open("sqlite", address(path, options))
+	db, err := sql.Open("sqlite", dsn(path, options))
 	if err != nil {
 		return err
 	}
@@ -100,8 +101,8 @@ func (k Kind) Check(ctx context.Context, path string) error {
 	return nil
 }
 
-// resolve returns the path at which SQLite makes its files beside the file: that of the target of a symbolic
-// link.
+// resolve returns the absolute path with symbolic links resolved, because SQLite puts the -wal and -shm files
+// next to a link's target.
 func resolve(path string) (string, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -114,6 +115,6 @@ func resolve(path string) (string, error) {
 	return target, err
 }
 
-func address(path string, options url.Values) string {
+func dsn(path string, options url.Values) string {
 	return "file:" + (&url.URL{Path: path}).EscapedPath() + "?" + options.Encode()
 }

@@ -4,5 +4,5 @@ package file
 
 import "io/fs"
 
-// isOwn can't tell the owner of a file on this system.
+// isOwn always returns false, because file ownership is not available on this system.
 func isOwn(fs.FileInfo) bool { return false }

@@ -16,25 +16,27 @@ import (
 )
 
 const (
-	// readRetry is the time between two tries to read.
+	// readRetry is the delay between read attempts.
 	readRetry = 20 * time.Millisecond
-	// walWait bounds the wait for a node to empty a WAL that this user may not read.
+	// walWait limits the wait for a node to checkpoint a WAL that the current user can't read.
 	walWait = 3 * time.Second
-	// quietTime is how long a file must be unchanged before a read without locks counts. A checkpoint is many
-	// writes, and the clock of file times ticks only every few milliseconds.
+	// quietTime is how long a file must stay unmodified for a read without locks to be trusted. A checkpoint
+	// consists of many writes, and file timestamps only have a resolution of a few milliseconds.
 	quietTime = 50 * time.Millisecond
 )
 
 var (
-	errChanged       = errors.New("the file changes while it is read")
-	errUnreadableWAL = errors.New("the newest prices are in a file that this user may not read")
-	errNoTables      = errors.New("the file has no tables; if it is a copy, copy the -wal file beside it too")
+	errChanged       = errors.New("the file changed while it was being read")
+	errUnreadableWAL = errors.New("the latest prices are in a -wal file that this user cannot read")
+	errNoTables      = errors.New("the file has no tables; if it is a copy, also copy the -wal file")
 )
 
-// ReadPrices calls read with a price store of any usable version. It needs only the right to read, and it
-// changes and makes no file. It may call read several times, until ctx ends: only the last call counts.
+// ReadPrices calls read with a read-only connection to a database of any compatible version. It needs only
+// read permission, and never modifies or creates a file. It may call read several times, until ctx is
+// canceled; only the results of the last call are valid.
 //
-// This process must have no other connection to the file, because ReadPrices may release its locks.
+// The process must have no other connection to the file, because ReadPrices could release that connection's
+// locks.
 func ReadPrices(ctx context.Context, path string, read func(*sql.DB) error) error {
 	began := time.Now()
 	for {
@@ -49,13 +51,14 @@ func ReadPrices(ctx context.Context, path string, read func(*sql.DB) error) erro
 	}
 }
 
-// readOnce uses SQLite's locks if their files are there. SQLite would make missing ones, even for a reader.
+// readOnce uses SQLite's locking only if the -wal and -shm files exist. Otherwise SQLite would create them,
+// even for a reader.
 func readOnce(ctx context.Context, path string, read func(*sql.DB) error) error {
 	found, err := statFiles(path)
 	if err != nil {
 		return err
 	}
-	if found.rollback != nil { // only SQLite can tell whether the change has reached the file
+	if found.rollback != nil { // only SQLite can tell whether the transaction was committed
 		return readWith(ctx, found.path, url.Values{"_pragma": {"busy_timeout(3000)"}}, read)
 	}
 	if found.canUseLocks() {
@@ -68,7 +71,7 @@ func readOnce(ctx context.Context, path string, read func(*sql.DB) error) error 
 	return readWithoutLocks(ctx, path, read)
 }
 
-// readWithoutLocks reads, and then makes sure that nobody has written in that time.
+// readWithoutLocks reads the file, then verifies that it was not modified in the meantime.
 func readWithoutLocks(ctx context.Context, path string, read func(*sql.DB) error) error {
 	before, err := statFiles(path)
 	if err != nil {
@@ -89,7 +92,7 @@ func readWithoutLocks(ctx context.Context, path string, read func(*sql.DB) error
 	return err
 }
 
-// optionsWithoutLocks returns how SQLite can read all commits without the index of the WAL.
+// optionsWithoutLocks returns connection options that let SQLite see all commits without the -shm file.
 func (f files) optionsWithoutLocks() (url.Values, error) {
 	if err := checkReadable(f.path); err != nil {
 		return nil, err
@@ -99,13 +102,13 @@ func (f files) optionsWithoutLocks() (url.Values, error) {
 	}
 	err := checkReadable(f.path + walSuffix)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("%w: %w; give it the group and mode of the price store", errUnreadableWAL, err)
+		return nil, fmt.Errorf("%w: %w; give it the same group and mode as the database file", errUnreadableWAL, err)
 	}
-	// In this mode SQLite builds an index in memory. The VFS makes its exclusive lock a pretence.
+	// In exclusive mode SQLite builds the WAL index in memory. The unix-none VFS makes the lock itself a no-op.
 	return url.Values{"vfs": {"unix-none"}, "_pragma": {"locking_mode(EXCLUSIVE)"}}, err
 }
 
-// checkReadable names the cause, where SQLite would say "unable to open database file".
+// checkReadable returns the underlying OS error, where SQLite would only say "unable to open database file".
 func checkReadable(path string) error {
 	opened, err := os.Open(path)
 	if err != nil {
@@ -116,8 +119,8 @@ func checkReadable(path string) error {
 
 func readWith(ctx context.Context, path string, options url.Values, read func(*sql.DB) error) error {
 	options.Set("mode", "ro")
-	options.Add("_pragma", "temp_store(MEMORY)") // containers may have no folder for temporary files
-	db, err := Prices().connect(address(path, options))
+	options.Add("_pragma", "temp_store(MEMORY)") // containers may have no temporary directory
+	db, err := Prices().connect(dsn(path, options))
 	if err != nil {
 		return err
 	}
@@ -128,21 +131,21 @@ func readWith(ctx context.Context, path string, options url.Values, read func(*s
 	}
 	switch {
 	case HasCode(err, sqlite3.SQLITE_NOTADB):
-		return fmt.Errorf("%w; want the prices.db of a node", err)
+		return fmt.Errorf("%w; expected a node's prices.db", err)
 	case HasCode(err, sqlite3.SQLITE_CORRUPT):
-		return fmt.Errorf("%w; if it is a copy, make it again with the .backup of sqlite3", err)
+		return fmt.Errorf("%w; if this is a copy, take a new one with sqlite3's .backup command", err)
 	}
 	return err
 }
 
-// checkPrices returns an error unless a file has the tables of a price store that this program can read.
+// checkPrices returns an error unless the file is a database of prices with a compatible schema.
 func checkPrices(ctx context.Context, db *sql.DB) error {
 	var applicationID int
 	if err := db.QueryRowContext(ctx, "PRAGMA application_id").Scan(&applicationID); err != nil {
 		return err
 	}
-	if applicationID == Journal().applicationID {
-		return fmt.Errorf("%w: the file is the journal of a node; want its prices.db", global.ErrSchema)
+	if applicationID == journalApplicationID {
+		return wrongApplicationError(applicationID)
 	}
 	version, err := Prices().usableVersion(ctx, db)
 	if err == nil && version == empty {

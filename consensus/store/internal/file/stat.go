@@ -8,19 +8,19 @@ import (
 	"path/filepath"
 )
 
-// walHeaderBytes is the size of a WAL before its first page.
+// walHeaderBytes is the size of the WAL file header.
 const walHeaderBytes = 32
 
-// files describes a database and the files beside it at one moment. Those that are missing are nil.
+// files is a snapshot of the metadata of a database and its auxiliary files. Missing files are nil.
 type files struct {
-	path     string // of the database, without symbolic links
+	path     string // the database's path, with symbolic links resolved
 	database fs.FileInfo
 	wal      fs.FileInfo
 	shm      fs.FileInfo
 	rollback fs.FileInfo
 }
 
-// statFiles returns an error if there can be no database at a path.
+// statFiles takes a snapshot of the files at path. It fails unless path is a non-empty regular file.
 func statFiles(path string) (files, error) {
 	path, err := resolve(path)
 	if err != nil {
@@ -31,10 +31,10 @@ func statFiles(path string) (files, error) {
 	case err != nil:
 		return files{}, err
 	case database.IsDir():
-		return files{}, fmt.Errorf("it is a folder; want a file, such as %s", filepath.Join(path, "prices.db"))
+		return files{}, fmt.Errorf("is a directory; expected a file such as %s", filepath.Join(path, "prices.db"))
 	case !database.Mode().IsRegular():
-		return files{}, errors.New("it is a pipe or a device; save its content to a file first")
-	case database.Size() == 0: // SQLite would delete the WAL of such a file
+		return files{}, errors.New("not a regular file; save the data to a file first")
+	case database.Size() == 0: // SQLite would delete the WAL of an empty file
 		return files{}, errNoTables
 	}
 	found := files{path: path, database: database}
@@ -47,19 +47,19 @@ func statFiles(path string) (files, error) {
 	return found, nil
 }
 
-// canUseLocks reports whether a reader can use SQLite's locks, and leave all files as they are.
+// canUseLocks reports whether a reader can use SQLite's locking without modifying any file.
 func (f files) canUseLocks() bool {
 	if f.wal == nil || f.shm == nil {
 		return false
 	}
-	if f.wal.Size() == walHeaderBytes { // if its writer was killed, SQLite tries for 10 s and fails
+	if f.wal.Size() == walHeaderBytes { // if the writer was killed, SQLite retries for 10 s and then fails
 		return false
 	}
-	// SQLite gives an empty WAL the mode of the database. A read-only WAL would lock the node out.
+	// SQLite changes the mode of an empty WAL to match the database. A read-only WAL would lock the node out.
 	return f.wal.Mode() == f.database.Mode()
 }
 
-// haveChanged reports whether the database or its WAL were written, made or replaced since statFiles.
+// haveChanged reports whether the database or its WAL was modified, created or replaced since statFiles.
 func (f files) haveChanged() bool {
 	after, err := statFiles(f.path)
 	return err != nil || !isUnchanged(f.database, after.database) || !isUnchanged(f.wal, after.wal)
@@ -72,8 +72,8 @@ func isUnchanged(before, after fs.FileInfo) bool {
 	return os.SameFile(before, after) && before.Size() == after.Size() && before.ModTime().Equal(after.ModTime())
 }
 
-// removeStrayWAL undoes a rare race. Another program may delete the WAL just before a reader opens it. SQLite
-// then makes an empty one that belongs to the reader, and that the node can't write.
+// removeStrayWAL cleans up after a rare race. If another program deletes the WAL just before a reader opens
+// it, SQLite creates an empty WAL that is owned by the reader, which the node can't write to.
 func removeStrayWAL(path string) {
 	f, err := statFiles(path)
 	if err != nil || f.wal == nil || f.wal.Size() > 0 {
@@ -81,6 +81,6 @@ func removeStrayWAL(path string) {
 	}
 	isInUse := f.shm != nil
 	if isOwn(f.wal) && !isOwn(f.database) && !isInUse {
-		_ = os.Remove(path + walSuffix) // a reader that can't remove the WAL has not made it
+		_ = os.Remove(path + walSuffix) // if this fails, the reader can't have created the file
 	}
 }

@@ -15,61 +15,66 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// There is a folder for each kind of file, and in it a step for each version: 000 makes the tables of the
-// first release, 001 leads from there to version 1, and so on. A released step never changes.
+// Each kind of file has a directory with one migration per schema version: 000 creates the tables of release
+// 64e38eb, 001 migrates them to version 1, and so on. Never edit a released migration.
 //
-// To change the tables, add a step, such as journal/002_note.sql:
+// To change the schema, add a migration such as journal/003_note.sql:
 //
 //	ALTER TABLE certificates ADD COLUMN note TEXT NOT NULL DEFAULT '';
-//	INSERT INTO gossip_price_versions (number, oldest) VALUES (2, 0);
+//	INSERT INTO gossip_price_versions (number, oldest) VALUES (3, 0);
 //
-// These are its rules:
+// Follow these rules:
 //
-//   - It only adds, so oldest is 0. Owners may go back to the first release, which ignores versions.
-//   - It runs once. Rows that an earlier program writes afterwards get the default.
-//   - If a query uses what it adds, set needs to its number, in Journal or Prices below.
+//   - Only add things, and set oldest to 0. Operators may roll back to release 64e38eb, which ignores versions.
+//   - A migration runs once. Rows that an older program writes afterward get the column's default.
+//   - If a query depends on the migration, set minVersion to its number in Journal or Prices below.
 //
 //go:embed journal/*.sql prices/*.sql
 var steps embed.FS
 
-// Kind is a kind of file.
+// Kind describes a type of SQLite file and its schema.
 type Kind struct {
-	applicationID int      // PRAGMA application_id of these files
-	steps         []string // SQL; the last one leads to the version of this program
-	needs         int      // the earliest version with all that the program relies on
-	remedy        string   // what to do about a file of a later version
+	applicationID int      // the files' PRAGMA application_id
+	steps         []string // SQL migrations, indexed by the version they produce
+	minVersion    int      // the oldest schema version that this program can run on
+	remedy        string   // advice for a file from an incompatible later version
 	hasReaders    bool     // other users and programs read these files
 }
 
-// Journal returns the kind of a node's journal.
+// The PRAGMA application_id of each kind of file.
+const (
+	journalApplicationID = 0x67506a32
+	pricesApplicationID  = 0x67507232
+)
+
+// Journal returns the Kind of a node's journal.
 func Journal() Kind {
-	k := newKind(0x67506a32, "journal")
-	k.needs = 0
-	k.remedy = "start that version again; " +
-		"or move the file away, and the node starts a new one with what its peers have"
+	k := newKind(journalApplicationID, "journal")
+	k.minVersion = 0
+	k.remedy = "run that version, or move the file away and the node will rebuild it from its peers"
 	return k
 }
 
-// Prices returns the kind of a price store.
+// Prices returns the Kind of the embedded database.
 func Prices() Kind {
-	k := newKind(0x67507232, "prices")
+	k := newKind(pricesApplicationID, "prices")
 	k.hasReaders = true
-	k.needs = 0
-	k.remedy = "start that version again"
+	k.minVersion = 0
+	k.remedy = "run that version instead"
 	return k
 }
 
-func newKind(applicationID int, folder string) Kind {
+func newKind(applicationID int, dir string) Kind {
 	k := Kind{applicationID: applicationID}
-	names, _ := fs.Glob(steps, folder+"/*.sql") // in order; it errs on a bad pattern only
+	names, _ := fs.Glob(steps, dir+"/*.sql") // sorted; only fails for a bad pattern
 	for _, name := range names {
-		text, _ := steps.ReadFile(name) // it is there
+		text, _ := steps.ReadFile(name) // Glob just found it
 		k.steps = append(k.steps, string(text))
 	}
 	return k
 }
 
-// latest is the version that the program makes.
+// latest returns the schema version that this program migrates to.
 func (k Kind) latest() int { return len(k.steps) - 1 }
 
 // empty is the version of a file without tables.
@@ -79,23 +84,22 @@ type querier interface {
 	QueryRowContext(ctx context.Context, query string, arguments ...any) *sql.Row
 }
 
-// usableVersion returns the version of a file's tables, or an error if this program can't use them.
+// usableVersion returns the schema version of a file, or an error if this program can't use the file.
 func (k Kind) usableVersion(ctx context.Context, file querier) (int, error) {
 	var applicationID, version, tables int
 	err := file.QueryRowContext(ctx, `SELECT application_id, user_version, (SELECT count(*) FROM sqlite_schema)
 		FROM pragma_application_id, pragma_user_version`).Scan(&applicationID, &version, &tables)
 	if err != nil {
-		return 0, fmt.Errorf("read version: %w", err)
+		return 0, fmt.Errorf("read schema version: %w", err)
 	}
 	if tables == 0 {
 		return empty, nil
 	}
 	if applicationID != k.applicationID {
-		return 0, fmt.Errorf("%w: the file belongs to another program, or to another part of this one",
-			global.ErrSchema)
+		return 0, wrongApplicationError(applicationID)
 	}
 	if version < 0 {
-		return 0, fmt.Errorf("%w: the file has version %d, which no program writes: "+
+		return 0, fmt.Errorf("%w: the file has invalid schema version %d; "+
 			"restore a backup, or move the file away", global.ErrSchema, version)
 	}
 	if version <= k.latest() {
@@ -106,63 +110,74 @@ func (k Kind) usableVersion(ctx context.Context, file querier) (int, error) {
 		return 0, err
 	}
 	if !allowed {
-		return 0, fmt.Errorf("%w: the file has the tables of a later version of gossip-price "+
-			"(%d, this one knows %d): %s", global.ErrSchema, version, k.latest(), k.remedy)
+		return 0, fmt.Errorf("%w: the file was written by a later version of gossip-price "+
+			"(schema version %d, this program supports %d); %s", global.ErrSchema, version, k.latest(), k.remedy)
 	}
 	return version, nil
 }
 
-// isAllowed reports whether a later version says that this program can use the file too.
+// wrongApplicationError describes a file that has an unexpected application ID.
+func wrongApplicationError(applicationID int) error {
+	switch applicationID {
+	case journalApplicationID:
+		return fmt.Errorf("%w: the file is a node's journal; expected its prices.db", global.ErrSchema)
+	case pricesApplicationID:
+		return fmt.Errorf("%w: the file is a database of prices; expected a journal", global.ErrSchema)
+	}
+	return fmt.Errorf("%w: the file belongs to another program", global.ErrSchema)
+}
+
+// isAllowed reports whether a later schema version declares itself compatible with this program.
 func (k Kind) isAllowed(ctx context.Context, file querier, version int) (bool, error) {
 	var oldest int
 	const query = "SELECT oldest FROM gossip_price_versions WHERE number = ?"
 	err := file.QueryRowContext(ctx, query, version).Scan(&oldest)
-	if errors.Is(err, sql.ErrNoRows) || HasCode(err, sqlite3.SQLITE_ERROR) { // no such line, or no such table
+	if errors.Is(err, sql.ErrNoRows) || HasCode(err, sqlite3.SQLITE_ERROR) { // no such row, or no such table
 		return false, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("read what version %d allows: %w", version, err)
+		return false, fmt.Errorf("read compatibility of schema version %d: %w", version, err)
 	}
 	return oldest <= k.latest(), nil
 }
 
-// update brings a file to the version of this program, all or nothing. If the disk does not take that, the
-// file stays as it is, and can be used if it has all that the program needs.
-func (k Kind) update(ctx context.Context, db *sql.DB) error {
+// migrate atomically migrates a file to the latest version. If the disk is full or read-only, the file stays
+// unchanged, which is not an error as long as it has at least minVersion.
+func (k Kind) migrate(ctx context.Context, db *sql.DB) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("lock file: %w", err)
 	}
-	defer func() { _ = tx.Rollback() }() // without effect after Commit
+	defer func() { _ = tx.Rollback() }() // no-op after Commit
 	version, err := k.usableVersion(ctx, tx)
 	if err != nil || version >= k.latest() {
 		return err
 	}
 	err = k.runSteps(ctx, tx, version)
-	if version >= k.needs && HasCode(err, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_FULL) {
+	if version >= k.minVersion && HasCode(err, sqlite3.SQLITE_READONLY, sqlite3.SQLITE_FULL) {
 		return nil
 	}
 	return err
 }
 
-// runSteps runs the steps after a version, and commits.
+// runSteps runs the migrations after version, and commits.
 func (k Kind) runSteps(ctx context.Context, tx *sql.Tx, version int) error {
 	for number := version + 1; number <= k.latest(); number++ {
 		if _, err := tx.ExecContext(ctx, k.steps[number]); err != nil {
-			return fmt.Errorf("bring the file to version %d: %w", number, err)
+			return fmt.Errorf("migrate to schema version %d: %w", number, err)
 		}
 	}
 	finish := fmt.Sprintf("PRAGMA application_id = %d; PRAGMA user_version = %d", k.applicationID, k.latest())
 	if _, err := tx.ExecContext(ctx, finish); err != nil {
-		return fmt.Errorf("set version %d: %w", k.latest(), err)
+		return fmt.Errorf("set schema version %d: %w", k.latest(), err)
 	}
 	if err := tx.Commit(); err != nil {
-		return fmt.Errorf("commit version %d: %w", k.latest(), err)
+		return fmt.Errorf("commit schema version %d: %w", k.latest(), err)
 	}
 	return nil
 }
 
-// HasCode reports whether an error is SQLite's with one of these result codes, primary or extended.
+// HasCode reports whether err is an SQLite error with one of the given primary or extended result codes.
 func HasCode(err error, codes ...int) bool {
 	var e *sqlite.Error
 	if !errors.As(err, &e) {

@@ -57,10 +57,10 @@ func do(t *testing.T, db *sql.DB, statements string) {
 }
 
 // content returns all files of a folder but SQLite's shared memory, which has nothing of its own.
-func content(t *testing.T, folder string) map[string][]byte {
+func content(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
-	names, err := filepath.Glob(filepath.Join(folder, "*"))
+	names, err := filepath.Glob(filepath.Join(dir, "*"))
 	for _, name := range names {
 		if strings.HasSuffix(name, "-shm") {
 			continue
@@ -173,7 +173,7 @@ func TestLater(t *testing.T) {
 				_ = db.Close()
 			case c.follows:
 				t.Errorf("%s: %v", name, err)
-			case !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "later version of gossip-price ("+next+","):
+			case !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "later version of gossip-price (schema version "+next+","):
 				t.Errorf("%s: %v", name, err)
 			case !maps.EqualFunc(content(t, filepath.Dir(path)), was, bytes.Equal):
 				t.Errorf("%s, killed %t: a refused file has changed", name, killed)
@@ -185,13 +185,13 @@ func TestLater(t *testing.T) {
 // copyFolder copies the folder of a file that is open, as a power cut leaves it, and returns the new path.
 func copyFolder(t *testing.T, path string) string {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for name, data := range content(t, filepath.Dir(path)) {
-		if err := os.WriteFile(filepath.Join(folder, filepath.Base(name)), data, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, filepath.Base(name)), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	return filepath.Join(folder, filepath.Base(path))
+	return filepath.Join(dir, filepath.Base(path))
 }
 
 // TestOthersFile: a file that is something else stays as it is.
@@ -200,7 +200,8 @@ func TestOthersFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file.db")
 	_ = open(t, path, Prices()).Close()
 	was := content(t, filepath.Dir(path))
-	if _, err := Open(t.Context(), path, Journal()); !errors.Is(err, global.ErrSchema) {
+	_, err := Open(t.Context(), path, Journal())
+	if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "a database of prices; expected a journal") {
 		t.Errorf("a price store as journal: %v", err)
 	}
 	if !maps.EqualFunc(content(t, filepath.Dir(path)), was, bytes.Equal) {
@@ -317,7 +318,7 @@ func upgrade(t *testing.T, path string, most time.Duration) time.Duration {
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	k := Journal()
-	k.needs = 0
+	k.minVersion = 0
 	path := filepath.Join(t.TempDir(), "file.db")
 	_ = open(t, path, without(k, k.latest())).Close()
 	const full = "max_page_count(1)"
@@ -330,7 +331,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	_ = db.Close()
 	needy := k
-	needy.needs = k.latest()
+	needy.minVersion = k.latest()
 	if _, err := Open(t.Context(), path, needy, full); err == nil {
 		t.Error("a file opens that lacks what the program needs")
 	}

@@ -98,7 +98,7 @@ func TestFailingDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log := new(strings.Builder)
 		j, path := journalWithPeers(t, log)
-		fails := func(context.Context, *sql.Tx) error { return errDamaged } // as SQLite says of a page that is not read
+		fails := func(context.Context, *sql.Tx) error { return errCorrupt } // as SQLite says of a page that is not read
 		ask := func() error {
 			global.Wait(t.Context(), time.Second)
 			peers, err := j.Peers(t.Context())
@@ -115,9 +115,9 @@ func TestFailingDisk(t *testing.T) {
 		}
 		global.Wait(t.Context(), time.Second)
 		peers, err := j.Peers(t.Context())
-		aside, _ := filepath.Glob(path + ".damaged-*")
-		if err != nil || peers != nil || len(aside) != 1 {
-			t.Errorf("a new journal has peers %s, %v; set aside: %q", peers, err, aside)
+		newPath, _ := filepath.Glob(path + ".damaged-*")
+		if err != nil || peers != nil || len(newPath) != 1 {
+			t.Errorf("a new journal has peers %s, %v; set aside: %q", peers, err, newPath)
 		}
 	})
 }
@@ -126,7 +126,7 @@ func TestFailingDisk(t *testing.T) {
 func failOnce(t *testing.T, j *Journal) {
 	t.Helper()
 	j.readAll = func(string) error { return syscall.EIO }
-	err := j.call(t.Context(), "ask", func(context.Context, *sql.Tx) error { return errDamaged })
+	err := j.call(t.Context(), "ask", func(context.Context, *sql.Tx) error { return errCorrupt })
 	j.readAll = readAll
 	if !errors.Is(err, errDisk) {
 		t.Errorf("with a disk that fails: %v", err)
@@ -175,7 +175,7 @@ func TestMalformedJSON(t *testing.T) {
 		})
 	}
 	err := errors.Join(run("UPDATE state SET value = '{'"), run("SELECT json_extract(value, '$.a') FROM state"))
-	if err != nil || !strings.Contains(log.String(), "the journal was damaged") {
+	if err != nil || !strings.Contains(log.String(), "journal is corrupt") {
 		t.Errorf("%v; log %s", err, log)
 	}
 }
@@ -189,7 +189,7 @@ func TestImpossibleRound(t *testing.T) {
 		var round consensus.Round
 		return tx.QueryRowContext(ctx, "SELECT json_extract(value, '$') - 2 FROM state").Scan(&round)
 	})
-	if !strings.Contains(log.String(), "the journal was damaged") {
+	if !strings.Contains(log.String(), "journal is corrupt") {
 		t.Errorf("%v; log %s", err, log)
 	}
 }
@@ -210,8 +210,8 @@ func TestSQLErrorIsNoDamage(t *testing.T) {
 	if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "no such column: root") {
 		t.Errorf("Index = %v", err)
 	}
-	aside, _ := filepath.Glob(path + ".damaged-*")
-	if peers, err := j.Peers(t.Context()); string(peers) != "1" || err != nil || len(aside) > 0 || log.Len() > 0 {
-		t.Errorf("it has peers %s, %v; set aside: %q; log %s", peers, err, aside, log)
+	newPath, _ := filepath.Glob(path + ".damaged-*")
+	if peers, err := j.Peers(t.Context()); string(peers) != "1" || err != nil || len(newPath) > 0 || log.Len() > 0 {
+		t.Errorf("it has peers %s, %v; set aside: %q; log %s", peers, err, newPath, log)
 	}
 }
