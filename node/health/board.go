@@ -9,48 +9,48 @@ import (
 )
 
 const (
-	// Period is how often a node checks itself.
+	// Period is the interval between evaluations of the checks.
 	Period = 3 * time.Second
 	// debounceTime is how long a check must stay in a new state before that state is reported.
 	debounceTime = 3 * time.Second
-	// minGap is the shortest time between two snapshots, however often the board is asked.
+	// minGap is the minimum time between snapshots, no matter how often the board is queried.
 	minGap = 100 * time.Millisecond
 )
 
 // Board runs the checks of a running node and debounces them. It is safe for concurrent use.
 type Board struct {
 	snapshot func() Snapshot
-	now      func() time.Time // the wall clock, only for Check.Since; durations use the monotonic clock
+	now      func() time.Time // wall clock for Check.Since; durations use the monotonic clock
 
-	mu        sync.Mutex // guards what follows; held while a snapshot is taken and evaluated
-	refreshed time.Time  // when the last snapshot was taken; zero: none yet
+	mu        sync.Mutex // guards the fields below; held while a snapshot is taken and evaluated
+	refreshed time.Time  // when the last snapshot was taken; zero before the first
 	wasReady  bool       // the node has been ready at least once
-	inGrace   bool       // by the last snapshot
+	inGrace   bool       // as of the last snapshot
 	run       run
-	entries   []entry // one for each rule of this kind of node
+	entries   []entry // one per rule that applies to this kind of node
 }
 
-// run is what the checks need to know of the node's run, beyond a single snapshot.
+// run is the state that checks need across snapshots.
 type run struct {
 	bootstrap bool      // the node is a bootstrap node
 	began     time.Time // when the node started
-	// quorumExpected is the first whole round since the node last had an excuse for a missing quorum.
+	// quorumExpected is the first full round after startup, or after quorumExcused was last true.
 	quorumExpected consensus.Round
-	outvotedSince  time.Time // zero: the node is not outvoted
-	lastSidelined  time.Time // zero: never
+	outvotedSince  time.Time // zero unless the node is outvoted
+	lastInGrace    time.Time // when the node was last in its roster grace period; zero if never
 }
 
-// entry is a check as it is reported, and the state that it may change to.
+// entry holds a check's reported result and its latest state, which may still be debouncing.
 type entry struct {
 	rule          Rule
-	reported      verdict
-	reportedSince consensus.Time // zero: since the start
-	latest        State          // by the last snapshot
+	reported      result
+	reportedSince consensus.Time // zero if unchanged since startup
+	latest        State          // as of the last snapshot
 	latestSince   time.Time
 }
 
-// NewBoard returns the board of a node. A bootstrap node has fewer checks. snapshot must not wait for a disk
-// or the network. now is the wall clock.
+// NewBoard returns a Board for a node. Bootstrap nodes run a subset of the checks. snapshot must not block on
+// disk or network I/O. now is the wall clock.
 func NewBoard(snapshot func() Snapshot, now func() time.Time, bootstrap bool) *Board {
 	var entries []entry
 	for _, r := range Rules() {
@@ -66,12 +66,12 @@ func NewBoard(snapshot func() Snapshot, now func() time.Time, bootstrap bool) *B
 	}
 }
 
-// Ready returns the checks that fail; none if prices reach their quorum and are stored.
+// Ready returns the failing checks. The node is ready if there are none.
 func (b *Board) Ready() []Check {
 	return slices.DeleteFunc(b.Checks(), func(c Check) bool { return c.State != Failing })
 }
 
-// Checks brings the checks up to date and returns them, always the same ones in the same order.
+// Checks refreshes the checks and returns all of them, always in the same order.
 func (b *Board) Checks() []Check {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -84,8 +84,8 @@ func (b *Board) Checks() []Check {
 	return checks
 }
 
-// InRosterGrace reports whether the node left the network, or was outvoted, less than an hour ago. Its
-// missing peers and prices are then no alarm.
+// InRosterGrace reports whether the node left the network, or was outvoted, less than an hour ago. Missing
+// peers and prices are expected during that time and raise no alerts.
 func (b *Board) InRosterGrace() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -93,8 +93,8 @@ func (b *Board) InRosterGrace() bool {
 	return b.inGrace
 }
 
-// Look brings the checks up to date. Checks and Ready do that too. Call one of them every Period, so that
-// changes are noticed while nobody asks.
+// Look refreshes the checks, as Checks and Ready do. Call one of the three every Period, so that state
+// changes are detected even when there are no requests.
 func (b *Board) Look() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -114,7 +114,7 @@ func (b *Board) refresh() {
 	s.run = b.run
 	b.inGrace = inGrace(&s)
 	if b.inGrace {
-		b.run.lastSidelined = now
+		b.run.lastInGrace = now
 	}
 	if !b.run.bootstrap && (b.run.quorumExpected == 0 || quorumExcused(&s)) {
 		b.run.quorumExpected = s.Policy.RoundAt(s.Now) + roundLength(&s.Policy)
@@ -124,7 +124,7 @@ func (b *Board) refresh() {
 	ready := true
 	for i := range b.entries {
 		e := &b.entries[i]
-		b.recordVerdict(e, e.rule.evaluate(&s), now)
+		b.recordResult(e, e.rule.evaluate(&s), now)
 		if e.reported.state == Failing {
 			ready = false
 		}
@@ -134,9 +134,9 @@ func (b *Board) refresh() {
 	}
 }
 
-// recordVerdict reports a verdict, unless its state is too new. Nothing is debounced until the node has been
-// ready once: a starting node should show its progress at once.
-func (b *Board) recordVerdict(e *entry, v verdict, now time.Time) {
+// recordResult makes v the reported result once its state has been stable for debounceTime. Debouncing starts
+// only after the node has first been ready, so that startup progress shows immediately.
+func (b *Board) recordResult(e *entry, v result, now time.Time) {
 	first := e.latest == ""
 	if v.state != e.latest {
 		e.latest = v.state

@@ -7,5 +7,5 @@ import "errors"
 // FreeSpace returns errors.ErrUnsupported.
 func FreeSpace(string) (uint64, error) { return 0, errors.ErrUnsupported }
 
-// CheckWritable returns nil: only writing would show it.
+// CheckWritable always returns nil, because this platform can't test access without writing.
 func CheckWritable(string) error { return nil }

@@ -1,21 +1,22 @@
-// Package health has all checks of a node on itself. Each says what was found, with figures, what it means
-// and what to do.
+// Package health implements a node's health checks. Each result states what was found and, unless the check
+// is ok, the impact and the remedy.
 //
-// The node gathers facts in a Snapshot. Each Rule turns them into a Check, and the Board debounces the
-// results.
+// The node collects its state in a Snapshot. Each Rule evaluates the snapshot to a Check, and the Board
+// debounces the results.
 //
 // To add a check:
 //
-//  1. Add a Rule to the table in the file of its subject: quorum.go, store.go, machine.go, settings.go or
+//  1. Add a Rule to the table in the file for its subject: quorum.go, store.go, machine.go, settings.go or
 //     network.go.
-//  2. Write its function below that table.
-//  3. Run UPDATE_DOCS=1 go test ./test/docs, which writes it into the documents.
+//  2. Write its function below that table. If it can tell causes apart, attach advice for each one.
+//  3. Run UPDATE_DOCS=1 go test ./test/docs to regenerate docs/reference/checks.md.
 //
-// TestChecks fails until it has a case that sets off the new check.
+// TestChecks fails until it has a case that triggers the new check.
 package health
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -27,36 +28,37 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// State is how a check ended.
+// State is the outcome of a check.
 type State string
 
-// The states.
+// Check states, from best to worst.
 const (
 	OK      State = "ok"
-	Warning State = "warning" // somebody should look
-	Failing State = "failing" // prices don't reach their quorum, or are not stored
+	Warning State = "warning" // needs attention, but the node is still ready
+	Failing State = "failing" // prices are not being signed or stored
 )
 
-// Check is one check of a node on itself.
+// Check is the result of one health check.
 type Check struct {
-	Name    string         `json:"name"` // one word or more, joined by underscores
+	Name    string         `json:"name"` // in snake case
 	State   State          `json:"state"`
-	Detail  string         `json:"detail"`            // what was found, with figures
-	Meaning string         `json:"meaning,omitempty"` // what follows from it; empty if the check is ok
+	Detail  string         `json:"detail"`            // what was found, with names and numbers
+	Meaning string         `json:"meaning,omitempty"` // the impact; empty if the check is ok
 	Remedy  string         `json:"remedy,omitempty"`  // what to do; empty if the check is ok
-	Since   consensus.Time `json:"since"`             // when this state began; null: at the start
+	Since   consensus.Time `json:"since"`             // when this state began; null if unchanged since startup
 }
 
-// Snapshot has the facts that the checks evaluate. The node fills it in from memory, without any I/O.
+// Snapshot is the node state that the checks evaluate. The node fills it in from memory, without any I/O.
 type Snapshot struct {
 	Now    time.Time
 	Policy consensus.Policy
 	Self   signing.Address
 	Flush  time.Duration // GP_FLUSHINTERVAL
 
-	// Peers counts the subscribers of the topics. A bootstrap node counts the peers that serve the network.
+	// Peers is the number of peers subscribed to the topics. On a bootstrap node, it is the number of connected
+	// peers that belong to the network.
 	Peers int
-	// Network is what is known of the members. A bootstrap node fills in only Problems.
+	// Network is this node's view of the members. A bootstrap node's checks use only its Problems.
 	Network members.Network
 
 	LastRounds map[price.Pair]consensus.Round // History.LastRounds
@@ -64,35 +66,35 @@ type Snapshot struct {
 	Source     Source
 	Sources    []history.SourceState // History.Sources
 
-	RosterErr  error    // why the content of the file of GP_SIGNERS is not in force
-	Journal    error    // why certificates can't be kept, such as a full or hanging disk; nil: they can
-	Outbox     error    // why the journal can't be read, or can't note what is stored
-	Store      error    // why the last try to reach or write the price store failed
-	FalseRows  []string // ids of stored rows that have a wrong id, proof or signature
-	Unreadable []string // ids of entries of the price store that can't be read
+	RosterErr  error    // why the GP_SIGNERS file could not be applied
+	Journal    error    // why the journal can't be written, such as a full or hung disk
+	Outbox     error    // why pending prices can't be read from the journal or marked as stored
+	Store      error    // why the last database connection or write failed
+	FalseRows  []string // IDs of stored rows with an invalid ID, proof or signature
+	Unreadable []string // IDs of stored rows that can't be decoded
 	Backlog    Backlog
 	Machine    Machine
 	Speed      Speed
 
-	run run // the Board fills it in
+	run run // set by the Board
 }
 
-// term returns the members and the quorum of the running round.
+// term returns the members and quorum of the current round.
 func (s *Snapshot) term() roster.Term { return s.Policy.At(s.Now) }
 
-// Source is how the last fetch of the node's own prices ended.
+// Source is the result of the node's latest price fetch.
 type Source struct {
-	Fetched time.Time    // when it ended; zero: there was none yet
-	Prices  int          // how many came
+	Fetched time.Time    // when the fetch finished; zero before the first one
+	Prices  int          // number of pairs with a price
 	Missing []price.Pair // pairs without a price
-	// Err says why the first missing pair has no price. It is nil if the source does not know the pair. Until
-	// the first fetch has ended, it is the last error.
+	// Err explains why the first missing pair has no price. It is nil if the source doesn't list the pair.
+	// Until the first fetch finishes, it is the latest request error.
 	Err      error
 	Recorded bool // the source replays recorded prices
 }
 
-// SourceOf sums up a fetch of some pairs that ended with quotes and an error. If the first missing pair has a
-// quote, the answers of its sources replace the error, because they say more.
+// SourceOf summarizes a fetch of pairs that returned quotes and err. If the first missing pair has a quote,
+// its per-source responses replace err, because they are more specific.
 func SourceOf(
 	policy *consensus.Policy, now time.Time, pairs []price.Pair, quotes []price.Quote, err error,
 ) Source {
@@ -103,7 +105,7 @@ func SourceOf(
 	}
 	for i := range quotes {
 		if q := &quotes[i]; len(missing) > 0 && q.Pair == missing[0] && len(q.Sources) > 0 {
-			err = errors.New(history.SourcesOf(*q, policy.MaxDeviation).Join(", "))
+			err = newQuoteError(q, policy.MaxDeviation)
 		}
 	}
 	return Source{
@@ -115,9 +117,57 @@ func SourceOf(
 	}
 }
 
+// quoteError lists each source's response for a pair that got no price.
+type quoteError struct {
+	responses string
+	remedy    string // empty if the responses don't point to a single cause
+}
+
+func (e *quoteError) Error() string { return e.responses }
+
+func newQuoteError(q *price.Quote, maxDeviation uint64) error {
+	responses := history.SourcesOf(*q, maxDeviation)
+	var failed, unlisted []string
+	skipped := false
+	for _, source := range q.Sources {
+		switch {
+		case !source.Price.IsZero():
+		case errors.Is(source.Err, price.ErrNoSuchPair):
+			unlisted = append(unlisted, source.Source)
+		case errors.Is(source.Err, price.ErrNotAsked):
+			skipped = true
+		default:
+			failed = append(failed, source.Source)
+		}
+	}
+	var remedies []string
+	if len(failed) > 0 {
+		remedies = append(remedies,
+			fmt.Sprintf("Check this machine's access to %s, or change GP_SOURCES.", Named(failed, ", ")))
+	}
+	if len(unlisted) > 0 {
+		remedies = append(remedies, unlistedRemedy(q.Pair))
+	}
+	if skipped {
+		remedies = append(remedies, "Reduce GP_PAIRS, or use sources with higher rate limits.")
+	}
+	if slices.ContainsFunc(responses.Answers, func(a history.SourceAnswer) bool { return a.Far }) {
+		remedies = append(remedies, "The sources disagree. If that persists, remove the outlier from GP_SOURCES.")
+	}
+	err := &quoteError{responses: responses.Join(", ")}
+	if len(remedies) == 1 {
+		err.remedy = remedies[0]
+	}
+	return err
+}
+
+func unlistedRemedy(pair price.Pair) string {
+	return fmt.Sprintf("Set GP_SOURCES to exchanges that list %s, or remove the pair from GP_PAIRS.", pair)
+}
+
 // withoutPrice returns the pairs for which no quote has a price.
 func withoutPrice(pairs []price.Pair, quotes []price.Quote) []price.Pair {
-	// Sources usually answer in the order of the pairs, and then no map is needed.
+	// Fast path: quotes usually arrive in the order of the pairs, which avoids building a map.
 	for len(pairs) > 0 && len(quotes) > 0 && quotes[0].Pair == pairs[0] && !quotes[0].Price.IsZero() {
 		pairs = pairs[1:]
 		quotes = quotes[1:]
@@ -129,21 +179,21 @@ func withoutPrice(pairs []price.Pair, quotes []price.Quote) []price.Pair {
 	return slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool { return priced[pair] })
 }
 
-// Backlog has the prices that wait to be stored.
+// Backlog describes the pending prices: signed, but not yet stored.
 type Backlog struct {
-	Waiting int       // certified prices that are not known to be stored
-	Due     time.Time // when the oldest of them became due; zero: there is none
-	Stored  time.Time // when this node last saw a price in the store; zero: none since the start
-	Refused int       // prices that the database refuses
-	Reason  string    // why it refused one of them
+	Waiting int       // signed prices that are not known to be stored
+	Due     time.Time // when the oldest one became due; zero if there is none
+	Stored  time.Time // when this node last saw a price in the database; zero if not since startup
+	Refused int       // prices that the database rejected
+	Reason  string    // the database's error for one of them
 }
 
 // Machine is the last known state of the disk, the key file and the database user.
 type Machine struct {
-	Free    uint64   // bytes that are free on the disk of GP_DATADIR
-	FreeErr error    // why Free is not known
-	KeyFile string   // empty: the key is in GP_PRIVATEKEY
-	KeyErr  error    // what is wrong with the key file
-	Excess  []string // what the database user may do and a node does not need
-	Missing []string // what the database user may not do and a node needs
+	Free    uint64   // free bytes on the GP_DATADIR volume
+	FreeErr error    // why Free is unknown
+	KeyFile string   // empty if the key comes from GP_PRIVATEKEY
+	KeyErr  error    // why the key file is unsafe or unusable
+	Excess  []string // privileges that the database user has but a node doesn't need
+	Missing []string // privileges that a node needs but the database user doesn't have
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -75,67 +76,67 @@ type ill struct {
 func ills() []ill {
 	const warning, failing = health.Warning, health.Failing
 	return []ill{
-		{"peers", failing, "too few other nodes are connected: 1 now, at least 2 are needed", func(s *health.Snapshot) { s.Peers = 1 }},
-		{"quorum_possible", failing, "too few members are online: 2 now, at least 3 are needed", func(s *health.Snapshot) {
+		{"peers", failing, "too few peers: 1 connected, 2 required", func(s *health.Snapshot) { s.Peers = 1 }},
+		{"quorum_possible", failing, "too few members online: 2 of the required 3 (offline: " + member(1).Short() + ", " + member(2).Short() + ")", func(s *health.Snapshot) {
 			s.Network.Members[1].Alive, s.Network.Members[2].Alive = false, false
 		}},
-		{"own_prices", warning, "9 of the last 16 answers were made without", func(s *health.Snapshot) {
+		{"own_prices", warning, "left out of 9 of the last 16 rounds", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Missing = 16, 9
 		}},
-		{"own_prices", warning, "too far from the answer: ETH-USD", func(s *health.Snapshot) {
+		{"own_prices", warning, "more than " + global.Percent(int64(10_000), -1) + " from the median in most of the last 16 rounds for ETH-USD", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Far = 16, []price.Pair{"ETH-USD"}
 		}},
-		{"speed", warning, "too slow for rounds of 1m0s: the node's own work took 55s", func(s *health.Snapshot) {
+		{"speed", warning, "too slow for 1m0s rounds: processing took 55s", func(s *health.Snapshot) {
 			s.Speed = health.Speed{Load: consensus.Load{Busy: true, Skipped: 4}, Worked: 55 * time.Second}
 		}},
-		{"clock", failing, "5.1s ahead of the median of 3 others, at most 5s is allowed", offset(5100 * time.Millisecond)},
+		{"clock", failing, "5.1s ahead of the median of 3 other members (limit 5s)", offset(5100 * time.Millisecond)},
 		{"clock", failing, "1h0m0s behind", offset(-time.Hour)},
 		{"clock", warning, "3s ahead", offset(3 * time.Second)},
-		{"price", failing, "no price was fetched yet", func(s *health.Snapshot) { s.Source = health.Source{} }},
-		{"price", failing, "no price of BTC-USD, ETH-USD: status 500", func(s *health.Snapshot) {
+		{"price", failing, "no prices fetched yet", func(s *health.Snapshot) { s.Source = health.Source{} }},
+		{"price", failing, "no price for BTC-USD, ETH-USD: status 500", func(s *health.Snapshot) {
 			s.Source = health.Source{Fetched: now(), Missing: s.Policy.Pairs, Err: errors.New("status 500")}
 		}},
-		{"price", failing, "no price was fetched yet: no such host", func(s *health.Snapshot) {
+		{"price", failing, "no prices fetched yet: no such host", func(s *health.Snapshot) {
 			s.Source = health.Source{Err: errors.New("no such host")}
 		}},
-		{"price", warning, "no price of ETH-USD: the source does not know them (other prices that came: 1)", func(s *health.Snapshot) {
+		{"price", warning, "no price for ETH-USD: not listed by the source (1 other price fetched)", func(s *health.Snapshot) {
 			s.Source = health.Source{Fetched: now(), Prices: 1, Missing: s.Policy.Pairs[1:]}
 		}},
 		{
-			"sources", warning, "kraken: no price: status 403 (for 3 rounds); gemini: ETH-USD is 3.05 % from the others (for 4 rounds)",
+			"sources", warning, "kraken has been failing for 3 rounds: no price: status 403; gemini has been an outlier for 4 rounds: ETH-USD is 3.05 % from the others",
 			func(s *health.Snapshot) {
 				s.Sources = []history.SourceState{
 					{Source: "coinbase", Rounds: 2},
 					{Source: "kraken", Rounds: 3, Problem: "no price: status 403"},
-					{Source: "gemini", Rounds: 4, Problem: "ETH-USD is 3.05 % from the others"},
+					{Source: "gemini", Rounds: 4, Distance: 30_500, Problem: "ETH-USD is 3.05 % from the others"},
 				}
 			},
 		},
-		{"sources", warning, "kraken: ETH-USD has not moved from 3000", func(s *health.Snapshot) {
+		{"sources", warning, "kraken is frozen: ETH-USD has not moved from 3000", func(s *health.Snapshot) {
 			s.Sources[1].Frozen = "ETH-USD has not moved from 3000"
 		}},
 		{"live_prices", warning, "recorded", func(s *health.Snapshot) { s.Source.Recorded = true }},
-		{"journal", failing, "the journal can't be written: disk full", func(s *health.Snapshot) { s.Journal = errors.New("disk full") }},
+		{"journal", failing, "can't write to the journal: disk full", func(s *health.Snapshot) { s.Journal = errors.New("disk full") }},
 		{"outbox", failing, "no such table", func(s *health.Snapshot) { s.Outbox = errors.New("no such table") }},
-		{"store", failing, "the database takes no prices: permission denied", func(s *health.Snapshot) {
+		{"store", failing, "database error: permission denied", func(s *health.Snapshot) {
 			s.Store = errors.New("permission denied")
 		}},
-		{"store", failing, "the database does not answer: connect: dial", func(s *health.Snapshot) {
+		{"store", failing, "the database is unreachable: connect: dial", func(s *health.Snapshot) {
 			s.Store = fmt.Errorf("connect: %w", &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 		}},
-		{"store", warning, "refuses some prices (2), which are tried again each hour: no partition", func(s *health.Snapshot) {
+		{"store", warning, "rejected 2 prices: no partition", func(s *health.Snapshot) {
 			s.Backlog = health.Backlog{Waiting: 2, Refused: 2, Reason: "no partition"}
 		}},
-		{"rows", warning, "the price store has false rows: 0x12, 0x34", func(s *health.Snapshot) {
+		{"rows", warning, "the database contains invalid rows: 0x12, 0x34", func(s *health.Snapshot) {
 			s.FalseRows = []string{"0x12", "0x34"}
 		}},
-		{"rows", warning, "the price store has rows that this node can't read: 0x56", func(s *health.Snapshot) {
+		{"rows", warning, "the database contains unreadable rows: 0x56", func(s *health.Snapshot) {
 			s.Unreadable = []string{"0x56"}
 		}},
-		{"disk", warning, "511 MiB are free in GP_DATADIR, at least 512 should be", func(s *health.Snapshot) {
+		{"disk", warning, "511 MiB free in GP_DATADIR, 512 MiB recommended", func(s *health.Snapshot) {
 			s.Machine.Free = 511 << 20
 		}},
-		{"disk", warning, "not known: input/output error", func(s *health.Snapshot) {
+		{"disk", warning, "can't measure free disk space: input/output error", func(s *health.Snapshot) {
 			s.Machine.FreeErr = errors.New("input/output error")
 		}},
 		{"key_file", warning, "lets others in", func(s *health.Snapshot) {
@@ -147,18 +148,18 @@ func ills() []ill {
 		{"database_role", failing, "INSERT on prices", func(s *health.Snapshot) {
 			s.Machine.Missing = []string{"INSERT on prices"}
 		}},
-		{"development_key", warning, "everybody knows", func(s *health.Snapshot) {
+		{"development_key", warning, "public development key", func(s *health.Snapshot) {
 			known, _ := signing.ParseAddress("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266")
 			s.Self, s.Policy.Roster[3] = known, known
 		}},
 		{"open_network", warning, "GP_SIGNERS is unset", func(s *health.Snapshot) { s.Policy.Roster = nil }},
-		{"membership", warning, "GP_SIGNERS does not have this node's address", func(s *health.Snapshot) {
+		{"membership", warning, "is not in GP_SIGNERS", func(s *health.Snapshot) {
 			s.Self = member(9)
 		}},
-		{"quorum_size", warning, "the quorum is 2, for 4 members it should be 3", func(s *health.Snapshot) {
+		{"quorum_size", warning, "too small: 2 of 4 members, 3 recommended", func(s *health.Snapshot) {
 			s.Policy.Quorum = 2
 		}},
-		{"report_size", warning, "a report with 1400 pairs", func(s *health.Snapshot) {
+		{"report_size", warning, "1400 pairs take up to", func(s *health.Snapshot) {
 			s.Policy.Quorum, s.Policy.Roster, s.Policy.Pairs = 21, nil, nil
 			for i := range 31 {
 				s.Policy.Roster = append(s.Policy.Roster, member(i))
@@ -170,7 +171,7 @@ func ills() []ill {
 			s.Peers = 30
 		}},
 		{"roster", warning, "roster of a member", problem(members.OtherRoster, 0, 1)},
-		{"roster", warning, "stays in force: line 3", func(s *health.Snapshot) {
+		{"roster", warning, "can't apply the roster file: line 3", func(s *health.Snapshot) {
 			s.RosterErr = errors.New("line 3")
 		}},
 		{"settings_agree", warning, "settings of a member", problem(members.Settings, 0, 1)},
@@ -375,12 +376,12 @@ func TestQuorumReached(t *testing.T) {
 			t.Errorf("two whole rounds: %+v", c)
 		}
 		if c := n.watch(interval+20*time.Second, "quorum_reached"); c.State != health.Failing ||
-			c.Detail != "no price reached its quorum in the last 3 rounds" {
+			c.Detail != "no price reached a quorum in the last 3 rounds" {
 			t.Errorf("three whole rounds: %+v", c)
 		}
 		n.LastRounds = map[price.Pair]consensus.Round{"BTC-USD": round()}
 		if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning ||
-			!strings.Contains(c.Detail, "1 of 2 pairs have had no quorum for 3 rounds or more: ETH-USD") {
+			!strings.Contains(c.Detail, "no quorum for 1 of 2 pairs in the last 3 rounds: ETH-USD") {
 			t.Errorf("one pair: %+v", c)
 		}
 		n.LastRounds["ETH-USD"] = round()
@@ -401,7 +402,7 @@ func TestBacklog(t *testing.T) {
 			t.Errorf("they waited while the node was off: %+v", c)
 		}
 		if c := n.watch(2*time.Minute, "backlog"); c.State != health.Warning ||
-			!strings.Contains(c.Detail, "to be stored: 100; the oldest is due for 1h5m0s, up to 3m0s is normal") {
+			!strings.Contains(c.Detail, "100 prices pending: the oldest was due 1h5m0s ago (up to 3m0s is normal)") {
 			t.Errorf("after a start: %+v", c)
 		}
 		n.Backlog.Stored = time.Now()
@@ -412,7 +413,7 @@ func TestBacklog(t *testing.T) {
 			t.Errorf("the others of the round are stored: %+v", c)
 		}
 		if c := n.watch(time.Minute, "backlog"); c.State != health.Failing ||
-			!strings.Contains(c.Detail, "nothing was stored for 7m40s") {
+			!strings.Contains(c.Detail, "nothing stored for 7m40s") {
 			t.Errorf("nothing is stored: %+v", c)
 		}
 		n = newNode()
@@ -493,7 +494,7 @@ func TestLimitedSource(t *testing.T) {
 	t.Parallel()
 	sources := []history.SourceState{{Source: "gemini", NotAsked: 2}}
 	c := health.Judge("sources", health.Snapshot{Sources: sources})
-	if c.State != health.OK || !strings.Contains(c.Detail, "the limit of gemini left out 2 of the pairs") {
+	if c.State != health.OK || !strings.Contains(c.Detail, "gemini skipped 2 pairs") {
 		t.Errorf("%+v", c)
 	}
 }

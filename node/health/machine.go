@@ -1,78 +1,90 @@
 package health
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// lowSpace is how many bytes should be free. The journal grows while the price store is away.
+// lowSpace is the free space, in bytes, below which the disk check warns. The journal needs room to grow
+// during a database outage.
 const lowSpace = 512 << 20
 
-// machineRules check the disk, the key file and the rights of the database user.
+// machineRules check the disk, the key file and the database user's privileges.
 func machineRules() []Rule {
 	return []Rule{{
 		Name:     "disk",
 		Worst:    Warning,
 		evaluate: checkDisk,
-		Meaning:  "When the disk is full, this node can't save signed prices and co-signs nothing.",
-		Remedy:   "Make space on the disk of GP_DATADIR.",
+		Meaning:  "If the disk fills up, this node stops co-signing prices.",
+		Remedy:   "Free up space on the GP_DATADIR volume.",
 	}, {
 		Name:        "key_file",
 		Worst:       Warning,
 		evaluate:    checkKeyFile,
 		onBootstrap: true,
-		Meaning: "Anybody who can read the key can sign as this node. " +
-			"The node will not start again with this file.",
-		Remedy: "Give the file to the node's user, with mode 600. If others may have read it, make a new key.",
+		Meaning:     "Anyone who can read the key can sign as this node. The node won't restart with this file.",
+		Remedy:      "Fix the file's owner and mode. Replace the key if it may have leaked.",
 	}, {
 		Name:     "database_role",
 		Worst:    Failing,
 		evaluate: checkDatabaseRole,
-		Meaning:  "The node can't store prices, or somebody who breaks into it could change stored ones.",
-		Remedy: "Run 'gossip-price migrate' as the database's owner, with GP_NODEDATABASEURL: it gives a " +
-			"user just these rights.",
+		Meaning:  "The database user has too few privileges to store prices, or more than it needs.",
+		Remedy:   "Run 'gossip-price migrate' as the database owner with GP_NODEDATABASEURL set, and use that URL.",
 	}}
 }
 
-func checkDisk(s *Snapshot) verdict {
+func checkDisk(s *Snapshot) result {
 	free := s.Machine.Free >> 20
 	switch {
 	case s.Machine.FreeErr != nil:
-		return warning("free space is not known: %s", s.Machine.FreeErr)
+		return warning("can't measure free disk space: %s", s.Machine.FreeErr).withAdvice(
+			"This node can't warn you before the disk fills up.",
+			"Check that GP_DATADIR is accessible and that its disk is responding.")
 	case s.Machine.Free < lowSpace:
-		return warning("%d MiB are free in GP_DATADIR, at least %d should be", free, lowSpace>>20)
+		return warning("low disk space: %d MiB free in GP_DATADIR, %d MiB recommended", free, lowSpace>>20)
 	}
-	return ok("%d MiB are free in GP_DATADIR", free)
+	return ok("%d MiB free in GP_DATADIR", free)
 }
 
-func checkKeyFile(s *Snapshot) verdict {
-	switch {
-	case s.Machine.KeyErr != nil:
-		return warning("%s", s.Machine.KeyErr)
+func checkKeyFile(s *Snapshot) result {
+	switch err := s.Machine.KeyErr; {
+	case errors.Is(err, signing.ErrExposed):
+		return warning("%s", err)
+	case err != nil:
+		return warning("%s", err).withAdvice(
+			"The node is using the key it loaded at startup, but it won't restart without the file.",
+			"Restore the key file before you restart the node.")
 	case s.Machine.KeyFile == "":
-		return ok("the key is in GP_PRIVATEKEY")
+		return ok("the key comes from GP_PRIVATEKEY")
 	}
-	return ok("nobody else can read %s", s.Machine.KeyFile)
+	return ok("%s has safe permissions", s.Machine.KeyFile)
 }
 
-func checkDatabaseRole(s *Snapshot) verdict {
+func checkDatabaseRole(s *Snapshot) result {
 	m := &s.Machine
 	switch {
 	case len(m.Missing) > 0:
-		return failing("the database user may not do what a node needs: %s", strings.Join(m.Missing, ", "))
+		return failing("the database user is missing privileges: %s", strings.Join(m.Missing, ", ")).withAdvice(
+			"This node can't store prices.",
+			"Run 'gossip-price migrate' as the database owner, with GP_NODEDATABASEURL set to this node's URL.")
 	case len(m.Excess) > 0:
-		return warning("the database user may do more than a node needs: %s", strings.Join(m.Excess, ", "))
+		return warning("the database user has excess privileges: %s", strings.Join(m.Excess, ", ")).withAdvice(
+			"An attacker who compromises this node could tamper with stored prices.",
+			"To create a restricted user, run 'gossip-price migrate' as the database owner with "+
+				"GP_NODEDATABASEURL set. Then use that URL as GP_DATABASEURL.")
 	}
-	return ok("the database user has no right that a node does not need")
+	return ok("the database user has no excess privileges")
 }
 
-// Speed is how the node's machine coped with the last attempt.
+// Speed describes the node's load during the last attempt.
 type Speed struct {
 	Load   consensus.Load
-	Worked time.Duration // how long the node's own work took, with the waits for a CPU
+	Worked time.Duration // the node's processing time, including time spent waiting for a CPU
 }
 
 // speedRules check that the machine keeps up with the rounds.
@@ -81,21 +93,21 @@ func speedRules() []Rule {
 		Name:     "speed",
 		Worst:    Warning,
 		evaluate: checkSpeed,
-		Meaning: "Rounds end before their work is done. With more than 64 pairs the node observes only a part of " +
-			"them in each round, each pair in its turn.",
-		Remedy: "Give the node more CPU, or use fewer GP_PAIRS or a longer GP_FETCHPRICEINTERVAL on all nodes.",
+		Meaning:  "The node can't finish its work before each round ends.",
+		Remedy:   "Add CPU, or reduce GP_PAIRS or increase GP_FETCHPRICEINTERVAL on all nodes.",
 	}}
 }
 
-func checkSpeed(s *Snapshot) verdict {
+func checkSpeed(s *Snapshot) result {
 	if s.Speed.Load.Skipped == 0 {
-		return ok("the machine keeps up with rounds of %s", s.Policy.Interval)
+		return ok("keeping up with %s rounds", s.Policy.Interval)
 	}
-	detail := fmt.Sprintf("the machine is too slow for rounds of %s: the node's own work took %s",
+	detail := fmt.Sprintf("this machine is too slow for %s rounds: processing took %s",
 		s.Policy.Interval, s.Speed.Worked.Round(time.Millisecond))
 	pairs := len(s.Policy.Pairs)
 	if part := s.Speed.Load.Observed(pairs); part < pairs {
-		return warning("%s, and it observes about %d of %d pairs at a time", detail, part, pairs)
+		return warning("%s, observing about %d of %d pairs at a time", detail, part, pairs).withAdvice(
+			"To keep up, the node observes its pairs in rotation, so each pair skips some rounds.", "")
 	}
 	return warning("%s", detail)
 }

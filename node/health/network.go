@@ -8,77 +8,82 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// upgradeTime is how long versions may differ, because nodes are upgraded one after the other.
+// upgradeTime is how long versions may differ without a warning, to allow for a rolling upgrade.
 const upgradeTime = time.Hour
 
-// networkRules report the problems that package members finds in the heartbeats.
+const protocolMeaning = "Nodes with different protocol versions can't communicate."
+
+// networkRules report the problems that package members finds in the status heartbeats.
 func networkRules() []Rule {
 	return []Rule{{
 		Name:        "settings_agree",
 		Worst:       Warning,
 		evaluate:    checkProblems(members.Settings),
 		onBootstrap: true,
-		Meaning:     "Nodes with different settings don't sign or store the same prices.",
-		Remedy:      "Give all nodes the same values. 'gossip-price config' shows those of a node.",
+		Meaning:     "Nodes with different settings may not sign or store the same prices.",
+		Remedy:      "Use the same values on all nodes. 'gossip-price config' prints a node's settings.",
 	}, {
 		Name:        "versions_agree",
 		Worst:       Warning,
 		evaluate:    checkVersions,
 		onBootstrap: true,
-		Meaning:     "An upgrade was not finished. Nodes that speak different protocols don't work together.",
-		Remedy:      "Bring all nodes to the same version.",
+		Meaning:     "An upgrade is incomplete.",
+		Remedy:      "Upgrade all nodes to the same version.",
 	}, {
 		Name:     "members_heard",
 		Worst:    Warning,
 		evaluate: checkProblems(members.Silent),
-		Meaning:  "Silent members don't sign. If more fail, prices may miss their quorum.",
-		Remedy:   "Check whether they run, and their clocks, keys and network keys.",
+		Meaning:  "Offline members don't sign, so the network tolerates fewer failures.",
+		Remedy:   "Start the member. If it is running, run 'gossip-price status' on it.",
 	}, {
 		Name:     "reception",
 		Worst:    Warning,
 		evaluate: checkProblems(members.Disconnected, members.Receives),
-		Meaning:  "Prices reach a member late or not at all.",
-		Remedy:   "Check the line between the two: firewall, NAT, GP_EXTERNALADDR.",
+		Meaning:  "Messages between two members may be delayed or lost.",
+		Remedy:   "Check the firewall, NAT and GP_EXTERNALADDR of both members.",
 	}, {
 		Name:     "stores_agree",
 		Worst:    Warning,
 		evaluate: checkProblems(members.Store),
-		Meaning:  "Prices are in several databases, and none may have all.",
-		Remedy:   "Give all members the same GP_DATABASEURL, unless each is meant to have its own database.",
+		Meaning:  "Prices go to more than one database, and each may be incomplete.",
+		Remedy:   "Use the same GP_DATABASEURL on all members, unless separate databases are intended.",
 	}, {
 		Name:     "others",
 		Worst:    Warning,
 		evaluate: checkOtherClocks,
-		Meaning:  "The network ignores what a member with a wrong clock observes.",
-		Remedy:   "Synchronise that member's clock by NTP.",
+		Meaning:  "Another member's clock is wrong, so its observations are ignored.",
+		Remedy:   "Synchronize that member's clock with NTP.",
 	}}
 }
 
-// checkProblems returns a check that warns of problems of some kinds.
-func checkProblems(kinds ...members.Kind) func(*Snapshot) verdict {
-	return func(s *Snapshot) verdict {
-		return warnOfProblems(s, func(p *members.Problem) bool { return slices.Contains(kinds, p.Kind) })
+// checkProblems returns a check that warns about problems of the given kinds.
+func checkProblems(kinds ...members.Kind) func(*Snapshot) result {
+	return func(s *Snapshot) result {
+		return warnAbout(s, func(p *members.Problem) bool { return slices.Contains(kinds, p.Kind) })
 	}
 }
 
-// checkVersions warns of versions that have differed for longer than an upgrade takes, and at once of
-// protocols.
-func checkVersions(s *Snapshot) verdict {
-	return warnOfProblems(s, func(p *members.Problem) bool {
+// checkVersions warns about a protocol mismatch immediately, and about a version mismatch after upgradeTime.
+func checkVersions(s *Snapshot) result {
+	v := warnAbout(s, func(p *members.Problem) bool {
 		unfinished := p.Kind == members.Version && s.Now.Sub(p.Since.Time) >= upgradeTime
 		return unfinished || p.Kind == members.Protocol
 	})
+	if checkProblems(members.Protocol)(s).state != OK {
+		return v.withAdvice(protocolMeaning, "")
+	}
+	return v
 }
 
-// checkOtherClocks warns of the clocks of others. This node's has a check of its own.
-func checkOtherClocks(s *Snapshot) verdict {
-	return warnOfProblems(s, func(p *members.Problem) bool {
+// checkOtherClocks warns about other members' clocks. checkClock covers this node's clock.
+func checkOtherClocks(s *Snapshot) result {
+	return warnAbout(s, func(p *members.Problem) bool {
 		return p.Kind == members.WrongClock && !slices.Contains(p.Members, s.Self)
 	})
 }
 
-// warnOfProblems names the wanted problems of the network, if there are any.
-func warnOfProblems(s *Snapshot, wanted func(*members.Problem) bool) verdict {
+// warnAbout returns a warning that lists the network problems matching wanted, or ok if there are none.
+func warnAbout(s *Snapshot, wanted func(*members.Problem) bool) result {
 	var texts []string
 	for i := range s.Network.Problems {
 		if p := &s.Network.Problems[i]; wanted(p) {
@@ -88,49 +93,57 @@ func warnOfProblems(s *Snapshot, wanted func(*members.Problem) bool) verdict {
 	if len(texts) > 0 {
 		return warning("%s", Named(texts, "; "))
 	}
-	return ok("no problem")
+	return ok("no problems found")
 }
 
-// rosterGrace is how long an operator has to copy the roster to a late node, or to stop a former member.
-// After it the node's other checks fail, because its prices may be old.
+// rosterGrace is how long an operator has to update an outdated roster or to stop a former member. After
+// that, the node's other checks fail, because its prices may be stale.
 const rosterGrace = time.Hour
 
-// rosterRules check that all nodes run by the same roster.
+// rosterRules check that all nodes use the same roster.
 func rosterRules() []Rule {
 	return []Rule{{
 		Name:        "roster",
 		Worst:       Warning,
 		evaluate:    checkRoster,
 		onBootstrap: true,
-		Meaning: "A node without the newest roster misses a change of members or quorum. From that round on it " +
-			"writes no rows, and may show old prices.",
-		Remedy: "Copy the newest roster to the file that GP_SIGNERS names on that node. " +
-			"It needs no restart. If a change was cancelled, the node that still knows of it needs the file.",
+		Meaning:     "A node that misses a roster change stops storing prices and may serve stale ones.",
+		Remedy:      "Copy the latest roster to the GP_SIGNERS file on every node. No restart is needed.",
 	}}
 }
 
-func checkRoster(s *Snapshot) verdict {
+func checkRoster(s *Snapshot) result {
 	if s.RosterErr != nil {
-		v := warning("the last valid roster stays in force: %s", s.RosterErr)
-		v.remedy = "Correct the file, or copy it again. The node would not start with it."
-		return v
+		return warning("can't apply the roster file: %s", s.RosterErr).withAdvice(
+			"The node keeps using the last valid roster, but may not restart with this file.",
+			"Fix the GP_SIGNERS file, or copy it again.")
 	}
-	return checkProblems(members.OtherRoster)(s)
+	const ifCanceled = " No restart is needed. If the change was canceled, update the nodes that still have it."
+	v := checkProblems(members.OtherRoster)(s)
+	isOutdated := slices.ContainsFunc(s.Network.Problems, func(p members.Problem) bool {
+		return p.Kind == members.OtherRoster && slices.Contains(p.Members, s.Self)
+	})
+	if isOutdated {
+		return v.withAdvice(
+			"Once the change takes effect, this node stops storing prices and may serve stale ones.",
+			"Copy the latest roster to this node's GP_SIGNERS file."+ifCanceled)
+	}
+	return v.withRemedy("Copy the latest roster to the GP_SIGNERS file on the listed members." + ifCanceled)
 }
 
-// unlessInGrace excuses a check while a change of the roster explains it, so that one cause makes one
-// warning at most.
-func unlessInGrace(check func(*Snapshot) verdict) func(*Snapshot) verdict {
-	return func(s *Snapshot) verdict {
+// unlessInGrace suppresses a check during the roster grace period, so that a roster change raises at most one
+// warning.
+func unlessInGrace(check func(*Snapshot) result) func(*Snapshot) result {
+	return func(s *Snapshot) result {
 		v := check(s)
 		if v.state != OK && inGrace(s) {
-			return ok("expected after a change of the roster: %s", v.detail)
+			return ok("expected after a roster change: %s", v.detail)
 		}
 		return v
 	}
 }
 
-// inGrace reports whether the node has lately left the network, or been outvoted.
+// inGrace reports whether the node left the network, or was outvoted, within the last rosterGrace.
 func inGrace(s *Snapshot) bool {
 	since := cmp.Or(s.Network.Roster.Left.Time, s.run.outvotedSince)
 	return !since.IsZero() && s.Now.Sub(since).Abs() < rosterGrace

@@ -1,128 +1,133 @@
 package health
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
 const (
-	enoughPeers  = 6               // suffice for any quorum, because gossip passes messages on
-	missedRounds = 3               // bad rounds in a row that count as a fault
-	minCompared  = 3               // rounds that are needed to assess the node's own prices
-	minSkew      = 2 * time.Second // allowed with any GP_CLOCKSKEW, because heartbeats take time to arrive
+	enoughPeers  = 6               // enough for any quorum, because peers forward messages
+	missedRounds = 3               // consecutive bad rounds before a check reports them
+	minCompared  = 3               // rounds needed before the node's own prices are assessed
+	minSkew      = 2 * time.Second // floor for GP_CLOCKSKEW here, to allow for status heartbeat latency
 )
 
-// quorumRules check what a price needs to reach its quorum.
+// quorumRules check the conditions for a price to reach its quorum.
 func quorumRules() []Rule {
 	return []Rule{{
 		Name:        "peers",
 		Worst:       Failing,
 		evaluate:    unlessInGrace(checkPeers),
 		onBootstrap: true,
-		Meaning:     "Without the others this node can't do its work.",
-		Remedy: "Check that they run, that GP_BOOTSTRAPADDR is right, and that all have the same " +
-			"GP_NETWORK, GP_NETWORKKEY and GP_SIGNERS. While this node is stopped, 'gossip-price doctor' " +
-			"tries each bootstrap node.",
+		Meaning:     "This node can't sign prices without enough peers.",
+		Remedy:      "Check that the other nodes are running and reachable.",
 	}, {
 		Name:     "quorum_possible",
 		Worst:    Failing,
 		evaluate: unlessInGrace(checkQuorumPossible),
-		Meaning:  "No price can reach its quorum.",
-		Remedy:   "Start the missing members. 'gossip-price status' names them.",
+		Meaning:  "No prices can be signed until a quorum of members is online.",
+		Remedy:   "Start the offline members, or restore the connection to them.",
 	}, {
 		Name:     "quorum_reached",
 		Worst:    Failing,
 		evaluate: checkQuorumReached,
-		Meaning:  "Enough members are there, but prices don't reach their quorum.",
-		Remedy: "'gossip-price why' shows what each node saw and who signed. " +
-			"Look for different sources, clocks and settings.",
+		Meaning:  "Enough members are online, but prices aren't being signed.",
+		Remedy:   "Run 'gossip-price why latest' to see what each member observed and who signed.",
 	}, {
 		Name:     "own_prices",
 		Worst:    Warning,
 		evaluate: checkOwnPrices,
-		Meaning:  "The network decides without this node's prices, or against them.",
-		Remedy: "'gossip-price why' shows what each source answered. " +
-			"Compare GP_SOURCES, GP_PAIRS and clock with those of the other nodes, " +
-			"and check the connection to them.",
+		Meaning:  "This node's observations aren't contributing to signed prices.",
+		Remedy:   "Run 'gossip-price why latest' to compare this node with the others.",
 	}, {
 		Name:     "clock",
 		Worst:    Failing,
 		evaluate: checkClock,
-		Meaning:  "The others ignore what a node with a wrong clock observes.",
-		Remedy:   "Synchronise the clock by NTP (timedatectl, chronyc tracking).",
+		Meaning:  "Other nodes ignore observations from a node whose clock is wrong.",
+		Remedy:   "Synchronize the clock with NTP. Check it with 'timedatectl' or 'chronyc tracking'.",
 	}, {
 		Name:     "price",
 		Worst:    Failing,
 		evaluate: checkPrice,
-		Meaning:  "Without prices of its own a node neither proposes nor co-signs.",
-		Remedy: "Check that this machine reaches the exchanges of GP_SOURCES (or GP_PRICEURL), that they " +
-			"have the pairs of GP_PAIRS, and that they agree.",
+		Meaning:  "This node can't propose or co-sign a pair without fetching its price.",
+		Remedy:   "Check that the exchanges in GP_SOURCES are reachable, list the pair and agree on its price.",
 	}, {
 		Name:     "sources",
 		Worst:    Warning,
 		evaluate: checkSources,
-		Meaning: "Fewer sources than were chosen stand behind this node's prices, or one of them is wrong, " +
-			"or its price has not moved for an hour and six rounds.",
-		Remedy: "'gossip-price why' shows what each source answered. " +
-			"If that lasts, replace the source in GP_SOURCES.",
+		Meaning:  "A source is failing, frozen or an outlier.",
+		Remedy:   "If the problem persists, replace the source in GP_SOURCES.",
 	}, {
 		Name:     "live_prices",
 		Worst:    Warning,
 		evaluate: checkLivePrices,
-		Meaning:  "The prices are recorded ones, not those of the market.",
-		Remedy: "That is right for trying things out. " +
-			"A node takes real prices if GP_PRICEURL is unset, a devnet if it reaches Coinbase.",
+		Meaning:  "This node signs recorded prices, not live market prices.",
+		Remedy:   "Unset GP_PRICEURL for live prices.",
 	}}
 }
 
-func checkPeers(s *Snapshot) verdict {
+func checkPeers(s *Snapshot) result {
+	const tooFew = "too few peers: %d connected, %d required"
 	need := min(s.term().Quorum-1, enoughPeers)
 	switch {
 	case s.run.bootstrap && s.Peers == 0:
-		return blameProtocol(s, warning("no node is connected"))
-	case !s.run.bootstrap && s.Peers < need:
-		return blameProtocol(s, failing(
-			"too few other nodes are connected: %d now, at least %d are needed", s.Peers, need))
+		return blameProtocol(s, warning("no nodes are connected").withAdvice(
+			"No node is using this bootstrap node to discover peers.",
+			"Check that the nodes are running and list this node in GP_BOOTSTRAPADDR, and that GP_NETWORK, "+
+				"GP_NETWORKKEY and GP_SIGNERS match."))
+	case s.run.bootstrap || s.Peers >= need:
+		return ok("%s connected", global.Plural(s.Peers, "peer"))
+	case s.Peers == 0: // with even one peer, this node's own network settings are known to work
+		return blameProtocol(s, failing(tooFew, s.Peers, need).withRemedy(
+			"Check that the other nodes are running. If they are, stop this node and run 'gossip-price doctor' "+
+				"to test GP_BOOTSTRAPADDR, GP_NETWORK, GP_NETWORKKEY and GP_SIGNERS."))
 	}
-	return ok("other nodes connected: %d", s.Peers)
+	return blameProtocol(s, failing(tooFew, s.Peers, need))
 }
 
-func checkQuorumPossible(s *Snapshot) verdict {
-	online := 0
+func checkQuorumPossible(s *Snapshot) result {
+	var offline []string
 	for i := range s.Network.Members {
-		if m := &s.Network.Members[i]; m.Alive || m.Connected {
-			online++
+		if m := &s.Network.Members[i]; !m.Alive && !m.Connected {
+			offline = append(offline, m.Address.Short())
 		}
 	}
+	online := len(s.Network.Members) - len(offline)
 	quorum := s.term().Quorum
-	if online < quorum {
-		return blameProtocol(s, failing(
-			"too few members are online: %d now, at least %d are needed", online, quorum))
+	if online >= quorum {
+		return ok("%s online, %d required", global.Plural(online, "member"), quorum)
 	}
-	return ok("members online: %d, at least %d are needed", online, quorum)
+	v := failing("too few members online: %d of the required %d", online, quorum)
+	if len(offline) == 0 { // an open network has no roster to name them from
+		return blameProtocol(s, v.withRemedy("Start more nodes, or restore the connection to them."))
+	}
+	v.detail += fmt.Sprintf(" (offline: %s)", Named(offline, ", "))
+	return blameProtocol(s, v)
 }
 
-// blameProtocol replaces the remedy for missing peers if some peers speak another protocol. No setting would
-// help then.
-func blameProtocol(s *Snapshot, v verdict) verdict {
-	protocols := warnOfProblems(s, func(p *members.Problem) bool { return p.Kind == members.Protocol })
-	if protocols.state != OK {
-		v.remedy = protocols.detail
+// blameProtocol replaces the advice for missing peers if some peers use another protocol version, because only
+// an upgrade helps then.
+func blameProtocol(s *Snapshot, v result) result {
+	if protocols := checkProblems(members.Protocol)(s); protocols.state != OK {
+		return v.withAdvice(protocolMeaning, protocols.detail)
 	}
 	return v
 }
 
-// checkQuorumReached fails if all pairs miss their quorum for some rounds, and warns if only some pairs do.
-func checkQuorumReached(s *Snapshot) verdict {
+// checkQuorumReached fails if every pair has missed its quorum for missedRounds rounds, and warns if only
+// some pairs have.
+func checkQuorumReached(s *Snapshot) result {
 	interval := roundLength(&s.Policy)
-	// A round is not missed as soon as it ends: its signatures may still be on their way.
+	// Allow for signatures that are still in flight when a round ends.
 	running := s.Policy.RoundAt(s.Now.Add(-s.Policy.ClockSkew - minSkew))
 	missedAfter := func(last consensus.Round) int {
 		first := max(s.run.quorumExpected, last+interval)
@@ -143,18 +148,19 @@ func checkQuorumReached(s *Snapshot) verdict {
 	}
 	switch {
 	case len(behind) > 0 && len(behind) == len(s.Policy.Pairs):
-		return failing("no price reached its quorum in the last %d rounds", missedAfter(newest))
+		return failing("no price reached a quorum in the last %d rounds", missedAfter(newest))
 	case len(behind) > 0:
-		return warning("%d of %d pairs have had no quorum for %d rounds or more: %s",
-			len(behind), len(s.Policy.Pairs), missedRounds, Named(behind, ", "))
+		return warning("no quorum for %d of %d pairs in the last %d rounds: %s",
+			len(behind), len(s.Policy.Pairs), missedRounds, Named(behind, ", ")).withAdvice(
+			"The listed pairs aren't getting new prices. Other pairs are unaffected.", "")
 	case newest == 0:
-		return ok("no price has reached its quorum yet")
+		return ok("waiting for the first quorum")
 	}
-	return ok("the last quorum was that of the round of %s", input.FormatClock(newest.Start()))
+	return ok("last quorum in round %s", input.FormatClock(newest.Start()))
 }
 
-// quorumExcused reports whether another check already explains a missing quorum. checkQuorumReached does not
-// count such rounds, so that one fault is reported once.
+// quorumExcused reports whether another check already explains a missing quorum. checkQuorumReached skips
+// those rounds, so that each fault is reported once.
 func quorumExcused(s *Snapshot) bool {
 	return inGrace(s) ||
 		checkJournal(s).state == Failing ||
@@ -169,91 +175,132 @@ func roundLength(policy *consensus.Policy) consensus.Round {
 	return consensus.Round(policy.Interval / time.Second)
 }
 
-func checkOwnPrices(s *Snapshot) verdict {
+func checkOwnPrices(s *Snapshot) result {
 	own := &s.Own
 	switch {
 	case own.Rounds < minCompared:
-		return ok("compared with the answers of %d rounds", own.Rounds)
+		return ok("too early to compare: %s so far", global.Plural(own.Rounds, "round"))
 	case 2*own.Missing > own.Rounds:
-		return warning("%d of the last %d answers were made without this node's prices", own.Missing, own.Rounds)
+		return warning("this node's observations were left out of %d of the last %d rounds",
+			own.Missing, own.Rounds).withAdvice(
+			"Prices are being signed without this node's observations, usually because they arrive too late.",
+			"Check the latency to the sources and to the other nodes. "+
+				"'gossip-price why latest' shows each source's response time.")
 	case len(own.Far) > 0:
-		return warning("in most of the last %d rounds this node's price was too far from the answer: %s",
-			own.Rounds, Named(own.Far, ", "))
+		return warning("this node's prices are outliers: more than %s from the median in most of the last %d "+
+			"rounds for %s", global.Percent(s.Policy.MaxDeviation, -1), own.Rounds, Named(own.Far, ", ")).withAdvice(
+			"This node disagrees with the network, so it doesn't help these pairs reach a quorum.",
+			"Compare GP_SOURCES with the other nodes. 'gossip-price why latest' shows each source's price.")
 	}
-	return ok("this node's prices agree with the answers of the last %d rounds", own.Rounds)
+	return ok("this node's prices agreed with the median in the last %d rounds", own.Rounds)
 }
 
-func checkClock(s *Snapshot) verdict {
+func checkClock(s *Snapshot) result {
 	clock := s.Network.Clock
 	if clock.Offset == nil {
-		return ok("not compared: too few members were heard of")
+		return ok("too few members online to compare clocks")
 	}
 	offset := (time.Duration(*clock.Offset) * time.Millisecond).Abs()
 	side := "ahead of"
 	if *clock.Offset < 0 {
 		side = "behind"
 	}
-	found := fmt.Sprintf("this clock is %s %s the median of %d others", offset, side, clock.Compared)
+	found := fmt.Sprintf("this node's clock is %s %s the median of %d other members", offset, side, clock.Compared)
 	allowed := max(s.Policy.ClockSkew, minSkew)
 	switch {
 	case offset > allowed:
-		return failing("%s, at most %s is allowed", found, allowed)
+		return failing("%s (limit %s)", found, allowed)
 	case 2*offset > allowed:
-		return warning("%s, at most %s is allowed", found, allowed)
+		return warning("%s (limit %s)", found, allowed).withAdvice(
+			"If the clock drifts past the limit, other nodes will ignore this node's observations.", "")
 	}
 	return ok("%s", found)
 }
 
-func checkPrice(s *Snapshot) verdict {
+func checkPrice(s *Snapshot) result {
 	source := &s.Source
-	missing := Named(source.Missing, ", ")
-	why := "the source does not know them"
-	if source.Err != nil {
-		why = source.Err.Error()
-	}
 	open := func(pair price.Pair) bool { return s.LastRounds[pair] < s.Policy.RoundAt(s.Now) }
 	switch {
 	case source.Fetched.IsZero() && !slices.ContainsFunc(s.Policy.Pairs, open):
-		return ok("none was needed yet: the round had all prices when this node started")
+		return ok("no fetch needed yet: this round was already signed at startup")
 	case source.Fetched.IsZero() && source.Err != nil:
-		return failing("no price was fetched yet: %s", why)
+		return failing("no prices fetched yet: %s", source.Err).withRemedy(checkAccessRemedy)
 	case source.Fetched.IsZero():
-		return failing("no price was fetched yet")
-	case source.Prices == 0 && len(source.Missing) > 0:
-		return failing("no price of %s: %s", missing, why)
-	case len(source.Missing) > 0:
-		return warning("no price of %s: %s (other prices that came: %d)", missing, why, source.Prices)
+		return failing("no prices fetched yet").withRemedy(
+			"Wait for the first fetch. It starts when enough peers are connected, or with the next attempt.")
+	case len(source.Missing) == 0:
+		return ok("%s fetched", global.Plural(source.Prices, "price"))
 	}
-	return ok("prices fetched: %d", source.Prices)
+	missing := Named(source.Missing, ", ")
+	cause, remedy := explainMissing(source)
+	if source.Prices == 0 {
+		return failing("no price for %s: %s", missing, cause).withRemedy(remedy)
+	}
+	others := global.Plural(source.Prices, "other price")
+	return warning("no price for %s: %s (%s fetched)", missing, cause, others).withRemedy(remedy)
 }
 
-// checkSources warns of sources that gave nothing, or were far from the others, for some rounds in a row, and
-// of frozen ones. A source that can't be asked for all pairs is only named: checkPrice warns if that costs a
-// price.
-func checkSources(s *Snapshot) verdict {
-	var bad []string
-	limited := ""
-	for _, source := range s.Sources {
-		switch {
-		case source.Rounds >= missedRounds:
-			bad = append(bad, fmt.Sprintf("%s: %s (for %d rounds)", source.Source, source.Problem, source.Rounds))
-		case source.Frozen != "":
-			bad = append(bad, source.Source+": "+source.Frozen)
-		case source.NotAsked > 0:
-			limited += fmt.Sprintf("; the limit of %s left out %d of the pairs in the last round",
-				source.Source, source.NotAsked)
+const checkAccessRemedy = "Check this machine's access to the source, or change GP_SOURCES."
+
+// explainMissing returns why the first missing pair has no price, and the remedy if there is a specific one.
+func explainMissing(source *Source) (cause, remedy string) {
+	if source.Err == nil {
+		return "not listed by the source", unlistedRemedy(source.Missing[0])
+	}
+	if err, isQuote := errors.AsType[*quoteError](source.Err); isQuote {
+		remedy = err.remedy
+	}
+	return source.Err.Error(), remedy
+}
+
+// checkSources warns about sources that are frozen, or that have failed or been outliers for missedRounds
+// consecutive rounds. A source whose rate limit forces it to skip pairs is only mentioned: checkPrice warns if
+// that leaves a pair without a price.
+func checkSources(s *Snapshot) result {
+	var names, details, meanings []string
+	report := func(name, detail, meaning string) {
+		names = append(names, name)
+		details = append(details, name+" "+detail)
+		if !slices.Contains(meanings, meaning) {
+			meanings = append(meanings, meaning)
 		}
 	}
-	if len(bad) > 0 {
-		return warning("sources are silent, frozen or far from the others: %s", strings.Join(bad, "; "))
+	limited := ""
+	for _, source := range s.Sources {
+		problem := fmt.Sprintf("for %d rounds: %s", source.Rounds, source.Problem)
+		switch {
+		case source.Rounds >= missedRounds && source.Distance > int64(s.Policy.MaxDeviation):
+			report(source.Source, "has been an outlier "+problem,
+				"The sources disagree by more than GP_MAXDEVIATION, so at least one price is wrong.")
+		case source.Rounds >= missedRounds:
+			report(source.Source, "has been failing "+problem,
+				"This node's prices are backed by fewer sources than configured.")
+		case source.Frozen != "":
+			report(source.Source, "is frozen: "+source.Frozen,
+				"A price that hasn't changed for over an hour is probably stale.")
+		case source.NotAsked > 0:
+			limited += fmt.Sprintf("; %s skipped %s in the last round because of its rate limit",
+				source.Source, global.Plural(source.NotAsked, "pair"))
+		}
 	}
-	return ok("sources: %d, none silent or far from the others for %d rounds%s",
-		len(s.Sources), missedRounds, limited)
+	if len(details) == 0 {
+		return ok("%s, no persistent problems%s", global.Plural(len(s.Sources), "source"), limited)
+	}
+	return warning("%s", strings.Join(details, "; ")).withAdvice(strings.Join(meanings, " "),
+		fmt.Sprintf("'gossip-price why latest' shows each source's response. "+
+			"If the problem persists, replace %s in GP_SOURCES.", strings.Join(names, ", ")))
 }
 
-func checkLivePrices(s *Snapshot) verdict {
-	if s.Source.Recorded {
-		return warning("the price source replays recorded prices")
+// devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.
+const devnetNetwork = "devnet"
+
+func checkLivePrices(s *Snapshot) result {
+	if !s.Source.Recorded {
+		return ok("no source reports recorded prices")
 	}
-	return ok("the price source does not say that its prices are recorded")
+	v := warning("demo mode: prices are recorded")
+	if s.Policy.Network == devnetNetwork {
+		return v.withRemedy("For live prices, run 'gossip-price devnet --prices live' with internet access.")
+	}
+	return v
 }

@@ -11,19 +11,20 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Rule describes a check.
+// Rule defines a check. Meaning and Remedy are the general advice shown in the reference. A Check carries
+// more specific advice when the cause is known.
 type Rule struct {
 	Name    string
-	Worst   State  // the worst state that the check can have
-	Meaning string // what follows if the check is not ok
-	Remedy  string // what to do then
+	Worst   State  // the most severe state that the check can report
+	Meaning string // the impact if the check is not ok
+	Remedy  string // what to do about it
 
-	evaluate    func(*Snapshot) verdict // nil: only package examine has the check
-	onBootstrap bool                    // a bootstrap node has the check too
+	evaluate    func(*Snapshot) result // nil for checks that only package examine runs
+	onBootstrap bool                   // whether bootstrap nodes run the check too
 }
 
-// Rules returns all checks in the order in which they are shown. The causes of missing or unstored prices
-// come first. The checks that only package examine has come last.
+// Rules returns all checks in display order. Those that explain missing or pending prices come first, and
+// those that only package examine runs come last.
 func Rules() []Rule {
 	return slices.Concat(
 		speedRules(),
@@ -37,25 +38,25 @@ func Rules() []Rule {
 	)
 }
 
-// New returns a check that the caller has evaluated. It panics if the name is not one of Rules.
+// New returns a Check for a result that the caller evaluated itself. It panics if no rule has that name.
 func New(name string, state State, detail string) Check {
-	return ruleNamed(name).describe(verdict{state: state, detail: detail})
+	return ruleNamed(name).describe(result{state: state, detail: detail})
 }
 
-// Judge evaluates one check on a snapshot, for a node that does not run yet. It panics if the name is not
-// that of a check of a running node.
+// Judge evaluates one check against a snapshot, without a Board. It panics unless name is a check that
+// running nodes have.
 func Judge(name string, s Snapshot) Check {
 	r := ruleNamed(name)
 	return r.describe(r.evaluate(&s))
 }
 
-// FromSettings is FromSettingsAt for the present.
+// FromSettings calls FromSettingsAt with the current time.
 func FromSettings(policy consensus.Policy, self signing.Address, bootstrap bool) []Check {
 	return FromSettingsAt(time.Now(), policy, self, bootstrap)
 }
 
-// FromSettingsAt returns the checks that depend only on the settings and the time. At its start a node logs
-// those that are not ok.
+// FromSettingsAt evaluates the checks that depend only on the settings and the time. A node logs any that are
+// not ok at startup.
 func FromSettingsAt(now time.Time, policy consensus.Policy, self signing.Address, bootstrap bool) []Check {
 	s := &Snapshot{Now: now, Policy: policy, Self: self}
 	var checks []Check
@@ -72,7 +73,7 @@ func ruleNamed(name string) Rule {
 	return rules[slices.IndexFunc(rules, func(r Rule) bool { return r.Name == name })]
 }
 
-// runsOn reports whether a running node of this kind has the check.
+// runsOn reports whether a running bootstrap node or gossip node has the check.
 func (r Rule) runsOn(bootstrap bool) bool {
 	if bootstrap {
 		return r.onBootstrap
@@ -80,39 +81,54 @@ func (r Rule) runsOn(bootstrap bool) bool {
 	return r.evaluate != nil
 }
 
-// describe returns a verdict as a Check, with the rule's advice if it is not ok.
-func (r Rule) describe(v verdict) Check {
+// describe converts a result to a Check. Unless the result is ok, it adds the result's advice, falling back
+// to the rule's.
+func (r Rule) describe(v result) Check {
 	c := Check{Name: r.Name, State: v.state, Detail: v.detail}
 	if v.state != OK {
-		c.Meaning = r.Meaning
+		c.Meaning = cmp.Or(v.meaning, r.Meaning)
 		c.Remedy = cmp.Or(v.remedy, r.Remedy)
 	}
 	return c
 }
 
-// verdict is how a check ended.
-type verdict struct {
-	state  State
+// result is the outcome of evaluating a rule once.
+type result struct {
+	state State
+	// detail is a phrase without a final period. The status page uses the part before the first ": " as a
+	// heading.
 	detail string
-	remedy string // replaces that of the rule if the cause is known; empty: it is not
+	// meaning and remedy override the rule's general advice, unless they are empty.
+	meaning string
+	remedy  string
 }
 
-func ok(format string, args ...any) verdict {
-	return verdict{state: OK, detail: fmt.Sprintf(format, args...)}
+// withAdvice attaches the meaning and remedy of a specific cause. An empty string keeps the rule's text.
+func (v result) withAdvice(meaning, remedy string) result {
+	v.meaning = meaning
+	v.remedy = remedy
+	return v
 }
 
-func warning(format string, args ...any) verdict {
-	return verdict{state: Warning, detail: fmt.Sprintf(format, args...)}
+// withRemedy attaches the remedy for a specific cause, and keeps the rule's meaning.
+func (v result) withRemedy(remedy string) result { return v.withAdvice("", remedy) }
+
+func ok(format string, args ...any) result {
+	return result{state: OK, detail: fmt.Sprintf(format, args...)}
 }
 
-func failing(format string, args ...any) verdict {
-	return verdict{state: Failing, detail: fmt.Sprintf(format, args...)}
+func warning(format string, args ...any) result {
+	return result{state: Warning, detail: fmt.Sprintf(format, args...)}
 }
 
-// maxNamed bounds the things that one detail names.
+func failing(format string, args ...any) result {
+	return result{state: Failing, detail: fmt.Sprintf(format, args...)}
+}
+
+// maxNamed is the number of items that Named lists.
 const maxNamed = 3
 
-// Named joins the first three texts, and says how many more there are.
+// Named joins the first three texts with separator, and appends a count of the rest.
 func Named[T ~string](texts []T, separator string) string {
 	var first []string
 	for _, text := range texts[:min(len(texts), maxNamed)] {
@@ -125,50 +141,47 @@ func Named[T ~string](texts []T, separator string) string {
 	return joined
 }
 
-// examineRules are the checks before the start. Package examine evaluates them.
+// examineRules are the preflight checks of the doctor command. Package examine evaluates them.
 func examineRules() []Rule {
 	return []Rule{{
 		Name:    "settings",
 		Worst:   Failing,
-		Meaning: "A node does not start with these settings. Nothing else was examined.",
-		Remedy:  "Correct each setting that is named.",
+		Meaning: "The node can't start with these settings. No other checks were run.",
+		Remedy:  "Fix the listed settings.",
 	}, {
 		Name:    "key",
 		Worst:   Failing,
-		Meaning: "Without its key a node does not start; with an unknown one its signature does not count.",
-		Remedy: "Make one with 'gossip-price keygen', name it in GP_KEYFILE, and put its address into " +
-			"GP_SIGNERS of every node.",
+		Meaning: "The node can't start without a usable key.",
+		Remedy:  "Set GP_KEYFILE to the node's key file. For a new node, generate one with 'gossip-price keygen'.",
 	}, {
 		Name:    "node",
 		Worst:   Failing,
-		Meaning: "The node that runs here does not do its work.",
-		Remedy:  "'gossip-price status' says what to do.",
+		Meaning: "The running node is failing its own health checks.",
+		Remedy:  "Run 'gossip-price status' for details.",
 	}, {
 		Name:    "data_folder",
 		Worst:   Failing,
-		Meaning: "A node does not start if it can't write to its data folder.",
-		Remedy:  "Give the folder of GP_DATADIR to the node's user.",
+		Meaning: "The node can't start without a writable data directory.",
+		Remedy:  "Set GP_DATADIR to a directory that the node's user owns.",
 	}, {
 		Name:    "ports",
 		Worst:   Failing,
-		Meaning: "A node does not start if it can't listen.",
-		Remedy:  "Stop the program that listens there, or change the setting that is named.",
+		Meaning: "The node can't start unless it can listen on its ports.",
+		Remedy:  "Stop the process that uses the port, or choose another address.",
 	}, {
 		Name:    "bootstrap",
 		Worst:   Failing,
-		Meaning: "A node finds the others through its bootstrap nodes.",
-		Remedy: "Check GP_BOOTSTRAPADDR, GP_NETWORK and GP_NETWORKKEY, and that GP_SIGNERS of the " +
-			"bootstrap nodes has this node.",
+		Meaning: "The node needs a bootstrap node to discover its peers.",
+		Remedy:  "Check that the bootstrap nodes are running, and that GP_BOOTSTRAPADDR and GP_NETWORKKEY are correct.",
 	}, {
 		Name:    "announced",
 		Worst:   Warning,
-		Meaning: "Others may not reach this node at the address that it announces. It can still reach them.",
-		Remedy: "Set GP_EXTERNALADDR to the address and port at which others reach this node. " +
-			"GP_CONNECTIONADDR must listen there: /ip6/::/tcp/8000 does for IPv6.",
+		Meaning: "Peers may be unable to connect to this node. Outbound connections still work.",
+		Remedy:  "Set GP_EXTERNALADDR to the address and port where peers can reach this node.",
 	}, {
 		Name:    "secret_files",
 		Worst:   Warning,
-		Meaning: "Other users of this machine, or of this container, can read a secret.",
-		Remedy:  "Give the file to the node's user, and mode 400. In a container with one user it does no harm.",
+		Meaning: "Other users on this machine can read a secret. This is harmless in a single-user container.",
+		Remedy:  "Make the node's user the file's owner, and set mode 400.",
 	}}
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -8,52 +9,51 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// largeReports is how many bytes the reports of a quorum may have together without a warning.
+// largeReports is the combined size, in bytes, of a quorum's reports above which report_size warns.
 const largeReports = 4 << 20
 
-// settingsRules read only Now, Policy and Self of a snapshot, so FromSettings can run them.
+// settingsRules use only a snapshot's Now, Policy and Self, so FromSettings can evaluate them.
 func settingsRules() []Rule {
 	return []Rule{{
 		Name:        "development_key",
 		Worst:       Warning,
 		evaluate:    checkDevelopmentKey,
 		onBootstrap: true,
-		Meaning:     "Anybody can sign as this node and take its place in the network.",
-		Remedy:      "Make a key with 'gossip-price keygen', and put its address into GP_SIGNERS of every node.",
+		Meaning:     "The key is publicly known, so anyone can sign as this node.",
+		Remedy:      "Generate a key with 'gossip-price keygen', and add its address to GP_SIGNERS on every node.",
 	}, {
 		Name:        "open_network",
 		Worst:       Warning,
 		evaluate:    checkOpenNetwork,
 		onBootstrap: true,
-		Meaning:     "Everybody may join, and one person with enough keys is a quorum.",
-		Remedy:      "List the members' addresses in GP_SIGNERS of every node.",
+		Meaning:     "Anyone can join, and one person with enough keys can form a quorum.",
+		Remedy:      "List the members' addresses in GP_SIGNERS on every node.",
 	}, {
 		Name:     "membership",
 		Worst:    Warning,
 		evaluate: unlessInGrace(checkMembership),
-		Meaning:  "The node passes prices on and stores them, but its signature does not count.",
-		Remedy:   "Put its address into GP_SIGNERS of every node, or give it the key of a member.",
+		Meaning:  "This node's signatures don't count toward a quorum.",
+		Remedy:   "Add its address to GP_SIGNERS on every node, or give it a member's key.",
 	}, {
 		Name:     "quorum_size",
 		Worst:    Warning,
 		evaluate: checkQuorumSize,
-		Meaning:  "With a small quorum fewer dishonest members are enough to bend a price.",
-		Remedy: "Raise the quorum to more than two thirds of the members; 21 is always enough. It stands in " +
-			"the file of GP_SIGNERS, or in GP_MINIMUMSIGNERCOUNT.",
+		Meaning:  "With a small quorum, fewer faulty members can manipulate a price.",
+		Remedy:   "Raise the quorum above two thirds of the members. 21 is always enough.",
 	}, {
 		Name:     "report_size",
 		Worst:    Warning,
 		evaluate: checkReportSize,
-		Meaning:  "In a bad attempt several large reports are sent: on a slow line prices come late.",
-		Remedy:   "Price fewer pairs in this network, and the others in a second one.",
+		Meaning:  "Large reports can delay prices on slow connections.",
+		Remedy:   "Reduce GP_PAIRS, or split the pairs across two networks.",
 	}}
 }
 
-func checkDevelopmentKey(s *Snapshot) verdict {
+func checkDevelopmentKey(s *Snapshot) result {
 	if DevelopmentKey(s.Self) {
-		return warning("the key of %s is a development key that everybody knows", s.Self)
+		return warning("%s uses a public development key", s.Self)
 	}
-	return ok("the key of %s is not one of the known development keys", s.Self)
+	return ok("%s is not a known development account", s.Self)
 }
 
 var developmentAddresses = []string{
@@ -64,51 +64,55 @@ var developmentAddresses = []string{
 	"0x23618e81E3f5cdF7f54C3d65f7FBc0aBf5B21E8f", "0xa0Ee7A142d267C1f36714E4a8F75612F20a79720",
 }
 
-// DevelopmentKey reports whether an address is one of the first ten accounts of Anvil and Hardhat.
-// Everybody knows their keys.
+// DevelopmentKey reports whether a is one of the first ten Anvil and Hardhat accounts, whose private keys are
+// public.
 func DevelopmentKey(a signing.Address) bool {
 	return slices.Contains(developmentAddresses, a.String())
 }
 
-func checkOpenNetwork(s *Snapshot) verdict {
+func checkOpenNetwork(s *Snapshot) result {
 	if s.Policy.Open() {
-		return warning("GP_SIGNERS is unset")
+		return warning("open network: GP_SIGNERS is unset")
 	}
-	return ok("GP_SIGNERS has %d members", len(s.term().Members))
+	return ok("GP_SIGNERS lists %s", global.Plural(len(s.term().Members), "member"))
 }
 
-func checkMembership(s *Snapshot) verdict {
+func checkMembership(s *Snapshot) result {
 	if first := s.Policy.JoinRound(s.Self, s.Now); first != 0 {
-		return ok("the signature of %s counts from %s", s.Self, global.RFC3339(first.Start()))
+		return ok("%s becomes a member at %s", s.Self, global.RFC3339(first.Start()))
 	}
 	if left := s.Policy.LeaveRound(s.Self, s.Now); left != 0 {
-		v := warning("%s, this node, left the network at %s", s.Self, global.RFC3339(left.Start()))
-		v.remedy = "Stop the node, and delete its key."
-		return v
+		return warning("this node (%s) left the network at %s", s.Self, global.RFC3339(left.Start())).
+			withRemedy("Stop the node and delete its key.")
 	}
 	if !s.term().Has(s.Self) {
-		return warning("GP_SIGNERS does not have this node's address, %s", s.Self)
+		return warning("this node is not a member: %s is not in GP_SIGNERS", s.Self)
 	}
-	return ok("the signature of %s counts", s.Self)
+	return ok("%s is a member", s.Self)
 }
 
-func checkQuorumSize(s *Snapshot) verdict {
+func checkQuorumSize(s *Snapshot) result {
 	observers := min(len(s.term().Members), consensus.MaxSigners)
 	safe := 2*observers/3 + 1
 	quorum := s.term().Quorum
 	if !s.Policy.Open() && quorum < safe {
-		return warning("the quorum is %d, for %d members it should be %d", quorum, len(s.term().Members), safe)
+		remedy := fmt.Sprintf("Set GP_MINIMUMSIGNERCOUNT=%d on every node.", safe)
+		if s.Policy.Dated != nil {
+			remedy = fmt.Sprintf("Raise the quorum to %d in the roster file (docs/guides/members.md).", safe)
+		}
+		return warning("the quorum is too small: %d of %d members, %d recommended",
+			quorum, len(s.term().Members), safe).withRemedy(remedy)
 	}
 	return ok("the quorum is %d", quorum)
 }
 
-func checkReportSize(s *Snapshot) verdict {
+func checkReportSize(s *Snapshot) result {
 	const kib = 1 << 10
 	size := s.Policy.ReportSize()
 	size += kib - 1 // so that the division rounds up
 	if s.term().Quorum*size > largeReports {
-		return warning("a report with %d pairs has up to %d KiB, and in a bad attempt %d are sent",
+		return warning("reports are large: %d pairs take up to %d KiB, and one attempt can send %d reports",
 			len(s.Policy.Pairs), size/kib, s.term().Quorum)
 	}
-	return ok("a report has up to %d KiB", size/kib)
+	return ok("reports are at most %d KiB", size/kib)
 }

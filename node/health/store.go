@@ -2,121 +2,145 @@ package health
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"strings"
 	"time"
+
+	"github.com/gossip-price/gossip-price/global"
 )
 
-// storeRules check the way of a signed price through the journal into the price store.
+// storeRules check a signed price's path through the journal to the database.
 func storeRules() []Rule {
 	return []Rule{{
 		Name:     "journal",
 		Worst:    Failing,
 		evaluate: checkJournal,
-		Meaning:  "This node can't save signed prices, so it co-signs nothing.",
-		Remedy: "Check that the disk of GP_DATADIR has space, and that the node may write there. " +
-			"If the disk hangs, check its device or mount (dmesg).",
+		Meaning:  "This node doesn't co-sign prices while it can't write to its journal.",
+		Remedy:   "Check that GP_DATADIR is writable. If the disk hangs, look for device or mount errors in dmesg.",
 	}, {
 		Name:     "outbox",
 		Worst:    Failing,
 		evaluate: checkOutbox,
-		Meaning:  "This node can't read which prices wait to be stored. None is lost.",
-		Remedy:   "Check the disk of GP_DATADIR. If the disk hangs, check its device or mount (dmesg).",
+		Meaning:  "This node can't store its pending prices. They remain in the journal.",
+		Remedy:   "Check the GP_DATADIR volume. If the disk hangs, look for device or mount errors in dmesg.",
 	}, {
 		Name:     "store",
 		Worst:    Failing,
 		evaluate: checkStore,
-		Meaning:  "Signed prices wait on this node's disk until the database takes them. None is lost.",
-		Remedy: "Check that the database of GP_DATABASEURL runs and lets this node in. " +
-			"'gossip-price migrate' makes tables and rights. " +
-			"If it refuses prices, add the missing partition, or correct the trigger or constraint.",
+		Meaning:  "Signed prices stay in the journal until the database accepts them.",
+		Remedy:   "Check GP_DATABASEURL and the database server's log.",
 	}, {
 		Name:     "rows",
 		Worst:    Warning,
 		evaluate: checkRows,
-		Meaning:  "The price store has rows that no quorum signed, or that this node can't read. They never count.",
-		Remedy: "Find out who may write to the database, then delete the false rows: each can keep the " +
-			"right one out.",
+		Meaning:  "The database contains invalid or unreadable rows, which nodes ignore.",
+		Remedy:   "Find out who wrote them. Delete invalid rows, but keep unreadable ones: they may be valid.",
 	}, {
 		Name:     "backlog",
 		Worst:    Failing,
 		evaluate: checkBacklog,
-		Meaning:  "Signed prices reach the price store late, or not at all. None is lost.",
-		Remedy:   "Check whether the database is slow or refuses rows, and whether all nodes use the same one.",
+		Meaning:  "Signed prices are reaching the database late. They stay in the journal until then.",
+		Remedy:   "Check the database's load, and that all nodes use the same database.",
 	}}
 }
 
-func checkJournal(s *Snapshot) verdict {
+// fullDisk is the free space, in bytes, below which a journal error is attributed to a full disk.
+const fullDisk = 1 << 20
+
+func checkJournal(s *Snapshot) result {
 	if s.Journal != nil {
-		return failing("the journal can't be written: %s", s.Journal)
+		return blameFullDisk(s, failing("can't write to the journal: %s", s.Journal))
 	}
-	return ok("no error")
+	return ok("no errors")
 }
 
-func checkOutbox(s *Snapshot) verdict {
+func checkOutbox(s *Snapshot) result {
 	if s.Outbox != nil {
-		return failing("the journal can't be read: %s", s.Outbox)
+		return blameFullDisk(s, failing("can't access pending prices in the journal: %s", s.Outbox))
 	}
-	return ok("no error")
+	return ok("no errors")
 }
 
-func checkStore(s *Snapshot) verdict {
+func blameFullDisk(s *Snapshot, v result) result {
+	if s.Machine.FreeErr == nil && s.Machine.Free < fullDisk {
+		return v.withRemedy("The disk is full. Free up space on the GP_DATADIR volume.")
+	}
+	return v
+}
+
+func checkStore(s *Snapshot) result {
 	switch {
 	case errors.As(s.Store, new(net.Error)):
-		return failing("the database does not answer: %s", s.Store)
+		return failing("the database is unreachable: %s", s.Store).withRemedy(
+			"Check that the database in GP_DATABASEURL is running and reachable from this machine.")
+	case errors.Is(s.Store, global.ErrSchema):
+		return failing("the database is not set up: %s", s.Store).withRemedy(
+			"Run 'gossip-price migrate' as the database owner.")
 	case s.Store != nil:
-		return failing("the database takes no prices: %s", s.Store)
+		return failing("database error: %s", s.Store)
 	case s.Backlog.Refused > 0:
-		return warning("the database refuses some prices (%d), which are tried again each hour: %s",
-			s.Backlog.Refused, s.Backlog.Reason)
+		return warning("the database rejected %s: %s",
+			global.Plural(s.Backlog.Refused, "price"), s.Backlog.Reason).withAdvice(
+			"Rejected prices stay in the journal and are retried every hour.",
+			"Fix the constraint, trigger or missing partition that the error names.")
 	}
-	return ok("no error")
+	return ok("no errors")
 }
 
-func checkRows(s *Snapshot) verdict {
-	unreadable := "rows that this node can't read: " + Named(s.Unreadable, ", ")
+func checkRows(s *Snapshot) result {
+	invalid := strings.Join(s.FalseRows, ", ")
+	unreadable := Named(s.Unreadable, ", ")
 	switch {
 	case len(s.FalseRows) > 0 && len(s.Unreadable) > 0:
-		return warning("the price store has false rows: %s; it also has %s, which may be true",
-			strings.Join(s.FalseRows, ", "), unreadable)
+		return warning("the database contains invalid rows: %s; and unreadable rows: %s", invalid, unreadable).
+			withAdvice("Nodes ignore these rows, and each one can block the valid row with the same ID.", "")
 	case len(s.FalseRows) > 0:
-		return warning("the price store has false rows: %s", strings.Join(s.FalseRows, ", "))
+		return warning("the database contains invalid rows: %s", invalid).withAdvice(
+			"No quorum signed these rows. Nodes ignore them, but each one can block the valid row with the same ID.",
+			"Find out who has write access to the database, then delete these rows.")
 	case len(s.Unreadable) > 0:
-		v := warning("the price store has %s", unreadable)
-		v.remedy = "They may be true. Compare them with other rows in SQL, and correct the value or the type of " +
-			"its column. A price with one of these ids waits until then."
-		return v
+		return warning("the database contains unreadable rows: %s", unreadable).withAdvice(
+			"This node can't decode these rows. Prices with the same IDs stay pending until the rows are fixed.",
+			"Don't delete them: they may be valid. Compare them with other rows in SQL, and fix the bad value or "+
+				"column type.")
 	}
-	return ok("no false row was found")
+	return ok("no invalid rows found")
 }
 
-// checkBacklog warns of prices that are late. It fails only if nothing at all is stored: a single price that
-// can't be stored must not make the node unready.
-func checkBacklog(s *Snapshot) verdict {
+// checkBacklog warns about overdue prices. It fails only if nothing at all is being stored, because a single
+// price that can't be stored must not make the node unready.
+func checkBacklog(s *Snapshot) result {
 	normal := normalDelay(s)
 	overdue := s.Now.Sub(s.Backlog.Due).Round(time.Second)
-	// The time in which the node was off, or in its hour of grace, does not count.
-	waited := min(overdue, time.Since(s.run.began), time.Since(s.run.lastSidelined))
-	found := fmt.Sprintf("signed prices that wait to be stored: %d", s.Backlog.Waiting)
+	// Ignore the time during which the node was down or in its roster grace period.
+	waited := min(overdue, time.Since(s.run.began), time.Since(s.run.lastInGrace))
+	pending := global.Plural(s.Backlog.Waiting, "price") + " pending"
 	if s.Backlog.Due.IsZero() || waited <= normal {
-		return ok("%s", found)
+		return ok("%s", pending)
 	}
-	found += fmt.Sprintf("; the oldest is due for %s, up to %s is normal", overdue, normal)
+	v := warning("%s: the oldest was due %s ago (up to %s is normal)", pending, overdue, normal)
 	idle := s.Now.Sub(s.Backlog.Stored).Round(time.Second)
 	stalled := !s.Backlog.Stored.IsZero() && idle > 2*normal+s.Policy.LongestPause()
 	if stalled && waited > 2*normal {
-		return failing("%s; nothing was stored for %s", found, idle)
+		v = failing("%s; nothing stored for %s", v.detail, idle).withAdvice(
+			"No prices are reaching the database. They stay in the journal until they can be stored.", "")
 	}
-	return warning("%s", found)
+	switch {
+	case checkStore(s).state != OK:
+		v.remedy = "Fix the database problem that the store check reports."
+	case checkOutbox(s).state != OK:
+		v.remedy = "Fix the journal problem that the outbox check reports."
+	}
+	return v
 }
 
-// minDelay is normal with any GP_FLUSHINTERVAL, because heartbeats must first say what others have stored.
+// minDelay is the floor for normalDelay, because it takes a status heartbeat to learn what other members have
+// stored.
 const minDelay = 30 * time.Second
 
-// normalDelay returns how long a due price may wait: one flush window for each member, and two more.
+// normalDelay returns how long a due price may stay pending: one flush window per member, plus two.
 func normalDelay(s *Snapshot) time.Duration {
-	turns := 1 // in an open network every node writes in each window
+	turns := 1 // in an open network, every node writes in every window
 	if !s.Policy.Open() {
 		turns = len(s.term().Members)
 	}

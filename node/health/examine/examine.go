@@ -1,8 +1,10 @@
-// Package examine checks the settings of a node and everything that they name, and says what to do if
-// something is wrong. It works before the node starts and while it runs. It writes nothing.
+// Package examine implements the doctor command's checks. It tests a node's settings and the resources they
+// refer to: key, ports, peers, sources and database. It works whether or not the node is running, and it
+// never writes anything.
 package examine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,25 +29,25 @@ import (
 )
 
 const (
-	stepTimeout = 15 * time.Second // of each step; all run at once
-	askTimeout  = 3 * time.Second  // of the question to a node that runs here: it answers from memory
+	stepTimeout  = 15 * time.Second // per step; steps run concurrently
+	queryTimeout = 3 * time.Second  // for querying a running node, which responds from memory
 )
 
-// examination is what the steps share. They run concurrently, and only read it.
+// examination is the state shared by the steps. They run concurrently and must not modify it.
 type examination struct {
 	cfg      config.Config
 	now      func() time.Time
 	key      signing.Key
 	identity crypto.PrivKey
-	keyErr   error          // why there is no key
-	running  []health.Check // of the node that runs with these settings; nil: none does
+	keyErr   error          // why the key could not be loaded
+	running  []health.Check // the checks of the node running with these settings; nil if there is none
 }
 
-// A step examines one subject.
+// A step checks one subject.
 type step func(context.Context) []health.Check
 
-// Examine returns a check for each thing that the settings name. The checks run concurrently, each for at
-// most 15 s. now is the wall clock. No text has a secret.
+// Examine checks the settings and the resources they refer to. The checks run concurrently, with a 15 s
+// timeout each. now is the wall clock. The results never contain secrets.
 func Examine(ctx context.Context, cfg config.Config, now func() time.Time) []health.Check {
 	key, identity, keyErr := loadKey(cfg)
 	e := &examination{
@@ -54,7 +56,7 @@ func Examine(ctx context.Context, cfg config.Config, now func() time.Time) []hea
 		key:      key,
 		identity: identity,
 		keyErr:   keyErr,
-		running:  askRunningNode(ctx, cfg, key.Address()),
+		running:  queryRunningNode(ctx, cfg, key.Address()),
 	}
 	steps := []step{
 		e.checkSettings, e.checkKey, e.checkSecretFiles, e.checkRunningNode, e.checkFiles, e.checkNetwork,
@@ -76,11 +78,12 @@ func Examine(ctx context.Context, cfg config.Config, now func() time.Time) []hea
 	return append(checks, e.untried(checks)...)
 }
 
-// untried returns a check for each subject that no step could examine, so that none is left out in silence.
+// untried returns a "not tried" result for each check that no step could run, so that no check is silently
+// omitted.
 func (e *examination) untried(checks []health.Check) (missing []health.Check) {
 	const (
-		noKey   = "there is no key"
-		running = "it would disturb the node that runs here; 'gossip-price status' shows its peers"
+		noKey   = "no key is available"
+		running = "the node is running; use 'gossip-price status' to see its peers"
 	)
 	add := func(name, reason string) {
 		if !slices.ContainsFunc(checks, func(c health.Check) bool { return c.Name == name }) {
@@ -97,15 +100,15 @@ func (e *examination) untried(checks []health.Check) (missing []health.Check) {
 		add("bootstrap", running)
 	}
 	if _, embedded := config.EmbeddedStore(e.cfg.StoreURL()); !embedded {
-		add("database_role", "the role's rights could not be read")
+		add("database_role", "can't read the database user's privileges")
 	}
 	return missing
 }
 
-// Invalid returns the check of settings that config.Load refuses. Nothing else can be examined then.
+// Invalid returns the failing settings check for an error from config.Load. No other check can run then.
 func Invalid(err error) health.Check { return health.New("settings", health.Failing, err.Error()) }
 
-// loadKey returns the node's key, and the same key for libp2p. Unlike a starting node it never makes one.
+// loadKey returns the node's key in signing and libp2p form. Unlike a starting node, it never generates one.
 func loadKey(cfg config.Config) (key signing.Key, identity crypto.PrivKey, err error) {
 	key = cfg.PrivateKey
 	if key.IsZero() {
@@ -118,27 +121,27 @@ func loadKey(cfg config.Config) (key signing.Key, identity crypto.PrivKey, err e
 	return key, identity, err
 }
 
-// askRunningNode returns the checks of the node that runs with these settings, or nil. If another node or
-// program has its address, the check of the ports reports that.
-func askRunningNode(ctx context.Context, cfg config.Config, self signing.Address) []health.Check {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// queryRunningNode returns the checks of the node running with these settings, or nil if there is none. If
+// another node or program is using the API address, the ports check reports it.
+func queryRunningNode(ctx context.Context, cfg config.Config, self signing.Address) []health.Check {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	client := api.NewClient(cfg.APIAddr)
-	var answer struct{ Checks []health.Check }
-	if err := client.Get(ctx, "/v1/checks", nil, &answer); err != nil {
+	var response struct{ Checks []health.Check }
+	if err := client.Get(ctx, "/v1/checks", nil, &response); err != nil {
 		return nil
 	}
 	var network members.Network
 	err := client.Get(ctx, "/v1/network", nil, &network)
 	own := err == nil && network.Self == self
 	if cfg.Bootstrap {
-		// A bootstrap node does not say who it is. It differs from a gossip node in having no members.
+		// A bootstrap node doesn't expose its address, but it can be recognized by its missing /v1/network.
 		own = errors.Is(err, api.ErrNotFound)
 	}
 	if !own {
 		return nil
 	}
-	return answer.Checks
+	return response.Checks
 }
 
 func (e *examination) checkSettings(context.Context) []health.Check {
@@ -150,19 +153,20 @@ func (e *examination) checkSettings(context.Context) []health.Check {
 		})
 	}
 	if !e.cfg.Bootstrap && len(e.cfg.BootstrapAddr) == 0 && policy.At(e.now()).Quorum > 1 {
-		const alone = "GP_BOOTSTRAPADDR is unset: this node finds no others, except those of its last run"
-		checks = append(checks, warned("bootstrap", alone)...)
+		checks = append(checks, withAdvice(warned("bootstrap", "GP_BOOTSTRAPADDR is unset"),
+			"This node can dial only the peers it remembers from its last run.",
+			"Set GP_BOOTSTRAPADDR to the address of a bootstrap node.")...)
 	}
 	return append(checkIgnored(e.cfg.Warnings()), checks...)
 }
 
-// checkIgnored returns the check "settings" for valid settings. It warns if some of them are ignored.
+// checkIgnored returns the settings check for a configuration that loaded. It warns about ignored values.
 func checkIgnored(warnings []string) []health.Check {
 	if len(warnings) == 0 {
 		return passed("settings", "all %d settings are valid", len(config.Settings()))
 	}
 	check := health.New("settings", health.Warning, health.Named(warnings, "; "))
-	check.Meaning = "The node starts, but ignores these values."
+	check.Meaning = "The node will start, but it ignores these values."
 	return []health.Check{check}
 }
 
@@ -170,10 +174,18 @@ func (e *examination) checkKey(context.Context) []health.Check {
 	path := e.cfg.KeyPath()
 	if e.cfg.KeyFile == "" && errors.Is(e.keyErr, fs.ErrNotExist) {
 		if len(e.cfg.Signers) > 0 {
-			return warned("key",
-				"there is no key yet. The first start makes %s, but its address is not in GP_SIGNERS", path)
+			const notMember = "no key yet: the node will generate %s, but the new address is not in GP_SIGNERS"
+			return withAdvice(warned("key", notMember, path),
+				"The node won't be a member, so its signatures won't count.",
+				"Set GP_KEYFILE to a member's key. For a new member, run 'gossip-price keygen' and add the "+
+					"address to GP_SIGNERS on every node.")
 		}
-		return passed("key", "there is no key yet: the first start makes %s", path)
+		return passed("key", "no key yet: the node will generate %s when it first starts", path)
+	}
+	if errors.Is(e.keyErr, signing.ErrExposed) {
+		return withAdvice(failed("key", e.keyErr),
+			"The node won't start with a key file that other users can access.",
+			"Fix the file's owner and mode. Replace the key if it may have leaked.")
 	}
 	if e.keyErr != nil {
 		return failed("key", e.keyErr)
@@ -185,12 +197,12 @@ func (e *examination) checkKey(context.Context) []health.Check {
 	if err != nil {
 		return failed("key", err)
 	}
-	return passed("key", "the key in %s has the address %s and the peer ID %s", path, e.key.Address(), id)
+	return passed("key", "address %s, peer ID %s, from %s", e.key.Address(), id, path)
 }
 
 func (e *examination) checkRunningNode(context.Context) []health.Check {
 	if e.running == nil {
-		return passed("node", "no node runs with these settings")
+		return passed("node", "no node is running with these settings")
 	}
 	var failing []string
 	for i := range e.running {
@@ -199,18 +211,18 @@ func (e *examination) checkRunningNode(context.Context) []health.Check {
 		}
 	}
 	if len(failing) > 0 {
-		return failed("node", fmt.Errorf("the node that runs here is not ready: %s", strings.Join(failing, "; ")))
+		return failed("node", fmt.Errorf("the running node is not ready: %s", strings.Join(failing, "; ")))
 	}
-	return passed("node", "a node runs with these settings, and is ready")
+	return passed("node", "the node is running and ready")
 }
 
-// NotTried begins the detail of a check that could not be made. Its state is health.OK, because the obstacle
-// has a check of its own.
+// NotTried is the prefix of the detail of a check that could not be run. Such a check has the state
+// health.OK, because another check reports the obstacle.
 const NotTried = "not tried: "
 
 func notTried(name, reason string) []health.Check { return passed(name, NotTried+"%s", reason) }
 
-// passed, warned and failed return one check as a list, because that is what a step returns.
+// passed, warned and failed return a single check as a slice, which is what a step returns.
 func passed(name, format string, args ...any) []health.Check {
 	return []health.Check{health.New(name, health.OK, fmt.Sprintf(format, args...))}
 }
@@ -223,14 +235,24 @@ func failed(name string, err error) []health.Check {
 	return []health.Check{health.New(name, health.Failing, err.Error())}
 }
 
-// checkSecretFiles warns of a secret that every user may read. A node starts with it, because Docker and
-// Kubernetes use that mode by default, and a container has no other users.
+// withAdvice replaces the rule's general meaning and remedy with those of a specific cause. An empty string
+// keeps the rule's text.
+func withAdvice(checks []health.Check, meaning, remedy string) []health.Check {
+	for i := range checks {
+		checks[i].Meaning = cmp.Or(meaning, checks[i].Meaning)
+		checks[i].Remedy = cmp.Or(remedy, checks[i].Remedy)
+	}
+	return checks
+}
+
+// checkSecretFiles warns about world-readable secret files. A node accepts them, because Docker and
+// Kubernetes mount secrets that way by default and a container has no other users.
 func (e *examination) checkSecretFiles(context.Context) []health.Check {
 	const othersRead = 0o004
 	var files, exposed []string
 	for _, setting := range e.cfg.Values() {
 		info, err := os.Stat(setting.File)
-		if err != nil { // the setting is not from a file
+		if err != nil { // the setting doesn't come from a file
 			continue
 		}
 		files = append(files, setting.File)
@@ -240,9 +262,9 @@ func (e *examination) checkSecretFiles(context.Context) []health.Check {
 	}
 	switch {
 	case len(exposed) > 0:
-		return warned("secret_files", "every user may read %s", health.Named(exposed, ", "))
+		return warned("secret_files", "world-readable: %s", health.Named(exposed, ", "))
 	case len(files) > 0:
-		return passed("secret_files", "other users can't read %s", health.Named(files, ", "))
+		return passed("secret_files", "not world-readable: %s", health.Named(files, ", "))
 	default:
 		return nil
 	}

@@ -174,11 +174,11 @@ func TestWell(t *testing.T) {
 	cfg.DataDir = filepath.Join(cfg.DataDir, "to", "be", "made")
 	checks := run(t, cfg)
 	for name, says := range map[string]string{
-		"settings": "valid", "key": cfg.PrivateKey.Address().String(), "node": "no node runs", "data_folder": "may write",
-		"disk": "MiB are free", "ports": "free", "clock": "some seconds", "price": "ETH-USD is 3000.5 (coinbase 3000.5 in ", "live_prices": "",
-		"store": "prices.db", "bootstrap": "1 of 1 bootstrap nodes let this node in", "announced": "127.0.0.1",
-		"membership": "counts", "development_key": "not one", "open_network": "4 members",
-		"quorum_size": "3", "report_size": "KiB", "journal": "can be used",
+		"settings": "valid", "key": cfg.PrivateKey.Address().String(), "node": "no node is running", "data_folder": "is writable",
+		"disk": "MiB free", "ports": "available", "clock": "a few seconds", "price": "ETH-USD is 3000.5 (coinbase 3000.5 in ", "live_prices": "",
+		"store": "prices.db", "bootstrap": "1 of 1 bootstrap nodes accepted this node", "announced": "127.0.0.1",
+		"membership": "is a member", "development_key": "not a known", "open_network": "4 members",
+		"quorum_size": "3", "report_size": "KiB", "journal": "is usable",
 	} {
 		if c, found := checks[name]; !found || c.State != health.OK || !strings.Contains(c.Detail, says) {
 			t.Errorf("%s: %+v, want %q", name, c, says)
@@ -270,7 +270,7 @@ func ills() map[string]ill {
 			t.Helper()
 			cfg.PriceURL = "http://" + closedAddress(t)
 		}},
-		"unknown pair": {"price", warning, "no price of BTC-USD: coinbase: does not have the pair", func(_ *testing.T, cfg *config.Config) {
+		"unknown pair": {"price", warning, "no price for BTC-USD: coinbase: does not have the pair", func(_ *testing.T, cfg *config.Config) {
 			cfg.Pairs = append(cfg.Pairs, "BTC-USD")
 		}},
 		"the first of two sources is away": {"price", failing, "coinbase: status 404 Not Found, kraken 3000.5 in ", func(
@@ -283,7 +283,7 @@ func ills() map[string]ill {
 			})
 			cfg.PriceURL, cfg.Sources = serve(t, mux), []string{"coinbase", "kraken"}
 		}},
-		"recorded prices": {"live_prices", warning, "replays", func(t *testing.T, cfg *config.Config) {
+		"recorded prices": {"live_prices", warning, "prices are recorded", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, time.Second, time.Now)
 			if err != nil {
@@ -291,7 +291,7 @@ func ills() map[string]ill {
 			}
 			cfg.PriceURL = serve(t, replay)
 		}},
-		"wrong clock": {"clock", failing, "behind that of the price source", func(t *testing.T, cfg *config.Config) {
+		"wrong clock": {"clock", failing, "behind the price source", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.PriceURL = serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				w.Header().Set("Date", time.Now().Add(time.Minute).UTC().Format(http.TimeFormat))
@@ -341,6 +341,22 @@ func ills() map[string]ill {
 func TestIll(t *testing.T) {
 	t.Parallel()
 	well := run(t, settings(t))
+	remedies := map[string]string{ // for the faults that have a remedy of their own
+		"exposed key":                "owner and mode",
+		"key to be made":             "add the address to GP_SIGNERS",
+		"journal of a later version": "version that wrote the file",
+		"API port taken":             "Change GP_APIADDR",
+		"metrics port taken":         "Change GP_METRICSADDR",
+		"peer port taken":            "Change GP_CONNECTIONADDR",
+		"no source":                  "access to coinbase",
+		"unknown pair":               "exchanges that list BTC-USD",
+		"no bootstrap node":          "Set GP_BOOTSTRAPADDR",
+		"nobody there":               "bootstrap node is running",
+		"not let in":                 "GP_SIGNERS on the bootstrap node",
+		"another network":            "same GP_NETWORK on",
+		"seen elsewhere":             "Set GP_EXTERNALADDR",
+		"no database":                "running and reachable",
+	}
 	for name, test := range ills() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -354,6 +370,9 @@ func TestIll(t *testing.T) {
 			}
 			if c := checks[test.check]; c.State != test.state || !strings.Contains(c.Detail, test.says) {
 				t.Errorf("%+v, want %s %q", c, test.state, test.says)
+			}
+			if c := checks[test.check]; !strings.Contains(c.Remedy, remedies[name]) {
+				t.Errorf("%+v, want remedy %q", c, remedies[name])
 			}
 			for _, c := range checks {
 				also := map[string]string{"data_folder": "disk"}[test.check]
@@ -370,11 +389,11 @@ func TestRemedyOfAnotherProtocol(t *testing.T) {
 	t.Parallel()
 	cfg := settings(t)
 	cfg.BootstrapAddr = append(cfg.BootstrapAddr, later(t))
-	if c := run(t, cfg)["bootstrap"]; c.State != warning || c.Remedy != "Bring all nodes to the same version." {
+	if c := run(t, cfg)["bootstrap"]; c.State != warning || c.Remedy != "Upgrade all nodes to the same version." {
 		t.Errorf("one of two: %+v", c)
 	}
 	cfg.BootstrapAddr = append(cfg.BootstrapAddr, bootstrap(t))
-	if c := run(t, cfg)["bootstrap"]; !strings.Contains(c.Remedy, "GP_NETWORK") {
+	if c := run(t, cfg)["bootstrap"]; !strings.Contains(c.Remedy, "GP_SIGNERS") {
 		t.Errorf("another one does not let this node in: %+v", c)
 	}
 }
@@ -402,7 +421,7 @@ func TestBesideNode(t *testing.T) {
 	if c := checks["node"]; c.State != failing || !strings.Contains(c.Detail, "not ready: peers: none") {
 		t.Errorf("%+v", c)
 	}
-	if c := checks["ports"]; c.State != health.OK || !strings.Contains(c.Detail, "the node that runs here has them") {
+	if c := checks["ports"]; c.State != health.OK || !strings.Contains(c.Detail, "in use by the running node") {
 		t.Errorf("%+v", c)
 	}
 	cfg.PrivateKey = newKey(t) // the node that runs there is another one

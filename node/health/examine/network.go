@@ -21,10 +21,10 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// checkNetwork listens as the node would, and connects to the bootstrap nodes.
+// checkNetwork opens the node's ports and connects to the bootstrap nodes.
 func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 	if e.running != nil { // two hosts with one key would disconnect each other
-		return passed("ports", "the node that runs here has them")
+		return passed("ports", "in use by the running node")
 	}
 	identity := e.identity
 	if e.keyErr != nil { // a temporary key tests everything except admission
@@ -50,11 +50,11 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 // probe is the result of connecting to one bootstrap node.
 type probe struct {
 	id     peer.ID
-	seenAt multiaddr.Multiaddr // the address at which it sees this node; nil: not known
+	seenAt multiaddr.Multiaddr // this node's address as the bootstrap node sees it; nil if unknown
 	err    error
 }
 
-// probeBootstrapNodes connects to all bootstrap nodes at once.
+// probeBootstrapNodes connects to all bootstrap nodes concurrently.
 func (e *examination) probeBootstrapNodes(ctx context.Context, h host.Host) []probe {
 	probes := make([]probe, len(e.cfg.BootstrapAddr))
 	var all sync.WaitGroup
@@ -68,57 +68,61 @@ func (e *examination) probeBootstrapNodes(ctx context.Context, h host.Host) []pr
 	return probes
 }
 
-// checkBootstrap fails if no bootstrap node lets this node in, and warns if only some do. Without the node's
-// own key a refusal is no fault.
+// checkBootstrap fails if no bootstrap node accepts this node, and warns if only some do. If the probes used
+// a temporary key, being rejected as a non-member is expected.
 func checkBootstrap(probes []probe, ownKey bool) []health.Check {
-	var failures []string
-	onlyProtocols := true
+	var failures, remedies []string
 	for _, p := range probes {
 		isExpected := !ownKey && errors.Is(p.err, gossip.ErrDropped)
 		if p.err != nil && !isExpected {
-			reason, otherProtocol := explainFailure(p.err)
+			reason, remedy := explainFailure(p.err)
 			failures = append(failures, fmt.Sprintf("%s: %s", p.id, reason))
-			onlyProtocols = onlyProtocols && otherProtocol
+			if !slices.Contains(remedies, remedy) {
+				remedies = append(remedies, remedy)
+			}
 		}
 	}
 	reached := len(probes) - len(failures)
-	detail := fmt.Sprintf("%d of %d bootstrap nodes let this node in", reached, len(probes))
+	detail := fmt.Sprintf("%d of %d bootstrap nodes accepted this node", reached, len(probes))
 	if !ownKey {
-		const untried = "%d of %d bootstrap nodes answer; not tried without a key: whether they let this node in"
+		const untried = "%d of %d bootstrap nodes responded (admission not tried without a key)"
 		detail = fmt.Sprintf(untried, reached, len(probes))
 	}
 	if len(failures) == 0 {
 		return passed("bootstrap", "%s", detail)
 	}
 	detail += ": " + strings.Join(failures, "; ")
-	state := health.Warning
+	remedy := strings.Join(remedies, " ")
 	if reached == 0 {
-		state = health.Failing
+		return withAdvice(failed("bootstrap", errors.New(detail)), "", remedy)
 	}
-	check := health.New("bootstrap", state, detail)
-	if onlyProtocols { // no setting is wrong
-		check.Remedy = health.New("versions_agree", state, detail).Remedy
-	}
-	return []health.Check{check}
+	return withAdvice(warned("bootstrap", "%s", detail),
+		"The node can discover peers, but it depends on the remaining bootstrap nodes.", remedy)
 }
 
-// explainFailure says in one line why a probe failed, and whether only the version of the protocol differs.
-func explainFailure(err error) (reason string, otherProtocol bool) {
+// explainFailure returns a one-line reason for a failed probe, and the remedy.
+func explainFailure(err error) (reason, remedy string) {
 	if foreign, ok := errors.AsType[*gossip.ForeignError](err); ok {
-		address, _ := node.PeerAddress(foreign.Peer) // the host has checked its key
-		return foreign.About(address.Short()), !foreign.OtherNetwork()
+		address, _ := node.PeerAddress(foreign.Peer) // the handshake already validated the key
+		if foreign.OtherNetwork() {
+			return foreign.About(address.Short()), "Use the same GP_NETWORK on this node and the bootstrap node."
+		}
+		return foreign.About(address.Short()), "Upgrade all nodes to the same version."
 	}
-	// libp2p names each address on a line of its own.
-	return strings.Join(strings.Fields(err.Error()), " "), false
+	reason = strings.Join(strings.Fields(err.Error()), " ") // libp2p puts each address on its own line
+	if errors.Is(err, gossip.ErrDropped) {
+		return reason, "Add this node's address to GP_SIGNERS on the bootstrap node."
+	}
+	return reason, "Check that the bootstrap node is running, and that GP_BOOTSTRAPADDR and GP_NETWORKKEY are correct."
 }
 
-// addresses are those of a host with the node's settings.
+// addresses are the listen and announce addresses that result from the node's settings.
 type addresses struct {
 	listened  []multiaddr.Multiaddr
 	announced []multiaddr.Multiaddr
 }
 
-// checkPorts listens as the node would. It returns no addresses if it could not listen for peers.
+// checkPorts opens and closes each of the node's ports. It returns no addresses if it can't listen for peers.
 func (e *examination) checkPorts(ctx context.Context, identity crypto.PrivKey) ([]health.Check, addresses) {
 	h, err := gossip.NewHost(gossip.HostConfig{
 		Key:        identity,
@@ -127,64 +131,75 @@ func (e *examination) checkPorts(ctx context.Context, identity crypto.PrivKey) (
 		NetworkKey: e.cfg.NetworkKey,
 	})
 	if err != nil {
-		return failed("ports", fmt.Errorf("GP_CONNECTIONADDR: %w", err)), addresses{}
+		return listenFailed("GP_CONNECTIONADDR", err), addresses{}
 	}
 	defer func() { _ = h.Close() }()
 	own := addresses{listened: h.Network().ListenAddresses(), announced: h.Addrs()}
 	api, err := new(net.ListenConfig).Listen(ctx, "tcp", e.cfg.APIAddr)
 	if err != nil {
-		return failed("ports", fmt.Errorf("GP_APIADDR: %w", err)), own
+		return listenFailed("GP_APIADDR", err), own
 	}
 	defer func() { _ = api.Close() }()
 	if e.cfg.MetricsAddr == "" {
-		return passed("ports", "free: %s for peers, and %s for HTTP", own.listened, e.cfg.APIAddr), own
+		return passed("ports", "available: %s for peers, %s for HTTP", own.listened, e.cfg.APIAddr), own
 	}
 	metrics, err := new(net.ListenConfig).Listen(ctx, "tcp", e.cfg.MetricsAddr)
 	if err != nil {
-		return failed("ports", fmt.Errorf("GP_METRICSADDR: %w", err)), own
+		return listenFailed("GP_METRICSADDR", err), own
 	}
 	_ = metrics.Close()
-	const free = "free: %s for peers, %s for HTTP, and %s for metrics"
-	return passed("ports", free, own.listened, e.cfg.APIAddr, e.cfg.MetricsAddr), own
+	const available = "available: %s for peers, %s for HTTP, %s for metrics"
+	return passed("ports", available, own.listened, e.cfg.APIAddr, e.cfg.MetricsAddr), own
 }
 
-// checkAnnounced compares the announced addresses with those that the node listens on, and with those at
-// which bootstrap nodes see it.
+// listenFailed returns the ports check for a setting whose address can't be listened on.
+func listenFailed(setting string, err error) []health.Check {
+	return withAdvice(failed("ports", fmt.Errorf("%s: %w", setting, err)), "",
+		fmt.Sprintf("Change %s, or stop the process that uses the port.", setting))
+}
+
+// checkAnnounced compares the announced addresses with the listen addresses, and with the addresses that the
+// bootstrap nodes see.
 func checkAnnounced(own addresses, probes []probe) []health.Check {
 	if len(own.listened) == 0 {
-		return notTried("announced", "the node can't listen")
+		return notTried("announced", "the node can't listen for peers")
 	}
-	machine, _ := manet.InterfaceMultiaddrs() // without them each address counts as forwarded
+	machine, _ := manet.InterfaceMultiaddrs() // on error, every address is assumed to be forwarded
 	for _, announced := range own.announced {
-		answers := func(listened multiaddr.Multiaddr) bool { return leadsTo(announced, listened, machine) }
-		if !slices.ContainsFunc(own.listened, answers) {
-			const notListening = "this node announces %s, but by GP_CONNECTIONADDR it listens only on %s"
-			return warned("announced", notListening, announced, own.listened)
+		reaches := func(listened multiaddr.Multiaddr) bool { return leadsTo(announced, listened, machine) }
+		if !slices.ContainsFunc(own.listened, reaches) {
+			const notListening = "this node announces %s, but listens only on %s"
+			remedy := "Change GP_CONNECTIONADDR or GP_EXTERNALADDR so that they match."
+			if endpointOf(announced).family == "6" {
+				remedy += " To listen on IPv6, use an address such as /ip6/::/tcp/8000."
+			}
+			return withAdvice(warned("announced", notListening, announced, own.listened), "", remedy)
 		}
 	}
 	return compareWithSeen(own.announced, probes)
 }
 
-// leadsTo reports whether a connection to an announced address can arrive at one that is listened on.
+// leadsTo reports whether a connection to the announced address can reach the listen address. machine lists
+// the local interface addresses.
 func leadsTo(announced, listened multiaddr.Multiaddr, machine []multiaddr.Multiaddr) bool {
 	to := endpointOf(announced)
 	at := endpointOf(listened)
 	switch {
-	case to.transport == "": // a /dnsaddr has it in its DNS record
+	case to.transport == "": // a /dnsaddr keeps its transport in the DNS record
 		return true
 	case to.transport != at.transport, to.family != "" && to.family != at.family:
 		return false
-	case slices.ContainsFunc(machine, to.host.Equal): // nothing stands between, so nothing changes the port
+	case slices.ContainsFunc(machine, to.host.Equal): // a local address, so nothing can remap the port
 		return to.port == at.port && (to.host.Equal(at.host) || manet.IsIPUnspecified(at.host))
-	default: // a router or a container engine forwards it, but never to a loopback address
+	default: // forwarded by a router or container engine, which can't reach a loopback address
 		return to.family == "" || !manet.IsIPLoopback(at.host)
 	}
 }
 
-// endpoint has the parts of an address.
+// endpoint is a parsed multiaddr.
 type endpoint struct {
 	host      multiaddr.Multiaddr
-	family    string // 4 or 6; empty: a name that may have both
+	family    string // "4" or "6"; empty for a DNS name that may resolve to either
 	transport string // tcp or udp
 	port      string
 }
@@ -210,7 +225,7 @@ func compareWithSeen(announced []multiaddr.Multiaddr, probes []probe) []health.C
 			continue
 		}
 		ip, _ := multiaddr.SplitFirst(p.seenAt)
-		mayMatch := func(a multiaddr.Multiaddr) bool { // a DNS name may stand for any IP address
+		mayMatch := func(a multiaddr.Multiaddr) bool { // a DNS name may resolve to any IP address
 			return strings.HasPrefix(a.String(), ip.String()+"/") || strings.HasPrefix(a.String(), "/dns")
 		}
 		if !slices.ContainsFunc(announced, mayMatch) {
@@ -219,13 +234,13 @@ func compareWithSeen(announced []multiaddr.Multiaddr, probes []probe) []health.C
 		compared = true
 	}
 	if !compared {
-		return passed("announced", "this node announces %s; not tried: at which address others see it", announced)
+		return passed("announced", "this node announces %s (comparison with its observed address not tried)", announced)
 	}
 	return passed("announced", "this node announces %s", announced)
 }
 
-// announcesOtherFamily reports whether a node is seen by IPv6 and announces only IPv4, or the reverse. A
-// machine may have both, so the one says nothing about the other.
+// announcesOtherFamily reports whether the node was seen over IPv6 but announces only IPv4, or vice versa. On
+// a dual-stack machine, that comparison proves nothing.
 func announcesOtherFamily(announced []multiaddr.Multiaddr, seenAt multiaddr.Multiaddr) bool {
 	outer := slices.DeleteFunc(slices.Clone(announced), manet.IsIPLoopback)
 	mayBeSeen := func(a multiaddr.Multiaddr) bool {

@@ -13,9 +13,10 @@ import (
 )
 
 const (
-	// sourceTimeout bounds the question to the sources, which a node repeats until the attempt ends.
+	// sourceTimeout limits the fetch, which would otherwise keep retrying.
 	sourceTimeout = 6 * time.Second
-	// spreadTimeout replaces it for several pairs, because a rate limit may delay their requests.
+	// spreadTimeout applies instead when there are several pairs, because rate limits may spread out the
+	// requests.
 	spreadTimeout = 11 * time.Second
 )
 
@@ -33,8 +34,8 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	var found []string
 	err := market.Fetch(ctx, e.cfg.Pairs, func(q price.Quote) {
 		quotes = append(quotes, q)
-		answers := history.SourcesOf(q, e.cfg.MaxDeviation).Join(", ")
-		found = append(found, fmt.Sprintf("%s is %s (%s)", q.Pair, q.Price, answers))
+		responses := history.SourcesOf(q, e.cfg.MaxDeviation).Join(", ")
+		found = append(found, fmt.Sprintf("%s is %s (%s)", q.Pair, q.Price, responses))
 	})
 	policy := node.Policy(e.cfg)
 	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), e.cfg.Pairs, quotes, err)}
@@ -45,24 +46,24 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	return []health.Check{check, health.Judge("live_prices", snapshot)}
 }
 
-// checkClock compares the clock with the Date header of the price source's answer, whatever its status. That
-// is coarse, but finds a clock that is too wrong for a node.
+// checkClock compares the local clock with the Date header of a response from the price source, whatever its
+// status code. That is coarse, but it catches a clock that is too far off for a node to work.
 func (e *examination) checkClock(ctx context.Context) []health.Check {
-	const coarse = 2 * time.Second // Date has whole seconds, and an answer takes its time
+	const coarse = 2 * time.Second // Date has one-second resolution, and the response takes time
 	address := node.Market(e.cfg, e.now, nil).Address()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
 	if err != nil {
 		return notTried("clock", "GP_PRICEURL is not a URL")
 	}
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
-	response, err := transport.RoundTrip(request) // which follows no redirect
+	response, err := transport.RoundTrip(request) // RoundTrip doesn't follow redirects
 	if err != nil {
-		return notTried("clock", "the price source does not answer")
+		return notTried("clock", "the price source is unreachable")
 	}
 	_ = response.Body.Close()
 	date, err := http.ParseTime(response.Header.Get("Date"))
 	if err != nil {
-		return notTried("clock", "the price source's answer has no date")
+		return notTried("clock", "the price source sent no Date header")
 	}
 	off := e.now().Sub(date).Round(time.Second)
 	side := "behind"
@@ -70,8 +71,8 @@ func (e *examination) checkClock(ctx context.Context) []health.Check {
 		side = "ahead of"
 	}
 	if off.Abs() > e.cfg.ClockSkew+coarse {
-		return failed("clock", fmt.Errorf("this clock is %s %s that of the price source, at most %s is allowed",
+		return failed("clock", fmt.Errorf("this machine's clock is %s %s the price source (limit %s)",
 			off.Abs(), side, e.cfg.ClockSkew))
 	}
-	return passed("clock", "within some seconds of the price source's clock")
+	return passed("clock", "within a few seconds of the price source's clock")
 }

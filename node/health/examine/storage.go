@@ -7,34 +7,35 @@ import (
 	"path/filepath"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// checkFiles checks the data folder, its disk and the journal.
+// checkFiles checks the data directory, its disk and the journal.
 func (e *examination) checkFiles(ctx context.Context) []health.Check {
-	checks := checkFolder(e.cfg.DataDir)
+	checks := checkDataDir(e.cfg.DataDir)
 	if e.cfg.Bootstrap {
 		return checks
 	}
 	if err := store.CheckJournal(ctx, e.cfg.JournalPath()); err != nil {
 		return append(checks, unusableFile("journal", err)...)
 	}
-	return append(checks, passed("journal", "the journal can be used")...)
+	return append(checks, passed("journal", "the journal is usable")...)
 }
 
-func checkFolder(dataDir string) []health.Check {
-	folder, err := nearestWritable(dataDir)
+func checkDataDir(dataDir string) []health.Check {
+	dir, err := nearestWritable(dataDir)
 	if err != nil {
 		disk := health.Judge("disk", health.Snapshot{Machine: health.Machine{FreeErr: err}})
 		return append(failed("data_folder", err), disk)
 	}
-	free, err := health.FreeSpace(folder)
+	free, err := health.FreeSpace(dir)
 	disk := health.Judge("disk", health.Snapshot{Machine: health.Machine{Free: free, FreeErr: err}})
-	return append(passed("data_folder", "the node may write to %s", folder), disk)
+	return append(passed("data_folder", "%s is writable", dir), disk)
 }
 
-// checkStore connects to the price store, and reads the rights of its user.
+// checkStore connects to the database and checks the user's privileges.
 func (e *examination) checkStore(ctx context.Context) []health.Check {
 	url := e.cfg.StoreURL()
 	if file, embedded := config.EmbeddedStore(url); embedded {
@@ -42,20 +43,25 @@ func (e *examination) checkStore(ctx context.Context) []health.Check {
 	}
 	prices, err := store.Open(ctx, url)
 	if err != nil {
-		return failed("store", err)
+		return storeFailed(err)
 	}
 	defer func() { _ = prices.Close() }()
-	checks := passed("store", "%s answers, and has the tables of this version", config.RedactURL(url))
+	checks := passed("store", "%s is reachable and has a compatible schema", config.RedactURL(url))
 	if _, err := prices.Check(ctx); err != nil {
-		checks = failed("store", err)
+		checks = storeFailed(err)
 	}
 	excess, missing, err := prices.Rights(ctx)
-	if err != nil { // the check of the store says why
+	if err != nil { // the store check already reports the cause
 		return checks
 	}
 	return append(checks, health.Judge("database_role", health.Snapshot{
 		Machine: health.Machine{Excess: excess, Missing: missing},
 	}))
+}
+
+// storeFailed describes a database error the way a running node would.
+func storeFailed(err error) []health.Check {
+	return []health.Check{health.Judge("store", health.Snapshot{Store: err})}
 }
 
 // checkEmbeddedStore avoids store.Open, which would create the file.
@@ -64,31 +70,30 @@ func checkEmbeddedStore(ctx context.Context, file string) []health.Check {
 		return unusableFile("store", err)
 	}
 	if _, err := nearestWritable(filepath.Dir(file)); err != nil {
-		return failed("store", err)
+		return withAdvice(failed("store", err), "The node can't create or update its SQLite database.",
+			"Make "+filepath.Dir(file)+" writable by the node's user.")
 	}
-	return passed("store", "the prices are in a file of this node, %s", file)
+	return passed("store", "prices are stored in the SQLite file %s", file)
 }
 
-// nearestWritable returns a folder or, if that does not exist yet, its nearest parent that does. It returns
-// an error if this process can't write there.
-func nearestWritable(folder string) (found string, err error) {
+// nearestWritable returns dir or, if dir doesn't exist yet, its nearest existing ancestor. It returns an
+// error if this process can't write there.
+func nearestWritable(dir string) (found string, err error) {
 	for {
-		err := health.CheckWritable(folder)
-		above := filepath.Dir(folder)
-		if !errors.Is(err, fs.ErrNotExist) || above == folder {
-			return folder, err
+		err := health.CheckWritable(dir)
+		parent := filepath.Dir(dir)
+		if !errors.Is(err, fs.ErrNotExist) || parent == dir {
+			return dir, err
 		}
-		folder = above
+		dir = parent
 	}
 }
 
-// unusableFile returns the check of a file that a later version, or another program, has written.
+// unusableFile returns the failing check for a journal or SQLite database that the node can't open.
 func unusableFile(name string, err error) []health.Check {
-	return []health.Check{{
-		Name:    name,
-		State:   health.Failing,
-		Detail:  err.Error(),
-		Meaning: "A node does not start with a file that it can't use.",
-		Remedy:  "Install the version of gossip-price that wrote the file. Move the file of another program away.",
-	}}
+	remedy := "Check the file's permissions and its disk."
+	if errors.Is(err, global.ErrSchema) {
+		remedy = "Run the gossip-price version that wrote the file. If another program wrote it, move it away."
+	}
+	return withAdvice(failed(name, err), "The node can't start with this file.", remedy)
 }

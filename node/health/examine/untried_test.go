@@ -26,7 +26,7 @@ func TestBootstrapWithoutKey(t *testing.T) {
 	cfg := settings(t)
 	cfg.PrivateKey = signing.Key{}
 	checks := run(t, cfg)
-	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1 bootstrap nodes answer; not tried")
+	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1 bootstrap nodes responded (admission not tried")
 	wantCheck(t, checks["membership"], health.OK, "not tried")
 
 	otherKey := cfg

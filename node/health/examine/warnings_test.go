@@ -49,7 +49,7 @@ func TestIgnoredSettingIsReported(t *testing.T) {
 		if err := node.Serve(stopped, cfg, parts, "test"); err != nil {
 			t.Error(err)
 		}
-		if strings.Count(log.String(), `level=WARN msg="`+warning) != 1 {
+		if strings.Count(log.String(), `level=WARN msg="setting ignored" detail="`+warning) != 1 {
 			t.Errorf("bootstrap node: %t; log:\n%s", cfg.Bootstrap, &log)
 		}
 	}

@@ -1,0 +1,139 @@
+package health_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// TestAdviceMatchesCause checks that a result carries the advice for its own cause, and not for the check's
+// other causes.
+func TestAdviceMatchesCause(t *testing.T) {
+	t.Parallel()
+	type snapshot = health.Snapshot
+	source := func(state history.SourceState) func(*snapshot) {
+		state.Source = "kraken"
+		return func(s *snapshot) { s.Sources[1] = state }
+	}
+	responses := func(sources ...price.SourcePrice) func(*snapshot) {
+		return func(s *snapshot) {
+			quotes := []price.Quote{{Pair: "BTC-USD", Sources: sources}}
+			s.Source = health.SourceOf(&s.Policy, now(), s.Policy.Pairs, quotes, nil)
+		}
+	}
+	quoted := func(name, text string) price.SourcePrice {
+		p, err := price.Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return price.SourcePrice{Source: name, Price: p}
+	}
+	coinbase := quoted("coinbase", "3000")
+
+	// Each check maps a fragment of advice to the only cause that may produce it.
+	for check, causes := range map[string]map[string]func(*snapshot){
+		"peers": {
+			"gossip-price doctor":   func(s *snapshot) { s.Peers = 0 },
+			"running and reachable": func(s *snapshot) { s.Peers = 1 },
+			"protocol versions": func(s *snapshot) {
+				s.Peers = 0
+				problem(members.Protocol, 0, 1)(s)
+			},
+		},
+		"quorum_possible": {
+			"offline members":  func(s *snapshot) { s.Network.Members = []members.Member{{Alive: true}, {}} },
+			"Start more nodes": func(s *snapshot) { s.Network.Members = s.Network.Members[:1] },
+		},
+		"own_prices": {
+			"too late":  func(s *snapshot) { s.Own = history.Own{Rounds: 16, Missing: 9} },
+			"disagrees": func(s *snapshot) { s.Own = history.Own{Rounds: 16, Far: s.Policy.Pairs} },
+		},
+		"clock": {
+			"drifts past the limit": offset(3 * time.Second),
+			"clock is wrong":        offset(time.Hour),
+		},
+		"price": {
+			"Wait for the first fetch": func(s *snapshot) { s.Source = health.Source{} },
+			"access to kraken":         responses(coinbase, price.SourcePrice{Source: "kraken", Err: errors.New("403")}),
+			"that list BTC-USD":        responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNoSuchPair}),
+			"rate limits":              responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNotAsked}),
+			"sources disagree":         responses(coinbase, quoted("kraken", "4000")),
+		},
+		"sources": {
+			"fewer sources":    source(history.SourceState{Rounds: 3}),
+			"sources disagree": source(history.SourceState{Rounds: 3, Distance: 30_000}),
+			"stale":            source(history.SourceState{Frozen: "unchanged"}),
+		},
+		"live_prices": {
+			"GP_PRICEURL":   func(s *snapshot) { s.Source.Recorded = true },
+			"--prices live": func(s *snapshot) { s.Source.Recorded, s.Policy.Network = true, "devnet" },
+		},
+		"journal": {
+			"disk is full": func(s *snapshot) { s.Journal, s.Machine.Free = syscall.ENOSPC, 0 },
+			"dmesg":        func(s *snapshot) { s.Journal = syscall.EIO },
+		},
+		"store": {
+			"reachable":    func(s *snapshot) { s.Store = &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED} },
+			"migrate":      func(s *snapshot) { s.Store = fmt.Errorf("query: %w", global.ErrSchema) },
+			"server's log": func(s *snapshot) { s.Store = errors.New("permission denied") },
+			"partition":    func(s *snapshot) { s.Backlog.Refused = 1 },
+		},
+		"rows": {
+			"then delete":  func(s *snapshot) { s.FalseRows = []string{"0x12"} },
+			"Don't delete": func(s *snapshot) { s.Unreadable = []string{"0x34"} },
+			"but keep":     func(s *snapshot) { s.FalseRows, s.Unreadable = []string{"0x12"}, []string{"0x34"} },
+		},
+		"backlog": {
+			"database's load": func(s *snapshot) { s.Backlog.Due = now().Add(-time.Hour) },
+			"store check":     func(s *snapshot) { s.Backlog.Due, s.Store = now().Add(-time.Hour), syscall.EIO },
+			"outbox check":    func(s *snapshot) { s.Backlog.Due, s.Outbox = now().Add(-time.Hour), syscall.EIO },
+		},
+		"disk": {
+			"Free up":    func(s *snapshot) { s.Machine.Free = 0 },
+			"responding": func(s *snapshot) { s.Machine.FreeErr = syscall.EIO },
+		},
+		"key_file": {
+			"leaked":  func(s *snapshot) { s.Machine.KeyErr = signing.ErrExposed },
+			"Restore": func(s *snapshot) { s.Machine.KeyErr = fs.ErrNotExist },
+		},
+		"database_role": {
+			"can't store": func(s *snapshot) { s.Machine.Missing = []string{"INSERT"} },
+			"attacker":    func(s *snapshot) { s.Machine.Excess = []string{"DELETE"} },
+		},
+		"quorum_size": {
+			"GP_MINIMUMSIGNERCOUNT=3": func(s *snapshot) { s.Policy.Quorum = 2 },
+		},
+		"roster": {
+			"last valid roster":      func(s *snapshot) { s.RosterErr = errors.New("line 3") },
+			"this node's GP_SIGNERS": problem(members.OtherRoster, 0, 0),
+			"listed members":         problem(members.OtherRoster, 0, 1),
+		},
+		"versions_agree": {
+			"incomplete":        problem(members.Version, time.Hour, 1),
+			"protocol versions": problem(members.Protocol, 0, 1),
+		},
+	} {
+		for want, cause := range causes {
+			s := well()
+			cause(&s)
+			c := health.Judge(check, s)
+			for fragment := range causes {
+				if got := strings.Contains(c.Meaning+" "+c.Remedy, fragment); got != (fragment == want) {
+					t.Errorf("cause %q: advice contains %q is %t: %+v", want, fragment, got, c)
+				}
+			}
+		}
+	}
+}
