@@ -16,31 +16,31 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxText bounds the value of a setting in a heartbeat, in bytes. Longer values are hashed.
+// maxText is the maximum length, in bytes, of a setting's value in a heartbeat. Longer values are hashed.
 const maxText = 64
 
-// Own is what a node says of itself in its heartbeats.
+// Own is the status that a node reports in its heartbeats.
 type Own struct {
 	Started      time.Time
 	Version      string
-	Settings     map[string]string       // those that must agree, by name
-	Waiting      int                     // prices that wait to be stored
-	WaitingSince time.Time               // when the oldest of them was signed
-	Connected    []signing.Address       // members with a connection to this node
-	Rounds       int                     // of the last 16 rounds, how many this node ran
-	Received     map[signing.Address]int // observations that came in them
-	Store        string                  // the price store's ID; empty: not known
-	StoredUntil  consensus.Round         // the last round up to which it has seen all its prices there; 0: none
+	Settings     map[string]string       // the settings that must match across nodes, by name
+	Waiting      int                     // number of pending prices
+	WaitingSince time.Time               // when the oldest pending price was signed
+	Connected    []signing.Address       // members connected to this node
+	Rounds       int                     // how many of the last 16 rounds this node ran
+	Received     map[signing.Address]int // observations received in those rounds, by observer
+	Store        string                  // the database's ID; empty if unknown
+	StoredUntil  consensus.Round         // the node has seen all its prices stored up to this round; 0 if none
 }
 
-// Heartbeat signs this node's status and returns the message to publish. Network shows the node by its last
-// heartbeat. Other nodes ignore the heartbeat of a non-member.
+// Heartbeat signs this node's status and returns the message to publish. Network describes this node from its
+// latest heartbeat. Other nodes ignore heartbeats from non-members.
 func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, error) {
 	term := m.policy.At(now)
 	status := own.status(term.Members)
 	status.Roster = m.summarizeRoster(now)
 	if status.GetRoster() != nil {
-		// Rule 9.4: GP_SIGNERS and GP_MINIMUMSIGNERCOUNT are those of the running round.
+		// Rule 9.4: report the current round's GP_SIGNERS and GP_MINIMUMSIGNERCOUNT.
 		maps.Copy(status.GetSettings(), termSettings(term))
 	}
 	data, err := consensus.NewHeartbeat(m.domain, key, now, status)
@@ -56,7 +56,7 @@ func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, e
 	return data, nil
 }
 
-// status converts to the form that is sent.
+// status converts o to its wire form.
 func (o *Own) status(roster []signing.Address) *wire.Status {
 	var waitingSince uint64
 	if o.Waiting > 0 {
@@ -90,7 +90,7 @@ func (o *Own) status(roster []signing.Address) *wire.Status {
 	}
 }
 
-// shorten returns the value of a setting as text or its keccak256 if longer than 64 bytes (rule 8.7).
+// shorten returns a setting's value, or its keccak256 hash if it is longer than maxText (rule 8.7).
 func shorten(value string) string {
 	if len(value) <= maxText {
 		return value
@@ -98,21 +98,21 @@ func shorten(value string) string {
 	return signing.Digest(crypto.Keccak256Hash([]byte(value))).String()
 }
 
-// ownProtocols returns the versions of the protocol that this program speaks.
+// ownProtocols returns the protocol versions that this program supports.
 func ownProtocols() []uint32 {
-	version, _ := strconv.ParseUint(global.Version, 10, 32) // a number
+	version, _ := strconv.ParseUint(global.Version, 10, 32) // always numeric
 	return []uint32{uint32(version)}
 }
 
-// Receive checks and records a message of the heartbeats topic. It returns nil if the message should be
-// passed on. Errors wrap consensus.ErrRejected or consensus.ErrIgnored.
+// Receive validates and records a message from the heartbeats topic. It returns nil if the message should be
+// forwarded. Errors wrap consensus.ErrRejected or consensus.ErrIgnored.
 func (m *Members) Receive(now time.Time, data []byte) error {
 	message, err := consensus.ReadHeartbeat(m.domain, data)
 	if err != nil {
 		return err
 	}
 	if message.Signer == m.self || !m.policy.Admits(message.Signer, now) {
-		return ignored("heartbeat of a non-member")
+		return ignored("heartbeat from a non-member")
 	}
 	h := &heartbeat{Heartbeat: message, arrived: now}
 
@@ -121,7 +121,7 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	wanted := m.wants(now, h)
 	m.mu.Unlock()
 	if !wanted {
-		return ignored("old heartbeat")
+		return ignored("stale heartbeat")
 	}
 	if err := h.Verify(); err != nil {
 		return err
@@ -130,45 +130,49 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !m.wants(now, h) { // a newer heartbeat arrived during the verification
-		return ignored("old heartbeat")
+		return ignored("stale heartbeat")
 	}
 	m.record(now, h)
 
-	// Rule 8.7: it is passed on if it is alive, two an interval.
-	isThird := now.Sub(h.passedOn[0]).Abs() < m.interval()
-	if !m.alive(now, h) || isThird {
-		return ignored("heartbeat by a wrong clock, or the third of an interval")
+	// Rule 8.7: forward only heartbeats with a current timestamp, and at most two per member per interval.
+	if !m.alive(now, h) {
+		return ignored("heartbeat timestamp out of range")
 	}
-	h.passedOn = [2]time.Time{h.passedOn[1], now}
+	if now.Sub(h.forwarded[0]).Abs() < m.interval() {
+		return ignored("more than two heartbeats in one interval")
+	}
+	h.forwarded = [2]time.Time{h.forwarded[1], now}
 	return nil
 }
 
-// wants reports whether a heartbeat should be recorded, provided that its signature is good.
+// wants reports whether a heartbeat should be recorded, assuming its signature is valid.
 func (m *Members) wants(now time.Time, h *heartbeat) bool {
 	last := m.heard[h.Signer]
 	if last == nil {
 		return !m.full() || m.longestSilent(now) != nil
 	}
-	// Rule 8.7: a heartbeat replaces the last one of its signer if its clock is later, or if it is alive and
-	// the last one is not.
+	// Rule 8.7: a heartbeat replaces its signer's previous one if its timestamp is later, or if its timestamp
+	// is current and the previous one's is not.
 	revives := m.alive(now, h) && !m.alive(now, last)
 	return h.Clock.After(last.Clock) || revives
 }
 
-// record stores a wanted heartbeat. In a full open network a new member replaces the longest silent one.
+// record stores a heartbeat that wants accepted. In a full open network, a new member evicts the member that
+// has been silent longest.
 func (m *Members) record(now time.Time, h *heartbeat) {
 	if last := m.heard[h.Signer]; last != nil {
-		h.passedOn = last.passedOn
+		h.forwarded = last.forwarded
 	} else if m.full() {
 		delete(m.heard, m.longestSilent(now).Signer)
 	}
 	m.heard[h.Signer] = h
 }
 
-// full reports whether a new member needs the place of another one.
+// full reports whether adding a member requires evicting one.
 func (m *Members) full() bool { return m.policy.Open() && len(m.heard) >= maxOpen }
 
-// longestSilent returns the first received of the heartbeats that are not alive, or nil if all are alive.
+// longestSilent returns the oldest heartbeat, by arrival, among the members that are not alive. It returns
+// nil if all are alive.
 func (m *Members) longestSilent(now time.Time) *heartbeat {
 	var oldest *heartbeat
 	for _, h := range m.heard {

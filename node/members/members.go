@@ -1,9 +1,9 @@
-// Package members tracks the members of a network by their heartbeats. It does no I/O and has no clock: every
-// call gets the time. Numbered rules are those of docs/protocol.md.
+// Package members tracks a network's members through their status heartbeats. It does no I/O and reads no
+// clock: callers pass in the time. Rule numbers refer to docs/internals/protocol.md.
 //
-// heartbeat.go makes and receives heartbeats. The other files answer questions from the last heartbeat of
-// each member: who writes to the price store (store.go), how the members are (network.go), who has the same
-// roster (rosters.go), and what is wrong (problems.go).
+// heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
+// heartbeat: whose turn it is to write to the database (store.go), member status (network.go), roster
+// agreement (rosters.go) and network problems (problems.go).
 package members
 
 import (
@@ -16,18 +16,19 @@ import (
 )
 
 const (
-	// Rule 8.7: every 15 s (x members / 64 beyond 64) from each member.
+	// Rule 8.7: each member sends a heartbeat every 15 s. Above 64 members, the interval grows in proportion.
 	shortestInterval = 15 * time.Second
 	manyMembers      = 64
 	// Rule 8.7: a member is alive if its last heartbeat's clock is within three intervals of this node's.
 	aliveIntervals = 3
-	// maxOpen bounds the remembered members of an open network.
+	// maxOpen limits the number of members tracked in an open network.
 	maxOpen = 256
-	// maxStrangers bounds the foreign peers of an open network: anybody can be one, with any number of keys.
+	// maxStrangers limits the foreign peers tracked in an open network, where anyone can connect with any
+	// number of keys.
 	maxStrangers = 8
 )
 
-// Members is what a node knows of the members of its network. It is safe for concurrent use.
+// Members is a node's view of the members of its network. It is safe for concurrent use.
 type Members struct {
 	policy consensus.Policy
 	domain signing.Domain
@@ -35,24 +36,24 @@ type Members struct {
 
 	// mu guards the fields below. Exported methods lock it, and unexported ones expect it to be held.
 	mu        sync.Mutex
-	own       *heartbeat                     // this node's last one, or nil
-	term      roster.Term                    // of the round of own; for the calls that get no time
-	heard     map[signing.Address]*heartbeat // the last one of each other member; the admitted, or maxOpen
-	foreign   map[signing.Address]Foreign    // from SetForeign; in an open network at most maxStrangers
-	firstSeen map[problemKey]time.Time       // of each current problem; at most maxProblems
+	own       *heartbeat                     // this node's latest heartbeat, or nil
+	term      roster.Term                    // as of own, for methods that aren't given a time
+	heard     map[signing.Address]*heartbeat // latest per admitted member; at most maxOpen in an open network
+	foreign   map[signing.Address]Foreign    // set by SetForeign; at most maxStrangers in an open network
+	firstSeen map[problemKey]time.Time       // when each current problem appeared; at most maxProblems
 }
 
-// heartbeat is a member's heartbeat, with times by this node's clock.
+// heartbeat is a member's status heartbeat, plus timestamps from this node's clock.
 type heartbeat struct {
 	*consensus.Heartbeat
-	arrived  time.Time
-	passedOn [2]time.Time // the last two times that a heartbeat of the member was passed on, the older first
+	arrived   time.Time
+	forwarded [2]time.Time // when the member's last two heartbeats were forwarded, oldest first
 }
 
 // clockOffset returns how far the member's clock was ahead of this node's.
 func (h *heartbeat) clockOffset() time.Duration { return h.Clock.Sub(h.arrived) }
 
-// New returns the Members of a node that has not received a heartbeat yet.
+// New returns a Members that has not received any heartbeats.
 func New(policy consensus.Policy, self signing.Address) *Members {
 	return &Members{
 		policy:    policy,
@@ -76,8 +77,8 @@ func (m *Members) alive(now time.Time, h *heartbeat) bool {
 	return now.Sub(h.Clock).Abs() <= aliveIntervals*m.interval()
 }
 
-// arrivedLately differs from alive in that it also holds for a member with a wrong clock.
-func (m *Members) arrivedLately(now time.Time, h *heartbeat) bool {
+// arrivedRecently is like alive, but uses the arrival time, so it also works for a member with a wrong clock.
+func (m *Members) arrivedRecently(now time.Time, h *heartbeat) bool {
 	return now.Sub(h.arrived).Abs() <= aliveIntervals*m.interval()
 }
 
@@ -89,15 +90,16 @@ func (m *Members) interval() time.Duration {
 	return shortestInterval * time.Duration(max(members, manyMembers)) / manyMembers
 }
 
-// Foreign is a peer that runs this program, but can't take part in the network.
+// Foreign is a gossip-price peer that can't join this network, because its protocol version or network name
+// differs.
 type Foreign struct {
 	Address      signing.Address
-	Protocol     int    // the version that it speaks
-	OtherNetwork bool   // it is in another network: the version is no fault
-	Text         string // what is wrong, in plain words
+	Protocol     int    // the peer's protocol version
+	OtherNetwork bool   // the network name differs, so the version is irrelevant
+	Text         string // a description of the mismatch
 }
 
-// SetForeign says which peers are foreign at present, the longest known first. Network shows them as
+// SetForeign replaces the list of foreign peers, which must be ordered oldest first. Network reports them as
 // problems.
 func (m *Members) SetForeign(list []Foreign) {
 	if m.policy.Open() {

@@ -301,23 +301,23 @@ func TestProblems(t *testing.T) {
 			if i == 1 {
 				o.Settings["GP_FLUSHINTERVAL"] = "1m0s"
 			}
-		}, "NAME1 has other settings: GP_FLUSHINTERVAL is 1m0s, here 30s"},
+		}, "NAME1 has different settings: GP_FLUSHINTERVAL is 1m0s (30s on this node)"},
 		{members.Settings, func(_ *testNetwork, i int, o *members.Own) {
 			o.Settings["GP_PAIRS"] = strings.Repeat("ETH-USD,", 20)
 			if i == 1 {
 				o.Settings["GP_PAIRS"] += "BTC-USD"
 			}
-		}, "NAME1 has other settings: GP_PAIRS is not the same as here"},
+		}, "NAME1 has different settings: GP_PAIRS differs from this node's"},
 		{members.Version, func(_ *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Version = "2.1\x1b[2J"
 			}
-		}, "NAME1 runs version 2.1?[2J, this node 2.0"},
+		}, "NAME1 runs version 2.1?[2J (this node runs 2.0)"},
 		{members.Store, func(_ *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Store = "another"
 			}
-		}, "NAME1 writes to another price store than most members"},
+		}, "NAME1 uses a different database from most members"},
 		{members.Disconnected, func(n *testNetwork, i int, o *members.Own) {
 			if i == 1 { // one side is enough
 				o.Connected = slices.DeleteFunc(o.Connected, func(a signing.Address) bool { return a == n.address(2) })
@@ -327,7 +327,7 @@ func TestProblems(t *testing.T) {
 			if i == 1 {
 				o.Received[n.address(2)] = 4
 			}
-		}, "NAME1 receives 25 % of the observations of NAME2"},
+		}, "NAME1 receives only 25% of the observations from NAME2"},
 	}
 	for _, test := range tests {
 		t.Run(test.want, func(t *testing.T) {
@@ -377,10 +377,10 @@ func TestSilentMembersAndWrongClocks(t *testing.T) {
 	}
 	want := map[members.Kind][]string{
 		members.Silent: {
-			n.address(3).Short() + " has not been heard of since this node's start",
-			n.address(5).Short() + " was last heard of at 08:00:30Z",
+			n.address(3).Short() + " is offline (not seen since this node started)",
+			n.address(5).Short() + " is offline (last seen at 08:00:30Z)",
 		},
-		members.WrongClock: {"the clock of " + n.address(4).Short() + " is 7s behind the others'"},
+		members.WrongClock: {n.address(4).Short() + "'s clock is 7s behind the other members"},
 	}
 	for _, p := range problems {
 		if !slices.Contains(want[p.Kind], p.Text) {

@@ -14,57 +14,60 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
-// maxProtocols bounds the versions of the protocol that are shown for a member.
+// maxProtocols limits the protocol versions shown for a member.
 const maxProtocols = 8
 
-// Network is what a node knows of the members of its network. Lengths of time are milliseconds.
+// Network is a snapshot of a node's view of its network. Durations are in milliseconds.
 type Network struct {
 	Time     consensus.Time  `json:"time"`
 	Name     string          `json:"network"`
 	Self     signing.Address `json:"self"`
-	Members  []Member        `json:"members"` // of the running round, by address; if open, those heard of
+	Members  []Member        `json:"members"` // current members by address; if open, all nodes seen
 	Roster   RosterStatus    `json:"roster"`
 	Clock    Clock           `json:"clock"`
-	Problems []Problem       `json:"problems"` // the oldest first
+	Problems []Problem       `json:"problems"` // oldest first
 }
 
-// Clock compares this node's clock with those of the others.
+// Clock compares this node's clock with the other members' clocks.
 type Clock struct {
-	// Offset is this node's clock minus the median of the others'. It is nil if too few sent a heartbeat.
+	// Offset is this node's clock minus the median of the other members' clocks. It is nil if too few members
+	// have sent a recent heartbeat.
 	Offset *int64 `json:"offset"`
 	// Compared is the number of other clocks.
 	Compared int `json:"compared"`
 }
 
-// Member describes a member, which may be this node, by its last heartbeat.
+// Member describes a member, possibly this node, based on its latest heartbeat.
 type Member struct {
 	Address     signing.Address `json:"address"`
 	Alive       bool            `json:"alive"`
 	Connected   bool            `json:"connected"`    // to this node
-	LastHeard   consensus.Time  `json:"last_heard"`   // by this node's clock; zero: never
+	LastHeard   consensus.Time  `json:"last_heard"`   // by this node's clock; zero if never
 	ClockOffset *int64          `json:"clock_offset"` // the member's clock minus this node's, at LastHeard
 
 	Started consensus.Time `json:"started,omitzero"`
 	Version string         `json:"version,omitempty"`
-	// Protocols are the versions of the protocol that the member speaks; empty if unknown.
+	// Protocols lists the protocol versions that the member supports. It is empty if they are unknown.
 	Protocols []uint32 `json:"protocols,omitempty"`
-	// Differs lists settings that differ from this node's, such as "GP_FLUSHINTERVAL is 1m0s, here 30s".
+	// Differs describes each setting that differs from this node's, for example "GP_FLUSHINTERVAL is 1m0s (30s
+	// on this node)".
 	Differs []string `json:"settings_differ,omitempty"`
 
-	Store       string         `json:"store,omitempty"`       // the price store's ID
-	StoredUntil consensus.Time `json:"stored_until,omitzero"` // it saw all its prices there up to this round
-	Waiting     uint64         `json:"waiting"`               // prices that wait to be stored
-	WaitingFor  int64          `json:"waiting_for"`           // since the oldest of them was signed
+	Store       string         `json:"store,omitempty"`       // the database's ID
+	StoredUntil consensus.Time `json:"stored_until,omitzero"` // all its prices are stored up to this round
+	Waiting     uint64         `json:"waiting"`               // number of pending prices
+	WaitingFor  int64          `json:"waiting_for"`           // time since the oldest was signed
 
 	ConnectedTo []int `json:"connected_to"` // indexes into Network.Members; empty in an open network
 	Rounds      int   `json:"rounds"`       // how many of the last 16 rounds the member ran
-	Received    []int `json:"received"`     // observations that it got in them, indexed like Network.Members
+	Received    []int `json:"received"`     // observations received in those rounds, per Network.Members
 }
 
-// Network describes the members and their problems. connected are the members with a connection to this node.
+// Network returns the members' status and the network's problems. connected lists the members connected to
+// this node.
 //
-// It also records when each problem was first seen, and reports a problem only after it has lasted for an
-// interval of heartbeats. So call it at least that often.
+// Network also records when each problem first appeared, because most problems are reported only after they
+// have lasted a status heartbeat interval. Call it at least that often.
 func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -87,7 +90,7 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	return n
 }
 
-// addresses returns the members to show, ascending.
+// addresses returns the members to list, in ascending order.
 func (m *Members) addresses(term roster.Term) []signing.Address {
 	if !term.Open {
 		return term.Members
@@ -147,8 +150,8 @@ func (m *Members) lastHeartbeat(a signing.Address) *heartbeat {
 	return m.heard[a]
 }
 
-// decodeLinks returns what a status says about the other members. Both lists are empty if the sender has
-// another roster, because its indexes then mean other members.
+// decodeLinks decodes a status's connection bits and observation counts. Both results are empty if the sender
+// has a different roster, because its indexes then refer to different members.
 func (m *Members) decodeLinks(status *wire.Status, rosters *vote) (connectedTo, received []int) {
 	connectedTo = []int{}
 	received = []int{}
@@ -168,23 +171,23 @@ func (m *Members) decodeLinks(status *wire.Status, rosters *vote) (connectedTo, 
 	return connectedTo, received
 }
 
-// protocols returns the versions of the protocol that a member speaks; none if that is not known.
+// protocols returns the protocol versions that a member supports, or nil if they are unknown.
 func (m *Members) protocols(a signing.Address, h *heartbeat) []uint32 {
 	foreign, isForeign := m.foreign[a]
-	if isForeign && !foreign.OtherNetwork { // its last heartbeat is from before it changed its version
+	if isForeign && !foreign.OtherNetwork { // its last heartbeat predates the version change
 		return []uint32{uint32(foreign.Protocol)}
 	}
 	if h == nil {
 		return nil
 	}
 	named := h.Status.GetProtocols()
-	if len(named) == 0 { // a member that names none speaks 2 (rule 8.7).
+	if len(named) == 0 { // an empty list means version 2 (rule 8.7)
 		return []uint32{2}
 	}
 	return named[:min(len(named), maxProtocols)]
 }
 
-// differences lists the settings that differ from this node's. It skips those that only one side names.
+// differences describes the settings that differ from this node's. It skips any that only one side reports.
 func (m *Members) differences(h *heartbeat) (texts []string) {
 	if m.own == nil || maps.Equal(m.own.Status.GetSettings(), h.Status.GetSettings()) {
 		return nil
@@ -192,20 +195,20 @@ func (m *Members) differences(h *heartbeat) (texts []string) {
 	ours := m.own.Status.GetSettings()
 	dated := m.own.Status.GetRoster() != nil || h.Status.GetRoster() != nil && !m.policy.Open()
 	for _, name := range slices.Sorted(maps.Keys(ours)) {
-		theirs, said := h.Status.GetSettings()[name]
+		theirs, reported := h.Status.GetSettings()[name]
 		switch {
-		case !said || theirs == ours[name]:
+		case !reported || theirs == ours[name]:
 		case dated && (name == signersSetting || name == quorumSetting): // checkRosters compares these
 		case len(theirs) > maxText || len(ours[name]) > maxText: // hashes
-			texts = append(texts, name+" is not the same as here")
+			texts = append(texts, name+" differs from this node's")
 		default:
-			texts = append(texts, fmt.Sprintf("%s is %s, here %s", name, printable(theirs), ours[name]))
+			texts = append(texts, fmt.Sprintf("%s is %s (%s on this node)", name, printable(theirs), ours[name]))
 		}
 	}
 	return texts
 }
 
-// printable shortens a text from another member and makes it safe to print.
+// printable truncates an untrusted string from another member and makes it safe to print.
 func printable(s string) string {
 	s = s[:min(len(s), maxText+2)] // room for a hash with its 0x
 	return strings.Map(func(r rune) rune {
@@ -220,7 +223,7 @@ func printable(s string) string {
 func (m *Members) compareClocks(now time.Time) Clock {
 	var offsets []time.Duration
 	for _, h := range m.heard {
-		if m.arrivedLately(now, h) {
+		if m.arrivedRecently(now, h) {
 			offsets = append(offsets, h.clockOffset())
 		}
 	}
@@ -235,15 +238,15 @@ func (m *Members) compareClocks(now time.Time) Clock {
 	return Clock{Offset: new((-median).Milliseconds()), Compared: len(offsets)}
 }
 
-// Reception says how well the observations of Members[from] reach the other members. rates has the
-// observations per round for each receiver, by its index in Members, and most is their median. Members
-// without recent figures are left out.
+// Reception reports how well the observations of Members[from] reach the other members. rates maps each
+// receiver's index in Members to the observations it receives per round, and most is the median rate. Members
+// without recent data are omitted.
 func (n *Network) Reception(from int) (rates map[int]float64, most float64) {
 	rates = map[int]float64{}
 	for to := range n.Members {
 		m := &n.Members[to]
-		hasFigures := m.Alive && m.Rounds > 0 && from < len(m.Received)
-		if to != from && hasFigures {
+		hasData := m.Alive && m.Rounds > 0 && from < len(m.Received)
+		if to != from && hasData {
 			rates[to] = float64(m.Received[from]) / float64(m.Rounds)
 		}
 	}
@@ -253,8 +256,8 @@ func (n *Network) Reception(from int) (rates map[int]float64, most float64) {
 	return rates, most
 }
 
-// OtherProtocol returns the version of the protocol that a member speaks, if this node speaks none of the
-// member's. It returns 0 if they have one in common, or if that is not known.
+// OtherProtocol returns a member's protocol version if it has none in common with this node. It returns 0 if
+// they share a version or if the versions are unknown.
 func (n *Network) OtherProtocol(a signing.Address) uint32 {
 	var own, theirs []uint32
 	for i := range n.Members {
@@ -272,8 +275,9 @@ func (n *Network) OtherProtocol(a signing.Address) uint32 {
 	return theirs[0]
 }
 
-// AllConnected reports whether its peers are the other members, and the heartbeat of each says that it is
-// connected to all others (rule 5.2). peers are the addresses of all peers on this node's topics.
+// AllConnected reports whether the network is a full mesh: this node's peers are exactly the other members,
+// and each of them reports a connection to all the others (rule 5.2). peers lists every peer on this node's
+// topics.
 func (m *Members) AllConnected(now time.Time, peers []signing.Address) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

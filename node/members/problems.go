@@ -14,39 +14,38 @@ import (
 )
 
 const (
-	// maxProblems bounds the problems that are tracked. Further ones are left out.
+	// maxProblems limits the number of tracked problems. Any beyond it are dropped.
 	maxProblems = 256
-	// fullMesh is the size of a roster up to which all members are connected to each other.
+	// fullMesh is the largest roster in which all members are expected to connect to each other.
 	fullMesh = 192
-	// minSkew is how far apart clocks may be even with a smaller GP_CLOCKSKEW: heartbeats take time to
-	// arrive.
+	// minSkew is the floor for GP_CLOCKSKEW when comparing clocks, to allow for heartbeat latency.
 	minSkew = 2 * time.Second
-	// minMissing is how many observations a member must miss before that can be a problem.
+	// minMissing is how many observations a member must miss before it is reported.
 	minMissing = 4
 )
 
-// Problem is something that is wrong with the network, in plain words.
+// Problem is a fault in the network, with a human-readable description.
 type Problem struct {
 	Kind    Kind              `json:"kind"`
-	Members []signing.Address `json:"members"` // one or two; a peer that can't take part may be no member
+	Members []signing.Address `json:"members"` // one or two addresses; a foreign peer may not be a member
 	Text    string            `json:"text"`
 	Since   consensus.Time    `json:"since"` // when it was first seen
 }
 
-// Kind is a kind of problem. The list is closed.
+// Kind classifies a Problem. Kinds lists all values.
 type Kind string
 
-// The kinds of problems.
+// Problem kinds.
 const (
-	Silent       Kind = "silent"        // a member of the roster is not heard of
+	Silent       Kind = "silent"        // a member's heartbeats aren't arriving
 	Disconnected Kind = "not_connected" // two members are not connected to each other
-	WrongClock   Kind = "clock"         // a clock is further from the median than GP_CLOCKSKEW
-	Settings     Kind = "settings"      // a setting that must agree does not
-	Version      Kind = "version"       // a member runs another version of the program
-	Protocol     Kind = "protocol"      // a peer speaks another version of the protocol, so it can't take part
-	Store        Kind = "store"         // most members share a price store, this one has another
-	Receives     Kind = "receives"      // fewer observations of one member reach another one than the rest
-	OtherRoster  Kind = "roster"        // a member lacks a change of the roster, or has another roster
+	WrongClock   Kind = "clock"         // a clock is more than GP_CLOCKSKEW from the median
+	Settings     Kind = "settings"      // a setting that must match differs
+	Version      Kind = "version"       // a member runs a different program version
+	Protocol     Kind = "protocol"      // a peer uses an incompatible protocol version
+	Store        Kind = "store"         // a member uses a different database from the majority
+	Receives     Kind = "receives"      // a member misses observations that the others receive
+	OtherRoster  Kind = "roster"        // a member missed a roster change or has a different roster
 )
 
 // Kinds returns all kinds.
@@ -54,32 +53,32 @@ func Kinds() []Kind {
 	return []Kind{Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives, OtherRoster}
 }
 
-// problemKey identifies a problem over time, while its text may change.
+// problemKey identifies a problem over time, even if its text changes.
 type problemKey struct {
 	kind   Kind
 	member signing.Address
 	other  signing.Address // zero if the problem is about one member
 }
 
-// findings has the text of each current problem, at most maxProblems.
+// findings maps each current problem to its text. It has at most maxProblems entries.
 type findings map[problemKey]string
 
-// add adds a problem of one member.
+// add records a problem with one member.
 func (f findings) add(kind Kind, member signing.Address, format string, args ...any) {
 	f.addBetween(kind, member, signing.Address{}, format, args...)
 }
 
-// addBetween adds a problem between two members.
+// addBetween records a problem between two members.
 func (f findings) addBetween(kind Kind, member, other signing.Address, format string, args ...any) {
 	if len(f) < maxProblems {
 		f[problemKey{kind: kind, member: member, other: other}] = fmt.Sprintf(format, args...)
 	}
 }
 
-// findProblems runs all checks. Their order is fixed, so that maxProblems always cuts off the same problems.
+// findProblems runs all checks, in a fixed order so that maxProblems always drops the same problems.
 func (m *Members) findProblems(n *Network, rosters *vote) findings {
 	found := findings{}
-	if !n.Roster.Left.IsZero() { // a former member is disconnected, so it can tell nothing
+	if !n.Roster.Left.IsZero() { // a former member is disconnected, so its view is meaningless
 		return found
 	}
 	m.checkForeign(found)
@@ -93,14 +92,14 @@ func (m *Members) findProblems(n *Network, rosters *vote) findings {
 			checkReception(found, n, i)
 		}
 	}
-	if n.Roster.Outvoted { // the members that it misses may have left
+	if n.Roster.Outvoted { // the silent members may have left under the newer roster
 		maps.DeleteFunc(found, func(key problemKey, _ string) bool { return key.kind == Silent })
 	}
 	return found
 }
 
-// checkForeign adds the peers that can't take part. They need not be members: bootstrap nodes and the
-// strangers of an open network count too.
+// checkForeign reports foreign peers. These can include non-members: bootstrap nodes, and any peer of an open
+// network.
 func (m *Members) checkForeign(found findings) {
 	for _, a := range slices.SortedFunc(maps.Keys(m.foreign), signing.Address.Compare) {
 		kind := Protocol
@@ -111,8 +110,8 @@ func (m *Members) checkForeign(found findings) {
 	}
 }
 
-// commonStore returns the price store that a majority of the alive members share, and at least two. It is
-// empty if there is none.
+// commonStore returns the ID of the database used by a majority of the live members that report one, and by
+// at least two. It returns "" if there is no such database.
 func commonStore(list []Member) string {
 	shares := map[string]int{}
 	known := 0
@@ -130,31 +129,31 @@ func commonStore(list []Member) string {
 	return ""
 }
 
-// checkMember adds the problems of a single member. store is the result of commonStore.
+// checkMember reports problems with a single member. store is the result of commonStore.
 func (m *Members) checkMember(found findings, n *Network, member *Member, store string) {
 	a := member.Address
 	if _, foreign := m.foreign[a]; foreign {
-		return // that explains its silence, and its last heartbeat may be out of date
+		return // already explains its silence, and its last heartbeat may be stale
 	}
 	h := m.lastHeartbeat(a)
 	if h == nil {
 		if a != m.self {
-			found.add(Silent, a, "%s has not been heard of since this node's start", a.Short())
+			found.add(Silent, a, "%s is offline (not seen since this node started)", a.Short())
 		}
 		return
 	}
-	if a != m.self && !m.arrivedLately(n.Time.Time, h) {
+	if a != m.self && !m.arrivedRecently(n.Time.Time, h) {
 		if !m.policy.Open() { // members of an open network are free to leave
 			lastHeard := input.FormatClock(h.arrived)
-			found.add(Silent, a, "%s was last heard of at %s", a.Short(), lastHeard)
+			found.add(Silent, a, "%s is offline (last seen at %s)", a.Short(), lastHeard)
 		}
-		return // its last heartbeat may be out of date
+		return // its last heartbeat may be stale
 	}
 	m.checkClock(found, h, n.Clock)
 	m.checkSetup(found, member, store)
 }
 
-// checkClock compares the clock in a heartbeat with the median of the clocks.
+// checkClock compares a heartbeat's timestamp with the median of the members' clocks.
 func (m *Members) checkClock(found findings, h *heartbeat, own Clock) {
 	if own.Offset == nil {
 		return
@@ -167,31 +166,32 @@ func (m *Members) checkClock(found findings, h *heartbeat, own Clock) {
 	if offset > 0 {
 		direction = "ahead of"
 	}
-	found.add(WrongClock, h.Signer, "the clock of %s is %s %s the others'",
+	found.add(WrongClock, h.Signer, "%s's clock is %s %s the other members",
 		h.Signer.Short(), offset.Abs().Round(100*time.Millisecond), direction)
 }
 
-// checkSetup checks a member's settings, version and price store.
+// checkSetup checks a member's settings, version and database.
 func (m *Members) checkSetup(found findings, member *Member, store string) {
 	a := member.Address
 	if len(member.Differs) > 0 {
-		found.add(Settings, a, "%s has other settings: %s", a.Short(), strings.Join(member.Differs, "; "))
+		found.add(Settings, a, "%s has different settings: %s", a.Short(), strings.Join(member.Differs, "; "))
 	}
 	if m.own != nil {
 		ownVersion := m.own.Status.GetVersion()
 		if member.Version != printable(ownVersion) {
-			found.add(Version, a, "%s runs version %s, this node %s", a.Short(), member.Version, ownVersion)
+			found.add(Version, a, "%s runs version %s (this node runs %s)", a.Short(), member.Version, ownVersion)
 		}
 	}
 	if store != "" && member.Store != "" && member.Store != store {
-		found.add(Store, a, "%s writes to another price store than most members", a.Short())
+		found.add(Store, a, "%s uses a different database from most members", a.Short())
 	}
 }
 
-// checkConnections checks that member i is connected to each member before it. Both must say so.
+// checkConnections checks that member i is connected to every member with a lower index. Both sides must
+// report the connection.
 func (m *Members) checkConnections(found findings, n *Network, rosters *vote, i int) {
 	reports := func(member *Member) bool {
-		h := m.lastHeartbeat(member.Address) // this node is alive even before its first one
+		h := m.lastHeartbeat(member.Address) // nil for this node until its first heartbeat, although it is alive
 		return member.Alive && h != nil && rosters.listsSameMembers(h.Status)
 	}
 	second := &n.Members[i]
@@ -208,10 +208,10 @@ func (m *Members) checkConnections(found findings, n *Network, rosters *vote, i 
 	}
 }
 
-// checkReception adds the members that get less than half as many observations of member i as most do.
+// checkReception reports members that receive member i's observations at less than half the median rate.
 func checkReception(found findings, n *Network, i int) {
 	rates, median := n.Reception(i)
-	if len(rates) < 3 { // two receivers have no majority
+	if len(rates) < 3 { // two receivers can't form a majority
 		return
 	}
 	observer := n.Members[i].Address
@@ -224,13 +224,13 @@ func checkReception(found findings, n *Network, i int) {
 		missing := (median - rate) * float64(receiver.Rounds)
 		if 2*rate < median && missing >= minMissing {
 			found.addBetween(Receives, receiver.Address, observer,
-				"%s receives %.0f %% of the observations of %s",
+				"%s receives only %.0f%% of the observations from %s",
 				receiver.Address.Short(), 100*rate/median, observer.Short())
 		}
 	}
 }
 
-// updateFirstSeen dates the new problems and forgets those that are over.
+// updateFirstSeen timestamps new problems and forgets resolved ones.
 func (m *Members) updateFirstSeen(now time.Time, found findings) {
 	maps.DeleteFunc(m.firstSeen, func(key problemKey, _ time.Time) bool { return found[key] == "" })
 	for key := range found {
@@ -242,7 +242,7 @@ func (m *Members) updateFirstSeen(now time.Time, found findings) {
 	}
 }
 
-// lastingProblems returns the problems that have outlasted their grace period, the oldest first.
+// lastingProblems returns the problems that have outlasted their grace period, oldest first.
 func (m *Members) lastingProblems(now time.Time, found findings) []Problem {
 	problems := []Problem{}
 	for key, text := range found {
@@ -277,9 +277,9 @@ func (m *Members) gracePeriod(key problemKey) time.Duration {
 	switch {
 	case key.kind == Protocol: // known without a heartbeat
 		return 0
-	case key.kind == Disconnected, neverHeard: // a member that has stopped counts as alive for this long
+	case key.kind == Disconnected, neverHeard: // a stopped member still counts as alive for this long
 		return aliveIntervals * m.interval()
-	default: // heartbeats cross, and a single one may be lost
+	default: // heartbeats may cross in flight, or one may be lost
 		return m.interval()
 	}
 }

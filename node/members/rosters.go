@@ -15,13 +15,13 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// The settings by which heartbeats name the members and the quorum of the running round.
+// The heartbeat settings that carry the current round's members and quorum.
 const (
 	signersSetting = "GP_SIGNERS"
 	quorumSetting  = "GP_MINIMUMSIGNERCOUNT"
 )
 
-// termSettings returns a term in the form in which a node with a plain list names its own.
+// termSettings formats a term the way a node with a plain GP_SIGNERS list reports its settings.
 func termSettings(term roster.Term) map[string]string {
 	return map[string]string{
 		signersSetting: shorten(strings.Trim(fmt.Sprint(term.Members), "[]")),
@@ -29,7 +29,7 @@ func termSettings(term roster.Term) map[string]string {
 	}
 }
 
-// summarizeRoster returns what heartbeats say of this node's roster, or nil for a plain list.
+// summarizeRoster returns the roster summary for this node's heartbeats, or nil for a plain list.
 func (m *Members) summarizeRoster(now time.Time) *wire.RosterSummary {
 	dated := m.policy.Members()
 	if !dated.Dated() {
@@ -44,7 +44,7 @@ func (m *Members) summarizeRoster(now time.Time) *wire.RosterSummary {
 	}
 	if len(periods) > 1 {
 		round := m.firstRound(&periods[1])
-		next := dated.PeriodsFrom(round.Start())[0] // several dates may fall into one round
+		next := dated.PeriodsFrom(round.Start())[0] // several changes may fall in the same round
 		summary.Next = next.Digest[:]
 		summary.NextRound = uint64(round)
 		summary.NextQuorum = uint32(next.Quorum)
@@ -52,7 +52,7 @@ func (m *Members) summarizeRoster(now time.Time) *wire.RosterSummary {
 	return summary
 }
 
-// firstRound returns 0 for the first period, which has no date.
+// firstRound returns the first round of a period, or 0 for the initial period, which has no start date.
 func (m *Members) firstRound(period *roster.Period) consensus.Round {
 	if period.From.Unix() <= 0 {
 		return 0
@@ -60,23 +60,23 @@ func (m *Members) firstRound(period *roster.Period) consensus.Round {
 	return m.policy.FirstRoundFrom(period.From)
 }
 
-// rosterView is what the roster of one node says of the running round, and of later ones.
+// rosterView is one node's roster for the current and future rounds.
 type rosterView struct {
-	signers string // as signersSetting has them; empty: not known
+	signers string // the value of signersSetting; empty if unknown
 	quorum  int
 
-	// Only a roster with dates has these.
+	// These fields are set only for a dated roster.
 	dated         bool
-	running, last string          // digests of periods
-	nextChange    consensus.Round // 0: none is known
+	running, last string          // digests of the current and final periods
+	nextChange    consensus.Round // 0 if no change is scheduled
 	lastChange    consensus.Round
 }
 
-// viewOf reads a status for the round of now. The status may be of an earlier round: once the next or the
-// last change of a heartbeat has begun, the receiver takes its digest as the sender's running one (rule 9.4).
+// viewOf interprets a status as of now. The status may be from an earlier round: if its next or final change
+// has since taken effect, that change's digest becomes the sender's current one (rule 9.4).
 func viewOf(status *wire.Status, now time.Time) rosterView {
 	summary := status.GetRoster()
-	quorum, _ := strconv.Atoi(status.GetSettings()[quorumSetting]) // 0 if it names none
+	quorum, _ := strconv.Atoi(status.GetSettings()[quorumSetting]) // 0 if absent
 	v := rosterView{
 		signers:    status.GetSettings()[signersSetting],
 		quorum:     quorum,
@@ -98,19 +98,19 @@ func viewOf(status *wire.Status, now time.Time) rosterView {
 	return v
 }
 
-// agreesSoFar reports whether two nodes count the same signatures, up to the running round.
+// agreesSoFar reports whether two nodes count the same signatures up to the current round.
 func (v *rosterView) agreesSoFar(other *rosterView) bool {
 	switch {
 	case v.dated && other.dated:
 		return v.last == other.last || v.running == other.running
 	case v.dated || other.dated:
 		return v.signers == other.signers && v.quorum == other.quorum
-	default: // plain lists are changed node by node, and compared as any other setting
+	default: // plain lists are updated node by node, and compared like any other setting
 		return true
 	}
 }
 
-// agreesAlways reports whether two nodes count the same signatures in the coming rounds too.
+// agreesAlways reports whether two nodes also count the same signatures in all future rounds.
 func (v *rosterView) agreesAlways(other *rosterView) bool {
 	if v.dated && other.dated {
 		return v.last == other.last
@@ -118,22 +118,22 @@ func (v *rosterView) agreesAlways(other *rosterView) bool {
 	return v.agreesSoFar(other) && v.nextChange == 0 && other.nextChange == 0
 }
 
-// vote is how the rosters of the alive nodes compare with this node's, at one time.
+// vote is a point-in-time comparison of the live nodes' rosters with this node's roster.
 type vote struct {
-	term   roster.Term // of the running round, by this node's roster
+	term   roster.Term // the current term, according to this node's roster
 	own    *rosterView
-	others map[signing.Address]*rosterView // coming members too
+	others map[signing.Address]*rosterView // includes future members
 
-	// Only members of the running round vote, this node too.
+	// Only current members vote, including this node.
 	same, different int
-	largerQuorum    bool // one of the different rosters needs more signatures
-	smallerQuorum   bool // or fewer
+	largerQuorum    bool // a differing roster has a larger quorum
+	smallerQuorum   bool // a differing roster has a smaller quorum
 }
 
 func (m *Members) countVotes(now time.Time) *vote {
 	term := m.policy.At(now)
 	votes := &vote{term: term, own: m.ownView(now, term), others: map[signing.Address]*rosterView{}}
-	if term.Open { // anybody could vote
+	if term.Open { // anyone could vote, so there is no vote
 		return votes
 	}
 	if term.Has(m.self) {
@@ -150,8 +150,9 @@ func (m *Members) countVotes(now time.Time) *vote {
 	return votes
 }
 
-// countDisconnected keeps a late node outvoted after the others have disconnected it: if more than half of
-// the members last disagreed with it and knew of a later change, they count as alive (rule 9.5).
+// countDisconnected keeps an outdated node outvoted after the others have disconnected it. If more than half
+// of the members last reported a different roster with a later change, they are counted as if they were alive
+// (rule 9.5).
 func (m *Members) countDisconnected(now time.Time, votes *vote) {
 	newer := map[signing.Address]*rosterView{}
 	for a, h := range m.heard {
@@ -191,70 +192,71 @@ func (v *vote) count(a signing.Address, view *rosterView) {
 	}
 }
 
-// outvoted reports whether more members that are alive disagree with it than agree, or as many and one of
-// them has a larger quorum (rule 9.5).
+// outvoted reports whether more live members disagree with this node's roster than agree. In a tie, the node
+// is outvoted if a differing roster has a larger quorum (rule 9.5).
 func (v *vote) outvoted() bool {
 	return v.different > v.same || v.different == v.same && v.largerQuorum
 }
 
-// outvotes reports whether another node of the vote is outvoted by those who agree with this one.
+// outvotes reports whether node a is outvoted by the members that agree with this node.
 func (v *vote) outvotes(a signing.Address) bool {
 	wins := v.same > v.different || v.same == v.different && v.smallerQuorum
 	return wins && !v.own.agreesSoFar(v.others[a])
 }
 
-// listsSameMembers reports whether the bits and numbers of a status stand for the members of v.term.
+// listsSameMembers reports whether the per-member bits and counts in a status are indexed like v.term.
 func (v *vote) listsSameMembers(status *wire.Status) bool {
 	return status.GetSettings()[signersSetting] == v.own.signers
 }
 
-// RosterStatus is how the roster stands in the running round.
+// RosterStatus is the state of the roster in the current round.
 type RosterStatus struct {
 	Quorum int `json:"quorum"`
-	// Outvoted says that most members have another roster, so this node writes no rows.
+	// Outvoted is true if most members have a different roster. An outvoted node writes no rows.
 	Outvoted bool `json:"outvoted"`
-	// Left is the round after this node's last one, if it is a former member.
+	// Left is the start of the first round without this node, if it is a former member.
 	Left consensus.Time `json:"left,omitzero"`
 	// Next is the next change in this node's roster, or nil.
 	Next *Change `json:"next_change,omitempty"`
 }
 
-// Change is a coming change of members or quorum. All lists ascend.
+// Change is a scheduled change of members or quorum. All lists are in ascending order.
 type Change struct {
-	Round   consensus.Time    `json:"round_time"` // the first round by the new roster
-	Quorum  int               `json:"quorum"`     // from then on, as Members
+	Round   consensus.Time    `json:"round_time"` // the first round under the new roster
+	Quorum  int               `json:"quorum"`     // Quorum and Members are the values after the change
 	Members int               `json:"members"`
 	Joining []signing.Address `json:"joining"`
 	Leaving []signing.Address `json:"leaving"`
-	Unaware []signing.Address `json:"unaware"` // present and joining members with another roster
-	Unheard []signing.Address `json:"unheard"` // those that are not alive, so nobody can tell
+	Unaware []signing.Address `json:"unaware"` // current or joining members with a different roster
+	Unheard []signing.Address `json:"unheard"` // current or joining members that are offline
 }
 
-// Sentences describes the roster for people. There are none unless a change comes, or the node has left.
+// Sentences returns a human-readable description of the next change, and a notice if this node has left the
+// network. It returns nil if neither applies.
 func (r RosterStatus) Sentences() (list []string) {
 	if !r.Left.IsZero() {
-		list = append(list, "This node left the network at "+global.RFC3339(r.Left.Time)+". Stop it.")
+		list = append(list, "This node left the network at "+global.RFC3339(r.Left.Time)+". You can stop it.")
 	}
 	c := r.Next
 	if c == nil {
 		return list
 	}
-	list = append(list, fmt.Sprintf("From %s, %d of %d must sign.",
+	list = append(list, fmt.Sprintf("From %s, the quorum is %d of %d.",
 		global.RFC3339(c.Round.Time), c.Quorum, c.Members))
 	list = appendNames(list, "Joining", c.Joining)
 	list = appendNames(list, "Leaving", c.Leaving)
-	list = appendNames(list, "Not aware of it", c.Unaware)
-	list = appendNames(list, "Not heard of", c.Unheard)
+	list = appendNames(list, "Missing this change", c.Unaware)
+	list = appendNames(list, "Offline", c.Unheard)
 	if len(c.Unaware)+len(c.Unheard) == 0 {
-		list = append(list, "All members know of it.")
+		list = append(list, "All members have this change.")
 	}
 	return list
 }
 
-// maxNames bounds the addresses in a sentence.
+// maxNames limits the addresses listed in one sentence.
 const maxNames = 16
 
-// appendNames appends a sentence with some addresses, unless there are none.
+// appendNames appends a sentence that lists addresses, if there are any.
 func appendNames(sentences []string, label string, addresses []signing.Address) []string {
 	if len(addresses) == 0 {
 		return sentences
@@ -310,8 +312,8 @@ func (m *Members) describeNextChange(now time.Time, votes *vote) *Change {
 	}
 }
 
-// checkRosters adds the nodes with another roster. Of two rosters, the one with the later last change counts
-// as the newer one. So all nodes name the same late node, and that node names itself.
+// checkRosters reports nodes with a different roster. The roster whose final change is later counts as newer,
+// so all nodes, including the outdated one, agree on which node is outdated.
 func (m *Members) checkRosters(found findings, now time.Time, votes *vote) {
 	for _, a := range slices.SortedFunc(maps.Keys(votes.others), signing.Address.Compare) {
 		view := votes.others[a]
@@ -321,18 +323,18 @@ func (m *Members) checkRosters(found findings, now time.Time, votes *vote) {
 		missed := m.firstUnknownChange(now, votes, view)
 		switch {
 		case view.lastChange > votes.own.lastChange:
-			found.add(OtherRoster, m.self, "%s, this node, does not know of the change at %s; %s does",
+			found.add(OtherRoster, m.self, "%s (this node) is missing the roster change at %s, which %s has",
 				m.self.Short(), global.RFC3339(view.lastChange.Start()), a.Short())
 		case missed != 0:
-			found.add(OtherRoster, a, "%s does not know of the change at %s%s",
+			found.add(OtherRoster, a, "%s is missing the roster change at %s%s",
 				a.Short(), global.RFC3339(missed.Start()), listHint(view))
 		default:
-			found.add(OtherRoster, a, "%s has another roster than this node%s", a.Short(), listHint(view))
+			found.add(OtherRoster, a, "%s has a different roster from this node%s", a.Short(), listHint(view))
 		}
 	}
 }
 
-// firstUnknownChange returns the running or coming change that another node lacks, or 0.
+// firstUnknownChange returns the first current or future change that the other node is missing, or 0.
 func (m *Members) firstUnknownChange(now time.Time, votes *vote, other *rosterView) consensus.Round {
 	if !votes.own.dated {
 		return 0

@@ -151,14 +151,14 @@ func TestLateNodeIsNamed(t *testing.T) {
 		node.Network(n.now, nil)
 		problems := node.Network(n.now.Add(15*time.Second), nil).Problems
 		if len(problems) != 1 || !strings.HasPrefix(problems[0].Text, late) ||
-			!strings.Contains(problems[0].Text, "does not know of the change at 2100-01-01T00:00:00Z") {
+			!strings.Contains(problems[0].Text, "is missing the roster change at 2100-01-01T00:00:00Z") {
 			t.Errorf("node %d: %+v", i, problems)
 		}
 	}
 	want := []string{
-		"From 2100-01-01T00:00:00Z, 4 of 5 must sign.",
-		"Not aware of it: " + late + ".",
-		"Not heard of: " + n.address(4).Short() + ".",
+		"From 2100-01-01T00:00:00Z, the quorum is 4 of 5.",
+		"Missing this change: " + late + ".",
+		"Offline: " + n.address(4).Short() + ".",
 	}
 	if got := nodes[1].Network(n.now, nil).Roster.Sentences(); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)

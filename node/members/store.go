@@ -13,11 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Writes reports whether this node writes to a price store in the window of now: of the members that are
-// alive and name the same store, the one with the lowest keccak256(floor(unix time / GP_FLUSHINTERVAL),
-// address) (rule 8.2).
+// Writes reports whether it is this node's turn to write to the given database in the window that contains
+// now. Among the live members that use the same database, the writer is the one with the lowest
+// keccak256(floor(unix time / GP_FLUSHINTERVAL), address) (rule 8.2).
 func (m *Members) Writes(now time.Time, store string, window time.Duration) bool {
-	if m.policy.Open() { // as does every node of an open network (rule 8.2)
+	if m.policy.Open() { // in an open network, every node writes (rule 8.2)
 		return true
 	}
 	own := writerHash(now, window, m.self)
@@ -25,7 +25,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	rosters := m.countVotes(now)
-	// Rule 9.5: an outvoted node has no turn.
+	// Rule 9.5: an outvoted node doesn't write.
 	if rosters.outvoted() || m.awaitsVotes(now, rosters) {
 		return false
 	}
@@ -35,7 +35,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 		if !hasTurns || m.heard[a].Status.GetStore() != store {
 			continue
 		}
-		// Rule 8.2: a node that is no member writes only if no member shares its store.
+		// Rule 8.2: a non-member writes only if no member uses its database.
 		if !isMember || bytes.Compare(writerHash(now, window, a), own) < 0 {
 			return false
 		}
@@ -43,8 +43,9 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 	return true
 }
 
-// awaitsVotes reports whether a node has just started, and may yet hear that its file is out of date: until
-// more than half of the members agree with it, for two intervals of heartbeats at most (rule 9.5).
+// awaitsVotes reports whether the node has just started and may still learn that its roster file is outdated.
+// It waits until more than half of the members agree with it, for at most two status heartbeat intervals
+// (rule 9.5).
 func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
 	if !rosters.own.dated || m.own == nil {
 		return false
@@ -54,24 +55,24 @@ func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
 	return justStarted && 2*rosters.same <= len(rosters.term.Members)
 }
 
-// maxWriteGap is the longest time between the starts of two writers. It is ample for a SELECT and an INSERT.
+// maxWriteGap is the maximum stagger between two writers. It is ample for a SELECT and an INSERT.
 const maxWriteGap = 2 * time.Second
 
-// WriteDelay returns how long this node waits before it writes in the window of now. That is less than
-// spread.
+// WriteDelay returns how long this node waits before writing in the window that contains now. The delay is
+// always less than spread.
 //
-// After a cut each part of the network has a writer. The delay depends on no heartbeat, so they start one
-// after the other, and the later ones find the rows of the first.
+// During a network partition, each side has its own writer. The delay doesn't depend on heartbeats, so the
+// writers still take turns, and later writers find the first writer's rows.
 func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.Duration {
 	members := m.policy.At(now).Members
 	gap := min(maxWriteGap, spread/time.Duration(len(members)+1))
 	own := writerHash(now, window, m.self)
 	if !slices.Contains(members, m.self) {
-		// Such nodes can't be counted, so their hashes scatter them over the gap after the last member.
+		// The number of non-members is unknown, so spread them by hash over the gap after the last member.
 		share := gap * time.Duration(binary.BigEndian.Uint16(own)) / (1 << 16)
 		return time.Duration(len(members))*gap + share
 	}
-	// Rule 8.3: one gap for each member of the roster with a lower hash, alive or not.
+	// Rule 8.3: wait one gap for each roster member with a lower hash, alive or not.
 	var delay time.Duration
 	for _, member := range members {
 		if bytes.Compare(writerHash(now, window, member), own) < 0 {
@@ -81,15 +82,15 @@ func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.D
 	return delay
 }
 
-// writerHash orders the writers in the window of now.
+// writerHash returns a writer's sort key for the window that contains now.
 func writerHash(now time.Time, window time.Duration, writer signing.Address) []byte {
 	number := uint64(now.Unix()) / uint64(window/time.Second)
 	return crypto.Keccak256(binary.BigEndian.AppendUint64(nil, number), writer[:])
 }
 
-// StoredUntil returns the last round up to which at least voices members say that they have seen all rows in
-// a price store. by is the one among them that claims the least. The round is 0 if fewer members name the
-// store. voices must be positive.
+// StoredUntil returns the latest round up to which at least voices members report having seen all rows in the
+// given database. by is the one among them with the lowest claim. The round is 0 if fewer than voices members
+// use that database. voices must be positive.
 func (m *Members) StoredUntil(store string, voices int) (until consensus.Round, by signing.Address) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
