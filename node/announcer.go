@@ -17,34 +17,34 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// EventKind is a kind of Event.
+// EventKind identifies the type of an Event.
 type EventKind string
 
-// The kinds of events.
+// Event kinds. Each comment lists the Event fields that are set.
 const (
-	Observed  EventKind = "observed"  // the node has fetched its own prices: Attempt, Quotes
-	Certified EventKind = "certified" // a certificate is on disk: Certificate
-	Stored    EventKind = "stored"    // rows are known to be in the price store: Rows, By
+	Observed  EventKind = "observed"  // the node fetched its prices: Attempt, Quotes
+	Certified EventKind = "certified" // a certificate was written to the journal: Certificate
+	Stored    EventKind = "stored"    // rows are known to be in the database: Rows, By
 )
 
-// Event is something that has happened on a node, for devnets and tests.
+// Event reports a node's progress to devnets and tests.
 type Event struct {
 	Kind        EventKind
 	Attempt     consensus.Attempt
 	Quotes      []price.Quote
 	Certificate *consensus.Certificate
 	Rows        []consensus.Row
-	By          signing.Address // of Stored: the member that says so; zero: the node has seen the rows itself
+	By          signing.Address // the member that reported the rows as stored; zero if this node saw them
 }
 
-// announcer passes the results of the parts on to the node's memory, to the log and to Parts.Observe. It
-// decides nothing, and is safe for concurrent use.
+// announcer fans out the components' results to the history, metrics, event stream, log and Parts.Observe. It
+// makes no decisions, and is safe for concurrent use.
 type announcer struct {
 	identity
 	memory
 	emit       func(Event)
-	certifying sync.Mutex                // certificates are announced one call at a time
-	lastStored atomic.Pointer[time.Time] // when the writer last saw a price in the store; nil: never
+	certifying sync.Mutex                // serializes announceSigned
+	lastStored atomic.Pointer[time.Time] // when the writer last saw a price in the database; nil if never
 }
 
 func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
@@ -54,10 +54,10 @@ func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
 	return &announcer{identity: self, memory: m, emit: emit}
 }
 
-// announceObserved tells how a fetch of the node's own prices went.
+// announceObserved records the result of a price fetch.
 func (a *announcer) announceObserved(f fetchResult) {
-	a.history.Fetched(f.attempt, f.answers)
-	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.answers, f.err)
+	a.history.Fetched(f.attempt, f.responses)
+	result := health.SourceOf(&a.policy, a.now(), f.pairs, f.responses, f.err)
 	a.lastFetch.recordFetch(f, result)
 	a.lastFetch.recordQuotes(f.quotes)
 	if len(f.quotes) == 0 {
@@ -67,7 +67,7 @@ func (a *announcer) announceObserved(f fetchResult) {
 	a.emit(Event{Kind: Observed, Attempt: f.attempt, Quotes: f.quotes})
 }
 
-// announceEnded tells of attempts that are over.
+// announceEnded records attempts that have ended.
 func (a *announcer) announceEnded(attempts []consensus.AttemptState) {
 	if len(attempts) == 0 {
 		return
@@ -81,7 +81,8 @@ func (a *announcer) announceEnded(attempts []consensus.AttemptState) {
 	}
 }
 
-// recordQuietPairs counts a round that needed no certificate like one that has it, so no alert fires.
+// recordQuietPairs advances the metrics of pairs that needed no certificate in this round, as if they had
+// one, so that no alert fires.
 func (a *announcer) recordQuietPairs(attempt consensus.AttemptState) {
 	var verified, stored []price.Pair
 	for _, quiet := range attempt.Quiet {
@@ -98,11 +99,12 @@ func (a *announcer) recordQuietPairs(attempt consensus.AttemptState) {
 	a.metrics.recordPairs(stepStored, attempt.Round, stored)
 }
 
-// announceFetched tells of fetched certificates that are on disk. They get no lines in the log: a node may
-// fetch thousands at once.
+// announceFetched records certificates that were fetched from peers and written to the journal. It doesn't
+// log them individually, because a node may fetch thousands at a time.
 func (a *announcer) announceFetched(kept []*consensus.Certificate) { a.announceSigned(kept, nil) }
 
-// announceSigned tells of certificates that are on disk, and logs those that the node saw being signed.
+// announceSigned records certificates that were written to the journal. It logs only the ones in witnessed,
+// which this node saw being signed.
 func (a *announcer) announceSigned(kept, witnessed []*consensus.Certificate) {
 	if len(kept) == 0 {
 		return
@@ -116,7 +118,7 @@ func (a *announcer) announceSigned(kept, witnessed []*consensus.Certificate) {
 		if slices.ContainsFunc(witnessed, sameRoot) {
 			a.announceQuorum(c)
 		}
-		if a.feed.Used() { // rows are costly, and most nodes have no subscriber
+		if a.feed.Used() { // building rows is expensive, and most nodes have no subscribers
 			for _, pair := range c.Pairs {
 				a.feed.Certified(c.Row(a.policy.Network, pair))
 			}
@@ -125,28 +127,28 @@ func (a *announcer) announceSigned(kept, witnessed []*consensus.Certificate) {
 	}
 }
 
-// announceQuorum logs a certificate, and measures how long its quorum took.
+// announceQuorum logs a certificate and records its time to quorum.
 func (a *announcer) announceQuorum(c *consensus.Certificate) {
 	start, _, _ := a.policy.Times(c.Attempt)
 	took := max(0, c.Completed.Sub(start))
 	a.metrics.quorumSeconds.Observe(took.Seconds())
 	log := a.log.With("round", loggedRound(c.Round), "round_time", roundTime(c.Round))
 	if len(c.Pairs) == 1 {
-		log.Info("price signed by a quorum", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
+		log.Info("price signed", "pair", c.Pairs[0], "price", c.Answer(c.Pairs[0]).Price,
 			"signers", len(c.Attestations), "ms", took.Milliseconds())
 		return
 	}
-	log.Info("prices signed by a quorum", "prices", len(c.Pairs),
+	log.Info("prices signed", "prices", len(c.Pairs),
 		"signers", len(c.Attestations), "ms", took.Milliseconds())
 }
 
-// announceStored tells of the prices that the writer found in the price store, and of those that it wrote.
+// announceStored records the prices that the writer found in the database or wrote to it.
 func (a *announcer) announceStored(found, written []store.Outcome) {
 	if len(written) > 0 {
-		log := logOfRounds(a.log, written, roundOfOutcome)
-		log.Info("prices written to the price store", "prices", len(written))
+		log := logWithRounds(a.log, written, roundOfOutcome)
+		log.Info("prices written to the database", "prices", len(written))
 	}
-	var nobody signing.Address // the node has seen the rows itself
+	var nobody signing.Address // zero, because this node saw the rows itself
 	foundRows := a.recordStored(found)
 	a.announceRows(foundRows, nobody)
 	writtenRows := a.recordStored(written)
@@ -157,7 +159,7 @@ func (a *announcer) announceStored(found, written []store.Outcome) {
 	}
 }
 
-// recordStored marks prices as stored in the history, and returns the rows for which that is news.
+// recordStored marks prices as stored in the history, and returns the rows that weren't already marked.
 func (a *announcer) recordStored(outcomes []store.Outcome) []consensus.Row {
 	if len(outcomes) == 0 {
 		return nil
@@ -170,15 +172,16 @@ func (a *announcer) recordStored(outcomes []store.Outcome) []consensus.Row {
 	return a.history.Stored(prices)
 }
 
-// announceStoredByOthers tells of the prices that are in this node's store if a member's heartbeat is true.
+// announceStoredByOthers records the prices that another member's status heartbeat reports as stored in this
+// node's database.
 func (a *announcer) announceStoredByOthers(storeID string) {
-	if storeID == "" { // this node has not reached its store
+	if storeID == "" { // this node hasn't connected to its database yet
 		return
 	}
 	until, by := a.members.StoredUntil(storeID, 1)
 	rows := a.history.StoredUntil(until, by)
 	if len(rows) > 0 {
-		logOfRounds(a.log, rows, roundOfRow).Info("prices stored", "prices", len(rows), "by", by.Short())
+		logWithRounds(a.log, rows, roundOfRow).Info("prices stored", "prices", len(rows), "by", by.Short())
 	}
 	a.announceRows(rows, by)
 }
@@ -194,12 +197,12 @@ func (a *announcer) announceRows(rows []consensus.Row, by signing.Address) {
 	a.emit(Event{Kind: Stored, Rows: rows, By: by})
 }
 
-// roundTime is the log field round_time, with the text that the API and the rows have.
+// roundTime formats the round_time log attribute the same way as the API and the rows.
 func roundTime(round consensus.Round) string { return round.Start().UTC().Format(consensus.TimeFormat) }
 
-// logOfRounds returns the log for a line about prices that may be of several rounds. round_time is the newest
-// of them, and first_round_time the oldest. There must be a price.
-func logOfRounds[P any](log *slog.Logger, prices []P, roundOf func(P) consensus.Round) *slog.Logger {
+// logWithRounds returns a logger for a message about prices that may span several rounds. round_time is the
+// newest round and first_round_time the oldest. prices must not be empty.
+func logWithRounds[P any](log *slog.Logger, prices []P, roundOf func(P) consensus.Round) *slog.Logger {
 	first := roundOf(prices[0])
 	last := first
 	for _, p := range prices {
@@ -218,13 +221,13 @@ func roundOfOutcome(outcome store.Outcome) consensus.Round { return outcome.Roun
 
 func roundOfCertificate(c *consensus.Certificate) consensus.Round { return c.Round }
 
-// loggedRound is the log field round: the time of day in UTC.
+// loggedRound formats the round log attribute as a UTC time of day.
 type loggedRound consensus.Round
 
-// String is the form for people.
+// String returns the form used in text logs.
 func (r loggedRound) String() string { return input.FormatClock(consensus.Round(r).Start()) }
 
-// MarshalJSON writes no Z: programs parse this field as the first release writes it.
+// MarshalJSON omits the trailing Z, because log parsers depend on the format of release 64e38eb.
 func (r loggedRound) MarshalJSON() ([]byte, error) {
 	return json.Marshal(consensus.Round(r).Start().Format(time.TimeOnly))
 }

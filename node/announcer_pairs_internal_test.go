@@ -45,7 +45,7 @@ func newAnnouncedRounds(tb testing.TB, sources int) *announcedRounds {
 	}
 	r.announcer = newAnnouncer(self, memory{
 		history:   history.NewWithClock(w.Policy, self.Address(), self.now),
-		lastFetch: &fetchStatus{log: self.log, madeUp: map[price.Pair]bool{}},
+		lastFetch: &fetchStatus{log: self.log, synthetic: map[price.Pair]bool{}},
 		feed:      api.NewFeed(self.now(), func() bool { return false }),
 		metrics:   newMetrics(self, nil),
 	}, nil)
@@ -68,7 +68,7 @@ func (r *announcedRounds) next() {
 	report := *r.certificate.Report
 	report.Round = r.round
 	quotes := r.quotes[r.round%2]
-	r.announceObserved(fetchResult{attempt: report.Attempt, pairs: r.pairs, answers: quotes, quotes: quotes})
+	r.announceObserved(fetchResult{attempt: report.Attempt, pairs: r.pairs, responses: quotes, quotes: quotes})
 	certificates := []*consensus.Certificate{{Report: &report, Pairs: r.certificate.Pairs}}
 	r.announceSigned(certificates, certificates)
 	r.announceEnded([]consensus.AttemptState{{Attempt: report.Attempt, Observations: report.Observations}})

@@ -18,21 +18,21 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// Bootstrap is a bootstrap node: a DHT server at which the others find each other. It has no price, no
-// signature and no database.
+// Bootstrap is a bootstrap node: a DHT server that gossip nodes use to discover each other. It doesn't fetch,
+// sign or store prices.
 type Bootstrap struct {
 	identity
 	link   *link
 	disk   *diskProbe
 	opened *closer
 
-	// The checks and the page show the whole node, so they are made last.
+	// The health checks and the status page read from the whole node, so they are created last.
 	*health.Board
 	page http.Handler
 }
 
-// NewBootstrap starts the host of a bootstrap node. Of the parts it takes Log, Now, Host, Metrics and
-// Version. Errors are those of the key file and of libp2p.
+// NewBootstrap starts a bootstrap node's libp2p host. It uses the Log, Now, Host, Metrics and Version fields
+// of parts. Errors come from the key file, the roster file or libp2p.
 func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	cfg.Bootstrap = true
 	opened := newCloser(parts.Host)
@@ -40,7 +40,7 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
-	// No heartbeats come to a bootstrap node. With a roster it would call all members silent.
+	// A bootstrap node receives no status heartbeats, so with a roster it would report every member as offline.
 	withoutRoster := members.New(consensus.Policy{Network: cfg.Network}, self.Address())
 	link, err := joinNetwork(self, parts, withoutRoster, opened, gossip.Config{})
 	if err != nil {
@@ -52,7 +52,7 @@ func NewBootstrap(cfg config.Config, parts Parts) (*Bootstrap, error) {
 	return b, nil
 }
 
-// snapshot collects the facts that the checks need.
+// snapshot collects the state that the health checks need.
 func (b *Bootstrap) snapshot() health.Snapshot {
 	return health.Snapshot{
 		Now:       b.now(),
@@ -65,16 +65,16 @@ func (b *Bootstrap) snapshot() health.Snapshot {
 	}
 }
 
-// describe returns the paragraphs of the page.
+// describe returns the paragraphs of the status page.
 func (b *Bootstrap) describe() []string {
 	return []string{
-		"The nodes of the network find each other here. This node fetches, signs and stores no prices.",
-		fmt.Sprintf("Connected at present: %d. Its peer ID: %s", len(b.link.network.Peers()), b.link.host.ID()),
-		"The pages of the gossip nodes show prices and members.",
+		"Gossip nodes use this bootstrap node to discover each other. It doesn't fetch, sign or store prices.",
+		fmt.Sprintf("Connected peers: %d. Peer ID: %s", len(b.link.network.Peers()), b.link.host.ID()),
+		"For prices and members, open a gossip node's status page.",
 	}
 }
 
-// Run runs the bootstrap node until ctx ends, and closes it.
+// Run runs the bootstrap node until ctx is canceled, then closes it.
 func (b *Bootstrap) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { b.disk.Run(ctx) })
@@ -97,5 +97,5 @@ func (b *Bootstrap) logProblems(ctx context.Context) {
 // Host returns the node's libp2p host.
 func (b *Bootstrap) Host() host.Host { return b.link.host }
 
-// Page returns the handler of the page for people.
+// Page returns the status page's handler.
 func (b *Bootstrap) Page() http.Handler { return b.page }

@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"log/slog"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -66,7 +67,7 @@ func TestPeerOfLaterVersion(t *testing.T) {
 			check(t, client.Get(ctx, "/v1/checks", nil, &answer))
 		}
 		if !bootstrap {
-			log.wait(t, `msg="(network: `+text+`)" .*kind=protocol`)
+			log.wait(t, `msg="network problem" .*kind=protocol detail="(`+regexp.QuoteMeta(text)+`)"`)
 		}
 		cancel()
 		check(t, <-served)

@@ -21,7 +21,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// WriterState describes the prices that wait for the database.
+// WriterState describes the prices that are waiting to be stored.
 //
 // Deprecated: no function returns it. Use [Node.Checks].
 type WriterState struct {
@@ -32,28 +32,28 @@ type WriterState struct {
 	Unreadable []string
 }
 
-// newBoard returns the checks of a node, and logs what is wrong with its settings. registerer may be nil.
+// newBoard creates a node's health checks and logs any warnings about its settings. registerer may be nil.
 func newBoard(
 	self identity, snapshot func() health.Snapshot, registerer prometheus.Registerer,
 ) *health.Board {
 	board := health.NewBoard(snapshot, self.now, self.cfg.Bootstrap)
 	board.Look()
 	if registerer != nil {
-		registerer.MustRegister(checkReadings(board))
+		registerer.MustRegister(checkCollector(board))
 	}
 	for _, check := range health.FromSettingsAt(self.now(), self.policy, self.Address(), self.cfg.Bootstrap) {
 		if check.State != health.OK {
-			self.log.Warn(check.Detail, "check", check.Name, "remedy", check.Remedy)
+			self.log.Warn("configuration warning", "check", check.Name, "detail", check.Detail, "remedy", check.Remedy)
 		}
 	}
 	return board
 }
 
-// snapshot collects the facts that the checks need. It waits for no disk and no network.
+// snapshot collects the state that the health checks need. It doesn't block on disk or network I/O.
 func (n *Node) snapshot() health.Snapshot {
 	writing := n.writer.State()
 	machine := n.disk.lastResult()
-	machine.Excess, machine.Missing = n.janitor.wrongRights()
+	machine.Excess, machine.Missing = n.janitor.privilegeProblems()
 	var outboxErr, storeErr error
 	if errors.Is(writing.Err, store.ErrJournal) {
 		outboxErr = writing.Err
@@ -98,9 +98,9 @@ func (n *Node) backlog(writing writer.State) health.Backlog {
 	return backlog
 }
 
-// oldestForCheck is like oldestWaiting, for the check backlog, which must not warn by chance. A hash picks
-// the writer (rule 8.5), so for many windows only one member may have seen a row. That member is believed,
-// unless this node has met a fault itself.
+// oldestForCheck is the variant of oldestWaiting for the backlog check. Writers are picked by hash
+// (rule 8.5), so by chance only one member may have seen a row for many windows. To avoid false alarms, it
+// trusts a single member, unless this node has run into a storage problem itself.
 func (n *Node) oldestForCheck(writing writer.State) time.Time {
 	if writing.Leftover || writing.Err != nil {
 		return n.oldestWaiting(writing)
@@ -113,21 +113,21 @@ func (n *Node) oldestForCheck(writing writer.State) time.Time {
 	return waitingSince(writing, start)
 }
 
-// oldestWaiting returns roughly when the oldest price was signed that is not known to be stored, or zero if
-// there is none. A price is known to be stored if this node has seen its row, or if half of a quorum say so.
-// One liar can't hide a fault that way.
+// oldestWaiting returns the approximate signing time of the oldest price that is not known to be stored, or
+// zero if there is none. A price is known to be stored if this node has seen its row, or if half a quorum of
+// members report it. That way a single faulty node can't hide an outage.
 func (n *Node) oldestWaiting(writing writer.State) time.Time {
-	halfQuorum := (n.runningTerm().Quorum + 1) / 2
-	saidStored, _ := n.members.StoredUntil(writing.Store, halfQuorum)
-	oldest := n.history.NextCertified(max(saidStored, writing.Backlog.Stored))
+	halfQuorum := (n.currentTerm().Quorum + 1) / 2
+	reportedStored, _ := n.members.StoredUntil(writing.Store, halfQuorum)
+	oldest := n.history.NextCertified(max(reportedStored, writing.Backlog.Stored))
 	if oldest == 0 {
 		return time.Time{}
 	}
 	return waitingSince(writing, oldest.Start())
 }
 
-// waitingSince returns since when a price of an attempt with this start can have waited in the outbox, or
-// zero if nothing waits there.
+// waitingSince returns the earliest time at which a price from an attempt that began at start can have
+// entered the outbox. It returns zero if the outbox is empty.
 func waitingSince(writing writer.State, start time.Time) time.Time {
 	if writing.Backlog.Waiting == 0 {
 		return time.Time{}
@@ -139,14 +139,15 @@ func waitingSince(writing writer.State, start time.Time) time.Time {
 }
 
 const (
-	// unreadyGrace is how long a node may be unready before its log says why. Most need seconds to start.
+	// unreadyGrace is how long a node may be unready before it logs the reason. A normal startup takes a few
+	// seconds.
 	unreadyGrace = 20 * time.Second
-	// maxLogged bounds the problems of the network that are logged at once.
+	// maxLogged limits the new network problems logged in one call.
 	maxLogged = 8
 )
 
-// logReadiness runs the checks until ctx ends, also if nobody asks for them. It logs why the node is not
-// ready, and when that is over.
+// logReadiness evaluates the checks periodically until ctx is canceled, even if there are no requests. It
+// logs when the node stays unready, and when it recovers.
 func logReadiness(ctx context.Context, board *health.Board, log *slog.Logger) {
 	lastReady := time.Now()
 	warned := false
@@ -154,7 +155,7 @@ func logReadiness(ctx context.Context, board *health.Board, log *slog.Logger) {
 		failing := board.Ready()
 		if len(failing) == 0 {
 			if warned {
-				log.Info("the node is ready")
+				log.Info("node ready")
 			}
 			lastReady = time.Now()
 			warned = false
@@ -162,19 +163,20 @@ func logReadiness(ctx context.Context, board *health.Board, log *slog.Logger) {
 		}
 		if !warned && time.Since(lastReady) >= unreadyGrace {
 			first := failing[0]
-			log.Warn("the node is not ready: "+first.Detail, "check", first.Name, "remedy", first.Remedy)
+			log.Warn("node not ready", "check", first.Name, "detail", first.Detail, "remedy", first.Remedy)
 			warned = true
 		}
 	}
 }
 
-// problemLog logs what is wrong with the network. It belongs to one goroutine.
+// problemLog logs network problems. It is not safe for concurrent use.
 type problemLog struct {
 	log    *slog.Logger
-	logged map[string]bool // for each problem of the last call: whether its start was logged
+	logged map[string]bool // the problems seen in the last call, and whether each was logged
 }
 
-// logChanges logs the problems that have begun since the last call, and the end of those that it has logged.
+// logChanges logs the problems that appeared since the last call, and the resolution of those it logged
+// earlier.
 func (l *problemLog) logChanges(problems []members.Problem) {
 	present := map[string]bool{}
 	room := maxLogged
@@ -182,16 +184,16 @@ func (l *problemLog) logChanges(problems []members.Problem) {
 		name := problemName(problem)
 		logged, known := l.logged[name]
 		if !known && room > 0 {
-			l.log.Warn("network: "+problem.Text, "kind", problem.Kind)
+			l.log.Warn("network problem", "kind", problem.Kind, "detail", problem.Text)
 			logged = true
 			room--
 		}
 		present[name] = logged
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.logged)) {
-		_, lasts := present[name]
-		if l.logged[name] && !lasts {
-			l.log.Info("network: well again", "problem", name)
+		_, persists := present[name]
+		if l.logged[name] && !persists {
+			l.log.Info("network problem resolved", "problem", name)
 		}
 	}
 	l.logged = present
@@ -205,14 +207,15 @@ func problemName(problem members.Problem) string {
 	return strings.Join(words, " ")
 }
 
-// diskProbe measures the free space and inspects the key file, so that the checks never wait for a disk.
+// diskProbe checks the free space and the key file in the background, so that health checks never block on
+// the disk.
 type diskProbe struct {
 	inspect func() health.Machine
 	last    atomic.Pointer[health.Machine]
-	began   atomic.Pointer[time.Time] // of the running inspection; nil: none runs
+	began   atomic.Pointer[time.Time] // start of the inspection in progress; nil if there is none
 }
 
-// probeLimit is how long an inspection may take until the disk counts as hanging.
+// probeLimit is how long an inspection may take before the disk is considered hung.
 const probeLimit = 4 * time.Second
 
 func newDiskProbe(cfg config.Config) *diskProbe {
@@ -221,9 +224,9 @@ func newDiskProbe(cfg config.Config) *diskProbe {
 	return p
 }
 
-// Run inspects the disk every few seconds until ctx ends.
+// Run inspects the disk every few seconds until ctx is canceled.
 func (p *diskProbe) Run(ctx context.Context) {
-	// Nothing interrupts a call to a disk that hangs, so a node that stops leaves this goroutine behind.
+	// A system call on a hung disk can't be interrupted, so Run doesn't wait for this goroutine.
 	go func() {
 		for global.Wait(ctx, global.UntilTick(health.Period)) {
 			p.began.Store(new(time.Now()))
@@ -234,11 +237,12 @@ func (p *diskProbe) Run(ctx context.Context) {
 	<-ctx.Done()
 }
 
-// lastResult returns the last inspection. While the next one is late, it says that the disk does not answer.
+// lastResult returns the latest inspection result. If the current inspection has exceeded probeLimit, FreeErr
+// reports a hung disk.
 func (p *diskProbe) lastResult() health.Machine {
 	machine := *p.last.Load()
 	if began := p.began.Load(); began != nil && time.Since(*began) >= probeLimit {
-		machine.FreeErr = errors.New("the disk does not answer")
+		machine.FreeErr = errors.New("the disk is not responding")
 	}
 	return machine
 }

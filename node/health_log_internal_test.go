@@ -71,8 +71,8 @@ func TestReadinessInLog(t *testing.T) {
 			{false, time.Hour, ""},
 			{true, 15 * time.Second, ""},
 			{false, time.Minute, ""},
-			{true, time.Hour, "the node is not ready: the journal can't be written: disk full"},
-			{false, time.Hour, "the node is ready"},
+			{true, time.Hour, `msg="node not ready" check=journal detail="can't write to the journal: disk full"`},
+			{false, time.Hour, `msg="node ready"`},
 		} {
 			full.Store(step.full)
 			<-time.After(step.lasts)

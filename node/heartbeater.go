@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// heartbeater tells the other members how this node is, and logs what is wrong with the network.
+// heartbeater publishes this node's status heartbeats and logs network problems.
 type heartbeater struct {
 	identity
 	started  time.Time
@@ -26,10 +26,11 @@ type heartbeater struct {
 	history  *history.History
 	link     *link
 	writer   *writer.Writer
-	wake     chan struct{} // of capacity 1: the others should hear of a new roster at once
+	wake     chan struct{} // capacity 1; triggers an immediate heartbeat after a roster change
 }
 
-// secondHeartbeat is when a node sends its second heartbeat. The first one may have found no peers.
+// secondHeartbeat is the delay before the second heartbeat. It is short because the first may have been sent
+// before any peer connected.
 const secondHeartbeat = 2 * time.Second
 
 func newHeartbeater(self identity, m memory, l *link, w *writer.Writer, version string) *heartbeater {
@@ -46,8 +47,9 @@ func newHeartbeater(self identity, m memory, l *link, w *writer.Writer, version 
 	}
 }
 
-// sharedSettings returns the settings on which the nodes of a network must agree, by name. With a roster
-// file, Members.Heartbeat puts in the members and the quorum of the running round.
+// sharedSettings returns the settings that must match across a network, by name. Other nodes compare the
+// values as strings, so their format must not change. With a roster file, Members.Heartbeat substitutes the
+// current round's members and quorum.
 func sharedSettings(cfg config.Config) map[string]string {
 	list := func(items any) string { return strings.Trim(fmt.Sprint(items), "[]") }
 	return map[string]string{
@@ -64,7 +66,7 @@ func sharedSettings(cfg config.Config) map[string]string {
 	}
 }
 
-// Run sends heartbeats until ctx ends.
+// Run sends heartbeats until ctx is canceled.
 func (h *heartbeater) Run(ctx context.Context) {
 	problems := problemLog{log: h.log}
 	h.send(ctx)
@@ -83,9 +85,9 @@ func (h *heartbeater) Run(ctx context.Context) {
 	}
 }
 
-// heartbeatPause returns the time until the next heartbeat, at most interval. It shares a wake-up with the
-// checks, but avoids the start of a long round: there a lost heartbeat would hold up the round's messages,
-// which travel on the same stream.
+// heartbeatPause returns the time until the next heartbeat, at most interval. It aligns with the health check
+// tick to save a wakeup, but avoids the start of a long round. Heartbeats share a stream with the round's
+// messages, so a lost heartbeat packet would delay them.
 func heartbeatPause(policy *consensus.Policy, interval time.Duration) time.Duration {
 	pause := interval - health.Period + global.UntilTick(health.Period)
 	due := time.Now().Add(pause)
@@ -112,10 +114,10 @@ func (h *heartbeater) send(ctx context.Context) {
 		WaitingSince: writing.Backlog.Since,
 	})
 	if err != nil {
-		h.log.Error("make heartbeat", "err", err)
+		h.log.Error("failed to create status heartbeat", "err", err)
 		return
 	}
-	if h.policy.Admits(h.Address(), h.now()) { // peers ignore the heartbeats of other nodes
+	if h.policy.Admits(h.Address(), h.now()) { // peers ignore heartbeats from non-members
 		h.link.publish(ctx, heartbeatMessage, signed)
 	}
 }

@@ -20,19 +20,19 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-// identity is what all parts of a node have: its settings, key, clock and log. Only the content of the roster
-// file changes while the node runs.
+// identity holds what every component needs: the settings, key, clock and logger. Only the roster file's
+// content changes at run time.
 type identity struct {
 	cfg        config.Config
 	policy     consensus.Policy
-	rosterFile *roster.File // which policy.Dated reads; nil unless GP_SIGNERS names a file
+	rosterFile *roster.File // backs policy.Dated; nil unless GP_SIGNERS is a file
 	key        signing.Key
 	now        func() time.Time // the wall clock
 	log        *slog.Logger
 }
 
-// longestWait bounds a timer for a time of the wall clock. The wait is then computed again, so a clock that
-// was set is noticed.
+// longestWait caps any sleep until a wall clock time. The wait is then recomputed, so that clock adjustments
+// are noticed.
 const longestWait = time.Minute
 
 func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
@@ -41,9 +41,9 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 		return identity{}, err
 	}
 	policy := Policy(cfg)
-	cfg.Signers = policy.Roster // sorted: nodes may name the members in different orders
+	cfg.Signers = policy.Roster // sorted, because nodes may list the members in any order
 	for _, warning := range cfg.Warnings() {
-		parts.Log.Warn(warning)
+		parts.Log.Warn("setting ignored", "detail", warning)
 	}
 	var rosterFile *roster.File
 	if cfg.SignersFile != "" {
@@ -63,7 +63,8 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 	}, nil
 }
 
-// loadKey returns the node's key: from the settings, from the key file, or a new one if neither exists.
+// loadKey returns the node's key from GP_PRIVATEKEY, GP_KEYFILE or the data directory. It generates a key if
+// the data directory is new.
 func loadKey(cfg config.Config, log *slog.Logger) (signing.Key, error) {
 	if !cfg.PrivateKey.IsZero() {
 		return cfg.PrivateKey, nil
@@ -71,27 +72,27 @@ func loadKey(cfg config.Config, log *slog.Logger) (signing.Key, error) {
 	if cfg.KeyFile != "" {
 		return signing.LoadKey(cfg.KeyFile)
 	}
-	if keyIsLost(cfg) { // a new key would make it another node
-		return signing.Key{}, errors.New("load key: this folder was used with a key that is not named any more: " +
-			"set GP_PRIVATEKEY or GP_KEYFILE as before, or take a new GP_DATADIR")
+	if keyIsLost(cfg) { // a new key would change the node's identity
+		return signing.Key{}, fmt.Errorf("load key: %s has data from an earlier run, but no key: "+
+			"set GP_PRIVATEKEY or GP_KEYFILE as before, or use a new GP_DATADIR", cfg.DataDir)
 	}
 	key, created, err := signing.LoadOrCreateKey(cfg.KeyPath())
 	if created {
-		log.Info("key made", "file", cfg.KeyPath(), "address", key.Address())
+		log.Info("key generated", "file", cfg.KeyPath(), "address", key.Address())
 	}
 	return key, err
 }
 
-// keyIsLost reports whether GP_DATADIR has the files of an earlier run, but no key.
+// keyIsLost reports whether GP_DATADIR contains files from an earlier run, but no key.
 func keyIsLost(cfg config.Config) bool {
 	files, _ := fs.Glob(os.DirFS(cfg.DataDir), "*.db") // fails only for a bad pattern
 	_, err := os.Stat(cfg.KeyPath())
 	return len(files) > 0 && errors.Is(err, fs.ErrNotExist)
 }
 
-// Policy returns the settings that decide about prices.
+// Policy returns the consensus policy that the settings define.
 func Policy(cfg config.Config) consensus.Policy {
-	var dated roster.Source // a nil pointer in it would not be nil
+	var dated roster.Source // avoid a non-nil interface that holds a nil pointer
 	if cfg.Roster != nil {
 		dated = cfg.Roster
 	}
@@ -112,18 +113,19 @@ func Policy(cfg config.Config) consensus.Policy {
 // Address returns the node's signer address.
 func (i *identity) Address() signing.Address { return i.key.Address() }
 
-func (i *identity) runningTerm() roster.Term { return i.policy.At(i.now()) }
+func (i *identity) currentTerm() roster.Term { return i.policy.At(i.now()) }
 
-func (i *identity) runningRound() consensus.Round { return i.policy.RoundAt(i.now()) }
+func (i *identity) currentRound() consensus.Round { return i.policy.RoundAt(i.now()) }
 
-// roundAgo returns the running round less a duration. It stops at 1970, where a clock without a battery
+// roundAgo returns the current round minus d. It clamps at 1970, which is where a clock without a battery
 // starts.
 func (i *identity) roundAgo(d time.Duration) consensus.Round {
-	running := i.runningRound()
+	running := i.currentRound()
 	return running - min(running, consensus.Round(d/time.Second))
 }
 
-// PeerID returns the libp2p peer ID of a key: the same public key that the address stands for.
+// PeerID returns the libp2p peer ID for a key. The peer ID and the signer address derive from the same public
+// key.
 func PeerID(key signing.Key) (peer.ID, error) {
 	hostKey, err := gossip.IdentityKey(key.Secret())
 	if err != nil {
@@ -132,7 +134,7 @@ func PeerID(key signing.Key) (peer.ID, error) {
 	return peer.IDFromPrivateKey(hostKey)
 }
 
-// PeerAddress returns the signer address that a peer ID stands for: both are the same public key.
+// PeerAddress returns the signer address for a peer ID. Both derive from the same public key.
 func PeerAddress(id peer.ID) (signing.Address, error) {
 	public, err := gossip.PublicKey(id)
 	if err != nil {
@@ -141,17 +143,17 @@ func PeerAddress(id peer.ID) (signing.Address, error) {
 	return signing.PublicKeyAddress(public)
 }
 
-// A change at a named round needs no work, because each part asks Policy.In. Only a new roster file needs the
-// steps below.
+// A scheduled roster change needs no action when it takes effect, because every component calls Policy.In.
+// The functions below handle edits to the roster file.
 
-// watchRoster calls changed after each new content of the file, until ctx ends.
+// watchRoster calls changed whenever the roster file's content changes, until ctx is canceled.
 func (i *identity) watchRoster(ctx context.Context, changed func()) {
 	if i.rosterFile != nil {
 		i.rosterFile.Watch(ctx, i.now, i.log, changed)
 	}
 }
 
-// rosterErr returns why the content of the file is not in force, or nil.
+// rosterErr returns why the roster file could not be applied, or nil.
 func (i *identity) rosterErr() error {
 	if i.rosterFile == nil {
 		return nil
@@ -159,10 +161,10 @@ func (i *identity) rosterErr() error {
 	return i.rosterFile.Err()
 }
 
-// applyRoster notifies the node's parts that the file has changed.
+// applyRoster notifies the node's components that the roster file has changed.
 func (n *Node) applyRoster() {
-	n.link.network.Search() // for the members that it lets in
+	n.link.network.Search() // look for newly admitted members
 	n.metrics.labelMembers(n.policy.Admitted(n.now()))
 	global.Notify(n.heartbeater.wake)
-	global.Notify(n.mustReview)
+	global.Notify(n.rosterChanged)
 }

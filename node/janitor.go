@@ -12,50 +12,50 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// janitor does the chores that no price waits for: it saves the known peers, prunes the journal, and checks
-// the rights of the database user.
+// janitor runs periodic maintenance off the critical path. It saves the known peers, prunes the journal and
+// checks the database user's privileges.
 type janitor struct {
 	identity
 	stores
 	link *link
 
-	mu      sync.Mutex // guards what follows
-	excess  []string   // rights that the user has and a node does not need
-	missing []string   // rights that a node needs and the user lacks
+	mu      sync.Mutex // guards the fields below
+	excess  []string   // privileges that the user has but a node doesn't need
+	missing []string   // privileges that a node needs but the user doesn't have
 }
 
 const (
-	firstChores = 3 * time.Second
-	chorePeriod = 10 * time.Minute
+	firstMaintenance    = 3 * time.Second
+	maintenanceInterval = 10 * time.Minute
 )
 
 func newJanitor(self identity, s stores, l *link) *janitor {
 	return &janitor{identity: self, stores: s, link: l}
 }
 
-// Run does the chores until ctx ends.
+// Run performs maintenance until ctx is canceled.
 func (j *janitor) Run(ctx context.Context) {
-	pause := firstChores
+	pause := firstMaintenance
 	for global.Wait(ctx, pause) {
 		j.savePeers(ctx)
 		j.pruneJournal(ctx)
-		j.checkRights(ctx)
-		pause = chorePeriod
+		j.checkPrivileges(ctx)
+		pause = maintenanceInterval
 	}
 }
 
-// savePeers remembers which peers to dial after the next start.
+// savePeers saves the peers to dial after a restart.
 func (j *janitor) savePeers(ctx context.Context) {
 	peers, err := json.Marshal(j.link.network.Known())
 	if err == nil {
 		err = j.journal.SavePeers(ctx, peers)
 	}
 	if err != nil && ctx.Err() == nil {
-		j.log.Warn("save peers", "err", err)
+		j.log.Warn("failed to save peers", "err", err)
 	}
 }
 
-// loadPeers returns what savePeers has saved.
+// loadPeers returns the peers that savePeers saved.
 func loadPeers(ctx context.Context, journal *store.Journal) ([]peer.AddrInfo, error) {
 	saved, err := journal.Peers(ctx)
 	if err != nil {
@@ -69,14 +69,14 @@ func loadPeers(ctx context.Context, journal *store.Journal) ([]peer.AddrInfo, er
 func (j *janitor) pruneJournal(ctx context.Context) {
 	err := j.journal.Prune(ctx, j.roundAgo(j.cfg.Archive))
 	if err != nil && ctx.Err() == nil {
-		j.log.Warn("keep journal in order", "err", err)
+		j.log.Warn("failed to prune journal", "err", err)
 	}
 }
 
-func (j *janitor) checkRights(ctx context.Context) {
+func (j *janitor) checkPrivileges(ctx context.Context) {
 	excess, missing, err := j.prices.Rights(ctx)
 	if err != nil {
-		return // the writer reports a store that does not answer
+		return // the writer already reports an unreachable database
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -84,8 +84,8 @@ func (j *janitor) checkRights(ctx context.Context) {
 	j.missing = missing
 }
 
-// wrongRights returns what checkRights last found.
-func (j *janitor) wrongRights() (excess, missing []string) {
+// privilegeProblems returns the latest result of checkPrivileges.
+func (j *janitor) privilegeProblems() (excess, missing []string) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.excess, j.missing

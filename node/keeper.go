@@ -13,57 +13,58 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
-// keeper puts each certificate into the journal, and only then announces it: it is on disk, synced, before
-// log, API or sync tell of it (rule 4.11). In the journal its prices wait for the writer.
+// keeper writes each certificate to the journal before announcing it, so a certificate is synced to disk
+// before the log, the API or a peer can see it (rule 4.11). Its prices then stay pending in the journal until
+// the writer stores them.
 type keeper struct {
-	journal    *store.Journal
-	policy     consensus.Policy
-	engine     *consensus.Engine
-	announcer  *announcer
-	log        *slog.Logger
-	mustReview chan struct{} // wakes the reviewer
-	wake       chan struct{} // of capacity 1: Run has work
+	journal       *store.Journal
+	policy        consensus.Policy
+	engine        *consensus.Engine
+	announcer     *announcer
+	log           *slog.Logger
+	rosterChanged chan struct{} // wakes the reviewer
+	wake          chan struct{} // capacity 1; wakes Run
 
-	batch []*consensus.Certificate // being written; only keepWaiting uses it
+	batch []*consensus.Certificate // the batch being written; used only by keepWaiting
 
-	mu      sync.Mutex               // guards what follows; never held while the journal works
-	waiting []*consensus.Certificate // for the next batch; at most maxUnkept
-	fault   error                    // why the journal did not take the last batch
+	mu      sync.Mutex               // guards the fields below; never held during journal I/O
+	waiting []*consensus.Certificate // the next batch; at most maxQueued
+	fault   error                    // why the last write failed
 }
 
 const (
-	// maxUnkept bounds the certificates that wait while the journal takes none. Dropped certificates are
-	// fetched again from peers.
-	maxUnkept = 64
-	// keepRetry is the pause after the journal took nothing.
+	// maxQueued limits the queue while journal writes are failing. Certificates that don't fit are dropped, and
+	// later fetched from peers.
+	maxQueued = 64
+	// keepRetry is the delay before retrying a failed write.
 	keepRetry = 5 * time.Second
 )
 
 func newKeeper(self identity, m memory, journal *store.Journal, a *announcer) *keeper {
 	return &keeper{
-		journal:    journal,
-		policy:     self.policy,
-		mustReview: m.mustReview,
-		engine:     m.engine,
-		announcer:  a,
-		log:        self.log,
-		wake:       make(chan struct{}, 1),
+		journal:       journal,
+		policy:        self.policy,
+		rosterChanged: m.rosterChanged,
+		engine:        m.engine,
+		announcer:     a,
+		log:           self.log,
+		wake:          make(chan struct{}, 1),
 	}
 }
 
-// enqueue hands the signer's certificates to Run. It does not wait for the disk.
+// enqueue queues the signer's certificates for Run. It doesn't block on the disk.
 func (k *keeper) enqueue(list []*consensus.Certificate) {
 	if len(list) == 0 {
 		return
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	room := maxUnkept - len(k.waiting)
+	room := maxQueued - len(k.waiting)
 	k.waiting = append(k.waiting, list[:min(len(list), room)]...)
 	global.Notify(k.wake)
 }
 
-// Run keeps the enqueued certificates until ctx ends.
+// Run writes queued certificates to the journal until ctx is canceled.
 func (k *keeper) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
@@ -75,8 +76,8 @@ func (k *keeper) Run(ctx context.Context) {
 		if k.err() == nil {
 			continue
 		}
-		// While the disk hangs, each try waits by itself. The keeper stays in the journal's queue, so it
-		// announces a late commit before the writer stores its prices.
+		// While the disk is hung, each try already blocks, so no delay is needed. Retrying immediately keeps the
+		// keeper in the journal's queue, so it announces a late commit before the writer stores its prices.
 		if k.journal.Stalled() == nil {
 			global.Wait(ctx, keepRetry)
 		}
@@ -84,12 +85,13 @@ func (k *keeper) Run(ctx context.Context) {
 	}
 }
 
-// keepWaiting writes all waiting certificates, even if ctx has ended. Only Run calls it, and the node once
-// more after Run has returned.
+// keepWaiting writes all queued certificates, even if ctx is canceled. It is called only by Run, and once
+// more by shutDown after Run has returned.
 func (k *keeper) keepWaiting(ctx context.Context) {
 	ctx = context.WithoutCancel(ctx)
 	var err error
-	// A batch that failed is repeated as it is. A slow disk may have committed it late, and then needs no sync.
+	// Retry a failed batch unchanged. A slow disk may have committed it late, in which case the retry needs no
+	// fsync.
 	if len(k.batch) > 0 {
 		err = k.keepBatch(ctx)
 	}
@@ -121,11 +123,11 @@ func (k *keeper) keepBatch(ctx context.Context) error {
 	return nil
 }
 
-// keepFetched writes the syncer's certificates at once, and returns how many of them brought something new.
+// keepFetched writes fetched or restored certificates synchronously, and returns how many were new.
 func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate) (int, error) {
 	kept, err := k.keepWithQuorum(ctx, list)
 	if err != nil {
-		// A slow disk may still commit them. Then the next Keep returns them, and Run announces them.
+		// A slow disk may still commit them. The next write then returns them, and Run announces them.
 		global.Notify(k.wake)
 		return 0, err
 	}
@@ -135,8 +137,8 @@ func (k *keeper) keepFetched(ctx context.Context, list []*consensus.Certificate)
 	return len(kept), nil
 }
 
-// keepWithQuorum writes each certificate with the term of its round. It leaves out those that lack their
-// quorum, because a new roster came after they were completed.
+// keepWithQuorum writes each certificate along with its round's term. It drops certificates that lost their
+// quorum because the roster changed after they were completed.
 func (k *keeper) keepWithQuorum(
 	ctx context.Context, list []*consensus.Certificate,
 ) ([]*consensus.Certificate, error) {
@@ -153,24 +155,24 @@ func (k *keeper) keepWithQuorum(
 	return k.journal.KeepByRound(ctx, termOf, withQuorum)
 }
 
-// reviewIfNeeded wakes the reviewer if a new roster came during the write. The review of that roster may have
-// run before the commit.
+// reviewIfNeeded wakes the reviewer if the roster changed during the write, because the review of that change
+// may have run before the commit.
 func (k *keeper) reviewIfNeeded(kept []*consensus.Certificate) {
 	for _, c := range kept {
 		if !past.StillCounts(&k.policy, c) {
-			global.Notify(k.mustReview)
+			global.Notify(k.rosterChanged)
 		}
 	}
 }
 
-// closePairs stops the engine's work on the prices that these certificates have.
+// closePairs tells the engine to stop working on the prices in these certificates.
 func (k *keeper) closePairs(kept []*consensus.Certificate) {
 	for _, c := range kept {
 		k.engine.Certified(c)
 	}
 }
 
-// recordFault remembers how the last write ended, and logs when a fault begins or ends.
+// recordFault records the result of the last write, and logs when writes start failing or recover.
 func (k *keeper) recordFault(err error) {
 	k.mu.Lock()
 	before := k.fault
@@ -178,14 +180,14 @@ func (k *keeper) recordFault(err error) {
 	k.mu.Unlock()
 
 	if err != nil && before == nil {
-		k.log.Error("the journal takes no certificates; this node co-signs nothing until it does", "err", err)
+		k.log.Error("journal write failed, co-signing paused", "err", err)
 	}
 	if err == nil && before != nil {
-		k.log.Info("the journal takes certificates again")
+		k.log.Info("journal recovered, co-signing resumed")
 	}
 }
 
-// err returns why the journal takes no certificates, or nil. It does not wait for the disk.
+// err returns why the journal isn't writable, or nil. It doesn't block on the disk.
 func (k *keeper) err() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -35,7 +35,7 @@ func newTestKeeper(t *testing.T, network *storetest.Network) testKeeper {
 	if err != nil {
 		t.Fatal(err)
 	}
-	announced := make(chan *consensus.Certificate, 2*maxUnkept)
+	announced := make(chan *consensus.Certificate, 2*maxQueued)
 	announcer := newAnnouncer(self, memory, func(e Event) { announced <- e.Certificate })
 	return testKeeper{newKeeper(self, memory, journal, announcer), announced}
 }
@@ -69,7 +69,7 @@ func TestDiskHangs(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		began := time.Now()
-		_, err := s.makeWant(ctx, writeRound, writeRound)
+		_, err := s.buildWant(ctx, writeRound, writeRound)
 		if took := time.Since(began); err == nil || took > 100*time.Millisecond {
 			t.Errorf("a question that may take 100 ms took %v (%v)", took, err)
 		}
@@ -86,7 +86,7 @@ func TestKeeperSeesHang(t *testing.T) {
 		network := writeNetwork(t)
 		k := newTestKeeper(t, network)
 		free := hangDisk(k.journal)
-		for i := range consensus.Round(maxUnkept + 1) {
+		for i := range consensus.Round(maxQueued + 1) {
 			k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound+i, 1)})
 		}
 		go k.Run(t.Context())
@@ -96,8 +96,8 @@ func TestKeeperSeesHang(t *testing.T) {
 		}
 		free()
 		<-time.After(2 * keepRetry)
-		if k.err() != nil || len(k.announced) != maxUnkept {
-			t.Errorf("after the hang: fault %v, %d announced, want %d", k.err(), len(k.announced), maxUnkept)
+		if k.err() != nil || len(k.announced) != maxQueued {
+			t.Errorf("after the hang: fault %v, %d announced, want %d", k.err(), len(k.announced), maxQueued)
 		}
 	})
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// link is a node's connection to its network. It knows the peers by their signer addresses.
+// link is a node's connection to the gossip network. It identifies peers by signer address.
 type link struct {
 	policy    consensus.Policy
 	now       func() time.Time
@@ -29,18 +29,17 @@ type link struct {
 	addresses addressCache
 }
 
-// maxNodes is the size of the largest roster. It bounds the connections of a bootstrap node, and the
-// addresses that a link remembers.
+// maxNodes is the maximum roster size. It limits a bootstrap node's connections and the address cache.
 const maxNodes = 1024
 
-// joinNetwork starts the host, unless parts has one, and joins the network with the topics, services and
-// peers of role.
+// joinNetwork starts the libp2p host, unless parts provides one, and joins the network with role's topics,
+// services and peers.
 func joinNetwork(
 	self identity, parts Parts, heard *members.Members, opened *closer, role gossip.Config,
 ) (*link, error) {
 	cache, err := lru.New[peer.ID, signing.Address](maxNodes)
 	if err != nil {
-		return nil, fmt.Errorf("make cache of addresses: %w", err)
+		return nil, fmt.Errorf("create address cache: %w", err)
 	}
 	addresses := addressCache{cache}
 	host := parts.Host
@@ -71,11 +70,11 @@ func joinNetwork(
 	}, nil
 }
 
-// startHost starts the host of the settings. Without a registerer libp2p counts nothing.
+// startHost starts the libp2p host that the settings describe. A nil registerer disables libp2p's metrics.
 func startHost(self identity, addresses addressCache, r prometheus.Registerer) (*gossip.Host, error) {
 	key, err := gossip.IdentityKey(self.key.Secret())
 	if err != nil {
-		return nil, fmt.Errorf("make identity: %w", err)
+		return nil, fmt.Errorf("derive libp2p identity: %w", err)
 	}
 	maxPeers := 0 // the default
 	if self.cfg.Bootstrap {
@@ -97,23 +96,23 @@ func startHost(self identity, addresses addressCache, r prometheus.Registerer) (
 	return host, nil
 }
 
-// admission returns the test of who may connect: present and coming members, the bootstrap nodes and the
-// allowed peers. Without a roster it returns nil, which lets in everybody.
+// admission returns the connection filter. It admits current and future members, bootstrap nodes and
+// explicitly allowed peers. In an open network it returns nil, which admits everyone.
 func admission(self identity, addresses addressCache) func(peer.ID) bool {
 	if self.policy.Open() {
 		return nil
 	}
-	guests := slices.Clone(self.cfg.AllowedPeers)
+	allowed := slices.Clone(self.cfg.AllowedPeers)
 	for _, info := range self.cfg.BootstrapAddr {
-		guests = append(guests, info.ID)
+		allowed = append(allowed, info.ID)
 	}
 	return func(id peer.ID) bool {
-		return slices.Contains(guests, id) || self.policy.Admits(addresses.of(id), self.now())
+		return slices.Contains(allowed, id) || self.policy.Admits(addresses.of(id), self.now())
 	}
 }
 
-// publish gossips a message. A failure is only logged, because nothing is ever sent again (rule 4.1): the
-// next attempt makes up for it.
+// publish gossips a message. Failures are only logged, because messages are never resent (rule 4.1). The next
+// attempt serves as the retry.
 func (l *link) publish(ctx context.Context, kind messageKind, data []byte) {
 	err := l.network.Topic(kind.topic(l.policy.Network)).Publish(ctx, data)
 	if err == nil || errors.Is(err, gossip.ErrClosed) {
@@ -123,10 +122,10 @@ func (l *link) publish(ctx context.Context, kind messageKind, data []byte) {
 		l.log.Debug("no peers for "+string(kind), "bytes", len(data))
 		return
 	}
-	l.log.Warn("publish "+string(kind), "err", err)
+	l.log.Warn("failed to publish "+string(kind), "err", err)
 }
 
-// topicPeers returns the connected peers that take part in the topics. A bootstrap node has none.
+// topicPeers returns the connected peers that subscribe to the topics. A bootstrap node has none.
 func (l *link) topicPeers() []peer.ID {
 	topic := l.network.Topic(observationMessage.topic(l.policy.Network))
 	if topic == nil {
@@ -143,17 +142,17 @@ func (l *link) connected() (list []signing.Address) {
 	return list
 }
 
-// survey returns all that heartbeats and connections tell of the network.
+// survey returns this node's view of the network, based on status heartbeats and connections.
 func (l *link) survey() members.Network {
 	l.members.SetForeign(l.foreignPeers())
 	return l.members.Network(l.now(), l.connected())
 }
 
-// foreignPeers returns the peers of another protocol or network that the operator should hear of.
+// foreignPeers returns the peers with a different protocol version or network name that are worth reporting.
 func (l *link) foreignPeers() (foreign []members.Foreign) {
 	for _, err := range l.network.Foreign() {
 		if l.policy.Open() && err.OtherNetwork() {
-			continue // anybody can connect to an open network, also by mistake
+			continue // anyone can connect to an open network, even by mistake
 		}
 		address := l.addresses.of(err.Peer)
 		foreign = append(foreign, members.Foreign{
@@ -166,12 +165,12 @@ func (l *link) foreignPeers() (foreign []members.Foreign) {
 	return foreign
 }
 
-// addressCache has the signer addresses of maxNodes peers. To derive one takes tens of microseconds.
+// addressCache caches the signer addresses of up to maxNodes peers. Deriving one takes tens of microseconds.
 type addressCache struct {
 	*lru.Cache[peer.ID, signing.Address]
 }
 
-// of returns the signer address that a peer ID stands for, or zero if it stands for none.
+// of returns the signer address for a peer ID, or zero if it has none.
 func (c addressCache) of(id peer.ID) signing.Address {
 	address, known := c.Get(id)
 	if !known {

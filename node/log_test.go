@@ -39,7 +39,7 @@ func TestLogJoinsWithRows(t *testing.T) {
 		check(t, <-served)
 	}()
 	client := api.NewClient(log.wait(t, `"HTTP server started","addr":"([^"]+)"`))
-	written := log.wait(t, `"prices written to the price store",.*"round_time":"([^"]+)"`)
+	written := log.wait(t, `"prices written to the database",.*"round_time":"([^"]+)"`)
 	want := roundKey{Network: cfg.Network, RoundTime: written}
 
 	var stored struct{ Prices []roundKey }
@@ -49,9 +49,9 @@ func TestLogJoinsWithRows(t *testing.T) {
 	if !slices.Contains(stored.Prices, want) || round.RoundTime != written {
 		t.Errorf("the log has %v, the rows %v, the round %v", want, stored.Prices, round)
 	}
-	log.wait(t, `("msg":"source asked")`)
+	log.wait(t, `("msg":"source queried")`)
 	told := log.messagesAbout(t, want)
-	for _, message := range []string{"price observed", "price signed by a quorum"} {
+	for _, message := range []string{"price observed", "price signed"} {
 		if !slices.Contains(told, message) {
 			t.Errorf("%q is not among the lines of the round: %q", message, told)
 		}

@@ -16,21 +16,21 @@ import (
 
 const (
 	metricPrefix = "gossip_price_"
-	// maxSeries bounds the pairs, and the members, that have series of their own.
+	// maxSeries limits how many pairs, and how many members, get their own time series.
 	maxSeries = 64
-	// allOthers is the label under which the others count together.
+	// allOthers is the label value that aggregates the rest.
 	allOthers = "all"
 )
 
-// The steps of a price that are recorded by pair.
+// Values of the step label: the stages that a price passes through.
 const (
 	stepFetched  = "fetched"
 	stepVerified = "verified"
 	stepStored   = "stored"
 )
 
-// metrics count what happens on a node. Every series is there from the start, so that a rate misses no first
-// event. Values that are computed at each scrape are in readings.go.
+// metrics holds a node's counters and histograms. Every series is created at startup, so that rate() doesn't
+// miss the first event. Metrics computed at scrape time are in scrape.go.
 type metrics struct {
 	prometheus.Registerer
 	now        func() time.Time
@@ -50,26 +50,27 @@ type metrics struct {
 	quorumSeconds prometheus.Histogram
 	storeSeconds  prometheus.Histogram
 
-	mu           sync.Mutex                 // guards what follows
+	mu           sync.Mutex                 // guards the fields below
 	memberLabels map[signing.Address]string // at most maxSeries
 	lastRounds   map[pairStep]consensus.Round
-	missed       map[string]*missedRounds // by the label of the pair
-	requests     map[string]lastRequests  // by the names of GP_SOURCES
+	missed       map[string]*missedRounds // by pair label
+	requests     map[string]lastRequests  // by source name
 }
 
-// lastRequests has the last rounds in which a source gave a price, and in which a request to it failed.
+// lastRequests records the last rounds in which a source returned a price and in which a request to it
+// failed.
 type lastRequests struct {
 	answered consensus.Round
 	failed   consensus.Round
 }
 
-// pairStep is the label of a pair, and a step of its price.
+// pairStep identifies a series by pair label and step.
 type pairStep struct {
 	pair string
 	step string
 }
 
-// newMetrics registers a node's metrics. With a nil registerer nobody sees them.
+// newMetrics registers a node's metrics. With a nil registerer, they are collected but not exposed.
 func newMetrics(self identity, r prometheus.Registerer) *metrics {
 	if r == nil {
 		r = prometheus.NewRegistry()
@@ -86,37 +87,38 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 		missed:     startMissed(self, pairLabels),
 		requests:   map[string]lastRequests{},
 
-		sourceAnswers: newCounters(r, "source_answers_total", "Prices that a source gave.",
+		sourceAnswers: newCounters(r, "source_answers_total", "Prices returned by each source.",
 			"source", self.cfg.Sources),
 		sourceErrors: newSourceErrors(r, self.cfg.Sources),
-		syncs: newCounters(r, "syncs_total", "Requests to peers for what this node missed.",
+		syncs: newCounters(r, "syncs_total", "Requests to peers for missed certificates, by result.",
 			"result", []string{"failed", "fetched", "same"}),
 		syncFetched: promauto.With(r).NewCounter(prometheus.CounterOpts{
 			Name: metricPrefix + "sync_fetched_total",
-			Help: "Missed certificates that peers gave.",
+			Help: "Missed certificates fetched from peers.",
 		}),
 		steps: newCounters(r, "steps_total",
-			"Prices that have a certificate, that this node proposed of them, and that it knew to be stored.",
+			"Prices that reached a quorum (price_quorum), reached it with this node as proposer "+
+				"(price_proposed), or are known to be stored (price_stored).",
 			"step", []string{"price_quorum", "price_proposed", "price_stored"}),
-		observations: newCounters(r, "member_observations_total", "Observations of a member that came.",
+		observations: newCounters(r, "member_observations_total", "Observations received from each member.",
 			"member", []string{allOthers}),
-		signatures: newCounters(r, "member_signatures_total", "Signatures of a member in certificates.",
+		signatures: newCounters(r, "member_signatures_total", "Signatures by each member in certificates.",
 			"member", []string{allOthers}),
 		fetchSeconds: newHistogram(r, "fetch_seconds",
-			"How long it took to fetch the prices of an attempt.",
+			"Time to fetch the prices for one attempt.",
 			.05, .1, .25, .5, 1, 2.5, 5, 10, 30),
 		quorumSeconds: newHistogram(r, "quorum_seconds",
-			"From the start of an attempt to the last signature of its certificate.",
+			"Time from the start of an attempt to the last signature of its certificate.",
 			.1, .25, .5, .75, 1, 1.5, 2.5, 5, 10, 30, 60),
 		storeSeconds: newHistogram(r, "store_seconds",
-			"From a price's last signature until this node had written its row.",
+			"Time from a price's last signature until this node wrote its row.",
 			5, 10, 20, 30, 45, 60, 90, 120, 180, 300, 600, 3600, 6*3600, 24*3600),
 	}
 	m.labelMembers(self.policy.Admitted(self.now()))
 	return m
 }
 
-// labelPairs gives the first pairs labels of their own.
+// labelPairs gives the first maxSeries pairs their own label values.
 func labelPairs(pairs []price.Pair) map[price.Pair]string {
 	labels := map[price.Pair]string{}
 	for _, pair := range pairs[:min(len(pairs), maxSeries)] {
@@ -125,8 +127,8 @@ func labelPairs(pairs []price.Pair) map[price.Pair]string {
 	return labels
 }
 
-// labelMembers gives all members series of their own, or none if they are too many. The series of former
-// members end.
+// labelMembers gives every member its own series, or none if there are more than maxSeries. It deletes the
+// series of former members.
 func (m *metrics) labelMembers(members []signing.Address) {
 	if len(members) > maxSeries {
 		members = nil
@@ -148,7 +150,7 @@ func (m *metrics) labelMembers(members []signing.Address) {
 	m.memberLabels = labels
 }
 
-// startRounds sets each step of each pair to the node's start, so alerts count from there.
+// startRounds initializes every pair and step to the node's start time, so that alerts count from startup.
 func startRounds(self identity, pairLabels map[price.Pair]string) map[pairStep]consensus.Round {
 	start := consensus.Round(self.now().Unix())
 	rounds := map[pairStep]consensus.Round{}
@@ -181,7 +183,7 @@ func newCounters(r prometheus.Registerer, name, help, label string, values []str
 func newSourceErrors(r prometheus.Registerer, sources []string) *prometheus.CounterVec {
 	options := prometheus.CounterOpts{
 		Name: metricPrefix + "source_errors_total",
-		Help: "Failed requests to a source, and one for each fetch in which it is left alone after them.",
+		Help: "Failed requests to each source, plus one for each fetch skipped while its circuit breaker is open.",
 	}
 	counters := promauto.With(r).NewCounterVec(options, []string{"source", "cause"})
 	for _, name := range sources {
@@ -215,7 +217,7 @@ func (m *metrics) countRequest(name string, answers int, err error) {
 	m.requests[name] = last
 }
 
-// isSilent reports whether a source only failed in the last round in which it was asked.
+// isSilent reports whether a source returned only errors in the last round in which it was queried.
 func (m *metrics) isSilent(name string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -240,7 +242,7 @@ func (m *metrics) countObservation(observer signing.Address) {
 	m.observations.WithLabelValues(m.memberLabel(observer)).Inc()
 }
 
-// countCertificate counts a certificate that this node has on disk.
+// countCertificate counts a certificate that was written to the journal.
 func (m *metrics) countCertificate(c *consensus.Certificate) {
 	m.recordPairs(stepVerified, c.Round, c.Pairs)
 	prices := float64(len(c.Pairs))
@@ -260,7 +262,7 @@ func (m *metrics) countStored(rows []consensus.Row) {
 	})
 }
 
-// countFetch counts a fetch that brought prices.
+// countFetch counts a fetch that returned prices.
 func (m *metrics) countFetch(round consensus.Round, quotes []price.Quote, took time.Duration) {
 	m.fetchSeconds.Observe(took.Seconds())
 	m.recordSteps(stepFetched, len(quotes), func(i int) (consensus.Round, price.Pair) {
@@ -268,17 +270,17 @@ func (m *metrics) countFetch(round consensus.Round, quotes []price.Quote, took t
 	})
 }
 
-// recordPairs records that pairs made a step in a round.
+// recordPairs records that pairs reached a step in a round.
 func (m *metrics) recordPairs(step string, round consensus.Round, pairs []price.Pair) {
 	m.recordSteps(step, len(pairs), func(i int) (consensus.Round, price.Pair) { return round, pairs[i] })
 }
 
-// recordSteps records that so many prices made a step. priceAt returns the round and the pair of each.
+// recordSteps records that a number of prices reached a step. priceAt returns the round and pair of each.
 func (m *metrics) recordSteps(step string, prices int, priceAt func(i int) (consensus.Round, price.Pair)) {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var othersRound consensus.Round // the pairs without a label share a series, so one of a round is enough
+	var othersRound consensus.Round // unlabeled pairs share a series, so record it once per round
 	for i := range prices {
 		round, pair := priceAt(i)
 		if label, has := m.pairLabels[pair]; has {
@@ -290,11 +292,11 @@ func (m *metrics) recordSteps(step string, prices int, priceAt func(i int) (cons
 	}
 }
 
-// recordStep remembers the newest round in which a pair's price made a step. Older rounds may come later, as
-// after an outage of the price store. The caller holds m.mu.
+// recordStep tracks the newest round in which a pair reached a step. Rounds can arrive out of order, for
+// example after a database outage. The caller holds m.mu.
 func (m *metrics) recordStep(series pairStep, round consensus.Round, now time.Time) {
 	last := m.lastRounds[series]
-	// A last round in the future is from before the clock was set back.
+	// A round in the future means that the clock was set back.
 	if round > last || last.Start().After(now) {
 		m.lastRounds[series] = round
 	}
@@ -310,18 +312,18 @@ func (m *metrics) memberLabel(member signing.Address) string {
 }
 
 const (
-	// joinTime is how long after its start a node may need to find its peers. Rounds that begin earlier are
-	// not counted as missed, so a restart misses none.
+	// joinTime is how long a node may need to find its peers after startup. Rounds that begin during that time
+	// aren't counted as missed, so a restart doesn't raise the counter.
 	joinTime = 30 * time.Second
-	// lateCertificate is how long after a round's end, and GP_CLOCKSKEW, its certificate may still arrive.
+	// lateCertificate is how long, on top of GP_CLOCKSKEW, a certificate may arrive after its round ends.
 	lateCertificate = 5 * time.Second
 )
 
-// missedRounds counts the rounds in which a pair had no price. It needs no timer: each price and each scrape
-// counts the gap since the last decided round.
+// missedRounds counts the rounds in which a pair got no price. It needs no timer, because each price and each
+// scrape accounts for the gap since the last decided round.
 type missedRounds struct {
 	policy  *consensus.Policy
-	decided consensus.Round // the newest round that has a price, needs none, or is counted
+	decided consensus.Round // the newest round that has a price, needs none, or was counted as missed
 	count   int64
 }
 
@@ -329,20 +331,20 @@ func newMissedRounds(policy *consensus.Policy, now time.Time) *missedRounds {
 	return &missedRounds{policy: policy, decided: policy.RoundAt(now.Add(joinTime))}
 }
 
-// recordPrice notes a round that has a certificate, or needs none.
+// recordPrice records a round that has a certificate or needs none.
 func (m *missedRounds) recordPrice(round consensus.Round) {
 	m.countUntil(m.policy.RoundAt(round.Start().Add(-m.policy.Interval)))
 	m.decided = max(m.decided, round)
 }
 
-// total returns how many rounds are over and had no price.
+// total returns the number of finished rounds without a price.
 func (m *missedRounds) total(now time.Time) int64 {
 	m.decided = min(m.decided, m.policy.RoundAt(now.Add(joinTime))) // the clock may have been set back
 	m.countUntil(m.policy.RoundAt(now.Add(-m.policy.Interval - m.policy.ClockSkew - lateCertificate)))
 	return m.count
 }
 
-// countUntil counts all undecided rounds up to the last one as missed.
+// countUntil counts every undecided round up to and including last as missed.
 func (m *missedRounds) countUntil(last consensus.Round) {
 	if last > m.decided {
 		m.count += int64(last.Start().Sub(m.decided.Start()) / m.policy.Interval)

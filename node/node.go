@@ -1,8 +1,9 @@
-// Package node is a whole gossip node: it observes prices, co-signs the answers of others and stores what a
-// quorum signed.
+// Package node assembles and runs a gossip node, which observes prices, co-signs reports and stores the
+// prices that a quorum signed. It also implements the bootstrap node.
 //
-// A price passes the observer, the signer, the keeper and the writer (in internal/writer). The syncer
-// fetches what the node has missed. This file makes the parts, and runs them.
+// A price flows through four components: the observer fetches it, the signer collects a quorum, the keeper
+// writes the certificate to the journal, and the writer (in internal/writer) stores the row in the database.
+// The syncer fetches missed certificates from peers. Rule numbers refer to docs/internals/protocol.md.
 package node
 
 import (
@@ -27,28 +28,30 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/writer"
 )
 
-// Parts are what a node is made of besides its settings. Log and Now are needed. Other parts that are nil are
-// made from the settings, or left out.
+// Parts holds a node's dependencies. Log and Now are required. Any other field that is nil is either derived
+// from the settings or unused.
 type Parts struct {
-	// Log gets the node's log.
+	// Log receives the node's log.
 	Log *slog.Logger
 	// Now is the wall clock. Tests skew it.
 	Now func() time.Time
 	// Source replaces the exchanges of GP_SOURCES.
 	Source Source
-	// Host replaces the host of the settings, for example by a simulated one. The node closes it.
+	// Host replaces the libp2p host that the settings describe, for example with a simulated one. The node
+	// closes it.
 	Host *gossip.Host
-	// Peers replace discovery: they are dialled, and there is no DHT. Large simulations use this.
+	// Peers replaces discovery: the node dials these peers and runs no DHT. Large simulations use this.
 	Peers []peer.AddrInfo
-	// Prices replaces the price store at GP_DATABASEURL. The caller closes it.
+	// Prices replaces the database at GP_DATABASEURL. The caller closes it.
 	Prices store.Prices
-	// PairOrder replaces the order of GP_PAIRS, in which the page and the API list the pairs.
+	// PairOrder overrides the order of GP_PAIRS, which is the order in which the status page and the API list
+	// pairs.
 	PairOrder []price.Pair
-	// Metrics takes the node's metrics.
+	// Metrics is where the node registers its metrics.
 	Metrics prometheus.Registerer
-	// Version is the program's version, which heartbeats name.
+	// Version is the program version reported in status heartbeats.
 	Version string
-	// Observe is called with each Event, also by several goroutines at once. It must be quick.
+	// Observe is called for each Event, possibly from several goroutines concurrently. It must return quickly.
 	Observe func(Event)
 }
 
@@ -61,11 +64,11 @@ type Node struct {
 	announcer *announcer
 	opened    *closer
 
-	// For readers.
+	// Used to serve queries.
 	listedPairs []price.Pair
 	series      *store.Series
 
-	// Each of these parts runs in a goroutine of its own.
+	// Each of these components runs in its own goroutine.
 	observer    *observer
 	signer      *signer
 	keeper      *keeper
@@ -76,13 +79,13 @@ type Node struct {
 	janitor     *janitor
 	disk        *diskProbe
 
-	// The checks and the page show the whole node, so they are made last.
+	// The health checks and the status page read from the whole node, so they are created last.
 	*health.Board
 	page http.Handler
 }
 
-// New opens the stores and the host of a gossip node. The node does nothing before Run. Errors wrap
-// global.ErrInUse, global.ErrSchema, or what the key file, the stores or libp2p return.
+// New opens a gossip node's journal, database and libp2p host. Call Run to start the node. Errors wrap
+// global.ErrInUse, global.ErrSchema, or an error from the key file, the stores or libp2p.
 func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 	opened := newCloser(parts.Host)
 	n, err := assemble(ctx, cfg, parts, opened)
@@ -91,11 +94,11 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 	}
 	n.Board = newBoard(n.identity, n.snapshot, n.metrics)
 	n.page = dashboard.New(n, parts.Version)
-	n.registerReadings()
+	n.registerCollectors()
 	return n, nil
 }
 
-// assemble makes each part from the parts above it.
+// assemble creates the components in dependency order.
 func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *closer) (*Node, error) {
 	self, err := loadIdentity(cfg, parts)
 	if err != nil {
@@ -128,7 +131,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		Stored:        announcer.announceStored,
 	})
 
-	// From here on messages arrive.
+	// Messages can arrive from this point on.
 	link, err := joinNetwork(self, parts, memory.members, opened, gossip.Config{
 		Known:  append(known, parts.Peers...),
 		Static: parts.Peers != nil,
@@ -161,8 +164,8 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	}, nil
 }
 
-// Run runs the node until ctx ends, then finishes what has begun, writes what is due, and closes everything.
-// It returns nil after a clean stop, and otherwise what made the node stop.
+// Run runs the node until ctx is canceled. It then finishes in-flight work, stores the prices that are due,
+// and closes everything. It returns nil after a clean shutdown, or the error that stopped the node.
 func (n *Node) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { n.observer.Run(ctx) })
@@ -181,10 +184,10 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(err, n.shutDown(context.WithoutCancel(ctx)))
 }
 
-// shutDown saves what the parts have left, and closes everything.
+// shutDown persists the components' remaining state and closes everything.
 func (n *Node) shutDown(ctx context.Context) error {
 	n.janitor.savePeers(ctx)
-	_ = n.link.network.Close() // no more messages arrive; closeAll returns the error
+	_ = n.link.network.Close() // stops incoming messages; closeAll reports the error
 	n.signer.step(ctx)         // the last messages may have completed certificates
 	n.keeper.keepWaiting(ctx)
 	n.log.Info("node stopped")
@@ -194,15 +197,15 @@ func (n *Node) shutDown(ctx context.Context) error {
 // Host returns the node's libp2p host.
 func (n *Node) Host() host.Host { return n.link.host }
 
-// Page returns the handler of the page for people.
+// Page returns the status page's handler.
 func (n *Node) Page() http.Handler { return n.page }
 
-// closer closes what a node has opened, the last thing first.
+// closer closes a node's resources in reverse order of opening.
 type closer struct {
 	steps []func() error
 }
 
-// newCloser returns a closer that owns the host of Parts, if there is one.
+// newCloser returns a closer that owns the given host, if it is not nil.
 func newCloser(given *gossip.Host) *closer {
 	c := new(closer)
 	if given != nil {

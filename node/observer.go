@@ -11,11 +11,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/load"
 )
 
-// observer fetches the node's own prices once an attempt, and gossips them as an observation. Each peer
-// gives that to its Engine.ReceiveObservation, and wakes its signer.
+// observer fetches the node's prices once per attempt and gossips them as an observation. Each peer passes
+// the observation to Engine.ReceiveObservation and wakes its signer.
 type observer struct {
 	identity
-	source        Source // a source.Market, unless Parts has another
+	source        Source // a source.Market, unless Parts.Source is set
 	engine        *consensus.Engine
 	engineChanged chan struct{} // wakes the signer
 	gauge         *load.Gauge
@@ -25,7 +25,7 @@ type observer struct {
 	announcer     *announcer
 }
 
-// startPoll is how often a node that has just started counts its peers.
+// startPoll is how often a starting node checks its peer count.
 const startPoll = 100 * time.Millisecond
 
 func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *announcer) *observer {
@@ -42,15 +42,15 @@ func newObserver(self identity, m memory, l *link, source Source, s *syncer, a *
 	}
 }
 
-// Run observes in each attempt until ctx ends.
+// Run makes an observation in each attempt until ctx is canceled.
 func (o *observer) Run(ctx context.Context) {
 	o.waitForPeers(ctx)
 	justStarted := true
 	for ctx.Err() == nil {
-		attempt := o.runningAttempt()
+		attempt := o.currentAttempt()
 		deadline := o.fetchDeadline(attempt)
 		if attempt.Number > 0 || justStarted {
-			o.askForCertificates(ctx, attempt)
+			o.requestCertificates(ctx, attempt)
 		}
 		o.tuner.beginAttempt()
 		fetch := o.observe(ctx, attempt, deadline)
@@ -60,40 +60,41 @@ func (o *observer) Run(ctx context.Context) {
 	}
 }
 
-// waitForPeers lets a node begin as soon as quorum - 1 peers are on the topic, or when the next attempt
-// begins (rule 4.1).
+// waitForPeers blocks until quorum - 1 peers are on the topic, or until the next attempt begins (rule 4.1).
 func (o *observer) waitForPeers(ctx context.Context) {
-	first := o.runningAttempt()
-	for len(o.link.topicPeers()) < o.policy.In(first.Round).Quorum-1 && o.runningAttempt() == first {
+	first := o.currentAttempt()
+	for len(o.link.topicPeers()) < o.policy.In(first.Round).Quorum-1 && o.currentAttempt() == first {
 		if !global.Wait(ctx, startPoll) {
 			return
 		}
 	}
 }
 
-func (o *observer) runningAttempt() consensus.Attempt { return o.policy.AttemptAt(o.now()) }
+func (o *observer) currentAttempt() consensus.Attempt { return o.policy.AttemptAt(o.now()) }
 
-// fetchDeadline ends a fetch at the latest when a quarter of the attempt is left (rule 4.1). It is a time of
-// the process's own clock, because the wall clock may be set.
+// fetchDeadline leaves a quarter of the attempt's remaining time for signing (rule 4.1). The deadline uses
+// the monotonic clock, because the wall clock may be adjusted.
 func (o *observer) fetchDeadline(attempt consensus.Attempt) time.Time {
 	_, end, _ := o.policy.Times(attempt)
 	left := end.Sub(o.now())
 	return time.Now().Add(left * 3 / 4)
 }
 
-// askForCertificates saves work that others have done: at the start of a later attempt each node with open
-// pairs first asks two peers for certificates, for a tenth of the attempt at most (rule 4.1).
-func (o *observer) askForCertificates(ctx context.Context, attempt consensus.Attempt) {
+// requestCertificates avoids repeating work that other nodes have finished. At the start of a later attempt, a
+// node with open pairs first requests the round's certificates from two peers, and waits at most a tenth of
+// the attempt (rule 4.1).
+func (o *observer) requestCertificates(ctx context.Context, attempt consensus.Attempt) {
 	if len(o.engine.ToObserve(attempt)) == 0 {
 		return
 	}
 	start, end, _ := o.policy.Times(attempt)
 	ctx, cancel := context.WithTimeout(ctx, end.Sub(start)/10)
 	defer cancel()
-	o.syncer.fetchRound(ctx, attempt.Round, askAtOnce)
+	o.syncer.fetchRound(ctx, attempt.Round, syncPeers)
 }
 
-// observe fetches the open pairs, and publishes their prices. It returns nil if it asked for none.
+// observe fetches the open pairs and publishes their prices. It returns nil if there was nothing to fetch, or
+// if shutdown interrupted the fetch.
 func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) *fetchResult {
 	began := time.Now()
 	open := o.engine.ToObserve(attempt)
@@ -104,7 +105,7 @@ func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadl
 	o.gauge.AddSince(began)
 
 	fetch := fetchPrices(ctx, o.source, order, deadline)
-	if ctx.Err() != nil && len(fetch.quotes) == 0 { // the node stops: the source is not at fault
+	if ctx.Err() != nil && len(fetch.quotes) == 0 { // shutting down, so don't blame the source
 		return nil
 	}
 	defer o.gauge.AddSince(time.Now())
@@ -113,15 +114,15 @@ func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadl
 	return &fetch
 }
 
-// publish signs the prices of a fetch, and gossips them.
+// publish signs the fetched prices and gossips the observation.
 func (o *observer) publish(ctx context.Context, fetch fetchResult) {
 	quotes := fetch.quotes
 	log := o.log.With("round_time", roundTime(fetch.attempt.Round))
 	signed, err := o.engine.Observe(o.now(), firstArrival(quotes), fetch.attempt, quotes)
 	if err != nil {
-		log.Error("sign observation", "err", err)
+		log.Error("failed to sign observation", "err", err)
 	}
-	if signed == nil { // there is no price, the attempt is over, or this node is no member yet
+	if signed == nil { // no prices, the attempt has ended, or this node isn't a member yet
 		return
 	}
 	global.Notify(o.engineChanged)
@@ -133,14 +134,14 @@ func (o *observer) publish(ctx context.Context, fetch fetchResult) {
 	}
 }
 
-// needsPrices reports whether this node is an observer, or a coming member. A coming member signs nothing,
-// but its checks show in time whether its sources work.
+// needsPrices reports whether this node is an observer in the attempt or a future member. A future member
+// signs nothing, but fetching lets its health checks verify its sources before it joins.
 func (o *observer) needsPrices(attempt consensus.Attempt) bool {
 	isObserver := o.policy.Open() || slices.Contains(o.policy.Observers(attempt), o.Address())
 	return isObserver || o.policy.JoinRound(o.Address(), o.now()) != 0
 }
 
-// firstArrival dates an observation: observedAt is when the first price came (rule 4.1).
+// firstArrival returns the observation's timestamp, which is when the first price arrived (rule 4.1).
 func firstArrival(quotes []price.Quote) (first time.Time) {
 	for i := range quotes {
 		if i == 0 || quotes[i].At.Before(first) {
@@ -150,91 +151,92 @@ func firstArrival(quotes []price.Quote) (first time.Time) {
 	return first
 }
 
-// waitForEnd waits until the clock shows another attempt: the next one, or an earlier one if it is set back.
+// waitForEnd blocks until the current attempt changes. That can be an earlier attempt if the clock is set
+// back.
 func (o *observer) waitForEnd(ctx context.Context, attempt consensus.Attempt) {
 	_, end, _ := o.policy.Times(attempt)
-	for o.runningAttempt() == attempt {
+	for o.currentAttempt() == attempt {
 		left := end.Sub(o.now())
 		pause := min(left, longestWait)
 		due := time.Now().Add(max(0, pause))
 		if !global.Wait(ctx, pause) {
 			return
 		}
-		o.gauge.AddSince(due) // the wait for a CPU
+		o.gauge.AddSince(due) // count scheduling delay as load
 	}
 }
 
-// fetchResult is what one call of Source.Fetch brought.
+// fetchResult is the result of one call to Source.Fetch.
 type fetchResult struct {
-	attempt consensus.Attempt
-	pairs   []price.Pair  // that were asked for, ascending
-	answers []price.Quote // with or without a price; usually ascending
-	quotes  []price.Quote // the answers with a price
-	took    time.Duration
-	err     error
+	attempt   consensus.Attempt
+	pairs     []price.Pair  // the requested pairs, ascending
+	responses []price.Quote // with or without a price; usually ascending
+	quotes    []price.Quote // the responses that have a price
+	took      time.Duration
+	err       error
 }
 
-// fetchPrices returns what the source gives until the deadline.
+// fetchPrices collects the source's responses until the deadline.
 func fetchPrices(ctx context.Context, source Source, order fetchOrder, deadline time.Time) fetchResult {
 	fetching, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	asked := order.asked()
-	answers := make([]price.Quote, 0, len(asked))
+	requested := order.requested()
+	responses := make([]price.Quote, 0, len(requested))
 	began := time.Now()
-	err := source.Fetch(fetching, asked, func(answer price.Quote) { answers = append(answers, answer) })
+	err := source.Fetch(fetching, requested, func(q price.Quote) { responses = append(responses, q) })
 	took := time.Since(began)
-	order.restoreAscending(answers)
+	order.restoreAscending(responses)
 	return fetchResult{
-		attempt: order.attempt,
-		pairs:   order.pairs,
-		answers: answers,
-		quotes:  withPrices(answers),
-		took:    took,
-		err:     err,
+		attempt:   order.attempt,
+		pairs:     order.pairs,
+		responses: responses,
+		quotes:    withPrices(responses),
+		took:      took,
+		err:       err,
 	}
 }
 
-// withPrices returns the answers that have a price.
-func withPrices(answers []price.Quote) []price.Quote {
-	noPrice := func(answer price.Quote) bool { return answer.Price.IsZero() }
-	if !slices.ContainsFunc(answers, noPrice) {
-		return answers
+// withPrices returns the responses that have a price.
+func withPrices(responses []price.Quote) []price.Quote {
+	noPrice := func(q price.Quote) bool { return q.Price.IsZero() }
+	if !slices.ContainsFunc(responses, noPrice) {
+		return responses
 	}
-	return slices.DeleteFunc(slices.Clone(answers), noPrice)
+	return slices.DeleteFunc(slices.Clone(responses), noPrice)
 }
 
-// fetchOrder is the order in which an attempt asks for its pairs, so that no pair is always the last
+// fetchOrder is the order in which an attempt requests its pairs. It varies, so that no pair is always last
 // (rule 4.1).
 type fetchOrder struct {
 	attempt consensus.Attempt
 	pairs   []price.Pair // ascending
-	indexes []int        // into pairs, in the order of asking
+	indexes []int        // indexes into pairs, in request order
 }
 
 func newFetchOrder(attempt consensus.Attempt, pairs []price.Pair) fetchOrder {
 	return fetchOrder{attempt: attempt, pairs: pairs, indexes: attempt.FetchOrder(pairs)}
 }
 
-func (o fetchOrder) asked() []price.Pair {
-	asked := make([]price.Pair, len(o.pairs))
+func (o fetchOrder) requested() []price.Pair {
+	requested := make([]price.Pair, len(o.pairs))
 	for place, i := range o.indexes {
-		asked[place] = o.pairs[i]
+		requested[place] = o.pairs[i]
 	}
-	return asked
+	return requested
 }
 
-// restoreAscending moves answer k to the index of the pair that was asked k-th, if each pair has an answer.
-// Answers that came in another order stay unsorted. That is harmless, because later steps take any order:
-// ascending answers only save 5 % of the CPU time of a round with 1,000 pairs.
-func (o fetchOrder) restoreAscending(answers []price.Quote) {
-	if len(answers) != len(o.indexes) {
+// restoreAscending undoes the request order, if every pair has a response. Responses that arrived out of
+// request order stay unsorted. That is harmless, because later steps accept any order: sorted input only
+// saves 5% of a round's CPU time with 1,000 pairs.
+func (o fetchOrder) restoreAscending(responses []price.Quote) {
+	if len(responses) != len(o.indexes) {
 		return
 	}
 	goal := slices.Clone(o.indexes)
-	for i := range answers {
-		for goal[i] != i { // each swap puts an answer at its goal
+	for i := range responses {
+		for goal[i] != i { // each swap moves one response to its final position
 			k := goal[i]
-			answers[i], answers[k] = answers[k], answers[i]
+			responses[i], responses[k] = responses[k], responses[i]
 			goal[i], goal[k] = goal[k], goal[i]
 		}
 	}

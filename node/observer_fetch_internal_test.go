@@ -43,7 +43,7 @@ func TestFetchOrder(t *testing.T) {
 		})
 		var got []price.Pair
 		fetch := fetchPrices(t.Context(), source, newFetchOrder(attempt, pairs), time.Now().Add(time.Hour))
-		for _, answer := range fetch.answers {
+		for _, answer := range fetch.responses {
 			got = append(got, answer.Pair)
 		}
 		if name != "as asked" {

@@ -24,27 +24,26 @@ var (
 	_ api.SeriesNode = (*Node)(nil)
 )
 
-// Policy returns the settings that decide about prices. Its fields Roster and Quorum are those of the running
-// round.
+// Policy returns the node's consensus policy, with Roster and Quorum set for the current round.
 func (n *Node) Policy() consensus.Policy {
-	term := n.runningTerm()
+	term := n.currentTerm()
 	policy := n.policy
 	policy.Roster = term.Members
 	policy.Quorum = term.Quorum
 	return policy
 }
 
-// Feed returns what /v1/stream sends.
+// Feed returns the event feed behind /v1/stream.
 func (n *Node) Feed() *api.Feed { return n.feed }
 
 // Recorded reports whether the node's source replays recorded prices.
 func (n *Node) Recorded() bool { return n.lastFetch.isReplay() }
 
-// Pairs returns the pairs in the order of GP_PAIRS. The caller must not change the list.
+// Pairs returns the pairs in GP_PAIRS order. The caller must not modify the slice.
 func (n *Node) Pairs() []price.Pair { return n.listedPairs }
 
-// listPairs returns the pairs of the settings as an order lists them, and then those that it lacks. A nil
-// order is that of GP_PAIRS.
+// listPairs returns the configured pairs in the given order, followed by any that order omits. A nil order
+// means the order of GP_PAIRS.
 func listPairs(cfg config.Config, order []price.Pair) []price.Pair {
 	if order == nil {
 		order = cfg.PairOrder()
@@ -58,45 +57,46 @@ func listPairs(cfg config.Config, order []price.Pair) []price.Pair {
 	return listed
 }
 
-// MadeUp reports whether the node's source invents the prices of a pair.
-func (n *Node) MadeUp(pair price.Pair) bool { return n.lastFetch.isMadeUp(pair) }
+// MadeUp reports whether the node's source generates synthetic prices for a pair.
+func (n *Node) MadeUp(pair price.Pair) bool { return n.lastFetch.isSynthetic(pair) }
 
-// Series returns the stored prices of the node's network.
+// Series returns the time series of the network's stored prices.
 func (n *Node) Series() *store.Series { return n.series }
 
-// Network returns what the node knows of the members of its network.
+// Network returns the node's view of its network.
 func (n *Node) Network() members.Network { return n.link.survey() }
 
-// Latest returns the present price of a pair, from memory. An empty pair stands for the first of GP_PAIRS
-// by the alphabet. Errors wrap api.ErrNotFound.
+// Latest returns a pair's current price from memory. An empty pair means the alphabetically first pair in
+// GP_PAIRS. Errors wrap api.ErrNotFound.
 func (n *Node) Latest(pair price.Pair) (history.Latest, error) {
 	if pair == "" {
 		pair = n.policy.Pairs[0]
 	}
 	latest, ok := n.history.Latest(pair, n.now())
 	if !ok {
-		return latest, fmt.Errorf("%w: this node has no price of %s yet", api.ErrNotFound, pair)
+		return latest, fmt.Errorf("%w: this node has no price for %s yet", api.ErrNotFound, pair)
 	}
 	return latest, nil
 }
 
-// StoredPrices returns a page of the price store.
+// StoredPrices returns one page of rows from the database.
 func (n *Node) StoredPrices(ctx context.Context, q store.Query) (store.Page, error) {
 	q.Network = n.cfg.Network
 	return n.prices.List(ctx, q)
 }
 
-// storePatience is how long Price waits for the store if the journal can answer instead.
-const storePatience = 2 * time.Second
+// fallbackTimeout is how long Price waits for the database when it can fall back to the journal.
+const fallbackTimeout = 2 * time.Second
 
-// Price returns one price from the price store. A recent price comes from the journal if the store lacks it
-// or does not answer. Errors wrap api.ErrNotFound.
+// Price looks up a price by ID in the database. For a recent price, it falls back to the journal if the
+// database doesn't have the row or doesn't respond. If neither has the price, the error wraps
+// api.ErrNotFound.
 func (n *Node) Price(ctx context.Context, id signing.Digest) (row consensus.Row, stored bool, err error) {
 	recent := n.history.Rounds(nil, history.Query{ID: id[:], Limit: 1}, n.now())
 	storeCtx := ctx
 	if len(recent) > 0 {
 		var cancel context.CancelFunc
-		storeCtx, cancel = context.WithTimeout(ctx, storePatience)
+		storeCtx, cancel = context.WithTimeout(ctx, fallbackTimeout)
 		defer cancel()
 	}
 	inStore, err := n.prices.Price(storeCtx, id)
@@ -111,16 +111,16 @@ func (n *Node) Price(ctx context.Context, id signing.Digest) (row consensus.Row,
 		err = errors.Join(err, journalErr)
 	}
 	if err == nil {
-		err = fmt.Errorf("%w: neither the price store nor this node has %s", api.ErrNotFound, id)
+		err = fmt.Errorf("%w: price %s is neither in the database nor in this node's recent rounds", api.ErrNotFound, id)
 	}
 	return consensus.Row{}, false, err
 }
 
-// priceInJournal returns the row of a price, or nil.
+// priceInJournal builds a price's row from the journal. It returns nil if the journal doesn't have the price.
 func (n *Node) priceInJournal(
 	ctx context.Context, round consensus.Round, id signing.Digest,
 ) (*consensus.Row, error) {
-	certificates, err := n.journal.Certificates(ctx, round, round, maxRivals)
+	certificates, err := n.journal.Certificates(ctx, round, round, maxPerRound)
 	if err != nil {
 		return nil, err
 	}
@@ -134,8 +134,8 @@ func (n *Node) priceInJournal(
 	return nil, nil
 }
 
-// Rounds returns rounds from memory, the newest first. An older round comes from the journal, if the query
-// names it by its time or by the whole id of a price. Memory answers even if ctx has ended.
+// Rounds returns recent rounds from memory, newest first. If the query selects an older round by time or by a
+// full price ID, that round is read from the journal. Lookups in memory succeed even if ctx is canceled.
 func (n *Node) Rounds(ctx context.Context, q history.Query) ([]history.Round, error) {
 	rounds := n.history.Rounds(n.engine.Attempts(), q, n.now())
 	if len(rounds) > 0 {
@@ -155,11 +155,11 @@ func (n *Node) Rounds(ctx context.Context, q history.Query) ([]history.Round, er
 }
 
 func (n *Node) roundInJournal(ctx context.Context, round consensus.Round) ([]history.Round, error) {
-	list, err := n.journal.Certificates(ctx, round, round, maxRivals)
+	list, err := n.journal.Certificates(ctx, round, round, maxPerRound)
 	if err != nil || len(list) == 0 {
 		return nil, err
 	}
-	then := n.policy // with a roster file it ignores the two fields
+	then := n.policy // a policy with a roster file ignores the two fields set below
 	then.Roster = list[0].Term.Roster
 	then.Quorum = list[0].Term.Quorum
 	var certificates []*consensus.Certificate
@@ -171,18 +171,19 @@ func (n *Node) roundInJournal(ctx context.Context, round consensus.Round) ([]his
 	return history.FromCertificates(then, certificates, stored, n.now()), nil
 }
 
-// PriceAt returns the stored price of the newest round that began at or before a time. Rows that lack the
-// quorum of their round are passed over. If the node can't know who counted then, it says so instead of
-// giving an older price. Errors wrap api.ErrNotFound.
+// PriceAt returns the stored price for the newest round that began at or before at. It skips rows that
+// weren't signed by their round's quorum. If the node can't tell who the members were for a newer row, it
+// returns an error instead of an older price. If there is no price to return, the error wraps
+// api.ErrNotFound.
 func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
 	signatures := consensus.NewVerifier(func(signing.Address) bool { return true }, 0)
-	var undecided []consensus.Row // by signers who may have been members; at most maxRivals
+	var undecided []consensus.Row // rows whose signers may have been members; at most maxPerRound
 	for row, err := range n.rowsUntil(ctx, pair, at) {
 		if err != nil {
 			return consensus.Row{}, err
 		}
 		if !n.namesQuorum(&row) {
-			if n.mayBeOfUnknownMembers(row.Round()) && len(undecided) < maxRivals {
+			if n.predatesKnownMembers(row.Round()) && len(undecided) < maxPerRound {
 				undecided = append(undecided, row)
 			}
 			continue
@@ -198,18 +199,18 @@ func (n *Node) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (cons
 		return row, nil
 	}
 	return consensus.Row{}, fmt.Errorf(
-		"%w: the price store has no older price of %s by members that this node knows", api.ErrNotFound, pair)
+		"%w: no %s price signed by known members at or before that time", api.ErrNotFound, pair)
 }
 
-// rowsUntil yields the rows of the rounds that began at or before a time, the newest first, of two pages.
-// If entries can't be read, it ends with an error that says so.
+// rowsUntil yields up to two pages of rows for rounds that began at or before at, newest first. If it skipped
+// unreadable rows, it ends with an error that counts them.
 func (n *Node) rowsUntil(ctx context.Context, pair price.Pair, at time.Time) iter.Seq2[consensus.Row, error] {
 	nextSecond := at.Truncate(time.Second).Add(time.Second)
 	query := store.Query{Network: n.cfg.Network, Pair: pair, Until: nextSecond}
 	return func(yield func(consensus.Row, error) bool) {
-		// The second page is larger: the first may be full of false rows.
+		// The second page is larger, because the first may be full of invalid rows.
 		unreadable := 0
-		for _, limit := range []int{maxRivals, store.MaxRows} {
+		for _, limit := range []int{maxPerRound, store.MaxRows} {
 			query.Limit = limit
 			page, err := n.prices.List(ctx, query)
 			if err != nil {
@@ -228,26 +229,27 @@ func (n *Node) rowsUntil(ctx context.Context, pair price.Pair, at time.Time) ite
 			query.Below = page.Next
 		}
 		if unreadable > 0 {
-			yield(consensus.Row{}, fmt.Errorf("%w: no older price of %s was found, but %d entries can't be read",
-				api.ErrNotFound, pair, unreadable))
+			yield(consensus.Row{}, fmt.Errorf("%w: no %s price at or before that time (skipped %s)",
+				api.ErrNotFound, pair, global.Plural(unreadable, "unreadable row")))
 		}
 	}
 }
 
-// namesQuorum reports whether a row names a quorum of its round. It verifies no signature, so rows of
-// strangers cost next to nothing.
+// namesQuorum reports whether a row's claimed signers form a quorum for its round. It doesn't verify
+// signatures, so rows from non-members are cheap to reject.
 func (n *Node) namesQuorum(row *consensus.Row) bool {
 	return consensus.HasQuorum(row.SignData, n.policy.In(row.Round())) || n.earlier.NameQuorum(row)
 }
 
-// mayBeOfUnknownMembers reports whether a round exists, but is too old for the node to know its members.
-func (n *Node) mayBeOfUnknownMembers(round consensus.Round) bool {
+// predatesKnownMembers reports whether round is a valid round that is too old for the node to know its
+// members.
+func (n *Node) predatesKnownMembers(round consensus.Round) bool {
 	_, _, exists := n.policy.Times(consensus.Attempt{Round: round})
 	return exists && n.earlier.Unknown(round)
 }
 
 func unknownMembersError(row *consensus.Row) error {
-	return fmt.Errorf("%w: the price of %s at %s is not by a quorum that this node knows; if the members have "+
-		"changed, give GP_SIGNERS a roster with dates",
+	return fmt.Errorf("%w: the %s price at %s was not signed by a quorum of known members; if the members have "+
+		"changed, set GP_SIGNERS to a roster file with dates",
 		api.ErrNotFound, row.Pair, global.RFC3339(row.RoundTime.Time))
 }

@@ -95,7 +95,7 @@ func TestPriceAtBehindUnreadableEntry(t *testing.T) {
 	n.cfg.Network = "write"
 	n.policy = network.Policy
 	_, err = n.PriceAt(t.Context(), "ETH-USD", writeRound.Start())
-	if err == nil || !strings.Contains(err.Error(), "1 entries can't be read") {
+	if err == nil || !strings.Contains(err.Error(), "skipped 1 unreadable row)") {
 		t.Errorf("PriceAt = %v", err)
 	}
 }

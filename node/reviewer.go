@@ -15,9 +15,9 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
-// reviewer makes the journal agree with the roster, at the start and after each new file. A node that got the
-// file late has certificates without the quorum of their rounds. It shelves them, and asks its peers
-// (rule 9.5).
+// reviewer reconciles the journal with the roster, at startup and whenever the roster file changes. A node
+// that received a roster change late may have certificates that fall short of their round's quorum. The
+// reviewer shelves those, and has the syncer fetch replacements (rule 9.5).
 type reviewer struct {
 	identity
 	memory
@@ -27,9 +27,9 @@ type reviewer struct {
 }
 
 const (
-	// shelveBatch is about how many certificates one transaction shelves.
+	// shelveBatch is the number of rounds whose certificates are shelved in one transaction.
 	shelveBatch = 64
-	// reviewRetry is the pause after a review failed.
+	// reviewRetry is the delay before retrying a failed review.
 	reviewRetry = time.Minute
 )
 
@@ -37,31 +37,31 @@ func newReviewer(self identity, m memory, journal *store.Journal, k *keeper, s *
 	return &reviewer{identity: self, memory: m, journal: journal, keeper: k, syncer: s}
 }
 
-// Run reviews the journal at once, and whenever it is woken, until ctx ends.
+// Run reviews the journal at startup and whenever it is woken, until ctx is canceled.
 func (r *reviewer) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := errors.Join(r.shelveWithoutQuorum(ctx), r.restoreWithQuorum(ctx))
 		if err != nil && ctx.Err() == nil {
-			r.log.Warn("compare the journal with the roster", "err", err)
+			r.log.Warn("failed to reconcile journal with roster", "err", err)
 			global.Wait(ctx, reviewRetry)
 			continue
 		}
 		if r.policy.Members().Dated() {
-			r.syncer.askSoon()
+			r.syncer.syncSoon()
 		}
 		select {
 		case <-ctx.Done():
-		case <-r.mustReview:
+		case <-r.rosterChanged:
 		}
 	}
 }
 
-// shelveWithoutQuorum shelves the certificates that lack the quorum of their rounds.
+// shelveWithoutQuorum shelves the certificates that fall short of their round's quorum.
 func (r *reviewer) shelveWithoutQuorum(ctx context.Context) error {
-	if !r.policy.Members().Dated() { // nothing would fail, so spare the reads
+	if !r.policy.Members().Dated() { // no certificate could fail, so skip the reads
 		return nil
 	}
-	rounds, err := r.doubtfulRounds(ctx)
+	rounds, err := r.suspectRounds(ctx)
 	if err != nil {
 		return err
 	}
@@ -77,9 +77,9 @@ func (r *reviewer) shelveWithoutQuorum(ctx context.Context) error {
 	return nil
 }
 
-// doubtfulRounds returns the rounds with certificates that were kept by another roster, ascending. Normally
-// there are none, and no certificate is read.
-func (r *reviewer) doubtfulRounds(ctx context.Context) ([]consensus.Round, error) {
+// suspectRounds returns, in ascending order, the rounds with certificates that were accepted under a
+// different roster. It reads only the index, and normally finds none.
+func (r *reviewer) suspectRounds(ctx context.Context) ([]consensus.Round, error) {
 	entries, err := r.journal.Index(ctx, 0, math.MaxInt64)
 	if err != nil {
 		return nil, err
@@ -96,8 +96,8 @@ func (r *reviewer) doubtfulRounds(ctx context.Context) ([]consensus.Round, error
 func (r *reviewer) findWithoutQuorum(
 	ctx context.Context, rounds []consensus.Round,
 ) (failing []*consensus.Certificate, err error) {
-	// A round has at most one certificate for each pair. maxRivals is room for pairs of an earlier GP_PAIRS.
-	limit := len(r.policy.Pairs) + maxRivals
+	// A round has at most one certificate per pair. maxPerRound allows for pairs since removed from GP_PAIRS.
+	limit := len(r.policy.Pairs) + maxPerRound
 	for _, round := range rounds {
 		list, err := r.journal.Certificates(ctx, round, round, limit)
 		if err != nil {
@@ -116,22 +116,24 @@ func (r *reviewer) shelve(ctx context.Context, failing []*consensus.Certificate)
 	if len(failing) == 0 {
 		return nil
 	}
-	// Memory comes first: once the journal lacks them, the syncer may bring others with the same roots.
+	// Update memory first. Once the certificates leave the journal, the syncer may fetch replacements with the
+	// same roots.
 	r.history.Forget(failing)
 	var roots []signing.Digest
 	for _, c := range failing {
 		r.engine.Forget(c)
 		roots = append(roots, c.Root)
 	}
-	if err := r.journal.Shelve(ctx, r.runningRound(), roots); err != nil {
+	if err := r.journal.Shelve(ctx, r.currentRound(), roots); err != nil {
 		return err
 	}
-	log := logOfRounds(r.log, failing, roundOfCertificate)
-	log.Info("certificates shelved: by this roster they lack their quorum", "certificates", len(roots))
+	log := logWithRounds(r.log, failing, roundOfCertificate)
+	log.Info("certificates shelved after roster change", "certificates", len(roots))
 	return nil
 }
 
-// restoreWithQuorum restores shelved certificates that have their quorum again: a wrong file was corrected.
+// restoreWithQuorum restores shelved certificates that have a quorum again, which happens when a wrong roster
+// file is corrected.
 func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 	var from int64
 	for {
@@ -143,7 +145,7 @@ func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 			return !consensus.HasQuorum(c.Attestations, r.policy.In(c.Round))
 		})
 		for _, c := range withQuorum {
-			c.Pairs = slices.DeleteFunc(c.Pairs, r.isForeignPair)
+			c.Pairs = slices.DeleteFunc(c.Pairs, r.isUnconfiguredPair)
 		}
 		if _, err := r.keeper.keepFetched(ctx, withQuorum); err != nil {
 			return err
@@ -152,4 +154,6 @@ func (r *reviewer) restoreWithQuorum(ctx context.Context) error {
 	}
 }
 
-func (r *reviewer) isForeignPair(pair price.Pair) bool { return !slices.Contains(r.policy.Pairs, pair) }
+func (r *reviewer) isUnconfiguredPair(pair price.Pair) bool {
+	return !slices.Contains(r.policy.Pairs, pair)
+}

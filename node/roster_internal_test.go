@@ -93,7 +93,7 @@ func TestRosterComesDuringWrite(t *testing.T) {
 	k.announcer.emit = func(Event) { k.policy.Dated = raised }
 	k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
 	k.keepWaiting(t.Context())
-	if len(k.mustReview) == 0 {
+	if len(k.rosterChanged) == 0 {
 		t.Error("the reviewer is not woken")
 	}
 

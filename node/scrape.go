@@ -12,23 +12,24 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// readings are metrics whose values are computed at each scrape. They wait for no disk and no network.
-type readings func(scrape)
+// collectorFunc is a collector whose metrics are computed at scrape time. It must not block on disk or
+// network I/O.
+type collectorFunc func(scrape)
 
 // Describe implements prometheus.Collector.
-func (r readings) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(r, out) }
+func (r collectorFunc) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(r, out) }
 
 // Collect implements prometheus.Collector.
-func (r readings) Collect(out chan<- prometheus.Metric) { r(scrape{out: out}) }
+func (r collectorFunc) Collect(out chan<- prometheus.Metric) { r(scrape{out: out}) }
 
-// scrape takes the values of one scrape.
+// scrape receives the values of one scrape.
 type scrape struct {
 	out         chan<- prometheus.Metric
 	labelNames  []string
 	labelValues []string
 }
 
-// with returns a scrape whose values get one more label.
+// with returns a scrape that adds a label to every value.
 func (s scrape) with(label, value string) scrape {
 	return scrape{
 		out:         s.out,
@@ -50,28 +51,28 @@ func (s scrape) add(kind prometheus.ValueType, name string, value float64, help 
 	s.out <- prometheus.MustNewConstMetric(description, kind, value, s.labelValues...)
 }
 
-// checkReadings returns the results of the checks of a gossip node or a bootstrap node.
-func checkReadings(board *health.Board) readings {
+// checkCollector exports the health check states of a gossip node or bootstrap node.
+func checkCollector(board *health.Board) collectorFunc {
 	values := map[health.State]float64{health.OK: 0, health.Warning: 1, health.Failing: 2}
 	return func(s scrape) {
 		for _, check := range board.Checks() {
 			s.with("name", check.Name).gauge("check", values[check.State],
-				"How a check of the node on itself ended: 0 is ok, 1 a warning, 2 failing (docs/checks.md).")
+				"State of each health check: 0 ok, 1 warning, 2 failing (docs/reference/checks.md).")
 		}
 	}
 }
 
-func (n *Node) registerReadings() {
+func (n *Node) registerCollectors() {
 	n.metrics.MustRegister(
-		readings(n.metrics.readLastRounds),
-		readings(n.metrics.readMissedRounds),
-		readings(n.metrics.readStart),
-		readings(n.readSettings),
-		readings(n.readTraffic),
-		readings(n.readReadiness),
-		readings(n.readOutbox),
-		readings(n.readSources),
-		readings(n.readMembers),
+		collectorFunc(n.metrics.readLastRounds),
+		collectorFunc(n.metrics.readMissedRounds),
+		collectorFunc(n.metrics.readStart),
+		collectorFunc(n.readSettings),
+		collectorFunc(n.readTraffic),
+		collectorFunc(n.readReadiness),
+		collectorFunc(n.readOutbox),
+		collectorFunc(n.readSources),
+		collectorFunc(n.readMembers),
 	)
 }
 
@@ -80,8 +81,8 @@ func (m *metrics) readLastRounds(s scrape) {
 	defer m.mu.Unlock()
 	for series, round := range m.lastRounds {
 		s.with("pair", series.pair).with("step", series.step).gauge("last_round_timestamp_seconds", float64(round),
-			"Start of the last round of which this node fetched a price, had a certificate, and knew the row to "+
-				"be stored, or that needed none (GP_DEVIATIONTHRESHOLD); the node's start while there is none.")
+			"Start of the latest round in which a pair was fetched, verified (signed by a quorum) or stored. "+
+				"Rounds that needed no update (GP_DEVIATIONTHRESHOLD) count too. Initially the node's start time.")
 	}
 }
 
@@ -90,7 +91,7 @@ func (m *metrics) readMissedRounds(s scrape) {
 	defer m.mu.Unlock()
 	for pair, missed := range m.missed {
 		s.with("pair", pair).counter("rounds_missed_total", float64(missed.total(m.now())),
-			"Rounds that ended without a certified price on this node, though they needed one "+
+			"Rounds that ended without a signed price on this node, excluding rounds that needed no update "+
 				"(GP_DEVIATIONTHRESHOLD).")
 	}
 }
@@ -98,21 +99,21 @@ func (m *metrics) readMissedRounds(s scrape) {
 // readStart maps an instance to its member, so that NodeDown can inhibit MemberSilent.
 func (m *metrics) readStart(s scrape) {
 	s.with("member", m.memberLabel(m.self)).gauge("start_timestamp_seconds", float64(m.started.Unix()),
-		"When this node started. The label says which member it is.")
+		"Start time of this node. The label identifies the member.")
 }
 
-// readSettings gives alerts the settings to compare with.
+// readSettings exports the settings that alert rules use as thresholds.
 func (n *Node) readSettings(s scrape) {
 	s.gauge("round_seconds", n.cfg.FetchPriceInterval.Seconds(),
-		"Length of a round (GP_FETCHPRICEINTERVAL).")
+		"Round length (GP_FETCHPRICEINTERVAL).")
 	s.gauge("settle_seconds", n.cfg.SettlePeriod.Seconds(),
-		"From the last signature to the row (GP_SETTLEPERIOD).")
+		"Delay between a price's last signature and its database write (GP_SETTLEPERIOD).")
 	s.gauge("flush_seconds", n.cfg.FlushInterval.Seconds(),
-		"Length of a flush window (GP_FLUSHINTERVAL).")
+		"Interval between database writes (GP_FLUSHINTERVAL).")
 	s.gauge("clock_skew_seconds", n.cfg.ClockSkew.Seconds(),
-		"How far apart the clocks of nodes may be (GP_CLOCKSKEW).")
-	s.gauge("roster_members", float64(len(n.runningTerm().Members)),
-		"Members of the running round (GP_SIGNERS); 0: the network is open.")
+		"Maximum allowed clock difference between nodes (GP_CLOCKSKEW).")
+	s.gauge("roster_members", float64(len(n.currentTerm().Members)),
+		"Members in the current round (GP_SIGNERS), or 0 in an open network.")
 }
 
 func (n *Node) readTraffic(s scrape) {
@@ -120,27 +121,27 @@ func (n *Node) readTraffic(s scrape) {
 	counts := network.Counts()
 	for cause, count := range counts.Causes() {
 		s.with("cause", cause).counter("messages_total", float64(count),
-			"What became of the messages that peers sent.")
+			"Messages received from peers, by outcome.")
 	}
 	s.counter("messages_unsent_total", float64(counts.Outbound),
-		"Sendings given up: the queue to a peer was full.")
+		"Outbound messages dropped because a peer's queue was full.")
 	s.counter("peers_cut_total", float64(counts.Banned),
-		"Bans of peers, for flooding or invalid messages.")
+		"Peers banned for flooding or invalid messages.")
 	s.gauge("peer_score_lowest", network.LowestScore(),
-		"The lowest score of a peer: 0 is good, at -5 it is banned.")
+		"Lowest peer score. 0 is normal, and a peer is banned at -5.")
 	s.gauge("peers", float64(len(n.link.topicPeers())),
-		"Connected peers that take part in the topics.")
+		"Connected peers that subscribe to the gossip topics.")
 	for topic, count := range network.Meshes() {
 		s.with("topic", path.Base(topic)).gauge("mesh_peers", float64(count),
-			"Peers to which messages of a topic are passed on at once.")
+			"Peers in each topic's mesh, which receive its messages directly.")
 	}
 }
 
 func (n *Node) readReadiness(s scrape) {
 	s.gauge("roster_grace", oneIf(n.InRosterGrace()),
-		"1 in the first hour after this node left the network, or missed a change of the roster.")
+		"1 during the first hour after this node left the network or missed a roster change.")
 	s.gauge("ready", oneIf(len(n.Ready()) == 0),
-		"1 while /readyz says so: prices can reach quorum and get stored.")
+		"1 if no health check is failing, as reported by /readyz.")
 }
 
 func (n *Node) readOutbox(s scrape) {
@@ -150,16 +151,16 @@ func (n *Node) readOutbox(s scrape) {
 		age = max(0, n.now().Sub(oldest))
 	}
 	s.gauge("outbox_certificates", float64(writing.Backlog.Waiting),
-		"Prices that this node has not seen stored.")
+		"Pending prices: signed, but not yet seen in the database by this node.")
 	s.gauge("outbox_oldest_seconds", age.Seconds(),
-		"Age of the oldest price that is not known to be there; 0: none.")
+		"Age of the oldest price that is not known to be stored, or 0 if there is none.")
 	s.gauge("false_rows", float64(len(writing.False)),
-		"False rows that this node last found in the price store.")
+		"Invalid rows that this node has found in the database.")
 }
 
 func (n *Node) readSources(s scrape) {
 	s.counter("disagreements_total", float64(n.history.Own().Disagreements),
-		"Prices that this node saw too far from the answer.")
+		"Prices observed by this node that were more than GP_MAXDEVIATION from the median.")
 	states := map[string]history.SourceState{}
 	for _, state := range n.history.Sources() {
 		states[state.Source] = state
@@ -168,13 +169,13 @@ func (n *Node) readSources(s scrape) {
 		state := states[name]
 		of := s.with("source", name)
 		of.gauge("source_distance_ratio", float64(state.Distance)/1e6, // from ppm
-			"How far a source was from the median of the others in the last round, for the worst pair.")
+			"Relative distance of a source from the other sources' median in the last round, for its worst pair.")
 		of.gauge("source_bad_rounds", float64(state.Rounds),
-			"Rounds in a row in which a source gave no price of a pair, or one far from the others.")
+			"Consecutive rounds in which a source returned no price, or an outlier, for a pair.")
 		of.gauge("source_frozen", oneIf(state.Frozen != ""),
-			"1 if a price of a source has not moved for an hour and six rounds.")
+			"1 if one of a source's prices has not changed for at least an hour and at least six rounds.")
 		of.gauge("source_silent", oneIf(n.metrics.isSilent(name)),
-			"1 if all requests to a source failed in the last round in which it was asked.")
+			"1 if every request to a source failed in the last round in which it was queried.")
 	}
 }
 
@@ -192,7 +193,7 @@ func (n *Node) readMembers(s scrape) {
 		offset = float64(*network.Clock.Offset) / 1000 // from milliseconds
 	}
 	s.gauge("clock_offset_seconds", offset,
-		"This node's clock less the median of the others'; 0 while too few are heard of.")
+		"This node's clock minus the median of the other members' clocks, or 0 if too few are online.")
 
 	problems := map[members.Kind]float64{}
 	for _, problem := range network.Problems {
@@ -200,7 +201,7 @@ func (n *Node) readMembers(s scrape) {
 	}
 	for _, kind := range members.Kinds() {
 		s.with("kind", string(kind)).gauge("findings", problems[kind],
-			"What is wrong with the network, as this node sees it.")
+			"Network problems that this node currently sees, by kind.")
 	}
 
 	known := map[string]float64{}
@@ -214,6 +215,6 @@ func (n *Node) readMembers(s scrape) {
 	}
 	for label := range known {
 		s.with("member", label).gauge("member_silent", known[label]-alive[label],
-			"Members that are not heard of.")
+			"1 if a member's status heartbeats aren't arriving. For member=\"all\", the number of such members.")
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// Serve runs a gossip node, or a bootstrap node if the settings say so, with its HTTP server until ctx ends.
-// The server answers from before the node starts until after it has stopped. Serve returns nil after a clean
-// stop.
+// Serve runs a gossip node, or a bootstrap node if cfg.Bootstrap is set, along with its HTTP server, until
+// ctx is canceled. The server starts before the node and stops after it. Serve returns nil after a clean
+// shutdown.
 func Serve(ctx context.Context, cfg config.Config, parts Parts, version string) error {
-	parts.Log.Info("settings in force", cfg.LogAttr())
+	parts.Log.Info("settings loaded", cfg.LogAttr())
 	server, err := api.Listen(ctx, api.Options{
 		Addr:        cfg.APIAddr,
 		Version:     version,
@@ -31,7 +31,7 @@ func Serve(ctx context.Context, cfg config.Config, parts Parts, version string) 
 		parts.Log.Info("metrics server started", "metrics_addr", server.MetricsAddr())
 	}
 
-	// When the node or the server ends, it stops the other.
+	// If either the node or the server exits, stop the other.
 	nodeCtx, stopNode := context.WithCancel(ctx)
 	serverCtx, stopServer := context.WithCancel(context.WithoutCancel(ctx))
 	var both errgroup.Group
@@ -60,7 +60,7 @@ func runNode(ctx context.Context, cfg config.Config, parts Parts, server *api.Se
 		n, err = New(ctx, cfg, parts)
 	}
 	if err != nil && ctx.Err() != nil {
-		return nil //nolint:nilerr // the node was stopped while it started, and has closed what it had opened
+		return nil //nolint:nilerr // canceled during startup; the constructor has already cleaned up
 	}
 	if err != nil {
 		return err

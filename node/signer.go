@@ -15,15 +15,15 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// signer drives the engine. It gossips the reports that the engine proposes and the attestations that it
-// co-signs, and gives complete certificates to the keeper. It never waits for a disk.
+// signer drives the consensus engine. It gossips the engine's reports and attestations, and hands completed
+// certificates to the keeper. It never blocks on the disk.
 //
-// Messages of peers don't pass through it: gossip calls Engine.ReceiveObservation, ReceiveReport and
-// ReceiveAttestation as the validators of their topics, and each accepted message wakes the signer.
+// Incoming messages bypass the signer. Gossip calls Engine.ReceiveObservation, ReceiveReport and
+// ReceiveAttestation as topic validators, and each accepted message wakes the signer.
 type signer struct {
 	identity
 	engine        *consensus.Engine
-	engineChanged <-chan struct{} // the node has observed, or a peer's message has reached the engine
+	engineChanged <-chan struct{} // signaled after this node's observation and after each accepted message
 	gauge         *load.Gauge
 	copies        *copies.Gate
 	link          *link
@@ -44,7 +44,7 @@ func newSigner(self identity, m memory, l *link, k *keeper, a *announcer) *signe
 	}
 }
 
-// Run steps the engine after each change, and at the times that the engine names, until ctx ends.
+// Run steps the engine after each change and at each deadline that the engine sets, until ctx is canceled.
 func (s *signer) Run(ctx context.Context) {
 	defer s.copies.Close()
 	for ctx.Err() == nil {
@@ -58,14 +58,14 @@ func (s *signer) Run(ctx context.Context) {
 	}
 }
 
-// step carries out what the engine decides. It returns how long the engine is idle if no message comes.
+// step advances the engine and acts on its output. It returns how long to sleep if no message arrives.
 func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	defer s.gauge.AddSince(time.Now())
 	now := s.now()
-	writable := s.keeper.err() == nil // its journal takes certificates (rule 4.10)
+	writable := s.keeper.err() == nil // co-sign only while the journal is writable (rule 4.10)
 	step, err := s.engine.Step(now, writable)
 	if err != nil {
-		s.log.Error("sign", "round_time", roundTime(s.policy.RoundAt(now)), "err", err)
+		s.log.Error("failed to sign", "round_time", roundTime(s.policy.RoundAt(now)), "err", err)
 	}
 	for _, report := range step.Reports {
 		s.link.publish(ctx, reportMessage, report)
@@ -84,7 +84,7 @@ func (s *signer) step(ctx context.Context) (idle time.Duration) {
 	return min(step.Next.Sub(now), longestWait)
 }
 
-// messageKind is a kind of gossiped message. Each kind has a topic.
+// messageKind is a type of gossip message. Each type has its own topic.
 type messageKind string
 
 const (
@@ -96,18 +96,18 @@ const (
 
 func (k messageKind) topic(network string) string { return global.Topic(network, string(k)+"s") }
 
-// Budgets count with these sizes of honest messages.
+// Sizes of honest messages, used to compute rate limits.
 const (
 	attestationBytes        = 256
 	heartbeatBytes          = 2 << 10
 	heartbeatBytesPerMember = 2
 )
 
-// roundTopics returns the topics of a round. Their messages go to the engine, and wake the signer.
+// roundTopics returns the consensus topics. Their messages go to the engine and wake the signer.
 func roundTopics(self identity, m memory) []gossip.TopicConfig {
 	deliverTo := func(receive func(time.Time, []byte) error) gossip.Validator {
 		return func(data []byte) error {
-			passOn := m.copies.Admit()
+			shouldForward := m.copies.Admit()
 			began := time.Now()
 			err := receive(self.now(), data)
 			m.gauge.AddSince(began)
@@ -115,15 +115,15 @@ func roundTopics(self identity, m memory) []gossip.TopicConfig {
 				return blameSender(err)
 			}
 			global.Notify(m.engineChanged)
-			if !passOn() {
+			if !shouldForward() {
 				return gossip.ErrNoRelay
 			}
 			return nil
 		}
 	}
-	// Rule 4.3: in an attempt an honest peer sends at most one observation an observer, one report a
-	// proposer, and one attestation for each proposer and signer: that is its budget in messages; in bytes it
-	// is twice the longest report held for each observer.
+	// Rule 4.3: in each attempt, an honest peer sends at most one observation per observer, one report per
+	// proposer, and one attestation per proposer and signer. That is its message budget. Its byte budget is
+	// twice the longest report held, for each observer.
 	onePerObserver := func() gossip.Limit {
 		return attemptBudget(&self.policy, self.policy.MostObservers(), m.engine.ReportSize())
 	}
@@ -153,8 +153,8 @@ func roundTopics(self identity, m memory) []gossip.TopicConfig {
 	}
 }
 
-// attemptBudget allows a peer so many messages of a size in each attempt. Clocks differ, so the messages of
-// several attempts may come at once.
+// attemptBudget returns a per-peer limit of the given number and size of messages per attempt. The burst
+// covers several attempts, because clock skew can make their messages overlap.
 func attemptBudget(policy *consensus.Policy, messages, size int) gossip.Limit {
 	attempt := min(consensus.AttemptLength, policy.Interval)
 	skewedAttempts := int((2*policy.ClockSkew + attempt - 1) / attempt) // rounded up
@@ -166,14 +166,15 @@ func attemptBudget(policy *consensus.Policy, messages, size int) gossip.Limit {
 	}
 }
 
-// heartbeatTopic returns the topic of heartbeats. They tell how the members are, and what they have stored.
+// heartbeatTopic returns the topic for status heartbeats, which carry each member's status and storage
+// progress.
 func heartbeatTopic(self identity, heard *members.Members, w *writer.Writer, a *announcer) gossip.TopicConfig {
 	return gossip.TopicConfig{
 		Name:     heartbeatMessage.topic(self.policy.Network),
 		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
 		Limit: func() gossip.Limit {
 			senders := max(consensus.MaxSigners, len(self.policy.Admitted(self.now())))
-			messages := 2 * senders // two an interval (rule 8.7)
+			messages := 2 * senders // two per interval (rule 8.7)
 			size := heartbeatBytes + heartbeatBytesPerMember*senders
 			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
 		},
@@ -187,7 +188,8 @@ func heartbeatTopic(self identity, heard *members.Members, w *writer.Writer, a *
 	}
 }
 
-// blameSender makes gossip count a rejected message against its sender. Other errors stay as they are.
+// blameSender marks a rejected message as invalid, so that gossip penalizes its sender. Other errors are
+// returned unchanged.
 func blameSender(err error) error {
 	if errors.Is(err, consensus.ErrRejected) {
 		return fmt.Errorf("%w: %w", gossip.ErrInvalid, err)

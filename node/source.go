@@ -15,20 +15,20 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// Source is where the node's own prices come from. Fetch calls found for each pair, one at a time: with a
-// price, or with "no price" and the reason. It tries again until ctx ends, and returns an error if a pair has
-// no price.
+// Source provides a node's prices. Fetch calls found once per pair, never concurrently, with a quote that has
+// either a price or the reason why there is none. It retries until ctx is done, and returns an error if any
+// pair has no price.
 type Source interface {
 	Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error
 }
 
-// openSource returns the exchanges of the settings, unless a source is given.
+// openSource returns given or, if that is nil, a Source for the configured exchanges.
 func openSource(self identity, m memory, given Source, opened *closer) Source {
 	if given != nil {
 		return given
 	}
 	market := Market(self.cfg, self.now, func(name string, answers int, err error) {
-		self.log.Debug("source asked", "source", name, "answers", answers, "err", err)
+		self.log.Debug("source queried", "source", name, "answers", answers, "err", err)
 		m.metrics.countRequest(name, answers, err)
 		m.lastFetch.recordRequest(name, err)
 	})
@@ -39,7 +39,7 @@ func openSource(self identity, m memory, given Source, opened *closer) Source {
 	return market
 }
 
-// Market returns a Source that asks the exchanges of the settings. asked is source.Config.Asked.
+// Market returns a Source that queries the configured exchanges. asked is passed on as source.Config.Asked.
 func Market(
 	cfg config.Config, now func() time.Time, asked func(source string, answers int, err error),
 ) *source.Market {
@@ -56,13 +56,13 @@ func Market(
 	})
 }
 
-// fetchStatus remembers how the last fetch ended, for the checks.
+// fetchStatus holds the result of the latest fetch for the health checks.
 type fetchStatus struct {
 	log *slog.Logger
 
-	mu     sync.Mutex // guards the fields below
-	last   health.Source
-	madeUp map[price.Pair]bool // bounded by the node's pairs
+	mu        sync.Mutex // guards the fields below
+	last      health.Source
+	synthetic map[price.Pair]bool // bounded by the node's pairs
 }
 
 func (s *fetchStatus) result() health.Source {
@@ -74,27 +74,28 @@ func (s *fetchStatus) result() health.Source {
 // isReplay reports whether the source replays recorded prices.
 func (s *fetchStatus) isReplay() bool { return s.result().Recorded }
 
-// isMadeUp reports whether the source has invented the last price of a pair.
-func (s *fetchStatus) isMadeUp(pair price.Pair) bool {
+// isSynthetic reports whether the source's latest price for a pair was synthetic.
+func (s *fetchStatus) isSynthetic(pair price.Pair) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.madeUp[pair]
+	return s.synthetic[pair]
 }
 
-// recordQuotes keeps which prices are invented.
+// recordQuotes records which prices are synthetic.
 func (s *fetchStatus) recordQuotes(quotes []price.Quote) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range quotes {
 		if quotes[i].MadeUp {
-			s.madeUp[quotes[i].Pair] = true
+			s.synthetic[quotes[i].Pair] = true
 		} else {
-			delete(s.madeUp, quotes[i].Pair)
+			delete(s.synthetic, quotes[i].Pair)
 		}
 	}
 }
 
-// recordRequest keeps the error of a request until the first fetch has ended, which may take long.
+// recordRequest records request errors until the first fetch finishes. That fetch can be slow, and the price
+// check needs a cause in the meantime.
 func (s *fetchStatus) recordRequest(name string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,11 +104,11 @@ func (s *fetchStatus) recordRequest(name string, err error) {
 	}
 }
 
-// recordFetch keeps the result of a fetch, and logs if prices are missing.
+// recordFetch records the result of a fetch, and logs any missing prices.
 func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 	s.mu.Lock()
 	before := s.last
-	if len(f.answers) == 0 { // only an answer tells whether the source replays
+	if len(f.responses) == 0 { // without a response, assume that demo mode hasn't changed
 		result.Recorded = before.Recorded
 	}
 	s.last = keepMissing(result, before, f.pairs)
@@ -117,15 +118,15 @@ func (s *fetchStatus) recordFetch(f fetchResult, result health.Source) {
 		return
 	}
 	log := s.log.Warn
-	if len(before.Missing) > 0 { // one warning is enough
+	if len(before.Missing) > 0 { // warn only the first time
 		log = s.log.Debug
 	}
 	log("prices missing", "missing", len(result.Missing), "first", result.Missing[0],
 		"round_time", roundTime(f.attempt.Round), "err", result.Err)
 }
 
-// keepMissing adds the pairs to a result that had no price before, and were not fetched this time. An
-// overloaded node fetches its pairs in turn, and the checks would otherwise miss them in most rounds.
+// keepMissing carries over pairs that had no price before and weren't part of this fetch. An overloaded node
+// fetches its pairs in rotation, so the checks would otherwise overlook them in most rounds.
 func keepMissing(result, before health.Source, fetched []price.Pair) health.Source {
 	if len(before.Missing) == 0 {
 		return result
@@ -136,7 +137,7 @@ func keepMissing(result, before health.Source, fetched []price.Pair) health.Sour
 	}
 	kept := slices.DeleteFunc(slices.Clone(before.Missing), func(p price.Pair) bool { return wasFetched[p] })
 	if len(kept) > 0 && len(result.Missing) == 0 { // Err must explain the first missing pair
-		result.Err = errors.New("the sources gave none when they were last asked")
+		result.Err = errors.New("the sources returned no price when last queried")
 		if kept[0] == before.Missing[0] {
 			result.Err = before.Err
 		}

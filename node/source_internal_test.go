@@ -24,7 +24,7 @@ func TestMissingPricesWithPairsInTurn(t *testing.T) {
 		{"A-USD", true, "[A-USD] no A-USD"},
 		{"B-USD", false, "[A-USD] no A-USD"},
 		{"B-USD", true, "[B-USD A-USD] no B-USD"},
-		{"B-USD", false, "[A-USD] the sources gave none when they were last asked"},
+		{"B-USD", false, "[A-USD] the sources returned no price when last queried"},
 		{"A-USD", false, "[] <nil>"},
 	} {
 		fetched := []price.Pair{step.pair}

@@ -18,18 +18,18 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// stores are what a node has on disk, or in a database.
+// stores holds a node's persistent state.
 type stores struct {
 	journal *store.Journal
 	prices  store.Prices
 	earlier past.Lists
 }
 
-// memory is what the parts of a node share in memory. Each field is safe for concurrent use.
+// memory is the in-memory state that a node's components share. Each field is safe for concurrent use.
 type memory struct {
 	engine        *consensus.Engine
-	engineChanged chan struct{} // of capacity 1; wakes the signer
-	mustReview    chan struct{} // of capacity 1; wakes the reviewer
+	engineChanged chan struct{} // capacity 1; wakes the signer
+	rosterChanged chan struct{} // capacity 1; wakes the reviewer
 	gauge         *load.Gauge
 	copies        *copies.Gate
 	members       *members.Members
@@ -40,22 +40,22 @@ type memory struct {
 }
 
 const (
-	// maxRestored bounds the newest certificates that a node reads when it starts.
+	// maxRestored is the number of recent certificates that a node loads at startup.
 	maxRestored = 32
-	// maxRivals bounds the certificates or rows that are read for one round. More than one is rare.
-	maxRivals = 16
+	// maxPerRound limits the certificates or rows read for one round. More than one is rare.
+	maxPerRound = 16
 )
 
-// openStores opens the journal, and the price store unless one is given.
+// openStores opens the journal and, if prices is nil, the database.
 func openStores(ctx context.Context, self identity, prices store.Prices, opened *closer) (stores, error) {
 	journal, err := store.OpenJournal(ctx, self.cfg.JournalPath(), self.cfg.Network, self.log)
 	if err != nil {
 		return stores{}, err
 	}
 	opened.add(journal.Close)
-	earlier, err := past.Load(ctx, journal, &self.policy, self.runningRound())
+	earlier, err := past.Load(ctx, journal, &self.policy, self.currentRound())
 	if err != nil {
-		self.log.Warn("remember members", "err", err) // a node starts with a full disk too
+		self.log.Warn("failed to record member list", "err", err) // not fatal, so a node can start on a full disk
 	}
 	if prices == nil {
 		prices, err = store.Open(ctx, self.cfg.StoreURL())
@@ -67,7 +67,7 @@ func openStores(ctx context.Context, self identity, prices store.Prices, opened 
 	return stores{journal: journal, prices: prices, earlier: earlier}, nil
 }
 
-// restoreMemory returns a memory that knows the journal's last certificates.
+// restoreMemory creates the in-memory state and seeds it with the journal's latest certificates.
 func restoreMemory(
 	ctx context.Context, self identity, journal *store.Journal, registerer prometheus.Registerer,
 ) (memory, error) {
@@ -75,12 +75,12 @@ func restoreMemory(
 	if err != nil {
 		return memory{}, err
 	}
-	lastFetch := &fetchStatus{log: self.log, madeUp: map[price.Pair]bool{}}
+	lastFetch := &fetchStatus{log: self.log, synthetic: map[price.Pair]bool{}}
 	engineChanged := make(chan struct{}, 1)
 	m := memory{
 		engine:        consensus.NewEngine(self.policy, self.key),
 		engineChanged: engineChanged,
-		mustReview:    make(chan struct{}, 1),
+		rosterChanged: make(chan struct{}, 1),
 		gauge:         new(load.Gauge),
 		copies:        copies.NewGate(self.policy.Stage(), engineChanged),
 		members:       members.New(self.policy, self.Address()),
@@ -100,20 +100,20 @@ func restoreMemory(
 	return m, nil
 }
 
-// lastCertificates returns the newest certificates, and after them the last one of each pair: with
-// GP_DEVIATIONTHRESHOLD that one may be as old as GP_HEARTBEAT. In both groups the oldest comes first.
+// lastCertificates returns the newest certificates, followed by the latest certificate of each pair, which
+// with GP_DEVIATIONTHRESHOLD can be as old as GP_HEARTBEAT. Each group is ordered oldest first.
 func lastCertificates(ctx context.Context, self identity, journal *store.Journal) ([]store.Kept, error) {
-	list, err := journal.Certificates(ctx, 0, self.runningRound(), maxRestored)
+	list, err := journal.Certificates(ctx, 0, self.currentRound(), maxRestored)
 	if err != nil {
 		return nil, err
 	}
 	slices.Reverse(list)
-	entries, err := journal.Index(ctx, self.roundAgo(self.policy.Heartbeat), self.runningRound())
+	entries, err := journal.Index(ctx, self.roundAgo(self.policy.Heartbeat), self.currentRound())
 	if err != nil {
 		return nil, err
 	}
 	for _, round := range lastRoundsOfPairs(entries) {
-		ofRound, err := journal.Certificates(ctx, round, round, maxRivals)
+		ofRound, err := journal.Certificates(ctx, round, round, maxPerRound)
 		if err != nil {
 			return nil, err
 		}
@@ -123,7 +123,7 @@ func lastCertificates(ctx context.Context, self identity, journal *store.Journal
 	return list, nil
 }
 
-// lastRoundsOfPairs returns the rounds that are the last one of some pair, ascending.
+// lastRoundsOfPairs returns the latest round of each pair, sorted and deduplicated.
 func lastRoundsOfPairs(entries []store.Entry) []consensus.Round {
 	last := map[price.Pair]consensus.Round{}
 	for _, entry := range entries {
@@ -134,7 +134,7 @@ func lastRoundsOfPairs(entries []store.Entry) []consensus.Round {
 	return slices.Compact(slices.Sorted(maps.Values(last)))
 }
 
-// storedPrices returns those prices of a certificate that are in the price store.
+// storedPrices returns the prices in a certificate that are already in the database.
 func storedPrices(kept store.Kept) []history.StoredPrice {
 	prices := make([]history.StoredPrice, len(kept.Stored))
 	for i, pair := range kept.Stored {

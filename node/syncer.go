@@ -23,28 +23,28 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/past"
 )
 
-// syncer fetches the certificates that this node has missed from its peers, and gives them to the keeper.
-// syncServer is the peer's side.
+// syncer fetches missed certificates from peers and hands them to the keeper. syncServer is the serving side.
 type syncer struct {
 	identity
-	engine  *consensus.Engine
-	journal *store.Journal
-	keeper  *keeper
-	link    *link
-	metrics *metrics
-	missed  chan missedRound // of capacity 1
-	mustAsk atomic.Bool      // askSoon was called
-	busy    sync.Map         // the IDs of the peers being asked: a peer answers one request at a time
+	engine        *consensus.Engine
+	journal       *store.Journal
+	keeper        *keeper
+	link          *link
+	metrics       *metrics
+	missed        chan missedRound // capacity 1
+	syncRequested atomic.Bool      // set by syncSoon
+	busy          sync.Map         // peers with a request in flight; a peer serves one request at a time
 }
 
-// Rule 7.4: a node asks two of the peers that come, one peer a minute, two before each later attempt, three after
-// a round whose last attempt lacked its certificate, but one if the node observes parts; members first.
+// Rule 7.4: a node queries two newly connected peers, one peer every minute, and two peers before each later
+// attempt. After a round whose last attempt ended without its certificate, it queries three peers, or one if
+// it is observing its pairs in rotation. It prefers members.
 const (
-	askPeriod     = time.Minute
-	askAtOnce     = 2
-	askAfterRound = 3
-	askInParts    = 1
-	// peerPoll is how often the syncer checks whether peers have come.
+	syncInterval        = time.Minute
+	syncPeers           = 2
+	syncPeersAfterMiss  = 3
+	syncPeersOverloaded = 1
+	// peerPoll is how often the syncer looks for new peers.
 	peerPoll = 3 * time.Second
 )
 
@@ -60,68 +60,68 @@ func newSyncer(self identity, m memory, l *link, journal *store.Journal, k *keep
 	}
 }
 
-// Run asks peers for what this node has missed, until ctx ends.
+// Run requests missed certificates from peers until ctx is canceled.
 func (s *syncer) Run(ctx context.Context) {
-	var asking sync.WaitGroup
-	defer asking.Wait()
-	asking.Go(func() { s.fetchMissed(ctx) })
-	newcomers := rate.NewLimiter(rate.Every(askPeriod/askAtOnce), askAtOnce)
-	lastAsked := time.Now()
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	requests.Go(func() { s.fetchMissed(ctx) })
+	newcomers := rate.NewLimiter(rate.Every(syncInterval/syncPeers), syncPeers)
+	lastSync := time.Now()
 	var before []peer.ID
 	for global.Wait(ctx, global.UntilTick(peerPoll)) {
-		peers := s.peersToAsk()
-		mustAsk := s.mustAsk.Swap(false)
+		peers := s.syncCandidates()
+		syncRequested := s.syncRequested.Swap(false)
 		for i, id := range peers {
-			askAtRequest := mustAsk && i < askAtOnce
+			isRequested := syncRequested && i < syncPeers
 			isNew := !slices.Contains(before, id)
-			askAsNewcomer := isNew && newcomers.Allow()
-			askAsRoutine := time.Since(lastAsked) >= askPeriod // true for the first peer at most
-			if askAtRequest || askAsNewcomer || askAsRoutine {
-				lastAsked = time.Now()
-				asking.Go(func() { s.catchUp(ctx, id) })
+			takeNewcomer := isNew && newcomers.Allow()
+			isDue := time.Since(lastSync) >= syncInterval // true for the first peer at most
+			if isRequested || takeNewcomer || isDue {
+				lastSync = time.Now()
+				requests.Go(func() { s.catchUp(ctx, id) })
 			}
 		}
 		before = peers
 	}
 }
 
-// missedRound has ended without a certificate.
+// missedRound is a round that ended without a certificate.
 type missedRound struct {
 	round     consensus.Round
-	peerCount int // how many are asked for it
+	peerCount int // how many peers to query
 }
 
-// askForMissed makes Run ask for a round that has ended without a certificate, unless it is still asking for
-// earlier ones. Peers that have the certificate may have sent no copies of its messages.
-func (s *syncer) askForMissed(missed missedRound) {
+// requestMissed queues a request for a round that ended without a certificate, unless one is already queued.
+// Peers may have the certificate without having forwarded its messages.
+func (s *syncer) requestMissed(missed missedRound) {
 	select {
 	case s.missed <- missed:
 	default:
 	}
 }
 
-// fetchMissed does the work of askForMissed until ctx ends.
+// fetchMissed serves the queue of requestMissed until ctx is canceled.
 func (s *syncer) fetchMissed(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case missed := <-s.missed:
-			asking, cancel := context.WithTimeout(ctx, s.policy.Interval/2)
-			s.fetchRound(asking, missed.round, missed.peerCount)
+			fetchCtx, cancel := context.WithTimeout(ctx, s.policy.Interval/2)
+			s.fetchRound(fetchCtx, missed.round, missed.peerCount)
 			cancel()
 		}
 	}
 }
 
-// askSoon makes Run ask two peers in its next pass.
-func (s *syncer) askSoon() { s.mustAsk.Store(true) }
+// syncSoon makes Run query two peers in its next pass.
+func (s *syncer) syncSoon() { s.syncRequested.Store(true) }
 
-// peersToAsk returns the members in a random order, and after them the other peers.
-func (s *syncer) peersToAsk() []peer.ID {
+// syncCandidates returns the topic peers in random order, members first.
+func (s *syncer) syncCandidates() []peer.ID {
 	peers := s.link.topicPeers()
 	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
-	term := s.runningTerm()
+	term := s.currentTerm()
 	var members, others []peer.ID
 	for _, id := range peers {
 		if term.Has(s.link.addresses.of(id)) {
@@ -133,30 +133,30 @@ func (s *syncer) peersToAsk() []peer.ID {
 	return append(members, others...)
 }
 
-// catchUp asks a peer for all that this node lacks, again while that helps (rule 7.1).
+// catchUp requests all missing certificates from a peer, and repeats until it gets nothing new (rule 7.1).
 func (s *syncer) catchUp(ctx context.Context, id peer.ID) {
 	for ctx.Err() == nil {
-		until := s.runningRound()
-		fetched := s.askPeer(ctx, id, s.policy.WantFrom(until), until)
+		until := s.currentRound()
+		fetched := s.syncWithPeer(ctx, id, s.policy.WantFrom(until), until)
 		if fetched == 0 {
 			return
 		}
 	}
 }
 
-// fetchRound asks some peers for the certificates of one round, and waits for their answers until ctx ends.
+// fetchRound requests one round's certificates from count peers, and waits until they respond or ctx is done.
 func (s *syncer) fetchRound(ctx context.Context, round consensus.Round, count int) {
-	var asking sync.WaitGroup
-	peers := s.peersToAsk()
+	var requests sync.WaitGroup
+	peers := s.syncCandidates()
 	for _, id := range peers[:min(count, len(peers))] {
-		asking.Go(func() { s.askPeer(ctx, id, round, round) })
+		requests.Go(func() { s.syncWithPeer(ctx, id, round, round) })
 	}
-	asking.Wait()
+	requests.Wait()
 }
 
-// askPeer fetches from a peer that is not being asked already, and logs and counts the result. It returns the
-// number of new certificates.
-func (s *syncer) askPeer(ctx context.Context, id peer.ID, from, until consensus.Round) int {
+// syncWithPeer fetches certificates from a peer, unless a request to it is already in flight. It logs and counts
+// the result, and returns the number of new certificates.
+func (s *syncer) syncWithPeer(ctx context.Context, id peer.ID, from, until consensus.Round) int {
 	_, busy := s.busy.LoadOrStore(id, true)
 	if busy {
 		return 0
@@ -165,16 +165,17 @@ func (s *syncer) askPeer(ctx context.Context, id peer.ID, from, until consensus.
 	fetched, err := s.fetchCertificates(ctx, id, from, until)
 	s.metrics.countSync(fetched, err)
 	if err != nil {
-		s.log.Debug("ask for certificates", "peer", id, "err", err)
+		s.log.Debug("certificate sync failed", "peer", id, "err", err)
 	}
 	return fetched
 }
 
-// fetchCertificates is one exchange with a peer: it sends a Want, verifies the Found, and keeps what is new.
+// fetchCertificates performs one exchange with a peer: it sends a Want, verifies the Found, and writes new
+// certificates to the journal.
 func (s *syncer) fetchCertificates(
 	ctx context.Context, id peer.ID, from, until consensus.Round,
 ) (int, error) {
-	want, err := s.makeWant(ctx, from, until)
+	want, err := s.buildWant(ctx, from, until)
 	if err != nil {
 		return 0, err
 	}
@@ -191,14 +192,14 @@ func (s *syncer) fetchCertificates(
 	}
 	fetched, err := s.keeper.keepFetched(ctx, certificates)
 	if fetched > 0 {
-		log := logOfRounds(s.log, certificates, roundOfCertificate)
+		log := logWithRounds(s.log, certificates, roundOfCertificate)
 		log.Info("missed certificates fetched", "certificates", fetched, "peer", id)
 	}
 	return fetched, err
 }
 
-// makeWant returns a request that says which pairs of some rounds the journal has.
-func (s *syncer) makeWant(ctx context.Context, from, until consensus.Round) ([]byte, error) {
+// buildWant builds a request that lists the pairs the journal already has for a range of rounds.
+func (s *syncer) buildWant(ctx context.Context, from, until consensus.Round) ([]byte, error) {
 	entries, err := s.journal.Index(ctx, from, until)
 	if err != nil {
 		return nil, err
@@ -213,8 +214,8 @@ func (s *syncer) makeWant(ctx context.Context, from, until consensus.Round) ([]b
 	return s.policy.NewWantByCertificates(from, until, certified)
 }
 
-// verifyFound returns those certificates of a peer's answer that a quorum signed, and that were asked for.
-// One forged certificate spoils the whole answer.
+// verifyFound returns the certificates in a peer's response that have a quorum and are in the requested
+// range. A single forged certificate invalidates the whole response.
 func (s *syncer) verifyFound(data []byte, from, until consensus.Round) ([]*consensus.Certificate, error) {
 	found := new(wire.Found)
 	if err := consensus.Decode(data, found, consensus.MaxFound); err != nil {
@@ -233,39 +234,39 @@ func (s *syncer) verifyFound(data []byte, from, until consensus.Round) ([]*conse
 	return certificates, nil
 }
 
-// syncServer answers the syncers of peers from the journal.
+// syncServer serves peers' sync requests from the journal.
 type syncServer struct {
 	policy  consensus.Policy
 	journal *store.Journal
 }
 
 const (
-	// shortestCertificate is about the size of a certificate with one pair, in bytes.
+	// shortestCertificate is the approximate size, in bytes, of a certificate with one pair.
 	shortestCertificate = 512
-	// maxRoots bounds the certificates of an answer.
+	// maxRoots limits the certificates in one response.
 	maxRoots = consensus.MaxFound / shortestCertificate
 )
 
 func syncProtocol(network string) string { return global.Topic(network, "sync") }
 
-// syncService returns what gossip needs to pass the requests of peers to a syncServer.
+// syncService returns the gossip service that routes sync requests to a syncServer.
 func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeConfig {
 	server := &syncServer{policy: policy, journal: journal}
 	return gossip.ServeConfig{
 		Protocol:    syncProtocol(policy.Network),
 		MaxRequest:  consensus.WireSize(consensus.MaxWant),
 		MaxResponse: consensus.WireSize(consensus.MaxFound),
-		Handler:     server.answerWant,
+		Handler:     server.serveWant,
 	}
 }
 
-// answerWant returns a Found with the certificates that the asker lacks, the oldest first (rule 7.1).
-func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
+// serveWant returns a Found with the certificates that the requester is missing, oldest first (rule 7.1).
+func (s *syncServer) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
 	want, err := consensus.ReadWant(request)
 	if err != nil {
 		return nil, blameSender(err)
 	}
-	if want.Interval != s.policy.Interval { // with another interval Found is empty (rule 7.1).
+	if want.Interval != s.policy.Interval { // a different round interval gets an empty Found (rule 7.1)
 		return nil, nil
 	}
 	entries, err := s.journal.Index(ctx, want.From, want.Until)
@@ -288,15 +289,15 @@ func (s *syncServer) answerWant(ctx context.Context, _ peer.ID, request []byte) 
 	return encodeFound(reports), nil
 }
 
-// stillCounts reports whether an asker with this node's roster takes a certificate: those that were taken by
-// a smaller quorum than their round has, or by a roster with further members, are left out (rule 7.1).
+// stillCounts reports whether a requester with this node's roster would accept a certificate. It excludes
+// certificates accepted under a smaller quorum, or under a roster with additional members (rule 7.1).
 func (s *syncServer) stillCounts(entry store.Entry) bool {
 	then := past.FromJournal(*entry.Term)
 	term := s.policy.In(entry.Round)
 	return then.Satisfies(term) && len(then.Without(term)) == 0
 }
 
-// encodeFound makes a wire.Found of reports that are encoded already.
+// encodeFound builds a wire.Found from reports that are already encoded.
 func encodeFound(reports [][]byte) (found []byte) {
 	const reportsField = 1
 	for _, report := range reports {

@@ -49,7 +49,7 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 		}
 		s := &syncServer{policy: network.Policy, journal: journal}
 		s.policy.Roster, s.policy.Quorum = test.now.Roster, test.now.Quorum
-		answer, err := s.answerWant(t.Context(), "", want)
+		answer, err := s.serveWant(t.Context(), "", want)
 		found := new(wire.Found)
 		if err == nil && len(answer) > 0 {
 			err = consensus.Decode(answer, found, consensus.MaxFound)

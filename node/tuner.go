@@ -7,8 +7,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// tuner lets a node learn from each attempt for the next: whether its machine keeps up, and whether its peers
-// need copies of the messages. The observer calls it.
+// tuner adjusts each attempt based on the previous one: how many pairs the machine can handle, and whether
+// peers need messages forwarded to them. The observer drives it.
 type tuner struct {
 	identity
 	engine  *consensus.Engine
@@ -18,7 +18,7 @@ type tuner struct {
 	link    *link
 	syncer  *syncer
 
-	peers int // on the topics when the running attempt began
+	peers int // topic peers at the start of the current attempt
 }
 
 func newTuner(self identity, m memory, l *link, s *syncer) *tuner {
@@ -42,7 +42,7 @@ func (p *tuner) beginAttempt() {
 	})
 }
 
-// endAttempt judges an attempt that is over. fetch is nil if the node asked for no prices in it.
+// endAttempt evaluates a finished attempt. fetch is nil if the node fetched no prices in it.
 func (p *tuner) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
 	start, end, _ := p.policy.Times(attempt)
 	timing := load.Attempt{Length: end.Sub(start)}
@@ -59,26 +59,26 @@ func (p *tuner) endAttempt(attempt consensus.Attempt, fetch *fetchResult) {
 	p.engine.SetLoad(next)
 	p.logChange(before, next)
 
-	// Before a later attempt of the same round the observer asks by itself.
-	if pace.Missed && p.runningRound() != attempt.Round {
-		p.syncer.askForMissed(missedRound{round: attempt.Round, peerCount: p.countToAsk(next)})
+	// If the round has another attempt, the observer requests the certificates itself.
+	if pace.Missed && p.currentRound() != attempt.Round {
+		p.syncer.requestMissed(missedRound{round: attempt.Round, peerCount: p.syncPeerCount(next)})
 	}
 }
 
-// countToAsk returns how many peers are asked for a missed round. On a machine that is too slow, three
-// requests would make the next round late too.
-func (p *tuner) countToAsk(l consensus.Load) int {
+// syncPeerCount returns how many peers to query for a missed round. On an overloaded machine, three requests
+// would delay the next round too.
+func (p *tuner) syncPeerCount(l consensus.Load) int {
 	if l.LeavesOut(len(p.policy.Pairs)) {
-		return askInParts
+		return syncPeersOverloaded
 	}
-	return askAfterRound
+	return syncPeersAfterMiss
 }
 
 func (p *tuner) logChange(before, next consensus.Load) {
 	if before.Skipped == 0 && next.Skipped > 0 {
-		p.log.Warn("the machine is too slow for the rounds", "check", "speed")
+		p.log.Warn("node overloaded", "check", "speed")
 	}
 	if before.Skipped > 0 && next.Skipped == 0 {
-		p.log.Info("the machine keeps up with the rounds again")
+		p.log.Info("node recovered from overload")
 	}
 }
