@@ -24,17 +24,17 @@ func TestCandles(t *testing.T) {
 			"2026-11-27T18:45:00.000Z,ETH-USD,3015.5,3029.5,3015.5,3029.5,15,3022.5\n", ""},
 		eth + "--interval 30s":                          {0, 2, "3015.000", "more than 30s apart"},
 		eth + "--every 1d --json":                       {0, 1, `{"start":"2026-11-27T00:00:00.000Z","pair":"ETH-USD"`, ""},
-		eth + "--every 1m":                              {0, 25, "", "only the newest 24 shown"},
+		eth + "--every 1m":                              {0, 25, "", "showing the newest 24;"},
 		eth + "--every 1m --limit 30":                   {0, 31, "", ""},
 		eth + "--every 1m --from 2026-11-27":            {0, 31, "", ""},
-		eth + "--from 2026-11-27T18:40 --to 19:00":      {0, 2, " 20 ", "only the rounds since 2026-11-27 18:40:00Z"},
-		eth + "--to 2026-11-27T18:40":                   {0, 2, " 10 ", "only the rounds before 2026-11-27 18:40:00Z"},
-		eth + "--from 2026-11-01 --to 2026-11-02T12:00": {0, 1, "", "no such price"},
+		eth + "--from 2026-11-27T18:40 --to 19:00":      {0, 2, " 20 ", "only rounds since 2026-11-27 18:40:00Z"},
+		eth + "--to 2026-11-27T18:40":                   {0, 2, " 10 ", "only rounds before 2026-11-27 18:40:00Z"},
+		eth + "--from 2026-11-01 --to 2026-11-02T12:00": {0, 1, "", "no prices found"},
 		eth + "--every 7m":                              {exitUsage, 0, "", "divides a day"},
 		eth + "--from 2026-11-27 --since 24h":           {exitUsage, 0, "", "since"},
-		"":                                              {exitUsage, 0, "", "--pair is missing; this network has BTC-USD, ETH-USD"},
-		"ETH-USD":                                       {exitUsage, 0, "", "name a pair with --pair"},
-		"--pair SOL-USD":                                {exitFailure, 0, "", "this network has BTC-USD, ETH-USD"},
+		"":                                              {exitUsage, 0, "", "--pair is required; available pairs: BTC-USD, ETH-USD"},
+		"ETH-USD":                                       {exitUsage, 0, "", "use --pair to select a pair"},
+		"--pair SOL-USD":                                {exitFailure, 0, "", "available pairs: BTC-USD, ETH-USD"},
 	} {
 		code, out, notes := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
 		isTold := strings.Contains(notes, want.stderr) && (want.stderr != "" || notes == "")
@@ -54,7 +54,7 @@ func TestAverageWithOutage(t *testing.T) {
 	command := []string{"candles", "--csv", "--network", "acme", "--database", storeOf(t, rows)}
 	expect(t, 0, ",3,200\n", "more than 5s apart", "", command...)
 	expect(t, 0, ",3,149.166666667\n", "", "", append(command, "--heartbeat", "1h")...)
-	expect(t, exitUsage, "", "want 1s to 1d", "", append(command, "--interval", "1ms")...)
+	expect(t, exitUsage, "", "between 1s and 1d", "", append(command, "--interval", "1ms")...)
 }
 
 func TestTheLastDay(t *testing.T) {
@@ -67,7 +67,7 @@ func TestTheLastDay(t *testing.T) {
 		storetest.Unsigned(t, "acme", "OLD-USD", ago(25), "7"),
 	})
 	for args, want := range map[string][]string{
-		"pairs":                    {"202.5  +1.25 %", "7        -"},
+		"pairs":                    {"202.5  +1.25%", "7       -"},
 		"pairs --csv":              {"ETH-USD,202.5,", ",200,", ",1.2500,,\n", "Z,,,,,\n"},
 		"pairs --json":             {`"change_24h_percent":"1.2500"`, `"change_24h_percent":null`},
 		"prices --since 24h --csv": {",202.5,", ",200,"},
@@ -90,10 +90,10 @@ func TestPairsWithHeldPrices(t *testing.T) {
 		storetest.Unsigned(t, "acme", "ETH-USD", now.Add(-24*time.Hour-30*time.Minute), "100"),
 		storetest.Unsigned(t, "acme", "ETH-USD", now.Add(-time.Hour), "110"),
 	})
-	expect(t, 0, "+10.00 %", "", "", "pairs", "--database", database)
+	expect(t, 0, "+10.00%", "", "", "pairs", "--database", database)
 	t.Setenv("GP_DEVIATIONTHRESHOLD", "")
-	expect(t, 0, " 0.00 %", "", "", "pairs", "--database", database)
-	expect(t, 0, "+10.00 %", "", "", "pairs", "--database", database, "--heartbeat", "1h")
+	expect(t, 0, " 0.00%", "", "", "pairs", "--database", database)
+	expect(t, 0, "+10.00%", "", "", "pairs", "--database", database, "--heartbeat", "1h")
 }
 
 // TestOtherNetworks sets the environment, so it does not run in parallel.
@@ -111,10 +111,10 @@ func TestOtherNetworks(t *testing.T) {
 	}
 	for _, command := range []string{"prices", "candles", "pairs"} {
 		expect(t, 0, "3000.5", "showing network acme, the only one", "", command, "--database", one)
-		lacksPrice("--network: acme, test\n", command, "--database", two)
-		lacksPrice("no price of network main in this database", command, "--database", one, "--network", "main")
+		lacksPrice("--network to select one of: acme, test\n", command, "--database", two)
+		lacksPrice("this database has no prices for network main", command, "--database", one, "--network", "main")
 		lacksPrice("no prices yet", command, "--database", storeOf(t, nil))
 	}
 	t.Setenv("GP_NETWORK", "main")
-	lacksPrice("--network: acme\n", "prices", "--database", one)
+	lacksPrice("--network to select one of: acme\n", "prices", "--database", one)
 }

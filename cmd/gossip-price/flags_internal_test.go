@@ -70,7 +70,7 @@ func TestListenAddressWithEmptyPort(t *testing.T) {
 	}
 	// These commands accept the address, and then fail on another flag before they listen.
 	for _, address := range []string{"localhost:", "[::1]:", ":", ""} {
-		expect(t, exitUsage, "", "want at least 1s", "", "replay-prices", "--addr", address, "--step", "1ms")
+		expect(t, exitUsage, "", "must be at least 1s", "", "replay-prices", "--addr", address, "--step", "1ms")
 		expect(t, exitUsage, "", "want debug", "", "devnet", "--api", address, "--log", "loud")
 	}
 }

@@ -1,5 +1,8 @@
-// Command gossip-price is the whole product in one binary: a gossip node, a bootstrap node, a network to try
-// out, and the tools to read and check what they wrote. See the README.
+// Command gossip-price is a self-hosted price oracle. Independent nodes fetch a price from exchanges and
+// gossip signed observations. A quorum of them signs the median, which is stored in Postgres or SQLite.
+//
+// Without arguments, the binary runs a node. Its subcommands run a local demo network or a relay, read and
+// verify prices, and manage a network. Run "gossip-price --help" for the list.
 package main
 
 import (
@@ -42,23 +45,23 @@ func main() {
 	os.Exit(code)
 }
 
-// program is the command line with its surroundings.
+// program is one invocation of the CLI.
 type program struct {
 	cli.Env
-	stopRules chan stopRule // takes the rule of the one command that runs
+	stopRules chan stopRule // receives the stop rule of the command being run
 }
 
-// Exit codes. 0 is success only.
+// Exit codes, in addition to 0 for success.
 const (
-	exitFailure = 1 // the command did not do what it was asked for, or something is not well
-	exitUsage   = 2 // the command was asked wrongly
+	exitFailure = 1 // the command failed, or what it checks is unhealthy
+	exitUsage   = 2 // invalid command, flags or arguments
 )
 
-// run runs the command that the arguments name and returns the exit code.
+// run executes the command named by args and returns the exit code.
 func (p *program) run(ctx context.Context, args []string) int {
 	root := p.root()
 	root.SetArgs(args)
-	parsed := false // the arguments are right
+	parsed := false // set once flags and arguments have been validated
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		c.SetContext(p.adoptStopRule(ctx, c))
 		err := c.ValidateFlagGroups()
@@ -70,7 +73,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	case err == nil:
 		return 0
 	case !parsed || errors.Is(err, global.ErrUsage):
-		fmt.Fprintf(p.Stderr, "%s: %v\nSee '%[1]s --help'.\n", command.CommandPath(), err)
+		fmt.Fprintf(p.Stderr, "%s: %v\nRun '%[1]s --help' for usage.\n", command.CommandPath(), err)
 		return exitUsage
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		return p.reportStop(stopRuleOf(command))
@@ -79,7 +82,7 @@ func (p *program) run(ctx context.Context, args []string) int {
 	}
 }
 
-// fail reports an error and returns the exit code for it.
+// fail prints err and returns exitFailure.
 func (p *program) fail(err error) int {
 	fmt.Fprintf(p.Stderr, "gossip-price: %v\n", err)
 	return exitFailure
@@ -91,18 +94,26 @@ func (p *program) root() *cobra.Command {
 	env.Version = version()
 	root := &cobra.Command{
 		Use:   "gossip-price",
-		Short: "A price oracle network: nodes that sign what they see",
-		Long: `Without a command, gossip-price runs a node (with GP_BOOTSTRAP=true a bootstrap node) from GP_
-variables; 'gossip-price config' lists them.
+		Short: "A self-hosted price oracle",
+		Long: `gossip-price is a self-hosted price oracle. Independent nodes fetch a price from
+exchanges and gossip signed observations. A quorum signs the median, which is
+stored in Postgres or SQLite. Anyone can verify a stored price, and a relay can
+push it to an EVM contract.
 
-Results go to stdout, logs and errors to stderr. The exit code is 0 only on success, 1 if something was not
-done or is not well, 2 if the command was asked wrongly.`,
-		Example: `  gossip-price devnet     # a whole network to try out, with nothing to install
-  GP_BOOTSTRAPADDR=/dns/HOST/tcp/8000/p2p/ID GP_SIGNERS=0x..,0x..,0x.. gossip-price`,
+Without a command, gossip-price runs a node, configured by GP_* environment
+variables. Run 'gossip-price config --explain' to list them.
+
+Results go to stdout; logs and errors go to stderr.
+Exit codes: 0 success, 1 failure, 2 usage error.`,
+		Example: `  # Try a complete network on this machine
+  gossip-price devnet
+
+  # Run a node in an existing network
+  GP_BOOTSTRAPADDR=/dns/HOST/tcp/8000/p2p/ID GP_SIGNERS=roster.txt gossip-price`,
 		Version:       env.Version,
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args:          noCommand,
+		Args:          rejectUnknownCommand,
 		RunE:          func(c *cobra.Command, _ []string) error { return serve.Node(c.Context(), env) },
 	}
 	root.SetOut(p.Stdout)
@@ -121,16 +132,17 @@ done or is not well, 2 if the command was asked wrongly.`,
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()
+	fitHelp(root)
 	for _, c := range root.Commands() {
-		if c.HasSubCommands() { // cobra would show the help and end with 0, whatever follows
-			c.Args = noCommand
-			c.RunE = wantCommand
+		if c.HasSubCommands() { // by default, cobra prints the help and exits 0 for any arguments
+			c.Args = rejectUnknownCommand
+			c.RunE = requireSubcommand
 		}
 	}
 	return root
 }
 
-// addGroup adds commands that the help lists under a title.
+// addGroup adds commands to root, listed under title in the help.
 func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: id, Title: title})
 	for _, c := range commands {
@@ -139,13 +151,14 @@ func addGroup(root *cobra.Command, id, title string, commands ...*cobra.Command)
 	}
 }
 
-// wantCommand refuses to run a command that only has subcommands.
-func wantCommand(c *cobra.Command, _ []string) error {
-	return fmt.Errorf("%w: want a command, such as: %s %s", global.ErrUsage, c.Name(), c.Commands()[0].Use)
+// requireSubcommand is the RunE of commands that only group subcommands.
+func requireSubcommand(c *cobra.Command, _ []string) error {
+	return fmt.Errorf("%w: missing subcommand, for example '%s %s'", global.ErrUsage, c.Name(), c.Commands()[0].Use)
 }
 
-// noCommand refuses arguments of a command that takes only subcommands: none has such a name.
-func noCommand(c *cobra.Command, args []string) error {
+// rejectUnknownCommand is the argument validator for commands that accept only subcommands. Any argument left
+// over at this point is not one of them.
+func rejectUnknownCommand(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
@@ -153,13 +166,13 @@ func noCommand(c *cobra.Command, args []string) error {
 	for _, sub := range c.Commands() {
 		names = append(names, sub.Name())
 	}
-	return fmt.Errorf("no command %q%s", args[0], didYouMean(args[0], names, ""))
+	return fmt.Errorf("unknown command %q%s", args[0], didYouMean(args[0], names, ""))
 }
 
-// flagError adds the nearest flag to the error for an unknown one.
+// flagError adds a suggestion to the error for an unknown flag.
 func flagError(c *cobra.Command, err error) error {
-	unknown, is := errors.AsType[*pflag.NotExistError](err)
-	if !is {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
 		return err
 	}
 	var names []string
@@ -167,18 +180,19 @@ func flagError(c *cobra.Command, err error) error {
 	return fmt.Errorf("%w%s", err, didYouMean(unknown.GetSpecifiedName(), names, "--"))
 }
 
-// didYouMean asks whether the name was meant that begins with the wrong one, or differs least from it.
-func didYouMean(wrong string, names []string, dashes string) string {
+// didYouMean suggests a name that starts with the typo, or else the name with the smallest edit distance. It
+// returns "" if no name is close.
+func didYouMean(typo string, names []string, dashes string) string {
 	nearest := ""
-	least := min(3, len(wrong)) // more letters are no slip of the hand
+	minDistance := min(3, len(typo)) // a larger edit distance is unlikely to be a typo
 	for _, name := range names {
-		distance := levenshtein.Distance(wrong, name, nil)
-		if strings.HasPrefix(name, wrong) {
+		distance := levenshtein.Distance(typo, name, nil)
+		if strings.HasPrefix(name, typo) {
 			distance = 0
 		}
-		if distance < least {
+		if distance < minDistance {
 			nearest = name
-			least = distance
+			minDistance = distance
 		}
 	}
 	if nearest == "" {
@@ -187,14 +201,14 @@ func didYouMean(wrong string, names []string, dashes string) string {
 	return "; did you mean " + dashes + nearest + "?"
 }
 
-// helpCommand replaces cobra's, which ends with 0 for a command that does not exist.
+// helpCommand replaces cobra's help command, which exits 0 for an unknown command.
 func helpCommand(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{
 		Use:   "help [COMMAND]",
 		Short: "Show help for a command",
 		Args: func(_ *cobra.Command, args []string) error {
-			command, rest, _ := root.Find(args) // without an error: what it does not find is in the rest
-			return noCommand(command, rest)
+			command, rest, _ := root.Find(args) // unmatched arguments are returned in rest
+			return rejectUnknownCommand(command, rest)
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			command, _, _ := root.Find(args)

@@ -46,7 +46,7 @@ func TestQueueNeverBlocks(t *testing.T) {
 		synctest.Wait()
 		q.Close()
 		text := file.out.String()
-		const note = "gossip-price: 7 lines dropped, because nobody read them\n"
+		const note = "gossip-price: dropped 7 lines because the output was blocked\n"
 		if strings.Count(text, "line\n") != capacity || !strings.HasSuffix(text, note) {
 			t.Errorf("%d lines written, and at the end %q", strings.Count(text, "\n"), text[len(text)-80:])
 		}

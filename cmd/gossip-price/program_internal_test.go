@@ -55,43 +55,43 @@ func TestExitCodes(t *testing.T) {
 		"__complete pri":                   {0, "prices", ""},
 		"keygen":                           {0, "private key  ", ""},
 		"pricse":                           {exitUsage, "", "did you mean prices?"},
-		"refusals":                         {exitUsage, "", `no command "refusals"`},
+		"refusals":                         {exitUsage, "", `unknown command "refusals"`},
 		"--wrong":                          {exitUsage, "", "unknown flag: --wrong\n"},
 		"prices --folow":                   {exitUsage, "", "unknown flag: --folow; did you mean --follow?"},
 		"prices -j":                        {exitUsage, "", "did you mean --json?"},
-		"help wrong":                       {exitUsage, "", `no command "wrong"`},
+		"help wrong":                       {exitUsage, "", `unknown command "wrong"`},
 		"completion bsh":                   {exitUsage, "", "did you mean bash?"},
-		"version more":                     {exitUsage, "", "See 'gossip-price version --help'"},
-		"prices --limit 0":                 {exitUsage, "", "want at least 1"},
+		"version more":                     {exitUsage, "", "Run 'gossip-price version --help' for usage"},
+		"prices --limit 0":                 {exitUsage, "", "--limit must be at least 1, got 0"},
 		"prices --limit many":              {exitUsage, "", "invalid argument"},
 		"prices --json --csv":              {exitUsage, "", "csv"},
 		"prices --at noon":                 {exitUsage, "", "want a time such as 2026-12-23"},
 		"prices --pair ether":              {exitUsage, "", "want a pair"},
-		"verify":                           {exitUsage, "", "--signers is missing"},
+		"verify":                           {exitUsage, "", "--signers is required"},
 		"verify --signers nowhere.txt":     {exitUsage, "", "nowhere.txt"},
 		"verify --signers 0x12":            {exitUsage, "", "line 1"},
-		"why yesterday":                    {exitUsage, "", "is no round"},
+		"why yesterday":                    {exitUsage, "", "is not a round"},
 		"org":                              {exitUsage, "", "such as: org new NAME"},
 		"org nwe":                          {exitUsage, "", "did you mean new?"},
 		"org new":                          {exitUsage, "", "accepts 1 arg"},
 		"org new Acme":                     {exitUsage, "", "a-z"},
-		"devnet --nodes 2":                 {exitUsage, "", "want 3 to 32"},
+		"devnet --nodes 2":                 {exitUsage, "", "between 3 and 32"},
 		"devnet --log loud":                {exitUsage, "", "want debug"},
 		"keygen --out a --from b":          {exitUsage, "", "out"},
 		"keygen --from nowhere.key":        {exitFailure, "", "nowhere.key"},
 		"status --url http://[::1]:1":      {exitFailure, "", "no node answers"},
 		"migrate":                          {exitFailure, "", "set GP_DATABASEURL to that of its owner"},
 		"migrate --database sqlite:a.db":   {exitFailure, "", "a file needs none"},
-		"replay-prices --step 1ms":         {exitUsage, "", "want at least 1s"},
+		"replay-prices --step 1ms":         {exitUsage, "", "must be at least 1s"},
 		"replay-prices --pair E":           {exitUsage, "", "--pair"},
 		"replay-prices --also E":           {exitUsage, "", "--also"},
-		"replay-prices --lie kraken=-100%": {exitUsage, "", "more than -100%"},
+		"replay-prices --lie kraken=-100%": {exitUsage, "", "above -100%"},
 		"replay-prices --lie kraken=NaN%":  {exitUsage, "", "want a percentage"},
-		"replay-prices --lie cracken=1%":   {exitUsage, "", "the sources are coinbase, "},
+		"replay-prices --lie cracken=1%":   {exitUsage, "", "valid sources: coinbase, "},
 		"replay-prices --error gemini":     {exitUsage, "", `--error "gemini"`},
 		"replay-prices --silent all=1":     {exitUsage, "", "--silent"},
 		"prices --network x --database":    {exitUsage, "", "needs an argument"},
-		"prices --network x --database sqlite:/nowhere/p.db": {exitFailure, "", "no price store"},
+		"prices --network x --database sqlite:/nowhere/p.db": {exitFailure, "", "open database"},
 	} {
 		t.Run(args, func(t *testing.T) {
 			t.Parallel()
@@ -110,7 +110,7 @@ func TestExamples(t *testing.T) {
 		if c.Short == "" || (c.Example == "" && c.HasLocalFlags() && c.Name() != "version" && c.HasParent()) {
 			t.Errorf("%s has no description or no example", c.CommandPath())
 		}
-		for _, example := range call.FindAllString(c.Example, -1) {
+		for _, example := range call.FindAllString(strings.ReplaceAll(c.Example, "\\\n", ""), -1) {
 			checked++
 			found, args, err := new(program).root().Find(strings.Fields(example)[1:])
 			if err == nil {
@@ -174,7 +174,7 @@ func TestConfig(t *testing.T) {
 	t.Setenv("GP_PROPOSERS", "4")
 	t.Setenv("GP_SETTLEPERIOD", "soon")
 	expect(t, exitFailure, "", "GP_PROPOSERS: not used since version 2", "", "config")
-	expect(t, exitFailure, "GP_SETTLEPERIOD", "a check fails", "", "doctor")
+	expect(t, exitFailure, "GP_SETTLEPERIOD", "1 check failing: settings", "", "doctor")
 	expect(t, exitFailure, "", "GP_SETTLEPERIOD", "")
 }
 

@@ -21,18 +21,18 @@ func TestPricesTellWhatIsLeftOut(t *testing.T) {
 		code, rows int
 		note       string
 	}{
-		"":                                   {0, 20, "only the newest 20 shown"},
-		"--limit 59":                         {0, 59, "only the newest 59 shown"},
+		"":                                   {0, 20, "showing the newest 20;"},
+		"--limit 59":                         {0, 59, "showing the newest 59;"},
 		"--limit 60":                         {0, 60, ""},
 		"--all --pair eth/usd":               {0, 30, ""},
 		"--all --pair=":                      {0, 60, ""},
 		"--at 1795804200000":                 {0, 2, ""},
-		"--at 0001-01-01":                    {exitFailure, 0, "no price of 0001-01-01"},
-		"--to 2026-11-27T18:50":              {0, 20, "only the newest 20 shown"},
+		"--at 0001-01-01":                    {exitFailure, 0, "no price at or before 0001-01-01"},
+		"--to 2026-11-27T18:50":              {0, 20, "showing the newest 20;"},
 		"--from 2026-11-27 --to 2026-11-27":  {0, 60, ""},
 		"--from 2026-11-27T18:40 --to 18:45": {0, 10, ""},
-		"--from 2026-11-26 --to 2026-11-27":  {0, 0, "to include that day, give --to 2026-11-28"},
-		"--from 1795804200 --to 1795804200":  {0, 0, "ends where it begins"},
+		"--from 2026-11-26 --to 2026-11-27":  {0, 0, "to include that day, use --to 2026-11-28"},
+		"--from 1795804200 --to 1795804200":  {0, 0, "time range is empty"},
 		"--from 2026-11-28 --to 2026-11-27":  {exitUsage, 0, "before it begins"},
 		"--from 2026":                        {exitUsage, 0, `"2026" for "--from" flag: it is too small`},
 	} {
@@ -85,12 +85,12 @@ func TestRangesOfVerify(t *testing.T) {
 		code           int
 		stdout, stderr string
 	}{
-		"--from 1795804200 --to 18:32":      {0, "0 gaps", ""},
-		"--from 1795804140.5 --to 18:32":    {0, "0 gaps", ""},
-		"--from now --to +1h":               {0, "0 gaps", "they have not ended"},
+		"--from 1795804200 --to 18:32":      {0, "gaps or duplicates: 0 ", ""},
+		"--from 1795804140.5 --to 18:32":    {0, "gaps or duplicates: 0 ", ""},
+		"--from now --to +1h":               {0, "gaps or duplicates: 0 ", "those rounds have not ended"},
 		"--from 2026-11-27 --to 2026-11-27": {exitFailure, "to 2026-11-27 23:59:00Z", ""},
 		"--from 2026-11-28 --to 2026-11-27": {exitUsage, "", "before it begins"},
-		"--from now --to now":               {exitUsage, "", "where it begins"},
+		"--from now --to now":               {exitUsage, "", "time range is empty"},
 		"--from +1h --to +2h":               {exitUsage, "", "in the future"},
 	} {
 		expect(t, want.code, want.stdout, want.stderr, in, strings.Fields(command+" "+flags)...)

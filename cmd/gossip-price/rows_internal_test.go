@@ -83,7 +83,7 @@ func TestPrices(t *testing.T) {
 		lines int // beside the header
 		first string
 	}{
-		"":                          {20, "2026-11-27 18:59:00Z  BTC-USD                     3029.5     1       1  0x"},
+		"":                          {20, "2026-11-27 18:59:00Z  BTC-USD                     3029.5          1        1  0x"},
 		"--limit 3 --pair ETH-USD":  {3, "2026-11-27 18:59:00Z  ETH-USD "},
 		"--all":                     {60, "2026-11-27 18:59:00Z"},
 		"--at 2026-11-27T18:34:59Z": {2, "2026-11-27 18:34:00Z"},
@@ -105,11 +105,11 @@ func TestPrices(t *testing.T) {
 			}
 		})
 	}
-	expect(t, 0, "round", "no price of network other in this database; choose another network with --network", "",
+	expect(t, 0, "round", "this database has no prices for network other; use --network", "",
 		"prices", "--network", "other", "--database", url)
-	expect(t, 0, "round", "no such price\n", "",
+	expect(t, 0, "round", "no prices found\n", "",
 		"prices", "--network", "acme", "--database", url, "--pair", "SOL-USD")
-	expect(t, exitFailure, "", "no price of 2026-11-26 00:00:00Z or before", "",
+	expect(t, exitFailure, "", "no price at or before 2026-11-26 00:00:00Z", "",
 		"prices", "--network", "acme", "--database", url, "--at", "2026-11-26")
 }
 
@@ -129,7 +129,7 @@ func TestPagesOfJunk(t *testing.T) {
 	defer node.Close()
 	for _, flag := range []string{"--all", "--limit=1", "--at=2026-11-27T18:30:00Z"} {
 		code, out, notes := gp(t, "", "prices", "--json", "--url", node.URL, flag)
-		if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(notes, "7 entries") {
+		if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(notes, "skipped 7 unreadable rows") {
 			t.Errorf("%s: exit code %d, %q\n%s", flag, code, notes, out)
 		}
 	}
@@ -168,7 +168,7 @@ func TestVerify(t *testing.T) {
 		"other case":     {`{"Price":"1",` + row[1:], signer.String(), exitFailure, `"Price" has other characters`, "1 of 1"},
 		"no row":         {"{}\n" + row, signer.String(), exitFailure, "FAIL  line 1", "1 of 2"},
 		"nothing":        {"\n", signer.String(), exitFailure, "", "no rows"},
-		"other networks": {row + "\n" + string(encoded), signer.String(), exitFailure, "", "line 2: rows of several"},
+		"other networks": {row + "\n" + string(encoded), signer.String(), exitFailure, "", "line 2: the input mixes networks"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

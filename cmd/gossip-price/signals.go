@@ -13,52 +13,52 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// The first signal ends the process, whatever its command waits for: main does not wait for the command.
-// Only the commands that stopRuleOf names get time to finish. A second signal cuts that time short.
+// The first signal terminates the process even if the command is blocked, because main does not wait for the
+// command. Only the commands listed in stopRuleOf get a grace period, and a second signal cuts it short.
 
 const (
-	// shortGrace is enough to finish a line of output, or an answer.
+	// shortGrace is long enough to finish a line of output or an HTTP response.
 	shortGrace = time.Second
-	// longGrace bounds an orderly stop. A node needs about 20 s while its disk hangs.
+	// longGrace limits a graceful shutdown. A node needs about 20 s if its disk is unresponsive.
 	longGrace = time.Minute
 )
 
 var errInterrupted = errors.New("interrupted by a signal")
 
-// stopRule says what a signal does to a command. With the zero value the command fails at once.
+// stopRule describes how a command handles a signal. With the zero value, it fails immediately.
 type stopRule struct {
-	grace       time.Duration // how long the command may go on after its context has ended
-	isNormalEnd bool          // the command runs until a signal comes, and has nothing to lose
+	grace     time.Duration // how long the command may keep running after its context is canceled
+	cleanExit bool          // a signal is the normal way to stop the command, so it exits 0
 }
 
-// stopRuleOf returns the rule for a command whose flags are parsed.
+// stopRuleOf returns the stop rule for c, whose flags must already be parsed.
 func stopRuleOf(c *cobra.Command) stopRule {
 	follow, _ := c.Flags().GetBool("follow") // false for a command without the flag
 	watch, _ := c.Flags().GetBool("watch")
 	if follow || watch || c.Name() == "replay-prices" {
-		return stopRule{grace: shortGrace, isNormalEnd: true}
+		return stopRule{grace: shortGrace, cleanExit: true}
 	}
 	switch c.CommandPath() {
-	case "gossip-price", "gossip-price devnet", "gossip-price relay": // they save what they have begun
+	case "gossip-price", "gossip-price devnet", "gossip-price relay": // flush work in progress
 		return stopRule{grace: longGrace}
-	case "gossip-price org new", "gossip-price org change", "gossip-price keygen": // they finish their files
+	case "gossip-price org new", "gossip-price org change", "gossip-price keygen": // finish writing files
 		return stopRule{grace: longGrace}
-	case "gossip-price migrate": // the server takes back an unfinished transaction in any case
+	case "gossip-price migrate": // Postgres rolls back an unfinished transaction anyway
 		return stopRule{grace: shortGrace}
 	}
 	return stopRule{}
 }
 
-// adoptStopRule sends the rule of a command to runUntilSignal, and returns the command's context. With a long
-// grace it also keeps a blocked stdout from delaying the stop.
+// adoptStopRule sends the command's stop rule to runUntilSignal and returns the context to run it with. For
+// commands with a long grace period, it also keeps a blocked stdout from delaying shutdown.
 func (p *program) adoptStopRule(ctx context.Context, c *cobra.Command) context.Context {
-	if p.stopRules == nil { // nobody waits for signals
+	if p.stopRules == nil { // not called from runUntilSignal
 		return ctx
 	}
 	rule := stopRuleOf(c)
 	p.stopRules <- rule
 	if rule.grace == 0 {
-		return context.WithoutCancel(ctx) // otherwise the command could blame its server, just before the exit
+		return context.WithoutCancel(ctx) // so the command can't report a bogus server error on exit
 	}
 	if rule.grace > shortGrace {
 		p.Stdout = &stopAwareWriter{out: p.Stdout, stopping: ctx.Done()}
@@ -77,22 +77,23 @@ func (p *program) runUntilSignal(args []string) int {
 	select {
 	case <-signals:
 	case code := <-ended:
-		// Ctrl-C also ends the program that feeds this one, so a success may be about half of the input.
+		// Ctrl-C also kills the upstream process in a pipeline, so the command may have succeeded on
+		// truncated input.
 		if code != 0 || !receivePendingSignal(signals) {
 			return code
 		}
-		ended <- code // put it back: awaitStop decides whether it counts
+		ended <- code // awaitStop decides whether to use this code
 	}
 	cancel()
 	return p.awaitStop(ended, signals)
 }
 
-// awaitStop gives a command the time of its rule, and returns the exit code.
+// awaitStop waits up to the command's grace period and returns the exit code.
 func (p *program) awaitStop(ended <-chan int, signals <-chan os.Signal) int {
 	var rule stopRule
 	select {
 	case rule = <-p.stopRules:
-	case <-time.After(shortGrace): // no command runs, as with --help
+	case <-time.After(shortGrace): // no command was started, as with --help
 	}
 	if rule.grace == 0 {
 		return p.fail(errInterrupted)
@@ -106,27 +107,27 @@ func (p *program) awaitStop(ended <-chan int, signals <-chan os.Signal) int {
 	return p.reportStop(rule)
 }
 
-// reportStop returns the exit code of a command that a signal has cut short.
+// reportStop returns the exit code for a command that was interrupted by a signal.
 func (p *program) reportStop(rule stopRule) int {
-	if rule.isNormalEnd {
+	if rule.cleanExit {
 		return 0
 	}
 	return p.fail(errInterrupted)
 }
 
-// catchSignals returns the channel of the signals that end the program. Their default action would not do:
-// process 1 of a container has none, and the background jobs of a script ignore SIGINT.
+// catchSignals returns a channel that receives termination signals. The default signal disposition is not
+// enough: PID 1 in a container has none, and background jobs started by a script ignore SIGINT.
 func catchSignals() chan os.Signal {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // it is under nohup
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores SIGHUP; leave it that way
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	return signals
 }
 
-// receivePendingSignal reports whether a signal has reached the process, even if it is still on its way to
-// the channel.
+// receivePendingSignal reports whether the process has received a signal, including one that the runtime has
+// not yet delivered to the channel.
 func receivePendingSignal(signals chan os.Signal) bool {
 	probe := catchSignals()
 	signal.Stop(probe) // returns only after pending signals have reached all channels
@@ -138,14 +139,14 @@ func receivePendingSignal(signals chan os.Signal) bool {
 	}
 }
 
-// stopAwareWriter keeps a pipe that nobody reads from holding up a stop.
+// stopAwareWriter keeps a full pipe from blocking shutdown.
 type stopAwareWriter struct {
 	out      io.Writer
 	stopping <-chan struct{}
 	gaveUp   bool
 }
 
-// Write implements io.Writer. During a stop it fails for good if the reader stands still for shortGrace.
+// Write implements io.Writer. If a write blocks for shortGrace during shutdown, it and all later writes fail.
 func (w *stopAwareWriter) Write(text []byte) (int, error) {
 	if w.gaveUp {
 		return 0, errInterrupted

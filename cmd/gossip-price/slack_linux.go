@@ -10,13 +10,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// widenTimerSlack lets Linux fire the timers of this process up to a millisecond late.
+// widenTimerSlack lets Linux fire this process's timers up to a millisecond late.
 //
-// While any goroutine runs, the Go runtime's monitor thread sleeps for 20 µs at a time. With one pair, those
-// wake-ups add a third to a node's CPU time, and the slack prevents most of them. A thread can only set its own
-// slack, and the monitor is older than main, so the program sets the slack and executes itself again: every
-// thread then inherits it. A slack that the operator chose, such as systemd's TimerSlackNSec, is left alone.
-// If a step fails, the node just uses more CPU.
+// While any goroutine is running, the Go runtime's sysmon thread sleeps for 20 µs at a time. With one pair,
+// those wake-ups add a third to a node's CPU time, and the slack avoids most of them. A thread can only set
+// its own slack, and sysmon starts before main, so the program sets the slack and re-executes itself: every
+// thread then inherits it. A slack chosen by the operator, such as systemd's TimerSlackNSec, is left alone.
+// If any step fails, the node just uses more CPU.
 func widenTimerSlack() {
 	const kernelDefault, wanted = 50 * time.Microsecond, time.Millisecond
 	runtime.LockOSThread()
@@ -24,18 +24,18 @@ func widenTimerSlack() {
 	if timerSlack() != kernelDefault {
 		return
 	}
-	// Executing /proc/self/exe would rename the process to "exe", so use the name that it was started by.
+	// Executing /proc/self/exe would rename the process to "exe", so use the name it was started with.
 	path, err := exec.LookPath(os.Args[0])
 	if err != nil || !isThisProgram(path) {
 		return
 	}
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(wanted), 0, 0, 0)
-	if timerSlack() == wanted { // otherwise the program would execute itself forever
+	if timerSlack() == wanted { // otherwise the program would re-execute itself forever
 		_ = syscall.Exec(path, os.Args, os.Environ())
 	}
 }
 
-// timerSlack returns the slack of the calling thread, or 0 if the system has none.
+// timerSlack returns the calling thread's timer slack, or 0 if the system doesn't support it.
 func timerSlack() time.Duration {
 	slack, _ := unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)
 	return time.Duration(slack)

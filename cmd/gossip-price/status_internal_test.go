@@ -82,7 +82,7 @@ func answers(t *testing.T, state health.State) map[string]any {
 		"/v1/checks": api.Checks{Checks: checks},
 		"/v1/network": members.Network{Time: began, Name: "acme", Self: self, Members: []members.Member{
 			{Address: self, Alive: true, Protocols: []uint32{2}},
-			{Address: other, Alive: true, ClockOffset: &offset, Version: "v3", Protocols: []uint32{2, 3}},
+			{Address: other, Alive: true, ClockOffset: &offset, Version: "v3", Protocols: []uint32{2, 3}, Waiting: 8, WaitingFor: 974},
 			{Address: signing.Address{3}, Version: "v4", Protocols: []uint32{3}},
 		}},
 		"/v1/rounds":            map[string]any{"rounds": []history.Round{running, round}},
@@ -97,8 +97,8 @@ func TestStatus(t *testing.T) {
 	well, ill := nodeWith(t, answers(t, health.Warning)), nodeWith(t, answers(t, health.Failing))
 	out := expect(t, 0, "READY", "", "", "status", "--url", well)
 	for _, text := range []string{
-		"WARNING store: no route to host\n  Nothing is stored.\n  Start the database.\n", "round of 2026-11-27 18:30:00Z",
-		"1 of 2 observations agree, 2 are needed", "3280.25", "stored, says 0x02000000", "this node", "-12 ms", "v3",
+		"WARNING store: no route to host\n  Start the database.\n", "Round 2026-11-27 18:30:00Z",
+		"1 of 2 observations agree, 2 are needed", "3280.25", "stored (reported by 0x02000000)", "this node", "-12 ms", "v3", "8 (oldest 1s)",
 	} {
 		if !strings.Contains(out, text) {
 			t.Errorf("no %q in\n%s", text, out)
@@ -107,14 +107,18 @@ func TestStatus(t *testing.T) {
 	if strings.Count(out, "protocol") != 1 || !strings.Contains(out, "protocol 3") {
 		t.Errorf("the member that speaks another protocol is not told apart:\n%s", out)
 	}
-	expect(t, exitFailure, "NOT READY", "the node is not ready", "", "status", "--url", ill)
+	if strings.Contains(out, "Healthy") {
+		t.Errorf("a node with a warning is shown as healthy:\n%s", out)
+	}
+	expect(t, 0, "\nHealthy: 2 checks ok\n", "", "", "status", "--url", nodeWith(t, answers(t, health.OK)))
+	expect(t, exitFailure, "NOT READY", "node is not ready", "", "status", "--url", ill)
 	expect(t, exitFailure, `"ready":false`, "", "", "status", "--url", ill, "--json")
 	expect(t, 0, "", "", "", "healthcheck", "--url", ill)
 	expect(t, 0, "", "", "", "healthcheck", "--url", well, "--ready")
 	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", ill, "--ready")
 	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", ill+"/readyz")
 	bootstrap := nodeWith(t, map[string]any{"/healthz": api.Alive{}, "/v1/checks": api.Checks{}})
-	expect(t, 0, "a bootstrap node: it has no prices", "", "", "status", "--url", bootstrap)
+	expect(t, 0, "Bootstrap node (does not serve prices)", "", "", "status", "--url", bootstrap)
 }
 
 func TestWhy(t *testing.T) {
@@ -125,8 +129,8 @@ func TestWhy(t *testing.T) {
 	} {
 		out := expect(t, 0, "Round 1795804200, 2026-11-27 18:30:00Z\n", "", "", "why", "--url", url, what)
 		for _, text := range []string{
-			"1 of 2 observations agree", "saw ETH-USD 3280.25 (too far from the answer)", "proposed after 315 ms a quorum",
-			"Sources of this node for ETH-USD coinbase 3280.25 in 42 ms " +
+			"1 of 2 observations agree", "observed ETH-USD 3280.25 (too far from the median)", "proposed after 315 ms quorum reached",
+			"This node's sources for ETH-USD coinbase 3280.25 in 42 ms " +
 				"kraken 3280.25 in 7 ms but far from the others gemini: status 503",
 		} {
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
@@ -135,9 +139,9 @@ func TestWhy(t *testing.T) {
 		}
 	}
 	expect(t, 0, `{"round":1795804200,`, "", "", "why", "--url", url, "--json")
-	expect(t, 0, "still running", "", "", "why", "--url", url, "0x07")
+	expect(t, 0, "(in progress)", "", "", "why", "--url", url, "0x07")
 	expect(t, exitFailure, "", "has no prices", "", "why", "--url", url, "1700000000")
-	expect(t, exitFailure, "", "SOL-USD is not in GP_PAIRS", "", "why", "--url", url, "1795804260", "--pair", "SOL-USD")
+	expect(t, exitFailure, "", "SOL-USD is not in the node's GP_PAIRS", "", "why", "--url", url, "1795804260", "--pair", "SOL-USD")
 }
 
 // Each time that why prints can be passed back to it.
@@ -150,7 +154,7 @@ func TestWhyReadsPrintedTimes(t *testing.T) {
 	}
 	url := nodeWith(t, map[string]any{"/v1/rounds/" + unix: round})
 	out := expect(t, 0, "", "", "", "why", "--url", url, unix)
-	printed := regexp.MustCompile(`Round (\d+), (.+)\n+Attempt 0, began (.+)`).FindStringSubmatch(out)
+	printed := regexp.MustCompile(`Round (\d+), (.+)\n+Attempt 0, started (.+)`).FindStringSubmatch(out)
 	if printed == nil {
 		t.Fatalf("no times in:\n%s", out)
 	}

@@ -96,12 +96,12 @@ func TestComplete(t *testing.T) {
 		code                   int
 		want                   []string
 	}{
-		{without(), "18:30", "18:40", "1m", 0, []string{"0 gaps and doubles of the pairs [BTC-USD ETH-USD]"}},
-		{without(), "18:32", "18:35", "1m", 0, []string{"0 gaps and doubles of the pairs [BTC-USD ETH-USD]"}},
+		{without(), "18:30", "18:40", "1m", 0, []string{"gaps or duplicates: 0 (pairs checked: BTC-USD, ETH-USD)"}},
+		{without(), "18:32", "18:35", "1m", 0, []string{"gaps or duplicates: 0 (pairs checked: BTC-USD, ETH-USD)"}},
 		{without(), "18:29", "18:40", "1m", 1, []string{"GAP     ETH-USD  2026-11-27 18:29:00Z to 2026-11-27 18:29:00Z, rounds without a price: 1\n"}},
 		{without(), "18:30", "18:41", "1m", 1, []string{"GAP     BTC-USD  2026-11-27 18:40:00Z to 2026-11-27 18:40:00Z, rounds without a price: 1\n"}},
 		{without(3, 4, 7), "18:30", "18:40", "1m", 1, []string{"18:33:00Z to 2026-11-27 18:34:00Z, rounds without a price: 2\n", "18:37:00Z to 2026-11-27 18:37"}},
-		{without(3, 4, 7), "18:30", "18:40", "1m --heartbeat 121s", 0, []string{"0 gaps and doubles of the pairs [BTC-USD ETH-USD]"}},
+		{without(3, 4, 7), "18:30", "18:40", "1m --heartbeat 121s", 0, []string{"gaps or duplicates: 0 (pairs checked: BTC-USD, ETH-USD)"}},
 		{without(3, 4, 7), "18:30", "18:40", "1m --heartbeat 2m", 1, []string{"18:33:00Z to 2026-11-27 18:34:00Z, rounds without a price: 2\n"}},
 		{without() + jsonOf(t, rows[5]), "18:30", "18:40", "1m", 1, []string{"DOUBLE  ETH-USD  2026-11-27 18:32:00Z"}},
 		{without(), "19:30", "19:40", "1m", 1, []string{"GAP     ETH-USD  2026-11-27 19:30:00Z to 2026-11-27 19:39:00Z, rounds without a price: 10\n"}},
@@ -121,13 +121,16 @@ func TestComplete(t *testing.T) {
 			t.Errorf("%d faults:\n%s", faults, out)
 		}
 		if test.code > 0 {
-			expect(t, 1, `"gaps":["`, "gaps and doubles", test.in, append(arguments, "--json")...)
+			expect(t, 1, `"gaps":["`, "gaps or duplicates", test.in, append(arguments, "--json")...)
 		}
 	}
-	for _, arguments := range []string{
-		"--complete", "--complete --from 2026-11-27 --to 2026-11-28",
-		"--complete --from 2026-11-27 --to 2026-11-28 --interval 1ms",
+	for arguments, want := range map[string]string{
+		"--interval 1m":                "require --complete",
+		"--complete":                   "--complete requires --from",
+		"--complete --from 2026-11-27": "--complete requires --to",
+		"--complete --from 2026-11-27 --to 2026-11-28":                "an --interval of at least 1s",
+		"--complete --from 2026-11-27 --to 2026-11-28 --interval 1ms": "an --interval of at least 1s",
 	} {
-		expect(t, exitUsage, "", "interval", "", append([]string{"verify", "--signers", signer.String()}, strings.Fields(arguments)...)...)
+		expect(t, exitUsage, "", want, "", append([]string{"verify", "--signers", signer.String()}, strings.Fields(arguments)...)...)
 	}
 }

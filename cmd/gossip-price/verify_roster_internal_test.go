@@ -47,13 +47,13 @@ func TestVerifyQuorumByRound(t *testing.T) {
 	file := writeRosterText(t, outdated+"quorum=3 from=2026-11-27T18:32Z\nquorum=2 from=2027-01-01T00:00Z\n")
 	all := jsonOf(t, rows)
 
-	expect(t, 0, "3 ok, 0 failed (quorum 3 or 4, by round)\n", "", all, "verify", "--signers", file)
+	expect(t, 0, "3 ok, 0 failed (quorum 3 or 4, depending on the round)\n", "", all, "verify", "--signers", file)
 	expect(t, 0, "1 ok, 0 failed (quorum 4)\n", "", jsonOf(t, rows[1]), "verify", "--signers", file)
 	expect(t, 0, `"quorum":3,"quorums":[3,4]}`, "", all, "verify", "--signers", file, "--json")
 	expect(t, exitFailure, `"quorum":3,"quorums":[3]}`, "", "{}", "verify", "--signers", file, "--json")
-	expect(t, 0, "3 ok", "--quorum 4 is not used", all, "verify", "--signers", file, "--quorum", "4")
+	expect(t, 0, "3 ok", "ignoring --quorum 4", all, "verify", "--signers", file, "--quorum", "4")
 
-	const reason = "3 of the signers are members, want 4 in the round of 2026-11-27 18:32:00Z; " +
+	const reason = "3 of the signers are members, want 4 in round 2026-11-27 18:32:00Z; " +
 		"your roster may be out of date\nnetwork acme: 1 checked, 0 ok, 1 failed (quorum 4)"
 	expect(t, exitFailure, reason, "", jsonOf(t, rows[2]), "verify", "--signers", writeRosterText(t, outdated))
 

@@ -1,5 +1,6 @@
-// Package devnet runs a whole network in one process: a bootstrap node and gossip nodes as real libp2p hosts
-// on loopback, each with its own key and journal, with nothing to install.
+// Package devnet runs a complete network in one process. The bootstrap node and the gossip nodes are real
+// libp2p hosts on loopback, and each gossip node has its own key and journal. No external services are
+// required.
 package devnet
 
 import (
@@ -31,27 +32,27 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// Options says what network to run.
+// Options configures a devnet.
 type Options struct {
-	Nodes    int           // gossip nodes, MinNodes to MaxNodes
-	Interval time.Duration // of the rounds, whole seconds
-	Settle   time.Duration // whole seconds
-	Flush    time.Duration // whole seconds
-	Duration time.Duration // 0: until the context ends
-	Data     string        // folder for everything that is kept
-	Database string        // URL of the price store; empty: prices.db in Data
-	Pairs    string        // comma list, or how many made-up ones
+	Nodes    int           // number of gossip nodes, from MinNodes to MaxNodes
+	Interval time.Duration // round length, in whole seconds
+	Settle   time.Duration // settle period, in whole seconds
+	Flush    time.Duration // interval between database writes, in whole seconds
+	Duration time.Duration // how long to run; 0 means until the context is canceled
+	Data     string        // data directory
+	Database string        // database URL; defaults to prices.db in Data
+	Pairs    string        // comma-separated pairs, or a number of synthetic pairs
 	Prices   string        // auto, live, or a CSV file of recorded prices
 	API      string        // HOST:PORT of the first node's HTTP server
-	Program  string        // how the user calls this program, for the lines to copy
+	Program  string        // command that invokes this program, for suggested command lines
 	Version  string
 	Out      io.Writer
 	Log      *slog.Logger
 }
 
-// Bounds of the options.
+// Limits on Options.
 const (
-	MinNodes = 3  // fewer have no quorum
+	MinNodes = 3  // the smallest network that can reach a quorum
 	MaxNodes = 32 // larger networks need several machines
 	MaxPairs = 1000
 )
@@ -63,7 +64,7 @@ func quorumOf(nodes int) int { return 2*nodes/3 + 1 }
 
 func (o *Options) check() error {
 	if o.Nodes < MinNodes || o.Nodes > MaxNodes {
-		return fmt.Errorf("%w: --nodes %d, want %d to %d", global.ErrUsage, o.Nodes, MinNodes, MaxNodes)
+		return fmt.Errorf("%w: --nodes must be between %d and %d, got %d", global.ErrUsage, MinNodes, MaxNodes, o.Nodes)
 	}
 	err := cmp.Or(
 		checkSeconds("--interval", o.Interval),
@@ -74,39 +75,43 @@ func (o *Options) check() error {
 		return err
 	}
 	if o.Duration < 0 {
-		return fmt.Errorf("%w: --duration %s is negative", global.ErrUsage, o.Duration)
+		return fmt.Errorf("%w: --duration must not be negative, got %s", global.ErrUsage, o.Duration)
 	}
 	return nil
 }
 
 func checkSeconds(flag string, d time.Duration) error {
 	if d < time.Second || d%time.Second != 0 || d > time.Hour {
-		return fmt.Errorf("%w: %s %s, want whole seconds, at most an hour", global.ErrUsage, flag, d)
+		return fmt.Errorf("%w: %s must be whole seconds between 1s and 1h, got %s", global.ErrUsage, flag, d)
 	}
 	return nil
 }
 
-// parsePairs reads --pairs, which is a list of names or a number. madeUp reports whether some of the pairs
-// exist on no exchange.
-func (o *Options) parsePairs() (pairs []price.Pair, madeUp bool, err error) {
+// parsePairs parses --pairs, which is either a list of pairs or a number. synthetic reports whether some of
+// the pairs were generated, and so exist on no exchange.
+func (o *Options) parsePairs() (pairs []price.Pair, synthetic bool, err error) {
 	if n, numberErr := input.Int(o.Pairs, math.MinInt, math.MaxInt); numberErr == nil {
-		pairs = makeUpPairs(min(n, MaxPairs+1))
-		madeUp = n > 1
+		pairs = syntheticPairs(min(n, MaxPairs+1))
+		synthetic = n > 1
 	} else {
 		pairs, err = parsePairNames(o.Pairs)
 		if err != nil {
 			return nil, false, err
 		}
 	}
-	if len(pairs) == 0 || len(pairs) > MaxPairs || (madeUp && o.Prices == "live") {
-		return nil, false, fmt.Errorf("%w: --pairs %.40s, want 1 to %d, names for live prices",
-			global.ErrUsage, o.Pairs, MaxPairs)
+	if len(pairs) == 0 || len(pairs) > MaxPairs {
+		return nil, false, fmt.Errorf("%w: --pairs must select between 1 and %d pairs, got %.40q",
+			global.ErrUsage, MaxPairs, o.Pairs)
 	}
-	return pairs, madeUp, nil
+	if synthetic && o.Prices == "live" {
+		return nil, false, fmt.Errorf("%w: synthetic pairs have no live prices; pass pair names to --pairs",
+			global.ErrUsage)
+	}
+	return pairs, synthetic, nil
 }
 
-// makeUpPairs returns n pairs, of which only the first is real.
-func makeUpPairs(n int) []price.Pair {
+// syntheticPairs returns n pairs, of which only the first is real.
+func syntheticPairs(n int) []price.Pair {
 	if n < 1 {
 		return nil
 	}
@@ -117,7 +122,7 @@ func makeUpPairs(n int) []price.Pair {
 	return pairs
 }
 
-// parsePairNames returns the pairs of a comma list, in its order and each once.
+// parsePairNames parses a comma-separated list of pairs, preserving order and dropping duplicates.
 func parsePairNames(list string) ([]price.Pair, error) {
 	var pairs []price.Pair
 	for _, name := range input.List(list) {
@@ -136,19 +141,19 @@ func parsePairNames(list string) ([]price.Pair, error) {
 type devnet struct {
 	Options
 	pairs     []price.Pair
-	sourceURL string // GP_PRICEURL of the server that replays recorded prices; empty: live prices
+	sourceURL string // URL of the replay server; empty for live prices
 	roster    []signing.Address
-	board     *board // nil: the network did not start
+	progress  *progress // nil until the network has started
 }
 
-// Run runs a network until ctx ends or its duration is over, and writes a line for each round and each time
-// that prices are saved. Errors wrap global.ErrUsage, global.ErrInUse when another devnet runs on the same
-// folder, or what a node could not do.
+// Run runs a network until ctx is canceled or o.Duration elapses. It writes a line to o.Out for each round
+// and each database write. Errors wrap global.ErrUsage for invalid options, global.ErrInUse if another devnet
+// is using the data directory, or the error of a failed node.
 func Run(ctx context.Context, o Options) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	pairs, madeUp, err := o.parsePairs()
+	pairs, synthetic, err := o.parsePairs()
 	if err != nil {
 		return err
 	}
@@ -161,27 +166,27 @@ func Run(ctx context.Context, o Options) error {
 	if err != nil {
 		return fmt.Errorf("%w; choose another address with --api", err)
 	}
-	fmt.Fprintf(o.Out, "Open http://%s/ to watch. Ctrl-C stops it.\n", server.Addr())
+	fmt.Fprintf(o.Out, "Status page: http://%s/ (press Ctrl-C to stop)\n", server.Addr())
 	d := &devnet{Options: o, pairs: pairs}
 	g, running := errgroup.WithContext(ctx)
 	g.Go(func() error { return server.Run(running) })
 	g.Go(func() error {
-		if err := d.openSource(running, g, madeUp); err != nil {
+		if err := d.openSource(running, g, synthetic); err != nil {
 			return err
 		}
 		return d.start(running, g, server)
 	})
 	err = g.Wait()
-	if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // it was stopped while it started
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) { // canceled during startup
 		err = nil
 	}
-	if d.board != nil {
+	if d.progress != nil {
 		d.printSummary()
 	}
 	return err
 }
 
-// start makes the nodes and runs each in the group.
+// start creates the nodes and runs each of them in g.
 func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Server) error {
 	for i := range d.Nodes {
 		key, _, err := signing.LoadOrCreateKey(d.keyFile(i))
@@ -197,12 +202,12 @@ func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Serve
 		return err
 	}
 	g.Go(func() error { return bootstrap.Run(ctx) })
-	board := &board{out: d.Out, began: time.Now(), recorded: d.sourceURL != ""}
+	progress := &progress{out: d.Out, started: time.Now(), recorded: d.sourceURL != ""}
 	for i := range d.Nodes {
-		cfg := d.config(d.folder(i))
+		cfg := d.config(d.nodeDir(i))
 		cfg.BootstrapAddr = []peer.AddrInfo{{ID: bootstrap.Host().ID(), Addrs: bootstrap.Host().Addrs()}}
 		parts := d.parts()
-		parts.Observe = board.observe
+		parts.Observe = progress.observe
 		if i == 0 {
 			parts.Metrics = server.Metrics()
 		}
@@ -215,19 +220,19 @@ func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Serve
 			server.Attach(n)
 		}
 	}
-	d.board = board
-	return d.writeRoster() // not before the journals are held: another devnet may run on the folder
+	d.progress = progress
+	return d.writeRoster() // only once the journals are locked: another devnet may be using the directory
 }
 
 func nodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
 
-func (d *devnet) folder(i int) string { return filepath.Join(d.Data, nodeName(i)) }
+func (d *devnet) nodeDir(i int) string { return filepath.Join(d.Data, nodeName(i)) }
 
-func (d *devnet) keyFile(i int) string { return filepath.Join(d.folder(i), "node.key") }
+func (d *devnet) keyFile(i int) string { return filepath.Join(d.nodeDir(i), "node.key") }
 
 func (d *devnet) rosterFile() string { return filepath.Join(d.Data, "roster.txt") }
 
-// storeURL returns the price store that all nodes share.
+// storeURL returns the URL of the database that all nodes share.
 func (d *devnet) storeURL() string {
 	if d.Database != "" {
 		return d.Database
@@ -236,13 +241,13 @@ func (d *devnet) storeURL() string {
 }
 
 // config returns the settings of one node: the defaults, overridden by the options.
-func (d *devnet) config(folder string) config.Config {
+func (d *devnet) config(dataDir string) config.Config {
 	c := config.Default()
 	c.ConnectionAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
 	c.Network = network
 	c.Signers = d.roster
 	c.MinimumSignerCount = quorumOf(d.Nodes)
-	c.DataDir = folder
+	c.DataDir = dataDir
 	c.DatabaseURL = d.storeURL()
 	c.PriceURL = d.sourceURL
 	c.Pairs = slices.Sorted(slices.Values(d.pairs))
@@ -256,7 +261,8 @@ func (d *devnet) parts() node.Parts {
 	return node.Parts{Log: d.Log, Now: time.Now, Version: d.Version, PairOrder: d.pairs}
 }
 
-// writeRoster writes who signs, for verify. That includes nodes of earlier runs.
+// writeRoster writes roster.txt for use with verify. It includes nodes from earlier runs, whose signatures
+// may still be in the database.
 func (d *devnet) writeRoster() error {
 	var b strings.Builder
 	for i := range MaxNodes {
@@ -276,21 +282,21 @@ func (d *devnet) writeRoster() error {
 	return nil
 }
 
-// printSummary prints the totals, and the commands to see and check the prices.
+// printSummary prints the totals, and the commands to list and verify the prices.
 func (d *devnet) printSummary() {
 	show := fmt.Sprintf("%s prices --network %s", d.Program, network)
-	signed := d.board.signed.total
-	saved := d.board.saved.total
-	fmt.Fprintf(d.Out, "\n%s signed: %d saved, %d left for the next start to save.\n",
-		global.Plural(signed, "price"), saved, max(0, signed-saved))
-	setting, _ := config.DatabaseURL() // a wrong one is not the URL in use
+	signed := d.progress.signed.total
+	stored := d.progress.stored.total
+	fmt.Fprintf(d.Out, "\nSigned %s: %d stored, %d pending until the next run.\n",
+		global.Plural(signed, "price"), stored, max(0, signed-stored))
+	setting, _ := config.DatabaseURL() // if the setting is invalid, it is not the URL in use
 	switch url := d.storeURL(); {
 	case url == input.Trim(setting):
 	case config.RedactURL(url) == url:
 		show += " --database " + ShellWord(url)
 	default:
-		fmt.Fprintln(d.Out, "First set GP_DATABASEURL to the URL that --database had. "+
-			"It has a password, so it is not shown here.")
+		fmt.Fprintln(d.Out, "First set GP_DATABASEURL to the URL you passed to --database. "+
+			"It is not shown here because it contains a password.")
 	}
 	quorum := quorumOf(MinNodes) // earlier runs may have had fewer nodes
 	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", d.Program, ShellWord(d.rosterFile()), quorum)
@@ -300,7 +306,7 @@ func (d *devnet) printSummary() {
 
 var plainWord = regexp.MustCompile(`^[\w/.:-]+$`)
 
-// ShellWord returns a text as one word of the shell's command line, for commands that people copy.
+// ShellWord quotes s as a single shell word, for commands that users copy and paste.
 func ShellWord(s string) string {
 	if plainWord.MatchString(s) {
 		return s

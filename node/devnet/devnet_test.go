@@ -78,7 +78,7 @@ func TestRun(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- devnet.Run(ctx, o) }()
-	out.wait(t, " price saved\n")
+	out.wait(t, " price stored\n")
 	// Another one on the same folder is refused, and harms nothing.
 	other, said := options(t)
 	other.Data, other.Nodes = o.Data, 5
@@ -90,11 +90,11 @@ func TestRun(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Errorf("Run = %v", err)
 	}
-	want := regexp.MustCompile(`^Open http://127\.0\.0\.1:\d+/ to watch\. Ctrl-C stops it\.
-The prices of .* are replayed: they are not live\.
-(\d\d:\d\d:\d\dZ  (BTC-USD 2500\.25  seen by [23], signed by 3  \(recorded, not live\)|\d+ prices? saved)
+	want := regexp.MustCompile(`^Status page: http://127\.0\.0\.1:\d+/ \(press Ctrl-C to stop\)
+Demo mode: replaying recorded prices from .*\.
+(\d\d:\d\d:\d\dZ  (BTC-USD 2500\.25  observed by [23], signed by 3  \(recorded, not live\)|\d+ prices? stored)
 )+
-\d+ prices? signed: \d+ saved, \d+ left for the next start to save\.
+Signed \d+ prices?: \d+ stored, \d+ pending until the next run\.
 See them:     gp prices --network devnet --database sqlite:.*
 Verify them:  gp prices --network devnet .* --all --json \| gp verify --signers .*/roster\.txt --quorum 3
 $`)
@@ -135,16 +135,16 @@ func TestRunEnds(t *testing.T) {
 		change func(o *devnet.Options)
 		err    string
 	}{
-		"too few nodes":      {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes 2, want 3 to 32"},
-		"too many nodes":     {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes 33, want 3 to 32"},
-		"half a second":      {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush 1.5s, want whole"},
-		"no interval":        {func(o *devnet.Options) { o.Interval = 0 }, "--interval 0s, want whole seconds"},
-		"too long":           {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle 2h0m0s, want whole seconds"},
-		"negative duration":  {func(o *devnet.Options) { o.Duration = -1 }, "--duration -1ns is negative"},
+		"too few nodes":      {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes must be between 3 and 32, got 2"},
+		"too many nodes":     {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes must be between 3 and 32, got 33"},
+		"half a second":      {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush must be whole seconds between 1s and 1h, got 1.5s"},
+		"no interval":        {func(o *devnet.Options) { o.Interval = 0 }, "--interval must be whole seconds between 1s and 1h, got 0s"},
+		"too long":           {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle must be whole seconds between 1s and 1h, got 2h0m0s"},
+		"negative duration":  {func(o *devnet.Options) { o.Duration = -1 }, "--duration must not be negative, got -1ns"},
 		"no pair":            {func(o *devnet.Options) { o.Pairs = "ETH-USD,," }, "--pairs"},
-		"too many pairs":     {func(o *devnet.Options) { o.Pairs = "1001" }, "--pairs 1001, want 1 to 1000"},
-		"live made-up pairs": {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "names for live prices"},
-		"no recording":       {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices takes auto, live or"},
+		"too many pairs":     {func(o *devnet.Options) { o.Pairs = "1001" }, "between 1 and 1000 pairs, got \"1001\""},
+		"live made-up pairs": {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic pairs have no live prices"},
+		"no recording":       {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
 		"address":            {func(o *devnet.Options) { o.API = "nowhere" }, "choose another address with --api"},
 		"database":           {func(o *devnet.Options) { o.Database = "mysql://x" }, "open price store"},
 		"stopped at once":    {func(o *devnet.Options) { o.Duration = 1 }, ""},
@@ -189,8 +189,8 @@ func TestMadeUpPairs(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	out.wait(t, "Only ETH-USD is recorded: the prices of other pairs are made up.\n")
-	out.wait(t, " prices saved\n")
+	out.wait(t, "Only ETH-USD is recorded. Prices for other pairs are synthetic.\n")
+	out.wait(t, " prices stored\n")
 	node := api.NewClient(regexp.MustCompile(`http://\S+:\d+`).FindString(out.String()))
 	var answer api.Pairs
 	if err := node.Get(ctx, "/v1/pairs", nil, &answer); err != nil {

@@ -15,23 +15,23 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-const probeTimeout = 4 * time.Second // twice what Coinbase gets to show that it can be reached
+const probeTimeout = 4 * time.Second // how long to wait for Coinbase before using recorded prices
 
-// openSource chooses where prices come from, and says so unless they are live. Made-up pairs have no live
-// prices.
-func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool) error {
-	why := "Recorded prices of November 2025 are replayed: they are not live."
+// openSource selects the price source. For recorded prices, it starts a replay server and prints a notice.
+// Synthetic pairs always use recorded prices.
+func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, synthetic bool) error {
+	notice := "Demo mode: replaying recorded prices from November 2025."
 	switch {
 	case d.Prices == "live":
 		return nil
-	case d.Prices == "auto" && !madeUp:
+	case d.Prices == "auto" && !synthetic:
 		err := d.probe(ctx)
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
 		}
-		why = fmt.Sprintf("Coinbase can't be reached: %v.\n%s", err, why)
+		notice = fmt.Sprintf("Coinbase is unreachable: %v.\n%s", err, notice)
 	case d.Prices != "auto":
-		why = fmt.Sprintf("The prices of %s are replayed: they are not live.", d.Prices)
+		notice = fmt.Sprintf("Demo mode: replaying recorded prices from %s.", d.Prices)
 	}
 	replay, err := d.readReplayInterruptibly(ctx)
 	if err != nil {
@@ -39,18 +39,19 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, madeUp bool)
 	}
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
-		return fmt.Errorf("listen for the replay: %w", err)
+		return fmt.Errorf("start replay server: %w", err)
 	}
 	g.Go(func() error { return api.Serve(ctx, listener, replay) })
 	d.sourceURL = "http://" + listener.Addr().String()
-	fmt.Fprintln(d.Out, why)
+	fmt.Fprintln(d.Out, notice)
 	if recorded := d.recordedPair(); len(d.pairs) > 1 || d.pairs[0] != recorded {
-		fmt.Fprintf(d.Out, "Only %s is recorded: the prices of other pairs are made up.\n", recorded)
+		fmt.Fprintf(d.Out, "Only %s is recorded. Prices for other pairs are synthetic.\n", recorded)
 	}
 	return nil
 }
 
-// readReplayInterruptibly returns when ctx ends, even if the file is a pipe that nobody writes to.
+// readReplayInterruptibly is like readReplay, but returns when ctx is canceled even if the read is blocked on
+// a pipe.
 func (d *devnet) readReplayInterruptibly(ctx context.Context) (*source.Replay, error) {
 	var replay *source.Replay
 	done := make(chan error, 1)
@@ -67,13 +68,13 @@ func (d *devnet) readReplayInterruptibly(ctx context.Context) (*source.Replay, e
 	}
 }
 
-// readReplay reads the file of --prices, or else the prices that the program has recorded.
+// readReplay loads the --prices file, or else the recording embedded in the binary.
 func (d *devnet) readReplay() (*source.Replay, error) {
 	csv := source.Recorded()
 	if d.Prices != "auto" {
 		file, err := os.Open(d.Prices)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --prices takes auto, live or a CSV file: %w", global.ErrUsage, err)
+			return nil, fmt.Errorf("%w: --prices must be auto, live or a CSV file: %w", global.ErrUsage, err)
 		}
 		defer func() { _ = file.Close() }()
 		csv = file
@@ -86,7 +87,7 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 	return replay, nil
 }
 
-// recordedPair returns the pair that gets the recorded prices. The other pairs get made-up ones.
+// recordedPair returns the pair that gets the recorded prices. Other pairs get synthetic prices.
 func (d *devnet) recordedPair() price.Pair {
 	if d.Prices != "auto" && len(d.pairs) == 1 {
 		return d.pairs[0]
@@ -94,17 +95,17 @@ func (d *devnet) recordedPair() price.Pair {
 	return "ETH-USD"
 }
 
-// probe asks Coinbase for a price, once.
+// probe makes a single request to Coinbase to see whether it is reachable.
 func (d *devnet) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	var failed error
-	stopAtFirstAnswer := func(_ string, _ int, err error) {
-		failed = err
+	var probeErr error
+	stopAtFirstResponse := func(_ string, _ int, err error) {
+		probeErr = err
 		cancel()
 	}
-	market := source.New(source.Config{Sources: []string{"coinbase"}, Now: time.Now, Asked: stopAtFirstAnswer})
+	market := source.New(source.Config{Sources: []string{"coinbase"}, Now: time.Now, Asked: stopAtFirstResponse})
 	defer market.Close()
 	_ = market.Fetch(ctx, d.pairs[:1], func(price.Quote) {})
-	return failed
+	return probeErr
 }

@@ -1,5 +1,5 @@
-// Package cli has what the commands share: their streams and logger, flag types, the list writer, and the
-// choice between reading from a node and from a database.
+// Package cli contains the code shared by commands: I/O streams and logging, flag types, list output, and
+// reading prices from either a node or a database.
 package cli
 
 import (
@@ -10,18 +10,18 @@ import (
 	"github.com/gossip-price/gossip-price/node/devnet"
 )
 
-// Env is the process as a command sees it. Commands keep the pointer and read its fields when they run,
-// because main may replace Stdout after it has parsed the arguments.
+// Env holds a command's I/O streams and version. Commands keep the pointer and read its fields when they run,
+// because main may replace Stdout after parsing the arguments.
 type Env struct {
 	Stdin          io.Reader
-	Stdout, Stderr io.Writer // these escape control characters
-	Screen         io.Writer // stdout without that escaping
+	Stdout, Stderr io.Writer // control characters are escaped
+	Screen         io.Writer // raw stdout, for terminal control sequences
 	Terminal       bool      // stdout is a terminal
 	LogTerminal    bool      // stderr is a terminal
-	Version        string    // of the program
+	Version        string    // program version
 }
 
-// CalledAs returns how the user can call this program again.
+// CalledAs returns the command that invokes this program, for use in suggested command lines.
 func CalledAs() string {
 	path, err := os.Executable()
 	if err == nil && strings.Contains(path, "go-build") {

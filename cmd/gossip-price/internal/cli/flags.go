@@ -16,15 +16,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// parsedFlag is a pflag.Value with a parser of package input. Unlike the parsers of pflag, those accept the
-// same forms as the GP_ settings.
+// parsedFlag is a pflag.Value backed by a parser from package input. Unlike pflag's own parsers, these accept
+// the same formats as the GP_ settings.
 type parsedFlag[T comparable] struct {
 	value *T
 	kind  string
 	parse func(string) (T, error)
 }
 
-// ParsedValue returns a flag value that is read by parse. kind is the name of its type, as pflag has it.
+// ParsedValue returns a flag value that is parsed by parse. kind is the type name reported to pflag.
 func ParsedValue[T comparable](value *T, kind string, parse func(string) (T, error)) pflag.Value {
 	return parsedFlag[T]{value, kind, parse}
 }
@@ -32,13 +32,13 @@ func ParsedValue[T comparable](value *T, kind string, parse func(string) (T, err
 func (f parsedFlag[T]) Set(text string) error {
 	value, err := f.parse(text)
 	if err != nil {
-		return err // pflag adds the flag and the text
+		return err // pflag adds the flag name and value
 	}
 	*f.value = value
 	return nil
 }
 
-// String is empty for the zero value, so that the help names no default.
+// String returns "" for the zero value, so that the help shows no default.
 func (f parsedFlag[T]) String() string {
 	var zero T
 	if *f.value == zero {
@@ -49,27 +49,27 @@ func (f parsedFlag[T]) String() string {
 
 func (f parsedFlag[T]) Type() string { return f.kind }
 
-// IntFlag is like pflag's IntVar. The command checks the bounds.
+// IntFlag is like pflag's IntVar. The caller checks the range.
 func IntFlag(f *pflag.FlagSet, value *int, name string, defaultValue int, usage string) {
 	*value = defaultValue
 	parse := func(text string) (int, error) { return input.Int(text, math.MinInt, math.MaxInt) }
 	f.Var(parsedFlag[int]{value, "int", parse}, name, usage)
 }
 
-// DurationFlag is like pflag's DurationVar. The command checks the bounds.
+// DurationFlag is like pflag's DurationVar. The caller checks the range.
 func DurationFlag(f *pflag.FlagSet, value *time.Duration, name string, defaultValue time.Duration, usage string) {
 	*value = defaultValue
 	f.Var(parsedFlag[time.Duration]{value, "duration", input.Duration}, name, usage)
 }
 
-// TextFlag is a flag for a name or a URL. Blanks around it don't count. The command checks a URL: pflag would
-// show its password.
+// TextFlag defines a flag for a name or URL, and trims surrounding whitespace. The caller must validate URLs,
+// because an error from pflag would echo the password.
 func TextFlag(f *pflag.FlagSet, value *string, name, usage string) {
 	parse := func(text string) (string, error) { return input.Trim(text), nil }
 	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
 }
 
-// HostPortFlag is a flag for an address to listen at. As for net.Listen, an empty value means any free port on
+// HostPortFlag defines a flag for a listen address. As with net.Listen, an empty value means any free port on
 // all interfaces.
 func HostPortFlag(f *pflag.FlagSet, value *string, name, defaultValue, usage string) {
 	*value = defaultValue
@@ -77,7 +77,7 @@ func HostPortFlag(f *pflag.FlagSet, value *string, name, defaultValue, usage str
 	f.Var(parsedFlag[string]{value, "string", parse}, name, usage)
 }
 
-// PairFlag is the flag --pair. An empty value counts as not given.
+// PairFlag defines the --pair flag. An empty value is treated as unset.
 func PairFlag(f *pflag.FlagSet, value *price.Pair, defaultValue price.Pair, usage string) {
 	*value = defaultValue
 	parse := func(text string) (price.Pair, error) {
@@ -89,12 +89,13 @@ func PairFlag(f *pflag.FlagSet, value *price.Pair, defaultValue price.Pair, usag
 	f.Var(parsedFlag[price.Pair]{value, "string", parse}, "pair", usage)
 }
 
-// TimeFlag checks a time and keeps its text: what the end of a range means depends on its begin.
+// TimeFlag defines a flag that validates a time but stores the raw text, because the meaning of a range's end
+// depends on its start.
 func TimeFlag(f *pflag.FlagSet, value *string, name, usage string) {
 	f.Var(checkedTime(value, input.TimeBefore), name, usage)
 }
 
-// StartFlag is TimeFlag for the start of a range.
+// StartFlag is like TimeFlag, for the start of a range.
 func StartFlag(f *pflag.FlagSet, value *string, name, usage string) {
 	f.Var(checkedTime(value, input.Start), name, usage)
 }
@@ -107,22 +108,22 @@ func checkedTime(value *string, parse func(string, time.Time) (time.Time, error)
 	return parsedFlag[string]{value, "string", check}
 }
 
-// ParseDatabase reads the URL of a price store from the named flag or variable. It may be empty.
+// ParseDatabase parses a database URL, which may be empty. name is the flag or variable to cite in errors.
 func ParseDatabase(name, text string) (string, error) {
 	if input.Trim(text) == "" {
 		return "", nil
 	}
 	url, err := input.StoreURL(text)
 	if err != nil {
-		return "", fmt.Errorf("read %s: %w", name, err)
+		return "", fmt.Errorf("invalid %s: %w", name, err)
 	}
 	return url, nil
 }
 
-// ReadSigners reads a comma-separated list or a roster file. Unlike roster.Open, it accepts a pipe, and the
-// roster of a network that has ended.
+// ReadSigners reads a comma-separated list of addresses or a roster file. Unlike roster.Open, it accepts a
+// pipe, and a roster whose members have all left.
 func ReadSigners(listOrPath string, quorum int) (*roster.Roster, error) {
-	if roster.IsList(listOrPath) { // each item is a line, so it may have its own dates
+	if roster.IsList(listOrPath) { // each item becomes a line, so it can have its own dates
 		return roster.Parse(strings.NewReader(strings.ReplaceAll(listOrPath, ",", "\n")), quorum)
 	}
 	file, err := os.Open(listOrPath)
@@ -133,11 +134,12 @@ func ReadSigners(listOrPath string, quorum int) (*roster.Roster, error) {
 	return roster.Parse(file, quorum)
 }
 
-// NoteExcludedDay warns if --to names a day that the range excludes. Many people expect it to count.
+// NoteExcludedDay warns if --to is a date that the range excludes, since many users expect it to be
+// inclusive.
 func (e *Env) NoteExcludedDay(to string, end time.Time) {
 	day, err := input.Time(to)
 	if err == nil && input.IsDay(to) && day.Equal(end) {
-		fmt.Fprintf(e.Stderr, "the range ends before %s: to include that day, give --to %s\n",
+		fmt.Fprintf(e.Stderr, "the range excludes %s; to include that day, use --to %s\n",
 			day.Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly))
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// FormatFlags choose the form of a list. Without them it is a table.
+// FormatFlags selects the output format of a list. The default is a table.
 type FormatFlags struct {
 	JSON bool
 	CSV  bool
@@ -21,26 +21,26 @@ type FormatFlags struct {
 
 // Register adds --json and --csv to a command.
 func (f *FormatFlags) Register(c *cobra.Command) {
-	c.Flags().BoolVar(&f.JSON, "json", false, "one JSON object a line")
-	c.Flags().BoolVar(&f.CSV, "csv", false, "CSV with a header")
+	c.Flags().BoolVar(&f.JSON, "json", false, "print one JSON object per line")
+	c.Flags().BoolVar(&f.CSV, "csv", false, "print CSV with a header row")
 	c.MarkFlagsMutuallyExclusive("json", "csv")
 }
 
-// ListWriter writes a list page by page: as JSON lines, as CSV, or as a table.
+// ListWriter writes a list page by page, as JSON lines, CSV or a table.
 type ListWriter[T any] struct {
 	Out    io.Writer
 	Format FormatFlags
 
-	Header []string          // of the CSV
-	Record func(*T) []string // returns a line of the CSV
+	Header []string          // CSV header
+	Record func(*T) []string // converts an item to a CSV record
 
-	Columns []Column          // of the table
-	Cells   func(*T) []string // returns a line of the table
+	Columns []Column          // table layout
+	Cells   func(*T) []string // converts an item to a table row
 
 	started bool
 }
 
-// Write writes one page in a single write. The first page has the header, even if the page is empty.
+// Write writes one page with a single call to Out. The first page includes the header, even if it is empty.
 func (w *ListWriter[T]) Write(page []T) error {
 	var text bytes.Buffer
 	switch {
@@ -68,7 +68,7 @@ func (w *ListWriter[T]) Write(page []T) error {
 	return nil
 }
 
-// lines converts the items of a page, and puts the header before those of the first page.
+// lines converts a page to rows of cells, prepending the header on the first page.
 func (w *ListWriter[T]) lines(header []string, page []T, convert func(*T) []string) [][]string {
 	var lines [][]string
 	if !w.started {
@@ -82,13 +82,13 @@ func (w *ListWriter[T]) lines(header []string, page []T, convert func(*T) []stri
 
 // Column describes a column of a table. The zero value is left-aligned and as wide as its widest cell.
 type Column struct {
-	Title string // only the last columns may have none
+	Title string // may be empty for trailing columns only
 	Right bool   // right-aligned
-	Width int    // a fixed width, which keeps later pages aligned; a longer cell overflows
+	Width int    // fixed width, which keeps later pages aligned; longer cells overflow
 }
 
-// Table aligns lines of cells, with two spaces between columns. Lines may differ in length, and columns
-// that aren't described have the zero value.
+// Table formats rows of cells as aligned columns, separated by two spaces. Rows may differ in length. Columns
+// beyond those given use the zero Column.
 func Table(lines [][]string, columns ...Column) string {
 	var widest []int
 	for _, cells := range lines {

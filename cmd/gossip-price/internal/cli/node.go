@@ -16,36 +16,36 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// URLFlag adds the flag --url, whose value is for Client.
+// URLFlag adds the --url flag. Pass its value to Client.
 func URLFlag(c *cobra.Command) *string {
 	var target string
 	TextFlag(c.Flags(), &target, "url",
-		"`URL` of the node, such as http://10.0.0.7:9000; default: the node of GP_APIADDR")
+		"`URL` of the node's API, such as http://10.0.0.7:9000 (default: from GP_APIADDR)")
 	return &target
 }
 
-// Client returns a client of the node that a flag names, or of that of the settings.
-func Client(flagged string) (*api.Client, error) {
-	if flagged == "" {
+// Client returns an API client for the node at rawURL, or at GP_APIADDR if rawURL is empty.
+func Client(rawURL string) (*api.Client, error) {
+	if rawURL == "" {
 		cfg, err := config.LoadWithoutRoster()
 		return api.NewClient(cfg.APIAddr), err
 	}
-	withScheme := flagged
-	if !strings.Contains(flagged, "://") {
-		withScheme = "http://" + flagged
+	withScheme := rawURL
+	if !strings.Contains(rawURL, "://") {
+		withScheme = "http://" + rawURL
 	}
 	if _, err := input.HTTPURL(withScheme); err != nil {
-		return nil, fmt.Errorf("read --url: %w", err)
+		return nil, fmt.Errorf("invalid --url: %w", err)
 	}
-	return api.NewClient(flagged), nil
+	return api.NewClient(rawURL), nil
 }
 
 var idPrefix = regexp.MustCompile(`^0x([0-9a-f]{2}){1,32}$`)
 
-// ParseRound reads an argument of the form ROUND|ID|latest. It returns a round, or adds an id to the query.
-// Errors wrap global.ErrUsage.
-func ParseRound(what string, query url.Values) (round string, err error) {
-	word := strings.ToLower(input.Trim(what))
+// ParseRound parses an argument of the form ROUND|ID|latest. For a round, it returns the Unix time. For an
+// ID, it adds the ID to query. Errors wrap global.ErrUsage.
+func ParseRound(arg string, query url.Values) (round string, err error) {
+	word := strings.ToLower(input.Trim(arg))
 	if word == "latest" {
 		return "", nil
 	}
@@ -54,15 +54,15 @@ func ParseRound(what string, query url.Values) (round string, err error) {
 		return "", nil
 	}
 	if strings.HasPrefix(word, "0x") {
-		const want = "0x and an even number of its first digits"
-		return "", fmt.Errorf("%w: %.80q is no id: want %s", global.ErrUsage, what, want)
+		const expected = "0x followed by an even number of hex digits"
+		return "", fmt.Errorf("%w: invalid ID prefix %.80q: expected %s", global.ErrUsage, arg, expected)
 	}
-	start, err := input.TimeBefore(what, time.Now())
+	start, err := input.TimeBefore(arg, time.Now())
 	if err != nil {
-		return "", fmt.Errorf("%w: %.80q is no round, id or 'latest': %w", global.ErrUsage, what, err)
+		return "", fmt.Errorf("%w: %.80q is not a round, an ID or 'latest': %w", global.ErrUsage, arg, err)
 	}
 	if start.Unix() < 0 {
-		return "", fmt.Errorf("%w: %.80q is no round: it is before 1970", global.ErrUsage, what)
+		return "", fmt.Errorf("%w: invalid round %.80q: the time is before 1970", global.ErrUsage, arg)
 	}
 	return strconv.FormatInt(start.Unix(), 10), nil
 }

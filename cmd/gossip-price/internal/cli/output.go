@@ -16,11 +16,11 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// maxLines bounds the lines that wait in a queue.
+// maxLines is the capacity of a Queue.
 const maxLines = 1024
 
-// Queue passes lines on to a file without ever blocking a writer: a node must go on when the reader of its log stands
-// still. What comes while maxLines wait is dropped and counted.
+// Queue forwards lines to a writer without ever blocking the caller, so a node keeps running when its log
+// consumer stalls. Lines written while the queue is full are dropped and counted.
 type Queue struct {
 	file    io.Writer
 	lines   chan []byte
@@ -62,16 +62,16 @@ func (q *Queue) run() {
 }
 
 func (q *Queue) write(line []byte) {
-	_, _ = q.file.Write(line) // a closed pipe: the node goes on without logs
+	_, _ = q.file.Write(line) // if the pipe is closed, the node keeps running without logs
 	if len(q.lines) > 0 {
 		return
 	}
 	if n := q.dropped.Swap(0); n > 0 {
-		fmt.Fprintf(q.file, "gossip-price: %d lines dropped, because nobody read them\n", n)
+		fmt.Fprintf(q.file, "gossip-price: dropped %d lines because the output was blocked\n", n)
 	}
 }
 
-// Close waits until all lines are written, at most a second: their reader may stand still.
+// Close flushes the queue. It waits at most one second, in case the consumer has stalled.
 func (q *Queue) Close() {
 	close(q.stop)
 	select {
@@ -80,16 +80,17 @@ func (q *Queue) Close() {
 	}
 }
 
-// Logger writes to stderr: text, JSON, or with auto whichever suits its reader.
+// Logger returns a logger that writes to stderr. format is "text", "json" or "auto", which selects text on a
+// terminal and JSON otherwise.
 func (e *Env) Logger(level slog.Level, format string) *slog.Logger {
 	options := &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
-		if a.Value.Kind() == slog.KindDuration { // as text has it, not as a number of nanoseconds
+		if a.Value.Kind() == slog.KindDuration { // "1m0s" rather than nanoseconds, as in the text format
 			a.Value = slog.StringValue(a.Value.Duration().String())
 		}
 		if a.Value.Kind() == slog.KindTime {
 			a.Value = slog.TimeValue(a.Value.Time().UTC())
 		}
-		if id, is := a.Value.Any().(peer.ID); is { // a node has one name everywhere: its address
+		if id, ok := a.Value.Any().(peer.ID); ok { // identify nodes by address, as everywhere else
 			if address, err := node.PeerAddress(id); err == nil {
 				a.Value = slog.StringValue(address.Short())
 			}
@@ -103,8 +104,8 @@ func (e *Env) Logger(level slog.Level, format string) *slog.Logger {
 	return slog.New(handler)
 }
 
-// Plain writes text that people may read at a terminal. It escapes control characters, because prices, proofs and
-// errors have the words of nodes that nobody need trust. Each call must have whole characters.
+// Plain is a writer that escapes control characters. Prices, proofs and errors can contain text from
+// untrusted nodes, which must not control the user's terminal. A write must not split a UTF-8 sequence.
 type Plain struct{ io.Writer }
 
 // Write implements io.Writer.
@@ -115,8 +116,8 @@ func (p Plain) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// printable escapes what moves a cursor, colours a screen or turns the direction of writing. It escapes as JSON does,
-// so that JSON keeps its meaning.
+// printable escapes characters that could move the cursor, change colors or reverse the text direction. It
+// uses JSON escapes, so JSON output keeps its meaning.
 func printable(text string) string {
 	var b strings.Builder
 	for _, r := range text {

@@ -22,11 +22,11 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// Source is where a command reads the prices of one network: a node or a database.
+// Source provides the prices of one network, from either a node or a database.
 type Source interface {
 	// List returns a page of prices. The source sets the query's network.
 	store.Lister
-	// Pairs returns every pair with its newest price and its change in 24 hours.
+	// Pairs returns every pair with its latest price and 24-hour change.
 	Pairs(ctx context.Context) ([]api.Pair, error)
 	// Series returns the candles of a pair, or of the network's only pair if pair is empty.
 	Series(ctx context.Context, pair price.Pair) (CandleSeries, error)
@@ -39,7 +39,7 @@ type CandleSeries struct {
 	Candles func(context.Context, store.CandleQuery) (store.CandlePage, error)
 }
 
-// SourceFlags choose the source of a command's prices.
+// SourceFlags selects where a command reads prices from.
 type SourceFlags struct {
 	node     string
 	database string
@@ -52,28 +52,28 @@ type SourceFlags struct {
 // Register adds --url, --database and --network to a command.
 func (s *SourceFlags) Register(c *cobra.Command) {
 	f := c.Flags()
-	TextFlag(f, &s.network, "network", "`NAME` of the network; default GP_NETWORK, else the database's only one")
-	TextFlag(f, &s.node, "url", "ask the node at this `URL`, such as http://10.0.0.7:9000, not the database")
+	TextFlag(f, &s.network, "network", "network `NAME` (default: GP_NETWORK, or the only network in the database)")
+	TextFlag(f, &s.node, "url", "read from the node at this `URL` instead of the database")
 	f.StringVar(&s.database, "database", "",
-		"price store `URL`, postgres://.. or sqlite:FILE; default GP_DATABASEURL, else prices.db in GP_DATADIR")
+		"database `URL`, postgres://... or sqlite:FILE (default: GP_DATABASEURL, or prices.db in GP_DATADIR)")
 	c.MarkFlagsMutuallyExclusive("url", "database")
 	c.MarkFlagsMutuallyExclusive("url", "network")
 }
 
-// RegisterTiming adds --interval and --heartbeat, after Register. Pairs and Series depend on how often the
-// network signs a price. A node knows that, but a database does not.
+// RegisterTiming adds --interval and --heartbeat, and must be called after Register. Pairs and Series depend
+// on how often the network signs a price, which a node knows but a database doesn't record.
 func (s *SourceFlags) RegisterTiming(c *cobra.Command) {
 	s.timingFlags = c.Flags()
 	DurationFlag(c.Flags(), &s.timing.Interval, "interval", 0,
-		"`TIME` of the network's rounds; default GP_FETCHPRICEINTERVAL, else as the newest rows show it")
+		"`DURATION` of a round (default: GP_FETCHPRICEINTERVAL, or inferred from recent rows)")
 	DurationFlag(c.Flags(), &s.timing.Heartbeat, "heartbeat", 0,
-		"`TIME` of GP_HEARTBEAT, for a network with GP_DEVIATIONTHRESHOLD; default: by these two settings")
+		"maximum `DURATION` between updates (default: GP_HEARTBEAT if GP_DEVIATIONTHRESHOLD is set)")
 	c.MarkFlagsMutuallyExclusive("url", "interval")
 	c.MarkFlagsMutuallyExclusive("url", "heartbeat")
 }
 
-// Read calls use with the node of --url, or else with the database of the flags or the settings. It closes
-// the source afterwards. The source writes remarks about its prices to notes.
+// Read opens the source, calls use, and closes the source. The source is the node at --url if set, and
+// otherwise the database given by the flags or settings. Notices about the prices are written to notes.
 func (s *SourceFlags) Read(ctx context.Context, notes io.Writer, use func(Source) error) error {
 	if s.node != "" {
 		node, err := Client(s.node)
@@ -95,15 +95,15 @@ func (s *SourceFlags) Read(ctx context.Context, notes io.Writer, use func(Source
 		return err
 	}
 	database := &databaseSource{prices: prices, network: network, timing: timing}
-	isNamed := s.network != "" || isSet("GP_NETWORK")
-	err = database.chooseNetwork(ctx, notes, isNamed)
+	explicit := s.network != "" || isSet("GP_NETWORK")
+	err = database.chooseNetwork(ctx, notes, explicit)
 	if err == nil {
 		err = use(database)
 	}
 	return errors.Join(err, prices.Close())
 }
 
-// resolveDatabase takes the database and the network from the settings, unless flags name them.
+// resolveDatabase returns the database URL and network from the flags, falling back to the settings.
 func (s *SourceFlags) resolveDatabase() (url, network string, err error) {
 	url, err = ParseDatabase("--database", s.database)
 	if err != nil || (url != "" && s.network != "") {
@@ -116,7 +116,8 @@ func (s *SourceFlags) resolveDatabase() (url, network string, err error) {
 	return cmp.Or(url, cfg.StoreURL()), cmp.Or(s.network, cfg.Network), nil
 }
 
-// resolveTiming takes from the settings what the flags don't say. Interval is zero if neither names it.
+// resolveTiming returns the timing from the flags, falling back to the settings. Interval is zero if neither
+// sets it.
 func (s *SourceFlags) resolveTiming() (store.Pace, error) {
 	const day = 24 * time.Hour
 	timing, given := s.timing, s.timingFlags
@@ -124,10 +125,10 @@ func (s *SourceFlags) resolveTiming() (store.Pace, error) {
 		return timing, nil
 	}
 	if given.Changed("interval") && (timing.Interval < time.Second || timing.Interval > day) {
-		return timing, fmt.Errorf("%w: --interval %s, want 1s to 1d", global.ErrUsage, timing.Interval)
+		return timing, fmt.Errorf("%w: --interval must be between 1s and 1d, got %s", global.ErrUsage, timing.Interval)
 	}
 	if timing.Heartbeat < 0 || timing.Heartbeat > 366*day {
-		return timing, fmt.Errorf("%w: --heartbeat %s, want 0 to a year", global.ErrUsage, timing.Heartbeat)
+		return timing, fmt.Errorf("%w: --heartbeat must be between 0 and 366d, got %s", global.ErrUsage, timing.Heartbeat)
 	}
 	intervalIsSetting := !given.Changed("interval") && isSet("GP_FETCHPRICEINTERVAL")
 	heartbeatIsSetting := !given.Changed("heartbeat") && isSet("GP_DEVIATIONTHRESHOLD")
@@ -144,7 +145,7 @@ func (s *SourceFlags) resolveTiming() (store.Pace, error) {
 	return timing, err
 }
 
-// isSet reports whether a setting is given. An empty one counts as not given.
+// isSet reports whether an environment variable has a non-empty value.
 func isSet(name string) bool { return input.Trim(os.Getenv(name)) != "" }
 
 // nodeSource reads prices from a node's HTTP API.
@@ -162,7 +163,7 @@ func (n nodeSource) Pairs(ctx context.Context) ([]api.Pair, error) {
 	return response.Pairs, nil
 }
 
-// Series leaves it to the node to reject a pair, because its database may have more pairs than its GP_PAIRS.
+// Series lets the node reject unknown pairs, because its database may contain pairs that are not in GP_PAIRS.
 func (n nodeSource) Series(ctx context.Context, pair price.Pair) (CandleSeries, error) {
 	response, err := n.getPairs(ctx)
 	if err != nil {
@@ -183,19 +184,19 @@ func (n nodeSource) Series(ctx context.Context, pair price.Pair) (CandleSeries, 
 func (n nodeSource) getPairs(ctx context.Context) (response api.Pairs, err error) {
 	err = n.Get(ctx, "/v1/pairs", nil, &response)
 	if errors.Is(err, api.ErrNotFound) {
-		err = fmt.Errorf("%w; ask a gossip node of this version, or read its store with --database", err)
+		err = fmt.Errorf("%w; query an up-to-date gossip node, or read its database with --database", err)
 	}
 	return response, err
 }
 
-// noteReplay says if a node's prices are not live: those of a pair, or of all if it is empty.
+// noteReplay prints a notice if the node's prices are not live. pair may be empty.
 func (n nodeSource) noteReplay(response *api.Pairs, pair price.Pair) {
 	isMadeUp := func(p api.Pair) bool { return p.MadeUp && p.Pair == pair }
 	switch {
 	case slices.ContainsFunc(response.Pairs, isMadeUp):
-		fmt.Fprintf(n.notes, "the prices of %s are made up by this node's source\n", pair)
+		fmt.Fprintf(n.notes, "demo mode: this node's %s prices are synthetic\n", pair)
 	case response.Source != "":
-		fmt.Fprintln(n.notes, "this node's prices are recorded, not live")
+		fmt.Fprintln(n.notes, "demo mode: this node's prices are recorded, not live")
 	}
 }
 
@@ -203,24 +204,24 @@ func (n nodeSource) noteReplay(response *api.Pairs, pair price.Pair) {
 type databaseSource struct {
 	prices  store.Prices
 	network string
-	timing  store.Pace // of the flags or the settings; its Interval may be zero
+	timing  store.Pace // from the flags or settings; Interval may be zero
 }
 
-// openPrices opens a price store. It makes no file.
+// openPrices opens a database for reading. It never creates a SQLite file.
 func openPrices(ctx context.Context, url string) (store.Prices, error) {
 	if file, embedded := config.EmbeddedStore(url); embedded {
 		if _, err := os.Stat(file); err != nil {
-			const hint = "name another one with --database sqlite:FILE, or a node with --url http://127.0.0.1:9000"
-			return nil, fmt.Errorf("no price store: %w; %s", err, hint)
+			const hint = "select a database with --database sqlite:FILE, or a node with --url http://127.0.0.1:9000"
+			return nil, fmt.Errorf("open database: %w; %s", err, hint)
 		}
 	}
 	return store.OpenReader(ctx, url)
 }
 
-// chooseNetwork handles a database without the requested network: it reports which networks are there, and
-// switches to the only one if the user named none. It never overrides a network that the user named, so that a
-// script can't get another network's prices.
-func (d *databaseSource) chooseNetwork(ctx context.Context, notes io.Writer, isNamed bool) error {
+// chooseNetwork handles a database that doesn't contain the requested network. If the database has exactly
+// one network and the user named none, it switches to that network. Otherwise it lists the available ones. It
+// never overrides an explicit choice, so a script can't get another network's prices.
+func (d *databaseSource) chooseNetwork(ctx context.Context, notes io.Writer, explicit bool) error {
 	networks, err := d.series(d.timing).Networks(ctx)
 	switch {
 	case err != nil:
@@ -228,11 +229,11 @@ func (d *databaseSource) chooseNetwork(ctx context.Context, notes io.Writer, isN
 	case slices.Contains(networks, d.network):
 	case len(networks) == 0:
 		fmt.Fprintln(notes, "this database has no prices yet")
-	case len(networks) == 1 && !isNamed:
+	case len(networks) == 1 && !explicit:
 		d.network = networks[0]
 		fmt.Fprintf(notes, "showing network %.64s, the only one in this database\n", d.network)
 	default:
-		const note = "no price of network %s in this database; choose another network with --network: %s\n"
+		const note = "this database has no prices for network %s; use --network to select one of: %s\n"
 		fmt.Fprintf(notes, note, d.network, listNames(networks))
 	}
 	return nil
@@ -267,7 +268,7 @@ func (d *databaseSource) Series(ctx context.Context, pair price.Pair) (CandleSer
 		return CandleSeries{}, err
 	}
 	if pair != "" && len(pairs) > 0 && !slices.Contains(pairs, pair) {
-		return CandleSeries{}, fmt.Errorf("no price of %s; this network has %s", pair, listNames(pairs))
+		return CandleSeries{}, fmt.Errorf("no prices for %s; available pairs: %s", pair, listNames(pairs))
 	}
 	pair, err = choosePair(pair, pairs)
 	if err != nil {
@@ -281,8 +282,8 @@ func (d *databaseSource) series(timing store.Pace) *store.Series {
 	return store.NewSeries(d.prices, d.network, timing, time.Now)
 }
 
-// inferTiming fills in a missing interval: the shortest time between the newest rounds of a pair, or of any
-// pair if it is empty. With fewer than two rounds it is the default of the nodes.
+// inferTiming fills in a missing interval with the shortest gap between recent rounds of pair, or of all
+// pairs if pair is empty. With fewer than two rounds, it uses the default interval.
 func (d *databaseSource) inferTiming(ctx context.Context, pair price.Pair) (store.Pace, error) {
 	timing := d.timing
 	if timing.Interval > 0 {
@@ -290,15 +291,15 @@ func (d *databaseSource) inferTiming(ctx context.Context, pair price.Pair) (stor
 	}
 	const sample = 100
 	page, err := d.List(ctx, store.Query{Pair: pair, Limit: sample})
-	var distances []time.Duration
+	var gaps []time.Duration
 	for i := 1; i < len(page.Rows); i++ {
-		if distance := page.Rows[i-1].RoundTime.Sub(page.Rows[i].RoundTime.Time); distance > 0 {
-			distances = append(distances, distance)
+		if gap := page.Rows[i-1].RoundTime.Sub(page.Rows[i].RoundTime.Time); gap > 0 {
+			gaps = append(gaps, gap)
 		}
 	}
 	timing.Interval = config.Default().FetchPriceInterval
-	if len(distances) > 0 {
-		timing.Interval = slices.Min(distances)
+	if len(gaps) > 0 {
+		timing.Interval = slices.Min(gaps)
 	}
 	return timing, err
 }
@@ -311,19 +312,19 @@ func choosePair(named price.Pair, pairs []price.Pair) (price.Pair, error) {
 	case len(pairs) == 1:
 		return pairs[0], nil
 	default:
-		return "", fmt.Errorf("%w: --pair is missing; this network has %s", global.ErrUsage, listNames(pairs))
+		return "", fmt.Errorf("%w: --pair is required; available pairs: %s", global.ErrUsage, listNames(pairs))
 	}
 }
 
 // listNames joins names for a message, and truncates a long list.
 func listNames[S ~string](names []S) string {
-	const most = 10
+	const maxNames = 10
 	var shown []string
-	for _, name := range names[:min(len(names), most)] {
+	for _, name := range names[:min(len(names), maxNames)] {
 		shown = append(shown, fmt.Sprintf("%.64s", name))
 	}
-	if len(names) > most {
-		shown = append(shown, fmt.Sprintf("and %d more", len(names)-most))
+	if len(names) > maxNames {
+		shown = append(shown, fmt.Sprintf("and %d more", len(names)-maxNames))
 	}
 	return strings.Join(shown, ", ")
 }

@@ -2,36 +2,38 @@ package inspect
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/health/examine"
 )
 
-// DoctorCommand returns the command doctor.
+// DoctorCommand returns the doctor command.
 func DoctorCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "doctor",
-		Short: "Check settings, key, ports, clock, price source and database before the start",
-		Long: `Check the settings of a node and all that they name, before it starts, and say what to do.
-What can't be tried yet has the words "not tried".
-The exit code is 0 if nothing fails; warnings don't count.`,
+		Short: "Check a node's settings and environment before starting it",
+		Long: `Check a node's settings, key, ports, clock, price sources, bootstrap nodes and
+database, and suggest a fix for each problem. You can run doctor before the
+first start or while the node is running. Checks that cannot run yet are
+reported as skipped.
+
+Exits with code 1 if any check is failing. Warnings don't affect the exit code.`,
 		Example: `  gossip-price doctor
-  GP_DATABASEURL=postgres://nodes:THEIRS@db/gossip_price gossip-price doctor --json`,
+  GP_DATABASEURL=postgres://USER:PASSWORD@db/prices gossip-price doctor --json`,
 		Args: cobra.NoArgs,
 	}
-	asJSON := c.Flags().Bool("json", false, "one JSON object a check, as /v1/checks has them")
+	asJSON := c.Flags().Bool("json", false, "print one JSON object per check, in the format of /v1/checks")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		gossip.RouteLogs(slog.DiscardHandler) // libp2p logs an error when doctor closes its listener
 		var checks []health.Check
@@ -43,37 +45,48 @@ The exit code is 0 if nothing fails; warnings don't count.`,
 		if err := writeChecks(env.Stdout, checks, *asJSON); err != nil {
 			return fmt.Errorf("write checks: %w", err)
 		}
-		if slices.ContainsFunc(checks, func(c health.Check) bool { return c.State == health.Failing }) {
-			return errors.New("a check fails")
+		var failing []string
+		for i := range checks {
+			if checks[i].State == health.Failing {
+				failing = append(failing, checks[i].Name)
+			}
+		}
+		if len(failing) > 0 {
+			return fmt.Errorf("%s failing: %s", global.Plural(len(failing), "check"), strings.Join(failing, ", "))
 		}
 		return nil
 	}
 	return c
 }
 
-// writeChecks writes a line for each check, and if all is not well what it means and what to do.
+// writeChecks writes each check as JSON, or as a line of text followed by its remedy.
 func writeChecks(out io.Writer, checks []health.Check, asJSON bool) error {
-	var b strings.Builder
-	encoder := json.NewEncoder(&b)
-	for i := range checks {
-		if asJSON {
-			if err := encoder.Encode(&checks[i]); err != nil {
+	if asJSON {
+		for i := range checks {
+			if err := json.NewEncoder(out).Encode(&checks[i]); err != nil {
 				return err
 			}
-			continue
 		}
+		return nil
+	}
+	const skipped health.State = "skipped" // display only: in JSON, these checks are ok
+	var b strings.Builder
+	counts := map[health.State]int{}
+	for i := range checks {
 		c := &checks[i]
-		state := string(c.State)
-		if strings.HasPrefix(c.Detail, examine.NotTried) {
-			state = "-"
+		state := c.State
+		detail, isSkipped := strings.CutPrefix(c.Detail, examine.NotTried)
+		if isSkipped {
+			state = skipped
 		}
-		fmt.Fprintf(&b, "%-8s %-18s %s\n", state, c.Name, c.Detail)
-		for _, text := range []string{c.Meaning, c.Remedy} {
-			if text != "" {
-				fmt.Fprintf(&b, "%-27s %s\n", "", text)
-			}
+		counts[state]++
+		fmt.Fprintf(&b, "%-8s %-18s %s\n", state, c.Name, detail)
+		if c.Remedy != "" {
+			fmt.Fprintf(&b, "%-27s %s\n", "", c.Remedy)
 		}
 	}
+	fmt.Fprintf(&b, "\n%d ok, %s, %d failing, %d skipped\n",
+		counts[health.OK], global.Plural(counts[health.Warning], "warning"), counts[health.Failing], counts[skipped])
 	_, err := io.WriteString(out, b.String())
 	return err
 }

@@ -12,16 +12,18 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// HealthcheckCommand returns the command healthcheck.
+// HealthcheckCommand returns the healthcheck command.
 func HealthcheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "healthcheck",
-		Short: "For containers: exit code 0 if the node answers, with --ready if it is ready",
+		Short: "Probe a running node, for container health checks",
+		Long: `Exit with code 0 if the node responds, and 1 otherwise. With --ready, the node
+must also be ready: prices are reaching quorum and being stored.`,
 		Example: `  gossip-price healthcheck --ready
   gossip-price healthcheck --url http://10.0.0.7:9000/readyz`,
 		Args: cobra.NoArgs,
 	}
-	ready := c.Flags().Bool("ready", false, "ask /readyz: do prices reach their quorum, and are they stored?")
+	ready := c.Flags().Bool("ready", false, "probe /readyz instead of /healthz")
 	target := cli.URLFlag(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		path := "/healthz"
@@ -29,23 +31,23 @@ func HealthcheckCommand() *cobra.Command {
 			path = "/readyz"
 		}
 		if u, err := url.Parse(*target); err == nil && u.Host != "" && strings.Trim(u.Path, "/") != "" {
-			path = "" // the URL has it
+			path = "" // the URL already includes a path
 		}
 		node, err := cli.Client(*target)
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(c.Context(), askTimeout)
+		ctx, cancel := context.WithTimeout(c.Context(), requestTimeout)
 		defer cancel()
-		answer := api.Readiness{Ready: true} // other answers leave it so
-		if err := node.Get(ctx, path, nil, &answer); err != nil || answer.Ready {
+		response := api.Readiness{Ready: true} // stays true unless the response is from /readyz
+		if err := node.Get(ctx, path, nil, &response); err != nil || response.Ready {
 			return err
 		}
-		names := make([]string, len(answer.Problems))
+		names := make([]string, len(response.Problems))
 		for i := range names {
-			names[i] = answer.Problems[i].Name
+			names[i] = response.Problems[i].Name
 		}
-		return fmt.Errorf("the node is not ready: %s", strings.Join(names, ", "))
+		return fmt.Errorf("node is not ready: %s", strings.Join(names, ", "))
 	}
 	return c
 }

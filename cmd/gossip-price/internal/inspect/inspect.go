@@ -12,17 +12,18 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// askTimeout bounds all questions of a command to a node together.
-const askTimeout = 5 * time.Second
+// requestTimeout is the total time allowed for a command's requests to a node.
+const requestTimeout = 5 * time.Second
 
-// askRounds asks a node for rounds, the newest first.
-func askRounds(ctx context.Context, node *api.Client, query url.Values) ([]history.Round, error) {
-	var answer struct{ Rounds []history.Round }
-	err := node.Get(ctx, "/v1/rounds", query, &answer)
-	return answer.Rounds, err
+// fetchRounds fetches rounds from a node, newest first.
+func fetchRounds(ctx context.Context, node *api.Client, query url.Values) ([]history.Round, error) {
+	var response struct{ Rounds []history.Round }
+	err := node.Get(ctx, "/v1/rounds", query, &response)
+	return response.Rounds, err
 }
 
-// newestDecided returns the newest round in which no price is still to come, or the oldest of the rounds.
+// newestDecided returns the newest round in which every pair has an outcome. If there is no such round, it
+// returns the oldest.
 func newestDecided(rounds []history.Round) *history.Round {
 	for i := range rounds {
 		if !slices.ContainsFunc(rounds[i].Prices, func(p history.Price) bool { return p.State == history.Open }) {

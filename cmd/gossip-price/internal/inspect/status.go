@@ -22,31 +22,34 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// status is what a node says of itself and its network.
+// status is a node's view of itself and its network.
 type status struct {
 	URL     string           `json:"url"`
 	Version string           `json:"version"`
 	Ready   bool             `json:"ready"`
 	Checks  []health.Check   `json:"checks"`
-	Network *members.Network `json:"network,omitempty"` // a bootstrap node has none, and no round
-	Round   *history.Round   `json:"round,omitempty"`   // the newest one whose prices are decided
+	Network *members.Network `json:"network,omitempty"` // nil for a bootstrap node, as is Round
+	Round   *history.Round   `json:"round,omitempty"`   // see newestDecided
 }
 
-// StatusCommand returns the command status.
+// StatusCommand returns the status command.
 func StatusCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "status",
-		Short: "Show a running node and its network: is it ready, what to do, prices, members",
-		Long: `Show a running node and its network on one screen. The exit code is 0 only if the node is ready:
-its prices reach their quorum and are stored. Warnings don't count.`,
+		Short: "Show a running node's health, latest prices and members",
+		Long: `Show a running node's health, its latest prices, and the members of its network.
+Each warning or failing health check is listed with a suggested fix.
+
+Exits with code 1 unless the node is ready, which means that prices are reaching
+quorum and being stored. Warnings don't affect the exit code.`,
 		Example: `  gossip-price status
   gossip-price status --watch --url http://10.0.0.7:9000
   gossip-price status --json | jq -r '.checks[] | select(.state != "ok") | .remedy'`,
 		Args: cobra.NoArgs,
 	}
 	target := cli.URLFlag(c)
-	asJSON := c.Flags().Bool("json", false, "one JSON object")
-	watch := c.Flags().Bool("watch", false, "show it again every 2 s, until ctrl-C")
+	asJSON := c.Flags().Bool("json", false, "print as JSON")
+	watch := c.Flags().Bool("watch", false, "refresh every 2 seconds until interrupted")
 	c.MarkFlagsMutuallyExclusive("json", "watch")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		node, err := cli.Client(*target)
@@ -56,7 +59,7 @@ its prices reach their quorum and are stored. Warnings don't count.`,
 		if *watch {
 			return watchStatus(c.Context(), env, node)
 		}
-		s, err := askStatus(c.Context(), node)
+		s, err := fetchStatus(c.Context(), node)
 		switch {
 		case err != nil:
 			return err
@@ -66,22 +69,22 @@ its prices reach their quorum and are stored. Warnings don't count.`,
 			_, err = io.WriteString(env.Stdout, s.String())
 		}
 		if err == nil && !s.Ready {
-			return errors.New("the node is not ready")
+			return errors.New("node is not ready")
 		}
 		return err
 	}
 	return c
 }
 
-// watchStatus shows the status again and again until ctx ends.
+// watchStatus redraws the status periodically until ctx is canceled.
 func watchStatus(ctx context.Context, env *cli.Env, node *api.Client) error {
 	const (
 		period = 2 * time.Second
-		erase  = "\x1b[H\x1b[2J" // ECMA-48: to the first line, and erase all
+		erase  = "\x1b[H\x1b[2J" // ECMA-48: move the cursor home and clear the screen
 	)
 	for wait := time.Duration(0); global.Wait(ctx, wait); wait = period {
 		text := ""
-		if s, err := askStatus(ctx, node); err == nil {
+		if s, err := fetchStatus(ctx, node); err == nil {
 			text = s.String()
 		} else if ctx.Err() == nil {
 			text = err.Error() + "\n"
@@ -96,9 +99,9 @@ func watchStatus(ctx context.Context, env *cli.Env, node *api.Client) error {
 	return nil
 }
 
-// askStatus asks a node for all that the status shows.
-func askStatus(ctx context.Context, node *api.Client) (*status, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// fetchStatus collects the status from a node's API.
+func fetchStatus(ctx context.Context, node *api.Client) (*status, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	s := &status{URL: node.URL(), Ready: true}
 	var checks api.Checks
@@ -121,7 +124,7 @@ func askStatus(ctx context.Context, node *api.Client) (*status, error) {
 		return nil, err
 	}
 	s.Network = network
-	rounds, err := askRounds(ctx, node, url.Values{"limit": {"2"}})
+	rounds, err := fetchRounds(ctx, node, url.Values{"limit": {"2"}})
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +134,7 @@ func askStatus(ctx context.Context, node *api.Client) (*status, error) {
 	return s, nil
 }
 
-// Bounds of a screen.
+// Limits that keep the output to about one screen.
 const (
 	maxPairs   = 10
 	maxMembers = 32
@@ -147,25 +150,16 @@ func (s *status) String() string {
 	fmt.Fprintf(&b, "%s  %s  %s\n", state, s.URL, s.Version)
 	if s.Network != nil {
 		now := input.FormatTime(s.Network.Time.Time)
-		fmt.Fprintf(&b, "node %s of network %s, %s\n", s.Network.Self, s.Network.Name, now)
+		fmt.Fprintf(&b, "Node %s in network %s, as of %s\n", s.Network.Self, s.Network.Name, now)
 		for _, sentence := range s.Network.Roster.Sentences() {
 			fmt.Fprintln(&b, sentence)
 		}
 	} else if !s.isStarting() {
-		b.WriteString("a bootstrap node: it has no prices\n")
+		b.WriteString("Bootstrap node (does not serve prices)\n")
 	}
-	for i := range s.Checks {
-		if c := &s.Checks[i]; c.State != health.OK {
-			fmt.Fprintf(&b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
-			for _, text := range []string{c.Meaning, c.Remedy} {
-				if text != "" {
-					fmt.Fprintf(&b, "  %s\n", text)
-				}
-			}
-		}
-	}
+	s.writeHealth(&b)
 	if s.Round != nil {
-		fmt.Fprintf(&b, "\nround of %s\n", input.FormatTime(s.Round.RoundTime.Time))
+		fmt.Fprintf(&b, "\nRound %s\n", input.FormatTime(s.Round.RoundTime.Time))
 		writePrices(&b, s.Round.Prices)
 	}
 	if s.Network != nil {
@@ -175,11 +169,28 @@ func (s *status) String() string {
 	return b.String()
 }
 
+// writeHealth lists the checks that are not ok, each with its remedy.
+func (s *status) writeHealth(b *strings.Builder) {
+	healthy := true
+	for i := range s.Checks {
+		if c := &s.Checks[i]; c.State != health.OK {
+			healthy = false
+			fmt.Fprintf(b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
+			if c.Remedy != "" {
+				fmt.Fprintf(b, "  %s\n", c.Remedy)
+			}
+		}
+	}
+	if healthy {
+		fmt.Fprintf(b, "\nHealthy: %s ok\n", global.Plural(len(s.Checks), "check"))
+	}
+}
+
 func (s *status) isStarting() bool {
 	return slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == "start" })
 }
 
-// writePrices writes a line for each pair of a round.
+// writePrices writes one line per pair.
 func writePrices(b *strings.Builder, prices []history.Price) {
 	var lines [][]string
 	for i := range prices[:min(len(prices), maxPairs)] {
@@ -189,8 +200,8 @@ func writePrices(b *strings.Builder, prices []history.Price) {
 			lines = append(lines, []string{pair, string(p.State), p.Reason})
 			continue
 		}
-		detail := fmt.Sprintf("seen by %d, from %s to %s; signed by %d; %s",
-			p.Observers, p.Lowest, p.Highest, p.Signers, storage(p))
+		detail := fmt.Sprintf("observed by %d (%s to %s), signed by %d, %s",
+			p.Observers, p.Lowest, p.Highest, p.Signers, storageState(p))
 		lines = append(lines, []string{pair, p.Price.String(), detail})
 	}
 	b.WriteString(cli.Table(lines))
@@ -199,13 +210,14 @@ func writePrices(b *strings.Builder, prices []history.Price) {
 	}
 }
 
-// storage says whether a certified price is stored, and who says so.
-func storage(p *history.Price) string {
+// storageState describes whether a certified price is stored. If this node has not seen the row itself, it
+// names the member that reported it.
+func storageState(p *history.Price) string {
 	switch {
 	case p.State != history.Stored:
-		return "not stored yet"
+		return "not yet stored"
 	case p.StoredBy != nil:
-		return "stored, says " + p.StoredBy.Short()
+		return "stored (reported by " + p.StoredBy.Short() + ")"
 	default:
 		return "stored"
 	}
@@ -213,15 +225,15 @@ func storage(p *history.Price) string {
 
 func (s *status) writeMembers(b *strings.Builder) {
 	n := s.Network
-	lines := [][]string{{"member", "heard", "clock", "version", "unsaved", "connected to"}}
+	lines := [][]string{{"member", "last seen", "clock offset", "version", "pending", "peers"}}
 	for i := range n.Members[:min(len(n.Members), maxMembers)] {
 		m := &n.Members[i]
-		heard := "never"
+		lastSeen := "never"
 		switch {
 		case m.Address == n.Self:
-			heard = "this node"
+			lastSeen = "this node"
 		case !m.LastHeard.IsZero():
-			heard = n.Time.Sub(m.LastHeard.Time).Round(time.Second).String() + " ago"
+			lastSeen = n.Time.Sub(m.LastHeard.Time).Round(time.Second).String() + " ago"
 		}
 		clock := ""
 		if m.ClockOffset != nil {
@@ -232,13 +244,22 @@ func (s *status) writeMembers(b *strings.Builder) {
 			version = fmt.Sprint("protocol ", protocol)
 		}
 		connections := fmt.Sprint(len(m.ConnectedTo))
-		if len(m.ConnectedTo)+len(m.Received) == 0 { // no heartbeat of it lists this node's members
+		if len(m.ConnectedTo)+len(m.Received) == 0 { // unknown: it has sent no status heartbeat for this node's member list
 			connections = "-"
 		}
-		lines = append(lines, []string{m.Address.Short(), heard, clock, version, fmt.Sprint(m.Waiting), connections})
+		lines = append(lines, []string{m.Address.Short(), lastSeen, clock, version, pending(m), connections})
 	}
 	b.WriteString(cli.Table(lines))
 	if more := len(n.Members) - maxMembers; more > 0 {
 		fmt.Fprintf(b, "and %d more\n", more)
 	}
+}
+
+// pending describes a member's backlog of signed prices that are not yet stored.
+func pending(m *members.Member) string {
+	if m.Waiting == 0 {
+		return "0"
+	}
+	oldest := time.Duration(m.WaitingFor) * time.Millisecond
+	return fmt.Sprintf("%d (oldest %s)", m.Waiting, oldest.Round(time.Second))
 }

@@ -7,33 +7,42 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// WhyCommand returns the command why.
+// WhyCommand returns the why command.
 func WhyCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "why [ROUND|ID|latest]",
-		Short: "Show how a price came about: who saw what, who proposed, who signed, who stored it",
-		Long:  "Show how the prices of a round came about, or why there are none, as a running node has seen it.",
-		Example: `  gossip-price why latest     # the newest round whose prices are decided, as without an argument
-  gossip-price why 2026-11-27T18:34:00Z --pair ETH-USD     # also as unix seconds, or 18:34:00Z
-  gossip-price why 0x1a2b3c4d     # the price whose id begins so, as in the log`,
+		Short: "Explain a round: who observed, proposed and signed each price",
+		Long: `Explain how a round's prices were agreed, or why a price is missing, as seen by
+a running node. The output shows each member's observation, the proposer, the
+signatures, and the responses from this node's sources.
+
+Select a round by its start time, or a price by a prefix of its ID. The default
+is the latest completed round.`,
+		Example: `  gossip-price why latest
+
+  # A round, by timestamp, Unix time or time of day (18:34:00Z)
+  gossip-price why 2026-11-27T18:34:00Z --pair ETH-USD
+
+  # A price, by the ID prefix shown in the log
+  gossip-price why 0x1a2b3c4d`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	var pair price.Pair
-	cli.PairFlag(c.Flags(), &pair, "", "only this `PAIR`, such as ETH-USD")
-	asJSON := c.Flags().Bool("json", false, "one JSON object a round, as /v1/rounds has it")
+	cli.PairFlag(c.Flags(), &pair, "", "show only this `PAIR`, such as ETH-USD")
+	asJSON := c.Flags().Bool("json", false, "print one JSON object per round, in the format of /v1/rounds")
 	target := cli.URLFlag(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		query := url.Values{}
@@ -51,13 +60,13 @@ func WhyCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		rounds, err := askWhy(c.Context(), node, round, query)
+		rounds, err := selectRounds(c.Context(), node, round, query)
 		if err != nil {
 			return err
 		}
 		for i := range rounds {
 			if pair != "" && len(rounds[i].Prices) == 0 {
-				return fmt.Errorf("the pair %s is not in GP_PAIRS of the node", pair)
+				return fmt.Errorf("pair %s is not in the node's GP_PAIRS", pair)
 			}
 			if *asJSON {
 				err = json.NewEncoder(env.Stdout).Encode(&rounds[i])
@@ -73,95 +82,96 @@ func WhyCommand(env *cli.Env) *cobra.Command {
 	return c
 }
 
-// askWhy returns the rounds that are asked for. Without a round and an id that is the newest decided one.
-func askWhy(ctx context.Context, node *api.Client, round string, query url.Values) ([]history.Round, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+// selectRounds fetches the requested rounds. With neither a round nor an ID, it returns the newest decided
+// round.
+func selectRounds(ctx context.Context, node *api.Client, round string, query url.Values) ([]history.Round, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if round != "" {
-		var answer history.Round
-		err := node.Get(ctx, "/v1/rounds/"+round, query, &answer)
-		return []history.Round{answer}, err
+		var response history.Round
+		err := node.Get(ctx, "/v1/rounds/"+round, query, &response)
+		return []history.Round{response}, err
 	}
 	query.Set("limit", "2")
-	rounds, err := askRounds(ctx, node, query)
+	rounds, err := fetchRounds(ctx, node, query)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(rounds) == 0 && query.Has("id"):
-		return nil, fmt.Errorf("the node knows no price whose id begins with %s", query.Get("id"))
+		return nil, fmt.Errorf("no price with ID prefix %s in the node's recent rounds", query.Get("id"))
 	case len(rounds) == 0:
-		return nil, errors.New("the node has seen no round yet")
+		return nil, errors.New("the node has not seen any rounds yet")
 	case query.Has("id"):
 		return rounds, nil
 	}
 	return []history.Round{*newestDecided(rounds)}, nil
 }
 
-// maxSeen bounds the pairs whose observations are shown.
-const maxSeen = 3
+// maxDetailedPairs is the largest number of pairs for which individual observations are shown.
+const maxDetailedPairs = 3
 
-// explain says how the prices of a round came about.
+// explain formats a round: its prices, its attempts, and the responses from this node's sources.
 func explain(r *history.Round) string {
 	var b strings.Builder
 	running := ""
 	if r.Running {
-		running = ", still running"
+		running = " (in progress)"
 	}
 	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, input.FormatTime(r.RoundTime.Time), running)
 	writePrices(&b, r.Prices)
 	for i := range r.Attempts {
 		explainAttempt(&b, r, &r.Attempts[i])
 	}
-	if len(r.Prices) <= maxSeen {
+	if len(r.Prices) <= maxDetailedPairs {
 		for _, p := range r.Sources {
-			fmt.Fprintf(&b, "\nSources of this node for %s\n  %s\n", p.Pair, p.Join("\n  "))
+			fmt.Fprintf(&b, "\nThis node's sources for %s\n  %s\n", p.Pair, p.Join("\n  "))
 		}
 	}
-	if len(r.Prices) > maxSeen {
-		b.WriteString("\n--pair NAME shows what each node saw of a pair\n")
+	if len(r.Prices) > maxDetailedPairs {
+		b.WriteString("\nUse --pair PAIR to see each member's observation.\n")
 	}
 	return b.String()
 }
 
 func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
-	fmt.Fprintf(b, "\nAttempt %d, began %s\n", a.Number, clockTime(a.Start))
+	fmt.Fprintf(b, "\nAttempt %d, started %s\n", a.Number, clockTime(a.Start))
 	var lines [][]string
 	for i := range a.Observations {
 		o := &a.Observations[i]
-		seen := []string{strconv.Itoa(len(o.Prices)) + " prices"}
-		if len(r.Prices) <= maxSeen {
-			seen = nil
+		observed := []string{global.Plural(len(o.Prices), "price")}
+		if len(r.Prices) <= maxDetailedPairs {
+			observed = nil
 			for _, p := range o.Prices {
 				text := fmt.Sprintf("%s %s", p.Pair, p.Price)
 				if p.Far {
-					text += " (too far from the answer)"
+					text += " (too far from the median)"
 				}
-				seen = append(seen, text)
+				observed = append(observed, text)
 			}
 		}
 		at := "at " + clockTime(o.ObservedTime)
-		lines = append(lines, []string{"  " + o.Observer.Short(), "saw", strings.Join(seen, ", "), at})
+		lines = append(lines, []string{"  " + o.Observer.Short(), "observed", strings.Join(observed, ", "), at})
 	}
 	for i := range a.Proposals {
 		p := &a.Proposals[i]
 		for n, s := range p.Signatures {
-			did := "signed"
+			action := "signed"
 			if s.Signer == p.Proposer {
-				did = "proposed"
+				action = "proposed"
 			}
 			note := ""
 			if p.Certified && n == r.Quorum-1 {
-				note = "a quorum"
+				note = "quorum reached"
 			}
-			after := "" // not known of certificates that came from a peer
+			after := "" // unknown for certificates received from a peer
 			if s.After != nil {
 				after = fmt.Sprintf("after %d ms", *s.After)
 			}
-			lines = append(lines, []string{"  " + s.Signer.Short(), did, after, note})
+			lines = append(lines, []string{"  " + s.Signer.Short(), action, after, note})
 		}
 	}
 	b.WriteString(cli.Table(lines))
 }
 
-// clockTime is how instants within a round are shown.
+// clockTime formats a time within a round.
 func clockTime(t consensus.Time) string { return t.UTC().Format("15:04:05.000Z") }

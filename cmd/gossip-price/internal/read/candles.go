@@ -18,7 +18,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// candlesFlags are the flags of the command candles.
 type candlesFlags struct {
 	cli.SourceFlags
 	rangeFlags
@@ -29,23 +28,25 @@ type candlesFlags struct {
 	all   bool
 }
 
-// CandlesCommand returns the command candles.
+// CandlesCommand returns the candles command.
 func CandlesCommand(env *cli.Env) *cobra.Command {
 	var flags candlesFlags
 	c := &cobra.Command{
 		Use:   "candles",
-		Short: "Show open, high, low and close of the stored prices, the newest first",
-		Long: `A candle sums up the signed prices of a period: open, high, low, close, how many there were
-(count), and their time-weighted average (twap). A period without a price has no candle. Periods count from
-midnight in UTC, weeks from Monday. The candle of the running period is not final.
+		Short: "List OHLC candles of stored prices, newest first",
+		Long: `List candles for a pair, newest first. A candle summarizes the signed prices in
+a period: open, high, low, close, count, and time-weighted average price (twap).
+Periods are aligned to midnight UTC, and weeks start on Monday. Periods without
+prices are omitted, and the candle for the current period is not final.
 
-In the average a price counts until the next one, for one round at most, or with GP_DEVIATIONTHRESHOLD until
-the next heartbeat is due. A node knows these times. For a database see --interval and --heartbeat.`,
+In the average, each price is weighted by the time until the next price, up to
+one round (or one heartbeat interval, with GP_DEVIATIONTHRESHOLD). A node knows
+these intervals. When reading from a database, see --interval and --heartbeat.`,
 		Example: `  gossip-price candles
   gossip-price candles --pair ETH-USD --every 15m --since 24h
-  gossip-price candles --every 1d --from 2026-11-01 --to 2026-12-01 --csv > november.csv
+  gossip-price candles --every 1d --from 2026-11-01 --to 2026-12-01 --csv
   gossip-price candles --every 1m --url http://10.0.0.7:9000`,
-		Args: pairIsFlag,
+		Args: rejectPairArgument,
 		RunE: func(c *cobra.Command, _ []string) error { return runCandles(env, c, &flags) },
 	}
 	flags.SourceFlags.Register(c)
@@ -53,19 +54,19 @@ the next heartbeat is due. A node knows these times. For a database see --interv
 	flags.FormatFlags.Register(c)
 	flags.RegisterTiming(c)
 	f := c.Flags()
-	cli.PairFlag(f, &flags.pair, "", "the `PAIR`, such as ETH-USD; needed if the network has several")
+	cli.PairFlag(f, &flags.pair, "", "`PAIR` to show, such as ETH-USD; required if the network has more than one")
 	f.Var(cli.ParsedValue(&flags.every, "duration", store.ParseEvery), "every",
-		"`TIME` of a period: one that divides a day, or 7d; default 1h")
-	cli.IntFlag(f, &flags.limit, "limit", 24, "at most `N` candles; no limit with --from or --since")
-	f.BoolVar(&flags.all, "all", false, "all candles")
+		"`DURATION` of each candle; must divide a day evenly, or be 7d (default 1h)")
+	cli.IntFlag(f, &flags.limit, "limit", 24, "show at most `N` candles; unlimited with --from or --since unless set")
+	f.BoolVar(&flags.all, "all", false, "show all candles")
 	c.MarkFlagsMutuallyExclusive("all", "limit")
 	return c
 }
 
-// pairIsFlag refuses arguments, which are most likely meant as a pair.
-func pairIsFlag(_ *cobra.Command, args []string) error {
+// rejectPairArgument rejects positional arguments, which were most likely meant as a pair.
+func rejectPairArgument(_ *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		return fmt.Errorf("no argument %q: name a pair with --pair", args[0])
+		return fmt.Errorf("unexpected argument %q; use --pair to select a pair", args[0])
 	}
 	return nil
 }
@@ -81,7 +82,7 @@ func runCandles(env *cli.Env, c *cobra.Command, flags *candlesFlags) error {
 
 func newCandleListing(env *cli.Env, flags *candlesFlags, hasLimit bool) (*candleListing, error) {
 	if flags.limit < 1 {
-		return nil, fmt.Errorf("--limit %d, want at least 1", flags.limit)
+		return nil, fmt.Errorf("--limit must be at least 1, got %d", flags.limit)
 	}
 	every := cmp.Or(flags.every, time.Hour)
 	since, until, err := input.Range(flags.from, flags.to, time.Now())
@@ -109,15 +110,15 @@ func newCandleListing(env *cli.Env, flags *candlesFlags, hasLimit bool) (*candle
 	return l, nil
 }
 
-// candleListing says which candles are shown.
+// candleListing is a query for the candles command, together with its output.
 type candleListing struct {
 	query store.CandleQuery
 	limit int
 	out   *cli.ListWriter[store.Candle]
-	notes io.Writer // gets a note for everything that is left out
+	notes io.Writer // receives notices about omitted or partial data
 
-	places     int // the most decimals of the prices so far
-	isGapNoted bool
+	places   int // largest number of decimal places seen so far
+	gapNoted bool
 }
 
 // run writes the candles page by page.
@@ -140,13 +141,13 @@ func (l *candleListing) run(ctx context.Context, source cli.Source) error {
 			return err
 		}
 		shown += len(page.Candles)
-		l.noteCut(page.Candles)
+		l.notePartial(page.Candles)
 		l.noteGap(page.Candles, series.Pace.Longest())
 		if page.Next.IsZero() || len(page.Candles) == 0 {
 			break
 		}
 		if shown >= l.limit {
-			fmt.Fprintf(l.notes, "only the newest %d shown: there are more candles, see --all or --limit\n", l.limit)
+			fmt.Fprintf(l.notes, "showing the newest %d; use --limit or --all to see more\n", l.limit)
 			break
 		}
 	}
@@ -156,9 +157,10 @@ func (l *candleListing) run(ctx context.Context, source cli.Source) error {
 	return nil
 }
 
-// noteCut says which candles have only a part of their period, because the range begins or ends within it.
-func (l *candleListing) noteCut(candles []store.Candle) {
-	const note = "the candle of %s has only the rounds %s %s\n"
+// notePartial prints a notice for each candle that covers only part of its period, because the range starts
+// or ends inside it.
+func (l *candleListing) notePartial(candles []store.Candle) {
+	const note = "the %s candle is partial: it covers only rounds %s %s\n"
 	for i := range candles {
 		start := candles[i].Start.Time
 		if start.Before(l.query.Since) {
@@ -170,15 +172,15 @@ func (l *candleListing) noteCut(candles []store.Candle) {
 	}
 }
 
-// noteGap says once that time is left out. That is right after an outage, but wrong if the network signs
-// less often than the command assumes.
+// noteGap prints a one-time notice that the TWAP excludes gaps. Excluding them is correct after an outage,
+// but not if the network signs less often than the command assumes.
 func (l *candleListing) noteGap(candles []store.Candle, longest time.Duration) {
-	if l.isGapNoted || !slices.ContainsFunc(candles, func(c store.Candle) bool { return c.HasGap }) {
+	if l.gapNoted || !slices.ContainsFunc(candles, func(c store.Candle) bool { return c.HasGap }) {
 		return
 	}
-	l.isGapNoted = true
-	fmt.Fprintf(l.notes, "some prices are more than %s apart, and twap leaves the rest of that time out; "+
-		"if the network signs less often, give --interval or --heartbeat\n", longest)
+	l.gapNoted = true
+	fmt.Fprintf(l.notes, "some prices are more than %s apart, and twap excludes those gaps; "+
+		"if the network signs less often than that, set --interval or --heartbeat\n", longest)
 }
 
 var candleColumns = []cli.Column{
@@ -192,7 +194,7 @@ var candleColumns = []cli.Column{
 	{Title: "twap", Right: true},
 }
 
-// write writes a page of candles. A table pads all prices to the most decimals seen so far.
+// write writes a page of candles. In a table, prices are padded to the most decimal places seen so far.
 func (l *candleListing) write(candles []store.Candle) error {
 	for i := range candles {
 		c := &candles[i]
@@ -201,7 +203,7 @@ func (l *candleListing) write(candles []store.Candle) error {
 	return l.out.Write(candles)
 }
 
-// cells returns a line of the table, in the order of candleColumns.
+// cells returns a table row, in the order of candleColumns.
 func (l *candleListing) cells(c *store.Candle) []string {
 	return []string{
 		input.FormatTime(c.Start.Time),

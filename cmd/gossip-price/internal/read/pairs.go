@@ -1,7 +1,6 @@
 package read
 
 import (
-	"fmt"
 	"io"
 	"strconv"
 
@@ -14,17 +13,19 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// PairsCommand returns the command pairs.
+// PairsCommand returns the pairs command.
 func PairsCommand(env *cli.Env) *cobra.Command {
 	var flags cli.SourceFlags
 	var format cli.FormatFlags
 	c := &cobra.Command{
 		Use:   "pairs",
-		Short: "Show all pairs with their newest price and their change in 24 hours",
-		Long: `The change goes from the first stored price of the last 24 hours to the newest price.
+		Short: "List pairs with their latest price and 24-hour change",
+		Long: `List every pair with its latest price and 24-hour change. The change is measured
+from the first price stored in the last 24 hours.
 
-In a network with GP_DEVIATIONTHRESHOLD it starts at the price that held 24 hours ago. A node knows that.
-For a database give --heartbeat.`,
+If the network uses GP_DEVIATIONTHRESHOLD, the change is measured from the price
+that was current 24 hours ago. A node does this automatically. When reading from
+a database, pass --heartbeat.`,
 		Example: `  gossip-price pairs
   gossip-price pairs --url http://10.0.0.7:9000 --json`,
 		Args: cobra.NoArgs,
@@ -58,13 +59,13 @@ func newPairWriter(out io.Writer, format cli.FormatFlags) *cli.ListWriter[api.Pa
 			{Title: "price", Right: true},
 			{Title: "change", Right: true},
 			{Title: "since", Right: true},
-			{Right: true}, // a note, if there is one
+			{Right: true}, // optional note
 		},
 		Cells: pairCells,
 	}
 }
 
-// pairRecord returns a line of CSV. What is not known is empty.
+// pairRecord returns a CSV record. Unknown values are left empty.
 func pairRecord(pair *api.Pair) []string {
 	record := []string{string(pair.Pair), "", "", "", "", "", "", ""}
 	if pair.Price != nil {
@@ -76,14 +77,14 @@ func pairRecord(pair *api.Pair) []string {
 		record[4] = pair.OpenTime.UTC().Format(consensus.TimeFormat)
 		record[5] = *pair.Change
 	}
-	if pair.Stale != nil { // only a node knows these two
+	if pair.Stale != nil { // these two columns are only available from a node
 		record[6] = strconv.FormatBool(*pair.Stale)
 		record[7] = strconv.FormatBool(pair.MadeUp)
 	}
 	return record
 }
 
-// pairCells returns a line of the table.
+// pairCells returns a table row.
 func pairCells(pair *api.Pair) []string {
 	if pair.Price == nil {
 		return []string{string(pair.Pair), "no price yet"}
@@ -97,9 +98,9 @@ func pairCells(pair *api.Pair) []string {
 	cells := []string{string(pair.Pair), input.FormatTime(pair.RoundTime.Time), pair.Price.String(), change, since}
 	switch {
 	case pair.MadeUp:
-		cells = append(cells, "made up")
+		cells = append(cells, "synthetic")
 	case pair.Stale != nil && *pair.Stale:
-		cells = append(cells, "old")
+		cells = append(cells, "stale")
 	}
 	return cells
 }
@@ -107,7 +108,7 @@ func pairCells(pair *api.Pair) []string {
 func formatChange(from, to price.Price) string {
 	percent := from.PercentChange(to, 2)
 	if to.Compare(from) > 0 && percent != "0.00" {
-		return fmt.Sprintf("+%s %%", percent)
+		return "+" + percent + "%"
 	}
-	return percent + " %"
+	return percent + "%"
 }

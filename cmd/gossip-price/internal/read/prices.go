@@ -18,7 +18,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// pricesFlags are the flags of the command prices.
 type pricesFlags struct {
 	cli.SourceFlags
 	rangeFlags
@@ -30,18 +29,25 @@ type pricesFlags struct {
 	at     string
 }
 
-// PricesCommand returns the command prices.
+// PricesCommand returns the prices command.
 func PricesCommand(env *cli.Env) *cobra.Command {
 	var flags pricesFlags
 	c := &cobra.Command{
 		Use:   "prices",
-		Short: "Show the stored prices, the newest first",
+		Short: "List stored prices, newest first",
+		Long: `List stored prices, newest first, from the database or from a running node.
+The --json and --csv formats include signatures and proofs, so you can check
+them with 'gossip-price verify'.`,
 		Example: `  gossip-price prices
   gossip-price prices --follow --pair ETH-USD
   gossip-price prices --at 2026-11-27T18:34:00Z
-  gossip-price prices --from 2026-11-27 --to 2026-11-27     # that day
-  gossip-price prices --from 2026-11-01 --to 2026-12-01 --csv > november.csv
   gossip-price prices --since 24h --url http://10.0.0.7:9000
+
+  # Export one day, or one month
+  gossip-price prices --from 2026-11-27 --to 2026-11-27 --csv > day.csv
+  gossip-price prices --from 2026-11-01 --to 2026-12-01 --csv > november.csv
+
+  # Verify every stored price
   gossip-price prices --all --json | gossip-price verify --signers roster.txt`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return runPrices(env, c, &flags) },
@@ -54,14 +60,14 @@ func (p *pricesFlags) register(c *cobra.Command) {
 	p.SourceFlags.Register(c)
 	p.rangeFlags.register(c)
 	f := c.Flags()
-	cli.PairFlag(f, &p.pair, "", "only this `PAIR`, such as ETH-USD")
-	cli.IntFlag(f, &p.limit, "limit", 20, "at most `N` prices")
-	f.BoolVar(&p.all, "all", false, "all prices")
-	f.BoolVar(&p.follow, "follow", false, "go on with new prices as they are stored, until ctrl-C")
+	cli.PairFlag(f, &p.pair, "", "show only this `PAIR`, such as ETH-USD")
+	cli.IntFlag(f, &p.limit, "limit", 20, "show at most `N` prices")
+	f.BoolVar(&p.all, "all", false, "show all prices")
+	f.BoolVar(&p.follow, "follow", false, "keep printing new prices as they are stored")
 	cli.TimeFlag(f, &p.at, "at",
-		"the price at this `TIME`: the last round that began at or before it, with --pair that pair's")
-	f.BoolVar(&p.JSON, "json", false, "one JSON object a line, which 'verify' checks")
-	f.BoolVar(&p.CSV, "csv", false, "CSV with all columns, which spreadsheets read and 'verify' checks")
+		"show the last round that started at or before `TIME` (with --pair, the last round for that pair)")
+	f.BoolVar(&p.JSON, "json", false, "print one JSON object per line")
+	f.BoolVar(&p.CSV, "csv", false, "print CSV with all columns")
 	c.MarkFlagsMutuallyExclusive("json", "csv")
 	c.MarkFlagsMutuallyExclusive("all", "limit")
 	c.MarkFlagsMutuallyExclusive("at", "from", "since")
@@ -81,7 +87,7 @@ func runPrices(env *cli.Env, c *cobra.Command, flags *pricesFlags) error {
 
 func newListing(env *cli.Env, flags *pricesFlags, hasLimit bool) (*listing, error) {
 	if flags.limit < 1 {
-		return nil, fmt.Errorf("--limit %d, want at least 1", flags.limit)
+		return nil, fmt.Errorf("--limit must be at least 1, got %d", flags.limit)
 	}
 	now := time.Now()
 	since, until, err := input.Range(flags.from, flags.to, now)
@@ -109,18 +115,18 @@ func newListing(env *cli.Env, flags *pricesFlags, hasLimit bool) (*listing, erro
 }
 
 const (
-	followPeriod = time.Second      // between two looks for new rows
-	followRetry  = 10 * time.Second // after the store could not be read
+	pollInterval = time.Second      // polling interval for new rows
+	retryDelay   = 10 * time.Second // delay after a database error
 )
 
-// listing says which rows of a price store are shown.
+// listing is a query for the prices command, together with its output.
 type listing struct {
 	query  store.Query
-	at     *time.Time // one round, by a time in it; nil: any
+	at     *time.Time // if set, show only the last round that started at or before this time
 	limit  int
 	follow bool
 	out    *cli.ListWriter[consensus.Row]
-	notes  io.Writer // gets a note for everything that is left out
+	notes  io.Writer // receives notices about omitted rows
 }
 
 func (l *listing) run(ctx context.Context, prices store.Lister) error {
@@ -136,45 +142,45 @@ func (l *listing) run(ctx context.Context, prices store.Lister) error {
 	if err != nil {
 		return err
 	}
-	l.noteJunk(read.junk)
+	l.noteUnreadable(read.unreadable)
 	if read.rows == 0 {
 		fmt.Fprintln(l.notes, explainEmpty(l.query.Since, l.query.Until))
 	}
 	if read.hasMore {
-		fmt.Fprintf(l.notes, "only the newest %d shown: there are more prices, see --all or --limit\n", read.rows)
+		fmt.Fprintf(l.notes, "showing the newest %d; use --limit or --all to see more\n", read.rows)
 	}
 	return nil
 }
 
-// selectRound narrows the query to the last round that began at or before l.at.
+// selectRound narrows the query to the last round that started at or before l.at.
 func (l *listing) selectRound(ctx context.Context, prices store.Lister) error {
-	l.query.Until = l.at.Truncate(time.Second).Add(time.Second) // which is excluded
+	l.query.Until = l.at.Truncate(time.Second).Add(time.Second) // Until is exclusive
 	newest, _, err := collectPages(ctx, prices, l.query, 1)
 	if err != nil {
 		return err
 	}
 	if len(newest) == 0 {
-		return fmt.Errorf("no price of %s or before", input.FormatTime(*l.at))
+		return fmt.Errorf("no price at or before %s", input.FormatTime(*l.at))
 	}
 	l.query.Since = newest[0].RoundTime.Time
 	return nil
 }
 
-func (l *listing) noteJunk(junk int) {
-	if junk > 0 {
-		fmt.Fprintf(l.notes, "%d entries of the table are left out: they can't be read\n", junk)
+func (l *listing) noteUnreadable(unreadable int) {
+	if unreadable > 0 {
+		fmt.Fprintf(l.notes, "skipped %s\n", global.Plural(unreadable, "unreadable row"))
 	}
 }
 
-// followRows writes the newest rows, the oldest of them first, and then new rows until ctx ends.
+// followRows writes the most recent rows, oldest first, and then streams new rows until ctx is canceled.
 func (l *listing) followRows(ctx context.Context, prices store.Lister) error {
 	shown, read, err := collectPages(ctx, prices, l.query, l.limit)
 	if err != nil {
 		return err
 	}
-	l.noteJunk(read.junk)
+	l.noteUnreadable(read.unreadable)
 	if read.hasMore {
-		fmt.Fprintf(l.notes, "beginning with the newest %d: there are earlier prices, see --limit\n", read.rows)
+		fmt.Fprintf(l.notes, "starting with the newest %d; use --limit to see earlier prices\n", read.rows)
 	}
 	slices.Reverse(shown)
 	if err := l.out.Write(shown); err != nil {
@@ -186,10 +192,10 @@ func (l *listing) followRows(ctx context.Context, prices store.Lister) error {
 func (l *listing) writeNewRows(ctx context.Context, follower *store.Follower) error {
 	for wait := time.Duration(0); global.Wait(ctx, wait); {
 		rows, err := follower.Next(ctx)
-		wait = followPeriod
+		wait = pollInterval
 		if err != nil && ctx.Err() == nil {
-			wait = followRetry
-			const note = "the price store can't be read, next try in %s, no price will be missed: %v\n"
+			wait = retryDelay
+			const note = "cannot read the database, retrying in %s (no prices will be missed): %v\n"
 			fmt.Fprintf(l.notes, note, wait, err)
 		}
 		if err := l.out.Write(rows); err != nil {
@@ -199,20 +205,20 @@ func (l *listing) writeNewRows(ctx context.Context, follower *store.Follower) er
 	return nil
 }
 
-// pagesRead says what readPages found.
+// pagesRead summarizes the result of readPages.
 type pagesRead struct {
-	rows    int
-	junk    int
-	hasMore bool // the limit has cut rows off
+	rows       int
+	unreadable int
+	hasMore    bool // more rows exist beyond the limit
 }
 
-// readPages passes on up to limit rows of a query, the newest first, page by page.
+// readPages calls handle with each page of results, newest first, up to a total of limit rows.
 func readPages(
 	ctx context.Context, prices store.Lister, q store.Query, limit int, handle func([]consensus.Row) error,
 ) (pagesRead, error) {
 	var read pagesRead
 	list := func(ctx context.Context, q store.Query) (store.Page, error) {
-		q.Limit = min(limit-read.rows, store.MaxRows-1) + 1 // one row beyond the limit shows that there are more
+		q.Limit = min(limit-read.rows, store.MaxRows-1) + 1 // fetch one extra row to detect truncation
 		return prices.List(ctx, q)
 	}
 	for page, err := range store.Pages(ctx, list, q) {
@@ -224,7 +230,7 @@ func readPages(
 			return read, err
 		}
 		read.rows += len(rows)
-		read.junk += page.Junk
+		read.unreadable += page.Junk
 		read.hasMore = len(rows) < len(page.Rows)
 		if read.hasMore {
 			break
@@ -233,7 +239,7 @@ func readPages(
 	return read, nil
 }
 
-// collectPages is readPages into memory.
+// collectPages is like readPages, but returns the rows in a slice.
 func collectPages(
 	ctx context.Context, prices store.Lister, q store.Query, limit int,
 ) ([]consensus.Row, pagesRead, error) {
@@ -245,7 +251,7 @@ func collectPages(
 	return all, read, err
 }
 
-// newPriceWriter returns a writer whose table has fixed widths, so that the rows of --follow line up.
+// newPriceWriter returns a writer with fixed column widths, so that rows printed by --follow line up.
 func newPriceWriter(out io.Writer, format cli.FormatFlags) *cli.ListWriter[consensus.Row] {
 	return &cli.ListWriter[consensus.Row]{
 		Out:    out,
@@ -256,8 +262,8 @@ func newPriceWriter(out io.Writer, format cli.FormatFlags) *cli.ListWriter[conse
 			{Title: "round", Width: 20},
 			{Title: "pair", Width: 12},
 			{Title: "price", Width: 20, Right: true},
-			{Title: "seen", Width: 4, Right: true},
-			{Title: "signed", Width: 6, Right: true},
+			{Title: "observers", Width: 9, Right: true},
+			{Title: "signers", Width: 7, Right: true},
 			{Title: "id"},
 		},
 		Cells: func(r *consensus.Row) []string {

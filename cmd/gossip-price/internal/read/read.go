@@ -12,7 +12,7 @@ import (
 
 const noLimit = math.MaxInt
 
-// rangeFlags select rounds. input.Range reads them.
+// rangeFlags selects a range of rounds. The values are parsed by input.Range.
 type rangeFlags struct {
 	from string
 	to   string
@@ -21,18 +21,18 @@ type rangeFlags struct {
 func (r *rangeFlags) register(c *cobra.Command) {
 	f := c.Flags()
 	cli.StartFlag(f, &r.from, "from",
-		"only rounds that began at this `TIME` or later: 2026-11-27, '2026-11-27 18:34', unix seconds, -2h")
+		"include rounds starting at or after `TIME`: 2026-11-27, '2026-11-27 18:34', a Unix time, or -2h")
 	cli.StartFlag(f, &r.from, "since",
-		"only rounds of the last `TIME`, such as 24h or 7d; another name for --from")
+		"include rounds from the last `DURATION`, such as 24h or 7d (alias for --from)")
 	cli.TimeFlag(f, &r.to, "to",
-		"only rounds that began before this `TIME`; the same day as --from means that whole day")
+		"include rounds starting before `TIME`; the same date as --from selects that whole day")
 	c.MarkFlagsMutuallyExclusive("from", "since")
 }
 
-// explainEmpty says that a range has no price.
+// explainEmpty returns the notice for a query that matched no prices.
 func explainEmpty(since, until time.Time) string {
 	if !since.IsZero() && since.Equal(until) {
-		return "no such price: the range ends where it begins; give a later --to"
+		return "no prices found: the time range is empty; use a later --to"
 	}
-	return "no such price"
+	return "no prices found"
 }

@@ -18,12 +18,17 @@ import (
 	"github.com/gossip-price/gossip-price/node/devnet"
 )
 
-// DevnetCommand returns the command devnet.
+// DevnetCommand returns the devnet command.
 func DevnetCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "devnet",
-		Short: "Run a whole network in this process, with nothing to install",
-		Args:  cobra.NoArgs,
+		Short: "Run a complete local network in one process",
+		Long: `Run a complete network in one process: a bootstrap node, gossip nodes, a SQLite
+database and the status page. No setup is required.
+
+Prices come from Coinbase. If Coinbase is unreachable, the devnet runs in demo
+mode and replays recorded prices.`,
+		Args: cobra.NoArgs,
 		Example: `  gossip-price devnet
   gossip-price devnet --nodes 8 --interval 10s --duration 2m
   gossip-price devnet --pairs ETH-USD,BTC-USD,SOL-USD
@@ -32,57 +37,57 @@ func DevnetCommand(env *cli.Env) *cobra.Command {
 	o := devnet.Options{Version: env.Version, Program: cli.CalledAs()}
 	f := c.Flags()
 	cli.IntFlag(f, &o.Nodes, "nodes", 4,
-		fmt.Sprintf("`N` gossip nodes, %d to %d", devnet.MinNodes, devnet.MaxNodes))
-	cli.DurationFlag(f, &o.Interval, "interval", 5*time.Second, "`TIME` that a round takes")
+		fmt.Sprintf("run `N` gossip nodes, from %d to %d", devnet.MinNodes, devnet.MaxNodes))
+	cli.DurationFlag(f, &o.Interval, "interval", 5*time.Second, "`DURATION` of a round")
 	cli.DurationFlag(f, &o.Settle, "settle", 2*time.Second,
-		"`TIME` after its last signature at which a price is saved")
-	cli.DurationFlag(f, &o.Flush, "flush", 2*time.Second, "`TIME` between two savings")
-	cli.DurationFlag(f, &o.Duration, "duration", 0, "stop after this `TIME`; 0: run until ctrl-C")
+		"`DURATION` to wait after a price's last signature before storing it")
+	cli.DurationFlag(f, &o.Flush, "flush", 2*time.Second, "`DURATION` between database writes")
+	cli.DurationFlag(f, &o.Duration, "duration", 0, "stop after `DURATION` (default: run until interrupted)")
 	f.StringVar(&o.Data, "data", "",
-		"`DIR` for keys, journals, prices and roster.txt; default ~/.gossip-price/devnet")
-	f.StringVar(&o.Database, "database", "", "price store `URL`; default GP_DATABASEURL, else a file in --data")
-	f.StringVar(&o.Pairs, "pairs", "ETH-USD", "`LIST` of pairs, or how many made-up ones to try")
+		"keep keys, journals, prices and roster.txt in `DIR` (default: ~/.gossip-price/devnet)")
+	f.StringVar(&o.Database, "database", "", "database `URL` (default: GP_DATABASEURL, or a SQLite file in --data)")
+	f.StringVar(&o.Pairs, "pairs", "ETH-USD", "comma-separated `LIST` of pairs, or a number of synthetic pairs")
 	f.StringVar(&o.Prices, "prices", "auto",
-		"`auto|live|FILE`: Coinbase, or recorded prices if it can't be reached; "+
-			"Coinbase alone; or recorded prices of your own, a CSV file with columns such as time and close")
-	cli.HostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "`HOST:PORT` of the page and the API")
-	level := f.String("log", "warn", "lowest `LEVEL` of the nodes' logs on stderr: debug, info, warn or error")
+		"price `SOURCE`: live (Coinbase), auto (Coinbase, or recorded prices if it is unreachable), "+
+			"or the path of a CSV file with time and close columns")
+	cli.HostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "serve the status page and API on `HOST:PORT`")
+	level := f.String("log", "warn", "node log `LEVEL`: debug, info, warn or error")
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		lowest, err := input.LogLevel(*level)
+		minLevel, err := input.LogLevel(*level)
 		if err != nil {
 			return fmt.Errorf("%w: --log %q: %w", global.ErrUsage, *level, err)
 		}
-		if err := locateDevnet(&o); err != nil {
+		if err := resolveDevnetPaths(&o); err != nil {
 			return err
 		}
-		out := cli.NewQueue(env.Stdout) // ctrl-S stops the output and no node
+		out := cli.NewQueue(env.Stdout) // pausing the terminal with Ctrl-S must not block the nodes
 		defer out.Close()
 		o.Out = out
-		o.Log = env.Logger(lowest, "text")
+		o.Log = env.Logger(minLevel, "text")
 		gossip.RouteLogs(o.Log.Handler())
 		err = devnet.Run(c.Context(), o)
 		if errors.Is(err, global.ErrSchema) || errors.Is(err, global.ErrInUse) {
-			return fmt.Errorf("%w; choose another folder with --data", err)
+			return fmt.Errorf("%w; choose another directory with --data", err)
 		}
 		return err
 	}
 	return c
 }
 
-// locateDevnet sets where a devnet keeps its prices and its other files.
-func locateDevnet(o *devnet.Options) (err error) {
+// resolveDevnetPaths resolves the devnet's database URL and data directory.
+func resolveDevnetPaths(o *devnet.Options) (err error) {
 	o.Database, err = cli.ParseDatabase("--database", o.Database)
 	if err == nil && o.Database == "" {
-		o.Database, err = databaseOfSettings()
+		o.Database, err = databaseFromSettings()
 	}
 	if err != nil {
 		return err
 	}
-	o.Data, err = devnetFolder(o.Data)
+	o.Data, err = devnetDir(o.Data)
 	return err
 }
 
-func databaseOfSettings() (string, error) {
+func databaseFromSettings() (string, error) {
 	url, err := config.DatabaseURL()
 	if err != nil {
 		return "", err
@@ -90,18 +95,18 @@ func databaseOfSettings() (string, error) {
 	return cli.ParseDatabase("GP_DATABASEURL", url)
 }
 
-func devnetFolder(flagged string) (string, error) {
-	if strings.HasPrefix(flagged, "~") { // a shell does not expand it in --data=~/net
-		if _, err := input.Path(flagged); err != nil {
-			return "", fmt.Errorf("%w: --data %q: %w", global.ErrUsage, flagged, err)
+func devnetDir(flagValue string) (string, error) {
+	if strings.HasPrefix(flagValue, "~") { // shells don't expand the tilde in --data=~/net
+		if _, err := input.Path(flagValue); err != nil {
+			return "", fmt.Errorf("%w: --data %q: %w", global.ErrUsage, flagValue, err)
 		}
 	}
-	if flagged != "" {
-		return flagged, nil
+	if flagValue != "" {
+		return flagValue, nil
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", fmt.Errorf("%w: this user has no home; name a folder with --data", global.ErrUsage)
+		return "", fmt.Errorf("%w: this user has no home directory; choose a data directory with --data", global.ErrUsage)
 	}
 	return filepath.Join(home, ".gossip-price", "devnet"), nil
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// Node runs a node or a bootstrap node until ctx ends.
+// Node runs a gossip node or a bootstrap node until ctx is canceled.
 func Node(ctx context.Context, env *cli.Env) error {
-	signal.Ignore(syscall.SIGPIPE) // the reader of the log may go; the node stays
+	signal.Ignore(syscall.SIGPIPE) // keep running if the log consumer exits
 	cfg, err := config.Load()
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// replayOptions are the flags of replay-prices.
+// replayOptions holds the flags of replay-prices.
 type replayOptions struct {
 	addr   string
 	file   string
@@ -36,18 +36,22 @@ type replayOptions struct {
 	json   bool
 }
 
-// ReplayCommand returns the command replay-prices.
+// ReplayCommand returns the replay-prices command.
 func ReplayCommand(env *cli.Env) *cobra.Command {
 	var o replayOptions
 	c := &cobra.Command{
 		Use:   "replay-prices",
-		Short: "Serve recorded prices in place of all sources, for tests or without internet",
-		Long: "Serve recorded prices in place of all sources, for tests or without internet.\n\n" +
-			"It answers at /NAME as the source NAME does, and can do so wrongly.",
+		Short: "Serve recorded prices as a mock of the exchanges",
+		Long: `Run a mock exchange server that replays recorded prices, for tests and offline
+use. Point a node at it with GP_PRICEURL. Each source's API is served under
+/<source>, and you can inject faults with --lie, --silent and --error.`,
 		Args: cobra.NoArgs,
 		Example: `  gossip-price replay-prices --addr 127.0.0.1:8080
-  GP_PRICEURL=http://127.0.0.1:8080 GP_SOURCES=coinbase,kraken,bitstamp,gemini gossip-price
-  gossip-price replay-prices --lie kraken=+3% --silent gemini --error bitstamp=451`,
+  GP_PRICEURL=http://127.0.0.1:8080 \
+    GP_SOURCES=coinbase,kraken,gemini,okx gossip-price
+
+  # Inject faults
+  gossip-price replay-prices --lie kraken=+3% --silent gemini --error okx=451`,
 		RunE: func(c *cobra.Command, _ []string) error { return runReplay(c.Context(), env, &o) },
 	}
 	o.register(c.Flags())
@@ -55,17 +59,17 @@ func ReplayCommand(env *cli.Env) *cobra.Command {
 }
 
 func (o *replayOptions) register(f *pflag.FlagSet) {
-	cli.HostPortFlag(f, &o.addr, "addr", "127.0.0.1:8080", "`HOST:PORT` to serve at")
-	f.StringVar(&o.file, "file", "", "recorded prices, a `CSV` file with columns such as time and close; "+
-		"default: ETH-USD at Coinbase in November 2025")
-	cli.PairFlag(f, &o.pair, "ETH-USD", "the `PAIR` that was recorded")
-	f.StringSliceVar(&o.also, "also", nil, "`LIST` of other pairs to serve, with made-up prices")
-	cli.DurationFlag(f, &o.step, "step", time.Minute, "`TIME` for which each price is served")
-	f.StringSliceVar(&o.lie, "lie", nil, "`NAME=PERCENT` to add to the prices of a source, such as kraken=+3%")
-	f.StringSliceVar(&o.silent, "silent", nil, "`NAME` of a source that never answers")
+	cli.HostPortFlag(f, &o.addr, "addr", "127.0.0.1:8080", "listen on `HOST:PORT`")
+	f.StringVar(&o.file, "file", "", "CSV `FILE` of recorded prices, with time and close columns "+
+		"(default: Coinbase ETH-USD, November 2025)")
+	cli.PairFlag(f, &o.pair, "ETH-USD", "`PAIR` that the recorded prices belong to")
+	f.StringSliceVar(&o.also, "also", nil, "comma-separated `LIST` of extra pairs to serve with synthetic prices")
+	cli.DurationFlag(f, &o.step, "step", time.Minute, "serve each recorded price for `DURATION`")
+	f.StringSliceVar(&o.lie, "lie", nil, "skew a source's prices; `NAME=PERCENT`, such as kraken=+3%")
+	f.StringSliceVar(&o.silent, "silent", nil, "never respond to requests for source `NAME`")
 	f.StringSliceVar(&o.status, "error", nil,
-		"`NAME=STATUS` that a source answers instead of prices, such as gemini=429")
-	f.BoolVar(&o.json, "json", false, "one JSON object with the URL, as soon as it is served")
+		"make a source return an HTTP error; `NAME=STATUS`, such as gemini=429")
+	f.BoolVar(&o.json, "json", false, "print the URL as JSON once the server is listening")
 }
 
 func runReplay(ctx context.Context, env *cli.Env, o *replayOptions) error {
@@ -78,7 +82,7 @@ func runReplay(ctx context.Context, env *cli.Env, o *replayOptions) error {
 		return fmt.Errorf("listen for HTTP: %w", err)
 	}
 	url := "http://" + listener.Addr().String()
-	fmt.Fprintf(env.Stderr, "replaying recorded prices, not live ones, at %s\n", url)
+	fmt.Fprintf(env.Stderr, "serving recorded prices (not live) at %s\n", url)
 	if o.json {
 		if err := json.NewEncoder(env.Stdout).Encode(map[string]any{"url": url, "pair": o.pair}); err != nil {
 			return errors.Join(err, listener.Close())
@@ -97,7 +101,7 @@ func (o *replayOptions) open() (*source.Replay, error) {
 		pairs = append(pairs, pair)
 	}
 	if o.step < time.Second {
-		return nil, fmt.Errorf("%w: --step %s, want at least 1s", global.ErrUsage, o.step)
+		return nil, fmt.Errorf("%w: --step must be at least 1s, got %s", global.ErrUsage, o.step)
 	}
 	faults, err := o.faults()
 	if err != nil {
@@ -120,10 +124,10 @@ func (o *replayOptions) open() (*source.Replay, error) {
 	return replay, nil
 }
 
-// sourceFaults says by name what replay-prices does wrong for each source.
+// sourceFaults maps a source name to the fault injected for it.
 type sourceFaults map[string]source.Fault
 
-// faults reads --lie, --silent and --error.
+// faults parses --lie, --silent and --error.
 func (o *replayOptions) faults() (sourceFaults, error) {
 	faults := sourceFaults{}
 	return faults, cmp.Or(
@@ -133,14 +137,14 @@ func (o *replayOptions) faults() (sourceFaults, error) {
 	)
 }
 
-// add reads the items of one flag, each NAME or NAME=VALUE.
+// add parses the values of one flag, each of the form NAME or NAME=VALUE.
 func (s sourceFaults) add(flag string, items []string, set func(*source.Fault, string) error) error {
 	for _, item := range items {
 		name, value, _ := strings.Cut(item, "=")
 		name = strings.ToLower(input.Trim(name))
 		if !slices.Contains(source.Names(), name) {
 			names := strings.Join(source.Names(), ", ")
-			return fmt.Errorf("%w: %s %q: the sources are %s", global.ErrUsage, flag, item, names)
+			return fmt.Errorf("%w: %s %q: unknown source; valid sources: %s", global.ErrUsage, flag, item, names)
 		}
 		fault := s[name]
 		if err := set(&fault, input.Trim(value)); err != nil {
@@ -151,7 +155,7 @@ func (s sourceFaults) add(flag string, items []string, set func(*source.Fault, s
 	return nil
 }
 
-// setLie also accepts a number without %: kraken=3 means 3%.
+// setLie parses a price offset. The percent sign is optional: kraken=3 means 3%.
 func setLie(fault *source.Fault, value string) error {
 	const percent = 10_000 // in ppm
 	ppm, err := input.Percent(strings.TrimSuffix(value, "%") + "%")
@@ -159,7 +163,7 @@ func setLie(fault *source.Fault, value string) error {
 		return err
 	}
 	if ppm <= -100*percent || ppm > 1000*percent {
-		return errors.New("want more than -100% and at most 1000%")
+		return errors.New("must be above -100% and at most 1000%")
 	}
 	fault.Lie = ppm
 	return nil
@@ -167,7 +171,7 @@ func setLie(fault *source.Fault, value string) error {
 
 func setSilent(fault *source.Fault, value string) error {
 	if value != "" {
-		return errors.New("want the name alone")
+		return errors.New("expected a source name without a value")
 	}
 	fault.Silent = true
 	return nil
@@ -176,7 +180,7 @@ func setSilent(fault *source.Fault, value string) error {
 func setStatus(fault *source.Fault, value string) error {
 	status, err := input.Int(value, 400, 599)
 	if err != nil {
-		return fmt.Errorf("the status behind NAME=: %w", err)
+		return fmt.Errorf("invalid HTTP status in NAME=STATUS: %w", err)
 	}
 	fault.Status = status
 	return nil

@@ -1,4 +1,4 @@
-// Package verify implements the command verify, which checks exported prices against a roster.
+// Package verify implements the verify command, which checks exported prices against a roster.
 package verify
 
 import (
@@ -28,25 +28,30 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-const verifyHelp = `Check prices by their signatures. It needs no network, database or settings: only the rows
-and whose signatures count. It reads JSON or CSV, from FILE or stdin, as these write it:
+const verifyHelp = `Verify the signatures on exported prices against a roster of trusted signers.
+Verification is offline: it needs no node, database or settings.
+
+The input is JSON or CSV, read from FILE or stdin. Any of these will work:
 
   gossip-price prices --json                       # or --csv
-  curl -s http://127.0.0.1:9000/v1/prices          # or another answer with proofs
+  curl -s http://127.0.0.1:9000/v1/prices          # or any response with proofs
   psql -Atc 'select row_to_json(p) from prices p'  # or json_agg(p)
   psql -c '\copy prices to stdout csv header'
 
-Each row is checked by the members and the quorum of its round. A roster names them:
+Each row is verified against the members and quorum in effect for its round.
+A roster file lists one address per line, and can date changes to both:
 
   quorum=3
   quorum=4 from=2026-12-24T12:00:00Z
-  0x.. until=2026-12-26T12:00:00Z
-  0x.. from=2026-12-24T12:00:00Z
+  0x... until=2026-12-26T12:00:00Z
+  0x... from=2026-12-24T12:00:00Z
 
-With --complete it also names gaps and doubles of a range, for each pair in the input. The exit code is 0 if
-there are rows, all of them hold, and nothing is missing or double.`
+With --complete, verify also reports missing rounds (GAP) and duplicate prices
+(DOUBLE) in a time range, for each pair in the input.
 
-// verifyFlags are the flags of the command verify.
+Exits with code 1 if the input is empty, if any row is invalid or unreadable, or
+if --complete finds a gap or duplicate.`
+
 type verifyFlags struct {
 	signers  string
 	quorum   int
@@ -58,16 +63,19 @@ type verifyFlags struct {
 	expected roundRange // zero without --complete
 }
 
-// Command returns the command verify.
+// Command returns the verify command.
 func Command(env *cli.Env) *cobra.Command {
 	var flags verifyFlags
 	c := &cobra.Command{
 		Use:   "verify --signers LIST|FILE [FILE]",
-		Short: "Check prices by their signatures, without trusting anybody",
+		Short: "Verify the signatures on exported prices, offline",
 		Long:  verifyHelp,
 		Example: `  gossip-price prices --all --json | gossip-price verify --signers roster.txt
-  gossip-price verify --signers 0x..,0x..,0x.. --quorum 3 --network gossip-price rows.jsonl
-  gossip-price verify --signers roster.txt --complete --from 2026-11-01 --to 2026-12-01 --interval 10m a.csv`,
+  gossip-price verify --signers 0x...,0x...,0x... --quorum 3 rows.jsonl
+
+  # Also check that no round in November is missing
+  gossip-price verify --signers roster.txt --complete --interval 10m \
+    --from 2026-11-01 --to 2026-12-01 november.csv`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return runVerify(env, c, &flags, args) },
 	}
@@ -78,21 +86,21 @@ func Command(env *cli.Env) *cobra.Command {
 func (v *verifyFlags) register(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&v.signers, "signers", "",
-		"whose signatures count, `LIST|FILE`: a comma list of addresses, or a file with one a line; "+
-			"from=TIME and until=TIME behind an address say when it was a member")
+		"trusted signers (`LIST|FILE`): comma-separated addresses or a roster file; "+
+			"follow an address with from=TIME or until=TIME to limit when it is trusted")
 	cli.IntFlag(f, &v.quorum, "quorum", 3,
-		"at least `N` of them must have signed; not used if the file has quorum=")
+		"require `N` trusted signatures; ignored if the roster has a quorum= line")
 	cli.TextFlag(f, &v.network, "network",
-		"`NAME` of the only network to accept; needed if the rows are of several")
-	f.BoolVar(&v.json, "json", false, "one JSON object a row, and one for the summary")
-	f.BoolVar(&v.complete, "complete", false, "find rounds without a price, and with several")
-	cli.StartFlag(f, &v.from, "from", "with --complete: check rounds that begin at this `TIME` or later")
+		"accept only rows from network `NAME`; required if the input mixes networks")
+	f.BoolVar(&v.json, "json", false, "print one JSON object per row, then a summary object")
+	f.BoolVar(&v.complete, "complete", false, "also report missing rounds and duplicate prices")
+	cli.StartFlag(f, &v.from, "from", "with --complete, check rounds starting at or after `TIME`")
 	cli.TimeFlag(f, &v.to, "to",
-		"with --complete: check rounds that begin before this `TIME`; the same day as --from means that whole day")
+		"with --complete, check rounds starting before `TIME`; the same date as --from selects that whole day")
 	cli.DurationFlag(f, &v.expected.interval, "interval", 0,
-		"`TIME` from a round to the next: GP_FETCHPRICEINTERVAL")
-	cli.DurationFlag(f, &v.expected.maxQuiet, "heartbeat", 0,
-		"GP_HEARTBEAT, a `TIME`, if prices that did not move are left out")
+		"with --complete, the `DURATION` of a round (the network's GP_FETCHPRICEINTERVAL)")
+	cli.DurationFlag(f, &v.expected.heartbeat, "heartbeat", 0,
+		"with --complete, the maximum `DURATION` between updates (GP_HEARTBEAT), if the network skips unchanged prices")
 }
 
 func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string) error {
@@ -109,7 +117,7 @@ func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string
 		return fmt.Errorf("%w: --signers: %w", global.ErrUsage, err)
 	}
 	if c.Flags().Changed("quorum") && len(signers.QuorumLines()) > 0 {
-		fmt.Fprintf(env.Stderr, "--quorum %d is not used: the roster names the quorum of each round\n", flags.quorum)
+		fmt.Fprintf(env.Stderr, "ignoring --quorum %d: the roster sets the quorum for each round\n", flags.quorum)
 	}
 	checker := newRowChecker(flags, signers, env.Stdout)
 	if len(args) == 0 || args[0] == "-" {
@@ -117,27 +125,32 @@ func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string
 	}
 	file, err := os.Open(args[0])
 	if err != nil {
-		return fmt.Errorf("open rows: %w", err)
+		return fmt.Errorf("open input: %w", err)
 	}
 	return errors.Join(checker.checkAll(file), file.Close())
 }
 
 func (v *verifyFlags) validate(given *pflag.FlagSet) error {
-	wantsRange := v.complete || given.Changed("from") || given.Changed("to") || given.Changed("interval")
-	hasRange := v.complete && v.from != "" && v.to != "" && v.expected.interval >= time.Second
+	hasRangeFlag := given.Changed("from") || given.Changed("to") || given.Changed("interval")
 	switch {
-	case wantsRange && !hasRange:
-		return errors.New("--complete needs --from, a later --to, and --interval of 1s or more")
+	case hasRangeFlag && !v.complete:
+		return errors.New("--from, --to and --interval require --complete")
+	case v.complete && v.from == "":
+		return errors.New("--complete requires --from")
+	case v.complete && v.to == "":
+		return errors.New("--complete requires --to")
+	case v.complete && v.expected.interval < time.Second:
+		return errors.New("--complete requires an --interval of at least 1s")
 	case v.signers == "":
-		return errors.New("--signers is missing: say whose signatures you trust")
+		return errors.New("--signers is required: pass a roster file or the addresses you trust")
 	case v.quorum < 1:
-		return fmt.Errorf("--quorum %d, want at least 1", v.quorum)
+		return fmt.Errorf("--quorum must be at least 1, got %d", v.quorum)
 	default:
 		return nil
 	}
 }
 
-// setRange reads --from and --to, and tells which part of the range is not checked.
+// setRange parses --from and --to, and prints a notice if part of the range won't be checked.
 func setRange(env *cli.Env, flags *verifyFlags, now time.Time) error {
 	from, to, err := input.Range(flags.from, flags.to, now)
 	if err != nil {
@@ -147,7 +160,7 @@ func setRange(env *cli.Env, flags *verifyFlags, now time.Time) error {
 		return err
 	}
 	if flags.expected.due.Before(to) {
-		fmt.Fprintf(env.Stderr, "rounds from %s on need no price: they have not ended\n",
+		fmt.Fprintf(env.Stderr, "not checking for gaps from %s onward: those rounds have not ended\n",
 			input.FormatTime(flags.expected.due))
 		return nil
 	}
@@ -155,18 +168,18 @@ func setRange(env *cli.Env, flags *verifyFlags, now time.Time) error {
 	return nil
 }
 
-var errNetworks = errors.New("rows of several networks: name the one that you trust with --network")
+var errMixedNetworks = errors.New("the input mixes networks; select the one you trust with --network")
 
-// rowChecker checks rows one after the other and counts them. One goroutine uses it.
+// rowChecker verifies a stream of rows and tallies the results. It is not safe for concurrent use.
 type rowChecker struct {
 	flags    *verifyFlags
 	policy   *consensus.Policy
 	verifier *consensus.Verifier
 	out      io.Writer
 
-	network string                           // of --network, or else of the first row
-	rounds  map[price.Pair][]consensus.Round // of the rows that hold and are in the range: 8 bytes each
-	quorums map[int]bool                     // that were applied to a row; a roster has at most 31
+	network string                           // from --network, or else from the first row
+	rounds  map[price.Pair][]consensus.Round // valid rows within the range, 8 bytes each
+	quorums map[int]bool                     // quorums applied so far; at most 31 distinct values
 	checked int
 	failed  int
 }
@@ -184,10 +197,10 @@ func newRowChecker(flags *verifyFlags, signers *roster.Roster, out io.Writer) *r
 	}
 }
 
-// checkAll checks every row and writes the summary. The error says how many rows fail.
+// checkAll verifies every row and writes the summary. It returns an error if any row or round fails.
 func (c *rowChecker) checkAll(in io.Reader) error {
 	if err := rows.Read(in, c.checkRow); err != nil {
-		return fmt.Errorf("check rows: %w", err)
+		return fmt.Errorf("verify rows: %w", err)
 	}
 	if c.checked == 0 {
 		return errors.New("no rows in the input")
@@ -202,29 +215,29 @@ func (c *rowChecker) checkAll(in io.Reader) error {
 		return fmt.Errorf("write summary: %w", err)
 	}
 	if len(gaps) > 0 {
-		return fmt.Errorf("%d of %d rows fail, %d gaps and doubles", c.failed, c.checked, len(gaps))
+		return fmt.Errorf("%d of %d rows failed verification; gaps or duplicates: %d", c.failed, c.checked, len(gaps))
 	}
 	if c.failed > 0 {
-		return fmt.Errorf("%d of %d rows fail", c.failed, c.checked)
+		return fmt.Errorf("%d of %d rows failed verification", c.failed, c.checked)
 	}
 	return nil
 }
 
-// checkRow writes a verdict on a row. A row that fails does not end the reading.
+// checkRow verifies a row and writes the result. An invalid row does not stop processing.
 func (c *rowChecker) checkRow(entry *rows.Entry) error {
-	fault := entry.Fault
-	if fault == nil {
+	rowErr := entry.Fault
+	if rowErr == nil {
 		c.recordNetwork(entry.Row.Network)
-		fault = entry.Explain(c.verifyRow(&entry.Row))
+		rowErr = entry.Explain(c.verifyRow(&entry.Row))
 	}
-	if errors.Is(fault, errNetworks) {
-		return fmt.Errorf("line %d: %w", entry.Line, fault)
+	if errors.Is(rowErr, errMixedNetworks) {
+		return fmt.Errorf("line %d: %w", entry.Line, rowErr)
 	}
-	c.recordVerdict(&entry.Row, fault)
-	return c.writeVerdict(entry.Line, &entry.Row, fault)
+	c.recordVerdict(&entry.Row, rowErr)
+	return c.writeVerdict(entry.Line, &entry.Row, rowErr)
 }
 
-// recordNetwork remembers the first valid name. The summary shows it, so it can't be just any text.
+// recordNetwork remembers the first valid network name. It is validated because the summary prints it.
 func (c *rowChecker) recordNetwork(name string) {
 	if c.network == "" && config.ValidNetwork(name) {
 		c.network = name
@@ -236,9 +249,9 @@ func (c *rowChecker) verifyRow(row *consensus.Row) error {
 		return err
 	}
 	err := c.verifier.Verify(row)
-	if errors.Is(err, global.ErrQuorum) { // all signatures are true, so the fault may be the reader's
+	if errors.Is(err, global.ErrQuorum) { // the signatures are valid, so the user's roster may be at fault
 		round := input.FormatTime(row.Round().Start())
-		return fmt.Errorf("%w in the round of %s; your roster may be out of date", err, round)
+		return fmt.Errorf("%w in round %s; your roster may be out of date", err, round)
 	}
 	return err
 }
@@ -246,20 +259,20 @@ func (c *rowChecker) verifyRow(row *consensus.Row) error {
 func (c *rowChecker) verifyNetwork(name string) error {
 	isExcluded := c.flags.network != "" && name != c.flags.network
 	if isExcluded || !config.ValidNetwork(name) {
-		return fmt.Errorf("network %.40q, want %s", name, cmp.Or(c.network, config.NetworkRule))
+		return fmt.Errorf("wrong network %.40q, expected %s", name, cmp.Or(c.network, config.NetworkRule))
 	}
 	if name != c.network {
-		return fmt.Errorf("%w: %q after %q", errNetworks, name, c.network)
+		return fmt.Errorf("%w (found %q and %q)", errMixedNetworks, c.network, name)
 	}
 	return nil
 }
 
-func (c *rowChecker) recordVerdict(row *consensus.Row, fault error) {
+func (c *rowChecker) recordVerdict(row *consensus.Row, rowErr error) {
 	c.checked++
-	if fault == nil || errors.Is(fault, global.ErrQuorum) { // other rows fail before their signers are counted
+	if rowErr == nil || errors.Is(rowErr, global.ErrQuorum) { // other failures occur before the quorum is applied
 		c.quorums[c.policy.In(row.Round()).Quorum] = true
 	}
-	if fault != nil {
+	if rowErr != nil {
 		c.failed++
 		return
 	}
@@ -267,32 +280,32 @@ func (c *rowChecker) recordVerdict(row *consensus.Row, fault error) {
 	if c.flags.expected.contains(row.Round()) {
 		rounds = append(rounds, row.Round())
 	}
-	c.rounds[row.Pair] = rounds // even if empty: the whole range is then a gap of this pair
+	c.rounds[row.Pair] = rounds // store even if empty, so the whole range is reported as a gap
 }
 
-// pairs returns the pairs with a row that holds, ascending. The result is never nil.
+// pairs returns the sorted pairs that have at least one valid row. The result is never nil.
 func (c *rowChecker) pairs() []price.Pair {
 	pairs := slices.AppendSeq([]price.Pair{}, maps.Keys(c.rounds))
 	slices.Sort(pairs)
 	return pairs
 }
 
-// roundRange says which rounds must have a price.
+// roundRange is the range of rounds that --complete checks.
 type roundRange struct {
-	from     time.Time     // included
-	to       time.Time     // excluded
-	due      time.Time     // only rounds that begin before it must have a price
-	interval time.Duration // from a round to the next
-	maxQuiet time.Duration // GP_HEARTBEAT; 0 if every round has a price
+	from      time.Time     // inclusive
+	to        time.Time     // exclusive
+	due       time.Time     // only rounds that start before this time must have a price
+	interval  time.Duration // round length
+	heartbeat time.Duration // GP_HEARTBEAT; 0 if every round has a price
 }
 
-// set sets the begin and the end. The running round and later ones are not due.
+// set sets the bounds of the range. The current round and later ones are not required to have a price.
 func (r *roundRange) set(from, to, now time.Time) error {
 	if from.Equal(to) {
-		return errors.New("the range ends where it begins: want a later --to")
+		return errors.New("the time range is empty; use a later --to")
 	}
 	if from.After(now) {
-		return fmt.Errorf("the range begins at %s, in the future: want an earlier --from",
+		return fmt.Errorf("the range starts in the future, at %s; use an earlier --from",
 			input.FormatTime(from))
 	}
 	r.from = from
@@ -309,11 +322,11 @@ func (r *roundRange) contains(round consensus.Round) bool {
 	return !round.Start().Before(r.from) && round.Start().Before(r.to)
 }
 
-// findGaps returns a line for each time that a pair has no price for too long, and for each second price of a
-// round.
+// findGaps returns a line for each gap in a pair's prices, and for each duplicate price in a round. These
+// lines also appear in the JSON summary.
 func (r *roundRange) findGaps(pair price.Pair, rounds []consensus.Round) (found []string) {
-	longest := consensus.Round(r.longestPause() / time.Second)
-	previous := firstSecond(r.from) - 1 // so the first price may come up to an interval later
+	longest := consensus.Round(r.maxSpacing() / time.Second)
+	previous := firstSecond(r.from) - 1 // the first price may be up to one interval after the start
 	for _, round := range slices.Sorted(slices.Values(rounds)) {
 		switch {
 		case round == previous:
@@ -330,16 +343,16 @@ func (r *roundRange) findGaps(pair price.Pair, rounds []consensus.Round) (found 
 	return found
 }
 
-// firstSecond returns the first whole second from a time on. Rounds begin at whole seconds.
+// firstSecond rounds t up to a whole second. Rounds start on whole seconds.
 func firstSecond(t time.Time) consensus.Round { return consensus.Round(t.Add(time.Second - 1).Unix()) }
 
-// longestPause returns the longest time from a price to the next, rounded up to whole rounds.
-func (r *roundRange) longestPause() time.Duration {
-	rounded := (r.maxQuiet + r.interval - 1).Truncate(r.interval)
+// maxSpacing returns the longest time allowed between consecutive prices, rounded up to whole rounds.
+func (r *roundRange) maxSpacing() time.Duration {
+	rounded := (r.heartbeat + r.interval - 1).Truncate(r.interval)
 	return max(r.interval, rounded)
 }
 
-// describeGap names the rounds between two prices.
+// describeGap describes the missing rounds between two prices.
 func (r *roundRange) describeGap(pair price.Pair, previous, next consensus.Round) string {
 	interval := consensus.Round(r.interval / time.Second)
 	first := (previous + interval) / interval * interval
@@ -350,7 +363,7 @@ func (r *roundRange) describeGap(pair price.Pair, previous, next consensus.Round
 
 func roundTime(round consensus.Round) string { return input.FormatTime(round.Start()) }
 
-// rowVerdict is what verify --json writes for a row.
+// rowVerdict is the output of verify --json for one row.
 type rowVerdict struct {
 	Line  int            `json:"line"`
 	ID    signing.Digest `json:"id"`
@@ -358,15 +371,15 @@ type rowVerdict struct {
 	Error string         `json:"error,omitempty"`
 }
 
-func (c *rowChecker) writeVerdict(line int, row *consensus.Row, fault error) (err error) {
+func (c *rowChecker) writeVerdict(line int, row *consensus.Row, rowErr error) (err error) {
 	reason := ""
-	if fault != nil {
-		reason = fault.Error()
+	if rowErr != nil {
+		reason = rowErr.Error()
 	}
 	switch {
 	case c.flags.json:
-		err = json.NewEncoder(c.out).Encode(rowVerdict{Line: line, ID: row.ID, OK: fault == nil, Error: reason})
-	case fault != nil:
+		err = json.NewEncoder(c.out).Encode(rowVerdict{Line: line, ID: row.ID, OK: rowErr == nil, Error: reason})
+	case rowErr != nil:
 		_, err = fmt.Fprintf(c.out, "FAIL  line %d  %s  %s\n", line, row.ID, reason)
 	default:
 		_, err = fmt.Fprintf(c.out, "ok    %s  %s %s  %s  signed by %d\n",
@@ -386,7 +399,7 @@ func (c *rowChecker) writeSummary(gaps []string) error {
 	fmt.Fprintf(&b, "network %s: %d checked, %d ok, %d failed (quorum %s)\n",
 		c.network, c.checked, c.checked-c.failed, c.failed, describeQuorums(c.appliedQuorums()))
 	if c.flags.complete {
-		fmt.Fprintf(&b, "%d gaps and doubles of the pairs %s\n", len(gaps), c.pairs())
+		fmt.Fprintf(&b, "gaps or duplicates: %d (pairs checked: %s)\n", len(gaps), describePairs(c.pairs()))
 	}
 	_, err := io.WriteString(c.out, b.String())
 	return err
@@ -399,7 +412,7 @@ func (c *rowChecker) summaryFields(gaps []string) map[string]any {
 		"checked": c.checked,
 		"ok":      c.checked - c.failed,
 		"failed":  c.failed,
-		"quorum":  quorums[0], // the lowest, so every row that holds has at least this many
+		"quorum":  quorums[0], // the lowest, so every valid row has at least this many signers
 		"pairs":   c.pairs(),
 		"gaps":    gaps,
 	}
@@ -409,8 +422,8 @@ func (c *rowChecker) summaryFields(gaps []string) map[string]any {
 	return fields
 }
 
-// appliedQuorums returns the quorums of the rows, ascending. If all rows are false, it returns the roster's
-// first quorum.
+// appliedQuorums returns the quorums applied to the rows, in ascending order. If no row got that far, it
+// returns the roster's initial quorum.
 func (c *rowChecker) appliedQuorums() []int {
 	if len(c.quorums) == 0 {
 		return []int{c.policy.In(0).Quorum}
@@ -426,5 +439,13 @@ func describeQuorums(quorums []int) string {
 	if len(words) == 1 {
 		return words[0]
 	}
-	return strings.Join(words, " or ") + ", by round"
+	return strings.Join(words, " or ") + ", depending on the round"
+}
+
+func describePairs(pairs []price.Pair) string {
+	names := make([]string, len(pairs))
+	for i, pair := range pairs {
+		names[i] = string(pair)
+	}
+	return cmp.Or(strings.Join(names, ", "), "none")
 }

@@ -12,10 +12,10 @@ import (
 // What an earlier run has left is saved too, but this run has not signed it: it is neither told nor counted.
 func TestLeftovers(t *testing.T) {
 	t.Parallel()
-	began := time.Unix(1_795_804_200, 0)
+	started := time.Unix(1_795_804_200, 0)
 	var out strings.Builder
-	b := &board{out: &out, began: began}
-	for _, observed := range []time.Time{began.Add(-time.Second), began.Add(time.Second)} {
+	b := &progress{out: &out, started: started}
+	for _, observed := range []time.Time{started.Add(-time.Second), started.Add(time.Second)} {
 		b.observe(node.Event{Kind: node.Certified, Certificate: &consensus.Certificate{Report: &consensus.Report{
 			Attempt: consensus.Attempt{Round: consensus.Round(observed.Unix())}, ObservedAt: observed,
 			Answers: []consensus.Answer{{Pair: "ETH-USD"}},
@@ -24,7 +24,7 @@ func TestLeftovers(t *testing.T) {
 			{Pair: "ETH-USD", RoundTime: consensus.Time{Time: observed}, ObservedTime: consensus.Time{Time: observed}},
 		}})
 	}
-	if b.signed.total != 1 || b.saved.total != 1 || strings.Count(out.String(), "\n") != 2 {
-		t.Errorf("%d signed, %d saved:\n%s", b.signed.total, b.saved.total, out.String())
+	if b.signed.total != 1 || b.stored.total != 1 || strings.Count(out.String(), "\n") != 2 {
+		t.Errorf("%d signed, %d stored:\n%s", b.signed.total, b.stored.total, out.String())
 	}
 }
