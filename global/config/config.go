@@ -1,4 +1,5 @@
-// Package config reads the settings of a node from GP_ variables, once, and reports all faults at once.
+// Package config loads and validates the settings of a node or relay from GP_ environment variables. It
+// reports all invalid settings in a single error.
 package config
 
 import (
@@ -18,63 +19,65 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// Config is a valid set of settings. Load makes one from the environment; a program that embeds nodes may
-// fill one itself. The fields are named and ordered as the variables are.
+// Config is a valid set of node settings. Load builds one from the environment, and a program that embeds
+// nodes may fill one in directly. The fields have the same names and order as the variables.
 type Config struct {
 	Bootstrap          bool
 	BootstrapAddr      []peer.AddrInfo
 	ConnectionAddr     []multiaddr.Multiaddr
 	ExternalAddr       []multiaddr.Multiaddr
 	Network            string
-	NetworkKey         []byte            // 32 bytes, or none
-	Signers            []signing.Address // the roster; none: an open network
+	NetworkKey         []byte            // 32 bytes, or nil
+	Signers            []signing.Address // the roster; empty for an open network
 	AllowedPeers       []peer.ID
 	MinimumSignerCount int         // the quorum
-	PrivateKey         signing.Key // zero: KeyFile has it
+	PrivateKey         signing.Key // if zero, the key is read from KeyPath
 	KeyFile            string
 	DataDir            string
-	DatabaseURL        string       // empty: prices.db in DataDir
-	NodeDatabaseURL    string       // of the nodes' own database role; only migrations read it
-	Pairs              []price.Pair // ascending by bytes, each once
-	Sources            []string     // where prices come from, the first one first
+	DatabaseURL        string       // if empty, prices.db in DataDir is used
+	NodeDatabaseURL    string       // URL of the nodes' database role; used only by migrations
+	Pairs              []price.Pair // sorted bytewise, without duplicates
+	Sources            []string     // exchange names, starting with the primary source
 	PriceRule          source.Rule
-	MinimumSources     int           // 0: as many as the rule needs
-	PriceURL           string        // empty: each source's own address
-	FetchPriceInterval time.Duration // whole seconds, as SettlePeriod and FlushInterval
+	MinimumSources     int           // if 0, only PriceRule's own requirements apply
+	PriceURL           string        // if empty, requests go to the exchanges
+	FetchPriceInterval time.Duration // whole seconds, like SettlePeriod and FlushInterval
 	MaxDeviation       uint64        // ppm
-	DeviationThreshold uint64        // ppm; 0: a price is signed in each round
-	Heartbeat          time.Duration // of prices that don't move
+	DeviationThreshold uint64        // ppm; if 0, a price is signed every round
+	Heartbeat          time.Duration // how long until an unchanged price is signed again
 	SettlePeriod       time.Duration
 	FlushInterval      time.Duration
 	ClockSkew          time.Duration
 	Archive            time.Duration
 	APIAddr            string
-	APIOrigins         []string // "*": all
-	MetricsAddr        string   // empty: /metrics is at APIAddr alone
+	APIOrigins         []string // "*" allows any origin
+	MetricsAddr        string   // if empty, /metrics is served only at APIAddr
 	LogLevel           slog.Level
 	LogFormat          string // auto, text or json
 
-	// SignersFile is the file that GP_SIGNERS or GP_ROSTERFILE names. A node follows it in place of Signers.
+	// SignersFile is the roster file named by GP_SIGNERS or GP_ROSTERFILE. If it is set, a node watches the
+	// file instead of using Signers.
 	SignersFile string
-	// Roster is what Load found in that file. Signers has its members at that time.
+	// Roster is the content of SignersFile when Load ran. Signers lists the members at that time.
 	Roster *roster.Roster
-	// IgnoredRosterFile is GP_ROSTERFILE if it has given way to a list of other members.
+	// IgnoredRosterFile is the value of GP_ROSTERFILE if it was overridden by a different member list in
+	// GP_SIGNERS.
 	IgnoredRosterFile string
 
-	values   []Setting // in force, for Values
+	values   []Setting // the effective settings, for Values
 	warnings []string
 }
 
-// Warnings returns a message for each setting, or item of a list, that Load accepted but ignores. Each
-// message names the variable and the fix, and contains no secret.
+// Warnings returns a message for each setting or list item that Load accepted but ignored. Each message names
+// the variable and the fix, and contains no secrets.
 func (c Config) Warnings() []string { return c.warnings }
 
-// Values returns the settings in force of a Config that Load has made, in the order of the documentation.
-// Secrets are redacted.
+// Values returns the effective settings in documentation order, with secrets redacted. It is empty unless the
+// Config came from Load.
 func (c Config) Values() []Setting { return c.values }
 
-// PairOrder returns the pairs as GP_PAIRS lists them, for showing them to people. It is empty unless Load has
-// made the Config.
+// PairOrder returns the pairs in the order that GP_PAIRS lists them, for display. It is empty unless the
+// Config came from Load.
 func (c Config) PairOrder() []price.Pair {
 	var pairs []price.Pair
 	for _, setting := range c.values {
@@ -82,14 +85,14 @@ func (c Config) PairOrder() []price.Pair {
 			continue
 		}
 		for _, name := range input.List(setting.Value) {
-			pair, _ := input.Pair(name) // Load has checked it
+			pair, _ := input.Pair(name) // already validated by Load
 			pairs = append(pairs, pair)
 		}
 	}
 	return pairs
 }
 
-// KeyPath returns the file of the node's key, for use if PrivateKey is zero.
+// KeyPath returns the path of the node's key file, which is used if PrivateKey is zero.
 func (c Config) KeyPath() string {
 	if c.KeyFile != "" {
 		return c.KeyFile
@@ -97,13 +100,14 @@ func (c Config) KeyPath() string {
 	return filepath.Join(c.DataDir, "node.key")
 }
 
-// JournalPath returns the file of the node's journal. Each network has its own.
+// JournalPath returns the path of the node's journal. Each network has a separate journal.
 func (c Config) JournalPath() string { return filepath.Join(c.DataDir, c.Network+".db") }
 
-// embeddedScheme begins the URL of an embedded price store.
+// embeddedScheme is the URL prefix of an embedded SQLite database.
 const embeddedScheme = "sqlite:"
 
-// StoreURL returns the URL of the price store: DatabaseURL, or that of the embedded store in DataDir.
+// StoreURL returns the URL of the database: DatabaseURL if it is set, otherwise the embedded database in
+// DataDir.
 func (c Config) StoreURL() string {
 	if c.DatabaseURL != "" {
 		return c.DatabaseURL
@@ -111,32 +115,31 @@ func (c Config) StoreURL() string {
 	return embeddedScheme + filepath.Join(c.DataDir, "prices.db")
 }
 
-// EmbeddedStore returns the file of an embedded price store by its URL, sqlite:FILE. For other URLs ok is
-// false.
+// EmbeddedStore returns the file path from a sqlite:FILE URL. For any other URL, ok is false.
 func EmbeddedStore(storeURL string) (file string, ok bool) {
 	return strings.CutPrefix(storeURL, embeddedScheme)
 }
 
-// NetworkRule describes the valid names of networks.
-const NetworkRule = "1 to 32 of a-z, 0-9 and -, not beginning with -, and not 'prices'"
+// NetworkRule describes valid network names, for use in error messages.
+const NetworkRule = "1 to 32 lowercase letters, digits or hyphens, with no leading hyphen ('prices' is reserved)"
 
 var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
 
-// ValidNetwork reports whether a network can have the name. The journal of "prices" would be prices.db, which
-// is the embedded price store.
+// ValidNetwork reports whether name is a valid network name. "prices" is reserved because that network's
+// journal would collide with the embedded database, prices.db.
 func ValidNetwork(name string) bool {
 	return name != "prices" && networkName.MatchString(name)
 }
 
-// String has the name of the network alone. So a Config that is printed or logged by mistake shows no secret,
-// not even one of a field that is added later. Values shows the settings.
+// String returns only the network name, so that a Config printed or logged by mistake never leaks a secret,
+// even from a field added later. Use Values to show the settings.
 func (c Config) String() string { return "settings of network " + c.Network }
 
 // GoString hides secrets from %#v as String does from %v.
 func (c Config) GoString() string { return c.String() }
 
-// LogValue implements slog.LogValuer with String.
+// LogValue implements slog.LogValuer by returning String.
 func (c Config) LogValue() slog.Value { return slog.StringValue(c.String()) }
 
-// MarshalText makes encoders write String and no fields.
+// MarshalText returns String, so that encoders don't write the fields.
 func (c Config) MarshalText() ([]byte, error) { return []byte(c.String()), nil }

@@ -82,12 +82,12 @@ func TestValuesAreNamed(t *testing.T) {
 		"GP_SIGNERS":            {anvil + ", nonsense ," + anvil2, `: "nonsense" `},
 		"GP_PAIRS":              {"ETH-USD,btc", `GP_PAIRS="btc": want a pair`},
 		"GP_FETCHPRICEINTERVAL": {"1500ms", `GP_FETCHPRICEINTERVAL="1500ms": want whole seconds`},
-		"GP_DATABASEURL":        {"sqlite:~/prices.db", `GP_DATABASEURL="sqlite:~/prices.db": it has a ~`},
+		"GP_DATABASEURL":        {"sqlite:~/prices.db", `GP_DATABASEURL="sqlite:~/prices.db": contains ~`},
 		"GP_CONNECTIONADDR":     {":8001", "such as /ip4/0.0.0.0/tcp/8001"},
 		"GP_EXTERNALADDR":       {"[2001:db8::1]:8001", "such as /ip6/2001:db8::1/tcp/8001"},
 		"GP_BOOTSTRAPADDR":      {"boot.example:8001", "such as /dns/boot.example/tcp/8001/p2p/ID"},
 		"GP_SOURCES":            {"kraken\ngemini", "want commas"},
-		"GP_MAXDEVIATION":       {"101%", `GP_MAXDEVIATION="101%": want from 0.0001% to 100%`},
+		"GP_MAXDEVIATION":       {"101%", `GP_MAXDEVIATION="101%": want a percentage from 0.0001% to 100%`},
 	} {
 		if _, err := load(t, map[string]string{name: in[0]}); err == nil || !strings.Contains(err.Error(), in[1]) {
 			t.Errorf("%s=%s: %v, want %s", name, in[0], err, in[1])
@@ -110,7 +110,7 @@ func TestAllFaultsAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range env {
-		if !strings.Contains(err.Error(), "\n  "+name) {
+		if !strings.Contains(err.Error(), "\n  "+name) && !strings.Contains(err.Error(), "\n  Unknown setting "+name+".") {
 			t.Errorf("%s is not named in %v", name, err)
 		}
 	}
@@ -122,20 +122,38 @@ func TestAllFaultsAtOnce(t *testing.T) {
 
 func TestUnknownNames(t *testing.T) {
 	t.Setenv("HOME", home)
-	for name, want := range map[string]string{
-		"GP_PAIR":                 "no such setting; the nearest is GP_PAIRS",
-		"GP_FETCH_PRICE_INTERVAL": "no such setting; the nearest is GP_FETCHPRICEINTERVAL",
-		"GP_MINSIGNERCOUNT":       "no such setting; the nearest is GP_MINIMUMSIGNERCOUNT",
-		"GP_PRIVATE_KEY":          "no such setting; the nearest is GP_PRIVATEKEY",
-		"GP_pairs":                "no such setting; the nearest is GP_PAIRS",
-		"GP_PROPOSERS":            "not used since version 2: remove it",
+	for name, suggestion := range map[string]string{
+		"GP_PAIR":                 "GP_PAIRS",
+		"GP_PIARS":                "GP_PAIRS",
+		"GP_pairs":                "GP_PAIRS",
+		"GP_FETCH_PRICE_INTERVAL": "GP_FETCHPRICEINTERVAL",
+		"GP_MINSIGNERCOUNT":       "GP_MINIMUMSIGNERCOUNT",
+		"GP_PRIVATE_KEY":          "GP_PRIVATEKEY",
+		"GP_QUORUM":               "GP_MINIMUMSIGNERCOUNT",
+		"GP_ROSTER":               "GP_SIGNERS",
+		"GP_interval":             "GP_FETCHPRICEINTERVAL",
+		"GP_DB_URL":               "GP_DATABASEURL",
+		"GP_":                     "",
+		"GP_PORT":                 "",
+		"GP_DEBUG":                "",
+		"GP_LOGFILE":              "",
+		"GP_SOMETHINGELSE":        "",
 	} {
+		want := "Unknown setting " + name + ". Did you mean " + suggestion + "?"
+		if suggestion == "" {
+			want = "Unknown setting " + name + ". See docs/reference/settings.md."
+		}
 		_, err := load(t, map[string]string{name: secretPassword})
-		if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), name+": "+want) {
-			t.Errorf("%s: %v", name, err)
+		if !errors.Is(err, config.ErrInvalid) || err.Error() != "invalid settings:\n  "+want {
+			t.Errorf("%s: %v, want %s", name, err, want)
 		}
 		noSecrets(t, fmt.Sprint(err))
 	}
+	_, err := load(t, map[string]string{"GP_PROPOSERS": secretPassword})
+	if !isFault(err, "GP_PROPOSERS: ", "this setting is obsolete: remove it") {
+		t.Errorf("obsolete setting: %v", err)
+	}
+	noSecrets(t, fmt.Sprint(err))
 	if _, err := load(t, map[string]string{"GPX_PAIRS": "x", "GP": "x", "XGP_PAIRS": "x", "GP_EMPTY": ""}); err != nil {
 		t.Errorf("variables of others: %v", err)
 	}
@@ -173,19 +191,19 @@ func TestRelations(t *testing.T) {
 		"quorum of all": {map[string]string{"GP_SIGNERS": anvil + "," + anvil2, "GP_MINIMUMSIGNERCOUNT": "2"}, ""},
 		"quorum larger than the roster": {
 			map[string]string{"GP_SIGNERS": anvil + "," + anvil2},
-			`GP_MINIMUMSIGNERCOUNT="3": want at most the 2 members in GP_SIGNERS`,
+			`GP_MINIMUMSIGNERCOUNT="3": want at most 2, the number of members in GP_SIGNERS`,
 		},
 		"QUIC": {map[string]string{"GP_CONNECTIONADDR": "/ip4/0.0.0.0/udp/8000/quic-v1"}, ""},
 		"QUIC with a network key": {map[string]string{
 			"GP_CONNECTIONADDR": "/ip4/0.0.0.0/tcp/1,/ip4/0.0.0.0/udp/8000/quic-v1", "GP_NETWORKKEY": networkKey,
-		}, `GP_CONNECTIONADDR="/ip4/0.0.0.0/udp/8000/quic-v1": want TCP only`},
+		}, `GP_CONNECTIONADDR="/ip4/0.0.0.0/udp/8000/quic-v1": GP_NETWORKKEY does not work over UDP or QUIC: want TCP only`},
 		"WebRTC with a network key": {map[string]string{
 			"GP_CONNECTIONADDR": "/ip4/0.0.0.0/udp/8000/webrtc-direct", "GP_NETWORKKEY": networkKey,
 		}, "want TCP only"},
 		"TCP with a network key": {map[string]string{"GP_NETWORKKEY": networkKey}, ""},
 		"key and key file": {
 			map[string]string{"GP_PRIVATEKEY": secretKey, "GP_KEYFILE": "/key"},
-			`GP_KEYFILE="/key": want GP_KEYFILE or GP_PRIVATEKEY, not both`,
+			`GP_KEYFILE="/key": set GP_KEYFILE or GP_PRIVATEKEY, not both`,
 		},
 		"a roster of one, open": {map[string]string{"GP_SIGNERS": anvil, "GP_MINIMUMSIGNERCOUNT": "1"}, ""},
 	} {
@@ -201,7 +219,7 @@ func TestRelations(t *testing.T) {
 
 func TestNoHome(t *testing.T) {
 	t.Setenv("HOME", "")
-	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), `GP_DATADIR="": want a folder`) {
+	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), `GP_DATADIR="": this user has no home directory`) {
 		t.Errorf("without a folder: %v", err)
 	}
 	if c := mustLoad(t, map[string]string{"GP_DATADIR": "/data"}); c.KeyPath() != "/data/node.key" {

@@ -138,7 +138,7 @@ func TestPastedSecretsStayHidden(t *testing.T) {
 func TestSecretThatWasSavedEmpty(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, name := range []string{"GP_NETWORKKEY", "GP_PRIVATEKEY", "GP_SIGNERS", "GP_DATABASEURL"} {
-		if _, err := load(t, map[string]string{name: "\n"}); !isFault(err, name, "only a line end") {
+		if _, err := load(t, map[string]string{name: "\n"}); !isFault(err, name, "only a newline") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -147,8 +147,8 @@ func TestSecretThatWasSavedEmpty(t *testing.T) {
 func TestTextBesideName(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, cause := range map[string]string{
-		"GP_NETWORK ":         "blank",
-		"\tGP_NETWORK":        "blank",
+		"GP_NETWORK ":         "whitespace",
+		"\tGP_NETWORK":        "whitespace",
 		"export GP_NETWORK":   "export",
 		"\ufeffGP_NETWORK":    "byte order mark",
 		"GP_NETWORK: hunter2": "colon",

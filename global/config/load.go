@@ -18,30 +18,32 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// ErrInvalid is wrapped by the error of Load for settings that are wrong.
+// ErrInvalid is wrapped by the error that Load returns for invalid settings.
 var ErrInvalid = errors.New("invalid settings")
 
-// Bounds of the settings.
+// Limits on duration settings.
 const (
 	maxInterval = 24 * time.Hour
 	maxPeriod   = time.Hour
 	maxSkew     = time.Minute
-	minArchive  = 24 * time.Hour // nodes ask each other for what they missed in a day
-	// maxHeartbeat is how long a node surely knows the last price: by its journal, or by asking others.
+	minArchive  = 24 * time.Hour // nodes sync missed certificates from up to a day back
+	// maxHeartbeat is how long a node is guaranteed to know the last price, from its journal or its peers.
 	maxHeartbeat = minArchive
 	maxArchive   = 10 * 365 * 24 * time.Hour
 )
 
-// Load reads the GP_ variables, and the files of secrets that they name. Blanks around a value don't matter,
-// and an empty variable is unset. Load reports all faults at once, each on a line of its own with the
-// variable's name, its value or the length of a secret, and what would be right. The error wraps ErrInvalid.
+// Load reads the GP_ variables and any secret files they name. Whitespace around a value is ignored, and an
+// empty variable counts as unset.
+//
+// The error wraps ErrInvalid and lists every problem on its own line, with the variable's name, its value (or
+// only the length of a secret) and the expected form.
 func Load() (Config, error) { return load((*parser).readRoster) }
 
-// LoadWithoutRoster is Load for commands that only ask a node or its database. It does not read the file that
-// GP_SIGNERS may name, so they work while that file is broken. The Config then lacks what the file says.
+// LoadWithoutRoster is like Load but does not read the roster file, so that commands that only query a node
+// or its database keep working while the file is broken. The returned Config has no data from that file.
 func LoadWithoutRoster() (Config, error) { return load(func(*parser, *raw, *Config) {}) }
 
-// Default returns the settings of a node whose environment sets nothing.
+// Default returns the settings that a node uses when no GP_ variable is set.
 func Default() Config {
 	var r raw
 	r.fillDefaults()
@@ -53,7 +55,7 @@ func load(readFiles func(*parser, *raw, *Config)) (Config, error) {
 	if err := envconfig.Process(prefix, &r); err != nil {
 		return Config{}, fmt.Errorf("read environment: %w", err)
 	}
-	p := parser{faults: nameFaults(os.Environ())}
+	p := parser{problems: nameProblems(os.Environ())}
 	p.readSecretFiles(&r)
 	p.aliasKeyFile(&r)
 	r.fillDefaults()
@@ -79,7 +81,7 @@ func (r *raw) fillDefaults() {
 	applyTags(r)
 }
 
-// parseConfig reads each variable on its own.
+// parseConfig parses each variable independently of the others.
 func (p *parser) parseConfig(r *raw) Config {
 	signers, signersFile := p.signers(&r.Signers)
 	return Config{
@@ -98,8 +100,8 @@ func (p *parser) parseConfig(r *raw) Config {
 		DatabaseURL:        p.parseUntrimmed(&r.DatabaseURL, parseStoreURL),
 		NodeDatabaseURL:    parseOne(p, &r.NodeDatabaseURL, parsePostgresURL),
 		Pairs:              p.pairs(&r.Pairs),
-		Sources:            distinct(p, &r.Sources, parseList(p, &r.Sources, wordOf(source.Names()...))),
-		PriceRule:          parseOne(p, &r.PriceRule, wordOf(source.First, source.Median)),
+		Sources:            distinct(p, &r.Sources, parseList(p, &r.Sources, oneOf(source.Names()...))),
+		PriceRule:          parseOne(p, &r.PriceRule, oneOf(source.First, source.Median)),
 		MinimumSources:     parseOne(p, &r.MinimumSources, countUpTo(len(source.Names()))),
 		PriceURL:           parseOne(p, &r.PriceURL, parsePriceURL),
 		FetchPriceInterval: parseOne(p, &r.FetchPriceInterval, secondsUpTo(maxInterval)),
@@ -114,38 +116,39 @@ func (p *parser) parseConfig(r *raw) Config {
 		APIOrigins:         parseList(p, &r.APIOrigins, parseOrigin),
 		MetricsAddr:        parseOne(p, &r.MetricsAddr, parseAPIAddr),
 		LogLevel:           parseOne(p, &r.LogLevel, input.LogLevel),
-		LogFormat:          parseOne(p, &r.LogFormat, wordOf("auto", "text", "json")),
+		LogFormat:          parseOne(p, &r.LogFormat, oneOf("auto", "text", "json")),
 		SignersFile:        cmp.Or(p.parseUntrimmed(&r.RosterFile, input.Path), signersFile),
 	}
 }
 
-// checkMissing refuses variables that must not count as unset.
+// checkMissing reports variables that are empty but must not be treated as unset.
 func (p *parser) checkMissing(r *raw) {
-	p.require(&r.DataDir, "want a folder, since this user has no home")
+	p.require(&r.DataDir, "this user has no home directory: want an absolute path")
 
-	// No env file gives a line feed alone, but 'echo $MISSPELLED >secret' does. Without these variables a node
-	// would open its network, take a new key, or write to another store.
+	// An env file never yields a lone newline, but 'echo $MISSPELLED >secret' does. Treating that as unset
+	// would make the node open its network, generate a new key or write to a different database.
 	for _, v := range []*variable{&r.NetworkKey, &r.Signers, &r.PrivateKey, &r.DatabaseURL} {
 		if strings.Contains(v.untrimmed, "\n") {
-			p.require(v, "it is only a line end, like a secret that was saved empty: want a value, or no variable")
+			p.require(v, "contains only a newline, as if an empty secret was saved: set a value or unset the variable")
 		}
 	}
 }
 
-// checkRelations checks the settings against each other. A wrong one is zero, and causes no second fault.
+// checkRelations checks the settings against each other. An invalid setting is zero at this point, so it does
+// not cause a second error.
 func (p *parser) checkRelations(r *raw, c *Config) {
 	if n := len(c.Signers); n > 0 && c.MinimumSignerCount > n {
-		p.refuse(&r.MinimumSignerCount, fmt.Errorf("want at most the %d members in GP_SIGNERS", n))
+		p.reject(&r.MinimumSignerCount, fmt.Errorf("want at most %d, the number of members in GP_SIGNERS", n))
 	}
 	if n := len(c.Sources); n > 0 && c.MinimumSources > n {
-		const want = "want at most %d, or more sources in GP_SOURCES than %s"
-		p.refuse(&r.MinimumSources, fmt.Errorf(want, n, strings.Join(c.Sources, ",")))
+		const want = "want at most %d, the number of sources in GP_SOURCES (%s)"
+		p.reject(&r.MinimumSources, fmt.Errorf(want, n, strings.Join(c.Sources, ",")))
 	}
 	if !c.PrivateKey.IsZero() && c.KeyFile != "" {
-		p.refuse(&r.KeyFile, errors.New("want GP_KEYFILE or GP_PRIVATEKEY, not both"))
+		p.reject(&r.KeyFile, errors.New("set GP_KEYFILE or GP_PRIVATEKEY, not both"))
 	}
 	if c.MetricsAddr != "" && c.MetricsAddr == c.APIAddr && !strings.HasSuffix(c.APIAddr, ":0") {
-		p.refuse(&r.MetricsAddr, errors.New("want another port than in GP_APIADDR, which has /metrics already"))
+		p.reject(&r.MetricsAddr, errors.New("same as GP_APIADDR, which already serves /metrics: want a different port"))
 	}
 	if c.NetworkKey != nil {
 		p.requireTCP(&r.ConnectionAddr, c.ConnectionAddr)
@@ -154,10 +157,10 @@ func (p *parser) checkRelations(r *raw, c *Config) {
 }
 
 func (p *parser) requireTCP(v *variable, addrs []multiaddr.Multiaddr) {
-	const want = "want TCP only: UDP and QUIC have no private networks (GP_NETWORKKEY)"
+	const want = "GP_NETWORKKEY does not work over UDP or QUIC: want TCP only"
 	for _, addr := range addrs {
 		if hasProtocol(addr, multiaddr.P_UDP) {
-			p.refuseItem(v, addr.String(), errors.New(want))
+			p.rejectItem(v, addr.String(), errors.New(want))
 			return
 		}
 	}

@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	maxValue      = 256 << 10 // bytes of a variable; Linux allows half of that
-	maxItem       = 4096      // bytes of an item that is no URL: decoding a peer ID takes quadratic time
-	maxWrongItems = 10        // reported per list
+	maxValue        = 256 << 10 // bytes per variable; Linux allows half as much
+	maxItem         = 4096      // bytes per list item, except URLs; decoding a peer ID takes quadratic time
+	maxInvalidItems = 10        // invalid items reported per list
 )
 
-// parser reads variables and collects their faults. An unset or wrong variable gives the zero value.
+// parser parses variables and collects their errors. An unset or invalid variable yields the zero value.
 type parser struct {
-	faults   []string
+	problems []string
 	warnings []string
 }
 
@@ -27,79 +27,80 @@ func (p *parser) warnf(format string, args ...any) {
 	p.warnings = append(p.warnings, roster.HideKeys(fmt.Sprintf(format, args...)))
 }
 
-// refuse records that a variable is wrong.
-func (p *parser) refuse(v *variable, cause error) { p.refuseItem(v, v.text, cause) }
+// reject records that a variable is invalid.
+func (p *parser) reject(v *variable, cause error) { p.rejectItem(v, v.text, cause) }
 
-func (p *parser) refuseItem(v *variable, item string, cause error) {
+func (p *parser) rejectItem(v *variable, item string, cause error) {
 	shown := v.quote(item)
 	if v.file != "" {
 		shown += fmt.Sprintf(" in the file %q", v.file)
 	}
-	p.faults = append(p.faults, fmt.Sprintf("%s=%s: %v", v.name, shown, cause))
+	p.problems = append(p.problems, fmt.Sprintf("%s=%s: %v", v.name, shown, cause))
 }
 
-// require refuses an unset variable. A file that can't be read has its own fault.
+// require rejects an unset variable, unless it names a secret file. An unreadable file is reported
+// separately.
 func (p *parser) require(v *variable, want string) {
 	if v.text == "" && v.file == "" {
-		p.refuse(v, errors.New(want))
+		p.reject(v, errors.New(want))
 	}
 }
 
-// err returns all faults in one error, or nil.
+// err combines all problems into one error, or returns nil if there are none.
 func (p *parser) err() error {
-	if len(p.faults) == 0 {
+	if len(p.problems) == 0 {
 		return nil
 	}
-	slices.Sort(p.faults)
-	return fmt.Errorf("%w:\n  %s", ErrInvalid, roster.HideKeys(strings.Join(p.faults, "\n  ")))
+	slices.Sort(p.problems)
+	return fmt.Errorf("%w:\n  %s", ErrInvalid, roster.HideKeys(strings.Join(p.problems, "\n  ")))
 }
 
-// parseOne reads a variable that has one value.
+// parseOne parses a variable that has a single value.
 func parseOne[T any](p *parser, v *variable, parse func(string) (T, error)) T {
 	var zero T
 	if v.text == "" {
 		return zero
 	}
 	if err := checkText(v); err != nil {
-		p.refuse(v, err)
+		p.reject(v, err)
 		return zero
 	}
 	value, err := parse(v.text)
 	if err != nil {
-		p.refuse(v, err)
+		p.reject(v, err)
 		return zero
 	}
 	return value
 }
 
-// checkText finds the faults that a value of any kind may have.
+// checkText runs the checks that apply to every kind of value.
 func checkText(v *variable) error {
 	switch {
 	case len(v.text) > maxValue:
 		return fmt.Errorf("want at most %d bytes", maxValue)
-	case v.isURL(): // its parser can tell a comment from a password
+	case v.isURL(): // only the URL parser can distinguish a comment from a # in a password
 		return nil
 	default:
 		return input.CheckLiteral(v.text)
 	}
 }
 
-// parseList reads a comma list, and reports each wrong item.
+// parseList parses a comma-separated list and reports each invalid item, up to maxInvalidItems.
 func parseList[T any](p *parser, v *variable, parse func(string) (T, error)) []T {
 	var values []T
-	wrong := 0
+	invalid := 0
 	for _, item := range parseOne(p, v, v.splitList) {
 		value, err := parse(item)
 		if err != nil {
-			p.refuseItem(v, item, err)
-			wrong++
+			p.rejectItem(v, item, err)
+			invalid++
 		}
-		if wrong == maxWrongItems {
+		if invalid == maxInvalidItems {
 			break
 		}
 		values = append(values, value)
 	}
-	if wrong > 0 {
+	if invalid > 0 {
 		return nil
 	}
 	return values
@@ -112,7 +113,7 @@ func (v *variable) splitList(text string) ([]string, error) {
 		case item == "":
 			return nil, fmt.Errorf("item %d is empty: want a value before each comma", i+1)
 		case strings.ContainsAny(item, "\r\n"):
-			return nil, fmt.Errorf("item %d has several lines: want commas between the items", i+1)
+			return nil, fmt.Errorf("item %d spans several lines: want commas between items", i+1)
 		case len(item) > maxItem && !v.isURL():
 			return nil, fmt.Errorf("item %d is too long: want at most %d bytes", i+1, maxItem)
 		}
@@ -120,12 +121,12 @@ func (v *variable) splitList(text string) ([]string, error) {
 	return items, nil
 }
 
-// distinct refuses a list that has an item twice.
+// distinct rejects a list that contains duplicates.
 func distinct[T comparable](p *parser, v *variable, items []T) []T {
 	seen := make(map[T]bool, len(items))
 	for _, item := range items {
 		if seen[item] {
-			p.refuseItem(v, fmt.Sprint(item), errors.New("it is in the list twice: want each one once"))
+			p.rejectItem(v, fmt.Sprint(item), errors.New("duplicate item: want each item only once"))
 			return nil
 		}
 		seen[item] = true
@@ -133,16 +134,17 @@ func distinct[T comparable](p *parser, v *variable, items []T) []T {
 	return items
 }
 
-// parseUntrimmed reads a variable that may name a file: input.Path keeps the blanks of a name that exists.
+// parseUntrimmed parses a variable that may be a path. It passes the untrimmed value, because input.Path
+// keeps the surrounding whitespace if a file with that exact name exists.
 func (p *parser) parseUntrimmed(v *variable, parse func(string) (string, error)) string {
 	if v.text == "" {
 		return ""
 	}
 	path, err := parse(v.untrimmed)
 	if err != nil {
-		p.refuse(v, err)
+		p.reject(v, err)
 		return ""
 	}
-	v.text = path // Config.Values shows the path in force
+	v.text = path // so that Config.Values shows the path actually used
 	return path
 }

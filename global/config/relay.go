@@ -16,8 +16,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Relay is a valid set of a relay's settings. LoadRelay makes one from the environment; a program that embeds
-// a relay may fill one itself. The fields are named and ordered as the variables are.
+// Relay is a valid set of relay settings. LoadRelay builds one from the environment, and a program that
+// embeds a relay may fill one in directly. The fields have the same names and order as the variables.
 type Relay struct {
 	Nodes     []string // URLs
 	RPC       string
@@ -25,29 +25,29 @@ type Relay struct {
 	Threshold uint64 // ppm
 	Heartbeat time.Duration
 	Others    []signing.Address
-	MaxFee    uint64   // wei for a unit of gas
-	MaxSpend  *big.Int // wei a day
+	MaxFee    uint64   // wei per unit of gas
+	MaxSpend  *big.Int // wei per day
 
-	Pairs       []price.Pair // of a node's variables, as what follows
+	Pairs       []price.Pair // this field and the following ones come from the node settings
 	APIAddr     string
 	MetricsAddr string
 	DataDir     string
 
-	// SignersFile is GP_SIGNERS if that names a file. The relay then pushes only prices that hold by this
-	// roster too. It may be empty.
+	// SignersFile is the roster file named by GP_SIGNERS or GP_ROSTERFILE, if any. If it is set, the relay
+	// pushes only prices that are also valid under that roster.
 	SignersFile string
-	// MinimumSignerCount is the quorum of that roster, unless the file names one.
+	// MinimumSignerCount is the quorum for that roster, unless the file sets one.
 	MinimumSignerCount int
 
-	values []Setting // in force, for LogAttr
+	values []Setting // the effective settings, for LogAttr
 }
 
-// KeyPath returns the file of the key that pays.
+// KeyPath returns the path of the key file for the account that pays for gas.
 func (r *Relay) KeyPath() string { return filepath.Join(r.DataDir, "relay.key") }
 
-// LoadRelay reads the settings of a relay, and those of a node, of which a relay uses GP_PAIRS, GP_APIADDR,
-// GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, and with a file in GP_SIGNERS that file and
-// GP_MINIMUMSIGNERCOUNT. Errors are those of Load.
+// LoadRelay loads both the node settings and the relay settings. Of the node settings, a relay uses GP_PAIRS,
+// GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
+// GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.
 func LoadRelay() (Config, Relay, error) {
 	c, err := Load()
 	if err != nil {
@@ -79,7 +79,7 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 		Heartbeat:          parseOne(p, &r.RelayHeartbeat, durationIn(time.Second, maxInterval)),
 		Others:             p.addresses(&r.RelayOthers),
 		MaxFee:             parseOne(p, &r.RelayMaxFee, parseGwei),
-		MaxSpend:           parseOne(p, &r.RelayMaxSpend, parseCoins),
+		MaxSpend:           parseOne(p, &r.RelayMaxSpend, parseTokenAmount),
 		Pairs:              node.Pairs,
 		APIAddr:            node.APIAddr,
 		MetricsAddr:        node.MetricsAddr,
@@ -89,7 +89,7 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 	}
 }
 
-// parseAddress keeps the text out of its error: it may be a key.
+// parseAddress omits the text from its error, because it may be a private key.
 func parseAddress(text string) (signing.Address, error) {
 	address, err := signing.ParseAddress(text)
 	if err != nil {
@@ -98,8 +98,8 @@ func parseAddress(text string) (signing.Address, error) {
 	return address, nil
 }
 
-// RelayRPC returns GP_RELAYRPC, or the content of its file. It is empty if neither is set. It is for commands
-// that read no other setting. The error wraps ErrInvalid, and shows no part of the URL.
+// RelayRPC returns GP_RELAYRPC or the content of GP_RELAYRPC_FILE, or "" if neither is set. It is for
+// commands that need no other setting. The error wraps ErrInvalid and never includes any part of the URL.
 func RelayRPC() (string, error) {
 	var r rawRelay
 	nameVariables(&r)

@@ -65,7 +65,7 @@ func TestFaultsOfSecretFiles(t *testing.T) {
 	for _, name := range secretsInFiles() {
 		for path, says := range map[string]string{
 			"/none/secret":      "no such file",
-			t.TempDir():         "a folder",
+			t.TempDir():         "a directory",
 			os.DevNull:          "regular file",
 			secretFile(t, "\n"): "is empty",
 			secretFile(t, strings.Repeat("x", 1<<20)):  "at most",
@@ -102,7 +102,7 @@ func TestFileOfTheKey(t *testing.T) {
 		}
 	}
 	_, err := load(t, map[string]string{"GP_NETWORKKEYFILE": "/key"})
-	if err == nil || !strings.Contains(err.Error(), "the nearest is GP_NETWORKKEY_FILE") {
+	if err == nil || !strings.Contains(err.Error(), "Did you mean GP_NETWORKKEY_FILE?") {
 		t.Errorf("misspelled: %v", err)
 	}
 }

@@ -19,24 +19,25 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// FileSuffix turns the name of a secret setting into that of the variable for a file with its value.
+// FileSuffix is appended to the name of a secret setting to form the variable that names a file containing
+// the secret.
 const FileSuffix = "_FILE"
 
-// fileVariable returns the variable that names the file of a secret.
+// fileVariable returns the _FILE variable of a secret.
 func (v *variable) fileVariable() *variable {
 	file := &variable{name: v.name + FileSuffix}
 	_ = file.Decode(os.Getenv(file.name)) // never fails
 	return file
 }
 
-// aliasKeyFile treats GP_PRIVATEKEY_FILE as GP_KEYFILE. So one rule says who may read a key, and only
-// commands that need the key read it.
+// aliasKeyFile treats GP_PRIVATEKEY_FILE as GP_KEYFILE, so that the same permission check applies to both and
+// the file is read only by commands that need the key.
 func (p *parser) aliasKeyFile(r *raw) {
 	file := r.PrivateKey.fileVariable()
 	switch {
 	case file.text == "":
 	case r.PrivateKey.text != "" || r.KeyFile.text != "":
-		p.refuse(file, errors.New("want only one of GP_PRIVATEKEY, GP_PRIVATEKEY_FILE and GP_KEYFILE"))
+		p.reject(file, errors.New("set only one of GP_PRIVATEKEY, GP_PRIVATEKEY_FILE and GP_KEYFILE"))
 	default:
 		_ = r.KeyFile.Decode(p.parseUntrimmed(file, input.Path)) // never fails
 	}
@@ -57,7 +58,7 @@ func (p *parser) readSecretFile(v *variable) {
 		return
 	}
 	if v.text != "" {
-		p.refuse(file, fmt.Errorf("want %s or %s, not both", v.name, file.name))
+		p.reject(file, fmt.Errorf("set %s or %s, not both", v.name, file.name))
 		return
 	}
 	v.file = p.parseUntrimmed(file, input.Path)
@@ -67,21 +68,21 @@ func (p *parser) readSecretFile(v *variable) {
 	}
 	secret, err := readSecret(v.file)
 	if err != nil {
-		p.refuse(file, err)
+		p.reject(file, err)
 		return
 	}
 	_ = v.Decode(secret) // never fails
 }
 
-// readSecret returns the text of a file, without blanks around it. Its errors have neither path nor content.
+// readSecret returns the trimmed content of a file. Its errors include neither the path nor the content.
 func readSecret(path string) (string, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
 		return "", explainUnreadable(err)
 	case info.IsDir():
-		return "", errors.New("it is a folder, as Docker makes one for a mount of a missing file: want a file")
-	case !info.Mode().IsRegular(): // a pipe could block for ever
+		return "", errors.New("is a directory (Docker creates one when a mounted file is missing): want a file")
+	case !info.Mode().IsRegular(): // reading a pipe could block forever
 		return "", errors.New("want a regular file")
 	}
 	file, err := os.Open(path)
@@ -94,7 +95,7 @@ func readSecret(path string) (string, error) {
 		return "", err
 	}
 	if input.Trim(text) == "" {
-		return "", errors.New("the file is empty: want the secret in it, or no variable")
+		return "", errors.New("the file is empty: write the secret to it or unset the variable")
 	}
 	return input.Trim(text), nil
 }
@@ -106,8 +107,8 @@ func explainUnreadable(err error) error {
 	return fmt.Errorf("%w: want a file that user %d can read", err, os.Geteuid())
 }
 
-// DatabaseURL returns GP_DATABASEURL, or the content of its file, unchecked. It is for commands that read no
-// other setting. The error wraps ErrInvalid.
+// DatabaseURL returns GP_DATABASEURL or the content of GP_DATABASEURL_FILE, without validating the URL. It is
+// for commands that need no other setting. The error wraps ErrInvalid.
 func DatabaseURL() (string, error) {
 	v := &variable{name: "GP_DATABASEURL"}
 	_ = v.Decode(os.Getenv(v.name)) // never fails
@@ -117,9 +118,9 @@ func DatabaseURL() (string, error) {
 }
 
 const (
-	hidden    = "(hidden)" // stands for a secret
-	masked    = "xxxxx"    // stands for a part of a URL, as in package url
-	maxQuoted = 200        // characters of a value in a message
+	hidden    = "(hidden)" // replaces a secret
+	masked    = "xxxxx"    // replaces part of a URL, as url.URL.Redacted does
+	maxQuoted = 200        // longest value quoted in a message, in characters
 )
 
 var (
@@ -127,9 +128,9 @@ var (
 	credentials = regexp.MustCompile(`(?is):.*@|password\s*=|://.*(\?|` + apiToken.String() + `)`)
 )
 
-// RedactURL returns a database or price URL without its password, be it before the host or in the query, and
-// an HTTP URL also without tokens. If an unescaped password may be elsewhere in the URL, it returns
-// "(hidden)".
+// RedactURL removes the password from a database or price URL, whether it is in the user info or the query.
+// For HTTP URLs it also masks API tokens. It returns "(hidden)" if an unescaped password might be elsewhere
+// in the URL.
 func RedactURL(s string) string {
 	if _, ok := EmbeddedStore(s); ok {
 		return s
@@ -148,8 +149,8 @@ func RedactURL(s string) string {
 	return u.Redacted()
 }
 
-// maskTokens hides the places where APIs take a token: a user without a password, and a long word of the
-// path.
+// maskTokens masks the places where APIs expect a token: a user name without a password, and a long word in
+// the path.
 func maskTokens(u *url.URL) {
 	password, _ := u.User.Password()
 	if u.User != nil && password == "" {
@@ -158,7 +159,7 @@ func maskTokens(u *url.URL) {
 	u.Path = apiToken.ReplaceAllString(u.Path, masked)
 }
 
-// redacted returns a valid value for Config.Values.
+// redacted returns the value to show in Config.Values. The variable must be valid.
 func (v *variable) redacted() string {
 	switch {
 	case v.text == "" || !v.isSecret():
@@ -170,23 +171,23 @@ func (v *variable) redacted() string {
 	}
 }
 
-// quote returns a wrong value, or an item of it, for a message. Of a secret or a long text it tells the
+// quote formats an invalid value or list item for a message. For a secret or a long value, it shows only the
 // length.
 func (v *variable) quote(text string) string {
 	length := utf8.RuneCountInString(text)
 	switch {
 	case length > maxQuoted:
 		return fmt.Sprintf("(%d characters)", length)
-	case text != "" && v.mayHoldSecret():
+	case text != "" && v.mayContainSecret():
 		return fmt.Sprintf("(hidden, %d characters)", length)
 	default:
 		return strconv.Quote(text)
 	}
 }
 
-// mayHoldSecret also finds a secret that was pasted into the wrong variable. It looks at the whole value,
-// because a comma in a password splits that password into items.
-func (v *variable) mayHoldSecret() bool {
+// mayContainSecret reports whether the value is a secret or looks like one that was pasted into the wrong
+// variable. It checks the whole value, because a comma in a password would split it across list items.
+func (v *variable) mayContainSecret() bool {
 	_, isFile := EmbeddedStore(v.text)
 	isInPlaceOfFile := strings.HasSuffix(v.name, FileSuffix) && strings.Contains(v.text, "://")
 	if v.isSecret() && !isFile || isInPlaceOfFile {
@@ -195,11 +196,11 @@ func (v *variable) mayHoldSecret() bool {
 	return credentials.MatchString(v.text) || roster.HideKeys(v.text) != v.text
 }
 
-// maxLogged bounds the characters of a value. Collectors cut or split long lines.
+// maxLogged is the longest value logged, in characters. Log collectors truncate or split long lines.
 const maxLogged = 500
 
-// LogAttr returns the settings in force of a Config that Load has made, as the group "settings". It has no
-// secret and no unset variable.
+// LogAttr returns the effective settings as the log group "settings", without secrets or unset variables. The
+// Config must come from Load.
 func (c Config) LogAttr() slog.Attr {
 	return logGroup(c.values, map[string]string{
 		"GP_PRICEURL":        hostsOf(c.PriceURL),
@@ -208,14 +209,14 @@ func (c Config) LogAttr() slog.Attr {
 	})
 }
 
-// LogAttr returns the settings in force of a Relay that LoadRelay has made, as Config.LogAttr does.
+// LogAttr is like Config.LogAttr. The Relay must come from LoadRelay.
 func (r *Relay) LogAttr() slog.Attr {
 	hosts := map[string]string{"GP_RELAYNODES": hostsOf(r.Nodes...), "GP_RELAYRPC": hostsOf(r.RPC)}
 	return logGroup(r.values, hosts)
 }
 
-// logGroup returns the settings that are set. A value in replaced is logged instead of the real one: logs go
-// to other machines and other people, so they get less than 'gossip-price config' shows.
+// logGroup returns a group of the settings that have a value, substituting the values in replaced. Logs reach
+// other machines and people, so they reveal less than 'gossip-price config' does.
 func logGroup(settings []Setting, replaced map[string]string) slog.Attr {
 	var attrs []slog.Attr
 	for _, s := range settings {
@@ -226,7 +227,7 @@ func logGroup(settings []Setting, replaced map[string]string) slog.Attr {
 	return slog.GroupAttrs("settings", attrs...)
 }
 
-// hostsOf keeps only scheme and host of HTTP URLs: a token may be of any length, and anywhere else.
+// hostsOf reduces HTTP URLs to their scheme and host, because any other part could contain a token.
 func hostsOf(urls ...string) string {
 	hosts := make([]string, len(urls))
 	for i, text := range urls {
@@ -238,7 +239,8 @@ func hostsOf(urls ...string) string {
 	return strings.Join(hosts, ",")
 }
 
-// withoutParameters cuts the URL of a database after its name: a mistyped parameter may be a password.
+// withoutParameters strips everything after the database name, because a mistyped parameter may be a
+// password.
 func withoutParameters(text string) string {
 	text = RedactURL(text)
 	if end := strings.IndexAny(text, "?&;"); end >= 0 {
@@ -252,15 +254,15 @@ func shorten(value string) string {
 	if len(characters) <= maxLogged {
 		return value
 	}
-	return fmt.Sprintf("%s.. (%d characters)", string(characters[:maxLogged]), len(characters))
+	return fmt.Sprintf("%s... (%d characters)", string(characters[:maxLogged]), len(characters))
 }
 
-var nodeSettingsOfRelay = []string{
+var nodeSettingsUsedByRelay = []string{
 	"GP_SIGNERS", "GP_ROSTERFILE", "GP_MINIMUMSIGNERCOUNT", "GP_DATADIR", "GP_PAIRS",
 	"GP_APIADDR", "GP_METRICSADDR", "GP_LOGLEVEL", "GP_LOGFORMAT",
 }
 
-// usedByRelay returns those of a node's settings that a relay uses.
+// usedByRelay filters a node's settings down to those that a relay uses.
 func usedByRelay(node []Setting) []Setting {
-	return slices.DeleteFunc(slices.Clone(node), func(s Setting) bool { return !slices.Contains(nodeSettingsOfRelay, s.Name) })
+	return slices.DeleteFunc(slices.Clone(node), func(s Setting) bool { return !slices.Contains(nodeSettingsUsedByRelay, s.Name) })
 }

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -13,85 +12,85 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// raw holds the variables of a node. It is the one list of settings: the documentation's table and the help
-// are made from its tags.
+// raw holds the unparsed variables of a node. It is the only list of settings: the reference table and the
+// help text are generated from its tags.
 //
-// The tag of a default is "defaultValue". With "default", envconfig would apply it itself: only to unset
-// variables, not to empty ones, and before the files of secrets are read.
+// Defaults use the tag "defaultValue" because envconfig would apply "default" itself. It would do so only for
+// unset variables, not empty ones, and before secret files are read.
 type raw struct {
-	Bootstrap          variable `defaultValue:"false" desc:"run as a bootstrap node, which only connects others: no price, no signature, no database"`
-	BootstrapAddr      variable `desc:"addresses of bootstrap nodes, comma list of multiaddrs that end in /p2p/ID"`
-	ConnectionAddr     variable `defaultValue:"/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000" desc:"where to listen for peers, comma list of multiaddrs; the default works without IPv6 too"`
-	ExternalAddr       variable `desc:"the public address of this node, if it is behind NAT or in a container; comma list of multiaddrs"`
-	Network            variable `defaultValue:"gossip-price" desc:"name of the network; networks of different names never mix"`
-	NetworkKey         variable `secret:"true" desc:"32 bytes hex shared by the network; nobody connects without it"`
-	Signers            variable `desc:"the roster: a file with members, quorum and their dates, read every 5 s, or a comma list of addresses; unset: an open network, everybody is a member"`
-	RosterFile         variable `desc:"path of the roster, set by the compose file and local.sh of org new; overrides GP_SIGNERS, unless that is a list that matches no period of the file. If both name existing but different files, the node warns"`
-	AllowedPeers       variable `desc:"peer IDs that may connect besides the roster and the bootstrap nodes, comma list"`
-	MinimumSignerCount variable `defaultValue:"3" desc:"quorum: how many members must sign a price, at most 31; not used if the file of GP_SIGNERS names a quorum"`
-	PrivateKey         variable `secret:"true" desc:"the node's secp256k1 key, 64 hex digits: signer and peer identity"`
-	KeyFile            variable `desc:"file with the key instead; unset: node.key in GP_DATADIR, made on the first start"`
-	DataDir            variable `desc:"folder for the key, the journal and the embedded price store, an absolute path; default ~/.gossip-price"`
-	DatabaseURL        variable `secret:"url" desc:"price store: postgres://USER:PASSWORD@HOST/DB or sqlite:FILE; unset: prices.db in GP_DATADIR"`
-	NodeDatabaseURL    variable `secret:"url" desc:"read by migrate only: the nodes' GP_DATABASEURL; migrate makes its user and gives it the rights of a node"`
-	Pairs              variable `defaultValue:"ETH-USD" desc:"the pairs to price, comma list of BASE-QUOTE; about 1,000 at most"`
-	Sources            variable `defaultValue:"coinbase,kraken,bitstamp,gemini" desc:"where prices come from, comma list of names in docs/sources.md, the first one first; coinbase alone if GP_PRICEURL is set"`
-	PriceRule          variable `defaultValue:"first" desc:"first: the price of the first source, unless the others agree that it is wrong; median: that of all sources, if most agree"`
-	MinimumSources     variable `desc:"how many sources must have a price of a pair; unset: as many as the rule needs"`
-	PriceURL           variable `secret:"url" desc:"a server that answers like the sources, each at /NAME, or like the only one; unset: the sources themselves"`
-	FetchPriceInterval variable `defaultValue:"10m" desc:"length of a round; a bare number is seconds"`
-	MaxDeviation       variable `defaultValue:"1%" desc:"how far from the price that this node saw a price may be to be signed"`
-	DeviationThreshold variable `desc:"sign a price only when it has moved by more than that, such as 0.5%, or after GP_HEARTBEAT; unset: in each round"`
-	Heartbeat          variable `defaultValue:"1h" desc:"with GP_DEVIATIONTHRESHOLD: how long after its last one a price is signed again though it did not move, at most 24h"`
-	SettlePeriod       variable `defaultValue:"30s" desc:"how long after its last signature a price is written"`
-	FlushInterval      variable `defaultValue:"30s" desc:"how often settled prices are written"`
-	ClockSkew          variable `defaultValue:"5s" desc:"how far apart the clocks of nodes may be; others ignore the prices of a node beyond it"`
-	Archive            variable `defaultValue:"48h" desc:"how long signed prices, and what each node saw, are kept in GP_DATADIR, at least 24h"`
-	APIAddr            variable `defaultValue:"127.0.0.1:9000" desc:"where HTTP is served: / for people, /healthz, /readyz, /metrics, and /v1, which /v1/openapi.json describes; HOST:PORT"`
-	APIOrigins         variable `desc:"web pages whose scripts may read the API, comma list of origins such as https://example.com, or *; unset: none"`
-	MetricsAddr        variable `desc:"a second address that serves /metrics and nothing else, for a Prometheus on another machine; HOST:PORT"`
-	LogLevel           variable `defaultValue:"info" desc:"debug, info, warn or error"`
-	LogFormat          variable `defaultValue:"auto" desc:"text, json, or auto: text on a terminal, json elsewhere"`
+	Bootstrap          variable `defaultValue:"false" desc:"Run as a bootstrap node, which only helps other nodes find each other. It signs no prices and needs no database."`
+	BootstrapAddr      variable `desc:"Comma-separated multiaddrs of the bootstrap nodes, each ending in /p2p/ID."`
+	ConnectionAddr     variable `defaultValue:"/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000" desc:"Comma-separated multiaddrs to listen on for peers. The default also works on hosts without IPv6."`
+	ExternalAddr       variable `desc:"Comma-separated multiaddrs to announce to peers instead of the listen addresses. Set it behind NAT or in a container."`
+	Network            variable `defaultValue:"gossip-price" desc:"Network name, which is part of every signature. Nodes only work with nodes that use the same name."`
+	NetworkKey         variable `secret:"true" desc:"Pre-shared key (64 hex digits) that makes the network private. Peers without it cannot connect."`
+	Signers            variable `desc:"The roster: the path of a roster file, which is reloaded every 5 s, or comma-separated member addresses. If no roster is set, the network is open and anyone can sign."`
+	RosterFile         variable `desc:"Path of the roster file, set by the Compose file and local.sh that 'org new' generates. It overrides GP_SIGNERS, unless GP_SIGNERS lists addresses that match no period in the file."`
+	AllowedPeers       variable `desc:"Comma-separated peer IDs that may connect in addition to members and bootstrap nodes."`
+	MinimumSignerCount variable `defaultValue:"3" desc:"The quorum: how many members must sign a price, at most 31. Ignored if the roster file sets a quorum."`
+	PrivateKey         variable `secret:"true" desc:"The node's secp256k1 private key (64 hex digits), used both for signing and as its peer identity."`
+	KeyFile            variable `desc:"Path of a file containing the private key. If neither this nor GP_PRIVATEKEY is set, the node uses node.key in GP_DATADIR, generating it on first start."`
+	DataDir            variable `desc:"Absolute path of the data directory, which contains the key, the journal and the embedded SQLite database. Defaults to ~/.gossip-price."`
+	DatabaseURL        variable `secret:"url" desc:"Database for signed prices: postgres://USER:PASSWORD@HOST/DB or sqlite:FILE. Defaults to prices.db in GP_DATADIR."`
+	NodeDatabaseURL    variable `secret:"url" desc:"The Postgres URL that the nodes use. Only 'migrate' uses this setting, to create that role and grant it the privileges a node needs."`
+	Pairs              variable `defaultValue:"ETH-USD" desc:"Comma-separated pairs to price, written as BASE-QUOTE. The limit is about 1,000 pairs."`
+	Sources            variable `defaultValue:"coinbase,kraken,bitstamp,gemini" desc:"Comma-separated exchanges, starting with the primary source (see docs/guides/sources.md). If GP_PRICEURL is set, the default is coinbase only."`
+	PriceRule          variable `defaultValue:"first" desc:"How a node combines its sources. 'first' uses the primary source, and gives no price if it is down or at least two others agree that it is wrong; 'median' uses the median if a majority of sources agree with it."`
+	MinimumSources     variable `desc:"Minimum number of sources that must return a price for a pair. By default, only the requirements of GP_PRICERULE apply."`
+	PriceURL           variable `secret:"url" desc:"Base URL of a mock or proxy to use instead of the exchanges. With several sources, requests go to URL/SOURCE."`
+	FetchPriceInterval variable `defaultValue:"10m" desc:"Length of a round, which is how often prices are fetched. A number without a unit means seconds."`
+	MaxDeviation       variable `defaultValue:"1%" desc:"A price is signed only if a quorum of observations lies within this distance of it. GP_PRICERULE uses the same tolerance to decide whether a node's sources agree."`
+	DeviationThreshold variable `desc:"Sign a new price only when it differs from the last signed price by more than this percentage (such as 0.5%), or when GP_HEARTBEAT has passed. By default, a price is signed every round."`
+	Heartbeat          variable `defaultValue:"1h" desc:"Heartbeat interval: how long to wait before signing a price again when it has not moved, at most 24h. Applies only with GP_DEVIATIONTHRESHOLD."`
+	SettlePeriod       variable `defaultValue:"30s" desc:"How long to wait after a price's last signature before writing it to the database."`
+	FlushInterval      variable `defaultValue:"30s" desc:"Interval between database writes. Each write stores the prices whose settle period has ended."`
+	ClockSkew          variable `defaultValue:"5s" desc:"Tolerated clock difference between nodes. Peers ignore messages that arrive more than this before or after their attempt, and observations whose timestamp is off by more than this plus 5 s."`
+	Archive            variable `defaultValue:"48h" desc:"Retention period for certificates and their observations in the journal, at least 24h. Pending prices are kept until they are stored, and database rows are never deleted."`
+	APIAddr            variable `defaultValue:"127.0.0.1:9000" desc:"HOST:PORT of the HTTP server, which serves the status page, the /v1 API, /healthz, /readyz and /metrics."`
+	APIOrigins         variable `desc:"Comma-separated origins that may call the API from a browser (CORS), such as https://example.com, or * for any. By default, none may."`
+	MetricsAddr        variable `desc:"HOST:PORT of an additional listener that serves only /metrics, so that a remote Prometheus can scrape the node without access to the API."`
+	LogLevel           variable `defaultValue:"info" desc:"Minimum level to log: debug, info, warn or error."`
+	LogFormat          variable `defaultValue:"auto" desc:"Log format: text, json or auto. 'auto' uses text on a terminal and JSON otherwise."`
 }
 
 // rawRelay holds the variables that only a relay reads.
 type rawRelay struct {
-	RelayNodes     variable `defaultValue:"http://127.0.0.1:9000" secret:"url" desc:"URLs of the nodes whose prices the relay takes, comma list"`
-	RelayRPC       variable `secret:"url" desc:"JSON-RPC URL of the chain, http or https"`
-	RelayContract  variable `desc:"address of the contract GossipPrice"`
-	RelayThreshold variable `defaultValue:"0.5%" desc:"push a price if it moved by that much from the contract's"`
-	RelayHeartbeat variable `defaultValue:"1h" desc:"push a price if its round began that long after the round of the contract's price"`
-	RelayOthers    variable `desc:"addresses of the other relays of this contract, comma list: they take turns"`
-	RelayMaxFee    variable `defaultValue:"50" desc:"the most to pay for a unit of gas, in gwei; while the chain wants more, nothing is pushed"`
-	RelayMaxSpend  variable `defaultValue:"0.05" desc:"the most to spend in a day (UTC), in the chain's coin"`
+	RelayNodes     variable `defaultValue:"http://127.0.0.1:9000" secret:"url" desc:"Comma-separated API URLs of the nodes that the relay reads prices from."`
+	RelayRPC       variable `secret:"url" desc:"HTTP or HTTPS URL of the chain's JSON-RPC endpoint. Required."`
+	RelayContract  variable `desc:"Address of the GossipPrice contract. Required."`
+	RelayThreshold variable `defaultValue:"0.5%" desc:"Push a price when it differs from the contract's price by at least this percentage."`
+	RelayHeartbeat variable `defaultValue:"1h" desc:"Push a price, even if it has not moved, when its round is at least this much newer than the contract's."`
+	RelayOthers    variable `desc:"Comma-separated account addresses of the contract's other relays. Relays that list each other take turns."`
+	RelayMaxFee    variable `defaultValue:"50" desc:"Maximum fee per unit of gas, in gwei. The relay pushes nothing while gas costs more."`
+	RelayMaxSpend  variable `defaultValue:"0.05" desc:"Maximum gas spend per UTC day, in the chain's native token (such as ETH)."`
 }
 
-// Setting is one variable.
+// Setting describes one environment variable.
 type Setting struct {
 	Name        string // GP_...
 	Default     string
 	Description string
-	Value       string // in force, secrets redacted; empty in Settings
-	Secret      bool   // a variable with FileSuffix may name a file that has the value
-	File        string // the file that Value was read from; empty: none
+	Value       string // the effective value with secrets redacted; empty in the result of Settings
+	Secret      bool   // if true, the value may also come from the file named by Name + FileSuffix
+	File        string // the file that Value was read from, if any
 }
 
-// Settings returns all variables of a node in the order of the documentation.
+// Settings returns all node settings in documentation order.
 func Settings() []Setting { return settingsOf(new(raw)) }
 
-// RelaySettings returns all variables that only a relay reads, in the order of the documentation.
+// RelaySettings returns the relay-only settings in documentation order.
 func RelaySettings() []Setting { return settingsOf(new(rawRelay)) }
 
-// prefix begins the name of every variable.
+// prefix starts every variable name.
 const prefix = "GP"
 
 // variable is a field of raw or rawRelay.
 type variable struct {
 	name      string
 	tag       reflect.StructTag
-	text      string // trimmed, or the default; empty: unset
-	untrimmed string // as the environment has it
-	file      string // the path of a secret that is in a file
+	text      string // the trimmed value or the default; empty if unset
+	untrimmed string // the value exactly as it is in the environment
+	file      string // the path of the secret file, if the value came from one
 }
 
 // Decode implements envconfig.Decoder.
@@ -112,11 +111,11 @@ func (v *variable) isSecret() bool { return v.tag.Get("secret") != "" }
 
 func (v *variable) isURL() bool { return v.tag.Get("secret") == "url" }
 
-// nameVariables gives each field of a *raw or *rawRelay its name and its tag, and returns the fields.
+// nameVariables sets the name and tag of each field of a *raw or *rawRelay, and returns the fields.
 func nameVariables(table any) []*variable {
 	var variables []*variable
 	for field, value := range reflect.ValueOf(table).Elem().Fields() {
-		v, _ := reflect.TypeAssert[*variable](value.Addr()) // the tables have no other type
+		v, _ := reflect.TypeAssert[*variable](value.Addr()) // every field is a variable
 		v.name = prefix + "_" + strings.ToUpper(field.Name)
 		v.tag = field.Tag
 		variables = append(variables, v)
@@ -124,14 +123,14 @@ func nameVariables(table any) []*variable {
 	return variables
 }
 
-// applyTags makes a table ready to be parsed: its variables get their names and their defaults.
+// applyTags prepares a table for parsing by setting each variable's name and default.
 func applyTags(table any) {
 	for _, v := range nameVariables(table) {
 		v.setDefault(v.tag.Get("defaultValue"))
 	}
 }
 
-// settingsOf returns the variables of a table, without secrets.
+// settingsOf returns the variables of a table with secrets redacted.
 func settingsOf(table any) []Setting {
 	var settings []Setting
 	for _, v := range nameVariables(table) {
@@ -148,31 +147,30 @@ func settingsOf(table any) []Setting {
 }
 
 var (
-	// settingName finds a name also behind what shells and YAML put before it. Only the name is ever shown: the
-	// rest of a line such as "GP_X: value" may be a secret.
+	// settingName extracts a setting's name, skipping any shell or YAML syntax in front of it. Only the name
+	// is ever shown, because the rest of a line such as "GP_X: value" may be a secret.
 	settingName = regexp.MustCompile(`^(?i:export\s+|set\s+|\$env:|-\s+)?["']?(GP_[\w.-]{0,64})`)
 
-	// serviceLink matches the variables that Kubernetes gives each pod for a Service called gp or gp-node1.
+	// serviceLink matches the variables that Kubernetes injects into pods for a Service named gp or gp-node1.
 	serviceLink = regexp.MustCompile(`^GP_([^=]+_)?(SERVICE_HOST=|SERVICE_PORT(_[^=]+)?=|` +
 		`PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?=|PORT=[a-z]+://)`)
 )
 
-// nameFaults finds variables that were meant as settings, but would not be read.
-func nameFaults(environ []string) []string {
+// nameProblems returns a message for each variable that looks like a setting but would not be read.
+func nameProblems(environ []string) []string {
 	known := knownNames()
-	var faults []string
+	var problems []string
 	for _, entry := range environ {
 		written, value, _ := strings.Cut(entry, "=")
 		match := settingName.FindStringSubmatch(input.Trim(written))
 		if match == nil || input.Trim(value) == "" || serviceLink.MatchString(entry) {
 			continue
 		}
-		name := match[1]
-		if err := checkName(name, written, known); err != nil {
-			faults = append(faults, fmt.Sprintf("%s: %v", name, err))
+		if problem := nameProblem(match[1], written, known); problem != "" {
+			problems = append(problems, problem)
 		}
 	}
-	return faults
+	return problems
 }
 
 // knownNames returns the names of all variables that a node or a relay reads.
@@ -186,26 +184,60 @@ func knownNames() (names []string) {
 	return names
 }
 
-// checkName checks a name, and all that was written before the equals sign.
-func checkName(name, written string, known []string) error {
-	removed := []string{"GP_PROPOSERS", "GP_PRICEFRESHNESS", "GP_STAGEDELAY"}
+// nameProblem returns what is wrong with a variable's name, or "" if it is valid. written is the full text
+// before the equals sign.
+func nameProblem(name, written string, known []string) string {
+	obsolete := []string{"GP_PROPOSERS", "GP_PRICEFRESHNESS", "GP_STAGEDELAY"}
 	switch {
-	case slices.Contains(removed, name):
-		return errors.New("not used since version 2: remove it")
+	case slices.Contains(obsolete, name):
+		return name + ": this setting is obsolete: remove it"
 	case !slices.Contains(known, name):
-		return fmt.Errorf("no such setting; the nearest is %s", nearestName(name, known))
+		if suggestion := suggestName(name, known); suggestion != "" {
+			return fmt.Sprintf("Unknown setting %s. Did you mean %s?", name, suggestion)
+		}
+		return fmt.Sprintf("Unknown setting %s. See docs/reference/settings.md.", name)
 	case written == name:
-		return nil
+		return ""
 	case strings.HasPrefix(written, "\ufeff"):
-		return errors.New("its file begins with a byte order mark: save it as UTF-8 without one")
+		return name + ": the env file starts with a byte order mark: save it as UTF-8 without a BOM"
 	case input.Trim(written) == name:
-		return fmt.Errorf("there is a blank beside its name: want %s=VALUE", name)
+		return fmt.Sprintf("%s: whitespace around the name: want %s=VALUE", name, name)
 	default:
-		return fmt.Errorf("there is text beside its name, such as export or a colon: want %s=VALUE", name)
+		return fmt.Sprintf("%s: extra text around the name, such as 'export' or a colon: want %s=VALUE", name, name)
 	}
 }
 
-func nearestName(name string, known []string) string {
-	distance := func(other string) int { return levenshtein.Distance(strings.ToUpper(name), other, nil) }
-	return slices.MinFunc(known, func(a, b string) int { return distance(a) - distance(b) })
+// commonGuesses maps names that people are likely to try to the actual settings. Edit distance would not
+// find these. The keys are in the form that normalizeName returns.
+var commonGuesses = map[string]string{
+	"QUORUM":    "GP_MINIMUMSIGNERCOUNT",
+	"ROSTER":    "GP_SIGNERS",
+	"MEMBERS":   "GP_SIGNERS",
+	"INTERVAL":  "GP_FETCHPRICEINTERVAL",
+	"THRESHOLD": "GP_DEVIATIONTHRESHOLD",
+	"RETENTION": "GP_ARCHIVE",
+	"EXCHANGES": "GP_SOURCES",
+	"PEERS":     "GP_BOOTSTRAPADDR",
+	"DBURL":     "GP_DATABASEURL",
+	"RPCURL":    "GP_RELAYRPC",
+}
+
+// suggestName returns the setting that an unknown name was probably meant to be, or "" if none is close.
+func suggestName(name string, known []string) string {
+	name = normalizeName(name)
+	if setting, ok := commonGuesses[name]; ok {
+		return setting
+	}
+	distance := func(setting string) int { return levenshtein.Distance(name, normalizeName(setting), nil) }
+	nearest := slices.MinFunc(known, func(a, b string) int { return distance(a) - distance(b) })
+	// Swapping two letters costs two edits. Beyond that, a typo rarely changes more than a third of a name.
+	if distance(nearest) > max(2, len(normalizeName(nearest))/3) {
+		return ""
+	}
+	return nearest
+}
+
+// normalizeName removes the prefix and underscores from a name and converts it to upper case.
+func normalizeName(name string) string {
+	return strings.ToUpper(strings.ReplaceAll(strings.TrimPrefix(name, prefix), "_", ""))
 }

@@ -14,17 +14,17 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// maxSigners bounds a list of members.
+// maxSigners is the maximum number of addresses in GP_SIGNERS.
 const maxSigners = 1024
 
-// signers returns either the addresses of a list or a path.
+// signers parses GP_SIGNERS, which is either a list of addresses or the path of a roster file.
 func (p *parser) signers(v *variable) (members []signing.Address, path string) {
 	if !roster.IsList(v.text) {
 		return nil, p.parseUntrimmed(v, input.Path)
 	}
 	members = p.addresses(v)
 	if len(members) > maxSigners {
-		p.refuse(v, fmt.Errorf("it has %d addresses: want at most %d", len(members), maxSigners))
+		p.reject(v, fmt.Errorf("too many addresses (%d): want at most %d", len(members), maxSigners))
 		return nil, ""
 	}
 	return members, ""
@@ -33,15 +33,15 @@ func (p *parser) signers(v *variable) (members []signing.Address, path string) {
 func (p *parser) addresses(v *variable) []signing.Address {
 	parse := func(text string) ([]signing.Address, error) {
 		addresses, err := roster.ParseList(text)
-		if err != nil && v.mayHoldSecret() { // the error quotes a word of it
-			return nil, errors.New("it may hold a key or a password: " + roster.WantAddress)
+		if err != nil && v.mayContainSecret() { // the error would quote part of the secret
+			return nil, errors.New("looks like a key or password: " + roster.WantAddress)
 		}
 		return addresses, err
 	}
 	return distinct(p, v, parseOne(p, v, parse))
 }
 
-// readRoster sets Roster and Signers from the file, if the settings name one.
+// readRoster sets Roster and Signers from the roster file, if one is configured.
 func (p *parser) readRoster(r *raw, c *Config) {
 	now := time.Now()
 	p.chooseRoster(r, c, now)
@@ -49,25 +49,26 @@ func (p *parser) readRoster(r *raw, c *Config) {
 		return
 	}
 	v := &r.Signers
-	wantFile := "want a file that exists, or a comma list of addresses that begin with 0x"
+	wantFile := "file not found: want a roster file, or comma-separated addresses starting with 0x"
 	if c.SignersFile == r.RosterFile.text {
 		v = &r.RosterFile
-		wantFile = "want a file that exists"
+		wantFile = "file not found: want a roster file"
 	}
 	file, err := roster.Open(c.SignersFile, c.MinimumSignerCount, now)
 	switch {
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENAMETOOLONG):
-		p.refuse(v, errors.New(wantFile))
+		p.reject(v, errors.New(wantFile))
 	case err != nil:
-		p.faults = append(p.faults, fmt.Sprintf("%s: %v", v.name, err)) // the error has the path
+		p.problems = append(p.problems, fmt.Sprintf("%s: %v", v.name, err)) // err includes the path
 	default:
 		c.Roster = file.Current()
 		c.Signers = slices.Clone(c.Roster.At(now).Members)
 	}
 }
 
-// chooseRoster decides between GP_SIGNERS and GP_ROSTERFILE, and warns if they conflict. The directory of
-// 'org new' sets both. GP_ROSTERFILE wins, except against an edited list: the edit may remove a stolen key.
+// chooseRoster decides between GP_SIGNERS and GP_ROSTERFILE, and warns if they conflict. The files that 'org
+// new' generates set both. GP_ROSTERFILE wins unless the list in GP_SIGNERS has been edited, because the edit
+// may be there to remove a stolen key.
 func (p *parser) chooseRoster(r *raw, c *Config, now time.Time) {
 	signers, rosterFile := r.Signers.text, r.RosterFile.text
 	switch {
@@ -75,25 +76,27 @@ func (p *parser) chooseRoster(r *raw, c *Config, now time.Time) {
 	case len(c.Signers) > 0 && matchesNoPeriod(c.Signers, rosterFile, now):
 		c.IgnoredRosterFile = rosterFile
 		c.SignersFile = ""
-		p.warnf("GP_SIGNERS lists other members than GP_ROSTERFILE: the list counts. "+
-			"To follow the file, set GP_SIGNERS to its path, %s", rosterFile)
+		p.warnf("GP_ROSTERFILE is ignored because GP_SIGNERS lists different members. "+
+			"To use the file, set GP_SIGNERS=%s", rosterFile)
 	case !roster.IsList(signers) && areDifferentFiles(signers, rosterFile):
-		p.warnf("GP_SIGNERS and GP_ROSTERFILE name different files: %s is in force, and %s is ignored. "+
+		p.warnf("GP_SIGNERS and GP_ROSTERFILE name different files: using %s and ignoring %s. "+
 			"Set both to the same file, or unset one of them", rosterFile, signers)
 	}
 }
 
-// areDifferentFiles reports whether two paths both exist and lead to different files. A missing file is no
-// conflict: after 'org change', GP_SIGNERS has the path for other machines, which the containers don't have.
+// areDifferentFiles reports whether both paths exist and refer to different files. A missing file is not a
+// conflict: after 'org change', GP_SIGNERS contains the path used on other machines, which does not exist in
+// the containers.
 func areDifferentFiles(a, b string) bool {
 	infoA, errA := os.Stat(a)
 	infoB, errB := os.Stat(b)
 	return errA == nil && errB == nil && !os.SameFile(infoA, infoB)
 }
 
-// matchesNoPeriod reports whether a list differs from the members of each period of a valid file.
+// matchesNoPeriod reports whether the roster file is valid and none of its periods has exactly the listed
+// members.
 func matchesNoPeriod(list []signing.Address, path string, now time.Time) bool {
-	const anyQuorum = 1 // the list's quorum may exceed the file's members
+	const anyQuorum = 1 // the list's quorum may exceed the number of members in the file
 	file, err := roster.Open(path, anyQuorum, now)
 	if err != nil {
 		return false

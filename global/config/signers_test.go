@@ -45,12 +45,12 @@ func TestSignersFile(t *testing.T) {
 func TestSignersFileFaults(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, test := range []struct{ path, text, want string }{
-		{"missing.txt", "", `GP_SIGNERS="missing.txt": want a file that exists`},
-		{anvil[2:], "", anvil[2:] + `": want a file that exists, or a comma list`},
-		{".", "", "want a plain file"},
-		{"roster.txt", "", "names nobody"},
-		{"roster.txt", anvil, "no line break"},
-		{"roster.txt", anvil + "\n", "the quorum is 3, but the members are 1"},
+		{"missing.txt", "", `GP_SIGNERS="missing.txt": file not found`},
+		{anvil[2:], "", anvil[2:] + `": file not found: want a roster file, or comma-separated addresses`},
+		{".", "", "not a regular file"},
+		{"roster.txt", "", "has no addresses"},
+		{"roster.txt", anvil, "missing final newline"},
+		{"roster.txt", anvil + "\n", "the quorum is 3, but the roster has 1 member:"},
 		{"roster.txt", anvil + " soon\n", `roster.txt: line 1: "soon"`},
 	} {
 		writeRoster(t, test.text)

@@ -20,8 +20,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// wordOf returns a parser of one of some words, in any letter case.
-func wordOf[T ~string](words ...T) func(string) (T, error) {
+// oneOf returns a parser that accepts any of the given words, ignoring case.
+func oneOf[T ~string](words ...T) func(string) (T, error) {
 	return func(text string) (T, error) {
 		var names []string
 		for _, word := range words {
@@ -35,7 +35,8 @@ func wordOf[T ~string](words ...T) func(string) (T, error) {
 	}
 }
 
-// parseNetwork refuses capitals: the name is signed, and contracts and SQL compare it exactly.
+// parseNetwork rejects upper case instead of converting it, because the name is signed, and contracts and SQL
+// compare it exactly.
 func parseNetwork(text string) (string, error) {
 	if !ValidNetwork(text) {
 		return "", errors.New("want " + NetworkRule)
@@ -43,15 +44,15 @@ func parseNetwork(text string) (string, error) {
 	return text, nil
 }
 
-// A node signs its prices as text of at most 30 KiB, with a line for each pair. maxPrices leaves room for the
-// rest of the message. No price below 1 has more than 20 characters, and none above 1 of up to 17 significant
-// digits, as sources give.
+// A node signs its prices as text of at most 30 KiB, with one line per pair. maxPrices leaves room for the
+// rest of the message. priceLength covers any price below 1, and any larger price with up to 17 significant
+// digits, which is as many as sources return.
 const (
 	maxPrices   = 30<<10 - 256
 	priceLength = 20
 )
 
-// pairs returns the pairs in ascending order.
+// pairs parses GP_PAIRS and returns the pairs sorted.
 func (p *parser) pairs(v *variable) []price.Pair {
 	pairs := distinct(p, v, parseList(p, v, input.Pair))
 	length := 0
@@ -59,34 +60,35 @@ func (p *parser) pairs(v *variable) []price.Pair {
 		length += len(pair) + len(" ") + priceLength + len("\n")
 	}
 	if length > maxPrices {
-		most := len(pairs) * maxPrices / length
-		p.refuse(v, fmt.Errorf("it has %d pairs: want at most about %d", len(pairs), most))
+		maximum := len(pairs) * maxPrices / length
+		p.reject(v, fmt.Errorf("too many pairs (%d): want at most about %d", len(pairs), maximum))
 		return nil
 	}
 	slices.Sort(pairs)
 	return pairs
 }
 
-func countUpTo(most int) func(string) (int, error) {
-	return func(text string) (int, error) { return input.Int(text, 1, most) }
+func countUpTo(maximum int) func(string) (int, error) {
+	return func(text string) (int, error) { return input.Int(text, 1, maximum) }
 }
 
-func durationIn(least, most time.Duration) func(string) (time.Duration, error) {
+func durationIn(minimum, maximum time.Duration) func(string) (time.Duration, error) {
 	return func(text string) (time.Duration, error) {
 		d, err := input.Duration(text)
 		if err != nil {
-			return 0, fmt.Errorf("want a duration from %s to %s, in seconds or with a unit: s, m, h, d", least, most)
+			return 0, fmt.Errorf("want a duration from %s to %s, in seconds or with a unit (s, m, h or d)", minimum, maximum)
 		}
-		if d < least || d > most {
-			return 0, fmt.Errorf("want a duration from %s to %s", least, most)
+		if d < minimum || d > maximum {
+			return 0, fmt.Errorf("want a duration from %s to %s", minimum, maximum)
 		}
 		return d, nil
 	}
 }
 
-// secondsUpTo wants whole seconds, because rounds and flush windows are named by unix seconds.
-func secondsUpTo(most time.Duration) func(string) (time.Duration, error) {
-	parse := durationIn(time.Second, most)
+// secondsUpTo requires whole seconds, because rounds and flush windows are identified by Unix time in
+// seconds.
+func secondsUpTo(maximum time.Duration) func(string) (time.Duration, error) {
+	parse := durationIn(time.Second, maximum)
 	return func(text string) (time.Duration, error) {
 		d, err := parse(text)
 		if d%time.Second != 0 {
@@ -102,18 +104,18 @@ func parsePPM(text string) (uint64, error) {
 		return 0, err
 	}
 	if ppm < 1 || ppm > 1_000_000 {
-		return 0, errors.New("want from 0.0001% to 100%")
+		return 0, errors.New("want a percentage from 0.0001% to 100%")
 	}
 	return uint64(ppm), nil
 }
 
-// maxAmount bounds an amount of coins or of gwei.
+// maxAmount is the largest amount accepted, in native tokens or in gwei.
 const maxAmount = 1_000_000
 
-// parseCoins reads an amount of the chain's coin, and returns wei.
-func parseCoins(text string) (*big.Int, error) {
-	const want = "want a number above 0 and up to %d without a unit, such as 0.05"
-	amount, err := input.Price(text) // it has 18 decimals, as coins have
+// parseTokenAmount parses an amount of the chain's native token and returns it in wei.
+func parseTokenAmount(text string) (*big.Int, error) {
+	const want = "want a positive number up to %d without a unit, such as 0.05"
+	amount, err := input.Price(text) // a price has 18 decimals, like the native token
 	if errors.Is(err, input.ErrAmbiguous) {
 		return nil, err
 	}
@@ -122,24 +124,25 @@ func parseCoins(text string) (*big.Int, error) {
 	}
 	word := amount.Word()
 	wei := new(big.Int).SetBytes(word[:])
-	most := new(big.Int).Mul(big.NewInt(maxAmount), big.NewInt(1e18))
-	if wei.Cmp(most) > 0 {
+	maximum := new(big.Int).Mul(big.NewInt(maxAmount), big.NewInt(1e18))
+	if wei.Cmp(maximum) > 0 {
 		return nil, fmt.Errorf(want, maxAmount)
 	}
 	return wei, nil
 }
 
-// parseGwei reads an amount of gwei, and returns wei.
+// parseGwei parses an amount in gwei and returns it in wei.
 func parseGwei(text string) (uint64, error) {
-	const gweiPerCoin = 1e9
-	wei, err := parseCoins(text)
+	const gweiPerToken = 1e9
+	wei, err := parseTokenAmount(text)
 	if err != nil {
 		return 0, err
 	}
-	return wei.Div(wei, big.NewInt(gweiPerCoin)).Uint64(), nil
+	return wei.Div(wei, big.NewInt(gweiPerToken)).Uint64(), nil
 }
 
-// parseDataDir wants an absolute path. Otherwise a start in another folder would make a new key.
+// parseDataDir requires an absolute path. Otherwise, starting the node from another directory would generate
+// a new key.
 func parseDataDir(text string) (string, error) {
 	path, err := input.Path(text)
 	if err == nil && !filepath.IsAbs(path) {
@@ -170,10 +173,10 @@ func parsePostgresURL(text string) (string, error) {
 	return input.StoreURL(text)
 }
 
-const wantDatabase = "want a URL with the name of the database: postgres://USER:PASSWORD@HOST/DATABASE"
+const wantDatabase = "want a URL that includes the database name: postgres://USER:PASSWORD@HOST/DATABASE"
 
-// namesDatabase reports whether a URL is one of Postgres with a database. The default database is named like
-// the user, so nodes with different users would not share it.
+// namesDatabase reports whether storeURL is a Postgres URL with a database name. Postgres defaults to the
+// database named after the user, so nodes with different users would end up in different databases.
 func namesDatabase(storeURL string) bool {
 	u, err := input.SplitURL(storeURL)
 	return err == nil && strings.HasPrefix(u.Scheme, "postgres") && len(u.Path) > len("/")
@@ -181,7 +184,7 @@ func namesDatabase(storeURL string) bool {
 
 func parsePrivateKey(text string) (signing.Key, error) {
 	if _, err := input.Key(text); err != nil {
-		return signing.Key{}, fmt.Errorf("%w; 'gossip-price keygen' makes one", err)
+		return signing.Key{}, fmt.Errorf("%w (generate one with 'gossip-price keygen')", err)
 	}
 	return signing.ParseKey(text)
 }
@@ -189,12 +192,12 @@ func parsePrivateKey(text string) (signing.Key, error) {
 func parsePeerID(text string) (peer.ID, error) {
 	id, err := peer.Decode(text)
 	if err != nil {
-		return "", errors.New("want a peer ID, as 'gossip-price keygen' prints it")
+		return "", errors.New("want a peer ID as printed by 'gossip-price keygen'")
 	}
 	return id, nil
 }
 
-// bootstrapPeers joins the addresses of each peer. A peer stays in the list even if none of its addresses is
+// bootstrapPeers groups the addresses by peer. A peer stays in the list even if none of its addresses is
 // usable, because it is still allowed to connect to this node.
 func (p *parser) bootstrapPeers(v *variable) []peer.AddrInfo {
 	addrs := parseList(p, v, parseBootstrapAddr)
@@ -206,7 +209,7 @@ func (p *parser) bootstrapPeers(v *variable) []peer.AddrInfo {
 }
 
 func parseBootstrapAddr(text string) (multiaddr.Multiaddr, error) {
-	const withID = "/p2p/ID, with the peer ID that 'gossip-price keygen' prints"
+	const withID = "/p2p/ID, where ID is the peer ID from 'gossip-price keygen'"
 	addr, err := parseMultiaddr(text)
 	if err != nil {
 		return nil, fmt.Errorf("%w%s", err, withID)
@@ -218,13 +221,13 @@ func parseBootstrapAddr(text string) (multiaddr.Multiaddr, error) {
 	case !hasPort(addr):
 		return nil, fmt.Errorf("%w%s", errNoPort, withID)
 	default:
-		return nil, fmt.Errorf("it has no peer ID: want %s%s", addr, withID)
+		return nil, fmt.Errorf("missing peer ID: want %s%s", addr, withID)
 	}
 }
 
-var errNoPort = errors.New("it has no port: want a multiaddr such as " + exampleMultiaddr)
+var errNoPort = errors.New("missing port: want a multiaddr such as " + exampleMultiaddr)
 
-// skipPortless drops the addresses without a port, with a warning. Nobody can dial them, but a node works
+// skipPortless drops addresses that have no port, with a warning. They can't be dialed, but the node works
 // without them.
 func (p *parser) skipPortless(v *variable, addrs []multiaddr.Multiaddr) []multiaddr.Multiaddr {
 	var usable []multiaddr.Multiaddr
@@ -239,7 +242,7 @@ func (p *parser) skipPortless(v *variable, addrs []multiaddr.Multiaddr) []multia
 	return usable
 }
 
-// parseListenAddr requires a port: a node does not start unless it can listen on all of its addresses.
+// parseListenAddr requires a port, because a node fails to start if it can't listen on one of its addresses.
 func parseListenAddr(text string) (multiaddr.Multiaddr, error) {
 	addr, err := parseMultiaddr(text)
 	if err == nil && !hasPort(addr) {
@@ -248,7 +251,7 @@ func parseListenAddr(text string) (multiaddr.Multiaddr, error) {
 	return addr, err
 }
 
-// parseMultiaddr reads an address. Its error ends in an example.
+// parseMultiaddr parses a multiaddr. Its error ends with an example, which parseBootstrapAddr extends.
 func parseMultiaddr(text string) (multiaddr.Multiaddr, error) {
 	addr, err := multiaddr.NewMultiaddr(text)
 	if err != nil {
@@ -257,7 +260,7 @@ func parseMultiaddr(text string) (multiaddr.Multiaddr, error) {
 	return addr, nil
 }
 
-// hasPort is also true for a /dnsaddr, whose port is in its DNS record.
+// hasPort reports whether addr includes a port. A /dnsaddr qualifies because its DNS record supplies one.
 func hasPort(addr multiaddr.Multiaddr) bool {
 	return hasProtocol(addr, multiaddr.P_TCP, multiaddr.P_UDP, multiaddr.P_DNSADDR)
 }
@@ -269,7 +272,7 @@ func hasProtocol(addr multiaddr.Multiaddr, codes ...int) bool {
 
 const exampleMultiaddr = "/ip4/10.0.0.7/tcp/8000"
 
-// suggestMultiaddr returns HOST:PORT as a multiaddr, and an example for any other text.
+// suggestMultiaddr converts HOST:PORT to a multiaddr. For any other text it returns a generic example.
 func suggestMultiaddr(text string) string {
 	host, port, _ := net.SplitHostPort(text) // both are empty after an error
 	for _, protocol := range []string{"ip4", "ip6", "dns"} {
@@ -283,18 +286,18 @@ func suggestMultiaddr(text string) string {
 
 var numericPort = regexp.MustCompile(`^\S*:\d+$`)
 
-// parseAPIAddr rejects a named or empty port, because commands such as status make a URL of the address.
+// parseAPIAddr rejects a named or empty port, because commands such as status build a URL from the address.
 func parseAPIAddr(text string) (string, error) {
 	addr, err := input.HostPort(text)
 	if err == nil && !numericPort.MatchString(addr) {
-		return "", errors.New("want HOST:PORT with a number as port, such as 127.0.0.1:9000")
+		return "", errors.New("want HOST:PORT with a numeric port, such as 127.0.0.1:9000")
 	}
 	return addr, err
 }
 
-// parseOrigin returns an origin as browsers send it, or *.
+// parseOrigin accepts * or an origin, which it normalizes to the form that browsers send.
 func parseOrigin(text string) (string, error) {
-	const want = "want an origin such as https://example.com, without a path, or * alone"
+	const want = "want an origin such as https://example.com, without a path, or just *"
 	if text == "*" {
 		return text, nil
 	}
@@ -307,11 +310,12 @@ func parseOrigin(text string) (string, error) {
 	return strings.TrimSuffix(origin, defaultPorts[scheme]), nil
 }
 
-// parsePriceURL reads a URL to which the path of a request can be added.
+// parsePriceURL parses a base URL. It must have no query or fragment, because request paths are appended to
+// it.
 func parsePriceURL(text string) (string, error) {
 	priceURL, err := input.HTTPURL(text)
 	if strings.ContainsAny(priceURL, "?#") {
-		return "", errors.New("want an http or https URL without a query or a #")
+		return "", errors.New("want an http or https URL without a query or fragment")
 	}
 	return priceURL, err
 }
