@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// RFC3339 formats a time in UTC, to the second: 2026-12-24T12:00:00Z. Rosters, flags and URLs accept this form.
+// RFC3339 formats t in UTC to the second, such as 2026-12-24T12:00:00Z. Rosters, flags and URLs accept this
+// format.
 func RFC3339(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // Plural formats a count with a noun whose plural ends in s: "1 node", "3 nodes".

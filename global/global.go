@@ -1,5 +1,5 @@
-// Package global holds what all other packages share: the names of the protocol, the errors that cross package borders,
-// Text, Notify and Wait. It imports no other package of this module and holds no state.
+// Package global contains what all other packages share: protocol names, sentinel errors, and small helpers
+// for text, formatting and waiting. It has no state and imports no other package of this module.
 package global
 
 import (
@@ -8,40 +8,41 @@ import (
 	"time"
 )
 
-// Name and Version open the signing domain and the names of topics and protocols. Stored proofs commit to them, so they
-// are fixed.
+// Name and Version are part of the signing domain and of topic and protocol names. They must not change,
+// because stored proofs commit to them.
 const (
-	// Name is the name of the EIP-712 domain and the default name of a network.
+	// Name is the name of the EIP-712 domain and the default network name.
 	Name = "gossip-price"
-	// Version is the version of the protocol.
+	// Version is the protocol version.
 	Version = "2"
 )
 
-// The errors that cross package borders. They are wrapped with the action and the value at fault; match them with
-// errors.Is.
+// Sentinel errors shared between packages. They are wrapped with the action and the offending value, so match
+// them with errors.Is.
 var (
-	// ErrMalformed is returned by every decoder and parser for input that breaks its format.
+	// ErrMalformed is returned by decoders and parsers for input that is not in the expected format.
 	ErrMalformed = errors.New("malformed")
-	// ErrSignature is returned when a signature has a wrong form or does not belong to its signer.
+	// ErrSignature is returned when a signature is malformed or was not produced by the claimed signer.
 	ErrSignature = errors.New("bad signature")
-	// ErrQuorum is returned when fewer distinct signers than the quorum signed a price.
+	// ErrQuorum is returned when a price has fewer distinct signers than the quorum.
 	ErrQuorum = errors.New("quorum not reached")
-	// ErrSchema is returned by a store whose tables are missing or of an unknown version.
+	// ErrSchema is returned when the tables of a database or journal are missing or have an unknown version.
 	ErrSchema = errors.New("unusable schema")
-	// ErrInUse is returned when another process holds the node's data folder.
+	// ErrInUse is returned when another process has locked the node's data directory.
 	ErrInUse = errors.New("in use by another process")
-	// ErrUsage is returned when a command, or what stands behind it, was asked wrongly.
-	ErrUsage = errors.New("wrong usage")
+	// ErrUsage is returned when a command, or a function that implements one, is given invalid arguments.
+	ErrUsage = errors.New("usage error")
 )
 
 // DHTPrefix returns the protocol prefix that separates a network's DHT from all others.
 func DHTPrefix(network string) string { return "/" + Name + "/" + Version + "/" + network }
 
-// Topic returns the name of one of a network's topics: observations, reports, attestations or heartbeats. The protocol
-// by which nodes ask each other for missed certificates is named like a topic: sync.
+// Topic returns the name of one of a network's topics. kind is observations, reports, attestations or
+// heartbeats. The stream protocol for fetching missed certificates is named the same way, with kind sync.
 func Topic(network, kind string) string { return DHTPrefix(network) + "/" + kind }
 
-// Notify leaves a signal in a channel of capacity 1, unless there is one.
+// Notify signals c, a channel of capacity 1, without blocking. It does nothing if a signal is already
+// pending.
 func Notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -49,7 +50,7 @@ func Notify(c chan struct{}) {
 	}
 }
 
-// Wait waits for d, or until ctx ends. It reports whether ctx is still alive.
+// Wait sleeps for d and returns true, or returns false as soon as ctx is done.
 func Wait(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
@@ -59,8 +60,8 @@ func Wait(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// UntilTick returns the time until the clock shows the next multiple of period: more than zero, and at most
-// period. Loops that wait for it wake the process together, and a wake-up costs more than their work.
+// UntilTick returns the time until the wall clock reaches the next multiple of period. The result is in (0,
+// period]. Periodic loops use it to wake up together, because waking the process costs more than their work.
 func UntilTick(period time.Duration) time.Duration {
 	now := time.Now()
 	return now.Truncate(period).Add(period).Sub(now)

@@ -13,19 +13,19 @@ import (
 )
 
 const (
-	maxHead       = 512 // bytes of the first line that decide what a file is
+	maxHead       = 512 // bytes of the first line used to detect the file type
 	gzipMagic     = "\x1f\x8b"
 	byteOrderMark = "\ufeff"
 )
 
-// Text returns a reader of a text as people save it. It unpacks gzip, converts UTF-16 to UTF-8, drops a byte
-// order mark, and turns CRLF, CRCRLF and CR into LF. The error for a binary file wraps ErrMalformed, names
-// the format, and says what to do.
+// Text returns a reader that normalizes a text file. It decompresses gzip, converts UTF-16 to UTF-8, drops a
+// byte order mark, and converts CRLF, CRCRLF and CR to LF. For a binary file, the error wraps ErrMalformed,
+// names the format and explains how to convert it.
 //
-// Text waits for the first line at most, so it works on a pipe. The caller bounds what it reads: a small gzip
-// file can hold a huge text.
+// Text blocks only until the first line is available, so it works on a pipe. The caller must limit how much
+// it reads, because a small gzip file can expand to a huge size.
 func Text(r io.Reader) (*bufio.Reader, error) {
-	text, err := unpack(bufio.NewReader(r))
+	text, err := decompress(bufio.NewReader(r))
 	if err != nil {
 		return nil, err
 	}
@@ -40,42 +40,42 @@ func Text(r io.Reader) (*bufio.Reader, error) {
 	case bytes.HasPrefix(head, []byte(byteOrderMark)):
 		_, _ = text.Discard(len(byteOrderMark)) // buffered
 	default:
-		if err := refuseBinary(head); err != nil {
+		if err := rejectBinary(head); err != nil {
 			return nil, err
 		}
 	}
 	return bufio.NewReader(&lineEndReader{text: text}), nil
 }
 
-// ReadText returns all that Text reads, if that is at most so many bytes. The error for a longer text does
+// ReadText reads all of r through Text. It fails if the text is longer than limit bytes, and that error does
 // not wrap ErrMalformed.
-func ReadText(r io.Reader, most int) (string, error) {
+func ReadText(r io.Reader, limit int) (string, error) {
 	decoded, err := Text(r)
 	if err != nil {
 		return "", err
 	}
-	text, err := io.ReadAll(io.LimitReader(decoded, int64(most)+1))
-	if len(text) > most {
-		return "", fmt.Errorf("want a text of at most %d KiB", most>>10)
+	text, err := io.ReadAll(io.LimitReader(decoded, int64(limit)+1))
+	if len(text) > limit {
+		return "", fmt.Errorf("file too large: want at most %d KiB of text", limit>>10)
 	}
 	return string(text), err
 }
 
 // peekLine returns the start of the first line without consuming it.
-func peekLine(text *bufio.Reader, most int) ([]byte, error) {
+func peekLine(text *bufio.Reader, limit int) ([]byte, error) {
 	for size := 1; ; size++ {
 		head, err := text.Peek(size)
 		if errors.Is(err, io.EOF) {
 			return head, nil
 		}
-		if err != nil || size == most || head[size-1] == '\n' || head[size-1] == '\r' {
+		if err != nil || size == limit || head[size-1] == '\n' || head[size-1] == '\r' {
 			return head, err
 		}
 	}
 }
 
-// unpack returns the content of a gzip file, and any other file as it is.
-func unpack(file *bufio.Reader) (*bufio.Reader, error) {
+// decompress returns a reader of the decompressed content if file is gzip, and file itself otherwise.
+func decompress(file *bufio.Reader) (*bufio.Reader, error) {
 	head, err := peekLine(file, len(gzipMagic))
 	if err != nil || string(head) != gzipMagic {
 		return file, err
@@ -87,7 +87,7 @@ func unpack(file *bufio.Reader) (*bufio.Reader, error) {
 	return bufio.NewReader(gzipReader{content}), nil
 }
 
-// gzipReader explains the errors of a gzip.Reader.
+// gzipReader adds context to the errors of a gzip.Reader.
 type gzipReader struct{ content *gzip.Reader }
 
 func (r gzipReader) Read(p []byte) (int, error) {
@@ -99,10 +99,10 @@ func (r gzipReader) Read(p []byte) (int, error) {
 }
 
 func gzipError(cause error) error {
-	return fmt.Errorf("%w: the gzip file is cut off or damaged: %w", ErrMalformed, cause)
+	return fmt.Errorf("%w: truncated or corrupt gzip file: %w", ErrMalformed, cause)
 }
 
-// utf16Order recognises UTF-16 by its byte order mark, or by the zero bytes of two Latin characters.
+// utf16Order detects UTF-16 from its byte order mark, or from the zero bytes in two leading Latin characters.
 func utf16Order(head []byte) (order unicode.Endianness, isUTF16 bool) {
 	switch {
 	case bytes.HasPrefix(head, []byte(utf32Mark)):
@@ -120,8 +120,8 @@ func utf16Order(head []byte) (order unicode.Endianness, isUTF16 bool) {
 	}
 }
 
-// lineEndReader turns CR, CRLF and CRCRLF into LF. Windows programs write CRCRLF when they convert twice.
-// A line ends at its CR, so the reader of a pipe does not wait for the next byte.
+// lineEndReader converts CR, CRLF and CRCRLF to LF. Windows programs produce CRCRLF when they convert line
+// endings twice. A line is complete at its CR, so that reading from a pipe does not block on the next byte.
 type lineEndReader struct {
 	text    *bufio.Reader
 	afterCR bool
@@ -163,14 +163,14 @@ func (r *lineEndReader) skipRestOfLineEnd() error {
 	return err
 }
 
-// utf32Mark begins like the byte order mark of UTF-16.
+// utf32Mark is the UTF-32LE byte order mark, which starts with the UTF-16LE one.
 const utf32Mark = "\xff\xfe\x00\x00"
 
-// binaryFormat is a kind of file that people may pass in place of a text.
+// binaryFormat is a file type that users may pass by mistake instead of a text file.
 type binaryFormat struct {
 	offset int
 	magic  string
-	advice string // follows "it is"
+	advice string // completes the sentence "file is ..."
 }
 
 var binaryFormats = []binaryFormat{
@@ -178,15 +178,15 @@ var binaryFormats = []binaryFormat{
 	{0, "\xd0\xcf\x11\xe0", "an Excel file (xls): save the sheet as CSV"},
 	{0, "PAR1\x15", "a Parquet file: export it as CSV"},
 	{0, "ARROW1\x00", "an Arrow file: export it as CSV"},
-	{0, "SQLite format 3\x00", "an SQLite database: export its rows with sqlite3 -csv -header"},
+	{0, "SQLite format 3\x00", "a SQLite database: export its rows with sqlite3 -csv -header"},
 	{8, "DUCK@\x00", "a DuckDB database: export its rows with duckdb -csv"},
-	{0, "PGDMP\x01", "a dump of Postgres: restore it, and export its rows with psql --csv"},
-	{0, "\x28\xb5\x2f\xfd", "packed with zstd: unpack it with zstd -d"},
-	{0, "\xfd7zXZ\x00", "packed with xz: unpack it with xz -d"},
-	{4, "1AY&SY", "packed with bzip2: unpack it with bzip2 -d"},
-	{0, gzipMagic, "packed with gzip twice: unpack it with gzip -d"},
-	{0, "7z\xbc\xaf", "a 7z archive: unpack it with 7z x"},
-	{256, "\x00ustar", "a tar archive: unpack it with tar -xf"},
+	{0, "PGDMP\x01", "a Postgres dump: restore it and export its rows with psql --csv"},
+	{0, "\x28\xb5\x2f\xfd", "compressed with zstd: decompress it with zstd -d"},
+	{0, "\xfd7zXZ\x00", "compressed with xz: decompress it with xz -d"},
+	{4, "1AY&SY", "compressed with bzip2: decompress it with bzip2 -d"},
+	{0, gzipMagic, "compressed with gzip twice: decompress it with gzip -d"},
+	{0, "7z\xbc\xaf", "a 7z archive: extract it with 7z x"},
+	{256, "\x00ustar", "a tar archive: extract it with tar -xf"},
 	{0, "%PDF-", "a PDF document: want plain text"},
 	{0, `{\rtf`, "an RTF document: save it as plain text"},
 	{0, "\x89PNG", "a PNG image: want plain text"},
@@ -194,15 +194,15 @@ var binaryFormats = []binaryFormat{
 	{0, "\x00\x00\xfe\xff", "UTF-32: save it as UTF-8"},
 }
 
-// refuseBinary returns an error unless a file begins like a text.
-func refuseBinary(head []byte) error {
+// rejectBinary returns an error if head does not look like the start of a text file.
+func rejectBinary(head []byte) error {
 	for _, format := range binaryFormats {
 		if len(head) > format.offset && bytes.HasPrefix(head[format.offset:], []byte(format.magic)) {
-			return fmt.Errorf("%w: it is %s", ErrMalformed, format.advice)
+			return fmt.Errorf("%w: file is %s", ErrMalformed, format.advice)
 		}
 	}
 	if slices.ContainsFunc(head, func(c byte) bool { return c < '\a' }) {
-		return fmt.Errorf("%w: it is a binary file: want plain text in UTF-8 or UTF-16", ErrMalformed)
+		return fmt.Errorf("%w: file is binary: want plain text in UTF-8 or UTF-16", ErrMalformed)
 	}
 	return nil
 }

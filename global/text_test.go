@@ -95,8 +95,8 @@ func TestTextRefuses(t *testing.T) {
 		"\x00\x00\x00\x00":           "binary",
 		gzipped(tar):                 "tar -xf",
 		gzipped(gzipped("a")):        "twice",
-		gzipped("a\nb\n")[:5]:        "cut off",
-		gzipped("a\nb\nc\nd\n")[:20]: "cut off",
+		gzipped("a\nb\n")[:5]:        "truncated",
+		gzipped("a\nb\nc\nd\n")[:20]: "truncated",
 	} {
 		_, err := readText(strings.NewReader(file))
 		if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), want) {

@@ -14,25 +14,25 @@ import (
 )
 
 const (
-	// pollPeriod is how often Watch reads the file, and how long it waits for the disk.
+	// pollPeriod is how often Watch reads the file, and how long a read may take before it is reported.
 	pollPeriod = 5 * time.Second
-	// maxFileBytes bounds the file.
+	// maxFileBytes is the maximum size of a roster file.
 	maxFileBytes = 1 << 20
 )
 
-// File is the roster in a file that may be replaced while a program runs. It is safe for concurrent use.
+// File is a roster file that is reloaded when it changes. It is safe for concurrent use.
 type File struct {
 	path   string
 	quorum int
 
 	current atomic.Pointer[Roster]
-	fault   atomic.Pointer[error] // why the file's content is not in force; nil: it is
+	err     atomic.Pointer[error] // why the file's latest content was rejected, or nil
 
-	inForce string // the text of current; after Open only Watch uses it
+	currentText string // the text of current; after Open, only Watch uses it
 }
 
-// Open reads a file that nodes can run by: it ends with a line break, and passes Check. quorum holds for all
-// rounds unless a line names one. Nothing needs to be closed.
+// Open reads a roster file and checks that nodes can use it: it must end with a newline and pass Check.
+// quorum applies to all rounds unless the roster sets its own. A File does not need to be closed.
 func Open(path string, quorum int, now time.Time) (*File, error) {
 	f := &File{path: path, quorum: quorum}
 	if err := f.adopt(readFile(path), now); err != nil {
@@ -41,44 +41,45 @@ func Open(path string, quorum int, now time.Time) (*File, error) {
 	return f, nil
 }
 
-// Current returns the last valid roster of the file.
+// Current returns the most recent valid roster.
 func (f *File) Current() *Roster { return f.current.Load() }
 
-// Err returns why the file's present content is not in force, or nil.
+// Err returns the reason why the file's latest content could not be loaded, or nil.
 func (f *File) Err() error {
-	if fault := f.fault.Load(); fault != nil {
-		return *fault
+	if err := f.err.Load(); err != nil {
+		return *err
 	}
 	return nil
 }
 
-// Watch reads the file every 5 s until ctx ends. It adopts a content that is valid and was the same twice,
-// and then calls changed. now is the wall clock. Call Watch once.
+// Watch polls the file every 5 s until ctx is done. When new content is valid and identical in two
+// consecutive reads, Watch makes it current and calls changed. now returns the wall clock time. Call Watch
+// only once.
 func (f *File) Watch(ctx context.Context, now func() time.Time, log *slog.Logger, changed func()) {
-	last := reading{text: f.inForce}
+	last := readResult{text: f.currentText}
 	for global.Wait(ctx, pollPeriod) {
 		before := last
 		last = f.readInterruptibly(ctx, log)
-		if !last.equal(before) { // the file may be half written
+		if !last.equal(before) { // the file may be partially written
 			continue
 		}
-		if last.err == nil && last.text == f.inForce {
-			f.recordFault(nil, log)
+		if last.err == nil && last.text == f.currentText {
+			f.recordError(nil, log)
 			continue
 		}
 		err := f.adopt(last, now())
-		f.recordFault(err, log)
+		f.recordError(err, log)
 		if err == nil {
-			log.Info("new roster in force", "file", f.path)
+			log.Info("roster reloaded", "file", f.path)
 			changed()
 		}
 	}
 }
 
-// readInterruptibly reads the file. A disk that hangs is reported, and does not keep the program from
-// stopping.
-func (f *File) readInterruptibly(ctx context.Context, log *slog.Logger) reading {
-	done := make(chan reading, 1)
+// readInterruptibly reads the file in a goroutine, so that a hung disk is reported and does not block
+// shutdown.
+func (f *File) readInterruptibly(ctx context.Context, log *slog.Logger) readResult {
+	done := make(chan readResult, 1)
 	go func() { done <- readFile(f.path) }()
 	tooLong := time.After(pollPeriod)
 	for {
@@ -86,35 +87,35 @@ func (f *File) readInterruptibly(ctx context.Context, log *slog.Logger) reading 
 		case result := <-done:
 			return result
 		case <-tooLong:
-			f.recordFault(fmt.Errorf("read roster %s: the disk does not answer", f.path), log)
+			f.recordError(fmt.Errorf("read roster %s: the disk is not responding", f.path), log)
 		case <-ctx.Done():
-			return reading{err: ctx.Err()}
+			return readResult{err: ctx.Err()}
 		}
 	}
 }
 
-// adopt puts a reading in force, unless something is wrong with it.
-func (f *File) adopt(r reading, now time.Time) error {
+// adopt makes the result of a read the current roster, if it is valid.
+func (f *File) adopt(r readResult, now time.Time) error {
 	if r.err != nil {
 		return fmt.Errorf("read roster: %w", r.err)
 	}
-	parsed, err := parseWhole(r.text, f.quorum, now)
+	parsed, err := parseFile(r.text, f.quorum, now)
 	if err != nil {
 		return fmt.Errorf("read roster %s: %w", f.path, err)
 	}
-	f.inForce = r.text
+	f.currentText = r.text
 	f.current.Store(parsed)
 	return nil
 }
 
-func parseWhole(text string, quorum int, now time.Time) (*Roster, error) {
+func parseFile(text string, quorum int, now time.Time) (*Roster, error) {
 	parsed, err := Parse(strings.NewReader(text), quorum)
 	if err != nil {
 		return nil, err
 	}
-	// A line that is cut off before its until= would be valid, and count for ever.
+	// A line truncated just before its until= would still parse, and the member would never expire.
 	if !strings.HasSuffix(text, "\n") {
-		return nil, errors.New("its last line has no line break, so it may be cut off: copy it again, or add one")
+		return nil, errors.New("missing final newline, so the file may be truncated: copy it again or add a newline")
 	}
 	if err := parsed.Check(now); err != nil {
 		return nil, err
@@ -122,40 +123,45 @@ func parseWhole(text string, quorum int, now time.Time) (*Roster, error) {
 	return parsed, nil
 }
 
-// recordFault remembers what is wrong with the file, and logs each new fault once.
-func (f *File) recordFault(err error, log *slog.Logger) {
+// recordError stores the file's current error, or nil, and logs each new error once.
+func (f *File) recordError(err error, log *slog.Logger) {
 	if err != nil && !sameError(err, f.Err()) {
-		log.Warn("the last valid roster stays in force", "err", err)
+		log.Warn("roster reload failed, keeping the last valid roster", "err", err)
 	}
-	f.fault.Store(&err)
+	f.err.Store(&err)
 }
 
-// reading is the text of a file, or why there is none.
-type reading struct {
+// readResult is the content of a file, or the error from reading it.
+type readResult struct {
 	text string
 	err  error
 }
 
-func (r reading) equal(other reading) bool {
+func (r readResult) equal(other readResult) bool {
 	return r.text == other.text && sameError(r.err, other.err)
 }
 
 func sameError(a, b error) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 
-// readFile opens the file by its path each time, because editors and Kubernetes replace it by another one.
-func readFile(path string) reading {
+// readFile reopens the file by path every time, because editors and Kubernetes replace it instead of
+// modifying it.
+func readFile(path string) readResult {
 	info, err := os.Stat(path)
 	if err != nil {
-		return reading{err: err}
+		return readResult{err: err}
 	}
-	if !info.Mode().IsRegular() || info.Size() > maxFileBytes { // a pipe could be read only once
-		return reading{err: fmt.Errorf("%s: want a plain file of at most 1 MiB", path)}
+	if !info.Mode().IsRegular() { // a pipe could be read only once
+		return readResult{err: fmt.Errorf("%s is not a regular file", path)}
+	}
+	if info.Size() > maxFileBytes {
+		return readResult{err: fmt.Errorf("%s is larger than 1 MiB", path)}
 	}
 	text, err := readText(path)
-	return reading{text: text, err: err}
+	return readResult{text: text, err: err}
 }
 
-// readText returns a file in UTF-8 with LF, so that the checks of its size and its end always hold.
+// readText returns a file's content as UTF-8 with LF line endings, so that the size and final newline checks
+// work for every encoding.
 func readText(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -150,13 +150,13 @@ func TestWatchSymlinkSwap(t *testing.T) {
 func TestBrokenFile(t *testing.T) {
 	t.Parallel()
 	for fault, create := range map[string]func(path string) error{
-		"no such file":      func(string) error { return nil },
-		"a plain file":      func(path string) error { return os.Mkdir(path, 0o700) },
-		"1 MiB":             func(path string) error { return write(path, oldText+strings.Repeat("\n", 1<<20)) },
-		"a text of at most": func(path string) error { return write(path, packed(strings.Repeat("\n", 2<<20))) },
-		"names nobody":      func(path string) error { return write(path, "") },
-		"no line break":     func(path string) error { return write(path, "<1>") },
-		"the quorum is 3":   func(path string) error { return write(path, oldText+"quorum=3\n") },
+		"no such file":             func(string) error { return nil },
+		"not a regular file":       func(path string) error { return os.Mkdir(path, 0o700) },
+		"larger than 1 MiB":        func(path string) error { return write(path, oldText+strings.Repeat("\n", 1<<20)) },
+		"at most 1024 KiB of text": func(path string) error { return write(path, packed(strings.Repeat("\n", 2<<20))) },
+		"has no addresses":         func(path string) error { return write(path, "") },
+		"missing final newline":    func(path string) error { return write(path, "<1>") },
+		"the quorum is 3":          func(path string) error { return write(path, oldText+"quorum=3\n") },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			path := newFile(t, oldText)

@@ -11,21 +11,21 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// MaxQuorum is the most signatures that a certificate has.
+// MaxQuorum is the largest quorum, and so the maximum number of signatures in a certificate.
 const MaxQuorum = 31
 
-// line is what one line of a roster says: addresses, a quorum, or nothing.
+// line is one parsed line of a roster. It contains addresses, a quorum, or neither.
 type line struct {
 	number  int
-	text    string // as it is written
+	text    string // the line verbatim
 	entries []entry
-	quorum  int // 0: none
+	quorum  int // 0 if the line sets no quorum
 	from    time.Time
 	until   time.Time
 	comment string
 }
 
-// parseContent reads the part of a line before its #.
+// parseContent parses the part of a line before the #.
 func (l *line) parseContent(content string) error {
 	rest, options := cutOptions(content)
 	for _, o := range options {
@@ -42,10 +42,11 @@ func (l *line) parseContent(content string) error {
 	}
 	l.entries = entries
 	if len(options) > 0 && len(entries) != 1 {
-		return fmt.Errorf("%s: a date needs a line with exactly one address", options[0].quoted())
+		return fmt.Errorf("%s: a line with a date must have exactly one address", options[0].quoted())
 	}
 	if len(entries) == 0 || (len(entries) == 1 && entries[0].name == "") {
-		// An old roster may have a date in this comment, and verify must read it. Check refuses it for nodes.
+		// A date in this comment is allowed here so that verify can read archived rosters. Check rejects it
+		// for nodes.
 		return nil
 	}
 	return checkComment(l.comment)
@@ -59,7 +60,7 @@ func (l *line) setOption(o option) (err error) {
 		l.until, err = o.date()
 	case "quorum":
 		if l.quorum > 0 {
-			return fmt.Errorf("%s: give each quorum its own line", o.quoted())
+			return fmt.Errorf("%s: put each quorum on its own line", o.quoted())
 		}
 		l.quorum, err = input.Int(o.value, 1, MaxQuorum)
 	default:
@@ -73,19 +74,20 @@ func (l *line) setOption(o option) (err error) {
 
 func (l *line) checkQuorum(rest string) error {
 	if word := firstWord(rest); word != "" {
-		return fmt.Errorf("%s: a quorum needs its own line, with nothing but from=", quote(word))
+		return fmt.Errorf("%s: a quorum must be on its own line, optionally with from=", quote(word))
 	}
 	if !l.until.IsZero() {
-		return errors.New(`"until=": a quorum lasts until the next one: give that a line with from=`)
+		return errors.New(`"until=": not allowed on a quorum: add another quorum line with from= instead`)
 	}
 	return nil
 }
 
-// member puts the name of an entry where the plain form has it: at the start of the comment.
+// member converts an entry to a MemberLine. The name goes at the start of the comment, as in the canonical
+// form.
 func (l *line) member(e entry) MemberLine {
 	comment := e.name
 	switch {
-	case len(l.entries) > 1: // the comment of a list names no single member
+	case len(l.entries) > 1: // a comment on a list does not belong to any one member
 	case e.name == "":
 		comment = l.comment
 	case l.comment != "":
@@ -94,14 +96,14 @@ func (l *line) member(e entry) MemberLine {
 	return MemberLine{Address: e.address, From: l.from, Until: l.until, Comment: comment, Line: l.number}
 }
 
-// entry is an address with the name beside it, if it has one.
+// entry is an address and its optional name.
 type entry struct {
 	address signing.Address
 	name    string
 }
 
-// parseEntries reads the addresses of a line. In a list, a name must share the cell of its address: otherwise
-// it could belong to either neighbour.
+// parseEntries parses the addresses on a line. If there are several, a name must be in the same cell as its
+// address, because otherwise it could belong to either neighbor.
 func parseEntries(cells []cell) ([]entry, error) {
 	if countAddresses(cells) == 1 {
 		return parseGroup(cells)
@@ -117,7 +119,7 @@ func parseEntries(cells []cell) ([]entry, error) {
 	return entries, nil
 }
 
-// parseGroup reads one address with its name, or several without names.
+// parseGroup parses either one address with a name, or several addresses without names.
 func parseGroup(cells []cell) ([]entry, error) {
 	var entries []entry
 	var names []string
@@ -135,8 +137,8 @@ func parseGroup(cells []cell) ([]entry, error) {
 	if len(names) == 0 {
 		return entries, nil
 	}
-	if len(entries) != 1 { // only one word is quoted: the line may be a seed phrase
-		return nil, fmt.Errorf("%s: want an address, a name beside one address, quorum=N, or a comment behind #",
+	if len(entries) != 1 { // quote only one word, because the line may be a seed phrase
+		return nil, fmt.Errorf("%s: want an address, a name next to a single address, quorum=N or a # comment",
 			quote(firstWord(names[0])))
 	}
 	name, err := parseName(names)
@@ -144,7 +146,7 @@ func parseGroup(cells []cell) ([]entry, error) {
 	return entries, err
 }
 
-// joinNames returns the words of some cells. A cell without an address counts as one word.
+// joinNames flattens cells into words. A cell without an address becomes a single word.
 func joinNames(cells []cell) []string {
 	var words []string
 	for _, c := range cells {
@@ -172,11 +174,13 @@ func countAddresses(cells []cell) int {
 const (
 	digits    = "0123456789"
 	hexDigits = digits + "abcdefABCDEF"
-	// maxHexInName is more hex digits in a row than words and unix times have.
+	// maxHexInName is the longest run of hex digits allowed in a name. Words and Unix timestamps have shorter
+	// runs.
 	maxHexInName = 15
 )
 
-// isAddressLike reports whether a word is meant as an address, even if it is broken or lacks its 0x.
+// isAddressLike reports whether a word was probably meant as an address, even if it is malformed or has no 0x
+// prefix.
 func isAddressLike(word string) bool {
 	if strings.HasPrefix(word, "0x") || strings.HasPrefix(word, "0X") {
 		return true
@@ -184,20 +188,21 @@ func isAddressLike(word string) bool {
 	return slices.ContainsFunc(runsOf(word, hexDigits), func(run string) bool { return len(run) > maxHexInName })
 }
 
-// runsOf returns the parts of a text that have only characters of a set.
+// runsOf returns the maximal substrings of text that consist only of characters in set.
 func runsOf(text, set string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return !strings.ContainsRune(set, c) })
 }
 
-// option is a NAME=VALUE of a line.
+// option is a NAME=VALUE pair on a line.
 type option struct{ name, value string }
 
 func (o option) quoted() string { return quote(o.name + "=" + o.value) }
 
-// cutOptions takes the options out of a line. A time may have blanks, so a value lasts until the next option,
-// or the Z that ends a time. Otherwise the zone of "until=2026-12-23 17:40 CET" would pass as a name.
+// cutOptions extracts the options from a line. Because a time may contain spaces, a value extends to the next
+// option or to the Z that ends a time. Otherwise the zone in "until=2026-12-23 17:40 CET" would be accepted
+// as a name.
 //
-// "0xab until=2026-12-23 17:40Z node1" gives the option until, and the rest "0xab , node1".
+// For example, "0xab until=2026-12-23 17:40Z node1" yields the option until and the rest "0xab , node1".
 func cutOptions(content string) (rest string, options []option) {
 	parts := strings.Split(content, "=")
 	options = make([]option, len(parts)-1)
@@ -207,9 +212,9 @@ func cutOptions(content string) (rest string, options []option) {
 		options[i].name = name
 	}
 	for i := range options {
-		value, behind := cutValue(parts[i+1])
+		value, after := cutValue(parts[i+1])
 		options[i].value = value
-		parts[i+1] = behind
+		parts[i+1] = after
 	}
 	return strings.Join(parts, ","), options
 }
@@ -223,50 +228,50 @@ func cutValue(text string) (value, rest string) {
 	return trimSeparators(text), ""
 }
 
-// date reads the value as a time, never a relative one: each reader would get another roster. Rounds begin at
-// whole seconds, so it rounds up to one.
+// date parses the value as an absolute time. A relative time would give each reader a different roster. The
+// result is rounded up to a whole second, because rounds start on whole seconds.
 func (o option) date() (time.Time, error) {
 	date, err := input.Time(o.value)
 	if err != nil {
 		return time.Time{}, o.explain(err)
 	}
 	if o.value == "0" {
-		return time.Time{}, errors.New("0 may mean 1970 or no date: delete it, or name a day")
+		return time.Time{}, errors.New("0 could mean 1970 or no date: remove the option or give a date")
 	}
-	latest := time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC) // a later one can't be written
+	latest := time.Date(9999, time.December, 31, 23, 59, 59, 0, time.UTC) // RFC 3339 can't represent later times
 	if date.After(latest) {
 		return latest, nil
 	}
 	return date.Add(time.Second - 1).Truncate(time.Second), nil
 }
 
-// explain adds the way out for a value that has a word behind its time.
+// explain adds a suggested fix to err if the value is a valid time followed by another word.
 func (o option) explain(err error) error {
 	before, word := cutLastWord(o.value)
 	switch {
 	case !isTime(trimSeparators(before)):
 		return err
 	case isAddressLike(word):
-		return errors.New("a date needs a line with exactly one address, and stands behind it")
+		return errors.New("a line with a date must have exactly one address, written before the date")
 	default:
-		return fmt.Errorf("%w; if %s is a name, put it behind #", err, quote(word))
+		return fmt.Errorf("%w; if %s is a name, move it to a # comment", err, quote(word))
 	}
 }
 
-// isTime reports whether a text is a time, even an ambiguous one.
+// isTime reports whether text is a time, even an ambiguous one.
 func isTime(text string) bool {
 	_, err := input.Time(text)
 	return err == nil || errors.Is(err, input.ErrAmbiguous)
 }
 
-// checkComment refuses a date that was added at the end of a line, behind its #. A key that the operator
-// meant to remove would go on counting.
+// checkComment rejects a date that was appended to a line after the #. Otherwise a key that the operator
+// meant to remove would remain a member.
 func checkComment(comment string) error {
 	_, options := cutOptions(comment)
 	for _, o := range options {
 		isDate := strings.EqualFold(o.name, "from") || strings.EqualFold(o.name, "until")
 		if isDate && (isTime(o.value) || isTime(firstWord(o.value))) {
-			return fmt.Errorf("%s is in the comment: move it before the #, or delete it", o.quoted())
+			return fmt.Errorf("%s is in the comment, where it has no effect: move it before the # or remove it", o.quoted())
 		}
 	}
 	return nil

@@ -9,32 +9,32 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// A name is one word or one cell beside an address that can't be taken for a date or a remark. A key that its
-// line calls "revoked" would go on counting, so a word in doubt is refused. Behind # any name is allowed.
+// A name is a single word or cell next to an address. Any word that could be a date or a status is rejected,
+// because a key labeled "revoked" would otherwise remain a member. Inside a # comment, any name is allowed.
 
 const (
 	maxNameBytes = 100
-	nameAdvice   = "put a name or a remark behind #, and end a member by until=TIME"
+	nameAdvice   = "put names and notes in a # comment, and use until=TIME to remove a member"
 )
 
-// parseName returns the name, given all that stands beside an address.
+// parseName returns a member's name, given all the words next to its address.
 func parseName(words []string) (string, error) {
 	for i, word := range words {
 		switch {
 		case mayBeDate(word):
-			return "", fmt.Errorf("%s may mean a date: write from=TIME or until=TIME, or put it behind #", quote(word))
+			return "", fmt.Errorf("%s looks like a date: use from=TIME or until=TIME, or move it to a # comment", quote(word))
 		case mayBeStatus(word):
-			return "", fmt.Errorf("%s may say whether the address counts: %s", quote(word), nameAdvice)
-		case !hasNameForm(trimName(word)):
-			return "", fmt.Errorf("%s is no name: %s", quote(word), nameAdvice)
+			return "", fmt.Errorf("%s looks like a membership status: %s", quote(word), nameAdvice)
+		case !isValidName(trimName(word)):
+			return "", fmt.Errorf("%s is not a valid name: %s", quote(word), nameAdvice)
 		case i > 0:
-			return "", fmt.Errorf("%s follows the name %s: %s", quote(word), quote(words[0]), nameAdvice)
+			return "", fmt.Errorf("unexpected %s after the name %s: %s", quote(word), quote(words[0]), nameAdvice)
 		}
 	}
 	return trimName(words[0]), nil
 }
 
-// trimName removes the marks of "node1:" and "(node1)".
+// trimName strips the punctuation from "node1:" and "(node1)".
 func trimName(word string) string {
 	if inner, inBrackets := strings.CutPrefix(word, "("); inBrackets {
 		return strings.TrimSuffix(inner, ")")
@@ -42,18 +42,19 @@ func trimName(word string) string {
 	return strings.TrimSuffix(word, ":")
 }
 
-// hasNameForm refuses numbers, pieces of an address, and marks such as // and - that strike a line out.
-func hasNameForm(name string) bool {
-	isForeign := func(c rune) bool { return !isAlphanumeric(c) && !strings.ContainsRune(" .-_&'’()", c) }
-	isPieceOfAddress := len(name) >= len("3C44CdDd") && strings.Trim(name, hexDigits+".Ox") == ""
+// isValidName rejects numbers, address fragments, and markers such as // and - that may be meant to disable a
+// line.
+func isValidName(name string) bool {
+	isDisallowed := func(c rune) bool { return !isAlphanumeric(c) && !strings.ContainsRune(" .-_&'’()", c) }
+	isAddressFragment := len(name) >= len("3C44CdDd") && strings.Trim(name, hexDigits+".Ox") == ""
 	return len(name) <= maxNameBytes &&
-		!isPieceOfAddress &&
+		!isAddressFragment &&
 		strings.IndexFunc(name, isAlphanumeric) == 0 &&
 		strings.ContainsFunc(name, unicode.IsLetter) &&
-		!strings.ContainsFunc(name, isForeign)
+		!strings.ContainsFunc(name, isDisallowed)
 }
 
-// isAlphanumeric includes bytes that are no UTF-8: Excel saves letters such as ü in a code page.
+// isAlphanumeric also accepts invalid UTF-8, because Excel saves letters such as ü in a legacy code page.
 func isAlphanumeric(c rune) bool {
 	return unicode.IsLetter(c) || unicode.IsDigit(c) || unicode.IsMark(c) || c == unicode.ReplacementChar
 }
@@ -62,8 +63,8 @@ func mayBeDate(word string) bool {
 	const typosOfUntil = "untl unitl til"
 	const dateWords = typosOfUntil + " from till since before after starts ends expires expiry" +
 		" now soon later today tomorrow yesterday"
-	isCutOption := slices.Contains([]string{"u", "un", "unt", "unti", "f", "fr", "fro"}, word)
-	if isCutOption || strings.Contains(strings.ToLower(word), "until") || hasWordOf(word, dateWords) {
+	isTruncatedOption := slices.Contains([]string{"u", "un", "unt", "unti", "f", "fr", "fro"}, word)
+	if isTruncatedOption || strings.Contains(strings.ToLower(word), "until") || containsAnyWord(word, dateWords) {
 		return true
 	}
 	numbers := runsOf(word, digits)
@@ -80,11 +81,11 @@ func mayBeYearOrUnix(number string) bool {
 	return isYear || len(number) >= len("20261223")
 }
 
-// mayBeDay reports whether a word with numbers is like 1.12.26 or Dec 1.
+// mayBeDay reports whether a word that contains numbers looks like 1.12.26 or Dec 1.
 func mayBeDay(word string, numbers []string) bool {
 	const months = "jan feb mar apr may jun jul aug sep oct nov dec january february march april june july" +
 		" august september october november december"
-	return len(numbers) == 3 || hasWordOf(word, months)
+	return len(numbers) == 3 || containsAnyWord(word, months)
 }
 
 func mayBeStatus(word string) bool {
@@ -93,11 +94,11 @@ func mayBeStatus(word string) bool {
 		" banned blocked blacklisted deny denied exclude excluded except ignore skip stolen lost leaked hacked" +
 		" compromised invalid untrusted unused obsolete deprecated cancelled canceled old former ex was left" +
 		" leaves leaving gone dead bad out off pending planned joins no not never yes true false quorum"
-	return hasWordOf(word, statusWords)
+	return containsAnyWord(word, statusWords)
 }
 
-// hasWordOf reports whether a text has a word of a list, in any letter case. Blanks separate the list.
-func hasWordOf(text, list string) bool {
+// containsAnyWord reports whether text contains any word from a space-separated list, ignoring case.
+func containsAnyWord(text, list string) bool {
 	padded := " " + list + " "
 	for word := range strings.FieldsFuncSeq(text, func(c rune) bool { return !unicode.IsLetter(c) }) {
 		if strings.Contains(padded, " "+strings.ToLower(word)+" ") {
@@ -107,40 +108,40 @@ func hasWordOf(text, list string) bool {
 	return false
 }
 
-// nameCheck refuses a name if another address has neither a name nor a comment in its place. That word may be
-// a remark such as "revoked" in another language.
+// nameCheck rejects a name if another address has neither a name nor a comment in its place. A word that
+// appears next to only some addresses may be a status such as "revoked" in another language.
 type nameCheck struct {
-	named   label // of the addresses with a name, the one with the most texts
-	unnamed label // of those without a name, the one with the fewest texts
+	named   label // the named address with the most annotations
+	unnamed label // the unnamed address with the fewest annotations
 }
 
-// label is what a line says about an address.
+// label summarizes how a line annotates an address.
 type label struct {
-	line  int // 0: there is none
-	name  string
-	texts int // the name counts as one, and the comment as one
+	line        int // 0 if there is no such address
+	name        string
+	annotations int // one for a name, plus one for a comment
 }
 
 func (c *nameCheck) record(l line, e entry) {
 	found := label{line: l.number, name: e.name}
 	if e.name != "" {
-		found.texts++
+		found.annotations++
 	}
 	if l.comment != "" {
-		found.texts++
+		found.annotations++
 	}
-	if e.name != "" && found.texts > c.named.texts {
+	if e.name != "" && found.annotations > c.named.annotations {
 		c.named = found
 	}
-	if e.name == "" && (c.unnamed.line == 0 || found.texts < c.unnamed.texts) {
+	if e.name == "" && (c.unnamed.line == 0 || found.annotations < c.unnamed.annotations) {
 		c.unnamed = found
 	}
 }
 
 func (c *nameCheck) err() error {
-	if c.unnamed.line == 0 || c.named.texts <= c.unnamed.texts {
+	if c.unnamed.line == 0 || c.named.annotations <= c.unnamed.annotations {
 		return nil
 	}
-	return fmt.Errorf("line %d: %s may be a remark, because an address of line %d has no such name: %s",
+	return fmt.Errorf("line %d: %s may be a note rather than a name, because an address on line %d has no name: %s",
 		c.named.line, quote(c.named.name), c.unnamed.line, nameAdvice)
 }

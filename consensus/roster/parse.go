@@ -13,11 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxAddresses bounds the member lines of a roster.
+// maxAddresses is the maximum number of addresses in a roster.
 const maxAddresses = 100_000
 
-// Parse reads a roster. quorum holds for all rounds unless a line names one. Errors name the line, and quote
-// the word at fault unless it may be a secret.
+// Parse parses a roster. quorum applies to all rounds unless the roster sets its own. Errors include the line
+// number and quote the offending word, unless it may be a secret.
 func Parse(in io.Reader, quorum int) (*Roster, error) {
 	var p parser
 	if err := p.read(in, func(line) {}); err != nil {
@@ -34,7 +34,7 @@ type parser struct {
 	quorums []QuorumLine
 }
 
-// read collects and checks a whole roster, and shows each line to visit.
+// read parses and validates a whole roster, calling visit for each line.
 func (p *parser) read(in io.Reader, visit func(line)) error {
 	err := scanLines(in, func(number int, text string) error {
 		l, err := p.parseLine(number, text)
@@ -48,7 +48,7 @@ func (p *parser) read(in io.Reader, visit func(line)) error {
 		return err
 	}
 	if len(p.members) == 0 {
-		return errors.New("it names nobody")
+		return errors.New("the roster has no addresses")
 	}
 	if err := p.names.err(); err != nil && !p.header.hasName {
 		return err
@@ -63,14 +63,14 @@ func (p *parser) parseLine(number int, text string) (line, error) {
 	var err error
 	switch {
 	case hidesLine(comment):
-		err = errors.New("only some editors show the line break in its comment: use Unix line ends (LF)")
-	case strings.Contains(content, "://"): // no part of it is quoted: it may have a password
-		err = errors.New("it has a URL: put that behind #")
+		err = errors.New("the comment contains a line break that only some editors show: use Unix line endings (LF)")
+	case strings.Contains(content, "://"): // quote nothing, because the URL may contain a password
+		err = errors.New("unexpected URL: move it to a # comment")
 	case trimSeparators(content) == "" || isSeparatorHint(content):
 	case len(p.members) == 0 && isHeader(content):
 		p.header, err = parseHeader(content)
 	case p.header.mayBeComment(content):
-		err = errors.New(`";" may begin a comment: delete it, or write # in its place`)
+		err = errors.New(`";" does not start a comment: remove it or use # instead`)
 	default:
 		err = l.parseContent(p.header.dropRowNumber(content))
 	}
@@ -91,15 +91,15 @@ func (p *parser) add(l line) error {
 	return nil
 }
 
-// checkQuorums checks that each round has one quorum. The lines ascend by their dates.
+// checkQuorums checks that every round has exactly one quorum. The lines must be sorted by date.
 func checkQuorums(lines []QuorumLine) error {
 	if len(lines) > 0 && !lines[0].From.IsZero() {
-		return fmt.Errorf("line %d: no quorum is named for the time before it: add a line such as quorum=3",
+		return fmt.Errorf("line %d: no quorum is set before this date: add a line such as quorum=3",
 			lines[0].Line)
 	}
 	for i := 1; i < len(lines); i++ {
 		if lines[i].From.Equal(lines[i-1].From) {
-			return fmt.Errorf("line %d: line %d names a quorum for the same time: delete one, or give it a from=",
+			return fmt.Errorf("line %d: line %d already sets a quorum for the same time: remove one or change its from=",
 				lines[i].Line, lines[i-1].Line)
 		}
 	}
@@ -107,11 +107,11 @@ func checkQuorums(lines []QuorumLine) error {
 }
 
 const (
-	maxLines     = 100_000  // the scanner limits each to 64 KiB
-	maxTextBytes = 32 << 20 // a small gzip file may hold much more
+	maxLines     = 100_000  // bufio.Scanner limits each line to 64 KiB
+	maxTextBytes = 32 << 20 // after decompression; a small gzip file can expand to much more
 )
 
-// scanLines calls handle for each line, and adds the line's number to its error.
+// scanLines calls handle for each line and prefixes any error with the line number.
 func scanLines(in io.Reader, handle func(number int, text string) error) error {
 	text, err := global.Text(in)
 	if err != nil {
@@ -120,7 +120,7 @@ func scanLines(in io.Reader, handle func(number int, text string) error) error {
 	lines := bufio.NewScanner(text)
 	size := 0
 	number := 1
-	// After an error the scanner still gives the line that the error has cut.
+	// Check Err as well, because after a read error the scanner still returns the truncated line.
 	for ; lines.Scan() && lines.Err() == nil; number++ {
 		size += len(lines.Bytes())
 		if number > maxLines || size > maxTextBytes {
@@ -131,7 +131,7 @@ func scanLines(in io.Reader, handle func(number int, text string) error) error {
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return fmt.Errorf("line %d: it is longer than 64 KiB: give each address its own line", number)
+		return fmt.Errorf("line %d: longer than 64 KiB: put each address on its own line", number)
 	}
 	if err := lines.Err(); err != nil {
 		return fmt.Errorf("line %d: %w", number, err)
@@ -142,8 +142,8 @@ func scanLines(in io.Reader, handle func(number int, text string) error) error {
 // rareBreaks end a line in some editors, and not in others.
 const rareBreaks = "\v\f\u0085\u2028\u2029"
 
-// hidesLine reports whether an address or a quorum follows a rare line break in a comment. People would
-// disagree on whether it counts.
+// hidesLine reports whether a comment contains one of rareBreaks followed by an address or a quorum. Whether
+// that text appears commented out would depend on the editor.
 func hidesLine(comment string) bool {
 	start := strings.IndexAny(comment, rareBreaks)
 	if start < 0 {
@@ -152,10 +152,10 @@ func hidesLine(comment string) bool {
 	return strings.Contains(comment[start:], "0x") || strings.Contains(comment[start:], "quorum=")
 }
 
-// cell is the words between two separators of CSV, or in quotes.
+// cell contains the words between two CSV separators or inside a pair of quotes.
 type cell []string
 
-// splitCells returns the cells that have a word.
+// splitCells splits text into cells, dropping empty ones.
 func splitCells(text string) []cell {
 	var cells []cell
 	quoted := false
@@ -171,7 +171,7 @@ func splitCells(text string) []cell {
 	return cells
 }
 
-// splitWords keeps an apostrophe inside a word, as in O'Brien.
+// splitWords splits text at separators, but keeps an apostrophe inside a word, as in O'Brien.
 func splitWords(text string) []string {
 	endsWord := func(c rune) bool { return isSeparator(c) && c != '\'' && c != '’' }
 	var words []string
@@ -183,7 +183,7 @@ func splitWords(text string) []string {
 	return words
 }
 
-// firstWord is empty if a text has no word.
+// firstWord returns the first word of text, or "" if there is none.
 func firstWord(text string) string {
 	text = strings.TrimLeftFunc(text, isSeparator)
 	return strings.TrimSuffix(text, strings.TrimLeftFunc(text, isInWord))
@@ -203,7 +203,7 @@ func isCellSeparator(c rune) bool {
 	return isSeparator(c) && strings.ContainsRune(",;|\t"+rareBreaks, c)
 }
 
-// isSeparator reports whether a character stands between words, and means nothing else.
+// isSeparator reports whether c separates words and has no other meaning.
 func isSeparator(c rune) bool {
 	switch c {
 	case ',', ';', '|', '"', '\'', '[', ']':
@@ -215,20 +215,21 @@ func isSeparator(c rune) bool {
 	return unicode.IsSpace(c) || unicode.In(c, unicode.Cf, unicode.Quotation_Mark)
 }
 
-// Normalize returns a roster in the plain form, which a program can edit line by line: UTF-8 with LF, one
-// address a line, times in RFC 3339, and names behind #. Comments stay, and so does the layout of lines that
-// have this form. Errors are those of Parse.
+// Normalize converts a roster to the canonical form, which a program can edit line by line: UTF-8 with LF
+// line endings, one address per line, times in RFC 3339, and names in # comments. It preserves comments and
+// leaves lines that are already canonical unchanged. It returns the same errors as Parse.
 func Normalize(in io.Reader) (string, error) {
 	var p parser
 	var text strings.Builder
-	if err := p.read(in, func(l line) { text.WriteString(l.plainText()) }); err != nil {
+	if err := p.read(in, func(l line) { text.WriteString(l.canonicalText()) }); err != nil {
 		return "", err
 	}
 	return text.String(), nil
 }
 
-// plainText returns the lines that say the same in the plain form. A header or a bracket gives none.
-func (l *line) plainText() string {
+// canonicalText returns the line in canonical form, which may be several lines. A header or a lone bracket
+// yields none.
+func (l *line) canonicalText() string {
 	switch {
 	case l.quorum > 0:
 		return l.format("quorum="+strconv.Itoa(l.quorum), l.comment)
@@ -247,7 +248,7 @@ func (l *line) plainText() string {
 	return text.String()
 }
 
-// format returns an address or a quorum with the line's dates.
+// format returns a canonical line for an address or quorum, with this line's dates.
 func (l *line) format(subject, comment string) string {
 	words := []string{subject}
 	if !l.from.IsZero() {
@@ -265,7 +266,7 @@ func (l *line) format(subject, comment string) string {
 	return strings.Join(words, " ") + "\n"
 }
 
-// writtenWords splits the part before # as the plain form does: only at spaces and tabs.
+// writtenWords splits the text before the # at spaces and tabs only, as in the canonical form.
 func (l *line) writtenWords() []string {
 	content, _, _ := strings.Cut(l.text, "#")
 	return strings.FieldsFunc(content, func(c rune) bool { return c == ' ' || c == '\t' })

@@ -79,9 +79,9 @@ func TestSpellings(t *testing.T) {
 func faults() map[string]string {
 	const badChecksum = "0xF39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
 	return map[string]string{
-		"":                        "names nobody",
-		"quorum=1\n# <1>":         "names nobody",
-		"address,name\n[]":        "names nobody",
+		"":                        "has no addresses",
+		"quorum=1\n# <1>":         "has no addresses",
+		"address,name\n[]":        "has no addresses",
 		"<1>\r0x12":               `line 2: "0x12"`,
 		"<1>0":                    `"<1>0"`,
 		"qorum=3":                 `"qorum=`,
@@ -92,24 +92,24 @@ func faults() map[string]string {
 		"quorum 3":                `"quorum"`,
 		"quorum=1 soon":           `"quorum=1 soon"`,
 		"quorum=1 quorum=2":       `"quorum=2"`,
-		"<1> quorum=1":            `"<1>": a quorum needs its own line`,
-		"quorum=1 until=(2)":      "lasts until the next",
-		"<1>\nquorum=1 from=(2)":  "line 2: no quorum is named",
-		"<1>\nquorum=1\nquorum=1": "line 3: line 2 names",
-		"<1> # one\u2028<2>\n":    "Unix line ends",
+		"<1> quorum=1":            `"<1>": a quorum must be on its own line`,
+		"quorum=1 until=(2)":      "not allowed on a quorum",
+		"<1>\nquorum=1 from=(2)":  "line 2: no quorum is set",
+		"<1>\nquorum=1\nquorum=1": "line 3: line 2 already sets",
+		"<1> # one\u2028<2>\n":    "Unix line endings",
 
-		"<1> until 2026-12-01":           `"until" may mean a date`,
-		"<1>,1 Dec":                      `"1 Dec" may mean a date`,
-		"<1> until=2026-12-01 17:40 CET": "its zone is unknown",
+		"<1> until 2026-12-01":           `"until" looks like a date`,
+		"<1>,1 Dec":                      `"1 Dec" looks like a date`,
+		"<1> until=2026-12-01 17:40 CET": "unknown time zone",
 		"<1> until=2026-12-01 node1":     `if "node1" is a name`,
 		"<1> until=01/02/2026":           "ambiguous",
-		"<1>,<2> until=(2)":              `"until=(2)": a date needs`,
-		"<1> until=(2), <2>":             `"until=(2)": a date needs`,
-		"<1> until=2026-12-01, <2>":      "a date needs",
+		"<1>,<2> until=(2)":              `"until=(2)": a line with a date must have`,
+		"<1> until=(2), <2>":             `"until=(2)": a line with a date must have`,
+		"<1> until=2026-12-01, <2>":      "a line with a date must have",
 		"<1>\nuntil=(2)":                 `line 2: "until=(2)"`,
 		`<1> "Node #1" until=(2)`:        `"until=(2)" is in the comment`,
 		"<1>,<2> # until=(2)":            "is in the comment",
-		"address,name,until\n<1>,a,":     `"until": want only the columns`,
+		"address,name,until\n<1>,a,":     `unknown column "until"`,
 		"Status;Address\nok;<1>":         `"Status"`,
 		"address_old\n<1>":               `"address_old"`,
 
@@ -123,10 +123,10 @@ func faults() map[string]string {
 		"~~<1>~~":              `"~~<1>~~"`,
 		"REM <1>":              `"REM"`,
 		"<1>\n[former]\n<2>":   `line 2: "former"`,
-		"<1> a gesperrt":       `"gesperrt" follows the name "a"`,
+		"<1> a gesperrt":       `unexpected "gesperrt" after the name "a"`,
 		"<1>,a,gesperrt":       `"gesperrt"`,
-		"<1>\n<2> gesperrt":    `line 2: "gesperrt" may be a remark`,
-		"<1> # a\n<2> weg # b": `line 2: "weg" may be a remark`,
+		"<1>\n<2> gesperrt":    `line 2: "gesperrt" may be a note`,
+		"<1> # a\n<2> weg # b": `line 2: "weg" may be a note`,
 		"<1>,a,<2>":            `"a"`,
 		"GP_SIGNERS=<1>,<2>":   `"GP_SIGNERS=`,
 		"export OWNER = <1>":   `"OWNER=`,
@@ -136,7 +136,7 @@ func faults() map[string]string {
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	tests := faults()
-	tests["<1>\n#"+strings.Repeat("-", 64<<10)] = "line 2: it is longer"
+	tests["<1>\n#"+strings.Repeat("-", 64<<10)] = "line 2: longer than"
 	tests["<1>"+strings.Repeat("\n", 100_001)] = "more than 100000 lines"
 	tests[strings.Repeat("#"+strings.Repeat("-", 60<<10)+"\n", 550)] = "32 MiB"
 	tests[strings.Repeat(strings.Repeat("<1>,", 1000)+"\n", 101)] = "more than 100000 addresses"
@@ -194,20 +194,20 @@ func TestCheck(t *testing.T) {
 	for text, want := range map[string]string{
 		"<1> from=(2)":                     valid,
 		"<1>\nquorum=2\nquorum=1 from=(2)": valid,
-		"<1>\nquorum=2":                    "at present the quorum is 2, but the members are 1",
-		"<1> from=(3)":                     "at present",
-		"<1> until=(3)":                    "from (3) the quorum is 1, but the members are 0",
+		"<1>\nquorum=2":                    "currently the quorum is 2, but the roster has 1 member:",
+		"<1> from=(3)":                     "currently",
+		"<1> until=(3)":                    "from (3) the quorum is 1, but the roster has 0 members",
 		"<1> until=(3)\n<2> from=(4)":      "from (3)",
 		"<1>\nquorum=1\nquorum=2 from=(4)": "from (4)",
 		"<1>\n<2> # node2 until=(3)":       `line 2: "until=(3)" is in the comment`,
 		"<1> # a until=2000-01-03":         "is in the comment",
 		"<1> # gets an until= on (3)":      valid,
 		members(1024):                      valid,
-		members(1025):                      "1025 present and coming members",
+		members(1025):                      "1025 current and future members",
 		dates(1000):                        valid,
 		dates(1001):                        "1001 dates",
 		strings.Repeat("<1>\n", 4096):      valid,
-		strings.Repeat("<1>\n", 4097):      "4097 lines",
+		strings.Repeat("<1>\n", 4097):      "4097 member lines",
 	} {
 		err := parse(t, text).Check(day(2))
 		if !strings.Contains(fmt.Sprint(err), expand(want)) {

@@ -1,5 +1,5 @@
-// Package roster says who counts for a round, and how many are needed. Nodes, relays and readers of prices
-// take the answer from the same text:
+// Package roster defines the members and the quorum of each round. Nodes, relays and price consumers all read
+// them from the same file:
 //
 //	quorum=3
 //	quorum=4 from=2026-12-24T12:00:00Z
@@ -7,8 +7,9 @@
 //	0x1d..                              # node2
 //	0x4d.. from=2026-12-24T12:00:00Z    # node5
 //
-// [Parse] reads such a text, [Roster.At] answers for a round, and a [File] follows a file that is replaced.
-// Parse also reads lists, CSV and names beside addresses. [Normalize] turns those into the plain form above.
+// [Parse] parses a roster, [Roster.At] looks up a round, and [File] reloads a roster file when it changes.
+// Parse also accepts lists, CSV, and names next to addresses. [Normalize] converts those to the canonical
+// form shown above.
 package roster
 
 import (
@@ -26,15 +27,15 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Term says whose signatures count for a round, and how many are needed. It has no dates: a [Period] adds
-// them. In the zero Term nobody counts.
+// Term is the set of members whose signatures are accepted in a round, together with the quorum. A [Period]
+// is a Term with a start date. The zero Term has no members.
 type Term struct {
-	Members []signing.Address // ascending, each once; shared, so it must not be changed
+	Members []signing.Address // sorted and unique; shared, so callers must not modify it
 	Quorum  int
-	Open    bool // everybody counts, and Members is empty. Only an empty plain list is open
+	Open    bool // anyone is a member and Members is empty; true only for an empty plain list
 }
 
-// Has reports whether the signatures of an address count.
+// Has reports whether a is a member.
 func (t Term) Has(a signing.Address) bool {
 	_, found := slices.BinarySearchFunc(t.Members, a, signing.Address.Compare)
 	return found || t.Open
@@ -45,14 +46,15 @@ func (t Term) Equal(other Term) bool {
 	return t.Open == other.Open && t.Quorum == other.Quorum && slices.Equal(t.Members, other.Members)
 }
 
-// Without returns the members that another term lacks, ascending. The result is never nil.
+// Without returns the members of t that are not in other, sorted. The result is never nil.
 func (t Term) Without(other Term) []signing.Address {
 	members := append([]signing.Address{}, t.Members...)
 	return slices.DeleteFunc(members, other.Has)
 }
 
-// Satisfies reports whether each certificate of this term has a quorum of another term too, such as that of
-// a contract: this quorum, less the members that the other term lacks, is at least the other quorum.
+// Satisfies reports whether every certificate that reaches t's quorum also reaches the quorum of other, such
+// as a contract's term. That is the case if t's quorum, minus the members that are not in other, is at least
+// other's quorum.
 func (t Term) Satisfies(other Term) bool {
 	if t.Open && !other.Open {
 		return false
@@ -60,64 +62,65 @@ func (t Term) Satisfies(other Term) bool {
 	return t.Quorum-len(t.Without(other)) >= other.Quorum
 }
 
-// MemberLine is a line of a roster that names an address. An address counts if one of its lines does.
+// MemberLine is a roster line that lists an address. An address may have several lines, and is a member
+// whenever any of them applies.
 type MemberLine struct {
 	Address signing.Address
-	From    time.Time // it counts for rounds that begin at this time or later; zero: from the first round
-	Until   time.Time // and before this time; zero: without end
-	Comment string    // the name beside the address, then the text behind #, without blanks around it
-	Line    int       // counted from 1; the addresses of a list share it
+	From    time.Time // applies to rounds that start at or after this time; zero means always
+	Until   time.Time // applies to rounds that start before this time; zero means forever
+	Comment string    // the name next to the address followed by the # comment, trimmed
+	Line    int       // starts at 1; addresses listed on the same line share it
 }
 
-// Name returns the first word of the comment. It may be empty.
+// Name returns the first word of the comment, or "" if there is none.
 func (m *MemberLine) Name() string {
 	end := strings.IndexAny(m.Comment+"#", " \t\n\f\r,;:#")
 	return m.Comment[:end]
 }
 
-func (m *MemberLine) countsAt(start time.Time) bool {
+func (m *MemberLine) appliesAt(start time.Time) bool {
 	hasEnded := !m.Until.IsZero() && !start.Before(m.Until)
 	return !start.Before(m.From) && !hasEnded
 }
 
-// QuorumLine is a line of a roster that names a quorum. It lasts until the From of the next one.
+// QuorumLine is a roster line that sets the quorum. It applies until the From of the next QuorumLine.
 type QuorumLine struct {
 	Count int
-	From  time.Time // zero for the first one
-	Line  int       // counted from 1
+	From  time.Time // zero for the first quorum
+	Line  int       // starts at 1
 }
 
-// Roster has the members and the quorum of all rounds. It comes from a text ([Parse]) or from a plain list
-// ([Plain]). It never changes, and is safe for concurrent use.
+// Roster defines the members and quorum of every round. It comes from a roster file ([Parse]) or a plain list
+// of addresses ([Plain]). It is immutable and safe for concurrent use.
 type Roster struct {
-	plain []Period // the only period of a plain list, which sets no other field
+	plain []Period // the single period of a plain list; if set, all other fields are zero
 
-	members  []MemberLine // ascending by address
-	quorums  []QuorumLine // ascending by From
-	fallback int          // the quorum if no line names one
-	dates    []time.Time  // of all lines; ascending, each once
+	members  []MemberLine // sorted by address
+	quorums  []QuorumLine // sorted by From
+	fallback int          // the quorum if no line sets one
+	dates    []time.Time  // the dates of all lines, sorted and unique
 
-	terms   *lru.Cache[int, Term] // by the number of dates that have passed; at most maxTerms
-	periods func() []Period       // computes them once
+	terms   *lru.Cache[int, Term] // keyed by the number of dates that have passed; at most maxTerms entries
+	periods func() []Period       // computed on first use
 }
 
-// Plain returns the roster of a list without dates. It has one period, without a digest, and no lines. An empty
-// list is an open network. The members must ascend, each once, and are not copied.
+// Plain returns the roster for a list of addresses without dates. It has a single period with no digest, and
+// no lines. An empty list means an open network. members must be sorted and unique, and is not copied.
 func Plain(members []signing.Address, quorum int) *Roster {
 	term := Term{Members: members, Quorum: quorum, Open: len(members) == 0}
 	return &Roster{plain: []Period{{Term: term, PresentAndComing: members}}}
 }
 
-// Dated reports whether the roster is the authority for past and future rounds too, as every parsed text is.
-// A plain list is not: operators replace it node by node, and it says nothing about the lists before it.
+// Dated reports whether the roster is also authoritative for past and future rounds, as every parsed roster
+// is. A plain list is not, because operators replace it node by node and it has no record of earlier lists.
 func (r *Roster) Dated() bool { return r.plain == nil }
 
-// maxTerms bounds the terms that a Roster remembers. Nearly all questions are about the last two.
+// maxTerms is the size of a Roster's term cache. Nearly all lookups are for the two most recent terms.
 const maxTerms = 16
 
 func newRoster(members []MemberLine, quorums []QuorumLine, fallback int) *Roster {
 	slices.SortStableFunc(members, func(a, b MemberLine) int { return a.Address.Compare(b.Address) })
-	terms, _ := lru.New[int, Term](maxTerms) // fails for a size below 1 only
+	terms, _ := lru.New[int, Term](maxTerms) // fails only for a size below 1
 	r := &Roster{
 		members:  members,
 		quorums:  quorums,
@@ -142,7 +145,7 @@ func datesOf(members []MemberLine, quorums []QuorumLine) []time.Time {
 	return slices.CompactFunc(dates, time.Time.Equal)
 }
 
-// At returns who counts for the round that begins at a time, and how many are needed.
+// At returns the members and quorum of the round that starts at the given time.
 func (r *Roster) At(start time.Time) Term {
 	if !r.Dated() {
 		return r.plain[0].Term
@@ -160,12 +163,12 @@ func (r *Roster) At(start time.Time) Term {
 }
 
 func (r *Roster) computeTerm(start time.Time) Term {
-	if start.Before(time.Time{}) { // otherwise lines without a date would not count
+	if start.Before(time.Time{}) { // otherwise lines without a date would not apply
 		start = time.Time{}
 	}
 	var members []signing.Address
 	for i := range r.members {
-		if r.members[i].countsAt(start) {
+		if r.members[i].appliesAt(start) {
 			members = append(members, r.members[i].Address)
 		}
 	}
@@ -178,10 +181,10 @@ func (r *Roster) computeTerm(start time.Time) Term {
 	return Term{Members: slices.Clip(slices.Compact(members)), Quorum: quorum}
 }
 
-// MemberLines returns the lines that name an address, ascending by address.
+// MemberLines returns the roster's member lines, sorted by address.
 func (r *Roster) MemberLines() []MemberLine { return slices.Clone(r.members) }
 
-// NameOf returns the name of an address: the first word of the comment of its line. It may be empty.
+// NameOf returns the name of an address, which is the first word of its line's comment, or "" if it has none.
 func (r *Roster) NameOf(address signing.Address) string {
 	for _, line := range r.members {
 		if line.Address == address && line.Name() != "" {
@@ -191,31 +194,32 @@ func (r *Roster) NameOf(address signing.Address) string {
 	return ""
 }
 
-// QuorumLines returns the lines that name a quorum, the earliest first. A roster may have none.
+// QuorumLines returns the roster's quorum lines, earliest first. There may be none.
 func (r *Roster) QuorumLines() []QuorumLine { return slices.Clone(r.quorums) }
 
-// Source gives the roster that is in force. A File is a Source that changes, a Roster one that does not.
+// Source provides the current roster. A File is a Source that can change, and a Roster is a constant Source.
 type Source interface {
-	// Current returns the roster at once. It is safe for concurrent use.
+	// Current returns the roster without blocking. It is safe for concurrent use.
 	Current() *Roster
 }
 
-// Current returns the roster itself, which makes it a Source.
+// Current returns r, so that a Roster implements Source.
 func (r *Roster) Current() *Roster { return r }
 
-// Period is the time from one change of members or quorum to the next.
+// Period is a span of time in which the members and the quorum do not change.
 type Period struct {
 	Term
-	// From is the date of the change. It is zero for the first period.
+	// From is the start of the period. It is zero for the first period.
 	From time.Time
-	// PresentAndComing are the members of this period and of all later ones, ascending.
+	// PresentAndComing lists the members of this period and all later periods, sorted.
 	PresentAndComing []signing.Address
-	// Digest is the same in two rosters if they agree on all rounds up to From, however they are written.
+	// Digest is equal in two rosters if they agree on all rounds up to From, regardless of formatting.
 	Digest signing.Digest
 }
 
-// Periods returns all periods, the earliest first; at least one. They are shared, so they must not be
-// changed. The first call takes time and memory for each pair of a date and a line, which Check bounds.
+// Periods returns all periods, earliest first. There is at least one. The result is shared, so callers must
+// not modify it. The first call takes time and memory proportional to dates times lines, both of which Check
+// limits.
 func (r *Roster) Periods() []Period {
 	if !r.Dated() {
 		return r.plain
@@ -223,7 +227,7 @@ func (r *Roster) Periods() []Period {
 	return r.periods()
 }
 
-// PeriodsFrom returns the period of the round that begins at a time, and all later ones.
+// PeriodsFrom returns the period of the round that starts at the given time, followed by all later periods.
 func (r *Roster) PeriodsFrom(start time.Time) []Period {
 	periods := r.Periods()
 	first := len(periods) - 1
@@ -254,7 +258,7 @@ func (r *Roster) computePeriods() []Period {
 	return periods
 }
 
-// chainDigest returns the digest of a period, from that of the period before it.
+// chainDigest computes a period's digest from the digest of the previous period (rule 9.3).
 func chainDigest(before signing.Digest, from time.Time, term Term) signing.Digest {
 	data := binary.BigEndian.AppendUint64(before[:], uint64(max(0, from.Unix())))
 	data = binary.BigEndian.AppendUint64(data, uint64(term.Quorum))
@@ -264,17 +268,18 @@ func chainDigest(before signing.Digest, from time.Time, term Term) signing.Diges
 	return signing.Digest(crypto.Keccak256Hash(data))
 }
 
-// Bounds of a roster that nodes run by.
+// Limits on a roster used by nodes.
 const (
-	maxMembers   = 1024 // present and coming ones
+	maxMembers   = 1024 // current and future members
 	maxNodeLines = 4096
 	maxDates     = 1000
 )
 
-// Check returns why nodes can't run by this roster, from a time on. Past periods may have any form.
+// Check returns an error if nodes can't use the roster from now on. Past periods need not be able to reach
+// their quorum.
 func (r *Roster) Check(now time.Time) error {
 	if len(r.members) > maxNodeLines || len(r.dates) > maxDates {
-		return fmt.Errorf("%d lines with an address and %d dates, want at most %d and %d",
+		return fmt.Errorf("too large: %d member lines and %d dates, want at most %d and %d",
 			len(r.members), len(r.dates), maxNodeLines, maxDates)
 	}
 	for _, member := range r.members {
@@ -284,18 +289,18 @@ func (r *Roster) Check(now time.Time) error {
 	}
 	periods := r.PeriodsFrom(now)
 	if members := len(periods[0].PresentAndComing); members > maxMembers {
-		return fmt.Errorf("%d present and coming members, want at most %d", members, maxMembers)
+		return fmt.Errorf("%d current and future members, want at most %d", members, maxMembers)
 	}
 	for i, p := range periods {
 		if len(p.Members) >= max(1, p.Quorum) {
 			continue
 		}
-		when := "at present"
+		when := "currently"
 		if i > 0 {
 			when = "from " + global.RFC3339(p.From)
 		}
-		return fmt.Errorf("%s the quorum is %d, but the members are %d: add members, or lower the quorum",
-			when, p.Quorum, len(p.Members))
+		return fmt.Errorf("%s the quorum is %d, but the roster has %s: add members or lower the quorum",
+			when, p.Quorum, global.Plural(len(p.Members), "member"))
 	}
 	return nil
 }

@@ -8,12 +8,13 @@ import (
 
 const wantDuration = "want a duration such as 30s, 10m, 1h30m, 7d, or 600 for seconds"
 
-// Duration reads what time.ParseDuration reads, days and weeks, units as words such as "10 min", and a bare
-// number of seconds. It may be negative: the caller checks the bounds.
+// Duration parses a duration. Besides the syntax of time.ParseDuration, it accepts days and weeks,
+// spelled-out units such as "10 min", and a bare number of seconds. The result may be negative, so the caller
+// must check its range.
 func Duration(text string) (time.Duration, error) {
 	text = Trim(text)
 	if len(text) > maxValue {
-		return 0, refuse(wantDuration)
+		return 0, malformedf(wantDuration)
 	}
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
@@ -29,7 +30,7 @@ func Duration(text string) (time.Duration, error) {
 	return sum, err
 }
 
-// sumTerms adds numbers with units, such as "1d 12h".
+// sumTerms adds up a sequence of numbers with units, such as "1d 12h".
 func sumTerms(text string) (time.Duration, error) {
 	var sum time.Duration
 	for text != "" {
@@ -41,10 +42,10 @@ func sumTerms(text string) (time.Duration, error) {
 		goUnit, factor := durationUnit(Trim(rest[:unitEnd]))
 		term, err := time.ParseDuration(number + goUnit)
 		if goUnit == "" || err != nil {
-			return 0, refuse(wantDuration)
+			return 0, malformedf(wantDuration)
 		}
 		if int64(term) > int64(math.MaxInt64-sum)/factor {
-			return 0, refuse("it is longer than 292 years: " + wantDuration)
+			return 0, malformedf("longer than 292 years: " + wantDuration)
 		}
 		sum += time.Duration(int64(term) * factor)
 		text = rest[unitEnd:]
@@ -52,9 +53,10 @@ func sumTerms(text string) (time.Duration, error) {
 	return sum, nil
 }
 
-// durationUnit returns a unit as a multiple of one that Go knows. For an unknown word goUnit is empty.
+// durationUnit expresses a unit as a multiple of a time.ParseDuration unit. goUnit is empty if word is
+// unknown.
 func durationUnit(word string) (goUnit string, factor int64) {
-	if word == "M" { // a month in the APIs of exchanges
+	if word == "M" { // exchange APIs use M for a month
 		return "", 0
 	}
 	switch strings.ToLower(word) {

@@ -1,10 +1,12 @@
-// Package input reads what people type and save. It has one parser for each kind of value. Settings, flags,
-// the API and files all use it, so they accept the same forms. docs/input.md names them.
+// Package input parses user-supplied values and files. It has one parser for each kind of value, shared by
+// settings, flags, the API and file readers so that they all accept the same formats. The formats are
+// documented in docs/reference/input.md.
 //
-// Blanks around a value never matter. Errors wrap global.ErrMalformed, and name the cause or the right form.
-// They don't quote the text, which may be a secret. Those of numbers and times may show how it was read.
+// Whitespace around a value is ignored. Errors wrap global.ErrMalformed and state the cause or the expected
+// format. They never quote the input, which may be a secret, although errors about numbers and times may show
+// how it was interpreted.
 //
-// Signed text and the messages of peers have exactly one form. They are not read here.
+// Signed text and peer messages have a single canonical form and are not parsed here.
 package input
 
 import (
@@ -17,22 +19,23 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// ErrAmbiguous is wrapped by the error for a value whose meaning depends on the country, such as 01/02/2026
-// or 1,234. The other rows of a file may settle it.
+// ErrAmbiguous is wrapped by the error for a value whose meaning depends on the locale, such as 01/02/2026 or
+// 1,234. In a file, the other rows may resolve the ambiguity.
 var ErrAmbiguous = errors.New("ambiguous")
 
-// maxValue bounds the text of a time, a duration or a number, in bytes.
+// maxValue is the maximum length of a time, duration or number, in bytes.
 const maxValue = 128
 
-// Trim removes what nobody sees around a value: blanks, line ends, byte order marks and the like.
+// Trim removes leading and trailing whitespace and invisible characters such as byte order marks.
 func Trim(text string) string { return strings.TrimFunc(text, isInvisible) }
 
 func isInvisible(c rune) bool {
 	return unicode.IsSpace(c) || (c > unicode.MaxASCII && unicode.Is(unicode.Cf, c))
 }
 
-// List returns the trimmed items of a comma list, and none for an empty text. A comma may end the list. Other
-// empty items stay, for the caller to refuse: they are often variables that were not set.
+// List splits a comma-separated list into trimmed items. It returns nil for empty text and allows a trailing
+// comma. Other empty items are kept so that the caller can reject them, because they often come from unset
+// variables.
 func List(text string) []string {
 	text = Trim(text)
 	if text == "" {
@@ -45,22 +48,22 @@ func List(text string) []string {
 	return items
 }
 
-// formError wraps global.ErrMalformed without adding that word to the message.
-type formError struct{ cause error }
+// formatError wraps global.ErrMalformed without adding its text to the message.
+type formatError struct{ cause error }
 
-func (e formError) Error() string { return e.cause.Error() }
+func (e formatError) Error() string { return e.cause.Error() }
 
-func (e formError) Unwrap() []error { return []error{global.ErrMalformed, e.cause} }
+func (e formatError) Unwrap() []error { return []error{global.ErrMalformed, e.cause} }
 
-// refuse is fmt.Errorf for the errors of this package.
-func refuse(format string, args ...any) error { return formError{fmt.Errorf(format, args...)} }
+// malformedf is like fmt.Errorf, but the error also wraps global.ErrMalformed.
+func malformedf(format string, args ...any) error { return formatError{fmt.Errorf(format, args...)} }
 
 const digits = "0123456789"
 
-// isDigits reports whether a text is one digit or more, and nothing else.
+// isDigits reports whether text is non-empty and consists only of digits.
 func isDigits(text string) bool { return text != "" && strings.TrimLeft(text, digits) == "" }
 
-// cutLeading splits a text behind the characters of a set with which it begins.
+// cutLeading splits text after its longest prefix of characters in set.
 func cutLeading(text, set string) (leading, rest string) {
 	rest = strings.TrimLeft(text, set)
 	return text[:len(text)-len(rest)], rest
@@ -74,8 +77,9 @@ func cutSign(text string) (unsigned string, negative bool) {
 	return strings.TrimPrefix(text, "+"), false
 }
 
-// plainBlanks replaces the no-break spaces that pages and spreadsheets put inside a value.
-func plainBlanks(text string) string {
+// plainSpaces replaces the no-break spaces that web pages and spreadsheets put inside values with ordinary
+// spaces.
+func plainSpaces(text string) string {
 	text = strings.ReplaceAll(text, "\u00a0", " ")
 	return strings.ReplaceAll(text, "\u202f", " ")
 }
@@ -83,29 +87,29 @@ func plainBlanks(text string) string {
 const (
 	quoteMarks = "\"'`‘’“”„"
 
-	hasQuotes   = "it has a quote, which only a shell removes: want the value without quotes"
-	hasComment  = "it has a comment, which only a shell removes: want the comment on a line of its own"
-	hasVariable = "it has a variable, which only a shell expands: want the value of the variable"
+	hasQuotes   = "contains a quote, which only a shell would remove: want the value without quotes"
+	hasComment  = "contains a comment, which only a shell would remove: want the comment on its own line"
+	hasVariable = "contains a variable, which only a shell would expand: want the literal value"
 )
 
 var (
 	shellComment    = regexp.MustCompile(`(^|[\s\pZ])#`)
-	shellVariable   = regexp.MustCompile(`(\$[A-Za-z_{(]|%[A-Za-z_]{3}\w*%)`) // but not the escapes of a%C3%A4
+	shellVariable   = regexp.MustCompile(`(\$[A-Za-z_{(]|%[A-Za-z_]{3}\w*%)`) // does not match escapes such as a%C3%A4
 	leadingVariable = regexp.MustCompile(`^` + shellVariable.String())
 	leadingQuote    = regexp.MustCompile(`^[` + quoteMarks + `]`)
 )
 
-// CheckLiteral refuses a value that was written for a shell, but has not passed one: it begins with a quote
-// or a variable, or a comment follows it. 'docker run --env-file' passes all of these on.
+// CheckLiteral rejects a value that contains unprocessed shell syntax: a leading quote or variable, or a
+// trailing comment. 'docker run --env-file' passes all of these through unchanged.
 func CheckLiteral(text string) error {
 	text = Trim(text)
 	switch {
 	case leadingQuote.MatchString(text):
-		return refuse(hasQuotes)
+		return malformedf(hasQuotes)
 	case shellComment.MatchString(text):
-		return refuse(hasComment)
+		return malformedf(hasComment)
 	case leadingVariable.MatchString(text):
-		return refuse(hasVariable)
+		return malformedf(hasVariable)
 	default:
 		return nil
 	}

@@ -149,11 +149,11 @@ func TestHostPort(t *testing.T) {
 		checkForms(t, input.HostPort, map[string]string{text: text})
 	}
 	checkCauses(t, input.HostPort, map[string]string{
-		"127.0.0.1":             "no port",
-		"fe80::":                "no port",
-		"[::1]":                 "no port",
-		"::1":                   "no port",
-		"9000":                  "no host",
+		"127.0.0.1":             "missing port",
+		"fe80::":                "missing port",
+		"[::1]":                 "missing port",
+		"::1":                   "missing port",
+		"9000":                  "missing host",
 		"localhost:65536":       "0 to 65535",
 		"http://localhost:9000": "a URL",
 		"$HOST:9000":            "HOST:PORT",

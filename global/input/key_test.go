@@ -24,7 +24,7 @@ func TestKey(t *testing.T) {
 			"%#.20x":   "address",
 			"'%x'":     "quote",
 			"%x # old": "comment",
-			"key=%x":   "other characters",
+			"key=%x":   "non-hex characters",
 		} {
 			if _, err := input.Key(fmt.Sprintf(format, key)); !namesCause(err, cause) {
 				t.Fatalf("%q: %v, want %s", format, err, cause)

@@ -11,23 +11,23 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Int reads a whole number from least to most. Pass math.MinInt or math.MaxInt for no bound.
-func Int(text string, least, most int) (int, error) {
+// Int parses an integer between minimum and maximum, inclusive. Pass math.MinInt or math.MaxInt for no limit.
+func Int(text string, minimum, maximum int) (int, error) {
 	n, err := parseInt(Trim(text))
 	switch {
-	case err == nil && least <= n && n <= most:
+	case err == nil && minimum <= n && n <= maximum:
 		return n, nil
-	case most < math.MaxInt:
-		return 0, refuse("want a whole number from %d to %d", least, most)
-	case least > math.MinInt:
-		return 0, refuse("want a whole number, at least %d", least)
+	case maximum < math.MaxInt:
+		return 0, malformedf("want a whole number from %d to %d", minimum, maximum)
+	case minimum > math.MinInt:
+		return 0, malformedf("want a whole number of at least %d", minimum)
 	default:
-		return 0, refuse("want a whole number")
+		return 0, malformedf("want a whole number")
 	}
 }
 
-// parseInt reads 010 as ten. It also reads 3.0 as pandas writes it, and 1_000 and 0x10 as Go's flags do.
-// 1.000 is refused: it is a thousand in many countries.
+// parseInt treats 010 as decimal. It also accepts 3.0, as written by pandas, and 1_000 and 0x10, as Go flags
+// do. It rejects 1.000, which means one thousand in many locales.
 func parseInt(text string) (int, error) {
 	if n, err := strconv.Atoi(strings.TrimSuffix(text, ".0")); err == nil {
 		return n, nil
@@ -36,7 +36,7 @@ func parseInt(text string) (int, error) {
 	return int(n), err
 }
 
-// Price reads what Decimal reads, and rounds it as price.Parse does.
+// Price parses a number in any format that Decimal accepts, and rounds it like price.Parse.
 func Price(text string) (price.Price, error) {
 	plain, err := Decimal(text)
 	if err != nil {
@@ -44,15 +44,15 @@ func Price(text string) (price.Price, error) {
 	}
 	p, err := price.Parse(plain)
 	if err != nil {
-		return price.Price{}, refuse("want a number from 10^-18 to below 10^20, with at most 30 decimals")
+		return price.Price{}, malformedf("want a number from 10^-18 to below 10^20, with at most 30 decimals")
 	}
 	return p, nil
 }
 
 const wantPercent = "want a percentage such as 1% or 0.25%"
 
-// Percent reads a number with a percent sign, and returns it rounded to parts per million. It may be
-// negative: the caller checks the bounds. The % is needed, because 0.01 could mean 1%.
+// Percent parses a percentage and returns it rounded to parts per million. The result may be negative, so the
+// caller must check its range. The percent sign is required, because 0.01 could mean either 1% or 0.01%.
 func Percent(text string) (ppm int64, err error) {
 	number, hasPercent := strings.CutSuffix(Trim(text), "%")
 	plain, err := Decimal(number)
@@ -60,34 +60,35 @@ func Percent(text string) (ppm int64, err error) {
 	case errors.Is(err, ErrAmbiguous):
 		return 0, err
 	case err != nil:
-		return 0, refuse("%s", wantPercent)
+		return 0, malformedf("%s", wantPercent)
 	case !hasPercent:
-		return 0, refuse("it has no percent sign: %s", wantPercent)
+		return 0, malformedf("missing percent sign: %s", wantPercent)
 	}
 	exact, _ := new(big.Rat).SetString(plain + "e4") // a plain decimal
 	ppm, err = strconv.ParseInt(exact.FloatString(0), 10, 64)
 	if err != nil {
-		return 0, refuse("it is too large: %s", wantPercent)
+		return 0, malformedf("too large: %s", wantPercent)
 	}
 	return ppm, nil
 }
 
-// DecimalMark is the character before the decimals. The other mark, a blank or ' may group the thousands.
+// DecimalMark is the decimal separator. Thousands may be separated by the other mark, a space or an
+// apostrophe.
 type DecimalMark string
 
 const (
-	// Point reads 3,270.54.
+	// Point is the decimal mark in 3,270.54.
 	Point DecimalMark = "."
-	// Comma reads 3.270,54.
+	// Comma is the decimal mark in 3.270,54.
 	Comma DecimalMark = ","
 )
 
-// maxExponent bounds the zeros that an exponent adds.
+// maxExponent limits the number of zeros that an exponent can add.
 const maxExponent = 64
 
-// Decimal reads a number and returns it in its plain form, exactly: with a point, and without an exponent, a
-// plus or needless zeros. A single point is the decimal mark. So is a comma that can't group thousands; the
-// error for 1,234 wraps ErrAmbiguous.
+// Decimal parses a number and returns it in canonical form without losing precision. That form uses a decimal
+// point and has no exponent, plus sign or redundant zeros. A single point is always the decimal mark, and so
+// is a comma that can't be a thousands separator. The error for a value such as 1,234 wraps ErrAmbiguous.
 func Decimal(text string) (string, error) {
 	byPoint, pointErr := Point.Decimal(text)
 	if !strings.Contains(text, ",") {
@@ -96,7 +97,7 @@ func Decimal(text string) (string, error) {
 	byComma, commaErr := Comma.Decimal(text)
 	switch {
 	case pointErr == nil && commaErr == nil:
-		return "", refuse("its comma is %w: want %s or %s", ErrAmbiguous, byPoint, byComma)
+		return "", malformedf("the comma is %w: want %s or %s", ErrAmbiguous, byPoint, byComma)
 	case commaErr == nil:
 		return byComma, nil
 	default:
@@ -104,17 +105,17 @@ func Decimal(text string) (string, error) {
 	}
 }
 
-// Decimal is like the function Decimal, for a file whose decimal mark is known.
+// Decimal is like the package-level Decimal, for input whose decimal mark is known.
 func (m DecimalMark) Decimal(text string) (string, error) {
 	text, negative := cutSign(Trim(text))
 	if len(text) > maxValue {
-		return "", refuse("want a number of at most %d digits", maxValue)
+		return "", malformedf("want a number of at most %d digits", maxValue)
 	}
 	mantissa, exponent, exponentOK := cutExponent(text)
 	whole, fraction, _ := strings.Cut(mantissa, string(m))
 	whole = ungroup(whole)
 	if !exponentOK || !isDigits(whole+fraction) {
-		return "", refuse("want a number such as 3270%s54", m)
+		return "", malformedf("want a number such as 3270%s54", m)
 	}
 	plain := placePoint(whole+fraction, len(whole)+exponent)
 	if negative && plain != "0" {
@@ -132,9 +133,9 @@ func cutExponent(text string) (mantissa string, exponent int, ok bool) {
 	return text[:i], exponent, err == nil && -maxExponent <= exponent && exponent <= maxExponent
 }
 
-// ungroup removes the marks between groups of three digits. It leaves any other text as it is.
+// ungroup removes thousands separators. It returns text that is not in groups of three digits unchanged.
 func ungroup(whole string) string {
-	first, rest := cutLeading(plainBlanks(whole), digits)
+	first, rest := cutLeading(plainSpaces(whole), digits)
 	if rest == "" || first == "" || len(first) > 3 || first[0] == '0' {
 		return whole
 	}
@@ -151,7 +152,7 @@ func ungroup(whole string) string {
 	return first + strings.ReplaceAll(rest, mark, "")
 }
 
-// placePoint puts the point behind the first digits of a number, and returns its plain form.
+// placePoint inserts a decimal point after the given number of digits and returns the canonical form.
 func placePoint(number string, before int) string {
 	if before < 0 {
 		number = strings.Repeat("0", -before) + number

@@ -106,7 +106,7 @@ func TestPercent(t *testing.T) {
 		"0.00016%": 2,
 	})
 	checkCauses(t, input.Percent, map[string]string{
-		"0.01":   "no percent sign",
+		"0.01":   "missing percent sign",
 		"1%%":    "want a percentage",
 		"1,250%": "ambiguous",
 		"1e30%":  "too large",

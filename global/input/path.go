@@ -10,32 +10,32 @@ import (
 	"unicode"
 )
 
-// maxPath bounds a path, in bytes, as Linux does.
+// maxPath is the maximum length of a path in bytes, the same as on Linux.
 const maxPath = 4096
 
-// pastedSecret matches a key, a URL, and the keywords of libpq with a password.
+// pastedSecret matches a key, a URL, or a libpq keyword string that includes a password.
 var pastedSecret = regexp.MustCompile(`^(0[xX])?[[:xdigit:]]{48,}$|^\w{2,}://|\bpassword=`)
 
-// Path reads the path of a file or a folder. It refuses what a shell would have removed or expanded: quotes,
-// variables, ~ and a comment. Otherwise a node would begin in a folder of that odd name, with a new key.
+// Path parses a file or directory path. It rejects unprocessed shell syntax: quotes, variables, ~ and
+// comments. Otherwise a node would create a directory with that literal name and start with a new key.
 //
-// Names that exist are taken as they are, even with a blank at the end: a node may have its key there. So
-// pass the text untrimmed.
+// A path that exists is accepted as is, even with a trailing space, because a node may already have its key
+// there. For that reason, pass the text untrimmed.
 func Path(text string) (string, error) {
 	path := Trim(text)
 	switch {
 	case path == "":
-		return "", refuse("it is empty: want a path")
+		return "", malformedf("empty value: want a path")
 	case len(path) > maxPath:
-		return "", refuse("want a path of at most %d bytes", maxPath)
+		return "", malformedf("want a path of at most %d bytes", maxPath)
 	}
-	withBlanks := strings.TrimRight(text, "\r\n")
-	if _, err := os.Lstat(withBlanks); err == nil {
-		return withBlanks, nil
+	withSpaces := strings.TrimRight(text, "\r\n")
+	if _, err := os.Lstat(withSpaces); err == nil {
+		return withSpaces, nil
 	}
-	// The error of opening it would show the secret.
+	// If this were accepted, the error from opening it would reveal the secret.
 	if pastedSecret.MatchString(path) {
-		return "", refuse("it looks like a key or a URL: want a path")
+		return "", malformedf("looks like a key or a URL: want a path")
 	}
 	if err := checkNewNames(missingPart(path)); err != nil {
 		return "", err
@@ -43,12 +43,12 @@ func Path(text string) (string, error) {
 	return path, nil
 }
 
-// missingPart returns the end of a path, from the slash before the first name that does not exist.
+// missingPart returns the part of path that does not exist, starting at the slash before it.
 func missingPart(path string) string {
 	path = filepath.ToSlash(path)
 	for end := len(path); end > 0; end = strings.LastIndexByte(path[:end], '/') {
 		_, err := os.Lstat(path[:end])
-		if err == nil || errors.Is(err, fs.ErrPermission) { // opening it gives the better message
+		if err == nil || errors.Is(err, fs.ErrPermission) { // opening the path will give a better error
 			return path[end:]
 		}
 	}
@@ -64,15 +64,15 @@ func checkNewNames(names string) error {
 	withoutApostrophes := apostrophe.ReplaceAllString(names, "")
 	switch {
 	case strings.ContainsAny(withoutApostrophes, quoteMarks):
-		return refuse(hasQuotes)
+		return malformedf(hasQuotes)
 	case shellVariable.MatchString(names):
-		return refuse(hasVariable)
+		return malformedf(hasVariable)
 	case strings.Contains("/"+names, "/~"):
-		return refuse("it has a ~, which only a shell expands: want the full path")
+		return malformedf("contains ~, which only a shell would expand: want the full path")
 	case strings.Contains(names, `\ `):
-		return refuse(`it has a \ before a blank, which only a shell removes: want the blank alone`)
+		return malformedf(`contains a \ before a space, which only a shell would remove: want an unescaped space`)
 	case strings.ContainsFunc(names, unicode.IsControl):
-		return refuse("it has a line end or another control character inside: want one path")
+		return malformedf("contains a newline or other control character: want a single path")
 	default:
 		return nil
 	}

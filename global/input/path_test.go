@@ -33,8 +33,8 @@ func oddNames() map[string]string {
 		"~alice":       "~",
 		"data # Bob's": "comment",
 		"data\t#mine":  "comment",
-		`my\ data`:     "before a blank",
-		"one\ntwo":     "line end",
+		`my\ data`:     "before a space",
+		"one\ntwo":     "newline",
 	}
 }
 

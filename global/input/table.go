@@ -12,39 +12,39 @@ import (
 )
 
 var (
-	// ErrNoHeader is wrapped by the error of NewTable if no line near the top names the columns.
+	// ErrNoHeader is wrapped by NewTable's error if there is no header line near the top of the input.
 	ErrNoHeader = errors.New("no header")
-	// ErrWideRow is wrapped by the error for a row that has a value behind the last column.
-	ErrWideRow = errors.New("more cells than the header has names")
+	// ErrWideRow is wrapped by the error for a row that has a value beyond the last column.
+	ErrWideRow = errors.New("more cells than the header has columns")
 )
 
-// Separators are the characters that may stand between the cells of a Table.
+// Separators lists the cell separators that a Table recognizes.
 const Separators = ",;\t|"
 
 const (
-	maxTitles = 100      // lines above the header, not counting empty ones
-	maxTitle  = 64 << 10 // bytes of such a line
+	maxTitles = 100      // non-empty lines allowed above the header
+	maxTitle  = 64 << 10 // bytes per such line
 )
 
-// Table reads CSV whose cells are separated by commas, semicolons, tabs or |. Quotes are ordinary characters
-// in a row where no cell begins with one: psql -A and sqlite3 print JSON that way.
+// Table reads CSV separated by commas, semicolons, tabs or pipes. In a row where no cell starts with a quote,
+// quotes are ordinary characters, because that is how psql -A and sqlite3 print JSON.
 type Table struct {
-	// Names are the names of the columns: trimmed, in lower case, and with _ for blanks. A name may occur
-	// twice. Any but the last may be empty.
+	// Names are the column names, trimmed and lowercased, with spaces replaced by underscores. Names may
+	// repeat, and any but the last may be empty.
 	Names []string
-	// HeaderLine is the number of the line that has the names. The first line is 1.
+	// HeaderLine is the line number of the header, starting at 1.
 	HeaderLine int
-	// HeaderText is that line as it is written.
+	// HeaderText is the header line verbatim.
 	HeaderText string
-	// Separator is the character between the cells.
+	// Separator is the detected cell separator.
 	Separator rune
-	// Titles are the lines above the header, except for empty rows and Excel's line sep=;.
+	// Titles are the lines above the header, excluding empty rows and Excel's "sep=;" line.
 	Titles []Title
 
 	rows *rowReader
 }
 
-// Title is a line above the header of a Table. It may be data that the caller must not ignore.
+// Title is a line above the header of a Table. It may contain data that the caller must not ignore.
 type Title struct {
 	Line int
 	Text string
@@ -52,24 +52,25 @@ type Title struct {
 
 // Row is a row of a Table.
 type Row struct {
-	// Line is the number of the line in which the row begins.
+	// Line is the number of the line on which the row starts.
 	Line int
-	// Text is the row as it is written.
+	// Text is the row verbatim.
 	Text string
-	// Cells has one cell for each name, not trimmed. The next call of Read overwrites the slice.
+	// Cells has one untrimmed cell per column. The next call to Read overwrites the slice.
 	Cells []string
-	// Width is the number of cells in the file, before empty ones were added or dropped at the end.
+	// Width is the number of cells in the input, before the row was padded or truncated to match the header.
 	Width int
 }
 
-// NewTable reads a text from global.Text up to its header, the first line whose names isHeader accepts.
-// isHeader gets each line once for each separator. maxRow bounds a row, in bytes.
+// NewTable reads text, which should come from global.Text, up to and including the header. The header is the
+// first line whose column names isHeader accepts; each line is tried with every separator. maxRow is the
+// maximum size of a row in bytes.
 func NewTable(text io.Reader, isHeader func(names []string) bool, maxRow int) (*Table, error) {
 	t := &Table{rows: newRowReader(text, maxRow)}
 	for len(t.Titles) <= maxTitles {
-		line, err := t.rows.readFilledLine()
+		line, err := t.rows.readNonEmptyLine()
 		if errors.Is(err, io.EOF) {
-			return nil, refuse("it has %w", ErrNoHeader)
+			return nil, malformedf("%w found", ErrNoHeader)
 		}
 		if err != nil {
 			return nil, err
@@ -85,10 +86,11 @@ func NewTable(text io.Reader, isHeader func(names []string) bool, maxRow int) (*
 			t.Titles = append(t.Titles, Title{Line: t.rows.line, Text: line})
 		}
 	}
-	return nil, refuse("it has %w up to line %d", ErrNoHeader, t.rows.line)
+	return nil, malformedf("%w in the first %d lines", ErrNoHeader, t.rows.line)
 }
 
-// tryHeader makes a line the header if isHeader accepts it. The separator that gives the most names wins.
+// tryHeader uses line as the header if isHeader accepts it, choosing the separator that yields the most
+// columns.
 func (t *Table) tryHeader(line string, isHeader func(names []string) bool) {
 	for _, separator := range Separators {
 		cells, err := t.rows.split(line, separator)
@@ -123,15 +125,15 @@ func trimEmptyCells(cells []string) []string {
 	return cells
 }
 
-// Read returns the next row that is not empty, or io.EOF. Other errors name the line. With ErrWideRow the row
-// is returned too, and reading may go on.
+// Read returns the next non-empty row, or io.EOF. Other errors include the line number. If the error wraps
+// ErrWideRow, the row is returned as well and the caller may continue reading.
 func (t *Table) Read() (Row, error) {
 	row, err := t.rows.readRow(t.Separator)
 	if err != nil {
 		return Row{}, err
 	}
 	if len(trimEmptyCells(row.Cells)) > len(t.Names) {
-		err = refuse("line %d: %w: put quotes around a value with %q in it", row.Line, ErrWideRow, t.Separator)
+		err = malformedf("line %d: %w: quote any value that contains %q", row.Line, ErrWideRow, t.Separator)
 	}
 	for len(row.Cells) < len(t.Names) {
 		row.Cells = append(row.Cells, "")
@@ -140,20 +142,20 @@ func (t *Table) Read() (Row, error) {
 	return row, err
 }
 
-// RepeatsHeader reports whether a row is the header again, as in files that were joined.
+// RepeatsHeader reports whether row is a copy of the header, as found in concatenated files.
 func (t *Table) RepeatsHeader(row Row) bool { return slices.Equal(columnNames(row.Cells), t.Names) }
 
 const (
-	maxCells = 100_000  // of a row; each takes far more memory than its separator
-	maxGap   = 16 << 20 // bytes of consecutive empty rows: a spreadsheet may save a million of them
+	maxCells = 100_000  // per row; a cell uses far more memory than its separator does
+	maxGap   = 16 << 20 // bytes of consecutive empty rows; a spreadsheet may export a million of them
 )
 
-// rowReader cuts a text into rows, and gives those with quoted cells to a csv.Reader. On its own, a
-// csv.Reader has no bounds, and with LazyQuotes one stray quote swallows the following rows without an error.
+// rowReader splits text into rows and passes only those with quoted cells to a csv.Reader. A csv.Reader alone
+// has no size limits, and with LazyQuotes one stray quote silently swallows the following rows.
 type rowReader struct {
 	text   *bufio.Reader
 	maxRow int
-	line   int      // the number of the last line that was read
+	line   int      // number of the last line read
 	raw    []byte   // the lines of the current row
 	cells  []string // reused for each row
 
@@ -169,9 +171,9 @@ func newRowReader(text io.Reader, maxRow int) *rowReader {
 	return r
 }
 
-// readRow returns the next row that is not empty, with the cells that it has in the file.
+// readRow returns the next non-empty row, without padding or truncating its cells.
 func (r *rowReader) readRow(separator rune) (Row, error) {
-	text, err := r.readFilledLine()
+	text, err := r.readNonEmptyLine()
 	if err != nil {
 		return Row{}, err
 	}
@@ -189,14 +191,14 @@ func (r *rowReader) readRow(separator rune) (Row, error) {
 	return Row{Line: first, Text: text, Cells: cells, Width: len(cells)}, nil
 }
 
-// readFilledLine begins a row with the next line that is not an empty row. It returns that line.
-func (r *rowReader) readFilledLine() (string, error) {
+// readNonEmptyLine skips empty rows, starts a new row with the next line, and returns that line.
+func (r *rowReader) readNonEmptyLine() (string, error) {
 	first := r.line + 1
 	for gap := 0; gap <= maxGap; gap += len(r.raw) {
 		r.raw = r.raw[:0]
 		err := r.appendLine()
 		if errors.Is(err, bufio.ErrTooLong) {
-			return "", refuse("line %d: it has more than %s: write a row a line", r.line, formatSize(r.maxRow))
+			return "", malformedf("line %d: longer than %s: put each row on its own line", r.line, formatSize(r.maxRow))
 		}
 		if err != nil {
 			return "", err
@@ -205,10 +207,10 @@ func (r *rowReader) readFilledLine() (string, error) {
 			return strings.TrimSuffix(string(r.raw), "\n"), nil
 		}
 	}
-	return "", refuse("line %d: more than %s of empty rows begin here: remove them", first, formatSize(maxGap))
+	return "", malformedf("line %d: more than %s of empty rows: remove them", first, formatSize(maxGap))
 }
 
-// readToClosingQuote adds the other lines of a row that has a line end in a quoted cell.
+// readToClosingQuote appends the remaining lines of a row that has a newline inside a quoted cell.
 func (r *rowReader) readToClosingQuote() error {
 	first := r.line
 	for {
@@ -216,16 +218,17 @@ func (r *rowReader) readToClosingQuote() error {
 		err := r.appendLine()
 		switch {
 		case errors.Is(err, io.EOF):
-			return refuse("line %d: a quote is not closed: is the file cut off?", first)
+			return malformedf("line %d: unclosed quote: the file may be truncated", first)
 		case errors.Is(err, bufio.ErrTooLong):
-			return refuse("line %d: a quote is not closed within %s", first, formatSize(r.maxRow))
+			return malformedf("line %d: no closing quote within %s", first, formatSize(r.maxRow))
 		case err != nil || hasOddQuotes(r.raw[start:]):
 			return err
 		}
 	}
 }
 
-// appendLine adds a line to the row. A bufio.Scanner would pass on a line that an error cut off.
+// appendLine appends the next line to the row. It avoids bufio.Scanner, which would return a line truncated
+// by a read error as if it were complete.
 func (r *rowReader) appendLine() error {
 	r.line++
 	start := len(r.raw)
@@ -249,7 +252,7 @@ func (r *rowReader) appendLine() error {
 // split returns the cells of a row.
 func (r *rowReader) split(row string, separator rune) ([]string, error) {
 	if strings.Count(row, string(separator)) >= maxCells {
-		return nil, refuse("it has more than %d cells: write a row a line", maxCells)
+		return nil, malformedf("more than %d cells: put each row on its own line", maxCells)
 	}
 	if !hasQuotedCell(row, separator) {
 		r.cells = slices.AppendSeq(r.cells[:0], strings.SplitSeq(row, string(separator)))
@@ -257,18 +260,18 @@ func (r *rowReader) split(row string, separator rune) ([]string, error) {
 	}
 	r.csv.Comma = separator
 	cells, err := r.unquote(row, false)
-	if err != nil { // people type "a", "b"
+	if err != nil { // allow spaces after separators, as in "a", "b"
 		cells, err = r.unquote(strings.TrimRight(row, " \n"), separator != '\t')
 	}
 	if err != nil {
-		return nil, refuse(`a quote is out of place: put quotes around the whole cell, and write "" inside it`)
+		return nil, malformedf(`misplaced quote: quote the whole cell, and write "" for a quote inside it`)
 	}
 	return cells, nil
 }
 
-func (r *rowReader) unquote(row string, skipBlanks bool) ([]string, error) {
+func (r *rowReader) unquote(row string, skipSpaces bool) ([]string, error) {
 	r.csvInput.Reset(strings.NewReader(row))
-	r.csv.TrimLeadingSpace = skipBlanks
+	r.csv.TrimLeadingSpace = skipSpaces
 	return r.csv.Read()
 }
 
@@ -286,8 +289,8 @@ func hasQuotedCell(row string, separator rune) bool {
 
 func hasOddQuotes(text []byte) bool { return bytes.Count(text, []byte{'"'})%2 == 1 }
 
-// isEmptyRow reports whether a line has only empty cells. A quote that other readers may take for open would
-// hide the next row from them, so it counts as content.
+// isEmptyRow reports whether a line has only empty cells. A quote that another CSV parser might consider
+// unclosed counts as content, because it would hide the next row from that parser.
 func isEmptyRow(line []byte) bool {
 	if bytes.ContainsFunc(line, isContent) || hasOddQuotes(line) {
 		return false
@@ -302,7 +305,7 @@ func isEmptyRow(line []byte) bool {
 	return true
 }
 
-// isContent reports whether a character can't be part of an empty row. DOS ends a file with Ctrl-Z.
+// isContent reports whether c makes a row non-empty. Ctrl-Z does not, because DOS ends files with it.
 func isContent(c rune) bool { return !isInvisible(c) && !strings.ContainsRune(Separators+"\"\x1a", c) }
 
 func formatSize(size int) string {

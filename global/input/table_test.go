@@ -68,14 +68,14 @@ func TestTableRefuses(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ text, endless, want string }{
 		{"", "", "no header"},
-		{"", "x\n", "no header up to line 101"},
+		{"", "x\n", "no header in the first 101 lines"},
 		{"a,b,\n1,2,3", "", "line 2: more cells"},
-		{"a|b\n1|\"2\n3|4\n", "", "line 2: a quote is not closed"},
-		{"a|b\n1|\"2\n3|\"4\n", "", "line 2: a quote is out of place"},
-		{"a\n\"", "x\n", "line 2: a quote is not closed within 1 MiB"},
-		{"a\n", "x", "line 2: it has more than 1 MiB"},
+		{"a|b\n1|\"2\n3|4\n", "", "line 2: unclosed quote"},
+		{"a|b\n1|\"2\n3|\"4\n", "", "line 2: misplaced quote"},
+		{"a\n\"", "x\n", "line 2: no closing quote within 1 MiB"},
+		{"a\n", "x", "line 2: longer than 1 MiB"},
 		{"a\n1\n", strings.Repeat(" ", 127) + "\n", "line 3: more than 16 MiB of empty rows"},
-		{"a\n1" + strings.Repeat(",", 100_000), "", "line 2: it has more than 100000 cells"},
+		{"a\n1" + strings.Repeat(",", 100_000), "", "line 2: more than 100000 cells"},
 	} {
 		text := io.Reader(strings.NewReader(test.text))
 		if test.endless != "" {

@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// FormatTime returns a time as people see it: in UTC with a Z. Time reads it.
+// FormatTime formats t for display, in UTC with a Z suffix. Time accepts the result.
 func FormatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
-// FormatClock is FormatTime for a time of day alone. TimeBefore reads it.
+// FormatClock is like FormatTime but formats only the time of day. TimeBefore accepts the result.
 func FormatClock(t time.Time) string { return t.UTC().Format("15:04:05Z") }
 
-const wantTime = "want a time such as 2026-12-23, 2026-12-23 17:40, 2026-12-23T17:40:00Z or unix seconds"
+const wantTime = "want a time such as 2026-12-23, 2026-12-23 17:40, 2026-12-23T17:40:00Z or Unix seconds"
 
-// Time reads a day, a day with its time of day, or a unix time, and returns it in UTC. A time without a zone
-// is UTC. The error for a day such as 01/02/2026 wraps ErrAmbiguous.
+// Time parses a date, a date and time, or a Unix timestamp, and returns it in UTC. A time without a zone is
+// interpreted as UTC. The error for a date such as 01/02/2026 wraps ErrAmbiguous.
 func Time(text string) (time.Time, error) { return unknownOrder.Time(text) }
 
-// Time is like the function Time, for a file whose order of day and month is known.
+// Time is like the package-level Time, for input whose order of day and month is known.
 func (o DayOrder) Time(text string) (time.Time, error) {
 	text = Trim(text)
 	if len(text) > maxValue {
-		return time.Time{}, refuse(wantTime)
+		return time.Time{}, malformedf(wantTime)
 	}
 	if t, ok := parseFixedLayout(text); ok {
 		return t.UTC(), nil
@@ -36,7 +36,7 @@ func (o DayOrder) Time(text string) (time.Time, error) {
 	return o.parseDayAndClock(text)
 }
 
-// parseFixedLayout reads the forms of programs.
+// parseFixedLayout parses common machine-generated formats.
 func parseFixedLayout(text string) (t time.Time, ok bool) {
 	layout := fixedLayout(text)
 	if layout == "" {
@@ -46,7 +46,8 @@ func parseFixedLayout(text string) (t time.Time, ok bool) {
 	return t, err == nil
 }
 
-// fixedLayout returns the layout that a text may have, or none. Trying all would be too slow for large files.
+// fixedLayout guesses the layout of text, or returns "". Trying every layout would be too slow for large
+// files.
 func fixedLayout(text string) string {
 	const compact = "20060102150405"
 	switch {
@@ -65,8 +66,8 @@ func fixedLayout(text string) string {
 	}
 }
 
-// isCompact reports whether a text looks like 20261223, with or without a time of day. As a unix time it
-// would be in 1970, or centuries ahead.
+// isCompact reports whether text looks like 20261223, optionally followed by a time of day. As a Unix
+// timestamp, such a number would be in the 1970s or centuries from now.
 func isCompact(text string) bool {
 	switch len(text) {
 	case len("20261223"), len("202612231740"), len("20261223174000"):
@@ -76,26 +77,26 @@ func isCompact(text string) bool {
 	}
 }
 
-// Unix times in seconds. Smaller numbers are rather a year, or a spreadsheet's count of days.
+// The accepted range of Unix seconds. A smaller number is more likely a year or a spreadsheet's serial date.
 const (
 	minUnix = 100_000_000     // in 1973
 	maxUnix = 253_402_300_799 // the end of 9999
 )
 
-// parseUnix reads seconds, milliseconds, microseconds or nanoseconds. The size of the number tells which.
+// parseUnix parses a Unix timestamp, inferring the unit (seconds to nanoseconds) from its magnitude.
 func parseUnix(whole, fraction string) (time.Time, error) {
 	number, err := strconv.ParseInt(whole, 10, 64)
 	if err != nil {
-		return time.Time{}, refuse("it is too large for a unix time: " + wantTime)
+		return time.Time{}, malformedf("too large for a Unix timestamp: " + wantTime)
 	}
 	if number > 0 && number < minUnix {
-		return time.Time{}, refuse("it is too small for a unix time: " + wantTime)
+		return time.Time{}, malformedf("too small for a Unix timestamp: " + wantTime)
 	}
 	perSecond := int64(1)
 	for number/perSecond > maxUnix {
 		perSecond *= 1000
 	}
-	billionths, _ := strconv.ParseInt((fraction + "000000000")[:9], 10, 64) // digits
+	billionths, _ := strconv.ParseInt((fraction + "000000000")[:9], 10, 64) // fraction contains only digits
 	nanoseconds := (number%perSecond*int64(time.Second) + billionths) / perSecond
 	return time.Unix(number/perSecond, nanoseconds).UTC(), nil
 }
@@ -113,9 +114,9 @@ func (o DayOrder) parseDayAndClock(text string) (time.Time, error) {
 	return day.Add(sinceMidnight), nil
 }
 
-// splitClock cuts a text before the hour. Either part may be empty.
+// splitClock splits text into the date and the time of day. Either may be empty.
 func splitClock(text string) (day, clock string) {
-	text = plainBlanks(text)
+	text = plainSpaces(text)
 	beforeColon, _, hasClock := strings.Cut(text, ":")
 	if !hasClock {
 		return text, ""
@@ -124,23 +125,24 @@ func splitClock(text string) (day, clock string) {
 	return strings.TrimRight(day, " ,Tt_"), text[len(day):]
 }
 
-// DayOrder says how to read a day such as 01/02/2026. In 01.02.2026 the day always comes first.
+// DayOrder specifies how to interpret a date such as 01/02/2026. With dots, as in 01.02.2026, the day always
+// comes first.
 type DayOrder int
 
 const (
 	unknownOrder DayOrder = iota
-	// DayFirst reads 01/02/2026 and 01/02/26 as 1 February.
+	// DayFirst interprets 01/02/2026 and 01/02/26 as February 1.
 	DayFirst
-	// MonthFirst reads 01/02/2026 and 01/02/26 as 2 January.
+	// MonthFirst interprets 01/02/2026 and 01/02/26 as January 2.
 	MonthFirst
 )
 
-// parseDay returns the midnight in UTC at which a day begins.
+// parseDay parses a date and returns its start in UTC.
 func (o DayOrder) parseDay(text string) (time.Time, error) {
 	first, rest := cutLeading(text, digits)
 	switch {
 	case text == "":
-		return time.Time{}, refuse("it has no day: " + wantTime)
+		return time.Time{}, malformedf("missing date: " + wantTime)
 	case len(first) == len("2006"):
 		return parseDayAs(text, "2006-1-2", "2006/1/2", "2006.1.2")
 	case strings.HasPrefix(rest, "."):
@@ -153,7 +155,7 @@ func (o DayOrder) parseDay(text string) (time.Time, error) {
 	}
 }
 
-// parseYearLast reads a day such as 01/02/2026. If the order is unknown, only one day may fit the text.
+// parseYearLast parses a date such as 01/02/2026. If the order is unknown, the date must be unambiguous.
 func (o DayOrder) parseYearLast(text string) (time.Time, error) {
 	if o == DayFirst {
 		return parseDayAs(text, "2/1/2006", "2/1/06")
@@ -168,9 +170,9 @@ func (o DayOrder) parseYearLast(text string) (time.Time, error) {
 	case dayFirstErr != nil && monthFirstErr != nil:
 		return time.Time{}, dayFirstErr
 	case len(year) < len("2006"):
-		return time.Time{}, refuse("a year of two digits is %w: want a day such as 2026-12-23", ErrAmbiguous)
+		return time.Time{}, malformedf("a two-digit year is %w: want a date such as 2026-12-23", ErrAmbiguous)
 	case dayFirstErr == nil && monthFirstErr == nil && !dayFirst.Equal(monthFirst):
-		return time.Time{}, refuse("day and month are %w: want %s or %s",
+		return time.Time{}, malformedf("day and month are %w: want %s or %s",
 			ErrAmbiguous, dayFirst.Format(time.DateOnly), monthFirst.Format(time.DateOnly))
 	case dayFirstErr == nil:
 		return dayFirst, nil
@@ -179,7 +181,7 @@ func (o DayOrder) parseYearLast(text string) (time.Time, error) {
 	}
 }
 
-// parseDayAs reads a day by the first layout that fits.
+// parseDayAs parses a date using the first layout that matches.
 func parseDayAs(text string, layouts ...string) (time.Time, error) {
 	for _, layout := range layouts {
 		day, err := time.Parse(layout, text)
@@ -187,20 +189,20 @@ func parseDayAs(text string, layouts ...string) (time.Time, error) {
 			return day, nil
 		}
 		if isOutOfRange(err) {
-			return time.Time{}, refuse("there is no such day: " + wantTime)
+			return time.Time{}, malformedf("invalid date: " + wantTime)
 		}
 	}
-	return time.Time{}, refuse(wantTime)
+	return time.Time{}, malformedf(wantTime)
 }
 
-// isOutOfRange reports whether time.Parse found the right form with a wrong number, such as 30 February.
+// isOutOfRange reports whether time.Parse matched the layout but found an invalid value, such as February 30.
 func isOutOfRange(err error) bool {
 	failure, ok := errors.AsType[*time.ParseError](err)
 	return ok && strings.HasSuffix(failure.Message, "out of range")
 }
 
-// parseClock reads a time of day with its zone, and returns how long after midnight in UTC that is. The zone
-// may move it to the day before or after.
+// parseClock parses a time of day with an optional zone and returns its offset from midnight UTC. Because of
+// the zone, the result may fall on the previous or next day.
 func parseClock(text string) (time.Duration, error) {
 	clock, zone := cutLeading(strings.ToUpper(text), digits+":.,")
 	zone = Trim(zone)
@@ -215,7 +217,7 @@ func parseClock(text string) (time.Duration, error) {
 	}
 	t, err := time.Parse(layout, clock)
 	if err != nil {
-		return 0, refuse("there is no such time of day: want one such as 17:40 or 17:40:05")
+		return 0, malformedf("invalid time of day: want a time such as 17:40 or 17:40:05")
 	}
 	offset, err := parseZone(zone)
 	if err != nil {
@@ -225,8 +227,8 @@ func parseClock(text string) (time.Duration, error) {
 	return t.Sub(midnight) - offset, nil
 }
 
-// parseZone returns how far a zone is ahead of UTC. Names such as IST are refused: several zones share them.
-// So is UTC+01: for Postgres and POSIX it is an hour behind UTC.
+// parseZone returns a zone's offset from UTC. It rejects abbreviations such as IST, which several zones
+// share, and forms such as UTC+01, which Postgres and POSIX interpret as an hour behind UTC.
 func parseZone(text string) (time.Duration, error) {
 	switch text {
 	case "", "Z", "UTC", "GMT":
@@ -241,22 +243,22 @@ func parseZone(text string) (time.Duration, error) {
 			return time.Duration(seconds) * time.Second, nil
 		}
 	}
-	return 0, refuse("its zone is unknown: want Z, UTC, an offset such as +01:00, or none for UTC")
+	return 0, malformedf("unknown time zone: want Z, UTC or an offset such as +01:00 (the default is UTC)")
 }
 
 const oneDay = 24 * time.Hour
 
-// maxSkew is how far the clock that printed a time of day may be ahead of ours.
+// maxSkew is how far ahead of the local clock a time of day may be and still count as today's.
 const maxSkew = time.Minute
 
-// TimeBefore reads a time in a question about the past: what Time reads, "now", a duration with a sign such
-// as -2h, or a time of day alone. That means its latest occurrence.
+// TimeBefore parses a time in a query about the past. Besides the formats of Time, it accepts "now", a signed
+// duration such as -2h, and a bare time of day, which means its most recent occurrence.
 func TimeBefore(text string, now time.Time) (time.Time, error) {
 	return parseRelative(text, now, now.Add(maxSkew-oneDay))
 }
 
-// Start reads the start of a range: what TimeBefore reads, or a duration with its unit that counts back
-// from now: 24h is 24 hours ago.
+// Start parses the start of a range. Besides the formats of TimeBefore, it accepts an unsigned duration with
+// a unit, so 24h means 24 hours ago.
 func Start(text string, now time.Time) (time.Time, error) {
 	t, err := TimeBefore(text, now)
 	if err == nil {
@@ -270,10 +272,10 @@ func Start(text string, now time.Time) (time.Time, error) {
 	return now.Add(-ago).UTC(), nil
 }
 
-// TimeAfter is TimeBefore for a plan: a time of day alone means its next occurrence.
+// TimeAfter is like TimeBefore, but a bare time of day means its next occurrence.
 func TimeAfter(text string, now time.Time) (time.Time, error) { return parseRelative(text, now, now) }
 
-// parseRelative puts a time of day alone into the 24 hours that begin at earliest.
+// parseRelative resolves a bare time of day within the 24 hours starting at earliest.
 func parseRelative(text string, now, earliest time.Time) (time.Time, error) {
 	text = Trim(text)
 	day, clock := splitClock(text)
@@ -281,7 +283,7 @@ func parseRelative(text string, now, earliest time.Time) (time.Time, error) {
 	case strings.EqualFold(text, "now"):
 		return now.UTC(), nil
 	case strings.HasPrefix(text, "+") || strings.HasPrefix(text, "-"):
-		return parseDistance(text, now)
+		return parseOffset(text, now)
 	case day == "" && clock != "":
 		return nextClock(clock, earliest)
 	default:
@@ -289,19 +291,20 @@ func parseRelative(text string, now, earliest time.Time) (time.Time, error) {
 	}
 }
 
-// parseDistance reads a duration with a sign. A bare number is refused: -5 could be a unix time.
-func parseDistance(text string, now time.Time) (time.Time, error) {
+// parseOffset parses a signed duration relative to now. It requires a unit, because -5 could be a Unix
+// timestamp.
+func parseOffset(text string, now time.Time) (time.Time, error) {
 	if strings.Trim(text, digits+"+-.") == "" {
-		return time.Time{}, refuse("it has a sign and no unit: want one such as -2h or +30m")
+		return time.Time{}, malformedf("missing unit: want an offset such as -2h or +30m")
 	}
-	distance, err := Duration(text)
+	offset, err := Duration(text)
 	if err != nil {
 		return time.Time{}, err
 	}
-	return now.Add(distance).UTC(), nil
+	return now.Add(offset).UTC(), nil
 }
 
-// nextClock returns the first instant from earliest on that has a time of day.
+// nextClock returns the first occurrence of a time of day at or after earliest.
 func nextClock(clock string, earliest time.Time) (time.Time, error) {
 	sinceMidnight, err := parseClock(clock)
 	if err != nil {
@@ -314,15 +317,14 @@ func nextClock(clock string, earliest time.Time) (time.Time, error) {
 	return earliest.Add(wait).UTC(), nil
 }
 
-// Range reads the start of a range, which is included, and its end, which is not. They are read by Start and
-// by TimeBefore; an empty text gives the zero time. If the end names the day of the start, the range lasts
-// through that day. A time of day alone as the end is on the day of the start. An end before the start is an
-// error.
+// Range parses the half-open range [start, end), using Start for from and TimeBefore for to. Empty text
+// yields the zero time. If to is the date of the start, the range extends to the end of that day. If to is a
+// bare time of day, it refers to the day of the start. An end before the start is an error.
 func Range(from, to string, now time.Time) (start, end time.Time, err error) {
 	if Trim(from) != "" {
 		start, err = Start(from, now)
 		if err != nil {
-			return time.Time{}, time.Time{}, fmt.Errorf("start of the range: %w", err)
+			return time.Time{}, time.Time{}, fmt.Errorf("start of range: %w", err)
 		}
 	}
 	if Trim(to) == "" {
@@ -330,10 +332,10 @@ func Range(from, to string, now time.Time) (start, end time.Time, err error) {
 	}
 	end, err = parseEnd(Trim(to), start, now)
 	if err != nil {
-		return time.Time{}, time.Time{}, fmt.Errorf("end of the range: %w", err)
+		return time.Time{}, time.Time{}, fmt.Errorf("end of range: %w", err)
 	}
 	if end.Before(start) {
-		return time.Time{}, time.Time{}, refuse("the range ends at %s, before it begins at %s: want a later end",
+		return time.Time{}, time.Time{}, malformedf("the range ends at %s, before it starts at %s: want a later end time",
 			FormatTime(end), FormatTime(start))
 	}
 	return start, end, nil
@@ -351,9 +353,9 @@ func parseEnd(text string, start, now time.Time) (time.Time, error) {
 	return end, err
 }
 
-// IsDay reports whether a text names a day without a time of day.
+// IsDay reports whether text is a date without a time of day.
 func IsDay(text string) bool {
-	text = plainBlanks(Trim(text))
+	text = plainSpaces(Trim(text))
 	_, compactErr := time.Parse("20060102", text)
 	_, err := unknownOrder.parseDay(text)
 	return err == nil || compactErr == nil

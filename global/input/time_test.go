@@ -47,17 +47,17 @@ func TestTime(t *testing.T) {
 		"":                       "want a time",
 		"Total":                  "want a time",
 		"1.79805E+12":            "want a time",
-		"17:40":                  "no day",
+		"17:40":                  "missing date",
 		"2026":                   "too small",
 		"46379.73":               "too small",
 		"99999999999999999999":   "too large",
-		"2026-02-30":             "no such day",
-		"2026-23-12":             "no such day",
-		"2026-12-23 25:00":       "no such time of day",
+		"2026-02-30":             "invalid date",
+		"2026-23-12":             "invalid date",
+		"2026-12-23 25:00":       "invalid time of day",
 		"2026-12-23 17:40 IST":   "zone",
 		"2026-12-23 1:00 UTC+01": "zone", // Postgres reads it as an hour behind UTC
 		"01/02/2026":             "ambiguous: want 2026-02-01 or 2026-01-02",
-		"26-12-23":               "two digits is ambiguous",
+		"26-12-23":               "two-digit year is ambiguous",
 	})
 }
 
@@ -132,10 +132,10 @@ func TestRange(t *testing.T) {
 		"-2h..now":                     {december(25, 10, 0), december(25, 12, 0)},
 	})
 	checkCauses(t, parse, map[string]string{
-		"2026-12-23..2026-12-22": "ends at 2026-12-22 00:00:00Z, before it begins at 2026-12-23 00:00:00Z",
-		"11:00..10:00":           "before it begins",
-		"noon..":                 "start of the range",
-		"..noon":                 "end of the range",
+		"2026-12-23..2026-12-22": "ends at 2026-12-22 00:00:00Z, before it starts at 2026-12-23 00:00:00Z",
+		"11:00..10:00":           "before it starts",
+		"noon..":                 "start of range",
+		"..noon":                 "end of range",
 	})
 }
 
@@ -146,5 +146,5 @@ func TestStart(t *testing.T) {
 		"24h": december(22, 12, 0), "-24h": december(22, 12, 0), "7 days": december(16, 12, 0),
 		"1h30m": december(23, 10, 30), "20261201": december(1, 0, 0), "08:00": december(23, 8, 0),
 	})
-	checkCauses(t, start, map[string]string{"24": "too small", "-5": "no unit", "1M": "want a time"})
+	checkCauses(t, start, map[string]string{"24": "too small", "-5": "missing unit", "1M": "want a time"})
 }

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// maxURL bounds a URL, in bytes. Tokens in place of a password have some thousands.
+// maxURL is the maximum length of a URL in bytes. A token used as a password can be several thousand bytes
+// long.
 const maxURL = 64 << 10
 
 const (
@@ -16,8 +17,8 @@ const (
 	wantPostgres = "want postgres://USER:PASSWORD@HOST:PORT/DATABASE"
 	wantStore    = wantPostgres + " or sqlite:FILE"
 
-	mustEscape = "special characters of its user and password must be escaped: " +
-		"want %40 for @, %23 for #, %2F for /, %3F for ?, %25 for %, %20 for a blank, and %XX for others"
+	mustEscape = "special characters in the user name and password must be escaped: " +
+		"want %40 for @, %23 for #, %2F for /, %3F for ?, %25 for %, %20 for a space, and so on"
 )
 
 var (
@@ -29,7 +30,7 @@ var (
 	postgresParts = regexp.MustCompile(`(?is)^(postgres(?:ql)?://(?:[^/?#]*@)?)([^/?#]*)(.*)$`)
 )
 
-// HTTPURL reads an http or https URL with a host. No error shows a part of it.
+// HTTPURL parses an http or https URL, which must have a host. Errors never include any part of the URL.
 func HTTPURL(text string) (string, error) {
 	text = Trim(text)
 	u, err := parseURL(text, wantHTTP)
@@ -37,22 +38,23 @@ func HTTPURL(text string) (string, error) {
 		return "", err
 	}
 	_, portErr := strconv.ParseUint(cmp.Or(u.Port(), "0"), 10, 16)
-	// A / ? or # in the password ends the host early, so the user is taken for the host.
+	// A /, ? or # in the password ends the authority early, so the user name is mistaken for the host.
 	hostEndsEarly := portErr != nil || strings.HasSuffix(u.Host, ":")
 	switch {
 	case (u.Scheme != "http" && u.Scheme != "https") || u.Host == "":
-		return "", refuse(wantHTTP)
+		return "", malformedf(wantHTTP)
 	case strings.Contains(u.Fragment, "@"), hostEndsEarly && strings.Contains(u.RequestURI(), "@"):
-		return "", refuse("%s", mustEscape)
+		return "", malformedf("%s", mustEscape)
 	case portErr != nil:
-		return "", refuse("its port is above 65535: " + wantHTTP)
+		return "", malformedf("port is above 65535: " + wantHTTP)
 	default:
 		return text, nil
 	}
 }
 
-// StoreURL reads where a price store is: sqlite:FILE, a Postgres URL, or the keywords of libpq such as
-// "host=db dbname=prices". FILE is read by Path, so pass the text untrimmed. No error shows a part of it.
+// StoreURL parses a database location: sqlite:FILE, a Postgres URL, or libpq keywords such as "host=db
+// dbname=prices". FILE is parsed by Path, so pass the text untrimmed. Errors never include any part of the
+// text.
 func StoreURL(text string) (string, error) {
 	scheme, rest, _ := strings.Cut(text, ":")
 	scheme = strings.ToLower(Trim(scheme))
@@ -62,7 +64,7 @@ func StoreURL(text string) (string, error) {
 	case (scheme == "postgres" || scheme == "postgresql") && strings.HasPrefix(rest, "//"):
 		text = scheme + ":" + rest
 	case !isKeywords(text):
-		return "", cmp.Or(CheckLiteral(text), refuse(wantStore))
+		return "", cmp.Or(CheckLiteral(text), malformedf(wantStore))
 	}
 	text = Trim(text)
 	if err := CheckPostgres(text); err != nil {
@@ -79,9 +81,9 @@ func sqliteURL(file string) (string, error) {
 	trimmed := Trim(file)
 	switch {
 	case trimmed == "" || strings.HasPrefix(trimmed, ":"): // such as :memory:
-		return "", refuse("it names no file: want sqlite:FILE")
-	case strings.HasPrefix(trimmed, "//"): // programs differ in how many slashes make a path absolute
-		return "", refuse("want sqlite:FILE without //, such as sqlite:/data/prices.db")
+		return "", malformedf("missing file name: want sqlite:FILE")
+	case strings.HasPrefix(trimmed, "//"): // tools disagree on how many slashes mean an absolute path
+		return "", malformedf("want sqlite:FILE without //, such as sqlite:/data/prices.db")
 	}
 	path, err := Path(file)
 	if err != nil {
@@ -90,17 +92,17 @@ func sqliteURL(file string) (string, error) {
 	return "sqlite:" + path, nil
 }
 
-// CheckPostgres refuses a connection string that is broken, or whose password must be escaped. A part of
-// that password would be taken for the host or the database, and errors and DNS queries would show it.
+// CheckPostgres rejects a connection string that is malformed or has an unescaped password. Part of such a
+// password would be mistaken for the host or database name, and leak through errors and DNS queries.
 func CheckPostgres(text string) error {
 	u, err := parseURL(text, wantPostgres)
 	if err != nil {
 		return err
 	}
-	// Postgres ends the password at the first @, and package url at the last one.
+	// Postgres ends the password at the first @, whereas net/url ends it at the last.
 	hasSecondAt := secondAt.MatchString(text)
 	if hasSecondAt || u.Fragment != "" || strings.Contains(u.Path, "@") || hasAtInParameterName(u) {
-		return refuse("%s", mustEscape)
+		return malformedf("%s", mustEscape)
 	}
 	return nil
 }
@@ -115,32 +117,32 @@ func hasAtInParameterName(u *url.URL) bool {
 	return false
 }
 
-// parseURL is url.Parse with errors that name the cause. Those of package url quote the URL.
+// parseURL is like url.Parse, but its errors explain the cause without quoting the URL.
 func parseURL(text, want string) (*url.URL, error) {
 	if len(text) > maxURL {
-		return nil, refuse("it is longer than %d bytes: %s", maxURL, want)
+		return nil, malformedf("longer than %d bytes: %s", maxURL, want)
 	}
-	// A blank and a # before the first @ are part of a password, and no comment.
+	// Before the first @, a space followed by # is part of the password, not a comment.
 	if err := CheckLiteral(userInfo.ReplaceAllString(text, "://")); err != nil {
 		return nil, err
 	}
 	u, err := SplitURL(text)
 	switch {
 	case secondURL.MatchString(text):
-		return nil, refuse("it has several URLs: want one, or commas between those of a list")
+		return nil, malformedf("contains several URLs: want one URL, or commas between the URLs of a list")
 	case err == nil && !strings.Contains(u.Host, "$"):
 		return u, nil
 	case variableInURL.MatchString(text):
-		return nil, refuse(hasVariable)
-	case isRightWithoutUser(text):
-		return nil, refuse("%s", mustEscape)
+		return nil, malformedf(hasVariable)
+	case isValidWithoutUserInfo(text):
+		return nil, malformedf("%s", mustEscape)
 	default:
-		return nil, refuse("it is no URL: %s", want)
+		return nil, malformedf("invalid URL: %s", want)
 	}
 }
 
-// SplitURL is url.Parse that also takes the list of hosts in a Postgres URL, such as [::1]:5432,db2. Host
-// then has the whole list. Errors quote the URL, so they may show a password.
+// SplitURL is like url.Parse, but also accepts a Postgres URL with several hosts, such as [::1]:5432,db2.
+// Host then contains the whole list. Errors quote the URL, so they may reveal a password.
 func SplitURL(text string) (*url.URL, error) {
 	parts := postgresParts.FindStringSubmatch(text)
 	if parts == nil {
@@ -163,8 +165,8 @@ func SplitURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
-// isRightWithoutUser reports whether the fault of a URL lies before its last @.
-func isRightWithoutUser(text string) bool {
+// isValidWithoutUserInfo reports whether a URL parses once its user name and password are removed.
+func isValidWithoutUserInfo(text string) bool {
 	scheme, rest, _ := strings.Cut(text, "://")
 	at := strings.LastIndexByte(rest, '@')
 	_, err := SplitURL(scheme + "://" + rest[at+1:])

@@ -9,7 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Bool reads true, t, yes, on and 1, and their opposites, in any letter case.
+// Bool parses true, t, yes, on and 1 as true, and false, f, no, off and 0 as false, ignoring case.
 func Bool(text string) (bool, error) {
 	switch strings.ToLower(Trim(text)) {
 	case "true", "t", "yes", "on", "1":
@@ -17,11 +17,11 @@ func Bool(text string) (bool, error) {
 	case "false", "f", "no", "off", "0":
 		return false, nil
 	default:
-		return false, refuse("want true or false")
+		return false, malformedf("want true or false")
 	}
 }
 
-// LogLevel reads debug, info, warn or warning, and error, in any letter case.
+// LogLevel parses debug, info, warn (or warning) and error, ignoring case.
 func LogLevel(text string) (slog.Level, error) {
 	text = Trim(text)
 	if strings.EqualFold(text, "warning") {
@@ -29,16 +29,16 @@ func LogLevel(text string) (slog.Level, error) {
 	}
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(text)); err != nil {
-		return 0, refuse("want debug, info, warn or error")
+		return 0, malformedf("want debug, info, warn or error")
 	}
 	return level, nil
 }
 
-// Pair reads ETH-USD, ETH/USD or ETH_USD, in any letter case.
+// Pair parses a pair written as ETH-USD, ETH/USD or ETH_USD, ignoring case.
 func Pair(text string) (price.Pair, error) {
 	pair, err := price.ParsePair(strings.Map(pairCharacter, Trim(text)))
 	if err != nil {
-		return "", refuse("want a pair such as ETH-USD: BASE-QUOTE, 1 to 12 letters or digits each")
+		return "", malformedf("want a pair such as ETH-USD (BASE-QUOTE, each 1 to 12 letters or digits)")
 	}
 	return pair, nil
 }
@@ -60,17 +60,17 @@ const (
 	wantKey       = "want a key of 64 hex digits"
 )
 
-// Key reads the 32 bytes of a secret key from hex digits, with or without 0x. No error shows a part of it.
+// Key parses a 32-byte secret key in hex, with or without 0x. Errors never include any part of the key.
 func Key(text string) ([]byte, error) {
 	text = strings.TrimPrefix(strings.ToLower(Trim(text)), "0x")
 	_, rest := cutLeading(text, digits+"abcdef")
 	switch {
 	case rest != "":
-		return nil, cmp.Or(CheckLiteral(text), refuse("it has other characters than hex digits: "+wantKey))
+		return nil, cmp.Or(CheckLiteral(text), malformedf("contains non-hex characters: "+wantKey))
 	case len(text) == addressDigits:
-		return nil, refuse("it has %d digits, like an address: %s", len(text), wantKey)
+		return nil, malformedf("got %d digits, which looks like an address: %s", len(text), wantKey)
 	case len(text) != keyDigits:
-		return nil, refuse("it has %d digits: %s", len(text), wantKey)
+		return nil, malformedf("got %d digits: %s", len(text), wantKey)
 	default:
 		return hex.DecodeString(text)
 	}

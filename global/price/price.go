@@ -1,6 +1,6 @@
-// Package price has the prices of the network: Price, a fixed-point number, and Pair, the market that it belongs to.
+// Package price defines Price, a fixed-point decimal, and Pair, the market that a price belongs to.
 //
-// No price is ever a float: messages, signatures and tables all have the exact decimal.
+// Prices are never floats. Messages, signatures and database tables all carry the exact decimal value.
 package price
 
 import (
@@ -20,30 +20,31 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Decimals is the number of decimal places that a Price keeps.
+// Decimals is the number of decimal places in a Price.
 const Decimals = 18
 
 const (
-	// maxWhole and maxFraction are the most digits that Parse takes before and after the point.
+	// maxWhole and maxFraction are the maximum numbers of digits that Parse accepts before and after the
+	// point.
 	maxWhole    = 20
 	maxFraction = 30
-	// one is the price 1, scaled.
+	// one is the price 1 scaled by 10^18.
 	one = 1e18
-	// limit is the exclusive upper bound of a scaled price: what a column numeric(38,18) holds.
+	// limit is the exclusive upper bound of a scaled price, chosen to fit a numeric(38,18) column.
 	limit = 100_000_000_000_000_000_000_000_000_000_000_000_000
 	// million is the denominator of ppm.
 	million = 1_000_000
 )
 
-// Price is a positive decimal with 18 decimal places, at least 10^-18 and below 10^20. Prices compare with ==. The zero
-// value is "no price".
+// Price is a positive decimal with 18 decimal places, at least 10^-18 and below 10^20. Prices can be compared
+// with ==. The zero value means "no price".
 type Price struct {
 	hi, lo uint64 // price x 10^18, below limit, so hi is below 2^63
 }
 
-// Parse reads a decimal of the form ^[0-9]{1,20}(\.[0-9]{1,30})?$ and rounds it half to even at 18 decimals. Any other
-// form (a sign, an exponent, a space, "NaN") is refused, as is a number that rounds to 0 or to 10^20: the error wraps
-// global.ErrMalformed.
+// Parse parses a decimal matching ^[0-9]{1,20}(\.[0-9]{1,30})?$ and rounds it half to even at 18 decimals. It
+// rejects anything else (a sign, an exponent, a space, "NaN") and numbers that round to 0 or 10^20. Errors
+// wrap global.ErrMalformed.
 func Parse(s string) (Price, error) {
 	whole, fraction, ok := cutDecimal(s)
 	if !ok {
@@ -64,21 +65,22 @@ func Parse(s string) (Price, error) {
 	return p, nil
 }
 
-// ParseExact reads the one text that Price.String writes for a price, ^(0|[1-9][0-9]{0,19})(\.[0-9]{0,17}[1-9])?$ and
-// above 0, so that signed text has one form. Anything else is an error that wraps global.ErrMalformed.
+// ParseExact parses only the canonical form that Price.String produces, so that signed text has a single
+// representation. s must match ^(0|[1-9][0-9]{0,19})(\.[0-9]{0,17}[1-9])?$ and be above 0. Errors wrap
+// global.ErrMalformed.
 func ParseExact(s string) (Price, error) {
 	whole, fraction, ok := cutDecimal(s)
 	if (len(whole) > 1 && whole[0] == '0') || len(fraction) > Decimals || strings.HasSuffix(fraction, "0") {
-		return Price{}, fmt.Errorf("parse price %.60q: %w: want no needless zeros and up to %d decimals",
+		return Price{}, fmt.Errorf("parse price %.60q: %w: want no redundant zeros and at most %d decimals",
 			s, global.ErrMalformed, Decimals)
 	}
 	if !ok || s == "0" {
-		return Parse(s) // for its error
+		return Parse(s) // let Parse produce the error
 	}
 	return fromDigits(whole, fraction), nil
 }
 
-// cutDecimal cuts s at its first point, and reports whether it has the form that Parse reads.
+// cutDecimal splits s at its first decimal point and reports whether s has the syntax that Parse accepts.
 func cutDecimal(s string) (whole, fraction string, ok bool) {
 	point := countDigits(s)
 	if point == len(s) {
@@ -94,7 +96,7 @@ func cutDecimal(s string) (whole, fraction string, ok bool) {
 	return s[:point], fraction, wholeOK && fractionOK
 }
 
-// countDigits returns with how many digits s begins.
+// countDigits returns the number of leading digits in s.
 func countDigits(s string) int {
 	for i := range len(s) {
 		if s[i] < '0' || s[i] > '9' {
@@ -104,7 +106,7 @@ func countDigits(s string) int {
 	return len(s)
 }
 
-// fromDigits returns the price of at most maxWhole digits before the point and Decimals digits after it.
+// fromDigits builds a price from at most maxWhole integer digits and at most Decimals fractional digits.
 func fromDigits(whole, fraction string) Price {
 	var p Price
 	for i := range len(whole) {
@@ -130,9 +132,9 @@ func (p Price) plus(n uint64) Price {
 	return Price{p.hi + carry, lo}
 }
 
-// AppendText appends what String returns to b.
+// AppendText appends the result of String to b.
 func (p Price) AppendText(b []byte) []byte {
-	upper, lower := bits.Div64(p.hi, p.lo, 10*one) // the 19 digits of lower begin with the last one before the point
+	upper, lower := bits.Div64(p.hi, p.lo, 10*one) // lower is the units digit followed by the 18 decimals
 	if upper > 0 {
 		b = strconv.AppendUint(b, upper, 10)
 	}
@@ -149,12 +151,11 @@ func (p Price) AppendText(b []byte) []byte {
 	return b
 }
 
-// String returns p as a decimal without exponent or needless zeros: "3270.54", "12", "0.000000000000000001". "No price"
-// is "0".
+// String formats p as a decimal without an exponent or redundant zeros, such as "3270.54", "12" or
+// "0.000000000000000001". The zero Price is "0".
 func (p Price) String() string { return string(p.AppendText(make([]byte, 0, maxWhole+1+Decimals))) }
 
-// MarshalText returns p in the form of Price.String, so that JSON has it as a string. "No price" has no text: it is an
-// error.
+// MarshalText returns the result of String, so that JSON encodes p as a string. It fails for the zero Price.
 func (p Price) MarshalText() ([]byte, error) {
 	if p.IsZero() {
 		return nil, errors.New("marshal price: no price")
@@ -162,7 +163,7 @@ func (p Price) MarshalText() ([]byte, error) {
 	return p.AppendText(nil), nil
 }
 
-// UnmarshalText reads what Parse reads and returns its errors. On an error p keeps its value.
+// UnmarshalText parses text with Parse. It leaves p unchanged on error.
 func (p *Price) UnmarshalText(text []byte) error {
 	parsed, err := Parse(string(text))
 	if err == nil {
@@ -171,10 +172,10 @@ func (p *Price) UnmarshalText(text []byte) error {
 	return err
 }
 
-// IsZero reports whether p is "no price".
+// IsZero reports whether p is the zero Price, which means "no price".
 func (p Price) IsZero() bool { return p == Price{} }
 
-// Compare returns -1, 0 or +1 if p is below, equal to or above other.
+// Compare returns -1, 0 or +1 if p is less than, equal to or greater than other.
 func (p Price) Compare(other Price) int {
 	switch {
 	case p == other:
@@ -185,8 +186,8 @@ func (p Price) Compare(other Price) int {
 	return +1
 }
 
-// Within reports whether p deviates from seen by at most ppm millionths of seen: |p - seen| x 10^6 <= seen x ppm,
-// exactly. It is false if one of them is "no price".
+// Within reports whether p differs from seen by at most ppm millionths of seen, that is, whether |p - seen| x
+// 10^6 <= seen x ppm. The comparison is exact. It returns false if either price is zero.
 func (p Price) Within(seen Price, ppm uint64) bool {
 	if p.IsZero() || seen.IsZero() {
 		return false
@@ -220,8 +221,8 @@ func (n uint192) atMost(other uint192) bool {
 	return borrow == 0
 }
 
-// Parts returns highest - lowest in millionths of p, rounded down, at most math.MaxInt64. It is 0 if lowest is not
-// below highest or if p is "no price".
+// Parts returns highest - lowest in millionths of p, rounded down and capped at math.MaxInt64. It returns 0
+// if lowest >= highest or p is zero.
 func (p Price) Parts(lowest, highest Price) int64 {
 	if p.IsZero() || lowest.Compare(highest) >= 0 {
 		return 0
@@ -235,7 +236,7 @@ func (p Price) Parts(lowest, highest Price) int64 {
 	return int64(parts.Uint64())
 }
 
-// Word returns price x 10^18 as a uint256 of the Ethereum ABI: 32 bytes, big-endian, as EIP-712 hashes it.
+// Word returns p x 10^18 as an Ethereum ABI uint256 (32 bytes, big-endian), the form that EIP-712 hashes.
 func (p Price) Word() (word [32]byte) {
 	binary.BigEndian.PutUint64(word[16:], p.hi)
 	binary.BigEndian.PutUint64(word[24:], p.lo)
@@ -249,14 +250,15 @@ func (p Price) Middle(other Price) Price {
 	return Price{hi >> 1, hi<<63 | lo>>1}
 }
 
-// Times returns p x numerator / denominator, rounded down. It is "no price" if that is no price.
+// Times returns p x numerator / denominator, rounded down. It returns zero if the result is out of range.
 func (p Price) Times(numerator, denominator uint64) Price {
 	product := p.wide()
 	product.Mul(product, uint256.NewInt(numerator))
 	return narrow(product.Div(product, uint256.NewInt(denominator)))
 }
 
-// Inverse returns 1 / p, rounded to so many significant digits. It is "no price" if that is no price.
+// Inverse returns 1 / p, rounded to the given number of significant digits. It returns zero if p is zero or
+// the result is out of range.
 func (p Price) Inverse(digits int) Price {
 	if p.IsZero() {
 		return Price{}
@@ -266,7 +268,7 @@ func (p Price) Inverse(digits int) Price {
 	return narrow(roundToDigits(inverse, digits))
 }
 
-// narrow returns a scaled price, or "no price" if it is none.
+// narrow converts a scaled value to a Price, or returns zero if it is out of range.
 func narrow(scaled *uint256.Int) Price {
 	p := Price{scaled[1], scaled[0]}
 	if scaled[2]|scaled[3] != 0 || p.Compare(Price{limit >> 64, limit & math.MaxUint64}) >= 0 {
@@ -277,8 +279,8 @@ func narrow(scaled *uint256.Int) Price {
 
 func (p Price) wide() *uint256.Int { return &uint256.Int{p.lo, p.hi} }
 
-// LowerMedian sorts prices in place and returns number floor((n-1)/2) of the ascending order, counted from 0. Of none
-// it is "no price".
+// LowerMedian sorts prices in place and returns the element at index (n-1)/2, which for an even count is the
+// lower of the two middle prices. It returns zero for an empty slice.
 func LowerMedian(prices []Price) Price {
 	if len(prices) == 0 {
 		return Price{}
@@ -287,24 +289,23 @@ func LowerMedian(prices []Price) Price {
 	return prices[(len(prices)-1)/2]
 }
 
-// maxSymbol is the length of the longest symbol on either side of a pair.
+// maxSymbol is the maximum length of a base or quote symbol.
 const maxSymbol = 12
 
-// Pair names a market, base before quote: "ETH-USD" is the price of one ETH in USD.
+// Pair identifies a market as BASE-QUOTE. For example, "ETH-USD" is the price of one ETH in USD.
 type Pair string
 
-// ParsePair reads a pair of the form ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$. Every other string is refused with an error that
-// wraps global.ErrMalformed.
+// ParsePair parses a pair matching ^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$. Errors wrap global.ErrMalformed.
 func ParsePair(s string) (Pair, error) {
 	base, quote, _ := strings.Cut(s, "-")
 	if !isSymbol(base) || !isSymbol(quote) {
-		return "", fmt.Errorf("parse pair %.40q: %w: want BASE-QUOTE, 1 to %d capital letters or digits each",
+		return "", fmt.Errorf("parse pair %.40q: %w: want BASE-QUOTE, each 1 to %d uppercase letters or digits",
 			s, global.ErrMalformed, maxSymbol)
 	}
 	return Pair(s), nil
 }
 
-// isSymbol reports whether s is one to maxSymbol capital letters or digits.
+// isSymbol reports whether s consists of 1 to maxSymbol uppercase letters or digits.
 func isSymbol(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; (c < 'A' || c > 'Z') && (c < '0' || c > '9') {
@@ -314,74 +315,75 @@ func isSymbol(s string) bool {
 	return s != "" && len(s) <= maxSymbol
 }
 
-// Base returns the symbol before the dash, "ETH" of "ETH-USD".
+// Base returns the base symbol, such as "ETH" in "ETH-USD".
 func (p Pair) Base() string {
 	base, _, _ := strings.Cut(string(p), "-")
 	return base
 }
 
-// Quote returns the symbol after the dash, "USD" of "ETH-USD".
+// Quote returns the quote symbol, such as "USD" in "ETH-USD".
 func (p Pair) Quote() string {
 	_, quote, _ := strings.Cut(string(p), "-")
 	return quote
 }
 
-// Quote is the price of one pair as this node observes it.
+// Quote is this node's observed price for one pair.
 type Quote struct {
 	Pair  Pair
-	Price Price // "no price" if the sources have none that can be signed; Sources says why
-	// At is the time, in UTC, at which the source's answer had been read.
+	Price Price // zero if the sources gave no usable price; Sources has the reasons
+	// At is when the source's response was received, in UTC.
 	At time.Time
-	// Recorded is true if the source says that it replays recorded prices: they are not live.
+	// Recorded is true if the source reports that it is replaying recorded prices.
 	Recorded bool
-	// MadeUp is true if the source says that it has no recording of this pair either.
+	// MadeUp is true if the source has no recording of this pair and returned a synthetic price.
 	MadeUp bool
-	// Sources says what each source answered for the pair, in the order of GP_SOURCES.
+	// Sources lists each source's result for the pair, in the order of GP_SOURCES.
 	Sources []SourcePrice
 }
 
-// ErrNotAsked is in a SourcePrice if the source was asked for other pairs: its answer is not missing.
-var ErrNotAsked = errors.New("not asked: too many pairs for one attempt")
+// ErrNotAsked is a SourcePrice's error when the source's request budget went to other pairs. It does not
+// indicate a failure of the source.
+var ErrNotAsked = errors.New("not queried: too many pairs for one attempt")
 
-// ErrNoSuchPair is in a SourcePrice if the source does not have the pair.
-var ErrNoSuchPair = errors.New("does not have the pair")
+// ErrNoSuchPair is a SourcePrice's error when the source does not list the pair.
+var ErrNoSuchPair = errors.New("pair not listed")
 
-// SourcePrice is what one source answered for a pair.
+// SourcePrice is one source's result for a pair.
 type SourcePrice struct {
 	Source string        // such as "kraken"
-	Price  Price         // "no price" if Err is set
-	Took   time.Duration // from the begin of the fetch to the answer
+	Price  Price         // zero if Err is set
+	Took   time.Duration // time from the start of the fetch to the response
 	Err    error         // why there is no price
 }
 
-// Mean is a weighted mean of prices. Its sums are exact while the weights add up to less than 2^64. The zero
-// value has no prices.
+// Mean accumulates a weighted mean of prices. Its sums are exact as long as the total weight is below 2^64.
+// The zero value is an empty Mean.
 type Mean struct {
-	sum    uint256.Int // of scaled price x weight
+	sum    uint256.Int // sum of scaled price x weight
 	weight uint64
 }
 
-// Add adds a price with its weight.
+// Add adds a price with the given weight.
 func (m *Mean) Add(p Price, weight uint64) {
 	product := p.wide()
 	product.Mul(product, uint256.NewInt(weight))
 	m.Merge(Mean{sum: *product, weight: weight})
 }
 
-// Merge adds all prices of another mean.
+// Merge adds all prices accumulated in other.
 func (m *Mean) Merge(other Mean) {
 	m.sum.Add(&m.sum, &other.sum)
 	m.weight += other.weight
 }
 
-// Price returns the mean, rounded half up to so many significant digits, and cut at 18 decimals. It is "no
-// price" if the weights add up to zero.
+// Price returns the mean, rounded half up to the given number of significant digits and truncated at 18
+// decimals. It returns zero if the total weight is zero.
 func (m *Mean) Price(digits int) Price {
-	mean := new(uint256.Int).Div(&m.sum, uint256.NewInt(m.weight)) // 0 for a weight of 0
+	mean := new(uint256.Int).Div(&m.sum, uint256.NewInt(m.weight)) // division by zero yields 0
 	return narrow(roundToDigits(mean, digits))
 }
 
-// roundToDigits rounds a number half up to so many significant digits, in place.
+// roundToDigits rounds n half up to the given number of significant digits, in place.
 func roundToDigits(n *uint256.Int, digits int) *uint256.Int {
 	surplus := len(n.Dec()) - digits
 	if surplus <= 0 {
@@ -408,8 +410,9 @@ func Max(a, b Price) Price {
 	return a
 }
 
-// PercentChange returns by how many percent the price to is above p, rounded half away from zero to so many
-// decimals: "1.25", "-0.03", "0.00". It is empty if one of them is "no price".
+// PercentChange formats the change from p to the given price as a percentage, such as "1.25", "-0.03" or
+// "0.00". It rounds half away from zero to the given number of decimals, and returns "" if either price is
+// zero.
 func (p Price) PercentChange(to Price, decimals int) string {
 	if p.IsZero() || to.IsZero() {
 		return ""
@@ -424,13 +427,13 @@ func (p Price) PercentChange(to Price, decimals int) string {
 	return text
 }
 
-// Places returns how many decimals Price.String writes.
+// Places returns the number of decimal places in the result of String.
 func (p Price) Places() int {
 	_, fraction, _ := strings.Cut(p.String(), ".")
 	return len(fraction)
 }
 
-// Fixed returns p with exactly so many decimals: with zeros added, or rounded half up.
+// Fixed formats p with exactly the given number of decimals, padding with zeros or rounding half up.
 func (p Price) Fixed(decimals int) string {
 	return new(big.Rat).SetFrac(p.wide().ToBig(), big.NewInt(one)).FloatString(decimals)
 }

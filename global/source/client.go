@@ -26,25 +26,26 @@ import (
 )
 
 const (
-	// A Replay sets the header sourceHeader to replaySource: its prices are not live.
+	// A Replay sets sourceHeader to replaySource to signal that its prices are not live.
 	sourceHeader = "Gossip-Price-Source"
 	replaySource = "replay"
-	// recordingHeader names the pair that a Replay has recorded. It makes up the prices of all others.
+	// recordingHeader names the pair that a Replay has recorded. Its prices for all other pairs are
+	// synthetic.
 	recordingHeader = "Gossip-Price-Recording"
 
-	tryTimeout  = 5 * time.Second  // of one request, from the name look-up to the last byte
-	idleTimeout = 90 * time.Second // of connections that are kept for the next fetch
+	tryTimeout  = 5 * time.Second  // per request, from the DNS lookup to the last byte
+	idleTimeout = 90 * time.Second // how long a connection is kept for the next fetch
 	maxHeader   = 64 << 10         // bytes
-	maxBody     = 4 << 20          // bytes; all pairs of an exchange take up to 1 MB
+	maxBody     = 4 << 20          // bytes; a bulk response can be about 1 MB
 )
 
-// send sends one request, and returns an answer for each of its pairs.
+// send sends one request and returns a result for each of its pairs.
 func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	get, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url+r.path, http.NoBody)
-	if err != nil { // its text may show a password
-		return nil, newRequestError(CauseUnreachable, "the source's address is not a URL")
+	if err != nil { // don't wrap err, which may contain a password
+		return nil, newRequestError(CauseUnreachable, "invalid source URL")
 	}
 	get.Header.Set("User-Agent", global.Name)
 	response, err := f.client.Do(get)
@@ -54,10 +55,10 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody+1))
 	if err != nil {
-		return nil, transportError(ctx, fmt.Errorf("read answer: %w", err))
+		return nil, transportError(ctx, fmt.Errorf("read response: %w", err))
 	}
 	if len(body) > maxBody {
-		return nil, newRequestError(CauseMalformed, "answer of more than %d bytes", maxBody)
+		return nil, newRequestError(CauseMalformed, "response is larger than %d bytes", maxBody)
 	}
 	isReplay := response.Header.Get(sourceHeader) == replaySource
 	if isReplay {
@@ -67,29 +68,29 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 	if pair := response.Header.Get(recordingHeader); pair != "" {
 		f.recording.Store(new(price.Pair(pair)))
 	}
-	answers, failure := s.readAnswer(r, response.StatusCode, body, f.Now())
+	results, failure := s.parseResponse(r, response.StatusCode, body, f.Now())
 	if failure != nil {
 		failure.retryAfter = retryAfter(response.Header, f.Now())
 		failure.rateLimited = !isReplay && isRateLimited(response.StatusCode, body)
 	}
-	return answers, failure
+	return results, failure
 }
 
-// transportError returns the error of a request without a whole answer.
+// transportError classifies the error of a request that did not get a complete response.
 func transportError(ctx context.Context, err error) *requestError {
 	if ctx.Err() != nil {
-		return newRequestError(CauseTimeout, "%w", errLate)
+		return newRequestError(CauseTimeout, "%w", errTimeout)
 	}
 	if wrapper, ok := errors.AsType[*url.Error](err); ok {
-		err = wrapper.Err // the address may have a password
+		err = wrapper.Err // drop the URL, which may contain a password
 	}
 	if _, private := errors.AsType[x509.UnknownAuthorityError](err); private {
-		err = fmt.Errorf("%w; SSL_CERT_FILE names the file of a private authority's certificate", err)
+		err = fmt.Errorf("%w; to trust a private CA, set SSL_CERT_FILE to its certificate file", err)
 	}
 	return newRequestError(CauseUnreachable, "%w", err)
 }
 
-// newClient returns a client for all sources.
+// newClient returns the HTTP client that all sources share.
 func newClient() *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
@@ -98,53 +99,60 @@ func newClient() *http.Client {
 			MaxResponseHeaderBytes: maxHeader,
 			MaxIdleConnsPerHost:    maxRequests,
 			IdleConnTimeout:        idleTimeout,
-			// Dialing goes on after its request was cancelled, so it needs limits of its own.
+			// A dial continues after its request is canceled, so it needs its own timeouts.
 			DialContext:         (&net.Dialer{Timeout: tryTimeout}).DialContext,
 			TLSHandshakeTimeout: tryTimeout,
-			// Without pings a dead connection would be used for the next request.
+			// Without pings, the next request could reuse a dead connection.
 			HTTP2: &http.HTTP2Config{SendPingTimeout: tryTimeout, PingTimeout: tryTimeout},
 		},
-		// A redirect leads to a source that nobody chose, or to another pair. It counts as a bad status.
+		// Treat a redirect as a bad status. It could lead to a source that nobody chose, or to another pair.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// proxyFromEnvironment works like http.ProxyFromEnvironment, but refuses a malformed URL instead of ignoring
-// it. The error does not show the URL, which may have a password.
+// proxyFromEnvironment is like http.ProxyFromEnvironment, but fails on a malformed URL instead of ignoring
+// it. The error omits the URL, which may contain a password.
 func proxyFromEnvironment() func(*http.Request) (*url.URL, error) {
 	settings := httpproxy.FromEnvironment()
 	choose := settings.ProxyFunc()
 	return func(r *http.Request) (*url.URL, error) {
-		for _, address := range []string{settings.HTTPProxy, settings.HTTPSProxy} {
-			if !strings.Contains(address, "://") {
-				address = "//" + address // HOST:PORT is allowed too
-			}
-			if _, err := url.Parse(address); err != nil {
-				return nil, errors.New("HTTP_PROXY or HTTPS_PROXY is not a URL")
-			}
+		if !isValidProxy(settings.HTTPProxy) {
+			return nil, errors.New("HTTP_PROXY is not a valid URL")
+		}
+		if !isValidProxy(settings.HTTPSProxy) {
+			return nil, errors.New("HTTPS_PROXY is not a valid URL")
 		}
 		return choose(r.URL)
 	}
 }
 
-const (
-	maxSpread     = 10_000          // ppm between bid and ask; a wider book has no price
-	maxAge        = 2 * time.Minute // of an answer that says its time
-	maxList       = 10_000          // elements of a list that are searched for a pair
-	inverseDigits = 10              // of a price that is the inverse of a rate: more are not exact
+// isValidProxy reports whether address is empty, a URL or HOST:PORT.
+func isValidProxy(address string) bool {
+	if !strings.Contains(address, "://") {
+		address = "//" + address
+	}
+	_, err := url.Parse(address)
+	return err == nil
+}
 
-	// Longer numbers and exponents would take too long to expand. Both limits are in characters.
+const (
+	maxSpread     = 10_000          // ppm between bid and ask; a wider spread yields no price
+	maxAge        = 2 * time.Minute // for responses that include a timestamp
+	maxList       = 10_000          // array elements searched for a pair
+	inverseDigits = 10              // significant digits of an inverted rate; further digits are inexact
+
+	// Limits in characters on a number in exponent notation. Longer numbers would take too long to expand.
 	maxNumber   = 100
 	maxExponent = 3
 )
 
-// readAnswer returns a price or an error for each pair of a request. It fails if the body says nothing about
-// any of them.
-func (e *Exchange) readAnswer(
+// parseResponse returns a price or an error for each pair of a request. It fails if the body has no
+// information about any of the pairs.
+func (e *Exchange) parseResponse(
 	r request, status int, body []byte, now time.Time,
 ) ([]price.SourcePrice, *requestError) {
 	root := decodeJSON(body)
-	answers := slices.Repeat([]price.SourcePrice{{Err: price.ErrNoSuchPair}}, len(r.pairs))
+	results := slices.Repeat([]price.SourcePrice{{Err: price.ErrNoSuchPair}}, len(r.pairs))
 	search := newMatcher(e, r.call, root)
 	hasPair := false
 	for i, pair := range r.pairs {
@@ -152,34 +160,35 @@ func (e *Exchange) readAnswer(
 		if !ok {
 			continue
 		}
-		middle, err := found.middle(now)
+		midPrice, err := found.midPrice(now)
 		if err != nil && status != http.StatusOK {
-			continue // an error in the form of a list can match a pattern
+			continue // an error response in array form can match a pattern by accident
 		}
-		answers[i] = price.SourcePrice{Price: middle, Err: err}
+		results[i] = price.SourcePrice{Price: midPrice, Err: err}
 		hasPair = true
 	}
 	switch {
 	case hasPair && status == http.StatusOK:
-		return answers, nil
-	case !hasPair && root != nil && e.saysUnknown(r.pairs[0], status, body):
-		return answers, nil
+		return results, nil
+	case !hasPair && root != nil && e.isUnknownPair(r.pairs[0], status, body):
+		return results, nil
 	case status != http.StatusOK:
 		return nil, newRequestError(CauseStatus, "status %d %s", status, http.StatusText(status))
 	}
-	return nil, newRequestError(CauseMalformed, "no prices in the answer %.100q", body)
+	return nil, newRequestError(CauseMalformed, "no prices in response %.100q", body)
 }
 
-// saysUnknown reports whether an answer says that the exchange lacks a pair. The status alone proves nothing:
-// some exchanges say so with 200, others with 500.
-func (e *Exchange) saysUnknown(pair price.Pair, status int, body []byte) bool {
+// isUnknownPair reports whether a response means that the exchange does not list the pair. The status alone
+// is not enough, because some exchanges report this with 200 and others with 500.
+func (e *Exchange) isUnknownPair(pair price.Pair, status int, body []byte) bool {
 	if status == http.StatusTooManyRequests || status > http.StatusInternalServerError {
 		return false
 	}
 	return regexp.MustCompile(e.fill(e.Unknown, pair)).Match(body)
 }
 
-// decodeJSON returns a JSON value, or nil if it is malformed. Numbers stay text, because floats would round.
+// decodeJSON decodes a JSON value, or returns nil if it is malformed. Numbers are kept as text to avoid
+// rounding.
 func decodeJSON(text []byte) any {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -191,25 +200,28 @@ func decodeJSON(text []byte) any {
 	return value
 }
 
-// middle returns the middle of bid and ask, unless they are crossed, far apart or old.
-func (c captures) middle(now time.Time) (price.Price, error) {
+// midPrice returns the midpoint of bid and ask. It fails if they are crossed, too far apart or stale.
+func (c captures) midPrice(now time.Time) (price.Price, error) {
 	bid, ask, err := c.bidAndAsk()
 	if err != nil {
 		return price.Price{}, newRequestError(CauseMalformed, "%w", err)
 	}
-	if bid.Compare(ask) > 0 || !ask.Within(bid, maxSpread) {
-		return price.Price{}, newRequestError(CauseMalformed, "bid %s and ask %s make no price", bid, ask)
+	if bid.Compare(ask) > 0 {
+		return price.Price{}, newRequestError(CauseMalformed, "bid %s is above ask %s", bid, ask)
+	}
+	if !ask.Within(bid, maxSpread) {
+		return price.Price{}, newRequestError(CauseMalformed, "bid %s and ask %s are more than 1%% apart", bid, ask)
 	}
 	if text := c["{TIME}"]; text != "" {
 		at := parseUnixTime(text)
 		if now.Sub(at) > maxAge {
-			return price.Price{}, newRequestError(CauseMalformed, "the prices are of %s", at.UTC())
+			return price.Price{}, newRequestError(CauseMalformed, "stale price from %s", at.UTC())
 		}
 	}
 	return bid.Middle(ask), nil
 }
 
-// bidAndAsk returns the same price twice for an exchange that has only one rate.
+// bidAndAsk returns the captured bid and ask. If the exchange has only a single rate, both are that rate.
 func (c captures) bidAndAsk() (bid, ask price.Price, err error) {
 	if text := c["{INVERSE}"]; text != "" {
 		rate, err := parsePrice(text)
@@ -225,7 +237,7 @@ func (c captures) bidAndAsk() (bid, ask price.Price, err error) {
 	return bid, ask, err
 }
 
-// parsePrice reads a price, which may have an exponent, such as "4.3E8".
+// parsePrice parses a price that may have an exponent, such as "4.3E8".
 func parsePrice(text string) (price.Price, error) {
 	_, exponent, hasExponent := strings.Cut(strings.ToLower(text), "e")
 	if hasExponent && len(exponent) <= maxExponent && len(text) <= maxNumber {
@@ -236,48 +248,50 @@ func parsePrice(text string) (price.Price, error) {
 	return price.Parse(text)
 }
 
-// parseUnixTime reads seconds or milliseconds since 1970. Other text gives 1970, which is too old.
+// parseUnixTime parses a Unix timestamp in seconds or milliseconds. Invalid text yields 1970, which is
+// rejected as stale.
 func parseUnixTime(text string) time.Time {
 	number, _ := strconv.ParseInt(text, 10, 64)
-	if number < 100_000_000_000 { // milliseconds passed this number in 1973
+	if number < 100_000_000_000 { // millisecond timestamps have been larger than this since 1973
 		return time.Unix(number, 0)
 	}
 	return time.UnixMilli(number)
 }
 
-// captures maps the placeholders of a pattern, such as {BID}, to what an answer has in their places.
+// captures maps a pattern's placeholders, such as {BID}, to their values in a response.
 type captures map[string]string
 
-// matcher finds one pair after the other in an answer, by the rules of Call.Answer.
+// matcher looks up pairs in a response, following the rules of Call.Answer.
 type matcher struct {
 	exchange *Exchange
 	pattern  any
-	answer   any
-	// indexes has the elements of each searched list by the pair that they name. The key is the first element.
+	response any
+	// indexes caches the elements of each searched array by pair name. Arrays are keyed by the address of
+	// their first element.
 	indexes map[*any]map[string][]any
 
-	pair  price.Pair // that is being matched
+	pair  price.Pair // the pair being matched
 	found captures
 }
 
-func newMatcher(e *Exchange, call Call, answer any) *matcher {
+func newMatcher(e *Exchange, call Call, response any) *matcher {
 	return &matcher{
 		exchange: e,
 		pattern:  decodeJSON([]byte(call.Answer)),
-		answer:   answer,
+		response: response,
 		indexes:  map[*any]map[string][]any{},
 		found:    captures{},
 	}
 }
 
-// find returns what the answer says about a pair, if it has the pair. The next call overwrites the result.
+// find returns the values for a pair, if the response contains it. The next call overwrites the result.
 func (m *matcher) find(pair price.Pair) (found captures, ok bool) {
 	m.pair = pair
 	clear(m.found)
-	return m.found, m.match(m.pattern, m.answer)
+	return m.found, m.match(m.pattern, m.response)
 }
 
-// match fills m.found from a JSON value. It returns false if the value does not match the pattern.
+// match reports whether a JSON value matches the pattern, and stores the captured values in m.found.
 func (m *matcher) match(pattern, value any) bool {
 	switch pattern := pattern.(type) {
 	case string:
@@ -342,8 +356,8 @@ func (m *matcher) matchList(pattern, list []any) bool {
 	return true
 }
 
-// candidates returns the elements of a list that may match a pattern. Without an index, 1,000 pairs would
-// take half a million matches.
+// candidates returns the elements of list that may match the pattern. Without an index, 1,000 pairs would
+// need half a million match attempts.
 func (m *matcher) candidates(pattern any, list []any) []any {
 	wanted, _ := pairName(pattern, nil)
 	if wanted == "" || len(list) == 1 {
@@ -361,8 +375,8 @@ func (m *matcher) candidates(pattern any, list []any) []any {
 	return index[m.exchange.fill(wanted, m.pair)]
 }
 
-// pairName returns the member of a pattern that names the pair, and the text that a value has in its place.
-// Both are empty if there is no such member.
+// pairName returns the template in pattern that identifies the pair, and the corresponding string in value.
+// Both are empty if the pattern has no such template.
 func pairName(pattern, value any) (wanted, name string) {
 	switch pattern := pattern.(type) {
 	case map[string]any:
@@ -387,31 +401,31 @@ func pairName(pattern, value any) (wanted, name string) {
 func namesPair(pattern string) bool { return strings.Contains(pattern, "{") && !isCapture(pattern) }
 
 var (
-	// ErrSource is wrapped by the errors of Market.Fetch: there is no price.
+	// ErrSource is wrapped by the error of Market.Fetch when a pair has no price.
 	ErrSource = errors.New("no price from the sources")
 
-	errLate     = errors.New("no answer in time")
+	errTimeout  = errors.New("timed out")
 	errDisagree = errors.New("the sources disagree")
 )
 
-// Cause is why a request brought no price.
+// Cause classifies why a request returned no price.
 type Cause string
 
-// The causes.
+// The possible causes.
 const (
-	CauseStatus      Cause = "status"      // the source answered with another status than 200
-	CauseMalformed   Cause = "malformed"   // the answer, or a price in it, can't be used
-	CauseTimeout     Cause = "timeout"     // no answer in time
-	CauseUnreachable Cause = "unreachable" // no connection, or it broke
-	CauseOther       Cause = "other"       // not an error of a request
+	CauseStatus      Cause = "status"      // the HTTP status was not 200
+	CauseMalformed   Cause = "malformed"   // the response, or a price in it, is unusable
+	CauseTimeout     Cause = "timeout"     // the request timed out
+	CauseUnreachable Cause = "unreachable" // the connection failed or was interrupted
+	CauseOther       Cause = "other"       // the error did not come from a request
 )
 
-// Causes returns all causes: there are no others.
+// Causes returns every possible Cause.
 func Causes() []Cause {
 	return []Cause{CauseStatus, CauseMalformed, CauseTimeout, CauseUnreachable, CauseOther}
 }
 
-// CauseOf returns the cause of an error that this package has returned or given to Config.Asked.
+// CauseOf returns the cause of an error that this package returned or passed to Config.Asked.
 func CauseOf(err error) Cause {
 	if e, ok := errors.AsType[*requestError](err); ok {
 		return e.cause
@@ -419,12 +433,12 @@ func CauseOf(err error) Cause {
 	return CauseOther
 }
 
-// requestError is the error of a request, or of a price in its answer.
+// requestError describes a failed request or an unusable price in a response.
 type requestError struct {
 	error
 	cause       Cause
-	retryAfter  time.Duration // the wait that the source demands, or 0
-	rateLimited bool          // the source blames its limit
+	retryAfter  time.Duration // from the Retry-After header, or 0
+	rateLimited bool          // the source reported that its rate limit was exceeded
 }
 
 func (e *requestError) Unwrap() error { return e.error }

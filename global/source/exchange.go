@@ -9,53 +9,54 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Exchange is a row of the table of sources: how an exchange is asked, and what it answers.
+// Exchange describes how to request prices from an exchange and how to parse its responses.
 //
-// Its texts may have placeholders for a pair:
+// Its templates may contain these placeholders for a pair:
 //
-//	{Base} {Quote}   the symbols of the pair: BTC
-//	{BASE} {QUOTE}   the exchange's names for them: XBT
-//	{base} {quote}   those names in lower case: xbt
-//	{:}              a colon if one of those names has more than three letters
+//	{Base} {Quote}   the pair's symbols, such as BTC
+//	{BASE} {QUOTE}   the exchange's names for those symbols, such as XBT
+//	{base} {quote}   the exchange's names in lower case, such as xbt
+//	{:}              a colon if either of the exchange's names has more than three letters
 type Exchange struct {
-	Name    string            // as in GP_SOURCES
-	Address string            // the URL before the path of a call
-	Quotes  string            // the quote currencies of its pairs, separated by spaces; empty: any
-	Names   map[string]string // its own names for symbols, where they differ
-	Unknown string            // a regular expression; an answer without a price that matches it: no such pair
-	One     Call              // for one pair
-	All     Call              // for all pairs, or all of one quote currency; zero: there is no such call
-	Limit   Limit             // for both calls together; zero: none is known
-	// Commercial says what commercial use of its prices needs; empty: its terms were not checked.
+	Name    string            // the name used in GP_SOURCES
+	Address string            // base URL
+	Quotes  string            // supported quote currencies, separated by spaces; empty means any
+	Names   map[string]string // the exchange's own names for symbols, where they differ
+	Unknown string            // regular expression that matches the response for an unlisted pair
+	One     Call              // the call for a single pair
+	All     Call              // the bulk call for all pairs (or all in one quote currency); may be zero
+	Limit   Limit             // rate limit shared by both calls; zero if unknown
+	// Commercial summarizes the exchange's terms for commercial use. It is empty if they have not been
+	// checked.
 	Commercial string
 }
 
-// Call is a request and the form of its answer.
+// Call describes an API request and the format of its response.
 type Call struct {
-	// Get is the path and the query.
+	// Get is the path and query.
 	Get string
-	// Answer is a pattern: the part of the JSON answer that matters, with these placeholders.
+	// Answer is a pattern for the relevant part of the JSON response. It may contain these placeholders:
 	//
 	//	{BID} {ASK}   the best bid and ask; without {ASK}, {BID} is the price
-	//	{INVERSE}     what one unit of the quote currency costs in the base currency
-	//	{TIME}        seconds or milliseconds since 1970
+	//	{INVERSE}     the price of one unit of the quote currency in the base currency
+	//	{TIME}        a Unix timestamp in seconds or milliseconds
 	//
-	// A list of one element matches any list that has such an element. Longer lists match by position, and
-	// null matches anything. The name "*" matches the only member of an object. An element of a list names
-	// its pair in at most one member, or at its first position.
+	// An array with one element matches any array that contains a matching element. Longer arrays match by
+	// position, and null matches anything. The key "*" matches the only member of an object. An array element
+	// may identify its pair in at most one member, or in its first position.
 	Answer string
 }
 
 // Quote currencies.
 const (
-	coins   = "USDT USDC BTC ETH"
-	dollars = "USD EUR GBP " + coins
+	cryptoQuotes = "USDT USDC BTC ETH"
+	allQuotes    = "USD EUR GBP " + cryptoQuotes
 )
 
 // Exchanges returns the table of sources.
 func Exchanges() []Exchange { //nolint:funlen // a table
 	return []Exchange{
-		{
+		{ // returns exchange rates that Coinbase derives, not order book prices
 			Name:    "coinbase",
 			Address: "https://api.coinbase.com",
 			Unknown: `invalid|"currency":"{BASE}"`,
@@ -68,13 +69,13 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 				Answer: `{"data":{"currency":"{QUOTE}","rates":{"{BASE}":"{INVERSE}"}}}`,
 			},
 		},
-		{ // the time in its answer is that of the last trade
+		{ // its timestamp is that of the last trade, so it is not used
 			Name:       "coinbase-exchange",
 			Address:    "https://api.exchange.coinbase.com",
-			Quotes:     dollars,
+			Quotes:     allQuotes,
 			Unknown:    "NotFound",
 			Limit:      Limit{Requests: 10, Per: time.Second},
-			Commercial: "is reported to need written consent, by its Market Data Terms of Use",
+			Commercial: "reportedly requires written consent (Market Data Terms of Use)",
 			One: Call{
 				Get:    "/products/{BASE}-{QUOTE}/ticker",
 				Answer: `{"bid":"{BID}","ask":"{ASK}"}`,
@@ -83,11 +84,11 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:       "kraken",
 			Address:    "https://api.kraken.com",
-			Quotes:     dollars,
+			Quotes:     allQuotes,
 			Names:      map[string]string{"BTC": "XBT", "DOGE": "XDG"},
 			Unknown:    "EQuery:Unknown",
 			Limit:      Limit{Requests: 1, Per: time.Second},
-			Commercial: "needs its permission: marketdata@kraken.com",
+			Commercial: "requires permission (marketdata@kraken.com)",
 			One: Call{
 				Get:    "/0/public/Ticker?pair={BASE}{QUOTE}",
 				Answer: `{"result":{"*":{"b":["{BID}"],"a":["{ASK}"]}}}`,
@@ -97,13 +98,13 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 				Answer: `{"result":{"{Base}/{Quote}":{"b":["{BID}"],"a":["{ASK}"]}}}`,
 			},
 		},
-		{ // for a pair that it does not have, it answers with the list of all
+		{ // responds to an unlisted pair with the list of all pairs
 			Name:       "bitstamp",
 			Address:    "https://www.bitstamp.net",
-			Quotes:     dollars,
+			Quotes:     allQuotes,
 			Unknown:    "pair",
 			Limit:      Limit{Requests: 10_000, Per: 10 * time.Minute},
-			Commercial: "is reported to need its Data License Agreement",
+			Commercial: "reportedly requires a Data License Agreement",
 			One: Call{
 				Get:    "/api/v2/ticker/{base}{quote}/",
 				Answer: `{"bid":"{BID}","ask":"{ASK}","timestamp":"{TIME}"}`,
@@ -116,7 +117,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "gemini",
 			Address: "https://api.gemini.com",
-			Quotes:  dollars,
+			Quotes:  allQuotes,
 			Unknown: "symbol",
 			Limit:   Limit{Requests: 120, Per: time.Minute},
 			One: Call{
@@ -124,10 +125,10 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 				Answer: `{"bid":"{BID}","ask":"{ASK}","volume":{"timestamp":"{TIME}"}}`,
 			},
 		},
-		{ // the last number of its answer is the time of the first trade ever
+		{ // the last number in its response is the time of the first trade ever, so it is not used
 			Name:    "bitfinex",
 			Address: "https://api-pub.bitfinex.com",
-			Quotes:  dollars,
+			Quotes:  allQuotes,
 			Names:   map[string]string{"USDT": "UST", "USDC": "UDC", "UST": "-"},
 			Unknown: "10020",
 			One: Call{
@@ -142,7 +143,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "cryptocom",
 			Address: "https://api.crypto.com",
-			Quotes:  dollars,
+			Quotes:  allQuotes,
 			Unknown: "40004",
 			One: Call{
 				Get:    "/exchange/v1/public/get-tickers?instrument_name={BASE}_{QUOTE}",
@@ -156,7 +157,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "binance",
 			Address: "https://data-api.binance.vision",
-			Quotes:  coins,
+			Quotes:  cryptoQuotes,
 			Unknown: "-1121",
 			One: Call{
 				Get:    "/api/v3/ticker/bookTicker?symbol={BASE}{QUOTE}",
@@ -170,7 +171,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "okx",
 			Address: "https://www.okx.com",
-			Quotes:  coins,
+			Quotes:  cryptoQuotes,
 			Unknown: "51001",
 			One: Call{
 				Get:    "/api/v5/market/ticker?instId={BASE}-{QUOTE}",
@@ -184,7 +185,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "bybit",
 			Address: "https://api.bybit.com",
-			Quotes:  coins,
+			Quotes:  cryptoQuotes,
 			Unknown: "10001",
 			Limit:   Limit{Requests: 600, Per: 5 * time.Second},
 			One: Call{
@@ -201,7 +202,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "kucoin",
 			Address: "https://api.kucoin.com",
-			Quotes:  coins,
+			Quotes:  cryptoQuotes,
 			Unknown: "200000.*null",
 			One: Call{
 				Get:    "/api/v1/market/orderbook/level1?symbol={BASE}-{QUOTE}",
@@ -216,7 +217,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "gate",
 			Address: "https://api.gateio.ws",
-			Quotes:  coins,
+			Quotes:  cryptoQuotes,
 			Unknown: "INVALID_CURRENCY",
 			One: Call{
 				Get:    "/api/v4/spot/tickers?currency_pair={BASE}_{QUOTE}",
@@ -230,7 +231,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{
 			Name:    "htx",
 			Address: "https://api.huobi.pro",
-			Quotes:  coins,
+			Quotes:  cryptoQuotes,
 			Unknown: "invalid symbol",
 			One: Call{
 				Get:    "/market/detail/merged?symbol={base}{quote}",
@@ -253,12 +254,12 @@ func Names() []string {
 	return names
 }
 
-// trades reports whether an exchange has markets in the quote of a pair.
+// trades reports whether the exchange supports the pair's quote currency.
 func (e *Exchange) trades(pair price.Pair) bool {
 	return e.Quotes == "" || slices.Contains(strings.Fields(e.Quotes), pair.Quote())
 }
 
-// fill replaces the placeholders for a pair in one of the exchange's texts.
+// fill replaces the pair placeholders in one of the exchange's templates.
 func (e *Exchange) fill(text string, pair price.Pair) string {
 	if !strings.Contains(text, "{") {
 		return text
@@ -276,7 +277,7 @@ func (e *Exchange) fill(text string, pair price.Pair) string {
 	}
 }
 
-// expand returns what a placeholder stands for. Other text stays as it is.
+// expand returns the value of a pair placeholder. It returns any other text unchanged.
 func (e *Exchange) expand(placeholder string, pair price.Pair) string {
 	switch placeholder {
 	case "{Base}":

@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-const unknown = "does not have the pair"
+const unknown = "pair not listed"
 
 // answers are what exchanges send for ETH-USD, or ETH-USDT where there are no dollars, and what becomes of it: a price, or
 // a part of the error. SEC and MS stand for the time.
@@ -51,20 +51,21 @@ var answers = map[string][]struct {
 		{200, `{"error":["EGeneral:Too many requests"]}`, "EGeneral:Too many requests"},
 		{200, `{"error":"EService:Unavailable"}`, "EService:Unavailable"},
 		{200, `{"error":[],"result":{}}`, "no prices"},
-		{200, `{"error":[],"result":{"XETHZUSD":{"a":["3280.5"],"b":["0.00001"]}}}`, "make no price"},
+		{200, `{"error":[],"result":{"XETHZUSD":{"a":["3280.5"],"b":["0.00001"]}}}`, "are more than 1% apart"},
 		{200, `{"error":[],"result":{"XETHZUSD":{"a":["3280.5"],"b":[]}}}`, "no prices"},
 	},
 	"bitstamp": {
 		{200, `{"timestamp":"SEC","last":"3270","bid":"3280.00","ask":"3280.50","market_type":"SPOT"}`, "3280.25"},
-		{200, `{"timestamp":"1793491079","last":"3270","bid":"3280.00","ask":"3280.50"}`, "the prices are of 2026-"},
-		{200, `{"timestamp":"SEC","bid":"3250.00","ask":"3282.60"}`, "make no price"}, // more than 1 % apart
-		{200, `{"timestamp":"SEC","bid":"3250.00","ask":"3282.50"}`, "3266.25"},       // 1 %
+		{200, `{"timestamp":"1793491079","last":"3270","bid":"3280.00","ask":"3280.50"}`, "stale price from 2026-"},
+		{200, `{"timestamp":"SEC","bid":"3250.00","ask":"3282.60"}`, "are more than 1% apart"},
+		{200, `{"timestamp":"SEC","bid":"3281","ask":"3280"}`, "bid 3281 is above ask 3280"},
+		{200, `{"timestamp":"SEC","bid":"3250.00","ask":"3282.50"}`, "3266.25"}, // 1 %
 		{200, `[{"pair":"BTC/USD","timestamp":"SEC","bid":"82748.10","ask":"82748.11"}]`, unknown},
 		{400, `{"status":"error","code":"400.002","reason":"Request rate limit exceeded"}`, "status 400"},
 	},
 	"gemini": {
 		{200, `{"bid":"3280.00","ask":"3280.50","last":"3270","volume":{"ETH":"1144.91","USD":"1.1","timestamp":MS}}`, "3280.25"},
-		{200, `{"bid":"3280.00","ask":"3280.50","volume":{"timestamp":1790000000000}}`, "the prices are of 2026-"},
+		{200, `{"bid":"3280.00","ask":"3280.50","volume":{"timestamp":1790000000000}}`, "stale price from 2026-"},
 		{400, `{"result":"error","reason":"Bad Request","message":"Supplied value 'ethusd' is not a valid symbol."}`, unknown},
 		{400, `{"result":"error","reason":"InvalidSymbol","message":"Received unsupported symbol 'ethusd'"}`, unknown},
 		{429, `{"result":"error","reason":"RateLimit"}`, "status 429"},
@@ -83,7 +84,7 @@ var answers = map[string][]struct {
 	},
 	"cryptocom": {
 		{200, `{"id":-1,"code":0,"result":{"data":[{"i":"ETH_USD","a":"1","c":"-0.0036","b":"3280","k":"3280.5","t":MS}]}}`, "3280.25"},
-		{200, `{"id":-1,"code":0,"result":{"data":[{"i":"ETH_USD","b":"3280","k":"3280.5","t":1790000000000}]}}`, "the prices are of"},
+		{200, `{"id":-1,"code":0,"result":{"data":[{"i":"ETH_USD","b":"3280","k":"3280.5","t":1790000000000}]}}`, "stale price from"},
 		{400, `{"id":-1,"code":40004,"message":"Invalid instrument_name"}`, unknown},
 		{200, `{"id":-1,"code":40004,"message":"Invalid instrument_name"}`, unknown},
 		{200, `{"id":-1,"code":0,"result":{"data":[]}}`, "no prices"},

@@ -338,7 +338,7 @@ func TestRetryAfter(t *testing.T) {
 				_, _ = w.round(t, round, pairs...)
 				for range c.wait/round - 1 {
 					took, err := w.round(t, round, pairs...)
-					told := strings.Contains(fmt.Sprint(err), "by its Retry-After it is asked again at 2000-")
+					told := strings.Contains(fmt.Sprint(err), "waiting until 2000-") && strings.Contains(fmt.Sprint(err), "Retry-After")
 					if len(w.requests) > 0 || took > 0 || !told || len(w.errs) != 1 {
 						t.Fatalf("asked %q for %s: %v, %v", w.requests, took, err, w.errs)
 					}

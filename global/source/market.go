@@ -1,8 +1,8 @@
 // Package source fetches prices from exchanges.
 //
-// Market.Fetch queries all sources and combines their prices by a Rule. schedule.go decides which requests go
-// to a source and when, and client.go sends one request and parses its response. exchange.go has the table of
-// exchanges, and replay.go a mock server that plays recorded prices.
+// Market.Fetch queries all sources and combines their prices according to a Rule. schedule.go decides which
+// requests to send to a source and when, and client.go sends one request and parses its response. exchange.go
+// contains the table of exchanges, and replay.go a mock server that serves recorded prices.
 package source
 
 import (
@@ -21,31 +21,32 @@ import (
 )
 
 const (
-	// grace is how long a fetch waits for the other sources once it has a price.
+	// grace is the grace period: how long a fetch waits for the remaining sources once it has a price.
 	grace = 500 * time.Millisecond
-	// staleTime is the age at which a price is fetched again, because peers ignore old prices.
-	// One slow answer and the grace take less.
+	// staleTime is the age at which a price is fetched again, because peers ignore old prices. It is longer
+	// than one slow response plus the grace period.
 	staleTime = 6 * time.Second
 )
 
-// Config says which sources to ask, and how to make one price of theirs.
+// Config specifies which sources to query and how to combine their prices.
 type Config struct {
-	Sources      []string // names of Names, each once; the first one is special to the rule First
-	Rule         Rule     // empty: First
-	Minimum      int      // how many sources must answer for a pair; 0: as many as the rule needs
-	MaxDeviation uint64   // prices agree if they are at most so many parts per million apart
-	// URL is where a stand-in answers for the exchanges: for one source at URL itself, for several at
-	// URL/NAME. If it is empty, each exchange is asked at its own address.
+	Sources      []string // unique entries of Names, starting with the primary source
+	Rule         Rule     // defaults to First
+	Minimum      int      // sources that must return a price for a pair; if 0, only the rule applies
+	MaxDeviation uint64   // prices agree if they differ by at most this many parts per million
+	// URL is the base URL of a mock or proxy to use instead of the exchanges. With one source, requests go to
+	// URL itself, and with several to URL/NAME. If URL is empty, requests go to the exchanges.
 	URL string
-	Now func() time.Time // dates the quotes
-	// Asked, unless nil, is called after each request with the number of prices that it brought and its error.
-	// While a source is left alone after errors, it is called once a fetch with the last of them. Calls never
-	// overlap.
-	Asked func(source string, answers int, err error)
-	// ClockSkew is GP_CLOCKSKEW. The larger it is, the older prices peers accept, and the longer a fetch may
-	// spread its requests.
+	Now func() time.Time // clock used to timestamp quotes
+	// Asked, if not nil, is called after each request with the number of prices returned and the error, if
+	// any. While a source is skipped because of its circuit breaker or a Retry-After, Asked is called once
+	// per fetch with the last error. Calls are never concurrent.
+	Asked func(source string, prices int, err error)
+	// ClockSkew is GP_CLOCKSKEW. A larger value means that peers accept older prices, so a fetch can pace its
+	// requests over a longer time.
 	ClockSkew time.Duration
-	// Interval is the length of a round. It tells a fetch that began late from one in short rounds.
+	// Interval is the length of a round. It distinguishes a fetch that started late from a fetch in a short
+	// round.
 	Interval time.Duration
 }
 
@@ -54,30 +55,30 @@ type Market struct {
 	Config
 	client   *http.Client
 	sources  []*source
-	isReplay atomic.Bool // the stand-in has said that it is a Replay, which has no limits
+	isReplay atomic.Bool // the server at URL has identified itself as a Replay, which has no rate limits
 }
 
-// source is an exchange, and what a Market remembers of it from one fetch to the next.
+// source is an exchange together with the state that a Market keeps between fetches.
 type source struct {
 	Exchange
-	url string // Exchange.Address, or that of the stand-in
+	url string // Exchange.Address, or the URL of the mock or proxy
 
-	// The goroutine of askSource owns these fields during a fetch.
-	failures  int       // failed tries in a row
-	restUntil time.Time // end of the rest after maxFailures
-	lastSent  time.Time // when the last try began
+	// During a fetch, these fields belong to the source's querySource goroutine.
+	failures         int       // consecutive failed tries
+	breakerOpenUntil time.Time // set after maxFailures; the source is skipped until then
+	lastSent         time.Time // when the last try started
 
-	// fetch.mu guards these fields while requests to the source run.
-	lastErr         error
-	retryAt         time.Time                // as the source demanded by Retry-After
-	oneAtATime      bool                     // it has sent a Retry-After, and has not answered since
-	strictUntil     time.Time                // it has refused a request as one too many
-	unknownUntil    map[price.Pair]time.Time // pairs that the source lacks; bounded by the node's pairs
-	knowsCallForAll bool                     // the stand-in has answered the call for all pairs
-	singlesUntil    time.Time                // the stand-in lacks that call until then
+	// fetch.mu guards these fields while requests to the source are in flight.
+	lastErr       error
+	retryAt       time.Time                // from the source's Retry-After header
+	oneAtATime    bool                     // the source sent a Retry-After and has not recovered yet
+	strictUntil   time.Time                // after a rate-limit error, the limit is strict until then
+	unknownUntil  map[price.Pair]time.Time // pairs that the source does not list; bounded by the node's pairs
+	bulkSupported bool                     // the mock or proxy has served the bulk call
+	noBulkUntil   time.Time                // the mock or proxy is assumed not to serve it until then
 }
 
-// New returns a Market. It connects to nothing yet, and panics if a source is not one of Names.
+// New returns a Market without opening any connections. It panics if a source is not in Names.
 func New(c Config) *Market {
 	sources := make([]*source, len(c.Sources))
 	for i, name := range c.Sources {
@@ -91,29 +92,29 @@ func New(c Config) *Market {
 	return &Market{Config: c, client: newClient(), sources: sources}
 }
 
-// Address returns the URL at which the first source is asked.
+// Address returns the base URL of the primary source.
 func (m *Market) Address() string { return m.sources[0].url }
 
-// Close closes the connections that were kept for the next fetch.
+// Close closes idle connections.
 func (m *Market) Close() { m.client.CloseIdleConnections() }
 
-// Fetch asks all sources at once, and repeats failed requests. It stops half a second after the rule has
-// enough answers, or when ctx ends. Requests that exceed the Limit of a source are spread over some seconds
-// more; pairs that still don't fit get price.ErrNotAsked from that source, so callers should vary the order
-// of the pairs. If a late source has let a price grow old, all sources are asked again.
+// Fetch queries all sources concurrently and retries failed requests. It stops half a second after the rule
+// first yields a price, or when ctx is done. Requests that would exceed a source's Limit are paced over a few
+// more seconds. Pairs that still don't fit get price.ErrNotAsked from that source, so callers should vary the
+// order of the pairs. If a price goes stale while waiting for a slow source, all sources are queried again.
 //
-// Then Fetch calls found once for each pair, in their order. Each quote lists what all sources said. Its
-// price is zero if the rule gives none.
+// Fetch then calls found once per pair, in order. Each quote includes the results of all sources, and its
+// price is zero if the rule yields none.
 //
-// Fetch returns nil if all pairs have a price. Otherwise the error wraps ErrSource and explains the first
+// Fetch returns nil if every pair has a price. Otherwise the error wraps ErrSource and explains the first
 // missing price.
 func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error {
 	for _, s := range m.sources {
 		s.allowFirstRequest()
 	}
-	f := m.askAll(ctx, pairs)
-	for hasTimeToAskAgain(ctx) && slices.ContainsFunc(pairs, f.isStale) {
-		f = m.askAll(ctx, pairs)
+	f := m.queryAll(ctx, pairs)
+	for hasTimeToRefetch(ctx) && slices.ContainsFunc(pairs, f.isStale) {
+		f = m.queryAll(ctx, pairs)
 	}
 	var missing []error
 	for _, pair := range pairs {
@@ -121,7 +122,7 @@ func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price
 		found(quote)
 		if err != nil {
 			missing = append(missing, fmt.Errorf("%s: %w", pair, err))
-			m.wakeSources(pair)
+			m.resetSources(pair)
 		}
 	}
 	if len(missing) > 0 {
@@ -130,8 +131,8 @@ func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price
 	return nil
 }
 
-// hasTimeToAskAgain is false near the deadline, where an old price is better than none.
-func hasTimeToAskAgain(ctx context.Context) bool {
+// hasTimeToRefetch returns false close to the deadline, when an old price is better than none.
+func hasTimeToRefetch(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return false
 	}
@@ -139,71 +140,71 @@ func hasTimeToAskAgain(ctx context.Context) bool {
 	return !bounded || time.Until(deadline) > staleTime/2
 }
 
-// wakeSources lets the next fetch ask all sources for a pair. The node's own network may have been down, or a
-// source may have lacked the pair only for a moment.
-func (m *Market) wakeSources(pair price.Pair) {
+// resetSources closes all circuit breakers and makes the next fetch query every source for the pair. The
+// node's own network may have been down, or a source may have dropped the pair only briefly.
+func (m *Market) resetSources(pair price.Pair) {
 	for _, s := range m.sources {
-		s.restUntil = time.Time{}
+		s.breakerOpenUntil = time.Time{}
 		delete(s.unknownUntil, pair)
 	}
 }
 
-// fetch is the state of one call of askAll.
+// fetch is the state of one call to queryAll.
 type fetch struct {
 	*Market
-	began     time.Time
-	timeout   time.Duration              // of one request
-	spreading time.Duration              // how long requests that a limit holds back are waited for
-	cancel    context.CancelFunc         // ends the grace
-	recorded  atomic.Bool                // a source has said that its prices are not live
-	recording atomic.Pointer[price.Pair] // a source has said that it makes up the prices of all other pairs
+	began        time.Time
+	timeout      time.Duration              // per request
+	pacingWindow time.Duration              // how long to keep sending requests that a rate limit has delayed
+	cancel       context.CancelFunc         // ends the grace period
+	recorded     atomic.Bool                // a source reported that its prices are recorded
+	recording    atomic.Pointer[price.Pair] // the pair that a source has recorded; all others are synthetic
 
-	mu        sync.Mutex // guards the fields below while requests run, and is held while Config.Asked runs
-	answers   map[*source]answersByPair
-	wasSpread bool // a request was sent after the grace
-	inGrace   bool // a pair has a price, so the fetch ends soon
+	mu       sync.Mutex // guards the fields below while requests are in flight; held during Config.Asked
+	results  map[*source]resultsByPair
+	wasPaced bool // a request was sent after the grace period
+	inGrace  bool // a pair has a price, so the grace period has started
 }
 
-// answersByPair has, for each pair of a fetch, one source's price or the reason why there is none.
-type answersByPair map[price.Pair]price.SourcePrice
+// resultsByPair maps each pair of a fetch to one source's price or error.
+type resultsByPair map[price.Pair]price.SourcePrice
 
-// askAll asks each source in a goroutine of its own, and returns when all have ended.
-func (m *Market) askAll(ctx context.Context, pairs []price.Pair) *fetch {
+// queryAll queries each source in its own goroutine and waits for all of them.
+func (m *Market) queryAll(ctx context.Context, pairs []price.Pair) *fetch {
 	began := time.Now()
 	left := time.Hour
 	if deadline, bounded := ctx.Deadline(); bounded {
 		left = time.Until(deadline)
 	}
 	requests := map[*source][]request{}
-	answers := map[*source]answersByPair{}
+	results := map[*source]resultsByPair{}
 	for _, s := range m.sources {
-		requests[s], answers[s] = m.plan(s, pairs)
+		requests[s], results[s] = m.plan(s, pairs)
 	}
-	untilGrace, cancel := context.WithCancel(ctx)
+	graceCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f := &fetch{
-		Market:    m,
-		began:     began,
-		timeout:   min(tryTimeout, left/2), // leaves time for a second try
-		spreading: m.spreadingTime(left),
-		cancel:    cancel,
-		answers:   answers,
+		Market:       m,
+		began:        began,
+		timeout:      min(tryTimeout, left/2), // leave time for a retry
+		pacingWindow: m.pacingWindowFor(left),
+		cancel:       cancel,
+		results:      results,
 	}
 	var running sync.WaitGroup
 	for _, s := range m.sources {
-		running.Go(func() { f.askSource(ctx, untilGrace, s, requests[s]) })
+		running.Go(func() { f.querySource(ctx, graceCtx, s, requests[s]) })
 	}
-	running.Wait() // startGraceIfPriced cancels the sources that are late
+	running.Wait() // startGraceIfPriced cancels slow sources
 	return f
 }
 
-// Rule is how a node makes one price of those of its sources.
+// Rule determines how a node combines the prices of its sources into one.
 type Rule string
 
-// The rules.
+// The values of GP_PRICERULE.
 const (
-	First  Rule = "first"  // the first source's price, unless at least two others agree that it is wrong
-	Median Rule = "median" // the median, if more than half of the sources are near it
+	First  Rule = "first"  // the primary source's price, unless at least two others agree that it is wrong
+	Median Rule = "median" // the median, if more than half of the sources agree with it
 )
 
 func (f *fetch) hasPrice(pair price.Pair) bool {
@@ -214,52 +215,53 @@ func (f *fetch) hasPrice(pair price.Pair) bool {
 func (f *fetch) isStale(pair price.Pair) bool {
 	quote, err := f.quote(pair)
 	allowed := staleTime
-	if f.wasSpread { // another fetch would take as long
-		allowed = max(allowed, f.spreading+lateTimeout)
+	if f.wasPaced { // a refetch would take just as long
+		allowed = max(allowed, f.pacingWindow+lateTimeout)
 	}
 	return err == nil && f.Now().Sub(quote.At) > allowed
 }
 
-// quote applies the rule to the answers for a pair. If that gives no price, the error says why, and the quote
-// still has the answers.
+// quote applies the rule to the results for a pair. If the rule yields no price, the error explains why, and
+// the quote still includes the results.
 func (f *fetch) quote(pair price.Pair) (price.Quote, error) {
-	answers := make([]price.SourcePrice, len(f.sources))
+	results := make([]price.SourcePrice, len(f.sources))
 	prices := make([]price.Price, len(f.sources))
 	for i, s := range f.sources {
-		answers[i] = f.answers[s][pair]
-		prices[i] = answers[i].Price
+		results[i] = f.results[s][pair]
+		prices[i] = results[i].Price
 	}
-	voters := countVoters(answers, agreementOf(prices, f.MaxDeviation))
+	voters := countVoters(results, agreementOf(prices, f.MaxDeviation))
 	recording := f.recording.Load()
 	quote := price.Quote{
 		Pair:     pair,
 		Price:    f.Rule.decide(prices, voters, f.Minimum, f.MaxDeviation),
 		At:       f.Now().UTC(),
-		Sources:  answers,
+		Sources:  results,
 		Recorded: f.recorded.Load(),
 		MadeUp:   recording != nil && *recording != pair,
 	}
 	if quote.Price.IsZero() {
-		return quote, explainNoPrice(answers)
+		return quote, explainNoPrice(results)
 	}
-	// A price dates from its answer. Counting back from the present holds even if the clock was set since.
-	chosen := answers[slices.Index(prices, quote.Price)]
+	// Timestamp the price with the arrival of its response. Subtracting the age from the current time stays
+	// correct even if the wall clock has been adjusted since.
+	chosen := results[slices.Index(prices, quote.Price)]
 	age := time.Since(f.began) - chosen.Took
 	quote.At = quote.At.Add(-age)
 	return quote, nil
 }
 
-// countVoters returns the number of sources of which Median needs a majority. Sources that failed count too.
-// Otherwise two bad sources of four could set the price while a third is down.
-func countVoters(answers []price.SourcePrice, all agreement) int {
-	unanimous := all.near == all.answered
+// countVoters returns the number of sources among which Median needs a majority. Failed sources are included.
+// Otherwise, two bad sources out of four could set the price while a third is down.
+func countVoters(results []price.SourcePrice, all agreement) int {
+	unanimous := all.near == all.priced
 	voters := 0
-	for _, answer := range answers {
-		if errors.Is(answer.Err, price.ErrNoSuchPair) {
+	for _, result := range results {
+		if errors.Is(result.Err, price.ErrNoSuchPair) {
 			continue
 		}
-		// A source that was not asked only matters if the answers disagree.
-		if unanimous && errors.Is(answer.Err, price.ErrNotAsked) {
+		// A source that was not queried matters only if the others disagree.
+		if unanimous && errors.Is(result.Err, price.ErrNotAsked) {
 			continue
 		}
 		voters++
@@ -267,11 +269,11 @@ func countVoters(answers []price.SourcePrice, all agreement) int {
 	return voters
 }
 
-// decide returns the price that follows from those of the sources, or zero. A source without an answer has
-// the price zero. At least minimum sources must have answered. Prices agree if they are within ppm.
+// decide combines the sources' prices into one, or returns zero. A source that returned no price has a zero
+// entry in prices. At least minimum sources must have a price, and prices agree if they are within ppm.
 func (r Rule) decide(prices []price.Price, voters, minimum int, ppm uint64) price.Price {
 	all := agreementOf(prices, ppm)
-	if all.answered < minimum {
+	if all.priced < minimum {
 		return price.Price{}
 	}
 	if r == Median {
@@ -288,11 +290,11 @@ func (r Rule) decide(prices []price.Price, voters, minimum int, ppm uint64) pric
 	return first
 }
 
-// agreement says how well some sources agree.
+// agreement summarizes how well a set of sources agree.
 type agreement struct {
-	answered int         // how many have a price
-	median   price.Price // of those prices
-	near     int         // how many prices agree with the median
+	priced int         // number of sources with a price
+	median price.Price // median of those prices
+	near   int         // number of prices that agree with the median
 }
 
 func agreementOf(prices []price.Price, ppm uint64) agreement {
@@ -305,14 +307,15 @@ func agreementOf(prices []price.Price, ppm uint64) agreement {
 			near++
 		}
 	}
-	return agreement{answered: len(prices), median: median, near: near}
+	return agreement{priced: len(prices), median: median, near: near}
 }
 
-// explainNoPrice blames the first source without a price. If all have one, they disagree.
-func explainNoPrice(answers []price.SourcePrice) error {
-	for _, answer := range answers {
-		if answer.Err != nil {
-			return fmt.Errorf("%s: %w", answer.Source, answer.Err)
+// explainNoPrice returns the error of the first source that has no price, or errDisagree if they all have
+// one.
+func explainNoPrice(results []price.SourcePrice) error {
+	for _, result := range results {
+		if result.Err != nil {
+			return fmt.Errorf("%s: %w", result.Source, result.Err)
 		}
 	}
 	return errDisagree

@@ -133,13 +133,13 @@ func TestBrokenAnswers(t *testing.T) {
 		"500":              {answering(500, "oops"), source.CauseStatus, "status 500 Internal Server Error"},
 		"204":              {answering(204, ""), source.CauseStatus, "status 204 No Content"},
 		"a redirect":       {http.RedirectHandler("/good", http.StatusFound).ServeHTTP, source.CauseStatus, "status 302 Found"},
-		"a hang":           {hang, source.CauseTimeout, "no answer in time"},
-		"a hang half-way":  {hangHalfway, source.CauseTimeout, "no answer in time"},
+		"a hang":           {hang, source.CauseTimeout, "timed out"},
+		"a hang half-way":  {hangHalfway, source.CauseTimeout, "timed out"},
 		"a cut connection": {cut, source.CauseUnreachable, "coinbase: EOF"},
-		"a short answer":   {short, source.CauseUnreachable, "read answer: unexpected EOF"},
-		"a large body":     {answering(200, strings.Repeat(" ", source.MaxBody+1)), source.CauseMalformed, "more than 4194304 bytes"},
+		"a short answer":   {short, source.CauseUnreachable, "read response: unexpected EOF"},
+		"a large body":     {answering(200, strings.Repeat(" ", source.MaxBody+1)), source.CauseMalformed, "larger than 4194304 bytes"},
 		"a large header":   {largeHeader, source.CauseUnreachable, "header"},
-		"HTML":             {answering(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in the answer "<!DOCTYPE`},
+		"HTML":             {answering(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in response "<!DOCTYPE`},
 		"half of it":       {answering(200, usd[:30]), source.CauseMalformed, "no prices"},
 		"more than it":     {answering(200, usd+"x"), source.CauseMalformed, "no prices"},
 		"null":             {answering(200, "null"), source.CauseMalformed, "no prices"},
@@ -209,8 +209,8 @@ func TestProxy(t *testing.T) { //nolint:paralleltest // a process has one enviro
 	for address, want := range map[string]string{
 		proxy.URL:                                "<nil>",
 		strings.TrimPrefix(proxy.URL, "http://"): "<nil>",
-		"http://me:hunter2@a b:1":                "HTTP_PROXY or HTTPS_PROXY is not a URL",
-		"http://me:hunter2%zz@proxy:80":          "HTTP_PROXY or HTTPS_PROXY is not a URL",
+		"http://me:hunter2@a b:1":                "HTTP_PROXY is not a valid URL",
+		"http://me:hunter2%zz@proxy:80":          "HTTP_PROXY is not a valid URL",
 	} {
 		t.Setenv("HTTP_PROXY", address)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -223,5 +223,20 @@ func TestProxy(t *testing.T) { //nolint:paralleltest // a process has one enviro
 			t.Errorf("HTTP_PROXY=%s: %v, %v; want %q", address, got, err, want)
 		}
 		market.Close()
+	}
+}
+
+func TestInvalidHTTPSProxy(t *testing.T) { //nolint:paralleltest // a process has one environment
+	t.Setenv("HTTP_PROXY", "")
+	t.Setenv("HTTPS_PROXY", "http://me:hunter2@a b:1")
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	market := source.New(source.Config{
+		Sources: []string{"coinbase"}, URL: "https://127.0.0.1:1", Now: time.Now, Asked: func(string, int, error) { cancel() },
+	})
+	defer market.Close()
+	err := market.Fetch(ctx, []price.Pair{"ETH-USD"}, func(price.Quote) {})
+	if !strings.HasSuffix(fmt.Sprint(err), "HTTPS_PROXY is not a valid URL") || strings.Contains(fmt.Sprint(err), "hunter2") {
+		t.Error(err)
 	}
 }

@@ -21,15 +21,15 @@ const million = 1_000_000
 //go:embed eth-usd-coinbase-1m.csv
 var recorded string
 
-// Recorded returns a recording for NewReplay: 300 one-minute closes of ETH-USD at Coinbase, from
-// 2025-11-04 23:11 UTC on.
+// Recorded returns the built-in recording for NewReplay: 300 one-minute closing prices of ETH-USD on
+// Coinbase, starting at 2025-11-04 23:11 UTC.
 func Recorded() io.Reader { return strings.NewReader(recorded) }
 
-// Replay is a stand-in for all exchanges: an http.Handler that answers their calls from recorded prices, with
-// or without /NAME before the path. A header says that the prices are not live. They depend on the clock
-// alone, so several replays of one recording agree.
+// Replay is an http.Handler that mocks all exchanges using recorded prices. It accepts request paths with or
+// without a /NAME prefix, and sets a header to signal that the prices are not live. Prices depend only on the
+// clock, so several Replays of the same recording agree.
 type Replay struct {
-	// Fault returns what is wrong with an exchange now. It may be set before the first request.
+	// Fault returns the fault to inject for an exchange. If you replace it, do so before the first request.
 	Fault func(name string) Fault
 
 	pairs []price.Pair
@@ -38,17 +38,17 @@ type Replay struct {
 	now   func() time.Time
 }
 
-// Fault is what a Replay does wrong.
+// Fault describes a failure that a Replay simulates.
 type Fault struct {
-	Lie    int64 // parts per million that are added to the prices
-	Silent bool  // no answers
-	Status int   // of all answers; 0: the right one
+	Lie    int64 // offset added to prices, in parts per million
+	Silent bool  // if true, requests hang
+	Status int   // if not 0, the HTTP status of every response
 }
 
-// NewReplay returns a Replay of recorded prices of the first pair. The other pairs get made-up fractions of
-// them. The recording is CSV with a column of times and one of prices; docs/input.md names its forms. The
-// times only give the order. Each price is the answer for one step, which is at least a millisecond. After
-// the last price the recording starts again.
+// NewReplay returns a Replay that serves the recording as the first pair's prices. The other pairs get
+// synthetic prices that are fixed fractions of those. The recording is CSV with a time column and a price
+// column (see docs/reference/input.md), and the times determine only the order. Each price is served for one
+// step, which must be at least a millisecond, and the recording loops after the last price.
 func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func() time.Time) (*Replay, error) {
 	if step < time.Millisecond {
 		return nil, fmt.Errorf("replay prices: step %s: want at least a millisecond", step)
@@ -65,7 +65,7 @@ func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func()
 	return &Replay{Fault: noFault, pairs: pairs, rows: rows, step: step, now: now}, nil
 }
 
-// Price returns the true price of a pair at a time.
+// Price returns a pair's price at the given time, without any injected fault.
 func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
 	steps := uint64(at.UnixNano() / int64(r.step))
 	p := r.rows[steps%uint64(len(r.rows))]
@@ -78,7 +78,7 @@ func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
 	return p.Times(uint64(name.Sum32()%parts+1), parts)
 }
 
-// ServeHTTP answers as the exchange does to which the request belongs.
+// ServeHTTP responds in the format of the exchange that the request is meant for.
 func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set(sourceHeader, replaySource)
 	if len(r.pairs) > 0 {
@@ -91,22 +91,22 @@ func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 	fault := r.Fault(exchange.Name)
-	answer := r.answer(exchange, path, fault.Lie)
+	response := r.response(exchange, path, fault.Lie)
 	switch {
 	case fault.Silent:
 		global.Wait(request.Context(), 2*tryTimeout) // longer than any node waits
 		return
 	case fault.Status != 0:
 		w.WriteHeader(fault.Status)
-		answer = nil
-	case answer == nil:
+		response = nil
+	case response == nil:
 		w.WriteHeader(http.StatusBadRequest)
-		answer = exchange.Unknown
+		response = exchange.Unknown
 	}
-	_ = json.NewEncoder(w).Encode(answer) // fails only if the client has gone
+	_ = json.NewEncoder(w).Encode(response) // fails only if the client has disconnected
 }
 
-// route returns the exchange that has a call like uri, or nil, and uri without the exchange's name.
+// route returns the exchange whose API matches uri, or nil, along with uri without the /NAME prefix.
 func route(uri string) (*Exchange, string) {
 	for _, e := range Exchanges() {
 		path := strings.TrimPrefix(uri, "/"+e.Name)
@@ -118,23 +118,23 @@ func route(uri string) (*Exchange, string) {
 	return nil, ""
 }
 
-// answer returns what an exchange answers to a request, or nil if it does not have the pair.
-func (r *Replay) answer(e *Exchange, path string, lie int64) (answer any) {
+// response builds an exchange's response to a request. It returns nil if the pair is not listed.
+func (r *Replay) response(e *Exchange, path string, offset int64) (response any) {
 	now := r.now()
 	for _, c := range []*Call{&e.One, &e.All} {
 		for _, pair := range r.pairs {
 			if !e.trades(pair) || e.fill(c.Get, pair) != path {
 				continue
 			}
-			p := r.Price(pair, now).Times(uint64(million+lie), million)
+			p := r.Price(pair, now).Times(uint64(million+offset), million)
 			pattern := e.fill(strings.ReplaceAll(c.Answer, "*", "{BASE}{QUOTE}"), pair)
-			answer = merge(answer, fillPrice(pattern, p, now))
+			response = merge(response, fillPrice(pattern, p, now))
 		}
 	}
-	return answer
+	return response
 }
 
-// fillPrice returns the JSON value that has a price and a time for the placeholders of a pattern.
+// fillPrice substitutes a price and a time into a pattern and returns the decoded JSON value.
 func fillPrice(pattern string, p price.Price, now time.Time) any {
 	text := strings.NewReplacer(
 		"{BID}", p.String(),
@@ -145,7 +145,7 @@ func fillPrice(pattern string, p price.Price, now time.Time) any {
 	return decodeJSON([]byte(text))
 }
 
-// merge returns a JSON value with the members and elements of two values of the same form. It changes a.
+// merge combines the members and elements of two JSON values of the same shape. It modifies a.
 func merge(a, b any) any {
 	switch a := a.(type) {
 	case map[string]any:

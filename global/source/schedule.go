@@ -19,53 +19,56 @@ import (
 )
 
 const (
-	// unknownTime is how long a node remembers that a source lacks a pair, or the call for all pairs.
-	unknownTime = time.Hour
-	// fewRequests bounds the requests for single pairs to a source that has a call for all pairs.
-	fewRequests = 4
-	// maxRequests bounds the requests to one source in a fetch, not counting retries. Other pairs wait.
+	// unknownTTL is how long a node remembers that a source does not support a pair or the bulk call.
+	unknownTTL = time.Hour
+	// maxSingles is the maximum number of single-pair requests to a source that has a bulk call.
+	maxSingles = 4
+	// maxRequests is the maximum number of requests to one source per fetch, excluding retries. Further pairs
+	// are skipped.
 	maxRequests = 8
 )
 
-// request asks one source for some pairs.
+// request is one HTTP request to a source, covering one or more pairs.
 type request struct {
 	call  Call
 	path  string
 	pairs []price.Pair
-	// optional marks a call for all pairs that a stand-in need not know, because it has only a few pairs.
+	// optional marks a bulk request to a mock or proxy that covers so few pairs that single requests can
+	// replace it.
 	optional bool
 }
 
-// plan returns the requests for pairs, and for each pair the error that stands until an answer replaces it.
-func (m *Market) plan(s *source, pairs []price.Pair) ([]request, answersByPair) {
+// plan returns the requests to send to a source, and a default error for each pair that a response will
+// overwrite.
+func (m *Market) plan(s *source, pairs []price.Pair) ([]request, resultsByPair) {
 	now := time.Now()
-	unanswered := errLate
+	defaultErr := errTimeout
 	switch {
 	case now.Before(s.retryAt):
 		until := input.FormatTime(m.Now().Add(s.retryAt.Sub(now)))
-		unanswered = fmt.Errorf("%w; by its Retry-After it is asked again at %s", s.lastErr, until)
-	case now.Before(s.restUntil):
-		unanswered = fmt.Errorf("%w; it is asked again in some minutes", s.lastErr)
+		defaultErr = fmt.Errorf("%w; waiting until %s as requested by Retry-After", s.lastErr, until)
+	case now.Before(s.breakerOpenUntil):
+		defaultErr = fmt.Errorf("%w; circuit breaker is open, retrying in a few minutes", s.lastErr)
 	}
-	answers := make(answersByPair, len(pairs))
+	results := make(resultsByPair, len(pairs))
 	var traded []price.Pair
 	for _, pair := range pairs {
 		if !s.trades(pair) || now.Before(s.unknownUntil[pair]) {
-			answers[pair] = price.SourcePrice{Source: s.Name, Err: price.ErrNoSuchPair}
+			results[pair] = price.SourcePrice{Source: s.Name, Err: price.ErrNoSuchPair}
 			continue
 		}
-		answers[pair] = price.SourcePrice{Source: s.Name, Err: unanswered}
+		results[pair] = price.SourcePrice{Source: s.Name, Err: defaultErr}
 		traded = append(traded, pair)
 	}
 
 	requests := m.chooseCall(s, traded)
 	sent := min(len(requests), maxRequests)
-	answers.setError(s, requests[sent:], price.ErrNotAsked)
-	return requests[:sent], answers
+	results.setError(s, requests[sent:], price.ErrNotAsked)
+	return requests[:sent], results
 }
 
-// setError makes err the answer for the pairs of requests.
-func (a answersByPair) setError(s *source, requests []request, err error) {
+// setError sets err as the result for all pairs of the requests.
+func (a resultsByPair) setError(s *source, requests []request, err error) {
 	for _, r := range requests {
 		for _, pair := range r.pairs {
 			a[pair] = price.SourcePrice{Source: s.Name, Err: err}
@@ -73,30 +76,31 @@ func (a answersByPair) setError(s *source, requests []request, err error) {
 	}
 }
 
-// chooseCall returns one request for all pairs if the source has such a call, or else one for each pair.
+// chooseCall chooses between the source's bulk call and single-pair requests. For a few pairs it prefers
+// single requests if the bulk call is less precise or unsupported.
 func (m *Market) chooseCall(s *source, pairs []price.Pair) []request {
 	singles := s.groupByPath(s.One, pairs)
 	if len(singles) <= 1 || s.All.Get == "" {
 		return singles
 	}
 	all := s.groupByPath(s.All, pairs)
-	if len(singles) > fewRequests {
+	if len(singles) > maxSingles {
 		return all
 	}
 	isRounded := strings.Contains(s.All.Answer, "{INVERSE}")
-	if isRounded || s.lacksCallForAll() {
+	if isRounded || s.isBulkUnsupported() {
 		return singles
 	}
 	all[0].optional = m.URL != ""
 	return all
 }
 
-func (s *source) lacksCallForAll() bool { return time.Now().Before(s.singlesUntil) }
+func (s *source) isBulkUnsupported() bool { return time.Now().Before(s.noBulkUntil) }
 
-// groupByPath returns the requests of a call for pairs. Pairs with the same path share a request.
+// groupByPath builds the requests that a call needs for the pairs. Pairs with the same path share a request.
 func (s *source) groupByPath(call Call, pairs []price.Pair) []request {
 	var requests []request
-	positions := map[string]int{} // in requests, by path
+	positions := map[string]int{} // index in requests, by path
 	for _, pair := range pairs {
 		path := s.fill(call.Get, pair)
 		if i, shared := positions[path]; shared {
@@ -109,111 +113,113 @@ func (s *source) groupByPath(call Call, pairs []price.Pair) []request {
 	return requests
 }
 
-// fallBack returns single requests for the pairs that an optional request did not bring. It returns none if
-// the failure does not come from the call. The caller holds fetch.mu.
-func (s *source) fallBack(r request, answers []price.SourcePrice, err *requestError) []request {
-	if err != nil && (s.knowsCallForAll || err.rateLimited || err.retryAfter > 0) {
+// fallBack returns single requests for the pairs that an optional bulk request did not return. It returns
+// none if the request failed for a reason other than missing support for the bulk call. The caller must hold
+// fetch.mu.
+func (s *source) fallBack(r request, results []price.SourcePrice, err *requestError) []request {
+	if err != nil && (s.bulkSupported || err.rateLimited || err.retryAfter > 0) {
 		return nil
 	}
-	var lacking []price.Pair
+	var missing []price.Pair
 	for i, pair := range r.pairs {
-		if err != nil || errors.Is(answers[i].Err, price.ErrNoSuchPair) {
-			lacking = append(lacking, pair)
+		if err != nil || errors.Is(results[i].Err, price.ErrNoSuchPair) {
+			missing = append(missing, pair)
 		}
 	}
-	if len(lacking) == len(r.pairs) {
-		s.singlesUntil = time.Now().Add(unknownTime)
+	if len(missing) == len(r.pairs) {
+		s.noBulkUntil = time.Now().Add(unknownTTL)
 	} else {
-		s.knowsCallForAll = true
+		s.bulkSupported = true
 	}
-	return s.groupByPath(s.One, lacking)
+	return s.groupByPath(s.One, missing)
 }
 
 const (
-	// firstDelay is the average time from the first try to the second, short enough to fit into the grace.
-	// It doubles with each failed try.
+	// firstDelay is the average backoff before the first retry, short enough to fit in the grace period. The
+	// backoff doubles after each failure.
 	firstDelay = 250 * time.Millisecond
-	// maxFailures is after how many failed tries in a row a source rests.
+	// maxFailures is the number of consecutive failed tries that opens a source's circuit breaker.
 	maxFailures = 5
-	// restTime is how long a source rests.
-	restTime = 5 * time.Minute
+	// breakerCooldown is how long a circuit breaker stays open.
+	breakerCooldown = 5 * time.Minute
 )
 
-// asker sends the requests of one fetch to one source: at once, or one by one as its limit allows.
-type asker struct {
+// scheduler sends one fetch's requests to one source, either concurrently or paced by the source's rate
+// limit.
+type scheduler struct {
 	*fetch
 	source      *source
 	unsent      []request
-	failed      []request     // to be sent again, after the unsent ones
-	fitsInRound bool          // the limit lets all requests be sent in time, and none has failed
-	isCapped    bool          // the source is not asked for all pairs in any case
-	tries       int           // so far
-	failing     bool          // a request of the last try failed
-	works       bool          // it has answered a request
-	mayRetry    bool          // a limit has held requests back, so a failed one gets one try after the grace
-	took        time.Duration // how long the last try with an answer took
-	delay       time.Duration // average wait after the next failed try
-	nextTry     time.Time     // end of the wait after a failed try
+	failed      []request     // retried after the unsent requests
+	fitsInRound bool          // the rate limit allows all requests to be sent in time, and none has failed
+	isCapped    bool          // maxRequests has already excluded some pairs
+	tries       int           // tries so far
+	failing     bool          // a request in the last try failed
+	succeeded   bool          // at least one request has succeeded
+	mayRetry    bool          // requests were paced, so a failed one gets one retry after the grace period
+	took        time.Duration // duration of the last successful try
+	delay       time.Duration // average backoff after the next failure
+	nextTry     time.Time     // end of the current backoff
 }
 
-// askSource sends requests to a source, and repeats those that fail. It stops when ctx ends. After the grace
-// it goes on only with requests that the limit has held back.
-func (f *fetch) askSource(ctx, untilGrace context.Context, s *source, requests []request) {
+// querySource sends requests to a source and retries those that fail, until ctx is done. After the grace
+// period it sends only requests that the rate limit has delayed.
+func (f *fetch) querySource(ctx, graceCtx context.Context, s *source, requests []request) {
 	needed := time.Duration(len(requests)-1) * s.Limit.Gap()
-	a := &asker{
+	a := &scheduler{
 		fetch:       f,
 		source:      s,
 		unsent:      requests,
-		fitsInRound: needed <= max(f.spreading, f.spreadingTime(f.Interval*3/4)) && !s.lacksCallForAll(),
-		isCapped:    f.leavesOut(s),
+		fitsInRound: needed <= max(f.pacingWindow, f.pacingWindowFor(f.Interval*3/4)) && !s.isBulkUnsupported(),
+		isCapped:    f.skipsPairs(s),
 		delay:       firstDelay,
 	}
-	resting := time.Now().Before(s.restUntil)
-	for !resting && len(a.unsent)+len(a.failed) > 0 && a.waitForTurn(ctx, untilGrace) {
-		a.try(ctx, untilGrace)
+	breakerOpen := time.Now().Before(s.breakerOpenUntil)
+	for !breakerOpen && len(a.unsent)+len(a.failed) > 0 && a.waitForTurn(ctx, graceCtx) {
+		a.try(ctx, graceCtx)
 	}
-	a.explainUnsent(resting)
+	a.explainUnsent(breakerOpen)
 }
 
-// leavesOut reports whether the plan for a source lacks pairs, because there are too many.
-func (f *fetch) leavesOut(s *source) bool {
+// skipsPairs reports whether the plan for a source omits pairs because there are too many.
+func (f *fetch) skipsPairs(s *source) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, answer := range f.answers[s] {
-		if errors.Is(answer.Err, price.ErrNotAsked) {
+	for _, result := range f.results[s] {
+		if errors.Is(result.Err, price.ErrNotAsked) {
 			return true
 		}
 	}
 	return false
 }
 
-// waitForTurn waits until the source may be asked again. It returns false if the fetch ends before that.
-func (a *asker) waitForTurn(ctx, untilGrace context.Context) bool {
+// waitForTurn waits until the next request may be sent. It returns false if the fetch ends first.
+func (a *scheduler) waitForTurn(ctx, graceCtx context.Context) bool {
 	byLimit := a.source.lastSent.Add(a.gap(a.source, a.fitsInRound))
 	turn := slices.MaxFunc([]time.Time{byLimit, a.nextTry, a.source.retryAt}, time.Time.Compare)
 	if deadline, bounded := ctx.Deadline(); bounded && turn.After(deadline) {
 		return false
 	}
-	if global.Wait(untilGrace, time.Until(turn)) && untilGrace.Err() == nil {
+	if global.Wait(graceCtx, time.Until(turn)) && graceCtx.Err() == nil {
 		return true
 	}
-	inTime := !turn.After(a.began.Add(a.spreading)) && time.Since(a.began) <= a.spreading
+	inTime := !turn.After(a.began.Add(a.pacingWindow)) && time.Since(a.began) <= a.pacingWindow
 	return inTime && a.prepareLateRequest() && global.Wait(ctx, time.Until(turn)) && ctx.Err() == nil
 }
 
-// prepareLateRequest moves a pair without a price to the front, and reports whether to send a request after
-// the grace. A source that only fails gets none. After a failure, or if it is capped, a source gets one only
-// for a pair without a price.
-func (a *asker) prepareLateRequest() bool {
-	if !a.works {
+// prepareLateRequest reports whether to send a request after the grace period, and moves a pair that has no
+// price to the front of the queue. A source with no successful request gets no late requests. A source that
+// is capped or has just failed gets them only for pairs that still have no price.
+func (a *scheduler) prepareLateRequest() bool {
+	if !a.succeeded {
 		return false
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if len(a.unsent) == 0 {
-		return a.mayRetry && a.lacksPrice(a.failed[0])
+		return a.mayRetry && a.needsPrice(a.failed[0])
 	}
-	i := slices.IndexFunc(a.unsent, a.lacksPrice)
+	i := slices.IndexFunc(a.unsent, a.needsPrice)
 	if i < 0 && (a.isCapped || a.failing) {
 		return false
 	}
@@ -221,23 +227,23 @@ func (a *asker) prepareLateRequest() bool {
 		urgent := a.unsent[i]
 		a.unsent = slices.Insert(slices.Delete(a.unsent, i, i+1), 0, urgent)
 	}
-	a.wasSpread = true
+	a.wasPaced = true
 	return true
 }
 
-// try sends all waiting requests at once, or one of them: under a limit, and after a Retry-After.
-func (a *asker) try(ctx, untilGrace context.Context) {
+// try sends all queued requests concurrently. Under a rate limit or after a Retry-After, it sends only one.
+func (a *scheduler) try(ctx, graceCtx context.Context) {
 	s := a.source
 	isRetry := len(a.unsent) == 0
 	isLimited := a.gap(s, a.fitsInRound) > 0
-	isSpread := isLimited && !isRetry && !a.isCapped && len(a.unsent) > 1
+	isPaced := isLimited && !isRetry && !a.isCapped && len(a.unsent) > 1
 	requests := a.dequeue(isLimited || s.oneAtATime)
-	sending := untilGrace
-	isLate := untilGrace.Err() != nil
-	mayOutlastGrace := isSpread || (a.works && (!a.failing || isLate))
+	sending := graceCtx
+	isLate := graceCtx.Err() != nil
+	mayOutlastGrace := isPaced || (a.succeeded && (!a.failing || isLate))
 	if mayOutlastGrace {
 		var cancel context.CancelFunc
-		sending, cancel = a.withLateTimeout(ctx, untilGrace)
+		sending, cancel = a.withLateTimeout(ctx, graceCtx)
 		defer cancel()
 	}
 	s.lastSent = time.Now()
@@ -245,14 +251,14 @@ func (a *asker) try(ctx, untilGrace context.Context) {
 	a.unsent = slices.Concat(a.unsent, singles)
 	a.failed = slices.Concat(a.failed, failed)
 	isSlow := time.Since(s.lastSent) > s.Limit.Gap()
-	isBehind := isSlow && a.unsentLackPrices()
+	isBehind := isSlow && a.anyUnsentNeedsPrice()
 	a.fitsInRound = a.fitsInRound && len(failed)+len(singles) == 0 && !isBehind
-	a.mayRetry = isSpread || (a.mayRetry && !isRetry)
+	a.mayRetry = isPaced || (a.mayRetry && !isRetry)
 	a.recordTry(len(requests), len(failed))
 }
 
-// dequeue removes the requests of a try from those that wait: one or all, the unsent ones first.
-func (a *asker) dequeue(onlyOne bool) (requests []request) {
+// dequeue removes and returns one or all of the queued requests, with unsent requests before failed ones.
+func (a *scheduler) dequeue(onlyOne bool) (requests []request) {
 	switch {
 	case !onlyOne:
 		requests = slices.Concat(a.unsent, a.failed)
@@ -268,30 +274,32 @@ func (a *asker) dequeue(onlyOne bool) (requests []request) {
 	return requests
 }
 
-// unsentLackPrices reports whether a pair that is still to be asked for has no price from the other sources.
-func (a *asker) unsentLackPrices() bool {
+// anyUnsentNeedsPrice reports whether any unsent request is for a pair that has no price from the other
+// sources.
+func (a *scheduler) anyUnsentNeedsPrice() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.ContainsFunc(a.unsent, a.lacksPrice)
+	return slices.ContainsFunc(a.unsent, a.needsPrice)
 }
 
-// lacksPrice reports whether the first pair of a request has no price. The caller holds f.mu.
-func (f *fetch) lacksPrice(r request) bool { return !f.hasPrice(r.pairs[0]) }
+// needsPrice reports whether the first pair of a request has no price yet. The caller must hold f.mu.
+func (f *fetch) needsPrice(r request) bool { return !f.hasPrice(r.pairs[0]) }
 
-// withLateTimeout returns a context that ends with ctx, or when both the grace and lateTimeout are over.
-// A source that has answered slowly gets that much more, as far as the age of the first price allows.
-func (a *asker) withLateTimeout(ctx, untilGrace context.Context) (context.Context, context.CancelFunc) {
+// withLateTimeout returns a context that is canceled with ctx, or once both the grace period and lateTimeout
+// have passed. The timeout is extended by the source's last response time, as far as the pacing window
+// allows.
+func (a *scheduler) withLateTimeout(ctx, graceCtx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	more := max(0, min(a.took, a.spreading-time.Since(a.began)))
-	timer := time.AfterFunc(lateTimeout+more, func() { context.AfterFunc(untilGrace, cancel) })
+	more := max(0, min(a.took, a.pacingWindow-time.Since(a.began)))
+	timer := time.AfterFunc(lateTimeout+more, func() { context.AfterFunc(graceCtx, cancel) })
 	return ctx, func() {
 		timer.Stop()
 		cancel()
 	}
 }
 
-// recordTry sets the wait before the next try, and lets the source rest after too many failed ones.
-func (a *asker) recordTry(sent, failed int) {
+// recordTry updates the backoff, and opens the circuit breaker after too many consecutive failures.
+func (a *scheduler) recordTry(sent, failed int) {
 	s := a.source
 	a.tries++
 	a.failing = failed > 0
@@ -300,23 +308,23 @@ func (a *asker) recordTry(sent, failed int) {
 		a.delay *= 2
 	}
 	if failed < sent {
-		a.works = true
+		a.succeeded = true
 		a.took = time.Since(s.lastSent)
 		s.failures = 0
-		s.restUntil = time.Time{}
+		s.breakerOpenUntil = time.Time{}
 		s.oneAtATime = time.Now().Before(s.retryAt)
 		return
 	}
 	s.failures++
 	if s.failures >= maxFailures {
 		s.failures = 0
-		s.restUntil = time.Now().Add(restTime)
+		s.breakerOpenUntil = time.Now().Add(breakerCooldown)
 	}
 }
 
-// explainUnsent says why pairs were not asked for. A source that is left alone after errors is still down, so
-// that counts as one more error.
-func (a *asker) explainUnsent(resting bool) {
+// explainUnsent records why requests were never sent. A source that was skipped because of earlier errors is
+// assumed to be still down, so that counts as another error.
+func (a *scheduler) explainUnsent(breakerOpen bool) {
 	if len(a.unsent) == 0 {
 		return
 	}
@@ -324,39 +332,39 @@ func (a *asker) explainUnsent(resting bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case a.tries == 0 && (resting || s.retryAt.After(a.began)):
+	case a.tries == 0 && (breakerOpen || s.retryAt.After(a.began)):
 		if a.Asked != nil {
 			a.Asked(s.Name, 0, s.lastErr)
 		}
 	case a.failing:
-		a.answers[s].setError(s, a.unsent, s.lastErr)
+		a.results[s].setError(s, a.unsent, s.lastErr)
 	case a.tries > 0 || s.isStrict():
-		a.answers[s].setError(s, a.unsent, price.ErrNotAsked)
+		a.results[s].setError(s, a.unsent, price.ErrNotAsked)
 	}
 }
 
-// sendAll sends requests at once and records their outcomes. It returns those that failed, and the requests
-// that replace a call which a stand-in does not know.
+// sendAll sends requests concurrently and records their results. It returns the failed requests, and single
+// requests to replace a bulk call that the mock or proxy does not support.
 func (f *fetch) sendAll(
 	ctx context.Context, s *source, requests []request, isRetry bool,
 ) (failed, singles []request) {
 	var running sync.WaitGroup
 	for _, r := range requests {
 		running.Go(func() {
-			answers, err := f.send(ctx, s, r)
-			f.mu.Lock() // guards the results too
+			results, err := f.send(ctx, s, r)
+			f.mu.Lock() // also guards failed and singles
 			defer f.mu.Unlock()
 			if r.optional && ctx.Err() == nil && !f.isReplay.Load() {
-				singles = s.fallBack(r, answers, err) // an optional request is the only one
+				singles = s.fallBack(r, results, err) // an optional request is always sent alone
 			}
 			switch {
-			case len(singles) == len(r.pairs): // single requests replace the whole call: nothing to record
+			case len(singles) == len(r.pairs): // single requests replace the whole call, so there is nothing to record
 			case err == nil:
-				f.recordAnswers(s, r, answers)
+				f.recordResults(s, r, results)
 				for _, single := range singles {
 					delete(s.unknownUntil, single.pairs[0])
 				}
-			case isRetry && ctx.Err() != nil: // the fetch has cut the request off, so the earlier error says more
+			case isRetry && ctx.Err() != nil: // the fetch canceled this retry, so keep the earlier error
 				failed = append(failed, r)
 			default:
 				failed = append(failed, r)
@@ -368,7 +376,7 @@ func (f *fetch) sendAll(
 	return failed, singles
 }
 
-// recordError makes the error of a request the answer for each of its pairs. The caller holds f.mu.
+// recordError records a request's error as the result for each of its pairs. The caller must hold f.mu.
 func (f *fetch) recordError(s *source, r request, err *requestError) {
 	s.lastErr = err
 	retryAt := time.Now().Add(err.retryAfter)
@@ -378,28 +386,28 @@ func (f *fetch) recordError(s *source, r request, err *requestError) {
 	}
 	if err.rateLimited {
 		s.strictUntil = retryAt.Add(strictTime)
-		s.singlesUntil = time.Time{} // the stand-in may be a proxy that was down when it got the call for all
+		s.noBulkUntil = time.Time{} // the bulk call may have failed only because a proxy was down
 	}
-	f.recordAnswers(s, r, slices.Repeat([]price.SourcePrice{{Err: err}}, len(r.pairs)))
+	f.recordResults(s, r, slices.Repeat([]price.SourcePrice{{Err: err}}, len(r.pairs)))
 }
 
-// recordAnswers keeps an answer for each pair of a request. The caller holds f.mu.
-func (f *fetch) recordAnswers(s *source, r request, answers []price.SourcePrice) {
+// recordResults stores the result for each pair of a request. The caller must hold f.mu.
+func (f *fetch) recordResults(s *source, r request, results []price.SourcePrice) {
 	var prices int
 	var failure error
 	for i, pair := range r.pairs {
-		answer := answers[i]
+		result := results[i]
 		switch {
-		case answer.Err == nil:
+		case result.Err == nil:
 			prices++
-		case errors.Is(answer.Err, price.ErrNoSuchPair):
-			s.unknownUntil[pair] = time.Now().Add(unknownTime)
+		case errors.Is(result.Err, price.ErrNoSuchPair):
+			s.unknownUntil[pair] = time.Now().Add(unknownTTL)
 		default:
-			failure = answer.Err
+			failure = result.Err
 		}
-		answer.Source = s.Name
-		answer.Took = time.Since(f.began)
-		f.answers[s][pair] = answer
+		result.Source = s.Name
+		result.Took = time.Since(f.began)
+		f.results[s][pair] = result
 	}
 	if f.Asked != nil {
 		f.Asked(s.Name, prices, failure)
@@ -407,7 +415,7 @@ func (f *fetch) recordAnswers(s *source, r request, answers []price.SourcePrice)
 	f.startGraceIfPriced(r.pairs)
 }
 
-// startGraceIfPriced makes the grace end half a second after its first price. The caller holds f.mu.
+// startGraceIfPriced starts the grace period when the fetch gets its first price. The caller must hold f.mu.
 func (f *fetch) startGraceIfPriced(pairs []price.Pair) {
 	if !f.inGrace && slices.ContainsFunc(pairs, f.hasPrice) {
 		f.inGrace = true
@@ -416,26 +424,28 @@ func (f *fetch) startGraceIfPriced(pairs []price.Pair) {
 }
 
 const (
-	// nodesPerAddress is how many nodes may share an address without exceeding the limit of an exchange.
+	// nodesPerAddress is how many nodes can share an IP address without exceeding an exchange's rate limit.
 	nodesPerAddress = 4
-	// maxSpreading is how long a fetch waits to send requests that a limit holds back: four fit at Gemini.
-	maxSpreading = 6500 * time.Millisecond
-	// lateTimeout is how long a fetch that has a price waits for the answer to such a request. Gemini queues the
-	// requests of four nodes for that long.
+	// maxPacingWindow is the longest time over which a fetch paces requests. It is enough for four requests
+	// to Gemini.
+	maxPacingWindow = 6500 * time.Millisecond
+	// lateTimeout is how long a fetch that already has a price waits for the response to a paced request.
+	// Gemini queues the requests of four nodes for about that long.
 	lateTimeout = 2 * time.Second
-	// strictTime is how long a limit has no exceptions after a source has refused a request.
+	// strictTime is how long a rate limit is enforced without exceptions after the source returns a
+	// rate-limit error.
 	strictTime = time.Hour
-	// maxRetryAfter is the longest wait that a source may demand.
+	// maxRetryAfter caps the wait that a source can request with Retry-After.
 	maxRetryAfter = 24 * time.Hour
 )
 
-// Limit is how many requests an exchange takes from one address. The zero Limit is none.
+// Limit is an exchange's rate limit per IP address. The zero value means no limit.
 type Limit struct {
 	Requests int
 	Per      time.Duration
 }
 
-// Gap returns the time that gap between a node's requests requests, so that four nodes can share an address.
+// Gap returns the minimum interval between a node's requests, assuming that four nodes share an IP address.
 func (l Limit) Gap() time.Duration {
 	if l.Requests == 0 {
 		return 0
@@ -443,15 +453,16 @@ func (l Limit) Gap() time.Duration {
 	return l.Per * nodesPerAddress / time.Duration(l.Requests)
 }
 
-// spreadingTime returns how long a fetch may spread requests if it has so much time left. Its first price
-// ages while it waits, and peers ignore a price that is older than GP_CLOCKSKEW + 5 s.
-func (m *Market) spreadingTime(left time.Duration) time.Duration {
-	const aging = 1500 * time.Millisecond // with lateTimeout for the answer, 1.5 s are left to publish
-	return min(maxSpreading, m.ClockSkew+aging, left*3/5)
+// pacingWindowFor returns how long a fetch may pace its requests, given the time left. The first price ages
+// in the meantime, and peers ignore a price older than GP_CLOCKSKEW + 5 s.
+func (m *Market) pacingWindowFor(left time.Duration) time.Duration {
+	const aging = 1500 * time.Millisecond // after lateTimeout, this leaves 1.5 s to publish
+	return min(maxPacingWindow, m.ClockSkew+aging, left*3/5)
 }
 
-// gap returns the time between two requests to a source. A stand-in may be a proxy of the exchange, or a
-// server without any limit. Until it refuses a request, requests are spread only if all fit into a round.
+// gap returns the interval to keep between requests to a source. The server at Config.URL may be a proxy for
+// the exchange or a mock without limits, so until it returns a rate-limit error, requests to it are paced
+// only if they all fit in a round.
 func (f *fetch) gap(s *source, fitsInRound bool) time.Duration {
 	if f.URL == "" || s.isStrict() || (fitsInRound && !f.isReplay.Load()) {
 		return s.Limit.Gap()
@@ -461,8 +472,8 @@ func (f *fetch) gap(s *source, fitsInRound bool) time.Duration {
 
 func (s *source) isStrict() bool { return time.Now().Before(s.strictUntil) }
 
-// allowFirstRequest lets a fetch begin at once. Otherwise rounds that are shorter than the gap would go
-// without a price, and not the same rounds on all nodes.
+// allowFirstRequest lets a fetch send its first request immediately. Otherwise, rounds shorter than the gap
+// would sometimes have no price, and different nodes would miss different rounds.
 func (s *source) allowFirstRequest() {
 	if !s.isStrict() {
 		s.lastSent = time.Time{}
@@ -471,18 +482,19 @@ func (s *source) allowFirstRequest() {
 
 var rateLimitText = regexp.MustCompile(`(?i)too many requests|rate limit|too frequent`)
 
-// isRateLimited reports whether an answer without prices blames the limit. Kraken does so with status 200.
+// isRateLimited reports whether a response without prices is a rate-limit error. Kraken sends those with
+// status 200.
 func isRateLimited(status int, body []byte) bool {
 	return status == http.StatusTooManyRequests || rateLimitText.Match(body)
 }
 
-// retryAfter returns how long a source wants to be left alone, at most maxRetryAfter. A date counts from the
-// answer's own date, if it has one, because the two clocks may differ.
+// retryAfter returns the wait requested by the Retry-After header, capped at maxRetryAfter. A date is
+// measured from the response's Date header if there is one, because the two clocks may differ.
 func retryAfter(header http.Header, now time.Time) time.Duration {
 	text := strings.TrimSpace(header.Get("Retry-After"))
 	until, err := http.ParseTime(text)
 	if err != nil {
-		// With its error ParseUint returns 0 for other text, and the maximum for a number that is too large.
+		// The error can be ignored: ParseUint returns 0 for invalid text and the maximum value on overflow.
 		seconds, _ := strconv.ParseUint(text, 10, 32)
 		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
 	}

@@ -241,7 +241,7 @@ func TestRest(t *testing.T) {
 		}
 		took, err := w.fetch(t, "ETH-USD")
 		text := fmt.Sprint(w.quotes["ETH-USD"].Sources[3].Err)
-		if asked < 5 || asked > 7 || took != 0 || err != nil || !strings.Contains(text, "asked again in some minutes") || !strings.Contains(text, "status 500") {
+		if asked < 5 || asked > 7 || took != 0 || err != nil || !strings.Contains(text, "circuit breaker is open") || !strings.Contains(text, "status 500") {
 			t.Errorf("asked %d times, then it took %s: %v, %s", asked, took, err, text)
 		}
 		retryAfter = "1" // otherwise chance decides how often the next fetch fails

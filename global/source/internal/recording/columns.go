@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// The names of columns, as columnKey writes them. If a file has several of a list, the earliest counts.
+// Recognized column names in order of preference, in the form that columnKey returns.
 const (
 	timeNames = "roundtime unix unixtime unixtimestamp epoch timestamp datetime time ts tsevent opentime " +
 		"timeopen starttime start timeperiodstart windowstart closetime timeclose transacttime snappedat " +
@@ -29,7 +29,7 @@ const (
 		"instrumentname instid asset coin"
 )
 
-const absent = -1 // the index of a column that a file does not have
+const absent = -1 // the index of a column that is not in the file
 
 // openTable reads a file up to its header.
 func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
@@ -39,7 +39,7 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 	}
 	start, _ := text.Peek(1)
 	isJSON := strings.ContainsAny(string(start), "[{")
-	var widest []string // most likely what was meant as the header
+	var widest []string // the line most likely meant as the header
 	isHeader := func(names []string) bool {
 		if len(names) > len(widest) {
 			widest = names
@@ -50,9 +50,9 @@ func openTable(file io.Reader, pair price.Pair) (*input.Table, error) {
 	table, err := input.NewTable(text, isHeader, maxRowBytes)
 	switch {
 	case errors.Is(err, global.ErrMalformed) && isJSON:
-		return nil, fmt.Errorf("%w: it is JSON: want CSV with a header such as time,close", global.ErrMalformed)
+		return nil, fmt.Errorf("%w: file is JSON: want CSV with a header such as time,close", global.ErrMalformed)
 	case errors.Is(err, input.ErrNoHeader):
-		return nil, fmt.Errorf("%w: want a line that names a time (time, date, timestamp) and a price "+
+		return nil, fmt.Errorf("%w: want a time column (time, date, timestamp) and a price column "+
 			"(close, price, last), such as time,close; found %.80q", err, strings.Join(widest, ","))
 	default:
 		return table, err
@@ -63,13 +63,13 @@ func hasOptionalTimes(table *input.Table) bool {
 	return table.Separator == ',' && slices.Equal(table.Names, []string{"time", "close"})
 }
 
-// findColumns returns the columns of a table, unless it has two candidates for the price.
+// findColumns identifies the relevant columns. It fails if the price column's name appears more than once.
 func findColumns(table *input.Table, pair price.Pair) (columns, error) {
 	keys := columnKeys(table.Names, pair)
 	c := matchColumns(keys, pair)
 	c.separator = table.Separator
 	if slices.Contains(keys[c.price+1:], keys[c.price]) {
-		return c, refuse(table.HeaderLine, "several columns are named %q: keep one of them", keys[c.price])
+		return c, malformedf(table.HeaderLine, "several columns are named %q: keep only one", keys[c.price])
 	}
 	return c, nil
 }
@@ -81,7 +81,7 @@ func matchColumns(keys []string, pair price.Pair) columns {
 		price:  indexOfAny(keys, priceNames+" "+columnKey(string(pair), pair)),
 		symbol: indexOfAny(keys, symbolNames),
 	}
-	// pandas writes its index first: without a name, or under "Price" for data from Yahoo.
+	// pandas writes its index as the first column, either unnamed or, for Yahoo data, named "Price".
 	hasIndex := c.price > 0 && (keys[0] == "" || keys[0] == "price")
 	if hasIndex && c.time == absent && c.day == absent && keys[c.price] == "close" {
 		c.time = 0
@@ -106,7 +106,8 @@ func columnKeys(names []string, pair price.Pair) []string {
 	return keys
 }
 
-// columnKey drops the marks and units of a name: <CLOSE>, Close (USD) and close_usd are all close.
+// columnKey strips punctuation and units from a column name, so <CLOSE>, Close (USD) and close_usd all become
+// close.
 func columnKey(name string, pair price.Pair) string {
 	if i := strings.IndexAny(name, "(["); i > 0 {
 		name = name[:i]
@@ -119,7 +120,8 @@ func columnKey(name string, pair price.Pair) string {
 	return key
 }
 
-// plainName returns the letters and digits of a name, in lower case. % stays: "Close %" is not a price.
+// plainName lowercases a name and keeps only letters, digits and %, so that "Close %" is not mistaken for a
+// price.
 func plainName(name string) string {
 	return strings.Map(func(c rune) rune {
 		if unicode.IsLetter(c) || unicode.IsDigit(c) || c == '%' {
@@ -129,9 +131,9 @@ func plainName(name string) string {
 	}, name)
 }
 
-const maxCell = 128 // bytes that are kept of a cell: no time or price is longer
+const maxCell = 128 // bytes kept per cell; no time or price is longer
 
-// columns says which cells of a row matter.
+// columns locates the relevant cells in a row.
 type columns struct {
 	time, day, price, symbol int // indexes, or absent
 	separator                rune
@@ -147,13 +149,14 @@ func (c columns) extract(cells input.Row) *row {
 	}
 }
 
-// maybeSplit reports whether a comma in the price may have pushed an empty last cell out of the table.
+// maybeSplit reports whether an unquoted comma may have split the price, pushing an empty last cell off the
+// row.
 func (c columns) maybeSplit(cells input.Row) bool {
-	behind := cells.Cells[c.price+1:]
-	return c.separator == ',' && cells.Width > len(cells.Cells) && len(behind) > 0 && beginsWithDigit(behind[0])
+	after := cells.Cells[c.price+1:]
+	return c.separator == ',' && cells.Width > len(cells.Cells) && len(after) > 0 && beginsWithDigit(after[0])
 }
 
-// copyCell returns a trimmed cell that does not keep a long line in memory.
+// copyCell returns a trimmed cell, copied if necessary so that it does not keep a long line in memory.
 func copyCell(cells input.Row, column int) string {
 	if column == absent {
 		return ""
@@ -162,7 +165,7 @@ func copyCell(cells input.Row, column int) string {
 	if len(text) > maxCell {
 		return text[:maxCell] + "..."
 	}
-	if !utf8.ValidString(text) { // Excel's plain CSV, with € or a no-break space
+	if !utf8.ValidString(text) { // Excel's plain CSV uses Windows-1252 for € and no-break spaces
 		text, _ = charmap.Windows1252.NewDecoder().String(text) // never fails
 	}
 	if len(cells.Text) > maxCell {
@@ -171,13 +174,13 @@ func copyCell(cells input.Row, column int) string {
 	return text
 }
 
-// joinTime makes one text of the cells for day and time. The second may be a whole time, or a time of day.
+// joinTime combines the date and time cells. clock may be a full timestamp or just a time of day.
 func joinTime(day, clock string) string {
 	if day == "" || clock == "" {
 		return cmp.Or(day, clock)
 	}
 	if len(clock) <= len("231100") && isDigits(clock) && isDigits(day) {
-		return day + "000000"[len(clock):] + clock // programs drop leading zeros
+		return day + "000000"[len(clock):] + clock // restore leading zeros that the exporter dropped
 	}
 	hour, _, hasMinutes := strings.Cut(clock, ":")
 	if !hasMinutes || !isDigits(hour) {

@@ -19,14 +19,14 @@ const (
 	newestFirst
 )
 
-// orderByTime puts the oldest row first.
+// orderByTime sorts the rows from oldest to newest.
 func (r *recording) orderByTime() error {
 	found, err := r.parseTimes(input.Time)
 	if errors.Is(err, input.ErrAmbiguous) {
 		found, err = r.parseAmbiguousTimes(err)
 	}
 	if found == newestFirst {
-		slices.Reverse(r.rows) // also the rows of one time, which sorting would not
+		slices.Reverse(r.rows) // unlike sorting, this also reverses rows with the same time
 	}
 	if r.timesAreOptional {
 		return nil
@@ -37,10 +37,10 @@ func (r *recording) orderByTime() error {
 	if found == unordered {
 		slices.SortFunc(r.rows, func(a, b *row) int { return cmp.Or(compareTimes(a, b), a.line-b.line) })
 	}
-	return r.refuseMixedPairs()
+	return r.rejectMixedPairs()
 }
 
-// parseTimes gives each row its time, and returns their direction.
+// parseTimes parses the time of each row and returns the order of the times.
 func (r *recording) parseTimes(parse func(string) (time.Time, error)) (direction, error) {
 	for _, row := range r.rows {
 		t, err := parse(row.timeText)
@@ -61,8 +61,8 @@ func (r *recording) parseTimes(parse func(string) (time.Time, error)) (direction
 
 func compareTimes(a, b *row) int { return cmp.Compare(a.unixMicro, b.unixMicro) }
 
-// parseAmbiguousTimes reads days such as 01/02/2026 in both ways. Only the direction matters, so the doubt
-// stands unless the ways that can read all rows agree on one.
+// parseAmbiguousTimes tries both interpretations of dates such as 01/02/2026. Only the direction matters, so
+// it succeeds if all interpretations that can parse every row agree on a direction.
 func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 	byDay, dayErr := r.parseTimes(input.DayFirst.Time)
 	byMonth, monthErr := r.parseTimes(input.MonthFirst.Time)
@@ -70,7 +70,7 @@ func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 	case dayErr != nil && monthErr != nil:
 		return unordered, fmt.Errorf("with the day first, %w; with the month first, %w", dayErr, monthErr)
 	case byDay != unordered && monthErr != nil:
-		return r.parseTimes(input.DayFirst.Time) // the second way has overwritten some times
+		return r.parseTimes(input.DayFirst.Time) // the month-first pass overwrote some of the times
 	case byMonth != unordered && (dayErr != nil || byDay == byMonth):
 		return byMonth, monthErr
 	default:
@@ -78,14 +78,14 @@ func (r *recording) parseAmbiguousTimes(ambiguousErr error) (direction, error) {
 	}
 }
 
-// refuseMixedPairs finds several pairs in a file whose column of symbols has an unknown name. Trades of one
-// pair may share a time, but then none has twice the price of the next.
-func (r *recording) refuseMixedPairs() error {
+// rejectMixedPairs detects a file with several pairs whose symbol column was not recognized. Trades of a
+// single pair may share a timestamp, but their prices would not differ by a factor of two.
+func (r *recording) rejectMixedPairs() error {
 	for i, b := range r.rows[1:] {
 		a := r.rows[i]
 		if a.unixMicro == b.unixMicro && (isBelowHalf(a, b) || isBelowHalf(b, a)) {
-			const format = `%s and %s (line %d) have the same time: if their pairs differ, name that column "pair"`
-			return refuse(b.line, format, b.price, a.price, a.line)
+			const format = `prices %s and %s (line %d) have the same time: if a column identifies the pair, name that column "pair"`
+			return malformedf(b.line, format, b.price, a.price, a.line)
 		}
 	}
 	return nil

@@ -10,9 +10,9 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// parsePrices reads all prices with one decimal mark.
+// parsePrices parses all prices using the same decimal mark.
 func (r *recording) parsePrices() error {
-	if err := r.refuseSplitPrices(); err != nil {
+	if err := r.rejectSplitPrices(); err != nil {
 		return err
 	}
 	mark, err := r.findDecimalMark()
@@ -22,7 +22,7 @@ func (r *recording) parsePrices() error {
 	for _, row := range r.rows {
 		row.price, err = parsePrice(row.priceText, mark)
 		if err != nil {
-			return fmt.Errorf("line %d: price %.60q: %w; correct or remove the row", row.line, row.priceText, err)
+			return fmt.Errorf("line %d: price %.60q: %w; fix or remove the row", row.line, row.priceText, err)
 		}
 	}
 	return nil
@@ -40,25 +40,25 @@ func trimCurrency(text string) string {
 	return strings.TrimFunc(text, func(c rune) bool { return unicode.Is(unicode.Sc, c) })
 }
 
-// refuseSplitPrices finds 3270,54 without quotes where the table can't: before an empty last cell. A price
-// with decimals in such a row shows that the rows only end with a needless comma.
-func (r *recording) refuseSplitPrices() error {
+// rejectSplitPrices detects an unquoted price such as 3270,54 in a row whose last cell is empty, which
+// input.Table can't catch. If any such row has a price with decimals, the rows merely have a trailing comma.
+func (r *recording) rejectSplitPrices() error {
 	first := slices.IndexFunc(r.rows, func(row *row) bool { return row.maybeSplit })
 	isIntact := func(row *row) bool { return row.maybeSplit && row.hasDecimals() }
 	if first < 0 || slices.ContainsFunc(r.rows, isIntact) {
 		return nil
 	}
-	const format = "price %.60q may go on behind its comma: put quotes around it, or remove the row's last comma"
-	return refuse(r.rows[first].line, format, r.rows[first].priceText)
+	const format = "price %.60q may have been split at a comma: quote it, or remove the row's trailing comma"
+	return malformedf(r.rows[first].line, format, r.rows[first].priceText)
 }
 
-// hasDecimals reports whether a price is complete: one that has its decimals can't take ",5" behind it.
+// hasDecimals reports whether the price already has decimals, in which case appending ",5" makes it invalid.
 func (r *row) hasDecimals() bool {
 	_, err := input.Comma.Decimal(trimCurrency(r.priceText) + ",5")
 	return err != nil
 }
 
-// findDecimalMark returns the mark of the first price that only one mark can read.
+// findDecimalMark infers the decimal mark from the first price that is valid with only one of the two marks.
 func (r *recording) findDecimalMark() (input.DecimalMark, error) {
 	var ambiguousErr error
 	for _, row := range r.rows {
@@ -70,21 +70,21 @@ func (r *recording) findDecimalMark() (input.DecimalMark, error) {
 		case !fitsPoint:
 			return input.Comma, nil
 		case ambiguousErr == nil && byPoint != byComma && r.mayHaveDecimalComma(row):
-			const format = "price %q may be %s or %s: write the prices with two or four decimals"
-			ambiguousErr = refuse(row.line, format, row.priceText, byPoint, byComma)
+			const format = "price %q could mean %s or %s: write the prices with two or four decimals"
+			ambiguousErr = malformedf(row.line, format, row.priceText, byPoint, byComma)
 		}
 	}
 	return input.Point, ambiguousErr
 }
 
-// number returns the plain form of a row's price, if the mark can read it.
+// number returns the row's price in canonical form, if it is valid with the given decimal mark.
 func (r *row) number(mark input.DecimalMark) (plain string, fits bool) {
 	plain, err := mark.Decimal(trimCurrency(r.priceText))
 	return plain, err == nil
 }
 
-// mayHaveDecimalComma reports whether a row may come from a country that writes 3.270 for 3270. Spreadsheets
-// there separate cells by semicolons or tabs, and many write days as 04.11.2025.
+// mayHaveDecimalComma reports whether a row may come from a locale that writes 3270 as 3.270. Spreadsheets in
+// those locales separate cells with semicolons or tabs, and often write dates as 04.11.2025.
 func (r *recording) mayHaveDecimalComma(row *row) bool {
 	hasDottedDay := strings.Count(row.timeText, ".") > 1 && !r.timesAreOptional
 	return r.separator == ';' || r.separator == '\t' || hasDottedDay || strings.Contains(row.priceText, ",")

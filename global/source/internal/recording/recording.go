@@ -1,7 +1,8 @@
-// Package recording reads recorded prices from CSV, as exchanges, data vendors and spreadsheets save them.
+// Package recording reads recorded prices from CSV files exported by exchanges, data vendors and
+// spreadsheets.
 //
-// The decimal mark and the order of day and month hold for a whole file. So the cells are collected first,
-// and parsed afterwards. That also refuses a file with too many rows quickly.
+// The decimal mark and the order of day and month apply to a whole file, so all cells are collected before
+// any are parsed. This also lets a file with too many rows fail quickly.
 package recording
 
 import (
@@ -18,23 +19,24 @@ import (
 )
 
 const (
-	maxRows     = 1_000_000   // of all pairs: two years of minutes
-	maxLines    = 4 * maxRows // including empty ones
+	maxRows     = 1_000_000   // across all pairs; about two years of one-minute prices
+	maxLines    = 4 * maxRows // including empty lines
 	maxRowBytes = 64 << 10
 )
 
-// recording is a file on its way from cells to prices.
+// recording holds the intermediate state of a file being parsed.
 type recording struct {
 	pair      price.Pair
 	separator rune
 	rows      []*row
 
-	// timesAreOptional is true under the header time,close. People write such files as scripts for tests,
-	// with counters or words for times. If the times give no direction, the rows play in the order of the file.
+	// timesAreOptional is true if the header is exactly time,close. People write such files by hand as test
+	// scripts, with counters or labels instead of times. If the times have no clear order, the rows play in
+	// file order.
 	timesAreOptional bool
 }
 
-// row has the cells of a row that matter, and later their values.
+// row holds the relevant cells of a row, and later their parsed values.
 type row struct {
 	line       int
 	timeText   string
@@ -46,8 +48,8 @@ type row struct {
 	price     price.Price
 }
 
-// Read returns the prices of a pair, oldest first. There is at least one. An error about the content wraps
-// global.ErrMalformed.
+// Read returns the prices of a pair, oldest first. On success there is at least one. Errors about the content
+// wrap global.ErrMalformed.
 func Read(file io.Reader, pair price.Pair) ([]price.Price, error) {
 	table, err := openTable(file, pair)
 	if err != nil {
@@ -86,31 +88,31 @@ func readRows(table *input.Table, pair price.Pair) ([]*row, error) {
 		if errors.Is(err, io.EOF) {
 			return rows, nil
 		}
-		if errors.Is(err, input.ErrWideRow) && columns.extract(cells).isRemark() {
-			err = nil // a sentence may have any number of commas
+		if errors.Is(err, input.ErrWideRow) && columns.extract(cells).isComment() {
+			err = nil // a comment may contain any number of commas
 		}
 		if err != nil {
 			return nil, err
 		}
 		if len(rows) == maxRows || cells.Line > maxLines {
-			return nil, refuse(cells.Line, "want 1 to %d rows: use a part of the file", maxRows)
+			return nil, malformedf(cells.Line, "file is too long: want at most %d rows", maxRows)
 		}
 		rows = append(rows, columns.extract(cells))
 	}
 }
 
-func refuse(line int, format string, args ...any) error {
+func malformedf(line int, format string, args ...any) error {
 	return fmt.Errorf("line %d: %w: %s", line, global.ErrMalformed, fmt.Sprintf(format, args...))
 }
 
-// selectPair keeps the rows of the recording's pair, if the rows have symbols.
+// selectPair keeps only the rows for the recording's pair, if the rows have symbols.
 func (r *recording) selectPair() error {
 	if !slices.ContainsFunc(r.rows, func(row *row) bool { return row.symbol != "" }) {
 		return nil
 	}
 	for _, row := range r.rows {
 		if row.symbol == "" {
-			return refuse(row.line, "the row has no pair: fill it in, or remove the column")
+			return malformedf(row.line, "missing pair: fill it in or remove the column")
 		}
 	}
 	symbol, err := r.findSymbol()
@@ -121,7 +123,8 @@ func (r *recording) selectPair() error {
 	return nil
 }
 
-// findSymbol returns the plain name of the pair in the file: its own, or else the only one that resembles it.
+// findSymbol returns the plainName that the file uses for the pair: an exact match, or else the only similar
+// symbol.
 func (r *recording) findSymbol() (string, error) {
 	own := plainName(string(r.pair))
 	if slices.ContainsFunc(r.rows, func(row *row) bool { return plainName(row.symbol) == own }) {
@@ -129,45 +132,45 @@ func (r *recording) findSymbol() (string, error) {
 	}
 	first := slices.IndexFunc(r.rows, r.resemblesPair)
 	if first < 0 {
-		const format = "its pair is %.40q, and no row has %s: choose a pair of the file, or remove the column"
-		return "", refuse(r.rows[0].line, format, r.rows[0].symbol, r.pair)
+		const format = "found %.40q but no rows for %s: choose a pair that is in the file, or remove the pair column"
+		return "", malformedf(r.rows[0].line, format, r.rows[0].symbol, r.pair)
 	}
 	symbol := plainName(r.rows[first].symbol)
 	for _, row := range r.rows {
 		if plainName(row.symbol) != symbol && r.resemblesPair(row) {
-			const format = "both %.40q and %.40q may mean %s: keep the rows of one"
-			return "", refuse(row.line, format, r.rows[first].symbol, row.symbol, r.pair)
+			const format = "both %.40q and %.40q could mean %s: keep the rows of only one"
+			return "", malformedf(row.line, format, r.rows[first].symbol, row.symbol, r.pair)
 		}
 	}
 	return symbol, nil
 }
 
-// resemblesPair accepts ETH, ETHUSDT, XETHZUSD and X:ETHUSD for ETH-USD. Some exchanges write XBT for BTC.
+// resemblesPair matches symbols such as ETH, ETHUSDT, XETHZUSD and X:ETHUSD to ETH-USD. It treats XBT as BTC.
 func (r *recording) resemblesPair(row *row) bool {
 	base, quote := currencies(r.pair)
 	symbol := strings.ReplaceAll(plainName(row.symbol), "xbt", "btc")
-	_, behind, hasBase := strings.Cut(symbol, base)
-	return symbol == base || (hasBase && strings.HasPrefix(strings.TrimLeft(behind, "xz"), quote))
+	_, after, hasBase := strings.Cut(symbol, base)
+	return symbol == base || (hasBase && strings.HasPrefix(strings.TrimLeft(after, "xz"), quote))
 }
 
-// currencies returns the two parts of a pair, in lower case.
+// currencies returns the base and quote of a pair in lower case.
 func currencies(pair price.Pair) (base, quote string) {
 	base, quote, _ = strings.Cut(strings.ToLower(string(pair)), "-")
 	return base, quote
 }
 
-const maxTotals = 5 // rows below the prices; more are probably prices that have lost their times
+const maxTotals = 5 // summary rows allowed at the end; more are probably prices with missing times
 
-// dropUntimedRows drops remarks anywhere, and totals below the prices. A number among the prices is refused,
-// because it may be a price that has lost its time.
+// dropUntimedRows drops comment rows anywhere and summary rows at the end. It rejects a row among the prices
+// that has a number but no time, because that may be a price whose time is missing.
 func (r *recording) dropUntimedRows() error {
 	if len(r.rows) == 0 {
-		return fmt.Errorf("%w: it has only a header: want 1 to %d rows", global.ErrMalformed, maxRows)
+		return fmt.Errorf("%w: file has only a header: want 1 to %d rows", global.ErrMalformed, maxRows)
 	}
 	if !slices.ContainsFunc(r.rows, (*row).looksTimed) {
-		return nil // orderByTime decides whether words may stand for times
+		return nil // orderByTime decides whether labels are allowed instead of times
 	}
-	r.rows = slices.DeleteFunc(r.rows, (*row).isRemark)
+	r.rows = slices.DeleteFunc(r.rows, (*row).isComment)
 	end := slices.IndexFunc(r.rows, func(row *row) bool { return !row.looksTimed() })
 	if end < 0 {
 		return nil
@@ -182,18 +185,19 @@ func (r *recording) dropUntimedRows() error {
 		return nil
 	default:
 		row := r.rows[end]
-		return refuse(row.line, "%.40q is not a time: give the row its time, or remove it", row.timeText)
+		return malformedf(row.line, "%.40q is not a time: add a time or remove the row", row.timeText)
 	}
 }
 
-// isTotal tells a total from a last step of a script, such as "crash".
+// isTotal distinguishes a summary row from the last step of a script, such as "crash".
 func (r *row) isTotal() bool {
 	label := strings.ToLower(r.timeText)
 	return strings.Contains(label, "total") || strings.HasPrefix(label, "sum")
 }
 
-// isRemark reports whether a row has neither a time nor a number: a comment, units, or the header again.
-func (r *row) isRemark() bool {
+// isComment reports whether a row has neither a time nor a number, such as a comment, units or a repeated
+// header.
+func (r *row) isComment() bool {
 	if r.looksTimed() {
 		return false
 	}
@@ -201,7 +205,7 @@ func (r *row) isRemark() bool {
 	return err != nil && !errors.Is(err, input.ErrAmbiguous)
 }
 
-// looksTimed reports whether a row is meant to have a time. It may be a counter, or have a typo.
+// looksTimed reports whether a row appears to have a time, even if it is a counter or has a typo.
 func (r *row) looksTimed() bool {
 	isNumeric := beginsWithDigit(strings.TrimLeft(r.timeText, "+-'"))
 	return isNumeric || beginsWithMonth(r.timeText) || r.hasReadableTime()
@@ -214,7 +218,8 @@ func beginsWithMonth(text string) bool {
 	return err == nil && beginsWithDigit(rest)
 }
 
-// hasReadableTime reports whether the time of a row is readable. 0 is more likely a counter than 1970.
+// hasReadableTime reports whether the row's time can be parsed. It excludes 0, which is more likely a counter
+// than 1970.
 func (r *row) hasReadableTime() bool {
 	t, err := input.Time(r.timeText)
 	return (err == nil && t.Unix() != 0) || errors.Is(err, input.ErrAmbiguous)
