@@ -14,7 +14,7 @@ import (
 // maxViews bounds the entries of a cache.
 const maxViews = 64
 
-var errUnavailable = errors.New("the cache is busy, or its last load failed")
+var errUnavailable = errors.New("cache is busy or backing off after a failed load")
 
 // cache shares a value for each view between all readers. It loads one value at a time, so many readers
 // can't overload the node or the database. Cached values never wait for a load. It is safe for concurrent use.
@@ -130,7 +130,7 @@ func (q *storeQuery[T]) get(ctx context.Context, n api.SeriesNode, v view) *T {
 		defer cancel()
 		value, validFor, err := q.read(ctx, n, v)
 		if err != nil {
-			faultlog.Record(ctx, "the page lacks its "+q.name, err)
+			faultlog.Record(ctx, "status page: load "+q.name, err)
 		}
 		return value, min(max(minStoredAge, validFor), maxStoredAge), err
 	})

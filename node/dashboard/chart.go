@@ -191,12 +191,12 @@ func (p *plot) hits(format priceFormat) []hit {
 }
 
 func describePoint(c *store.Candle, format priceFormat) string {
-	text := fmt.Sprintf("Nodes saw %s to %s.", format.Price(c.SeenLow), format.Price(c.SeenHigh))
+	text := fmt.Sprintf("Observed %s to %s.", format.Price(c.SeenLow), format.Price(c.SeenHigh))
 	switch {
 	case c.Count == 0:
-		return "The last signed price held."
+		return "Unchanged since the last signed price."
 	case c.SeenLow == c.SeenHigh:
-		text = "All nodes saw the same."
+		text = "All nodes observed the same price."
 	}
 	if c.OpenRound.Equal(c.CloseRound) {
 		return text

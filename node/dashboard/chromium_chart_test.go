@@ -35,7 +35,7 @@ func (b *browser) reads(t *testing.T, what, clock string) {
 	shown := evaluate[string](t, b, `document.querySelector('.readout').innerText`)
 	spoken := evaluate[string](t, b, `document.querySelector('[role=slider]').ariaValueText`)
 	want := "2026-01-02 " + clock + "Z: 93,"
-	if !strings.HasPrefix(shown, want) || !strings.Contains(shown, "Nodes saw 93,") || !strings.HasPrefix(spoken, want) {
+	if !strings.HasPrefix(shown, want) || !strings.Contains(shown, "Observed 93,") || !strings.HasPrefix(spoken, want) {
 		t.Errorf("%s: it shows %q and says %q, want %s", what, shown, spoken, clock)
 	}
 }

@@ -317,7 +317,7 @@ func TestUpdate(t *testing.T) {
 	b.calm(t)
 
 	s.to(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
-	b.run(t, until(`document.getElementById('lost').textContent.includes('has not answered since')`))
+	b.run(t, until(`document.getElementById('lost').textContent.includes("Can't reach the node")`))
 	s.to(dashboard.New(healthy(t, 4, 1), "v2.0.0"))
 	b.run(t, until(`document.getElementById('lost').textContent === '' && document.querySelector('.failing') === null`))
 	if !evaluate[bool](t, b, `window.round !== undefined`) {

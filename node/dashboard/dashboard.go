@@ -40,7 +40,7 @@ func New(n api.Node, version string) http.Handler {
 			cache:   newCache[*priceRange](chartWait, storeBackoff),
 		},
 		pairs: storeQuery[storedPairs]{
-			name:    "change of pairs",
+			name:    "24h changes",
 			timeout: pairsTimeout,
 			read:    readPairs,
 			cache:   newCache[*storedPairs](pairsTimeout, storeBackoff),
@@ -153,13 +153,13 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/api":
 		page, err = h.manual()
 	default:
-		http.Error(w, "no such file; a page of another version may have asked for it", http.StatusNotFound)
+		http.Error(w, "Asset not found. It may belong to a different version; reload the page.", http.StatusNotFound)
 		return
 	}
 	if err != nil {
-		faultlog.Record(r.Context(), "the page can't be made", err)
+		faultlog.Record(r.Context(), "status page: render", err)
 		header.Set("Retry-After", "1")
-		http.Error(w, "The page can't be made; the node's log has the cause.", http.StatusServiceUnavailable)
+		http.Error(w, "Failed to render the page. See the node's log for details.", http.StatusServiceUnavailable)
 		return
 	}
 	page.send(w, r)

@@ -105,7 +105,7 @@ func clip(text string) string {
 	for !utf8.RuneStart(text[cut]) {
 		cut--
 	}
-	return text[:cut] + " .."
+	return text[:cut] + "..."
 }
 
 // priceFormat is the number of decimals with which a page shows all prices of a pair. The signed prices

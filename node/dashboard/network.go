@@ -73,7 +73,7 @@ func newCell(sender, receiver signing.Address, share int) cell {
 	return cell{
 		Text:  strconv.Itoa(share),
 		Level: level(share),
-		Title: fmt.Sprintf("%s got %d %% of %s's prices", receiver.Short(), share, sender.Short()),
+		Title: fmt.Sprintf("%s received %d%% of %s's observations", receiver.Short(), share, sender.Short()),
 	}
 }
 
@@ -197,11 +197,11 @@ func describeConnections(n *members.Network) string {
 	possible := online * (online - 1) / 2
 	switch {
 	case possible == 0:
-		return "No other node is online."
+		return "No other nodes are online."
 	case connections == possible:
 		return fmt.Sprintf("All %d online nodes are connected to each other.", online)
 	}
-	return fmt.Sprintf("The online nodes have %d of %d possible connections.", connections, possible)
+	return fmt.Sprintf("%d of %d possible connections between online nodes are up.", connections, possible)
 }
 
 // connected reports whether two members are online, and at least one of them knows of their connection.

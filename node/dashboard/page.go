@@ -48,7 +48,7 @@ type unknownPairPage struct {
 func renderUnknownPair(f *files, asked string, pairs []price.Pair) (content, error) {
 	const mostPairs = 30
 	data := unknownPairPage{frame: f.frame, Asked: asked, Pairs: pairs[:min(len(pairs), mostPairs)]}
-	data.Title = "No such pair"
+	data.Title = "Unknown pair"
 	page, err := f.render("unknown.html", &data)
 	page.status = http.StatusNotFound
 	return page, err
@@ -133,7 +133,7 @@ func readRounds(ctx context.Context, n api.Node, pair price.Pair, limit int) ([]
 	defer cancel()
 	rounds, err := n.Rounds(ctx, history.Query{Pair: pair, Limit: limit})
 	if err != nil {
-		faultlog.Record(ctx, "the page lacks its rounds", err)
+		faultlog.Record(ctx, "status page: load rounds", err)
 	}
 	return rounds, err == nil
 }
@@ -143,7 +143,7 @@ func title(p *priceView, network string, recorded bool, state health.State) stri
 	text := fmt.Sprintf("%s %s · %s", p.Pair, p.Format.Price(p.Price), network)
 	switch {
 	case p.MadeUp:
-		text = "Made up: " + text
+		text = "Synthetic: " + text
 	case recorded:
 		text = "Recorded: " + text
 	}
@@ -180,9 +180,9 @@ func nodeOf(n *members.Network, a signing.Address) node {
 	switch {
 	case i < 0 || n.Members[i].Alive:
 	case n.Members[i].LastHeard.IsZero():
-		named.Absence = "absent"
+		named.Absence = "never seen"
 	default:
-		named.Absence = "gone"
+		named.Absence = "offline"
 	}
 	return named
 }
@@ -211,14 +211,14 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 		}
 	}
 	state := health.OK
-	headline := "All is well"
+	headline := "Healthy"
 	switch {
 	case len(failing) > 0:
 		state = health.Failing
-		headline = "Something is wrong"
+		headline = "Unhealthy"
 	case len(warnings) > 0:
 		state = health.Warning
-		headline = "Something needs a look"
+		headline = "Degraded"
 	}
 	return checks{
 		Time:     now,
@@ -240,15 +240,15 @@ func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
 	}
 	switch {
 	case latest.Price.IsZero():
-		c.Headline = "There is no price yet"
+		c.Headline = "No price yet"
 	case latest.Stale:
 		c.Headline = "No new price for " + span(time.Duration(latest.Age)*time.Millisecond)
 	case online < quorum:
-		c.Headline = fmt.Sprintf("Too few nodes for a new price: %d must sign", quorum)
+		c.Headline = fmt.Sprintf("No quorum: %d nodes required", quorum)
 	case storeFails:
-		c.Headline = "Prices are signed, but not saved"
+		c.Headline = "Prices are being signed but not stored"
 	case c.State != health.OK:
-		c.Headline = "Prices are signed, but " + strings.ToLower(c.Headline)
+		c.Headline += ", but prices are still being signed"
 	}
 	return c
 }

@@ -69,34 +69,34 @@ func TestPage(t *testing.T) {
 		has, lacks []string
 	}{
 		"healthy": {healthy(t, 4, 1), "/", []string{
-			"All is well. 4 of 4 nodes online.", "93,420.57", "93,415.00 to 93,436.26", "in 6 min · every 10 min, 3 of 4 must sign",
-			"Seen 3 min ago, at 12:00:02Z", "3 signatures, saved", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 far from the others", "no answer within 500 ms", "How much of each node's prices (columns) reached each node (rows), in percent",
-			"All 4 online nodes are connected to each other.", "9 checks passed",
-		}, []string{"Recorded", "missing", "pairs"}},
+			"Healthy. 4 of 4 nodes online.", "93,420.57", "93,415.00 to 93,436.26 · 4 nodes", "in 6 min · every 10 min, quorum 3 of 4",
+			"Updated 3 min ago, at 12:00:02Z", "3 signatures, stored", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 outlier", "no answer within 500 ms", "Percent of observations delivered from sender (column) to receiver (row)",
+			"All 4 online nodes are connected to each other.", "9 health checks passed",
+		}, []string{"Recorded", "Demo mode", "missing", "pairs"}},
 		"sick": {sick(t, 4), "/", []string{
 			"No new price for 43 min. 3 of 4 nodes online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
-			"for 47 min", "Old: later rounds have no price", "2 of 4 observations agree, 3 are needed", "too far",
-			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "silent for 47 min",
-			"GP_FLUSHINTERVAL is 1m0s, here 30s", "−41.0 s", "5 for 41 min",
-		}, []string{"All is well"}},
-		"new":    {fresh(t), "/", []string{"There is no price yet.", "no price yet", "This node has seen no round yet", "never heard"}, nil},
-		"replay": {replayed, "/", []string{"Recorded prices, not live.", "All is well"}, []string{"live_prices"}},
-		"broken": {broken, "/?chart=day", []string{"log has the cause", "The price store can't be read"}, nil},
+			"for 47 min", "Stale. Updated 43 min ago", "2 of 4 observations agree, 3 are needed", " % outlier",
+			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "offline for 47 min",
+			"GP_FLUSHINTERVAL is 1m0s, here 30s", "−41.0 s", "5 (oldest 41 min)",
+		}, []string{"Healthy"}},
+		"new":    {fresh(t), "/", []string{"No price yet.", "no price yet", "No rounds yet", "never seen"}, nil},
+		"replay": {replayed, "/", []string{"Demo mode: recorded prices.", "Healthy"}, []string{"live_prices"}},
+		"broken": {broken, "/?chart=day", []string{"Failed to load rounds", "the database is unavailable"}, nil},
 		"quiet": {quiet(t), "/", []string{
-			"when it moves by 0.5 % · at least every hour, 3 of 4 must sign", "did not move", "within 0.5 % of 93508.19",
+			"on a 0.5 % move · at least every hour, quorum 3 of 4", "unchanged", "within 0.5 % of 93508.19",
 		}, []string{"missing", "no price"}},
-		"unsaved":  {unsaved, "/", []string{"Prices are signed, but not saved. 4 of 4"}, nil},
-		"late":     {late, "/", []string{"Prices are signed, but something is wrong. 4 of 4"}, nil},
-		"protocol": {protocol, "/", []string{"never heard – – – – protocol 3"}, nil},
-		"open":     {open, "/", []string{"every 10 min, 3 nodes must sign"}, nil},
-		"many":     {healthy(t, 31, 100), "/?pair=C07-USD", []string{"100 pairs", "Last rounds C07-USD"}, nil},
-		"typed":    {healthy(t, 4, 2), "/?pair=+c01/usd", []string{"Last rounds C01-USD"}, nil},
-		"no pair":  {healthy(t, 4, 2), "/?pair=&chart=century", []string{"Last rounds BTC-USD"}, nil},
-		"few":      {few, "/", []string{"Too few nodes for a new price: 3 must sign. 2 of 4"}, []string{"All is well"}},
+		"unsaved":  {unsaved, "/", []string{"Prices are being signed but not stored. 4 of 4"}, nil},
+		"late":     {late, "/", []string{"Unhealthy, but prices are still being signed. 4 of 4"}, nil},
+		"protocol": {protocol, "/", []string{"never seen – – – – protocol 3"}, nil},
+		"open":     {open, "/", []string{"every 10 min, quorum of 3"}, nil},
+		"many":     {healthy(t, 31, 100), "/?pair=C07-USD", []string{"100 pairs", "Recent rounds C07-USD"}, nil},
+		"typed":    {healthy(t, 4, 2), "/?pair=+c01/usd", []string{"Recent rounds C01-USD"}, nil},
+		"no pair":  {healthy(t, 4, 2), "/?pair=&chart=century", []string{"Recent rounds BTC-USD"}, nil},
+		"few":      {few, "/", []string{"No quorum: 3 nodes required. 2 of 4"}, []string{"Healthy"}},
 		"manual": {healthy(t, 4, 1), "/api", []string{
 			"GET /v1/candles ", "Example: /v1/candles?pair=BTC-USD&amp;every=1h", "the length of a candle", "candles[].twap",
 		}, nil},
-		"too many": {healthy(t, 49, 1), "/", []string{"The network is too large for a table"}, nil},
+		"too many": {healthy(t, 49, 1), "/", []string{"Too many nodes to display"}, nil},
 	} {
 		html := page(t, test.node, test.target)
 		for _, text := range test.has {
@@ -228,7 +228,7 @@ func TestStoreHangs(t *testing.T) {
 		h, began := dashboard.New(f, "v2.0.0"), time.Now()
 		for _, pair := range f.policy.Pairs {
 			html := get(t, h, "/?chart=month&pair="+string(pair)).Body.String()
-			if !strings.Contains(html, "The price store can't be read") {
+			if !strings.Contains(html, "the database is unavailable") {
 				t.Errorf("%s: the page does not say why there is no chart", pair)
 			}
 		}
@@ -298,7 +298,7 @@ func TestUnfinishedRange(t *testing.T) {
 		f := healthy(t, 4, 1)
 		f.delay = 1100 * time.Millisecond
 		got := figuresOf(page(t, f, "/?chart=week"))
-		if !strings.HasSuffix(got, "since 2025-12-30 02:00:00Z (older prices are being read)") {
+		if !strings.HasSuffix(got, "since 2025-12-30 02:00:00Z (loading older prices)") {
 			t.Error(got)
 		}
 	})

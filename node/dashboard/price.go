@@ -54,7 +54,7 @@ func placeInBand(latest *history.Latest) int {
 
 func describeNext(policy *consensus.Policy, now time.Time) string {
 	if policy.DeviationThreshold > 0 {
-		return "when it moves by " + global.Percent(policy.DeviationThreshold, -1)
+		return "on a " + global.Percent(policy.DeviationThreshold, -1) + " move"
 	}
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
 	return "in " + span(nextRound.Sub(now.Truncate(time.Second)))
@@ -67,9 +67,9 @@ func describeRule(policy *consensus.Policy, now time.Time) string {
 	}
 	term := policy.At(now)
 	if term.Open {
-		return fmt.Sprintf("%s, %d nodes must sign", when, term.Quorum)
+		return fmt.Sprintf("%s, quorum of %d", when, term.Quorum)
 	}
-	return fmt.Sprintf("%s, %d of %d must sign", when, term.Quorum, len(term.Members))
+	return fmt.Sprintf("%s, quorum %d of %d", when, term.Quorum, len(term.Members))
 }
 
 // latestOf returns the latest price of a pair. If there is none yet, only Pair is set.

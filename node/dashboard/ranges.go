@@ -89,7 +89,7 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 func readDetail(ctx context.Context, s *store.Series, q store.CandleQuery) (_ store.CandlePage, ok bool) {
 	page, err := s.Candles(ctx, q)
 	if err != nil {
-		faultlog.Record(ctx, "the page lacks the detail of its chart", err)
+		faultlog.Record(ctx, "status page: load chart detail", err)
 		return store.CandlePage{}, false
 	}
 	return page, page.Next.IsZero()

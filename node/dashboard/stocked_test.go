@@ -140,7 +140,7 @@ func (s *stocked) figuresBySQL(t *testing.T, since time.Time) (text, change stri
 		t.Fatal(err)
 	}
 	change = strings.Replace(change, "-", "−", 1)
-	return fmt.Sprintf("low %s, high %s, change %s", low, high, change), change
+	return fmt.Sprintf("Low %s · High %s · Change %s", low, high, change), change
 }
 
 // Low, high and change are those that SQL finds in all rounds of a range. That includes spikes that last one
@@ -314,16 +314,16 @@ func TestListOfPairs(t *testing.T) {
 		page := s.html(t, "/")
 		list := between(page, `<nav aria-label="Pairs">`, "</nav>")
 		const row = ` [\d,]+\.\d+ [+−]\d\.\d\d %`
-		want := regexp.MustCompile(`^C02-USD made up` + row + ` BTC-USD` + row + ` C01-USD` + row + `$`)
+		want := regexp.MustCompile(`^C02-USD synthetic` + row + ` BTC-USD` + row + ` C01-USD` + row + `$`)
 		if !want.MatchString(words(list)) || strings.Count(list, `<path d="M0 `) != 3 {
 			t.Errorf("the list: %s", list)
 		}
-		for _, text := range []string{"Made up: C02-USD", "Made-up prices.", "with their change in 24 h"} {
+		for _, text := range []string{"Synthetic: C02-USD", "Demo mode: synthetic prices.", "3 pairs · 24h change C02-USD"} {
 			if !strings.Contains(words(page), text) {
 				t.Errorf("the page of the first pair does not say %q", text)
 			}
 		}
-		if other := words(s.html(t, "/?pair=BTC-USD")); !strings.Contains(other, "Recorded prices, not live.") {
+		if other := words(s.html(t, "/?pair=BTC-USD")); !strings.Contains(other, "Demo mode: recorded prices.") {
 			t.Errorf("the page of the recorded pair: %.200s", other)
 		}
 		for _, pair := range []string{"XRP-USD", "nonsense"} {
@@ -333,7 +333,7 @@ func TestListOfPairs(t *testing.T) {
 			}
 		}
 		_ = s.prices.Close()
-		if away := words(s.html(t, "/")); !strings.Contains(away, "the price store can't be read C02-USD made up") {
+		if away := words(s.html(t, "/")); !strings.Contains(away, "(database unavailable) C02-USD synthetic") {
 			t.Errorf("without a price store: %s", away)
 		}
 	})
@@ -348,10 +348,10 @@ func TestGoneInEachTable(t *testing.T) {
 	attempt.Proposals = nil
 	html := page(t, f, "/")
 	for table, want := range map[string]string{
-		between(html, `<details class="round"`, "</table>"): " gone – – –",
-		between(html, `id="nodes"`, "</table>"):             " gone: silent for 3 min – – 12:00:00Z – v2.0.0",
-		between(html, `id="matrix"`, "</table>"):            " gone–––",
-		between(html, `id="ring"`, "</svg>"):                " gone",
+		between(html, `<details class="round"`, "</table>"): " offline – – –",
+		between(html, `id="nodes"`, "</table>"):             " offline for 3 min – – 12:00:00Z – v2.0.0",
+		between(html, `id="matrix"`, "</table>"):            " offline–––",
+		between(html, `id="ring"`, "</svg>"):                " offline",
 	} {
 		if !strings.Contains(words(table), gone.Short()+want) {
 			t.Errorf("want %q in: %s", want, words(table))

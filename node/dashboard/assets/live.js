@@ -80,7 +80,7 @@
         await update()
       } catch {
         document.getElementById('lost').textContent =
-          `This node has not answered since ${heard.toISOString().slice(11, 19)}. The page shows what it said then.`
+          `Can't reach the node. Showing data from ${heard.toISOString().slice(11, 19)} UTC.`
       }
     }
     setTimeout(again, every)
