@@ -11,19 +11,19 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-// maxViews bounds the entries of a cache.
+// maxViews is the maximum number of entries in a cache. A full cache is cleared.
 const maxViews = 64
 
 var errUnavailable = errors.New("cache is busy or backing off after a failed load")
 
-// cache shares a value for each view between all readers. It loads one value at a time, so many readers
-// can't overload the node or the database. Cached values never wait for a load. It is safe for concurrent use.
+// cache stores one value per view, shared by all clients. It runs one load at a time, so traffic can't
+// overload the node or the database. Cache hits never wait for a load. It is safe for concurrent use.
 type cache[T any] struct {
-	maxWait time.Duration // for the loads of other readers
-	backoff time.Duration // after a failed load, nothing is loaded for this long
-	loading chan struct{} // full during a load
+	maxWait time.Duration // how long to wait for other loads to finish
+	backoff time.Duration // how long to suspend loading after a failure
+	loading chan struct{} // semaphore held during a load
 
-	mu      sync.Mutex // guards what follows; never held during a load
+	mu      sync.Mutex // guards the fields below; never held during a load
 	entries map[view]cacheEntry[T]
 	retryAt time.Time
 }
@@ -42,8 +42,8 @@ func newCache[T any](maxWait, backoff time.Duration) *cache[T] {
 	}
 }
 
-// get returns the cached value of a view, or loads it and caches it for the time that load returns. The value
-// is shared, so callers must not change it.
+// get returns the cached value for v. On a miss, it calls load and caches the result for the TTL that load
+// returns. The value is shared, so callers must not modify it.
 func (c *cache[T]) get(v view, load func() (T, time.Duration, error)) (T, error) {
 	var zero T
 	if value, found, err := c.lookup(v); found || err != nil {
@@ -55,7 +55,7 @@ func (c *cache[T]) get(v view, load func() (T, time.Duration, error)) (T, error)
 	case <-time.After(c.maxWait):
 		return zero, errUnavailable
 	}
-	if value, found, err := c.lookup(v); found || err != nil { // another reader may have loaded it meanwhile
+	if value, found, err := c.lookup(v); found || err != nil { // another request may have loaded it
 		return value, err
 	}
 	value, ttl, err := load()
@@ -73,7 +73,7 @@ func (c *cache[T]) get(v view, load func() (T, time.Duration, error)) (T, error)
 	return value, nil
 }
 
-// lookup returns the cached value of a view. Without one, it fails during the backoff.
+// lookup returns the cached value for v. A miss during the backoff period returns errUnavailable.
 func (c *cache[T]) lookup(v view) (value T, found bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -88,35 +88,35 @@ func (c *cache[T]) lookup(v view) (value T, found bool, err error) {
 }
 
 const (
-	// A page is cached costFactor times as long as it took to render, so rendering takes a twentieth of a core
-	// however many people read it. That time is kept between minPageAge and maxPageAge.
+	// A page is cached for costFactor times its render time, clamped between minPageAge and maxPageAge. This
+	// limits rendering a view to about 5% of a core, regardless of traffic.
 	costFactor = 20
 	minPageAge = time.Second
 	maxPageAge = 10 * time.Second
-	// pageWait bounds the wait while other pages are rendered.
+	// pageWait is how long a request waits for other pages to render.
 	pageWait = time.Minute
 )
 
-// cachedPage returns the page of a view. Readers of other pages may wait for render, so it must do no I/O.
+// cachedPage returns the page for v. Requests for other pages may block on render, so it must not do I/O.
 func cachedPage(c *cache[content], v view, render func() (content, error)) (content, error) {
 	return c.get(v, func() (content, time.Duration, error) {
-		began := time.Now()
+		start := time.Now()
 		page, err := render()
-		return page, min(max(minPageAge, costFactor*time.Since(began)), maxPageAge), err
+		return page, min(max(minPageAge, costFactor*time.Since(start)), maxPageAge), err
 	})
 }
 
 const (
-	// Results from the database are cached for a time between these bounds.
+	// The TTL of database results is clamped to this range.
 	minStoredAge = time.Second
 	maxStoredAge = time.Minute
-	// storeBackoff is how long the database is left alone after a failed query.
+	// storeBackoff is how long to wait before retrying after a failed database query.
 	storeBackoff = time.Minute
 )
 
-// storeQuery reads a part of the page from the database.
+// storeQuery is a cached database query for one section of the page.
 type storeQuery[T any] struct {
-	name    string // of the part, for the log
+	name    string // section name, for the log
 	timeout time.Duration
 	read    func(context.Context, api.SeriesNode, view) (value *T, validFor time.Duration, err error)
 	cache   *cache[*T]
@@ -125,7 +125,7 @@ type storeQuery[T any] struct {
 // get returns the result for a view, or nil if the database is unavailable.
 func (q *storeQuery[T]) get(ctx context.Context, n api.SeriesNode, v view) *T {
 	value, _ := q.cache.get(v, func() (*T, time.Duration, error) {
-		// The result is for all readers, so the query goes on if this one disconnects.
+		// The result is shared through the cache, so finish the query even if this client disconnects.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.timeout)
 		defer cancel()
 		value, validFor, err := q.read(ctx, n, v)
@@ -137,7 +137,8 @@ func (q *storeQuery[T]) get(ctx context.Context, n api.SeriesNode, v view) *T {
 	return value
 }
 
-// untilRoundLeaves returns how long a range that moves with the clock keeps its first round.
-func untilRoundLeaves(policy *consensus.Policy, since time.Time) time.Duration {
+// untilWindowShifts returns the time until a sliding window that starts at since moves past the next round
+// boundary, which is when its oldest round can drop out.
+func untilWindowShifts(policy *consensus.Policy, since time.Time) time.Duration {
 	return policy.RoundAt(since).Start().Add(policy.Interval).Sub(since)
 }

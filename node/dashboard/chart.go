@@ -14,54 +14,54 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// The chart's own units, also in price.html; the page stretches them.
+// Size of the chart in SVG units, which CSS scales to fit. Keep in sync with the viewBox in price.html.
 const (
 	chartWidth  = 1000
 	chartHeight = 240
 )
 
-// chart has a point for each candle: its last round. The line is that round's price, and the band what the
-// nodes saw in that round. How the price moved within the candle is a stroke of its own.
+// chart is the SVG price chart. Each candle is plotted at its last round: the line shows that round's price,
+// and the band shows the range of its observations. A vertical bar shows the candle's low and high.
 type chart struct {
-	Line    string   // SVG path data, a piece for each run of points
-	Band    string   // the same; empty if the band has no height
-	Strokes string   // SVG path data from the low to the high of each candle; empty if they are all the same
-	Dots    string   // SVG path data for points without neighbours, and for the last one
-	Grid    []int    // heights of the levels
-	Levels  []string // prices of the levels, the highest first
-	Times   []timeLabel
-	Hits    []hit
-	Newest  hit
-	Every   time.Duration // the length of the candles
+	Line   string   // SVG path data, one subpath per run of points
+	Band   string   // SVG path data; empty if no point has any spread
+	Bars   string   // SVG path data for the low-high bars; empty if every candle is flat
+	Dots   string   // SVG path data for isolated points and the last point
+	Grid   []int    // y coordinates of the grid lines
+	Levels []string // grid line labels, highest first
+	Times  []timeLabel
+	Hits   []hit
+	Newest hit
+	Every  time.Duration // candle length
 }
 
-// hit is the part of the chart that shows a point's figures. Its places are in percent.
+// hit is the hover target for one point. Coordinates are percentages of the chart's size.
 type hit struct {
 	X, Width, Middle, Y float64
-	Round               int64  // unix seconds; the script keeps the reader's point by it
-	Text                string // the round and its price
-	More                string // what the nodes saw, and the low and high of the candle
+	Round               int64  // Unix seconds; the script uses it to keep the selection across updates
+	Text                string // round time and price
+	More                string // range of observations, and the candle's low and high
 }
 
-// newChart draws a range. It returns nil if there is just one price, or none.
+// newChart draws a range. It returns nil if there are fewer than two points in time to plot.
 func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format priceFormat) *chart {
 	updates := store.PaceOf(policy)
 	points := r.candles
 	if len(points) > 0 && updates.Holds() && !r.since.IsZero() {
 		last := points[len(points)-1]
 		if age := now.Sub(last.CloseRound); age > 0 && age <= updates.Longest() {
-			points = append(slices.Clip(points), repeatedAt(now, last.Close))
+			points = append(slices.Clip(points), flatCandle(now, last.Close))
 		}
 	}
 	if len(points) == 0 || points[0].OpenRound.Equal(points[len(points)-1].CloseRound) {
 		return nil
 	}
 	gap := max(r.every, policy.Interval*3/2)
-	if !r.since.IsZero() { // in memory, quiet rounds have points of their own
+	if !r.since.IsZero() { // the in-memory chart has points for quiet rounds
 		gap += updates.Heartbeat
 	}
 	p := plot{
-		// The axis reaches nearly to the present, so that missing prices show as empty supdates.
+		// Extend the axis almost to the present, so that missing prices show as empty space.
 		timeAxis:  newTimeAxis(points, r.since, now.Add(-2*policy.Interval)),
 		priceAxis: newPriceAxis(points),
 		points:    points,
@@ -70,22 +70,22 @@ func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format pri
 	grid, levels := p.levels()
 	hits := p.hits(format)
 	return &chart{
-		Line:    p.line(),
-		Band:    p.band(),
-		Strokes: p.strokes(),
-		Dots:    p.dots(),
-		Grid:    grid,
-		Levels:  levels,
-		Times:   p.timeLabels(),
-		Hits:    hits,
-		Newest:  hits[len(hits)-1],
-		Every:   r.every,
+		Line:   p.line(),
+		Band:   p.band(),
+		Bars:   p.bars(),
+		Dots:   p.dots(),
+		Grid:   grid,
+		Levels: levels,
+		Times:  p.timeLabels(),
+		Hits:   hits,
+		Newest: hits[len(hits)-1],
+		Every:  r.every,
 	}
 }
 
-// splitAtGaps returns the runs of points in which no price is missing. If prices hold, each point is repeated
-// right before the next one, so that the line has steps.
-func splitAtGaps(points []store.Candle, gap time.Duration, pricesHold bool) [][]store.Candle {
+// splitAtGaps splits points into runs wherever they are more than gap apart. If stepped is set, each point is
+// repeated at the start of the next one, which draws a step line.
+func splitAtGaps(points []store.Candle, gap time.Duration, stepped bool) [][]store.Candle {
 	var runs [][]store.Candle
 	run := []store.Candle{points[0]}
 	for _, next := range points[1:] {
@@ -94,7 +94,7 @@ func splitAtGaps(points []store.Candle, gap time.Duration, pricesHold bool) [][]
 		case next.OpenRound.Sub(before.CloseRound) > gap:
 			runs = append(runs, run)
 			run = nil
-		case pricesHold:
+		case stepped:
 			before.CloseRound = next.OpenRound
 			run = append(run, before)
 		}
@@ -103,7 +103,7 @@ func splitAtGaps(points []store.Candle, gap time.Duration, pricesHold bool) [][]
 	return append(runs, run)
 }
 
-// plot is points on their axes.
+// plot combines the points with their axes.
 type plot struct {
 	timeAxis
 	priceAxis
@@ -114,26 +114,26 @@ type plot struct {
 func (p *plot) line() string {
 	var svg strings.Builder
 	for _, run := range p.runs {
-		pen := "M"
+		command := "M"
 		for _, at := range run {
-			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.CloseRound), p.y(at.Close))
-			pen = "L"
+			fmt.Fprintf(&svg, "%s%d %d", command, p.x(at.CloseRound), p.y(at.Close))
+			command = "L"
 		}
 	}
 	return svg.String()
 }
 
-// band outlines each run: forward along the highest observations, and back along the lowest.
+// band outlines each run: forward along the highest observations, then back along the lowest.
 func (p *plot) band() string {
 	if !slices.ContainsFunc(p.points, func(at store.Candle) bool { return at.SeenLow != at.SeenHigh }) {
 		return ""
 	}
 	var svg strings.Builder
 	for _, run := range p.runs {
-		pen := "M"
+		command := "M"
 		for _, at := range run {
-			fmt.Fprintf(&svg, "%s%d %d", pen, p.x(at.CloseRound), p.y(at.SeenHigh))
-			pen = "L"
+			fmt.Fprintf(&svg, "%s%d %d", command, p.x(at.CloseRound), p.y(at.SeenHigh))
+			command = "L"
 		}
 		for _, at := range slices.Backward(run) {
 			fmt.Fprintf(&svg, "L%d %d", p.x(at.CloseRound), p.y(at.SeenLow))
@@ -143,7 +143,7 @@ func (p *plot) band() string {
 	return svg.String()
 }
 
-func (p *plot) strokes() string {
+func (p *plot) bars() string {
 	var svg strings.Builder
 	for _, at := range p.points {
 		if at.Low != at.High {
@@ -153,7 +153,7 @@ func (p *plot) strokes() string {
 	return svg.String()
 }
 
-// dots draws lines of length zero. Their round caps make them dots.
+// dots draws zero-length lines, which round line caps render as dots.
 func (p *plot) dots() string {
 	var svg strings.Builder
 	for i, run := range p.runs {
@@ -165,7 +165,7 @@ func (p *plot) dots() string {
 	return svg.String()
 }
 
-// hits gives each point the part of the chart's width that is nearest to it.
+// hits divides the chart's width into one hover target per point, split at the midpoints.
 func (p *plot) hits(format priceFormat) []hit {
 	hits := make([]hit, len(p.points))
 	left := 0
@@ -205,14 +205,14 @@ func describePoint(c *store.Candle, format priceFormat) string {
 		text, input.FormatClock(c.OpenRound), format.Price(c.Low), format.Price(c.High))
 }
 
-// timeAxis maps times to the width of a chart.
+// timeAxis maps times to x coordinates.
 type timeAxis struct {
 	start  time.Time
 	length time.Duration
 }
 
-// newTimeAxis returns an axis from the first point to the last one, and at least up to until. A price that
-// holds from before since stands at the left edge.
+// newTimeAxis returns an axis from the first point to the last point or until, whichever is later. A price
+// carried forward from before since is drawn at the left edge.
 func newTimeAxis(points []store.Candle, since, until time.Time) timeAxis {
 	start := points[0].OpenRound
 	if start.Before(since) {
@@ -226,20 +226,20 @@ func (a timeAxis) x(t time.Time) int {
 	return max(0, int(chartWidth*t.Sub(a.start).Seconds()/a.length.Seconds()))
 }
 
-// timeLabel is a time below the chart.
+// timeLabel is a label on the time axis.
 type timeLabel struct {
-	Middle float64 // in percent of the width
+	Middle float64 // x position, in percent
 	Text   string
 }
 
-// timeLabels returns at most five labels, at round times.
+// timeLabels returns at most five labels, aligned to round-number times.
 func (a timeAxis) timeLabels() []timeLabel {
 	step := roundStep(a.length / 5)
 	format := "15:04Z"
 	switch {
 	case step >= day:
 		format = "2 Jan"
-	case a.length < time.Minute: // it may have no whole minute
+	case a.length < time.Minute: // the axis may not include a minute boundary
 		step = 20 * time.Second
 		format = "15:04:05Z"
 	}
@@ -257,7 +257,7 @@ var timeSteps = []time.Duration{
 	day, 2 * day, 7 * day,
 }
 
-// roundStep rounds a duration up to one that people count in. It leaves more than a week as it is.
+// roundStep rounds a duration up to the next entry in timeSteps. Durations over a week are unchanged.
 func roundStep(least time.Duration) time.Duration {
 	for _, step := range timeSteps {
 		if step >= least {
@@ -267,16 +267,16 @@ func roundStep(least time.Duration) time.Duration {
 	return least
 }
 
-// priceAxis maps prices to the height of a chart. It has a level at each step from low to high.
+// priceAxis maps prices to y coordinates. It has a grid line at every step from low to high.
 type priceAxis struct {
 	low, high, step float64
 }
 
-// Steps are chosen as if the price had moved by at least 1/quietMarket, so that a quiet market looks quiet.
-const quietMarket = 2000
+// The vertical scale assumes a range of at least price/minRangeDivisor, so that tiny moves don't look large.
+const minRangeDivisor = 2000
 
-// newPriceAxis returns an axis of about three steps around all that is drawn of some points. A step is 1,
-// 2 or 5 times a power of ten.
+// newPriceAxis returns an axis of about three steps that covers all prices and observations in points. A step
+// is 1, 2 or 5 times a power of ten.
 func newPriceAxis(points []store.Candle) priceAxis {
 	lowest := math.Inf(1)
 	highest := 0.0
@@ -284,7 +284,7 @@ func newPriceAxis(points []store.Candle) priceAxis {
 		lowest = min(lowest, toFloat(points[i].Low), toFloat(points[i].SeenLow))
 		highest = max(highest, toFloat(points[i].High), toFloat(points[i].SeenHigh))
 	}
-	wanted := max(highest-lowest, highest/quietMarket) / 3
+	wanted := max(highest-lowest, highest/minRangeDivisor) / 3
 	step := math.Pow(10, math.Floor(math.Log10(wanted)))
 	for _, factor := range []float64{2, 2.5, 2} { // 1, 2, 5, 10
 		if step < wanted {
@@ -302,15 +302,15 @@ func (a priceAxis) y(p price.Price) int {
 	return int(math.Round((a.high - toFloat(p)) / (a.high - a.low) * chartHeight))
 }
 
-// levels returns the heights of the levels and their prices, from the top.
+// levels returns the y coordinates and labels of the grid lines, from top to bottom.
 func (a priceAxis) levels() (heights []int, labels []string) {
-	exponent := math.Floor(math.Log10(a.step) + 1e-9) // a float may be just below a power of ten
+	exponent := math.Floor(math.Log10(a.step) + 1e-9) // rounding may leave step just below a power of ten
 	decimals := max(0, int(-exponent))
 	steps := int(math.Round((a.high - a.low) / a.step))
 	for i := range steps + 1 {
 		text := strconv.FormatFloat(a.high-float64(i)*a.step, 'f', decimals, 64)
 		whole, fraction, hasFraction := strings.Cut(text, ".")
-		label := thousands(whole)
+		label := groupThousands(whole)
 		if hasFraction {
 			label += "." + fraction
 		}
@@ -320,11 +320,11 @@ func (a priceAxis) levels() (heights []int, labels []string) {
 	return heights, labels
 }
 
-// toFloat returns a price as a float. That is exact enough for drawing, and is used for nothing else.
+// toFloat converts a price to a float. It loses precision, so use it only for drawing.
 func toFloat(p price.Price) float64 {
 	f, _ := strconv.ParseFloat(p.String(), 64) // can't fail for a decimal
 	return f
 }
 
-// percentOf returns a part in percent of a whole, with one decimal.
+// percentOf returns part as a percentage of whole, truncated to one decimal place.
 func percentOf(part, whole int) float64 { return float64(1000*part/whole) / 10 }

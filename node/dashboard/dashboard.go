@@ -1,10 +1,11 @@
-// Package dashboard shows a node to people: one page, made on the node, that needs nothing from elsewhere.
+// Package dashboard serves a node's status page and HTML API reference. Both are rendered on the server and
+// load nothing from other hosts.
 //
-// The page is complete without its script. The script keeps it up to date: it fetches the page again and
-// applies the differences. All links are relative, so the page works under any path. What other nodes send is
-// always shown as text, never as markup.
+// The status page works without JavaScript. Its script only keeps it current, by fetching the page again and
+// patching the DOM. All links are relative, so the page works behind a proxy under any path prefix. Text
+// received from other nodes is always escaped.
 //
-// page.go gathers the data for the templates in pages/. A chart is read in ranges.go and drawn in chart.go.
+// page.go builds the data for the templates in pages/. ranges.go loads chart data, and chart.go draws it.
 package dashboard
 
 import (
@@ -27,8 +28,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-// New returns the handler of a gossip node's page at /, of the API's manual at /api, and of their assets
-// under /assets/. The list of pairs has their change only if the node is an api.SeriesNode.
+// New returns a handler that serves a gossip node's status page at /, the API reference at /api, and static
+// files under /assets/. The pair list shows 24-hour changes only if n is an api.SeriesNode.
 func New(n api.Node, version string) http.Handler {
 	s := &nodeSite{
 		node:  api.AsSeriesNode(n),
@@ -49,7 +50,7 @@ func New(n api.Node, version string) http.Handler {
 	return newHandler(version, s.page, func() price.Pair { return s.node.Pairs()[0] })
 }
 
-// nodeSite makes the pages of a gossip node.
+// nodeSite renders a gossip node's status page.
 type nodeSite struct {
 	node   api.SeriesNode
 	pages  *cache[content]
@@ -64,8 +65,8 @@ func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
 	if !found {
 		return renderUnknownPair(f, r.URL.Query().Get("pair"), pairs)
 	}
-	// The price store is read before the page is rendered, so that other pages never wait for it.
-	var stored storedParts
+	// Query the database before taking the render slot, so that a slow query never blocks other pages.
+	var stored storedData
 	if v.period != "" {
 		stored.prices = s.ranges.get(ctx, s.node, v)
 	}
@@ -77,8 +78,8 @@ func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
 	})
 }
 
-// NewBootstrap returns the handler of a bootstrap node's page. The page shows the node's checks, and the
-// paragraphs that text returns.
+// NewBootstrap returns a handler for a bootstrap node's status page, which shows the node's health checks and
+// the paragraphs returned by text.
 func NewBootstrap(n api.Checker, version string, text func() []string) http.Handler {
 	pages := newCache[content](pageWait, 0)
 	page := func(_ *http.Request, f *files) (content, error) {
@@ -89,14 +90,14 @@ func NewBootstrap(n api.Checker, version string, text func() []string) http.Hand
 	return newHandler(version, page, func() price.Pair { return "ETH-USD" })
 }
 
-// view is what a reader can choose.
+// view identifies a variant of the status page. It comes from the URL and serves as the cache key.
 type view struct {
 	pair   price.Pair
-	period string // the Key of the chart's period; empty: the rounds in memory
+	period string // period.Key; empty for the in-memory rounds
 }
 
-// parseView reads the reader's choices. No pair, and an unknown period, give the first one. found is false
-// for a pair that the node lacks.
+// parseView parses the page's query parameters. A missing pair defaults to the first pair, and an unknown
+// period to the first period. found is false if the pair is invalid or the node does not track it.
 func parseView(query url.Values, pairs []price.Pair) (v view, found bool) {
 	period := strings.ToLower(input.Trim(query.Get("chart")))
 	if periodIndex(period) < 0 {
@@ -109,26 +110,26 @@ func parseView(query url.Values, pairs []price.Pair) (v view, found bool) {
 	return view{pair: pair, period: period}, err == nil && slices.Contains(pairs, pair)
 }
 
-// contentPolicy lets the page use only what the node serves: no inline script or style, no form, no frame.
+// contentPolicy allows only same-origin resources. It forbids inline scripts and styles, forms, and framing.
 const contentPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; " +
 	"connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
-// handler serves a page, the manual and their assets. It makes what never changes at the first request: most
-// nodes of a simulation never get one.
+// handler serves the status page, the API reference and static assets. Templates and assets are loaded on the
+// first request, because most nodes in a simulation never receive one.
 type handler struct {
-	files  func() *files
-	manual func() (content, error)
-	page   pageMaker
+	files   func() *files
+	apiDocs func() (content, error)
+	page    pageRenderer
 }
 
-type pageMaker func(*http.Request, *files) (content, error)
+type pageRenderer func(*http.Request, *files) (content, error)
 
-func newHandler(version string, page pageMaker, examplePair func() price.Pair) http.Handler {
+func newHandler(version string, page pageRenderer, examplePair func() price.Pair) http.Handler {
 	loaded := sync.OnceValue(func() *files { return loadFiles(version) })
-	manual := sync.OnceValues(func() (content, error) {
-		return loaded().render("api.html", newManualPage(examplePair(), loaded().frame))
+	apiDocs := sync.OnceValues(func() (content, error) {
+		return loaded().render("api.html", newAPIPage(examplePair(), loaded().frame))
 	})
-	return &handler{files: loaded, manual: manual, page: page}
+	return &handler{files: loaded, apiDocs: apiDocs, page: page}
 }
 
 // ServeHTTP serves /, /api and /assets/.
@@ -140,7 +141,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header.Set("Cross-Origin-Resource-Policy", "same-origin")
 	f := h.files()
 	if asset, ok := f.assets[strings.TrimPrefix(r.URL.Path, "/")]; ok {
-		header.Set("Cache-Control", "public, max-age=31536000, immutable") // other content has another name
+		header.Set("Cache-Control", "public, max-age=31536000, immutable") // the URL includes a content hash
 		asset.send(w, r)
 		return
 	}
@@ -151,7 +152,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/":
 		page, err = h.page(r, f)
 	case "/api":
-		page, err = h.manual()
+		page, err = h.apiDocs()
 	default:
 		http.Error(w, "Asset not found. It may belong to a different version; reload the page.", http.StatusNotFound)
 		return
@@ -168,18 +169,18 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 //go:embed assets pages
 var embedded embed.FS
 
-// files has the templates and assets. It never changes once it is loaded.
+// files holds the parsed templates and static assets. It is immutable once loaded.
 type files struct {
 	templates *template.Template
-	assets    map[string]content // by link
-	frame     frame              // without a title and a time
+	assets    map[string]content // by relative URL
+	frame     frame              // Title and Time are unset
 }
 
-// loadFiles reads the embedded files. The link to an asset has a part of its digest, so browsers may cache
-// the asset for ever.
+// loadFiles loads the embedded files. Each asset's URL includes a hash of its content, so browsers can cache
+// it indefinitely.
 func loadFiles(version string) *files {
 	assets := map[string]content{}
-	addAsset := func(media string, names ...string) (link string) {
+	addAsset := func(contentType string, names ...string) (link string) {
 		var body []byte
 		for _, name := range names {
 			part, _ := embedded.ReadFile("assets/" + name) // can't fail for an embedded file
@@ -188,7 +189,7 @@ func loadFiles(version string) *files {
 		digest := sha256.Sum256(body)
 		stem, extension, _ := strings.Cut(names[0], ".")
 		link = fmt.Sprintf("assets/%s.%x.%s", stem, digest[:6], extension)
-		assets[link] = newContent(media, body)
+		assets[link] = newContent(contentType, body)
 		return link
 	}
 	shared := frame{
@@ -201,27 +202,26 @@ func loadFiles(version string) *files {
 	return &files{templates: templates, assets: assets, frame: shared}
 }
 
-// render executes a template.
 func (f *files) render(name string, data any) (content, error) {
 	var b bytes.Buffer
 	err := f.templates.ExecuteTemplate(&b, name, data)
 	return newContent("text/html; charset=utf-8", b.Bytes()), err
 }
 
-// content is a page or an asset. It is compressed once for all readers: compressing for each one, as the API
-// does, takes about 1 MiB for as long as that reader is slow, and there can be 2,048 of them.
+// content is a rendered page or an asset. It is compressed once, up front. Compressing per request, as the
+// API does, would tie up about 1 MiB for each slow client, and there can be 2,048 of them.
 type content struct {
-	status       int
-	media        string
-	body, zipped []byte
+	status        int
+	contentType   string
+	body, gzipped []byte
 }
 
-func newContent(media string, body []byte) content {
-	var zipped bytes.Buffer
-	z := gzip.NewWriter(&zipped)
+func newContent(contentType string, body []byte) content {
+	var gzipped bytes.Buffer
+	z := gzip.NewWriter(&gzipped)
 	_, _ = z.Write(body) // writing to a buffer can't fail
 	_ = z.Close()
-	return content{status: http.StatusOK, media: media, body: body, zipped: zipped.Bytes()}
+	return content{status: http.StatusOK, contentType: contentType, body: body, gzipped: gzipped.Bytes()}
 }
 
 func (c *content) send(w http.ResponseWriter, r *http.Request) {
@@ -229,10 +229,10 @@ func (c *content) send(w http.ResponseWriter, r *http.Request) {
 	w.Header().Add("Vary", "Accept-Encoding")
 	if strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
 		w.Header().Set("Content-Encoding", "gzip")
-		body = c.zipped
+		body = c.gzipped
 	}
-	w.Header().Set("Content-Type", c.media)
+	w.Header().Set("Content-Type", c.contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(c.status)
-	_, _ = w.Write(body) // fails only if the reader is gone or too slow
+	_, _ = w.Write(body) // fails only if the client disconnected or timed out
 }

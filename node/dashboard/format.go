@@ -14,22 +14,21 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// templateFuncs has the functions that the templates call.
 var templateFuncs = template.FuncMap{
-	"span":   span,
-	"millis": func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
-	"clock":  input.FormatClock,
-	"stamp":  global.RFC3339,
-	"offset": offset,
-	"date":   input.FormatTime,
-	"count":  global.Plural,
-	"clip":   clip,
-	"parts":  func(text string) []string { return strings.SplitN(text, ": ", 2) },
-	"join":   func(texts []string) string { return strings.Join(texts, "; ") },
+	"duration": formatDuration,
+	"millis":   func(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond },
+	"clock":    input.FormatClock,
+	"stamp":    global.RFC3339,
+	"offset":   formatOffset,
+	"date":     input.FormatTime,
+	"count":    global.Plural,
+	"truncate": truncate,
+	"parts":    func(text string) []string { return strings.SplitN(text, ": ", 2) },
+	"join":     func(texts []string) string { return strings.Join(texts, "; ") },
 }
 
-// span says how long something is.
-func span(d time.Duration) string {
+// formatDuration formats the absolute value of d in a single unit, rounding down.
+func formatDuration(d time.Duration) string {
 	d = d.Abs()
 	switch {
 	case d < time.Second:
@@ -44,19 +43,19 @@ func span(d time.Duration) string {
 	return fmt.Sprintf("%d days", int(d.Hours()/24))
 }
 
-// every says how often something comes.
-func every(d time.Duration) string {
+// formatInterval formats a recurring interval, such as "every 10 min".
+func formatInterval(d time.Duration) string {
 	switch d {
 	case time.Minute:
 		return "every minute"
 	case time.Hour:
 		return "every hour"
 	}
-	return "every " + span(d)
+	return "every " + formatDuration(d)
 }
 
-// offset says how far a clock is ahead.
-func offset(ms int64) string {
+// formatOffset formats a clock offset with its sign.
+func formatOffset(ms int64) string {
 	if -1000 < ms && ms < 1000 {
 		return minus(fmt.Sprintf("%+d ms", ms))
 	}
@@ -66,9 +65,9 @@ func offset(ms int64) string {
 // minus replaces a hyphen with the minus sign, which is as wide as a plus.
 func minus(text string) string { return strings.Replace(text, "-", "−", 1) }
 
-// change is how far a price has moved.
+// change is a formatted price change.
 type change struct {
-	Text      string // "+1.25 %"; empty: a price is missing
+	Text      string // such as "+1.25 %"; empty if either price is missing
 	Direction string // "up", "down", or empty
 }
 
@@ -85,18 +84,18 @@ func newChange(from, to price.Price) change {
 	return change{Text: "+" + percent + " %", Direction: "up"}
 }
 
-func thousands(whole string) string {
+func groupThousands(whole string) string {
 	for i := len(whole) - 3; i > 0; i -= 3 {
 		whole = whole[:i] + "," + whole[i:]
 	}
 	return whole
 }
 
-// maxText bounds texts that others wrote, in bytes.
+// maxText is the maximum displayed length of untrusted text, in bytes.
 const maxText = 400
 
-// clip makes valid UTF-8 of a text and cuts it at maxText.
-func clip(text string) string {
+// truncate replaces invalid UTF-8 and shortens text to maxText bytes plus an ellipsis.
+func truncate(text string) string {
 	text = strings.ToValidUTF8(text, "?")
 	if len(text) <= maxText {
 		return text
@@ -108,23 +107,24 @@ func clip(text string) string {
 	return text[:cut] + "..."
 }
 
-// priceFormat is the number of decimals with which a page shows all prices of a pair. The signed prices
-// decide it, so they are never rounded, and a source with many decimals does not change the whole page.
+// priceFormat is the number of decimal places used for every price of a pair on a page. It is derived from
+// the signed prices only, so they are never rounded, and a source that reports many decimals does not affect
+// the rest of the page.
 type priceFormat int
 
-// minDecimals is the format of prices that are whole numbers.
+// minDecimals is the fewest decimal places shown, even for whole numbers.
 const minDecimals priceFormat = 2
 
-// Price writes a price with commas between its thousands.
+// Price formats p with thousands separators.
 func (f priceFormat) Price(p price.Price) string {
 	if p.IsZero() {
 		return "no price yet"
 	}
 	whole, fraction, _ := strings.Cut(p.Fixed(int(f)), ".")
-	return thousands(whole) + "." + fraction
+	return groupThousands(whole) + "." + fraction
 }
 
-// Exact returns all digits of a price that the format rounds. For any other price it is empty.
+// Exact returns p at full precision if the format would round it, and "" otherwise.
 func (f priceFormat) Exact(p price.Price) string {
 	if f.fit(p) == f {
 		return ""
@@ -132,10 +132,10 @@ func (f priceFormat) Exact(p price.Price) string {
 	return p.String()
 }
 
-// fit returns the format that has room for a price too.
+// fit widens the format, if necessary, to show p without rounding.
 func (f priceFormat) fit(p price.Price) priceFormat { return max(f, priceFormat(p.Places())) }
 
-// formatOfPage returns the format for the signed prices of a pair on a page.
+// formatOfPage returns a format that fits the pair's signed prices on the page.
 func formatOfPage(latest *history.Latest, rounds []history.Round, shown *priceRange) priceFormat {
 	format := minDecimals.fit(latest.Price)
 	for i := range shown.candles {

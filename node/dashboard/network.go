@@ -12,18 +12,19 @@ import (
 )
 
 const (
-	// maxMatrix bounds the nodes of the matrix and of the ring. /v1/network has all.
+	// maxMatrix is the largest network for which the matrix and the ring are drawn. /v1/network has no limit.
 	maxMatrix = 48
-	// largeMatrix is the number of nodes at which cells get too small for figures, and show only colours.
+	// largeMatrix is the network size at which cells become too small for numbers and show only a color.
 	largeMatrix = 11
 )
 
-// matrix is how much of each node's observations reached each node.
+// matrix shows observation delivery between every two nodes. Columns are senders and rows are receivers. Each
+// percentage is relative to the sender's median receiver.
 type matrix struct {
 	Nodes  []node
 	Rows   []matrixRow
 	Large  bool
-	Rounds int // the most rounds that a figure covers; 0: no member has reported yet
+	Rounds int // longest window reported by any member, in rounds; 0 if none has reported yet
 }
 
 type matrixRow struct {
@@ -55,7 +56,7 @@ func newMatrix(n *members.Network) matrix {
 			switch {
 			case to == from:
 				rows[to].Cells[from] = cell{Level: "own"}
-			case sender.Absence != "" || receiver.Absence != "": // its figures are old
+			case sender.OfflineStatus != "" || receiver.OfflineStatus != "": // the data is stale
 				rows[to].Cells[from] = cell{Text: "–", Level: "offline"}
 			case known && best > 0:
 				share := min(100, int(math.Round(100*rate/best)))
@@ -68,7 +69,7 @@ func newMatrix(n *members.Network) matrix {
 	return matrix{Nodes: nodes, Rows: rows, Large: len(nodes) >= largeMatrix, Rounds: rounds}
 }
 
-// newCell shows the share of a sender's observations that reached a receiver, in percent.
+// newCell returns the cell for a receiver that got share percent of a sender's observations.
 func newCell(sender, receiver signing.Address, share int) cell {
 	return cell{
 		Text:  strconv.Itoa(share),
@@ -77,7 +78,7 @@ func newCell(sender, receiver signing.Address, share int) cell {
 	}
 }
 
-// level names the colour of a share in percent.
+// level returns the CSS class that colors a percentage.
 func level(share int) string {
 	switch {
 	case share >= 95:
@@ -91,33 +92,33 @@ func level(share int) string {
 }
 
 const (
-	ringSize   = 400 // the side of the drawing
-	ringRadius = 118 // of the circle of the nodes
-	nameRadius = 130 // of the circle of their names
-	// Up to fewNodes have their names above or below them. With more nodes the names are turned to make room.
+	ringSize   = 400 // width and height of the drawing
+	ringRadius = 118 // radius of the circle of nodes
+	nameRadius = 130 // radius of the circle of labels
+	// With up to fewNodes nodes, labels are horizontal. With more, they are rotated to fit.
 	fewNodes = 8
 )
 
-// ring is who is connected to whom, with the nodes on a circle.
+// ring is the connection graph, with the nodes arranged in a circle.
 type ring struct {
-	Box     string     // of SVG
-	Nodes   []ringNode // none in a network that is too large to be drawn
-	Lines   string     // SVG path data: the connections
-	Missing string     // the same for nodes that should be connected, and are not
-	Words   string
+	Box     string     // SVG viewBox
+	Nodes   []ringNode // empty if the network is too large to draw
+	Lines   string     // SVG path data for the connections
+	Missing string     // SVG path data for connections that are reported missing
+	Summary string
 }
 
 type ringNode struct {
 	Node         node
 	X, Y         int
 	NameX, NameY int
-	Turn         int    // degrees by which the name is turned around its place
+	Rotation     int    // rotation of the label, in degrees
 	Anchor       string // text-anchor
 }
 
 func newRing(n *members.Network) ring {
 	if len(n.Members) > maxMatrix {
-		return ring{Words: describeConnections(n)}
+		return ring{Summary: describeConnections(n)}
 	}
 	nodes := make([]ringNode, len(n.Members))
 	var lines, missing strings.Builder
@@ -135,18 +136,18 @@ func newRing(n *members.Network) ring {
 	}
 	box := fmt.Sprintf("0 0 %d %d", ringSize, ringSize)
 	if len(nodes) <= fewNodes {
-		box = "20 50 360 300" // without the room for names all around
+		box = "20 50 360 300" // crop the margin that rotated labels would need
 	}
 	return ring{
 		Box:     box,
 		Nodes:   nodes,
 		Lines:   lines.String(),
 		Missing: missing.String(),
-		Words:   describeConnections(n),
+		Summary: describeConnections(n),
 	}
 }
 
-// newRingNode places the member with an index on the circle, clockwise from the top.
+// newRingNode positions member i on the circle. Members are laid out clockwise from the top.
 func newRingNode(n *members.Network, i int) ringNode {
 	angle := 2 * math.Pi * float64(i) / float64(len(n.Members))
 	sin, cos := math.Sincos(angle)
@@ -157,7 +158,7 @@ func newRingNode(n *members.Network, i int) ringNode {
 	nameX, nameY := place(nameRadius)
 	degrees := int(math.Round(angle * 180 / math.Pi))
 	anchor := "middle"
-	turn := 0
+	rotation := 0
 	few := len(n.Members) <= fewNodes
 	switch {
 	case few && cos > 0.01: // upper half
@@ -168,19 +169,19 @@ func newRingNode(n *members.Network, i int) ringNode {
 		nameY = y + 20
 	case sin >= 0: // right half
 		anchor = "start"
-		turn = degrees - 90
+		rotation = degrees - 90
 	default:
 		anchor = "end"
-		turn = degrees - 270
+		rotation = degrees - 270
 	}
 	return ringNode{
-		Node:   nodeOf(n, n.Members[i].Address),
-		X:      x,
-		Y:      y,
-		NameX:  nameX,
-		NameY:  nameY,
-		Turn:   turn,
-		Anchor: anchor,
+		Node:     nodeOf(n, n.Members[i].Address),
+		X:        x,
+		Y:        y,
+		NameX:    nameX,
+		NameY:    nameY,
+		Rotation: rotation,
+		Anchor:   anchor,
 	}
 }
 
@@ -204,21 +205,21 @@ func describeConnections(n *members.Network) string {
 	return fmt.Sprintf("%d of %d possible connections between online nodes are up.", connections, possible)
 }
 
-// connected reports whether two members are online, and at least one of them knows of their connection.
+// connected reports whether two members are both online and at least one reports a connection to the other.
 func connected(n *members.Network, i, j int) bool {
 	bothOnline := n.Members[i].Alive && n.Members[j].Alive
-	return bothOnline && (knowsConnection(n, i, j) || knowsConnection(n, j, i))
+	return bothOnline && (reportsConnection(n, i, j) || reportsConnection(n, j, i))
 }
 
-func knowsConnection(n *members.Network, from, to int) bool {
+func reportsConnection(n *members.Network, from, to int) bool {
 	if n.Members[from].Address == n.Self && n.Members[to].Connected {
 		return true
 	}
 	return slices.Contains(n.Members[from].ConnectedTo, to)
 }
 
-// reportedDisconnected reports whether a missing connection between two members is one of the network's
-// problems. The lower index comes first.
+// reportedDisconnected reports whether n.Problems lists a missing connection between two members. first must
+// be less than second.
 func reportedDisconnected(n *members.Network, first, second int) bool {
 	both := []signing.Address{n.Members[first].Address, n.Members[second].Address}
 	return slices.ContainsFunc(n.Problems, func(p members.Problem) bool {

@@ -17,15 +17,15 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// frame is what the head and the foot of every page need.
+// frame is the data for the header and footer that all pages share.
 type frame struct {
 	Title               string
-	Time                time.Time // of what the page shows; zero: the page never changes, and has no script
+	Time                time.Time // when the data was collected; zero for a static page, which has no script
 	Version             string
-	Style, Script, Icon string // links to the assets
+	Style, Script, Icon string // asset URLs
 }
 
-// bootstrapPage is the data of the template bootstrap.html.
+// bootstrapPage is the data for bootstrap.html.
 type bootstrapPage struct {
 	frame
 	Health checks
@@ -38,51 +38,51 @@ func newBootstrapPage(n api.Checker, text []string, f frame) *bootstrapPage {
 	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), false, f.Time), Text: text}
 }
 
-// unknownPairPage is the data of the template unknown.html.
+// unknownPairPage is the data for unknown.html.
 type unknownPairPage struct {
 	frame
-	Asked string
-	Pairs []price.Pair // the first ones
+	Requested string
+	Pairs     []price.Pair // truncated if there are many
 }
 
-func renderUnknownPair(f *files, asked string, pairs []price.Pair) (content, error) {
-	const mostPairs = 30
-	data := unknownPairPage{frame: f.frame, Asked: asked, Pairs: pairs[:min(len(pairs), mostPairs)]}
+func renderUnknownPair(f *files, requested string, pairs []price.Pair) (content, error) {
+	const maxPairs = 30
+	data := unknownPairPage{frame: f.frame, Requested: requested, Pairs: pairs[:min(len(pairs), maxPairs)]}
 	data.Title = "Unknown pair"
 	page, err := f.render("unknown.html", &data)
 	page.status = http.StatusNotFound
 	return page, err
 }
 
-// nodePage is the data of the template node.html.
+// nodePage is the data for node.html.
 type nodePage struct {
 	frame
-	Network  members.Network
-	Online   int // members that are online
-	Recorded bool
-	Health   checks
-	Price    priceView
-	Pairs    *pairList // nil if there is only one
-	Periods  []period
-	Period   string   // the Key of the one that is shown
-	Figures  *figures // nil: the period has no price
-	Chart    *chart   // nil: there is nothing to draw
-	Away     bool     // the price store can't be read; shown if there is no chart
-	Rounds   []round
-	NoRounds bool // they can't be read
-	Matrix   matrix
-	Ring     ring
+	Network       members.Network
+	Online        int // number of online members
+	Recorded      bool
+	Health        checks
+	Price         priceView
+	Pairs         *pairList // nil if the node has only one pair
+	Periods       []period
+	Period        string      // Key of the selected period
+	Stats         *rangeStats // nil if the period has no prices
+	Chart         *chart      // nil if there is too little data to draw
+	DBUnavailable bool        // the chart's database query failed
+	Rounds        []round
+	RoundsFailed  bool // Node.Rounds returned an error
+	Matrix        matrix
+	Ring          ring
 }
 
-// storedParts is what the price store gave for a page. A part is nil if the page has no use for it, or if the
-// store is away.
-type storedParts struct {
+// storedData holds the database results for a page. A field is nil if the page does not need it or the
+// database is unavailable.
+type storedData struct {
 	prices *priceRange
 	pairs  *storedPairs
 }
 
-// newNodePage gathers a page from the node's memory.
-func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedParts, f frame) *nodePage {
+// newNodePage builds the page data from stored and the node's in-memory state.
+func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedData, f frame) *nodePage {
 	network := n.Network()
 	policy := n.Policy()
 	recorded := n.Recorded()
@@ -99,36 +99,37 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedPar
 	listed := rounds[:min(len(rounds), shownRounds)]
 	shown := shownRange(v, stored.prices, rounds)
 	format := formatOfPage(&latest, listed, shown)
-	present := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
+	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
 
-	f.Title = title(&present, network.Name, recorded, status.State)
+	f.Title = title(&current, network.Name, recorded, status.State)
 	f.Time = now
 	return &nodePage{
-		frame:    f,
-		Network:  network,
-		Online:   online,
-		Recorded: recorded,
-		Health:   status,
-		Price:    present,
-		Pairs:    newPairList(n, stored.pairs, v.pair, format, now),
-		Periods:  periods,
-		Period:   v.period,
-		Figures:  newFigures(shown, v.pair, &policy, format),
-		Chart:    newChart(shown, &policy, now, format),
-		Away:     v.period != "" && stored.prices == nil,
-		Rounds:   roundTables{v.pair, format, &network}.list(listed),
-		NoRounds: !hasRounds,
-		Matrix:   newMatrix(&network),
-		Ring:     newRing(&network),
+		frame:         f,
+		Network:       network,
+		Online:        online,
+		Recorded:      recorded,
+		Health:        status,
+		Price:         current,
+		Pairs:         newPairList(n, stored.pairs, v.pair, format, now),
+		Periods:       periods,
+		Period:        v.period,
+		Stats:         newRangeStats(shown, v.pair, &policy, format),
+		Chart:         newChart(shown, &policy, now, format),
+		DBUnavailable: v.period != "" && stored.prices == nil,
+		Rounds:        roundTables{v.pair, format, &network}.list(listed),
+		RoundsFailed:  !hasRounds,
+		Matrix:        newMatrix(&network),
+		Ring:          newRing(&network),
 	}
 }
 
-// roundsTimeout bounds the call of Node.Rounds, which should answer from memory.
+// roundsTimeout is a safety limit on Node.Rounds, which should be served from memory.
 const roundsTimeout = 5 * time.Second
 
-// readRounds returns the last rounds, the newest first. It logs an error, so that no page can show its text.
+// readRounds returns the most recent rounds, newest first. It logs an error instead of returning it, so the
+// error text can't end up on a public page.
 func readRounds(ctx context.Context, n api.Node, pair price.Pair, limit int) ([]history.Round, bool) {
-	// The page is for all readers, so it is finished even if this one goes away.
+	// The page is shared through the cache, so finish it even if this client disconnects.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), roundsTimeout)
 	defer cancel()
 	rounds, err := n.Rounds(ctx, history.Query{Pair: pair, Limit: limit})
@@ -138,7 +139,7 @@ func readRounds(ctx context.Context, n api.Node, pair price.Pair, limit int) ([]
 	return rounds, err == nil
 }
 
-// title puts warnings first, because a browser's tab shows only the beginning.
+// title returns the page title. Warnings come first, because browser tabs truncate long titles.
 func title(p *priceView, network string, recorded bool, state health.State) string {
 	text := fmt.Sprintf("%s %s · %s", p.Pair, p.Format.Price(p.Price), network)
 	switch {
@@ -163,51 +164,51 @@ func countOnline(n *members.Network) int {
 	return online
 }
 
-// Node returns a member for the template that names it.
+// Node returns the data for the "name" and "node" templates.
 func (p *nodePage) Node(a signing.Address) node { return nodeOf(&p.Network, a) }
 
-// node names a node by the first four bytes of its address, as logs and commands do.
+// node is a node's label. Like logs and commands, the page shows the first four bytes of the address.
 type node struct {
-	Address signing.Address
-	Self    bool
-	Absence string // of a member that is not online: "gone", or "absent" if it was never heard
+	Address       signing.Address
+	Self          bool
+	OfflineStatus string // "offline" or "never seen"; empty for online members and non-members
 }
 
-// nodeOf names a node. It need not be a member any more.
+// nodeOf returns the label for an address, which may belong to a former member.
 func nodeOf(n *members.Network, a signing.Address) node {
-	named := node{Address: a, Self: a == n.Self}
+	label := node{Address: a, Self: a == n.Self}
 	i := slices.IndexFunc(n.Members, func(m members.Member) bool { return m.Address == a })
 	switch {
 	case i < 0 || n.Members[i].Alive:
 	case n.Members[i].LastHeard.IsZero():
-		named.Absence = "never seen"
+		label.OfflineStatus = "never seen"
 	default:
-		named.Absence = "offline"
+		label.OfflineStatus = "offline"
 	}
-	return named
+	return label
 }
 
-// checks is what is wrong, and what to do about it.
+// checks is the health summary shown on the page.
 type checks struct {
 	Time     time.Time
-	State    health.State // the worst
+	State    health.State // worst state of any check
 	Headline string
-	Wrong    []health.Check // the failing ones, then the warnings
-	Well     []health.Check
+	Problems []health.Check // failing checks, then warnings
+	Passing  []health.Check
 }
 
 // newChecks groups the checks by their state.
 func newChecks(list []health.Check, recorded bool, now time.Time) checks {
-	var failing, warnings, well []health.Check
+	var failing, warnings, passing []health.Check
 	for _, c := range list {
 		switch {
-		case recorded && c.Name == "live_prices": // the page has a banner for that
+		case recorded && c.Name == "live_prices": // already shown as the demo mode banner
 		case c.State == health.Failing:
 			failing = append(failing, c)
 		case c.State == health.Warning:
 			warnings = append(warnings, c)
 		default:
-			well = append(well, c)
+			passing = append(passing, c)
 		}
 	}
 	state := health.OK
@@ -224,15 +225,16 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 		Time:     now,
 		State:    state,
 		Headline: headline,
-		Wrong:    slices.Concat(failing, warnings),
-		Well:     well,
+		Problems: slices.Concat(failing, warnings),
+		Passing:  passing,
 	}
 }
 
-// withPrice returns the checks with a headline that answers a reader's first question: do prices come?
-// The checks wait a while before they fail, so it also compares the nodes that are online with the quorum.
+// withPrice rewrites the headline to say whether prices are being produced, which is what visitors want to
+// know first. Health checks fail only after a grace period, so withPrice also compares the number of online
+// nodes with the quorum.
 func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
-	storeFails := slices.ContainsFunc(c.Wrong, func(w health.Check) bool {
+	storeFailing := slices.ContainsFunc(c.Problems, func(w health.Check) bool {
 		return w.Name == "store" && w.State == health.Failing
 	})
 	if c.State == health.OK && (latest.Stale || latest.Price.IsZero() || online < quorum) {
@@ -242,10 +244,10 @@ func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
 	case latest.Price.IsZero():
 		c.Headline = "No price yet"
 	case latest.Stale:
-		c.Headline = "No new price for " + span(time.Duration(latest.Age)*time.Millisecond)
+		c.Headline = "No new price for " + formatDuration(time.Duration(latest.Age)*time.Millisecond)
 	case online < quorum:
 		c.Headline = fmt.Sprintf("No quorum: %d nodes required", quorum)
-	case storeFails:
+	case storeFailing:
 		c.Headline = "Prices are being signed but not stored"
 	case c.State != health.OK:
 		c.Headline += ", but prices are still being signed"
@@ -253,18 +255,18 @@ func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
 	return c
 }
 
-// manualPage is the data of the template api.html.
-type manualPage struct {
+// apiPage is the data for api.html.
+type apiPage struct {
 	frame
 	Routes []api.RouteDoc
 }
 
-// newManualPage describes the API. Its examples ask for a pair.
-func newManualPage(pair price.Pair, f frame) *manualPage {
+// newAPIPage builds the API reference, using pair in the example requests.
+func newAPIPage(pair price.Pair, f frame) *apiPage {
 	routes := api.Manual()
 	for i := range routes {
 		routes[i].Example = strings.ReplaceAll(routes[i].Example, "{pair}", string(pair))
 	}
 	f.Title = "HTTP API · gossip-price"
-	return &manualPage{frame: f, Routes: routes}
+	return &apiPage{frame: f, Routes: routes}
 }

@@ -14,26 +14,27 @@ import (
 )
 
 const (
-	// pairsTimeout bounds both the wait for the price store and its answer. Each page with the list waits.
+	// pairsTimeout limits both the wait for the cache and the query itself. It is short because every page
+	// with a pair list blocks on it.
 	pairsTimeout = time.Second
-	// lineSamples are the prices of a sparkline, besides the first and the newest.
-	lineSamples = 23
-	// maxLines bounds the pairs that have a sparkline: the first ones.
-	maxLines = 100
+	// sparklineSamples is the number of points in a sparkline, excluding the first and last.
+	sparklineSamples = 23
+	// Only the first maxSparklines pairs get a sparkline.
+	maxSparklines = 100
 
-	// The viewBox of a sparkline, also in node.html.
-	lineWidth  = 100
-	lineHeight = 24
+	// Size of a sparkline. Keep in sync with the viewBox in node.html.
+	sparklineWidth  = 100
+	sparklineHeight = 24
 )
 
-// storedPairs is what the price store has of the last 24 hours, in the order of GP_PAIRS.
+// storedPairs holds the last 24 hours of data for each pair, in GP_PAIRS order.
 type storedPairs struct {
 	since   time.Time
 	tickers []store.Ticker
-	samples [][]store.Point // of the first maxLines pairs
+	samples [][]store.Point // for the first maxSparklines pairs
 }
 
-// readPairs also returns how long its result may be cached.
+// readPairs loads the data for the pair list and returns it with its cache TTL.
 func readPairs(ctx context.Context, n api.SeriesNode, _ view) (*storedPairs, time.Duration, error) {
 	policy := n.Policy()
 	pairs := n.Pairs()
@@ -44,12 +45,12 @@ func readPairs(ctx context.Context, n api.SeriesNode, _ view) (*storedPairs, tim
 		return nil, 0, err
 	}
 	times := sampleTimes(cmp.Or(firstOpen(tickers), now), now)
-	samples, err := n.Series().Samples(ctx, pairs[:min(len(pairs), maxLines)], times)
+	samples, err := n.Series().Samples(ctx, pairs[:min(len(pairs), maxSparklines)], times)
 	stored := &storedPairs{since: since, tickers: tickers, samples: samples}
-	return stored, untilRoundLeaves(&policy, since), err
+	return stored, untilWindowShifts(&policy, since), err
 }
 
-// firstOpen returns the round of the first price of any pair, or the zero time.
+// firstOpen returns the round time of the earliest opening price, or the zero time if there is none.
 func firstOpen(tickers []store.Ticker) (first time.Time) {
 	for i := range tickers {
 		open := tickers[i].Open
@@ -60,45 +61,45 @@ func firstOpen(tickers []store.Ticker) (first time.Time) {
 	return first
 }
 
-// sampleTimes spreads the samples between the first price and now, so a young network has them all too.
+// sampleTimes spaces the samples evenly between first and now, so that a network less than a day old still
+// gets full sparklines.
 func sampleTimes(first, now time.Time) []time.Time {
-	step := now.Sub(first) / (lineSamples + 1)
-	times := make([]time.Time, lineSamples)
+	step := now.Sub(first) / (sparklineSamples + 1)
+	times := make([]time.Time, sparklineSamples)
 	for i := range times {
 		times[i] = first.Add(time.Duration(i+1) * step)
 	}
 	return times
 }
 
-// pairList is the list of all pairs.
+// pairList is the data for the list of all pairs.
 type pairList struct {
-	Rows  []pairRow
-	Since time.Time // of the first price of any pair; zero: there are prices of all 24 hours
-	Away  bool      // the price store can't be read
+	Rows          []pairRow
+	Since         time.Time // time of the earliest price; zero if the data covers the full 24 hours
+	DBUnavailable bool      // the database query failed
 }
 
-// pairRow is a pair in the list.
 type pairRow struct {
 	Pair   price.Pair
 	Price  string
 	Stale  bool
 	MadeUp bool
-	Change change    // empty: not known
-	Since  time.Time // of the pair's first price; zero: that of the list
+	Change change    // zero if unknown
+	Since  time.Time // time of the pair's first price, if it is later than pairList.Since
 	Line   string    // SVG path data; may be empty
 }
 
-// newPairList returns nil for a single pair, which needs no list. stored is nil if the store is away.
-// The chosen pair has the format of the page.
+// newPairList builds the pair list, or returns nil if the node has only one pair. stored is nil if the
+// database is unavailable. The selected pair uses format, so that it matches the rest of the page.
 func newPairList(
-	n api.SeriesNode, stored *storedPairs, chosen price.Pair, format priceFormat, now time.Time,
+	n api.SeriesNode, stored *storedPairs, selected price.Pair, format priceFormat, now time.Time,
 ) *pairList {
 	policy := n.Policy()
 	pairs := n.Pairs()
 	if len(pairs) < 2 {
 		return nil
 	}
-	list := &pairList{Rows: make([]pairRow, len(pairs)), Away: stored == nil}
+	list := &pairList{Rows: make([]pairRow, len(pairs)), DBUnavailable: stored == nil}
 	if stored != nil {
 		list.Since = lateStart(firstOpen(stored.tickers), stored.since, &policy)
 	}
@@ -107,7 +108,7 @@ func newPairList(
 		newest, stale := api.Newest(n, &policy, &ticker, now)
 		points := pointsFrom(ticker.Open, samples, newest)
 		pairFormat := format
-		if pair != chosen {
+		if pair != selected {
 			pairFormat = formatOfPoints(append(points, newest))
 		}
 		list.Rows[i] = pairRow{
@@ -125,7 +126,7 @@ func newPairList(
 	return list
 }
 
-// tickerAt returns what the store has of the pair with an index.
+// tickerAt returns the ticker and sparkline samples for pair i. s may be nil.
 func (s *storedPairs) tickerAt(i int, pair price.Pair) (store.Ticker, []store.Point) {
 	switch {
 	case s == nil:
@@ -136,7 +137,8 @@ func (s *storedPairs) tickerAt(i int, pair price.Pair) (store.Ticker, []store.Po
 	return s.tickers[i], s.samples[i]
 }
 
-// pointsFrom returns the points of a sparkline, each round once. There are none without samples.
+// pointsFrom returns a sparkline's points, at most one per round. It returns nil if there is no opening price
+// or there are no samples.
 func pointsFrom(open store.Point, samples []store.Point, newest store.Point) []store.Point {
 	if open.Price.IsZero() || len(samples) == 0 {
 		return nil
@@ -157,16 +159,16 @@ func sparkline(points []store.Point) string {
 	byPrice := func(a, b store.Point) int { return a.Price.Compare(b.Price) }
 	low := toFloat(slices.MinFunc(points, byPrice).Price)
 	high := toFloat(slices.MaxFunc(points, byPrice).Price)
-	height := max(high-low, high/quietMarket)
+	height := max(high-low, high/minRangeDivisor)
 	middle := (low + high) / 2
 	length := points[len(points)-1].Time.Sub(points[0].Time)
 	var svg strings.Builder
-	pen := "M"
+	command := "M"
 	for _, p := range points {
-		x := lineWidth * p.Time.Sub(points[0].Time).Seconds() / length.Seconds()
-		y := lineHeight * (0.5 - (toFloat(p.Price)-middle)/height)
-		fmt.Fprintf(&svg, "%s%.0f %.0f", pen, x, y)
-		pen = "L"
+		x := sparklineWidth * p.Time.Sub(points[0].Time).Seconds() / length.Seconds()
+		y := sparklineHeight * (0.5 - (toFloat(p.Price)-middle)/height)
+		fmt.Fprintf(&svg, "%s%.0f %.0f", command, x, y)
+		command = "L"
 	}
 	return svg.String()
 }

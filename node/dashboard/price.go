@@ -12,38 +12,38 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// priceView is the price of a pair at present.
+// priceView is the data for the current price at the top of the page.
 type priceView struct {
-	history.Latest // without a price if there is none yet
+	history.Latest // Price is zero if there is none yet
 	MadeUp         bool
 	Format         priceFormat
-	Today          bool   // it was seen on the day of the page, so the time of day is enough
-	Place          int    // of the price between lowest and highest, 0 to 1000
-	Next           string // when the next price comes: "in 6 min"
-	Rule           string // "every 10 min, 3 of 4 must sign"
+	Today          bool   // observed today (UTC), so the date can be omitted
+	Position       int    // position of the price between Lowest and Highest, 0 to 1000
+	Next           string // when the next update is due, such as "in 6 min"
+	Rule           string // such as "every 10 min, quorum 3 of 4"
 }
 
 func newPriceView(
 	latest history.Latest, madeUp bool, format priceFormat, policy *consensus.Policy, now time.Time,
 ) priceView {
 	return priceView{
-		Latest: latest,
-		MadeUp: madeUp,
-		Format: format,
-		Today:  latest.Proof.ObservedTime.Truncate(day).Equal(now.Truncate(day)),
-		Place:  placeInBand(&latest),
-		Next:   describeNext(policy, now),
-		Rule:   describeRule(policy, now),
+		Latest:   latest,
+		MadeUp:   madeUp,
+		Format:   format,
+		Today:    latest.Proof.ObservedTime.Truncate(day).Equal(now.Truncate(day)),
+		Position: positionInBand(&latest),
+		Next:     describeNext(policy, now),
+		Rule:     describeRule(policy, now),
 	}
 }
 
-// IsLong reports whether the price needs more room than a phone has beside other things.
+// IsLong reports whether the formatted price is too wide to share a line on a phone screen.
 func (p *priceView) IsLong() bool {
 	const usual = len("1,234,567.00")
 	return len(p.Format.Price(p.Price)) > usual
 }
 
-func placeInBand(latest *history.Latest) int {
+func positionInBand(latest *history.Latest) int {
 	lowest := toFloat(latest.Lowest)
 	width := toFloat(latest.Highest) - lowest
 	if width <= 0 {
@@ -57,13 +57,13 @@ func describeNext(policy *consensus.Policy, now time.Time) string {
 		return "on a " + global.Percent(policy.DeviationThreshold, -1) + " move"
 	}
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
-	return "in " + span(nextRound.Sub(now.Truncate(time.Second)))
+	return "in " + formatDuration(nextRound.Sub(now.Truncate(time.Second)))
 }
 
 func describeRule(policy *consensus.Policy, now time.Time) string {
-	when := every(policy.Interval)
+	when := formatInterval(policy.Interval)
 	if policy.DeviationThreshold > 0 {
-		when = "at least " + every(policy.Heartbeat)
+		when = "at least " + formatInterval(policy.Heartbeat)
 	}
 	term := policy.At(now)
 	if term.Open {

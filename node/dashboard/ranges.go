@@ -18,21 +18,21 @@ import (
 )
 
 const (
-	chartWait    = 5 * time.Second // bounds the wait while other charts are read
-	chartTimeout = 2 * time.Second // bounds the reading of one chart
-	chartPoints  = 150             // bounds the candles of a chart; a day of 10 min has a point for each round
+	chartWait    = 5 * time.Second // maximum wait for other chart queries
+	chartTimeout = 2 * time.Second // time limit for loading one chart
+	chartPoints  = 150             // maximum candles; fits a day of 10-minute rounds, one each
 
 	day = 24 * time.Hour
 )
 
-// period is a choice of the reader: how far back the chart goes.
+// period is a time range that the user can select for the chart.
 type period struct {
 	Name   string
-	Key    string // in the page's URL
+	Key    string // value of the chart query parameter
 	length time.Duration
 }
 
-// periods has the choices, the shortest first. The first one shows the rounds that are in memory.
+// periods lists the selectable ranges in display order. The first shows the rounds in memory.
 var periods = []period{
 	{Name: "Latest"},
 	{"Hour", "hour", time.Hour},
@@ -41,12 +41,12 @@ var periods = []period{
 	{"Month", "month", 30 * day},
 }
 
-// periodIndex returns the place of a key in periods, or -1.
+// periodIndex returns the index of key in periods, or -1.
 func periodIndex(key string) int {
 	return slices.IndexFunc(periods, func(p period) bool { return p.Key == key })
 }
 
-// readRange returns the stored prices of a view, and how long they may be cached.
+// readRange loads the candles for v from the database and returns them with their cache TTL.
 func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time.Duration, error) {
 	policy := n.Policy()
 	series := n.Series()
@@ -65,12 +65,12 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 	if err != nil {
 		return nil, 0, err
 	}
-	if !page.Next.IsZero() { // the series keeps what it has read, so the next try gets further
+	if !page.Next.IsZero() { // partial result; Series caches it, so the next load gets further
 		return rangeOf(&page, since, q.Every), minStoredAge, nil
 	}
-	cacheFor := untilRoundLeaves(&policy, since)
+	cacheFor := untilWindowShifts(&policy, since)
 
-	// A young network has prices for a part of the period. That part is shown in more detail.
+	// If the prices cover only part of the period, as on a new network, use shorter candles.
 	first := now
 	if len(page.Candles) > 0 {
 		first = page.Candles[len(page.Candles)-1].OpenRound
@@ -85,7 +85,7 @@ func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time
 	return rangeOf(&page, since, q.Every), cacheFor, nil
 }
 
-// readDetail reads a range again in shorter candles. ok is false if that fails or is cut short.
+// readDetail reloads a range with shorter candles. ok is false if the query fails or its result is partial.
 func readDetail(ctx context.Context, s *store.Series, q store.CandleQuery) (_ store.CandlePage, ok bool) {
 	page, err := s.Candles(ctx, q)
 	if err != nil {
@@ -101,8 +101,8 @@ var candleLengths = []time.Duration{
 	time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour, day,
 }
 
-// candleLength returns the shortest length of candles with which a time fits into a chart. If a candle for
-// each round fits, it returns the longest length with at most one round a candle.
+// candleLength returns the shortest candle length that fits the shown duration into chartPoints candles. If
+// one candle per round fits, it returns the longest length that does not exceed the round interval.
 func candleLength(shown, interval time.Duration) time.Duration {
 	for i, length := range candleLengths[:len(candleLengths)-1] {
 		nextHasTwoRounds := candleLengths[i+1] > interval
@@ -114,22 +114,23 @@ func candleLength(shown, interval time.Duration) time.Duration {
 }
 
 const (
-	// chartRounds is how many rounds the chart of the latest prices has.
+	// chartRounds is the number of rounds in the "Latest" chart.
 	chartRounds = 60
-	// maxUnstoredRounds bounds the rounds that memory adds to a range of the price store.
+	// maxUnstoredRounds limits how many in-memory rounds are merged into a range loaded from the database.
 	maxUnstoredRounds = 600
 )
 
-// priceRange is all prices of a pair from a time on.
+// priceRange holds a pair's prices from a start time to the present, as candles.
 type priceRange struct {
-	since      time.Time      // zero: the rounds in memory
-	every      time.Duration  // the length of the candles
-	candles    []store.Candle // the oldest first. One with a Count of 0 repeats a price that did not move
-	heldRound  time.Time      // of the price that the first candle repeats; zero: it repeats none
-	unfinished bool           // older prices are still being read
+	since     time.Time      // zero for the in-memory rounds
+	every     time.Duration  // candle length
+	candles   []store.Candle // oldest first; a Count of 0 marks a price carried forward
+	heldRound time.Time      // round of the price carried into the first candle, if any
+	partial   bool           // older prices are still loading
 }
 
-// shownRange returns the prices of a view. It has none if the view needs the price store, and that is away.
+// shownRange returns the prices to chart for v. The range is empty if v needs the database and the database
+// is unavailable.
 func shownRange(v view, stored *priceRange, rounds []history.Round) *priceRange {
 	switch {
 	case v.period == "":
@@ -142,11 +143,11 @@ func shownRange(v view, stored *priceRange, rounds []history.Round) *priceRange 
 
 func rangeOf(page *store.CandlePage, since time.Time, every time.Duration) *priceRange {
 	slices.Reverse(page.Candles)
-	return &priceRange{since: since, every: every, candles: page.Candles, unfinished: !page.Next.IsZero()}
+	return &priceRange{since: since, every: every, candles: page.Candles, partial: !page.Next.IsZero()}
 }
 
-// latestRange has a candle for each of rounds, which is newest first. A quiet round repeats the price that
-// held in it.
+// latestRange converts rounds, given newest first, to one candle each. A quiet round carries the previous
+// price forward, and a round without a price is skipped.
 func latestRange(rounds []history.Round, pair price.Pair) *priceRange {
 	var candles []store.Candle
 	var heldRound time.Time
@@ -159,27 +160,27 @@ func latestRange(rounds []history.Round, pair price.Pair) *priceRange {
 			if len(candles) == 0 {
 				heldRound = p.HeldRound.Start()
 			}
-			candles = append(candles, repeatedAt(r.RoundTime.Time, p.Held))
+			candles = append(candles, flatCandle(r.RoundTime.Time, p.Held))
 		}
 	}
 	return &priceRange{every: time.Second, candles: candles, heldRound: heldRound}
 }
 
-// repeatedAt returns a candle for a time at which a price still held.
-func repeatedAt(t time.Time, p price.Price) store.Candle {
+// flatCandle returns a candle that carries price p forward to time t.
+func flatCandle(t time.Time, p price.Price) store.Candle {
 	return store.Candle{Open: p, High: p, Low: p, Close: p, OpenRound: t, CloseRound: t, SeenLow: p, SeenHigh: p}
 }
 
-// candleOf returns the candle of one round.
+// candleOf returns a candle for a single round.
 func candleOf(round time.Time, p *history.Price) store.Candle {
-	c := repeatedAt(round, *p.Price)
+	c := flatCandle(round, *p.Price)
 	c.Count = 1
 	c.SeenLow = *p.Lowest
 	c.SeenHigh = *p.Highest
 	return c
 }
 
-// roundsToAdd returns how many of the last rounds withRounds needs.
+// roundsToAdd returns how many recent rounds to pass to withRounds.
 func (r *priceRange) roundsToAdd(interval time.Duration, now time.Time) int {
 	storedUntil := r.since
 	if len(r.candles) > 0 {
@@ -188,7 +189,7 @@ func (r *priceRange) roundsToAdd(interval time.Duration, now time.Time) int {
 	return min(chartRounds+max(0, int(now.Sub(storedUntil)/interval)), maxUnstoredRounds)
 }
 
-// withRounds returns a copy of the range that has the prices of rounds too, which may not be stored yet.
+// withRounds returns a copy of the range merged with in-memory rounds, which may not be stored yet.
 func (r *priceRange) withRounds(rounds []history.Round, pair price.Pair) *priceRange {
 	merged := *r
 	merged.candles = slices.Clone(r.candles)
@@ -201,68 +202,69 @@ func (r *priceRange) withRounds(rounds []history.Round, pair price.Pair) *priceR
 	return &merged
 }
 
-// add joins a round to the candle of its period. Joining a round twice changes nothing.
+// add merges a round into the candle that covers it. It is idempotent.
 func (r *priceRange) add(round store.Candle) {
 	comparePeriod := func(c store.Candle, t time.Time) int {
 		return c.OpenRound.Truncate(r.every).Compare(t.Truncate(r.every))
 	}
 	i, found := slices.BinarySearchFunc(r.candles, round.OpenRound, comparePeriod)
 	if found {
-		r.candles[i] = join(r.candles[i], round)
+		r.candles[i] = mergeCandles(r.candles[i], round)
 	} else {
 		r.candles = slices.Insert(r.candles, i, round)
 	}
 }
 
-// join returns the prices and rounds of a candle that covers two others. They may overlap.
-func join(a, b store.Candle) store.Candle {
-	joined := a
+// mergeCandles combines the prices and round times of two candles, which may overlap. It does not combine
+// Count or TWAP.
+func mergeCandles(a, b store.Candle) store.Candle {
+	merged := a
 	if b.CloseRound.After(a.CloseRound) {
-		joined = b
+		merged = b
 	}
 	opener := a
 	if b.OpenRound.Before(a.OpenRound) {
 		opener = b
 	}
-	joined.Open = opener.Open
-	joined.OpenRound = opener.OpenRound
-	joined.Low = price.Min(a.Low, b.Low)
-	joined.High = price.Max(a.High, b.High)
-	return joined
+	merged.Open = opener.Open
+	merged.OpenRound = opener.OpenRound
+	merged.Low = price.Min(a.Low, b.Low)
+	merged.High = price.Max(a.High, b.High)
+	return merged
 }
 
-// figures sum up the signed prices of a range.
-type figures struct {
-	Low, High  string
-	Change     change
-	Since      time.Time // of the first price; zero: the range has prices from its start on
-	Unfinished bool      // older prices are still being read
-	CSV        csvLinks
+// rangeStats summarizes the signed prices in a range.
+type rangeStats struct {
+	Low, High string
+	Change    change
+	Since     time.Time // time of the first price; zero if the prices cover the whole range
+	Partial   bool      // older prices are still loading
+	CSV       csvLinks
 }
 
-// newFigures returns nil for a range without a price.
-func newFigures(r *priceRange, pair price.Pair, policy *consensus.Policy, format priceFormat) *figures {
+// newRangeStats returns nil if the range has no prices.
+func newRangeStats(r *priceRange, pair price.Pair, policy *consensus.Policy, format priceFormat) *rangeStats {
 	if len(r.candles) == 0 {
 		return nil
 	}
 	whole := r.candles[0]
 	for _, c := range r.candles {
-		whole = join(whole, c)
+		whole = mergeCandles(whole, c)
 	}
-	return &figures{
-		Low:        format.Price(whole.Low),
-		High:       format.Price(whole.High),
-		Change:     newChange(whole.Open, whole.Close),
-		Since:      lateStart(whole.OpenRound, r.since, policy),
-		Unfinished: r.unfinished,
-		CSV:        newCSVLinks(r, pair),
+	return &rangeStats{
+		Low:     format.Price(whole.Low),
+		High:    format.Price(whole.High),
+		Change:  newChange(whole.Open, whole.Close),
+		Since:   lateStart(whole.OpenRound, r.since, policy),
+		Partial: r.partial,
+		CSV:     newCSVLinks(r, pair),
 	}
 }
 
-// csvLinks lead to the data of a range.
+// csvLinks holds the download URLs for a range.
 type csvLinks struct {
-	Candles string // of the chart; empty: the chart shows single rounds from memory
-	Prices  string // of all rounds
+	Candles string // the chart's candles; empty for the in-memory chart
+	Prices  string // every price in the range
 }
 
 func newCSVLinks(r *priceRange, pair price.Pair) csvLinks {
@@ -276,7 +278,7 @@ func newCSVLinks(r *priceRange, pair price.Pair) csvLinks {
 	return links
 }
 
-// lateStart returns the round of a range's first price, or the zero time if that is the range's first round.
+// lateStart returns first if it is more than one round after since, and the zero time otherwise.
 func lateStart(first, since time.Time, policy *consensus.Policy) time.Time {
 	if first.After(since.Add(policy.Interval)) {
 		return first

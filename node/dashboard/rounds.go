@@ -14,38 +14,38 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// shownRounds is how many of the last rounds are listed.
+// shownRounds is the length of the "Recent rounds" list.
 const shownRounds = 10
 
-// round is a round of the pair that is shown.
+// round is one entry in the "Recent rounds" list, limited to the selected pair.
 type round struct {
 	history.Price
 	Format   priceFormat
 	Start    time.Time
 	Attempts []attempt
-	Sources  *history.PairSources // what this node's own sources answered; nil: not known
+	Sources  *history.PairSources // responses from this node's sources; nil if unknown
 }
 
-// attempt is who saw and signed what in an attempt.
+// attempt is the table of observations and signatures for one attempt.
 type attempt struct {
 	Number    uint64
 	Start     time.Time
 	Observers []observer
 }
 
-// observer is what one node did in an attempt.
+// observer is one node's row in an attempt's table.
 type observer struct {
-	Node     node
-	Price    string // empty: its prices did not come here, or lack the pair
-	Exact    string // all digits of Price, if it is rounded
-	Off      string // how far the price is from the answer
-	Far      bool   // too far
-	Proposed bool
-	Signed   bool
-	After    *int64 // milliseconds from the attempt's start; nil: not known
+	Node      node
+	Price     string // empty if no observation of the pair was received from the node
+	Exact     string // full precision, if Price is rounded
+	Deviation string // from the round's median, in percent
+	Far       bool   // the deviation exceeds GP_MAXDEVIATION
+	Proposed  bool
+	Signed    bool
+	After     *int64 // signature arrival, in milliseconds since the attempt started; nil if unknown
 }
 
-// roundTables reduces rounds to one pair.
+// roundTables builds the "Recent rounds" list for one pair.
 type roundTables struct {
 	pair    price.Pair
 	format  priceFormat
@@ -61,19 +61,19 @@ func (t roundTables) list(rounds []history.Round) []round {
 }
 
 func (t roundTables) round(r *history.Round) round {
-	answer := priceOf(r, t.pair)
+	result := priceOf(r, t.pair)
 	attempts := make([]attempt, len(r.Attempts))
 	for i := range r.Attempts {
-		attempts[i] = t.attempt(&r.Attempts[i], answer.Price)
+		attempts[i] = t.attempt(&r.Attempts[i], result.Price)
 	}
 	var sources *history.PairSources
 	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
 		sources = &r.Sources[i]
 	}
-	return round{Price: answer, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Sources: sources}
+	return round{Price: result, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Sources: sources}
 }
 
-// priceOf returns what a round has of a pair.
+// priceOf returns a round's result for a pair, or an open result if the round does not list the pair.
 func priceOf(r *history.Round, pair price.Pair) history.Price {
 	if i := slices.IndexFunc(r.Prices, func(p history.Price) bool { return p.Pair == pair }); i >= 0 {
 		return r.Prices[i]
@@ -81,7 +81,7 @@ func priceOf(r *history.Round, pair price.Pair) history.Price {
 	return history.Price{State: history.Open}
 }
 
-func (t roundTables) attempt(a *history.Attempt, answer *price.Price) attempt {
+func (t roundTables) attempt(a *history.Attempt, median *price.Price) attempt {
 	var rows []observer
 	index := map[signing.Address]int{}
 	ensureRow := func(address signing.Address) *observer {
@@ -100,11 +100,11 @@ func (t roundTables) attempt(a *history.Attempt, answer *price.Price) attempt {
 				row.Price = t.format.Price(p.Price)
 				row.Exact = t.format.Exact(p.Price)
 				row.Far = p.Far
-				row.Off = distance(p.Price, answer)
+				row.Deviation = formatDeviation(p.Price, median)
 			}
 		}
 	}
-	// The table shows the proposal with the most signatures. That is the certificate, if there is one.
+	// Show the proposal with the most signatures. If the attempt has a certificate, that is the one.
 	if len(a.Proposals) > 0 {
 		p := slices.MaxFunc(a.Proposals, func(a, b history.Proposal) int {
 			return cmp.Compare(len(a.Signatures), len(b.Signatures))
@@ -117,7 +117,7 @@ func (t roundTables) attempt(a *history.Attempt, answer *price.Price) attempt {
 			row.After = s.After
 		}
 	}
-	if len(t.network.Members) <= consensus.MaxSigners { // in a larger network, not all members observe
+	if len(t.network.Members) <= consensus.MaxSigners { // in larger networks, only some members observe
 		for i := range t.network.Members {
 			if m := &t.network.Members[i]; !m.Alive {
 				ensureRow(m.Address)
@@ -128,7 +128,7 @@ func (t roundTables) attempt(a *history.Attempt, answer *price.Price) attempt {
 	return attempt{Number: a.Number, Start: a.Start.Time, Observers: rows}
 }
 
-// rank orders the table of an attempt: the proposer, the signers as their signatures came, the others.
+// rank is the sort key for an attempt's table: the proposer, then signers in order of arrival, then the rest.
 func (o *observer) rank() int64 {
 	switch {
 	case o.Proposed:
@@ -141,15 +141,16 @@ func (o *observer) rank() int64 {
 	return math.MaxInt64
 }
 
-// distance says how far a price is from the answer, if there is one.
-func distance(seen price.Price, answer *price.Price) string {
+// formatDeviation formats the signed percentage by which observed differs from median. It returns "" if
+// median is nil.
+func formatDeviation(observed price.Price, median *price.Price) string {
 	switch {
-	case answer == nil:
+	case median == nil:
 		return ""
-	case seen == *answer:
+	case observed == *median:
 		return "0 %"
-	case seen.Compare(*answer) < 0:
-		return "−" + global.Percent(answer.Parts(seen, *answer), 4)
+	case observed.Compare(*median) < 0:
+		return "−" + global.Percent(median.Parts(observed, *median), 4)
 	}
-	return "+" + global.Percent(answer.Parts(*answer, seen), 4)
+	return "+" + global.Percent(median.Parts(*median, observed), 4)
 }
