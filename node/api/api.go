@@ -1,14 +1,14 @@
-// Package api is the HTTP interface of a node, and the client with which the commands ask it.
+// Package api implements a node's HTTP API, and the client that the CLI uses to call it.
 //
-// A request takes this way:
+// A request passes through these files:
 //
-//  1. routes.go has the table of all routes, and below it the steps that they share.
+//  1. routes.go defines the route table and the handling that all routes share.
 //  2. query.go parses the parameters.
-//  3. prices.go, candles.go, pairs.go, rounds.go or status.go asks the Node. Costly work first waits in a
-//     queue.
-//  4. response.go sends the result or the error, and csv.go a file.
+//  3. prices.go, candles.go, pairs.go, rounds.go or status.go queries the Node. Expensive work waits in a
+//     queue first.
+//  4. response.go writes the JSON result or error, or csv.go streams a file.
 //
-// server.go listens and stops, stream.go sends events, and openapi.go describes the routes.
+// server.go handles listening and shutdown, stream.go serves events, and openapi.go documents the routes.
 package api
 
 import (
@@ -26,45 +26,46 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// ErrNotFound is wrapped by the errors of a Node that does not have what was asked for. The answer is 404.
+// ErrNotFound is wrapped by Node errors when the requested item does not exist. The server maps it to a 404.
 var ErrNotFound = errors.New("not found")
 
-// Checker is what every node can be asked, a bootstrap node too. Its methods do no I/O.
+// Checker is the health interface that every kind of node implements, including bootstrap nodes and relays.
+// Its methods do no I/O.
 type Checker interface {
-	// Checks returns all checks of the node on itself, in the same order at each call.
+	// Checks returns the results of all health checks, always in the same order.
 	Checks() []health.Check
 	// Ready returns the failing checks. The node is ready if there are none.
 	Ready() []health.Check
-	// Page returns the handler of /, /api and /assets/.
+	// Page returns the handler for /, /api and /assets/.
 	Page() http.Handler
 }
 
-// Node is what a gossip node can be asked. Methods without a context do no I/O. All methods are called
-// concurrently.
+// Node is the interface through which the API queries a gossip node. Methods that take no context do no I/O.
+// All methods must be safe for concurrent use.
 type Node interface {
 	Checker
-	// Policy returns the settings that decide about prices.
+	// Policy returns the node's consensus settings.
 	Policy() consensus.Policy
 	// Recorded reports whether the node's source replays recorded prices.
 	Recorded() bool
-	// Latest returns the current price of a pair. An empty pair stands for the first one. Errors wrap
+	// Latest returns the current price of a pair. An empty pair selects the first one. Errors wrap
 	// ErrNotFound.
 	Latest(pair price.Pair) (history.Latest, error)
-	// PriceAt returns the stored price of the newest round that began at or before a time. If there is none,
-	// the error wraps ErrNotFound.
+	// PriceAt returns the stored price from the latest round that started at or before the given time. If
+	// there is none, the error wraps ErrNotFound.
 	PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error)
-	// StoredPrices returns a page of the price store. The node fills in the query's Network.
+	// StoredPrices returns one page of prices from the database. The node sets q.Network.
 	StoredPrices(ctx context.Context, q store.Query) (store.Page, error)
-	// Price returns one price from the price store or, if it is not stored yet, from the journal. If neither
-	// has it, the error wraps ErrNotFound.
+	// Price looks up a price by ID in the database, or in the journal if it is still pending. If neither
+	// contains it, the error wraps ErrNotFound.
 	Price(ctx context.Context, id signing.Digest) (row consensus.Row, stored bool, err error)
-	// Rounds returns rounds from memory, the newest first. It reads the journal or the price store only if
-	// memory has no match and the query names a round or a whole id. With a ctx that has ended it must not
-	// wait, and should still return what is in memory.
+	// Rounds returns rounds from memory, newest first. It falls back to the journal or the database only if
+	// nothing in memory matches and q specifies a round or a full ID. If ctx is already done, Rounds must not
+	// block, and should still return in-memory matches.
 	Rounds(ctx context.Context, q history.Query) ([]history.Round, error)
-	// Network returns what the node knows of the members.
+	// Network returns this node's view of the network's members.
 	Network() members.Network
-	// Feed returns the events that /v1/stream sends.
+	// Feed returns the event source for /v1/stream.
 	Feed() *Feed
 }
 
@@ -82,44 +83,45 @@ func (starting) Page() http.Handler {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Retry-After", retryAfter)
 		w.Header().Set("Refresh", retryAfter) // browsers ignore Retry-After
-		http.Error(w, "The node is starting.", http.StatusServiceUnavailable)
+		http.Error(w, "The node is starting. This page will reload automatically.", http.StatusServiceUnavailable)
 	})
 }
 
-// SeriesNode is a Node with time series, as each node of this version is. These methods are not in Node,
-// because programs may implement that as it was released. They do no I/O, and are called concurrently.
+// SeriesNode is a Node that also provides time series, as node.Node does. It is a separate interface because
+// adding methods to Node would break external implementations. The methods do no I/O and must be safe for
+// concurrent use.
 type SeriesNode interface {
 	Node
-	// Pairs returns the pairs in the order of GP_PAIRS. The caller must not change the list.
+	// Pairs returns the pairs in GP_PAIRS order. The caller must not modify the slice.
 	Pairs() []price.Pair
-	// MadeUp reports whether the node's source invents the prices of a pair.
+	// MadeUp reports whether the pair's prices are synthetic demo data.
 	MadeUp(pair price.Pair) bool
-	// Series returns the stored prices of the node's network.
+	// Series returns the time series of the network's stored prices.
 	Series() *store.Series
 }
 
-// AsSeriesNode returns n if it is a SeriesNode. Any other Node gets its candles from StoredPrices, and has no
-// change of pairs.
+// AsSeriesNode returns n if it implements SeriesNode. Otherwise it returns an adapter that computes candles
+// from StoredPrices and does not support 24-hour changes.
 func AsSeriesNode(n Node) SeriesNode {
 	if full, ok := n.(SeriesNode); ok {
 		return full
 	}
-	return plainNode{n}
+	return seriesAdapter{n}
 }
 
-type plainNode struct{ Node }
+type seriesAdapter struct{ Node }
 
-func (n plainNode) Pairs() []price.Pair { return n.Policy().Pairs }
+func (n seriesAdapter) Pairs() []price.Pair { return n.Policy().Pairs }
 
-func (plainNode) MadeUp(price.Pair) bool { return false }
+func (seriesAdapter) MadeUp(price.Pair) bool { return false }
 
-func (n plainNode) Series() *store.Series {
+func (n seriesAdapter) Series() *store.Series {
 	policy := n.Policy()
 	now := func() time.Time { return n.Network().Time.Time }
 	return store.NewSeries(n, policy.Network, store.PaceOf(&policy), now)
 }
 
 // List implements store.Lister.
-func (n plainNode) List(ctx context.Context, q store.Query) (store.Page, error) {
+func (n seriesAdapter) List(ctx context.Context, q store.Query) (store.Page, error) {
 	return n.StoredPrices(ctx, q)
 }

@@ -13,13 +13,13 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Candles is the answer of /v1/candles, the newest first.
+// Candles is the response from /v1/candles, sorted newest first.
 type Candles struct {
-	Time    consensus.Time `json:"time"` // of this answer
-	Source  string         `json:"source,omitempty" jsonschema:"replay: the prices are not live"`
-	MadeUp  bool           `json:"made_up,omitempty" jsonschema:"the source invents these prices"`
+	Time    consensus.Time `json:"time"` // when the response was generated
+	Source  string         `json:"source,omitempty" jsonschema:"set to replay in demo mode (recorded prices)"`
+	MadeUp  bool           `json:"made_up,omitempty" jsonschema:"true if the prices are synthetic demo data"`
 	Candles []store.Candle `json:"candles"`
-	Next    *string        `json:"next" jsonschema:"the cursor of the next page; null on the last page"`
+	Next    *string        `json:"next" jsonschema:"cursor for the next page; null on the last page"`
 }
 
 func listCandles(ctx context.Context, node Node, r *request) (Candles, error) {
@@ -28,7 +28,7 @@ func listCandles(ctx context.Context, node Node, r *request) (Candles, error) {
 	if err != nil {
 		return Candles{}, err
 	}
-	if err := r.waitFor(ctx, r.queues.store); err != nil {
+	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return Candles{}, err
 	}
 	if err := checkPair(ctx, n, q.Pair); err != nil {
@@ -51,36 +51,37 @@ func listCandles(ctx context.Context, node Node, r *request) (Candles, error) {
 	}, nil
 }
 
-// candleQuery returns what a request asks for. It may leave out the pair if the node has only one.
+// candleQuery converts a request to a store query. The pair is optional if the node has only one.
 func candleQuery(n SeriesNode, r *request) (store.CandleQuery, error) {
 	q := store.CandleQuery{Pair: r.pair, Every: r.every, Since: r.since, Until: r.until, Limit: r.limit}
 	if q.Pair == "" {
 		pairs := n.Pairs()
 		if len(pairs) > 1 {
 			return q, problemf(http.StatusBadRequest,
-				"pair is missing: want one such as %s; /v1/pairs lists all %d", pairs[0], len(pairs))
+				"pair is required because this node has %d pairs, such as %s; see /v1/pairs", len(pairs), pairs[0])
 		}
 		q.Pair = pairs[0]
 	}
 	if r.cursor != "" {
 		until, err := input.Time(string(r.cursor))
 		if err != nil {
-			return q, problemf(http.StatusBadRequest, "cursor is %.80q: want %s", r.cursor, aboutCursor)
+			return q, problemf(http.StatusBadRequest,
+				"invalid cursor %.80q: use the next field of the previous response", r.cursor)
 		}
 		q.Until = until
 	}
 	return q, nil
 }
 
-// checkPair returns an error that wraps ErrNotFound for a pair that is neither in GP_PAIRS nor in the price
-// store. So a typing error does not pass for a range without prices. An empty pair stands for all.
+// checkPair returns an error wrapping ErrNotFound if pair is neither in GP_PAIRS nor in the database, so that
+// a typo is not mistaken for an empty range. An empty pair means all pairs and always passes.
 func checkPair(ctx context.Context, n SeriesNode, pair price.Pair) error {
 	if pair == "" || slices.Contains(n.Pairs(), pair) {
 		return nil
 	}
 	some, err := n.StoredPrices(ctx, store.Query{Pair: pair, Limit: 1})
 	if err == nil && len(some.Rows) == 0 {
-		return fmt.Errorf("%w: this network has no pair %s; /v1/pairs lists its pairs", ErrNotFound, pair)
+		return fmt.Errorf("%w: unknown pair %s; see /v1/pairs for the available pairs", ErrNotFound, pair)
 	}
 	return err
 }

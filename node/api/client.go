@@ -22,20 +22,21 @@ import (
 )
 
 const (
-	// clientTimeout bounds the wait for an answer.
+	// clientTimeout is the time limit for a request, other than a stream.
 	clientTimeout = 10 * time.Second
-	// maxAnswer bounds an answer, in bytes. Those of a node are shorter.
-	maxAnswer = 64 << 20
+	// maxResponse is the maximum response size in bytes. A node's responses are always smaller.
+	maxResponse = 64 << 20
 )
 
-// Client asks a node over HTTP. It is safe for concurrent use.
+// Client is an HTTP client for a node's API. It is safe for concurrent use.
 type Client struct {
 	base string
 	http http.Client
 }
 
-// NewClient returns a client of the node at a URL, such as http://10.0.0.7:9000, or at a listen address, such
-// as 0.0.0.0:9000. It ignores the proxies of the environment, which are meant for the internet.
+// NewClient returns a client for the node at base, which is either a URL such as http://10.0.0.7:9000 or a
+// listen address such as 0.0.0.0:9000. The client ignores proxy environment variables, which are meant for
+// internet traffic.
 func NewClient(base string) *Client {
 	if !strings.Contains(base, "://") {
 		base = "http://" + dialAddress(base)
@@ -46,7 +47,7 @@ func NewClient(base string) *Client {
 	}
 }
 
-// dialAddress returns where to reach a listen address: all interfaces include localhost.
+// dialAddress converts a listen address to one that can be dialed, replacing a wildcard host with localhost.
 func dialAddress(listen string) string {
 	host, port, err := net.SplitHostPort(listen)
 	if err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
@@ -63,7 +64,7 @@ func (c *Client) URL() string {
 	return c.base
 }
 
-// List implements store.Lister. It lists the node's own network, and ignores the query's Step and Created.
+// List implements store.Lister. It always lists the node's own network, and ignores q.Step and q.Created.
 func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
 	limit := min(cmp.Or(q.Limit, maxLimit), maxLimit)
 	query := url.Values{
@@ -72,16 +73,16 @@ func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
 		"limit":  {strconv.Itoa(limit)},
 	}
 	setRange(query, q.Since, q.Until)
-	var answer struct {
+	var result struct {
 		Prices []consensus.Row
 		Junk   int
 		Next   store.Cursor
 	}
-	err := c.Get(ctx, "/v1/prices", query, &answer)
-	return store.Page{Rows: answer.Prices, Junk: answer.Junk, Next: answer.Next}, err
+	err := c.Get(ctx, "/v1/prices", query, &result)
+	return store.Page{Rows: result.Prices, Junk: result.Junk, Next: result.Next}, err
 }
 
-// Candles is store.Series.Candles of the node's own network.
+// Candles is the remote equivalent of store.Series.Candles, for the node's own network.
 func (c *Client) Candles(ctx context.Context, q store.CandleQuery) (store.CandlePage, error) {
 	query := url.Values{
 		"pair":  {string(q.Pair)},
@@ -89,12 +90,12 @@ func (c *Client) Candles(ctx context.Context, q store.CandleQuery) (store.Candle
 		"limit": {strconv.Itoa(min(cmp.Or(q.Limit, maxLimit), maxLimit))},
 	}
 	setRange(query, q.Since, q.Until)
-	var answer struct {
+	var result struct {
 		Candles []store.Candle
 		Next    time.Time
 	}
-	err := c.Get(ctx, "/v1/candles", query, &answer)
-	return store.CandlePage(answer), err
+	err := c.Get(ctx, "/v1/candles", query, &result)
+	return store.CandlePage(result), err
 }
 
 func setRange(query url.Values, since, until time.Time) {
@@ -106,10 +107,10 @@ func setRange(query url.Values, since, until time.Time) {
 	}
 }
 
-// Get requests a path such as /v1/checks and decodes the JSON into answer, also for a 503 of /readyz.
-// Errors are sentences that say what to do. They wrap ErrNotFound if the node does not have what was asked
-// for. If ctx ends, its error is returned.
-func (c *Client) Get(ctx context.Context, path string, query url.Values, answer any) error {
+// Get requests a path such as /v1/checks and decodes the JSON response into result, including a 503 response
+// from /readyz. Errors are suitable for showing to users, and match ErrNotFound on a 404. If ctx is canceled
+// before the response arrives, Get returns ctx.Err().
+func (c *Client) Get(ctx context.Context, path string, query url.Values, result any) error {
 	target := path
 	if len(query) > 0 {
 		target += "?" + query.Encode()
@@ -119,12 +120,12 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, answer 
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	decoder := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer))
+	decoder := json.NewDecoder(io.LimitReader(resp.Body, maxResponse))
 	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	switch media {
 	case mediaJSON:
-		if err := decoder.Decode(answer); err != nil {
-			return fmt.Errorf("read the answer of %s: %w", c.URL()+path, err)
+		if err := decoder.Decode(result); err != nil {
+			return fmt.Errorf("read response from %s: %w", c.URL()+path, err)
 		}
 		return nil
 	case mediaProblem:
@@ -133,14 +134,14 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, answer 
 			return problem
 		}
 	}
-	return fmt.Errorf("what answers at %s is no gossip-price node (%s): set --url", c.URL(), resp.Status)
+	return fmt.Errorf("%s is not a gossip-price node (HTTP %s); check --url", c.URL(), resp.Status)
 }
 
-// sendRequest sends a GET for a path with its query. The caller closes the body.
+// sendRequest sends a GET request for target, a path with an optional query. The caller must close the body.
 func (c *Client) sendRequest(ctx context.Context, via *http.Client, target string) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.base+target, http.NoBody)
 	if err != nil {
-		return nil, fmt.Errorf("%q is no URL of a node: want one such as http://127.0.0.1:9000", c.base)
+		return nil, fmt.Errorf("invalid node URL %q: expected a URL such as http://127.0.0.1:9000", c.base)
 	}
 	resp, err := via.Do(req)
 	if err != nil {
@@ -149,54 +150,54 @@ func (c *Client) sendRequest(ctx context.Context, via *http.Client, target strin
 	return resp, nil
 }
 
-// explainFailure says in plain words why there is no answer.
+// explainFailure converts a transport error to a message that suggests a fix.
 func (c *Client) explainFailure(ctx context.Context, err error) error {
 	var network net.Error
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case c.lacksPort():
-		return fmt.Errorf("no node answers at %s, which has no port: nodes use 9000 by default: %w",
+	case c.missingPort():
+		return fmt.Errorf("cannot reach a node at %s: %w; the URL has no port (nodes use 9000 by default)",
 			c.URL(), errors.Unwrap(err))
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("no node answers at %s: start one, or set --url", c.URL())
+		return fmt.Errorf("cannot reach a node at %s: connection refused; start the node or set --url", c.URL())
 	case errors.As(err, &network) && network.Timeout():
-		return fmt.Errorf("the node at %s has not answered for %s: look at its log", c.URL(), clientTimeout)
+		return fmt.Errorf("the node at %s did not respond within %s; check its log", c.URL(), clientTimeout)
 	}
 	if wrapper := new(url.Error); errors.As(err, &wrapper) {
-		err = wrapper.Err // the URL is in the sentence
+		err = wrapper.Err // the message already includes the URL
 	}
-	return fmt.Errorf("no node answers at %s: %w; start one, or set --url", c.URL(), err)
+	return fmt.Errorf("cannot reach a node at %s: %w; start the node or set --url", c.URL(), err)
 }
 
-// lacksPort reports whether the client asks port 80, which is right only behind a proxy.
-func (c *Client) lacksPort() bool {
+// missingPort reports whether the URL implicitly uses port 80, which is correct only behind a proxy.
+func (c *Client) missingPort() bool {
 	u, err := url.Parse(c.base)
 	return err == nil && u.Scheme == "http" && u.Port() == ""
 }
 
 const (
-	// maxMessage bounds a line of a stream, in bytes: a price with its proof has less than 8 KiB.
+	// maxMessage is the maximum length of a stream line, in bytes. A price with its proof is under 8 KiB.
 	maxMessage = 1 << 20
-	// maxSilence bounds the time without a line: a node sends one each 15 s.
+	// maxSilence is the idle timeout for a stream. A node sends a line at least every 15 s.
 	maxSilence = 3 * keepAlive
 )
 
-// Follow reads /v1/stream until ctx ends, the stream ends or a callback fails, and returns the reason. It
-// calls opened when the stream has begun, and then onPrice for each price that was signed by a quorum or
-// stored. Both run on the caller's goroutine.
+// Follow reads /v1/stream until ctx is canceled, the stream ends or a callback fails, and returns the cause.
+// It calls opened once the stream is established, then onPrice whenever a price is signed by a quorum or
+// stored. Both callbacks run on the caller's goroutine.
 func (c *Client) Follow(ctx context.Context, opened func() error, onPrice func(consensus.Row) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(maxSilence, func() {
-		cancel(fmt.Errorf("the node at %s has sent nothing for %s", c.URL(), maxSilence))
+		cancel(fmt.Errorf("no data from the node at %s for %s", c.URL(), maxSilence))
 	})
 	defer silence.Stop()
 	err := c.readStream(ctx, silence, opened, onPrice)
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// readStream opens the stream and passes its prices on. Each line restarts the silence timer.
+// readStream opens the stream and calls onPrice for each price. Every line received resets the silence timer.
 func (c *Client) readStream(
 	ctx context.Context, silence *time.Timer, opened func() error, onPrice func(consensus.Row) error,
 ) error {
@@ -207,8 +208,7 @@ func (c *Client) readStream(
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.Header.Get("Content-Type") != mediaStream {
-		return fmt.Errorf("what answers at %s has no prices (%s): it is starting, full, or no gossip node",
-			c.URL(), resp.Status)
+		return c.streamError(resp)
 	}
 	if err := opened(); err != nil {
 		return err
@@ -222,12 +222,23 @@ func (c *Client) readStream(
 			continue
 		}
 		var row consensus.Row
-		if err := json.Unmarshal([]byte(data), &row); err != nil { // such as the event "missed"
-			return fmt.Errorf("the node at %s sent something else than a price: %.80s", c.URL(), data)
+		if err := json.Unmarshal([]byte(data), &row); err != nil { // for example, a "missed" event
+			return fmt.Errorf("unexpected event from the node at %s: %.80s", c.URL(), data)
 		}
 		if err := onPrice(row); err != nil {
-			return fmt.Errorf("the node at %s: %w", c.URL(), err)
+			return fmt.Errorf("price from the node at %s: %w", c.URL(), err)
 		}
 	}
-	return errors.Join(fmt.Errorf("the node at %s has ended the stream", c.URL()), lines.Err())
+	return errors.Join(fmt.Errorf("the node at %s closed the stream", c.URL()), lines.Err())
+}
+
+// streamError describes a /v1/stream response that is not a stream, using the node's explanation if it sent
+// one.
+func (c *Client) streamError(resp *http.Response) error {
+	var problem problemError
+	err := json.NewDecoder(io.LimitReader(resp.Body, maxMessage)).Decode(&problem)
+	if err != nil || problem.Detail == "" {
+		return fmt.Errorf("open price stream at %s: unexpected response (HTTP %s)", c.URL(), resp.Status)
+	}
+	return fmt.Errorf("open price stream at %s: %.200s (HTTP %s)", c.URL(), problem.Detail, resp.Status)
 }

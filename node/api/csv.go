@@ -17,17 +17,17 @@ import (
 
 const mediaCSV = "text/csv"
 
-// maxExports bounds the CSV answers under way. Each holds one page in memory.
+// maxExports limits concurrent CSV exports. Each holds one page in memory.
 const maxExports = 16
 
-// errCutOff is a fault after an answer has begun. The connection is broken off, so that no reader takes a
-// part of a file for the whole.
-var errCutOff = errors.New("the answer is cut off")
+// errAborted signals a failure after the response has started. The connection is closed abruptly, so that the
+// client can't mistake a truncated file for a complete one.
+var errAborted = errors.New("response aborted")
 
-// export is a CSV file of any length, which is read and sent page by page.
+// export is a CSV file of unbounded length, streamed one page at a time.
 type export struct {
-	pair   price.Pair // empty: all
-	kind   string     // of the records, for the file's name
+	pair   price.Pair // empty for all pairs
+	kind   string     // "prices" or "candles", for the file name
 	header []string
 	pages  iter.Seq2[[][]string, error]
 }
@@ -63,10 +63,10 @@ func queued[Q, P any](
 	n SeriesNode, r *request, pair price.Pair, list func(context.Context, Q) (P, error),
 ) func(context.Context, Q) (P, error) {
 	return func(ctx context.Context, q Q) (page P, err error) {
-		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
-		defer r.leaveQueue()
-		if err := r.waitFor(ctx, r.queues.store); err != nil {
+		defer r.release()
+		if err := r.acquire(ctx, r.queues.store); err != nil {
 			return page, err
 		}
 		if err := checkPair(ctx, n, pair); err != nil {
@@ -76,7 +76,7 @@ func queued[Q, P any](
 	}
 }
 
-// fileName says if the prices are not live, because the file has no column for that.
+// fileName returns the download's file name. It flags demo data, because the CSV has no column for that.
 func (e *export) fileName(n SeriesNode) string {
 	name := fmt.Sprintf("%s-%s", cmp.Or(e.pair, "all"), e.kind)
 	switch {
@@ -96,7 +96,7 @@ func recordsOf[T any](list []T, record func(*T) []string) [][]string {
 	return records
 }
 
-// csvEndpoint returns an endpoint that sends the export of a function.
+// csvEndpoint returns an endpoint that streams the export returned by open.
 func (s *Server) csvEndpoint(open func(context.Context, SeriesNode, *request) (export, error)) endpoint {
 	serve := func(w http.ResponseWriter, r *http.Request, q query) error {
 		node, err := nodeAs[Node](s.node())
@@ -117,27 +117,28 @@ func (s *Server) csvEndpoint(open func(context.Context, SeriesNode, *request) (e
 	return endpoint{media: mediaCSV, serve: serve}
 }
 
-// send reads the first page before it writes anything, so most faults still get their status.
+// send streams the file. It loads the first page before writing anything, so most failures can still be
+// reported with an HTTP status.
 func (e *export) send(w http.ResponseWriter, r *http.Request, n SeriesNode) error {
-	begun := false
+	started := false
 	for records, err := range e.pages {
 		switch {
-		case err != nil && !begun:
+		case err != nil && !started:
 			return err
 		case err != nil:
 			if r.Context().Err() == nil {
-				faultlog.Record(r.Context(), r.Pattern+": "+errCutOff.Error(), err)
+				faultlog.Record(r.Context(), r.Pattern+": "+errAborted.Error(), err)
 			}
-			return errCutOff
-		case !begun:
-			begun = true
+			return errAborted
+		case !started:
+			started = true
 			w.Header().Set("Content-Type", mediaCSV+"; charset=utf-8")
 			w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s"`, e.fileName(n)))
 			records = append([][]string{e.header}, records...)
 		}
 		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
 		if err := csv.NewWriter(w).WriteAll(records); err != nil {
-			return errCutOff // the reader is gone or too slow
+			return errAborted // the client disconnected or timed out
 		}
 		if r.Method == http.MethodHead {
 			break

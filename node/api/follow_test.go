@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -51,9 +52,16 @@ func TestFollow(t *testing.T) {
 	if err := api.NewClient(server.Addr()).Follow(ctx, func() error { cancel(); return nil }, nil); !errors.Is(err, context.Canceled) {
 		t.Errorf("stopped: %v", err)
 	}
+	starting, _ := serve(t, nil)
+	notReady := httptest.NewServer(starting.Handler())
+	defer notReady.Close()
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
 	for url, want := range map[string]string{
-		server.Addr() + "/v1": "has no prices",
-		closedAddress(t):      "no node answers",
+		server.Addr() + "/v1": `unknown path "/v1/v1/stream"`,
+		notReady.URL:          "the node is starting (HTTP 503 Service Unavailable)",
+		other.URL:             "unexpected response (HTTP 404 Not Found)",
+		closedAddress(t):      "cannot reach a node",
 	} {
 		if err := api.NewClient(url).Follow(t.Context(), nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %s", url, err, want)
@@ -81,7 +89,7 @@ func TestFollowSilence(t *testing.T) {
 				})
 				began := time.Now()
 				err := client.Follow(t.Context(), func() error { return nil }, nil)
-				if err == nil || !strings.Contains(err.Error(), "has sent nothing") || time.Since(began) > time.Minute {
+				if err == nil || !strings.Contains(err.Error(), "no data from the node") || time.Since(began) > time.Minute {
 					t.Errorf("%v after %s", err, time.Since(began))
 				}
 			})

@@ -22,7 +22,7 @@ import (
 // object is a JSON object.
 type object map[string]any
 
-// openAPIEndpoint serves /v1/openapi.json. The document is made at the first request.
+// openAPIEndpoint serves /v1/openapi.json. The document is generated on the first request.
 func (s *Server) openAPIEndpoint() endpoint {
 	document := sync.OnceValue(func() []byte {
 		body, _ := json.Marshal(describeAPI(s.routes(), s.options.Version)) // can't fail for maps and schemas
@@ -35,7 +35,7 @@ func (s *Server) openAPIEndpoint() endpoint {
 	return endpoint{media: mediaJSON, serve: serve}
 }
 
-// describeAPI returns the OpenAPI 3.1 document of the routes.
+// describeAPI returns the OpenAPI 3.1 document for the routes.
 func describeAPI(routes []route, version string) object {
 	pathToID := strings.NewReplacer("/", "_", ".", "_", "{", "", "}", "")
 	paths := object{}
@@ -50,7 +50,7 @@ func describeAPI(routes []route, version string) object {
 	info := object{
 		"title":       "gossip-price node",
 		"version":     version,
-		"description": "What a node of a price oracle network knows. Read only; docs/api.md has the conventions.",
+		"description": "Read-only HTTP API of a gossip-price oracle node. See docs/reference/api.md.",
 	}
 	return object{"openapi": "3.1.0", "info": info, "paths": paths}
 }
@@ -67,25 +67,26 @@ func describeParameters(r route) []object {
 			"name":        name,
 			"in":          in,
 			"required":    in == "path",
-			"description": p.about,
-			"schema":      stringSchema(p.pattern, p.about),
+			"description": p.description,
+			"schema":      stringSchema(p.pattern, p.description),
 		})
 	}
 	return described
 }
 
 func describeResponses(e endpoint) object {
-	answer := describeResponse("The answer.", e.media, e.answer)
-	const wrong = "What is wrong (RFC 9457). After a 503, try again in Retry-After seconds."
-	problem := describeResponse(wrong, mediaProblem, reflect.TypeFor[problemError]())
-	responses := object{"200": answer, "default": problem}
-	if e.answer == reflect.TypeFor[Readiness]() { // see statusOf
-		responses["503"] = answer
+	response := describeResponse("The requested data.", e.media, e.response)
+	const description = "An error, as RFC 9457 problem details. After a 503, wait Retry-After seconds and retry."
+	problem := describeResponse(description, mediaProblem, reflect.TypeFor[problemError]())
+	responses := object{"200": response, "default": problem}
+	if e.response == reflect.TypeFor[Readiness]() { // see statusOf
+		responses["503"] = response
 	}
 	return responses
 }
 
-// describeResponse describes a response whose body is the JSON of a type. A nil type gives no schema.
+// describeResponse returns an OpenAPI response object with the JSON schema of body. If body is nil, the
+// schema is omitted.
 func describeResponse(description, media string, body reflect.Type) object {
 	content := object{}
 	if body != nil {
@@ -95,27 +96,27 @@ func describeResponse(description, media string, body reflect.Type) object {
 }
 
 func schemaOf(body reflect.Type) *jsonschema.Schema {
-	// ForType fails only for types that can't be JSON.
+	// ForType fails only for types that have no JSON representation.
 	schema, _ := jsonschema.ForType(body, &jsonschema.ForOptions{TypeSchemas: customSchemas()})
 	return schema
 }
 
-// customSchemas returns the schemas that reflection can't find: of types that encode themselves, and of
-// enumerations.
+// customSchemas returns the schemas that reflection can't derive: enumerations and types with custom JSON
+// encodings.
 func customSchemas() map[reflect.Type]*jsonschema.Schema {
-	pair := stringSchema(`^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$`, "a pair such as ETH-USD")
-	address := stringSchema(`^0x[0-9a-fA-F]{40}$`, "an address with its EIP-55 checksum")
+	pair := stringSchema(`^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$`, "pair name, such as ETH-USD")
+	address := stringSchema(`^0x[0-9a-fA-F]{40}$`, "Ethereum address with EIP-55 checksum")
 	priceState := enumSchema(history.Stored, history.Certified, history.Open, history.Quiet, history.Missing)
 	return map[reflect.Type]*jsonschema.Schema{
-		reflect.TypeFor[price.Price]():       stringSchema(`^[0-9]{1,20}(\.[0-9]{1,18})?$`, "a decimal"),
+		reflect.TypeFor[price.Price]():       stringSchema(`^[0-9]{1,20}(\.[0-9]{1,18})?$`, "decimal number"),
 		reflect.TypeFor[price.Pair]():        pair,
 		reflect.TypeFor[signing.Address]():   address,
-		reflect.TypeFor[signing.Digest]():    stringSchema(`^0x[0-9a-f]{64}$`, "an EIP-712 digest"),
-		reflect.TypeFor[signing.Signature](): stringSchema(`^0x[0-9a-f]{130}$`, "r, s and v"),
+		reflect.TypeFor[signing.Digest]():    stringSchema(`^0x[0-9a-f]{64}$`, "32-byte hash in hex"),
+		reflect.TypeFor[signing.Signature](): stringSchema(`^0x[0-9a-f]{130}$`, "65-byte ECDSA signature (r, s, v) in hex"),
 		reflect.TypeFor[consensus.Time](): {
 			Types:       []string{"null", "string"},
 			Format:      "date-time",
-			Description: "RFC 3339, UTC, milliseconds",
+			Description: "RFC 3339 timestamp in UTC, with milliseconds",
 			Pattern:     `^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2}\.\d{3}Z$`,
 		},
 		reflect.TypeFor[health.State]():  enumSchema(health.OK, health.Warning, health.Failing),
@@ -124,8 +125,8 @@ func customSchemas() map[reflect.Type]*jsonschema.Schema {
 	}
 }
 
-func stringSchema(pattern, about string) *jsonschema.Schema {
-	return &jsonschema.Schema{Type: "string", Pattern: pattern, Description: about}
+func stringSchema(pattern, description string) *jsonschema.Schema {
+	return &jsonschema.Schema{Type: "string", Pattern: pattern, Description: description}
 }
 
 func enumSchema[T ~string](values ...T) *jsonschema.Schema {
@@ -136,29 +137,29 @@ func enumSchema[T ~string](values ...T) *jsonschema.Schema {
 	return s
 }
 
-// RouteDoc describes a route for people. The page /api shows it.
+// RouteDoc documents a route for the /api page.
 type RouteDoc struct {
-	Path       string // with {names} for parameters
+	Path       string // with {name} for path parameters
 	Summary    string
-	Example    string // a request without the leading slash, in which {pair} stands for a pair; may be empty
-	Media      string // content type of the answer
+	Example    string // relative URL with a {pair} placeholder; may be empty
+	Media      string // response content type
 	Parameters []FieldDoc
-	Fields     []FieldDoc // of a JSON answer, such as candles[].open
+	Fields     []FieldDoc // JSON response fields, such as candles[].open
 }
 
-// FieldDoc describes a parameter, or a field of an answer.
+// FieldDoc documents a parameter or a response field.
 type FieldDoc struct {
 	Name  string
 	About string
 }
 
-// Manual describes all routes, from the same tables as /v1/openapi.json.
+// Manual returns the documentation for all routes. It uses the same tables as /v1/openapi.json.
 func Manual() []RouteDoc {
 	var docs []RouteDoc
 	for _, r := range new(Server).routes() {
 		var params []FieldDoc
 		for _, name := range r.params {
-			params = append(params, FieldDoc{Name: name, About: parameters[name].about})
+			params = append(params, FieldDoc{Name: name, About: parameters[name].description})
 		}
 		docs = append(docs, RouteDoc{
 			Path:       r.path,
@@ -166,7 +167,7 @@ func Manual() []RouteDoc {
 			Example:    r.exampleRequest(),
 			Media:      r.endpoint.media,
 			Parameters: params,
-			Fields:     describeAnswer(r.endpoint.answer),
+			Fields:     responseFields(r.endpoint.response),
 		})
 	}
 	return docs
@@ -179,14 +180,14 @@ func (r *route) exampleRequest() string {
 	return strings.TrimPrefix(r.path, "/") + r.example
 }
 
-func describeAnswer(answer reflect.Type) []FieldDoc {
-	if answer == nil {
+func responseFields(response reflect.Type) []FieldDoc {
+	if response == nil {
 		return nil
 	}
-	return describeFields("", schemaOf(answer))
+	return describeFields("", schemaOf(response))
 }
 
-// describeFields lists the values in a schema that have no fields themselves.
+// describeFields flattens a schema into a list of its leaf fields.
 func describeFields(name string, s *jsonschema.Schema) []FieldDoc {
 	if s.Items != nil {
 		return describeFields(name+"[]", s.Items)
@@ -202,15 +203,15 @@ func describeFields(name string, s *jsonschema.Schema) []FieldDoc {
 	return fields
 }
 
-// describeValue returns the type of a value, and what else the schema says of it.
+// describeValue returns a field's type, followed by its description or its allowed values.
 func describeValue(s *jsonschema.Schema) string {
 	var words []string
 	for _, value := range s.Enum {
 		words = append(words, fmt.Sprint(value))
 	}
-	about := cmp.Or(s.Type, strings.Join(s.Types, " or "))
+	description := cmp.Or(s.Type, strings.Join(s.Types, " or "))
 	if more := cmp.Or(s.Description, strings.Join(words, ", ")); more != "" {
-		about += ": " + more
+		description += ": " + more
 	}
-	return about
+	return description
 }

@@ -10,30 +10,31 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// ChangeRange is how far back the change of a pair goes.
+// ChangeRange is the window over which a pair's price change is computed.
 const ChangeRange = 24 * time.Hour
 
-// Pairs is the answer of /v1/pairs, in the order of GP_PAIRS.
+// Pairs is the response from /v1/pairs, in GP_PAIRS order.
 type Pairs struct {
-	Time   consensus.Time `json:"time"` // of this answer
-	Source string         `json:"source,omitempty" jsonschema:"replay: the prices are not live"`
+	Time   consensus.Time `json:"time"` // when the response was generated
+	Source string         `json:"source,omitempty" jsonschema:"set to replay in demo mode (recorded prices)"`
 	Pairs  []Pair         `json:"pairs"`
 }
 
-// Pair is a pair with its newest price and its change in 24 hours. What is not known is null.
+// Pair is a pair's latest price and 24-hour change. Unknown values are null.
 type Pair struct {
 	Pair      price.Pair     `json:"pair"`
 	Price     *price.Price   `json:"price"`
 	RoundTime consensus.Time `json:"round_time"`
-	Open      *price.Price   `json:"open_24h" jsonschema:"the first stored price of the last 24 hours"`
-	OpenTime  consensus.Time `json:"open_time" jsonschema:"the round of open_24h"`
-	Change    *string        `json:"change_24h_percent" jsonschema:"from open_24h to price, such as -1.2500"`
-	// Stale is set as in Latest. It is absent if no node was asked, and if there is no price.
+	Open      *price.Price   `json:"open_24h" jsonschema:"opening price of the last 24 hours"`
+	OpenTime  consensus.Time `json:"open_time" jsonschema:"round time of open_24h"`
+	Change    *string        `json:"change_24h_percent" jsonschema:"percent change since open_24h, e.g. -1.2500"`
+	// Stale has the same meaning as in Latest. It is omitted if there is no price, or if the data was read
+	// directly from the database rather than from a node.
 	Stale  *bool `json:"stale,omitempty"`
-	MadeUp bool  `json:"made_up,omitempty" jsonschema:"the source invents these prices"`
+	MadeUp bool  `json:"made_up,omitempty" jsonschema:"true if the prices are synthetic demo data"`
 }
 
-// PairOf presents a ticker.
+// PairOf converts a ticker to a Pair. It does not set Stale or MadeUp.
 func PairOf(ticker *store.Ticker) Pair {
 	const decimals = 4
 	pair := Pair{
@@ -53,10 +54,10 @@ func PairOf(ticker *store.Ticker) Pair {
 	return pair
 }
 
-// listPairs takes the newest price from memory, where it is before it is stored.
+// listPairs serves /v1/pairs. It prefers the latest price in memory, which may not be stored yet.
 func listPairs(ctx context.Context, node Node, r *request) (Pairs, error) {
 	n := AsSeriesNode(node)
-	if err := r.waitFor(ctx, r.queues.store); err != nil {
+	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return Pairs{}, err
 	}
 	policy := n.Policy()
@@ -78,8 +79,9 @@ func listPairs(ctx context.Context, node Node, r *request) (Pairs, error) {
 	return Pairs{Time: now, Source: sourceLabel(n.Recorded()), Pairs: pairs}, nil
 }
 
-// Newest returns the node's latest price of a ticker's pair. Only if that is missing or stale, it returns a
-// later one of the store, whose rows are not checked. It also reports whether the price is stale.
+// Newest returns the latest price of the ticker's pair, and whether it is stale. It prefers the node's own
+// price, because database rows are not verified. The ticker's price is used only if the node has none, or if
+// the node's price is both stale and older.
 func Newest(n Node, policy *consensus.Policy, ticker *store.Ticker, now time.Time) (store.Point, bool) {
 	latest, err := n.Latest(ticker.Pair)
 	if err == nil && (!latest.Stale || !latest.RoundTime.Before(ticker.Newest.Time)) {

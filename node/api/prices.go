@@ -13,20 +13,20 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// Latest is the answer of /v1/prices/latest.
+// Latest is the response from /v1/prices/latest.
 type Latest struct {
 	history.Latest
-	Source   string    `json:"source,omitempty"` // "replay": this node's source replays recorded prices
+	Source   string    `json:"source,omitempty"` // "replay" in demo mode (recorded prices)
 	Verified *Verified `json:"verified,omitempty"`
 }
 
-// latestPrice answers from memory, unless the request names a time.
+// latestPrice serves from memory, unless the request specifies a time.
 func latestPrice(ctx context.Context, n Node, r *request) (Latest, error) {
 	if !r.at.IsZero() {
 		return priceAtTime(ctx, n, r)
 	}
-	if r.verify { // only the signatures cost enough to need a queue
-		if err := r.waitFor(ctx, r.queues.memory); err != nil {
+	if r.verify { // only signature verification is expensive enough to queue for
+		if err := r.acquire(ctx, r.queues.memory); err != nil {
 			return Latest{}, err
 		}
 	}
@@ -34,16 +34,16 @@ func latestPrice(ctx context.Context, n Node, r *request) (Latest, error) {
 	if err != nil {
 		return Latest{}, err
 	}
-	answer := Latest{Latest: latest, Source: sourceLabel(n.Recorded())}
+	result := Latest{Latest: latest, Source: sourceLabel(n.Recorded())}
 	if r.verify {
-		answer.Verified = verifyRow(newVerifier(n), &latest.Proof)
+		result.Verified = verifyRow(newVerifier(n), &latest.Proof)
 	}
-	return answer, nil
+	return result, nil
 }
 
-// priceAtTime answers from the price store.
+// priceAtTime looks up a historical price in the database.
 func priceAtTime(ctx context.Context, n Node, r *request) (Latest, error) {
-	if err := r.waitFor(ctx, r.queues.store); err != nil {
+	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return Latest{}, err
 	}
 	policy := n.Policy()
@@ -53,24 +53,24 @@ func priceAtTime(ctx context.Context, n Node, r *request) (Latest, error) {
 	}
 	latest := history.LatestOf(&policy, row, r.at)
 	latest.Stored = true
-	answer := Latest{Latest: latest, Source: sourceLabel(n.Recorded())}
+	result := Latest{Latest: latest, Source: sourceLabel(n.Recorded())}
 	if r.verify {
-		answer.Verified = verifyRow(newVerifier(n), &row)
+		result.Verified = verifyRow(newVerifier(n), &row)
 	}
-	return answer, nil
+	return result, nil
 }
 
-// Prices is the answer of /v1/prices, the newest rounds first.
+// Prices is the response from /v1/prices, sorted newest first.
 type Prices struct {
-	Time   consensus.Time `json:"time"` // of this answer
+	Time   consensus.Time `json:"time"` // when the response was generated
 	Source string         `json:"source,omitempty"`
 	Prices []Price        `json:"prices"`
-	Junk   int            `json:"junk,omitempty"` // entries left out: they can't be read, and may be true
-	Next   *store.Cursor  `json:"next"`           // the cursor of the next page; null on the last page
+	Junk   int            `json:"junk,omitempty"` // number of unreadable rows omitted; they may still be valid
+	Next   *store.Cursor  `json:"next"`           // cursor for the next page; null on the last page
 }
 
 func listPrices(ctx context.Context, n Node, r *request) (Prices, error) {
-	if err := r.waitFor(ctx, r.queues.store); err != nil {
+	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return Prices{}, err
 	}
 	q := store.Query{Pair: r.pair, Since: r.since, Until: r.until, Below: r.cursor, Limit: r.limit}
@@ -104,11 +104,11 @@ func listPrices(ctx context.Context, n Node, r *request) (Prices, error) {
 	}, nil
 }
 
-// Price is a price with its proof, and the answer of /v1/prices/{id}. It has the columns of the row, as
-// 'gossip-price verify' takes them, and further fields. Decoding a Price from JSON fills in only the row.
+// Price is a price with its proof, as returned by /v1/prices/{id}. It contains the row's columns, in the
+// format that 'gossip-price verify' accepts, plus metadata. Decoding a Price from JSON populates only Row.
 type Price struct {
 	consensus.Row
-	// Stored says whether the row is in the price store. Lists of stored rows leave it out.
+	// Stored reports whether the row is in the database. It is omitted from lists of stored rows.
 	Stored *bool `json:"stored,omitempty"`
 	// StoredBy is the member that reported the row as stored. It is nil if this node saw the row itself.
 	StoredBy *signing.Address `json:"stored_by,omitempty"`
@@ -121,23 +121,23 @@ type Price struct {
 func priceByID(ctx context.Context, n Node, r *request) (Price, error) {
 	if len(r.id) != len(signing.Digest{}) {
 		return Price{}, problemf(http.StatusBadRequest,
-			"an id has 64 hex digits; /v1/rounds?id= finds the beginning of one")
+			"id must be 64 hex digits; to search by prefix, use /v1/rounds?id=PREFIX")
 	}
-	if err := r.waitFor(ctx, r.queues.store); err != nil {
+	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return Price{}, err
 	}
 	row, stored, err := n.Price(ctx, signing.Digest(r.id))
 	if err != nil {
 		return Price{}, err
 	}
-	answer := Price{Row: row, Stored: &stored, Source: sourceLabel(n.Recorded())}
+	result := Price{Row: row, Stored: &stored, Source: sourceLabel(n.Recorded())}
 	if r.verify {
-		answer.Verified = verifyRow(newVerifier(n), &row)
+		result.Verified = verifyRow(newVerifier(n), &row)
 	}
-	return answer, nil
+	return result, nil
 }
 
-// Verified is what this node found when it checked a proof by its own roster, for the round of the price.
+// Verified is the result of checking a proof against this node's roster as of the price's round.
 type Verified struct {
 	OK    bool   `json:"ok"`
 	Fault string `json:"fault,omitempty"`
@@ -155,7 +155,7 @@ func verifyRow(verifier *consensus.Verifier, row *consensus.Row) *Verified {
 	return &Verified{OK: true}
 }
 
-// sourceLabel returns the field "source" of an answer. It warns readers of prices that are not live.
+// sourceLabel returns the value of a response's "source" field, which warns clients that prices are not live.
 func sourceLabel(recorded bool) string {
 	if recorded {
 		return "replay"

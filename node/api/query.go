@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
@@ -22,148 +21,149 @@ import (
 
 const (
 	maxQuery     = 1 << 10 // bytes
-	maxLimit     = 500     // entries of one answer
+	maxLimit     = 500     // results per response
 	defaultLimit = 100
 	defaultEvery = time.Hour
 )
 
-// query is what a request asks for: the values of its route's parameters.
+// query holds a request's parsed parameters.
 type query struct {
-	now              time.Time  // times such as -2h count from here
-	pair             price.Pair // empty: all, or the first
-	id               []byte     // how an id begins; empty: all
-	since, until, at time.Time  // zero: not given
+	now              time.Time  // reference for relative times such as -2h
+	pair             price.Pair // empty means all pairs or the first, depending on the route
+	id               []byte     // ID or ID prefix; empty matches all
+	since, until, at time.Time  // zero if not specified
 	every            time.Duration
 	cursor           store.Cursor
 	limit            int
 	verify           bool
 }
 
-// parseQuery reads the named parameters of a request.
+// parseQuery parses the named parameters from a request.
 func parseQuery(r *http.Request, names []string) (query, error) {
-	texts, err := parameterTexts(r, names)
+	raw, err := rawParameters(r, names)
 	if err != nil {
 		return query{}, err
 	}
 	q := query{now: time.Now(), every: defaultEvery, limit: defaultLimit}
 	for _, name := range names {
-		text, given := texts[name]
+		text, given := raw[name]
 		if !given {
 			continue
 		}
 		if err := parameters[name].set(&q, text); err != nil {
-			return query{}, problemf(http.StatusBadRequest, "%s is %.80q: %s", name, text, err)
+			return query{}, problemf(http.StatusBadRequest, "invalid %s %.80q: %s", name, text, err)
 		}
 	}
-	err = q.setRange(texts)
+	err = q.setRange(raw)
 	return q, err
 }
 
-// parameterTexts returns the named parameters from a request's path and query. It refuses unknown and
-// repeated parameters, so that none is silently ignored. A blank value in the query counts as not given.
-func parameterTexts(r *http.Request, names []string) (map[string]string, error) {
+// rawParameters returns the unparsed values of the named path and query parameters. It rejects unknown and
+// repeated parameters instead of silently ignoring them. An empty or whitespace-only query value is treated
+// as absent.
+func rawParameters(r *http.Request, names []string) (map[string]string, error) {
 	if len(r.URL.RawQuery) > maxQuery {
-		return nil, problemf(http.StatusRequestURITooLong, "the query has more than %d bytes", maxQuery)
+		return nil, problemf(http.StatusRequestURITooLong, "query string is longer than %d bytes", maxQuery)
 	}
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, problemf(http.StatusBadRequest, "the query can't be read: %s", err)
+		return nil, problemf(http.StatusBadRequest, "invalid query string: %s", err)
 	}
-	texts := map[string]string{}
+	raw := map[string]string{}
 	for _, name := range names {
 		if inPath := r.PathValue(name); inPath != "" {
-			texts[name] = inPath
+			raw[name] = inPath
 			continue
 		}
 		if count := len(values[name]); count > 1 {
-			return nil, problemf(http.StatusBadRequest, "%s is given %d times, want once", name, count)
+			return nil, problemf(http.StatusBadRequest, "parameter %s appears %d times; use it once", name, count)
 		}
 		if text := values.Get(name); input.Trim(text) != "" {
-			texts[name] = text
+			raw[name] = text
 		}
 		delete(values, name)
 	}
 	if len(values) > 0 { // the known ones were deleted above
 		return nil, unknownParameter(slices.Sorted(maps.Keys(values))[0], names)
 	}
-	return texts, nil
+	return raw, nil
 }
 
 func unknownParameter(name string, known []string) error {
-	hint := fmt.Sprintf("known: %q", known)
+	hint := "this route accepts " + strings.Join(known, ", ")
 	switch {
 	case name == "format":
-		hint = "CSV is at /v1/prices.csv and /v1/candles.csv"
+		hint = "for CSV, use /v1/prices.csv or /v1/candles.csv"
 	case len(known) == 0:
-		hint = "this route takes none"
+		hint = "this route has no parameters"
 	}
-	return problemf(http.StatusBadRequest, "there is no parameter %.40q here; %s", name, hint)
+	return problemf(http.StatusBadRequest, "unknown parameter %.40q; %s", name, hint)
 }
 
-// setRange reads both ends together, because the meaning of the end depends on the begin. Each end has two
-// names.
-func (q *query) setRange(texts map[string]string) (err error) {
+// setRange parses the start and end of the range together, because the meaning of the end can depend on the
+// start. It rejects a request that uses both a parameter and its alias.
+func (q *query) setRange(raw map[string]string) (err error) {
 	for _, names := range [][2]string{{"since", "from"}, {"until", "to"}} {
-		if texts[names[0]] != "" && texts[names[1]] != "" {
-			return problemf(http.StatusBadRequest, "%s and %s mean the same: want one of them", names[0], names[1])
+		if raw[names[0]] != "" && raw[names[1]] != "" {
+			return problemf(http.StatusBadRequest, "%s is an alias for %s; use only one", names[0], names[1])
 		}
 	}
-	since := cmp.Or(texts["since"], texts["from"])
-	until := cmp.Or(texts["until"], texts["to"])
+	since := cmp.Or(raw["since"], raw["from"])
+	until := cmp.Or(raw["until"], raw["to"])
 	if since == "" || until == "" {
 		return nil
 	}
 	q.since, q.until, err = input.Range(normalizeTime(since, q.now), normalizeTime(until, q.now), q.now)
 	if err != nil {
-		return problemf(http.StatusBadRequest, "since is %.80q and until is %.80q: %s", since, until, err)
+		return problemf(http.StatusBadRequest, "invalid time range %.80q to %.80q: %s", since, until, err)
 	}
 	return nil
 }
 
-// parameter says what a value must be, and where it goes in the query.
+// parameter defines how a request parameter is documented and parsed.
 type parameter struct {
-	about   string // for people, in /v1/openapi.json
-	pattern string // for programs, in /v1/openapi.json; may be empty
-	set     func(q *query, text string) error
+	description string // shown in /v1/openapi.json and on /api
+	pattern     string // regular expression for /v1/openapi.json; optional
+	set         func(q *query, text string) error
 }
 
-// parameters has the parameters of all routes by name.
+// parameters defines the parameters of all routes, by name.
 var parameters = map[string]parameter{
 	"pair": {
-		about: "a pair such as ETH-USD or eth/usd",
-		set:   setter(input.Pair, func(q *query) *price.Pair { return &q.pair }),
+		description: "Pair name, such as ETH-USD or eth/usd.",
+		set:         setter(input.Pair, func(q *query) *price.Pair { return &q.pair }),
 	},
 	"id": {
-		about:   aboutID,
-		pattern: `^(0x)?([0-9a-fA-F]{2}){1,32}$`,
-		set:     setter(parseID, func(q *query) *[]byte { return &q.id }),
+		description: "Price ID: 0x followed by 64 hex digits. /v1/rounds also accepts a prefix of even length.",
+		pattern:     `^(0x)?([0-9a-fA-F]{2}){1,32}$`,
+		set:         setter(parseID, func(q *query) *[]byte { return &q.id }),
 	},
-	"round": atParameter(),
-	"at":    atParameter(),
-	"from":  startParameter("rounds that start then or later: " + aboutTime + "; 24h is 24 hours ago"),
-	"to":    endParameter("rounds that start before: " + aboutTime),
-	"since": startParameter("another name for from"),
-	"until": endParameter("another name for to"),
+	"round": atParameter("Start of the round, or any time within it. " + timeFormats),
+	"at":    atParameter("Return the latest stored price as of this time. " + timeFormats),
+	"from":  startParameter("Start of the range (inclusive). " + timeFormats + " 24h means 24 hours ago."),
+	"to":    endParameter("End of the range (exclusive). " + timeFormats),
+	"since": startParameter("Alias for from."),
+	"until": endParameter("Alias for to."),
 	"every": {
-		about: "the length of a candle: one that divides a day, such as 5m or 1d, or 7d; 1h if it is not given",
-		set:   setter(store.ParseEvery, func(q *query) *time.Duration { return &q.every }),
+		description: "Candle interval: 7d, or a duration that divides a day evenly, such as 5m or 1d. Default: 1h.",
+		set:         setter(store.ParseEvery, func(q *query) *time.Duration { return &q.every }),
 	},
 	"limit": {
-		about:   "1 to 500; 100 if it is not given",
-		pattern: `^[0-9]+$`,
-		set:     setter(parseLimit, func(q *query) *int { return &q.limit }),
+		description: "Maximum number of results, from 1 to 500. Default: 100.",
+		pattern:     `^[0-9]+$`,
+		set:         setter(parseLimit, func(q *query) *int { return &q.limit }),
 	},
 	"cursor": {
-		about: aboutCursor,
-		set:   setter(parseCursor, func(q *query) *store.Cursor { return &q.cursor }),
+		description: "Pagination cursor: the next field of the previous response.",
+		set:         setter(parseCursor, func(q *query) *store.Cursor { return &q.cursor }),
 	},
 	"verify": {
-		about: "1 or true to have the node check the proofs; 0 or false",
-		set:   setter(input.Bool, func(q *query) *bool { return &q.verify }),
+		description: "If true or 1, the node verifies each proof and adds the result as verified. Default: false.",
+		set:         setter(input.Bool, func(q *query) *bool { return &q.verify }),
 	},
 }
 
-// setter returns a function that parses a text into a field of a query.
+// setter returns a function that parses a value and stores it in a field of query.
 func setter[T any](parse func(string) (T, error), field func(*query) *T) func(*query, string) error {
 	return func(q *query, text string) error {
 		value, err := parse(text)
@@ -172,70 +172,67 @@ func setter[T any](parse func(string) (T, error), field func(*query) *T) func(*q
 	}
 }
 
-const aboutCursor = "the value of next in the previous page"
+const timeFormats = "Formats: 2026-01-02T03:04:05Z, 2026-01-02 03:04 (UTC), Unix seconds, now or -2h."
 
-const aboutTime = "a time such as 2026-01-02T03:04:05Z, 2026-01-02 03:04 (UTC), unix seconds, now or -2h"
-
-func atParameter() parameter {
-	return parameter{about: aboutTime, set: func(q *query, text string) (err error) {
+func atParameter(description string) parameter {
+	return parameter{description: description, set: func(q *query, text string) (err error) {
 		q.at, err = parseTime(input.TimeBefore, text, q.now)
 		return err
 	}}
 }
 
-func startParameter(about string) parameter {
-	return parameter{about: about, set: func(q *query, text string) (err error) {
+func startParameter(description string) parameter {
+	return parameter{description: description, set: func(q *query, text string) (err error) {
 		q.since, err = parseTime(input.Start, text, q.now)
 		return err
 	}}
 }
 
-func endParameter(about string) parameter {
-	return parameter{about: about, set: func(q *query, text string) (err error) {
+func endParameter(description string) parameter {
+	return parameter{description: description, set: func(q *query, text string) (err error) {
 		q.until, err = parseTime(input.TimeBefore, text, q.now)
 		return err
 	}}
 }
 
-const aboutID = "0x and up to 64 hex digits, two a byte: an id, or how it begins"
-
-// parseID reads an id, or its first bytes.
+// parseID parses a price ID or an ID prefix.
 func parseID(text string) ([]byte, error) {
 	digits := strings.TrimPrefix(strings.ToLower(input.Trim(text)), "0x")
 	id, err := hex.DecodeString(digits)
 	if err != nil || len(id) == 0 || len(id) > len(signing.Digest{}) {
-		return nil, errors.New("want " + aboutID)
+		return nil, errors.New("expected 0x followed by an even number of hex digits, at most 64")
 	}
 	return id, nil
 }
 
 func parseLimit(text string) (int, error) { return input.Int(text, 1, maxLimit) }
 
-// parseCursor accepts any text. Only the price store knows the form of its cursors.
+// parseCursor accepts any string. Cursors are opaque here and are validated where they are used.
 func parseCursor(text string) (store.Cursor, error) { return store.Cursor(text), nil }
 
 type timeParser func(text string, now time.Time) (time.Time, error)
 
-// parseTime reads a time of the years 1970 to 9999 with a parser of package input.
+// parseTime parses a time with a parser from package input, and requires a year from 1970 to 9999.
 func parseTime(parse timeParser, text string, now time.Time) (time.Time, error) {
 	if number, err := strconv.Atoi(input.Trim(text)); err == nil && number < 0 {
-		// Package input would only advise a unit. A program more likely meant unix seconds.
-		return time.Time{}, errors.New("it is negative: want unix seconds from 0 on, or a unit as in -2h")
+		// Package input would only suggest adding a unit, but an API client more likely meant a Unix
+		// timestamp.
+		return time.Time{}, errors.New("a Unix timestamp cannot be negative; for a relative time, add a unit, as in -2h")
 	}
 	t, err := parse(normalizeTime(text, now), now)
 	if err != nil {
 		return time.Time{}, err
 	}
 	if t.Unix() < 0 || t.Year() > 9999 {
-		return time.Time{}, errors.New("want a time of the years 1970 to 9999")
+		return time.Time{}, errors.New("year must be from 1970 to 9999")
 	}
 	return t, nil
 }
 
-// normalizeTime rewrites the two forms that only the API takes, so that package input can read them. Any
-// other text stays as it is.
+// normalizeTime converts two API-only time formats (see unixToRFC3339 and restorePlus) into ones that package
+// input accepts. Any other text is returned unchanged.
 func normalizeTime(text string, now time.Time) string {
-	for _, candidate := range []string{text, spellOutSeconds(text), restorePlus(text)} {
+	for _, candidate := range []string{text, unixToRFC3339(text), restorePlus(text)} {
 		if _, err := input.TimeBefore(candidate, now); err == nil {
 			return candidate
 		}
@@ -243,8 +240,9 @@ func normalizeTime(text string, now time.Time) string {
 	return text
 }
 
-// spellOutSeconds turns unix seconds into RFC 3339. Programs send since=1 for "from the beginning".
-func spellOutSeconds(text string) string {
+// unixToRFC3339 converts Unix seconds to RFC 3339. This allows small values: clients send since=1 to mean
+// "from the beginning".
+func unixToRFC3339(text string) string {
 	seconds, err := strconv.ParseUint(input.Trim(text), 10, 32)
 	if err != nil {
 		return text
@@ -252,13 +250,13 @@ func spellOutSeconds(text string) string {
 	return global.RFC3339(time.Unix(int64(seconds), 0))
 }
 
-// restorePlus puts a + in place of the last blank before a digit. A + that was not escaped, as in
-// 12:00:00+01:00, arrives as a blank.
+// restorePlus replaces the last space that precedes a digit with a "+". An unescaped "+" in a query string,
+// as in 12:00:00+01:00, is decoded as a space.
 func restorePlus(text string) string {
 	lastDigit := strings.LastIndexAny(text, "0123456789")
-	blank := strings.LastIndexByte(text[:lastDigit+1], ' ')
-	if blank < 0 {
+	space := strings.LastIndexByte(text[:lastDigit+1], ' ')
+	if space < 0 {
 		return text
 	}
-	return text[:blank] + "+" + text[blank+1:]
+	return text[:space] + "+" + text[space+1:]
 }

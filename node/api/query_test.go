@@ -67,7 +67,10 @@ func TestRefusalsNameTheCause(t *testing.T) {
 	} {
 		name, _, _ := strings.Cut(query, "=")
 		got := get("/v1/prices?" + query)
-		want := regexp.MustCompile(name + ` is \\".+\\": .*` + cause)
+		if strings.Contains(query, "&") {
+			name = "time range"
+		}
+		want := regexp.MustCompile("invalid " + name + ` \\".+\\": .*` + cause)
 		if got.Code != http.StatusBadRequest || !want.Match(got.Body.Bytes()) {
 			t.Errorf("%s: %d %s", query, got.Code, got.Body)
 		}

@@ -20,14 +20,14 @@ const (
 )
 
 const (
-	maxPending  = 64 << 20 // bytes of all large answers that are being sent
-	smallAnswer = 64 << 10 // bytes; an answer up to this size is always sent
+	maxPending    = 64 << 20 // total bytes of large responses in flight
+	smallResponse = 64 << 10 // bytes; responses up to this size are exempt from maxPending
 )
 
-// retryAfter is how many seconds a reader is asked to wait after a 503.
+// retryAfter is the Retry-After value sent with a 503, in seconds.
 const retryAfter = "1"
 
-// nonNil makes an empty list [] in JSON instead of null.
+// nonNil ensures that an empty slice is encoded as [] rather than null.
 func nonNil[T any](list []T) []T {
 	if list == nil {
 		return []T{}
@@ -35,19 +35,20 @@ func nonNil[T any](list []T) []T {
 	return list
 }
 
-// statusOf returns the status code of an answer. Probes of /readyz read only the code.
-func statusOf(answer any) int {
-	if r, ok := answer.(Readiness); ok && !r.Ready {
+// statusOf returns the HTTP status for a result. /readyz must signal failure this way, because probes ignore
+// the body.
+func statusOf(result any) int {
+	if r, ok := result.(Readiness); ok && !r.Ready {
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusOK
 }
 
-// sendJSON sends an answer, unless slow readers already hold too much memory.
+// sendJSON sends a JSON response. It rejects a large one if slow clients are already holding too much memory.
 func (s *Server) sendJSON(w http.ResponseWriter, status int, body []byte) error {
-	if size := int64(len(body)); size > smallAnswer {
-		if !s.pending.TryAcquire(size) { // waiting would hold the memory too
-			return problemf(http.StatusServiceUnavailable, "too many large answers are under way")
+	if size := int64(len(body)); size > smallResponse {
+		if !s.pending.TryAcquire(size) { // don't wait: the body is already in memory
+			return problemf(http.StatusServiceUnavailable, "too many large responses in progress; retry later")
 		}
 		defer s.pending.Release(size)
 	}
@@ -55,7 +56,8 @@ func (s *Server) sendJSON(w http.ResponseWriter, status int, body []byte) error 
 	return nil
 }
 
-// send writes a body and a newline. The reader gets the whole writeTimeout, however long the answer took.
+// send writes body followed by a newline. It resets the write deadline, so the client gets the full
+// writeTimeout however long the response took to build.
 func send(w http.ResponseWriter, media string, status int, body []byte) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(writeTimeout))
 	w.Header().Set("Content-Type", media)
@@ -64,35 +66,36 @@ func send(w http.ResponseWriter, media string, status int, body []byte) {
 		w.Header().Set("Retry-After", retryAfter)
 	}
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // fails only if the reader is gone or too slow
+	_, _ = w.Write(body) // fails only if the client disconnected or timed out
 	_, _ = io.WriteString(w, "\n")
 }
 
-// Reasons for a 503 that readers may know.
+// Causes of a 503 that are safe to show to clients.
 var (
 	errStarting = errors.New("the node is starting")
-	errFull     = errors.New("too many requests are under way")
+	errFull     = errors.New("too many concurrent requests; retry later")
 )
 
-// fallible answers a request. If it returns an error but errCutOff, it has written nothing.
-type fallible func(http.ResponseWriter, *http.Request) error
+// handlerFunc is an HTTP handler that can fail. If it returns an error other than errAborted, it must not
+// have written anything.
+type handlerFunc func(http.ResponseWriter, *http.Request) error
 
-// reportErrors returns a handler that tells the reader about an error. If the server is at fault, it also
-// logs the cause.
-func (s *Server) reportErrors(serve fallible) http.Handler {
+// reportErrors adapts serve to an http.Handler that turns errors into problem responses. It also logs the
+// cause of server-side errors.
+func (s *Server) reportErrors(serve handlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := s.faults.Attach(r.Context())
 		err := catchPanic(serve, w, r.WithContext(ctx))
 		if err == nil {
 			return
 		}
-		if errors.Is(err, errCutOff) {
-			panic(http.ErrAbortHandler) // net/http's way to close a connection without ending the answer
+		if errors.Is(err, errAborted) {
+			panic(http.ErrAbortHandler) // closes the connection without completing the response
 		}
 		problem := problemOf(err)
 		unavailable := problem.Status == http.StatusServiceUnavailable
-		readerLeft := ctx.Err() != nil
-		if unavailable && !readerLeft && !errors.Is(err, errStarting) {
+		clientGone := ctx.Err() != nil
+		if unavailable && !clientGone && !errors.Is(err, errStarting) {
 			faultlog.Record(ctx, r.Pattern+": "+problem.Detail, err)
 		}
 		if unavailable && isEventSource(r) {
@@ -103,8 +106,9 @@ func (s *Server) reportErrors(serve fallible) http.Handler {
 	})
 }
 
-// catchPanic turns a panic into an error. net/http would send no answer, and log a stack for each request.
-func catchPanic(serve fallible, w http.ResponseWriter, r *http.Request) (err error) {
+// catchPanic converts a panic into an error. Otherwise net/http would send no response and log a stack trace
+// for every request.
+func catchPanic(serve handlerFunc, w http.ResponseWriter, r *http.Request) (err error) {
 	defer func() {
 		cause := recover()
 		if cause != nil {
@@ -114,7 +118,7 @@ func catchPanic(serve fallible, w http.ResponseWriter, r *http.Request) (err err
 	return serve(w, r)
 }
 
-// problemOf chooses what a reader learns of an error.
+// problemOf maps an error to the response that the client sees. Internal errors get a generic message.
 func problemOf(err error) problemError {
 	var p problemError
 	switch {
@@ -125,9 +129,9 @@ func problemOf(err error) problemError {
 	case errors.Is(err, errStarting), errors.Is(err, errFull):
 		return problemf(http.StatusServiceUnavailable, "%s", err)
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return problemf(http.StatusServiceUnavailable, "the answer takes longer than %s", answerTimeout)
+		return problemf(http.StatusServiceUnavailable, "request timed out after %s", requestTimeout)
 	}
-	return problemf(http.StatusServiceUnavailable, "the node can't answer at present; its log has the cause")
+	return problemf(http.StatusServiceUnavailable, "request failed; see the node's log for details")
 }
 
 func sendProblem(w http.ResponseWriter, p problemError) {
@@ -136,7 +140,7 @@ func sendProblem(w http.ResponseWriter, p problemError) {
 	send(w, mediaProblem, p.Status, body)
 }
 
-// problemError is an answer that says what is wrong: problem details (RFC 9457).
+// problemError is an error response in the RFC 9457 problem details format.
 type problemError struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
@@ -145,7 +149,7 @@ type problemError struct {
 
 func (p problemError) Error() string { return p.Detail }
 
-// Is makes a 404 that the Client receives match ErrNotFound.
+// Is lets errors.Is match a 404 received by the Client against ErrNotFound.
 func (p problemError) Is(target error) bool {
 	return target == ErrNotFound && p.Status == http.StatusNotFound
 }

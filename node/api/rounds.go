@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// Rounds is the answer of /v1/rounds, the newest first.
+// Rounds is the response from /v1/rounds, sorted newest first.
 type Rounds struct {
 	Source string          `json:"source,omitempty"`
 	Rounds []history.Round `json:"rounds"`
@@ -22,16 +22,17 @@ func listRounds(ctx context.Context, n Node, r *request) (Rounds, error) {
 	return Rounds{Source: sourceLabel(n.Recorded()), Rounds: nonNil(rounds)}, nil
 }
 
-// Round is the answer of /v1/rounds/{round}.
+// Round is the response from /v1/rounds/{round}.
 type Round struct {
-	seen
+	roundData
 	Source string `json:"source,omitempty"`
 }
 
-// seen renames the embedded field of Round. Under its own name it would hide the field history.Round.Round.
-type seen = history.Round
+// roundData gives Round's embedded field a different name. A field named Round would shadow
+// history.Round.Round.
+type roundData = history.Round
 
-// roundAtTime answers with the round that was running at a time.
+// roundAtTime returns the round that contains the requested time.
 func roundAtTime(ctx context.Context, n Node, r *request) (Round, error) {
 	policy := n.Policy()
 	round := policy.RoundAt(r.at)
@@ -40,22 +41,22 @@ func roundAtTime(ctx context.Context, n Node, r *request) (Round, error) {
 		return Round{}, err
 	}
 	if len(rounds) == 0 {
-		return Round{}, fmt.Errorf("%w: this node saw nothing of the round %d", ErrNotFound, round)
+		return Round{}, fmt.Errorf("%w: this node has no data for round %d", ErrNotFound, round)
 	}
-	return Round{seen: rounds[0], Source: sourceLabel(n.Recorded())}, nil
+	return Round{roundData: rounds[0], Source: sourceLabel(n.Recorded())}, nil
 }
 
-// findRounds searches the node's memory first, and queues for a database only if that finds nothing.
+// findRounds searches memory first, and queues for the journal or the database only on a miss.
 func findRounds(ctx context.Context, n Node, r *request, q history.Query) ([]history.Round, error) {
-	if err := r.waitFor(ctx, r.queues.memory); err != nil {
+	if err := r.acquire(ctx, r.queues.memory); err != nil {
 		return nil, err
 	}
-	wholeID := len(q.ID) == len(signing.Digest{})
-	if q.Round == nil && !wholeID {
-		return n.Rounds(ctx, q) // the databases are searched only for a round or a whole id
+	fullID := len(q.ID) == len(signing.Digest{})
+	if q.Round == nil && !fullID {
+		return n.Rounds(ctx, q) // other queries are always served from memory
 	}
 
-	// A context that has ended keeps the node from waiting for a database.
+	// A canceled context restricts the lookup to memory. See Node.Rounds.
 	memoryOnly, cancel := context.WithCancel(ctx)
 	cancel()
 	rounds, err := n.Rounds(memoryOnly, q)
@@ -64,10 +65,10 @@ func findRounds(ctx context.Context, n Node, r *request, q history.Query) ([]his
 	}
 
 	queue := r.queues.journal
-	if wholeID {
-		queue = r.queues.store // only the price store knows the round of an old id
+	if fullID {
+		queue = r.queues.store // only the database can map an old ID to its round
 	}
-	if err := r.waitFor(ctx, queue); err != nil {
+	if err := r.acquire(ctx, queue); err != nil {
 		return nil, err
 	}
 	return n.Rounds(ctx, q)

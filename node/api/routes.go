@@ -14,141 +14,143 @@ import (
 	"github.com/gossip-price/gossip-price/node/api/internal/conns"
 )
 
-// route is one path for GET and HEAD. /v1/openapi.json and the table in docs/api.md are made of the routes.
+// route is a path served for GET and HEAD. The routes also generate /v1/openapi.json, the /api page and the
+// table in docs/reference/api.md.
 type route struct {
-	path     string // a pattern of net/http, with {names} for parameters
+	path     string // net/http pattern, with {name} for path parameters
 	summary  string
-	params   []string // names from the table in query.go
-	example  string   // a query for the page /api, with its question mark; may be empty
+	params   []string // keys of the parameters map in query.go
+	example  string   // example query string for the /api page, including the "?"; optional
 	endpoint endpoint
 }
 
-// endpoint answers the requests of a route.
+// endpoint is a route's handler and response type.
 type endpoint struct {
-	media  string       // content type of the answer
-	answer reflect.Type // the Go type of a JSON answer; nil: the answer has no schema
-	// serve answers one request. If it returns an error but errCutOff, it has written nothing.
+	media    string       // response content type
+	response reflect.Type // Go type of a JSON response; nil if there is no schema
+	// serve handles one request. If it returns an error other than errAborted, it must not have written
+	// anything.
 	serve func(w http.ResponseWriter, r *http.Request, q query) error
 }
 
-// routes returns everything that the server answers, except the pages at / and /api, and /assets/.
+// routes returns all API routes. The HTML pages (/ and /api) and /assets/ are registered separately.
 func (s *Server) routes() []route {
 	return slices.Concat(s.priceRoutes(), s.roundRoutes(), s.processRoutes())
 }
 
-// priceRoutes give prices, and what is made of them. They need a gossip node.
+// priceRoutes serve prices and data derived from them. They require a gossip node.
 func (s *Server) priceRoutes() []route {
 	return []route{
 		{
 			path:     "/v1/prices/latest",
-			summary:  "The price of a pair at present, or at another time: that of the newest round with one.",
+			summary:  "Get a pair's latest price, or its price at a given time.",
 			params:   []string{"pair", "at", "verify"},
 			endpoint: jsonEndpoint(s, latestPrice),
 		},
 		{
 			path:     "/v1/prices",
-			summary:  "Stored prices with their proofs, the newest rounds first, page by page.",
+			summary:  "List stored prices with their proofs, newest first.",
 			params:   []string{"pair", "from", "to", "since", "until", "limit", "cursor", "verify"},
 			example:  "?limit=3",
 			endpoint: jsonEndpoint(s, listPrices),
 		},
 		{
 			path:     "/v1/prices.csv",
-			summary:  "All stored prices of a range as one CSV file, which 'gossip-price verify' checks.",
+			summary:  "Export stored prices as a CSV file that 'gossip-price verify' can check.",
 			params:   []string{"pair", "from", "to", "since", "until"},
 			example:  "?since=1h",
 			endpoint: s.csvEndpoint(exportPrices),
 		},
 		{
 			path:     "/v1/prices/{id}",
-			summary:  "One price with its proof, stored or on its way.",
+			summary:  "Get a stored or pending price and its proof by ID.",
 			params:   []string{"id", "verify"},
 			endpoint: jsonEndpoint(s, priceByID),
 		},
 		{
 			path:     "/v1/candles",
-			summary:  "Open, high, low, close, count and time-weighted average of one pair, the newest first.",
+			summary:  "List a pair's OHLC candles with time-weighted averages, newest first.",
 			params:   []string{"pair", "every", "from", "to", "since", "until", "limit", "cursor"},
 			example:  "?pair={pair}&every=1h&since=24h",
 			endpoint: jsonEndpoint(s, listCandles),
 		},
 		{
 			path:     "/v1/candles.csv",
-			summary:  "All candles of a range as one CSV file.",
+			summary:  "Export a pair's candles as a CSV file.",
 			params:   []string{"pair", "every", "from", "to", "since", "until"},
 			example:  "?pair={pair}&every=1h&since=7d",
 			endpoint: s.csvEndpoint(exportCandles),
 		},
 		{
 			path:     "/v1/pairs",
-			summary:  "All pairs in the order of GP_PAIRS, each with its newest price and its change in 24 hours.",
+			summary:  "List all pairs with their latest price and 24-hour change.",
 			endpoint: jsonEndpoint(s, listPairs),
 		},
 	}
 }
 
-// roundRoutes show the network at work. They need a gossip node.
+// roundRoutes serve live consensus and membership data. They require a gossip node.
 func (s *Server) roundRoutes() []route {
 	return []route{
 		{
 			path:     streamPath,
-			summary:  "Prices when a quorum has signed them, and when they are stored: Server-Sent Events.",
+			summary:  "Stream prices as Server-Sent Events when they are signed and when they are stored.",
 			params:   []string{"pair"},
 			endpoint: endpoint{media: mediaStream, serve: s.serveStream},
 		},
 		{
 			path:     "/v1/rounds",
-			summary:  "The last rounds, newest first: who saw which price, who proposed and signed, what is stored.",
+			summary:  "List recent rounds with their observations and signatures, newest first.",
 			params:   []string{"id", "pair", "limit"},
 			example:  "?limit=2",
 			endpoint: jsonEndpoint(s, listRounds),
 		},
 		{
 			path:     "/v1/rounds/{round}",
-			summary:  "One round, by the unix second at which it starts, or by any time within it.",
+			summary:  "Get a round by its start time in Unix seconds, or by any time within it.",
 			params:   []string{"round", "pair"},
 			endpoint: jsonEndpoint(s, roundAtTime),
 		},
 		{
 			path:     "/v1/network",
-			summary:  "The members as this node knows them, and what is wrong with them.",
+			summary:  "List the network's members, their status and any problems.",
 			endpoint: jsonEndpoint(s, listMembers),
 		},
 	}
 }
 
-// processRoutes also work on a bootstrap node, and while the node starts.
+// processRoutes are available on every kind of node, even during startup.
 func (s *Server) processRoutes() []route {
 	return []route{
 		{
 			path:     "/healthz",
-			summary:  "The process is running.",
+			summary:  "Check that the process is running (liveness probe).",
 			endpoint: jsonEndpoint(s, s.liveness),
 		},
 		{
 			path:     "/readyz",
-			summary:  "Whether prices reach their quorum and are stored; 503 with the reasons if not.",
+			summary:  "Check readiness: returns 503 with the failing health checks, if any.",
 			endpoint: jsonEndpoint(s, readiness),
 		},
 		{
 			path:     "/v1/checks",
-			summary:  "What this node finds when it looks at itself, what it means and what to do.",
+			summary:  "List the node's health checks, with a remedy for each problem.",
 			endpoint: jsonEndpoint(s, listChecks),
 		},
 		{
 			path:     "/metrics",
-			summary:  "Prometheus metrics.",
+			summary:  "Get Prometheus metrics.",
 			endpoint: s.metricsEndpoint(),
 		},
 		{
 			path:     "/v1/openapi.json",
-			summary:  "This description, OpenAPI 3.1.",
+			summary:  "Get the OpenAPI 3.1 description of this API.",
 			endpoint: s.openAPIEndpoint(),
 		},
 	}
 }
 
-// newHandler returns the handler of all requests.
+// newHandler returns the root handler.
 func (s *Server) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	for _, r := range s.routes() {
@@ -157,7 +159,7 @@ func (s *Server) newHandler() http.Handler {
 	mux.Handle("GET /{$}", s.reportErrors(s.servePage))
 	mux.Handle("GET /api", s.reportErrors(s.servePage))
 	mux.Handle("GET /assets/{name}", s.reportErrors(s.servePage))
-	mux.HandleFunc("/", refuseUnknown)
+	mux.HandleFunc("/", rejectUnknown)
 	return allowOrigins(s.options.Origins, mux)
 }
 
@@ -172,109 +174,109 @@ func (s *Server) routeHandler(rt route) http.Handler {
 		return rt.endpoint.serve(w, r, q)
 	})
 	if rt.endpoint.media == mediaStream {
-		return handler // compression would hold events back
+		return handler // compression would buffer the events
 	}
 	return gzhttp.GzipHandler(handler)
 }
 
-// answerTimeout bounds the work on one answer, including its wait in a queue.
-const answerTimeout = 5 * time.Second
+// requestTimeout limits the time spent building a response, including time spent in a queue.
+const requestTimeout = 5 * time.Second
 
-// jsonEndpoint returns an endpoint that sends the result of a function as JSON. N is the kind of node that
-// the function needs: Node, or just Checker.
-func jsonEndpoint[N Checker, A any](s *Server, ask func(context.Context, N, *request) (A, error)) endpoint {
+// jsonEndpoint returns an endpoint that sends handle's result as JSON. N is the interface that handle
+// requires: Node or Checker.
+func jsonEndpoint[N Checker, A any](s *Server, handle func(context.Context, N, *request) (A, error)) endpoint {
 	serve := func(w http.ResponseWriter, r *http.Request, q query) error {
 		node, err := nodeAs[N](s.node())
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), answerTimeout)
+		ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 		defer cancel()
 		req := &request{query: q, queues: s.queues}
-		defer req.leaveQueue()
+		defer req.release()
 
-		answer, err := ask(ctx, node, req)
+		result, err := handle(ctx, node, req)
 		if err != nil {
 			return err
 		}
-		body, err := json.Marshal(answer)
+		body, err := json.Marshal(result)
 		if err != nil {
 			return err
 		}
-		req.leaveQueue() // a slow reader must not keep its place
-		return s.sendJSON(w, statusOf(answer), body)
+		req.release() // a slow client must not hold a slot
+		return s.sendJSON(w, statusOf(result), body)
 	}
-	return endpoint{media: mediaJSON, answer: reflect.TypeFor[A](), serve: serve}
+	return endpoint{media: mediaJSON, response: reflect.TypeFor[A](), serve: serve}
 }
 
 func (s *Server) servePage(w http.ResponseWriter, r *http.Request) error {
-	if !conns.Reserve(r.Context()) { // a chart may wait for the price store
+	if !conns.Reserve(r.Context()) { // the page may block on the database
 		return errFull
 	}
 	s.node().Page().ServeHTTP(w, r)
 	return nil
 }
 
-// refuseUnknown answers the requests that match no route.
-func refuseUnknown(w http.ResponseWriter, r *http.Request) {
+// rejectUnknown handles requests that match no route.
+func rejectUnknown(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
-		sendProblem(w, problemf(http.StatusMethodNotAllowed, "everything is read only: GET or HEAD"))
+		sendProblem(w, problemf(http.StatusMethodNotAllowed, "the API is read-only; use GET or HEAD"))
 		return
 	}
 	sendProblem(w, problemf(http.StatusNotFound,
-		"nothing is served at %.80q; /api and /v1/openapi.json list what is", r.URL.Path))
+		"unknown path %.80q; see /api or /v1/openapi.json for the available routes", r.URL.Path))
 }
 
-// How many requests may work at once. The others wait for a place, up to answerTimeout.
+// Concurrency limits. Additional requests wait for a slot for up to requestTimeout.
 const (
-	storePlaces   = 3 // one connection to the price store is left to the writer
-	journalPlaces = 4 // the node's own writes wait behind these reads
-	memoryPlaces  = 4 // an answer may copy a few MiB
+	storeSlots   = 3 // leaves one database connection for the writer
+	journalSlots = 4 // the node's own writes queue behind these reads
+	memorySlots  = 4 // a response may copy a few MiB
 )
 
-// queues bound the costly work of all requests. Each thing that can hang has a queue of its own, and a
-// request joins a queue only right before it needs that thing. So a request that needs no database never
-// waits for one.
+// queues limits concurrent expensive work. Each resource that can hang has its own queue, and a request joins
+// a queue only just before it uses that resource. A request that does not need the database therefore never
+// waits for it.
 type queues struct {
 	store   *semaphore.Weighted
 	journal *semaphore.Weighted
-	memory  *semaphore.Weighted // no I/O is done with a place of this queue
+	memory  *semaphore.Weighted // slot holders must not do I/O
 }
 
 func newQueues() *queues {
 	return &queues{
-		store:   semaphore.NewWeighted(storePlaces),
-		journal: semaphore.NewWeighted(journalPlaces),
-		memory:  semaphore.NewWeighted(memoryPlaces),
+		store:   semaphore.NewWeighted(storeSlots),
+		journal: semaphore.NewWeighted(journalSlots),
+		memory:  semaphore.NewWeighted(memorySlots),
 	}
 }
 
-// request is a query that is being answered. It belongs to the goroutine of its handler.
+// request is the state of a request in progress. Only its handler's goroutine may use it.
 type request struct {
 	query
 	queues *queues
-	place  *semaphore.Weighted // the queue in which it holds a place; nil: none
+	slot   *semaphore.Weighted // the queue in which the request holds a slot, or nil
 }
 
-// waitFor waits for a place in a queue. It first gives up the place that the request holds, so one queue
-// can't block another.
-func (r *request) waitFor(ctx context.Context, queue *semaphore.Weighted) error {
-	r.leaveQueue()
+// acquire waits for a slot in queue. It first releases any slot that the request already holds, so that one
+// stalled queue can't block another.
+func (r *request) acquire(ctx context.Context, queue *semaphore.Weighted) error {
+	r.release()
 	if !conns.Reserve(ctx) {
 		return errFull
 	}
 	if err := queue.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	r.place = queue
+	r.slot = queue
 	return nil
 }
 
-// leaveQueue gives up the request's place, if it holds one.
-func (r *request) leaveQueue() {
-	if r.place != nil {
-		r.place.Release(1)
-		r.place = nil
+// release frees the request's slot, if it holds one.
+func (r *request) release() {
+	if r.slot != nil {
+		r.slot.Release(1)
+		r.slot = nil
 	}
 }

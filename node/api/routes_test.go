@@ -50,12 +50,12 @@ func TestRoutes(t *testing.T) {
 		"/v1/prices/0x1234":                                  {400, []string{"64 hex digits"}},
 		"/v1/rounds":                                         {200, []string{`"state":"certified"`}},
 		"/v1/rounds/" + strconv.Itoa(firstRound+1200):        {200, []string{`"round":`}},
-		"/v1/rounds/" + strconv.Itoa(firstRound):             {404, []string{"saw nothing"}},
-		"/v1/rounds/601":                                     {404, []string{"the round 600"}},
+		"/v1/rounds/" + strconv.Itoa(firstRound):             {404, []string{"no data for round"}},
+		"/v1/rounds/601":                                     {404, []string{"for round 600"}},
 		"/":                                                  {200, []string{"page of /"}},
 		"/assets/style.css":                                  {200, []string{"page of /assets/style.css"}},
 		"/v1/evidence":                                       {404, []string{"/v1/openapi.json"}},
-		"POST /v1/prices":                                    {405, []string{"read only"}},
+		"POST /v1/prices":                                    {405, []string{"read-only"}},
 	} {
 		got := get(target)
 		if got.Code != want.status {
@@ -151,7 +151,7 @@ func TestUnknownParameters(t *testing.T) {
 	_, get := serve(t, nil)
 	for range 20 {
 		got := get("/healthz?d=1&c=1&a=1&b=1").Body.String()
-		if !strings.Contains(got, `no parameter \"a\"`) {
+		if !strings.Contains(got, `unknown parameter \"a\"`) {
 			t.Fatal(got)
 		}
 	}

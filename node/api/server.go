@@ -21,32 +21,32 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-// Bounds of connections. No route takes a body.
+// Connection limits. No route accepts a request body.
 const (
-	readTimeout     = 5 * time.Second  // for sending a request
-	writeTimeout    = 10 * time.Second // for reading an answer
-	idleTimeout     = time.Minute      // between two requests
-	shutdownTimeout = time.Second      // for the answers that are under way when the server stops
+	readTimeout     = 5 * time.Second  // for the client to send its request
+	writeTimeout    = 10 * time.Second // for the client to read the response
+	idleTimeout     = time.Minute      // between requests on a keep-alive connection
+	shutdownTimeout = time.Second      // for in-flight responses during shutdown
 	maxHeader       = 16 << 10         // bytes
 
 	// Each connection needs a file descriptor.
-	maxReserved      = 2 * maxStreams // for streams, pages and requests in a queue
-	spareConnections = 512            // for answers that wait for nothing, such as those to probes
+	maxReserved      = 2 * maxStreams // for streams, pages and queued requests
+	spareConnections = 512            // for requests that never block, such as health probes
 )
 
-// Options are the settings of a Server. Addr and Log are needed.
+// Options configures a Server. Addr and Log are required.
 type Options struct {
 	Addr    string // HOST:PORT
-	Version string // of the program
+	Version string // program version
 	Log     *slog.Logger
-	Origins []string // web pages whose scripts may read the answers, GP_APIORIGINS; "*": all
+	Origins []string // allowed CORS origins (GP_APIORIGINS); "*" allows all
 
-	// MetricsAddr is a second HOST:PORT, which serves /metrics and nothing else. It may be empty.
+	// MetricsAddr is an optional second HOST:PORT that serves only /metrics.
 	MetricsAddr string
 }
 
-// Server answers HTTP requests for the whole life of the process, even before there is a node. It is safe for
-// concurrent use: only the attached node is ever replaced.
+// Server serves the HTTP API for the lifetime of the process, including before the node has started. It is
+// safe for concurrent use: the attached node is the only field that changes.
 type Server struct {
 	options  Options
 	listener net.Listener
@@ -54,14 +54,15 @@ type Server struct {
 	faults   *faultlog.Log
 	queues   *queues
 	streams  *streams
-	pending  *semaphore.Weighted     // bytes of large answers that are being sent, up to maxPending
-	exports  *semaphore.Weighted     // CSV answers that are being sent, up to maxExports
+	pending  *semaphore.Weighted     // bytes of large responses in flight, up to maxPending
+	exports  *semaphore.Weighted     // CSV exports in flight, up to maxExports
 	attached atomic.Pointer[Checker] // nil until Attach
 
 	metricsListener net.Listener // nil without Options.MetricsAddr
 }
 
-// Listen opens the addresses. Until Attach the server says that the node is starting.
+// Listen binds the configured addresses. Until Attach is called, the server reports that the node is
+// starting.
 func Listen(ctx context.Context, o Options) (*Server, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Addr)
 	if err != nil {
@@ -86,11 +87,11 @@ func Listen(ctx context.Context, o Options) (*Server, error) {
 	}, nil
 }
 
-// newRegistry returns a registry with the metrics of the process.
+// newRegistry returns a registry with build, Go runtime and process metrics.
 func newRegistry(version string) *prometheus.Registry {
 	buildInfo := prometheus.NewGauge(prometheus.GaugeOpts{
 		Name:        "gossip_price_build_info",
-		Help:        "Always 1; the version is its label.",
+		Help:        "Always 1, with the program version as a label.",
 		ConstLabels: prometheus.Labels{"version": version},
 	})
 	buildInfo.Set(1)
@@ -103,7 +104,8 @@ func newRegistry(version string) *prometheus.Registry {
 	return registry
 }
 
-// Attach sets the node that answers all further requests: a Node, or the Checker of a bootstrap node.
+// Attach sets the node that serves subsequent requests: a Node, or just a Checker for a bootstrap node or
+// relay.
 func (s *Server) Attach(n Checker) { s.attached.Store(&n) }
 
 func (s *Server) node() Checker {
@@ -113,26 +115,26 @@ func (s *Server) node() Checker {
 	return starting{}
 }
 
-// nodeAs returns the attached node, if it is of the kind that a route needs.
+// nodeAs returns the attached node as an N, or an error for the client if the node does not implement N.
 func nodeAs[N Checker](attached Checker) (N, error) {
-	node, fits := attached.(N)
+	node, ok := attached.(N)
 	_, isStarting := attached.(starting)
 	switch {
-	case fits:
+	case ok:
 		return node, nil
 	case isStarting:
 		return node, errStarting
 	}
-	return node, problemf(http.StatusNotFound, "this node has no prices: it is a bootstrap node or a relay")
+	return node, problemf(http.StatusNotFound, "bootstrap nodes and relays do not serve prices; use a gossip node")
 }
 
-// Metrics returns the registry that /metrics shows.
+// Metrics returns the registry exposed at /metrics.
 func (s *Server) Metrics() prometheus.Registerer { return s.registry }
 
 // Addr returns the address that the server listens on, HOST:PORT.
 func (s *Server) Addr() string { return s.listener.Addr().String() }
 
-// Run serves until ctx ends. It returns nil then. Call it once.
+// Run serves requests until ctx is canceled, and then returns nil. It must be called only once.
 func (s *Server) Run(ctx context.Context) error {
 	servers, ctx := errgroup.WithContext(ctx)
 	servers.Go(func() error { return s.serveAPI(ctx) })
@@ -150,14 +152,14 @@ func (s *Server) serveAPI(ctx context.Context) error {
 	return serve(ctx, s.listener, server)
 }
 
-// Serve runs a handler on a listener, with the timeouts of this package, until ctx ends. It returns nil then.
-// It always closes the listener and all connections before it returns.
+// Serve serves handler on listener with this package's timeouts until ctx is canceled, and then returns nil.
+// It always closes the listener and all connections before returning.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
 	return serve(ctx, listener, newHTTPServer(handler, nil))
 }
 
-// newHTTPServer returns a server that logs its errors, such as a failure to accept. If log is nil, they go
-// to the standard logger.
+// newHTTPServer returns a server that writes its errors, such as accept failures, to log. If log is nil, it
+// uses the standard logger.
 func newHTTPServer(handler http.Handler, log *slog.Logger) *http.Server {
 	server := &http.Server{
 		Handler:        handler,
@@ -177,14 +179,14 @@ func serve(ctx context.Context, listener net.Listener, server *http.Server) erro
 	go func() { served <- server.Serve(listener) }()
 	select {
 	case err := <-served:
-		_ = server.Close() // connections and streams would live on
+		_ = server.Close() // otherwise open connections and streams would outlive the server
 		return fmt.Errorf("serve HTTP: %w", err)
 	case <-ctx.Done():
 	}
 	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
 	if err := server.Shutdown(stopping); err != nil {
-		_ = server.Close() // the answers under way had their time
+		_ = server.Close() // the grace period has expired
 	}
 	if err := <-served; !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("serve HTTP: %w", err)
@@ -192,22 +194,22 @@ func serve(ctx context.Context, listener net.Listener, server *http.Server) erro
 	return nil
 }
 
-// maxScrapers bounds the connections to that address that are kept open. As many again get one answer,
-// and are closed.
+// maxScrapers limits keep-alive connections to the metrics address. Up to maxScrapers additional connections
+// are accepted, but each is closed after one response.
 const maxScrapers = 64
 
-// listenForMetrics opens the address. Without one it returns nil.
+// listenForMetrics binds addr. It returns a nil listener if addr is empty.
 func listenForMetrics(ctx context.Context, addr string) (listener net.Listener, err error) {
 	if addr != "" {
 		listener, err = new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("listen for metrics at GP_METRICSADDR: %w", err)
+		return nil, fmt.Errorf("listen on GP_METRICSADDR: %w", err)
 	}
 	return listener, nil
 }
 
-// MetricsAddr returns the address at which only /metrics is served, HOST:PORT. It is empty if there is none.
+// MetricsAddr returns the HOST:PORT of the metrics-only listener, or "" if there is none.
 func (s *Server) MetricsAddr() string {
 	if s.metricsListener == nil {
 		return ""
@@ -219,15 +221,15 @@ func (s *Server) serveMetrics(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", s.routeHandler(route{endpoint: s.metricsEndpoint()}))
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
-		sendProblem(w, problemf(http.StatusNotFound, "this is GP_METRICSADDR, which serves only /metrics: "+
-			"ask GP_APIADDR, or run the command on the node's machine without --url"))
+		sendProblem(w, problemf(http.StatusNotFound, "this address (GP_METRICSADDR) serves only /metrics; "+
+			"use the node's GP_APIADDR, or run the command on the node's host without --url"))
 	})
 	server := newHTTPServer(logRequests(s.options.Log, mux), s.options.Log)
 	conns.Limit(ctx, server, maxScrapers, maxScrapers)
 	return serve(ctx, s.metricsListener, server)
 }
 
-// logRequests returns a handler that logs each request at debug level, when its answer has ended.
+// logRequests wraps next to log each completed request at debug level.
 func logRequests(log *slog.Logger, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := r.Context()
@@ -235,19 +237,19 @@ func logRequests(log *slog.Logger, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		began := time.Now()
-		answer := &statusWriter{ResponseWriter: w, status: http.StatusOK}
-		defer func() { // an answer that is cut off ends in a panic
-			// The query stays out: a proxy in front may take its tokens there.
+		start := time.Now()
+		recorder := &statusWriter{ResponseWriter: w, status: http.StatusOK}
+		defer func() { // deferred because an aborted response panics
+			// Omit the query string, which may contain a reverse proxy's access token.
 			log.DebugContext(ctx, "HTTP request",
 				"method", fmt.Sprintf("%.16s", r.Method), "path", fmt.Sprintf("%.200s", r.URL.Path),
-				"status", answer.status, "from", r.RemoteAddr, "ms", time.Since(began).Milliseconds())
+				"status", recorder.status, "from", r.RemoteAddr, "ms", time.Since(start).Milliseconds())
 		}()
-		next.ServeHTTP(answer, r)
+		next.ServeHTTP(recorder, r)
 	})
 }
 
-// statusWriter remembers the status of an answer.
+// statusWriter records the response's status code.
 type statusWriter struct {
 	http.ResponseWriter
 	status int
@@ -259,10 +261,10 @@ func (w *statusWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
 }
 
-// Flush implements http.Flusher, by which the compression passes a part of an answer on.
+// Flush implements http.Flusher, which the gzip middleware uses to send partial responses.
 func (w *statusWriter) Flush() { _ = w.FlushError() }
 
-// FlushError lets a stream notice that its reader has gone.
+// FlushError lets a stream detect that its client has disconnected.
 func (w *statusWriter) FlushError() error {
 	return http.NewResponseController(w.ResponseWriter).Flush()
 }
@@ -270,8 +272,7 @@ func (w *statusWriter) FlushError() error {
 // Unwrap lets http.ResponseController set deadlines.
 func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// allowOrigins lets scripts of some origins read the answers (CORS: the Fetch standard, section 3.2).
-// The origin "*" stands for all.
+// allowOrigins adds CORS headers for the given origins (Fetch standard, section 3.2). "*" allows any origin.
 func allowOrigins(origins []string, h http.Handler) http.Handler {
 	if len(origins) == 0 {
 		return h
@@ -287,16 +288,16 @@ func allowOrigins(origins []string, h http.Handler) http.Handler {
 		header.Set("Access-Control-Allow-Origin", origins[i])
 		header.Set("Access-Control-Expose-Headers", "Retry-After")
 		if r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "" {
-			answerPreflight(w, r)
+			servePreflight(w, r)
 			return
 		}
 		h.ServeHTTP(w, r)
 	})
 }
 
-// answerPreflight allows all headers that a script wants to send: no header gives a reader more rights. They
-// are named one by one, because "*" does not cover Authorization, which a proxy may need.
-func answerPreflight(w http.ResponseWriter, r *http.Request) {
+// servePreflight allows every requested header, which is safe because no header grants extra access. It lists
+// the headers explicitly because "*" does not cover Authorization, which a proxy may require.
+func servePreflight(w http.ResponseWriter, r *http.Request) {
 	allowed := append([]string{"Last-Event-ID"}, r.Header.Values("Access-Control-Request-Headers")...)
 	header := w.Header()
 	header.Add("Vary", "Access-Control-Request-Headers")

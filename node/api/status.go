@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// Alive is the answer of /healthz.
+// Alive is the response from /healthz.
 type Alive struct {
 	Status  string `json:"status"`
 	Version string `json:"version"`
@@ -23,7 +23,7 @@ func (s *Server) liveness(context.Context, Checker, *request) (Alive, error) {
 	return Alive{Status: "ok", Version: s.options.Version}, nil
 }
 
-// Readiness is the answer of /readyz.
+// Readiness is the response from /readyz.
 type Readiness struct {
 	Ready    bool           `json:"ready"`
 	Problems []health.Check `json:"problems"` // the failing checks
@@ -34,7 +34,7 @@ func readiness(_ context.Context, n Checker, _ *request) (Readiness, error) {
 	return Readiness{Ready: len(problems) == 0, Problems: nonNil(problems)}, nil
 }
 
-// Checks is the answer of /v1/checks.
+// Checks is the response from /v1/checks.
 type Checks struct {
 	Checks []health.Check `json:"checks"`
 }
@@ -43,23 +43,24 @@ func listChecks(_ context.Context, n Checker, _ *request) (Checks, error) {
 	return Checks{Checks: nonNil(n.Checks())}, nil
 }
 
-// listMembers answers /v1/network. A node that is starting says 404 instead of 503: the commands status and
-// doctor, also those of the first release, show its checks only then.
+// listMembers serves /v1/network. During startup it returns 404 rather than 503, because the status and
+// doctor commands, including those of release 64e38eb, treat any other error as fatal and would not show the
+// node's checks.
 func listMembers(ctx context.Context, attached Checker, r *request) (members.Network, error) {
 	n, err := nodeAs[Node](attached)
 	if err != nil {
 		return members.Network{}, problemf(http.StatusNotFound, "%s", err)
 	}
-	if err := r.waitFor(ctx, r.queues.memory); err != nil {
+	if err := r.acquire(ctx, r.queues.memory); err != nil {
 		return members.Network{}, err
 	}
 	return n.Network(), nil
 }
 
-// metricsEndpoint serves /metrics. The route's handler compresses it.
+// metricsEndpoint serves /metrics. Compression is left to routeHandler.
 func (s *Server) metricsEndpoint() endpoint {
 	serve := func(w http.ResponseWriter, r *http.Request, _ query) error {
-		families, err := s.registry.Gather() // promhttp would send the error to the reader
+		families, err := s.registry.Gather() // promhttp would expose the error to the client
 		if err != nil {
 			return fmt.Errorf("gather metrics: %w", err)
 		}

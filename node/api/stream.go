@@ -25,19 +25,19 @@ import (
 const (
 	streamPath  = "/v1/stream"
 	mediaStream = "text/event-stream"
-	// maxStreams bounds the streams that are open at once.
+	// maxStreams limits concurrent streams.
 	maxStreams = 1024
-	// keepAlive is how often a stream without events gets an id, so that proxies keep it open.
+	// keepAlive is how often an idle stream sends an ID line, so that proxies keep it open.
 	keepAlive = 15 * time.Second
-	// batchTimeout bounds the time that a reader may take for one batch of events.
+	// batchTimeout is the write timeout for one batch of events.
 	batchTimeout = 10 * time.Second
-	// reconnectAfter is how long a reader is asked to wait when its stream ends.
+	// reconnectAfter is how long clients are told to wait before reconnecting.
 	reconnectAfter = 2 * time.Second
 )
 
-// streams is what all readers of /v1/stream share. It is safe for concurrent use.
+// streams is the state shared by all /v1/stream connections. It is safe for concurrent use.
 type streams struct {
-	places  *semaphore.Weighted // maxStreams
+	slots   *semaphore.Weighted // maxStreams
 	ended   chan struct{}       // closed when the server stops
 	open    prometheus.Gauge
 	dropped prometheus.Counter
@@ -45,23 +45,23 @@ type streams struct {
 
 func newStreams(registry prometheus.Registerer) *streams {
 	return &streams{
-		places: semaphore.NewWeighted(maxStreams),
-		ended:  make(chan struct{}),
+		slots: semaphore.NewWeighted(maxStreams),
+		ended: make(chan struct{}),
 		open: promauto.With(registry).NewGauge(prometheus.GaugeOpts{
 			Name: "gossip_price_api_streams",
-			Help: "Streams of /v1/stream that are open.",
+			Help: "Open /v1/stream connections.",
 		}),
 		dropped: promauto.With(registry).NewCounter(prometheus.CounterOpts{
 			Name: "gossip_price_api_streams_dropped_total",
-			Help: "Streams that ended because their readers were too slow.",
+			Help: "Connections to /v1/stream closed because the client was too slow.",
 		}),
 	}
 }
 
-// endAll ends the streams, so that the server's shutdown does not wait for them. Call it once.
+// endAll closes all streams, so that shutdown does not wait for them. It must be called only once.
 func (s *streams) endAll() { close(s.ended) }
 
-// serveStream answers /v1/stream with Server-Sent Events (HTML, section 9.2).
+// serveStream serves /v1/stream as Server-Sent Events (HTML standard, section 9.2).
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) error {
 	node, err := nodeAs[Node](s.node())
 	if err != nil {
@@ -70,12 +70,12 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	if !conns.Reserve(r.Context()) {
 		return errFull
 	}
-	if !s.streams.places.TryAcquire(1) {
-		return problemf(http.StatusServiceUnavailable, "%d streams are open, and there are no more", maxStreams)
+	if !s.streams.slots.TryAcquire(1) {
+		return problemf(http.StatusServiceUnavailable, "stream limit of %d reached; retry later", maxStreams)
 	}
-	defer s.streams.places.Release(1)
+	defer s.streams.slots.Release(1)
 	w.Header().Set("Content-Type", mediaStream)
-	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold events back
+	w.Header().Set("X-Accel-Buffering", "no") // otherwise nginx buffers the events
 	if r.Method == http.MethodHead {
 		return nil
 	}
@@ -85,37 +85,38 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request, q query) er
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.streams.dropped.Inc()
 	}
-	return nil // the answer has begun, so no problem can be sent
+	return nil // too late to send an error response
 }
 
-// isEventSource reports whether a request asks for the stream as browsers do.
+// isEventSource reports whether r looks like a browser's EventSource request for the stream.
 func isEventSource(r *http.Request) bool {
 	accepted := strings.ToLower(strings.Join(r.Header.Values("Accept"), ","))
 	return r.Method == http.MethodGet && r.URL.Path == streamPath && strings.Contains(accepted, mediaStream)
 }
 
-// askToReconnect sends a stream that ends at once, in place of a 503. An EventSource gives up for good at any
-// status but 200. The stream has no empty line, which could reset the reader's last event id.
+// askToReconnect sends a stream that closes immediately, instead of a 503, because an EventSource stops
+// reconnecting after any status other than 200. The body contains no empty line, which could reset the
+// client's last event ID.
 func askToReconnect(w http.ResponseWriter, reason string) {
 	w.Header().Set("Retry-After", retryAfter)
 	body := fmt.Appendf(nil, ": %s\nretry: %d", reason, reconnectAfter.Milliseconds())
 	send(w, mediaStream, http.StatusOK, body)
 }
 
-// sendEvents writes the events of a pair until the reader goes, a write fails, or the server stops. An empty
-// pair stands for all.
+// sendEvents streams a pair's events until the client disconnects, a write fails or the server stops. An
+// empty pair selects all pairs.
 func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed, pair price.Pair) error {
 	control := http.NewResponseController(w)
 	_ = control.SetReadDeadline(time.Time{}) // a stream outlives readTimeout
 	ticker := time.NewTicker(keepAlive)
 	defer ticker.Stop()
 
-	// In this order a reader misses no event that is added once the feed is used.
+	// Get the position before enabling the feed, so that the client receives every event the feed records.
 	next := feed.numberAfter(r.Header.Get("Last-Event-ID"))
 	feed.markUsed()
 
-	// notice goes out before the next batch. The first one has an id, so that a reader can resume even if the
-	// stream breaks before its first event.
+	// notice is written before the next batch. The first notice includes an ID, so that the client can resume
+	// even if the connection drops before the first event.
 	previous := max(next, 1) - 1
 	notice := fmt.Sprintf("retry: %d\n%s\n", reconnectAfter.Milliseconds(), feed.idLine(previous))
 	for {
@@ -131,7 +132,7 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed,
 				_, _ = io.WriteString(w, feed.idLine(first+uint64(i))+e.text)
 			}
 		}
-		if err := control.Flush(); err != nil { // also reports errors of the writes above
+		if err := control.Flush(); err != nil { // also reports errors from the writes above
 			return err
 		}
 		notice = ""
@@ -143,7 +144,8 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed,
 		case <-r.Context().Done():
 			return nil
 		case <-s.ended:
-			// The last deadline may have passed, and the end of the answer is still to be written.
+			// The previous deadline may have expired, and net/http still has to write the end of the
+			// response.
 			return control.SetWriteDeadline(time.Now().Add(batchTimeout))
 		case <-ticker.C:
 			notice = feed.idLine(next-1) + "\n"
@@ -153,55 +155,55 @@ func (s *streams) sendEvents(w http.ResponseWriter, r *http.Request, feed *Feed,
 }
 
 const (
-	// maxEvents bounds what a Feed remembers. It has room for the two events of each of 1,500 pairs, which come
-	// at once. An event has less than 8 KiB.
+	// maxEvents is the size of a Feed's buffer. It fits a burst of two events for each of 1,500 pairs. An
+	// event is smaller than 8 KiB.
 	maxEvents = 4096
-	// maxBatch bounds the events that a reader gets at once.
+	// maxBatch is the maximum number of events per write.
 	maxBatch = 64
 )
 
-// Feed remembers the last events of a node's prices, starting with the first reader of /v1/stream. Readers
-// never hold up the node: a slow reader misses the events that the feed has dropped. A Feed is safe for
+// Feed buffers a node's recent price events for /v1/stream. It records nothing until the first client
+// connects. Clients never block the node: one that falls behind the buffer misses events. A Feed is safe for
 // concurrent use.
 type Feed struct {
-	name     int64       // when it began; tells its ids from those of a feed before a restart
+	epoch    int64       // creation time; distinguishes this feed's IDs from those issued before a restart
 	recorded func() bool // Node.Recorded
 
-	mu     sync.Mutex    // guards what follows
-	used   bool          // there has been a reader
-	events []event       // the last ones, with consecutive numbers; no entry is ever changed
-	next   uint64        // number of the next event; events begin at 1
-	added  chan struct{} // closed when an event is added, and replaced then
+	mu     sync.Mutex    // guards the fields below
+	used   bool          // a client has connected at least once
+	events []event       // most recent events, consecutively numbered; entries are immutable
+	next   uint64        // sequence number of the next event, starting at 1
+	added  chan struct{} // closed and replaced whenever an event is added
 }
 
-// event is made once for all readers.
+// event is encoded once and shared by all clients.
 type event struct {
 	pair price.Pair
-	text string // all but the id
+	text string // the encoded event, without its ID line
 }
 
 func newEvent(kind string, pair price.Pair, data []byte) event {
 	return event{pair, fmt.Sprintf("event: %s\ndata: %s\n\n", kind, data)}
 }
 
-// NewFeed returns an empty feed. The time becomes part of its ids. recorded reports whether the node's source
-// replays recorded prices.
+// NewFeed returns an empty feed whose event IDs are prefixed with now. recorded reports whether the node is
+// replaying recorded prices.
 func NewFeed(now time.Time, recorded func() bool) *Feed {
-	return &Feed{name: now.UnixMilli(), recorded: recorded, next: 1, added: make(chan struct{})}
+	return &Feed{epoch: now.UnixMilli(), recorded: recorded, next: 1, added: make(chan struct{})}
 }
 
-// Used reports whether there has been a reader. Until then a feed remembers nothing.
+// Used reports whether a client has ever connected. Until then, the feed discards events.
 func (f *Feed) Used() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.used
 }
 
-// Certified adds a price that a quorum has signed. It never waits for a reader.
+// Certified publishes a price that a quorum has signed. It never blocks on clients.
 func (f *Feed) Certified(row consensus.Row) { f.add("certificate", Price{Row: row}) }
 
-// Stored adds a price that a member has reported as stored. The zero address says that this node has seen or
-// written the row itself. It never waits for a reader.
+// Stored publishes that a price is in the database. by is the member that reported it, or the zero address if
+// this node read or wrote the row itself. Stored never blocks on clients.
 func (f *Feed) Stored(row consensus.Row, by signing.Address) {
 	p := Price{Row: row}
 	if by != (signing.Address{}) {
@@ -227,31 +229,31 @@ func (f *Feed) add(kind string, p Price) {
 	f.added = make(chan struct{})
 }
 
-// markUsed makes the feed remember events.
+// markUsed starts recording events.
 func (f *Feed) markUsed() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.used = true
 }
 
-// numberAfter returns the number of the event that follows an id. A new reader has no id, and starts with the
-// next event. An unknown id gives 0, which is before all events, so the reader learns that it missed some.
+// numberAfter returns the sequence number that follows the given Last-Event-ID. An empty ID starts at the
+// next new event. An unknown ID returns 0, which precedes all events, so the client gets a "missed" event.
 func (f *Feed) numberAfter(id string) uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if id == "" {
 		return f.next
 	}
-	name, text, _ := strings.Cut(id, "-")
+	epoch, text, _ := strings.Cut(id, "-")
 	last, err := strconv.ParseUint(text, 10, 63)
-	if err != nil || name != strconv.FormatInt(f.name, 10) || last >= f.next {
+	if err != nil || epoch != strconv.FormatInt(f.epoch, 10) || last >= f.next {
 		return 0
 	}
 	return last + 1
 }
 
-// read returns a batch of events that starts at a number, and the number of its first event. That number is
-// higher than from if events were dropped. The channel is closed when the feed gets another event.
+// read returns a batch of events starting at sequence number from, and the number of the first event in the
+// batch. first is greater than from if events were dropped. added is closed when the next event arrives.
 func (f *Feed) read(from uint64) (events []event, first uint64, added <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -261,5 +263,5 @@ func (f *Feed) read(from uint64) (events []event, first uint64, added <-chan str
 	return events[:min(len(events), maxBatch)], first, f.added
 }
 
-// idLine returns the line that names an event in a stream.
-func (f *Feed) idLine(number uint64) string { return fmt.Sprintf("id: %d-%d\n", f.name, number) }
+// idLine returns the SSE "id:" line for a sequence number.
+func (f *Feed) idLine(number uint64) string { return fmt.Sprintf("id: %d-%d\n", f.epoch, number) }

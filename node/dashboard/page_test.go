@@ -94,7 +94,7 @@ func TestPage(t *testing.T) {
 		"no pair":  {healthy(t, 4, 2), "/?pair=&chart=century", []string{"Recent rounds BTC-USD"}, nil},
 		"few":      {few, "/", []string{"No quorum: 3 nodes required. 2 of 4"}, []string{"Healthy"}},
 		"manual": {healthy(t, 4, 1), "/api", []string{
-			"GET /v1/candles ", "Example: /v1/candles?pair=BTC-USD&amp;every=1h", "the length of a candle", "candles[].twap",
+			"GET /v1/candles ", "Example: /v1/candles?pair=BTC-USD&amp;every=1h", "Candle interval", "candles[].twap",
 		}, nil},
 		"too many": {healthy(t, 49, 1), "/", []string{"Too many nodes to display"}, nil},
 	} {

@@ -1,8 +1,8 @@
-// Package conns bounds the connections of an HTTP server without shutting new readers out.
+// Package conns limits an HTTP server's connections without locking out new clients.
 //
-// A server that stops accepting when it is full fails its health probes, and is restarted. So a request that
-// may last long must Reserve its connection, and some connections can't be reserved. When all are in use, an
-// unreserved connection that makes no progress is closed for the new one.
+// A server that stops accepting connections at its limit fails its health probes and gets restarted. To
+// prevent that, a potentially long request must Reserve its connection, and some capacity can never be
+// reserved. When the server is full, it closes a stalled, unreserved connection to make room for the new one.
 package conns
 
 import (
@@ -15,14 +15,15 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// How long a full server leaves an unreserved connection open.
+// Grace periods before a full server closes an unreserved connection.
 const (
-	silentGrace = 250 * time.Millisecond // without a request; probes often give up after a second
-	activeGrace = 2 * time.Second        // for an answer
+	silentGrace = 250 * time.Millisecond // while waiting for a request; probes often time out after a second
+	activeGrace = 2 * time.Second        // while handling a request
 )
 
-// Limit gives a server room for maxReserved connections that are reserved, and for spare further ones, at
-// least one. Call it before the server starts. When ctx has ended, new connections don't wait for room.
+// Limit restricts server to maxReserved reserved connections plus spare additional ones. spare must be at
+// least 1. Call Limit before starting the server. Once ctx is canceled, new connections don't wait for
+// capacity.
 func Limit(ctx context.Context, server *http.Server, maxReserved, spare int) {
 	p := &pool{
 		maxReserved: maxReserved,
@@ -34,34 +35,34 @@ func Limit(ctx context.Context, server *http.Server, maxReserved, spare int) {
 	server.Handler = p.limitKeepAlive(server.Handler)
 	server.ConnState = p.recordState
 	server.ConnContext = func(base context.Context, conn net.Conn) context.Context {
-		p.waitForRoom(ctx) // the server accepts no further connection during this call
+		p.waitForRoom(ctx) // blocks the server's accept loop
 		return context.WithValue(base, reserveKey{}, func() bool { return p.reserve(conn) })
 	}
 }
 
 type reserveKey struct{}
 
-// Reserve keeps the connection of a request open until its answer is sent. ctx is the request's. Reserve
-// returns false if the server is full: the request must then be answered at once. A request may call it
-// repeatedly. Without Limit it always succeeds.
+// Reserve protects a request's connection from being closed until the response is sent. ctx must be the
+// request's context. Reserve returns false if the server is full, in which case the handler must respond
+// immediately. It is idempotent, and always succeeds on a server without Limit.
 func Reserve(ctx context.Context) bool {
 	reserve, limited := ctx.Value(reserveKey{}).(func() bool)
 	return !limited || reserve()
 }
 
-// pool knows the open connections of a server. Each is in one of the two maps.
+// pool tracks a server's open connections. Each is in exactly one of the two maps.
 type pool struct {
 	maxReserved int
 	maxOpen     int
 	changed     chan struct{} // wakes waitForRoom
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards the fields below
 	reserved map[net.Conn]bool
-	closable map[net.Conn]time.Time // the time from which each may be closed
+	closable map[net.Conn]time.Time // when each connection's grace period ends
 }
 
-// limitKeepAlive ends connections after their answer while spare ones are in use. Otherwise readers that
-// never pause would keep them all.
+// limitKeepAlive disables keep-alive while spare connections are in use. Otherwise, clients that send
+// requests back to back could occupy all of them.
 func (p *pool) limitKeepAlive(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if p.countOpen() > p.maxReserved {
@@ -88,7 +89,8 @@ func (p *pool) waitForRoom(ctx context.Context) {
 	}
 }
 
-// closeOverdue closes the connection whose grace ended first. If none has ended, it returns how long to wait.
+// closeOverdue closes the connection whose grace period expired first. If none has expired, it returns how
+// long to wait.
 func (p *pool) closeOverdue() (wait time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,7 +105,7 @@ func (p *pool) closeOverdue() (wait time.Duration) {
 	wait = time.Until(earliest)
 	if first != nil && wait <= 0 {
 		delete(p.closable, first)
-		_ = first.Close() // fails only if it is closed already
+		_ = first.Close() // fails only if already closed
 	}
 	return wait
 }
