@@ -43,7 +43,7 @@ func TestFrozenSource(t *testing.T) {
 			}
 			for i := range 100 {
 				got := fetch(i, c.eth, c.btc)
-				if strings.Contains(got, "-USD has not moved from ") != (c.after != never && i >= c.after) {
+				if strings.Contains(got, "-USD has been stuck at ") != (c.after != never && i >= c.after) {
 					t.Fatalf("round %d: %q", i, got)
 				}
 			}
@@ -63,7 +63,7 @@ func TestFrozenSourceWithGaps(t *testing.T) {
 		texts := []string{"3000", "x"}[i%2]
 		h.Fetched(consensus.Attempt{Round: first + consensus.Round(600*i)}, []price.Quote{answers(t, eth, texts)})
 	}
-	want := "ETH-USD has not moved from 3000 since " + input.FormatTime(first.Start())
+	want := "ETH-USD has been stuck at 3000 since " + input.FormatTime(first.Start())
 	if s := h.Sources()[0]; s.Frozen != want || s.NotAsked != 1 {
 		t.Errorf("%+v", s)
 	}

@@ -1,8 +1,10 @@
-// Package history remembers what a node saw of the last rounds: prices, observations and signatures. It does
-// no I/O and gets the time from its caller. Its memory is bounded in bytes, and the oldest attempts go first.
+// Package history keeps an in-memory record of recent rounds: their prices, observations and signatures. It
+// does no I/O and gets the time from its caller. Memory use is capped at MaxBytes by evicting the oldest
+// attempts.
 //
-// A round may last a second and have 1,000 prices of 31 observers. So Fetched, Certified and Ended do little
-// more than file their arguments, and queries such as Latest and Rounds do the work.
+// A round can be as short as one second, with 1,000 prices from each of 31 observers. The write path
+// (Fetched, Certified, Ended) therefore does little more than store its arguments, and leaves the work to
+// queries such as Latest and Rounds.
 package history
 
 import (
@@ -17,7 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// History is what a node saw of the last rounds. It is safe for concurrent use.
+// History is a node's record of recent rounds. It is safe for concurrent use.
 type History struct {
 	policy consensus.Policy
 	self   signing.Address
@@ -26,28 +28,28 @@ type History struct {
 	// mu guards the fields below. Exported methods lock it, and unexported ones expect it to be held.
 	mu sync.Mutex
 
-	attempts []*attempt // ascending
-	bytes    int        // the size of attempts; at most MaxBytes
+	attempts []*attempt // sorted by round, then attempt number
+	bytes    int        // estimated size of attempts; at most MaxBytes
 
-	// For the latest prices. They only have pairs of GP_PAIRS.
-	newest      []newestRounds        // one for each of policy.Pairs
-	evictedRows map[price.Pair]answer // the row of the newest certificate, once its attempt is forgotten
-	began       consensus.Round       // the node's first round; earlier ones may have been quiet
+	// State for Latest. It covers only the pairs in GP_PAIRS.
+	newest      []newestRounds          // parallel to policy.Pairs
+	evictedRows map[price.Pair]priceRow // a pair's latest row, kept after its attempt is evicted
+	began       consensus.Round         // the node's first round; earlier ones may have been quiet
 
-	tallies       []*tally // of the last rounds that ended; at most maxTallies
-	disagreements uint64   // own prices since the start that were too far from the answer
+	tallies       []*tally // the most recent finished rounds; at most maxTallies
+	disagreements uint64   // this node's outlier prices since startup
 
 	sources sourceTrackers
 }
 
-// NewWithClock returns the empty history of a node that is starting. now is the node's wall clock; it must
-// not call the History. If the clock is set back, the rounds of the future give way to those of the present.
+// NewWithClock returns an empty History. now is the node's wall clock, and must not call back into the
+// History. If the clock is set back, rounds that end up in the future are discarded in favor of current ones.
 func NewWithClock(policy consensus.Policy, self signing.Address, now func() time.Time) *History {
 	return newHistory(policy, self, policy.RoundAt(now()), now)
 }
 
-// New returns the empty history of a node that starts in the round began. It has no clock, so the highest
-// round always counts as the newest. A running node needs NewWithClock.
+// New returns an empty History for a node whose first round is began. It has no clock, so it always treats
+// the highest round as the latest. A running node should use NewWithClock.
 func New(policy consensus.Policy, self signing.Address, began consensus.Round) *History {
 	return newHistory(policy, self, began, nil)
 }
@@ -61,12 +63,13 @@ func newHistory(
 		now:         now,
 		began:       began,
 		newest:      make([]newestRounds, len(policy.Pairs)),
-		evictedRows: map[price.Pair]answer{},
+		evictedRows: map[price.Pair]priceRow{},
 	}
 }
 
-// Certified adds certificates that the node has on disk: from Engine.Step, from peers, and after a start from
-// the journal. Own counts only the certificates that come before their attempt has Ended.
+// Certified records certificates that the node has written to disk, whether they came from Engine.Step, from
+// peers, or from the journal at startup. Own considers only certificates that are recorded before Ended is
+// called for their attempt.
 func (h *History) Certified(list []*consensus.Certificate) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -87,13 +90,13 @@ func (h *History) Certified(list []*consensus.Certificate) {
 	}
 }
 
-// hasCertificate reports whether a certificate was added before.
+// hasCertificate reports whether c is already recorded.
 func (h *History) hasCertificate(c *consensus.Certificate) bool {
 	i, found := slices.BinarySearchFunc(h.attempts, c.Attempt, compareAttempt)
 	return found && h.attempts[i].certifies(c.Root)
 }
 
-// Ended adds what the node saw of attempts that are over, as Engine.Step returns them.
+// Ended records the final state of finished attempts, as returned by Engine.Step.
 func (h *History) Ended(list []consensus.AttemptState) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -107,9 +110,9 @@ func (h *History) Ended(list []consensus.AttemptState) {
 	}
 }
 
-// recordQuiet notes the pairs for which a quorum saw no move.
+// recordQuiet records the pairs that a quorum observed to be within the deviation threshold.
 func (h *History) recordQuiet(state consensus.AttemptState) {
-	lastBegun := h.lastBegun()
+	lastStarted := h.lastStarted()
 	own := cursor{pairs: h.policy.Pairs}
 	for i := range state.Quiet {
 		position, found := own.find(state.Quiet[i].Pair)
@@ -117,7 +120,7 @@ func (h *History) recordQuiet(state consensus.AttemptState) {
 			continue
 		}
 		newest := &h.newest[position]
-		inFuture := newest.quiet > lastBegun
+		inFuture := newest.quiet > lastStarted
 		if state.Round > newest.quiet || inFuture {
 			newest.quiet = state.Round
 		}
@@ -146,17 +149,18 @@ func (h *History) ensureAttempt(wanted consensus.Attempt) *attempt {
 	return h.attempts[i]
 }
 
-// attempt is the record of one attempt: what the node saw itself, and certificates from peers or the journal.
+// attempt is the record of one attempt: the node's own view of it, plus any certificates from peers or the
+// journal.
 type attempt struct {
 	consensus.Attempt
-	state        consensus.AttemptState     // empty until the attempt is over
-	certificates []*consensus.Certificate   // in the order of arrival
-	stored       map[price.Pair]StoredPrice // only pairs of the certificates
-	fetched      fetched                    // what this node's price sources answered
-	bytes        int                        // its share of History.bytes
+	state        consensus.AttemptState     // zero until the attempt has ended
+	certificates []*consensus.Certificate   // in arrival order
+	stored       map[price.Pair]StoredPrice // only for certified pairs
+	fetched      fetched                    // responses from this node's sources
+	bytes        int                        // contribution to History.bytes
 }
 
-// inRound returns the attempts of a round, out of an ascending list.
+// inRound returns the attempts that belong to round r. attempts must be sorted.
 func inRound(attempts []*attempt, r consensus.Round) []*attempt {
 	from, _ := slices.BinarySearchFunc(attempts, consensus.Attempt{Round: r}, compareAttempt)
 	until, _ := slices.BinarySearchFunc(attempts, consensus.Attempt{Round: r + 1}, compareAttempt)
@@ -177,24 +181,23 @@ func firstCertified(attempts []*attempt, pair price.Pair) *attempt {
 	return nil
 }
 
-// answer is the row of a pair and round.
-type answer struct {
+// priceRow is the row for one pair and round.
+type priceRow struct {
 	row    consensus.Row
-	stored bool // it is known to be in the price store
+	stored bool // confirmed to be in the database
 }
 
-// answer returns the row of a pair that has a certificate in this attempt. A row that was seen in the price
-// store wins, so that all nodes show the same price.
-func (a *attempt) answer(network string, pair price.Pair) answer {
+// priceRow returns the row for a pair, which must have a certificate in this attempt. A row read from the
+// database takes precedence over the node's own certificate, so that all nodes show the same price.
+func (a *attempt) priceRow(network string, pair price.Pair) priceRow {
 	s, stored := a.stored[pair]
 	if s.Row != nil {
-		return answer{row: *s.Row, stored: true}
+		return priceRow{row: *s.Row, stored: true}
 	}
-	return answer{row: a.certificate(pair).Row(network, pair), stored: stored}
+	return priceRow{row: a.certificate(pair).Row(network, pair), stored: stored}
 }
 
-// certificate returns the certificate that counts for a pair: the first one that the node had. It returns nil
-// if there is none in this attempt.
+// certificate returns the first certificate received for a pair in this attempt, or nil.
 func (a *attempt) certificate(pair price.Pair) *consensus.Certificate {
 	for _, c := range a.certificates {
 		if _, found := slices.BinarySearch(c.Pairs, pair); found {
@@ -204,13 +207,13 @@ func (a *attempt) certificate(pair price.Pair) *consensus.Certificate {
 	return nil
 }
 
-// certifies reports whether the attempt has a certificate for the report with a root.
+// certifies reports whether the attempt has a certificate for the report with the given root.
 func (a *attempt) certifies(root signing.Digest) bool {
 	return slices.ContainsFunc(a.certificates, func(c *consensus.Certificate) bool { return c.Root == root })
 }
 
-// observations returns one observation of each observer, by address: the one that the node received, or else
-// the one in a certificate. A fetched certificate may have observations that never reached this node.
+// observations returns one observation per observer, sorted by address. It prefers those received directly,
+// and fills in the rest from certificates, which may contain observations that never reached this node.
 func (a *attempt) observations() []*consensus.Observation {
 	list := slices.Clone(a.state.Observations)
 	for _, c := range a.certificates {
@@ -220,8 +223,8 @@ func (a *attempt) observations() []*consensus.Observation {
 	return slices.CompactFunc(list, func(x, y *consensus.Observation) bool { return x.Observer == y.Observer })
 }
 
-// proposals returns the attempt's reports with their signatures. If gossip brought fewer signatures than a
-// certificate has, the certificate's are used. They have no time of arrival.
+// proposals returns the attempt's reports with their signatures. If a certificate contains more signatures
+// than arrived by gossip, its signatures are used instead, without arrival times.
 func (a *attempt) proposals() []consensus.ProposalState {
 	list := slices.Clone(a.state.Proposals)
 	for _, c := range a.certificates {
@@ -240,7 +243,7 @@ func (a *attempt) proposals() []consensus.ProposalState {
 	return list
 }
 
-// hasID reports whether the id of a stored or proposed price starts with prefix.
+// hasID reports whether the ID of any stored or proposed price starts with prefix.
 func (a *attempt) hasID(prefix []byte) bool {
 	for _, s := range a.stored {
 		if s.Row != nil && bytes.HasPrefix(s.Row.ID[:], prefix) {
@@ -257,8 +260,8 @@ func (a *attempt) hasID(prefix []byte) bool {
 	return false
 }
 
-// cursor finds pairs in an ascending list. It tries the position after the last pair first, so a walk through
-// a list with the same pairs needs no search.
+// cursor looks up pairs in a sorted list. It checks the position after the previous match first, so iterating
+// over the same pairs in order avoids the binary search.
 type cursor struct {
 	pairs []price.Pair
 	next  int

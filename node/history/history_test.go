@@ -92,12 +92,12 @@ func TestReasons(t *testing.T) {
 		lazy   int
 		reason string
 	}{
-		"two have it":      {see("3000", "3001", "-", "-"), 0, "only 2 of the nodes saw a price, 3 are needed"},
-		"two are away":     {see("3000", "3001", "", ""), 0, "only 2 of the nodes saw a price, 3 are needed"},
-		"two markets":      {see("3000", "3001", "4000", "4001"), 0, "2 of 4 observations agree, 3 are needed"},
-		"nobody has it":    {see("-", "-", "-", "-"), 0, "no node saw a price, as far as this node knows"},
-		"nobody is there":  {see("", "", "", ""), 0, "no node saw a price, as far as this node knows"},
-		"two don't sign":   {see("3000", "3001", "3002", "3003"), 2, "only 2 of the 3 needed signatures came"},
+		"two have it":      {see("3000", "3001", "-", "-"), 0, "received only 2 of 3 required observations"},
+		"two are away":     {see("3000", "3001", "", ""), 0, "received only 2 of 3 required observations"},
+		"two markets":      {see("3000", "3001", "4000", "4001"), 0, "only 2 of 4 observations agree (quorum is 3)"},
+		"nobody has it":    {see("-", "-", "-", "-"), 0, "this node received no observations of this pair"},
+		"nobody is there":  {see("", "", "", ""), 0, "this node received no observations of this pair"},
+		"two don't sign":   {see("3000", "3001", "3002", "3003"), 2, "received only 2 of 3 required signatures"},
 		"there is a price": {see("3000", "3001", "3002", "3003"), 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -126,7 +126,7 @@ func TestRound(t *testing.T) {
 	h.Certified(certificates)
 	live := h.Rounds([]consensus.AttemptState{state}, history.Query{}, at(first, time.Second))
 	unsaved := n.history().Rounds([]consensus.AttemptState{state}, history.Query{Pair: eth}, at(first, time.Second))
-	if p := unsaved[0].Prices[0]; p.State != history.Open || !strings.Contains(p.Reason, "has not saved it") {
+	if p := unsaved[0].Prices[0]; p.State != history.Open || !strings.Contains(p.Reason, "not written to this node's journal") {
 		t.Errorf("before it is on disk: %+v", p)
 	}
 	h.Ended([]consensus.AttemptState{state})

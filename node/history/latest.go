@@ -13,30 +13,30 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Latest is the current price of a pair: the price of the newest round with a certificate.
+// Latest is a pair's current price, taken from the most recent round with a certificate.
 type Latest struct {
 	Pair      price.Pair     `json:"pair"`
 	Price     price.Price    `json:"price"`
 	RoundTime consensus.Time `json:"round_time"`
-	Age       int64          `json:"age"`     // milliseconds since it was observed, by this node's clock
-	Stale     bool           `json:"stale"`   // the round after it is over, and has no price though one was due
-	Lowest    price.Price    `json:"lowest"`  // of the observations, as Highest; not signed
-	Highest   price.Price    `json:"highest"` // not signed
-	Spread    int64          `json:"spread"`  // highest less lowest, in millionths of the price
+	Age       int64          `json:"age"`     // milliseconds since the observation, by this node's clock
+	Stale     bool           `json:"stale"`   // a newer price is overdue
+	Lowest    price.Price    `json:"lowest"`  // lowest observation; not signed
+	Highest   price.Price    `json:"highest"` // highest observation; not signed
+	Spread    int64          `json:"spread"`  // Highest minus Lowest, in ppm of the price
 	Observers int            `json:"observers"`
 	Signers   int            `json:"signers"`
-	Stored    bool           `json:"stored"` // the row is known to be in the price store
+	Stored    bool           `json:"stored"` // the row is confirmed to be in the database
 	Next      consensus.Time `json:"next"`   // start of the next round
-	Proof     consensus.Row  `json:"proof"`  // what 'gossip-price verify' checks
+	Proof     consensus.Row  `json:"proof"`  // the row that 'gossip-price verify' checks
 }
 
-// newestRounds has the newest rounds of a pair. Zero is none.
+// newestRounds tracks a pair's most recent rounds. Zero means none.
 type newestRounds struct {
-	certified consensus.Round // with a certificate
-	quiet     consensus.Round // in which a quorum saw no move
+	certified consensus.Round // latest round with a certificate
+	quiet     consensus.Round // latest round in which a quorum found no update necessary
 }
 
-// newestOf returns the newest rounds of a pair. A pair outside GP_PAIRS has none.
+// newestOf returns a pair's most recent rounds, or the zero value if the pair is not in GP_PAIRS.
 func (h *History) newestOf(pair price.Pair) newestRounds {
 	position, found := slices.BinarySearch(h.policy.Pairs, pair)
 	if !found {
@@ -45,7 +45,7 @@ func (h *History) newestOf(pair price.Pair) newestRounds {
 	return h.newest[position]
 }
 
-// newestOfAll yields those of the pairs that are in GP_PAIRS, each with its newest rounds.
+// newestOfAll yields each of the given pairs with its newestRounds entry, skipping pairs not in GP_PAIRS.
 func (h *History) newestOfAll(pairs []price.Pair) iter.Seq2[price.Pair, *newestRounds] {
 	return func(yield func(price.Pair, *newestRounds) bool) {
 		own := cursor{pairs: h.policy.Pairs}
@@ -58,8 +58,8 @@ func (h *History) newestOfAll(pairs []price.Pair) iter.Seq2[price.Pair, *newestR
 	}
 }
 
-// Latest returns the current price of a pair, from the certificates that Certified was given. ok is false if
-// no round has one.
+// Latest returns a pair's current price, based on the certificates passed to Certified. ok is false if the
+// pair has no certificate.
 func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -67,11 +67,11 @@ func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool
 	if round == 0 {
 		return Latest{}, false
 	}
-	var newest answer
+	var newest priceRow
 	if a := firstCertified(inRound(h.attempts, round), pair); a != nil {
-		newest = a.answer(h.policy.Network, pair)
+		newest = a.priceRow(h.policy.Network, pair)
 	} else {
-		newest = h.evictedRows[pair] // its attempt has made room for newer ones
+		newest = h.evictedRows[pair] // the attempt was evicted
 	}
 	latest = LatestOf(&h.policy, newest.row, now)
 	latest.Stored = newest.stored
@@ -79,8 +79,8 @@ func (h *History) Latest(pair price.Pair, now time.Time) (latest Latest, ok bool
 	return latest, true
 }
 
-// LatestStored reports whether the current price of a pair is known to be in the price store, as
-// Latest.Stored does, but without the cost of a row. ok is false if no round has a price.
+// LatestStored returns the value of Latest.Stored without the cost of building a row. ok is false if the pair
+// has no certificate.
 func (h *History) LatestStored(pair price.Pair) (stored, ok bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -96,7 +96,7 @@ func (h *History) LatestStored(pair price.Pair) (stored, ok bool) {
 	return stored, true
 }
 
-// LatestOf presents a row as the current price of its pair. Stored is left false.
+// LatestOf converts a row to a Latest as of now. It leaves Stored false.
 func LatestOf(policy *consensus.Policy, row consensus.Row, now time.Time) Latest {
 	staleAt := row.RoundTime.Add(policy.LongestPause() + policy.Interval + policy.ClockSkew)
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
@@ -116,8 +116,9 @@ func LatestOf(policy *consensus.Policy, row consensus.Row, now time.Time) Latest
 	}
 }
 
-// unconfirmed reports whether no quorum has seen a pair's price lately. With GP_DEVIATIONTHRESHOLD an old
-// certificate stays current only while quorums keep seeing that the price did not move.
+// unconfirmed reports whether a pair has gone too long without confirmation from a quorum. With
+// GP_DEVIATIONTHRESHOLD set, an old certificate stays current only as long as a quorum keeps observing that
+// the price is within the threshold.
 func (h *History) unconfirmed(pair price.Pair, now time.Time) bool {
 	if h.policy.DeviationThreshold == 0 {
 		return false
@@ -128,52 +129,53 @@ func (h *History) unconfirmed(pair price.Pair, now time.Time) bool {
 	return !now.Before(deadline)
 }
 
-// LastRounds returns the newest round of each pair of GP_PAIRS that has a certificate, or in which a quorum
-// saw that none was needed. It leaves out a pair whose newest round lies in the future.
+// LastRounds returns, for each pair in GP_PAIRS, the latest round that was either certified or confirmed as
+// quiet by a quorum. It omits a pair if there is no such round, or if that round is in the future.
 func (h *History) LastRounds() map[price.Pair]consensus.Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	lastBegun := h.lastBegun()
+	lastStarted := h.lastStarted()
 	last := make(map[price.Pair]consensus.Round, len(h.newest))
 	for i, newest := range h.newest {
-		if round := max(newest.certified, newest.quiet); round != 0 && round <= lastBegun {
+		if round := max(newest.certified, newest.quiet); round != 0 && round <= lastStarted {
 			last[h.policy.Pairs[i]] = round
 		}
 	}
 	return last
 }
 
-// Price is the answer of a round for a pair. Price, Lowest, Highest and ID are nil if there is none.
+// Price is a round's result for one pair. Price, Lowest, Highest and ID are nil if the round has no price.
 type Price struct {
 	Pair      price.Pair       `json:"pair"`
 	Price     *price.Price     `json:"price"`
-	Lowest    *price.Price     `json:"lowest"` // of the observations, as Highest
+	Lowest    *price.Price     `json:"lowest"` // Lowest and Highest are the range of the observations
 	Highest   *price.Price     `json:"highest"`
 	ID        *signing.Digest  `json:"id"`
-	Observers int              `json:"observers"` // observations that had the pair
+	Observers int              `json:"observers"` // number of observations that included the pair
 	Signers   int              `json:"signers"`
 	State     State            `json:"state"`
-	StoredBy  *signing.Address `json:"stored_by,omitempty"` // who says so; absent: this node saw the row itself
-	Reason    string           `json:"reason,omitempty"`    // why there is no price, in plain words
+	StoredBy  *signing.Address `json:"stored_by,omitempty"` // reporting member; nil if this node saw the row
+	Reason    string           `json:"reason,omitempty"`    // why there is no price; human-readable
 
-	// The earlier price that holds in a Quiet round, and its round. In JSON, Reason names them.
+	// In a Quiet round, Held is the earlier price that remains current and HeldRound is its round. In JSON
+	// they appear only as part of Reason.
 	Held      price.Price     `json:"-"`
 	HeldRound consensus.Round `json:"-"`
 }
 
-// State is how far the price of a pair and round has come.
+// State is the status of a pair's price in a round.
 type State string
 
-// The states.
+// The possible values of State.
 const (
-	Stored    State = "stored"    // its row is in the price store
-	Certified State = "certified" // a quorum signed it; it waits to be stored
-	Open      State = "open"      // there is none yet, but the round is not over
-	Quiet     State = "quiet"     // none was needed: the price did not move since the last certificate
-	Missing   State = "missing"   // there is none
+	Stored    State = "stored"    // the row is in the database
+	Certified State = "certified" // signed by a quorum, but not stored yet
+	Open      State = "open"      // no price yet; the round is still in progress
+	Quiet     State = "quiet"     // no update needed: the price is within the deviation threshold
+	Missing   State = "missing"   // the round ended without a price
 )
 
-// describePrice returns the price of a pair in the round of the attempts, or the reason why there is none.
+// describePrice returns a pair's result in the attempts' round: either its price or the reason it has none.
 func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bool) Price {
 	if a := firstCertified(attempts, pair); a != nil {
 		return h.describeCertified(a, pair)
@@ -181,7 +183,7 @@ func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bo
 	if q := lastQuiet(attempts, pair); q != nil {
 		threshold := global.Percent(h.policy.DeviationThreshold, -1)
 		signedAt := input.FormatClock(q.Last.Round.Start())
-		reason := fmt.Sprintf("within %s of %s, signed at %s", threshold, q.Last.Price, signedAt)
+		reason := fmt.Sprintf("within %s of the last signed price (%s at %s)", threshold, q.Last.Price, signedAt)
 		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price, HeldRound: q.Last.Round}
 	}
 	state := Missing
@@ -192,16 +194,16 @@ func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bo
 }
 
 func (h *History) describeCertified(a *attempt, pair price.Pair) Price {
-	answer := a.answer(h.policy.Network, pair)
+	result := a.priceRow(h.policy.Network, pair)
 	state := Certified
-	if answer.stored {
+	if result.stored {
 		state = Stored
 	}
 	var storedBy *signing.Address
 	if by := a.stored[pair].By; by != (signing.Address{}) {
 		storedBy = new(by)
 	}
-	row := &answer.row
+	row := &result.row
 	return Price{
 		Pair:      pair,
 		Price:     &row.Price,
@@ -215,7 +217,7 @@ func (h *History) describeCertified(a *attempt, pair price.Pair) Price {
 	}
 }
 
-// lastQuiet returns the last finding that a pair needed no certificate, or nil.
+// lastQuiet returns the pair's entry from the last attempt that found no update necessary, or nil.
 func lastQuiet(attempts []*attempt, pair price.Pair) *consensus.Quiet {
 	for _, a := range slices.Backward(attempts) {
 		for i := range a.state.Quiet {
@@ -227,28 +229,29 @@ func lastQuiet(attempts []*attempt, pair price.Pair) *consensus.Quiet {
 	return nil
 }
 
-// whyMissing says why a pair has no certificate. It explains the last attempt in which the pair was observed.
+// whyMissing explains why a pair has no certificate, based on the last attempt in which it was observed.
 func (h *History) whyMissing(attempts []*attempt, pair price.Pair) string {
 	for _, a := range slices.Backward(attempts) {
-		var seen []price.Price
+		var observed []price.Price
 		for _, o := range a.state.Observations {
 			if p, has := o.Price(pair); has {
-				seen = append(seen, p)
+				observed = append(observed, p)
 			}
 		}
-		if len(seen) > 0 {
-			return h.whyFailed(a, pair, seen)
+		if len(observed) > 0 {
+			return h.whyFailed(a, pair, observed)
 		}
 	}
-	return "no node saw a price, as far as this node knows"
+	return "this node received no observations of this pair"
 }
 
-// whyFailed names the first step at which an attempt failed to certify a pair. seen are the observed prices.
-func (h *History) whyFailed(a *attempt, pair price.Pair, seen []price.Price) string {
+// whyFailed describes the first step at which an attempt failed for a pair. observed holds the observed
+// prices.
+func (h *History) whyFailed(a *attempt, pair price.Pair, observed []price.Price) string {
 	quorum := h.policy.In(a.Round).Quorum
-	median := price.LowerMedian(seen)
+	median := price.LowerMedian(observed)
 	agree := 0
-	for _, p := range seen {
+	for _, p := range observed {
 		if median.Within(p, h.policy.MaxDeviation) {
 			agree++
 		}
@@ -260,14 +263,14 @@ func (h *History) whyFailed(a *attempt, pair price.Pair, seen []price.Price) str
 		}
 	}
 	switch {
-	case len(seen) < quorum:
-		return fmt.Sprintf("only %d of the nodes saw a price, %d are needed", len(seen), quorum)
+	case len(observed) < quorum:
+		return fmt.Sprintf("received only %d of %d required observations", len(observed), quorum)
 	case agree < quorum:
-		return fmt.Sprintf("%d of %d observations agree, %d are needed", agree, len(seen), quorum)
+		return fmt.Sprintf("only %d of %d observations agree (quorum is %d)", agree, len(observed), quorum)
 	case signed == 0:
-		return fmt.Sprintf("%d of %d observations agree, but no node has proposed it", agree, len(seen))
+		return fmt.Sprintf("%d of %d observations agree, but no node proposed a report", agree, len(observed))
 	case signed >= quorum:
-		return "a quorum signed it, but this node has not saved it"
+		return "signed by a quorum, but not written to this node's journal"
 	}
-	return fmt.Sprintf("only %d of the %d needed signatures came", signed, quorum)
+	return fmt.Sprintf("received only %d of %d required signatures", signed, quorum)
 }

@@ -9,67 +9,67 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Query selects rounds. The zero value selects all that are remembered.
+// Query filters rounds. The zero value matches every round in memory.
 type Query struct {
-	Pair  price.Pair       // only this pair; empty: all
+	Pair  price.Pair       // only this pair; empty for all
 	Round *consensus.Round // only this round
-	ID    []byte           // only rounds with a price whose id has this prefix
-	Limit int              // the most rounds to return; 0: no limit
+	ID    []byte           // only rounds that contain a price with this ID prefix
+	Limit int              // maximum number of rounds; 0 for no limit
 }
 
-// Round is what this node saw of a round.
+// Round is this node's view of a round.
 type Round struct {
-	Round     consensus.Round `json:"round"`             // unix seconds
-	RoundTime consensus.Time  `json:"round_time"`        // the same
-	Running   bool            `json:"running"`           // it is not over
-	Quorum    int             `json:"quorum"`            // signatures that a price needs
-	Prices    []Price         `json:"prices"`            // by pair: those of GP_PAIRS and of certificates
-	Attempts  []Attempt       `json:"attempts"`          // those that this node knows of, ascending
-	Sources   []PairSources   `json:"sources,omitempty"` // what this node's price sources answered, by pair
+	Round     consensus.Round `json:"round"`             // start time in Unix seconds
+	RoundTime consensus.Time  `json:"round_time"`        // start time
+	Running   bool            `json:"running"`           // the round is still in progress
+	Quorum    int             `json:"quorum"`            // signatures required
+	Prices    []Price         `json:"prices"`            // configured and certified pairs, sorted
+	Attempts  []Attempt       `json:"attempts"`          // attempts seen by this node, in order
+	Sources   []PairSources   `json:"sources,omitempty"` // this node's source responses, by pair
 }
 
-// Attempt is what this node saw of an attempt.
+// Attempt is this node's view of an attempt.
 type Attempt struct {
 	Number       uint64         `json:"attempt"`
 	Start        consensus.Time `json:"start"`
-	Observations []Observation  `json:"observations"` // by observer
-	Proposals    []Proposal     `json:"proposals"`    // in the order in which they came
+	Observations []Observation  `json:"observations"` // sorted by observer
+	Proposals    []Proposal     `json:"proposals"`    // in arrival order
 }
 
-// Observation has the prices that a node saw.
+// Observation holds the prices that one node observed.
 type Observation struct {
 	Observer     signing.Address `json:"observer"`
 	ObservedTime consensus.Time  `json:"observed_time"` // by the observer's clock
-	Prices       []ObservedPrice `json:"prices"`        // by pair
+	Prices       []ObservedPrice `json:"prices"`        // sorted by pair
 }
 
-// ObservedPrice is what a node saw of a pair.
+// ObservedPrice is one node's price for one pair.
 type ObservedPrice struct {
 	Pair  price.Pair  `json:"pair"`
 	Price price.Price `json:"price"`
-	Far   bool        `json:"far,omitempty"` // the answer is further from it than GP_MAXDEVIATION
+	Far   bool        `json:"far,omitempty"` // more than GP_MAXDEVIATION from the median
 }
 
-// Proposal is a report: an answer that a node proposed, and who signed it.
+// Proposal summarizes a proposed report and its signatures.
 type Proposal struct {
 	Proposer   signing.Address `json:"proposer"`
 	Pairs      int             `json:"pairs"`
-	Signatures []Signature     `json:"signatures"` // in the order in which they came, the proposer's first
-	Certified  bool            `json:"certified"`  // by a quorum
+	Signatures []Signature     `json:"signatures"` // in arrival order, starting with the proposer
+	Certified  bool            `json:"certified"`  // signed by a quorum
 }
 
-// Signature says who signed a proposal, and when.
+// Signature records who signed a proposal, and when.
 type Signature struct {
 	Signer signing.Address `json:"signer"`
-	After  *int64          `json:"after"` // arrival, in milliseconds into the attempt; null: unknown
+	After  *int64          `json:"after"` // arrival time in ms since the attempt started; null if unknown
 }
 
-// maxObserved bounds the result of Rounds: once it has this many observed prices, about 3 MiB of JSON, no
-// further round is added.
+// maxObserved limits the size of a Rounds result. No more rounds are added once it contains this many
+// observed prices, which is about 3 MiB of JSON.
 const maxObserved = 40_000
 
-// FromCertificates describes rounds from their certificates alone, the newest first. It is for rounds that
-// only the journal still has. The policy has the roster and quorum of that time.
+// FromCertificates reconstructs rounds from their certificates, newest first. It is for rounds that are in
+// the journal but not in memory. policy must contain the roster and quorum that applied to those rounds.
 func FromCertificates(
 	policy consensus.Policy, list []*consensus.Certificate, stored []StoredPrice, now time.Time,
 ) []Round {
@@ -79,8 +79,8 @@ func FromCertificates(
 	return h.Rounds(nil, Query{}, now)
 }
 
-// Rounds returns the rounds that a query selects, the newest first. live are the running attempts, as
-// Engine.Attempts returns them.
+// Rounds returns the rounds that match q, newest first. live holds the attempts in progress, as returned by
+// Engine.Attempts.
 func (h *History) Rounds(live []consensus.AttemptState, q Query, now time.Time) []Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -104,7 +104,7 @@ func (h *History) Rounds(live []consensus.AttemptState, q Query, now time.Time) 
 	return rounds
 }
 
-// attemptsWith returns the remembered attempts merged with the running ones. The History does not change.
+// attemptsWith returns the recorded attempts merged with live, without modifying the History.
 func (h *History) attemptsWith(live []consensus.AttemptState) []*attempt {
 	all := slices.Clone(h.attempts)
 	for _, state := range live {
@@ -120,7 +120,7 @@ func (h *History) attemptsWith(live []consensus.AttemptState) []*attempt {
 	return all
 }
 
-// matches reports whether the query selects the round that has these attempts.
+// matches reports whether q matches the round that the attempts belong to.
 func (q *Query) matches(attempts []*attempt) bool {
 	if q.Round != nil && *q.Round != attempts[0].Round {
 		return false
@@ -131,7 +131,7 @@ func (q *Query) matches(attempts []*attempt) bool {
 	return slices.ContainsFunc(attempts, func(a *attempt) bool { return a.hasID(q.ID) })
 }
 
-// observedPrices returns how much the round counts towards maxObserved.
+// observedPrices returns the round's size as measured against maxObserved.
 func (r *Round) observedPrices() int {
 	count := len(r.Sources)
 	for _, a := range r.Attempts {
@@ -142,13 +142,13 @@ func (r *Round) observedPrices() int {
 	return count
 }
 
-// describeRound turns the attempts of one round into a Round. If only is set, other pairs are left out.
+// describeRound builds a Round from its attempts. If only is set, other pairs are omitted.
 func (h *History) describeRound(attempts []*attempt, only price.Pair, now time.Time) Round {
 	round := attempts[0].Round
 	running := now.Before(round.Start().Add(h.policy.Interval))
 
 	prices := []Price{}
-	answers := map[price.Pair]price.Price{}
+	medians := map[price.Pair]price.Price{}
 	for _, pair := range h.pairsOf(attempts) {
 		if only != "" && pair != only {
 			continue
@@ -156,12 +156,12 @@ func (h *History) describeRound(attempts []*attempt, only price.Pair, now time.T
 		p := h.describePrice(attempts, pair, running)
 		prices = append(prices, p)
 		if p.Price != nil {
-			answers[pair] = *p.Price
+			medians[pair] = *p.Price
 		}
 	}
 	var described []Attempt
 	for _, a := range attempts {
-		described = append(described, h.describeAttempt(a, only, answers))
+		described = append(described, h.describeAttempt(a, only, medians))
 	}
 	return Round{
 		Round:     round,
@@ -174,7 +174,7 @@ func (h *History) describeRound(attempts []*attempt, only price.Pair, now time.T
 	}
 }
 
-// pairsOf returns the pairs of GP_PAIRS and of the attempts' certificates, ascending.
+// pairsOf returns the sorted union of GP_PAIRS and the pairs in the attempts' certificates.
 func (h *History) pairsOf(attempts []*attempt) []price.Pair {
 	pairs := slices.Clone(h.policy.Pairs)
 	for _, a := range attempts {
@@ -186,12 +186,12 @@ func (h *History) pairsOf(attempts []*attempt) []price.Pair {
 	return slices.Compact(pairs)
 }
 
-// describeAttempt says who observed, proposed and signed. answers has the certified prices of the round.
-func (h *History) describeAttempt(a *attempt, only price.Pair, answers map[price.Pair]price.Price) Attempt {
+// describeAttempt builds an Attempt. medians holds the round's certified prices.
+func (h *History) describeAttempt(a *attempt, only price.Pair, medians map[price.Pair]price.Price) Attempt {
 	start, _, _ := h.policy.Times(a.Attempt)
 	observations := []Observation{}
 	for _, o := range a.observations() {
-		observations = append(observations, h.describeObservation(o, only, answers))
+		observations = append(observations, h.describeObservation(o, only, medians))
 	}
 	proposals := []Proposal{}
 	for _, p := range a.proposals() {
@@ -211,15 +211,15 @@ func (h *History) describeAttempt(a *attempt, only price.Pair, answers map[price
 }
 
 func (h *History) describeObservation(
-	o *consensus.Observation, only price.Pair, answers map[price.Pair]price.Price,
+	o *consensus.Observation, only price.Pair, medians map[price.Pair]price.Price,
 ) Observation {
 	prices := []ObservedPrice{}
 	for i, pair := range o.Pairs {
 		if only != "" && pair != only {
 			continue
 		}
-		answer, has := answers[pair]
-		far := has && !answer.Within(o.Prices[i], h.policy.MaxDeviation)
+		median, has := medians[pair]
+		far := has && !median.Within(o.Prices[i], h.policy.MaxDeviation)
 		prices = append(prices, ObservedPrice{Pair: pair, Price: o.Prices[i], Far: far})
 	}
 	return Observation{Observer: o.Observer, ObservedTime: consensus.Time{Time: o.ObservedAt}, Prices: prices}

@@ -11,40 +11,40 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// An overloaded node fetches only some of its pairs in a round. So the last answer for each pair is kept, and
-// the state of a source follows from all of them.
+// An overloaded node fetches only some of its pairs in each round. A source's state is therefore derived from
+// the most recent result for every pair, not just from the last fetch.
 
-// sourceTrackers follows all price sources from round to round.
+// sourceTrackers tracks the health of all price sources across rounds.
 type sourceTrackers struct {
-	round    consensus.Round // of the last fetch
-	trackers []sourceTracker // in the order of GP_SOURCES
-	fetched  cursor          // over the pairs of sourceTracker.answers; bounded by GP_PAIRS
+	round    consensus.Round // round of the last fetch
+	trackers []sourceTracker // in GP_SOURCES order
+	fetched  cursor          // indexes sourceTracker.results; bounded by GP_PAIRS
 }
 
-// sourceTracker follows one price source.
+// sourceTracker tracks the health of one price source.
 type sourceTracker struct {
 	SourceState
-	silentRounds int          // rounds in a row without any price
-	answers      []lastAnswer // one for each pair that was ever fetched, ascending
-	still        freezeDetector
+	emptyRounds int          // consecutive rounds without any price
+	results     []pairResult // one per pair fetched so far, sorted by pair
+	freeze      freezeDetector
 }
 
-// lastAnswer is what a source answered when a pair was last fetched.
-type lastAnswer struct {
+// pairResult is a source's most recent result for a pair.
+type pairResult struct {
 	pair     price.Pair
 	round    consensus.Round
 	err      error // why the price is missing
 	missing  bool
-	notAsked bool
+	skipped  bool
 	alone    bool  // no other source had a price
-	distance int64 // from the median of the other sources, in millionths
+	distance int64 // deviation from the other sources' median, in ppm
 
-	everHad   bool // the source has once had a price of the pair
-	badRounds int  // fetches in a row with a far or missing price
-	last      lastPrice
+	everPriced bool // the source has returned a price for this pair at least once
+	badRounds  int  // consecutive fetches with an outlier or no price
+	last       lastPrice
 }
 
-// recordRound takes the first fetch of a round. It has at least one quote.
+// recordRound updates the trackers from a round's first fetch. quotes must not be empty.
 func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.Round, quotes []price.Quote) {
 	t.round = round
 	if len(t.trackers) != len(quotes[0].Sources) {
@@ -55,17 +55,17 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 		position := t.ensurePosition(q.Pair)
 		all := mediansOf(q.Sources)
 		for i := range t.trackers {
-			t.trackers[i].recordAnswer(position, round, &q.Sources[i], &all)
+			t.trackers[i].recordResult(position, round, &q.Sources[i], &all)
 		}
 	}
 	for i := range t.trackers {
 		s := &t.trackers[i]
-		s.Frozen = s.still.describeOldest(s.answers, round)
-		s.NotAsked = s.countNotAsked(round)
-		s.countSilence(i, quotes, len(policy.Pairs))
+		s.Frozen = s.freeze.describeOldest(s.results, round)
+		s.NotAsked = s.countSkipped(round)
+		s.countEmptyRound(i, quotes, len(policy.Pairs))
 		s.Distance = 0
-		s.Rounds = s.silentRounds
-		if s.silentRounds == 0 {
+		s.Rounds = s.emptyRounds
+		if s.emptyRounds == 0 {
 			s.findProblem(round, policy.MaxDeviation)
 		}
 	}
@@ -75,11 +75,11 @@ func (t *sourceTrackers) start(sources []price.SourcePrice) {
 	t.fetched = cursor{}
 	t.trackers = make([]sourceTracker, len(sources))
 	for i, s := range sources {
-		t.trackers[i] = sourceTracker{SourceState: SourceState{Source: s.Source}, still: newFreezeDetector()}
+		t.trackers[i] = sourceTracker{SourceState: SourceState{Source: s.Source}, freeze: newFreezeDetector()}
 	}
 }
 
-// ensurePosition returns where the answers for a pair are, and makes room for them if necessary.
+// ensurePosition returns a pair's index in each tracker's results, inserting an entry if the pair is new.
 func (t *sourceTrackers) ensurePosition(pair price.Pair) int {
 	position, known := t.fetched.find(pair)
 	if known {
@@ -87,55 +87,57 @@ func (t *sourceTrackers) ensurePosition(pair price.Pair) int {
 	}
 	t.fetched.pairs = slices.Insert(t.fetched.pairs, position, pair)
 	for i := range t.trackers {
-		t.trackers[i].answers = slices.Insert(t.trackers[i].answers, position, lastAnswer{pair: pair})
+		t.trackers[i].results = slices.Insert(t.trackers[i].results, position, pairResult{pair: pair})
 	}
 	return position
 }
 
-func (s *sourceTracker) recordAnswer(
+func (s *sourceTracker) recordResult(
 	position int, round consensus.Round, source *price.SourcePrice, all *medians,
 ) {
-	a := &s.answers[position]
+	a := &s.results[position]
 	a.round = round
 	a.err = source.Err
 	a.missing = source.Price.IsZero()
-	a.notAsked = a.missing && errors.Is(source.Err, price.ErrNotAsked)
+	a.skipped = a.missing && errors.Is(source.Err, price.ErrNotAsked)
 	a.alone = all.prices == 1
 	a.distance = all.distance(source.Price)
-	a.everHad = a.everHad || !a.missing
-	s.still.recordPrice(&a.last, source.Price, round)
+	a.everPriced = a.everPriced || !a.missing
+	s.freeze.recordPrice(&a.last, source.Price, round)
 }
 
-func (s *sourceTracker) countNotAsked(round consensus.Round) int {
+func (s *sourceTracker) countSkipped(round consensus.Round) int {
 	count := 0
-	for i := range s.answers {
-		if a := &s.answers[i]; a.notAsked && a.round == round {
+	for i := range s.results {
+		if a := &s.results[i]; a.skipped && a.round == round {
 			count++
 		}
 	}
 	return count
 }
 
-// countSilence counts a round in which source i gave no price. The round does not count if the source was
-// only asked for pairs that it lacks, while it may have other pairs of the node.
-func (s *sourceTracker) countSilence(i int, quotes []price.Quote, pairs int) {
+// countEmptyRound updates the number of consecutive rounds in which source i returned no prices. It ignores a
+// round in which the source was queried only for pairs that it does not list, unless it lists none of the
+// node's pairs.
+func (s *sourceTracker) countEmptyRound(i int, quotes []price.Quote, pairs int) {
 	hasPrice := func(q price.Quote) bool { return !q.Sources[i].Price.IsZero() }
 	switch {
 	case slices.ContainsFunc(quotes, hasPrice):
-		s.silentRounds = 0
-	case hasFailed(i, quotes) || s.lacksAll(pairs):
-		s.silentRounds++
+		s.emptyRounds = 0
+	case hasFailed(i, quotes) || s.listsNoPairs(pairs):
+		s.emptyRounds++
 		s.Problem = fmt.Sprintf("no price: %v", firstError(i, quotes))
 	}
 }
 
-// lacksAll reports whether the source has said of each of the node's pairs that it does not have it.
-func (s *sourceTracker) lacksAll(pairs int) bool {
-	mayHave := func(a lastAnswer) bool { return !errors.Is(a.err, price.ErrNoSuchPair) }
-	return len(s.answers) >= pairs && !slices.ContainsFunc(s.answers, mayHave)
+// listsNoPairs reports whether the source has rejected every one of the node's pairs as unknown.
+func (s *sourceTracker) listsNoPairs(pairs int) bool {
+	mayHave := func(a pairResult) bool { return !errors.Is(a.err, price.ErrNoSuchPair) }
+	return len(s.results) >= pairs && !slices.ContainsFunc(s.results, mayHave)
 }
 
-// hasFailed reports whether source i, which gave no price, was asked for a pair that it may have.
+// hasFailed reports whether source i, which returned no prices, had a real failure, as opposed to skipping a
+// pair or not listing it.
 func hasFailed(i int, quotes []price.Quote) bool {
 	return slices.ContainsFunc(quotes, func(q price.Quote) bool {
 		err := q.Sources[i].Err
@@ -143,7 +145,7 @@ func hasFailed(i int, quotes []price.Quote) bool {
 	})
 }
 
-// firstError returns the error of source i for the first pair that it was asked for.
+// firstError returns source i's error for the first pair that it was queried for.
 func firstError(i int, quotes []price.Quote) error {
 	for _, q := range quotes {
 		if err := q.Sources[i].Err; !errors.Is(err, price.ErrNotAsked) {
@@ -153,12 +155,13 @@ func firstError(i int, quotes []price.Quote) error {
 	return quotes[0].Sources[i].Err
 }
 
-// findProblem counts the round's far and missing prices, and describes the problem that has lasted longest.
+// findProblem updates the per-pair counts of outliers and missing prices, and reports the longest-running
+// problem.
 func (s *sourceTracker) findProblem(round consensus.Round, maxDeviation uint64) {
-	var worst *lastAnswer
-	for i := range s.answers {
-		a := &s.answers[i]
-		if a.notAsked || !a.everHad { // the source may not list the pair
+	var worst *pairResult
+	for i := range s.results {
+		a := &s.results[i]
+		if a.skipped || !a.everPriced { // the source may not list the pair
 			continue
 		}
 		if a.round == round {
@@ -175,7 +178,7 @@ func (s *sourceTracker) findProblem(round consensus.Round, maxDeviation uint64) 
 	}
 }
 
-func (a *lastAnswer) countRound(maxDeviation uint64) {
+func (a *pairResult) countRound(maxDeviation uint64) {
 	if a.missing || a.distance > int64(maxDeviation) {
 		a.badRounds++
 	} else {
@@ -183,35 +186,37 @@ func (a *lastAnswer) countRound(maxDeviation uint64) {
 	}
 }
 
-func (a *lastAnswer) problem() string {
+func (a *pairResult) problem() string {
 	if a.missing {
-		return fmt.Sprintf("no price of %s: %v", a.pair, a.err)
+		return fmt.Sprintf("no price for %s: %v", a.pair, a.err)
 	}
-	return fmt.Sprintf("%s is %s from the others", a.pair, global.Percent(a.distance, 2))
+	return fmt.Sprintf("%s is %s away from the other sources", a.pair, global.Percent(a.distance, 2))
 }
 
 const (
-	// A price stands still if it has not moved for frozenSeconds and for frozenRounds.
+	// A price can be considered frozen once it has been unchanged for both frozenSeconds and frozenRounds.
 	frozenSeconds = 60 * 60
 	frozenRounds  = 6
-	// pegTolerance is how near to 1 a stablecoin or a wrapped coin is, in ppm. Its price may well stand still.
+	// A price within pegTolerance (ppm) of 1 is assumed to be a stablecoin or a wrapped token, and is never
+	// considered frozen.
 	pegTolerance = 10_000
-	// quietTolerance is how near the other sources are to the price of a quiet market, in ppm.
+	// quietTolerance is how closely (ppm) other sources must agree with an unchanged price to confirm that
+	// the market is just quiet.
 	quietTolerance = 2_500
 )
 
-// freezeDetector finds the prices of one source that stand still.
+// freezeDetector detects prices that one source has stopped updating.
 type freezeDetector struct {
 	peg      price.Price     // 1
-	lastMove consensus.Round // of any price that is not pegged
+	lastMove consensus.Round // last round in which any unpegged price changed
 }
 
-// lastPrice is the last price that a source gave for a pair.
+// lastPrice is the last price that a source returned for a pair.
 type lastPrice struct {
 	price  price.Price
-	since  consensus.Round // when it first came
-	rounds int             // in which it came again
-	frozen bool            // it was found to stand still; that holds until it moves
+	since  consensus.Round // round in which this value first appeared
+	rounds int             // number of rounds that repeated it
+	frozen bool            // once set, stays set until the price changes
 }
 
 func newFreezeDetector() freezeDetector {
@@ -232,11 +237,12 @@ func (s *freezeDetector) recordPrice(last *lastPrice, p price.Price, round conse
 	}
 }
 
-// describeOldest marks the prices that are frozen in a round, and describes the oldest one, if there is any.
-func (s *freezeDetector) describeOldest(answers []lastAnswer, round consensus.Round) string {
-	var oldest *lastAnswer
-	for i := range answers {
-		a := &answers[i]
+// describeOldest marks frozen prices and describes the one that has been unchanged the longest. It returns ""
+// if none is frozen.
+func (s *freezeDetector) describeOldest(results []pairResult, round consensus.Round) string {
+	var oldest *pairResult
+	for i := range results {
+		a := &results[i]
 		a.last.frozen = a.last.frozen || s.isFrozen(a, round)
 		if a.last.frozen && (oldest == nil || isOlder(a, oldest)) {
 			oldest = a
@@ -246,12 +252,12 @@ func (s *freezeDetector) describeOldest(answers []lastAnswer, round consensus.Ro
 		return ""
 	}
 	since := input.FormatTime(oldest.last.since.Start())
-	return fmt.Sprintf("%s has not moved from %s since %s", oldest.pair, oldest.last.price, since)
+	return fmt.Sprintf("%s has been stuck at %s since %s", oldest.pair, oldest.last.price, since)
 }
 
-// isFrozen reports whether a price of this round stands still. A market may be quiet: that is believed if
-// other sources confirm the price, and other prices of this source move.
-func (s *freezeDetector) isFrozen(a *lastAnswer, round consensus.Round) bool {
+// isFrozen reports whether a price fetched in this round is frozen. An unchanged price is attributed to a
+// quiet market only if other sources confirm it and this source's other prices are moving.
+func (s *freezeDetector) isFrozen(a *pairResult, round consensus.Round) bool {
 	longAgo := func(r consensus.Round) bool { return round >= r+frozenSeconds }
 	if a.round != round || a.missing || a.last.rounds < frozenRounds || !longAgo(a.last.since) {
 		return false
@@ -259,7 +265,7 @@ func (s *freezeDetector) isFrozen(a *lastAnswer, round consensus.Round) bool {
 	return longAgo(s.lastMove) || a.alone || a.distance > quietTolerance
 }
 
-// isOlder orders pairs by the age of their prices, and then by name, because a fetch has them in any order.
-func isOlder(a, b *lastAnswer) bool {
+// isOlder orders results by the age of their price, breaking ties by pair so that the order is deterministic.
+func isOlder(a, b *pairResult) bool {
 	return a.last.since < b.last.since || a.last.since == b.last.since && a.pair < b.pair
 }

@@ -11,23 +11,23 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// PairSources is what this node's price sources answered when it last fetched a pair in a round.
+// PairSources holds the responses from this node's sources to its last fetch of a pair in a round.
 type PairSources struct {
 	Pair     price.Pair     `json:"pair"`
-	Answers  []SourceAnswer `json:"answers"`            // in the order of GP_SOURCES
+	Answers  []SourceAnswer `json:"answers"`            // in GP_SOURCES order
 	Recorded bool           `json:"recorded,omitempty"` // the prices are replayed, not live
 }
 
-// SourceAnswer is what one price source answered for a pair.
+// SourceAnswer is one source's response for a pair.
 type SourceAnswer struct {
 	Source string       `json:"source"`
-	Price  *price.Price `json:"price"`           // null: it gave none
-	Ms     int64        `json:"ms"`              // from the start of the fetch to the answer, in milliseconds
+	Price  *price.Price `json:"price"`           // null if the source returned no price
+	Ms     int64        `json:"ms"`              // milliseconds from the start of the fetch to the response
 	Error  string       `json:"error,omitempty"` // why there is no price
 	Far    bool         `json:"far,omitempty"`   // beyond GP_MAXDEVIATION from the other sources' median
 }
 
-// Join returns the answers in words, such as "kraken 3280.5 in 42 ms".
+// Join formats each response, as in "kraken 3280.5 in 42 ms", and joins them with separator.
 func (p PairSources) Join(separator string) string {
 	texts := make([]string, len(p.Answers))
 	for i, a := range p.Answers {
@@ -37,24 +37,24 @@ func (p PairSources) Join(separator string) string {
 			texts[i] = fmt.Sprintf("%s %s in %d ms", a.Source, a.Price, a.Ms)
 		}
 		if a.Far {
-			texts[i] += " but far from the others"
+			texts[i] += " (outlier)"
 		}
 	}
 	return strings.Join(texts, separator)
 }
 
-// SourceState is how a price source did in the last round.
+// SourceState is a price source's health as of the last round.
 type SourceState struct {
 	Source   string
-	Distance int64  // from the median of the other sources, for the worst pair, in millionths
-	Rounds   int    // how many rounds in a row its oldest problem has lasted; 0: it has none
-	Problem  string // that problem in words
-	Frozen   string // a price that has not moved for an hour and six rounds, in words; empty: there is none
-	NotAsked int    // pairs that it was not asked for, because they were too many
+	Distance int64  // largest deviation of any pair from the other sources' median, in ppm
+	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none
+	Problem  string // description of that problem
+	Frozen   string // describes a price unchanged for at least an hour and six rounds; empty if none
+	NotAsked int    // pairs skipped because of the source's rate limit
 }
 
-// Fetched adds what the price sources answered in an attempt. Each quote must list the same sources in the
-// same order. The quotes may be those of some pairs only: what is known of the other pairs stays.
+// Fetched records the sources' responses in an attempt. Every quote must list the same sources in the same
+// order. quotes may cover only some pairs; the state of the others is kept.
 func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -63,13 +63,14 @@ func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	a.fetched = newFetched(quotes)
 	h.trimMemory(a)
 
-	// Only the first fetch of a round counts: later attempts ask only for the pairs that are still open.
+	// Track source health from a round's first fetch only. Later attempts fetch just the pairs without a
+	// price.
 	if wanted.Round != h.sources.round && len(quotes) > 0 {
 		h.sources.recordRound(&h.policy, wanted.Round, quotes)
 	}
 }
 
-// Sources returns how each price source did lately, in the order of GP_SOURCES.
+// Sources returns the current health of each price source, in GP_SOURCES order.
 func (h *History) Sources() []SourceState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -80,7 +81,7 @@ func (h *History) Sources() []SourceState {
 	return states
 }
 
-// describeSources returns the last answers of the sources in a round, ordered by pair.
+// describeSources returns the sources' last responses for each pair in a round, sorted by pair.
 func (h *History) describeSources(attempts []*attempt, only price.Pair) []PairSources {
 	var list []PairSources
 	for _, a := range slices.Backward(attempts) {
@@ -95,7 +96,7 @@ func (h *History) describeSources(attempts []*attempt, only price.Pair) []PairSo
 	return slices.CompactFunc(list, func(a, b PairSources) bool { return a.Pair == b.Pair })
 }
 
-// SourcesOf returns what a quote says of its sources. maxDeviation is GP_MAXDEVIATION in ppm.
+// SourcesOf returns the per-source details of a quote. maxDeviation is GP_MAXDEVIATION in ppm.
 func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 	p := PairSources{Pair: q.Pair, Answers: []SourceAnswer{}, Recorded: q.Recorded}
 	all := mediansOf(q.Sources)
@@ -112,10 +113,10 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 	return p
 }
 
-// medians are the middle prices of all sources of a pair. An odd number of prices has only one.
+// medians holds the lower and upper median of a pair's source prices. They are equal for an odd count.
 type medians struct {
 	lower, upper price.Price
-	prices       int // how many sources have one
+	prices       int // number of sources with a price
 }
 
 func mediansOf(sources []price.SourcePrice) medians {
@@ -132,35 +133,35 @@ func mediansOf(sources []price.SourcePrice) medians {
 	return medians{lower: lower, upper: prices[len(prices)/2], prices: len(prices)}
 }
 
-// distance returns how far one of the prices is from the median of the others, in millionths. An even number
-// of other prices has two medians, and a price between them has distance 0. So of three sources only the
-// outlier is far, and two sources that differ are both far.
+// distance returns how far own is from the median of the other prices, in ppm. With an even number of other
+// prices, anything between their two medians has distance 0. As a result, only the outlier among three
+// sources is flagged, while two sources that disagree are both flagged.
 func (m *medians) distance(own price.Price) int64 {
 	switch {
 	case own.IsZero():
 		return 0
-	case own.Compare(m.upper) < 0: // without this price, the upper median of all is the lower one of the rest
+	case own.Compare(m.upper) < 0: // excluding own, m.upper is the lower median of the rest
 		return m.upper.Parts(own, m.upper)
 	}
 	return m.lower.Parts(m.lower, own)
 }
 
-// fetched is what the price sources answered in an attempt. It takes half the memory of the quotes, and the
-// garbage collector has few pointers to follow in it.
+// fetched is a compact copy of an attempt's quotes. It uses half the memory and has few pointers for the
+// garbage collector to scan.
 type fetched struct {
-	sources  []string // in the order of GP_SOURCES
+	sources  []string // in GP_SOURCES order
 	pairs    []price.Pair
-	recorded []bool         // for each pair
-	answers  []sourceAnswer // for each pair, one of each source
-	errs     []error        // for each answer; nil if none has an error
+	recorded []bool         // parallel to pairs
+	results  []sourceResult // one per pair and source, grouped by pair
+	errs     []error        // parallel to results; nil if there are no errors
 }
 
-type sourceAnswer struct {
+type sourceResult struct {
 	price price.Price
 	took  time.Duration
 }
 
-// newFetched keeps the quotes that list the same number of sources as the first one.
+// newFetched copies the quotes, skipping any whose number of sources differs from the first quote's.
 func newFetched(quotes []price.Quote) fetched {
 	if len(quotes) == 0 || len(quotes[0].Sources) == 0 {
 		return fetched{}
@@ -168,7 +169,7 @@ func newFetched(quotes []price.Quote) fetched {
 	f := fetched{
 		pairs:    make([]price.Pair, 0, len(quotes)),
 		recorded: make([]bool, 0, len(quotes)),
-		answers:  make([]sourceAnswer, 0, len(quotes)*len(quotes[0].Sources)),
+		results:  make([]sourceResult, 0, len(quotes)*len(quotes[0].Sources)),
 	}
 	for _, s := range quotes[0].Sources {
 		f.sources = append(f.sources, s.Source)
@@ -188,20 +189,20 @@ func (f *fetched) add(q *price.Quote) {
 		s := &q.Sources[i]
 		if s.Err != nil {
 			if f.errs == nil {
-				f.errs = make([]error, cap(f.answers))
+				f.errs = make([]error, cap(f.results))
 			}
-			f.errs[len(f.answers)] = s.Err
+			f.errs[len(f.results)] = s.Err
 		}
-		f.answers = append(f.answers, sourceAnswer{price: s.Price, took: s.Took})
+		f.results = append(f.results, sourceResult{price: s.Price, took: s.Took})
 	}
 }
 
-// quote returns what is kept of the quote for pair i.
+// quote reconstructs the quote for pair i from the retained fields.
 func (f *fetched) quote(i int) price.Quote {
 	q := price.Quote{Pair: f.pairs[i], Recorded: f.recorded[i]}
 	for k, name := range f.sources {
 		at := i*len(f.sources) + k
-		s := price.SourcePrice{Source: name, Price: f.answers[at].price, Took: f.answers[at].took}
+		s := price.SourcePrice{Source: name, Price: f.results[at].price, Took: f.results[at].took}
 		if f.errs != nil {
 			s.Err = f.errs[at]
 		}

@@ -87,7 +87,7 @@ func TestRoundSources(t *testing.T) {
 func TestSourceStates(t *testing.T) {
 	t.Parallel()
 	h := newNetwork(t, btc, eth).history()
-	const far, lost, silent = "ETH-USD is 3.33 % from the others", "no price of ETH-USD: status 503", "no price: status 503"
+	const far, lost, silent = "ETH-USD is 3.33 % away from the other sources", "no price for ETH-USD: status 503", "no price: status 503"
 	for i, round := range []struct{ eth, btc, want string }{
 		{"3000 3000 3000 -", "90000 90000 90000 -", "silent 1"},
 		{"3000 3000 3000 3000", "90000 90000 90000 -", "0"}, // it may never have had BTC
@@ -108,7 +108,7 @@ func TestSourceStates(t *testing.T) {
 		for _, s := range h.Sources() {
 			name := map[string]string{far: "far", lost: "lost", silent: "silent"}[s.Problem]
 			if s.Rounds > 0 {
-				got = append(got, fmt.Sprintf("%s %d", cmp.Or(name, s.Problem[len("no price of "):][:3]), s.Rounds))
+				got = append(got, fmt.Sprintf("%s %d", cmp.Or(name, s.Problem[len("no price for "):][:3]), s.Rounds))
 			}
 			if want := strings.Contains(round.eth, "3100") && s.Source == "source1"; want != (s.Distance == 33_333) {
 				t.Errorf("round %d: %+v", i, s)

@@ -8,16 +8,16 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// StoredPrice says that the price of a pair and round is in the price store.
+// StoredPrice is a confirmation that a pair's price for a round is in the database.
 type StoredPrice struct {
 	Round consensus.Round
 	Pair  price.Pair
-	By    signing.Address // the member that says so; zero: this node has seen or written the row itself
-	Row   *consensus.Row  // the row that was seen, if it is not that of the node's own certificate
+	By    signing.Address // the member that reported it; zero if this node read or wrote the row
+	Row   *consensus.Row  // the database row, if it differs from this node's certificate
 }
 
-// Stored records that prices are in the price store, and returns the rows for which that is news. Once the
-// store's row was seen, its price is shown. Prices of forgotten attempts are ignored.
+// Stored marks prices as stored, and returns the rows that were not marked before. If an entry includes a
+// Row, queries return that row from then on. Prices from evicted attempts are ignored.
 func (h *History) Stored(list []StoredPrice) (rows []consensus.Row) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -29,12 +29,12 @@ func (h *History) Stored(list []StoredPrice) (rows []consensus.Row) {
 			continue
 		}
 		previous, known := a.stored[s.Pair]
-		bringsRow := s.Row != nil && previous.Row == nil
-		if !known || bringsRow {
+		addsRow := s.Row != nil && previous.Row == nil
+		if !known || addsRow {
 			a.markStored(s)
 		}
 		if !known {
-			rows = append(rows, a.answer(h.policy.Network, s.Pair).row)
+			rows = append(rows, a.priceRow(h.policy.Network, s.Pair).row)
 		}
 		if !slices.Contains(changed, a) {
 			changed = append(changed, a)
@@ -44,8 +44,8 @@ func (h *History) Stored(list []StoredPrice) (rows []consensus.Row) {
 	return rows
 }
 
-// StoredUntil records that a member has seen all rows up to a round in the price store that it shares with
-// this node. It returns the rows of this node's certificates for which that is news.
+// StoredUntil marks every certified price up to and including round until as stored, based on a report from
+// member by, which must use the same database as this node. It returns the rows that were not marked before.
 func (h *History) StoredUntil(until consensus.Round, by signing.Address) (rows []consensus.Row) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -55,7 +55,7 @@ func (h *History) StoredUntil(until consensus.Round, by signing.Address) (rows [
 			break
 		}
 		unstored := a.certifiedPairs() - len(a.stored)
-		if unstored <= 0 { // true of nearly all attempts, which keeps a call for each heartbeat cheap
+		if unstored <= 0 { // the common case; keeps the call cheap enough for every status heartbeat
 			continue
 		}
 		before := len(rows)
@@ -77,8 +77,8 @@ func (h *History) StoredUntil(until consensus.Round, by signing.Address) (rows [
 	return rows
 }
 
-// NextUnstored returns the first attempt after a round that has a certified price of which neither this node
-// nor any member has seen a row.
+// NextUnstored returns the first attempt after the given round with a certified price that no node has
+// confirmed as stored.
 func (h *History) NextUnstored(after consensus.Round) (next consensus.Attempt, found bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -109,7 +109,7 @@ func (a *attempt) markStored(s StoredPrice) {
 	a.stored[s.Pair] = s
 }
 
-// certifiedPairs returns how many pairs the attempt's certificates have.
+// certifiedPairs returns the total number of pairs in the attempt's certificates.
 func (a *attempt) certifiedPairs() int {
 	pairs := 0
 	for _, c := range a.certificates {

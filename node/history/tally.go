@@ -10,23 +10,23 @@ import (
 )
 
 const (
-	maxTallies   = 16   // Rule 8.7: heartbeats count the observations of the last 16 rounds.
-	maxObservers = 1024 // the largest roster
-	minFarRounds = 3    // for a pair that this node observes in some rounds only
+	maxTallies       = 16   // Rule 8.7: status heartbeats count observations from the last 16 rounds.
+	maxObservers     = 1024 // maximum roster size
+	minOutlierRounds = 3    // minimum outlier rounds for a pair that is not observed every round
 )
 
-// tally says whose observations arrived in a round, and how this node's own observation fared.
+// tally records whose observations arrived in a round, and how this node's own compared with the result.
 type tally struct {
 	round     consensus.Round
-	term      roster.Term              // as this node knew it then
+	term      roster.Term              // the roster term known at the time
 	observers map[signing.Address]bool // at most maxObservers
-	compared  bool                     // an attempt in which this node observed had an answer
-	included  bool                     // such an answer used this node's observation
-	observed  [][]price.Pair           // the pairs of this node's observations, each list ascending
-	far       []price.Pair             // pairs whose price this node saw too far from the answer
+	compared  bool                     // an attempt that this node observed in produced a result
+	included  bool                     // that result included this node's observation
+	observed  [][]price.Pair           // the sorted pairs of each of this node's observations
+	outliers  []price.Pair             // pairs for which this node's price was an outlier
 }
 
-// addToTally counts an attempt that is over.
+// addToTally adds a finished attempt to its round's tally.
 func (h *History) addToTally(a *attempt) {
 	t := h.ensureTally(a.Round)
 	for _, o := range a.state.Observations {
@@ -41,30 +41,30 @@ func (h *History) addToTally(a *attempt) {
 	t.observed = append(t.observed, own.Pairs)
 	for _, c := range a.certificates {
 		t.compared = true
-		// In an open network a report may have no room for all observations.
-		mayBeLeftOut := h.policy.Open() || h.isNewMember(a.Round)
-		if mayBeLeftOut || h.ownObservation(c.Observations) != nil {
+		// In an open network, a report may not have room for every observation.
+		mayBeOmitted := h.policy.Open() || h.isNewMember(a.Round)
+		if mayBeOmitted || h.ownObservation(c.Observations) != nil {
 			t.included = true
 		}
-		h.countFarAnswers(t, own, c)
+		h.countOutliers(t, own, c)
 	}
-	seen := cursor{pairs: own.Pairs}
+	observed := cursor{pairs: own.Pairs}
 	for _, q := range a.state.Quiet {
 		if !q.Quorum {
 			continue
 		}
-		if !t.compared { // there is no certificate that could lack the observation
+		if !t.compared { // without a certificate, the observation can't have been left out
 			t.compared = true
 			t.included = true
 		}
-		if position, has := seen.find(q.Pair); has {
-			h.countIfFar(t, q.Pair, q.Price, own.Prices[position])
+		if position, has := observed.find(q.Pair); has {
+			h.countIfOutlier(t, q.Pair, q.Price, own.Prices[position])
 		}
 	}
 }
 
-// isNewMember reports whether this node joined within the tallied rounds. A proposer that got the roster late
-// leaves its observations out, which says nothing about this node.
+// isNewMember reports whether this node joined within the tally window. A proposer that received the new
+// roster late omits a new member's observations, which is not this node's fault.
 func (h *History) isNewMember(round consensus.Round) bool {
 	tallied := maxTallies * h.policy.Interval
 	return !h.policy.At(round.Start().Add(-tallied)).Has(h.self)
@@ -95,31 +95,31 @@ func (h *History) ownObservation(list []*consensus.Observation) *consensus.Obser
 	return nil
 }
 
-// countFarAnswers compares this node's prices with the answers that a certificate has closed.
-func (h *History) countFarAnswers(t *tally, own *consensus.Observation, c *consensus.Certificate) {
-	closed := cursor{pairs: c.Pairs}
-	seen := cursor{pairs: own.Pairs}
+// countOutliers compares this node's prices with the medians of the pairs that c covers.
+func (h *History) countOutliers(t *tally, own *consensus.Observation, c *consensus.Certificate) {
+	certified := cursor{pairs: c.Pairs}
+	observed := cursor{pairs: own.Pairs}
 	for i := range c.Answers {
-		answer := &c.Answers[i]
-		_, counts := closed.find(answer.Pair)
-		position, has := seen.find(answer.Pair)
+		median := &c.Answers[i]
+		_, counts := certified.find(median.Pair)
+		position, has := observed.find(median.Pair)
 		if counts && has {
-			h.countIfFar(t, answer.Pair, answer.Price, own.Prices[position])
+			h.countIfOutlier(t, median.Pair, median.Price, own.Prices[position])
 		}
 	}
 }
 
-// countIfFar counts a disagreement if the price that this node saw is too far from the answer.
-func (h *History) countIfFar(t *tally, pair price.Pair, answer, seen price.Price) {
-	if !answer.Within(seen, h.policy.MaxDeviation) {
-		t.far = append(t.far, pair)
+// countIfOutlier records a disagreement if observed is more than GP_MAXDEVIATION from the median.
+func (h *History) countIfOutlier(t *tally, pair price.Pair, median, observed price.Price) {
+	if !median.Within(observed, h.policy.MaxDeviation) {
+		t.outliers = append(t.outliers, pair)
 		h.disagreements++
 	}
 }
 
-// Received returns the figures for a heartbeat. rounds is how many rounds they cover, at most the last 16.
-// counts says for each observer in how many of those rounds its observation arrived. Rounds before a new
-// member joined count too: nothing of it was missed in them.
+// Received returns the delivery statistics for a status heartbeat. rounds is the number of rounds covered, at
+// most 16, and counts is the number of those rounds in which each observer's observation arrived. A new
+// member is credited with the rounds before it joined, since none of its observations were lost in them.
 func (h *History) Received() (rounds int, counts map[signing.Address]int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -128,38 +128,39 @@ func (h *History) Received() (rounds int, counts map[signing.Address]int) {
 		for observer := range t.observers {
 			counts[observer]++
 		}
-		for _, joined := range h.runningTerm().Without(t.term) {
+		for _, joined := range h.currentTerm().Without(t.term) {
 			counts[joined]++
 		}
 	}
 	return len(h.tallies), counts
 }
 
-// runningTerm returns who counts at present. Without a clock it goes by the last tally, which must exist.
-func (h *History) runningTerm() roster.Term {
+// currentTerm returns the current roster term. Without a clock it uses the last tally, which must exist.
+func (h *History) currentTerm() roster.Term {
 	if h.now == nil {
 		return h.tallies[len(h.tallies)-1].term
 	}
 	return h.policy.At(h.now())
 }
 
-// Own is how this node's own observations compare with the answers of the last 16 rounds.
+// Own summarizes how this node's observations compare with the network's medians over the last 16 rounds.
 type Own struct {
-	Rounds  int // rounds with a certificate of an attempt in which this node observed
-	Missing int // of them, those whose certificates lack this node's observation
-	// Far has the pairs whose price was too far from the answer in more than half of them, ascending. For a
-	// pair that was far three times, only the rounds count in which this node observed it.
+	Rounds  int // rounds with a result from an attempt that this node observed in
+	Missing int // number of those rounds whose certificates omit this node's observation
+	// Far lists, in sorted order, the pairs for which this node was an outlier in more than half of Rounds.
+	// Once a pair has been an outlier three times, it is compared only with the rounds in which this node
+	// observed it.
 	Far []price.Pair
-	// Disagreements counts the prices since the start that were too far from the answer.
+	// Disagreements is the number of this node's prices that were outliers since startup.
 	Disagreements uint64
 }
 
-// Own returns how this node's own observations compare with the answers.
+// Own compares this node's recent observations with the network's medians.
 func (h *History) Own() Own {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	own := Own{Disagreements: h.disagreements}
-	far := map[price.Pair]int{}
+	outliers := map[price.Pair]int{}
 	for _, t := range h.tallies {
 		if !t.compared {
 			continue
@@ -168,12 +169,12 @@ func (h *History) Own() Own {
 		if !t.included {
 			own.Missing++
 		}
-		for _, pair := range t.far {
-			far[pair]++
+		for _, pair := range t.outliers {
+			outliers[pair]++
 		}
 	}
-	for pair, rounds := range far {
-		if 2*rounds > own.Rounds || (rounds >= minFarRounds && 2*rounds > h.comparedRounds(pair)) {
+	for pair, rounds := range outliers {
+		if 2*rounds > own.Rounds || (rounds >= minOutlierRounds && 2*rounds > h.comparedRounds(pair)) {
 			own.Far = append(own.Far, pair)
 		}
 	}
@@ -181,8 +182,8 @@ func (h *History) Own() Own {
 	return own
 }
 
-// comparedRounds returns in how many tallied rounds with an answer this node has observed a pair. An
-// overloaded node observes its pairs in turn.
+// comparedRounds returns the number of tallied rounds with a result in which this node observed pair. That
+// can be fewer than all, because an overloaded node rotates through its pairs.
 func (h *History) comparedRounds(pair price.Pair) int {
 	hasPair := func(pairs []price.Pair) bool {
 		_, found := slices.BinarySearch(pairs, pair)

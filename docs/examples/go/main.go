@@ -1,6 +1,11 @@
-// Command go prints the price of a pair at present, and each later one, if a quorum of the members has signed it.
-// usage: go run ./docs/examples/go URL PAIR NETWORK QUORUM ROSTER|ADDRESS..
-// QUORUM is not used if the roster has quorum lines. Restart the command when you get a new roster.
+// Command go prints a pair's latest price and then follows the node's event stream. It prints only prices
+// that a quorum has signed.
+//
+// Usage:
+//
+//	go run ./docs/examples/go URL PAIR NETWORK QUORUM ROSTER|ADDRESS...
+//
+// QUORUM is ignored if the roster has quorum lines. Restart the command after the roster changes.
 package main
 
 import (
@@ -24,11 +29,11 @@ import (
 
 func main() {
 	if len(os.Args) < 6 {
-		log.Fatal("usage: URL PAIR NETWORK QUORUM ROSTER|ADDRESS..")
+		log.Fatal("usage: URL PAIR NETWORK QUORUM ROSTER|ADDRESS...")
 	}
 	quorum, err := strconv.Atoi(os.Args[4])
 	if err != nil || quorum < 1 {
-		log.Fatal("the quorum is a number from 1 on")
+		log.Fatal("QUORUM must be a positive integer")
 	}
 	verifier, err := newVerifier(os.Args[5:], quorum)
 	if err != nil {
@@ -39,11 +44,11 @@ func main() {
 		if err := r.read(path); err != nil {
 			log.Print(err)
 		}
-		time.Sleep(time.Second) // a stream may end at any time
+		time.Sleep(time.Second) // the stream can close at any time, so reconnect
 	}
 }
 
-// newVerifier takes addresses, or the path of a roster.
+// newVerifier creates a verifier from a list of addresses or from the path of a roster file.
 func newVerifier(args []string, quorum int) (*consensus.Verifier, error) {
 	if len(args) > 1 || strings.HasPrefix(strings.ToLower(args[0]), "0x") {
 		members, err := parseAddresses(args)
@@ -65,14 +70,14 @@ func newVerifier(args []string, quorum int) (*consensus.Verifier, error) {
 	return policy.Verifier(), nil
 }
 
-// parseAddresses reads addresses in lower case, in upper case or with their EIP-55 checksum.
-// It refuses the other words of a roster, because the dates would be lost.
+// parseAddresses parses addresses in lower case, upper case or EIP-55 checksum form. It rejects other roster
+// syntax, because ignoring a member's dates would accept signatures that the roster does not.
 func parseAddresses(args []string) ([]signing.Address, error) {
 	var addresses []signing.Address
 	for _, arg := range args {
 		address, err := signing.ParseAddress(strings.Replace(arg, "0X", "0x", 1))
 		if err != nil {
-			return nil, fmt.Errorf("%q is not an address: want 0x and 40 hex digits with the right checksum", arg)
+			return nil, fmt.Errorf("%q is not an address: expected 0x and 40 hex digits with a valid checksum", arg)
 		}
 		addresses = append(addresses, address)
 	}
@@ -82,39 +87,39 @@ func parseAddresses(args []string) ([]signing.Address, error) {
 type reader struct {
 	url, pair, network string
 	verifier           *consensus.Verifier
-	event              string          // the last one of the stream: it goes on after that one
-	round              consensus.Round // of the last price
+	event              string          // ID of the last event, for resuming the stream
+	round              consensus.Round // round of the last price printed
 }
 
-// read prints the prices of an answer: one, or a stream of them.
+// read requests path and prints the price, or the stream of prices, in the response.
 func (r *reader) read(path string) error {
-	const patience = 30 * time.Second // a node sends something every 15 s
+	const idleTimeout = 30 * time.Second // a node sends a keep-alive every 15 s
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	silence := time.AfterFunc(patience, cancel)
+	idle := time.AfterFunc(idleTimeout, cancel)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.url+path+r.pair, http.NoBody)
 	if err != nil {
 		return err
 	}
 	request.Header.Set("Last-Event-ID", r.event)
-	answer, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %s", request.URL, answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s", request.URL, response.Status)
 	}
-	if answer.Header.Get("Content-Type") == "application/json" {
+	if response.Header.Get("Content-Type") == "application/json" {
 		var latest struct{ Proof consensus.Row }
-		if err := json.NewDecoder(answer.Body).Decode(&latest); err != nil {
+		if err := json.NewDecoder(response.Body).Decode(&latest); err != nil {
 			return err
 		}
 		return r.print(&latest.Proof)
 	}
-	lines := bufio.NewScanner(answer.Body)
+	lines := bufio.NewScanner(response.Body)
 	for lines.Scan() {
-		silence.Reset(patience)
+		idle.Reset(idleTimeout)
 		switch name, value, _ := strings.Cut(lines.Text(), ": "); name {
 		case "id":
 			r.event = value
@@ -131,7 +136,8 @@ func (r *reader) read(path string) error {
 	return lines.Err()
 }
 
-// print prints a price that is proven and newer than the one before.
+// print verifies a row, and prints it if it belongs to the expected network and pair and is newer than the
+// last one.
 func (r *reader) print(row *consensus.Row) error {
 	if err := r.verifier.Verify(row); err != nil {
 		return err

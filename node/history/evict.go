@@ -8,25 +8,25 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// MaxBytes bounds the memory that a History uses for attempts. That is hours of one-second rounds with one
-// pair and four nodes, or ten attempts with 1,000 pairs and 31 observers. In addition a History keeps one row
-// for each of the node's pairs.
+// MaxBytes is the memory limit for a History's attempts. It fits hours of one-second rounds with one pair and
+// four nodes, or ten attempts with 1,000 pairs and 31 observers. The latest row of each pair is kept in
+// addition to this limit.
 const MaxBytes = 32 << 20
 
-// The memory that the parts of an attempt use, in bytes and rounded up.
+// Estimated sizes of an attempt's parts, in bytes, rounded up.
 const (
-	partSize      = 640 // the attempt itself, a report, an observation, a stored price
-	answerSize    = 208 // with two hashes of the tree
-	signatureSize = 160 // with its time of arrival
-	observedSize  = 66  // a price in an observation, with its line of text
+	partSize      = 640 // the attempt itself, or one report, observation or stored price
+	medianSize    = 208 // a median in a report, including two Merkle tree hashes
+	signatureSize = 160 // including its arrival time
+	observedSize  = 66  // a price in an observation, including its encoded text
 	quietSize     = 64  // a pair that needed no certificate
-	fetchedSize   = 20  // a pair that the sources were asked for
-	sourceSize    = 28  // the answer of one source
-	errorSize     = 20  // room for an error of one source; most errors are shared
+	fetchedSize   = 20  // a fetched pair
+	sourceSize    = 28  // one source's response
+	errorSize     = 20  // one error slot; most error values are shared
 )
 
-// trimMemory measures attempts that have changed, and forgets the oldest attempts until the rest fits into
-// MaxBytes.
+// trimMemory recomputes the size of the changed attempts, then evicts the oldest attempts until the total is
+// within MaxBytes.
 func (h *History) trimMemory(changed ...*attempt) {
 	for _, a := range changed {
 		h.bytes -= a.bytes
@@ -40,12 +40,13 @@ func (h *History) trimMemory(changed ...*attempt) {
 	}
 }
 
-// release prepares the removal of an attempt. It saves the rows that are the latest of their pairs.
+// release does the bookkeeping for an attempt that is about to be removed. If the attempt holds a pair's
+// latest price, the row is copied to evictedRows.
 func (h *History) release(a *attempt) {
 	for _, c := range a.certificates {
 		for pair, newest := range h.newestOfAll(c.Pairs) {
 			if newest.certified == a.Round {
-				h.evictedRows[pair] = a.answer(h.policy.Network, pair)
+				h.evictedRows[pair] = a.priceRow(h.policy.Network, pair)
 			}
 		}
 	}
@@ -61,7 +62,7 @@ func (a *attempt) size() int {
 		observations[o] = true
 	}
 	for _, r := range a.proposals() {
-		size += partSize + answerSize*len(r.Answers)
+		size += partSize + medianSize*len(r.Answers)
 		size += signatureSize * len(r.Observations) // about one for each observer
 		for _, o := range r.Observations {
 			observations[o] = true
@@ -71,11 +72,11 @@ func (a *attempt) size() int {
 		size += partSize + observedSize*len(o.Pairs)
 	}
 	f := &a.fetched
-	return size + fetchedSize*len(f.pairs) + sourceSize*len(f.answers) + errorSize*len(f.errs)
+	return size + fetchedSize*len(f.pairs) + sourceSize*len(f.results) + errorSize*len(f.errs)
 }
 
-// Forget undoes Certified for certificates that lack their quorum by a new roster. The latest price of a pair
-// falls back to the newest certificate that remains.
+// Forget reverses Certified for certificates that do not reach the quorum of a new roster. Each affected
+// pair's latest price falls back to the newest remaining certificate.
 func (h *History) Forget(list []*consensus.Certificate) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -113,24 +114,24 @@ func (h *History) lastCertified(pair price.Pair) consensus.Round {
 	return 0
 }
 
-// A History prefers higher rounds everywhere. After a clock was set back, the highest rounds lie in the
-// future, and would hide the present until the clock reaches them again. This file keeps them out of the way.
+// History assumes that a higher round is newer. After the clock is set back, the highest rounds are in the
+// future and would hide current rounds until the clock caught up. The functions below discard them.
 
-// lastBegun returns the last round that may have begun, give or take GP_CLOCKSKEW. Later rounds lie in the
-// future. Without a clock none does.
-func (h *History) lastBegun() consensus.Round {
+// lastStarted returns the latest round that can have started, allowing for GP_CLOCKSKEW. Any later round is
+// in the future. Without a clock, no round is.
+func (h *History) lastStarted() consensus.Round {
 	if h.now == nil {
 		return math.MaxInt64
 	}
 	return h.policy.RoundAt(h.now().Add(h.policy.ClockSkew))
 }
 
-// forgetFutureAttempts forgets the attempts of the future that have no certificate. The others stay until a
-// quorum confirms the clock: it may have been right before, and be behind at present.
+// forgetFutureAttempts discards future attempts that have no certificate. Certified ones are kept until a
+// quorum confirms the clock, because the clock may have been correct before and be slow now.
 func (h *History) forgetFutureAttempts() {
-	lastBegun := h.lastBegun()
-	h.began = min(h.began, lastBegun)
-	for i := len(h.attempts) - 1; i >= 0 && h.attempts[i].Round > lastBegun; i-- {
+	lastStarted := h.lastStarted()
+	h.began = min(h.began, lastStarted)
+	for i := len(h.attempts) - 1; i >= 0 && h.attempts[i].Round > lastStarted; i-- {
 		if len(h.attempts[i].certificates) == 0 {
 			h.release(h.attempts[i])
 			h.attempts = slices.Delete(h.attempts, i, i+1)
@@ -138,25 +139,25 @@ func (h *History) forgetFutureAttempts() {
 	}
 }
 
-// confirmsClock reports whether a certificate is of the running round or the one before, which shows that a
-// quorum agrees with this node's clock.
+// confirmsClock reports whether c's round started within two intervals of the current time, which shows that
+// a quorum agrees with this node's clock.
 func (h *History) confirmsClock(c *consensus.Certificate) bool {
 	return h.now != nil && h.now().Sub(c.Round.Start()).Abs() < 2*h.policy.Interval
 }
 
-// forgetFuturePrices makes way for a certificate that confirms the clock. Pairs that it lacks keep their
-// latest price until they get a certificate too.
+// forgetFuturePrices discards all future attempts once c has confirmed the clock. Pairs that c does not cover
+// keep their latest price until they get a new certificate.
 func (h *History) forgetFuturePrices(c *consensus.Certificate) {
-	lastBegun := h.lastBegun()
-	for i := len(h.attempts) - 1; i >= 0 && h.attempts[i].Round > lastBegun; i-- {
+	lastStarted := h.lastStarted()
+	for i := len(h.attempts) - 1; i >= 0 && h.attempts[i].Round > lastStarted; i-- {
 		h.release(h.attempts[i])
 		h.attempts = slices.Delete(h.attempts, i, i+1)
 	}
 	for _, newest := range h.newestOfAll(c.Pairs) {
-		if newest.certified > lastBegun {
+		if newest.certified > lastStarted {
 			newest.certified = 0
 		}
-		if newest.quiet > lastBegun {
+		if newest.quiet > lastStarted {
 			newest.quiet = 0
 		}
 	}
