@@ -75,7 +75,7 @@ func TestPage(t *testing.T) {
 		}, []string{"Recorded", "Demo mode", "missing", "pairs"}},
 		"sick": {sick(t, 4), "/", []string{
 			"No new price for 43 min. 3 of 4 nodes online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
-			"for 47 min", "Stale. Updated 43 min ago", "2 of 4 observations agree, 3 are needed", " % outlier",
+			"for 47 min", "Stale. Updated 43 min ago", "2 of 4 observations agree, 3 are needed", "– outlier",
 			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "offline for 47 min",
 			"GP_FLUSHINTERVAL is 1m0s, here 30s", "−41.0 s", "5 (oldest 41 min)",
 		}, []string{"Healthy"}},

@@ -95,8 +95,8 @@ func TestReasons(t *testing.T) {
 		"two have it":      {see("3000", "3001", "-", "-"), 0, "received only 2 of 3 required observations"},
 		"two are away":     {see("3000", "3001", "", ""), 0, "received only 2 of 3 required observations"},
 		"two markets":      {see("3000", "3001", "4000", "4001"), 0, "only 2 of 4 observations agree (quorum is 3)"},
-		"nobody has it":    {see("-", "-", "-", "-"), 0, "this node received no observations of this pair"},
-		"nobody is there":  {see("", "", "", ""), 0, "this node received no observations of this pair"},
+		"nobody has it":    {see("-", "-", "-", "-"), 0, "this node has no observations of this pair"},
+		"nobody is there":  {see("", "", "", ""), 0, "this node has no observations of this pair"},
 		"two don't sign":   {see("3000", "3001", "3002", "3003"), 2, "received only 2 of 3 required signatures"},
 		"there is a price": {see("3000", "3001", "3002", "3003"), 0, ""},
 	} {
@@ -255,7 +255,7 @@ func TestFromCertificates(t *testing.T) {
 		p.Price.String() != "3000" {
 		t.Errorf("%+v", p)
 	}
-	if p := r.Prices[0]; p.State != history.Missing || !strings.Contains(p.Reason, "as far as this node knows") {
+	if p := r.Prices[0]; p.State != history.Missing || !strings.Contains(p.Reason, "this node has no observations") {
 		t.Errorf("%+v", p)
 	}
 	a := r.Attempts[0]

@@ -242,7 +242,7 @@ func (h *History) whyMissing(attempts []*attempt, pair price.Pair) string {
 			return h.whyFailed(a, pair, observed)
 		}
 	}
-	return "this node received no observations of this pair"
+	return "this node has no observations of this pair"
 }
 
 // whyFailed describes the first step at which an attempt failed for a pair. observed holds the observed

@@ -50,7 +50,7 @@ func TestFrozenSourceWithPairsInTurn(t *testing.T) {
 			q = answers(t, btc, "90000."+strings.Repeat("1", i))
 		}
 		h.Fetched(consensus.Attempt{Round: first + 600*consensus.Round(i)}, []price.Quote{q})
-		if got := h.Sources()[0].Frozen; strings.HasPrefix(got, "ETH-USD has not moved") != (i >= 12) {
+		if got := h.Sources()[0].Frozen; strings.HasPrefix(got, "ETH-USD has been stuck") != (i >= 12) {
 			t.Errorf("round %d: %q", i, got)
 		}
 	}
