@@ -271,7 +271,8 @@ func checkComment(comment string) error {
 	for _, o := range options {
 		isDate := strings.EqualFold(o.name, "from") || strings.EqualFold(o.name, "until")
 		if isDate && (isTime(o.value) || isTime(firstWord(o.value))) {
-			return fmt.Errorf("%s is in the comment, where it has no effect: move it before the # or remove it", o.quoted())
+			return fmt.Errorf("%s is in the comment, where it has no effect: move it before the # or remove it",
+				o.quoted())
 		}
 	}
 	return nil

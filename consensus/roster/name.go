@@ -22,7 +22,8 @@ func parseName(words []string) (string, error) {
 	for i, word := range words {
 		switch {
 		case mayBeDate(word):
-			return "", fmt.Errorf("%s looks like a date: use from=TIME or until=TIME, or move it to a # comment", quote(word))
+			return "", fmt.Errorf("%s looks like a date: use from=TIME or until=TIME, or move it to a # comment",
+				quote(word))
 		case mayBeStatus(word):
 			return "", fmt.Errorf("%s looks like a membership status: %s", quote(word), nameAdvice)
 		case !isValidName(trimName(word)):

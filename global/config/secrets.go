@@ -264,5 +264,7 @@ var nodeSettingsUsedByRelay = []string{
 
 // usedByRelay filters a node's settings down to those that a relay uses.
 func usedByRelay(node []Setting) []Setting {
-	return slices.DeleteFunc(slices.Clone(node), func(s Setting) bool { return !slices.Contains(nodeSettingsUsedByRelay, s.Name) })
+	return slices.DeleteFunc(slices.Clone(node), func(s Setting) bool {
+		return !slices.Contains(nodeSettingsUsedByRelay, s.Name)
+	})
 }

@@ -76,7 +76,8 @@ func durationIn(minimum, maximum time.Duration) func(string) (time.Duration, err
 	return func(text string) (time.Duration, error) {
 		d, err := input.Duration(text)
 		if err != nil {
-			return 0, fmt.Errorf("want a duration from %s to %s, in seconds or with a unit (s, m, h or d)", minimum, maximum)
+			return 0, fmt.Errorf("want a duration from %s to %s, in seconds or with a unit (s, m, h or d)",
+				minimum, maximum)
 		}
 		if d < minimum || d > maximum {
 			return 0, fmt.Errorf("want a duration from %s to %s", minimum, maximum)

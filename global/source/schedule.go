@@ -68,10 +68,10 @@ func (m *Market) plan(s *source, pairs []price.Pair) ([]request, resultsByPair) 
 }
 
 // setError sets err as the result for all pairs of the requests.
-func (a resultsByPair) setError(s *source, requests []request, err error) {
+func (m resultsByPair) setError(s *source, requests []request, err error) {
 	for _, r := range requests {
 		for _, pair := range r.pairs {
-			a[pair] = price.SourcePrice{Source: s.Name, Err: err}
+			m[pair] = price.SourcePrice{Source: s.Name, Err: err}
 		}
 	}
 }
@@ -166,7 +166,7 @@ type scheduler struct {
 // period it sends only requests that the rate limit has delayed.
 func (f *fetch) querySource(ctx, graceCtx context.Context, s *source, requests []request) {
 	needed := time.Duration(len(requests)-1) * s.Limit.Gap()
-	a := &scheduler{
+	sc := &scheduler{
 		fetch:       f,
 		source:      s,
 		unsent:      requests,
@@ -175,10 +175,10 @@ func (f *fetch) querySource(ctx, graceCtx context.Context, s *source, requests [
 		delay:       firstDelay,
 	}
 	breakerOpen := time.Now().Before(s.breakerOpenUntil)
-	for !breakerOpen && len(a.unsent)+len(a.failed) > 0 && a.waitForTurn(ctx, graceCtx) {
-		a.try(ctx, graceCtx)
+	for !breakerOpen && len(sc.unsent)+len(sc.failed) > 0 && sc.waitForTurn(ctx, graceCtx) {
+		sc.try(ctx, graceCtx)
 	}
-	a.explainUnsent(breakerOpen)
+	sc.explainUnsent(breakerOpen)
 }
 
 // skipsPairs reports whether the plan for a source omits pairs because there are too many.
@@ -194,92 +194,92 @@ func (f *fetch) skipsPairs(s *source) bool {
 }
 
 // waitForTurn waits until the next request may be sent. It returns false if the fetch ends first.
-func (a *scheduler) waitForTurn(ctx, graceCtx context.Context) bool {
-	byLimit := a.source.lastSent.Add(a.gap(a.source, a.fitsInRound))
-	turn := slices.MaxFunc([]time.Time{byLimit, a.nextTry, a.source.retryAt}, time.Time.Compare)
+func (sc *scheduler) waitForTurn(ctx, graceCtx context.Context) bool {
+	byLimit := sc.source.lastSent.Add(sc.gap(sc.source, sc.fitsInRound))
+	turn := slices.MaxFunc([]time.Time{byLimit, sc.nextTry, sc.source.retryAt}, time.Time.Compare)
 	if deadline, bounded := ctx.Deadline(); bounded && turn.After(deadline) {
 		return false
 	}
 	if global.Wait(graceCtx, time.Until(turn)) && graceCtx.Err() == nil {
 		return true
 	}
-	inTime := !turn.After(a.began.Add(a.pacingWindow)) && time.Since(a.began) <= a.pacingWindow
-	return inTime && a.prepareLateRequest() && global.Wait(ctx, time.Until(turn)) && ctx.Err() == nil
+	inTime := !turn.After(sc.began.Add(sc.pacingWindow)) && time.Since(sc.began) <= sc.pacingWindow
+	return inTime && sc.prepareLateRequest() && global.Wait(ctx, time.Until(turn)) && ctx.Err() == nil
 }
 
 // prepareLateRequest reports whether to send a request after the grace period, and moves a pair that has no
 // price to the front of the queue. A source with no successful request gets no late requests. A source that
 // is capped or has just failed gets them only for pairs that still have no price.
-func (a *scheduler) prepareLateRequest() bool {
-	if !a.succeeded {
+func (sc *scheduler) prepareLateRequest() bool {
+	if !sc.succeeded {
 		return false
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if len(a.unsent) == 0 {
-		return a.mayRetry && a.needsPrice(a.failed[0])
+	sc.mu.Lock()
+	defer sc.mu.Unlock()
+	if len(sc.unsent) == 0 {
+		return sc.mayRetry && sc.needsPrice(sc.failed[0])
 	}
-	i := slices.IndexFunc(a.unsent, a.needsPrice)
-	if i < 0 && (a.isCapped || a.failing) {
+	i := slices.IndexFunc(sc.unsent, sc.needsPrice)
+	if i < 0 && (sc.isCapped || sc.failing) {
 		return false
 	}
 	if i > 0 {
-		urgent := a.unsent[i]
-		a.unsent = slices.Insert(slices.Delete(a.unsent, i, i+1), 0, urgent)
+		urgent := sc.unsent[i]
+		sc.unsent = slices.Insert(slices.Delete(sc.unsent, i, i+1), 0, urgent)
 	}
-	a.wasPaced = true
+	sc.wasPaced = true
 	return true
 }
 
 // try sends all queued requests concurrently. Under a rate limit or after a Retry-After, it sends only one.
-func (a *scheduler) try(ctx, graceCtx context.Context) {
-	s := a.source
-	isRetry := len(a.unsent) == 0
-	isLimited := a.gap(s, a.fitsInRound) > 0
-	isPaced := isLimited && !isRetry && !a.isCapped && len(a.unsent) > 1
-	requests := a.dequeue(isLimited || s.oneAtATime)
+func (sc *scheduler) try(ctx, graceCtx context.Context) {
+	s := sc.source
+	isRetry := len(sc.unsent) == 0
+	isLimited := sc.gap(s, sc.fitsInRound) > 0
+	isPaced := isLimited && !isRetry && !sc.isCapped && len(sc.unsent) > 1
+	requests := sc.dequeue(isLimited || s.oneAtATime)
 	sending := graceCtx
 	isLate := graceCtx.Err() != nil
-	mayOutlastGrace := isPaced || (a.succeeded && (!a.failing || isLate))
+	mayOutlastGrace := isPaced || (sc.succeeded && (!sc.failing || isLate))
 	if mayOutlastGrace {
 		var cancel context.CancelFunc
-		sending, cancel = a.withLateTimeout(ctx, graceCtx)
+		sending, cancel = sc.withLateTimeout(ctx, graceCtx)
 		defer cancel()
 	}
 	s.lastSent = time.Now()
-	failed, singles := a.sendAll(sending, s, requests, isRetry)
-	a.unsent = slices.Concat(a.unsent, singles)
-	a.failed = slices.Concat(a.failed, failed)
+	failed, singles := sc.sendAll(sending, s, requests, isRetry)
+	sc.unsent = slices.Concat(sc.unsent, singles)
+	sc.failed = slices.Concat(sc.failed, failed)
 	isSlow := time.Since(s.lastSent) > s.Limit.Gap()
-	isBehind := isSlow && a.anyUnsentNeedsPrice()
-	a.fitsInRound = a.fitsInRound && len(failed)+len(singles) == 0 && !isBehind
-	a.mayRetry = isPaced || (a.mayRetry && !isRetry)
-	a.recordTry(len(requests), len(failed))
+	isBehind := isSlow && sc.anyUnsentNeedsPrice()
+	sc.fitsInRound = sc.fitsInRound && len(failed)+len(singles) == 0 && !isBehind
+	sc.mayRetry = isPaced || (sc.mayRetry && !isRetry)
+	sc.recordTry(len(requests), len(failed))
 }
 
 // dequeue removes and returns one or all of the queued requests, with unsent requests before failed ones.
-func (a *scheduler) dequeue(onlyOne bool) (requests []request) {
+func (sc *scheduler) dequeue(onlyOne bool) (requests []request) {
 	switch {
 	case !onlyOne:
-		requests = slices.Concat(a.unsent, a.failed)
-		a.unsent = nil
-		a.failed = nil
-	case len(a.unsent) > 0:
-		requests = a.unsent[:1]
-		a.unsent = a.unsent[1:]
+		requests = slices.Concat(sc.unsent, sc.failed)
+		sc.unsent = nil
+		sc.failed = nil
+	case len(sc.unsent) > 0:
+		requests = sc.unsent[:1]
+		sc.unsent = sc.unsent[1:]
 	default:
-		requests = a.failed[:1]
-		a.failed = a.failed[1:]
+		requests = sc.failed[:1]
+		sc.failed = sc.failed[1:]
 	}
 	return requests
 }
 
 // anyUnsentNeedsPrice reports whether any unsent request is for a pair that has no price from the other
 // sources.
-func (a *scheduler) anyUnsentNeedsPrice() bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return slices.ContainsFunc(a.unsent, a.needsPrice)
+func (sc *scheduler) anyUnsentNeedsPrice() bool {
+	sc.mu.Lock()
+	defer sc.mu.Unlock()
+	return slices.ContainsFunc(sc.unsent, sc.needsPrice)
 }
 
 // needsPrice reports whether the first pair of a request has no price yet. The caller must hold f.mu.
@@ -288,9 +288,9 @@ func (f *fetch) needsPrice(r request) bool { return !f.hasPrice(r.pairs[0]) }
 // withLateTimeout returns a context that is canceled with ctx, or once both the grace period and lateTimeout
 // have passed. The timeout is extended by the source's last response time, as far as the pacing window
 // allows.
-func (a *scheduler) withLateTimeout(ctx, graceCtx context.Context) (context.Context, context.CancelFunc) {
+func (sc *scheduler) withLateTimeout(ctx, graceCtx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	more := max(0, min(a.took, a.pacingWindow-time.Since(a.began)))
+	more := max(0, min(sc.took, sc.pacingWindow-time.Since(sc.began)))
 	timer := time.AfterFunc(lateTimeout+more, func() { context.AfterFunc(graceCtx, cancel) })
 	return ctx, func() {
 		timer.Stop()
@@ -299,17 +299,17 @@ func (a *scheduler) withLateTimeout(ctx, graceCtx context.Context) (context.Cont
 }
 
 // recordTry updates the backoff, and opens the circuit breaker after too many consecutive failures.
-func (a *scheduler) recordTry(sent, failed int) {
-	s := a.source
-	a.tries++
-	a.failing = failed > 0
-	if a.failing {
-		a.nextTry = s.lastSent.Add(a.delay/2 + rand.N(a.delay))
-		a.delay *= 2
+func (sc *scheduler) recordTry(sent, failed int) {
+	s := sc.source
+	sc.tries++
+	sc.failing = failed > 0
+	if sc.failing {
+		sc.nextTry = s.lastSent.Add(sc.delay/2 + rand.N(sc.delay))
+		sc.delay *= 2
 	}
 	if failed < sent {
-		a.succeeded = true
-		a.took = time.Since(s.lastSent)
+		sc.succeeded = true
+		sc.took = time.Since(s.lastSent)
 		s.failures = 0
 		s.breakerOpenUntil = time.Time{}
 		s.oneAtATime = time.Now().Before(s.retryAt)
@@ -324,22 +324,22 @@ func (a *scheduler) recordTry(sent, failed int) {
 
 // explainUnsent records why requests were never sent. A source that was skipped because of earlier errors is
 // assumed to be still down, so that counts as another error.
-func (a *scheduler) explainUnsent(breakerOpen bool) {
-	if len(a.unsent) == 0 {
+func (sc *scheduler) explainUnsent(breakerOpen bool) {
+	if len(sc.unsent) == 0 {
 		return
 	}
-	s := a.source
-	a.mu.Lock()
-	defer a.mu.Unlock()
+	s := sc.source
+	sc.mu.Lock()
+	defer sc.mu.Unlock()
 	switch {
-	case a.tries == 0 && (breakerOpen || s.retryAt.After(a.began)):
-		if a.Asked != nil {
-			a.Asked(s.Name, 0, s.lastErr)
+	case sc.tries == 0 && (breakerOpen || s.retryAt.After(sc.began)):
+		if sc.Asked != nil {
+			sc.Asked(s.Name, 0, s.lastErr)
 		}
-	case a.failing:
-		a.results[s].setError(s, a.unsent, s.lastErr)
-	case a.tries > 0 || s.isStrict():
-		a.results[s].setError(s, a.unsent, price.ErrNotAsked)
+	case sc.failing:
+		sc.results[s].setError(s, sc.unsent, s.lastErr)
+	case sc.tries > 0 || s.isStrict():
+		sc.results[s].setError(s, sc.unsent, price.ErrNotAsked)
 	}
 }
 

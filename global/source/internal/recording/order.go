@@ -84,7 +84,8 @@ func (r *recording) rejectMixedPairs() error {
 	for i, b := range r.rows[1:] {
 		a := r.rows[i]
 		if a.unixMicro == b.unixMicro && (isBelowHalf(a, b) || isBelowHalf(b, a)) {
-			const format = `prices %s and %s (line %d) have the same time: if a column identifies the pair, name that column "pair"`
+			const format = `prices %s and %s (line %d) have the same time: ` +
+				`if a column identifies the pair, name that column "pair"`
 			return malformedf(b.line, format, b.price, a.price, a.line)
 		}
 	}
