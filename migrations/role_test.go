@@ -113,6 +113,11 @@ func roleMade(t *testing.T, owner, node string) {
 	if _, err := migrations.Apply(t.Context(), node, ""); !strings.Contains(fmt.Sprint(err), "must connect as the owner of the tables") {
 		t.Errorf("with the nodes' URL in place of the owner's: %v", err)
 	}
+	do(t, owner, "DROP INDEX prices_pair")
+	_, err = migrations.Apply(t.Context(), node, "")
+	if !strings.Contains(fmt.Sprint(err), "must connect as the owner of the tables") {
+		t.Errorf("with the nodes' URL and a missing index: %v", err)
+	}
 }
 
 // upToDate checks that neither plan nor migration finds anything to do.

@@ -16,6 +16,8 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
+const ownerHint = "GP_DATABASEURL must connect as the owner of the tables"
+
 // readSchema parses a schema in the format of schema.hcl.
 func readSchema(text []byte) (*schema.Schema, []fill, error) {
 	var wanted schema.Schema
@@ -36,7 +38,10 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 		return err
 	}
 	var name, user sql.NullString
-	if err := m.tx.QueryRowContext(ctx, "SELECT current_schema(), current_user").Scan(&name, &user); err != nil {
+	var notOwner bool // the prices table exists and belongs to another role
+	const query = `SELECT current_schema(), current_user, EXISTS (SELECT FROM pg_tables
+		WHERE schemaname = current_schema() AND tablename = 'prices' AND NOT pg_has_role(tableowner, 'USAGE'))`
+	if err := m.tx.QueryRowContext(ctx, query).Scan(&name, &user, &notOwner); err != nil {
 		return fmt.Errorf("find schema: %w", err)
 	}
 	if !name.Valid {
@@ -58,6 +63,9 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 	}
 	for _, statement := range statements {
 		err := m.run(ctx, statement)
+		if grants.Denied(err) && notOwner {
+			return fmt.Errorf("%w; %s", err, ownerHint)
+		}
 		if grants.Denied(err) {
 			return fmt.Errorf("%w; have an administrator run: GRANT CREATE ON SCHEMA %s TO %s",
 				err, pgx.Identifier{name.String}.Sanitize(), pgx.Identifier{user.String}.Sanitize())
@@ -77,7 +85,7 @@ func (m *migration) ensureStoreID(ctx context.Context) error {
 	const statement = "INSERT INTO price_store (id) VALUES (gen_random_uuid()::text) ON CONFLICT DO NOTHING"
 	result, err := m.tx.ExecContext(ctx, statement)
 	if grants.Denied(err) {
-		err = fmt.Errorf("%w; GP_DATABASEURL must connect as the owner of the tables", err)
+		err = fmt.Errorf("%w; %s", err, ownerHint)
 	}
 	if err != nil {
 		return fmt.Errorf("run %q: %w", statement, err)
