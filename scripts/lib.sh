@@ -108,14 +108,12 @@ table() {
   return "$status"
 }
 
-# block prints the block of code of a document that begins with a text, to be run word for word: block FILE TEXT
-# test/docs/commands_test.go sees to it that each block of the documents is run somewhere.
+# block prints the fenced code block of a document that starts with TEXT, so that a test can run it: block FILE TEXT
+# test/docs/commands_test.go checks that some test runs every block.
 block() {
   TEXT=$2 awk '
-    /^ *```/ { fenced = !fenced; code = on = 0; next }
-    { before = code; code = fenced || /^    / }
-    !code { on = 0 }
-    code && !before { match($0, /^ */); indent = RLENGTH; on = index(substr($0, indent + 1), ENVIRON["TEXT"]) == 1; found += on }
+    /^ *```/ { fenced = !fenced; first = fenced && !/```text/; on = 0; indent = index($0, "`") - 1; next }
+    first { on = index(substr($0, indent + 1), ENVIRON["TEXT"]) == 1; found += on; first = 0 }
     on { print substr($0, indent + 1) }
-    END { exit !found }' "$1" || die "$1 has no block that begins with: $2"
+    END { exit !found }' "$1" || die "$1 has no code block that starts with: $2"
 }

@@ -19,7 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The SQL of docs/consuming.md finds the same candles as the program, in a day with gaps and second rows.
+// The SQL of docs/guides/prices.md finds the same candles as the program, in a day with gaps and second rows.
 func TestCandlesBySQL(t *testing.T) {
 	t.Parallel()
 	address := postgrestest.Start(t).Database(t)
@@ -81,7 +81,7 @@ func rowsAround(t *testing.T, day time.Time) (rows []consensus.Row) {
 // candlesBySQL runs the query of the document a year earlier, in a zone whose hours are not those of UTC.
 func candlesBySQL(t *testing.T, address string) []string {
 	t.Helper()
-	all := blocks(read(t, "docs/consuming.md"))
+	all := blocks(read(t, "docs/guides/prices.md"))
 	query := all[slices.IndexFunc(all, func(block string) bool { return strings.HasPrefix(block, "WITH rounds") })]
 	query = strings.NewReplacer("2026-", "2025-", ";", "").Replace(query)
 	conn, err := pgx.Connect(t.Context(), address)

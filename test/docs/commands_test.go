@@ -14,7 +14,6 @@ func elsewhere() map[string]string {
 	return map[string]string{
 		"go install":            ".ci/run has the tests",
 		"go test ./...":         "these are the steps of .ci/run",
-		"flowchart TD":          "a Mermaid diagram, not a command",
 		"systemctl enable":      "needs systemd as the first process. follow.sh runs the node as the unit does",
 		"export GP_RELAYRPC":    "needs a chain. The tests of node/relay have one",
 		"cast send CONTRACT":    "needs a chain, and a program of Foundry's",
@@ -32,12 +31,9 @@ func TestCommandsAreRun(t *testing.T) {
 	for _, script := range []string{"test/docs/follow.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh"} {
 		stories = append(stories, run.FindAllStringSubmatch(read(t, script), -1)...)
 	}
-	files, reasons, seen := append(documents(t), ".github/CONTRIBUTING.md"), elsewhere(), map[string]bool{}
+	files, reasons, seen := documents(t), elsewhere(), map[string]bool{}
 	for _, file := range files {
-		if file == "docs/protocol.md" { // its blocks are formulas
-			continue
-		}
-		if file == "docs/onchain.md" { // TestOperatorsPage in test/onchain fails unless it runs each block
+		if file == "docs/guides/contracts.md" { // TestOperatorsPage in test/onchain fails unless it runs each block
 			continue
 		}
 		for _, block := range blocks(read(t, file)) {
@@ -69,21 +65,12 @@ func TestCommandsAreRun(t *testing.T) {
 	}
 }
 
-// blocks returns the blocks of code of a document, without their indentation, as block of scripts/lib.sh does.
+// blocks returns the fenced code blocks of a document without their indentation, like block in scripts/lib.sh.
+// It skips sample output (language "text") and diagrams.
 func blocks(document string) (list []string) {
-	fenced, inside, indent := false, false, 0
-	for line := range strings.Lines(document) {
-		if strings.HasPrefix(strings.TrimSpace(line), "```") {
-			fenced, inside = !fenced, false
-			continue
-		}
-		code := fenced || strings.HasPrefix(line, "    ")
-		if code && !inside {
-			list, indent = append(list, ""), len(line)-len(strings.TrimLeft(line, " "))
-		}
-		inside = code
-		if code {
-			list[len(list)-1] += line[min(indent, len(line)-1):]
+	for _, m := range regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```$").FindAllStringSubmatch(document, -1) {
+		if indent, language, body := m[1], m[2], m[3]; language != "text" && language != "mermaid" {
+			list = append(list, strings.ReplaceAll("\n"+body, "\n"+indent, "\n")[1:])
 		}
 	}
 	return list

@@ -17,7 +17,7 @@ const (
 // TestDeployedMetrics: alerts and dashboard ask for metrics that there are.
 func TestDeployedMetrics(t *testing.T) {
 	t.Parallel()
-	documented := read(t, "docs/metrics.md") + read(t, "docs/relay.md")
+	documented := read(t, "docs/reference/metrics.md")
 	names := regexp.MustCompile(`\bgossip_price_[a-z0-9_]+`)
 	suffix := regexp.MustCompile(`_(?:bucket|sum|count)$`)
 	for _, file := range []string{alertsFile, dashboardFile, alertTestsFile, outageTestsFile} {

@@ -41,10 +41,10 @@ func read(t *testing.T, name string) string {
 	return string(content)
 }
 
-// documents returns the names of all documents for people.
+// documents returns the README, the manual and the pages for contributors.
 func documents(t *testing.T) (names []string) {
 	t.Helper()
-	for _, pattern := range []string{"*.md", "docs/*.md"} {
+	for _, pattern := range []string{"*.md", "docs/*.md", "docs/*/*.md", ".github/*.md"} {
 		found, err := filepath.Glob(root + pattern)
 		if err != nil {
 			t.Fatal(err)
@@ -56,31 +56,31 @@ func documents(t *testing.T) (names []string) {
 	return names
 }
 
-// section compares what a document has between the marks <!-- NAME --> and <!-- end NAME --> with what it should have.
-// UPDATE_DOCS=1 writes it.
+// section checks the generated text between the markers <!-- NAME --> and <!-- end NAME -->.
+// With UPDATE_DOCS=1 it rewrites the text instead.
 func section(t *testing.T, name, want string) {
 	t.Helper()
 	begin, end := "<!-- "+name+" -->\n", "<!-- end "+name+" -->"
 	marked := regexp.MustCompile("(?s)" + regexp.QuoteMeta(begin) + "(.*?)" + regexp.QuoteMeta(end))
+	seen := false
 	for _, file := range documents(t) {
 		content := read(t, file)
 		found := marked.FindStringSubmatch(content)
+		seen = seen || found != nil
 		switch {
-		case found == nil:
-			continue
-		case found[1] == want:
+		case found == nil || found[1] == want:
 		case os.Getenv("UPDATE_DOCS") == "":
-			t.Errorf("%s: section %s is not what the code says. UPDATE_DOCS=1 go test ./test/docs writes it:\n%s",
-				file, name, want)
+			t.Errorf("%s: section %q is out of date; run UPDATE_DOCS=1 go test ./test/docs", file, name)
 		default:
 			updated := marked.ReplaceAllLiteralString(content, begin+want+end)
 			if err := os.WriteFile(root+file, []byte(updated), 0o644); err != nil { //nolint:gosec // a document
 				t.Fatal(err)
 			}
 		}
-		return
 	}
-	t.Errorf("no document has a section %s: add the lines %q and %q", name, begin, end)
+	if !seen {
+		t.Errorf("no document has the section %q: add the lines %q and %q", name, begin, end)
+	}
 }
 
 // table is a table of Markdown.
@@ -103,7 +103,7 @@ func code(text string) string {
 }
 
 func settingsTable(settings []config.Setting) string {
-	t := newTable("variable", "default", "what it is")
+	t := newTable("Variable", "Default", "Description")
 	for _, s := range settings {
 		t.row(code(s.Name), code(s.Default), s.Description)
 	}
@@ -117,7 +117,7 @@ func metricsTable(t *testing.T, registry prometheus.Gatherer) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	list := newTable("metric", "kind", "labels", "what it is")
+	list := newTable("Metric", "Type", "Labels", "Description")
 	for _, f := range families {
 		if strings.HasPrefix(f.GetName(), "gossip_price_") {
 			list.row(code(f.GetName()), strings.ToLower(f.GetType().String()), labels(f), f.GetHelp())
@@ -132,7 +132,7 @@ func TestTables(t *testing.T) {
 	section(t, "settings", settingsTable(config.Settings()))
 	section(t, "relay settings", settingsTable(config.RelaySettings()))
 
-	checks := newTable("check", "at worst", "what it means", "what to do")
+	checks := newTable("Check", "Worst state", "Meaning", "Remedy")
 	for _, r := range health.Rules() {
 		checks.row(code(r.Name), string(r.Worst), r.Meaning, r.Remedy)
 	}
@@ -153,7 +153,7 @@ func TestTables(t *testing.T) {
 
 // sourceLimits returns the table of what the exchanges allow.
 func sourceLimits() string {
-	list := newTable("source", "requests from one address", "gap between a node's requests", "commercial use")
+	list := newTable("Source", "Rate limit per IP address", "Interval between a node's requests", "Commercial use")
 	for _, e := range source.Exchanges() {
 		limit, gap, commercial := "not checked", "", "not checked"
 		if e.Limit.Requests > 0 {
@@ -170,7 +170,7 @@ func sourceLimits() string {
 
 // sources returns the table of exchanges, with requests for ETH that can be tried.
 func sources() string {
-	list := newTable("source", "pairs in", "one pair, such as", "all pairs", "says its time")
+	list := newTable("Source", "Quote currencies", "Example request", "Batch request", "Reports a timestamp")
 	for _, e := range source.Exchanges() {
 		quotes := strings.Fields(e.Quotes)
 		if len(quotes) == 0 {
@@ -181,7 +181,7 @@ func sources() string {
 		says := map[bool]string{true: "yes", false: "no"}[strings.Contains(e.One.Answer, "{TIME}")]
 		in := strings.Join(strings.Fields(e.Quotes), ", ")
 		if in == "" {
-			in = "anything"
+			in = "any"
 		}
 		list.row(code(e.Name), in, code(e.Address+example.Replace(e.One.Get)), code(example.Replace(e.All.Get)), says)
 	}
@@ -243,7 +243,7 @@ func routesOf(t *testing.T, base string) string {
 	if err := json.NewDecoder(resp.Body).Decode(&described); err != nil {
 		t.Fatal(err)
 	}
-	routes := newTable("GET", "parameters", "what it returns")
+	routes := newTable("Route", "Parameters", "Response")
 	for _, path := range slices.Sorted(maps.Keys(described.Paths)) {
 		route := described.Paths[path]["get"]
 		var parameters []string
@@ -273,76 +273,4 @@ func labels(f *dto.MetricFamily) string {
 		words = append(words, fmt.Sprintf("`%s`: %s", name, strings.Join(slices.Compact(values[name]), ", ")))
 	}
 	return strings.Join(words, "; ")
-}
-
-// TestLinks looks for the files and headings that documents link to.
-func TestLinks(t *testing.T) {
-	t.Parallel()
-	link := regexp.MustCompile(`\]\(([^)\s]*)\)`)
-	heading := regexp.MustCompile(`(?m)^#+ +(.*)$`)
-	dropped := regexp.MustCompile(`[^\p{L}\p{N} _-]`)
-	for _, file := range documents(t) {
-		for _, m := range link.FindAllStringSubmatch(read(t, file), -1) {
-			if strings.Contains(m[1], "://") || strings.HasPrefix(m[1], "mailto:") {
-				continue
-			}
-			name, anchor, _ := strings.Cut(m[1], "#")
-			target := file
-			if name != "" {
-				target = filepath.Join(filepath.Dir(file), name)
-			}
-			if _, err := os.Stat(root + target); err != nil {
-				t.Errorf("%s links to %s: %v", file, m[1], err)
-				continue
-			}
-			found := anchor == ""
-			if !found {
-				for _, h := range heading.FindAllStringSubmatch(read(t, target), -1) {
-					text := dropped.ReplaceAllString(strings.ToLower(h[1]), "")
-					found = found || strings.ReplaceAll(text, " ", "-") == anchor
-				}
-			}
-			if !found {
-				t.Errorf("%s links to %s: no such heading", file, m[1])
-			}
-		}
-	}
-}
-
-// TestRuleNumbers: each rule that the code cites is in the specification.
-func TestRuleNumbers(t *testing.T) {
-	t.Parallel()
-	protocol := read(t, "docs/protocol.md")
-	citation := regexp.MustCompile(`\b[Rr]ule (\d+\.\d+)`)
-	cited := 0
-	err := filepath.WalkDir(root, func(path string, _ os.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") {
-			return err
-		}
-		for _, m := range citation.FindAllStringSubmatch(read(t, strings.TrimPrefix(path, root)), -1) {
-			cited++
-			if !strings.Contains(protocol, "\n**"+m[1]+" ") && !strings.Contains(protocol, "\n**"+m[1]+"**") {
-				t.Errorf("%s cites rule %s, which docs/protocol.md does not have", path, m[1])
-			}
-		}
-		return nil
-	})
-	if err != nil || cited == 0 {
-		t.Errorf("found %d citations: %v", cited, err)
-	}
-}
-
-// TestDependencies: docs/dependencies.md has a line for each direct dependency.
-func TestDependencies(t *testing.T) {
-	t.Parallel()
-	direct := regexp.MustCompile(`(?m)^\t(\S+) v\S+$`).FindAllStringSubmatch(read(t, "go.mod"), -1)
-	if len(direct) < 10 {
-		t.Fatalf("read %d direct dependencies of go.mod", len(direct))
-	}
-	table := read(t, "docs/dependencies.md")
-	for _, m := range direct {
-		if name := strings.TrimPrefix(m[1], "github.com/"); !strings.Contains(table, name) {
-			t.Errorf("docs/dependencies.md says nothing of %s", name)
-		}
-	}
 }

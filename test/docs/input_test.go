@@ -47,10 +47,10 @@ func examples(cell string) (texts []string) {
 	return texts
 }
 
-// The forms in a row of docs/input.md mean the same, and its refused examples are refused.
+// The forms in a row of docs/reference/input.md mean the same, and its refused examples are refused.
 func TestFormsOfValues(t *testing.T) {
 	t.Parallel()
-	document := read(t, "docs/input.md")
+	document := read(t, "docs/reference/input.md")
 	for kind, parse := range parsers() {
 		row := regexp.MustCompile(`(?m)^\| ` + kind + ` \| (.+) \| (.+) \|$`).FindStringSubmatch(document)
 		if row == nil {

@@ -10,7 +10,7 @@ import (
 
 const manifestFile = "deploy/kubernetes/gossip-price.yaml"
 
-// TestManifestRules: the manifest keeps the rules of docs/kubernetes.md. scripts/kubernetes.sh runs it.
+// TestManifestRules: the manifest keeps the rules of docs/guides/kubernetes.md. scripts/kubernetes.sh runs it.
 func TestManifestRules(t *testing.T) {
 	t.Parallel()
 	var sets, headless int

@@ -121,11 +121,11 @@ var (
 	checkName  = regexp.MustCompile(`(?m)^gossip_price_check\{name="(\w+)"\}`)
 )
 
-// TestMetrics looks for each released metric and health check in docs/metrics.md, which test/docs keeps equal
+// TestMetrics looks for each released metric and health check in docs/reference/metrics.md, which test/docs keeps equal
 // to the code.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	documented, err := os.ReadFile(root + "/docs/metrics.md")
+	documented, err := os.ReadFile(root + "/docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

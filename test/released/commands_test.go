@@ -75,7 +75,7 @@ func TestSettings(t *testing.T) {
 			if err := json.Unmarshal(r.read(t, recorded), &then); err != nil || len(then) < 25 {
 				t.Fatalf("%d settings, %v", len(then), err)
 			}
-			if r.ipv4Only { // see the corrected results in docs/compatibility.md
+			if r.ipv4Only { // release 64e38eb listens on IPv4 only
 				then["GP_CONNECTIONADDR"] = "/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000"
 			}
 			now := mustRun(t, todaysProgram(t), "", settings, "config", "--json")
