@@ -66,10 +66,10 @@ func TestCalldata(t *testing.T) {
 	}
 	expect(t, 0, `"prices":[{"pair":"ETH-USD","price":"3002500000000000000000"}]`, "", "",
 		"calldata", "latest", "--json", "--url", node.URL)
-	expect(t, exitFailure, "", "no price of ETH-USD for the round 1795804261", "", "calldata", "1795804261", "--url", node.URL)
+	expect(t, exitFailure, "", "no ETH-USD price for round 1795804261", "", "calldata", "1795804261", "--url", node.URL)
 	expect(t, exitFailure, "", "line 1", "{}", "calldata", "-")
 	expect(t, exitFailure, "", "no prices", "\n", "calldata", "-")
-	expect(t, exitUsage, "", "want latest, - or a round", "", "calldata", "0x12")
+	expect(t, exitUsage, "", `expected "latest", "-" or a round`, "", "calldata", "0x12")
 }
 
 func TestCalldataDropsStrangers(t *testing.T) {

@@ -93,8 +93,14 @@ func (c *testChain) deploy(args ...string) string {
 // deployFirstRelease deploys the contract of the first release, with the arguments of `contract deploy`.
 func (c *testChain) deployFirstRelease(args ...string) string {
 	c.t.Helper()
+	return c.deployRelease("64e38eb", args...)
+}
+
+// deployRelease deploys a release's GossipPrice bytecode, with the arguments of `contract deploy`.
+func (c *testChain) deployRelease(release string, args ...string) string {
+	c.t.Helper()
 	var old contracts.Contract
-	file := readFile(c.t, "../../test/released/testdata/64e38eb/contracts/GossipPrice.json")
+	file := readFile(c.t, "../../test/released/testdata/"+release+"/contracts/GossipPrice.json")
 	c.check(json.Unmarshal([]byte(file), &old))
 	var printed struct{ Arguments hexutil.Bytes }
 	command := append([]string{"contract", "deploy", "--owner", chainOwner, "--json"}, args...)

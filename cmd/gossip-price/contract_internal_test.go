@@ -42,12 +42,12 @@ func TestContractFollowsRoster(t *testing.T) {
 	chain := newTestChain(t)
 	dir := newOrgFolder(t)
 	address := chain.deploy(dir)
-	expect(t, 0, "Nothing differs", "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
+	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
 	date := global.RFC3339(time.Now().Add(48 * time.Hour).UTC())
 	for _, step := range []struct{ change, difference string }{
-		{"--add a --remove node1 --at " + date, "from " + date + " the contract lacks a (0x"},
+		{"--add a --remove node1 --at " + date, "from " + date + ", the contract is missing signer a (0x"},
 		{"--quorum 4 --at +24h", "has a quorum of 3 instead of 4"},
-		{"--cancel " + date, "that the roster does not have"},
+		{"--cancel " + date, "that is not in the roster"},
 	} {
 		changeOrg(t, dir, step.change)
 		expect(t, exitFailure, step.difference, "differs", "", chain.checkArgs(dir, address)...)
@@ -75,7 +75,7 @@ func TestContractDataHoldsBack(t *testing.T) {
 			chain.send(address, data)
 		}
 		args := chain.checkArgs(dir, address, "--data")
-		if data := expect(t, exitFailure, "", "leaves out call 1", "", args...); data != "" {
+		if data := expect(t, exitFailure, "", "omits the data from call 1", "", args...); data != "" {
 			t.Errorf("%s: %s", change, data)
 		}
 	}
@@ -96,11 +96,11 @@ func TestContractDiffersOtherwise(t *testing.T) {
 		{chain.checkArgs(dir, address, "--network", "other"), exitFailure, `"acme", not "other"`, ""},
 		{chain.checkArgs(newOrgFolder(t), address, "--network", "x", "--json"), exitFailure, `"calls":[]`, ""},
 		{chain.checkArgs(dir, address, "--owner", plainAddress(2)), exitFailure, "transferOwnership", ""},
-		{chain.checkArgs(dir, address, "--interval", "1m"), exitFailure, "maxAge is 660 s, want 120 s", ""},
-		{chain.checkArgs(file, address, "--quorum", "3"), 0, "maxAge is not compared", ""},
-		{chain.checkArgs(dir, feed), exitFailure, "", "is no GossipPrice"},
+		{chain.checkArgs(dir, address, "--interval", "1m"), exitFailure, "maxAge is 660 s instead of 120 s", ""},
+		{chain.checkArgs(file, address, "--quorum", "3"), 0, "maxAge was not checked", ""},
+		{chain.checkArgs(dir, feed), exitFailure, "", "is not a GossipPrice"},
 		{chain.checkArgs(dir, plainAddress(2)), exitFailure, "", "no contract at"},
-		{feedArgs(feed, chain.url), exitFailure, "", "is no GossipPrice"},
+		{feedArgs(feed, chain.url), exitFailure, "", "is not a GossipPrice"},
 	} {
 		expect(t, c.code, c.stdout, c.stderr, "", c.args...)
 	}
@@ -109,16 +109,26 @@ func TestContractDiffersOtherwise(t *testing.T) {
 	expect(t, exitFailure, "has no owner", "", "", chain.checkArgs(dir, address, "--interval", "1m")...)
 }
 
+// Editing a Solidity comment changes the bytecode's metadata hash, so no command may depend on the exact code.
+func TestContractWithOtherMetadataHash(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgFolder(t)
+	address := chain.deployRelease("2ebcaa2", dir)
+	expect(t, 0, `"first_release":false`, "", "", chain.checkArgs(dir, address, "--json")...)
+	chain.create(expect(t, 0, "0x", "", "", feedArgs(address, chain.url)...))
+}
+
 func TestContractOfFirstRelease(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	dir := newOrgFolder(t)
 	address := chain.deployFirstRelease(dir, "--max-age", "1h")
-	data := expect(t, exitFailure, "0x", "first release", "", chain.checkArgs(dir, address, "--data")...)
+	data := expect(t, exitFailure, "0x", "v1 contract", "", chain.checkArgs(dir, address, "--data")...)
 	chain.send(address, data)
-	expect(t, 0, "first release", "", "", chain.checkArgs(dir, address)...)
+	expect(t, 0, "v1 contract", "", "", chain.checkArgs(dir, address)...)
 	changeOrg(t, dir, "--add a --at 2126-12-24")
-	const window = "price of the round of 2126-12-24T00:00:00Z or a later one:\n   configure(["
+	const window = "price from round 2126-12-24T00:00:00Z or later:\n   configure(["
 	expect(t, exitFailure, window, "", "", chain.checkArgs(dir, address)...)
 	expect(t, exitFailure, "", "deploy a new one", "", feedArgs(address, chain.url)...)
 }
@@ -139,7 +149,7 @@ func TestContractDeploysPresentMembers(t *testing.T) {
 		t.Errorf("settings %v, %v, want %s", got, err, want)
 	}
 	command := append([]string{"contract", "deploy", "--owner", plainAddress(9)}, flags...)
-	for _, words := range []string{"The roster changes at", "a key leaves then", "the owner is a member"} {
+	for _, words := range []string{"The roster changes at", "a key is removed then", "the owner is also a member"} {
 		expect(t, 0, "", words, "", command...)
 	}
 }
@@ -189,11 +199,11 @@ func TestContractRevoke(t *testing.T) {
 	one := []string{"contract", "revoke", dir, "--stolen", "0x" + hexOfMember(t, dir, "node1")}
 	expect(t, 0, "", "--keep-prices is enough", "", one...)
 
-	data := expect(t, 0, "0x", "configure, to send at once", "", append(one, "--keep-prices")...)
+	data := expect(t, 0, "0x", "Send this configure call immediately", "", append(one, "--keep-prices")...)
 	chain.send(chain.deployFirstRelease(dir), data)
-	data += expect(t, 0, "0x", "drops all stored prices", "", revoke...)
+	data += expect(t, 0, "0x", "clears all stored prices", "", revoke...)
 	chain.send(address, data)
-	plans := expect(t, exitFailure, "0x", "lacks later", "", chain.checkArgs(dir, address, "--data")...)
+	plans := expect(t, exitFailure, "0x", "is missing signer later", "", chain.checkArgs(dir, address, "--data")...)
 	chain.send(address, plans)
 	for _, name := range []string{"node1", "node2", "node3"} {
 		if strings.Contains(data+plans, hexOfMember(t, dir, name)) {
@@ -223,7 +233,7 @@ func TestContractRevokeWithSharedName(t *testing.T) {
 			t.Errorf("--stolen %s: the data has the key", word)
 		}
 	}
-	expect(t, exitUsage, "", "several keys have the name", "", "contract", "revoke", dir, "--stolen", "Acme")
+	expect(t, exitUsage, "", "is ambiguous", "", "contract", "revoke", dir, "--stolen", "Acme")
 }
 
 // An empty flag is often a variable that was not set. Then check must not judge the relay's contract instead.
@@ -234,12 +244,15 @@ func TestContractRefusesEmptyFlags(t *testing.T) {
 	address := chain.deploy(dir)
 	t.Setenv("GP_RELAYRPC", chain.url)
 	t.Setenv("GP_RELAYCONTRACT", address)
-	expect(t, 0, "Nothing differs", "", "", "contract", "check", dir)
+	expect(t, 0, "matches the roster", "", "", "contract", "check", dir)
 	for _, flag := range []string{"--contract", "--rpc", "--owner", "--network"} {
 		expect(t, exitUsage, "", flag, "", "contract", "check", dir, flag, "")
 	}
+	t.Setenv("GP_RELAYCONTRACT", "0x12")
+	expect(t, exitUsage, "", ": GP_RELAYCONTRACT: ", "", "contract", "check", dir)
+	expect(t, exitUsage, "", ": --contract: ", "", "contract", "check", dir, "--contract", "0x12")
 	expect(t, exitUsage, "", "--rpc", "", feedArgs(address, "")...)
-	expect(t, exitUsage, "", "want --pair", "", "contract", "feed", address, "--pair", "")
+	expect(t, exitUsage, "", "--pair is required", "", "contract", "feed", address, "--pair", "")
 }
 
 // `calldata` suits both contracts, and the data of `contract revoke` drops its price.
@@ -281,38 +294,38 @@ func TestContractRefusesInput(t *testing.T) {
 		code   int
 		stderr string
 	}{
-		"":                                       {exitUsage, "such as: contract deploy"},
+		"":                                       {exitUsage, "start with 'contract deploy"},
 		"deploy DIR":                             {exitUsage, "--owner: want an address"},
 		"deploy DIR --owner KEY":                 {exitUsage, "--owner: want an address"},
-		"deploy DIR --owner ZERO":                {exitUsage, "than zero"},
-		"deploy DIR --owner PUBLIC":              {exitFailure, "add --test-chain"},
-		"deploy DIR --owner PUBLIC --test-chain": {0, "WARNING: everybody knows"},
+		"deploy DIR --owner ZERO":                {exitUsage, "zero address"},
+		"deploy DIR --owner PUBLIC":              {exitFailure, "pass --test-chain"},
+		"deploy DIR --owner PUBLIC --test-chain": {0, "WARNING: publicly known"},
 		"deploy DIR FLAGS --max-age 0":           {exitUsage, "from 1s to 25h"},
 		"deploy DIR FLAGS --max-age 25h1s":       {exitUsage, "from 1s to 25h"},
 		"deploy DIR FLAGS --max-age 25h":         {0, "maxAge 90000 s"},
 		"deploy DIR FLAGS --max-age 1m":          {0, "WARNING: maxAge"},
 		"deploy DIR FLAGS --quorum 4":            {exitUsage, "org change --quorum"},
-		"deploy DIR FLAGS --network A/B":         {exitUsage, "--network: want"},
+		"deploy DIR FLAGS --network A/B":         {exitUsage, "invalid --network"},
 		"deploy . FLAGS":                         {exitUsage, "want a folder that 'org new' has made"},
 		"deploy KEY FLAGS":                       {exitUsage, "(hidden"},
-		"deploy THREE FLAGS":                     {exitUsage, "want --quorum"},
-		"deploy THREE,quorum=2 FLAGS --quorum 3": {exitUsage, "leave out --quorum"},
+		"deploy THREE FLAGS":                     {exitUsage, "pass --quorum"},
+		"deploy THREE,quorum=2 FLAGS --quorum 3": {exitUsage, "omit --quorum"},
 		"deploy THREE FLAGS --quorum 4":          {exitUsage, "lower the quorum"},
 		"deploy THREE FLAGS --quorum 1":          {exitFailure, "raise it to 2"},
 		"deploy THREE,ZERO FLAGS --quorum 3":     {exitFailure, "zero address"},
-		"deploy THREE,PUBLIC FLAGS --quorum 3":   {exitFailure, "the member " + publicAddress},
-		"deploy THREE,quorum=2 --owner OWNER":    {exitUsage, "want --network"},
+		"deploy THREE,PUBLIC FLAGS --quorum 3":   {exitFailure, "key for member " + publicAddress},
+		"deploy THREE,quorum=2 --owner OWNER":    {exitUsage, "--network is required"},
 		"feed KEY":                               {exitUsage, "want an address"},
-		"feed OWNER --pair A-B --decimals 19":    {exitUsage, "want 0 to 18"},
+		"feed OWNER --pair A-B --decimals 19":    {exitUsage, "from 0 to 18"},
 		"feed OWNER --pair ether":                {exitUsage, "want a pair"},
 		"check DIR":                              {exitUsage, "contract schedule"},
 		"check DIR --rpc ws://KEY":               {exitUsage, "--rpc"},
-		"check DIR --rpc http://[::1]:1":         {exitUsage, "GP_RELAYCONTRACT"},
-		"schedule DIR":                           {exitFailure, "no coming date"},
-		"revoke DIR":                             {exitUsage, "--stolen: want"},
+		"check DIR --rpc http://[::1]:1":         {exitUsage, "--contract or GP_RELAYCONTRACT is required"},
+		"schedule DIR":                           {exitFailure, "no upcoming changes"},
+		"revoke DIR":                             {exitUsage, "--stolen: list the names"},
 		"revoke DIR --stolen node9":              {exitUsage, `no member "node9"`},
 		"revoke DIR --stolen KEY":                {exitUsage, "(hidden"},
-		"revoke THREE,quorum=2 --stolen OWNER":   {exitUsage, "want --interval"},
+		"revoke THREE,quorum=2 --stolen OWNER":   {exitUsage, "or --max-age is required"},
 		"schedule LOWERED":                       {exitFailure, "raise it to 2"},
 	} {
 		args := strings.Fields("contract " + words.Replace(line))
@@ -333,7 +346,7 @@ func TestContractBoundsAnswer(t *testing.T) {
 		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", 1<<20))
 	}))
 	defer provider.Close()
-	expect(t, exitFailure, "", "longer than 1 MiB", "", feedArgs(chainOwner, provider.URL)...)
+	expect(t, exitFailure, "", "exceeds 1 MiB", "", feedArgs(chainOwner, provider.URL)...)
 }
 
 // TestContractHidesRPC sets the environment, so it does not run in parallel.

@@ -13,34 +13,35 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Call is a transaction of a contract's owner.
+// Call is an administrative call that the contract's owner sends.
 type Call struct {
 	// Function is configure, schedule or revoke.
 	Function string
-	// Term has the arguments signers and quorum.
+	// Term supplies the signers and quorum arguments.
 	Term roster.Term
 	// From is the last argument of schedule.
 	From time.Time
 	// MaxAge is the last argument of configure and revoke.
 	MaxAge time.Duration
 
-	// After is the earliest time to send the call. Zero: no need to wait.
+	// After is the earliest time to send the call. Zero means that there is no need to wait.
 	After time.Time
-	// Before is when the call must be in a block, so that no price is refused. Zero: at once, or no limit.
+	// Before is the time by which the call must be mined to avoid rejected prices. Zero means that the call
+	// is already due or has no deadline.
 	Before time.Time
-	// When has these times in words, such as "at once" or "before 2026-12-24T12:00:00Z".
+	// When describes After and Before for people, such as "immediately" or "before 2026-12-24T12:00:00Z".
 	When string
-	// Warning is a sentence that the owner must read before sending, without a full stop. It may be empty.
+	// Warning, if not empty, must be shown to the owner before the call is sent. It has no final period.
 	Warning string
 }
 
-// String returns the call as Solidity writes it, such as "configure([0x..,0x..,0x..], 2, 660)".
+// String formats the call in Solidity syntax, such as "configure([0x..,0x..,0x..], 2, 660)".
 func (c Call) String() string {
 	signers := strings.ReplaceAll(fmt.Sprint(c.Term.Members), " ", ",")
 	return fmt.Sprintf("%s(%s, %d, %d)", c.Function, signers, c.Term.Quorum, c.lastArgument())
 }
 
-// Calldata returns what the transaction has to carry. It fails for a term that CheckTerm refuses.
+// Calldata returns the ABI-encoded call. It fails if CheckTerm rejects the term.
 func (c Call) Calldata() ([]byte, error) {
 	if err := CheckTerm(c.Term); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", c.Function, err)
@@ -67,20 +68,21 @@ func (c Call) lastArgument() any {
 	return uint32(c.MaxAge / time.Second)
 }
 
-// CheckTerm returns why a contract refuses a term's members and quorum, and the way out, or nil.
+// CheckTerm returns an error if the contract would reject the term's members or quorum. The error includes
+// the remedy.
 func CheckTerm(term roster.Term) error {
 	members := len(term.Members)
 	least := max(1, (2*members+2)/3)
 	switch {
 	case slices.Contains(term.Members, signing.Address{}):
-		return errors.New("the zero address is a member: take it out of the roster")
+		return errors.New("the zero address cannot be a member; remove it from the roster")
 	case least > roster.MaxQuorum:
-		return fmt.Errorf("%d members are too many for a contract: keep %d at most",
+		return fmt.Errorf("the roster has %d members, but the contract supports at most %d",
 			members, roster.MaxQuorum*3/2)
 	case members == 0 || term.Quorum > min(members, roster.MaxQuorum):
-		return fmt.Errorf("a quorum of %d of %d is out of reach: lower it in the roster", term.Quorum, members)
+		return fmt.Errorf("a quorum of %d of %d is too high; lower it in the roster", term.Quorum, members)
 	case term.Quorum < least:
-		return fmt.Errorf("a quorum of %d of %d is below the two thirds that a contract needs: "+
+		return fmt.Errorf("a quorum of %d of %d is below the contract's minimum of two thirds; "+
 			"raise it to %d in the roster", term.Quorum, members, least)
 	}
 	return nil

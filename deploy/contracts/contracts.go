@@ -1,4 +1,5 @@
-// Package contracts has the compiled contracts that keep prices on an EVM chain, and what they take.
+// Package contracts embeds the compiled GossipPrice and PriceFeed contracts. It also encodes their calldata,
+// reads a deployed contract's state, and plans the calls that keep a contract in sync with the roster.
 package contracts
 
 import (
@@ -23,10 +24,10 @@ var compiled embed.FS
 // Contract is a compiled contract.
 type Contract struct {
 	ABI      abi.ABI       `json:"abi"`
-	Bytecode hexutil.Bytes `json:"bytecode"` // without the constructor's arguments
+	Bytecode hexutil.Bytes `json:"bytecode"` // creation code, without constructor arguments
 }
 
-// Read returns the contract of a name: GossipPrice or PriceFeed.
+// Read returns the embedded contract with the given name, "GossipPrice" or "PriceFeed".
 func Read(name string) (Contract, error) {
 	var c Contract
 	data, err := compiled.ReadFile(name + ".json")
@@ -39,10 +40,11 @@ func Read(name string) (Contract, error) {
 	return c, nil
 }
 
-// readGossipPrice parses the contract once. The result is shared, so callers must not change it.
+// readGossipPrice parses the GossipPrice artifact once. The result is shared, so callers must not modify it.
 var readGossipPrice = sync.OnceValues(func() (Contract, error) { return Read("GossipPrice") })
 
-// Report is what GossipPrice.update and GossipPrice.read take: prices of one certificate, and what proves them.
+// Report is the argument of GossipPrice.update and GossipPrice.read: prices from one certificate, with the
+// Merkle proof and signatures that authenticate them.
 type Report struct {
 	Round      uint64         `json:"round"`      // unix seconds
 	ObservedAt uint64         `json:"observedAt"` // unix milliseconds
@@ -53,28 +55,28 @@ type Report struct {
 	Signatures []Signature    `json:"signatures"`
 }
 
-// Price is the price of a pair, times 10^18.
+// Price is a pair's price, scaled by 10^18.
 type Price struct {
 	Pair  string
 	Price *big.Int
 }
 
-// MarshalJSON writes the price as text, for numbers of JavaScript have no room for it.
+// MarshalJSON encodes the price as a string, because a JavaScript number would lose precision.
 func (p Price) MarshalJSON() ([]byte, error) {
 	return json.Marshal(map[string]string{"pair": p.Pair, "price": p.Price.String()})
 }
 
-// Signature is r and s with v in its highest bit (EIP-2098).
+// Signature is a compact signature (EIP-2098). Vs is s with the y parity in its highest bit.
 type Signature struct {
 	R  common.Hash `json:"r"`
 	Vs common.Hash `json:"vs"`
 }
 
-// NewReport returns the report of some rows of one certificate, ascending by pair. Rows of several certificates, or in
-// another order, get an error that wraps global.ErrMalformed.
+// NewReport builds a report from rows of a single certificate, sorted by pair. It returns an error wrapping
+// global.ErrMalformed if the rows are unsorted or come from different certificates.
 func NewReport(rows []consensus.Row) (Report, error) {
 	if len(rows) == 0 {
-		return Report{}, fmt.Errorf("make report: %w: no rows", global.ErrMalformed)
+		return Report{}, fmt.Errorf("build report: %w: no rows", global.ErrMalformed)
 	}
 	r := Report{
 		Round: uint64(rows[0].Round()), ObservedAt: uint64(rows[0].ObservedTime.UnixMilli()),
@@ -88,7 +90,7 @@ func NewReport(rows []consensus.Row) (Report, error) {
 	}
 	proof, flags, err := signing.Multiproof(ids, proofs)
 	if err != nil {
-		return Report{}, fmt.Errorf("make report: %w", err)
+		return Report{}, fmt.Errorf("build report: %w", err)
 	}
 	r.Flags = flags
 	for _, hash := range proof {
@@ -102,7 +104,7 @@ func NewReport(rows []consensus.Row) (Report, error) {
 	return r, nil
 }
 
-// Calldata returns what a transaction has to carry to call GossipPrice.update with the report.
+// Calldata returns the ABI-encoded call to GossipPrice.update with the report.
 func (r *Report) Calldata() ([]byte, error) {
 	c, err := readGossipPrice()
 	if err != nil {

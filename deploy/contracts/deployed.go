@@ -26,22 +26,23 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// ErrNoContract is wrapped by the error for an address without code.
+// ErrNoContract indicates that there is no code at the contract's address.
 var ErrNoContract = errors.New("no contract")
 
-// Term says whose signatures a contract counts for the rounds that begin at From or later.
+// Term is the set of signers and the quorum that a contract applies to rounds starting at or after From.
 type Term struct {
 	From time.Time // zero for the first term
 	roster.Term
 }
 
-// Settings are what the owner of a contract has set.
+// Settings is the configuration that a contract's owner controls.
 type Settings struct {
-	Terms  []Term        // the earliest first; a contract of the first release has one
-	MaxAge time.Duration // how long ago a price may have been observed when it comes
+	Terms  []Term        // in chronological order; a v1 contract has exactly one
+	MaxAge time.Duration // maximum time from a price's observation to its submission
 }
 
-// At returns whose signatures count for the round that begins at a time. Without terms nobody's do.
+// At returns the signers and quorum for the round that starts at the given time. It returns the zero Term if
+// there are no terms.
 func (s Settings) At(round time.Time) roster.Term {
 	var found roster.Term
 	for _, term := range s.Terms {
@@ -52,12 +53,13 @@ func (s Settings) At(round time.Time) roster.Term {
 	return found
 }
 
-// Deployed asks a contract GossipPrice on a chain. It is safe for concurrent use. The errors of its methods
-// may repeat the chain's URL: pass them through PlainError before people see them.
+// Deployed is a read-only client for a deployed GossipPrice contract. It is safe for concurrent use. Its
+// errors may contain the RPC URL, so pass them through PlainError before displaying or logging them.
 type Deployed struct {
-	// Network is the name of the network whose prices the contract takes.
+	// Network is the name of the network whose prices the contract accepts.
 	Network string
-	// FirstRelease is true for the contract of the first release, which lacks schedule, revoke and terms.
+	// FirstRelease is true for a v1 contract: one deployed from release 64e38eb, which has no schedule,
+	// revoke or terms function.
 	FirstRelease bool
 
 	chain   bind.ContractCaller
@@ -65,8 +67,8 @@ type Deployed struct {
 	abi     abi.ABI
 }
 
-// Open asks the contract at an address for what never changes. The error wraps ErrNoContract if the address
-// has no code. Nothing needs to be closed.
+// Open returns a client for the contract at address, after reading its immutable properties. The error wraps
+// ErrNoContract if the address has no code. The client does not need to be closed.
 func Open(ctx context.Context, chain bind.ContractCaller, address common.Address) (*Deployed, error) {
 	compiled, err := readGossipPrice()
 	if err != nil {
@@ -74,13 +76,14 @@ func Open(ctx context.Context, chain bind.ContractCaller, address common.Address
 	}
 	code, err := chain.CodeAt(ctx, address, nil)
 	if err != nil {
-		return nil, fmt.Errorf("ask for the contract's code: %w", err)
+		return nil, fmt.Errorf("get contract code: %w", err)
 	}
 	if len(code) == 0 {
 		return nil, fmt.Errorf("%w at %s", ErrNoContract, address)
 	}
 	d := &Deployed{chain: chain, address: address, abi: compiled.ABI}
-	// The code has the selector of each function. A trial call could fail for a passing reason.
+	// Detect the version by looking for a function selector in the code. Probing with a call would mistake a
+	// transient RPC failure for a v1 contract.
 	d.FirstRelease = !bytes.Contains(code, d.abi.Methods["terms"].ID)
 	if err := d.call(ctx, nil, &d.Network, "network"); err != nil {
 		return nil, err
@@ -88,26 +91,26 @@ func Open(ctx context.Context, chain bind.ContractCaller, address common.Address
 	return d, nil
 }
 
-// Owner returns who may change the settings, at the last block.
+// Owner returns the contract's owner at the latest block.
 func (d *Deployed) Owner(ctx context.Context) (common.Address, error) {
 	var owner common.Address
 	err := d.call(ctx, nil, &owner, "owner")
 	return owner, err
 }
 
-// Settings returns the settings at a block; nil stands for the last one.
+// Settings returns the contract's settings at the given block, or at the latest block if block is nil.
 func (d *Deployed) Settings(ctx context.Context, block *big.Int) (Settings, error) {
-	var present struct {
+	var current struct {
 		Signers []signing.Address
 		Quorum  uint8
 		MaxAge  uint32
 	}
-	if err := d.call(ctx, block, &present, "settings"); err != nil {
+	if err := d.call(ctx, block, &current, "settings"); err != nil {
 		return Settings{}, err
 	}
-	settings := Settings{MaxAge: time.Duration(present.MaxAge) * time.Second}
+	settings := Settings{MaxAge: time.Duration(current.MaxAge) * time.Second}
 	if d.FirstRelease {
-		settings.Terms = []Term{newTerm(0, present.Signers, present.Quorum)}
+		settings.Terms = []Term{newTerm(0, current.Signers, current.Quorum)}
 		return settings, nil
 	}
 	var terms []struct {
@@ -124,7 +127,7 @@ func (d *Deployed) Settings(ctx context.Context, block *big.Int) (Settings, erro
 	return settings, nil
 }
 
-// newTerm takes the values of a contract, which keeps its signers ascending.
+// newTerm converts a term read from the contract. The contract guarantees that signers is sorted.
 func newTerm(from uint64, signers []signing.Address, quorum uint8) Term {
 	term := Term{Term: roster.Term{Members: signers, Quorum: int(quorum)}}
 	if from > 0 {
@@ -133,62 +136,64 @@ func newTerm(from uint64, signers []signing.Address, quorum uint8) Term {
 	return term
 }
 
-// call calls a function that changes nothing. result points to a value, or to a struct for several.
+// call invokes a view function. result points to the return value, or to a struct if there are several.
 func (d *Deployed) call(ctx context.Context, block *big.Int, result any, function string, args ...any) error {
 	input, err := d.abi.Pack(function, args...)
 	if err != nil {
-		return fmt.Errorf("encode a call of %s: %w", function, err)
+		return fmt.Errorf("encode %s call: %w", function, err)
 	}
 	output, err := d.chain.CallContract(ctx, ethereum.CallMsg{To: &d.address, Data: input}, block)
-	if refusal, refused := findRefusal(err, &d.abi); refused {
+	if refusal, reverted := findRevert(err, &d.abi); reverted {
 		err = refusal
 	}
 	if err != nil {
-		return fmt.Errorf("ask the contract for %s: %w", function, err)
+		return fmt.Errorf("call %s(): %w", function, err)
 	}
 	if len(output) == 0 {
-		return fmt.Errorf("ask for %s: %w answers at %s", function, ErrNoContract, d.address)
+		return fmt.Errorf("call %s(): empty response: %w at %s", function, ErrNoContract, d.address)
 	}
 	if err := d.abi.UnpackIntoInterface(result, function, output); err != nil {
-		return fmt.Errorf("ask for %s: the answer of %s is not that of a GossipPrice", function, d.address)
+		return fmt.Errorf("call %s(): unexpected response; %s is not a GossipPrice contract", function, d.address)
 	}
 	return nil
 }
 
 const (
-	// A contract of the first release takes a call for each pair. So many calls run at once that all are
-	// done in the time of ten, within these bounds: providers limit the calls of a second.
-	callsInRow     = 10
-	minCallsAtOnce = 4
-	maxCallsAtOnce = 100
+	// A v1 contract needs one call per pair. Concurrency is chosen so that all calls finish in about ten
+	// round trips, within bounds, because providers enforce rate limits.
+	targetRoundTrips   = 10
+	minConcurrentCalls = 4
+	maxConcurrentCalls = 100
 
-	// minSplit is the fewest pairs that are asked for in halves. Each gas cap has room for fewer.
+	// minSplit is the smallest batch of pairs worth splitting. Smaller batches fit under any gas cap.
 	minSplit = 16
 )
 
-// Stored is the newest price that a contract has of a pair. Without a price both fields are zero.
+// Stored is the newest price that a contract stores for a pair. It is the zero value if there is none.
 type Stored struct {
-	Price *big.Int // times 10^18; nil without a price
+	Price *big.Int // scaled by 10^18; nil if there is no price
 	Round time.Time
 }
 
-// Newest returns what the contract has stored at a block, in the order of pairs; nil stands for the last
-// block. That includes prices of this very block, which readers see from the next one on.
+// Newest returns the stored price of each pair at the given block, or at the latest block if block is nil.
+// The result is in the order of pairs. It includes prices stored in that same block, which consumers only see
+// from the next block on.
 //
-// It takes one call, unless the chain's node finds that too large or the contract is of the first release.
+// Newest normally makes a single call. It splits the call if the RPC rejects it as too large, and makes one
+// call per pair to a v1 contract.
 func (d *Deployed) Newest(ctx context.Context, block *big.Int, pairs []price.Pair) ([]Stored, error) {
-	ask := d.askTogether
+	fetch := d.fetchBatch
 	if d.FirstRelease {
-		ask = d.askOneByOne
+		fetch = d.fetchEach
 	}
 	stored := make([]Stored, len(pairs))
-	if err := ask(ctx, block, pairs, stored); err != nil {
+	if err := fetch(ctx, block, pairs, stored); err != nil {
 		return nil, err
 	}
 	return stored, nil
 }
 
-func (d *Deployed) askTogether(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
+func (d *Deployed) fetchBatch(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
 	var entries []struct {
 		Price      *big.Int
 		Round      uint64
@@ -198,15 +203,15 @@ func (d *Deployed) askTogether(ctx context.Context, block *big.Int, pairs []pric
 	if err != nil && len(pairs) >= minSplit && isTooLarge(err) {
 		half := len(pairs) / 2
 		var halves errgroup.Group
-		halves.Go(func() error { return d.askTogether(ctx, block, pairs[:half], into[:half]) })
-		halves.Go(func() error { return d.askTogether(ctx, block, pairs[half:], into[half:]) })
+		halves.Go(func() error { return d.fetchBatch(ctx, block, pairs[:half], into[:half]) })
+		halves.Go(func() error { return d.fetchBatch(ctx, block, pairs[half:], into[half:]) })
 		return halves.Wait()
 	}
 	if err != nil {
 		return err
 	}
 	if len(entries) != len(pairs) {
-		return fmt.Errorf("ask the contract for newest: %d answers for %d pairs", len(entries), len(pairs))
+		return fmt.Errorf("call newest(): got %d results for %d pairs", len(entries), len(pairs))
 	}
 	for i, entry := range entries {
 		into[i] = newStored(entry.Price, entry.Round)
@@ -216,31 +221,31 @@ func (d *Deployed) askTogether(ctx context.Context, block *big.Int, pairs []pric
 
 var tooLarge = regexp.MustCompile(`(?i)out ?of ?gas|gas (limit|cap|required)|too (large|big)|size`)
 
-// isTooLarge reports whether a call met a limit of gas or of bytes.
+// isTooLarge reports whether a call exceeded a gas or size limit.
 func isTooLarge(err error) bool {
-	return tooLarge.MatchString(wordsOf(err))
+	return tooLarge.MatchString(errorText(err))
 }
 
-func (d *Deployed) askOneByOne(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
+func (d *Deployed) fetchEach(ctx context.Context, block *big.Int, pairs []price.Pair, into []Stored) error {
 	calls, ctx := errgroup.WithContext(ctx)
-	calls.SetLimit(min(max(len(pairs)/callsInRow, minCallsAtOnce), maxCallsAtOnce))
+	calls.SetLimit(min(max(len(pairs)/targetRoundTrips, minConcurrentCalls), maxConcurrentCalls))
 	for i, pair := range pairs {
 		calls.Go(func() (err error) {
-			into[i], err = d.askLatest(ctx, block, pair)
+			into[i], err = d.fetchLatest(ctx, block, pair)
 			return err
 		})
 	}
 	return calls.Wait()
 }
 
-func (d *Deployed) askLatest(ctx context.Context, block *big.Int, pair price.Pair) (Stored, error) {
+func (d *Deployed) fetchLatest(ctx context.Context, block *big.Int, pair price.Pair) (Stored, error) {
 	if err := ctx.Err(); err != nil {
-		return Stored{}, fmt.Errorf("ask the contract for latest: %w", err)
+		return Stored{}, fmt.Errorf("call latest(): %w", err)
 	}
 	var latest struct{ Price, Round, ObservedAt *big.Int }
 	err := d.call(ctx, block, &latest, "latest", string(pair))
-	// Some nodes drop the name of the error, but latest reverts only before the first price.
-	if _, refused := errors.AsType[Refusal](err); refused {
+	// Some RPC servers omit the error's name, but latest only reverts when the pair has no price yet.
+	if _, reverted := errors.AsType[Refusal](err); reverted {
 		return Stored{}, nil
 	}
 	if err != nil {
@@ -257,32 +262,33 @@ func newStored(value *big.Int, round uint64) Stored {
 }
 
 const (
-	// maxErrorText bounds the text of a plain error, in characters.
+	// maxErrorText is the maximum length of a PlainError message, in characters.
 	maxErrorText = 500
-	// minSecret is the length from which a word of a URL may be an API key.
+	// minSecret is the length at which a URL component is treated as a possible API key.
 	minSecret = 8
-	// codeReverted is the JSON-RPC error code that the execution API gives a revert.
+	// codeReverted is the JSON-RPC error code for a revert in the Ethereum execution API.
 	codeReverted = 3
 )
 
-// Refusal is the error for a call that the contract reverts. It is the name of the contract's error, such as
-// TooOld, or else the words of the chain's node.
+// Refusal is the error for a call that reverted. Its value is the name of the contract's custom error, such
+// as TooOld, or the RPC server's message if the error is not recognized.
 type Refusal string //nolint:errname // it reads as a value: errors.Is(err, Refusal("TooOld"))
 
 // Error implements error.
-func (r Refusal) Error() string { return "the contract refuses it: " + string(r) }
+func (r Refusal) Error() string { return "rejected by the contract: " + string(r) }
 
-// PlainError returns an error of a chain's node in one short line, for people. It leaves out pages of HTML,
-// and the longer words of rpcURL, of which one may be an API key. The result wraps err, and also a Refusal if
-// the contract reverted, however the node words that. It is nil if err is.
+// PlainError turns an RPC error into one short line that is safe to display. It omits HTML error pages and
+// redacts the longer components of rpcURL, which may include an API key. The result wraps err. If the call
+// reverted, it also wraps a Refusal, regardless of how the RPC server reports reverts. PlainError returns nil
+// if err is nil.
 func PlainError(err error, rpcURL string) error {
 	if err == nil {
 		return nil
 	}
 	plain := &plainError{text: err.Error(), causes: []error{err}}
 	if better, found := reword(err); found {
-		plain.text = strings.Replace(plain.text, better.cause.Error(), better.words.Error(), 1)
-		plain.causes = append(plain.causes, better.words)
+		plain.text = strings.Replace(plain.text, better.cause.Error(), better.replacement.Error(), 1)
+		plain.causes = append(plain.causes, better.replacement)
 	}
 	oneLine := strings.Join(strings.Fields(hideSecrets(plain.text, rpcURL)), " ")
 	plain.text = fmt.Sprintf("%.*s", maxErrorText, oneLine)
@@ -297,8 +303,8 @@ type plainError struct {
 func (e *plainError) Error() string   { return e.text }
 func (e *plainError) Unwrap() []error { return e.causes }
 
-// rewording is a cause of an error that is hard to read, and what to say instead.
-type rewording struct{ cause, words error }
+// rewording pairs a cryptic error with its readable replacement.
+type rewording struct{ cause, replacement error }
 
 func reword(err error) (rewording, bool) {
 	_, isPlain := errors.AsType[*plainError](err)
@@ -310,68 +316,70 @@ func reword(err error) (rewording, bool) {
 		return better, true
 	}
 	better := rewording{err, err}
-	if answer, ok := errors.AsType[rpc.Error](err); ok {
-		better = rewording{answer, errors.New(wordsOf(answer))}
+	if rpcErr, ok := errors.AsType[rpc.Error](err); ok {
+		better = rewording{rpcErr, errors.New(errorText(rpcErr))}
 	}
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
-		better = rewording{status, fmt.Errorf("the RPC answers %w", status)}
+		better = rewording{status, fmt.Errorf("the RPC returned %w", status)}
 	}
-	compiled, _ := readGossipPrice() // without it a revert only lacks its name
-	if refusal, refused := findRefusal(better.cause, &compiled.ABI); refused {
-		better.words = refusal
+	compiled, _ := readGossipPrice() // on failure, reverts are merely left unnamed
+	if refusal, reverted := findRevert(better.cause, &compiled.ABI); reverted {
+		better.replacement = refusal
 	}
 	return better, true
 }
 
-// rewordTransport is for errors that are no answer of a chain's node.
+// rewordTransport handles errors that occur below the JSON-RPC layer.
 func rewordTransport(err error) (rewording, bool) {
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok && isHTML(status.Body) {
-		return rewording{status, fmt.Errorf("the RPC answers %s, with HTML instead of JSON", status.Status)}, true
+		return rewording{status, fmt.Errorf("the RPC returned %s with HTML instead of JSON", status.Status)}, true
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		if strings.Contains(syntax.Error(), "'<'") {
-			return rewording{syntax, errors.New("the RPC answers with HTML instead of JSON: is its URL right?")}, true
+			return rewording{syntax, errors.New("the RPC returned HTML instead of JSON; check the RPC URL")}, true
 		}
-		return rewording{syntax, errors.New("the RPC does not answer with JSON: is its URL right?")}, true
+		return rewording{syntax, errors.New("the RPC returned invalid JSON; check the RPC URL")}, true
 	}
 	if request, ok := errors.AsType[*url.Error](err); ok {
 		if request.Timeout() {
-			return rewording{request, errors.New("the RPC does not answer in time")}, true
+			return rewording{request, errors.New("the RPC request timed out")}, true
 		}
-		return rewording{request, fmt.Errorf("the RPC does not answer: %w", request.Err)}, true
+		return rewording{request, fmt.Errorf("the RPC request failed: %w", request.Err)}, true
 	}
-	return rewording{io.EOF, errors.New("the RPC's answer is empty")}, errors.Is(err, io.EOF)
+	return rewording{io.EOF, errors.New("the RPC returned an empty response")}, errors.Is(err, io.EOF)
 }
 
 func isHTML(body []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(body), []byte("<")) }
 
-// findRefusal reports whether an error is a revert. Geth and Besu give the revert's bytes as the error's
-// data. Nethermind has put them there behind "Reverted ", and into the message. Others nest them in objects.
-func findRefusal(err error, contract *abi.ABI) (Refusal, bool) {
-	// A URL or a page may have the word "revert" too.
+// findRevert reports whether err is a revert, and identifies it. Geth and Besu return the revert data in the
+// error's data field. Nethermind prefixes it with "Reverted " or puts it in the message. Other clients nest
+// it in an object.
+func findRevert(err error, contract *abi.ABI) (Refusal, bool) {
+	// Skip transport errors: a URL or an HTML page could contain the word "revert" too.
 	if _, isTransport := rewordTransport(err); err == nil || isTransport {
 		return "", false
 	}
-	words := wordsOf(err)
-	lower := strings.ToLower(words)
+	text := errorText(err)
+	lower := strings.ToLower(text)
 	for name, known := range contract.Errors {
 		if strings.Contains(lower, hexutil.Encode(known.ID[:4])) {
 			return Refusal(name), true
 		}
 	}
-	answer, isAnswer := errors.AsType[rpc.Error](err)
-	return Refusal(words), strings.Contains(lower, "revert") || isAnswer && answer.ErrorCode() == codeReverted
+	rpcErr, isRPCErr := errors.AsType[rpc.Error](err)
+	return Refusal(text), strings.Contains(lower, "revert") || isRPCErr && rpcErr.ErrorCode() == codeReverted
 }
 
-// wordsOf returns the text of an error with its data, where Nethermind has the details.
-func wordsOf(err error) string {
+// errorText returns an error's message followed by its JSON-RPC data, where Nethermind puts the details.
+func errorText(err error) string {
 	if detailed, ok := errors.AsType[rpc.DataError](err); ok && detailed.ErrorData() != nil {
 		return fmt.Sprintf("%v (%v)", err, detailed.ErrorData())
 	}
 	return err.Error()
 }
 
-// hideSecrets hides each long word of a URL: servers repeat parts of it in their errors.
+// hideSecrets redacts each long component of rpcURL from text, because servers echo parts of the URL in their
+// errors.
 func hideSecrets(text, rpcURL string) string {
 	if decoded, err := url.PathUnescape(rpcURL); err == nil {
 		rpcURL += "/" + decoded

@@ -30,7 +30,7 @@ func TestPlainError(t *testing.T) {
 		return fmt.Sprintf(`{"id":1,"error":{"code":%d,"message":%q,"data":%s}}`, code, message, data)
 	}
 	quoted := strconv.Quote(tooOld)
-	const refused = "ask: the contract refuses it: "
+	const refused = "ask: rejected by the contract: "
 	for name, test := range map[string]struct {
 		status     int
 		body, want string
@@ -43,12 +43,12 @@ func TestPlainError(t *testing.T) {
 		"with status":    {400, refusal(3, "execution reverted", quoted), refused + "TooOld"},
 		"without a name": {200, refusal(-32015, "VM error", `"revert"`), refused + "VM error (revert)"},
 		"no revert":      {200, refusal(-32005, "limit exceeded", "null"), "ask: limit exceeded"},
-		"HTML":           {200, "<html>", "ask: the RPC answers with HTML instead of JSON: is its URL right?"},
-		"other text":     {200, "Hello", "ask: the RPC does not answer with JSON: is its URL right?"},
-		"nothing":        {200, "", "ask: the RPC's answer is empty"},
-		"the key":        {401, "no\n" + secret, "ask: the RPC answers 401 Unauthorized: no (hidden)"},
+		"HTML":           {200, "<html>", "ask: the RPC returned HTML instead of JSON; check the RPC URL"},
+		"other text":     {200, "Hello", "ask: the RPC returned invalid JSON; check the RPC URL"},
+		"nothing":        {200, "", "ask: the RPC returned an empty response"},
+		"the key":        {401, "no\n" + secret, "ask: the RPC returned 401 Unauthorized: no (hidden)"},
 		"a page": {
-			502, "\n<style>all: revert", "ask: the RPC answers 502 Bad Gateway, with HTML instead of JSON",
+			502, "\n<style>all: revert", "ask: the RPC returned 502 Bad Gateway with HTML instead of JSON",
 		},
 	} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -71,7 +71,7 @@ func TestPlainErrorOfClosedPort(t *testing.T) {
 	host := server.Listener.Addr().String()
 	for _, url := range []string{host + "/noreverts/key", host + "/?token=key", "key:key@" + host} {
 		text := askPlainly(t, "http://"+url).Error()
-		if !strings.HasPrefix(text, "ask: the RPC does not answer: ") || strings.Contains(text, "key") {
+		if !strings.HasPrefix(text, "ask: the RPC request failed: ") || strings.Contains(text, "key") {
 			t.Errorf("%s: %s", url, text)
 		}
 	}
@@ -107,7 +107,7 @@ func TestOpenOtherAddress(t *testing.T) {
 		t.Errorf("without code: %v", err)
 	}
 	_, err = contracts.Open(t.Context(), otherContract{code: []byte{1}, answer: []byte{1}}, common.Address{})
-	if !strings.Contains(fmt.Sprint(err), "not that of a GossipPrice") {
+	if !strings.Contains(fmt.Sprint(err), "is not a GossipPrice contract") {
 		t.Errorf("with another contract: %v", err)
 	}
 }

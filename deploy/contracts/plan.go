@@ -13,19 +13,19 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Goal is what a contract should have.
+// Goal is the desired configuration of a contract.
 type Goal struct {
-	// Roster has the members and the quorum of each round.
+	// Roster defines the members and quorum for every round.
 	Roster *roster.Roster
-	// Round is the length of a round. Zero stands for 10 minutes.
+	// Round is the length of a round. Zero means 10 minutes.
 	Round time.Duration
-	// MaxAge is how old a price may be when it comes. With zero the contract keeps its own.
+	// MaxAge is the maximum age of a submitted price. Zero keeps the contract's current value.
 	MaxAge time.Duration
 }
 
-// Periods returns the period to configure now, and all later ones. It starts with the present period. If a
-// key leaves with the next round, it starts after that change: the key may be stolen, because that is how
-// `org change --at now` removes one.
+// Periods returns the period to configure now, followed by all later periods. The first is normally the
+// current period. If a key is removed with the next round, Periods skips past that change: this is how `org
+// change --at now` removes a key, so the key may have been stolen.
 func (g Goal) Periods(now time.Time) []roster.Period {
 	periods := g.Roster.PeriodsFrom(now)
 	first := 0
@@ -37,68 +37,69 @@ func (g Goal) Periods(now time.Time) []roster.Period {
 	return periods[first:]
 }
 
-// losesKeySoon reports whether a change looks like the answer to a theft.
+// losesKeySoon reports whether a change looks like an emergency key removal.
 func (g Goal) losesKeySoon(previous, next roster.Period, now time.Time) bool {
 	return g.isNear(next.From, now) && len(previous.Without(next.Term)) > 0
 }
 
-// isNear reports whether a date is no later than that of `org change --at now`.
+// isNear reports whether date is no later than the date that `org change --at now` would choose.
 func (g Goal) isNear(date, now time.Time) bool {
-	return date.Sub(now) <= cmp.Or(g.Round, usualRound)+shortestNotice
+	return date.Sub(now) <= cmp.Or(g.Round, defaultRound)+shortestNotice
 }
 
-// Plan says how a contract differs from a Goal, and what its owner sends to end that.
+// Plan lists how a contract differs from a Goal, and the calls that its owner must send to reconcile them.
 type Plan struct {
-	// Differences are sentences for people, without a full stop. There is none if nothing differs.
+	// Differences are human-readable sentences without a final period. It is empty if the contract matches.
 	Differences []string
-	// Calls must be sent in this order. A difference without a call names its own way out.
+	// Calls must be sent in order. If no call can fix a difference, its text explains what to do instead.
 	Calls []Call
 }
 
 const (
-	// maxTerms is the most terms that a contract holds.
+	// maxTerms is the maximum number of terms that a contract stores.
 	maxTerms = 8
-	// maxNotice is how long before its date a contract takes a change.
+	// maxNotice is how far in advance a change can be scheduled.
 	maxNotice = 366 * 24 * time.Hour
-	// shortestNotice is the least time from `org change --at now` to the round of its date.
+	// shortestNotice is the minimum time between `org change --at now` and the round in which it takes effect.
 	shortestNotice = 30 * time.Second
-	// usualRound is the default of GP_FETCHPRICEINTERVAL.
-	usualRound = 10 * time.Minute
+	// defaultRound is the default value of GP_FETCHPRICEINTERVAL.
+	defaultRound = 10 * time.Minute
 )
 
-// Plan compares a contract that has the function schedule with a goal. The settings must have a term.
-// No call brings back a key that has left the roster, or that leaves with the next round: it may be stolen.
+// Plan compares the settings with a goal and plans the calls that reconcile them. s must have at least one
+// term; for a v1 contract, use PlanFirstRelease. No planned call restores a key that has left the roster or
+// leaves with the next round, because that key may have been stolen.
 func (s Settings) Plan(goal Goal, now time.Time) Plan {
 	p := newPlanner(s, goal, now)
-	p.planPresent()
-	for _, date := range p.comingDates() {
+	p.planCurrent()
+	for _, date := range p.upcomingDates() {
 		p.planDate(date)
 	}
 	return p.Plan
 }
 
-// planner collects a Plan.
+// planner builds a Plan.
 type planner struct {
 	Plan
 	goal    Goal
 	now     time.Time
-	actual  Settings        // as the contract has them
-	planned Settings        // after the calls so far
-	periods []roster.Period // the first one is wanted from now on
+	actual  Settings        // currently on chain
+	planned Settings        // after the calls planned so far
+	periods []roster.Period // periods[0] is the one to configure now
 }
 
 func newPlanner(s Settings, goal Goal, now time.Time) *planner {
-	goal.Round = cmp.Or(goal.Round, usualRound)
+	goal.Round = cmp.Or(goal.Round, defaultRound)
 	goal.MaxAge = cmp.Or(goal.MaxAge, s.MaxAge)
 	return &planner{goal: goal, now: now, actual: s, planned: s, periods: goal.Roster.PeriodsFrom(now)}
 }
 
-// planPresent deals with the rounds up to now, and with maxAge.
-func (p *planner) planPresent() {
-	present := p.periods[0]
-	isRight := p.actual.At(p.now).Equal(present.Term)
-	if !isRight {
-		p.describePresent()
+// planCurrent reconciles maxAge and the terms for current and past rounds.
+func (p *planner) planCurrent() {
+	current := p.periods[0]
+	matches := p.actual.At(p.now).Equal(current.Term)
+	if !matches {
+		p.describeCurrent()
 		p.skipLeavingKeys()
 	}
 	hasUnknownPastTerm := p.describePastTerms()
@@ -108,45 +109,47 @@ func (p *planner) planPresent() {
 		p.skipLeavingKeys()
 		p.configure()
 	case !p.actual.At(p.now).Equal(p.periods[0].Term):
-		p.correctPresent()
+		p.correctCurrent()
 	case hasOtherAge:
 		p.correctMaxAge()
 	}
 }
 
-// skipLeavingKeys wants the members of the next round already, if a key leaves with it.
+// skipLeavingKeys targets the next round's members early if a key is removed with that round.
 func (p *planner) skipLeavingKeys() {
 	remaining := p.goal.Periods(p.now)
 	if len(remaining) < len(p.periods) {
 		p.periods = remaining
-		p.addDifference("a key leaves at %s and may be stolen, so no call names it: earlier prices may be refused",
-			global.RFC3339(remaining[0].From))
+		p.addDifference("a key that is removed at %s may be stolen, so no call includes it; "+
+			"prices from earlier rounds may be rejected", global.RFC3339(remaining[0].From))
 	}
 }
 
-// correctPresent prefers a late schedule, which keeps the previous term for the prices that are on their way.
-func (p *planner) correctPresent() {
-	present := p.periods[0]
-	before := present.From.Add(-time.Second)
-	isRecent := present.From.Add(p.previousTermLasts()).After(p.now) && !present.From.After(p.now)
+// correctCurrent fixes the current term. It prefers a backdated schedule call to configure, because that
+// keeps the previous term valid for prices still in flight.
+func (p *planner) correctCurrent() {
+	current := p.periods[0]
+	before := current.From.Add(-time.Second)
+	isRecent := current.From.Add(p.gracePeriod()).After(p.now) && !current.From.After(p.now)
 	hasPrevious := p.actual.At(before).Equal(p.goal.Roster.At(before))
-	hasRoom := !p.planned.earliestSchedule(present.From).After(p.now)
+	hasRoom := !p.planned.earliestSchedule(current.From).After(p.now)
 	if !isRecent || !hasPrevious || !hasRoom {
 		p.configure()
 		return
 	}
-	p.schedule(present.From, present.Term)
+	p.schedule(current.From, current.Term)
 	if p.actual.MaxAge != p.goal.MaxAge {
 		p.correctMaxAge()
 	}
 }
 
-// correctMaxAge waits while a date is near, because configure drops the terms on one side of it.
+// correctMaxAge plans a configure call to fix maxAge. It postpones the fix around a roster change, because
+// configure replaces all terms with one, and prices on the other side of the change would be rejected.
 func (p *planner) correctMaxAge() {
 	for _, period := range slices.Backward(p.periods) {
-		over := period.From.Add(p.previousTermLasts())
+		over := period.From.Add(p.gracePeriod())
 		if over.After(p.now) && p.goal.isNear(period.From, p.now) {
-			p.addDifference("configure would lose prices around the change of %s: correct maxAge after %s",
+			p.addDifference("calling configure would reject prices around the change at %s; fix maxAge after %s",
 				global.RFC3339(period.From), global.RFC3339(over))
 			return
 		}
@@ -154,18 +157,18 @@ func (p *planner) correctMaxAge() {
 	p.configure()
 }
 
-// configure plans the call that gives all rounds the term that is wanted now.
+// configure plans a call that applies periods[0] to all rounds.
 func (p *planner) configure() {
 	term := p.periods[0].Term
-	if p.describeRefusal("at present", term) {
+	if p.describeInvalidTerm("the current roster", term) {
 		return
 	}
-	p.add(Call{Function: "configure", Term: term, MaxAge: p.goal.MaxAge, When: "at once"})
+	p.add(Call{Function: "configure", Term: term, MaxAge: p.goal.MaxAge, When: "immediately"})
 	p.planned = Settings{Terms: []Term{{Term: term}}, MaxAge: p.goal.MaxAge}
 }
 
-// comingDates returns the dates of the roster and of the contract, ascending.
-func (p *planner) comingDates() []time.Time {
+// upcomingDates returns the sorted dates of all future changes, in either the roster or the contract.
+func (p *planner) upcomingDates() []time.Time {
 	var dates []time.Time
 	for _, period := range p.periods[1:] {
 		dates = append(dates, period.From)
@@ -194,12 +197,12 @@ func (p *planner) wantedAt(date time.Time) roster.Term {
 	return p.goal.Roster.At(date)
 }
 
-// schedule plans the call that gives a term to the rounds from a date on.
+// schedule plans a call that applies term to the rounds starting at or after date.
 func (p *planner) schedule(date time.Time, term roster.Term) {
-	if p.describeRefusal("from "+global.RFC3339(date), term) {
+	if p.describeInvalidTerm("the change at "+global.RFC3339(date), term) {
 		return
 	}
-	call := Call{Function: "schedule", Term: term, From: date, When: "at once"}
+	call := Call{Function: "schedule", Term: term, From: date, When: "immediately"}
 	if date.After(p.now) {
 		call.Before = date
 		call.When = "before " + global.RFC3339(date)
@@ -213,31 +216,32 @@ func (p *planner) schedule(date time.Time, term roster.Term) {
 	p.planned.Terms = slices.Concat(earlier, []Term{{From: date, Term: term}})
 }
 
-// add plans a call. It warns if the call brings back a key that the owner may have taken out on purpose.
+// add appends a call to the plan, with a warning if it restores a key that the owner may have removed on purpose.
 func (p *planner) add(call Call) {
-	has := p.actual.At(p.now)
-	present := p.periods[0]
+	actual := p.actual.At(p.now)
+	current := p.periods[0]
 	last := p.periods[len(p.periods)-1]
 	var leaving []signing.Address
-	for _, member := range call.Term.Without(has) {
-		if present.Has(member) && !last.Has(member) {
+	for _, member := range call.Term.Without(actual) {
+		if current.Has(member) && !last.Has(member) {
 			leaving = append(leaving, member)
 		}
 	}
 	if len(leaving) > 0 {
-		call.Warning = fmt.Sprintf("this call adds %s, which the roster removes later: "+
-			"never send it for a stolen key", p.names(leaving))
+		call.Warning = fmt.Sprintf("this call adds %s, which the roster later removes; "+
+			"never send it for a stolen key", p.signers(leaving))
 	}
 	p.Calls = append(p.Calls, call)
 }
 
-// previousTermLasts returns for how long after a date the prices of the previous term are of use.
-func (p *planner) previousTermLasts() time.Duration { return min(p.actual.MaxAge, p.goal.MaxAge) }
+// gracePeriod returns how long after a change prices from the previous term remain usable.
+func (p *planner) gracePeriod() time.Duration { return min(p.actual.MaxAge, p.goal.MaxAge) }
 
-// horizon is the time up to which the contract has forgotten its terms.
+// horizon returns the expiry cutoff: the contract rejects reports under any term that ended by then.
 func (p *planner) horizon() time.Time { return p.now.Add(-p.actual.MaxAge) }
 
-// earliestSchedule returns when the contract takes a change of a date: it is near enough, and has room.
+// earliestSchedule returns the earliest time at which the contract accepts a change for date: date must be
+// within maxNotice, and there must be room for another term.
 func (s Settings) earliestSchedule(date time.Time) time.Time {
 	nearEnough := date.Add(-maxNotice)
 	earlier := s.termsBefore(date)
@@ -245,11 +249,11 @@ func (s Settings) earliestSchedule(date time.Time) time.Time {
 	if tooMany <= 0 {
 		return nearEnough
 	}
-	hasRoom := earlier[tooMany].From.Add(s.MaxAge) // the terms before this one are forgotten then
+	hasRoom := earlier[tooMany].From.Add(s.MaxAge) // when the terms before this one have expired
 	return slices.MaxFunc([]time.Time{nearEnough, hasRoom}, time.Time.Compare)
 }
 
-// termsBefore returns the terms that begin before a date. The first one always does.
+// termsBefore returns the terms that start before date, which always include the first term.
 func (s Settings) termsBefore(date time.Time) []Term {
 	count := 1
 	for count < len(s.Terms) && s.Terms[count].From.Before(date) {
@@ -262,79 +266,82 @@ func (p *planner) addDifference(format string, args ...any) {
 	p.Differences = append(p.Differences, fmt.Sprintf(format, args...))
 }
 
-func (p *planner) describePresent() {
-	p.addDifference("at present the contract %s", p.compare(p.actual.At(p.now), p.periods[0].Term))
+func (p *planner) describeCurrent() {
+	p.addDifference("for the current round, the contract %s", p.compare(p.actual.At(p.now), p.periods[0].Term))
 }
 
-// describePastTerms reports whether an ended term, which still counts for its rounds, was never the roster's.
+// describePastTerms records each term that has ended but not yet expired and that doesn't match the roster.
+// It reports whether there were any.
 func (p *planner) describePastTerms() (found bool) {
 	known := p.goal.Roster.PeriodsFrom(p.horizon())
 	for i, next := range p.actual.Terms[1:] {
 		past := p.actual.Terms[i].Term
-		stillCounts := next.From.After(p.horizon()) && !next.From.After(p.now)
+		stillValid := next.From.After(p.horizon()) && !next.From.After(p.now)
 		isKnown := slices.ContainsFunc(known, func(period roster.Period) bool { return period.Equal(past) })
-		if stillCounts && !isKnown {
+		if stillValid && !isKnown {
 			found = true
-			p.addDifference("for rounds before %s the contract %s",
+			p.addDifference("for rounds before %s, the contract %s",
 				global.RFC3339(next.From), p.compare(past, p.goal.Roster.At(next.From.Add(-time.Second))))
 		}
 	}
 	return found
 }
 
-// describeMaxAge reports whether maxAge differs.
+// describeMaxAge records a maxAge mismatch and reports whether there is one.
 func (p *planner) describeMaxAge() bool {
-	has := p.actual.MaxAge / time.Second
+	actual := p.actual.MaxAge / time.Second
 	wanted := p.goal.MaxAge / time.Second
 	switch {
-	case has < wanted:
-		p.addDifference("maxAge is %d s, want %d s: the contract may refuse the newest price as too old",
-			has, wanted)
-	case has > wanted:
-		p.addDifference("maxAge is %d s, want %d s: the contract takes older prices than it needs to", has, wanted)
+	case actual < wanted:
+		p.addDifference("maxAge is %d s instead of %d s, so the contract may reject the latest price as too old",
+			actual, wanted)
+	case actual > wanted:
+		p.addDifference("maxAge is %d s instead of %d s, so the contract accepts older prices than necessary",
+			actual, wanted)
 	}
-	return has != wanted
+	return actual != wanted
 }
 
 func (p *planner) describeDate(date time.Time, wanted roster.Term) {
 	before := date.Add(-time.Second)
-	has := p.actual.At(date)
+	actual := p.actual.At(date)
 	switch {
-	case has.Equal(wanted):
+	case actual.Equal(wanted):
 	case !wanted.Equal(p.wantedAt(before)):
-		p.addDifference("from %s the contract %s", global.RFC3339(date), p.compare(has, wanted))
-	case !has.Equal(p.actual.At(before)):
-		p.addDifference("the contract plans a change for %s that the roster does not have: from then on it %s",
-			global.RFC3339(date), p.compare(has, wanted))
+		p.addDifference("from %s, the contract %s", global.RFC3339(date), p.compare(actual, wanted))
+	case !actual.Equal(p.actual.At(before)):
+		p.addDifference("the contract has a change scheduled for %s that is not in the roster; after that, it %s",
+			global.RFC3339(date), p.compare(actual, wanted))
 	}
 }
 
-// describeRefusal reports whether the contract refuses a term.
-func (p *planner) describeRefusal(when string, term roster.Term) bool {
+// describeInvalidTerm records a difference if the contract would reject term, and reports whether it would.
+func (p *planner) describeInvalidTerm(what string, term roster.Term) bool {
 	err := CheckTerm(term)
 	if err != nil {
-		p.addDifference("%s no call helps, because %v", when, err)
+		p.addDifference("the contract cannot accept %s: %v", what, err)
 	}
 	return err != nil
 }
 
-// compare returns the rest of a sentence that begins with "the contract". The terms must differ.
-func (p *planner) compare(has, wanted roster.Term) string {
+// compare describes how two terms differ, as the predicate of a sentence about the contract. The terms must
+// not be equal.
+func (p *planner) compare(actual, wanted roster.Term) string {
 	var parts []string
-	if lacking := wanted.Without(has); len(lacking) > 0 {
-		parts = append(parts, "lacks "+p.names(lacking))
+	if missing := wanted.Without(actual); len(missing) > 0 {
+		parts = append(parts, "is missing "+p.signers(missing))
 	}
-	if surplus := has.Without(wanted); len(surplus) > 0 {
-		parts = append(parts, "has "+p.names(surplus)+" left over")
+	if surplus := actual.Without(wanted); len(surplus) > 0 {
+		parts = append(parts, "has extra "+p.signers(surplus))
 	}
-	if has.Quorum != wanted.Quorum {
-		parts = append(parts, fmt.Sprintf("has a quorum of %d instead of %d", has.Quorum, wanted.Quorum))
+	if actual.Quorum != wanted.Quorum {
+		parts = append(parts, fmt.Sprintf("has a quorum of %d instead of %d", actual.Quorum, wanted.Quorum))
 	}
 	return strings.Join(parts, "; it ")
 }
 
-// names lists addresses, with their names if the roster has some.
-func (p *planner) names(addresses []signing.Address) string {
+// signers formats addresses as "signer X" or "signers X, Y", with their roster names where known.
+func (p *planner) signers(addresses []signing.Address) string {
 	names := make([]string, len(addresses))
 	for i, address := range addresses {
 		names[i] = address.String()
@@ -342,35 +349,39 @@ func (p *planner) names(addresses []signing.Address) string {
 			names[i] = fmt.Sprintf("%.40s (%s)", name, address)
 		}
 	}
-	return strings.Join(names, ", ")
+	if len(names) == 1 {
+		return "signer " + names[0]
+	}
+	return "signers " + strings.Join(names, ", ")
 }
 
-// describeWait says when to send a schedule that the contract does not take yet.
+// describeWait describes when to send a schedule call that the contract would not accept yet.
 func describeWait(earliest, date time.Time) string {
-	const reason = "a contract holds 8 terms, and takes a date a year ahead at most"
+	const reason = "the contract stores at most 8 terms and accepts changes at most a year ahead"
 	if earliest.Before(date) {
 		return fmt.Sprintf("after %s and before %s (%s)", global.RFC3339(earliest), global.RFC3339(date), reason)
 	}
-	return fmt.Sprintf("at %s, so prices from %s until then may be refused (%s)",
+	return fmt.Sprintf("at %s; prices from %s until then may be rejected (%s)",
 		global.RFC3339(earliest), global.RFC3339(date), reason)
 }
 
-// PlanFirstRelease is Plan for a contract of the first release. That knows no dates, so each change needs a
-// configure in the time in which the network's term satisfies the contract's, old and new.
+// PlanFirstRelease is like Plan, but for a v1 contract (release 64e38eb). A v1 contract cannot schedule
+// changes, so each change needs a configure call, sent during the window in which the network's certificates
+// satisfy both the old and the new configuration.
 func (s Settings) PlanFirstRelease(goal Goal, now time.Time) Plan {
 	p := newPlanner(s, goal, now)
-	has := s.At(now)
+	actual := s.At(now)
 	switch {
 	case p.isAhead():
 		p.periods = p.periods[1:]
-	case !has.Equal(p.periods[0].Term):
-		p.describePresent()
+	case !actual.Equal(p.periods[0].Term):
+		p.describeCurrent()
 		p.skipLeavingKeys()
 	}
 	if p.describeMaxAge() {
 		p.skipLeavingKeys()
 	}
-	if s.MaxAge != p.goal.MaxAge || !has.Equal(p.periods[0].Term) {
+	if s.MaxAge != p.goal.MaxAge || !actual.Equal(p.periods[0].Term) {
 		p.configure()
 		p.awaitFirstRound()
 	}
@@ -381,29 +392,29 @@ func (s Settings) PlanFirstRelease(goal Goal, now time.Time) Plan {
 	return p.Plan
 }
 
-// isAhead reports whether the contract has the next term, and takes the present prices with it.
+// isAhead reports whether the contract already has the next term and still accepts current prices under it.
 func (p *planner) isAhead() bool {
-	has := p.actual.At(p.now)
-	return len(p.periods) > 1 && has.Equal(p.periods[1].Term) && p.periods[0].Satisfies(has)
+	actual := p.actual.At(p.now)
+	return len(p.periods) > 1 && actual.Equal(p.periods[1].Term) && p.periods[0].Satisfies(actual)
 }
 
-// awaitFirstRound delays the present configure if it would refuse a price of the previous term.
+// awaitFirstRound delays the first configure call if it would reject a price from the previous term.
 func (p *planner) awaitFirstRound() {
-	present := p.periods[0]
-	previous := p.goal.Roster.At(present.From.Add(-time.Second))
-	round := p.firstRoundFrom(present.From)
-	isRecent := round.After(p.horizon()) && !present.From.After(p.now)
-	canWait := present.Satisfies(p.actual.At(p.now))
-	if len(p.Calls) > 0 && isRecent && canWait && !previous.Satisfies(present.Term) {
+	current := p.periods[0]
+	previous := p.goal.Roster.At(current.From.Add(-time.Second))
+	round := p.firstRoundFrom(current.From)
+	isRecent := round.After(p.horizon()) && !current.From.After(p.now)
+	canWait := current.Satisfies(p.actual.At(p.now))
+	if len(p.Calls) > 0 && isRecent && canWait && !previous.Satisfies(current.Term) {
 		p.Calls[0].After = round
 		p.Calls[0].When = describeWindow(round, time.Time{})
 	}
 }
 
-// planWindow plans configure for the first of the coming periods.
-func (p *planner) planWindow(previous roster.Period, coming []roster.Period) {
-	period := coming[0]
-	if p.describeRefusal("from "+global.RFC3339(period.From), period.Term) {
+// planWindow plans the configure call for upcoming[0].
+func (p *planner) planWindow(previous roster.Period, upcoming []roster.Period) {
+	period := upcoming[0]
+	if p.describeInvalidTerm("the change at "+global.RFC3339(period.From), period.Term) {
 		return
 	}
 	call := Call{Function: "configure", Term: period.Term, MaxAge: p.goal.MaxAge}
@@ -417,17 +428,17 @@ func (p *planner) planWindow(previous roster.Period, coming []roster.Period) {
 		call.When = describeWindow(call.After, call.Before)
 	case period.Satisfies(previous.Term):
 		call.After = round
-		if len(coming) > 1 {
-			call.Before = p.firstRoundFrom(coming[1].From)
+		if len(upcoming) > 1 {
+			call.Before = p.firstRoundFrom(upcoming[1].From)
 		}
 		call.When = describeWindow(call.After, call.Before)
 	default:
 		call.After = round
-		call.When = "at " + global.RFC3339(round) + "; prices around that time may be refused, " +
-			"unless the change is split into two dates as docs/onchain.md shows"
+		call.When = "at " + global.RFC3339(round) + "; prices around that time may be rejected " +
+			"unless you split the change into two steps (see docs/guides/contracts.md)"
 	}
 	if !call.After.IsZero() && p.goal.losesKeySoon(previous, period, p.now) {
-		call.When += ". At once if a key was stolen"
+		call.When += ". If a key was stolen, send it immediately"
 	}
 	p.add(call)
 }
@@ -440,14 +451,14 @@ func (p *planner) firstRoundFrom(date time.Time) time.Time {
 	return policy.FirstRoundFrom(date).Start().UTC()
 }
 
-// describeWindow says when to send configure. One of the times may be zero.
+// describeWindow describes when to send a configure call. One of the two times may be zero.
 func describeWindow(round, before time.Time) string {
 	if round.IsZero() {
 		return "before " + global.RFC3339(before)
 	}
-	when := fmt.Sprintf("when the contract has a price of the round of %s or a later one", global.RFC3339(round))
+	when := fmt.Sprintf("once the contract has a price from round %s or later", global.RFC3339(round))
 	if before.IsZero() {
 		return when
 	}
-	return when + ", and before " + global.RFC3339(before)
+	return when + ", but before " + global.RFC3339(before)
 }

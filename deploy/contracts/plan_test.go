@@ -113,59 +113,63 @@ func TestPlanWords(t *testing.T) {
 		"an ended term":         {contract: "2efg -1h:3abcd", network: "3abcd"},
 		"a coming date": {
 			contract: "3abcd", network: "3abcd 1h:3bcde",
-			want: "from 13:00 the contract lacks e; it has a left over | " +
+			want: "from 13:00, the contract is missing signer e; it has extra signer a | " +
 				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
 		},
 		"a cancelled date": {
 			contract: "3abcd 1h:4abcd", network: "3abcd",
-			want: "the contract plans a change for 13:00 that the roster does not have: from then on it " +
+			want: "the contract has a change scheduled for 13:00 that is not in the roster; after that, it " +
 				"has a quorum of 4 instead of 3 | schedule([a,b,c,d], 3, 1798808400) before 13:00",
 		},
 		"configure drops a right plan": {
 			contract: "4abcd 1h:4abcde", network: "3abcd 1h:4abcde",
-			want: "at present the contract has a quorum of 4 instead of 3 | " +
-				"configure([a,b,c,d], 3, 120) at once | schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
+			want: "for the current round, the contract has a quorum of 4 instead of 3 | " +
+				"configure([a,b,c,d], 3, 120) immediately | schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
 		},
 		"a little late": {
 			contract: "3abcd", network: "3abcd -1m:3bcde",
-			want: "at present the contract lacks e; it has a left over | " +
-				"schedule([b,c,d,e], 3, 1798804740) at once",
+			want: "for the current round, the contract is missing signer e; it has extra signer a | " +
+				"schedule([b,c,d,e], 3, 1798804740) immediately",
 		},
 		"strangers of a moment ago": {
 			contract: "2efg -1m:3abcd", network: "3abcd",
-			want: "for rounds before 11:59 the contract lacks a, b, c, d; it has e, f, g left over; " +
-				"it has a quorum of 2 instead of 3 | configure([a,b,c,d], 3, 120) at once",
+			want: "for rounds before 11:59, the contract is missing signers a, b, c, d; " +
+				"it has extra signers e, f, g; " +
+				"it has a quorum of 2 instead of 3 | configure([a,b,c,d], 3, 120) immediately",
 		},
 		"a stolen key is out already": {
 			contract: "3bcde", network: "3abcd 1m:3bcde",
-			want: "at present the contract lacks a; it has e left over | " +
-				"a key leaves at 12:01 and may be stolen, so no call names it: earlier prices may be refused",
+			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
+				"a key that is removed at 12:01 may be stolen, so no call includes it; " +
+				"prices from earlier rounds may be rejected",
 		},
 		"a key is out too early": {
 			contract: "3bcde", network: "3abcd 1h:3bcde",
-			want: "at present the contract lacks a; it has e left over | configure([a,b,c,d], 3, 120) at once " +
-				"this call adds a, which the roster removes later: never send it for a stolen key | " +
+			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
+				"configure([a,b,c,d], 3, 120) immediately " +
+				"this call adds signer a, which the roster later removes; never send it for a stolen key | " +
 				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
 		},
 		"maxAge": {
 			contract: "3abcd", network: "3abcd", maxAge: time.Hour,
-			want: "maxAge is 120 s, want 3600 s: the contract may refuse the newest price as too old | " +
-				"configure([a,b,c,d], 3, 3600) at once",
+			want: "maxAge is 120 s instead of 3600 s, so the contract may reject the latest price as too old | " +
+				"configure([a,b,c,d], 3, 3600) immediately",
 		},
 		"maxAge after a date": {
 			contract: "3abcd -1m:3bcde", network: "3abcd -1m:3bcde", maxAge: time.Hour,
-			want: "maxAge is 120 s, want 3600 s: the contract may refuse the newest price as too old | " +
-				"configure would lose prices around the change of 11:59: correct maxAge after 12:01",
+			want: "maxAge is 120 s instead of 3600 s, so the contract may reject the latest price as too old | " +
+				"calling configure would reject prices around the change at 11:59; fix maxAge after 12:01",
 		},
 		"late, and maxAge": {
 			contract: "3abcd", network: "3abcd -1m:3bcde", maxAge: time.Minute,
-			want: "at present the contract lacks e; it has a left over | maxAge is 120 s, want 60 s: " +
-				"the contract takes older prices than it needs to | configure([b,c,d,e], 3, 60) at once",
+			want: "for the current round, the contract is missing signer e; it has extra signer a | " +
+				"maxAge is 120 s instead of 60 s, so the contract accepts older prices than necessary | " +
+				"configure([b,c,d,e], 3, 60) immediately",
 		},
 		"below two thirds": {
 			contract: "3abcd", network: "3abcd 1h:3abcde",
-			want: "from 13:00 the contract lacks e | from 13:00 no call helps, because a quorum of 3 of 5 is " +
-				"below the two thirds that a contract needs: raise it to 4 in the roster",
+			want: "from 13:00, the contract is missing signer e | the contract cannot accept the change at 13:00: " +
+				"a quorum of 3 of 5 is below the contract's minimum of two thirds; raise it to 4 in the roster",
 		},
 	} {
 		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
@@ -179,19 +183,19 @@ func TestPlanWords(t *testing.T) {
 func TestPlanFirstRelease(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
-	const priced = "when the contract has a price of the round of "
+	const priced = "once the contract has a price from round "
 	for _, c := range []struct{ contract, network, want string }{
 		{"3abcd", "3abcd", ""},
 		{"3abcd", "4abcde 1h:3abcd", ""},
-		{"3abcd", "3abcd 1h:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "13:00 or a later one"},
-		{"3abcd", "3abcd -1m:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "11:59 or a later one"},
-		{"3abcd", "3abcd -1h:4abcde", "configure([a,b,c,d,e], 4, 120) at once"},
+		{"3abcd", "3abcd 1h:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "13:00 or later"},
+		{"3abcd", "3abcd -1m:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "11:59 or later"},
+		{"3abcd", "3abcd -1h:4abcde", "configure([a,b,c,d,e], 4, 120) immediately"},
 		{"4abcde", "4abcde 59m30s:3abcd", "configure([a,b,c,d], 3, 120) before 13:00"},
-		{"3abcd", "3abcd 1h:4abcde 2h:3bcde", priced + "13:00 or a later one, and before 14:00"},
-		{"3abcd", "3abcd 1h:3bcde", "split into two dates as docs/onchain.md shows"},
-		{"3abcd", "3abcd 1m:3bcde", "At once if a key was stolen"},
-		{"3abcd", "3abcd 1m:4abcde", "12:01 or a later one"},
-		{"3bcde", "3abcd 1m:3bcde", "so no call names it: earlier prices may be refused"},
+		{"3abcd", "3abcd 1h:4abcde 2h:3bcde", priced + "13:00 or later, but before 14:00"},
+		{"3abcd", "3abcd 1h:3bcde", "split the change into two steps (see docs/guides/contracts.md)"},
+		{"3abcd", "3abcd 1m:3bcde", "If a key was stolen, send it immediately"},
+		{"3abcd", "3abcd 1m:4abcde", "12:01 or later"},
+		{"3bcde", "3abcd 1m:3bcde", "so no call includes it; prices from earlier rounds may be rejected"},
 	} {
 		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
 		goal := contracts.Goal{Roster: planRoster(t, keys, c.network), Round: planRound}

@@ -28,7 +28,7 @@ import (
 
 const blockTime = 2 * time.Second
 
-// newChain starts a chain that serves JSON-RPC at a port. Each of the accounts has 1,000 coins.
+// newChain starts a simulated chain that serves JSON-RPC on port. It funds each account with 1,000 ETH.
 func newChain(port int, accounts ...common.Address) *simulated.Backend {
 	balances := types.GenesisAlloc{}
 	for _, account := range accounts {
@@ -39,12 +39,12 @@ func newChain(port int, accounts ...common.Address) *simulated.Backend {
 		server.HTTPPort = port
 		server.HTTPModules = []string{"eth"}
 		rules := *chain.Genesis.Config
-		rules.BogotaTime = nil // a fork to come, with other gas prices
+		rules.BogotaTime = nil // a future fork with different gas costs
 		chain.Genesis.Config = &rules
 	})
 }
 
-// mine makes blocks until ctx ends.
+// mine produces blocks until ctx is canceled.
 func mine(ctx context.Context, chain *simulated.Backend) {
 	for global.Wait(ctx, blockTime) {
 		chain.Commit()
@@ -56,22 +56,22 @@ const (
 	maxAge = uint32((roundTime + time.Minute) / time.Second)
 )
 
-// owner returns the account that deploys the contract. Its key is no secret: it is worth nothing elsewhere.
+// owner returns the account that deploys the contract. Its key is public and has no value outside the demo.
 func owner() *bind.TransactOpts {
 	key := crypto.ToECDSAUnsafe(crypto.Keccak256([]byte("gossip-price demo")))
 	return bind.NewKeyedTransactor(key, params.AllDevChainProtocolChanges.ChainID)
 }
 
-// contractAddress returns where the contract is, on the chain of each demo.
+// contractAddress returns the contract's address, which is the same in every demo.
 func contractAddress() common.Address { return crypto.CreateAddress(owner().From, 0) }
 
-// network is what the contract must know of the devnet.
+// network holds the devnet details needed to deploy the contract.
 type network struct {
 	Name    string `json:"network"`
 	Members []struct{ Address common.Address }
 }
 
-// awaitNetwork asks a node for its network until the node has started, or ctx ends.
+// awaitNetwork polls a node for its network details until the node responds or ctx is canceled.
 func awaitNetwork(ctx context.Context, nodeURL string) (network, error) {
 	var n network
 	node := api.NewClient(nodeURL)
@@ -83,7 +83,7 @@ func awaitNetwork(ctx context.Context, nodeURL string) (network, error) {
 	return n, nil
 }
 
-// deploy deploys a contract that takes the prices of a network, and waits until it is mined.
+// deploy deploys a GossipPrice for the network and waits until it is mined.
 func deploy(ctx context.Context, chain simulated.Client, n network) error {
 	var signers []common.Address
 	for _, member := range n.Members {
@@ -96,27 +96,27 @@ func deploy(ctx context.Context, chain simulated.Client, n network) error {
 	}
 	arguments, err := compiled.ABI.Pack("", n.Name, signers, quorum, maxAge, owner().From)
 	if err != nil {
-		return fmt.Errorf("encode the contract's settings: %w", err)
+		return fmt.Errorf("encode constructor arguments: %w", err)
 	}
 	_, tx, err := bind.DeployContract(owner(), compiled.Bytecode, chain, arguments)
 	if err != nil {
 		return fmt.Errorf("deploy the contract: %w", err)
 	}
 	if _, err := bind.WaitDeployed(ctx, chain, tx.Hash()); err != nil {
-		return fmt.Errorf("wait for the contract: %w", err)
+		return fmt.Errorf("wait for the deployment: %w", err)
 	}
 	return nil
 }
 
-// readTimeout bounds the wait for one chain: another program may have the port, and never answer.
+// readTimeout limits the wait for one chain, because the port may belong to another program that never responds.
 const readTimeout = 10 * time.Second
 
-var errNoDemo = errors.New("no demo runs")
+var errNoDemo = errors.New("no demo is running")
 
-// storedPrice is what the contract's function latest returns.
+// storedPrice is the result of the contract's latest function.
 type storedPrice struct{ Price, Round, ObservedAt *big.Int }
 
-// printPrice prints the price of a pair at the first of some chains that is a demo's.
+// printPrice prints a pair's price from the first URL that serves a demo chain.
 func printPrice(ctx context.Context, out io.Writer, wanted price.Pair, urls []string) error {
 	var failures error
 	for _, url := range urls {
@@ -136,7 +136,7 @@ func printPrice(ctx context.Context, out io.Writer, wanted price.Pair, urls []st
 	return failures
 }
 
-// fetchPrice asks the contract for a price. The error wraps errNoDemo if the contract does not answer.
+// fetchPrice reads a price from the contract. The error wraps errNoDemo if the contract can't be reached.
 func fetchPrice(ctx context.Context, url string, wanted price.Pair) (storedPrice, error) {
 	compiled, err := contracts.Read("GossipPrice")
 	if err != nil {
@@ -153,7 +153,7 @@ func fetchPrice(ctx context.Context, url string, wanted price.Pair) (storedPrice
 	contract := bind.NewBoundContract(contractAddress(), compiled.ABI, chain, chain, chain)
 	err = contract.Call(&bind.CallOpts{Context: ctx}, &[]any{&stored}, "latest", string(wanted))
 	if _, reverted := ethclient.RevertErrorData(err); reverted {
-		return storedPrice{}, fmt.Errorf("the contract has no price of %s: %w", wanted, err)
+		return storedPrice{}, fmt.Errorf("the contract has no price for %s: %w", wanted, err)
 	}
 	if err != nil {
 		return storedPrice{}, fmt.Errorf("%w at %s: %w", errNoDemo, url, err)

@@ -85,9 +85,9 @@ func TestWrongArguments(t *testing.T) {
 	for want, arguments := range map[string][]string{
 		"unknown flag: --price": {"--price", missing},
 		"needs an argument":     {"--prices"},
-		"one pair at most":      {"ETH-USD", "BTC-USD"},
-		"give only one of them": {"ETH-USD", "--prices", missing},
-		"--rpc needs a pair":    {"--rpc", urlOf(22620), "--prices", missing},
+		"at most one pair":      {"ETH-USD", "BTC-USD"},
+		"cannot be combined":    {"ETH-USD", "--prices", missing},
+		"--rpc requires a pair": {"--rpc", urlOf(22620), "--prices", missing},
 		"--rpc: ":               {"ETH-USD", "--rpc", "ftp://" + hostPort(22620)},
 		`pair "?"`:              {"?"},
 		missing + ": no such":   {"--prices", missing},

@@ -70,7 +70,7 @@ func TestTwoDemosAtOnce(t *testing.T) {
 		arguments := demo.printedArguments(t)
 		expectPrice(t, p, price, arguments...)
 		rpc := arguments[len(arguments)-1]
-		if !strings.Contains(demo.out.String(), rpc+"\nContract:          "+contractAddress().Hex()) {
+		if !strings.Contains(demo.out.String(), rpc+"\nContract:      "+contractAddress().Hex()) {
 			t.Errorf("the demo at %s does not print its RPC and its contract", rpc)
 		}
 		if rpc == urlOf(p.preferred.chain) {
@@ -78,7 +78,7 @@ func TestTwoDemosAtOnce(t *testing.T) {
 		}
 	}
 	_, err := call(t, p, "BTC-USD")
-	if err == nil || !strings.Contains(err.Error(), "the contract has no price of BTC-USD") {
+	if err == nil || !strings.Contains(err.Error(), "the contract has no price for BTC-USD") {
 		t.Errorf("a pair that the demo lacks: %v", err)
 	}
 }

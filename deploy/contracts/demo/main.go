@@ -1,6 +1,6 @@
-// Command demo shows prices that arrive in a contract. It runs a network of four nodes, an Ethereum chain for
-// tests with the contract on it, and a relay, all in this process. With a pair as its argument it reads the
-// price from the contract of a demo that runs.
+// Command demo shows prices arriving on chain. It runs a four-node network, a simulated Ethereum chain with
+// the GossipPrice contract, and a relay, all in one process. Given a pair as its argument, it instead reads
+// that pair's price from a running demo.
 package main
 
 import (
@@ -21,7 +21,7 @@ import (
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	context.AfterFunc(ctx, stop) // a second signal kills the process immediately
 	p := program{
 		out:       os.Stdout,
 		home:      os.UserHomeDir,
@@ -39,37 +39,38 @@ func main() {
 	os.Exit(code) //nolint:forbidigo // this is main
 }
 
-// command is how users call this program, for the lines that they copy.
+// command is how users invoke this program. It appears in the commands that the demo prints.
 const command = "go run ./deploy/contracts/demo"
 
-const help = `Run a devnet, a test chain with the contract GossipPrice, and a relay, until Ctrl-C:
+const help = `Run a devnet, a test chain with the GossipPrice contract, and a relay:
 
     %[1]s [--prices FILE]
 
-It uses the ports %[2]d (chain), %[3]d (node) and %[4]d (relay), or the next free ones.
+The demo listens on ports %[2]d (chain), %[3]d (node) and %[4]d (relay), or on
+the next free ports. Press Ctrl-C to stop it.
 
-Read a price from the contract of a demo that runs:
+Read a price from the contract of a running demo:
 
     %[1]s ETH-USD [--rpc URL]
 
 Flags:
 %[5]s`
 
-// program is what the demo takes from its surroundings.
+// program holds the demo's environment, so that tests can replace it.
 type program struct {
-	out       io.Writer // several goroutines write whole lines to it
+	out       io.Writer // written concurrently, in whole lines
 	home      func() (string, error)
 	preferred ports
 }
 
-// run does what the arguments say. Errors in them wrap global.ErrUsage.
+// run parses the arguments and runs the demo. Errors for invalid arguments wrap global.ErrUsage.
 func (p program) run(ctx context.Context, arguments []string) error {
 	flags := pflag.NewFlagSet("demo", pflag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	prices := flags.String("prices", "auto",
-		"CSV `FILE` of prices to replay, with columns such as time and close; live: Coinbase; "+
-			"auto: Coinbase, or recorded prices if it can't be reached")
-	rpc := flags.String("rpc", "", "`URL` of the chain to read from; default: that of a demo that runs")
+		"CSV `FILE` of prices to replay, with columns such as time and close; \"live\" uses Coinbase, "+
+			"and \"auto\" falls back to recorded prices if Coinbase is unreachable")
+	rpc := flags.String("rpc", "", "JSON-RPC `URL` to read from (default: find a running demo)")
 	err := flags.Parse(arguments)
 	switch {
 	case errors.Is(err, pflag.ErrHelp):
@@ -77,25 +78,25 @@ func (p program) run(ctx context.Context, arguments []string) error {
 	case err != nil:
 		return usageError(err.Error())
 	case flags.NArg() > 1:
-		return usageError("name one pair at most")
+		return usageError("expected at most one pair")
 	case flags.NArg() == 1 && flags.Changed("prices"):
-		return usageError("--prices starts a demo and a pair reads from one: give only one of them")
+		return usageError("--prices starts a demo and cannot be combined with a pair to read")
 	case flags.NArg() == 1:
 		return p.read(ctx, flags.Arg(0), *rpc)
 	case flags.Changed("rpc"):
-		return usageError("--rpc needs a pair to read, such as " + pair)
+		return usageError("--rpc requires a pair to read, such as " + pair)
 	}
 	return p.serve(ctx, *prices)
 }
 
 func (p program) printHelp(flags *pflag.FlagSet) error {
-	const columns = 100
+	const columns = 80
 	_, err := fmt.Fprintf(p.out, help,
 		command, p.preferred.chain, p.preferred.node, p.preferred.relay, flags.FlagUsagesWrapped(columns))
 	return err
 }
 
-// read prints the price of a pair at the chain of a URL, or without a URL at the first demo that runs.
+// read prints a pair's price from the chain at rpc or, if rpc is empty, from the first running demo.
 func (p program) read(ctx context.Context, name, rpc string) error {
 	wanted, err := input.Pair(name)
 	if err != nil {
@@ -115,12 +116,12 @@ func usageError(problem string) error {
 	return fmt.Errorf("%w: %s; see --help", global.ErrUsage, problem)
 }
 
-// folder returns where a demo keeps its keys and prices. It is named for the chain's port, so two demos that
-// run at once never share it.
-func (p program) folder(chainPort int) (string, error) {
+// dataDir returns the directory for a demo's keys and prices. Its name depends on the chain's port, so that
+// concurrent demos never share one.
+func (p program) dataDir(chainPort int) (string, error) {
 	home, err := p.home()
 	if err != nil {
-		return "", fmt.Errorf("find a folder for the demo: %w", err)
+		return "", fmt.Errorf("locate the demo's data directory: %w", err)
 	}
 	name := "demo"
 	if chainPort != p.preferred.chain {
@@ -129,22 +130,23 @@ func (p program) folder(chainPort int) (string, error) {
 	return filepath.Join(home, ".gossip-price", name), nil
 }
 
-// knownChains returns the URLs at which a demo may run: the preferred one, and those that have a folder.
+// knownChains returns the RPC URLs at which a demo might be running: the preferred port, and every port that
+// has a data directory.
 func (p program) knownChains() []string {
 	urls := []string{urlOf(p.preferred.chain)}
 	for port := p.preferred.chain + 1; port < p.preferred.chain+portsToTry; port++ {
-		if p.hasFolder(port) {
+		if p.hasDataDir(port) {
 			urls = append(urls, urlOf(port))
 		}
 	}
 	return urls
 }
 
-func (p program) hasFolder(chainPort int) bool {
-	folder, err := p.folder(chainPort)
+func (p program) hasDataDir(chainPort int) bool {
+	dataDir, err := p.dataDir(chainPort)
 	if err != nil {
 		return false
 	}
-	_, err = os.Stat(folder)
+	_, err = os.Stat(dataDir)
 	return err == nil
 }

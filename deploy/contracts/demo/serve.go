@@ -32,14 +32,14 @@ const (
 
 // demo is a devnet, a chain and a relay.
 type demo struct {
-	out    io.Writer
-	ports  ports
-	folder string
-	prices string // as the flag --prices has it
-	began  time.Time
+	out     io.Writer
+	ports   ports
+	dataDir string
+	prices  string // value of --prices
+	started time.Time
 }
 
-// serve runs a demo on free ports until ctx ends.
+// serve runs a demo on free ports until ctx is canceled.
 func (p program) serve(ctx context.Context, prices string) error {
 	var reserved reservation
 	defer reserved.release()
@@ -47,11 +47,11 @@ func (p program) serve(ctx context.Context, prices string) error {
 	if err != nil {
 		return err
 	}
-	folder, err := p.folder(free.chain)
+	dataDir, err := p.dataDir(free.chain)
 	if err != nil {
 		return err
 	}
-	d := demo{out: p.out, ports: free, folder: folder, prices: prices, began: time.Now()}
+	d := demo{out: p.out, ports: free, dataDir: dataDir, prices: prices, started: time.Now()}
 	return d.run(ctx)
 }
 
@@ -72,7 +72,7 @@ func (d demo) run(ctx context.Context) error {
 	g.Go(func() error {
 		err := d.deployContract(ctx, chain.Client())
 		if ctx.Err() != nil {
-			return nil //nolint:nilerr // the demo was stopped while it started
+			return nil //nolint:nilerr // the demo was stopped during startup
 		}
 		if err != nil {
 			return err
@@ -89,7 +89,7 @@ func (d demo) devnetOptions() devnet.Options {
 		Interval: roundTime,
 		Settle:   2 * time.Second,
 		Flush:    2 * time.Second,
-		Data:     d.folder,
+		Data:     d.dataDir,
 		Pairs:    pair,
 		Prices:   d.prices,
 		API:      hostPort(d.ports.node),
@@ -104,17 +104,17 @@ func (d demo) relaySettings() config.Relay {
 		Nodes:     []string{urlOf(d.ports.node)},
 		RPC:       urlOf(d.ports.chain),
 		Contract:  signing.Address(contractAddress()),
-		Threshold: 100, // ppm: nearly each round moves the price by that much
+		Threshold: 100, // ppm; low enough that almost every round is pushed
 		Heartbeat: 6 * roundTime,
 		MaxFee:    100 * params.GWei,
 		MaxSpend:  big.NewInt(params.Ether),
 		Pairs:     []price.Pair{pair},
 		APIAddr:   hostPort(d.ports.relay),
-		DataDir:   d.folder,
+		DataDir:   d.dataDir,
 	}
 }
 
-// deployContract waits for the devnet, deploys the contract for it, and says where all is.
+// deployContract waits for the devnet, deploys the contract and prints the demo's addresses.
 func (d demo) deployContract(ctx context.Context, chain simulated.Client) error {
 	network, err := awaitNetwork(ctx, urlOf(d.ports.node))
 	if err != nil {
@@ -123,25 +123,26 @@ func (d demo) deployContract(ctx context.Context, chain simulated.Client) error 
 	if err := deploy(ctx, chain, network); err != nil {
 		return err
 	}
-	const addresses = "\nRPC of the chain:  %s\nContract:          %s\nRelay's checks:    %s/v1/checks\n\n"
+	const addresses = "\nChain RPC:     %s\nContract:      %s\nRelay checks:  %s/v1/checks\n\n"
 	_, err = fmt.Fprintf(d.out, addresses, urlOf(d.ports.chain), contractAddress(), urlOf(d.ports.relay))
 	return err
 }
 
-// announceFirstPrice waits until the contract has a price, or ctx ends, and prints the command that reads it.
+// announceFirstPrice waits until the contract has a price, then prints the command that reads it. It returns
+// early if ctx is canceled.
 func (d demo) announceFirstPrice(ctx context.Context) {
-	const announcement = "\nThe contract has a price, %s after the start. Read it, in another terminal:\n\n" +
+	const announcement = "\nThe contract has a price after %s. To read it, run this in another terminal:\n\n" +
 		"    %s %s --rpc %s\n\n"
 	rpc := urlOf(d.ports.chain)
 	for global.Wait(ctx, time.Second) {
 		if _, err := fetchPrice(ctx, rpc, pair); err == nil {
-			fmt.Fprintf(d.out, announcement, time.Since(d.began).Round(time.Second), command, pair, rpc)
+			fmt.Fprintf(d.out, announcement, time.Since(d.started).Round(time.Second), command, pair, rpc)
 			return
 		}
 	}
 }
 
-// relayLog writes what the relay logs in the style of the devnet's lines.
+// relayLog formats the relay's log to match the devnet's output.
 type relayLog struct {
 	slog.Handler
 	out io.Writer
@@ -163,25 +164,26 @@ func (l relayLog) Handle(_ context.Context, r slog.Record) error {
 
 const (
 	loopback = "127.0.0.1"
-	// portsToTry bounds the search for a free port, and with it the number of folders that demos leave.
+	// portsToTry limits the search for a free port, and thus the number of data directories left behind.
 	portsToTry = 50
 )
 
-// ports are where the parts of a demo listen.
+// ports lists the ports on which a demo listens.
 type ports struct{ chain, node, relay int }
 
 func hostPort(port int) string { return net.JoinHostPort(loopback, strconv.Itoa(port)) }
 
 func urlOf(port int) string { return "http://" + hostPort(port) }
 
-// reservation keeps other demos off some TCP ports, also before anything listens there. It holds the UDP
-// ports of the same numbers.
+// reservation claims TCP ports against other demos before anything listens on them. It does so by binding the
+// UDP ports with the same numbers.
 type reservation struct{ locks []io.Closer }
 
-// reserveAll returns, for each preferred port, the first free one from there on.
+// reserveAll reserves the first free port at or above each preferred port.
 func (r *reservation) reserveAll(ctx context.Context, preferred ports) (ports, error) {
 	found := preferred
-	// The relay comes before the node, so that it keeps its port if only the node's is taken.
+	// Reserve the relay's port before the node's, so that the relay keeps its default if only the node's port
+	// is taken.
 	for _, port := range []*int{&found.chain, &found.relay, &found.node} {
 		free, err := r.reserveFrom(ctx, *port)
 		if err != nil {

@@ -25,11 +25,14 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay"
 )
 
-const calldataHelp = `Print the data of a transaction to the contract GossipPrice. The prices are those of a
-running node or, with -, those on stdin, in any form that 'verify' reads. Prices of several certificates need
-a transaction each: a line each. The data suits contracts of all releases.`
+const calldataHelp = `Print the calldata that submits signed prices to a GossipPrice contract.
 
-// calldataFlags are the flags of the command calldata.
+Prices are fetched from a running node, for the given round or the latest one.
+With -, they are read from stdin in any format that 'verify' accepts. Each
+certificate needs its own transaction, so the output has one line per
+certificate. The calldata also works with v1 contracts.`
+
+// calldataFlags holds the flags of the calldata command.
 type calldataFlags struct {
 	pairs   []string
 	json    bool
@@ -37,26 +40,34 @@ type calldataFlags struct {
 	target  *string
 }
 
-// CalldataCommand returns the command calldata.
+// CalldataCommand returns the calldata command.
 func CalldataCommand(env *cli.Env) *cobra.Command {
 	var flags calldataFlags
 	c := &cobra.Command{
 		Use:   "calldata ROUND|latest|-",
-		Short: "Print what to send to the contract on an EVM chain, to push prices by hand",
+		Short: "Print the calldata to push prices to a contract manually",
 		Long:  calldataHelp,
-		Example: `  cast send CONTRACT $(gossip-price calldata latest) --rpc-url URL --private-key KEY
-  gossip-price calldata 2026-11-27T18:34:00Z --pairs ETH-USD,BTC-USD --json  # ethers: contract.update(report)
-  gossip-price calldata latest --contract-signers 0x..,0x..,0x..,0x..        # if it lacks a member
+		Example: `  # Push the latest ETH-USD price
+  cast send CONTRACT $(gossip-price calldata latest) \
+    --rpc-url URL --private-key KEY
+
+  # Get the report as JSON, for contract.update(report) in ethers
+  gossip-price calldata 2026-11-27T18:34:00Z --pairs ETH-USD,BTC-USD --json
+
+  # Omit signatures from members that the contract doesn't know yet
+  gossip-price calldata latest --contract-signers 0x..,0x..,0x..,0x..
+
+  # Read prices from stdin
   gossip-price prices --at 2026-11-27T18:34:00Z --json | gossip-price calldata -`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return runCalldata(env, c, &flags, args[0]) },
 	}
 	f := c.Flags()
-	f.StringSliceVar(&flags.pairs, "pairs", []string{"ETH-USD"}, "`LIST` of pairs to ask the node for")
+	f.StringSliceVar(&flags.pairs, "pairs", []string{"ETH-USD"}, "comma-separated `LIST` of pairs to fetch")
 	f.BoolVar(&flags.json, "json", false,
-		"one JSON object a transaction: its data, and the report that it is made of")
+		"print one JSON object per transaction, with the calldata and the report")
 	f.StringVar(&flags.signers, "contract-signers", "",
-		"comma `LIST` of the contract's signers for that round: it refuses other signatures, so they are left out")
+		"comma-separated `LIST` of the contract's signers for the round; other signatures are omitted")
 	flags.target = cli.URLFlag(c)
 	return c
 }
@@ -73,22 +84,22 @@ func runCalldata(env *cli.Env, c *cobra.Command, flags *calldataFlags, when stri
 	if when == "-" {
 		prices, err = collectRows(env.Stdin)
 	} else {
-		prices, err = askPrices(c.Context(), *flags.target, when, flags.pairs)
+		prices, err = fetchPrices(c.Context(), *flags.target, when, flags.pairs)
 	}
 	if err != nil {
 		return err
 	}
 	if len(prices) == 0 {
-		return errors.New("no prices were given")
+		return errors.New("no prices to encode")
 	}
-	if err := dropStrangers(prices, signers); err != nil {
+	if err := dropUnknownSigners(prices, signers); err != nil {
 		return err
 	}
 	return writeCalldata(env, prices, flags.json)
 }
 
-// collectRows returns all rows of an input, or the first fault in it. A row that was changed is a fault,
-// because its transaction would cost gas and fail.
+// collectRows reads all rows from in and stops at the first error. It rejects modified rows, because their
+// transaction would revert and waste gas.
 func collectRows(in io.Reader) (prices []consensus.Row, err error) {
 	err = rows.Read(in, func(entry *rows.Entry) error {
 		if err := entry.CheckContent(); err != nil {
@@ -100,20 +111,20 @@ func collectRows(in io.Reader) (prices []consensus.Row, err error) {
 	return prices, err
 }
 
-// askPrices asks a node for the prices of some pairs: those of a round, or the latest.
-func askPrices(ctx context.Context, target, when string, pairs []string) (prices []consensus.Row, err error) {
+// fetchPrices fetches each pair's price from a node. when is a round or "latest".
+func fetchPrices(ctx context.Context, target, when string, pairs []string) (prices []consensus.Row, err error) {
 	query := url.Values{}
 	round, err := cli.ParseRound(when, query)
 	if err != nil || query.Has("id") {
-		const want = "want latest, - or a round, such as 2026-11-27T18:34:00Z"
-		return nil, fmt.Errorf("%w: %.80q: %s", global.ErrUsage, when, want)
+		const want = `expected "latest", "-" or a round time such as 2026-11-27T18:34:00Z`
+		return nil, fmt.Errorf("%w: invalid round %.80q: %s", global.ErrUsage, when, want)
 	}
 	node, err := cli.Client(target)
 	if err != nil {
 		return nil, err
 	}
 	for _, pair := range pairs {
-		row, err := askPrice(ctx, node, pair, round)
+		row, err := fetchPrice(ctx, node, pair, round)
 		if err != nil {
 			return nil, err
 		}
@@ -122,19 +133,19 @@ func askPrices(ctx context.Context, target, when string, pairs []string) (prices
 	return prices, nil
 }
 
-// askPrice returns the price of exactly this round, or the latest if round is empty.
-func askPrice(ctx context.Context, node *api.Client, pair, round string) (consensus.Row, error) {
-	var answer struct{ Proof consensus.Row }
+// fetchPrice returns the price for exactly the given round, or the latest price if round is empty.
+func fetchPrice(ctx context.Context, node *api.Client, pair, round string) (consensus.Row, error) {
+	var response struct{ Proof consensus.Row }
 	query := url.Values{"pair": {pair}, "at": {round}}
-	if err := node.Get(ctx, "/v1/prices/latest", query, &answer); err != nil {
+	if err := node.Get(ctx, "/v1/prices/latest", query, &response); err != nil {
 		return consensus.Row{}, err
 	}
-	newest := strconv.FormatInt(answer.Proof.RoundTime.Unix(), 10)
+	newest := strconv.FormatInt(response.Proof.RoundTime.Unix(), 10)
 	if round != "" && newest != round {
-		const format = "there is no price of %s for the round %s; the last one before it is %s"
+		const format = "no %s price for round %s; the closest earlier round is %s"
 		return consensus.Row{}, fmt.Errorf(format, pair, round, newest)
 	}
-	return answer.Proof, nil
+	return response.Proof, nil
 }
 
 func writeCalldata(env *cli.Env, prices []consensus.Row, asJSON bool) error {
@@ -159,33 +170,34 @@ func writeCalldata(env *cli.Env, prices []consensus.Row, asJSON bool) error {
 	return nil
 }
 
-// parseContractSigners refuses an empty list: it is what a failed call of cast leaves.
+// parseContractSigners parses --contract-signers. It rejects an empty list, which is what a failed $(cast
+// call ...) expands to.
 func parseContractSigners(list string) ([]signing.Address, error) {
 	signers, err := roster.ParseList(list)
 	if err != nil {
 		return nil, fmt.Errorf("%w: --contract-signers: %w", global.ErrUsage, err)
 	}
 	if len(signers) == 0 {
-		return nil, fmt.Errorf("%w: --contract-signers is empty: want the signers that the contract has",
+		return nil, fmt.Errorf("%w: --contract-signers is empty; list the contract's signer addresses",
 			global.ErrUsage)
 	}
 	return signers, nil
 }
 
-// dropStrangers leaves only the signatures of the contract's signers in the rows. One other signature would
-// make the contract refuse the report. It fails for a row that keeps too few. Without signers the rows stay
-// as they are.
-func dropStrangers(rows []consensus.Row, signers []signing.Address) error {
+// dropUnknownSigners removes signatures by anyone outside signers, because a single unknown signature makes
+// the contract reject the whole report. It fails if a row is left with too few signatures, and does nothing
+// if signers is empty.
+func dropUnknownSigners(rows []consensus.Row, signers []signing.Address) error {
 	if len(signers) == 0 {
 		return nil
 	}
-	isStranger := func(a consensus.Attestation) bool { return !slices.Contains(signers, a.Signer) }
+	isUnknown := func(a consensus.Attestation) bool { return !slices.Contains(signers, a.Signer) }
 	for i := range rows {
 		row := &rows[i]
-		row.SignData = slices.DeleteFunc(row.SignData, isStranger)
-		if 3*len(row.SignData) < 2*len(signers) { // no contract has a lower quorum, so the gas would be wasted
-			return fmt.Errorf("%s of %s: %d of the contract's %d signers have signed, want two thirds or more: "+
-				"take another round, or see 'gossip-price contract check'",
+		row.SignData = slices.DeleteFunc(row.SignData, isUnknown)
+		if 3*len(row.SignData) < 2*len(signers) { // below the lowest quorum that a contract allows
+			return fmt.Errorf("%s at %s: only %d of the contract's %d signers signed, but two thirds are required; "+
+				"try another round or run 'gossip-price contract check'",
 				row.Pair, input.FormatTime(row.RoundTime.Time), len(row.SignData), len(signers))
 		}
 	}

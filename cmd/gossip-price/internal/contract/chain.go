@@ -21,13 +21,14 @@ import (
 )
 
 const (
-	// chainTimeout bounds all questions of a command to a chain together.
+	// chainTimeout is the total time allowed for a command's RPC requests.
 	chainTimeout = 30 * time.Second
-	// maxChainAnswer bounds an answer, in bytes. The longest is the contract's code.
-	maxChainAnswer = 1 << 20
+	// maxRPCResponse limits the size of an RPC response, in bytes. The largest expected response is the
+	// contract's code.
+	maxRPCResponse = 1 << 20
 )
 
-// boundedTransport ends each answer at maxChainAnswer.
+// boundedTransport limits response bodies to maxRPCResponse.
 type boundedTransport struct{}
 
 // RoundTrip implements http.RoundTripper.
@@ -36,15 +37,16 @@ func (boundedTransport) RoundTrip(request *http.Request) (*http.Response, error)
 	if err != nil {
 		return nil, err
 	}
-	response.Body = http.MaxBytesReader(nil, response.Body, maxChainAnswer)
+	response.Body = http.MaxBytesReader(nil, response.Body, maxRPCResponse)
 	return response, nil
 }
 
 func rpcFlag(f *pflag.FlagSet) {
-	cli.TextFlag(f, new(string), "rpc", "JSON-RPC `URL` of the chain; default: GP_RELAYRPC or GP_RELAYRPC_FILE")
+	cli.TextFlag(f, new(string), "rpc", "JSON-RPC `URL` of the chain (default GP_RELAYRPC or GP_RELAYRPC_FILE)")
 }
 
-// chooseRPC returns the URL of the flag or of the settings. It may be empty. No error shows a part of it.
+// chooseRPC returns the RPC URL from --rpc or the environment, or "" if neither is set. Errors never quote
+// the URL, which may contain an API key.
 func chooseRPC(f *pflag.FlagSet) (string, error) {
 	if !f.Changed("rpc") {
 		return config.RelayRPC()
@@ -56,16 +58,16 @@ func chooseRPC(f *pflag.FlagSet) (string, error) {
 	return rpc, nil
 }
 
-// contractState is what a GossipPrice has at the last block.
+// contractState is the state of a GossipPrice at the latest block.
 type contractState struct {
 	contracts.Settings
-	network      string
-	firstRelease bool
-	owner        signing.Address
+	network string
+	isV1    bool
+	owner   signing.Address
 }
 
-// askContract returns the state of a contract. Its errors have no secret of the URL.
-func askContract(ctx context.Context, rpc string, address signing.Address) (contractState, error) {
+// fetchContractState reads a contract's state over RPC. Secrets in the URL are redacted from errors.
+func fetchContractState(ctx context.Context, rpc string, address signing.Address) (contractState, error) {
 	ctx, cancel := context.WithTimeout(ctx, chainTimeout)
 	defer cancel()
 	client := &http.Client{Transport: boundedTransport{}}
@@ -76,18 +78,19 @@ func askContract(ctx context.Context, rpc string, address signing.Address) (cont
 	defer connection.Close()
 	state, err := readContract(ctx, ethclient.NewClient(connection), address)
 	if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
-		return contractState{}, errors.New("the RPC's answer is longer than 1 MiB: is its URL right?")
+		return contractState{}, errors.New("RPC response exceeds 1 MiB; check the RPC URL")
 	}
 	if errors.Is(err, contracts.ErrNoContract) {
-		return contractState{}, fmt.Errorf("%w: check the address, and that the RPC is of its chain", err)
+		return contractState{}, fmt.Errorf("%w; check the address and that the RPC serves the right chain", err)
 	}
 	return state, contracts.PlainError(err, rpc)
 }
 
 func readContract(ctx context.Context, chain *ethclient.Client, at signing.Address) (contractState, error) {
 	deployed, err := contracts.Open(ctx, chain, common.Address(at))
-	if _, refused := errors.AsType[contracts.Refusal](err); refused {
-		return contractState{}, fmt.Errorf("%s is no GossipPrice: a PriceFeed names one in gossipPrice()", at)
+	if _, reverted := errors.AsType[contracts.Refusal](err); reverted {
+		return contractState{}, fmt.Errorf("%s is not a GossipPrice contract; "+
+			"if it is a PriceFeed, use the address returned by its gossipPrice()", at)
 	}
 	if err != nil {
 		return contractState{}, err
@@ -97,13 +100,13 @@ func readContract(ctx context.Context, chain *ethclient.Client, at signing.Addre
 		return contractState{}, err
 	}
 	if len(settings.Terms) == 0 {
-		return contractState{}, fmt.Errorf("%s is no GossipPrice: it has no term", at)
+		return contractState{}, fmt.Errorf("%s is not a GossipPrice contract: terms() returned an empty list", at)
 	}
 	owner, err := deployed.Owner(ctx)
 	return contractState{
-		Settings:     settings,
-		network:      deployed.Network,
-		firstRelease: deployed.FirstRelease,
-		owner:        signing.Address(owner),
+		Settings: settings,
+		network:  deployed.Network,
+		isV1:     deployed.FirstRelease,
+		owner:    signing.Address(owner),
 	}, err
 }

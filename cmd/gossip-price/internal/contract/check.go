@@ -15,8 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// contractCheckFlags are the flags of the command contract check. An empty one is refused: it is often a
-// variable that was not set, and the default may stand for another contract.
+// contractCheckFlags holds the flags of contract check. Empty values are rejected: they usually come from an
+// unset shell variable, and falling back to the default could check the wrong contract.
 type contractCheckFlags struct {
 	networkFlags
 	contract string
@@ -25,7 +25,7 @@ type contractCheckFlags struct {
 	json     bool
 }
 
-// comparison is the result of contract check, as --json has it. No list is nil.
+// comparison is the result of contract check, as printed by --json. Its slices are never nil.
 type comparison struct {
 	Contract     signing.Address `json:"contract"`
 	Network      string          `json:"network"`
@@ -38,7 +38,7 @@ type comparison struct {
 	Calls        []printedCall   `json:"calls"`
 }
 
-// printedTerm is a term that a contract has.
+// printedTerm is the --json representation of one of a contract's terms.
 type printedTerm struct {
 	From    time.Time         `json:"from,omitzero"`
 	Signers []signing.Address `json:"signers"`
@@ -49,13 +49,18 @@ func checkCommand(env *cli.Env) *cobra.Command {
 	var flags contractCheckFlags
 	c := &cobra.Command{
 		Use:   "check DIR|ROSTER",
-		Short: "Say how a contract differs from the roster, and print the calls that end that",
-		Long: `Compare a GossipPrice with the roster: the network's name, the members and the quorum of today and of
-each coming date, and maxAge. Print the calls that the owner must send, in their order and with their times.
-The exit code is 0 only if nothing differs.` + networkHelp,
+		Short: "Compare a contract with the roster and print the calls to fix it",
+		Long: `Compare a deployed GossipPrice contract with the roster: the network name,
+maxAge, and the members and quorum, both current and scheduled. If they differ,
+print the calls that the owner must send, in order, and when to send each one.
+The exit code is 0 only if there are no differences.` + networkHelp,
 		Example: `  gossip-price contract check acme --rpc https://RPC --contract 0x..
-  gossip-price contract check roster.txt --network acme --interval 10m --owner 0x.. --json
-  for data in $(gossip-price contract check acme --data); do cast send CONTRACT $data --ledger; done`,
+  gossip-price contract check roster.txt --network acme --interval 10m --json
+
+  # Send the calls that are ready
+  for data in $(gossip-price contract check acme --data); do
+    cast send CONTRACT $data --ledger
+  done`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			return checkContract(c.Context(), env, &flags, args[0])
@@ -63,12 +68,12 @@ The exit code is 0 only if nothing differs.` + networkHelp,
 	}
 	f := c.Flags()
 	flags.register(f)
-	cli.TextFlag(f, &flags.contract, "contract", "`ADDRESS` of the GossipPrice; default: GP_RELAYCONTRACT")
+	cli.TextFlag(f, &flags.contract, "contract", "`ADDRESS` of the GossipPrice contract (default GP_RELAYCONTRACT)")
 	rpcFlag(f)
-	cli.TextFlag(f, &flags.owner, "owner", "`ADDRESS` that should own the contract")
+	cli.TextFlag(f, &flags.owner, "owner", "also check that this `ADDRESS` owns the contract")
 	f.BoolVar(&flags.data, "data", false,
-		"only the data of the calls that may be sent at once, a line each; the rest goes to stderr")
-	f.BoolVar(&flags.json, "json", false, "one JSON object: the settings, the differences and the calls")
+		"print only the calldata that is ready to send, one call per line; the report goes to stderr")
+	f.BoolVar(&flags.json, "json", false, "print the contract's settings, differences and calls as JSON")
 	c.MarkFlagsMutuallyExclusive("data", "json")
 	return c
 }
@@ -78,7 +83,7 @@ func checkContract(ctx context.Context, env *cli.Env, flags *contractCheckFlags,
 	if err != nil {
 		return err
 	}
-	owner, err := flags.wantedOwner()
+	owner, err := flags.expectedOwner()
 	if err != nil {
 		return err
 	}
@@ -86,7 +91,7 @@ func checkContract(ctx context.Context, env *cli.Env, flags *contractCheckFlags,
 	if err != nil {
 		return err
 	}
-	state, err := askContract(ctx, rpc, address)
+	state, err := fetchContractState(ctx, rpc, address)
 	if err != nil {
 		return err
 	}
@@ -103,8 +108,8 @@ func checkContract(ctx context.Context, env *cli.Env, flags *contractCheckFlags,
 	return nil
 }
 
-// wantedOwner is zero without the flag.
-func (flags *contractCheckFlags) wantedOwner() (signing.Address, error) {
+// expectedOwner returns the value of --owner, or the zero address if the flag is not set.
+func (flags *contractCheckFlags) expectedOwner() (signing.Address, error) {
 	if !flags.set.Changed("owner") {
 		return signing.Address{}, nil
 	}
@@ -117,14 +122,17 @@ func (flags *contractCheckFlags) target() (rpc string, contract signing.Address,
 		return "", signing.Address{}, err
 	}
 	if rpc == "" {
-		return "", signing.Address{}, fmt.Errorf("%w: want --rpc or GP_RELAYRPC; without a chain, "+
-			"'contract schedule' prints the calls for the coming dates", global.ErrUsage)
+		return "", signing.Address{}, fmt.Errorf("%w: --rpc or GP_RELAYRPC is required; "+
+			"to print the calls for upcoming roster changes offline, use 'contract schedule'", global.ErrUsage)
 	}
-	text := os.Getenv("GP_RELAYCONTRACT")
-	if flags.set.Changed("contract") {
-		text = flags.contract
+	switch fromEnv := os.Getenv("GP_RELAYCONTRACT"); {
+	case flags.set.Changed("contract"):
+		contract, err = parseChainAddress("--contract", flags.contract)
+	case fromEnv != "":
+		contract, err = parseChainAddress("GP_RELAYCONTRACT", fromEnv)
+	default:
+		err = fmt.Errorf("%w: --contract or GP_RELAYCONTRACT is required", global.ErrUsage)
 	}
-	contract, err = parseChainAddress("--contract or GP_RELAYCONTRACT", text)
 	return rpc, contract, err
 }
 
@@ -133,7 +141,7 @@ func describeContract(address signing.Address, state contractState) comparison {
 		Contract:     address,
 		Network:      state.network,
 		Owner:        state.owner,
-		FirstRelease: state.firstRelease,
+		FirstRelease: state.isV1,
 		MaxAge:       int64(state.MaxAge / time.Second),
 		Differences:  []string{},
 		Warnings:     []string{},
@@ -145,46 +153,47 @@ func describeContract(address signing.Address, state contractState) comparison {
 	return result
 }
 
-// compare fills in the differences, the warnings and the calls. owner may be zero: then any is right.
+// compare fills in the differences, warnings and calls. A zero owner skips the ownership check.
 func (c *comparison) compare(
 	state contractState, network contractNetwork, owner signing.Address, now time.Time,
 ) (err error) {
-	if network.name != "" && network.name != state.network { // a call could break another network's contract
-		c.differ("the contract is for the network %.80q, not %q, and no call changes that: "+
-			"check the address, or deploy a new contract", state.network, network.name)
+	// Suggest no calls for another network's contract: they could break it.
+	if network.name != "" && network.name != state.network {
+		c.addDifference("the contract belongs to network %.80q, not %q, and this cannot be changed; "+
+			"check the address or deploy a new contract", state.network, network.name)
 		return nil
 	}
 	if owner != (signing.Address{}) && owner != state.owner {
-		c.differ("the owner is %s, not %s: the first sends transferOwnership, then the second acceptOwnership",
-			state.owner, owner)
+		c.addDifference("the owner is %s, not %s; the current owner must call transferOwnership, "+
+			"then the new owner must call acceptOwnership", state.owner, owner)
 	}
 	c.warn(state, network, now)
 	planner := state.Plan
-	if state.firstRelease {
+	if state.isV1 {
 		planner = state.PlanFirstRelease
 	}
 	plan := planner(network.Goal, now)
 	c.Differences = append(c.Differences, plan.Differences...)
 	if len(plan.Calls) > 0 && state.owner == (signing.Address{}) {
-		c.differ("the contract has no owner, so no call helps: deploy a new contract")
+		c.addDifference("the contract has no owner and cannot be reconfigured; deploy a new contract")
 		return nil
 	}
 	c.Calls, err = encodeCalls(plan.Calls...)
 	return err
 }
 
-func (c *comparison) differ(format string, args ...any) {
+func (c *comparison) addDifference(format string, args ...any) {
 	c.Differences = append(c.Differences, fmt.Sprintf(format, args...))
 }
 
 func (c *comparison) warn(state contractState, network contractNetwork, now time.Time) {
-	c.Warnings = append(c.Warnings, network.warnOfKeys(state.owner, now)...)
-	c.Warnings = append(c.Warnings, network.warnOfMaxAge()...)
+	c.Warnings = append(c.Warnings, network.keyWarnings(state.owner, now)...)
+	c.Warnings = append(c.Warnings, network.maxAgeWarnings()...)
 	if network.name == "" {
-		c.Warnings = append(c.Warnings, "without --network, the network's name is not compared")
+		c.Warnings = append(c.Warnings, "the network name was not checked; pass --network to check it")
 	}
 	if network.MaxAge == 0 {
-		c.Warnings = append(c.Warnings, "without --interval, maxAge is not compared")
+		c.Warnings = append(c.Warnings, "maxAge was not checked; pass --interval to check it")
 	}
 }
 
@@ -192,41 +201,41 @@ func writeComparison(env *cli.Env, c *comparison, flags *contractCheckFlags) err
 	if flags.json {
 		return writeJSON(env, c)
 	}
-	words := c.explain(!flags.data)
+	text := c.explain(!flags.data)
 	if flags.data {
-		return writeData(env, words, dueData(c.Calls)...)
+		return writeData(env, text, sendableData(c.Calls)...)
 	}
-	if _, err := io.WriteString(env.Stdout, words.String()); err != nil {
+	if _, err := io.WriteString(env.Stdout, text.String()); err != nil {
 		return fmt.Errorf("write differences: %w", err)
 	}
 	return nil
 }
 
 func (c *comparison) explain(withData bool) *explanation {
-	var words explanation
-	words.linef("GossipPrice %s for %.80s: maxAge %d s, owner %s", c.Contract, c.Network, c.MaxAge, c.Owner)
+	var text explanation
+	text.linef("GossipPrice %s for network %.80s: maxAge %d s, owner %s", c.Contract, c.Network, c.MaxAge, c.Owner)
 	for _, term := range c.Terms {
 		since := ""
 		if !term.From.IsZero() {
 			since = " from " + global.RFC3339(term.From)
 		}
-		words.linef("  %d of %d members%s", term.Quorum, len(term.Signers), since)
+		text.linef("  quorum %d of %d%s", term.Quorum, len(term.Signers), since)
 	}
 	if c.FirstRelease {
-		words.linef("It is of the first release: it knows no dates, so each configure has its own time.")
+		text.linef("This v1 contract cannot schedule changes: send each configure call at the time shown.")
 	}
-	words.writeWarnings(c.Warnings)
+	text.writeWarnings(c.Warnings)
 	if len(c.Differences) == 0 {
-		words.linef("Nothing differs from the roster.")
-		return &words
+		text.linef("The contract matches the roster.")
+		return &text
 	}
-	words.linef("\nIt differs from the roster:")
+	text.linef("\nDifferences from the roster:")
 	for _, difference := range c.Differences {
-		words.linef("* %s.", difference)
+		text.linef("* %s.", difference)
 	}
 	if len(c.Calls) > 0 {
-		words.linef("\nThe owner's calls, in this order:")
-		words.writeCalls(c.Calls, withData)
+		text.linef("\nCalls for the owner to send, in this order:")
+		text.writeCalls(c.Calls, withData)
 	}
-	return &words
+	return &text
 }

@@ -1,5 +1,5 @@
-// Package contract implements the commands contract and calldata, which print transactions for the contracts
-// on an EVM chain. They need no key and send no transaction.
+// Package contract implements the contract and calldata commands, which print transaction data for the
+// GossipPrice and PriceFeed contracts. They never use a private key or send a transaction.
 package contract
 
 import (
@@ -19,16 +19,19 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Command returns the command contract.
+// Command returns the contract command and its subcommands.
 func Command(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "contract",
-		Short: "Print what to send to deploy a contract and to give it the roster, or check one",
-		Long: `Print the data of transactions for the contracts GossipPrice and PriceFeed. These commands need no
-key and send nothing: give the data to cast, a wallet or a multisig. docs/onchain.md has the steps.`,
-		// The general error would name the first command of the alphabet, which is not the one to begin with.
+		Short: "Deploy and manage the on-chain price contracts",
+		Long: `Print the transaction data needed to deploy and manage the GossipPrice and
+PriceFeed contracts. These commands never use a private key or send a
+transaction: submit the data with cast, a wallet or a multisig.
+
+See docs/guides/contracts.md for a walkthrough.`,
+		// The default error would suggest the first subcommand alphabetically, but users start with deploy.
 		PreRunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: want a command, such as: contract deploy DIR", global.ErrUsage)
+			return fmt.Errorf("%w: missing subcommand; start with 'contract deploy DIR'", global.ErrUsage)
 		},
 	}
 	c.AddCommand(
@@ -37,7 +40,7 @@ key and send nothing: give the data to cast, a wallet or a multisig. docs/onchai
 	return c
 }
 
-// printedCall is a transaction of a contract's owner, as --json has it.
+// printedCall is the --json representation of a call for the contract's owner to send.
 type printedCall struct {
 	Function string            `json:"function"`
 	Signers  []signing.Address `json:"signers"`
@@ -52,7 +55,7 @@ type printedCall struct {
 	Warning  string            `json:"warning,omitempty"`
 }
 
-// encodeCalls never returns a nil list without an error.
+// encodeCalls encodes calls for printing. On success the result is never nil, so it marshals as [].
 func encodeCalls(calls ...contracts.Call) ([]printedCall, error) {
 	printed := []printedCall{}
 	for _, call := range calls {
@@ -77,9 +80,9 @@ func encodeCalls(calls ...contracts.Call) ([]printedCall, error) {
 	return printed, nil
 }
 
-// dueData returns the data of the calls that a script may send: up to the first that must wait, or that a
-// person must look at. Later calls depend on that one.
-func dueData(calls []printedCall) (due []hexutil.Bytes) {
+// sendableData returns the calldata that a script can safely send right away. It stops at the first call that
+// must wait or that needs human review, because later calls depend on that one.
+func sendableData(calls []printedCall) (due []hexutil.Bytes) {
 	for _, call := range calls {
 		if !call.After.IsZero() || call.Warning != "" {
 			break
@@ -89,7 +92,7 @@ func dueData(calls []printedCall) (due []hexutil.Bytes) {
 	return due
 }
 
-// explanation collects text for people.
+// explanation accumulates human-readable output.
 type explanation struct{ strings.Builder }
 
 func (e *explanation) linef(format string, args ...any) { fmt.Fprintf(e, format+"\n", args...) }
@@ -117,14 +120,15 @@ func (e *explanation) writeCalls(calls []printedCall, withData bool) {
 			e.linef("   WARNING: %s.", call.Warning)
 		}
 	}
-	if due := len(dueData(calls)); !withData && due < len(calls) {
-		e.linef("The data leaves out call %d and later ones. --json has all.", due+1)
+	if due := len(sendableData(calls)); !withData && due < len(calls) {
+		e.linef("Stdout omits the data from call %d onward. Use --json to get every call.", due+1)
 	}
 }
 
-// writeData prints a line for each transaction, so that a shell can take them. The words go to stderr.
-func writeData(env *cli.Env, words *explanation, transactions ...hexutil.Bytes) error {
-	_, _ = io.WriteString(env.Stderr, words.String()) // never fails
+// writeData prints one line of hex data per transaction to stdout, for use in scripts. The explanation goes
+// to stderr.
+func writeData(env *cli.Env, text *explanation, transactions ...hexutil.Bytes) error {
+	_, _ = io.WriteString(env.Stderr, text.String()) // never fails
 	for _, data := range transactions {
 		if _, err := fmt.Fprintln(env.Stdout, data); err != nil {
 			return fmt.Errorf("write data: %w", err)

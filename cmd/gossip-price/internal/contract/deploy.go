@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// deployFlags are the flags of the command contract deploy.
+// deployFlags holds the flags of contract deploy.
 type deployFlags struct {
 	networkFlags
 	owner     string
@@ -24,42 +24,47 @@ type deployFlags struct {
 	json      bool
 }
 
-// creation is a transaction that deploys a contract, as --json has it.
+// creation is the --json representation of a contract creation transaction.
 type creation struct {
 	Contract  string        `json:"contract"`
 	Data      hexutil.Bytes `json:"data"`
-	Arguments hexutil.Bytes `json:"arguments"` // the end of the data; explorers ask for it
+	Arguments hexutil.Bytes `json:"arguments"` // constructor arguments (the tail of Data), for block explorers
 	Warnings  []string      `json:"warnings"`
 }
 
-// deployment is the creation of a GossipPrice.
+// deployment is the creation transaction for a GossipPrice, with its constructor arguments decoded.
 type deployment struct {
 	creation
-	Network     string            `json:"network"`
-	Signers     []signing.Address `json:"signers"`
-	Quorum      int               `json:"quorum"`
-	MaxAge      uint32            `json:"max_age_seconds"`
-	Owner       signing.Address   `json:"owner"`
-	ComingDates []time.Time       `json:"coming_dates"`
+	Network       string            `json:"network"`
+	Signers       []signing.Address `json:"signers"`
+	Quorum        int               `json:"quorum"`
+	MaxAge        uint32            `json:"max_age_seconds"`
+	Owner         signing.Address   `json:"owner"`
+	UpcomingDates []time.Time       `json:"coming_dates"`
 }
 
 func deployCommand(env *cli.Env) *cobra.Command {
 	var flags deployFlags
 	c := &cobra.Command{
 		Use:   "deploy DIR|ROSTER --owner ADDRESS",
-		Short: "Print the data that deploys a GossipPrice with the present members",
-		Long: `Print the data of a transaction that deploys a GossipPrice with the members that count today. What
-is in the data goes to stderr. 'contract check' then prints the calls for coming dates.` + networkHelp,
-		Example: `  cast send --private-key KEY --create $(gossip-price contract deploy acme --owner 0x..)
-  gossip-price contract deploy roster.txt --network acme --interval 1m --owner 0x.. --json`,
+		Short: "Print the transaction data to deploy a GossipPrice contract",
+		Long: `Print the transaction data to deploy a GossipPrice contract with the roster's
+current members. The data goes to stdout and a summary to stderr. If the roster
+has upcoming changes, run 'contract check' afterward to get the calls that
+schedule them.` + networkHelp,
+		Example: `  cast send --private-key KEY \
+    --create $(gossip-price contract deploy acme --owner 0x..)
+  gossip-price contract deploy roster.txt --network acme --interval 1m \
+    --owner 0x.. --json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return deployContract(env, &flags, args[0]) },
 	}
 	f := c.Flags()
 	flags.register(f)
-	cli.TextFlag(f, &flags.owner, "owner", "`ADDRESS` that may change the members: a multisig or a timelock")
-	f.BoolVar(&flags.testChain, "test-chain", false, "accept published keys, such as those of anvil")
-	f.BoolVar(&flags.json, "json", false, "one JSON object: the data, and what it is made of")
+	cli.TextFlag(f, &flags.owner, "owner",
+		"owner `ADDRESS`, which can change the signers; use a multisig or timelock")
+	f.BoolVar(&flags.testChain, "test-chain", false, "allow publicly known keys, such as anvil's test accounts")
+	f.BoolVar(&flags.json, "json", false, "print the data and constructor arguments as JSON")
 	return c
 }
 
@@ -76,16 +81,16 @@ func deployContract(env *cli.Env, flags *deployFlags, source string) error {
 	if flags.json {
 		return writeJSON(env, d)
 	}
-	var words explanation
-	words.linef("GossipPrice for %s: %d of %d members must sign, maxAge %d s, owner %s",
+	var text explanation
+	text.linef("GossipPrice for network %s: quorum %d of %d, maxAge %d s, owner %s",
 		d.Network, d.Quorum, len(d.Signers), d.MaxAge, d.Owner)
-	words.writeMembers(network.Roster, d.Signers)
-	if len(d.ComingDates) > 0 {
-		words.linef("The roster changes at %s. Before that, send what 'gossip-price contract check' prints.",
-			global.RFC3339(d.ComingDates[0]))
+	text.writeMembers(network.Roster, d.Signers)
+	if len(d.UpcomingDates) > 0 {
+		text.linef("The roster changes at %s. Before then, send the calls from 'gossip-price contract check'.",
+			global.RFC3339(d.UpcomingDates[0]))
 	}
-	words.writeWarnings(d.Warnings)
-	return writeData(env, &words, d.Data)
+	text.writeWarnings(d.Warnings)
+	return writeData(env, &text, d.Data)
 }
 
 func newDeployment(network contractNetwork, flags *deployFlags, now time.Time) (deployment, error) {
@@ -98,35 +103,36 @@ func newDeployment(network contractNetwork, flags *deployFlags, now time.Time) (
 	}
 	periods := network.Periods(now)
 	d := deployment{
-		Network:     network.name,
-		Signers:     periods[0].Members,
-		Quorum:      periods[0].Quorum,
-		MaxAge:      uint32(network.MaxAge / time.Second),
-		Owner:       owner,
-		ComingDates: []time.Time{},
+		Network:       network.name,
+		Signers:       periods[0].Members,
+		Quorum:        periods[0].Quorum,
+		MaxAge:        uint32(network.MaxAge / time.Second),
+		Owner:         owner,
+		UpcomingDates: []time.Time{},
 	}
 	for _, period := range periods[1:] {
-		d.ComingDates = append(d.ComingDates, period.From.UTC())
+		d.UpcomingDates = append(d.UpcomingDates, period.From.UTC())
 	}
 	d.creation, err = newCreation("GossipPrice", d.Network, d.Signers, uint8(d.Quorum), d.MaxAge, d.Owner)
-	d.Warnings = append(d.Warnings, network.warnOfPeriods(periods, now)...)
-	d.Warnings = append(d.Warnings, network.warnOfKeys(owner, now)...)
+	d.Warnings = append(d.Warnings, network.periodWarnings(periods, now)...)
+	d.Warnings = append(d.Warnings, network.keyWarnings(owner, now)...)
 	return d, err
 }
 
-// checkDeployable refuses a contract that can't be deployed, or that everybody could control.
+// checkDeployable rejects settings that the constructor would revert on and, unless testChain is set, keys
+// that would let anyone control the contract.
 func checkDeployable(network contractNetwork, owner signing.Address, testChain bool, now time.Time) error {
 	if network.name == "" {
-		return fmt.Errorf("%w: want --network, as GP_NETWORK of the nodes", global.ErrUsage)
+		return fmt.Errorf("%w: --network is required; use the nodes' GP_NETWORK", global.ErrUsage)
 	}
-	if err := network.needMaxAge(); err != nil {
+	if err := network.requireMaxAge(); err != nil {
 		return err
 	}
 	if err := contracts.CheckTerm(network.Periods(now)[0].Term); err != nil {
-		return fmt.Errorf("the contract would refuse the roster: %w", err)
+		return fmt.Errorf("the contract would reject the roster: %w", err)
 	}
 	if public := network.publishedKeys(owner, now); len(public) > 0 && !testChain {
-		return fmt.Errorf("everybody knows the key of %s: take keys of your own, or add --test-chain",
+		return fmt.Errorf("publicly known private key for %s; use your own keys, or pass --test-chain",
 			strings.Join(public, ", "))
 	}
 	return nil
@@ -139,34 +145,36 @@ func newCreation(name string, arguments ...any) (creation, error) {
 	}
 	encoded, err := compiled.ABI.Pack("", arguments...)
 	if err != nil {
-		return creation{}, fmt.Errorf("encode the arguments of %s: %w", name, err)
+		return creation{}, fmt.Errorf("encode %s constructor arguments: %w", name, err)
 	}
 	data := slices.Concat(compiled.Bytecode, encoded)
 	return creation{Contract: name, Data: data, Arguments: encoded, Warnings: []string{}}, nil
 }
 
-// warnOfPeriods returns the warnings for a contract that gets the first of these periods at once.
-func (n contractNetwork) warnOfPeriods(periods []roster.Period, now time.Time) []string {
-	warnings := n.warnOfMaxAge()
+// periodWarnings returns the warnings for a contract that is configured with periods[0] right away.
+func (n contractNetwork) periodWarnings(periods []roster.Period, now time.Time) []string {
+	warnings := n.maxAgeWarnings()
 	if first := periods[0].From; first.After(now) {
-		warnings = append(warnings, fmt.Sprintf("these are the members from %s on, because a key leaves then: "+
-			"the contract may refuse earlier prices", global.RFC3339(first)))
+		warnings = append(warnings, fmt.Sprintf("using the members as of %s, because a key is removed then; "+
+			"the contract may reject prices from earlier rounds", global.RFC3339(first)))
 	}
 	for _, period := range periods[1:] {
 		if err := contracts.CheckTerm(period.Term); err != nil {
-			warnings = append(warnings, fmt.Sprintf("from %s %v", global.RFC3339(period.From), err))
+			warnings = append(warnings,
+				fmt.Sprintf("the contract would reject the change at %s: %v", global.RFC3339(period.From), err))
 		}
 	}
 	return warnings
 }
 
-func (n contractNetwork) warnOfKeys(owner signing.Address, now time.Time) (warnings []string) {
+func (n contractNetwork) keyWarnings(owner signing.Address, now time.Time) (warnings []string) {
 	if public := n.publishedKeys(owner, now); len(public) > 0 {
 		warnings = append(warnings,
-			"everybody knows the key of "+strings.Join(public, ", ")+": never let money depend on this contract")
+			"publicly known private key for "+strings.Join(public, ", ")+"; never use this contract with real funds")
 	}
 	if slices.Contains(n.Roster.PeriodsFrom(now)[0].PresentAndComing, owner) {
-		warnings = append(warnings, "the owner is a member, so a thief of that node's key can set any price")
+		warnings = append(warnings,
+			"the owner is also a member, so anyone who steals that node's key can set any price")
 	}
 	return warnings
 }

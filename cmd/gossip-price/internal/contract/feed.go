@@ -13,10 +13,10 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// maxDecimals is how many decimals a price has in the contract.
+// maxDecimals is the precision of prices in GossipPrice, and therefore the most that a feed can offer.
 const maxDecimals = 18
 
-// feedFlags are the flags of the command contract feed.
+// feedFlags holds the flags of contract feed.
 type feedFlags struct {
 	pair     price.Pair
 	decimals int
@@ -25,7 +25,7 @@ type feedFlags struct {
 	set *pflag.FlagSet
 }
 
-// feedDeployment is the creation of a PriceFeed.
+// feedDeployment is the creation transaction for a PriceFeed, with its constructor arguments decoded.
 type feedDeployment struct {
 	creation
 	GossipPrice signing.Address `json:"gossip_price"`
@@ -37,20 +37,23 @@ func feedCommand(env *cli.Env) *cobra.Command {
 	var flags feedFlags
 	c := &cobra.Command{
 		Use:   "feed CONTRACT --pair PAIR",
-		Short: "Print the data that deploys a PriceFeed: one pair, as Chainlink's feeds show it",
-		Long: `Print the data of a transaction that deploys a PriceFeed for one pair of the GossipPrice at the
-address CONTRACT. With an RPC it first checks that contract.`,
-		Example: `  cast send --private-key KEY --create $(gossip-price contract feed 0x.. --pair ETH-USD)
+		Short: "Print the transaction data to deploy a Chainlink-compatible feed",
+		Long: `Print the transaction data to deploy a PriceFeed contract, which exposes one
+pair through Chainlink's AggregatorV3Interface. CONTRACT is the address of the
+GossipPrice contract that the feed reads from. If an RPC URL is configured, the
+command first checks that this contract supports feeds.`,
+		Example: `  cast send --private-key KEY \
+    --create $(gossip-price contract feed 0x.. --pair ETH-USD)
   gossip-price contract feed 0x.. --pair BTC-ETH --decimals 18 --json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error { return deployFeed(c.Context(), env, &flags, args[0]) },
 	}
 	f := c.Flags()
 	flags.set = f
-	cli.PairFlag(f, &flags.pair, "", "`PAIR` of the feed, such as ETH-USD")
-	cli.IntFlag(f, &flags.decimals, "decimals", 8, "an answer has `N` decimals; consumers expect 8 for dollars")
+	cli.PairFlag(f, &flags.pair, "", "`PAIR` that the feed reports, such as ETH-USD")
+	cli.IntFlag(f, &flags.decimals, "decimals", 8, "report prices with `N` decimals; USD feeds usually have 8")
 	rpcFlag(f)
-	f.BoolVar(&flags.json, "json", false, "one JSON object: the data, and what it is made of")
+	f.BoolVar(&flags.json, "json", false, "print the data and constructor arguments as JSON")
 	return c
 }
 
@@ -59,11 +62,12 @@ func deployFeed(ctx context.Context, env *cli.Env, flags *feedFlags, contract st
 	if err != nil {
 		return err
 	}
-	if flags.pair == "" { // a default would deploy a feed of the wrong pair, and nobody can change a feed
-		return fmt.Errorf("%w: want --pair, such as ETH-USD", global.ErrUsage)
+	if flags.pair == "" { // no default: a feed is immutable, so a wrong pair can't be corrected
+		return fmt.Errorf("%w: --pair is required, for example --pair ETH-USD", global.ErrUsage)
 	}
 	if flags.decimals < 0 || flags.decimals > maxDecimals {
-		return fmt.Errorf("%w: --decimals %d, want 0 to %d", global.ErrUsage, flags.decimals, maxDecimals)
+		return fmt.Errorf("%w: --decimals must be from 0 to %d, got %d",
+			global.ErrUsage, maxDecimals, flags.decimals)
 	}
 	if err := checkFeedSource(ctx, flags.set, address); err != nil {
 		return err
@@ -75,23 +79,24 @@ func deployFeed(ctx context.Context, env *cli.Env, flags *feedFlags, contract st
 	if flags.json {
 		return writeJSON(env, feedDeployment{created, address, flags.pair, flags.decimals})
 	}
-	var words explanation
-	words.linef("PriceFeed for %s with %d decimals, of the GossipPrice %s", flags.pair, flags.decimals, address)
-	return writeData(env, &words, created.Data)
+	var text explanation
+	text.linef("PriceFeed for %s with %d decimals, backed by GossipPrice %s", flags.pair, flags.decimals, address)
+	return writeData(env, &text, created.Data)
 }
 
-// checkFeedSource refuses an address that a PriceFeed refuses. Without an RPC it can't tell.
+// checkFeedSource rejects an address that the PriceFeed constructor would revert on. It skips the check if no
+// RPC URL is configured.
 func checkFeedSource(ctx context.Context, flags *pflag.FlagSet, address signing.Address) error {
 	rpc, err := chooseRPC(flags)
 	if err != nil || rpc == "" {
 		return err
 	}
-	state, err := askContract(ctx, rpc, address)
+	state, err := fetchContractState(ctx, rpc, address)
 	if err != nil {
 		return err
 	}
-	if state.firstRelease {
-		return fmt.Errorf("%s is of the first release, and keeps no past rounds for a feed: "+
+	if state.isV1 {
+		return fmt.Errorf("%s is a v1 contract, which does not store the price history that a feed needs; "+
 			"deploy a new one with 'gossip-price contract deploy'", address)
 	}
 	return nil

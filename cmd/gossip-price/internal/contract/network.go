@@ -22,19 +22,21 @@ import (
 
 const networkHelp = `
 
-The argument is a folder of 'org new', which has all settings. Or it is a roster, as a file or a comma list,
-and flags name the settings.`
+DIR is a directory created by 'org new', which contains the roster and the
+network settings. Alternatively, pass a ROSTER (a file or a comma-separated list
+of addresses) and supply the settings as flags.`
 
 const (
-	// longestRound bounds GP_FETCHPRICEINTERVAL and GP_HEARTBEAT.
+	// longestRound is the upper limit of GP_FETCHPRICEINTERVAL and GP_HEARTBEAT.
 	longestRound = 24 * time.Hour
-	// longestMaxAge is the bound of the contract.
+	// longestMaxAge is the largest maxAge that the contract accepts.
 	longestMaxAge = 25 * time.Hour
-	// maxAgeMargin is how long a relay has to bring a price after the next one is due.
+	// maxAgeMargin is the extra time that a relay gets to deliver a price once the next one is due.
 	maxAgeMargin = time.Minute
 )
 
-// networkFlags say what a roster does not. They replace the settings of a folder.
+// networkFlags holds the network settings that a roster doesn't contain. Except for the quorum, they also
+// override the settings in an org directory.
 type networkFlags struct {
 	name      string
 	quorum    int
@@ -45,7 +47,7 @@ type networkFlags struct {
 	set *pflag.FlagSet
 }
 
-// contractNetwork is what a contract should have. Name, Round and MaxAge are zero if nothing names them.
+// contractNetwork is a contract's desired configuration. The name, Round and MaxAge are zero if unspecified.
 type contractNetwork struct {
 	contracts.Goal
 	name string
@@ -53,23 +55,23 @@ type contractNetwork struct {
 
 func (n *networkFlags) register(f *pflag.FlagSet) {
 	n.set = f
-	cli.TextFlag(f, &n.name, "network", "`NAME` of the network: GP_NETWORK")
-	cli.IntFlag(f, &n.quorum, "quorum", 0, "`N` members must sign; for a roster without quorum=")
-	cli.DurationFlag(f, &n.round, "interval", 0, "`TIME` from a round to the next: GP_FETCHPRICEINTERVAL")
+	cli.TextFlag(f, &n.name, "network", "network `NAME` (the nodes' GP_NETWORK)")
+	cli.IntFlag(f, &n.quorum, "quorum", 0, "require `N` signatures; only for a roster with no quorum= line")
+	cli.DurationFlag(f, &n.round, "interval", 0, "`DURATION` of a round (the nodes' GP_FETCHPRICEINTERVAL)")
 	cli.DurationFlag(f, &n.heartbeat, "heartbeat", 0,
-		"GP_HEARTBEAT, a `TIME`, if the nodes have GP_DEVIATIONTHRESHOLD")
+		"longest `DURATION` between updates (the nodes' GP_HEARTBEAT); only if they set GP_DEVIATIONTHRESHOLD")
 	cli.DurationFlag(f, &n.maxAge, "max-age", 0,
-		"how old a price may be when it comes, a `TIME`; default: the interval or the heartbeat, and a minute")
+		"make the contract reject prices older than `DURATION` (default: the interval or heartbeat, plus 1m)")
 }
 
-// read returns the network of a folder, a roster file or a list.
+// read loads the network from source (an org directory, a roster file or an address list) and applies the flags.
 func (n *networkFlags) read(source string, now time.Time) (contractNetwork, error) {
 	network, err := n.readSource(source, now)
 	if err != nil {
 		return contractNetwork{}, fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
 	round := cmp.Or(n.round, network.Round)
-	maxAge := cmp.Or(n.maxAge, usualMaxAge(round, cmp.Or(n.heartbeat, network.Heartbeat)))
+	maxAge := cmp.Or(n.maxAge, defaultMaxAge(round, cmp.Or(n.heartbeat, network.Heartbeat)))
 	return contractNetwork{
 		Goal: contracts.Goal{Roster: network.Roster, Round: round, MaxAge: maxAge},
 		name: cmp.Or(n.name, network.Name),
@@ -82,30 +84,32 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 	}
 	if info, err := os.Stat(source); err == nil && info.IsDir() {
 		if n.quorum != 0 {
-			return org.Network{}, errors.New("the folder names the quorum: change it with 'org change --quorum'")
+			return org.Network{}, errors.New(
+				"--quorum cannot be used with a directory; change the quorum with 'org change --quorum'")
 		}
 		return org.ReadNetwork(source, now)
 	}
 	members, err := cli.ReadSigners(source, n.quorum)
 	if err != nil {
-		return org.Network{}, fmt.Errorf("want a folder of 'org new' or a roster: %w", err)
+		return org.Network{}, fmt.Errorf("expected a roster or a directory created by 'org new': %w", err)
 	}
 	hasQuorum := len(members.QuorumLines()) > 0
 	switch {
 	case hasQuorum && n.quorum != 0:
-		return org.Network{}, errors.New("the roster names the quorum of each round: leave out --quorum")
+		return org.Network{}, errors.New("the roster already sets the quorum; omit --quorum")
 	case !hasQuorum && n.quorum == 0:
-		return org.Network{}, errors.New("the roster names no quorum: want --quorum, as GP_MINIMUMSIGNERCOUNT")
+		return org.Network{}, errors.New(
+			"the roster does not set a quorum; pass --quorum with the nodes' GP_MINIMUMSIGNERCOUNT")
 	}
 	return org.Network{Roster: members}, members.Check(now)
 }
 
 func (n *networkFlags) validate() error {
 	if n.set.Changed("network") && !config.ValidNetwork(n.name) {
-		return fmt.Errorf("--network: want %s", config.NetworkRule)
+		return fmt.Errorf("invalid --network: expected %s", config.NetworkRule)
 	}
 	if n.set.Changed("quorum") && (n.quorum < 1 || n.quorum > roster.MaxQuorum) {
-		return fmt.Errorf("--quorum %d, want 1 to %d", n.quorum, roster.MaxQuorum)
+		return fmt.Errorf("--quorum must be from 1 to %d, got %d", roster.MaxQuorum, n.quorum)
 	}
 	return cmp.Or(
 		n.checkSeconds("interval", n.round, longestRound),
@@ -113,16 +117,17 @@ func (n *networkFlags) validate() error {
 		n.checkSeconds("max-age", n.maxAge, longestMaxAge))
 }
 
-func (n *networkFlags) checkSeconds(flag string, value, most time.Duration) error {
-	if n.set.Changed(flag) && (value < time.Second || value > most || value%time.Second != 0) {
-		return fmt.Errorf("--%s %s, want whole seconds from 1s to %dh", flag, value, most/time.Hour)
+func (n *networkFlags) checkSeconds(flag string, value, limit time.Duration) error {
+	if n.set.Changed(flag) && (value < time.Second || value > limit || value%time.Second != 0) {
+		return fmt.Errorf("--%s must be a whole number of seconds from 1s to %dh, got %s",
+			flag, limit/time.Hour, value)
 	}
 	return nil
 }
 
-// usualMaxAge is the longest time between two prices of a pair, and the time to bring one. It is zero if the
-// round is not known.
-func usualMaxAge(round, heartbeat time.Duration) time.Duration {
+// defaultMaxAge returns the longest gap between two prices of a pair, plus a margin for delivery. It returns
+// zero if the round length is unknown.
+func defaultMaxAge(round, heartbeat time.Duration) time.Duration {
 	if round == 0 {
 		return 0
 	}
@@ -130,44 +135,45 @@ func usualMaxAge(round, heartbeat time.Duration) time.Duration {
 	return min(max(round, wholeRounds)+maxAgeMargin, longestMaxAge)
 }
 
-// needMaxAge fails unless the network has what configure takes.
-func (n contractNetwork) needMaxAge() error {
+// requireMaxAge returns a usage error if maxAge was not given and cannot be derived.
+func (n contractNetwork) requireMaxAge() error {
 	if n.MaxAge == 0 {
-		return fmt.Errorf("%w: want --interval, as GP_FETCHPRICEINTERVAL of the nodes, or --max-age",
+		return fmt.Errorf("%w: --interval (the nodes' GP_FETCHPRICEINTERVAL) or --max-age is required",
 			global.ErrUsage)
 	}
 	return nil
 }
 
-// warnOfMaxAge returns a warning if the newest price may be too old for the contract, or none.
-func (n contractNetwork) warnOfMaxAge() []string {
+// maxAgeWarnings warns if maxAge is so short that even the latest price can be too old for the contract.
+func (n contractNetwork) maxAgeWarnings() []string {
 	if n.MaxAge == 0 || n.MaxAge > n.Round {
 		return nil
 	}
-	return []string{"maxAge is a round or less: the contract refuses a price that comes late in a round"}
+	return []string{"maxAge is one round or less, so the contract may reject prices sent late in a round"}
 }
 
-// publishedKeys returns the owner and the present and coming members, if their keys are published.
+// publishedKeys lists the owner and any current or future members whose private keys are publicly known.
 func (n contractNetwork) publishedKeys(owner signing.Address, now time.Time) (found []string) {
 	if health.DevelopmentKey(owner) {
-		found = append(found, "the owner "+owner.String())
+		found = append(found, "owner "+owner.String())
 	}
 	for _, member := range n.Roster.PeriodsFrom(now)[0].PresentAndComing {
 		if health.DevelopmentKey(member) {
-			found = append(found, "the member "+member.String())
+			found = append(found, "member "+member.String())
 		}
 	}
 	return found
 }
 
-// parseChainAddress reads the address of an account. Its error has no part of the text, which may be a key.
+// parseChainAddress parses a nonzero account address. Errors never quote the input, which could be a private
+// key pasted by mistake.
 func parseChainAddress(what, text string) (signing.Address, error) {
 	address, err := signing.ParseAddress(input.Trim(text))
 	if err != nil {
 		return signing.Address{}, fmt.Errorf("%w: %s: %s", global.ErrUsage, what, roster.WantAddress)
 	}
 	if address == (signing.Address{}) {
-		return signing.Address{}, fmt.Errorf("%w: %s: want another address than zero", global.ErrUsage, what)
+		return signing.Address{}, fmt.Errorf("%w: %s: the zero address is not allowed", global.ErrUsage, what)
 	}
 	return address, nil
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// revokeFlags are the flags of the command contract revoke.
+// revokeFlags holds the flags of contract revoke.
 type revokeFlags struct {
 	networkFlags
 	stolen     []string
@@ -25,7 +25,7 @@ type revokeFlags struct {
 	json       bool
 }
 
-// revocation is the result of contract revoke, as --json has it.
+// revocation is the result of contract revoke, as printed by --json.
 type revocation struct {
 	printedCall
 	Stolen         []signing.Address `json:"stolen"`
@@ -37,22 +37,26 @@ func revokeCommand(env *cli.Env) *cobra.Command {
 	var flags revokeFlags
 	c := &cobra.Command{
 		Use:   "revoke DIR|ROSTER --stolen NAMES",
-		Short: "After a theft: print the call that drops the stolen keys and all stored prices",
-		Long: `Print the data of a call of revoke. It takes the stolen keys out of the contract at once, for all
-rounds, and drops all stored prices and scheduled changes. First remove the keys: 'org change --at now'.
+		Short: "Print the call that revokes stolen keys and clears stored prices",
+		Long: `Print the calldata for revoke, which immediately removes stolen keys from the
+contract for all rounds and clears all stored prices and scheduled changes.
+Remove the keys from the roster first, with 'org change --at now'.
 
-Fewer keys than a quorum can't sign a price. With --keep-prices the call is configure, which drops no
-price.` + networkHelp,
-		Example: `  cast send CONTRACT $(gossip-price contract revoke acme --stolen node1,node2,node3) --ledger
+If fewer than a quorum of keys were stolen, they cannot have forged a price. In
+that case, pass --keep-prices to print a configure call instead, which keeps the
+stored prices.` + networkHelp,
+		Example: `  cast send CONTRACT \
+    $(gossip-price contract revoke acme --stolen node1,node2,node3) --ledger
   gossip-price contract revoke acme --stolen node1 --keep-prices --json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error { return revokeKeys(env, &flags, args[0]) },
 	}
 	f := c.Flags()
 	flags.register(f)
-	f.StringSliceVar(&flags.stolen, "stolen", nil, "`NAMES` or addresses of the members whose keys were stolen")
-	f.BoolVar(&flags.keepPrices, "keep-prices", false, "print configure: fewer keys than a quorum were stolen")
-	f.BoolVar(&flags.json, "json", false, "one JSON object: the data, and what it is made of")
+	f.StringSliceVar(&flags.stolen, "stolen", nil, "comma-separated `NAMES` or addresses of the stolen keys")
+	f.BoolVar(&flags.keepPrices, "keep-prices", false,
+		"keep stored prices; only if fewer than a quorum of keys were stolen")
+	f.BoolVar(&flags.json, "json", false, "print the calldata and its arguments as JSON")
 	return c
 }
 
@@ -62,7 +66,7 @@ func revokeKeys(env *cli.Env, flags *revokeFlags, source string) error {
 	if err != nil {
 		return err
 	}
-	if err := network.needMaxAge(); err != nil {
+	if err := network.requireMaxAge(); err != nil {
 		return err
 	}
 	stolen, err := findStolen(network.Roster, flags.stolen)
@@ -79,13 +83,14 @@ func revokeKeys(env *cli.Env, flags *revokeFlags, source string) error {
 	return writeData(env, r.explain(network.Roster), r.Data)
 }
 
-// findStolen returns addresses, ascending. Each must be in the roster: a typing error would leave a key in.
-func findStolen(members *roster.Roster, words []string) (stolen []signing.Address, err error) {
-	if len(words) == 0 {
-		return nil, errors.New("want the names or the addresses of the stolen keys")
+// findStolen resolves names or addresses to a sorted list of addresses. Each must be in the roster, so that a
+// typo can't leave a stolen key in the contract.
+func findStolen(members *roster.Roster, names []string) (stolen []signing.Address, err error) {
+	if len(names) == 0 {
+		return nil, errors.New("list the names or addresses of the stolen keys")
 	}
-	for _, word := range words {
-		key, err := findKey(members, input.Trim(word))
+	for _, name := range names {
+		key, err := findKey(members, input.Trim(name))
 		if err != nil {
 			return nil, err
 		}
@@ -95,12 +100,12 @@ func findStolen(members *roster.Roster, words []string) (stolen []signing.Addres
 	return slices.Compact(stolen), nil
 }
 
-// findKey returns the one key of a roster that has a name or an address.
-func findKey(members *roster.Roster, word string) (signing.Address, error) {
+// findKey resolves a member name or address to exactly one key in the roster.
+func findKey(members *roster.Roster, name string) (signing.Address, error) {
 	var found []signing.Address
 	for _, line := range members.MemberLines() {
-		hasName := word != "" && (line.Name() == word || line.Comment == word)
-		if hasName || strings.EqualFold(line.Address.String(), word) {
+		hasName := name != "" && (line.Name() == name || line.Comment == name)
+		if hasName || strings.EqualFold(line.Address.String(), name) {
 			found = append(found, line.Address)
 		}
 	}
@@ -108,11 +113,12 @@ func findKey(members *roster.Roster, word string) (signing.Address, error) {
 	switch len(found) {
 	case 0:
 		return signing.Address{}, fmt.Errorf(
-			"the roster has no member %.80q: a removed key keeps its line, with until=", roster.HideKeys(word))
+			"the roster has no member %.80q; a removed key must still be listed, with an until= date",
+			roster.HideKeys(name))
 	case 1:
 		return found[0], nil
 	}
-	return signing.Address{}, fmt.Errorf("several keys have the name %.80q: want one of %v", word, found)
+	return signing.Address{}, fmt.Errorf("the name %.80q is ambiguous; use one of these addresses: %v", name, found)
 }
 
 func newRevocation(
@@ -123,11 +129,11 @@ func newRevocation(
 	if err != nil {
 		return revocation{}, err
 	}
-	call := contracts.Call{Function: "revoke", Term: periods[0].Term, MaxAge: network.MaxAge, When: "at once"}
+	call := contracts.Call{Function: "revoke", Term: periods[0].Term, MaxAge: network.MaxAge, When: "immediately"}
 	isQuorum := wasEverQuorum(stolen, network.Roster)
 	if keepPrices && isQuorum {
-		return revocation{}, errors.New("the stolen keys are a quorum, so stored prices may be forged: " +
-			"leave out --keep-prices. For a contract of the first release, see docs/onchain.md")
+		return revocation{}, errors.New("the stolen keys form a quorum, so stored prices may be forged; " +
+			"omit --keep-prices (for a v1 contract, see docs/guides/contracts.md)")
 	}
 	if keepPrices {
 		call.Function = "configure"
@@ -136,29 +142,30 @@ func newRevocation(
 	if err != nil {
 		return revocation{}, err
 	}
-	warnings := append([]string{}, network.warnOfKeys(signing.Address{}, now)...)
-	warnings = append(warnings, network.warnOfPeriods(periods, now)...)
+	warnings := append([]string{}, network.keyWarnings(signing.Address{}, now)...)
+	warnings = append(warnings, network.periodWarnings(periods, now)...)
 	if len(periods) < len(all) {
-		warnings = append(warnings, "the network counts a stolen key until "+global.RFC3339(periods[0].From)+
-			": remove it sooner, with 'org change --at now'")
+		warnings = append(warnings, "the network accepts a stolen key until "+global.RFC3339(periods[0].From)+
+			"; remove it sooner with 'org change --at now'")
 	}
 	return revocation{printedCall: calls[0], Stolen: stolen, QuorumIsStolen: isQuorum, Warnings: warnings}, nil
 }
 
-// periodsWithout returns the first period from which on no stolen key counts, and all later ones.
+// periodsWithout skips leading periods until no stolen key is a current or future member, and returns the rest.
 func periodsWithout(stolen []signing.Address, periods []roster.Period) ([]roster.Period, error) {
-	var staying []signing.Address
+	var remaining []signing.Address
 	for i, period := range periods {
-		staying = membersAmong(stolen, roster.Term{Members: period.PresentAndComing})
-		if len(staying) == 0 {
+		remaining = membersAmong(stolen, roster.Term{Members: period.PresentAndComing})
+		if len(remaining) == 0 {
 			return periods[i:], nil
 		}
 	}
-	return nil, fmt.Errorf("the roster keeps %s: first remove each stolen key, with "+
-		"'gossip-price org change DIR --remove NAME --add NEW --at now'", staying[0])
+	return nil, fmt.Errorf("%s is still in the roster; first remove each stolen key with "+
+		"'gossip-price org change DIR --remove NAME --add NEW --at now'", remaining[0])
 }
 
-// wasEverQuorum reports whether some keys can sign for any period. The contract may still have a past one.
+// wasEverQuorum reports whether keys form a quorum in any period. Past periods matter too, because the
+// contract may still be configured with one of them.
 func wasEverQuorum(keys []signing.Address, members *roster.Roster) bool {
 	return slices.ContainsFunc(members.Periods(), func(period roster.Period) bool {
 		return len(membersAmong(keys, period.Term)) >= period.Quorum
@@ -170,18 +177,18 @@ func membersAmong(keys []signing.Address, term roster.Term) []signing.Address {
 }
 
 func (r *revocation) explain(members *roster.Roster) *explanation {
-	var words explanation
-	words.linef("%s, to send at once: for all rounds %d of these %d members must sign, maxAge %d s",
-		r.Function, r.Quorum, len(r.Signers), r.MaxAge)
-	words.writeMembers(members, r.Signers)
+	var text explanation
+	text.linef("Send this %s call immediately. It sets maxAge to %d s and requires %d of these %d signers:",
+		r.Function, r.MaxAge, r.Quorum, len(r.Signers))
+	text.writeMembers(members, r.Signers)
 	if r.Function == "revoke" {
-		words.linef("It drops all stored prices: readers find none until the block after the next push.")
-		words.linef("A contract of the first release lacks revoke: see docs/onchain.md.")
+		text.linef("The call clears all stored prices. Consumers get no price until the block after the next push.")
+		text.linef("A v1 contract has no revoke function; see docs/guides/contracts.md.")
 	}
 	if r.Function == "revoke" && !r.QuorumIsStolen {
-		words.linef("These keys are no quorum. If no other key was stolen, --keep-prices is enough.")
+		text.linef("These keys do not form a quorum. If no other key was stolen, --keep-prices is enough.")
 	}
-	words.linef("It drops all scheduled changes: 'gossip-price contract check' prints them again.")
-	words.writeWarnings(r.Warnings)
-	return &words
+	text.linef("The call cancels all scheduled changes. Run 'gossip-price contract check' to reschedule them.")
+	text.writeWarnings(r.Warnings)
+	return &text
 }

@@ -17,16 +17,21 @@ func scheduleCommand(env *cli.Env) *cobra.Command {
 	var flags networkFlags
 	c := &cobra.Command{
 		Use:   "schedule DIR|ROSTER",
-		Short: "Print the calls for the roster's coming dates, without asking a chain",
-		Long: `Print the data of a call of schedule for each coming date of the roster, a line each, in the order to
-send them. What is in the data goes to stderr. This is for a contract that has today's members and no other
-plan; 'contract check' asks the contract instead.` + networkHelp,
-		Example: `  for data in $(gossip-price contract schedule acme); do cast send CONTRACT $data --ledger; done
+		Short: "Print the calls that schedule upcoming roster changes (offline)",
+		Long: `Print a schedule call for each upcoming roster change, in the order to send
+them. The calldata goes to stdout, one call per line, and a summary to stderr.
+
+This command does not query the chain. It assumes that the contract has the
+roster's current members and no scheduled changes. Use 'contract check' to work
+from the contract's actual state.` + networkHelp,
+		Example: `  for data in $(gossip-price contract schedule acme); do
+    cast send CONTRACT $data --ledger
+  done
   gossip-price contract schedule roster.txt --json`,
 		Args: cobra.ExactArgs(1),
 	}
 	flags.register(c.Flags())
-	asJSON := c.Flags().Bool("json", false, "one JSON object with the calls")
+	asJSON := c.Flags().Bool("json", false, "print the calls as JSON")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		now := time.Now()
 		network, err := flags.read(args[0], now)
@@ -40,9 +45,9 @@ plan; 'contract check' asks the contract instead.` + networkHelp,
 		if *asJSON {
 			return writeJSON(env, map[string]any{"calls": calls})
 		}
-		var words explanation
-		words.writeCalls(calls, false)
-		return writeData(env, &words, dueData(calls)...)
+		var text explanation
+		text.writeCalls(calls, false)
+		return writeData(env, &text, sendableData(calls)...)
 	}
 	return c
 }
@@ -50,11 +55,12 @@ plan; 'contract check' asks the contract instead.` + networkHelp,
 func planSchedules(network contractNetwork, now time.Time) ([]printedCall, error) {
 	periods := network.Roster.PeriodsFrom(now)
 	if len(periods) == 1 {
-		return nil, errors.New("the roster has no coming date: 'contract check' compares today's members")
+		return nil, errors.New("the roster has no upcoming changes; 'contract check' compares the current members")
 	}
 	for _, period := range periods[1:] {
 		if err := contracts.CheckTerm(period.Term); err != nil {
-			return nil, fmt.Errorf("the contract would refuse the change of %s: %w", global.RFC3339(period.From), err)
+			return nil, fmt.Errorf("the contract would reject the change at %s: %w",
+				global.RFC3339(period.From), err)
 		}
 	}
 	assumed := contracts.Settings{
