@@ -87,7 +87,7 @@ func TestCeilingsShrinkBatch(t *testing.T) {
 					w.wait(busyInterval)
 				}
 				r.expectAllPairs()
-				if r.log.count("msg=sent pair=COIN0000-USD price=3000 prices=70") > 0 {
+				if r.log.count(`msg="transaction sent" pair=COIN0000-USD price=3000 prices=70`) > 0 {
 					w.t.Error("the ceiling has room for all")
 				}
 			}, test.chain)
@@ -98,7 +98,7 @@ func TestCeilingsShrinkBatch(t *testing.T) {
 // The coins suffice for some prices, and those arrive.
 func TestCoinsShrinkBatch(t *testing.T) {
 	t.Parallel()
-	for _, says := range []string{"send some to", "GP_RELAYMAXSPEND"} {
+	for _, says := range []string{"fund the relay account", "GP_RELAYMAXSPEND"} {
 		t.Run(says, func(t *testing.T) {
 			t.Parallel()
 			with(t, newContract, func(w *world) {

@@ -14,12 +14,12 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Chain is what a relay asks of a chain, as ethclient.Client has it. If it also has that client's
-// TransactionReceipt, the relay logs transactions that revert.
+// Chain is the subset of ethclient.Client that a relay uses. If the implementation also has that client's
+// TransactionReceipt method, the relay logs reverted transactions.
 //
-// A Chain need not be safe for concurrent use: a relay makes one call at a time. The exception is a plain
-// *ethclient.Client, which is called concurrently. That matters with many pairs and a contract of the first
-// release, which needs a call for each pair.
+// A Chain need not be safe for concurrent use, because a relay makes one call at a time. The exception is a
+// plain *ethclient.Client, which is called concurrently. This matters when pushing many pairs to a v1
+// contract, which needs one call per pair.
 type Chain interface {
 	bind.ContractBackend
 	ethereum.ChainIDReader
@@ -43,7 +43,7 @@ func newSharedChain(chain Chain) *sharedChain {
 	return &sharedChain{chain: chain, concurrent: concurrent, calls: semaphore.NewWeighted(maxCalls)}
 }
 
-// locked runs a call once the chain is free. The wait ends with ctx.
+// locked waits until the chain is free or ctx is canceled, then runs call.
 func locked[T any](ctx context.Context, c *sharedChain, call func() (T, error)) (T, error) {
 	if err := c.calls.Acquire(ctx, 1); err != nil {
 		var zero T

@@ -15,13 +15,13 @@ import (
 )
 
 const (
-	// reconnectAfter is the pause after a fault of a node.
+	// reconnectAfter is the delay before reconnecting to a node after an error.
 	reconnectAfter = 10 * time.Second
-	// maxFetches bounds the requests to a node that run at once.
+	// maxFetches limits concurrent requests to one node.
 	maxFetches = 16
 )
 
-// follow takes the prices of a node until ctx ends.
+// follow receives prices from a node, reconnecting after errors, until ctx is canceled.
 func (r *Relay) follow(ctx context.Context, node *api.Client) {
 	warnings := newThrottle()
 	announce := true
@@ -30,7 +30,7 @@ func (r *Relay) follow(ctx context.Context, node *api.Client) {
 			r.update(func(s *status) { s.nodeErr = nil })
 			warnings.Recovered()
 			if announce {
-				r.Log.Info("a node sends prices", "node", node.URL())
+				r.Log.Info("receiving prices from node", "node", node.URL())
 			}
 			announce = false
 		})
@@ -40,14 +40,15 @@ func (r *Relay) follow(ctx context.Context, node *api.Client) {
 		err = fmt.Errorf("%.500s", err.Error())
 		r.update(func(s *status) { s.nodeErr = err })
 		if warnings.Allow(err.Error(), time.Now()) {
-			r.Log.Warn("no prices from a node", "node", node.URL(), "error", err.Error())
+			r.Log.Warn("cannot get prices from node", "node", node.URL(), "error", err.Error())
 			announce = true
 		}
 		global.Wait(ctx, reconnectAfter)
 	}
 }
 
-// readStream takes the prices of a node until it fails or sends one that does not hold, and returns why.
+// readStream receives prices from a node until the stream fails or delivers an invalid price, and returns
+// that error.
 func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func()) error {
 	open := false
 	defer func() {
@@ -56,7 +57,7 @@ func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func())
 		}
 	}()
 	catchUp := func() error {
-		rows, err := r.fetchLatest(ctx, node) // the next price may come in an hour
+		rows, err := r.fetchLatest(ctx, node) // the next streamed price could be an hour away
 		if err = errors.Join(err, r.receive(ctx, rows...)); err != nil {
 			return err
 		}
@@ -68,28 +69,28 @@ func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func())
 	return node.Follow(ctx, catchUp, func(row consensus.Row) error { return r.receive(ctx, row) })
 }
 
-// fetchLatest returns a node's latest row of each pair. Those that it did not get are empty.
+// fetchLatest fetches a node's latest row for each pair. Rows that could not be fetched are left zero.
 func (r *Relay) fetchLatest(ctx context.Context, node *api.Client) ([]consensus.Row, error) {
 	rows := make([]consensus.Row, len(r.Pairs))
 	fetches, ctx := errgroup.WithContext(ctx)
 	fetches.SetLimit(maxFetches)
 	for i, pair := range r.Pairs {
 		fetches.Go(func() error {
-			var answer struct{ Proof consensus.Row }
-			err := node.Get(ctx, "/v1/prices/latest", url.Values{"pair": {string(pair)}}, &answer)
+			var response struct{ Proof consensus.Row }
+			err := node.Get(ctx, "/v1/prices/latest", url.Values{"pair": {string(pair)}}, &response)
 			if errors.Is(err, api.ErrNotFound) {
 				return nil
 			}
-			rows[i] = answer.Proof
+			rows[i] = response.Proof
 			return err
 		})
 	}
 	return rows, fetches.Wait()
 }
 
-// receive holds rows, and returns an error if the contract would not take one of them.
+// receive verifies and caches rows. It returns an error if any row is invalid.
 func (r *Relay) receive(ctx context.Context, rows ...consensus.Row) error {
-	err := r.hold(rows)
+	err := r.cacheRows(rows)
 	if !errors.Is(err, global.ErrQuorum) {
 		return err
 	}
@@ -97,16 +98,16 @@ func (r *Relay) receive(ctx context.Context, rows ...consensus.Row) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	if r.readSettings(ctx) != nil {
-		return err // the next poll reports the chain's fault
+		return err // the next poll reports the RPC error
 	}
-	return r.hold(rows)
+	return r.cacheRows(rows)
 }
 
-// hold keeps the valid rows, and returns the error of the first invalid one.
-func (r *Relay) hold(rows []consensus.Row) error {
+// cacheRows caches the valid rows and returns the error for the first invalid one.
+func (r *Relay) cacheRows(rows []consensus.Row) error {
 	var first error
 	for _, row := range rows {
-		added, err := r.held.Add(row, time.Now())
+		added, err := r.cache.Add(row, time.Now())
 		if added {
 			global.Notify(r.wake)
 		}

@@ -22,7 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/relay/internal/held"
+	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -70,7 +70,7 @@ func followUntil(t *testing.T, node *fakeNode, pairs []price.Pair, done func(r *
 		Metrics: prometheus.NewRegistry(),
 	})
 	terms := []contracts.Term{{Term: parseTerm(t, "3abcd")}}
-	r.held.SetRules(held.Rules{Network: "test", Contract: contracts.Settings{Terms: terms}})
+	r.cache.SetRules(cache.Rules{Network: "test", Contract: contracts.Settings{Terms: terms}})
 	var follower sync.WaitGroup
 	defer follower.Wait()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -84,7 +84,7 @@ func followUntil(t *testing.T, node *fakeNode, pairs []price.Pair, done func(r *
 }
 
 func holds(r *Relay, pair price.Pair) bool {
-	prices, _ := r.held.Of(pair)
+	prices, _ := r.cache.Of(pair)
 	return len(prices) > 0
 }
 
@@ -101,7 +101,8 @@ func TestFollowTakesLatestAndStreamed(t *testing.T) {
 		streamed: []consensus.Row{signedRow(t, "other", "SOL-USD"), signedRow(t, "test", "ETH-USD")},
 	}
 	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
-		isOpen := r.checkNodes().Detail == "1 nodes send prices" && strings.Contains(log, "a node sends prices")
+		isOpen := r.checkNodes().Detail == "receiving prices from 1 node"
+		isOpen = isOpen && strings.Contains(log, "receiving prices from node")
 		return isOpen && holds(r, "BTC-USD") && holds(r, "ETH-USD")
 	})
 }
@@ -111,8 +112,9 @@ func TestFollowSaysWhatDoesNotHold(t *testing.T) {
 	t.Parallel()
 	node := &fakeNode{latest: []consensus.Row{signedRow(t, "other", "BTC-USD"), signedRow(t, "test", "ETH-USD")}}
 	followUntil(t, node, []price.Pair{"BTC-USD", "ETH-USD"}, func(r *Relay, log string) bool {
-		isSaid := strings.Contains(log, "no prices from a node") && strings.Contains(log, "the contract is for")
-		isSaid = isSaid && r.snapshot().nodeErr != nil
+		isSaid := strings.Contains(log, "cannot get prices from node") && strings.Contains(log, "the contract is for")
+		isSaid = isSaid && strings.HasPrefix(r.checkNodes().Detail, "not receiving prices from any node: ")
+		isSaid = isSaid && strings.Contains(r.checkNodes().Detail, "the contract is for")
 		return isSaid && r.streams.Load() == 0 && !holds(r, "BTC-USD") && holds(r, "ETH-USD")
 	})
 }

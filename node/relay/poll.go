@@ -14,34 +14,34 @@ import (
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/relay/internal/held"
+	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
-// view is the chain's state at one block. Each call for it names that block: behind a load balancer some
-// servers lag, and the relay would pay again for a price that is already stored.
+// view is the chain's state at one block. Every call that fills it is pinned to that block number. Otherwise
+// a lagging server behind a load balancer could make the relay pay again for a price that is already stored.
 type view struct {
 	sender.Account
 	stored   []contracts.Stored // in the order of Pairs
-	readable []contracts.Stored // stored, but without first prices that count only from the next block on
+	readable []contracts.Stored // like stored, minus first prices that consumers can't see yet
 }
 
 func (v *view) block() uint64 { return v.Head.Number.Uint64() }
 
 func (v *view) time() time.Time { return time.Unix(int64(v.Head.Time), 0) }
 
-// hidesPrice reports whether the contract has a pair's first price, and readers don't get it yet.
+// hidesPrice reports whether some pair's first price is stored but not visible to consumers until the next block.
 func (v *view) hidesPrice() bool {
 	sameRound := func(a, b contracts.Stored) bool { return a.Round.Equal(b.Round) }
 	return !slices.EqualFunc(v.stored, v.readable, sameRound)
 }
 
-// poll reads the chain once, and sends a transaction if a price is due and it is this relay's turn. It
-// reports whether the next poll has to come soon.
+// poll reads the chain once and sends a transaction if a price is due and it is this relay's turn. It reports
+// whether the next poll should follow soon.
 func (r *Relay) poll(ctx context.Context) (busy bool, err error) {
 	timeout := pollTimeout
-	if r.contract.FirstRelease && !r.chain.concurrent { // one call for each pair, one after the other
+	if r.contract.FirstRelease && !r.chain.concurrent { // one sequential call per pair
 		timeout += time.Duration(len(r.Pairs)) * time.Second
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -60,38 +60,39 @@ func (r *Relay) poll(ctx context.Context) (busy bool, err error) {
 	return busy || v.hidesPrice(), err
 }
 
-// read fills a view, and publishes it. Calls that don't depend on each other run at once.
+// read fills v and publishes it. Independent calls run concurrently.
 func (r *Relay) read(ctx context.Context, v *view) error {
-	began := time.Now()
+	started := time.Now()
 	var calls errgroup.Group
 	calls.Go(func() error { return r.readSettings(ctx) })
 	calls.Go(func() error { return r.readBlock(ctx, v) })
 	idErr := r.checkChainID(ctx)
 	err := calls.Wait()
-	if idErr != nil { // another chain explains all other errors
+	if idErr != nil { // being on the wrong chain would explain any other error
 		return idErr
 	}
 	if err != nil {
 		return err
 	}
-	r.timing.record(v.Head, began, time.Now())
+	r.timing.record(v.Head, started, time.Now())
 	r.publish(v)
 	return nil
 }
 
-// checkChainID keeps the relay on the chain of its start, unless the chain itself has refused that id.
+// checkChainID fails if the chain ID has changed since startup. The exception is an initial ID that the chain
+// itself rejected, in which case the relay adopts the new one.
 func (r *Relay) checkChainID(ctx context.Context) error {
 	id, err := r.chain.ChainID(ctx)
 	if err != nil {
-		return fmt.Errorf("ask the chain for its id: %w", err)
+		return fmt.Errorf("get chain ID: %w", err)
 	}
 	known := r.chainID.Load()
 	if id.Cmp(known) == 0 {
 		return nil
 	}
 	if !r.sender.CorrectChainID(id) {
-		return mismatchError(fmt.Sprintf("GP_RELAYRPC has chain id %s, and had %s when the relay started: "+
-			"mend the RPC, or restart the relay", id, known))
+		return mismatchError(fmt.Sprintf("the chain ID of GP_RELAYRPC changed from %s to %s; "+
+			"fix the RPC, or restart the relay to use the new chain", known, id))
 	}
 	r.chainID.Store(id)
 	return nil
@@ -100,20 +101,20 @@ func (r *Relay) checkChainID(ctx context.Context) error {
 func (r *Relay) readBlock(ctx context.Context, v *view) error {
 	head, err := r.chain.HeaderByNumber(ctx, nil)
 	if err != nil {
-		return fmt.Errorf("ask the chain for its last block: %w", err)
+		return fmt.Errorf("get latest block: %w", err)
 	}
 	v.Head = head
 	payer := common.Address(r.Key.Address())
 	var calls errgroup.Group
 	calls.Go(func() (err error) {
 		if v.Nonce, err = r.chain.NonceAt(ctx, payer, head.Number); err != nil {
-			return fmt.Errorf("ask the chain for the relay's nonce: %w", err)
+			return fmt.Errorf("get account nonce: %w", err)
 		}
 		return nil
 	})
 	calls.Go(func() (err error) {
 		if v.Balance, err = r.chain.BalanceAt(ctx, payer, head.Number); err != nil {
-			return fmt.Errorf("ask the chain for the relay's balance: %w", err)
+			return fmt.Errorf("get account balance: %w", err)
 		}
 		return nil
 	})
@@ -127,8 +128,9 @@ func (r *Relay) readBlock(ctx context.Context, v *view) error {
 	return calls.Wait()
 }
 
-// withoutHidden returns the stored prices, but clears a pair's first price if the last block stored it:
-// readers still get NoPrice. It reads the previous block only when a pair has just got its first price.
+// withoutHidden returns the stored prices, clearing any pair whose first price was stored in the latest
+// block, because consumers still get NoPrice for it. It reads the previous block only when a pair has just
+// received its first price.
 func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 	seen := r.snapshot().seen
 	gotFirst := false
@@ -140,7 +142,7 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 		return v.stored
 	}
 	before, err := r.contract.Newest(ctx, new(big.Int).Sub(v.Head.Number, big.NewInt(1)), r.Pairs)
-	if err != nil { // the node may keep no older state, and the next block shows the price anyway
+	if err != nil { // the RPC may not serve older state, and the price is visible in the next block anyway
 		return v.stored
 	}
 	readable := slices.Clone(v.stored)
@@ -152,7 +154,7 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 	return readable
 }
 
-// publish hands a view to the reporter and the metrics.
+// publish makes a view available to the reporter and updates the metrics.
 func (r *Relay) publish(v *view) {
 	before := r.snapshot().seen
 	deliveryTime := r.deliveryTime()
@@ -164,7 +166,7 @@ func (r *Relay) publish(v *view) {
 		}
 		r.gauges.setRound(r.Pairs[i], stored)
 	}
-	r.gauges.balance.Set(spending.Coins(v.Balance))
+	r.gauges.balance.Set(spending.Ether(v.Balance))
 	r.update(func(s *status) {
 		s.seen = seen
 		s.block = v.block()
@@ -172,39 +174,39 @@ func (r *Relay) publish(v *view) {
 		s.readAt = time.Now()
 		s.deliveryTime = deliveryTime
 	})
-	r.held.SetTiming(time.Now(), v.time(), deliveryTime)
+	r.cache.SetTiming(time.Now(), v.time(), deliveryTime)
 }
 
 func (r *Relay) countSpending(v *view) error {
 	path := filepath.Join(r.DataDir, fmt.Sprintf("relay-%s-%s.spent", r.chainID.Load(), r.Key.Address()))
 	spent, err := spending.Count(path, v.Head.Time, v.Nonce, v.Balance, r.Log)
 	if err != nil {
-		return fmt.Errorf("count what is spent: %w", err)
+		return fmt.Errorf("track spending: %w", err)
 	}
 	v.Spent = spent
-	r.gauges.spent.Set(spending.Coins(spent))
+	r.gauges.spent.Set(spending.Ether(spent))
 	return nil
 }
 
-// mismatchError says that settings, key and chain don't belong together. A retry can't fix that, so the relay
-// stops being ready immediately, without waiting for the delivery time.
+// mismatchError indicates that the settings, the key and the chain don't match. Retrying can't fix that, so
+// the relay becomes unready immediately instead of waiting out the delivery time.
 type mismatchError string
 
 func (e mismatchError) Error() string { return string(e) }
 
 func (r *Relay) explainNoContract(err error) error {
 	if errors.Is(err, contracts.ErrNoContract) {
-		return fmt.Errorf("chain %s has no contract at GP_RELAYCONTRACT, %s", r.chainID.Load(), r.Contract)
+		return fmt.Errorf("no contract at GP_RELAYCONTRACT (%s) on chain %s", r.Contract, r.chainID.Load())
 	}
 	return err
 }
 
-// readSettings asks whose prices the contract takes: its owner may change that.
+// readSettings refreshes the contract's signers, quorum and maxAge, which its owner can change at any time.
 func (r *Relay) readSettings(ctx context.Context) error {
-	if err := r.changingRules.Acquire(ctx, 1); err != nil {
-		return fmt.Errorf("ask the contract for settings: %w", err)
+	if err := r.rulesLock.Acquire(ctx, 1); err != nil {
+		return fmt.Errorf("read contract settings: %w", err)
 	}
-	defer r.changingRules.Release(1)
+	defer r.rulesLock.Release(1)
 	settings, err := r.contract.Settings(ctx, nil)
 	if err != nil {
 		return r.explainNoContract(err)
@@ -212,7 +214,7 @@ func (r *Relay) readSettings(ctx context.Context) error {
 	before := r.snapshot().settings
 	r.update(func(s *status) {
 		s.settings = settings
-		s.firstRelease = r.contract.FirstRelease
+		s.isV1 = r.contract.FirstRelease
 	})
 	if !slices.EqualFunc(before.Terms, settings.Terms, isSameTerm) {
 		r.logTerms(settings.Terms)
@@ -220,7 +222,8 @@ func (r *Relay) readSettings(ctx context.Context) error {
 	}
 	for _, term := range settings.Terms {
 		if term.Has(r.Key.Address()) {
-			return mismatchError(fmt.Sprintf("the key in %s signs prices: a relay needs one of its own", r.KeyPath()))
+			return mismatchError(fmt.Sprintf(
+				"the key in %s is one of the contract's signers; give the relay its own key", r.KeyPath()))
 		}
 	}
 	return nil
@@ -234,27 +237,27 @@ func (r *Relay) logTerms(terms []contracts.Term) {
 		if !term.From.IsZero() {
 			log = log.With("from", term.From)
 		}
-		log.Info("the contract takes prices of these signers", "chain", r.chainID.Load(), "contract", r.Contract,
+		log.Info("loaded contract signers", "chain", r.chainID.Load(), "contract", r.Contract,
 			"network", r.contract.Network, "signers", term.Members, "quorum", term.Quorum, "pays", r.Key)
 		if slices.ContainsFunc(term.Members, health.DevelopmentKey) {
-			log.Warn("anybody can forge prices of this contract: " +
-				"it takes signatures of development keys that everybody knows")
+			log.Warn("contract trusts publicly known development keys; anyone may be able to forge its prices")
 		}
 	}
 }
 
-// applyRules verifies the held prices by the present settings and roster. The caller holds changingRules.
+// applyRules re-verifies the cached prices against the current contract settings and roster. The caller must
+// hold rulesLock.
 func (r *Relay) applyRules() {
 	s := r.snapshot()
-	rules := held.Rules{Network: r.contract.Network, Contract: s.settings, RosterPath: r.SignersFile}
+	rules := cache.Rules{Network: r.contract.Network, Contract: s.settings, RosterPath: r.SignersFile}
 	if s.roster != nil {
 		rules.Roster = s.roster.Current()
 	}
-	dropped := r.held.SetRules(rules)
+	dropped := r.cache.SetRules(rules)
 	if len(dropped) == 0 {
 		return
 	}
 	row := &dropped[0].Row
-	r.Log.Warn("a price is dropped", "pair", row.Pair, "round", row.RoundTime, "network", row.Network,
-		"round_time", row.RoundTime, "reason", dropped[0].Reason, "prices", len(dropped))
+	r.Log.Warn("dropped prices after signer change", "pair", row.Pair, "round", row.RoundTime,
+		"network", row.Network, "round_time", row.RoundTime, "reason", dropped[0].Reason, "prices", len(dropped))
 }

@@ -17,39 +17,39 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/relay/internal/held"
+	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
 
-// maxCertificates bounds the certificates that one poll offers to the contract.
+// maxCertificates limits how many certificates one poll tries to submit.
 const maxCertificates = 4
 
 // candidate is the price to push for a pair that is due.
 type candidate struct {
-	held.Price
-	replaces time.Time // the round of the contract's price
+	cache.Price
+	replaces time.Time // round of the price currently in the contract
 	myTurn   bool
 }
 
-// batch has the candidates of one certificate, the most urgent first.
+// batch groups the candidates from one certificate, most urgent first.
 type batch struct {
 	rows   []consensus.Row
-	myTurn bool // for one of the rows
-	early  bool // the last block is not later than the prices
+	myTurn bool // true for at least one row
+	early  bool // the prices are too new for the latest block
 }
 
-// push sends at most one transaction. It reports whether prices are left that the contract could take.
+// push sends at most one transaction. It reports whether any deliverable price is still due.
 func (r *Relay) push(ctx context.Context, v *view) (busy bool, err error) {
 	r.yieldTurns(v)
 	candidates := r.findCandidates(v)
-	waitsFor := ""
+	waitReason := ""
 	sent := false
 	if !r.sender.IsBusy(time.Now()) {
-		sent, waitsFor, err = r.sendOne(ctx, groupCandidates(candidates, v.time()))
+		sent, waitReason, err = r.sendOne(ctx, groupCandidates(candidates, v.time()))
 	}
 	r.publishProgress()
 	r.update(func(s *status) {
-		s.waitsFor = waitsFor
+		s.waitReason = waitReason
 		if sent || err != nil {
 			s.pushErr = err
 		}
@@ -62,16 +62,16 @@ func (r *Relay) publishProgress() {
 	r.update(func(s *status) { s.progress = progress })
 }
 
-// findCandidates returns a price for each pair that is due, and keeps their turns. The pair with the oldest
-// price in the contract comes first, so none starves when a transaction has room for only some.
+// findCandidates picks a price for each pair that is due, and updates r.turns. Pairs with the oldest on-chain
+// price come first, so that none starves when a transaction can't fit them all.
 func (r *Relay) findCandidates(v *view) []candidate {
 	maxAge := r.snapshot().settings.MaxAge
-	// A price that expires on its way would be paid for nothing.
+	// Skip prices that would expire before being mined; sending them would waste gas.
 	oldest := v.time().Add(min(r.timing.blockTime(), maxAge/4) - maxAge)
 	turns := map[price.Pair]turn{}
 	var candidates []candidate
 	for i, pair := range r.Pairs {
-		prices, _ := r.held.Of(pair)
+		prices, _ := r.cache.Of(pair)
 		due := r.duePrices(prices, v.stored[i])
 		if len(due) == 0 {
 			continue
@@ -87,9 +87,10 @@ func (r *Relay) findCandidates(v *view) []candidate {
 	return candidates
 }
 
-// choosePrice returns the newest price that the contract accepts in a block of that time. If all are later
-// than the block, it returns the oldest: some RPCs estimate gas with the time of the next block.
-func choosePrice(due []held.Price, oldest, block time.Time) (chosen held.Price, found bool) {
+// choosePrice returns the newest price that the contract would accept at the given block time. If all prices
+// are too new, it returns the oldest, because some RPCs estimate gas using the next block's timestamp. Prices
+// observed before oldest are ignored.
+func choosePrice(due []cache.Price, oldest, block time.Time) (chosen cache.Price, found bool) {
 	for _, p := range due {
 		if p.ObservedTime.Before(oldest) {
 			continue
@@ -102,7 +103,8 @@ func choosePrice(due []held.Price, oldest, block time.Time) (chosen held.Price, 
 	return chosen, found
 }
 
-// groupCandidates keeps the order of the candidates, but puts the batches last that may be too early.
+// groupCandidates groups candidates by certificate, preserving their order, except that batches that may be
+// too new for the block go last.
 func groupCandidates(candidates []candidate, block time.Time) []*batch {
 	byRoot := map[signing.Digest]*batch{}
 	var timely, early []*batch
@@ -123,37 +125,38 @@ func groupCandidates(candidates []candidate, block time.Time) []*batch {
 	return append(timely, early...)
 }
 
-// sendOne sends the first batch that the contract takes. If nothing is sent, it returns a fault, or what the
-// relay waits for.
-func (r *Relay) sendOne(ctx context.Context, batches []*batch) (sent bool, waitsFor string, fault error) {
+// sendOne sends the first batch that the contract accepts. If it sends nothing, it returns an error or what
+// the relay is waiting for.
+func (r *Relay) sendOne(ctx context.Context, batches []*batch) (sent bool, waitReason string, rejection error) {
 	if len(batches) > 0 {
-		waitsFor = "it is the turn of another relay"
+		waitReason = "waiting for another relay to take its turn"
 	}
 	batches = slices.DeleteFunc(batches, func(b *batch) bool { return !b.myTurn })
 	for _, b := range batches[:min(len(batches), maxCertificates)] {
 		err := r.sender.Send(ctx, b.rows)
-		_, refused := errors.AsType[contracts.Refusal](err)
+		_, rejected := errors.AsType[contracts.Refusal](err)
 		switch {
 		case err == nil:
 			return true, "", nil
 		case errors.Is(err, sender.ErrNonceUsed):
-			return false, err.Error(), fault
-		case refused && b.early, errors.Is(err, contracts.Refusal("OfTheFuture")):
-			waitsFor = "the contract takes no price that is younger than the last block (OfTheFuture)"
+			return false, err.Error(), rejection
+		case rejected && b.early, errors.Is(err, contracts.Refusal("OfTheFuture")):
+			waitReason = "waiting for a block that is newer than the price (OfTheFuture)"
 		case errors.Is(err, contracts.Refusal("NothingNew")):
-			waitsFor = "the contract says that it has a newer price than the last block shows (NothingNew)"
-		case refused: // it may take another certificate
-			fault = fmt.Errorf("push %s: %w", b.rows[0].Pair, err)
+			waitReason = "the contract reports a newer price than the latest block shows (NothingNew)"
+		case rejected: // the contract may still accept another certificate
+			rejection = fmt.Errorf("push %s: %w", b.rows[0].Pair, err)
 		default:
 			return false, "", err
 		}
 	}
-	return false, waitsFor, fault
+	return false, waitReason, rejection
 }
 
 const million = 1_000_000
 
-// isDue reports whether a row is to replace the contract's price.
+// isDue reports whether row should replace the contract's price: there is none yet, or row is from a later
+// round and has reached the heartbeat interval or the deviation threshold.
 func (r *Relay) isDue(row *consensus.Row, stored contracts.Stored) bool {
 	if stored.Price == nil {
 		return true
@@ -164,23 +167,23 @@ func (r *Relay) isDue(row *consensus.Row, stored contracts.Stored) bool {
 	if row.RoundTime.Sub(stored.Round) >= r.Heartbeat {
 		return true
 	}
-	return move(row, stored).Cmp(big.NewRat(int64(r.Threshold), million)) >= 0
+	return deviation(row, stored).Cmp(big.NewRat(int64(r.Threshold), million)) >= 0
 }
 
-// move returns how far a row is from the contract's price, as a share of that price.
-func move(row *consensus.Row, stored contracts.Stored) *big.Rat {
+// deviation returns the absolute difference between row and the contract's price, as a fraction of the latter.
+func deviation(row *consensus.Row, stored contracts.Stored) *big.Rat {
 	word := row.Price.Word()
 	difference := new(big.Int).SetBytes(word[:])
 	difference.Sub(difference, stored.Price)
-	if stored.Price.Sign() == 0 { // the contract of the first release takes a price of 0
+	if stored.Price.Sign() == 0 { // a v1 contract accepts a price of 0
 		return big.NewRat(1, 1)
 	}
 	return new(big.Rat).SetFrac(difference.Abs(difference), stored.Price)
 }
 
-// duePrices returns the newest prices of a pair, as far back as all are due. So the first one shows since
-// when the contract is behind.
-func (r *Relay) duePrices(prices []held.Price, stored contracts.Stored) []held.Price {
+// duePrices returns the longest suffix of prices in which every price is due. Its first element therefore
+// shows how long the contract has been behind.
+func (r *Relay) duePrices(prices []cache.Price, stored contracts.Stored) []cache.Price {
 	first := len(prices)
 	for first > 0 && r.isDue(&prices[first-1].Row, stored) {
 		first--
@@ -188,8 +191,8 @@ func (r *Relay) duePrices(prices []held.Price, stored contracts.Stored) []held.P
 	return prices[first:]
 }
 
-// ByCertificate groups rows by the certificate that they are of, the oldest first. Each group is what
-// contracts.NewReport takes. It sorts the rows.
+// ByCertificate groups rows by certificate, oldest round first. Each group can be passed to
+// contracts.NewReport. It sorts rows in place.
 func ByCertificate(rows []consensus.Row) (groups [][]consensus.Row) {
 	slices.SortFunc(rows, func(a, b consensus.Row) int {
 		rootA := a.Root()
@@ -210,20 +213,20 @@ func ByCertificate(rows []consensus.Row) (groups [][]consensus.Row) {
 	return groups
 }
 
-// blocksPerTurn is how many blocks a relay leaves to each of those before it.
+// blocksPerTurn is how many blocks a relay waits for each relay ahead of it.
 const blocksPerTurn = 2
 
-// turn is the wait of a pair that is due. Later rounds don't start it again.
+// turn tracks how long this relay has waited to push a pair that is due. Later rounds don't restart the wait.
 type turn struct {
-	round consensus.Round // that made the pair due; it sets the order of the relays
-	block uint64          // from which the wait counts
+	round consensus.Round // the round that made the pair due, which determines the relay order
+	block uint64          // the block at which the wait started
 }
 
-// isOver reports whether the contract has got the price that was waited for.
+// isOver reports whether the contract has received the awaited price or a later one.
 func (t turn) isOver(stored contracts.Stored) bool { return !stored.Round.Before(t.round.Start()) }
 
-// yieldTurns starts the waits of a round again if another relay has just delivered a batch of that round.
-// That relay goes on with the next batch, which would else be paid for twice.
+// yieldTurns restarts the waits for a round if another relay has just delivered one of that round's batches.
+// That relay will send the next batch too, which would otherwise be paid for twice.
 func (r *Relay) yieldTurns(v *view) {
 	deliveredItself := v.Nonce != r.nonce
 	r.nonce = v.Nonce
@@ -243,23 +246,23 @@ func (r *Relay) yieldTurns(v *view) {
 	}
 }
 
-// turnOf returns the wait of a pair whose price of a round is due: the running one, or a new one.
+// turnOf returns the pair's ongoing turn, or starts a new one for the given round.
 func (r *Relay) turnOf(pair price.Pair, round consensus.Round, stored contracts.Stored, block uint64) turn {
 	running, found := r.turns[pair]
 	if !found || running.isOver(stored) {
 		return turn{round: round, block: block + 1}
 	}
-	running.block = min(running.block, block+1) // a reorganisation may shorten the chain
+	running.block = min(running.block, block+1) // a reorg may shorten the chain
 	return running
 }
 
-// isMyTurn reports whether the relays before this one have had their blocks.
+// isMyTurn reports whether the relays ahead of this one have used up their blocks.
 func (r *Relay) isMyTurn(t turn, block uint64) bool {
 	before := r.relaysBefore(t.round)
 	return before == 0 || block >= t.block+blocksPerTurn*before
 }
 
-// relaysBefore returns how many relays come before this one. Each round has an order of its own.
+// relaysBefore returns the number of relays ahead of this one. The order changes every round.
 func (r *Relay) relaysBefore(round consensus.Round) uint64 {
 	place := func(relay signing.Address) []byte {
 		return crypto.Keccak256(binary.BigEndian.AppendUint64(nil, uint64(round)), relay[:])
@@ -274,7 +277,7 @@ func (r *Relay) relaysBefore(round consensus.Round) uint64 {
 	return before
 }
 
-// otherRelays returns GP_RELAYOTHERS without this relay, which the list may name too.
+// otherRelays returns GP_RELAYOTHERS without this relay's own address, which the list may include.
 func (r *Relay) otherRelays() []signing.Address {
 	isOwn := func(relay signing.Address) bool { return relay == r.Key.Address() }
 	return slices.DeleteFunc(slices.Clone(r.Others), isOwn)

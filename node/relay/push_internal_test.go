@@ -161,7 +161,7 @@ func TestClockOfChainLags(t *testing.T) {
 					w.t.Errorf("%d prices arrived:\n%s", w.paid(), r.log)
 				}
 				if lag > maxClockLag {
-					r.expectMissing("with a long lag", "its clock lags")
+					r.expectMissing("with a long lag", "a slow chain clock")
 				} else {
 					r.expectReady("with a short lag")
 					r.expectNoWarning()
@@ -181,7 +181,7 @@ func TestTooOld(t *testing.T) {
 		r.give(old...)
 		w.deliver("3000", r)
 		w.expect("beside an old price", "3000.00", 1)
-		r.expectMissing("with an old price", "BTC-USD has no price", "the contract takes 1m30s (TooOld)")
+		r.expectMissing("with an old price", "BTC-USD has no on-chain price", "maxAge is 1m30s (TooOld)")
 		if estimates := len(r.rpc.received("eth_estimateGas")); estimates != 1 {
 			w.t.Errorf("%d estimates", estimates)
 		}
@@ -296,6 +296,6 @@ func TestRefusedCertificate(t *testing.T) {
 		r.give(w.rows(60_000, r.Pairs[:1])...)
 		w.deliver("3000", r)
 		w.expect("beside a refused price", "3000.00", 1)
-		r.expectMissing("with a refused price", "2 of 3 pairs are behind", "push BTC-USD", "why not")
+		r.expectMissing("with a refused price", "2 of 3 pairs are out of date", "push BTC-USD", "why not")
 	})
 }

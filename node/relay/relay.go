@@ -1,13 +1,14 @@
-// Package relay pushes signed prices to the contract GossipPrice of a chain. It trusts no node: a price must
-// be signed by a quorum of the signers that the contract knows. With a roster, it needs that quorum too.
+// Package relay pushes signed prices to a GossipPrice contract on an EVM chain. It does not trust the nodes
+// that it reads from: a price must be signed by a quorum of the contract's signers and, if a roster is
+// configured, by a quorum of the roster's members too.
 //
-// Four kinds of goroutines share the work:
+// A relay runs four kinds of goroutines:
 //
-//   - A follower for each node verifies prices and keeps them (follow.go, internal/held).
-//   - One loop reads the chain (poll.go) and pushes what is due (push.go).
-//   - One reporter compares the contract with the held prices (verdict.go), and logs the result (report.go).
-//     It never waits for the chain, so it keeps logging while the RPC hangs.
-//   - One watcher reloads the roster file, if there is one (roster.go).
+//   - One follower per node verifies and caches prices (follow.go, internal/cache).
+//   - The poll loop reads the chain (poll.go) and pushes the prices that are due (push.go).
+//   - The reporter compares the contract with the cached prices (readiness.go) and logs the result
+//     (report.go). It never waits for the chain, so it keeps logging while the RPC hangs.
+//   - The roster watcher reloads the roster file, if there is one (roster.go).
 package relay
 
 import (
@@ -30,78 +31,79 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
-	"github.com/gossip-price/gossip-price/node/relay/internal/held"
+	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
 
 const (
-	// idleInterval is the time between two polls while nothing is due, and the longest one after faults.
+	// idleInterval is the poll interval while no price is due. It also caps the backoff after errors.
 	idleInterval = time.Minute
-	// busyInterval is the time between two polls while something is due. A new price waits as long for the
-	// others of its round.
+	// busyInterval is the poll interval while a price is due. A new price also waits this long, so that the
+	// other prices of its round can join the same transaction.
 	busyInterval = 3 * time.Second
-	// pollTimeout bounds one poll of the chain.
+	// pollTimeout is the time limit for one poll.
 	pollTimeout = time.Minute
 )
 
-// Options are the settings of a relay. All are needed.
+// Options holds a relay's settings and dependencies. All fields are required.
 type Options struct {
 	config.Relay
-	Key     signing.Key // pays
+	Key     signing.Key // pays for gas
 	Chain   Chain
 	Log     *slog.Logger
 	Metrics prometheus.Registerer
 }
 
-// Relay pushes prices.
+// Relay follows nodes and pushes their prices to a contract. Create one with New.
 type Relay struct {
 	Options
-	chain   *sharedChain // all calls go through it, none to Options.Chain
+	chain   *sharedChain // use this, never Options.Chain directly
 	gauges  gauges
-	held    *held.Prices
-	streams atomic.Int32  // that are open
-	wake    chan struct{} // capacity 1: a price or a roster came
+	cache   *cache.Prices
+	streams atomic.Int32  // number of open node streams
+	wake    chan struct{} // capacity 1; signals a new price or roster
 
 	// Set by connect.
 	chainID  atomic.Pointer[big.Int] // a poll may correct it
 	contract *contracts.Deployed
 
-	// changingRules lets one goroutine at a time read and apply rules, so old ones never replace new ones.
-	changingRules *semaphore.Weighted
+	// rulesLock serializes reading and applying the verification rules, so that stale rules never overwrite
+	// newer ones.
+	rulesLock *semaphore.Weighted
 
 	mu     sync.Mutex // guards status
 	status status
 
-	// Only the loop uses what follows.
+	// The following fields belong to the poll loop.
 	sender *sender.Sender
 	timing chainTiming
-	turns  map[price.Pair]turn // of the pairs that are due
-	nonce  uint64              // at the last poll
+	turns  map[price.Pair]turn // for the pairs that are due
+	nonce  uint64              // as of the last poll
 
-	reported reported // only the reporter uses it
+	reported reported // belongs to the reporter
 }
 
-// New returns a relay. Run it once.
+// New returns a relay. Call Run exactly once to start it.
 func New(o Options) *Relay {
 	r := &Relay{
-		Options:       o,
-		chain:         newSharedChain(o.Chain),
-		wake:          make(chan struct{}, 1),
-		changingRules: semaphore.NewWeighted(1),
-		reported:      reported{warnings: newThrottle()},
+		Options:   o,
+		chain:     newSharedChain(o.Chain),
+		wake:      make(chan struct{}, 1),
+		rulesLock: semaphore.NewWeighted(1),
+		reported:  reported{warnings: newThrottle()},
 	}
 	r.status.deliveryTime = r.deliveryTime()
-	r.held = held.New(o.Pairs, r.status.deliveryTime)
+	r.cache = cache.New(o.Pairs, r.status.deliveryTime)
 	r.gauges = r.registerGauges()
 	return r
 }
 
-// Run pushes prices until ctx ends. While contract, key and nodes don't belong together it pushes nothing,
-// and says so.
+// Run pushes prices until ctx is canceled. If the contract, the key and the nodes don't match, it pushes
+// nothing and reports why in its log and health checks.
 func (r *Relay) Run(ctx context.Context) {
 	var workers sync.WaitGroup
 	defer workers.Wait()
-	workers.Go(func() { r.keepReporting(ctx) })
+	workers.Go(func() { r.reportLoop(ctx) })
 	for failures := 1; r.recordRead(ctx, r.connect) != nil; failures++ {
 		if !global.Wait(ctx, backoff(failures)) {
 			return
@@ -111,10 +113,10 @@ func (r *Relay) Run(ctx context.Context) {
 	for _, node := range r.Nodes {
 		workers.Go(func() { r.follow(ctx, api.NewClient(node)) })
 	}
-	r.keepPolling(ctx)
+	r.pollLoop(ctx)
 }
 
-// connect reads the roster, asks the chain for what never changes, and the contract for its settings.
+// connect loads the roster, then reads the chain ID and the contract's properties and settings.
 func (r *Relay) connect(ctx context.Context) error {
 	if err := r.openRoster(); err != nil {
 		return err
@@ -123,7 +125,7 @@ func (r *Relay) connect(ctx context.Context) error {
 	defer cancel()
 	chainID, err := r.chain.ChainID(ctx)
 	if err != nil {
-		return fmt.Errorf("ask the chain for its id: %w", err)
+		return fmt.Errorf("get chain ID: %w", err)
 	}
 	r.chainID.Store(chainID)
 	if r.contract, err = contracts.Open(ctx, r.chain, common.Address(r.Contract)); err != nil {
@@ -136,7 +138,7 @@ func (r *Relay) connect(ctx context.Context) error {
 	return r.readSettings(ctx)
 }
 
-func (r *Relay) keepPolling(ctx context.Context) {
+func (r *Relay) pollLoop(ctx context.Context) {
 	failures := 0
 	for ctx.Err() == nil {
 		wait := idleInterval
@@ -148,7 +150,7 @@ func (r *Relay) keepPolling(ctx context.Context) {
 			failures = 0
 		} else {
 			failures++
-			wait = r.waitAfter(failures)
+			wait = r.retryDelay(failures)
 		}
 		select {
 		case <-ctx.Done():
@@ -159,46 +161,47 @@ func (r *Relay) keepPolling(ctx context.Context) {
 	}
 }
 
-// waitAfter returns the time to the next poll after faults in a row. It stays short while the contract is up
-// to date: another relay may deliver, and this relay must see that within the delivery time.
-func (r *Relay) waitAfter(failures int) time.Duration {
-	if r.assessContract().missing == "" {
+// retryDelay returns the delay before the next poll after consecutive failures. It stays short while the
+// contract is up to date: another relay may deliver the next price, and this relay must notice that within
+// the delivery time to stay ready.
+func (r *Relay) retryDelay(failures int) time.Duration {
+	if r.assessContract().problem == "" {
 		return min(backoff(failures), 2*busyInterval)
 	}
 	return backoff(failures)
 }
 
-// backoff doubles with each fault, because the chain's node may count requests.
+// backoff doubles the delay with each failure, because the RPC provider may be rate limiting.
 func backoff(failures int) time.Duration {
-	const mostDoublings = 5
-	return min(busyInterval<<min(failures-1, mostDoublings), idleInterval)
+	const maxDoublings = 5
+	return min(busyInterval<<min(failures-1, maxDoublings), idleInterval)
 }
 
-// status is what the goroutines of a relay tell each other. Its slices are replaced, never changed.
+// status is the state shared between a relay's goroutines. Its slices are replaced, never modified in place.
 type status struct {
-	roster       *roster.File // nil without GP_SIGNERS
-	settings     contracts.Settings
-	firstRelease bool
+	roster   *roster.File // nil unless GP_SIGNERS is a file
+	settings contracts.Settings
+	isV1     bool
 
-	// Of the last poll that could read the contract.
+	// Results of the last poll that read the contract successfully.
 	seen         []seenPrice // in the order of Pairs; nil before the first poll
 	block        uint64
 	blockTime    time.Time
 	readAt       time.Time
 	deliveryTime time.Duration
 
-	unreadSince time.Time // when the first read began that has not succeeded; zero: none
-	readErr     error     // of the last read
-	pushErr     error     // of the last push, until one is taken
-	progress    string    // what became of the last transaction, unless that was a success
-	waitsFor    string    // why the last poll sent nothing, if that is no fault
-	nodeErr     error     // why a stream ended last, until one opens
+	unreadSince time.Time // start of the current run of failed or unfinished reads; zero if none
+	readErr     error     // from the last read
+	pushErr     error     // from the last failed push; cleared when the RPC accepts a transaction
+	progress    string    // state of the last transaction; empty if it succeeded
+	waitReason  string    // why the last poll sent nothing, if the reason was not an error
+	nodeErr     error     // why the last stream ended; cleared when a stream opens
 }
 
-// seenPrice is a price that readers of the contract get.
+// seenPrice is a stored price that is visible to the contract's consumers.
 type seenPrice struct {
 	contracts.Stored
-	deliveryTime time.Duration // the delivery time when the price was first seen; fixed, so its age limit is too
+	deliveryTime time.Duration // frozen when the price is first seen, so that its age limit doesn't drift
 }
 
 func (r *Relay) snapshot() status {
@@ -213,7 +216,7 @@ func (r *Relay) update(change func(*status)) {
 	change(&r.status)
 }
 
-// recordRead runs a read of the chain, and records since when the relay is without an answer.
+// recordRead runs a chain read and records its error and how long reads have been failing.
 func (r *Relay) recordRead(ctx context.Context, read func(context.Context) error) error {
 	r.update(func(s *status) {
 		if s.unreadSince.IsZero() {

@@ -22,8 +22,9 @@ func (r *Relay) Checks() []health.Check {
 	return append([]health.Check{r.checkNodes(), r.checkChain()}, r.rosterChecks()...)
 }
 
-// Ready implements api.Checker. It returns no check while a node sends prices, and the contract has a price
-// of each pair that is as new and as near as the settings promise.
+// Ready implements api.Checker. It returns the failing checks. There are none while at least one node is
+// streaming and every pair's on-chain price is within the configured heartbeat interval and deviation
+// threshold, allowing for the delivery time.
 func (r *Relay) Ready() []health.Check {
 	checks := []health.Check{r.checkNodes(), r.checkChain()}
 	return slices.DeleteFunc(checks, func(c health.Check) bool { return c.State != health.Failing })
@@ -33,11 +34,19 @@ func (r *Relay) Ready() []health.Check {
 func (r *Relay) Page() http.Handler { return http.RedirectHandler("/v1/checks", http.StatusFound) }
 
 func (r *Relay) checkNodes() health.Check {
-	streams := r.streams.Load()
-	check := health.Check{Name: "nodes", State: health.OK, Detail: fmt.Sprintf("%d nodes send prices", streams)}
-	if streams == 0 {
+	check := health.Check{Name: "nodes", State: health.OK}
+	switch streams := r.streams.Load(); streams {
+	case 0:
 		check.State = health.Failing
-		check.Remedy = "The log has the reason. Look at the nodes of GP_RELAYNODES."
+		check.Detail = "not receiving prices from any node"
+		if err := r.snapshot().nodeErr; err != nil {
+			check.Detail += ": " + err.Error()
+		}
+		check.Remedy = "Check the nodes in GP_RELAYNODES. The relay's log has each node's error."
+	case 1:
+		check.Detail = "receiving prices from 1 node"
+	default:
+		check.Detail = fmt.Sprintf("receiving prices from %d nodes", streams)
 	}
 	return check
 }
@@ -45,83 +54,83 @@ func (r *Relay) checkNodes() health.Check {
 func (r *Relay) checkChain() health.Check {
 	v := r.assessContract()
 	switch {
-	case v.missing != "":
+	case v.problem != "":
 		return health.Check{
 			Name:    "chain",
 			State:   health.Failing,
-			Detail:  v.missing,
-			Meaning: "Readers of the contract may get no price, or one that is too old or too far off.",
+			Detail:  v.problem,
+			Meaning: "Consumers of the contract may get a stale or inaccurate price, or none at all.",
 		}
-	case v.fault != nil:
+	case v.err != nil:
 		return health.Check{
 			Name:    "chain",
 			State:   health.Warning,
-			Detail:  "the contract's prices are as promised, but the relay's last try failed: " + v.fault.Error(),
-			Meaning: "If that lasts, the contract depends on other relays.",
+			Detail:  "the contract is up to date, but this relay's last attempt failed: " + v.err.Error(),
+			Meaning: "If this persists, the contract depends on other relays for updates.",
 		}
 	}
-	return health.Check{Name: "chain", State: health.OK, Detail: "prices reach the contract"}
+	return health.Check{Name: "chain", State: health.OK, Detail: "the contract is up to date"}
 }
 
-// reportEvery is how often the log is compared with the verdict.
+// reportEvery is how often the reporter checks for state changes to log.
 const reportEvery = time.Second
 
-// newThrottle returns the backoff of a relay's warnings, as docs/relay.md describes it.
+// newThrottle returns the throttle for a relay's repeated warnings.
 func newThrottle() faultlog.Throttle {
 	return faultlog.Throttle{MinGap: 5 * time.Second, MaxGap: 10 * time.Minute}
 }
 
-// reported is what the log has said.
+// reported tracks what the reporter has already logged.
 type reported struct {
-	began    time.Time // of the first report
-	ready    bool      // the log has said that prices arrive, and not that one is missing
-	warned   bool      // its last line about pushes is a warning
+	started  time.Time // time of the first report
+	ready    bool      // the last logged state is "up to date"
+	warned   bool      // the last line about pushing was a warning
 	warnings faultlog.Throttle
 	contract health.Check
 }
 
-func (r *Relay) keepReporting(ctx context.Context) {
+func (r *Relay) reportLoop(ctx context.Context) {
 	for ctx.Err() == nil {
 		r.report()
 		global.Wait(ctx, reportEvery)
 	}
 }
 
-// report logs each change of the verdict, and faults as far as the throttle allows.
+// report logs readiness changes and, subject to throttling, ongoing errors.
 func (r *Relay) report() {
-	said := &r.reported
+	logged := &r.reported
 	now := time.Now()
-	if said.began.IsZero() {
-		said.began = now
+	if logged.started.IsZero() {
+		logged.started = now
 	}
 	v := r.assessContract()
-	starting := v.fault == nil && now.Sub(said.began) <= r.snapshot().deliveryTime
+	starting := v.err == nil && now.Sub(logged.started) <= r.snapshot().deliveryTime
 	switch {
-	case v.missing != "":
-		if said.ready || !starting {
-			r.warn(v.missing, said.ready)
+	case v.problem != "":
+		if logged.ready || !starting {
+			r.warn(v.problem, logged.ready)
 		}
-		said.ready = false
-	case r.streams.Load() == 0: // the followers say why
-	case !said.ready, said.warned && v.fault == nil:
-		r.Log.Info("prices reach the contract")
-		said.ready = true
-		said.warned = false
-		said.warnings.Recovered()
-	case v.fault != nil:
-		r.warn(v.fault.Error(), false)
+		logged.ready = false
+	case r.streams.Load() == 0: // the followers log the reason
+	case !logged.ready, logged.warned && v.err == nil:
+		r.Log.Info("contract is up to date")
+		logged.ready = true
+		logged.warned = false
+		logged.warnings.Recovered()
+	case v.err != nil:
+		r.warn(v.err.Error(), false)
 	}
 	r.reportContractCheck()
 }
 
 func (r *Relay) warn(reason string, always bool) {
 	if r.reported.warnings.Allow(reason, time.Now()) || always {
-		r.Log.Warn("not pushed", "reason", reason)
+		r.Log.Warn("prices not pushed", "reason", reason)
 		r.reported.warned = true
 	}
 }
 
-// reportContractCheck logs each new warning of the check "contract" once.
+// reportContractCheck logs each new warning from the "contract" check once.
 func (r *Relay) reportContractCheck() {
 	for _, check := range r.rosterChecks() {
 		if check.Name != "contract" || check == r.reported.contract {
@@ -129,12 +138,12 @@ func (r *Relay) reportContractCheck() {
 		}
 		r.reported.contract = check
 		if check.State != health.OK {
-			r.Log.Warn("the contract needs other settings", "reason", check.Detail, "remedy", check.Remedy)
+			r.Log.Warn("contract does not match roster", "reason", check.Detail, "remedy", check.Remedy)
 		}
 	}
 }
 
-// gauges are the metrics that a poll sets.
+// gauges holds the metrics that each poll updates.
 type gauges struct {
 	rounds  *prometheus.GaugeVec
 	balance prometheus.Gauge
@@ -145,24 +154,24 @@ func (r *Relay) registerGauges() gauges {
 	with := promauto.With(r.Metrics)
 	with.NewGauge(prometheus.GaugeOpts{
 		Name: "gossip_price_relay_heartbeat_seconds",
-		Help: "How much newer a price must be to be pushed though it did not move (GP_RELAYHEARTBEAT).",
+		Help: "Interval after which a price is pushed even if it has not moved (GP_RELAYHEARTBEAT).",
 	}).Set(r.Heartbeat.Seconds())
 	with.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "gossip_price_relay_ready",
-		Help: "1 while /readyz says so: a node sends prices, and the contract has what the settings promise.",
+		Help: "1 if the relay is ready (a node is streaming prices and the contract is up to date), else 0.",
 	}, r.readiness)
 	g := gauges{
 		rounds: with.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_round_seconds",
-			Help: "Unix time of the round whose price the contract has; 0: none.",
+			Help: "Unix time of the round of the pair's on-chain price, or 0 if there is none.",
 		}, []string{"pair"}),
 		balance: with.NewGauge(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_balance",
-			Help: "Balance of the key that pays, in the chain's coin.",
+			Help: "Balance of the relay's account, in the chain's native token.",
 		}),
 		spent: with.NewGauge(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_spent",
-			Help: "What has left that balance today (UTC), in the chain's coin.",
+			Help: "Amount spent from the relay's account today (UTC), in the chain's native token.",
 		}),
 	}
 	for _, pair := range r.Pairs {

@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// openRoster reads the file, if the settings name one. The contract's owner may need days to remove a key.
-// With the roster, the relay stops counting a key when the network does.
+// openRoster loads the roster file, if one is configured. The contract's owner may need days to remove a key;
+// with a roster, the relay stops trusting the key as soon as the network does.
 func (r *Relay) openRoster() error {
 	if r.SignersFile == "" || r.snapshot().roster != nil {
 		return nil
@@ -27,26 +27,27 @@ func (r *Relay) openRoster() error {
 	return nil
 }
 
-// watchRoster follows the file until ctx ends.
+// watchRoster applies changes to the roster file until ctx is canceled.
 func (r *Relay) watchRoster(ctx context.Context) {
 	file := r.snapshot().roster
 	if file == nil {
 		return
 	}
 	file.Watch(ctx, time.Now, r.Log, func() {
-		if r.changingRules.Acquire(ctx, 1) != nil {
+		if r.rulesLock.Acquire(ctx, 1) != nil {
 			return
 		}
-		defer r.changingRules.Release(1)
+		defer r.rulesLock.Release(1)
 		r.applyRules()
 		global.Notify(r.wake)
 	})
 }
 
-// rosterChecks returns the checks "roster" and "contract". A relay without a roster has neither.
+// rosterChecks returns the "roster" and "contract" checks. It returns nil if there is no roster, or if the
+// contract has not been read yet.
 func (r *Relay) rosterChecks() []health.Check {
 	s := r.snapshot()
-	if s.roster == nil || len(s.settings.Terms) == 0 { // or the contract has not answered yet
+	if s.roster == nil || len(s.settings.Terms) == 0 {
 		return nil
 	}
 	return []health.Check{checkFile(s.roster), s.checkContract(time.Now())}
@@ -55,95 +56,98 @@ func (r *Relay) rosterChecks() []health.Check {
 func checkFile(file *roster.File) health.Check {
 	err := file.Err()
 	if err == nil {
-		return health.Check{Name: "roster", State: health.OK, Detail: "the file of GP_SIGNERS is in force"}
+		return health.Check{Name: "roster", State: health.OK, Detail: "the GP_SIGNERS file is loaded"}
 	}
 	return health.Check{
 		Name:    "roster",
 		State:   health.Warning,
 		Detail:  err.Error(),
-		Meaning: "The last valid roster stays in force, but the relay can't be restarted.",
-		Remedy:  "Copy the roster to this machine again.",
+		Meaning: "The relay keeps using the last valid roster, but it would fail to start with this file.",
+		Remedy:  "Restore a valid roster file at the path in GP_SIGNERS.",
 	}
 }
 
-// checkContract compares the contract's signers with the roster's, at present and at each coming date.
+// checkContract compares the contract's signers with the roster, both now and at each upcoming change.
 func (s *status) checkContract(now time.Time) health.Check {
-	if s.firstRelease {
-		old := firstReleaseSettings{Term: s.settings.At(now), maxAge: uint32(s.settings.MaxAge / time.Second)}
+	if s.isV1 {
+		old := v1Settings{Term: s.settings.At(now), maxAge: uint32(s.settings.MaxAge / time.Second)}
 		return old.check(s.roster.Current().PeriodsFrom(now))
 	}
 	plan := s.settings.Plan(contracts.Goal{Roster: s.roster.Current()}, now)
 	if len(plan.Differences) == 0 {
-		return contractIsRight()
+		return contractMatches()
 	}
 	return health.Check{
 		Name:    "contract",
 		State:   health.Warning,
 		Detail:  strings.Join(plan.Differences, "; "),
-		Meaning: "The contract may refuse prices of those rounds, or count a key that the network does not.",
+		Meaning: "The contract may reject prices from those rounds, or trust a key that the network doesn't.",
 		Remedy:  describeCalls(plan.Calls),
 	}
 }
 
-func contractIsRight() health.Check {
-	return health.Check{Name: "contract", State: health.OK, Detail: "it takes all present and coming prices"}
+func contractMatches() health.Check {
+	return health.Check{Name: "contract", State: health.OK, Detail: "the contract accepts the roster's prices"}
 }
 
 func describeCalls(calls []contracts.Call) string {
 	var text strings.Builder
 	for _, call := range calls {
-		fmt.Fprintf(&text, "The contract's owner sends %s %s", call, call.When)
+		fmt.Fprintf(&text, "The contract's owner must send %s %s", call, call.When)
 		if call.Warning != "" {
 			fmt.Fprintf(&text, " (%s)", call.Warning)
 		}
 		text.WriteString(". ")
 	}
-	return text.String() + "`gossip-price contract` has the details."
+	return text.String() + "Run `gossip-price contract check` for details."
 }
 
-// firstReleaseSettings are those of a contract of the first release, which knows no dates.
-type firstReleaseSettings struct {
+// v1Settings holds the settings of a v1 contract, which cannot schedule changes.
+type v1Settings struct {
 	roster.Term
 	maxAge uint32 // seconds
 }
 
-// check warns of the first period whose prices the contract may refuse. periods begins with the present one.
-func (s firstReleaseSettings) check(periods []roster.Period) health.Check {
+// check warns about the first period whose prices the contract may reject. periods[0] is the current period.
+func (s v1Settings) check(periods []roster.Period) health.Check {
 	i := slices.IndexFunc(periods, func(p roster.Period) bool { return !p.Satisfies(s.Term) })
 	if i < 0 {
-		return contractIsRight()
+		return contractMatches()
 	}
 	period := periods[i]
-	when := "at present"
+	when := "for the current round"
 	if i > 0 {
 		when = "from " + global.RFC3339(period.From)
 	}
 	return health.Check{
 		Name:  "contract",
 		State: health.Warning,
-		Detail: fmt.Sprintf("%s the network's quorum is %d; the contract lacks %d of its members and needs %d",
+		Detail: fmt.Sprintf(
+			"%s, the network's quorum is %d; the contract is missing %d of its members and requires %d signatures",
 			when, period.Quorum, len(period.Without(s.Term)), s.Quorum),
-		Meaning: "The contract refuses some or all prices of those rounds.",
+		Meaning: "The contract rejects some or all prices from those rounds.",
 		Remedy:  s.advise(periods[:i], period),
 	}
 }
 
-// advise says what to configure for a period, and when. earlier are the periods from the present to that one.
-func (s firstReleaseSettings) advise(earlier []roster.Period, period roster.Period) string {
+// advise describes the configure call that period needs, and when to send it. earlier lists the periods
+// before it, starting with the current one.
+func (s v1Settings) advise(earlier []roster.Period, period roster.Period) string {
 	if !isConfigurable(period.Term) {
-		return "Raise the quorum in the roster: the contract needs a quorum of two thirds of its signers."
+		return "Raise the quorum in the roster: the contract requires at least two thirds of its signers."
 	}
 	if len(earlier) == 0 {
-		return fmt.Sprintf("The contract's owner sends %s at once.", s.describeCall(period.Term))
+		return fmt.Sprintf("The contract's owner must send %s immediately.", s.describeCall(period.Term))
 	}
 	date := global.RFC3339(period.From)
-	// No transaction is mined exactly between two rounds, so the settings must suit the previous period too.
+	// A transaction can't be timed to land exactly between two rounds, so the new settings must also work for
+	// the previous period.
 	previous := earlier[len(earlier)-1]
-	staying := previous.Quorum - len(previous.Without(period.Term))
-	bridge := roster.Term{Members: period.Members, Quorum: min(period.Quorum, staying)}
+	remaining := previous.Quorum - len(previous.Without(period.Term))
+	bridge := roster.Term{Members: period.Members, Quorum: min(period.Quorum, remaining)}
 	if !isConfigurable(bridge) {
-		return fmt.Sprintf("Split the change into two dates, as docs/onchain.md shows. "+
-			"Or the contract's owner sends %s at %s, and prices around that time may be refused.",
+		return fmt.Sprintf("Split the change into two steps (see docs/guides/contracts.md). "+
+			"Otherwise, the contract's owner must send %s at %s, and prices around that time may be rejected.",
 			s.describeCall(period.Term), date)
 	}
 	first := len(earlier) - 1
@@ -155,13 +159,13 @@ func (s firstReleaseSettings) advise(earlier []roster.Period, period roster.Peri
 		date := global.RFC3339(earlier[first].From)
 		window = fmt.Sprintf("after the first round from %s and %s", date, window)
 	}
-	return fmt.Sprintf("The contract's owner sends %s %s.", s.describeCall(bridge), window)
+	return fmt.Sprintf("The contract's owner must send %s %s.", s.describeCall(bridge), window)
 }
 
-// isConfigurable reports whether the quorum is high enough for the contract: two thirds of the signers.
+// isConfigurable reports whether the quorum meets the contract's minimum of two thirds of the signers.
 func isConfigurable(term roster.Term) bool { return 3*term.Quorum >= 2*len(term.Members) }
 
-func (s firstReleaseSettings) describeCall(term roster.Term) string {
+func (s v1Settings) describeCall(term roster.Term) string {
 	signers := strings.ReplaceAll(fmt.Sprint(term.Members), " ", ",")
 	return fmt.Sprintf("configure(%s, %d, %d)", signers, term.Quorum, s.maxAge)
 }

@@ -26,7 +26,7 @@ func TestChecksFollowRoster(t *testing.T) {
 		expectAfter(11*time.Second, "contract ok")
 		writeRoster(w.t, r.SignersFile, time.Now(), time.Hour, "3abcd", "3bcde")
 		expectAfter(11*time.Second, "contract warning from")
-		expectAfter(time.Hour, "contract warning at present")
+		expectAfter(time.Hour, "contract warning for the current round")
 	})
 }
 
@@ -36,7 +36,7 @@ func TestAdviceToSchedule(t *testing.T) {
 		date := time.Now().Add(time.Hour)
 		r := w.start(w.withRoster(time.Hour, "3abcd", "3bcde"))
 		call := fmt.Sprintf("], 3, %d) before %s", date.Unix(), date.UTC().Format(time.RFC3339))
-		expectWords(w.t, fmt.Sprint(r.Checks()), "contract warning", "sends schedule([0x", call)
+		expectWords(w.t, fmt.Sprint(r.Checks()), "contract warning", "must send schedule([0x", call)
 		w.govern("schedule", "3bcde", uint64(date.Unix()))
 		w.skip(idleInterval)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "contract ok")
@@ -64,7 +64,7 @@ func TestAdviceForFirstRelease(t *testing.T) {
 	for _, test := range []struct{ contract, network, want string }{
 		{"3abcd", "3abcd 4abcde", ""},
 		{"3abcd", "3abcd 4abcd", ""},
-		{"4abcde", "3abcd", "configure([a,b,c,d], 3, 90) at once."},
+		{"4abcde", "3abcd", "configure([a,b,c,d], 3, 90) immediately."},
 		{"4abcd", "4abcd 3abcd", "configure([a,b,c,d], 3, 90) before 01:00:00Z."},
 		{"4abcde", "4abcde 3bcde", "configure([b,c,d,e], 3, 90) before 01:00:00Z."},
 		{"4abcde", "5abcde 4abcde 3bcde", "configure([b,c,d,e], 3, 90) before 02:00:00Z."},
@@ -80,7 +80,7 @@ func TestAdviceForFirstRelease(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		settings := firstReleaseSettings{Term: parseTerm(t, test.contract), maxAge: 90}
+		settings := v1Settings{Term: parseTerm(t, test.contract), maxAge: 90}
 		check := settings.check(file.Current().Periods())
 		advice := strings.ReplaceAll(check.Remedy, "2027-01-01T", "")
 		for letter := range strings.SplitSeq("abcde", "") {

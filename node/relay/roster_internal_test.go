@@ -83,8 +83,8 @@ func TestRevoke(t *testing.T) {
 		w.govern("revoke", "2de", uint32(testMaxAge))
 		w.wait(settle)
 		w.expect("after revoke", "none", 2)
-		r.expectMissing("after revoke", "ETH-USD has no price")
-		expectWords(w.t, r.log.String(), "a price is dropped")
+		r.expectMissing("after revoke", "ETH-USD has no on-chain price")
+		expectWords(w.t, r.log.String(), "dropped prices after signer change")
 		r.give(w.rowAt(time.Now(), "3000", "de"))
 		w.wait(settle)
 		w.expect("the first honest price", "3000.00", 3)
@@ -116,13 +116,13 @@ func TestUnfitSigners(t *testing.T) {
 		}
 		w.configure("3abcg") // g is the first payer
 		w.skip(idleInterval)
-		r.expectMissing("with the relay's own key", "relay.key signs prices")
+		r.expectMissing("with the relay's own key", "relay.key is one of the contract's signers")
 		public := []common.Address{common.HexToAddress("0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266")}
 		_, err := w.contract.Transact(w.owner, "configure", public, uint8(1), uint32(testMaxAge))
 		w.check(err)
 		w.wait(2 * time.Second)
 		w.skip(idleInterval)
-		expectWords(w.t, r.log.String(), "anybody can forge prices")
+		expectWords(w.t, r.log.String(), "publicly known development keys")
 		w.configure("3abcd")
 		w.skip(idleInterval)
 		w.deliver("3100", r)
@@ -134,11 +134,11 @@ func TestStolenKey(t *testing.T) {
 	t.Parallel()
 	withBoth(t, func(w *world) {
 		r := w.startReady(w.withRoster(time.Hour, "3abcd", "3bcde"))
-		if r.log.count("needs other settings") != 1 {
+		if r.log.count("contract does not match roster") != 1 {
 			w.t.Errorf("want one warning: %s", r.log)
 		}
 		w.skip(time.Hour)
-		for signers, want := range map[string]string{"abc": "by the roster", "abce": "of the contract"} {
+		for signers, want := range map[string]string{"abc": "the roster in", "abce": "the contract's signers"} {
 			err := r.receive(w.t.Context(), w.rowAt(time.Now(), "9000", signers))
 			if !errors.Is(err, global.ErrQuorum) || !strings.Contains(err.Error(), want) {
 				w.t.Errorf("signed by %s: %v", signers, err)

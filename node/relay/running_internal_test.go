@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	allIsWell = "prices reach the contract"
-	notPushed = "not pushed"
+	allIsWell = "contract is up to date"
+	notPushed = "prices not pushed"
 )
 
 // running is a relay of a test, which plays its node.

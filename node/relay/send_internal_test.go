@@ -185,7 +185,7 @@ func TestSpending(t *testing.T) {
 		inDir := func(o *Options) { o.DataDir = dir }
 		r := w.startReady(inDir)
 		r.stop()
-		expectWords(w.t, r.log.String(), "msg=paid transactions=1", "today=0.5000")
+		expectWords(w.t, r.log.String(), `msg="fees paid" transactions=1`, "today=0.5000")
 		if spent := r.gauge("spent"); spent <= 0.5 || r.gauge("balance") >= 1 {
 			w.t.Errorf("%g are spent, %g are left", spent, r.gauge("balance"))
 		}
@@ -203,7 +203,7 @@ func TestSpending(t *testing.T) {
 		w.check(os.WriteFile(path, []byte("broken"), 0o600))
 		w.deliver("5000", r)
 		w.expect("with a broken file", "4000.00", 2)
-		expectWords(w.t, r.log.String(), "to start at zero")
+		expectWords(w.t, r.log.String(), "delete the file to reset")
 	})
 }
 
@@ -228,7 +228,7 @@ func TestRoomAboveEstimate(t *testing.T) {
 				r := w.startIn(estimateTimes(percent))
 				w.deliver("3000", r)
 				w.expect("with a low estimate", "3000.00", paid)
-				if r.log.count(`reason="it ran out of gas"`) != paid-1 {
+				if r.log.count(`reason="out of gas"`) != paid-1 {
 					w.t.Error(r.log)
 				}
 			})
@@ -245,7 +245,7 @@ func TestRevertIsSaid(t *testing.T) {
 		w.expect("after both", "3000.00", 2)
 		late.expectReady("after both")
 		cost := fmt.Sprintf("coins=%.9f", late.gauge("spent"))
-		if late.log.count("mined and reverted") != 1 || late.log.count(cost) != 2 {
+		if late.log.count("transaction reverted") != 1 || late.log.count(cost) != 2 {
 			w.t.Errorf("want the revert and the payment with %s:\n%s", cost, late.log)
 		}
 		expectWords(w.t, late.log.String(), "NothingNew")
@@ -259,7 +259,7 @@ func TestRevertsSlowDown(t *testing.T) {
 		r := w.startIn(estimateTimes(25))
 		r.give(w.row("3000"))
 		global.Wait(w.t.Context(), 80*time.Second)
-		r.expectMissing("after reverts", "mined and reverted: it ran out of gas")
+		r.expectMissing("after reverts", "transaction reverted: out of gas")
 		if paid := w.paid(); paid < 3 || paid > 7 {
 			w.t.Errorf("%d transactions", paid)
 		}

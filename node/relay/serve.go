@@ -18,25 +18,25 @@ import (
 )
 
 const (
-	// callTimeout bounds one call of the RPC, so that a lost answer does not cost a whole poll.
+	// callTimeout limits each RPC call, so that one lost response doesn't use up a whole poll.
 	callTimeout = 20 * time.Second
-	// maxIdleConnections to the RPC are enough for all calls that a poll makes at once.
+	// maxIdleConnections is large enough to keep a connection open for each of a poll's concurrent calls.
 	maxIdleConnections = 128
-	// maxAnswer bounds an answer of the RPC, in bytes. The longest is a block with its transactions' hashes.
-	maxAnswer = 8 << 20
+	// maxRPCResponse limits the size of an RPC response, in bytes. The largest expected response is a block
+	// with its transaction hashes.
+	maxRPCResponse = 8 << 20
 )
 
-// Serve runs a relay with its key, its chain and its HTTP server until ctx ends. Errors are those of the key
-// file and of listening.
+// Serve loads or creates the relay's key, then runs the relay and its HTTP server until ctx is canceled. It
+// returns an error if the key or the RPC URL is unusable or the server fails. RPC outages are retried.
 func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version string) error {
 	log.Info("settings in force", settings.LogAttr())
-	key, made, err := signing.LoadOrCreateKey(settings.KeyPath())
+	key, created, err := signing.LoadOrCreateKey(settings.KeyPath())
 	if err != nil {
 		return err
 	}
-	if made {
-		log.Info("a new key: send coins of the chain to its address, or nothing is pushed",
-			"address", key.Address())
+	if created {
+		log.Info("generated relay key; fund its address to pay for gas", "address", key.Address())
 	}
 	connection, err := rpc.DialOptions(ctx, settings.RPC, rpc.WithHTTPClient(newHTTPClient()))
 	if err != nil {
@@ -51,7 +51,8 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 		MetricsAddr: settings.MetricsAddr,
 	})
 	if err != nil {
-		return fmt.Errorf("%w; if a node runs here, give the relay its own GP_APIADDR and GP_METRICSADDR", err)
+		return fmt.Errorf("%w; if a node runs on this host, give the relay its own GP_APIADDR and GP_METRICSADDR",
+			err)
 	}
 	r := New(Options{Relay: settings, Key: key, Chain: chain, Log: log, Metrics: server.Metrics()})
 	server.Attach(r)
@@ -75,7 +76,7 @@ func newHTTPClient() *http.Client {
 	return &http.Client{Timeout: callTimeout, Transport: boundedTransport{transport}}
 }
 
-// boundedTransport ends each answer at maxAnswer.
+// boundedTransport limits response bodies to maxRPCResponse.
 type boundedTransport struct{ next http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
@@ -84,6 +85,6 @@ func (t boundedTransport) RoundTrip(request *http.Request) (*http.Response, erro
 	if err != nil {
 		return nil, err
 	}
-	response.Body = http.MaxBytesReader(nil, response.Body, maxAnswer)
+	response.Body = http.MaxBytesReader(nil, response.Body, maxRPCResponse)
 	return response, nil
 }

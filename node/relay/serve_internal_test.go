@@ -12,7 +12,7 @@ import (
 func TestAnswersAreBounded(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		_, _ = w.Write(make([]byte, maxAnswer+1))
+		_, _ = w.Write(make([]byte, maxRPCResponse+1))
 	}))
 	defer server.Close()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, nil)
@@ -27,7 +27,7 @@ func TestAnswersAreBounded(t *testing.T) {
 	}
 	defer response.Body.Close()
 	read, err := io.Copy(io.Discard, response.Body)
-	if _, tooLong := errors.AsType[*http.MaxBytesError](err); !tooLong || read != maxAnswer {
+	if _, tooLong := errors.AsType[*http.MaxBytesError](err); !tooLong || read != maxRPCResponse {
 		t.Errorf("read %d bytes: %v", read, err)
 	}
 }

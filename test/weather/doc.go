@@ -1,4 +1,4 @@
-// Package weather runs relays against chains and nodes that misbehave, one relay for each kind of weather,
-// and compares what each relay says with what its contract has. docs/relay-weather.md has the table that it
-// prints. The tests have the build tag slow.
+// Package weather tests the relay against misbehaving chains, RPC providers and nodes. It runs one relay per
+// failure mode and compares what each relay reports with the actual state of its contract. The tests have the
+// build tag slow, and log a table of their results.
 package weather

@@ -17,20 +17,20 @@ import (
 )
 
 const (
-	// maxSent bounds the transactions whose receipts are looked for. The oldest one goes first.
+	// maxSent limits the number of transactions awaiting receipts. The oldest is dropped first.
 	maxSent = 16
-	// maxAsks is how often a receipt is asked for: a node may have the block before the receipt.
-	maxAsks = 3
+	// maxReceiptAttempts is how many times a receipt is requested. An RPC may serve a block before its receipts.
+	maxReceiptAttempts = 3
 
-	// Each revert costs coins, so the pause after one doubles until a transaction succeeds.
+	// Reverts cost gas, so the pause after each one doubles until a transaction succeeds.
 	firstRevertPause = 3 * time.Second
 	maxRevertPause   = 5 * time.Minute
 )
 
-// sentTx is a transaction that may have reached the pool.
+// sentTx is a transaction that may have reached the mempool.
 type sentTx struct {
 	*types.Transaction
-	asks int
+	attempts int
 }
 
 func (s *Sender) awaitReceipt(tx *types.Transaction) {
@@ -39,14 +39,14 @@ func (s *Sender) awaitReceipt(tx *types.Transaction) {
 	s.sent = s.sent[max(len(s.sent)-maxSent, 0):]
 }
 
-// readReceipts finds out which transaction of each used nonce was mined, and how it ended.
+// readReceipts finds the transaction that was mined for each used nonce, and records its outcome.
 func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
 	receipts := make([]*types.Receipt, len(s.sent))
 	var calls sync.WaitGroup
 	for i, tx := range s.sent {
 		if tx.Nonce() < s.account.Nonce {
-			s.sent[i].asks++
-			calls.Go(func() { receipts[i] = askReceipt(ctx, s.Chain, tx.Hash()) })
+			s.sent[i].attempts++
+			calls.Go(func() { receipts[i] = fetchReceipt(ctx, s.Chain, tx.Hash()) })
 		}
 	}
 	calls.Wait()
@@ -57,13 +57,16 @@ func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
 			s.recordReceipt(ctx, tx.Transaction, receipts[i], now)
 		}
 	}
-	s.sent = slices.DeleteFunc(s.sent, func(tx sentTx) bool { return settled[tx.Nonce()] || tx.asks >= maxAsks })
+	s.sent = slices.DeleteFunc(s.sent, func(tx sentTx) bool {
+		return settled[tx.Nonce()] || tx.attempts >= maxReceiptAttempts
+	})
 }
 
-// askReceipt returns nil after an error: the contract shows whether the prices arrived.
-func askReceipt(ctx context.Context, chain Chain, hash common.Hash) *types.Receipt {
+// fetchReceipt returns nil on error. A missing receipt is harmless: the contract's state shows whether the
+// prices arrived.
+func fetchReceipt(ctx context.Context, chain Chain, hash common.Hash) *types.Receipt {
 	receipt, err := chain.TransactionReceipt(ctx, hash)
-	if err != nil { // the client also returns a receipt that it could not read
+	if err != nil { // after a decoding error, the client returns a partial receipt that must not be used
 		return nil
 	}
 	return receipt
@@ -76,36 +79,36 @@ func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *ty
 		return
 	}
 	reason := s.explainRevert(ctx, tx, r)
-	s.Log.Warn("a transaction was mined and reverted", "tx", tx.Hash(), "block", r.BlockNumber,
+	s.Log.Warn("transaction reverted", "tx", tx.Hash(), "block", r.BlockNumber,
 		"reason", reason.Error(), "gas", r.GasUsed, "coins", spending.Format(costOf(tx, r)))
 	if errors.Is(reason, contracts.Refusal("NothingNew")) { // another relay was faster
 		return
 	}
 	if errors.Is(reason, errOutOfGas) {
-		s.gasRoom = min(2*s.gasRoom, maxGasRoom)
+		s.gasMargin = min(2*s.gasMargin, maxGasMargin)
 	}
 	s.lastRevert = reason.Error()
 	s.pausedUntil = now.Add(s.revertPause)
 	s.revertPause = min(max(2*s.revertPause, firstRevertPause), maxRevertPause)
 }
 
-var errOutOfGas = errors.New("it ran out of gas")
+var errOutOfGas = errors.New("out of gas")
 
-// explainRevert repeats the call at the transaction's block, because a receipt has no reason.
+// explainRevert replays the call at the transaction's block, because receipts don't include a revert reason.
 func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *types.Receipt) error {
-	// A call inside the contract that runs out of gas leaves a 64th (EIP-150).
+	// When an inner call runs out of gas, 1/64 of the gas is left over (EIP-150).
 	if r.GasUsed >= tx.Gas()-tx.Gas()/64 {
 		return errOutOfGas
 	}
 	call := ethereum.CallMsg{From: s.payer(), To: tx.To(), Data: tx.Data()}
 	_, err := s.Chain.CallContract(ctx, call, r.BlockNumber)
-	if refusal, refused := errors.AsType[contracts.Refusal](contracts.PlainError(err, s.RPC)); refused {
+	if refusal, reverted := errors.AsType[contracts.Refusal](contracts.PlainError(err, s.RPC)); reverted {
 		return contracts.PlainError(refusal, s.RPC)
 	}
-	return errors.New("the RPC does not say why")
+	return errors.New("the RPC gave no reason")
 }
 
-// costOf returns what the gas of a transaction cost, in wei. A rollup may charge for the data besides.
+// costOf returns a transaction's gas cost in wei, excluding any data fee that a rollup adds.
 func costOf(tx *types.Transaction, r *types.Receipt) *big.Int {
 	gasPrice := r.EffectiveGasPrice
 	if gasPrice == nil {

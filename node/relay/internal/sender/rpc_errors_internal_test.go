@@ -13,7 +13,7 @@ func TestWords(t *testing.T) {
 			return "known"
 		case needsSmallerBatch(err):
 			return "ceiling"
-		case matches(err, poolHoldsAnother):
+		case matches(err, nonceInMempool):
 			return "another"
 		case matches(err, nonceUsed):
 			return "nonce"

@@ -1,8 +1,8 @@
-// Package sender gets prices into a block: it sizes, prices, signs and replaces a relay's transactions, and
-// reads their receipts.
+// Package sender manages a relay's transactions: it sizes batches, chooses fees, signs, replaces stuck
+// transactions and reads receipts.
 //
-// Each transaction has the account's next nonce at the last block. So at most one of those that wait is
-// mined, and a reorganisation needs no care.
+// Every transaction uses the account's next nonce as of the latest block. As a result, at most one pending
+// transaction can be mined, and reorgs need no special handling.
 package sender
 
 import (
@@ -27,10 +27,10 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 )
 
-// blocksToMine is how many blocks a transaction gets before it is replaced.
+// blocksToMine is how many blocks a transaction may stay pending before it is replaced.
 const blocksToMine = 2
 
-// Chain has the calls that a Sender makes. It must be safe for concurrent use.
+// Chain is the RPC interface that a Sender uses. It must be safe for concurrent use.
 type Chain interface {
 	ethereum.ContractCaller
 	ethereum.GasEstimator
@@ -41,19 +41,19 @@ type Chain interface {
 	TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error)
 }
 
-// Options are the settings of a Sender. All are needed.
+// Options holds a Sender's settings and dependencies. All fields are required.
 type Options struct {
 	Chain    Chain
-	RPC      string // the chain's URL, to keep it out of errors
+	RPC      string // RPC URL, used only to redact it from errors
 	ChainID  *big.Int
 	Contract common.Address
 	Key      signing.Key
-	MaxFee   uint64   // wei for a unit of gas
-	MaxSpend *big.Int // wei a day
+	MaxFee   uint64   // wei per gas
+	MaxSpend *big.Int // wei per day
 	Log      *slog.Logger
 }
 
-// Account is the state of the key that pays, at one block.
+// Account is the state of the relay's account at one block.
 type Account struct {
 	Head    *types.Header
 	Nonce   uint64
@@ -61,71 +61,72 @@ type Account struct {
 	Spent   *big.Int // today, in wei
 }
 
-// Sender sends the transactions of one key. It is not safe for concurrent use.
+// Sender sends transactions from a single account. It is not safe for concurrent use.
 type Sender struct {
 	Options
 	account Account
 
-	waiting  *waitingTx // nil unless a transaction was taken and is not mined
-	toOutbid *offer     // of the transaction that the pool holds; nil: none
-	sent     []sentTx   // whose receipts are still to be read; at most maxSent
+	pending  *pendingTx // accepted by the RPC but not mined yet, or nil
+	toOutbid *gasFees   // fees of the transaction in the mempool, or nil
+	sent     []sentTx   // awaiting receipts; at most maxSent
 
-	gasRoom     uint64 // percent above the estimate
-	probeSize   int    // of the next smaller batch after a refusal in unknown words; 0: half
+	gasMargin   uint64 // percent above the estimate
+	probeSize   int    // batch size to try after an unrecognized rejection; 0 means half
 	lastRevert  string // empty after a success
 	revertPause time.Duration
 	pausedUntil time.Time
 
-	idTaken   bool // the chain has taken a transaction for ChainID
-	idRefused bool // it has refused one because of ChainID
+	idAccepted bool // the RPC has accepted a transaction signed for ChainID
+	idRejected bool // the RPC has rejected a transaction because of ChainID
 }
 
-// waitingTx is the last transaction that the chain's node took.
-type waitingTx struct {
+// pendingTx is the last transaction that the RPC accepted.
+type pendingTx struct {
 	hash  common.Hash
-	block uint64 // the last one when it was sent
-	known bool   // the node has said that its pool holds it
+	block uint64 // latest block at the time of sending
+	known bool   // the RPC reported it as already in its mempool
 }
 
-// New returns a sender. Call SetAccount before the other methods.
-func New(o Options) *Sender { return &Sender{Options: o, gasRoom: firstGasRoom} }
+// New returns a Sender. Call SetAccount before any other method.
+func New(o Options) *Sender { return &Sender{Options: o, gasMargin: initialGasMargin} }
 
-// SetAccount takes the account at the last block, and reads the receipts of what was mined.
+// SetAccount updates the account state to the latest block and reads the receipts of mined transactions.
 func (s *Sender) SetAccount(ctx context.Context, account Account, now time.Time) {
 	if account.Nonce != s.account.Nonce {
-		s.waiting = nil
+		s.pending = nil
 		s.toOutbid = nil
 	}
 	s.account = account
-	if s.waiting != nil {
-		s.waiting.block = min(s.waiting.block, s.block()) // a reorganisation may shorten the chain
+	if s.pending != nil {
+		s.pending.block = min(s.pending.block, s.block()) // a reorg may shorten the chain
 	}
 	s.readReceipts(ctx, now)
 }
 
-// CorrectChainID signs for another id from here on, if the chain has only ever refused the present one. It
-// reports whether it does.
+// CorrectChainID switches to a new chain ID and reports whether it did. It only switches if the RPC has
+// rejected the current ID and has never accepted a transaction for it.
 func (s *Sender) CorrectChainID(id *big.Int) bool {
-	if s.idTaken || !s.idRefused {
+	if s.idAccepted || !s.idRejected {
 		return false
 	}
 	s.ChainID = id
-	s.idRefused = false
+	s.idRejected = false
 	return true
 }
 
-// IsBusy reports whether the next transaction has to wait: for the last one to be mined, or after reverts.
+// IsBusy reports whether the next transaction must wait, either for the pending one to be mined or for the
+// backoff after a revert.
 func (s *Sender) IsBusy(now time.Time) bool {
-	return now.Before(s.pausedUntil) || s.waiting != nil && s.block() < s.waiting.block+blocksToMine
+	return now.Before(s.pausedUntil) || s.pending != nil && s.block() < s.pending.block+blocksToMine
 }
 
-// Progress says what became of the last transaction. It is empty if that was a success.
+// Progress describes the last transaction if it reverted or is still pending. Otherwise it returns "".
 func (s *Sender) Progress() string {
 	if s.lastRevert != "" {
-		return "the last transaction was mined and reverted: " + s.lastRevert
+		return "the last transaction reverted: " + s.lastRevert
 	}
-	if s.waiting != nil {
-		return fmt.Sprintf("the RPC took transaction %s, but it is not mined", s.waiting.hash)
+	if s.pending != nil {
+		return fmt.Sprintf("transaction %s was submitted but is not mined yet", s.pending.hash)
 	}
 	return ""
 }
@@ -134,14 +135,15 @@ func (s *Sender) block() uint64 { return s.account.Head.Number.Uint64() }
 
 func (s *Sender) payer() common.Address { return common.Address(s.Key.Address()) }
 
-// MaxPrices bounds the prices of a transaction. As the first prices of their pairs they need 8 million gas.
+// MaxPrices limits the number of prices per transaction. A full batch costs about 8 million gas if each price
+// is the first for its pair.
 const MaxPrices = 100
 
-// Send sends one transaction with as many of the rows as the ceilings allow. The rows are of one certificate,
-// the most urgent first. The error wraps a contracts.Refusal if the contract does not take them, which costs
-// nothing.
+// Send sends one transaction with as many rows as the gas, fee and spending limits allow. The rows must come
+// from one certificate, most urgent first. If the contract rejects them, nothing is sent or paid, and the
+// error wraps a contracts.Refusal.
 func (s *Sender) Send(ctx context.Context, rows []consensus.Row) error {
-	fees, err := s.chooseOffer(ctx)
+	fees, err := s.chooseFees(ctx)
 	if err != nil {
 		return err
 	}
@@ -155,16 +157,17 @@ func (s *Sender) Send(ctx context.Context, rows []consensus.Row) error {
 	case err == nil:
 		s.probeSize = 0
 	case needsSmallerBatch(err):
-		s.toOutbid = nil // the chain's own price may fit, and the pool may have lost what it took
-	case size > 1 && isUnknownRefusal(err):
+		// Stop outbidding: the market fee may be affordable, and the old transaction may have been dropped.
+		s.toOutbid = nil
+	case size > 1 && isUnknownRejection(err):
 		return s.probe(ctx, rows[:size], fees)
 	}
 	return err
 }
 
-// probe tries one smaller batch, because a node may word a ceiling in a way of its own. The refusal may as
-// well be a limit of requests, so the next smaller size waits for the next call.
-func (s *Sender) probe(ctx context.Context, rows []consensus.Row, fees offer) error {
+// probe retries once with a smaller batch, in case the unrecognized error was a size limit. It could also be
+// a rate limit, so any further reduction waits for the next call to Send.
+func (s *Sender) probe(ctx context.Context, rows []consensus.Row, fees gasFees) error {
 	size := len(rows) / 2
 	if s.probeSize > 0 {
 		size = min(size, s.probeSize)
@@ -177,91 +180,93 @@ func (s *Sender) probe(ctx context.Context, rows []consensus.Row, fees offer) er
 	return err
 }
 
-func (s *Sender) sendBatch(ctx context.Context, rows []consensus.Row, fees offer) error {
+func (s *Sender) sendBatch(ctx context.Context, rows []consensus.Row, fees gasFees) error {
 	rows = slices.Clone(rows)
 	slices.SortFunc(rows, func(a, b consensus.Row) int { return cmp.Compare(a.Pair, b.Pair) })
-	tx, err := s.makeTransaction(ctx, rows, fees)
+	tx, err := s.buildTransaction(ctx, rows, fees)
 	if err != nil {
 		return err
 	}
 	err = contracts.PlainError(s.Chain.SendTransaction(ctx, tx), s.RPC)
-	if !isAnswer(err) || matches(err, alreadyKnown) { // without an answer it may have arrived too
+	if !isRPCError(err) || matches(err, alreadyKnown) { // after a transport error, it may still have arrived
 		s.awaitReceipt(tx)
 	}
 	if err != nil && !matches(err, alreadyKnown) {
-		return s.handleRefusal(err, tx)
+		return s.handleRejection(err, tx)
 	}
-	s.waiting = &waitingTx{hash: tx.Hash(), block: s.block(), known: err != nil}
+	s.pending = &pendingTx{hash: tx.Hash(), block: s.block(), known: err != nil}
 	s.toOutbid = &fees
-	s.idTaken = true
+	s.idAccepted = true
 	first := &rows[0]
-	s.Log.Info("sent", "pair", first.Pair, "price", first.Price, "prices", len(rows), "round", first.RoundTime,
-		"network", first.Network, "round_time", first.RoundTime, "tx", tx.Hash(), "nonce", tx.Nonce())
+	s.Log.Info("transaction sent", "pair", first.Pair, "price", first.Price, "prices", len(rows),
+		"round", first.RoundTime, "network", first.Network, "round_time", first.RoundTime,
+		"tx", tx.Hash(), "nonce", tx.Nonce())
 	return nil
 }
 
-// ErrNonceUsed is returned if the transaction that was to be replaced has just been mined.
-var ErrNonceUsed = errors.New("the RPC says that the transaction's nonce is used")
+// ErrNonceUsed is returned if the transaction being replaced has just been mined.
+var ErrNonceUsed = errors.New("the RPC reports that the transaction's nonce has been used")
 
-func (s *Sender) handleRefusal(err error, tx *types.Transaction) error {
+func (s *Sender) handleRejection(err error, tx *types.Transaction) error {
 	switch {
-	case matches(err, poolHoldsAnother): // such as one of an earlier process
-		s.toOutbid = &offer{tip: tx.GasTipCap(), feeCap: tx.GasFeeCap()}
-		s.waiting = nil
-	case matches(err, nonceUsed) && s.waiting != nil:
-		s.waiting = nil
+	case matches(err, nonceInMempool): // for example, one sent before a restart
+		s.toOutbid = &gasFees{tip: tx.GasTipCap(), feeCap: tx.GasFeeCap()}
+		s.pending = nil
+	case matches(err, nonceUsed) && s.pending != nil:
+		s.pending = nil
 		return ErrNonceUsed
-	case matches(err, lacksCoins):
-		return fmt.Errorf("send coins to %s: the RPC refuses the transaction: %w", s.Key, err)
+	case matches(err, insufficientFunds):
+		return fmt.Errorf("send transaction: %w; fund the relay account %s", err, s.Key)
 	case matches(err, wrongChain):
-		s.idRefused = true
-		return fmt.Errorf("send transaction for chain %s, which the RPC names as its own: %w", s.ChainID, err)
+		s.idRejected = true
+		return fmt.Errorf("send transaction for chain %s (the ID that the RPC reports): %w", s.ChainID, err)
 	}
 	return fmt.Errorf("send transaction: %w", err)
 }
 
-// Chain nodes have no common codes for their refusals. These expressions match the words of Geth, Erigon,
-// Nethermind, Besu, Reth, anvil and OpenEthereum, in any case.
+// Ethereum clients have no standard error codes for rejected transactions. These case-insensitive patterns
+// match the messages of Geth, Erigon, Nethermind, Besu, Reth, anvil and OpenEthereum.
 var (
-	alreadyKnown     = anyCase(`already[ _]?(known|imported|exists|in)\b|\bknown transaction|tx with same hash`)
-	poolHoldsAnother = anyCase(`replacement.*(underpriced|too low|not ?allowed)|could not replace|` +
+	alreadyKnown   = anyCase(`already[ _]?(known|imported|exists|in)\b|\bknown transaction|tx with same hash`)
+	nonceInMempool = anyCase(`replacement.*(underpriced|too low|not ?allowed)|could not replace|` +
 		`same nonce|OwnNonceAlreadyUsed`)
-	nonceUsed  = anyCase(`nonce (is )?too low|OldNonce`)
-	lacksCoins = anyCase(`insufficient ?(funds|balance)|exceeds account balance`)
-	wrongChain = anyCase(`chain ?id|invalid sender`)
-	tooLarge   = anyCase(`out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|oversized|too (large|big)|size`)
+	nonceUsed         = anyCase(`nonce (is )?too low|OldNonce`)
+	insufficientFunds = anyCase(`insufficient ?(funds|balance)|exceeds account balance`)
+	wrongChain        = anyCase(`chain ?id|invalid sender`)
+	tooLarge          = anyCase(`out ?of ?gas|gas ?(limit|cap|required)|(fee|configured) cap|` +
+		`oversized|too (large|big)|size`)
 )
 
 func anyCase(pattern string) *regexp.Regexp { return regexp.MustCompile(`(?i)` + pattern) }
 
-func matches(err error, words *regexp.Regexp) bool {
-	return err != nil && words.MatchString(err.Error())
+func matches(err error, pattern *regexp.Regexp) bool {
+	return err != nil && pattern.MatchString(err.Error())
 }
 
-// isAnswer reports whether an error is the answer of a chain's node, and not a fault on the way to it.
-func isAnswer(err error) bool {
-	_, answered := errors.AsType[rpc.Error](err)
-	return answered
+// isRPCError reports whether err is a JSON-RPC error response, as opposed to a transport failure.
+func isRPCError(err error) bool {
+	_, ok := errors.AsType[rpc.Error](err)
+	return ok
 }
 
-// needsSmallerBatch reports whether a smaller batch may pass.
+// needsSmallerBatch reports whether a smaller batch might avoid err.
 func needsSmallerBatch(err error) bool {
-	if _, own := errors.AsType[ceilingError](err); own {
+	if _, own := errors.AsType[limitError](err); own {
 		return true
 	}
 	if status, ok := errors.AsType[rpc.HTTPError](err); ok {
 		return status.StatusCode == http.StatusRequestEntityTooLarge
 	}
-	if matches(err, poolHoldsAnother) { // some nodes go on to compare fee caps
+	if matches(err, nonceInMempool) { // some clients mention fee caps here, which would match tooLarge
 		return false
 	}
-	return matches(err, lacksCoins) || matches(err, tooLarge)
+	return matches(err, insufficientFunds) || matches(err, tooLarge)
 }
 
-// isUnknownRefusal reports whether the chain's node refuses a batch, and the words don't show why.
-func isUnknownRefusal(err error) bool {
+// isUnknownRejection reports whether the RPC rejected a batch with an unrecognized message.
+func isUnknownRejection(err error) bool {
 	_, byContract := errors.AsType[contracts.Refusal](err)
-	byPool := matches(err, poolHoldsAnother) || matches(err, nonceUsed) || matches(err, wrongChain)
+	byPool := matches(err, nonceInMempool) || matches(err, nonceUsed) || matches(err, wrongChain)
 	understood := byContract || byPool
-	return isAnswer(err) && !understood
+	return isRPCError(err) && !understood
 }

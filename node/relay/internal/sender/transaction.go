@@ -17,21 +17,22 @@ import (
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
-// The gas of a transaction is so many percent above the estimate: the block may find another state. The room
-// doubles each time a transaction runs out of gas. Gas that is not used is not paid.
+// The gas limit exceeds the estimate by this percentage, because the state may change before the transaction
+// is mined. The margin doubles each time a transaction runs out of gas. Unused gas costs nothing.
 const (
-	firstGasRoom = 25
-	maxGasRoom   = 200
+	initialGasMargin = 25
+	maxGasMargin     = 200
 )
 
-// ceilingError says which of the relay's own ceilings a transaction would exceed.
-type ceilingError string
+// limitError describes which of the relay's own limits a transaction would exceed.
+type limitError string
 
-func (e ceilingError) Error() string { return string(e) }
+func (e limitError) Error() string { return string(e) }
 
-// makeTransaction returns a signed transaction with rows that ascend by pair, if it keeps to all ceilings.
-func (s *Sender) makeTransaction(
-	ctx context.Context, rows []consensus.Row, fees offer,
+// buildTransaction returns a signed transaction for rows, which must be sorted by pair. It fails if the
+// transaction would exceed a limit.
+func (s *Sender) buildTransaction(
+	ctx context.Context, rows []consensus.Row, fees gasFees,
 ) (*types.Transaction, error) {
 	report, err := contracts.NewReport(rows)
 	if err != nil {
@@ -52,26 +53,28 @@ func (s *Sender) makeTransaction(
 	return tx, s.checkCost(tx.Cost())
 }
 
-// chooseGas also lets the contract say whether it takes the prices, so nothing is paid for late ones.
+// chooseGas returns the gas limit. The estimate doubles as a dry run, so the relay doesn't pay for prices
+// that the contract would reject.
 func (s *Sender) chooseGas(ctx context.Context, data []byte, prices int) (uint64, error) {
-	// The call has no fee: with one, the chain's node refuses a key without coins in words of its own.
+	// Estimate without a fee. With one, the RPC would reject an unfunded account with its own, less helpful error.
 	estimate, err := s.Chain.EstimateGas(ctx, ethereum.CallMsg{From: s.payer(), To: &s.Contract, Data: data})
 	if err != nil {
 		return 0, fmt.Errorf("estimate gas: %w", contracts.PlainError(err, s.RPC))
 	}
-	gas := estimate + estimate*s.gasRoom/100
+	gas := estimate + estimate*s.gasMargin/100
 	blockLimit := s.account.Head.GasLimit
 	if blockLimit == 0 {
 		return gas, nil
 	}
-	// Blocks are half full on average, so a larger transaction may wait long.
+	// Blocks are half full on average, so a larger transaction could stay pending for a long time.
 	if prices > 1 && gas > min(blockLimit/2, params.MaxTxGas) {
-		return 0, ceilingError(fmt.Sprintf("%d prices need %d gas, a block has %d", prices, gas, blockLimit))
+		return 0, limitError(fmt.Sprintf("%d prices need %d gas, too much for a block limit of %d",
+			prices, gas, blockLimit))
 	}
 	return max(estimate, min(gas, blockLimit)), nil
 }
 
-func (s *Sender) sign(data []byte, gas uint64, fees offer) (*types.Transaction, error) {
+func (s *Sender) sign(data []byte, gas uint64, fees gasFees) (*types.Transaction, error) {
 	var content types.TxData = &types.DynamicFeeTx{
 		ChainID: s.ChainID, Nonce: s.account.Nonce, To: &s.Contract, Data: data,
 		Gas: gas, GasTipCap: fees.tip, GasFeeCap: fees.feeCap,
@@ -87,54 +90,57 @@ func (s *Sender) sign(data []byte, gas uint64, fees offer) (*types.Transaction, 
 
 func (s *Sender) checkCost(cost *big.Int) error {
 	if cost.Cmp(s.account.Balance) > 0 {
-		return ceilingError(fmt.Sprintf("the relay's key has %s coins, and this may cost %s: send some to %s",
+		return limitError(fmt.Sprintf(
+			"the balance is %s, but the transaction may cost %s (native token); fund the relay account %s",
 			spending.Format(s.account.Balance), spending.Format(cost), s.Key))
 	}
 	if new(big.Int).Add(s.account.Spent, cost).Cmp(s.MaxSpend) > 0 {
-		return ceilingError(fmt.Sprintf("%s coins are spent today, and this may cost %s: GP_RELAYMAXSPEND is %g",
-			spending.Format(s.account.Spent), spending.Format(cost), spending.Coins(s.MaxSpend)))
+		return limitError(fmt.Sprintf(
+			"daily spending limit reached: spent %s today, the transaction may cost %s, and GP_RELAYMAXSPEND is %g",
+			spending.Format(s.account.Spent), spending.Format(cost), spending.Ether(s.MaxSpend)))
 	}
 	return nil
 }
 
-// offer is what a transaction pays for a unit of gas, in wei. Without a base fee both are the gas price.
-type offer struct {
+// gasFees is a transaction's fee bid, in wei per gas. On a chain without a base fee, feeCap is the gas price.
+type gasFees struct {
 	tip    *big.Int
 	feeCap *big.Int
 }
 
-// chooseOffer returns the chain's price, with room for the base fee to double. It outbids a transaction that
-// the pool holds.
-func (s *Sender) chooseOffer(ctx context.Context) (offer, error) {
+// chooseFees returns the market fees, with headroom for the base fee to double. If a previous transaction is
+// still in the mempool, it raises them enough to replace that transaction.
+func (s *Sender) chooseFees(ctx context.Context) (gasFees, error) {
 	base := s.account.Head.BaseFee
 	if base == nil {
 		base = new(big.Int)
 	}
-	tip, err := s.askTip(ctx, base)
+	tip, err := s.suggestTip(ctx, base)
 	if err != nil {
-		return offer{}, fmt.Errorf("ask for the price of gas: %w", contracts.PlainError(err, s.RPC))
+		return gasFees{}, fmt.Errorf("get gas price: %w", contracts.PlainError(err, s.RPC))
 	}
 	if s.isLost(ctx) {
 		s.toOutbid = nil
 	}
-	least := new(big.Int).Add(base, tip)
-	action := "gas may cost"
+	minFee := new(big.Int).Add(base, tip)
+	action := "gas costs"
 	if s.toOutbid != nil {
-		tip = larger(tip, raise(s.toOutbid.tip))
-		least = larger(new(big.Int).Add(base, tip), raise(s.toOutbid.feeCap))
-		action = "to replace a transaction that is not mined, gas may cost"
+		tip = larger(tip, bumpFee(s.toOutbid.tip))
+		minFee = larger(new(big.Int).Add(base, tip), bumpFee(s.toOutbid.feeCap))
+		action = "replacing the pending transaction requires"
 	}
 	maxFee := new(big.Int).SetUint64(s.MaxFee)
-	if least.Cmp(maxFee) > 0 {
-		s.toOutbid = nil // begin again with the chain's price: the pool may have lost what it took
-		return offer{}, fmt.Errorf("%s %s gwei, GP_RELAYMAXFEE is %s", action, inGwei(least), inGwei(maxFee))
+	if minFee.Cmp(maxFee) > 0 {
+		s.toOutbid = nil // start over at the market fee: the mempool may have dropped the old transaction
+		return gasFees{}, fmt.Errorf("%s %s gwei, but GP_RELAYMAXFEE is %s", action, inGwei(minFee), inGwei(maxFee))
 	}
-	withRoom := new(big.Int).Add(new(big.Int).Lsh(base, 1), tip)
-	return offer{tip: tip, feeCap: smaller(larger(least, withRoom), maxFee)}, nil
+	withHeadroom := new(big.Int).Add(new(big.Int).Lsh(base, 1), tip)
+	return gasFees{tip: tip, feeCap: smaller(larger(minFee, withHeadroom), maxFee)}, nil
 }
 
-// askTip falls back to eth_gasPrice, because some chains lack eth_maxPriorityFeePerGas.
-func (s *Sender) askTip(ctx context.Context, base *big.Int) (*big.Int, error) {
+// suggestTip returns the priority fee. It falls back to eth_gasPrice, because some chains don't support
+// eth_maxPriorityFeePerGas.
+func (s *Sender) suggestTip(ctx context.Context, base *big.Int) (*big.Int, error) {
 	if s.account.Head.BaseFee != nil {
 		if tip, err := s.Chain.SuggestGasTipCap(ctx); err == nil {
 			return tip, nil
@@ -147,21 +153,21 @@ func (s *Sender) askTip(ctx context.Context, base *big.Int) (*big.Int, error) {
 	return larger(new(big.Int).Sub(gasPrice, base), new(big.Int)), nil
 }
 
-// isLost reports whether the chain's node took a transaction and does not know it. If that is wrong, the node
-// says so when it gets the next one.
+// isLost reports whether the RPC accepted the pending transaction but cannot find it. A false positive is
+// harmless: the RPC then rejects the next transaction as an underpriced replacement.
 func (s *Sender) isLost(ctx context.Context) bool {
-	if s.waiting == nil || s.waiting.known {
+	if s.pending == nil || s.pending.known {
 		return false
 	}
-	_, _, err := s.Chain.TransactionByHash(ctx, s.waiting.hash)
+	_, _, err := s.Chain.TransactionByHash(ctx, s.pending.hash)
 	return errors.Is(err, ethereum.NotFound)
 }
 
-// raise adds 12.5 %. Pools want at least 10 % more for a replacement.
-func raise(fee *big.Int) *big.Int {
-	raised := new(big.Int).Rsh(fee, 3)
-	raised.Add(raised, fee)
-	return raised.Add(raised, big.NewInt(1))
+// bumpFee adds 12.5%. Mempools require at least 10% more for a replacement.
+func bumpFee(fee *big.Int) *big.Int {
+	bumped := new(big.Int).Rsh(fee, 3)
+	bumped.Add(bumped, fee)
+	return bumped.Add(bumped, big.NewInt(1))
 }
 
 func larger(a, b *big.Int) *big.Int {

@@ -1,5 +1,5 @@
-// Package spending counts what has left a relay's account today. The count is in a file, so a relay that
-// starts again and again keeps to its ceiling.
+// Package spending tracks how much a relay's account has spent today. The total is stored in a file, so that
+// the daily limit still applies to a relay that keeps restarting.
 package spending
 
 import (
@@ -17,7 +17,7 @@ const secondsPerDay = 24 * 60 * 60
 
 // record is the content of the file.
 type record struct {
-	day     uint64 // since 1970, by the chain's clock
+	day     uint64 // days since the Unix epoch, by the chain's clock
 	nonce   uint64
 	spent   *big.Int // on that day, in wei
 	balance *big.Int // in wei
@@ -25,9 +25,9 @@ type record struct {
 
 func (r record) String() string { return fmt.Sprintln(r.day, r.nonce, r.spent, r.balance) }
 
-// Count takes the account's nonce and balance at a block, and returns the wei spent on the day (UTC) of that
-// block. It adds the fall of the balance whenever the nonce has grown, so transactions of other programs
-// count too. A deposit between two calls hides as much of the cost between them.
+// Count records the account's nonce and balance at a block, and returns the wei spent on that block's day
+// (UTC). Whenever the nonce has increased, it adds the drop in balance, so transactions sent by other
+// programs are included. A deposit between two calls masks an equal amount of spending.
 func Count(path string, blockTime, nonce uint64, balance *big.Int, log *slog.Logger) (*big.Int, error) {
 	next := record{day: blockTime / secondsPerDay, nonce: nonce, spent: new(big.Int), balance: balance}
 	last, err := read(path)
@@ -35,19 +35,19 @@ func Count(path string, blockTime, nonce uint64, balance *big.Int, log *slog.Log
 		return next.spent, write(path, next)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("remove %s to start at zero: %w", path, err)
+		return nil, fmt.Errorf("read %s: %w; delete the file to reset today's total", path, err)
 	}
 	if last.day == next.day {
 		next.spent.Set(last.spent)
 	}
-	// The nonce fell: a reorganisation, or an RPC that lags. Keep the record, or transactions count twice.
+	// A lower nonce means a reorg or a lagging RPC. Keep the record, or transactions would be counted twice.
 	if last.day == next.day && nonce < last.nonce {
 		return next.spent, nil
 	}
 	cost := new(big.Int).Sub(last.balance, balance)
 	if nonce > last.nonce && cost.Sign() > 0 {
 		next.spent.Add(next.spent, cost)
-		log.Info("paid", "transactions", nonce-last.nonce, "coins", Format(cost), "today", Format(next.spent))
+		log.Info("fees paid", "transactions", nonce-last.nonce, "coins", Format(cost), "today", Format(next.spent))
 	}
 	if next.String() == last.String() {
 		return next.spent, nil
@@ -71,20 +71,20 @@ func write(path string, r record) error {
 		return err
 	}
 	_, err = file.WriteString(r.String())
-	// Without Sync a crash may leave an empty file.
+	// Without Sync, a crash could leave an empty file.
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
 	return os.Rename(file.Name(), path)
 }
 
-// Format returns wei as coins with nine decimals.
-func Format(wei *big.Int) string { return inCoins(wei).FloatString(9) }
+// Format formats wei as an amount of the native token, with nine decimals.
+func Format(wei *big.Int) string { return inEther(wei).FloatString(9) }
 
-// Coins returns wei as coins, for metrics.
-func Coins(wei *big.Int) float64 {
-	coins, _ := inCoins(wei).Float64()
-	return coins
+// Ether converts wei to an amount of the native token (10^18 wei), for metrics.
+func Ether(wei *big.Int) float64 {
+	ether, _ := inEther(wei).Float64()
+	return ether
 }
 
-func inCoins(wei *big.Int) *big.Rat { return new(big.Rat).SetFrac(wei, big.NewInt(params.Ether)) }
+func inEther(wei *big.Int) *big.Rat { return new(big.Rat).SetFrac(wei, big.NewInt(params.Ether)) }

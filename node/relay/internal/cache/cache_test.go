@@ -1,4 +1,4 @@
-package held_test
+package cache_test
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/relay/internal/held"
+	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -20,16 +20,16 @@ const deliveryTime = 20 * time.Second
 func at(second int) time.Time { return time.Unix(int64(second), 0) }
 
 type fixture struct {
-	*held.Prices
+	*cache.Prices
 	t       *testing.T
 	network *storetest.Network
 }
 
 func newFixture(t *testing.T) fixture {
 	t.Helper()
-	f := fixture{held.New([]price.Pair{"ETH-USD"}, deliveryTime), t, storetest.NewNetwork(t, "test", 2, 2)}
+	f := fixture{cache.New([]price.Pair{"ETH-USD"}, deliveryTime), t, storetest.NewNetwork(t, "test", 2, 2)}
 	terms := []contracts.Term{{Term: roster.Term{Members: f.network.Roster, Quorum: 2}}}
-	f.SetRules(held.Rules{Network: "test", Contract: contracts.Settings{Terms: terms}})
+	f.SetRules(cache.Rules{Network: "test", Contract: contracts.Settings{Terms: terms}})
 	return f
 }
 
@@ -46,7 +46,7 @@ func (f fixture) add(round, now int) bool {
 	return added
 }
 
-func (f fixture) prices() []held.Price {
+func (f fixture) prices() []cache.Price {
 	prices, _ := f.Of("ETH-USD")
 	return prices
 }
@@ -55,13 +55,13 @@ func TestRowsThatDoNotHold(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	for want, change := range map[string]func(*consensus.Row){
-		"the contract is for":  func(r *consensus.Row) { r.Network = "other" },
-		"1 of the signers are": func(r *consensus.Row) { r.SignData = r.SignData[:1] },
-		"0 of the signers are": func(r *consensus.Row) { *r = newFixture(t).row(100) },
-		"do not ascend":        func(r *consensus.Row) { r.SignData[1] = r.SignData[0] },
-		"bad signature":        func(r *consensus.Row) { r.SignData[1].Signature = r.SignData[0].Signature },
-		"not the digest":       func(r *consensus.Row) { r.RoundTime.Time = at(99) },
-		"200 signatures":       func(r *consensus.Row) { r.SignData = slices.Repeat(r.SignData, 100) },
+		"the contract is for":      func(r *consensus.Row) { r.Network = "other" },
+		"only 1 of the required 2": func(r *consensus.Row) { r.SignData = r.SignData[:1] },
+		"only 0 of the required 2": func(r *consensus.Row) { *r = newFixture(t).row(100) },
+		"do not ascend":            func(r *consensus.Row) { r.SignData[1] = r.SignData[0] },
+		"bad signature":            func(r *consensus.Row) { r.SignData[1].Signature = r.SignData[0].Signature },
+		"not the digest":           func(r *consensus.Row) { r.RoundTime.Time = at(99) },
+		"200 signatures":           func(r *consensus.Row) { r.SignData = slices.Repeat(r.SignData, 100) },
 	} {
 		row := f.row(100)
 		change(&row)

@@ -89,7 +89,7 @@ func TestGoodWeatherNeverFlaps(t *testing.T) {
 				r.rpc.set(good)
 				w.moveEachSecond(time.Minute, func() { r.expectReady("while prices move") }, r)
 				r.expectNoWarning()
-				if r.log.count(allIsWell) != 1 || r.log.count("msg=sent") < 4 {
+				if r.log.count(allIsWell) != 1 || r.log.count(`msg="transaction sent"`) < 4 {
 					w.t.Error(r.log)
 				}
 			})
@@ -109,18 +109,18 @@ func TestBadWeather(t *testing.T) {
 		weather weather
 		says    string
 	}{
-		"lost":           {on(sendMethod, lose), "but it is not mined"},
+		"lost":           {on(sendMethod, lose), "but is not mined"},
 		"refused":        {on(sendMethod, refuse("limit exceeded")), "send transaction: limit exceeded"},
 		"in new words":   {on(sendMethod, chatty), "no, ticket"},
 		"nonce":          {on(sendMethod, refuse("nonce too low")), "nonce too low"},
-		"funds":          {on(sendMethod, refuse("insufficient funds for gas")), "send coins to 0x"},
+		"funds":          {on(sendMethod, refuse("insufficient funds for gas")), "fund the relay account 0x"},
 		"signature":      {on(sendMethod, refuse("Wrong chainId")), "for chain 1337"},
-		"sending hangs":  {on(sendMethod, hang), "the RPC has not taken it"},
-		"all hangs":      {hang, "the RPC does not answer"},
-		"no block":       {on("eth_getBlockByNumber", func(*call) answer { return result(nil) }), "last block"},
+		"sending hangs":  {on(sendMethod, hang), "the RPC has not accepted"},
+		"all hangs":      {hang, "the RPC is not responding"},
+		"no block":       {on("eth_getBlockByNumber", func(*call) answer { return result(nil) }), "get latest block"},
 		"too many calls": {respond(http.StatusTooManyRequests, "no project "+apiKey), "429"},
 		"HTML":           {respond(http.StatusOK, "<html>Sign in</html>"), "HTML instead of JSON"},
-		"HTML of a 502":  {respond(http.StatusBadGateway, "<html>Oh</html>"), "502 Bad Gateway, with HTML"},
+		"HTML of a 502":  {respond(http.StatusBadGateway, "<html>Oh</html>"), "502 Bad Gateway with HTML"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -151,7 +151,7 @@ func TestMissingPriceIsDescribed(t *testing.T) {
 		r.stayReady(usualDeliveryTime - 2*time.Second)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "chain warning", "not in your plan")
 		w.wait(4 * time.Second)
-		r.expectMissing("after the allowed time", "ETH-USD is 35s old", "1.00 % off", "not in your plan")
+		r.expectMissing("after the allowed time", "ETH-USD price is 35s old", "1.00% off", "not in your plan")
 		w.deliver("3001", r)
 		r.expectReady("when the price has come back")
 	})
@@ -175,7 +175,7 @@ func TestChainStandsStill(t *testing.T) {
 				r := w.startReady()
 				stop(w, r)
 				w.moveEachSecond(usualDeliveryTime+2*busyInterval, func() {}, r)
-				r.expectMissing("without new blocks", "the chain stands still")
+				r.expectMissing("without new blocks", "a stalled chain")
 			})
 		})
 	}
@@ -188,7 +188,7 @@ func TestNodesSendNothingNew(t *testing.T) {
 		w.skip(r.Heartbeat + testMaxAge*time.Second - settle)
 		r.expectReady("within heartbeat and maxAge")
 		w.wait(usualDeliveryTime + time.Second)
-		r.expectMissing("after that", "ETH-USD is 1h1m54s old", "the nodes send no new prices")
+		r.expectMissing("after that", "ETH-USD price is 1h1m54s old", "the nodes are not sending new prices")
 		r.give(w.row("3000"))
 		r.expectMissing("while the next price is on its way")
 		w.wait(settle)
@@ -203,7 +203,7 @@ func TestPairThatNoNodeHas(t *testing.T) {
 		w.deliver("3000", r)
 		w.wait(usualDeliveryTime)
 		w.expect("the other pair", "3000.00", 1)
-		r.expectMissing("without the pair", "XYZ-USD has no price", "GP_PAIRS")
+		r.expectMissing("without the pair", "XYZ-USD has no on-chain price", "GP_PAIRS")
 	})
 }
 
@@ -215,12 +215,12 @@ func TestAnotherRelayDelivers(t *testing.T) {
 		w.check(err)
 		poor := w.start(func(o *Options) { o.Key = key })
 		w.deliver("3000", poor)
-		poor.expectMissing("alone", "send some to "+key.String())
+		poor.expectMissing("alone", "fund the relay account "+key.String())
 		other := w.start()
 		w.deliver("3000", poor, other)
 		w.deliver("3000", poor, other)
 		w.moveEachSecond(time.Minute, func() { poor.expectReady("beside the other") }, poor, other)
-		expectWords(w.t, fmt.Sprint(poor.Checks()), "chain warning", "send some to "+key.String())
+		expectWords(w.t, fmt.Sprint(poor.Checks()), "chain warning", "fund the relay account "+key.String())
 		if poor.log.count(allIsWell) != 1 || poor.log.count(notPushed) > 3 {
 			w.t.Error(poor.log)
 		}
@@ -236,7 +236,7 @@ func TestOutageWhileNothingIsDue(t *testing.T) {
 		w.skip(idleInterval)
 		r.stayReady(settle)
 		w.wait(usualDeliveryTime)
-		r.expectMissing("blind", "could not be read for", "429")
+		r.expectMissing("blind", "has been unreadable for", "429")
 		before := len(r.rpc.received("eth_chainId"))
 		w.skip(50 * time.Minute)
 		if polls := len(r.rpc.received("eth_chainId")) - before; polls < 50 || polls > 55 {
@@ -267,7 +267,7 @@ func TestChainChangesUnderRelay(t *testing.T) {
 		r.rpc.set(on("eth_chainId", func(*call) answer { return result("0xa") }))
 		w.deliver("3100", r)
 		w.expect("on another chain", "3000.00", 1)
-		r.expectMissing("on another chain", "chain id 10, and had 1337")
+		r.expectMissing("on another chain", "changed from 1337 to 10")
 	})
 }
 
@@ -276,7 +276,7 @@ func TestNoContract(t *testing.T) {
 	with(t, newContract, func(w *world) {
 		r := w.start(func(o *Options) { o.Contract = w.payers[2].Address() })
 		w.wait(2 * time.Second)
-		r.expectMissing("at once", "chain 1337 has no contract at GP_RELAYCONTRACT")
+		r.expectMissing("at once", "no contract at GP_RELAYCONTRACT", "on chain 1337")
 	})
 }
 
@@ -297,7 +297,7 @@ func TestWrongChainIDAtStart(t *testing.T) {
 		w.deliver("3100", r)
 		r.rpc.set(wrongID)
 		w.wait(settle)
-		r.expectMissing("on another chain", "chain id 10, and had 1337")
+		r.expectMissing("on another chain", "changed from 1337 to 10")
 	})
 }
 
@@ -312,6 +312,6 @@ func TestMinedTransactionIsNoReason(t *testing.T) {
 		w.deliver("3100", r)
 		w.wait(usualDeliveryTime)
 		w.expect("while the estimate hangs", "3000.00", 1)
-		r.expectMissing("while the estimate hangs", "the RPC has not taken it")
+		r.expectMissing("while the estimate hangs", "the RPC has not accepted")
 	})
 }

@@ -1,0 +1,222 @@
+// Package cache stores the verified prices that a relay has received from its nodes.
+//
+// It keeps several recent prices per pair. The older ones show how long an update has been due, and they are
+// the only ones that a chain with a lagging clock accepts.
+package cache
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// maxPerPair limits the number of cached prices per pair.
+const maxPerPair = 32
+
+// Price is a row that is valid under the current rules.
+type Price struct {
+	consensus.Row // with only the signatures that the contract accepts
+	// Deadline is when this price must be on chain, if it is due. It is zero for a pair's first price, which
+	// may have been due long before the relay started.
+	Deadline time.Time
+
+	received   time.Time
+	signatures []consensus.Attestation // unfiltered, in case the rules change
+}
+
+// IsBefore reports whether the price is old enough for the contract to accept at the given block time.
+func (p *Price) IsBefore(block time.Time) bool {
+	return p.ObservedTime.Unix() < block.Unix() && !p.RoundTime.After(block)
+}
+
+// Dropped is a cached price that became invalid when the rules changed.
+type Dropped struct {
+	Row    consensus.Row
+	Reason error
+}
+
+// Prices is a cache of verified prices for a fixed set of pairs. It is safe for concurrent use.
+type Prices struct {
+	mu           sync.Mutex
+	rules        Rules
+	verifier     *consensus.Verifier
+	byPair       map[price.Pair][]Price // oldest round first; slices are replaced, never modified
+	everValid    map[price.Pair]bool    // whether the pair has ever had a valid price
+	block        time.Time              // timestamp of the latest block
+	deliveryTime time.Duration          // from a price's arrival to its deadline
+}
+
+// New returns an empty cache for the given pairs. It rejects every row until SetRules is called. deliveryTime
+// is the time from a price's arrival to its deadline.
+func New(pairs []price.Pair, deliveryTime time.Duration) *Prices {
+	p := &Prices{
+		verifier:     newVerifier(),
+		byPair:       map[price.Pair][]Price{},
+		everValid:    map[price.Pair]bool{},
+		deliveryTime: deliveryTime,
+	}
+	for _, pair := range pairs {
+		p.byPair[pair] = nil
+	}
+	return p
+}
+
+// Of returns a pair's prices, oldest round first, and whether the pair has ever had one. The slice is shared
+// and must not be modified.
+func (p *Prices) Of(pair price.Pair) (prices []Price, everValid bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.byPair[pair], p.everValid[pair]
+}
+
+// Add verifies and caches a row, and reports whether it was added. It ignores unknown pairs and superseded
+// rows. It returns an error for an invalid row, wrapping global.ErrQuorum if different rules could make the
+// row valid.
+func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	prices, wanted := p.byPair[row.Pair]
+	// A future round doesn't supersede earlier ones. Otherwise one forged row could shut out all valid rows.
+	supersedes := func(cached Price) bool {
+		isFuture := cached.RoundTime.After(now) && cached.RoundTime.After(p.block)
+		return cached.Round() == row.Round() || cached.Round() > row.Round() && !isFuture
+	}
+	if !wanted || slices.ContainsFunc(prices, supersedes) {
+		return false, nil
+	}
+	verified, err := p.rules.apply(row, p.verifier)
+	if err != nil {
+		return false, err
+	}
+	added := Price{Row: verified, received: now, signatures: row.SignData}
+	if p.everValid[row.Pair] {
+		added.Deadline = now.Add(p.deliveryTime)
+	}
+	prices = append(slices.Clone(prices), added)
+	slices.SortFunc(prices, func(a, b Price) int { return a.RoundTime.Compare(b.RoundTime.Time) })
+	p.byPair[row.Pair] = thinOut(prices)
+	p.everValid[row.Pair] = true
+	return true, nil
+}
+
+// thinOut drops one price if there are too many, choosing the one that leaves the smallest gap. The oldest
+// and newest prices are always kept.
+func thinOut(prices []Price) []Price {
+	if len(prices) <= maxPerPair {
+		return prices
+	}
+	gap := func(i int) consensus.Round { return prices[i+1].Round() - prices[i-1].Round() }
+	smallest := 1
+	for i := 2; i < len(prices)-1; i++ {
+		if gap(i) < gap(smallest) {
+			smallest = i
+		}
+	}
+	return slices.Delete(prices, smallest, smallest+1)
+}
+
+// SetTiming updates the latest block time and the delivery time, and evicts prices that are not needed
+// anymore. A longer delivery time extends the deadlines that have not passed yet.
+func (p *Prices) SetTiming(now, block time.Time, deliveryTime time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.block = block
+	p.deliveryTime = deliveryTime
+	for pair, prices := range p.byPair {
+		// Drop the oldest price once its successor is also overdue and old enough for the latest block.
+		for len(prices) > 1 && prices[1].IsBefore(block) && now.After(prices[1].Deadline) {
+			prices = prices[1:]
+		}
+		prices = slices.Clone(prices)
+		for i, cached := range prices {
+			extended := cached.received.Add(deliveryTime)
+			if !now.After(cached.Deadline) && extended.After(cached.Deadline) {
+				prices[i].Deadline = extended
+			}
+		}
+		p.byPair[pair] = prices
+	}
+}
+
+// SetRules replaces the rules and re-verifies every cached price. It drops and returns the invalid ones.
+func (p *Prices) SetRules(rules Rules) []Dropped {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.rules = rules
+	var dropped []Dropped
+	for pair, prices := range p.byPair {
+		var kept []Price
+		for _, cached := range prices {
+			cached.SignData = cached.signatures
+			verified, err := rules.apply(cached.Row, p.verifier)
+			if err != nil {
+				dropped = append(dropped, Dropped{Row: cached.Row, Reason: err})
+				continue
+			}
+			cached.Row = verified
+			kept = append(kept, cached)
+		}
+		p.byPair[pair] = kept
+	}
+	return dropped
+}
+
+// maxSignatures limits the number of signatures on a row, including those from unknown signers.
+const maxSignatures = 2 * consensus.MaxSigners
+
+// Rules determines which rows are valid.
+type Rules struct {
+	Network    string
+	Contract   contracts.Settings
+	Roster     *roster.Roster // if nil, only the contract's signers are checked
+	RosterPath string         // for error messages
+}
+
+// newVerifier returns a verifier that checks only IDs, proofs and signatures. Rules checks membership and quorum.
+func newVerifier() *consensus.Verifier {
+	return consensus.NewVerifier(func(signing.Address) bool { return true }, 1)
+}
+
+// apply verifies a row and returns it with only the signatures that are valid for its round. Filtering is
+// necessary because anyone can append a signature, and the contract rejects a report with an unknown signer.
+func (r *Rules) apply(row consensus.Row, verifier *consensus.Verifier) (consensus.Row, error) {
+	if row.Network != r.Network {
+		return row, fmt.Errorf("got a price for network %.40q, but the contract is for %q", row.Network, r.Network)
+	}
+	if len(row.SignData) > maxSignatures {
+		return row, fmt.Errorf("%w: price has %d signatures, but the limit is %d",
+			global.ErrMalformed, len(row.SignData), maxSignatures)
+	}
+	var err error
+	if r.Roster != nil {
+		row, err = verifyByTerm(row, r.Roster.At(row.RoundTime.Time), verifier)
+		if err != nil {
+			return row, fmt.Errorf("verify price against the roster in %s (is it up to date?): %w",
+				r.RosterPath, err)
+		}
+	}
+	row, err = verifyByTerm(row, r.Contract.At(row.RoundTime.Time), verifier)
+	if err != nil {
+		return row, fmt.Errorf("verify price against the contract's signers: %w", err)
+	}
+	return row, nil
+}
+
+func verifyByTerm(row consensus.Row, term roster.Term, verifier *consensus.Verifier) (consensus.Row, error) {
+	isUnknown := func(a consensus.Attestation) bool { return !term.Has(a.Signer) }
+	row.SignData = slices.DeleteFunc(slices.Clone(row.SignData), isUnknown)
+	if members := len(row.SignData); members < term.Quorum {
+		return row, fmt.Errorf("%w: only %d of the required %d signatures are from members",
+			global.ErrQuorum, members, term.Quorum)
+	}
+	err := verifier.Verify(&row)
+	return row, err
+}

@@ -1,0 +1,214 @@
+package relay
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/big"
+	"strings"
+	"time"
+
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
+)
+
+// maxExtraPause caps how long beyond GP_RELAYHEARTBEAT the network may go without signing a price. It matches
+// the RelayFeedOld alert.
+const maxExtraPause = 15 * time.Minute
+
+// assessment describes whether the contract is up to date. That depends on the contract's prices, the cached
+// prices and the clock, not on whether this relay's last push succeeded.
+type assessment struct {
+	problem string // what is out of date and why; empty if the contract is up to date
+	err     error  // from the last read or push, even if the contract is up to date
+}
+
+func (r *Relay) assessContract() assessment {
+	s := r.snapshot()
+	now := time.Now()
+	v := assessment{err: s.readErr}
+	if v.err == nil {
+		v.err = s.pushErr
+	}
+	_, mismatch := errors.AsType[mismatchError](s.readErr)
+	switch {
+	case mismatch, s.seen == nil && s.readErr != nil:
+		v.problem = s.readErr.Error()
+	case s.seen == nil:
+		v.problem = "the relay is starting and has not read the contract yet"
+	case s.unreadFor(now) > s.deliveryTime:
+		unread := toSeconds(s.unreadFor(now))
+		v.problem = fmt.Sprintf("the contract has been unreadable for %s: %s", unread, s.whyUnread())
+	default:
+		v.problem = r.findProblem(&s, now)
+	}
+	return v
+}
+
+func (s *status) unreadFor(now time.Time) time.Duration {
+	if s.unreadSince.IsZero() {
+		return 0
+	}
+	return now.Sub(s.unreadSince)
+}
+
+func (s *status) whyUnread() string {
+	if s.readErr != nil {
+		return s.readErr.Error()
+	}
+	return "the RPC is not responding"
+}
+
+// findProblem describes the first pair that is out of date, and counts the others. It returns "" if all pairs
+// are up to date.
+func (r *Relay) findProblem(s *status, now time.Time) string {
+	first := ""
+	count := 0
+	for i, pair := range r.Pairs {
+		prices, everValid := r.cache.Of(pair)
+		due := r.duePrices(prices, s.seen[i].Stored)
+		if everValid && r.isUpToDate(s, s.seen[i], due, now) {
+			continue
+		}
+		count++
+		if count == 1 {
+			first = describe(pair, s.seen[i], prices, s.clock(now)) + ": " + r.explain(s, prices, due, now)
+		}
+	}
+	if count > 1 {
+		return fmt.Sprintf("%d of %d pairs are out of date; for example, %s", count, len(r.Pairs), first)
+	}
+	return first
+}
+
+func (r *Relay) isUpToDate(s *status, seen seenPrice, due []cache.Price, now time.Time) bool {
+	if seen.Price == nil {
+		return false
+	}
+	if len(due) > 0 && now.After(due[0].Deadline) {
+		return false
+	}
+	// By convention, maxAge is the network's longest gap between prices, plus a minute.
+	pause := min(s.settings.MaxAge, r.Heartbeat+maxExtraPause)
+	return s.clock(now).Sub(seen.Round) <= r.Heartbeat+pause+seen.deliveryTime
+}
+
+// clock returns the time against which ages are measured. Consumers see the chain's clock, so that is used
+// unless it is behind the local clock.
+func (s *status) clock(now time.Time) time.Time {
+	if s.blockTime.After(now) {
+		return s.blockTime
+	}
+	return now
+}
+
+// describe states the age of a pair's on-chain price and its deviation from the newest cached price.
+func describe(pair price.Pair, seen seenPrice, prices []cache.Price, now time.Time) string {
+	if seen.Price == nil {
+		return fmt.Sprintf("%s has no on-chain price", pair)
+	}
+	text := fmt.Sprintf("the on-chain %s price is %s old", pair, toSeconds(now.Sub(seen.Round)))
+	if len(prices) == 0 {
+		return text
+	}
+	percent := new(big.Rat).Mul(deviation(&prices[len(prices)-1].Row, seen.Stored), big.NewRat(100, 1))
+	return fmt.Sprintf("%s and %s%% off", text, percent.FloatString(2))
+}
+
+// explain returns the reason that a pair is out of date.
+func (r *Relay) explain(s *status, prices, due []cache.Price, now time.Time) string {
+	if len(prices) == 0 && s.nodeErr != nil {
+		return "cannot get it from any node: " + s.nodeErr.Error()
+	}
+	if len(prices) == 0 {
+		return "no node has sent a valid price for it; check that it is in the nodes' GP_PAIRS"
+	}
+	age := s.clock(now).Sub(prices[len(prices)-1].ObservedTime.Time)
+	if len(due) == 0 {
+		return fmt.Sprintf("the nodes are not sending new prices (the latest is %s old)", toSeconds(age))
+	}
+	causes := s.causes(now)
+	if age > s.settings.MaxAge {
+		causes = append(causes, fmt.Sprintf("the nodes' latest price is %s old, but maxAge is %s (TooOld)",
+			toSeconds(age), s.settings.MaxAge))
+	}
+	if len(causes) == 0 {
+		return "an update is due, but the RPC has not accepted the transaction yet"
+	}
+	return strings.Join(causes, "; ")
+}
+
+// causes lists the known reasons that due prices are not reaching the contract.
+func (s *status) causes(now time.Time) []string {
+	var causes []string
+	if s.readErr != nil || s.unreadFor(now) > maxReadTime {
+		causes = append(causes, s.whyUnread())
+	} else if age := s.readAt.Sub(s.blockTime); age > maxBlockTime {
+		causes = append(causes, fmt.Sprintf("the latest block (%d) is %s old; "+
+			"check for a stalled chain, a slow chain clock or a lagging RPC", s.block, toSeconds(age)))
+	}
+	if s.pushErr != nil {
+		causes = append(causes, s.pushErr.Error())
+	}
+	if reason := cmp.Or(s.progress, s.waitReason); reason != "" {
+		causes = append(causes, reason)
+	}
+	return causes
+}
+
+func toSeconds(d time.Duration) time.Duration { return d.Round(time.Second) }
+
+// Measurements are capped. Otherwise a slow chain or RPC would stretch the delivery time without limit, and
+// the relay would stay ready.
+const (
+	assumedBlockTime = 12 * time.Second // used until two blocks have been seen
+	maxBlockTime     = 15 * time.Second
+	maxReadTime      = 10 * time.Second
+	maxClockLag      = time.Minute
+
+	// readsPerPoll is the duration of a poll that pushes, as a multiple of one that only reads.
+	readsPerPoll = 3
+
+	baseDeliveryTime = 12 * time.Second
+	maxDeliveryTime  = 10 * time.Minute
+)
+
+// chainTiming tracks the measured speed of a chain and its RPC.
+type chainTiming struct {
+	first, last *types.Header // earliest and latest blocks seen
+	readTime    time.Duration // duration of the last read
+	clockLag    time.Duration // age of the latest block when it was first seen
+}
+
+func (t *chainTiming) record(head *types.Header, started, now time.Time) {
+	t.readTime = min(now.Sub(started), maxReadTime)
+	if t.last == nil || head.Number.Cmp(t.last.Number) > 0 {
+		t.clockLag = min(max(started.Sub(time.Unix(int64(head.Time), 0)), 0), maxClockLag)
+	}
+	if t.first == nil || head.Number.Cmp(t.first.Number) < 0 || head.Time < t.first.Time {
+		t.first = head
+	}
+	t.last = head
+}
+
+// blockTime returns the average interval between blocks.
+func (t *chainTiming) blockTime() time.Duration {
+	if t.first == nil || t.last.Number.Cmp(t.first.Number) == 0 {
+		return assumedBlockTime
+	}
+	blocks := t.last.Number.Int64() - t.first.Number.Int64()
+	elapsed := time.Unix(int64(t.last.Time), 0).Sub(time.Unix(int64(t.first.Time), 0))
+	return min(elapsed/time.Duration(max(blocks, 1)), maxBlockTime)
+}
+
+// deliveryTime returns how long a due price may take to reach the contract before the relay becomes unready.
+// It allows one step for a pending transaction, one for each other relay's turn, and one for each batch.
+func (r *Relay) deliveryTime() time.Duration {
+	step := busyInterval + blocksPerTurn*r.timing.blockTime() + readsPerPoll*r.timing.readTime
+	batches := (len(r.Pairs) + sender.MaxPrices - 1) / sender.MaxPrices
+	steps := 1 + len(r.otherRelays()) + batches
+	return min(baseDeliveryTime+r.timing.clockLag+time.Duration(steps)*step, maxDeliveryTime)
+}
