@@ -10,8 +10,10 @@ import {History} from "./History.sol";
 import {IGossipPrice} from "./IGossipPrice.sol";
 import {Terms} from "./Terms.sol";
 
-/// @title The prices of one gossip-price network
-/// @notice IGossipPrice describes what anybody may call. docs/protocol.md says what is signed.
+/// @title On-chain price oracle for one gossip-price network
+/// @notice Verifies and stores prices signed by a quorum of the network's members. IGossipPrice documents the
+/// functions that anyone can call. The owner manages the signers with `configure`, `schedule` and `revoke`.
+/// @dev docs/internals/protocol.md specifies the EIP-712 messages that members sign.
 contract GossipPrice is IGossipPrice, Ownable2Step {
     using History for History.Ring;
     using History for History.Head;
@@ -22,50 +24,58 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         keccak256("Price(string pair,uint256 price,uint64 round,uint64 observedAt,address proposer)");
     bytes32 private constant PRICES = keccak256("Prices(bytes32 root)");
 
-    /// @dev GP_HEARTBEAT is 24 hours at most.
+    /// @dev Leaves a margin above the largest GP_HEARTBEAT, which is 24 hours.
     uint256 private constant MAX_MAX_AGE = 25 hours;
-    /// @dev A change that is further from today is a typing error, such as milliseconds for seconds.
+    /// @dev A date further away than this is probably a mistake, such as milliseconds instead of seconds.
     uint256 private constant MAX_NOTICE = 366 days;
 
     /// @inheritdoc IGossipPrice
     string public network;
     bytes32 private immutable _domain;
 
-    // These three share a slot.
+    // These three variables share a storage slot.
     address private _terms;
     uint32 private _maxAge;
-    uint32 private _epoch; // how often revoke was called
+    uint32 private _epoch; // incremented by revoke, which invalidates all stored prices
 
     mapping(bytes32 pairHash => History.Ring) private _rings;
 
-    /// @param network_ The name of the network, its GP_NETWORK.
-    /// @param owner Who may change signers and quorum: a multisig or a timelock.
-    /// The others are those of {configure}.
+    /// @param network_ The network's name (its GP_NETWORK). It cannot be changed later.
+    /// @param signers See `configure`.
+    /// @param quorum See `configure`.
+    /// @param maxAge See `configure`.
+    /// @param owner The account that can change the signers and quorum. Use a multisig or a timelock.
     constructor(string memory network_, address[] memory signers, uint8 quorum, uint32 maxAge, address owner)
         Ownable(owner)
     {
         network = network_;
-        // 0x13 stands for name, version and salt. The domain names no chain: a price is true on each.
+        // 0x13 selects the name, version and salt fields. The domain deliberately has no chain ID, so that
+        // one signed price is valid on every chain.
         _domain = MessageHashUtils.toDomainSeparator(
             0x13, keccak256("gossip-price"), keccak256("2"), 0, address(0), keccak256(bytes(network_))
         );
         _configure(signers, quorum, maxAge);
     }
 
-    /// @notice Sets the members for all rounds, at once. Scheduled changes are dropped; stored prices stay.
-    /// @param signers The members' addresses, ascending.
-    /// @param quorum How many of them must have signed: at least two thirds, and at most 31.
-    /// @param maxAge How long ago prices may have been observed when they come, from 1 second to 25 hours:
-    /// a round and a minute, or GP_HEARTBEAT and a minute if the nodes have GP_DEVIATIONTHRESHOLD.
+    /// @notice Immediately sets the signers and quorum for all rounds, and sets maxAge. Cancels any scheduled
+    /// changes, and keeps the stored prices.
+    /// @param signers The members' addresses, in ascending order.
+    /// @param quorum The number of signatures required: at least two thirds of the signers, and at most 31.
+    /// @param maxAge The maximum age of a submitted report, in seconds, from 1 second to 25 hours. Use one
+    /// round plus a minute, or GP_HEARTBEAT plus a minute if the nodes set GP_DEVIATIONTHRESHOLD.
     function configure(address[] calldata signers, uint8 quorum, uint32 maxAge) external onlyOwner {
         _configure(signers, quorum, maxAge);
     }
 
-    /// @notice Sets the members for the rounds from a time on, and drops changes scheduled for then or later.
-    /// Sent before that time, it loses no price. Sent late, it counts at once. There are 8 terms at most.
-    /// The former members can sign for their rounds until maxAge after that time. {configure} ends that.
-    /// @param from The date of the change in the network's roster, in unix seconds, within a year of today.
-    /// The others are those of {configure}.
+    /// @notice Sets the signers and quorum for the rounds that start at or after `from`. Cancels any changes
+    /// scheduled for that time or later. If this call is mined before `from`, the change causes no rejected
+    /// prices; if it is mined later, it takes effect immediately.
+    /// @dev The previous signers can still sign for their own rounds until maxAge after `from`; call
+    /// `configure` to cut them off sooner. The contract stores at most 8 terms.
+    /// @param signers See `configure`.
+    /// @param quorum See `configure`.
+    /// @param from The date of the change in the network's roster, in Unix seconds. It must be within 366
+    /// days of the current block.
     function schedule(address[] calldata signers, uint8 quorum, uint64 from) external onlyOwner {
         if (from > block.timestamp + MAX_NOTICE || from + MAX_NOTICE < block.timestamp) revert BadSettings();
         Term memory term = Terms.make(signers, quorum, from);
@@ -73,8 +83,11 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         emit Scheduled(signers, quorum, from);
     }
 
-    /// @notice After a quorum's keys were stolen: drops all stored prices, and does what {configure} does.
-    /// Readers find no price until the new members have signed one.
+    /// @notice Clears all stored prices, then does the same as `configure`. Use it if a quorum's keys were
+    /// stolen. Consumers get no price for a pair until the block after its next update.
+    /// @param signers See `configure`.
+    /// @param quorum See `configure`.
+    /// @param maxAge See `configure`.
     function revoke(address[] calldata signers, uint8 quorum, uint32 maxAge) external onlyOwner {
         _epoch++;
         emit Revoked();
@@ -104,7 +117,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
             }
         }
         if (!stored) revert NothingNew();
-        _check(report, ids); // if it reverts, nothing was stored
+        _check(report, ids); // a revert here also undoes the writes above
     }
 
     /// @inheritdoc IGossipPrice
@@ -152,7 +165,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         bytes32[] memory ids = new bytes32[](1);
         ids[0] = _id(keccak256(bytes(pair)), entry, report.proposer);
         _check(report, ids);
-        entry = _unlessOutdated(pair, entry);
+        entry = _entryOrStored(pair, entry);
         return (entry.price, entry.round, entry.observedAt);
     }
 
@@ -171,7 +184,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         _check(report, ids);
         entries = new Entry[](pairs.length);
         for (uint256 i = 0; i < pairs.length; i++) {
-            entries[i] = _unlessOutdated(pairs[i], _entry(report, _indexOf(pairs[i], pairHashes)));
+            entries[i] = _entryOrStored(pairs[i], _entry(report, _indexOf(pairs[i], pairHashes)));
         }
     }
 
@@ -205,7 +218,8 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         emit Configured(signers, quorum, maxAge);
     }
 
-    /// @dev Checks time and signatures of prices whose ids the caller has computed itself.
+    /// @dev Verifies a report's timestamps, proof and signatures. The caller must compute `ids` from the
+    /// prices that it goes on to use.
     function _check(Report calldata report, bytes32[] memory ids) private view {
         uint256 observedAt = report.observedAt / 1000;
         if (report.round > block.timestamp || observedAt >= block.timestamp) revert OfTheFuture();
@@ -219,14 +233,14 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         Term[] memory all = terms();
         uint256 index = all.indexAt(round);
         bool isLast = index == all.length - 1;
-        // A term ends for good maxAge after the next one begins. Otherwise its members could for ever sign an
-        // old round with today's observedAt.
+        // A term expires maxAge after the next one starts. Otherwise its signers could keep signing an old
+        // round with a current observedAt forever.
         if (!isLast && all[index + 1].from + _maxAge <= block.timestamp) revert TooOld();
         return all[index];
     }
 
-    /// @dev Returns the stored price instead of an entry that is not newer.
-    function _unlessOutdated(string calldata pair, Entry memory entry) private view returns (Entry memory) {
+    /// @dev Returns `entry` if it is newer than the stored price, and the stored price otherwise.
+    function _entryOrStored(string calldata pair, Entry memory entry) private view returns (Entry memory) {
         History.Ring storage ring = _ring(pair);
         History.Head memory head = ring.loadHead(_epoch);
         if (head.isOlderThan(entry)) return entry;
@@ -237,7 +251,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         return _rings[keccak256(bytes(pair))];
     }
 
-    /// @dev Returns what members sign of a price: the id of its row.
+    /// @dev Returns a price's ID: its EIP-712 digest, which is a leaf of the signed Merkle tree.
     function _id(bytes32 pairHash, Entry memory entry, address proposer) private view returns (bytes32) {
         if (entry.price == 0) revert ZeroPrice();
         bytes memory row = abi.encode(PRICE, pairHash, entry.price, entry.round, entry.observedAt, proposer);

@@ -5,30 +5,32 @@ import {Math} from "@openzeppelin/contracts/utils/math/Math.sol";
 
 import {IGossipPrice} from "./IGossipPrice.sol";
 
-/// @title The stored prices of one pair
-/// @dev A ring: a new price writes over the oldest one, which costs 17,100 gas less than an empty slot.
+/// @title Price history for one pair
+/// @dev A ring buffer. Each new price overwrites the oldest one, which costs 17,100 gas less than writing to
+/// an empty slot.
 library History {
     struct Ring {
         Head head;
         mapping(uint256 index => IGossipPrice.Entry) entries;
     }
 
-    /// @dev One slot. It repeats the times of the newest entry, so that update need not load that.
+    /// @dev Fits in one storage slot. It duplicates the newest entry's timestamps so that `update` doesn't
+    /// have to load that entry.
     struct Head {
         uint40 round;
         uint48 observedAt;
-        uint40 storedAt; // the time of the block that stored the newest entry
-        uint32 epoch; // the entries count only while this is the contract's epoch
-        uint16 newest; // an index
-        uint16 count; // of entries
-        uint16 size; // of the ring
-        uint16 reserved; // how many slots are paid for: the size from the ring's next end on
+        uint40 storedAt; // timestamp of the block that stored the newest entry
+        uint32 epoch; // the entries are valid only while this matches the contract's epoch
+        uint16 newest; // index of the newest entry
+        uint16 count; // number of valid entries
+        uint16 size; // current capacity
+        uint16 reserved; // number of prepaid slots; becomes the capacity at the next wrap
     }
 
-    /// @dev One entry for readers, and one for a price of this block.
-    uint16 private constant LEAST_SIZE = 2;
+    /// @dev One entry for consumers to read, and one for a price stored in the current block.
+    uint16 private constant MIN_SIZE = 2;
 
-    /// @dev Returns the head of a ring, without the entries of earlier epochs.
+    /// @dev Loads a ring's head. A ring from an earlier epoch is treated as empty.
     function loadHead(Ring storage ring, uint32 epoch) internal view returns (Head memory head) {
         head = ring.head;
         if (head.epoch != epoch) {
@@ -40,18 +42,18 @@ library History {
         }
     }
 
-    /// @dev An entry is newer if its round is later and it was not observed earlier.
+    /// @dev Returns true if `entry` is from a later round than the newest entry, and was not observed earlier.
     function isOlderThan(Head memory head, IGossipPrice.Entry memory entry) internal pure returns (bool) {
         if (entry.round <= head.round) return false;
         if (entry.observedAt < head.observedAt) return false;
         return true;
     }
 
-    /// @dev Stores the newest entry. Its times are cut to 40 and 48 bits, so the caller must revert if they
-    /// are after the block.
+    /// @dev Stores `entry` as the newest one. The head truncates its timestamps to 40 and 48 bits, so the
+    /// caller must revert if they are later than the block.
     function add(Ring storage ring, Head memory head, IGossipPrice.Entry memory entry) internal {
-        // latest and tryRound don't show an entry of this block yet, so a newer one may replace it. If that
-        // were refused, anybody could keep the newest price out by pushing an older round in each block.
+        // An entry from the current block is not yet visible to latest and tryRound, so a newer one can
+        // replace it. Otherwise an attacker could block the newest price by pushing an older round in every block.
         if (head.storedAt != block.timestamp) _advance(ring, head);
         head.round = uint40(entry.round);
         head.observedAt = uint48(entry.observedAt);
@@ -60,14 +62,14 @@ library History {
         ring.entries[head.newest] = entry;
     }
 
-    /// @dev Makes room for so many entries.
+    /// @dev Reserves storage for a total of `size` entries.
     function grow(Ring storage ring, uint16 size) internal {
         Head memory head = ring.head;
         _reserve(ring, head, size);
         ring.head = head;
     }
 
-    /// @dev Returns the newest entry, also if it is of this block, or zeros.
+    /// @dev Returns the newest entry, even if it was stored in the current block, or zeros if there is none.
     function newestEntry(Ring storage ring, Head memory head)
         internal
         view
@@ -76,7 +78,7 @@ library History {
         if (head.count > 0) return _entry(ring, head, 0);
     }
 
-    /// @dev Returns the newest entry of an earlier block, or zeros.
+    /// @dev Returns the newest entry stored before the current block, or zeros if there is none.
     function latestEntry(Ring storage ring, Head memory head)
         internal
         view
@@ -86,7 +88,8 @@ library History {
         if (age < head.count) return _entry(ring, head, age);
     }
 
-    /// @dev Returns the last entry up to a round. Zeros if it is gone, or the round is after the latest one.
+    /// @dev Returns the last entry at or before `round`. Returns zeros if the ring has no such entry, or if
+    /// `round` is after the latest visible entry.
     function entryOf(Ring storage ring, Head memory head, uint256 round)
         internal
         view
@@ -96,7 +99,7 @@ library History {
         uint256 low = _pendingCount(head);
         uint256 high = head.count;
         while (low < high) {
-            // A binary search that begins near the newest entry: most callers want the one before it.
+            // Binary search, biased toward recent entries because most callers want the previous price.
             uint256 middle = Math.min((low + high) / 2, 2 * low + 1);
             if (_entry(ring, head, middle).round > round) {
                 low = middle + 1;
@@ -107,13 +110,13 @@ library History {
         if (low < head.count) return _entry(ring, head, low);
     }
 
-    /// @dev Returns how many entries readers don't see yet: a price counts from the next block on.
+    /// @dev Returns the number of entries (0 or 1) that stay hidden from consumers until the next block.
     function _pendingCount(Head memory head) private view returns (uint256) {
         if (head.storedAt == block.timestamp) return 1;
         return 0;
     }
 
-    /// @dev Returns an entry by its age: 0 is the newest one.
+    /// @dev Returns an entry by age, where 0 is the newest.
     function _entry(Ring storage ring, Head memory head, uint256 age)
         private
         view
@@ -122,13 +125,13 @@ library History {
         return ring.entries[(uint256(head.newest) + head.size - age) % head.size];
     }
 
-    /// @dev Moves the head to the slot of the next entry.
+    /// @dev Advances the head to the slot for the next entry.
     function _advance(Ring storage ring, Head memory head) private {
         unchecked {
             head.newest++;
-            // Grow only at the end: elsewhere the new slots would lie between entries.
+            // Grow only when the ring wraps. At any other point, the new slots would sit between entries.
             if (head.newest >= head.size) {
-                _reserve(ring, head, LEAST_SIZE);
+                _reserve(ring, head, MIN_SIZE);
                 head.size = head.reserved;
                 head.newest %= head.size;
             }
@@ -136,7 +139,8 @@ library History {
         }
     }
 
-    /// @dev Writes to empty slots ahead of time. They are no entries until count includes them.
+    /// @dev Prepays for slots by writing a nonzero placeholder. Placeholders lie outside `count`, so they are
+    /// never read as entries.
     function _reserve(Ring storage ring, Head memory head, uint16 slots) private {
         for (; head.reserved < slots; head.reserved++) {
             ring.entries[head.reserved].price = 1;

@@ -1,29 +1,38 @@
 // SPDX-License-Identifier: MIT
 pragma solidity ^0.8.4;
 
-/// @title The prices of one gossip-price network
-/// @notice All that a consumer needs: copy this file. Anybody may bring prices. They count if a quorum of the
-/// network's members signed them. docs/integrate.md says what a consumer must check itself.
+/// @title Interface to a gossip-price oracle
+/// @notice Reads prices signed by a gossip-price network. This file has no imports, so consumers can copy it
+/// into their own project. Anyone can submit prices; the contract accepts them only if a quorum of the
+/// network's members signed them.
+/// @dev Stored prices never expire, so consumers must check `observedAt` themselves. It is in Unix
+/// milliseconds, while `round` is in Unix seconds. See docs/guides/solidity.md for an integration guide.
 interface IGossipPrice {
-    /// @notice The price of a pair such as ETH-USD, times 10^18.
+    /// @notice One pair's price within a report.
+    /// @param pair The pair's name, such as "ETH-USD".
+    /// @param price The price, with 18 decimals.
     struct Price {
         string pair;
         uint128 price;
     }
 
-    /// @notice A compact signature (EIP-2098): vs is s, with the y parity in its highest bit.
+    /// @notice A compact ECDSA signature (EIP-2098).
+    /// @param r The signature's r value.
+    /// @param vs The signature's s value, with the y parity in the highest bit.
     struct Signature {
         bytes32 r;
         bytes32 vs;
     }
 
-    /// @notice Prices of one round, and what proves them.
-    /// @param round When the round began, in unix seconds.
-    /// @param observedAt When the members saw the prices, in unix milliseconds.
-    /// @param proposer Who proposed the prices.
-    /// @param prices Some or all pairs of the round, in its order.
-    /// @param proof With flags, OpenZeppelin's multiproof from the prices to the root that was signed.
-    /// @param signatures Ascending by signer.
+    /// @notice Prices from one certificate, with the proof and signatures that authenticate them.
+    /// @dev `gossip-price calldata --json` prints reports in this format.
+    /// @param round The round's start time, in Unix seconds.
+    /// @param observedAt When the members observed the prices, in Unix milliseconds.
+    /// @param proposer The member that proposed the prices.
+    /// @param prices Some or all of the certificate's prices, sorted by pair.
+    /// @param proof The hashes of an OpenZeppelin Merkle multiproof from `prices` to the signed root.
+    /// @param flags The multiproof's flags.
+    /// @param signatures The members' signatures, sorted by signer address in ascending order.
     struct Report {
         uint64 round;
         uint64 observedAt;
@@ -34,111 +43,143 @@ interface IGossipPrice {
         Signature[] signatures;
     }
 
-    /// @notice A price and its times.
-    /// @param price The price times 10^18.
-    /// @param round When its round began, in unix seconds.
-    /// @param observedAt When the members saw it, in unix milliseconds; never later than the block.
+    /// @notice A price with its timestamps.
+    /// @param price The price, with 18 decimals.
+    /// @param round The round's start time, in Unix seconds.
+    /// @param observedAt When the members observed the price, in Unix milliseconds. Never later than the block.
     struct Entry {
         uint128 price;
         uint64 round;
         uint64 observedAt;
     }
 
-    /// @notice Whose signatures count from a round on, and how many are needed.
-    /// @param from A time in unix seconds. The term is for rounds that begin then or later.
-    /// @param signers Ascending.
+    /// @notice The signers and quorum that apply from a given time until the next term starts.
+    /// @param from The term applies to rounds that start at or after this time, in Unix seconds.
+    /// @param quorum The number of signatures that a report needs.
+    /// @param signers The members' addresses, in ascending order.
     struct Term {
         uint64 from;
         uint8 quorum;
         address[] signers;
     }
 
-    /// @notice A price was stored. It counts from the next block on, unless this block brings a newer one.
-    /// @param pair The name, filled up with zeros: bytes32("ETH-USD").
+    /// @notice Emitted when a price is stored. The price becomes readable in the next block, unless a newer
+    /// price in the same block replaces it.
+    /// @param pair The pair's name, right-padded with zeros: `bytes32("ETH-USD")`.
+    /// @param price The price, with 18 decimals.
+    /// @param round The round's start time, in Unix seconds.
+    /// @param observedAt When the members observed the price, in Unix milliseconds.
     event PriceStored(bytes32 indexed pair, uint256 price, uint256 round, uint256 observedAt);
-    /// @notice The members, the quorum and the greatest age of a price were set, for all rounds.
+    /// @notice Emitted when the signers, quorum and maxAge are set for all rounds: at deployment, and by
+    /// `configure` and `revoke`.
     event Configured(address[] signers, uint8 quorum, uint32 maxAge);
-    /// @notice The members and the quorum were set for the rounds from a time on.
+    /// @notice Emitted when the signers and quorum are set for the rounds that start at or after `from`.
     event Scheduled(address[] signers, uint8 quorum, uint64 from);
-    /// @notice All prices of all pairs were dropped, because some may be forged.
+    /// @notice Emitted when the owner clears all stored prices because some may be forged.
     event Revoked();
 
-    /// @notice A setting is outside the bounds that configure and schedule name.
+    /// @notice The signers, quorum, maxAge or start time are invalid, or there would be more than 8 terms.
     error BadSettings();
-    /// @notice The round or the observation is later than this block. Try again with a later block.
+    /// @notice The report is too new for this block's timestamp. Retry in a later block.
     error OfTheFuture();
-    /// @notice The prices were observed longer ago than maxAge, or their term ended longer ago than that.
+    /// @notice The prices were observed more than maxAge ago, or their term ended at least maxAge ago.
     error TooOld();
     /// @notice The report has fewer signatures than the quorum.
     error TooFewSignatures();
-    /// @notice A signature is of nobody in the roster, or out of order, or the signers signed something else.
+    /// @notice A signature is from an unknown signer, duplicated or out of order. A report that was modified
+    /// or signed for another network also fails this way, because it recovers to an unrelated address.
+    /// @param signer The recovered address, or zero if the signature is malformed.
     error NotASigner(address signer);
-    /// @notice No price of the report is newer than the stored one of its pair.
+    /// @notice None of the report's prices is newer than the stored price for its pair.
     error NothingNew();
-    /// @notice No price of the pair is known.
+    /// @notice No price is available for the pair.
     error NoPrice(string pair);
-    /// @notice The report has a price of 0, which no honest member signs.
+    /// @notice The report contains a price of 0, which an honest member never signs.
     error ZeroPrice();
 
-    /// @notice Returns the newest price that was stored before this block, however old it is.
-    /// Reverts with NoPrice if there is none.
-    /// @return price The price times 10^18.
-    /// @return round When its round began, in unix seconds.
-    /// @return observedAt When the members saw it, in unix milliseconds; never later than the block.
+    /// @notice Returns the newest price stored before the current block. Reverts with `NoPrice` if there is none.
+    /// @dev The price can be arbitrarily old: check `observedAt`.
+    /// @param pair The pair's name, such as "ETH-USD".
+    /// @return price The price, with 18 decimals.
+    /// @return round The round's start time, in Unix seconds.
+    /// @return observedAt When the members observed the price, in Unix milliseconds. Never later than the block.
     function latest(string calldata pair)
         external
         view
         returns (uint256 price, uint256 round, uint256 observedAt);
 
-    /// @notice Returns the same as latest, but does not revert.
+    /// @notice Like `latest`, but returns false instead of reverting if there is no price.
+    /// @param pair The pair's name, such as "ETH-USD".
+    /// @return found Whether the pair has a price.
+    /// @return entry The price, or all zeros if there is none.
     function tryLatest(string calldata pair) external view returns (bool found, Entry memory entry);
 
-    /// @notice Returns the stored price of a round or, if that round was not stored, of the last one before.
-    /// @param round A time in unix seconds.
-    /// @return found False if that price is not kept any more. Also false for a time after the round of
-    /// latest, because a later price could change the answer.
+    /// @notice Returns a historical price: the last stored price whose round started at or before `round`.
+    /// @param pair The pair's name, such as "ETH-USD".
+    /// @param round Any time, in Unix seconds.
+    /// @return found False if the history doesn't go back that far (see `keep`). Also false if `round` is
+    /// after the round of `latest`, because a later update could change the result.
+    /// @return entry The price, or all zeros if it was not found.
     function tryRound(string calldata pair, uint256 round)
         external
         view
         returns (bool found, Entry memory entry);
 
-    /// @notice Checks a price in the transaction that uses it, and stores nothing. The caller chooses among
-    /// the prices of the last maxAge seconds. If update would not store the price, read returns the stored
-    /// one, also one of this block.
-    /// @param pair The pair that the caller wants. The signatures must be for it, whatever the report says.
-    /// @param report Has the price of this pair alone.
+    /// @notice Verifies a report supplied by the caller and returns its price, without storing it. If the
+    /// report is not newer than the stored price, returns the stored price instead, even one from the current
+    /// block.
+    /// @dev Whoever supplies the report can choose any price signed in the last maxAge seconds. maxAge
+    /// applies only to the report, not to a stored price returned in its place, so check `observedAt`.
+    /// @param pair The pair to read. The signatures are verified against this name, not the one in the report.
+    /// @param report A report with exactly one price. Otherwise the call reverts with `NoPrice`.
+    /// @return price The price, with 18 decimals.
+    /// @return round The round's start time, in Unix seconds.
+    /// @return observedAt When the members observed the price, in Unix milliseconds. Never later than the block.
     function read(string calldata pair, Report calldata report)
         external
         view
         returns (uint256 price, uint256 round, uint256 observedAt);
 
-    /// @notice Does what read does for several pairs, with one check of the signatures.
-    /// @param pairs In any order. Reverts with NoPrice if the report lacks one.
-    /// @return entries One for each of pairs. Their rounds differ if a stored price is newer than the report.
+    /// @notice Like `read`, but returns several pairs and verifies the signatures only once.
+    /// @param pairs The pairs to read, in any order. Reverts with `NoPrice` if one is missing from the report.
+    /// @param report A report that contains all of `pairs`.
+    /// @return entries One price per pair, in the order of `pairs`. Their rounds can differ, because a newer
+    /// stored price takes precedence over the report.
     function readMany(string[] calldata pairs, Report calldata report)
         external
         view
         returns (Entry[] memory entries);
 
-    /// @notice Stores the prices of a report that are newer than the stored ones, in round and observation.
-    /// Reverts with NothingNew if there is none.
+    /// @notice Verifies a report and stores its prices. Anyone can call this function.
+    /// @dev A price is stored only if its round is later than the stored price's, and it was not observed
+    /// earlier. Reverts with `NothingNew` if no price qualifies.
+    /// @param report The signed prices.
     function update(Report calldata report) external;
 
-    /// @notice Makes room for so many prices of a pair, counting one of this block; at first there is room
-    /// for 2. The new room is used once the present one is full. The caller pays for the storage, about
-    /// 22,400 gas a price, so that update costs the same as before.
+    /// @notice Extends the price history that `tryRound` can search. Anyone can call this function, and the
+    /// history never shrinks.
+    /// @dev The history is a ring buffer of 2 prices by default. The extra capacity takes effect when the
+    /// buffer next wraps. The caller prepays the storage, about 22,400 gas per price, so the cost of `update`
+    /// doesn't rise.
+    /// @param pair The pair's name, such as "ETH-USD".
+    /// @param prices The total number of prices to keep, including one stored in the current block.
     function keep(string calldata pair, uint16 prices) external;
 
-    /// @notice For relays and monitors: returns what update compares a report with; zeros for no price.
-    /// That may be a price of this block, so never trade at it.
+    /// @notice Returns the stored prices that `update` compares a report with. Intended for relays and monitoring.
+    /// @dev Never trade at these prices: they may have been stored in the current block, by the same transaction.
+    /// @param pairs The pairs to read.
+    /// @return entries One price per pair, in the order of `pairs`. An entry is all zeros if there is no price.
     function newest(string[] calldata pairs) external view returns (Entry[] memory entries);
 
-    /// @notice Returns the name of the network, its GP_NETWORK.
+    /// @notice Returns the name of the network that signs the prices (its GP_NETWORK).
     function network() external view returns (string memory);
 
-    /// @notice Returns the members and the quorum for a round that begins with this block, and maxAge.
+    /// @notice Returns the settings that apply to a round starting at the current block's timestamp.
+    /// @return signers The members' addresses, in ascending order.
+    /// @return quorum The number of signatures that a report needs.
+    /// @return maxAge The maximum age of a submitted report, in seconds since its observation.
     function settings() external view returns (address[] memory signers, uint8 quorum, uint32 maxAge);
 
-    /// @notice Returns all terms, the earliest first. Each lasts until the next one begins.
+    /// @notice Returns all stored terms in chronological order, including scheduled ones.
     function terms() external view returns (Term[] memory);
 }

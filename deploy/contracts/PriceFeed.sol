@@ -5,7 +5,7 @@ import {ShortString, ShortStrings} from "@openzeppelin/contracts/utils/ShortStri
 
 import {IGossipPrice} from "./IGossipPrice.sol";
 
-/// @notice What consumers of Chainlink's feeds call.
+/// @notice Chainlink's price feed interface.
 interface AggregatorV3Interface {
     function decimals() external view returns (uint8);
     function description() external view returns (string memory);
@@ -20,39 +20,46 @@ interface AggregatorV3Interface {
         returns (uint80 id, int256 answer, uint256 startedAt, uint256 updatedAt, uint80 answeredInRound);
 }
 
-/// @title One pair of a GossipPrice, for contracts that know Chainlink's feeds
-/// @notice Nobody can change it. Its prices come from, and its trust lies in, the GossipPrice that it names.
+/// @title Chainlink-compatible feed for one pair of a GossipPrice contract
+/// @notice The feed is immutable and has no owner. It reads every price from `gossipPrice`, so it is exactly
+/// as trustworthy as that contract.
+/// @dev Round IDs are Unix timestamps, so they are not consecutive.
 contract PriceFeed is AggregatorV3Interface {
-    /// @notice Where the prices are.
+    /// @notice The GossipPrice contract that supplies the prices.
     IGossipPrice public immutable gossipPrice;
-    /// @notice How many decimals an answer has: 8 is usual for prices in dollars.
+    /// @notice The number of decimals in an answer. USD feeds usually have 8.
     uint8 public immutable decimals;
-    /// @notice The version of the protocol.
+    /// @notice The gossip-price protocol version.
     uint256 public constant version = 2;
-    /// @notice Chainlink's ids have a phase above their 64th bit. These have none.
+    /// @notice Always 0. Unlike Chainlink's round IDs, this feed's have no phase in their upper bits.
     uint16 public constant phaseId = 0;
-    /// @notice The least answer. No price is ever raised to it.
+    /// @notice The lower bound of an answer, for compatibility. Prices are never clamped to it.
     int192 public constant minAnswer = 1;
-    /// @notice More than any answer. No price is ever lowered to it.
+    /// @notice An upper bound above any possible answer, for compatibility. Prices are never clamped to it.
     int192 public constant maxAnswer = 2 ** 128;
 
-    /// @dev Not a string, which would be in storage and cost each reader 2,100 gas more.
+    /// @dev A regular string would live in storage and cost 2,100 more gas per read.
     ShortString private immutable _pair;
-    /// @dev How many prices a new feed pays for. Anybody can raise that with GossipPrice.keep.
-    uint16 private constant KEPT_PRICES = 64;
-    /// @dev The longest name on each side of a pair's dash.
+    /// @dev The history length that deploying a feed pays for. Anyone can extend it with GossipPrice.keep.
+    uint16 private constant HISTORY_SIZE = 64;
+    /// @dev The maximum length of each symbol in a pair.
     uint256 private constant MAX_SYMBOL = 12;
 
-    /// @notice No price of this round or before is kept, or the round is after the latest one.
+    /// @notice The round is older than the stored history, or newer than the latest round.
     error NoDataPresent(uint80 roundId);
-    /// @notice The price is too small for the decimals: it would be 0. Also, at deployment, more than 18.
+    /// @notice The price would round down to 0 with this feed's decimals. The constructor also reverts with
+    /// this error if `decimals_` is above 18.
     error TooFewDecimals();
-    /// @notice The pair is not like ETH-USD: twice 1 to 12 capital letters or digits, with a dash between.
+    /// @notice The pair is malformed. It must be two symbols of 1 to 12 uppercase letters or digits,
+    /// separated by a dash, such as "ETH-USD".
     error BadPair(string pair);
-    /// @notice The address has no GossipPrice, or one of the first release, which keeps no past rounds.
+    /// @notice The address is not a GossipPrice contract, or is a v1 contract, which stores no price history.
     error NotAGossipPrice(address given);
 
-    /// @param decimals_ At most 18.
+    /// @notice Creates a feed, and extends the pair's history in the GossipPrice contract to 64 prices.
+    /// @param gossipPrice_ The GossipPrice contract to read from.
+    /// @param pair The pair's name, such as "ETH-USD".
+    /// @param decimals_ The number of decimals in an answer, at most 18.
     constructor(IGossipPrice gossipPrice_, string memory pair, uint8 decimals_) {
         if (decimals_ > 18) revert TooFewDecimals();
         if (!_isPair(bytes(pair))) revert BadPair(pair);
@@ -60,21 +67,21 @@ contract PriceFeed is AggregatorV3Interface {
         gossipPrice = gossipPrice_;
         _pair = ShortStrings.toShortString(pair);
         decimals = decimals_;
-        gossipPrice_.keep(pair, KEPT_PRICES);
+        gossipPrice_.keep(pair, HISTORY_SIZE);
     }
 
-    /// @notice Returns the pair, such as ETH-USD.
+    /// @notice Returns the pair's name, such as "ETH-USD".
     function description() public view returns (string memory) {
         return ShortStrings.toString(_pair);
     }
 
-    /// @notice Returns the newest price that was stored before this block, however old it is.
-    /// Reverts with NoPrice if there is none.
-    /// @return id When the round began, in unix seconds. It grows but for a revoke; most are never used.
-    /// @return answer The price times 10^decimals, rounded down; never 0.
-    /// @return startedAt The same as id.
-    /// @return updatedAt When the members saw the price, in unix seconds; never later than the block.
-    /// @return answeredInRound The same as id.
+    /// @notice Returns the newest price stored before the current block. Reverts with `NoPrice` if there is none.
+    /// @dev The price can be arbitrarily old: check `updatedAt`.
+    /// @return id The round's start time, in Unix seconds. It never decreases, except after a revoke.
+    /// @return answer The price, with `decimals` decimals, rounded down. Never 0.
+    /// @return startedAt Same as `id`.
+    /// @return updatedAt When the members observed the price, in Unix seconds. Never later than the block.
+    /// @return answeredInRound Same as `id`.
     function latestRoundData()
         external
         view
@@ -85,8 +92,11 @@ contract PriceFeed is AggregatorV3Interface {
         return _roundData(entry);
     }
 
-    /// @notice Returns the price of a round or, if that round was not stored, of the last one before, with
-    /// its own id. So id - 1 gives the previous price, and a unix time gives the price of that time.
+    /// @notice Returns the last stored price whose round started at or before `roundId`, in the same format
+    /// as `latestRoundData`. Reverts with `NoDataPresent` if `roundId` is outside the stored history, or with
+    /// `NoPrice` if the pair has no price at all.
+    /// @dev The returned `id` is that price's own round, which may be lower than `roundId`.
+    /// @param roundId Any time, in Unix seconds. Pass `id - 1` to get the price before round `id`.
     function getRoundData(uint80 roundId)
         external
         view
@@ -98,33 +108,35 @@ contract PriceFeed is AggregatorV3Interface {
         revert NoDataPresent(roundId);
     }
 
-    /// @notice Returns the answer of latestRoundData, or 0 if there is no price: Aave then asks its fallback.
-    /// The caller does not see how old the price is.
+    /// @notice Returns the `answer` of `latestRoundData`, or 0 if there is no price, which makes Aave use its
+    /// fallback oracle.
+    /// @dev Prefer `latestRoundData`: this function doesn't reveal whether the price is stale.
     function latestAnswer() external view returns (int256 answer) {
         return _answer(_latest());
     }
 
-    /// @notice Returns the id of latestRoundData, or 0 if there is no price.
+    /// @notice Returns the `id` of `latestRoundData`, or 0 if there is no price.
     function latestRound() external view returns (uint256) {
         return _latest().round;
     }
 
-    /// @notice Returns updatedAt of latestRoundData, or 0 if there is no price.
+    /// @notice Returns the `updatedAt` of `latestRoundData`, or 0 if there is no price.
     function latestTimestamp() external view returns (uint256) {
         return _latest().observedAt / 1000;
     }
 
-    /// @notice Returns the answer of getRoundData, or 0 if there is no price.
+    /// @notice Returns the `answer` of `getRoundData`, or 0 if there is no price.
     function getAnswer(uint256 roundId) external view returns (int256) {
         return _answer(_past(roundId));
     }
 
-    /// @notice Returns updatedAt of getRoundData, or 0 if there is no price.
+    /// @notice Returns the `updatedAt` of `getRoundData`, or 0 if there is no price.
     function getTimestamp(uint256 roundId) external view returns (uint256) {
         return _past(roundId).observedAt / 1000;
     }
 
-    /// @notice Returns this feed, for consumers that ask the aggregator for minAnswer and maxAnswer.
+    /// @notice Returns this feed's own address, for consumers that read `minAnswer` and `maxAnswer` through a
+    /// Chainlink proxy's aggregator.
     function aggregator() external view returns (address) {
         return address(this);
     }
@@ -151,10 +163,10 @@ contract PriceFeed is AggregatorV3Interface {
         if (answer == 0) revert TooFewDecimals();
     }
 
-    /// @dev An address without code answers each call, but with nothing.
+    /// @dev A call to an address without code succeeds with no return data, so the length must be checked too.
     function _isGossipPrice(address given) private view returns (bool) {
-        (bool answered, bytes memory terms) = given.staticcall(abi.encodeCall(IGossipPrice.terms, ()));
-        if (!answered || terms.length == 0) return false;
+        (bool ok, bytes memory terms) = given.staticcall(abi.encodeCall(IGossipPrice.terms, ()));
+        if (!ok || terms.length == 0) return false;
         return true;
     }
 
@@ -166,7 +178,7 @@ contract PriceFeed is AggregatorV3Interface {
         return true;
     }
 
-    /// @dev Counts the capital letters and digits from a place on, up to MAX_SYMBOL.
+    /// @dev Counts consecutive uppercase letters and digits from index `start`, up to MAX_SYMBOL.
     function _symbolLength(bytes memory text, uint256 start) private pure returns (uint256 length) {
         for (; length < MAX_SYMBOL && start + length < text.length; length++) {
             bytes1 c = text[start + length];

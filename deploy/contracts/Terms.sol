@@ -5,16 +5,16 @@ import {Clones} from "@openzeppelin/contracts/proxy/Clones.sol";
 
 import {IGossipPrice} from "./IGossipPrice.sol";
 
-/// @title Whose signatures count for a round
-/// @dev The terms are kept as the code of a contract that is never called. Reading all of them costs about as
-/// much as reading one address from storage.
+/// @title Signer sets and signature verification
+/// @dev The terms are stored as the bytecode of a contract that is never called. Reading all of them that way
+/// costs about as much as reading one address from storage.
 library Terms {
-    /// @dev A certificate has no more signatures than this.
+    /// @dev The maximum number of signatures in a certificate.
     uint256 private constant MAX_QUORUM = 31;
-    /// @dev Each term makes each update dearer.
+    /// @dev Every additional term increases the gas cost of each update.
     uint256 private constant MAX_TERMS = 8;
 
-    /// @dev Returns where load finds the terms.
+    /// @dev Stores the terms in a new data contract, and returns the address to pass to `load`.
     function save(IGossipPrice.Term[] memory terms) internal returns (address) {
         if (terms.length > MAX_TERMS) revert IGossipPrice.BadSettings();
         return Clones.cloneWithImmutableArgs(address(0), abi.encode(terms));
@@ -24,7 +24,7 @@ library Terms {
         return abi.decode(Clones.fetchCloneArgs(saved), (IGossipPrice.Term[]));
     }
 
-    /// @dev Returns a term, or reverts if its signers and its quorum are out of bounds.
+    /// @dev Validates and returns a term. The signers must be nonzero, unique and in ascending order.
     function make(address[] memory signers, uint8 quorum, uint64 from)
         internal
         pure
@@ -41,8 +41,8 @@ library Terms {
         return IGossipPrice.Term(from, quorum, signers);
     }
 
-    /// @dev Returns the terms with a new last one, which replaces those that begin with it or later.
-    /// Terms that ended by the time `expired` are left out.
+    /// @dev Appends `term`, replacing any terms that start at the same time or later. Drops the terms that
+    /// had ended by the time `expired`.
     function withLast(IGossipPrice.Term[] memory terms, IGossipPrice.Term memory term, uint256 expired)
         internal
         pure
@@ -50,7 +50,7 @@ library Terms {
     {
         uint256 end = indexAt(terms, term.from - 1) + 1;
         uint256 first = indexAt(terms, expired);
-        if (first >= end) first = end - 1; // one stays in any case: the first term is from 0
+        if (first >= end) first = end - 1; // always keep one earlier term, to cover rounds from time 0
         changed = new IGossipPrice.Term[](end - first + 1);
         for (uint256 i = first; i < end; i++) {
             changed[i - first] = terms[i];
@@ -59,7 +59,7 @@ library Terms {
         changed[end - first] = term;
     }
 
-    /// @dev Returns the index of the term of a round. The first term is from 0, so there is one.
+    /// @dev Returns the index of the term that covers `round`. One always does, because the first starts at 0.
     function indexAt(IGossipPrice.Term[] memory terms, uint256 round) internal pure returns (uint256 index) {
         index = terms.length - 1;
         while (terms[index].from > round) {
@@ -67,7 +67,7 @@ library Terms {
         }
     }
 
-    /// @dev Reverts unless a quorum of the term's signers signed the digest, and nobody else did.
+    /// @dev Reverts unless there is a quorum of signatures over `digest`, all of them from the term's signers.
     function checkSignatures(
         IGossipPrice.Term memory term,
         bytes32 digest,
@@ -75,13 +75,13 @@ library Terms {
     ) internal pure {
         if (signatures.length < term.quorum) revert IGossipPrice.TooFewSignatures();
         address[] memory signers = term.signers;
-        uint256 next = 0; // both lists ascend, so nobody counts twice
+        uint256 next = 0; // both lists are sorted, so scanning forward rules out duplicates
         for (uint256 i = 0; i < signatures.length; i++) {
             next = _indexAfter(_recover(digest, signatures[i]), signers, next);
         }
     }
 
-    /// @dev Looks for a signer from an index on, and returns the index after it.
+    /// @dev Searches for `signer` from index `start`, and returns the index after it. Reverts if it is not found.
     function _indexAfter(address signer, address[] memory signers, uint256 start)
         private
         pure
@@ -95,7 +95,8 @@ library Terms {
         revert IGossipPrice.NotASigner(signer);
     }
 
-    /// @dev The zero address of a bad signature is no signer, and another form of a good one does no harm.
+    /// @dev Plain ecrecover is safe here. An invalid signature recovers to the zero address, which is never a
+    /// signer, and malleability is harmless because duplicates are detected by address.
     function _recover(bytes32 digest, IGossipPrice.Signature calldata signature)
         private
         pure
