@@ -34,7 +34,7 @@ func TestNodeWithHangingDisk(t *testing.T) { //nolint:paralleltest // see simula
 				t.Errorf("co-signed in round %s", c.Round.Start().Format(time.TimeOnly))
 			}
 		}
-		if failing := fmt.Sprint(stuck.Ready()); !strings.Contains(failing, "the disk hangs") {
+		if failing := fmt.Sprint(stuck.Ready()); !strings.Contains(failing, "disk I/O is stalled") {
 			t.Errorf("failing checks: %s", failing)
 		}
 		free()

@@ -122,8 +122,8 @@ func roundTopics(self identity, m memory) []gossip.TopicConfig {
 		}
 	}
 	// Rule 4.3: in each attempt, an honest peer sends at most one observation per observer, one report per
-	// proposer, and one attestation per proposer and signer. That is its message budget. Its byte budget is
-	// twice the longest report held, for each observer.
+	// proposer, and one attestation per proposer and signer. That is its message budget. Engine.ReportSize
+	// provides the byte budget per observer.
 	onePerObserver := func() gossip.Limit {
 		return attemptBudget(&self.policy, self.policy.MostObservers(), m.engine.ReportSize())
 	}

@@ -270,7 +270,7 @@ func ills() map[string]ill {
 			t.Helper()
 			cfg.PriceURL = "http://" + closedAddress(t)
 		}},
-		"unknown pair": {"price", warning, "no price for BTC-USD: coinbase: does not have the pair", func(_ *testing.T, cfg *config.Config) {
+		"unknown pair": {"price", warning, "no price for BTC-USD: coinbase: " + price.ErrNoSuchPair.Error(), func(_ *testing.T, cfg *config.Config) {
 			cfg.Pairs = append(cfg.Pairs, "BTC-USD")
 		}},
 		"the first of two sources is away": {"price", failing, "coinbase: status 404 Not Found, kraken 3000.5 in ", func(
