@@ -87,7 +87,7 @@ func (s *status) checkContract(now time.Time) health.Check {
 }
 
 func contractMatches() health.Check {
-	return health.Check{Name: "contract", State: health.OK, Detail: "the contract accepts the roster's prices"}
+	return health.Check{Name: "contract", State: health.OK, Detail: "accepts current and future prices"}
 }
 
 func describeCalls(calls []contracts.Call) string {

@@ -30,7 +30,7 @@ const (
 // Serve loads or creates the relay's key, then runs the relay and its HTTP server until ctx is canceled. It
 // returns an error if the key or the RPC URL is unusable or the server fails. RPC outages are retried.
 func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version string) error {
-	log.Info("settings in force", settings.LogAttr())
+	log.Info("settings loaded", settings.LogAttr())
 	key, created, err := signing.LoadOrCreateKey(settings.KeyPath())
 	if err != nil {
 		return err
