@@ -1,9 +1,10 @@
-// Package consensus is the protocol of gossip-price as a pure state machine. It does no I/O and has no clock:
-// every call gets the time. docs/protocol.md is the specification; comments cite its numbered rules.
+// Package consensus implements the gossip-price protocol as a pure state machine. It performs no I/O, and the
+// caller passes in the current time. The specification is docs/internals/protocol.md, and comments cite its
+// numbered rules.
 //
-// A round reads downwards through two files. In receive.go prices, observations, reports and attestations enter
-// the [Engine]. In turns.go the node proposes and co-signs, and a quorum of attestations makes a [Certificate].
-// In catchup.go a node fetches the certificates that it missed.
+// To follow a round, read two files from top to bottom. In receive.go, prices, observations, reports and
+// attestations enter the [Engine]. In turns.go, the node proposes and co-signs reports, and a quorum of
+// attestations turns a report into a [Certificate]. catchup.go fetches certificates that the node missed.
 package consensus
 
 import (
@@ -19,9 +20,10 @@ import (
 
 // Engine runs the protocol for one node. It is safe for concurrent use.
 //
-// Observe adds the prices that this node fetched, and the Receive methods add messages of other nodes. Call
-// Step after each of them, and at the time that the last Step named. It returns the messages to publish and
-// the new certificates. The same calls in the same order give the same results.
+// Observe adds the prices that this node fetched, and the Receive methods add messages from other nodes. Call
+// Step after each of these, and again at the time given in Step.Next. Step returns the messages to publish
+// and any new certificates. The engine is deterministic: the same sequence of calls produces the same
+// results.
 type Engine struct {
 	policy Policy
 	domain signing.Domain
@@ -29,52 +31,54 @@ type Engine struct {
 	key    signing.Key
 	self   signing.Address
 
-	// mu guards the fields below, and every attempt and proposal. It is never held while a signature is
-	// verified. Unexported methods that use these fields expect it to be held, unless they say otherwise.
+	// mu guards the fields below, including every attempt and proposal. It is never held during signature
+	// verification. Unexported methods that use these fields require it to be held, unless documented
+	// otherwise.
 	mu sync.Mutex
-	// attempts ascend. Step drops those that are further than GP_CLOCKSKEW from the present.
+	// attempts is sorted by time. Step drops attempts that are more than GP_CLOCKSKEW in the past or future.
 	attempts []*attempt
-	// ledger covers the running round and the rounds of attempts. Step drops the rest.
+	// ledger covers the current round and the rounds in attempts. Step prunes all others.
 	ledger ledger
-	// early has attestations that came before their reports, the oldest first; at most maxEarly.
+	// early buffers up to maxEarly attestations that arrived before their reports, oldest first.
 	early []signedRoot
-	// completed has the certificates for the next Step; at most one for each proposal.
+	// completed queues certificates for the next Step, at most one per proposal.
 	completed []*Certificate
-	// lastObserved is the attempt in which the node observed last, for Pace. It may have left attempts.
+	// lastObserved is the last attempt in which this node observed. Pace needs it even after it has been
+	// dropped from attempts.
 	lastObserved *attempt
 	load         Load
 }
 
-// attempt is what the node holds of one attempt.
+// attempt is the node's state for one attempt.
 type attempt struct {
 	Attempt
 	start, end time.Time
-	term       roster.Term       // by the roster that was in force at the attempt's first observation
-	observers  []signing.Address // ascending; none in an open network
+	term       roster.Term       // from the roster as it was when the first observation arrived
+	observers  []signing.Address // sorted; empty in an open network
 
-	held      map[signing.Address]*Observation // verified; at most MaxSigners
-	turns     []signing.Address                // the observers of held, by place
-	firstTurn time.Time                        // when held reached the quorum; zero until then
-	turnUsed  bool                             // this node has proposed, or found nothing to propose
-	proposals []*proposal                      // in order of arrival; at most MaxSigners and this node's own
-	finished  bool                             // the attempt is over, and quiet is final
-	quiet     []Quiet                          // ascending by pair
+	held      map[signing.Address]*Observation // verified observations; at most MaxSigners
+	turns     []signing.Address                // the keys of held, in turn order
+	firstTurn time.Time                        // when held reached a quorum; zero until then
+	turnUsed  bool                             // this node has proposed, or had nothing to propose
+	proposals []*proposal                      // in arrival order; at most MaxSigners plus this node's own
+	finished  bool                             // the attempt has ended and quiet is final
+	quiet     []Quiet                          // sorted by pair
 
-	// For Pace.
-	observed         time.Time // when this node did
-	lastArrival      time.Time // of an observation
-	firstCertificate time.Time // when a proposal was complete; zero until then
+	// Timestamps used by Pace.
+	observed         time.Time // when this node observed
+	lastArrival      time.Time // when the latest observation was added
+	firstCertificate time.Time // when the first certificate was completed; zero until then
 }
 
-// proposal is a report with the attestations that it has collected.
+// proposal is a report and the attestations collected for it so far.
 type proposal struct {
 	ProposalState
-	term       roster.Term // of its attempt
-	size       int         // of its message, in bytes
-	readySince time.Time   // when this node first could have co-signed it; zero until then
+	term       roster.Term // copied from the attempt
+	size       int         // encoded size of the report, in bytes
+	readySince time.Time   // when this node first became able to co-sign it; zero until then
 }
 
-// NewEngine returns the engine of a node that has seen nothing yet.
+// NewEngine returns an engine with no state that signs with key.
 func NewEngine(policy Policy, key signing.Key) *Engine {
 	known := newKnownPairs(policy.Pairs)
 	return &Engine{
@@ -87,8 +91,8 @@ func NewEngine(policy Policy, key signing.Key) *Engine {
 	}
 }
 
-// attemptOrEmpty returns what the node holds of an attempt. An empty attempt is not stored until it gets an
-// observation, so unverified messages cost no memory.
+// attemptOrEmpty returns the state of an attempt, or a new empty state. The new state is not retained until
+// it receives an observation, so unverified messages cannot consume memory.
 func (e *Engine) attemptOrEmpty(a Attempt) *attempt {
 	if i, found := e.searchAttempts(a); found {
 		return e.attempts[i]
@@ -105,21 +109,21 @@ func (e *Engine) attemptOrEmpty(a Attempt) *attempt {
 	}
 }
 
-// searchAttempts returns the index at which an attempt is, or belongs.
+// searchAttempts returns the index of an attempt, or the index at which to insert it.
 func (e *Engine) searchAttempts(a Attempt) (index int, found bool) {
 	return slices.BinarySearchFunc(e.attempts, a, func(t *attempt, a Attempt) int {
 		return cmp.Or(cmp.Compare(t.Round, a.Round), cmp.Compare(t.Number, a.Number))
 	})
 }
 
-// observations returns the held observations, ascending by observer.
+// observations returns the attempt's observations, sorted by observer.
 func (t *attempt) observations() []*Observation {
 	return slices.SortedFunc(maps.Values(t.held), func(a, b *Observation) int {
 		return a.Observer.Compare(b.Observer)
 	})
 }
 
-// proposalOf returns the proposal of a proposer, or nil.
+// proposalOf returns the given proposer's proposal, or nil.
 func (t *attempt) proposalOf(proposer signing.Address) *proposal {
 	for _, p := range t.proposals {
 		if p.Proposer == proposer {
@@ -129,14 +133,15 @@ func (t *attempt) proposalOf(proposer signing.Address) *proposal {
 	return nil
 }
 
-// forgetOtherTimes drops everything that is too far from the present. That includes the future, because the
-// clock may have been set back.
-func (e *Engine) forgetOtherTimes(now time.Time) {
+// prune drops state that is too far from now. That includes state in the future, because the clock may have
+// been set back.
+func (e *Engine) prune(now time.Time) {
 	e.attempts = slices.DeleteFunc(e.attempts, func(t *attempt) bool {
-		return !e.policy.timely(now, t.Attempt)
+		return !e.policy.inWindow(now, t.Attempt)
 	})
 
-	// Rule 4.3: a node whose clock was set forgets what it observed for attempts that have not begun.
+	// Rule 4.3: if the clock was set back, discard this node's observations for attempts that have not
+	// started.
 	for _, t := range e.attempts {
 		if now.Before(t.start) {
 			delete(t.held, e.self)
@@ -144,38 +149,38 @@ func (e *Engine) forgetOtherTimes(now time.Time) {
 		}
 	}
 
-	running := e.policy.RoundAt(now)
-	e.ledger.forgetRounds(func(round Round) bool {
+	current := e.policy.RoundAt(now)
+	e.ledger.pruneRounds(func(round Round) bool {
 		inRound := func(t *attempt) bool { return t.Round == round }
-		return round == running || slices.ContainsFunc(e.attempts, inRound)
+		return round == current || slices.ContainsFunc(e.attempts, inRound)
 	})
 
-	// A pair is due if its last price is of a round that begins later than in GP_CLOCKSKEW, as when clocks
-	// were set back (rule 4.6).
-	e.ledger.forgetPricesAfter(now.Add(e.policy.ClockSkew))
+	// Rule 4.6: a last price from a future round means that clocks were set back. Dropping it makes the pair
+	// due.
+	e.ledger.dropPricesAfter(now.Add(e.policy.ClockSkew))
 }
 
-// AttemptState is a snapshot of what a node saw of an attempt.
+// AttemptState is a snapshot of an attempt as this node saw it.
 type AttemptState struct {
 	Attempt
-	Observations []*Observation  // ascending by observer
-	Proposals    []ProposalState // by the time of their arrival
-	Quiet        []Quiet         // ascending by pair; none before the attempt is over
+	Observations []*Observation  // sorted by observer
+	Proposals    []ProposalState // in arrival order
+	Quiet        []Quiet         // sorted by pair; empty until the attempt ends
 }
 
-// ProposalState is a report with the attestations that a node saw for it.
+// ProposalState is a report and the attestations that this node collected for it.
 type ProposalState struct {
 	*Report
-	Signed []Signed // in order of arrival; at most the quorum
+	Signed []Signed // in arrival order; at most a quorum
 }
 
-// Signed is an attestation with the time of its arrival.
+// Signed is an attestation and its arrival time.
 type Signed struct {
 	Attestation
-	At time.Time // by this node's clock: UTC, whole milliseconds
+	At time.Time // local clock, in UTC, truncated to milliseconds
 }
 
-// Attempts returns snapshots of the attempts that the node holds, the oldest first.
+// Attempts returns a snapshot of each attempt that the engine is tracking, oldest first.
 func (e *Engine) Attempts() []AttemptState {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -191,7 +196,7 @@ func (t *attempt) snapshot() AttemptState {
 	for _, p := range t.proposals {
 		proposals = append(proposals, ProposalState{Report: p.Report, Signed: slices.Clone(p.Signed)})
 	}
-	// Callers read the clock before they get the lock, so the times can be out of order.
+	// Callers read the clock before acquiring the lock, so arrival times can be out of order.
 	slices.SortStableFunc(proposals, func(a, b ProposalState) int {
 		return a.Signed[0].At.Compare(b.Signed[0].At)
 	})

@@ -10,10 +10,11 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
-// Heartbeat is the message in which a member reports its status. No heartbeat keeps a node from signing.
+// Heartbeat is the status heartbeat, a liveness message that each member publishes periodically. Heartbeats
+// never prevent a node from signing prices.
 type Heartbeat struct {
 	Signer signing.Address
-	Clock  time.Time // of the signer: UTC, whole milliseconds
+	Clock  time.Time // the signer's clock, in UTC, truncated to milliseconds
 	Status *wire.Status
 
 	digest    signing.Digest
@@ -42,15 +43,15 @@ func NewHeartbeat(
 	})
 }
 
-// ReadHeartbeat reads a message of the topic heartbeats. It does not check the signature: see Verify. Errors
-// wrap ErrRejected or ErrIgnored.
+// ReadHeartbeat decodes a message from the heartbeats topic. Call Verify to check its signature. Errors wrap
+// ErrRejected or ErrIgnored.
 func ReadHeartbeat(domain signing.Domain, data []byte) (*Heartbeat, error) {
 	m := new(wire.Heartbeat)
 	if err := Decode(data, m, MaxHeartbeat); err != nil {
 		return nil, err
 	}
 	if !isAddress(m.GetSigner()) || !isSignature(m.GetSignature()) || m.GetClock() > maxMillis {
-		return nil, rejected("form of a heartbeat")
+		return nil, rejected("malformed heartbeat")
 	}
 	status := new(wire.Status)
 	if err := Decode(m.GetStatus(), status, MaxHeartbeat); err != nil {
@@ -68,7 +69,7 @@ func ReadHeartbeat(domain signing.Domain, data []byte) (*Heartbeat, error) {
 // Verify checks the signature. Errors wrap ErrRejected.
 func (h *Heartbeat) Verify() error {
 	if signing.Verify(h.digest, h.Signer, h.signature) != nil {
-		return rejected("signature of a heartbeat")
+		return rejected("invalid heartbeat signature")
 	}
 	return nil
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// ledger says what has become of the node's pairs. Its lists have an entry for each pair, in their order: a
-// round has up to 1,000 pairs, and each message asks about them.
+// ledger tracks the outcome of each configured pair in each round. Its slices are parallel to pairs, which
+// keeps lookups cheap: there can be 1,000 pairs, and every message queries them.
 type ledger struct {
-	pairs    []price.Pair        // GP_PAIRS, ascending
-	outcomes map[Round][]outcome // forgetRounds bounds it; a round without an entry is undecided throughout
-	last     []LastPrice         // zero: the pair has no certificate
+	pairs    []price.Pair        // GP_PAIRS, sorted
+	outcomes map[Round][]outcome // bounded by pruneRounds; in a missing round, every pair is undecided
+	last     []LastPrice         // zero if the pair has no certificate
 }
 
-// outcome is what has become of a pair in a round.
+// outcome is the state of a pair in a round.
 type outcome uint8
 
 const (
@@ -29,11 +29,10 @@ func newLedger(pairs []price.Pair) ledger {
 	return ledger{pairs: pairs, outcomes: map[Round][]outcome{}, last: make([]LastPrice, len(pairs))}
 }
 
-// openPairs returns the pairs of GP_PAIRS for which the node has no certificate of the round (rule 1.1),
-// ascending.
+// openPairs returns, in sorted order, the configured pairs that have no certificate in the round (rule 1.1).
 func (l *ledger) openPairs(round Round) []price.Pair { return l.pairsWith(round, undecided, notDue) }
 
-// pairsWith returns the pairs that have one of some outcomes in a round, ascending.
+// pairsWith returns, in sorted order, the pairs whose outcome in the round is one of wanted.
 func (l *ledger) pairsWith(round Round, wanted ...outcome) []price.Pair {
 	pairs := make([]price.Pair, 0, len(l.pairs))
 	for i, o := range l.outcomesIn(round) {
@@ -44,10 +43,10 @@ func (l *ledger) pairsWith(round Round, wanted ...outcome) []price.Pair {
 	return pairs
 }
 
-// anyOpen reports whether one of some ascending pairs is open in a round.
+// anyOpen reports whether any of the given sorted pairs is open in the round.
 func (l *ledger) anyOpen(round Round, pairs []price.Pair) bool {
 	outcomes := l.outcomesIn(round)
-	for i := range shared(l.pairs, pairs) {
+	for i := range commonIndexes(l.pairs, pairs) {
 		if outcomes[i] != certified {
 			return true
 		}
@@ -62,20 +61,20 @@ func (l *ledger) outcomesIn(round Round) []outcome {
 	return make([]outcome, len(l.pairs))
 }
 
-// record sets the outcome of some ascending pairs in a round.
+// record sets the outcome of the given sorted pairs in the round.
 func (l *ledger) record(round Round, pairs []price.Pair, o outcome) {
 	outcomes := l.outcomesIn(round)
-	for i := range shared(l.pairs, pairs) {
+	for i := range commonIndexes(l.pairs, pairs) {
 		outcomes[i] = o
 	}
 	l.outcomes[round] = outcomes
 }
 
-// close marks the pairs of a certificate as certified, and remembers their newest prices.
+// close marks a certificate's pairs as certified and updates their last prices.
 func (l *ledger) close(c *Certificate) {
 	l.record(c.Round, c.Pairs, certified)
-	next := 0 // index into c.Answers, which has each of c.Pairs
-	for i := range shared(l.pairs, c.Pairs) {
+	next := 0 // index into c.Answers, which covers every pair in c.Pairs
+	for i := range commonIndexes(l.pairs, c.Pairs) {
 		for c.Answers[next].Pair != l.pairs[i] {
 			next++
 		}
@@ -85,29 +84,29 @@ func (l *ledger) close(c *Certificate) {
 	}
 }
 
-// reopen makes the pairs of a certificate undecided, and forgets their last prices if those are of its round.
+// reopen resets a certificate's pairs to undecided and clears any last prices from its round.
 func (l *ledger) reopen(c *Certificate) {
 	l.record(c.Round, c.Pairs, undecided)
-	for i := range shared(l.pairs, c.Pairs) {
+	for i := range commonIndexes(l.pairs, c.Pairs) {
 		if l.last[i].Round == c.Round {
 			l.last[i] = LastPrice{}
 		}
 	}
 }
 
-// lastPrice returns the price in the newest certificate of one of the node's pairs.
+// lastPrice returns the most recent certified price of a pair, which must be in GP_PAIRS.
 func (l *ledger) lastPrice(pair price.Pair) (last LastPrice, known bool) {
 	i, _ := slices.BinarySearch(l.pairs, pair)
 	return l.last[i], !l.last[i].Price.IsZero()
 }
 
-// forgetRounds drops the outcomes of all rounds but the needed ones.
-func (l *ledger) forgetRounds(needed func(Round) bool) {
+// pruneRounds drops the outcomes of rounds that are not needed.
+func (l *ledger) pruneRounds(needed func(Round) bool) {
 	maps.DeleteFunc(l.outcomes, func(round Round, _ []outcome) bool { return !needed(round) })
 }
 
-// forgetPricesAfter drops the last prices of rounds that begin after a time.
-func (l *ledger) forgetPricesAfter(horizon time.Time) {
+// dropPricesAfter clears last prices whose round starts after horizon.
+func (l *ledger) dropPricesAfter(horizon time.Time) {
 	seconds := horizon.Unix()
 	for i := range l.last {
 		if int64(l.last[i].Round) > seconds {

@@ -9,35 +9,34 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Load is what a node has found out about its machine. The zero value is that of a machine with time to
-// spare.
+// Load describes how well the node's machine is keeping up. The zero value means that it has spare capacity.
 type Load struct {
-	// Busy says that the node's work has lately taken a good part of an attempt.
+	// Busy is true if the node's own work took a significant share of a recent attempt.
 	Busy bool
-	// Skipped is how many of the [Groups] of pairs are too much for the machine, at most all but one. The
-	// node leaves them out of an attempt only if it has more than 64 pairs to observe.
+	// Skipped is how many of the [Groups] of pairs the node sheds, from 0 to Groups-1. It applies only to
+	// attempts with more than 64 pairs to observe.
 	Skipped int
 }
 
 const (
-	// Groups is the number of groups into which pairs fall by the hash of their names.
+	// Groups is the number of groups that pairs are hashed into for load shedding.
 	Groups = 1 << groupBits
 
 	groupBits = 4
-	// fewPairs cost less than the messages that carry them, so it would not help to leave some out.
+	// fewPairs is the count up to which no pairs are shed, because per-message overhead dominates the cost.
 	fewPairs = 64
-	// busyStages is how many times as long a busy node waits for the others.
+	// busyStages is how many stages a busy node waits for other nodes, instead of one.
 	busyStages = 4
 )
 
-// SetLoad tells the engine the load of its machine. It holds until the next call.
+// SetLoad sets the load that the engine assumes until the next call.
 func (e *Engine) SetLoad(load Load) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.load = load
 }
 
-// Observed returns about how many of some pairs a node with this load observes in an attempt.
+// Observed estimates how many pairs a node under this load observes per attempt, out of the given total.
 func (l Load) Observed(pairs int) int {
 	if pairs <= fewPairs {
 		return pairs
@@ -45,30 +44,31 @@ func (l Load) Observed(pairs int) int {
 	return pairs * (Groups - l.Skipped) / Groups
 }
 
-// LeavesOut reports whether a node with this load observes only a part of so many pairs.
+// LeavesOut reports whether a node under this load skips any pairs, out of the given total.
 func (l Load) LeavesOut(pairs int) bool { return l.Observed(pairs) < pairs }
 
-// part returns those of the pairs that the node observes in an attempt. A smaller part lies within each
-// larger one (rule 6.4), so nodes of different speeds still observe the same pairs.
-func (e *Engine) part(a Attempt, pairs []price.Pair) []price.Pair {
+// subset returns the pairs that remain after load shedding, which the specification calls a part. Every
+// subset contains all smaller subsets (rule 6.4), so nodes of different speeds still have pairs in common.
+func (e *Engine) subset(a Attempt, pairs []price.Pair) []price.Pair {
 	if !e.load.LeavesOut(len(pairs)) {
 		return pairs
 	}
 	shift := uint8(uint64(a.Round/e.policy.roundLength()) + a.Number)
-	var part []price.Pair
+	var subset []price.Pair
 	for i, hash := range e.known.wordsOf(pairs) {
-		// With reversed bits a half has each second group and a quarter each fourth, so they take exact turns.
+		// Reversing the bits selects every second group for a half and every fourth for a quarter, so the
+		// groups rotate evenly.
 		rank := int(bits.Reverse8(hash[0]+shift) >> (8 - groupBits))
 		if rank < Groups-e.load.Skipped {
-			part = append(part, pairs[i])
+			subset = append(subset, pairs[i])
 		}
 	}
-	return part
+	return subset
 }
 
-// pairsForTurn returns the pairs of which one must be open for the node to propose. A node that observes a
-// part proposes only while a pair of its own observation is open (rule 6.3). The other pairs would wake it in
-// each attempt in vain.
+// pairsForTurn returns the pairs that can trigger a proposal: the node proposes only while one of them is
+// open. A node that is shedding load considers only the pairs it observed (rule 6.3), because the skipped
+// pairs would wake it needlessly in every attempt.
 func (e *Engine) pairsForTurn(t *attempt) []price.Pair {
 	if e.load.LeavesOut(len(e.known.pairs)) {
 		return t.held[e.self].Pairs
@@ -76,8 +76,8 @@ func (e *Engine) pairsForTurn(t *attempt) []price.Pair {
 	return e.known.pairs
 }
 
-// tooLate reports whether a busy node drops an observation, or the report that has it, before any other
-// check: its attempt and a grace are over. It locks e.mu itself.
+// tooLate reports whether the node is busy and m's attempt ended at least grace ago. The observation, or the
+// report containing it, is then dropped before any other check. tooLate acquires e.mu.
 func (e *Engine) tooLate(now time.Time, m *wire.Observation, grace time.Duration) bool {
 	_, end, exists := e.policy.Times(Attempt{Round(m.GetRound()), m.GetAttempt()})
 	e.mu.Lock()
@@ -85,11 +85,12 @@ func (e *Engine) tooLate(now time.Time, m *wire.Observation, grace time.Duration
 	return e.load.Busy && exists && !now.Before(end.Add(grace))
 }
 
-// grace returns for how long after an attempt's end a busy node takes its reports and co-signs them:
-// GP_CLOCKSKEW, at most a round (rule 6.2). Otherwise the work that the attempt has taken would be lost.
+// grace returns how long a busy node keeps accepting and co-signing reports after their attempt ends:
+// GP_CLOCKSKEW, capped at one round (rule 6.2). Without it, the work already spent on the attempt would be
+// wasted.
 func (p *Policy) grace() time.Duration { return min(p.ClockSkew, p.Interval) }
 
-// cosignsUntil returns when the node stops to co-sign in an attempt.
+// cosignsUntil returns the node's deadline for co-signing in an attempt.
 func (e *Engine) cosignsUntil(t *attempt) time.Time {
 	if e.load.Busy {
 		return t.end.Add(e.policy.grace())
@@ -97,10 +98,10 @@ func (e *Engine) cosignsUntil(t *attempt) time.Time {
 	return t.end
 }
 
-// patience returns how long a node waits after its turn began, unless it proposes at once. left is what then
-// remains of the attempt. A busy node waits 4 S, but no longer than leaves 2 S of the attempt, and at least S
-// (rule 6.2).
-func (e *Engine) patience(left time.Duration) time.Duration {
+// proposalDelay returns how long after the start of its turn the node proposes, if it cannot do so
+// immediately. left is the time from the start of the turn to the end of the attempt. The delay is normally
+// one stage. A busy node waits up to four stages, as long as that leaves two for co-signing (rule 6.2).
+func (e *Engine) proposalDelay(left time.Duration) time.Duration {
 	stage := e.policy.Stage()
 	if !e.load.Busy {
 		return stage
@@ -108,9 +109,10 @@ func (e *Engine) patience(left time.Duration) time.Duration {
 	return max(stage, min(busyStages*stage, left-2*stage))
 }
 
-// worthProposing returns those of some due pairs that the node proposes. All nodes must check its report, so
-// a busy node proposes nothing if less than S is left to co-sign, and no pair of an earlier turn's report
-// that it has been ready to sign for less than 4 S (rule 6.2).
+// worthProposing filters the due pairs down to those this node should propose. Every node has to verify a
+// report, so a busy node avoids reports that are likely to be wasted (rule 6.2). It proposes nothing if less
+// than one stage remains for co-signing, and it omits pairs covered by a report from an earlier turn that
+// became ready to sign less than four stages ago.
 func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) []price.Pair {
 	if !e.load.Busy {
 		return pairs
@@ -123,7 +125,7 @@ func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) [
 		if p == nil || p.readySince.IsZero() {
 			continue
 		}
-		// An older report without a quorum may never get one, as when its proposer has signed two.
+		// An older report may never reach a quorum, for example if its proposer signed two different reports.
 		if now.Sub(p.readySince) < busyStages*e.policy.Stage() {
 			pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool { return p.Answer(pair) != nil })
 		}
@@ -131,24 +133,23 @@ func (e *Engine) worthProposing(now time.Time, t *attempt, pairs []price.Pair) [
 	return pairs
 }
 
-// Pace is how quickly an attempt went, as one node saw it.
+// Pace describes how quickly an attempt completed on this node.
 type Pace struct {
-	// Missed says that the node has observed, has no certificate, and can't tell that there was nothing to
-	// sign.
+	// Missed is true if the node observed but got no certificate, and cannot rule out that a price was due.
 	Missed bool
-	// Took is the time from the attempt's start until the node was done: it had observed, and had a
-	// certificate or, with nothing to sign, a quorum of observations. If it never was, Took is the whole
-	// attempt.
+	// Took is the time from the start of the attempt until the node was done, or the full length of the
+	// attempt if it never was. The node is done once it has observed and has either a certificate or a quorum
+	// of observations that leave nothing to sign.
 	Took time.Duration
-	// Swift says that the node held an observation of every observer, and a certificate at most 50 ms after
-	// the last of them (rule 5.2).
+	// Swift is true if every observer's observation arrived, and a certificate followed within 50 ms of the
+	// last one (rule 5.2).
 	Swift bool
 }
 
-// swiftLimit has room for three messages and their checks in one region, but not across regions.
+// swiftLimit is long enough to deliver and verify three messages within a region, but not across regions.
 const swiftLimit = 50 * time.Millisecond
 
-// Pace returns how quickly an attempt went. Ask at its end, before the node observes again.
+// Pace returns how quickly an attempt completed. Call it when the attempt ends, before the next Observe.
 func (e *Engine) Pace(a Attempt) Pace {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -8,8 +8,9 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Members returns the roster in force: the dated one, or else the plain list. Every question about members goes
-// through it. The result doesn't change when a new roster file arrives.
+// Members returns the current roster: the dated roster if there is one, otherwise the plain list. All
+// membership lookups go through it. The result is a snapshot, and does not change when a new roster file is
+// loaded.
 func (p *Policy) Members() *roster.Roster {
 	if p.Dated != nil {
 		return p.Dated.Current()
@@ -17,14 +18,14 @@ func (p *Policy) Members() *roster.Roster {
 	return roster.Plain(p.Roster, p.Quorum)
 }
 
-// In returns who counts for a round, and how many are needed.
+// In returns the members and the quorum of a round.
 func (p *Policy) In(round Round) roster.Term { return p.Members().At(round.Start()) }
 
-// At is In for the round of a time.
+// At returns the members and the quorum of the round that contains now.
 func (p *Policy) At(now time.Time) roster.Term { return p.Members().At(p.roundStart(now)) }
 
-// roundStart returns when the round of a time began. A Policy that is only used to verify rows may have no
-// Interval.
+// roundStart returns the start of the round that contains now. A Policy that is only used to verify rows may
+// have no Interval, in which case it returns now.
 func (p *Policy) roundStart(now time.Time) time.Time {
 	if p.roundLength() == 0 {
 		return now
@@ -32,19 +33,19 @@ func (p *Policy) roundStart(now time.Time) time.Time {
 	return p.RoundAt(now).Start()
 }
 
-// Admitted returns whose connections and messages a node accepts at a time, ascending: present and coming
-// members, and those whose last messages may still arrive. It returns none in an open network.
+// Admitted returns the sorted addresses whose connections and messages the node accepts: current and future
+// members, and former members whose last messages may still be in flight. It is empty in an open network.
 func (p *Policy) Admitted(now time.Time) []signing.Address {
 	return p.Members().PeriodsFrom(p.roundStart(now.Add(-p.ClockSkew)))[0].PresentAndComing
 }
 
-// Admits reports whether an address is one of Admitted, or the network is open.
+// Admits reports whether the network is open or the address is in Admitted.
 func (p *Policy) Admits(a signing.Address, now time.Time) bool {
 	return p.Open() || contains(p.Admitted(now), a)
 }
 
-// JoinRound returns the first round of a coming member. It returns 0 for an address that counts at this time
-// already, or never will.
+// JoinRound returns the round in which a future member joins. It returns 0 if the address is already a member
+// or is not scheduled to become one.
 func (p *Policy) JoinRound(a signing.Address, now time.Time) Round {
 	periods := p.Members().PeriodsFrom(p.roundStart(now))
 	first := slices.IndexFunc(periods, func(period roster.Period) bool { return period.Has(a) })
@@ -54,27 +55,27 @@ func (p *Policy) JoinRound(a signing.Address, now time.Time) Round {
 	return p.FirstRoundFrom(periods[first].From)
 }
 
-// LeaveRound returns the round after the last one of a former member. It returns 0 for an address that counts
-// at this time or later, or never did.
+// LeaveRound returns the first round after a former member left. It returns 0 if the address is a current or
+// future member, or never was one.
 func (p *Policy) LeaveRound(a signing.Address, now time.Time) Round {
-	running := p.roundStart(now)
+	current := p.roundStart(now)
 	periods := p.Members().Periods()
 	for i := len(periods) - 1; i > 0 && !periods[i].Has(a); i-- {
-		if periods[i-1].Has(a) && !periods[i].From.After(running) {
+		if periods[i-1].Has(a) && !periods[i].From.After(current) {
 			return p.FirstRoundFrom(periods[i].From)
 		}
 	}
 	return 0
 }
 
-// Open reports whether the network has no roster. Everybody is then a member.
+// Open reports whether the network has no roster, in which case everyone is a member.
 func (p *Policy) Open() bool { return p.Dated == nil && len(p.Roster) == 0 }
 
-// Member reports whether an address is a member now, by the system clock. The engine never calls it. To check a
-// signature, use [Policy.In] with the round that was signed.
+// Member reports whether an address is currently a member, according to the system clock. The engine never
+// calls it. To check a signature, use [Policy.In] with the round that was signed.
 func (p *Policy) Member(a signing.Address) bool { return p.At(time.Now()).Has(a) }
 
-// MostObservers returns how many observers an attempt has at most, in any round.
+// MostObservers returns the maximum number of observers per attempt across all rounds.
 func (p *Policy) MostObservers() int {
 	most := 0
 	for _, period := range p.Members().Periods() {
@@ -86,7 +87,8 @@ func (p *Policy) MostObservers() int {
 	return min(MaxSigners, most)
 }
 
-// HasQuorum reports whether attestations name a quorum of a term's members. It verifies no signature.
+// HasQuorum reports whether the signers of the attestations include a quorum of the term's members. It does
+// not verify signatures.
 func HasQuorum(attestations []Attestation, term roster.Term) bool {
 	return countMembers(attestations, term.Has) >= term.Quorum
 }
@@ -100,7 +102,7 @@ func countMembers(attestations []Attestation, member func(signing.Address) bool)
 	return count
 }
 
-// contains reports whether an address is in an ascending list.
+// contains reports whether a sorted list contains an address.
 func contains(list []signing.Address, a signing.Address) bool {
 	_, found := slices.BinarySearchFunc(list, a, signing.Address.Compare)
 	return found

@@ -13,46 +13,47 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// This file has what all messages share: verdicts, decoding, and checks of form.
+// This file contains the errors, decoding and format checks shared by all message types.
 
-// Verdicts on received messages. Every error of a Receive method wraps one of them.
+// Every error returned by a Receive method wraps one of these errors.
 var (
-	// ErrRejected says that no honest node could have sent the message under any settings.
+	// ErrRejected means that no honest node could have sent the message, whatever its settings.
 	ErrRejected = errors.New("rejected")
-	// ErrIgnored says that this node has no use for the message. That costs the sender nothing.
+	// ErrIgnored means that this node has no use for the message. The sender is not penalized.
 	ErrIgnored = errors.New("ignored")
 )
 
-func rejected(why string) error { return fmt.Errorf("%w: %s", ErrRejected, why) }
+func rejected(reason string) error { return fmt.Errorf("%w: %s", ErrRejected, reason) }
 
-func ignored(why string) error { return fmt.Errorf("%w: %s", ErrIgnored, why) }
+func ignored(reason string) error { return fmt.Errorf("%w: %s", ErrIgnored, reason) }
 
-// WireSize returns how long a message may be whose known fields take size bytes: a message that is longer
-// than its known fields alone by more than a quarter and 1 KiB is ignored (rule 3.2). The rest is room for
-// fields of later versions.
+// WireSize returns the maximum encoded length of a message whose known fields take size bytes. It allows an
+// extra 25% plus 1 KiB for fields added by future versions. Longer messages are ignored (rule 3.2).
 func WireSize(size int) int { return size + size/4 + 1<<10 }
 
-// Decode reads a message whose known fields take at most limit bytes. Errors wrap ErrRejected or ErrIgnored.
+// Decode unmarshals data into m, whose known fields may take at most limit bytes. Errors wrap ErrRejected or
+// ErrIgnored.
 func Decode(data []byte, m proto.Message, limit int) error {
 	if !hasPlausibleLists(data, m.ProtoReflect().Descriptor()) {
-		return rejected("form of the message")
+		return rejected("malformed message")
 	}
 	options := proto.UnmarshalOptions{DiscardUnknown: true}
 	if err := options.Unmarshal(data, m); err != nil {
-		return rejected("form of the message")
+		return rejected("malformed message")
 	}
 	size := proto.Size(m)
 	if size > limit {
-		return rejected("length of the message")
+		return rejected("message is too large")
 	}
 	if len(data) > WireSize(size) {
-		return ignored("padding")
+		return ignored("message has too much unknown data")
 	}
 	return nil
 }
 
-// hasPlausibleLists reports whether each element of each list is long enough to be real. An empty element
-// takes two bytes on the wire, but a hundred times as much memory once it is decoded.
+// hasPlausibleLists reports whether every element of every repeated field is long enough to be valid. This
+// prevents memory amplification: an empty element takes two bytes on the wire, but a hundred times that once
+// decoded.
 func hasPlausibleLists(data []byte, m protoreflect.MessageDescriptor) bool {
 	for len(data) > 0 {
 		number, kind, tagLength := protowire.ConsumeTag(data)
@@ -79,7 +80,7 @@ func hasPlausibleLists(data []byte, m protoreflect.MessageDescriptor) bool {
 func isPlausibleElement(element []byte, list protoreflect.FieldDescriptor) bool {
 	const (
 		minPair    = len("A-B")
-		minMessage = 64 // each message in a list has a signature
+		minMessage = 64 // every repeated message type contains a signature
 	)
 	switch list.Kind() {
 	case protoreflect.StringKind:
@@ -97,7 +98,7 @@ func isSignature(b []byte) bool { return len(b) == len(signing.Signature{}) }
 
 func isDigest(b []byte) bool { return len(b) == len(signing.Digest{}) }
 
-// strictlyAscending checks that pairs ascend by bytes; each once (rule 3.1).
+// strictlyAscending reports whether pairs are in bytewise order with no duplicates (rule 3.1).
 func strictlyAscending(pairs []string) bool {
 	for i := 1; i < len(pairs); i++ {
 		if pairs[i-1] >= pairs[i] {
@@ -115,8 +116,8 @@ func pairNames(pairs []price.Pair) []string {
 	return names
 }
 
-// maxMillis bounds times in milliseconds: the year 37648.
+// maxMillis is the largest valid Unix time in milliseconds, in the year 37648.
 const maxMillis = 1 << 50
 
-// wholeMillis returns a time as messages and stores keep it: in UTC, cut to milliseconds.
+// wholeMillis converts t to UTC and truncates it to milliseconds, the precision of messages and stored rows.
 func wholeMillis(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }

@@ -13,19 +13,19 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Observation has the prices that one node fetched in an attempt. It is never changed.
+// Observation contains the prices that one node fetched in an attempt. It is immutable.
 type Observation struct {
 	Attempt
 	Observer   signing.Address
-	ObservedAt time.Time     // when its first price came, by its clock: UTC, whole milliseconds
-	Pairs      []price.Pair  // ascending; shared with other observations
-	Prices     []price.Price // one for each pair
+	ObservedAt time.Time     // when the observer received its first price: UTC, whole milliseconds
+	Pairs      []price.Pair  // sorted; may be shared with other observations
+	Prices     []price.Price // parallel to Pairs
 
 	digest  signing.Digest
 	message *wire.Observation
 }
 
-// Price returns the price of a pair. seen is false if the observer had none.
+// Price returns the observed price of a pair. seen is false if the observation does not include the pair.
 func (o *Observation) Price(pair price.Pair) (p price.Price, seen bool) {
 	i, seen := slices.BinarySearch(o.Pairs, pair)
 	if !seen {
@@ -34,20 +34,22 @@ func (o *Observation) Price(pair price.Pair) (p price.Price, seen bool) {
 	return o.Prices[i], true
 }
 
-// signObservation makes the observation of this node's quotes: at least one, and each pair once.
+// signObservation builds and signs this node's observation. quotes must be non-empty, with no duplicate
+// pairs.
 func signObservation(
 	domain signing.Domain, known knownPairs, key signing.Key,
 	a Attempt, observedAt time.Time, quotes []price.Quote,
 ) (*Observation, error) {
 	self := key.Address()
-	// Reading the message back ensures that this node publishes no form that its peers reject.
+	// Parsing the message ensures that this node never publishes something its peers would reject as
+	// malformed.
 	o, err := readObservation(domain, known, &wire.Observation{
 		Observer:   self[:],
 		Round:      uint64(a.Round),
 		Attempt:    a.Number,
 		ObservedAt: uint64(observedAt.UnixMilli()),
 		Prices:     writePrices(quotes),
-		Signature:  make([]byte, len(signing.Signature{})), // set below: it needs the digest
+		Signature:  make([]byte, len(signing.Signature{})), // placeholder until the digest is known
 	})
 	if err != nil {
 		return nil, err
@@ -60,7 +62,7 @@ func signObservation(
 	return o, nil
 }
 
-// writePrices writes what readPrices reads.
+// writePrices encodes quotes in the format that readPrices parses.
 func writePrices(quotes []price.Quote) string {
 	ascending := make([]*price.Quote, len(quotes))
 	for i := range quotes {
@@ -77,13 +79,13 @@ func writePrices(quotes []price.Quote) string {
 	return string(text)
 }
 
-// readObservation checks the form of an observation, but not its signature.
+// readObservation parses and validates an observation, but does not verify its signature.
 func readObservation(domain signing.Domain, known knownPairs, m *wire.Observation) (*Observation, error) {
 	if !isAddress(m.GetObserver()) || !isSignature(m.GetSignature()) {
-		return nil, rejected("form of an observation")
+		return nil, rejected("malformed observation")
 	}
 	if m.GetObservedAt() > maxMillis || m.GetRound() > maxRound || proto.Size(m) > MaxObservation {
-		return nil, rejected("form of an observation")
+		return nil, rejected("malformed observation")
 	}
 	pairs, prices, err := readPrices(m.GetPrices())
 	if err != nil {
@@ -101,11 +103,11 @@ func readObservation(domain signing.Domain, known knownPairs, m *wire.Observatio
 	}, nil
 }
 
-// readPrices reads one line for each pair, `ETH-USD 3280.25\n`, ascending by bytes, each pair once, at least
-// one (rule 2.2).
+// readPrices parses one or more lines such as "ETH-USD 3280.25\n". The pairs must be in bytewise order with
+// no duplicates (rule 2.2).
 func readPrices(text string) ([]price.Pair, []price.Price, error) {
 	if !strings.HasSuffix(text, "\n") {
-		return nil, nil, rejected("prices of an observation")
+		return nil, nil, rejected("observation's prices do not end with a newline")
 	}
 	count := strings.Count(text, "\n")
 	pairs := make([]price.Pair, 0, count)
@@ -115,11 +117,11 @@ func readPrices(text string) ([]price.Pair, []price.Price, error) {
 		name, value, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		pair, err := price.ParsePair(name)
 		if err != nil || pair <= previous {
-			return nil, nil, rejected("pairs of an observation")
+			return nil, nil, rejected("invalid or out-of-order pair in observation")
 		}
 		p, err := price.ParseExact(value)
 		if err != nil {
-			return nil, nil, rejected("price of an observation")
+			return nil, nil, rejected("invalid price in observation")
 		}
 		pairs = append(pairs, pair)
 		prices = append(prices, p)
@@ -128,7 +130,7 @@ func readPrices(text string) ([]price.Pair, []price.Price, error) {
 	return pairs, prices, nil
 }
 
-// observationDigest returns what an observer signs. The observer's address is not part of it.
+// observationDigest returns the digest that an observer signs. It does not include the observer's address.
 func observationDigest(domain signing.Domain, a Attempt, observedAt uint64, prices string) signing.Digest {
 	return domain.Digest(
 		"Observation(uint64 round,uint64 attempt,uint64 observedAt,string prices)",
@@ -141,7 +143,7 @@ func observationDigest(domain signing.Domain, a Attempt, observedAt uint64, pric
 
 func (o *Observation) verifySignature() error {
 	if signing.Verify(o.digest, o.Observer, signing.Signature(o.message.GetSignature())) != nil {
-		return rejected("signature of an observation")
+		return rejected("invalid observation signature")
 	}
 	return nil
 }

@@ -8,10 +8,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// This file works on ascending lists of pairs. A round has a dozen such lists, and nearly always each is
-// GP_PAIRS.
+// This file contains helpers for sorted lists of pairs. A round involves about a dozen such lists, and they
+// are nearly always equal to GP_PAIRS.
 
-// knownPairs is GP_PAIRS with the hashes of their names. It is never changed. The zero value knows none.
+// knownPairs caches GP_PAIRS and the hashes of the pair names. It is immutable. The zero value is an empty
+// cache.
 type knownPairs struct {
 	pairs []price.Pair
 	words []signing.Word
@@ -21,8 +22,8 @@ func newKnownPairs(pairs []price.Pair) knownPairs {
 	return knownPairs{pairs: slices.Clip(slices.Clone(pairs)), words: knownPairs{}.wordsOf(pairs)}
 }
 
-// reuse returns the known list in place of an equal one. The node keeps thousands of lists, and strings at
-// the same address compare quickly.
+// reuse returns the cached list if it equals pairs, and pairs otherwise. Interning saves memory, since the
+// node keeps thousands of lists, and strings that share an address compare quickly.
 func (k knownPairs) reuse(pairs []price.Pair) []price.Pair {
 	if slices.Equal(pairs, k.pairs) {
 		return k.pairs
@@ -30,7 +31,8 @@ func (k knownPairs) reuse(pairs []price.Pair) []price.Pair {
 	return pairs
 }
 
-// wordsOf returns the hashes of the names of any pairs. The caller must not change them.
+// wordsOf returns the name hash of each pair, from the cache where possible. The caller must not modify the
+// result.
 func (k knownPairs) wordsOf(pairs []price.Pair) []signing.Word {
 	if slices.Equal(pairs, k.pairs) {
 		return k.words
@@ -47,8 +49,8 @@ func (k knownPairs) wordsOf(pairs []price.Pair) []signing.Word {
 	return words
 }
 
-// seek moves an index forward to where a pair is or belongs in a list, and reports whether it is there. So
-// one pass over the list finds any number of ascending pairs.
+// seek advances *index to the first element of list that is not less than pair, and reports whether that
+// element equals pair. Looking up pairs in sorted order therefore takes a single pass over the list.
 func seek[Name ~string](list []Name, index *int, pair price.Pair) bool {
 	for ; *index < len(list); *index++ {
 		if list[*index] == Name(pair) {
@@ -61,8 +63,8 @@ func seek[Name ~string](list []Name, index *int, pair price.Pair) bool {
 	return false
 }
 
-// shared yields the index in all of each pair that is also in some.
-func shared[Name ~string](all []Name, some []price.Pair) iter.Seq[int] {
+// commonIndexes yields the indexes in all of the pairs that are also in some. Both lists must be sorted.
+func commonIndexes[Name ~string](all []Name, some []price.Pair) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		next := 0
 		for _, pair := range some {
@@ -77,10 +79,10 @@ func shared[Name ~string](all []Name, some []price.Pair) iter.Seq[int] {
 	}
 }
 
-// among returns the pairs that are in both lists.
-func among(all, some []price.Pair) []price.Pair {
+// intersect returns the pairs that are in both sorted lists.
+func intersect(all, some []price.Pair) []price.Pair {
 	both := make([]price.Pair, 0, min(len(all), len(some)))
-	for i := range shared(all, some) {
+	for i := range commonIndexes(all, some) {
 		both = append(both, all[i])
 	}
 	return both

@@ -8,41 +8,44 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Limits of the protocol. They hold whatever a node's settings say.
+// Protocol limits. They do not depend on a node's settings.
 const (
-	MaxSigners     = 31       // observations, and attestations, of a report; the largest quorum
-	MaxObservation = 30 << 10 // bytes of an observation
-	MaxAttestation = 1 << 10  // bytes of an attestation that travels alone
-	MaxHeartbeat   = 16 << 10 // bytes of a heartbeat
-	MaxReport      = 1 << 20  // bytes of a report
-	MaxWant        = 64 << 10 // bytes of a request for certificates
-	MaxFound       = 4 << 20  // bytes of its answer
+	MaxSigners     = 31       // observations or attestations per report; also the largest quorum
+	MaxObservation = 30 << 10 // bytes per observation
+	MaxAttestation = 1 << 10  // bytes per standalone attestation
+	MaxHeartbeat   = 16 << 10 // bytes per status heartbeat
+	MaxReport      = 1 << 20  // bytes per report
+	MaxWant        = 64 << 10 // bytes per catch-up request
+	MaxFound       = 4 << 20  // bytes per catch-up response
 )
 
-// Policy has the settings that decide about prices. Nodes of a network must agree on them.
+// Policy contains the settings that determine which prices are signed. All nodes in a network must agree on
+// them.
 type Policy struct {
 	Network      string            // GP_NETWORK
-	Pairs        []price.Pair      // GP_PAIRS, ascending, each once
-	Roster       []signing.Address // GP_SIGNERS as a plain list, ascending, each once; empty if open
+	Pairs        []price.Pair      // GP_PAIRS, sorted and unique
+	Roster       []signing.Address // GP_SIGNERS as a plain list, sorted and unique; empty in an open network
 	Interval     time.Duration     // GP_FETCHPRICEINTERVAL, whole seconds
-	Quorum       int               // GP_MINIMUMSIGNERCOUNT, 1 to MaxSigners; ask [Policy.In]
+	Quorum       int               // GP_MINIMUMSIGNERCOUNT, 1 to MaxSigners; read it through [Policy.In]
 	MaxDeviation uint64            // GP_MAXDEVIATION, in parts per million
 	ClockSkew    time.Duration     // GP_CLOCKSKEW
 
-	// DeviationThreshold is GP_DEVIATIONTHRESHOLD, in parts per million. A pair stays quiet until its price
-	// moves further than this. With 0 every price is signed in every round.
+	// DeviationThreshold is GP_DEVIATIONTHRESHOLD, in parts per million. A new price is due only when it has
+	// moved by more than this, or when the heartbeat interval has elapsed. If it is 0, every price is signed
+	// in every round.
 	DeviationThreshold uint64
-	// Heartbeat is GP_HEARTBEAT, the longest time for which a pair stays quiet. It is unrelated to the
-	// message [Heartbeat].
+	// Heartbeat is GP_HEARTBEAT, the heartbeat interval: the age at which a price is due even if it has not
+	// moved. It is unrelated to the [Heartbeat] message.
 	Heartbeat time.Duration
 
-	// Dated is the roster with dates, if GP_SIGNERS names a file. Roster and Quorum are then not used. All
-	// copies of a Policy share it, so they all follow a new file. Read all three through [Policy.Members].
+	// Dated is the dated roster, set if GP_SIGNERS names a file. It overrides Roster and Quorum. Copies of a
+	// Policy share it, so they all see a reloaded file. Use [Policy.Members] instead of reading these three
+	// fields directly.
 	Dated roster.Source `json:"-"`
 }
 
-// LongestPause returns the longest time from the round of a price to that of the next one, if both are signed
-// when due.
+// LongestPause returns the longest expected time between the rounds of two consecutive prices, assuming that
+// each is signed as soon as it is due.
 func (p *Policy) LongestPause() time.Duration {
 	if p.DeviationThreshold > 0 {
 		return p.maxQuiet() + p.Interval

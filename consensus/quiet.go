@@ -2,9 +2,10 @@ package consensus
 
 import "github.com/gossip-price/gossip-price/global/price"
 
-// This file decides which prices are due. With GP_DEVIATIONTHRESHOLD, a pair that has hardly moved is quiet.
+// This file decides which prices are due. With GP_DEVIATIONTHRESHOLD set, a pair whose price has barely moved
+// is called quiet, and needs no certificate.
 
-// LastPrice is the price in the newest certificate of a pair.
+// LastPrice is the most recent certified price of a pair.
 type LastPrice struct {
 	Round Round
 	Price price.Price
@@ -13,19 +14,19 @@ type LastPrice struct {
 // Quiet is a pair that needed no certificate in an attempt, because its price was not due.
 type Quiet struct {
 	Pair   price.Pair
-	Price  price.Price // the answer; without a quorum, the price that this node saw
-	Quorum bool        // a quorum supports the answer
-	Last   LastPrice   // the price that it stayed close to
+	Price  price.Price // the median, or this node's own price if Quorum is false
+	Quorum bool        // whether a quorum supports the median
+	Last   LastPrice   // the certified price it was compared with
 }
 
-// recordQuietPairs runs once for an attempt that is over: pairs that were not due then are not observed again
-// in the round (rule 4.7).
+// recordQuietPairs marks the pairs that were not due when an attempt ended, so that later attempts in the
+// round skip them (rule 4.7). Only the first call for an attempt has any effect.
 func (e *Engine) recordQuietPairs(t *attempt) {
 	if t.finished {
 		return
 	}
 	t.finished = true
-	if e.policy.DeviationThreshold == 0 { // each pair is due
+	if e.policy.DeviationThreshold == 0 { // every pair is due
 		return
 	}
 	_, t.quiet = e.dueAndQuietPairs(t, t.observations())
@@ -36,8 +37,9 @@ func (e *Engine) recordQuietPairs(t *attempt) {
 	e.ledger.record(t.Round, pairs, notDue)
 }
 
-// dueAndQuietPairs returns the open pairs that are supported and due (rule 4.8) by some observations of an
-// attempt, and the open pairs that are not due. Both lists ascend. A due pair without support is in neither.
+// dueAndQuietPairs classifies the open pairs using the given observations. It returns the pairs that are both
+// supported and due (rule 4.8), and the pairs that are not due. A pair that is due but unsupported is in
+// neither list. Both lists are sorted.
 func (e *Engine) dueAndQuietPairs(t *attempt, observations []*Observation) (due []price.Pair, quiet []Quiet) {
 	own := t.held[e.self]
 	for pair, seen := range pricesByPair(observations, e.ledger.openPairs(t.Round)) {

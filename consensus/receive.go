@@ -12,11 +12,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// maxDelay is how old an observation may be on arrival, on top of GP_CLOCKSKEW.
+// maxDelay is the maximum age of an observation on arrival, in addition to GP_CLOCKSKEW.
 const maxDelay = 5 * time.Second
 
-// ToObserve begins an attempt: it finishes the earlier attempts of the round, and returns the pairs to fetch.
-// These are the open pairs, except those that were not due in an earlier attempt, or that the [Load] skips.
+// ToObserve starts an attempt. It finalizes the round's earlier attempts and returns the pairs to fetch: the
+// open pairs, minus any that were not due in an earlier attempt or that the [Load] skips.
 func (e *Engine) ToObserve(a Attempt) []price.Pair {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -25,12 +25,12 @@ func (e *Engine) ToObserve(a Attempt) []price.Pair {
 			e.recordQuietPairs(t)
 		}
 	}
-	return e.part(a, e.ledger.pairsWith(a.Round, undecided))
+	return e.subset(a, e.ledger.pairsWith(a.Round, undecided))
 }
 
-// Observe signs the prices that this node fetched in an attempt, and returns the message to publish.
-// observedAt is when the first price came. The message is nil if there is nothing to publish: only an
-// observer publishes, once an attempt and never after its end (rule 4.1).
+// Observe signs the prices that this node fetched in an attempt and returns the message to publish.
+// observedAt is when the first price arrived. The message is nil if there are no quotes, the attempt has
+// ended, or the node is not an observer or has already observed in this attempt (rule 4.1).
 func (e *Engine) Observe(now, observedAt time.Time, a Attempt, quotes []price.Quote) ([]byte, error) {
 	_, end, exists := e.policy.Times(a)
 	if !exists || !now.Before(end) || len(quotes) == 0 {
@@ -53,33 +53,33 @@ func (e *Engine) Observe(now, observedAt time.Time, a Attempt, quotes []price.Qu
 	return proto.Marshal(o.message)
 }
 
-// ReceiveObservation checks and holds a message of the topic observations. A nil error says to pass it on;
-// other errors wrap ErrRejected or ErrIgnored.
+// ReceiveObservation validates and records a message from the observations topic. A nil error means that the
+// message should be forwarded. Errors wrap ErrRejected or ErrIgnored.
 func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	m := new(wire.Observation)
 	if err := Decode(data, m, MaxObservation); err != nil {
 		return err
 	}
 	if e.tooLate(now, m, 0) {
-		return ignored("observation that is too late for a busy node")
+		return ignored("late observation dropped under load")
 	}
 	o, err := readObservation(e.domain, e.known, m)
 	if err != nil {
 		return err
 	}
-	if !e.policy.timely(now, o.Attempt) {
-		return ignored("observation of another time")
+	if !e.policy.inWindow(now, o.Attempt) {
+		return ignored("observation is outside its attempt's time window")
 	}
 
 	e.mu.Lock()
 	needed := e.needsObservation(e.attemptOrEmpty(o.Attempt), o.Observer)
 	e.mu.Unlock()
 	if !needed {
-		return ignored("observation of a non-member, or not the first")
+		return ignored("observation is not needed")
 	}
-	// Rule 4.2: abs(now - observedAt) <= GP_CLOCKSKEW + 5 s.
+	// Rule 4.2: the timestamp must be within GP_CLOCKSKEW + 5 s of the local clock.
 	if now.Sub(o.ObservedAt).Abs() > e.policy.ClockSkew+maxDelay {
-		return ignored("observation by a wrong clock")
+		return ignored("observation timestamp is too far from the local clock")
 	}
 	if err := o.verifySignature(); err != nil {
 		return err
@@ -89,21 +89,21 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	defer e.mu.Unlock()
 	t := e.attemptOrEmpty(o.Attempt)
 	if !e.needsObservation(t, o.Observer) {
-		return ignored("observation that is not the first")
+		return ignored("observation is not needed")
 	}
 	e.addObservation(now, t, o)
 	return nil
 }
 
 func (e *Engine) needsObservation(t *attempt, observer signing.Address) bool {
-	// Rule 4.2: only the first observation of each observer of the attempt counts.
+	// Rule 4.2: accept one observation per attempt from each of the attempt's observers.
 	if t.held[observer] != nil {
 		return false
 	}
 	if !e.policy.Open() {
 		return contains(t.observers, observer)
 	}
-	// Rule 1.1: in an open network a node holds its own observation and the first 30 others.
+	// Rule 1.1: in an open network, accept this node's observation and the first 30 from other nodes.
 	others := len(t.held)
 	if t.held[e.self] != nil {
 		others--
@@ -111,44 +111,44 @@ func (e *Engine) needsObservation(t *attempt, observer signing.Address) bool {
 	return observer == e.self || others < MaxSigners-1
 }
 
-// addObservation holds a needed and verified observation, and gives its observer a turn.
+// addObservation records a verified observation and gives its observer a turn. The caller must have checked
+// needsObservation.
 func (e *Engine) addObservation(now time.Time, t *attempt, o *Observation) {
 	if i, found := e.searchAttempts(t.Attempt); !found {
 		e.attempts = slices.Insert(e.attempts, i, t)
 	}
 	t.held[o.Observer] = o
 	t.lastArrival = now
-	// Rule 4.4: all observers of whom it holds one have turns in the order of their places.
+	// Rule 4.4: only observers whose observation has arrived get a turn.
 	t.turns = append(t.turns, o.Observer)
-	t.sortByPlace(t.turns)
-	// Rule 4.4: in each attempt a node starts a timer when it holds observations of quorum observers; its own
-	// counts.
+	t.sortInTurnOrder(t.turns)
+	// Rule 4.4: the first turn starts once a quorum of observations has arrived, including this node's own.
 	if t.firstTurn.IsZero() && len(t.held) >= t.term.Quorum {
 		t.firstTurn = now
 	}
 }
 
-// ReceiveReport checks and holds a message of the topic reports. A nil error says to pass it on; other errors
-// wrap ErrRejected or ErrIgnored.
+// ReceiveReport validates and records a message from the reports topic. A nil error means that the message
+// should be forwarded. Errors wrap ErrRejected or ErrIgnored.
 func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	m := new(wire.Report)
 	if err := Decode(data, m, MaxReport); err != nil {
 		return err
 	}
 	if len(m.GetObservations()) > 0 && e.tooLate(now, m.GetObservations()[0], e.policy.grace()) {
-		return ignored("report that is too late for a busy node")
+		return ignored("late report dropped under load")
 	}
 	verified := e.verifiedObservations(m)
 	r, err := readReport(e.domain, e.known, m, verified)
 	if err != nil {
 		return err
 	}
-	// Rule 4.2: on the topic it has one attestation, the proposer's.
+	// Rule 4.2: a gossiped report carries only its proposer's attestation.
 	if len(r.Attestations) != 1 || r.Attestations[0].Signer != r.Proposer {
-		return rejected("attestations of a report")
+		return rejected("report must have only its proposer's attestation")
 	}
-	if !e.policy.timely(now, r.Attempt) {
-		return ignored("report of another time")
+	if !e.policy.inWindow(now, r.Attempt) {
+		return ignored("report is outside its attempt's time window")
 	}
 
 	e.mu.Lock()
@@ -174,8 +174,8 @@ func (e *Engine) ReceiveReport(now time.Time, data []byte) error {
 	return nil
 }
 
-// verifiedObservations returns the observations that the node holds of a report's attempt. The report mostly
-// repeats them, and they need not be parsed and verified again. It locks e.mu itself.
+// verifiedObservations returns the already verified observations for a report's attempt. The report usually
+// contains the same ones, which then need not be parsed and verified again. It acquires e.mu.
 func (e *Engine) verifiedObservations(m *wire.Report) map[signing.Address]*Observation {
 	if len(m.GetObservations()) == 0 {
 		return nil
@@ -192,61 +192,63 @@ func (e *Engine) verifiedObservations(m *wire.Report) map[signing.Address]*Obser
 
 func (e *Engine) checkReportNeeded(r *Report) error {
 	t := e.attemptOrEmpty(r.Attempt)
-	// Rule 4.2: the first of its proposer in the attempt, of which the node holds fewer than 31 reports.
+	// Rule 4.2: accept one report per proposer, and at most 31 per attempt.
 	if t.proposalOf(r.Proposer) != nil || len(t.proposals) >= MaxSigners {
-		return ignored("second report of a proposer")
+		return ignored("too many reports for this proposer or attempt")
 	}
-	// Rule 4.2: one of its pairs is open.
+	// Rule 4.2: at least one of the report's pairs must still be open.
 	if !e.ledger.anyOpen(r.Round, r.pairs) {
-		return ignored("report without an open pair")
+		return ignored("report has no open pairs")
 	}
 	return nil
 }
 
-// checkSupport checks that a quorum of the attempt's observers saw each price of a report. This rule keeps
-// false prices out.
+// checkSupport verifies that a quorum of the attempt's observers supports every median in a report. This is
+// the check that keeps fabricated prices from being signed.
 func (p *Policy) checkSupport(r *Report) error {
-	// Rule 4.2: its observers are observers of the attempt.
+	// Rule 4.2: every observation must come from one of the attempt's observers.
 	term := p.In(r.Round)
 	observers := r.observersAmong(term.Members)
 	for _, o := range r.Observations {
 		if !p.Open() && !contains(observers, o.Observer) {
-			return ignored("report with the observation of a non-member")
+			return ignored("report has an observation from a non-member")
 		}
 	}
 	for _, seen := range pricesByPair(r.Observations, r.pairs) {
 		if !p.supported(seen, term.Quorum) {
-			return ignored("report with a pair that too few support")
+			return ignored("report has a pair without quorum support")
 		}
 	}
 	return nil
 }
 
-// supported reports for the prices seen of one pair whether at least quorum of the report's observations lie
-// within GP_MAXDEVIATION of its price (rule 4.5).
+// supported reports whether at least quorum of a pair's observed prices are within GP_MAXDEVIATION of their
+// median (rule 4.5).
 func (p *Policy) supported(seen []price.Price, quorum int) bool {
-	answer := price.LowerMedian(seen)
+	median := price.LowerMedian(seen)
 	near := 0
 	for _, s := range seen {
-		// Rule 4.5: |price - seen| x 10^6 <= seen x ppm.
-		if answer.Within(s, p.MaxDeviation) {
+		// Rule 4.5: the tolerance is relative to the observed price, not to the median.
+		if median.Within(s, p.MaxDeviation) {
 			near++
 		}
 	}
 	return near >= quorum
 }
 
-// addReceivedReport holds a needed and verified report, whose message has size bytes.
+// addReceivedReport records a verified report whose encoded length is size. The caller must have called
+// checkReportNeeded.
 func (e *Engine) addReceivedReport(now time.Time, r *Report, size int) {
 	t := e.attemptOrEmpty(r.Attempt)
-	// Rule 4.3: an observation inside a report is held like one that came alone, whatever its age.
+	// Rule 4.3: record the report's observations as if they had arrived separately, but without the age
+	// check.
 	for _, o := range r.Observations {
 		if e.needsObservation(t, o.Observer) {
 			e.addObservation(now, t, o)
 		}
 	}
 	p := e.addProposal(now, t, r, size)
-	// Rule 4.3: an attestation may arrive before its report.
+	// Rule 4.3: apply any attestations that arrived before the report.
 	for _, a := range e.early {
 		if a.root == r.Root && e.needsAttestation(p, a.Signer) {
 			e.addAttestation(now, p, a.Attestation)
@@ -254,23 +256,24 @@ func (e *Engine) addReceivedReport(now time.Time, r *Report, size int) {
 	}
 }
 
-// Of attestations that come before their reports a node holds the last 4 of each member, 124 in all
+// Limits on attestations that are buffered until their report arrives: 4 per signer and 124 in total
 // (rule 4.3).
 const (
 	maxEarlyPerSigner = 4
 	maxEarly          = maxEarlyPerSigner * MaxSigners
 )
 
-// ReceiveAttestation checks and holds a message of the topic attestations. A nil error says to pass it on;
-// other errors wrap ErrRejected or ErrIgnored.
+// ReceiveAttestation validates and records a message from the attestations topic. A nil error means that the
+// message should be forwarded. Errors wrap ErrRejected or ErrIgnored.
 func (e *Engine) ReceiveAttestation(now time.Time, data []byte) error {
 	a, err := readSignedRoot(data)
 	if err != nil {
 		return err
 	}
-	// An attestation names no round. Its report decides whether the signer counts.
+	// An attestation does not specify a round, so membership in the round is checked later, against its
+	// report.
 	if !e.policy.Admits(a.Signer, now) {
-		return ignored("attestation of a non-member")
+		return ignored("attestation from a non-member")
 	}
 
 	e.mu.Lock()
@@ -280,7 +283,7 @@ func (e *Engine) ReceiveAttestation(now time.Time, data []byte) error {
 		return err
 	}
 	if signing.Verify(PricesDigest(e.domain, a.root), a.Signer, a.Signature) != nil {
-		return rejected("signature of an attestation")
+		return rejected("invalid attestation signature")
 	}
 
 	e.mu.Lock()
@@ -290,15 +293,15 @@ func (e *Engine) ReceiveAttestation(now time.Time, data []byte) error {
 	}
 	p := e.proposalWithRoot(a.root)
 	if p == nil {
-		// Rule 4.3: if its signature is good it is held for that report, but not passed on.
+		// Rule 4.3: buffer a valid attestation until its report arrives, but don't forward it.
 		e.addEarlyAttestation(a)
-		return ignored("attestation before its report")
+		return ignored("attestation arrived before its report")
 	}
 	e.addAttestation(now, p, a.Attestation)
 	return nil
 }
 
-// signedRoot is an attestation that travels alone, with the root that it signs.
+// signedRoot is a standalone attestation and the root that it signs.
 type signedRoot struct {
 	Attestation
 	root signing.Digest
@@ -310,7 +313,7 @@ func readSignedRoot(data []byte) (signedRoot, error) {
 		return signedRoot{}, err
 	}
 	if !isAddress(m.GetSigner()) || !isSignature(m.GetSignature()) || !isDigest(m.GetRoot()) {
-		return signedRoot{}, rejected("form of an attestation")
+		return signedRoot{}, rejected("malformed attestation")
 	}
 	return signedRoot{
 		Attestation: Attestation{signing.Address(m.GetSigner()), signing.Signature(m.GetSignature())},
@@ -322,21 +325,22 @@ func (e *Engine) checkAttestationNeeded(now time.Time, a signedRoot) error {
 	p := e.proposalWithRoot(a.root)
 	if p == nil {
 		if slices.Contains(e.early, a) {
-			return ignored("attestation that is known")
+			return ignored("duplicate attestation")
 		}
 		return nil
 	}
-	if !e.policy.timely(now, p.Attempt) {
-		return ignored("attestation of another time")
+	if !e.policy.inWindow(now, p.Attempt) {
+		return ignored("attestation is outside its attempt's time window")
 	}
-	// Rule 4.2: the attestation must be new, and the node must hold its report, still without a quorum.
+	// Rule 4.2: the signer must be a member that has not signed yet, and the report must still need
+	// signatures.
 	if !e.needsAttestation(p, a.Signer) {
-		return ignored("attestation that is not needed")
+		return ignored("attestation is not needed")
 	}
 	return nil
 }
 
-// proposalWithRoot returns nil if no report with that root has come.
+// proposalWithRoot returns the proposal with the given root, or nil if its report has not arrived.
 func (e *Engine) proposalWithRoot(root signing.Digest) *proposal {
 	for _, t := range e.attempts {
 		for _, p := range t.proposals {
@@ -348,18 +352,18 @@ func (e *Engine) proposalWithRoot(root signing.Digest) *proposal {
 	return nil
 }
 
-// addEarlyAttestation holds an attestation until its report comes. A signer at its limit loses its own oldest
-// attestation, so one member can't push out those of the others.
+// addEarlyAttestation buffers an attestation until its report arrives. A signer at its limit evicts its own
+// oldest entry, so one member cannot push out other members' attestations.
 func (e *Engine) addEarlyAttestation(a signedRoot) {
-	var ofSigner []int // indexes into e.early
+	var bySigner []int // indexes into e.early
 	for i, held := range e.early {
 		if held.Signer == a.Signer {
-			ofSigner = append(ofSigner, i)
+			bySigner = append(bySigner, i)
 		}
 	}
 	switch {
-	case len(ofSigner) >= maxEarlyPerSigner:
-		oldest := ofSigner[0]
+	case len(bySigner) >= maxEarlyPerSigner:
+		oldest := bySigner[0]
 		e.early = slices.Delete(e.early, oldest, oldest+1)
 	case len(e.early) >= maxEarly:
 		e.early = slices.Delete(e.early, 0, 1)

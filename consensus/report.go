@@ -14,55 +14,55 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// Report has observations of one attempt and the answers that follow from them. It is never changed.
+// Report contains observations from one attempt and the medians computed from them. It is immutable.
 type Report struct {
 	Attempt
 	Proposer     signing.Address
-	Observations []*Observation // ascending by observer
-	Attestations []Attestation  // ascending by signer
-	Answers      []Answer       // ascending by pair
-	ObservedAt   time.Time      // the lower median of the observations' times
-	Root         signing.Digest // what is signed, beside the domain
+	Observations []*Observation // sorted by observer
+	Attestations []Attestation  // sorted by signer
+	Answers      []Answer       // sorted by pair
+	ObservedAt   time.Time      // lower median of the observation times
+	Root         signing.Digest // Merkle root that attestations sign; see PricesDigest
 
-	pairs []price.Pair // those of Answers
+	pairs []price.Pair // the pairs in Answers
 	tree  signing.Tree
 }
 
-// Answer is the price of a pair that follows from a report's observations.
+// Answer is the median price of one pair in a report.
 type Answer struct {
 	ID              signing.Digest
 	Pair            price.Pair
-	Price           price.Price // the lower median of the observations that have the pair
-	Lowest, Highest price.Price // of these observations
-	Observers       int         // how many they are
+	Price           price.Price // lower median of the pair's observed prices
+	Lowest, Highest price.Price // range of the observed prices
+	Observers       int         // number of observations that include the pair
 }
 
-// Attestation is a signature over the root of an answer.
+// Attestation is a member's signature over a report's Merkle root.
 type Attestation struct {
 	Signer    signing.Address   `json:"signer"`
 	Signature signing.Signature `json:"signature"`
 }
 
-// Certificate is a report with the attestations of a quorum. It proves its answers to everybody who knows the
-// roster.
+// Certificate is a report attested by a quorum. Anyone who knows the roster can use it to verify the report's
+// medians.
 type Certificate struct {
 	*Report
-	// Pairs are the pairs that it closed on this node, ascending: for a pair and round the first certificate
-	// that a node has counts (rule 4.11).
+	// Pairs lists, in sorted order, the pairs that this certificate closed on this node. It can be a subset
+	// of the report's pairs, because the first certificate for a pair and round wins (rule 4.11).
 	Pairs []price.Pair
-	// Completed is when its last attestation came, by this node's clock: UTC, whole milliseconds. For a
-	// fetched certificate it is the end of the attempt at the latest.
+	// Completed is when the last attestation arrived, by the local clock, in UTC and truncated to
+	// milliseconds. For a certificate fetched from a peer, it is capped at the end of the attempt.
 	Completed time.Time
 }
 
-// computeAnswers sets what follows from a report's observations and pairs: Answers, ObservedAt and Root. No
-// setting of a node plays a part (rule 2.3), so all nodes compute the same root. Its hashes are most of the
-// work of a large round.
+// computeAnswers derives Answers, ObservedAt and Root from the report's observations and pairs. The result
+// does not depend on local settings (rule 2.3), so every node computes the same root. The hashing here is
+// most of the work in a round with many pairs.
 func (r *Report) computeAnswers(domain signing.Domain, known knownPairs) {
 	r.ObservedAt = medianTime(r.Observations)
 	r.Answers = make([]Answer, 0, len(r.pairs))
 	for pair, seen := range pricesByPair(r.Observations, r.pairs) {
-		median := price.LowerMedian(seen) // the price of a pair is the lower median (rule 2.3); it sorts them
+		median := price.LowerMedian(seen) // rule 2.3; also sorts seen
 		r.Answers = append(r.Answers, Answer{
 			Pair:      pair,
 			Price:     median,
@@ -81,13 +81,12 @@ func (r *Report) computeAnswers(domain signing.Domain, known knownPairs) {
 		r.Answers[i].ID = id
 	}
 
-	// Rule 2.4: an answer's root is that of its ids, in the order of pairs, and as the last leaf the digest
-	// of its Inputs.
+	// Rule 2.4: the leaves are the IDs of the medians in pair order, followed by the Inputs digest.
 	r.tree = signing.NewTree(append(ids, inputsDigest(domain, r.Observations)))
 	r.Root = r.tree.Root()
 }
 
-// medianTime returns the lower median of the times of all observations in the report (rule 2.3).
+// medianTime returns the lower median of the observation times (rule 2.3).
 func medianTime(observations []*Observation) time.Time {
 	times := make([]time.Time, len(observations))
 	for i, o := range observations {
@@ -97,8 +96,8 @@ func medianTime(observations []*Observation) time.Time {
 	return times[(len(times)-1)/2]
 }
 
-// pricesByPair yields each pair with its observed prices. The pairs must ascend, so that one pass over each
-// observation is enough. The slice of prices is reused for the next pair.
+// pricesByPair yields each pair with its observed prices. The pairs must be sorted, so that one pass over
+// each observation is enough. The price slice is reused between iterations.
 func pricesByPair(observations []*Observation, pairs []price.Pair) iter.Seq2[price.Pair, []price.Price] {
 	return func(yield func(price.Pair, []price.Price) bool) {
 		next := make([]int, len(observations)) // for each observation, an index into its pairs
@@ -120,7 +119,7 @@ func pricesByPair(observations []*Observation, pairs []price.Pair) iter.Seq2[pri
 
 const answerType = "Price(string pair,uint256 price,uint64 round,uint64 observedAt,address proposer)"
 
-// answerID returns the digest that names an answer and its row.
+// answerID returns the EIP-712 digest that identifies a median and its row.
 func answerID(
 	domain signing.Domain, pair price.Pair, p price.Price,
 	round Round, observedAt time.Time, proposer signing.Address,
@@ -143,7 +142,7 @@ func appendAnswer(
 	)
 }
 
-// inputsDigest covers the prices and times of observations, but not their observers and signatures.
+// inputsDigest commits to the observations' prices and times, but not to their observers or signatures.
 func inputsDigest(domain signing.Domain, observations []*Observation) signing.Digest {
 	digests := make([]byte, 0, len(observations)*len(signing.Digest{}))
 	for _, o := range observations {
@@ -152,19 +151,20 @@ func inputsDigest(domain signing.Domain, observations []*Observation) signing.Di
 	return domain.Digest("Inputs(bytes32[] observations)", signing.Word(crypto.Keccak256Hash(digests)))
 }
 
-// PricesDigest returns what the proposer and the co-signers of a root sign.
+// PricesDigest returns the EIP-712 digest that the proposer and co-signers sign for a Merkle root.
 func PricesDigest(domain signing.Domain, root signing.Digest) signing.Digest {
 	return domain.Digest("Prices(bytes32 root)", signing.Word(root))
 }
 
-// withAttestations returns a copy of the report with these attestations. The original may be shared.
+// withAttestations returns a copy of the report with the given attestations, since the original may be
+// shared.
 func (r *Report) withAttestations(attestations []Attestation) *Report {
 	signed := *r
 	signed.Attestations = attestations
 	return &signed
 }
 
-// Answer returns the answer for a pair, or nil if the report has none.
+// Answer returns the median for a pair, or nil if the report does not include the pair.
 func (r *Report) Answer(pair price.Pair) *Answer {
 	i, found := r.searchAnswers(pair)
 	if !found {
@@ -179,11 +179,11 @@ func (r *Report) searchAnswers(pair price.Pair) (index int, found bool) {
 	})
 }
 
-// Disagrees reports whether more than half of the answers are further than maxDeviation, in parts per
-// million, from the prices of an observation; a pair that it lacks does not count (rule 4.10).
+// Disagrees reports whether more than half of the report's medians differ from the observation's prices by
+// more than maxDeviation, in parts per million. Only pairs present in both are compared (rule 4.10).
 func (r *Report) Disagrees(o *Observation, maxDeviation uint64) bool {
 	var both, beyond int
-	next := 0 // index into o.Pairs, which ascend like the answers
+	next := 0 // index into o.Pairs, which is sorted like r.Answers
 	for i := range r.Answers {
 		a := &r.Answers[i]
 		if !seek(o.Pairs, &next, a.Pair) {
@@ -198,7 +198,7 @@ func (r *Report) Disagrees(o *Observation, maxDeviation uint64) bool {
 	return 2*beyond > both
 }
 
-// Encode returns the report as it travels and as the journal keeps it.
+// Encode returns the report in wire format, which is also how the journal stores it.
 func (r *Report) Encode() ([]byte, error) {
 	observations := make([]*wire.Observation, len(r.Observations))
 	for i, o := range r.Observations {
@@ -220,9 +220,9 @@ func (r *Report) Encode() ([]byte, error) {
 	})
 }
 
-// ReadCertificate reads an encoded certificate from a trusted place, such as the journal. It checks the form,
-// but no signature. Pairs has all pairs of the report, and Completed is zero. Errors wrap ErrRejected or
-// ErrIgnored.
+// ReadCertificate decodes a certificate from a trusted source, such as the journal. It validates the format
+// but does not verify signatures. In the result, Pairs lists all of the report's pairs and Completed is zero.
+// Errors wrap ErrRejected or ErrIgnored.
 func ReadCertificate(domain signing.Domain, data []byte) (*Certificate, error) {
 	m := new(wire.Report)
 	if err := Decode(data, m, MaxReport); err != nil {
@@ -236,26 +236,26 @@ func ReadCertificate(domain signing.Domain, data []byte) (*Certificate, error) {
 	return &Certificate{Report: r, Pairs: slices.Clone(r.pairs)}, nil
 }
 
-// readReport validates the format of a report. It verifies no signature and does not call computeAnswers.
-// Observations that equal those in verified are shared instead of parsed.
+// readReport parses and validates a report. It does not verify signatures or call computeAnswers. An
+// observation that is identical to one in verified is reused instead of being parsed again.
 func readReport(
 	domain signing.Domain, known knownPairs, m *wire.Report, verified map[signing.Address]*Observation,
 ) (*Report, error) {
 	if !isAddress(m.GetProposer()) || len(m.GetPairs()) == 0 || len(m.GetObservations()) == 0 {
-		return nil, rejected("form of a report")
+		return nil, rejected("malformed report")
 	}
 	// Rule 3.1: at most 31 observations and 31 attestations.
 	if len(m.GetObservations()) > MaxSigners || len(m.GetAttestations()) > MaxSigners {
-		return nil, rejected("form of a report")
+		return nil, rejected("malformed report")
 	}
 	observations, err := readObservations(domain, known, m.GetObservations(), verified)
 	if err != nil {
 		return nil, err
 	}
-	// Rule 4.2: its proposer is one of their observers.
+	// Rule 4.2: the report must include its proposer's observation.
 	proposer := signing.Address(m.GetProposer())
 	if !slices.ContainsFunc(observations, func(o *Observation) bool { return o.Observer == proposer }) {
-		return nil, rejected("proposer without an observation")
+		return nil, rejected("report is missing its proposer's observation")
 	}
 	attestations, err := readAttestations(m.GetAttestations())
 	if err != nil {
@@ -276,23 +276,23 @@ func readReport(
 
 func readPairs(names []string, observations []*Observation) ([]price.Pair, error) {
 	if !strictlyAscending(names) {
-		return nil, rejected("order of a report's pairs")
+		return nil, rejected("report's pairs are not sorted and unique")
 	}
 	pairs := make([]price.Pair, len(names))
 	for i, name := range names {
 		pairs[i] = price.Pair(name)
 	}
-	// Rule 4.2: each pair is in an observation, so it has the form of a pair too
+	// Rule 4.2: every pair must appear in an observation. This also ensures that its name is well formed.
 	observed := make([]bool, len(pairs))
 	for _, o := range observations {
-		for i := range shared(pairs, o.Pairs) {
+		for i := range commonIndexes(pairs, o.Pairs) {
 			observed[i] = true
 		}
 		if !slices.Contains(observed, false) {
 			return pairs, nil
 		}
 	}
-	return nil, rejected("pair that nobody observed")
+	return nil, rejected("report has a pair that is in none of its observations")
 }
 
 func readObservations(
@@ -305,13 +305,13 @@ func readObservations(
 			return nil, err
 		}
 		observations[i] = o
-		// Rule 4.2: a report's observations have one round and attempt.
+		// Rule 4.2: all observations must be from the same round and attempt.
 		if o.Attempt != observations[0].Attempt {
-			return nil, rejected("report of several attempts")
+			return nil, rejected("report mixes observations from different attempts")
 		}
-		// Rule 3.1: observations by observer; each once.
+		// Rule 3.1: observations are sorted by observer, with no duplicates.
 		if i > 0 && observations[i-1].Observer.Compare(o.Observer) >= 0 {
-			return nil, rejected("order of a report's observations")
+			return nil, rejected("report's observations are not sorted and unique")
 		}
 	}
 	return observations, nil
@@ -332,22 +332,22 @@ func shareOrReadObservation(
 func readAttestations(list []*wire.Attestation) ([]Attestation, error) {
 	var attestations []Attestation
 	for i, m := range list {
-		// Rule 3.1: `root` is only there if an attestation travels alone.
+		// Rule 3.1: only a standalone attestation has a root.
 		if !isAddress(m.GetSigner()) || !isSignature(m.GetSignature()) || len(m.GetRoot()) != 0 {
-			return nil, rejected("form of a report's attestation")
+			return nil, rejected("malformed attestation in report")
 		}
 		a := Attestation{signing.Address(m.GetSigner()), signing.Signature(m.GetSignature())}
-		// Rule 3.1: attestations by signer; each once.
+		// Rule 3.1: attestations are sorted by signer, with no duplicates.
 		if i > 0 && attestations[i-1].Signer.Compare(a.Signer) >= 0 {
-			return nil, rejected("order of a report's attestations")
+			return nil, rejected("report's attestations are not sorted and unique")
 		}
 		attestations = append(attestations, a)
 	}
 	return attestations, nil
 }
 
-// verifySignatures checks every signature, unless the same bytes were verified for the same signer and digest
-// before (rule 4.2). verified is the map that readReport was given.
+// verifySignatures verifies the report's observations and attestations, skipping observations that were
+// already verified (rule 4.2). verified must be the map that was passed to readReport.
 func (r *Report) verifySignatures(domain signing.Domain, verified map[signing.Address]*Observation) error {
 	for _, o := range r.Observations {
 		if o == verified[o.Observer] {
@@ -360,7 +360,7 @@ func (r *Report) verifySignatures(domain signing.Domain, verified map[signing.Ad
 	digest := PricesDigest(domain, r.Root)
 	for _, a := range r.Attestations {
 		if signing.Verify(digest, a.Signer, a.Signature) != nil {
-			return rejected("signature of a report")
+			return rejected("invalid attestation signature in report")
 		}
 	}
 	return nil

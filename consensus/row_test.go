@@ -226,3 +226,25 @@ func TestTime(t *testing.T) {
 		}
 	}
 }
+
+func TestVerifyNamesTheCause(t *testing.T) {
+	t.Parallel()
+	v := readVectors(t)
+	type row = consensus.Row
+	for want, change := range map[string]func(r *row){
+		"price is missing or zero":                 func(r *row) { r.Price = price.Price{} },
+		"round_time is missing or out of range":    func(r *row) { r.RoundTime = consensus.Time{} },
+		"observed_time is missing or out of range": func(r *row) { r.ObservedTime = consensus.Time{} },
+		"round_time is not a whole second":         func(r *row) { r.RoundTime.Time = r.RoundTime.Add(time.Millisecond) },
+		"observed_time is not a whole millisecond": func(r *row) { r.ObservedTime.Time = r.ObservedTime.Add(1) },
+		"row has 0 signatures, want 1 to 31":       func(r *row) { r.SignData = nil },
+		"proof has 21 hashes, want at most 20":     func(r *row) { r.Proof = make([]signing.Digest, 21) },
+	} {
+		r := v.rows(t)[0]
+		change(&r)
+		err := consensus.NewVerifier(func(signing.Address) bool { return true }, 3).Verify(&r)
+		if !errors.Is(err, global.ErrMalformed) || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -6,17 +6,19 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// This file bounds the size of reports: those that this node proposes, and those that it expects of peers.
+// This file limits the size of the reports that this node proposes, and estimates the size of its peers'
+// reports.
 
 // Generous estimates, in bytes.
 const (
-	bytesPerPrice    = 30  // a line of an observation, without the pair's name
-	bytesPerObserver = 150 // an observation without its prices
+	bytesPerPrice    = 30  // one price line, excluding the pair name
+	bytesPerObserver = 150 // one observation, excluding its prices
 )
 
-// withoutOversized leaves out each oversized observation of another node, the longest first, if all pairs of
-// the report stay supported and due without it (rule 4.9). Otherwise one member could inflate every
-// certificate in every journal. The condition keeps prices coming while GP_PAIRS grows node by node.
+// withoutOversized removes other nodes' oversized observations, longest first, so that one member cannot
+// inflate every certificate in every journal (rule 4.9). An observation is kept if any of the pairs would
+// stop being supported or due without it. That keeps prices flowing while a larger GP_PAIRS is rolled out
+// node by node.
 func (e *Engine) withoutOversized(t *attempt, all []*Observation, pairs []price.Pair) []*Observation {
 	kept := all
 	for _, long := range e.oversized(all) {
@@ -29,9 +31,9 @@ func (e *Engine) withoutOversized(t *attempt, all []*Observation, pairs []price.
 	return kept
 }
 
-// oversized returns the oversized observations of other nodes, the longest first.
+// oversized returns other nodes' oversized observations, longest first.
 func (e *Engine) oversized(observations []*Observation) []*Observation {
-	// Rule 4.9: an observation is oversized if its prices are longer than twice that and 1 KiB.
+	// Rule 4.9: the limit is twice the size expected for this node's pairs, plus 1 KiB.
 	limit := 2*e.policy.pricesSize() + 1<<10
 	var long []*Observation
 	for _, o := range observations {
@@ -52,8 +54,9 @@ func containsAll(ascending, wanted []price.Pair) bool {
 	return true
 }
 
-// ReportSize returns how long an honest peer's report may be at present, in bytes; at most MaxReport. It is
-// for rate limits. It follows from this node's pairs, and grows while the node holds longer messages.
+// ReportSize estimates the largest report that an honest peer might currently send, in bytes, for rate
+// limiting. The estimate is based on this node's pairs, rises while the engine retains larger messages, and
+// is capped at MaxReport.
 func (e *Engine) ReportSize() int {
 	size := e.policy.ReportSize()
 
@@ -65,15 +68,15 @@ func (e *Engine) ReportSize() int {
 	return min(MaxReport, size)
 }
 
-// ReportSize returns how long a report with this node's pairs and all observers may be, in bytes; at most
-// MaxReport.
+// ReportSize estimates the size in bytes of a report in which every observer has all of this node's pairs. It
+// is capped at MaxReport.
 func (p *Policy) ReportSize() int {
 	return min(MaxReport, p.MostObservers()*(bytesPerObserver+p.pricesSize()))
 }
 
 func (t *attempt) longestReport() int {
-	// Rule 4.3: all observations held of an attempt count as one such report: honest peers pass on an
-	// oversized observation even if no report has it.
+	// Rule 4.3: treat the attempt's observations as one report, because honest peers forward an oversized
+	// observation even if no report includes it.
 	size := 0
 	for _, o := range t.held {
 		size += bytesPerObserver + o.pricesSize()
@@ -84,7 +87,7 @@ func (t *attempt) longestReport() int {
 	return size
 }
 
-// pricesSize estimates the prices of one observation: a node's pairs need their names and 30 bytes each
+// pricesSize estimates the size of an observation's prices as the name plus 30 bytes for each configured pair
 // (rule 4.9).
 func (p *Policy) pricesSize() int {
 	size := 0

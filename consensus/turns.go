@@ -11,16 +11,17 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
-// This file is the second half of a round. The observers take turns to propose a report, the others co-sign
-// it, and a quorum of attestations makes it a certificate. S in the quotes is Policy.Stage.
+// This file implements the second half of a round. Observers take turns proposing a report, other nodes
+// co-sign it, and a quorum of attestations turns it into a certificate. Delays are measured in stages; see
+// Policy.Stage.
 
 // Step is the result of [Engine.Step]: the work that the caller must do.
 type Step struct {
-	Reports      [][]byte       // to publish on the topic reports
-	Attestations [][]byte       // to publish on the topic attestations
-	Certificates []*Certificate // completed since the last Step; to write to disk before they are announced
-	Ended        []AttemptState // attempts that the engine has just forgotten, the oldest first
-	Next         time.Time      // when to call Step again at the latest; zero if nothing is scheduled
+	Reports      [][]byte       // to publish on the reports topic
+	Attestations [][]byte       // to publish on the attestations topic
+	Certificates []*Certificate // new since the last Step; persist them before announcing them
+	Ended        []AttemptState // attempts that the engine has just dropped, oldest first
+	Next         time.Time      // deadline for the next Step; zero if nothing is scheduled
 }
 
 // wakeAt schedules the next Step, unless an earlier one is scheduled.
@@ -30,20 +31,20 @@ func (s *Step) wakeAt(at time.Time) {
 	}
 }
 
-// Step ends old attempts, proposes and co-signs, as far as the time for each has come. writable says that the
-// journal takes certificates; otherwise the node does not co-sign. With an error, the result still has the
-// work from before it.
+// Step expires old attempts, and makes any proposals and attestations that are due. writable indicates
+// whether the journal can store certificates; if it cannot, the node does not co-sign. On error, the result
+// still contains the work produced before the failure.
 func (e *Engine) Step(now time.Time, writable bool) (Step, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	var s Step
 	e.endAttempts(now, &s)
-	e.forgetOtherTimes(now)
+	e.prune(now)
 	for _, t := range e.attempts {
 		if !e.maySignIn(now, t) {
 			continue
 		}
-		// A report that waits for signatures comes first: it may make this node's own needless.
+		// Co-sign first: completing another node's report may make a proposal unnecessary.
 		if writable {
 			if err := e.cosignReports(now, t, &s); err != nil {
 				return s, err
@@ -81,32 +82,33 @@ func (e *Engine) maySignIn(now time.Time, t *attempt) bool {
 	if t.held[e.self] == nil {
 		return false
 	}
-	// Turns begin once a quorum has observed.
+	// Turns start once a quorum has observed.
 	if t.firstTurn.IsZero() {
 		return false
 	}
-	// Rule 4.10: after an attempt's end only a busy node co-signs.
+	// Rule 4.10: only a busy node co-signs after the attempt has ended.
 	return now.Before(e.cosignsUntil(t))
 }
 
-// proposeInTurn proposes, or schedules a Step for the time to do so.
+// proposeInTurn proposes a report if it is time to, or schedules a Step for that time.
 func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
-	// Rule 4.10: after an attempt's end nobody proposes in it.
+	// Rule 4.10: no proposals after the attempt has ended.
 	if !now.Before(t.end) {
 		return nil
 	}
-	// Rule 4.8: in its turn a node with open pairs proposes, once an attempt. After a restart the node may
-	// know its own report only from a peer.
+	// Rule 4.8: propose at most once per attempt, and only while a pair is open. After a restart, the only
+	// record of this node's proposal may be a copy received from a peer.
 	proposed := t.turnUsed || t.proposalOf(e.self) != nil
 	if proposed || !e.ledger.anyOpen(t.Round, e.pairsForTurn(t)) {
 		return nil
 	}
-	// Rule 4.8: as soon as it holds an observation of every observer, at the latest (in an open network
-	// always) S after its turn began.
+	// Rule 4.8: propose at the start of the turn if every observation has arrived. Otherwise wait for
+	// stragglers, which is always necessary in an open network. A busy node also waits unless it has the
+	// first turn (rule 6.2).
 	at := e.turnStart(t, e.self)
 	busyAndNotFirst := e.load.Busy && t.turns[0] != e.self
 	if e.policy.Open() || len(t.held) < len(t.observers) || busyAndNotFirst {
-		at = at.Add(e.patience(t.end.Sub(at)))
+		at = at.Add(e.proposalDelay(t.end.Sub(at)))
 	}
 	if now.Before(at) {
 		s.wakeAt(at)
@@ -116,8 +118,7 @@ func (e *Engine) proposeInTurn(now time.Time, t *attempt, s *Step) error {
 	return e.propose(now, t, s)
 }
 
-// turnStart returns when the turn of an observer in t.turns begins: turn k, from 0, begins 4 k S later
-// (rule 4.4).
+// turnStart returns when the turn of an observer in t.turns starts. Turns are four stages apart (rule 4.4).
 func (e *Engine) turnStart(t *attempt, observer signing.Address) time.Time {
 	const stagesPerTurn = 4
 	k := slices.Index(t.turns, observer)
@@ -125,7 +126,7 @@ func (e *Engine) turnStart(t *attempt, observer signing.Address) time.Time {
 }
 
 func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
-	// Rule 4.8: the report has all observations that it holds, and its open pairs that are supported and due.
+	// Rule 4.8: the report contains all known observations, and the open pairs that are supported and due.
 	observations := t.observations()
 	due, _ := e.dueAndQuietPairs(t, observations)
 	pairs := e.worthProposing(now, t, due)
@@ -149,8 +150,8 @@ func (e *Engine) propose(now time.Time, t *attempt, s *Step) error {
 	return nil
 }
 
-// addProposal starts to collect attestations for a report, whose message has size bytes. The proposer's
-// attestation is the first.
+// addProposal starts collecting attestations for a report, beginning with the proposer's. size is the
+// report's encoded length.
 func (e *Engine) addProposal(now time.Time, t *attempt, r *Report, size int) *proposal {
 	p := &proposal{ProposalState: ProposalState{Report: r}, term: t.term, size: size}
 	t.proposals = append(t.proposals, p)
@@ -159,7 +160,7 @@ func (e *Engine) addProposal(now time.Time, t *attempt, r *Report, size int) *pr
 }
 
 func (e *Engine) cosignReports(now time.Time, t *attempt, s *Step) error {
-	// Rule 4.10: if several are ready at once, it signs in the order of their proposers' places.
+	// Rule 4.10: if several reports are ready, sign them in turn order.
 	for _, proposer := range t.turns {
 		if err := e.cosignInTurn(now, t, proposer, s); err != nil {
 			return err
@@ -168,14 +169,14 @@ func (e *Engine) cosignReports(now time.Time, t *attempt, s *Step) error {
 	return nil
 }
 
-// cosignInTurn co-signs the report of a proposer, or schedules a Step for the time to do so. The numbers in
-// the comments are those of the conditions under Co-sign in docs/protocol.md.
+// cosignInTurn co-signs a proposer's report if it is time to, or schedules a Step for that time. The numbered
+// conditions are those of rule 4.10.
 func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Address, s *Step) error {
 	p := t.proposalOf(proposer)
 	if p == nil || !e.needsAttestation(p, e.self) || !e.approves(t, p.Report) {
 		return nil
 	}
-	// Rule 4.10, condition 3: the proposer's turn has begun.
+	// Rule 4.10, condition 3: wait for the proposer's turn.
 	if turn := e.turnStart(t, proposer); now.Before(turn) {
 		s.wakeAt(turn)
 		return nil
@@ -183,7 +184,8 @@ func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Addres
 	if p.readySince.IsZero() {
 		p.readySince = now
 	}
-	// Rule 4.10, condition 4: just enough nodes sign at once. The others step in S after conditions 1 to 3 held.
+	// Rule 4.10, condition 4: only as many nodes as the quorum needs sign immediately. The rest are fallbacks
+	// and sign one stage later.
 	at := p.readySince
 	if !e.followsProposer(p.Report, p.term.Quorum) {
 		at = at.Add(e.policy.Stage())
@@ -195,21 +197,22 @@ func (e *Engine) cosignInTurn(now time.Time, t *attempt, proposer signing.Addres
 	return e.cosign(now, p, s)
 }
 
-// approves reports whether this node would sign the content of a report. That a quorum saw its prices was
-// checked when the report arrived.
+// approves reports whether this node is willing to sign a report's contents. Quorum support for its medians
+// was already checked when the report arrived.
 func (e *Engine) approves(t *attempt, r *Report) bool {
-	// Rule 4.10, condition 1: the node has observed in this attempt, and disagrees (beyond GP_MAXDEVIATION)
-	// with at most half of the prices that it has seen too.
+	// Rule 4.10, condition 1: at least half of the prices that the report shares with this node's observation
+	// must be within GP_MAXDEVIATION.
 	if r.Disagrees(t.held[e.self], e.policy.MaxDeviation) {
 		return false
 	}
-	// Rule 4.10, condition 2: one of the pairs is open, and observedAt lies in the attempt, give or take
-	// GP_CLOCKSKEW.
-	return e.ledger.anyOpen(r.Round, r.pairs) && e.policy.timely(r.ObservedAt, r.Attempt)
+	// Rule 4.10, condition 2: a pair must still be open, and the report's timestamp must fall within the
+	// attempt, allowing for GP_CLOCKSKEW.
+	return e.ledger.anyOpen(r.Round, r.pairs) && e.policy.inWindow(r.ObservedAt, r.Attempt)
 }
 
-// followsProposer reports whether, of the report's observers that do not disagree in the sense of 1, the node
-// is among the quorum - 1 that follow the proposer by place (after the last comes the first) (rule 4.10).
+// followsProposer reports whether this node is one of the quorum-1 observers that come after the proposer in
+// turn order, wrapping around at the end. Observers that disagree with the report are skipped, because they
+// will not sign it (rule 4.10).
 func (e *Engine) followsProposer(r *Report, quorum int) bool {
 	ring := make([]signing.Address, 0, len(r.Observations))
 	for _, o := range r.Observations {
@@ -217,7 +220,7 @@ func (e *Engine) followsProposer(r *Report, quorum int) bool {
 			ring = append(ring, o.Observer)
 		}
 	}
-	r.sortByPlace(ring)
+	r.sortInTurnOrder(ring)
 	self := slices.Index(ring, e.self)
 	if self < 0 {
 		return false
@@ -232,7 +235,7 @@ func (e *Engine) cosign(now time.Time, p *proposal, s *Step) error {
 	if err != nil {
 		return err
 	}
-	// Rule 4.10: it publishes its attestation alone.
+	// Rule 4.10: publish only the attestation, not the whole report.
 	m := &wire.Attestation{Signer: own.Signer[:], Signature: own.Signature[:], Root: p.Root[:]}
 	data, err := proto.Marshal(m)
 	if err != nil {
@@ -249,8 +252,8 @@ func (e *Engine) attest(root signing.Digest) (Attestation, error) {
 	return Attestation{Signer: e.self, Signature: signature}, err
 }
 
-// needsAttestation reports whether a proposal lacks both a quorum and the attestation of a signer who
-// counts for its round.
+// needsAttestation reports whether the proposal is still short of a quorum, and signer is a member in its
+// round that has not signed it yet.
 func (e *Engine) needsAttestation(p *proposal, signer signing.Address) bool {
 	if len(p.Signed) >= p.term.Quorum || !p.term.Has(signer) {
 		return false
@@ -258,20 +261,21 @@ func (e *Engine) needsAttestation(p *proposal, signer signing.Address) bool {
 	return !slices.ContainsFunc(p.Signed, func(s Signed) bool { return s.Signer == signer })
 }
 
-// addAttestation counts a needed and verified attestation, this node's or a peer's.
+// addAttestation records a verified attestation from this node or a peer. The caller must ensure that it is
+// needed; see needsAttestation.
 func (e *Engine) addAttestation(now time.Time, p *proposal, a Attestation) {
 	p.Signed = append(p.Signed, Signed{Attestation: a, At: wholeMillis(now)})
-	// Rule 4.11: quorum attestations make a report complete, with a quorum of 1 the proposal itself.
+	// Rule 4.11: a quorum of attestations completes the report. With a quorum of 1, the proposer's is enough.
 	if len(p.Signed) == p.term.Quorum {
 		e.completeCertificate(now, p)
 	}
 }
 
-// completeCertificate turns a proposal with a quorum into a certificate, for Step to return.
+// completeCertificate turns a proposal that has reached a quorum into a certificate for Step to return.
 func (e *Engine) completeCertificate(now time.Time, p *proposal) {
-	// Rule 4.11: for a pair and round the first certificate that a node has counts; of another one it takes
-	// only pairs that are open.
-	pairs := among(e.ledger.openPairs(p.Round), p.pairs)
+	// Rule 4.11: the first certificate for a pair and round wins, so this one closes only pairs that are
+	// still open.
+	pairs := intersect(e.ledger.openPairs(p.Round), p.pairs)
 	if len(pairs) == 0 {
 		return
 	}
@@ -279,7 +283,7 @@ func (e *Engine) completeCertificate(now time.Time, p *proposal) {
 	for i, s := range p.Signed {
 		attestations[i] = s.Attestation
 	}
-	if !HasQuorum(attestations, e.policy.In(p.Round)) { // a new roster came during the attempt
+	if !HasQuorum(attestations, e.policy.In(p.Round)) { // the roster changed during the attempt
 		return
 	}
 	slices.SortFunc(attestations, func(a, b Attestation) int { return a.Signer.Compare(b.Signer) })

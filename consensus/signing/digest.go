@@ -12,10 +12,10 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Digest is an EIP-712 signing hash: what is signed, and the id of the thing that it commits to.
+// Digest is an EIP-712 signing hash. It also serves as the ID of the data that it commits to.
 type Digest [32]byte
 
-// ParseDigest reads the form that String writes: 0x and 64 lower-case hex digits. Anything else wraps
+// ParseDigest parses 0x followed by 64 lowercase hex digits, the format that String returns. Errors wrap
 // global.ErrMalformed.
 func ParseDigest(s string) (Digest, error) {
 	var d Digest
@@ -25,16 +25,16 @@ func ParseDigest(s string) (Digest, error) {
 	return d, nil
 }
 
-// String returns 0x and 64 lower-case hex digits.
+// String returns 0x followed by 64 lowercase hex digits.
 func (d Digest) String() string { return encodeHex(d[:]) }
 
-// Short returns the first four bytes as String writes them: enough to follow one price through the logs.
+// Short returns the first four bytes in hex, which is enough to trace a price through the logs.
 func (d Digest) Short() string { return encodeHex(d[:4]) }
 
-// MarshalText implements encoding.TextMarshaler with String's form.
+// MarshalText implements encoding.TextMarshaler using String.
 func (d Digest) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler with ParseDigest's form and errors.
+// UnmarshalText implements encoding.TextUnmarshaler using ParseDigest.
 func (d *Digest) UnmarshalText(text []byte) (err error) {
 	*d, err = ParseDigest(string(text))
 	return err
@@ -43,7 +43,7 @@ func (d *Digest) UnmarshalText(text []byte) (err error) {
 // Word is one 32-byte field of an EIP-712 struct in its encoded form (EIP-712, "Definition of encodeData").
 type Word [32]byte
 
-// StringWord encodes a string: dynamic values are represented by their keccak256.
+// StringWord encodes a string as its keccak256, as EIP-712 requires for dynamic values.
 func StringWord(s string) Word { return Word(crypto.Keccak256Hash([]byte(s))) }
 
 // UintWord encodes an unsigned integer of up to 64 bits.
@@ -60,8 +60,7 @@ func AddressWord(a Address) Word {
 	return w
 }
 
-// Domain is the EIP-712 domain separator of one network. Signatures made in one domain are worthless in
-// another.
+// Domain is the EIP-712 domain separator of one network. A signature is valid in only one domain.
 type Domain struct{ separator [32]byte }
 
 // NewDomain returns the domain of a network: EIP712Domain(string name,string version,bytes32 salt) with name
@@ -72,14 +71,14 @@ func NewDomain(network string) Domain {
 }
 
 // Digest returns the signing hash of a struct in this domain: keccak256(0x1901 || separator || hashStruct).
-// The type is written as EIP-712 encodes it, such as "Price(string pair,uint256 price)".
+// encodeType is the EIP-712 type string, such as "Price(string pair,uint256 price)".
 func (d Domain) Digest(encodeType string, fields ...Word) Digest {
 	message := d.appendMessage(nil, hashStruct(encodeType, fields...))
 	return Digest(crypto.Keccak256Hash(message))
 }
 
-// Digests sets each of digests to what [Domain.Digest] returns for a struct of one type, in a fraction of the
-// time. fields appends those of struct i to an empty list.
+// Digests fills digests with the signing hashes of many structs of the same type. It is much faster than
+// calling [Domain.Digest] for each. fields must append the fields of struct i to the empty list it is given.
 func (d Domain) Digests(digests []Digest, encodeType string, fields func(list []Word, i int) []Word) {
 	typeHash := StringWord(encodeType)
 	var list []Word
@@ -111,12 +110,12 @@ func appendStruct(buffer []byte, typeHash Word, fields []Word) []byte {
 
 func encodeHex(b []byte) string { return "0x" + hex.EncodeToString(b) }
 
-// decodeHex fills dst from its one accepted form: 0x, lower case, exact length.
+// decodeHex decodes s into dst. It accepts only the canonical form: 0x prefix, lowercase, exact length.
 func decodeHex(dst []byte, s string) error {
 	if len(s) == 2+2*len(dst) && s[:2] == "0x" && !strings.ContainsAny(s, "ABCDEF") {
 		if _, err := hex.Decode(dst, []byte(s[2:])); err == nil {
 			return nil
 		}
 	}
-	return fmt.Errorf("%w: want 0x and %d lower-case hex digits", global.ErrMalformed, 2*len(dst))
+	return fmt.Errorf("%w: want 0x followed by %d lowercase hex digits", global.ErrMalformed, 2*len(dst))
 }

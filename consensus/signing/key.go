@@ -1,6 +1,6 @@
-// Package signing is the cryptography of the protocol: keys and addresses, EIP-712 digests, signatures and
-// their recovery. All of it is frozen with the stored proofs: any tool that knows EIP-712 and secp256k1
-// recovery can check what this package made.
+// Package signing implements the protocol's cryptography: keys, addresses, EIP-712 digests, signatures and
+// Merkle trees. Stored proofs depend on these formats, so they must not change. Any tool that supports
+// EIP-712 and secp256k1 public key recovery can verify the signatures.
 package signing
 
 import (
@@ -15,14 +15,14 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// Key is a node's secp256k1 key: its libp2p identity and its Ethereum signer. It never prints its secret. The
-// zero value is no key.
+// Key is a node's secp256k1 private key, used both as its libp2p identity and to sign prices. Printing a Key
+// never reveals the secret. The zero value means no key.
 type Key struct {
 	secret  *ecdsa.PrivateKey
 	address Address
 }
 
-// GenerateKey makes a key from the system's random source.
+// GenerateKey generates a key from the system's random source.
 func GenerateKey() (Key, error) {
 	secret, err := crypto.GenerateKey()
 	if err != nil {
@@ -31,8 +31,8 @@ func GenerateKey() (Key, error) {
 	return newKey(secret), nil
 }
 
-// ParseKey reads 64 hex digits with or without 0x before them and blanks around them. Errors wrap
-// global.ErrMalformed and never show the input.
+// ParseKey parses 64 hex digits, with an optional 0x prefix and surrounding whitespace. Errors wrap
+// global.ErrMalformed and never include the input.
 func ParseKey(s string) (Key, error) {
 	b, err := input.Key(s)
 	if err != nil {
@@ -55,7 +55,7 @@ func (k Key) Address() Address { return k.address }
 // IsZero reports whether there is no key.
 func (k Key) IsZero() bool { return k.secret == nil }
 
-// Secret returns the 32 bytes of the secret, for the libp2p identity and the key file only.
+// Secret returns the raw private key. Use it only for the libp2p identity and the key file.
 func (k Key) Secret() [32]byte { return [32]byte(crypto.FromECDSA(k.secret)) }
 
 // Sign signs a digest. The signature is deterministic (RFC 6979) and low-s.
@@ -65,36 +65,40 @@ func (k Key) Sign(d Digest) (Signature, error) {
 		return Signature{}, fmt.Errorf("sign digest: %w", err)
 	}
 	sig := Signature(b)
-	sig[64] += 27 // go-ethereum counts the recovery id from 0
+	sig[64] += 27 // go-ethereum's recovery ID is zero-based
 	return sig, nil
 }
 
-// String returns the address, so that a key that is printed by mistake shows nothing secret.
+// String returns the address, so that printing a key by mistake does not leak the secret.
 func (k Key) String() string { return k.address.String() }
 
 // GoString hides the secret from %#v as String does from %v.
 func (k Key) GoString() string { return "signing.Key(" + k.String() + ")" }
 
-// Address names a signer: the last 20 bytes of the keccak256 of its public key, as Ethereum has it.
+// Address is a signer's Ethereum address: the last 20 bytes of the keccak256 of its public key.
 type Address [20]byte
 
-// ParseAddress reads 0x and 40 hex digits. Digits of mixed case must carry the right EIP-55 checksum, which
-// catches typing errors; all-lower and all-upper ones carry none. Errors wrap global.ErrMalformed.
+// ParseAddress parses 0x followed by 40 hex digits. A mixed-case address must have a valid EIP-55 checksum,
+// which catches typos. All-lowercase and all-uppercase addresses have no checksum. Errors wrap
+// global.ErrMalformed.
 func ParseAddress(s string) (Address, error) {
 	lower := strings.ToLower(s)
 	var a Address
 	if err := decodeHex(a[:], lower); err != nil {
 		return Address{}, fmt.Errorf("parse address: %w", err)
 	}
+	if s[:2] != "0x" {
+		return Address{}, fmt.Errorf("parse address: %w: want the prefix 0x, not 0X", global.ErrMalformed)
+	}
 	mixed := s[2:] != lower[2:] && s[2:] != strings.ToUpper(s[2:])
-	if s[:2] != "0x" || (mixed && a.String() != s) {
+	if mixed && a.String() != s {
 		return Address{}, fmt.Errorf("parse address: %w: EIP-55 checksum does not match", global.ErrMalformed)
 	}
 	return a, nil
 }
 
-// PublicKeyAddress returns the address of a compressed secp256k1 public key of 33 bytes, as libp2p peer IDs
-// carry it. Errors wrap global.ErrMalformed.
+// PublicKeyAddress returns the address of a 33-byte compressed secp256k1 public key, the form embedded in
+// libp2p peer IDs. Errors wrap global.ErrMalformed.
 func PublicKeyAddress(compressed []byte) (Address, error) {
 	public, err := crypto.DecompressPubkey(compressed)
 	if err != nil {
@@ -106,13 +110,13 @@ func PublicKeyAddress(compressed []byte) (Address, error) {
 // String returns the address with its EIP-55 checksum.
 func (a Address) String() string { return common.Address(a).Hex() }
 
-// Short returns the first four bytes as String writes them: how logs and labels of metrics name a member.
+// Short returns the first four bytes of String, which is how logs and metric labels identify a member.
 func (a Address) Short() string { return a.String()[:10] }
 
-// MarshalText implements encoding.TextMarshaler with String's form.
+// MarshalText implements encoding.TextMarshaler using String.
 func (a Address) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler with ParseAddress's form and errors.
+// UnmarshalText implements encoding.TextUnmarshaler using ParseAddress.
 func (a *Address) UnmarshalText(text []byte) (err error) {
 	*a, err = ParseAddress(string(text))
 	return err
@@ -121,17 +125,17 @@ func (a *Address) UnmarshalText(text []byte) (err error) {
 // Compare orders addresses by their bytes; it returns -1, 0 or 1.
 func (a Address) Compare(b Address) int { return common.Address(a).Cmp(common.Address(b)) }
 
-// Signature is r || s || v with v 27 or 28 and s in the lower half of the group order (EIP-2): Verify refuses
-// every other form of the same signature, so that a signature has one spelling.
+// Signature is r || s || v, where v is 27 or 28 and s is in the lower half of the group order (EIP-2). Verify
+// rejects all other encodings, so signatures are not malleable.
 type Signature [65]byte
 
-// String returns 0x and 130 lower-case hex digits.
+// String returns 0x followed by 130 lowercase hex digits.
 func (s Signature) String() string { return encodeHex(s[:]) }
 
-// MarshalText implements encoding.TextMarshaler with String's form.
+// MarshalText implements encoding.TextMarshaler using String.
 func (s Signature) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 
-// UnmarshalText reads the form that String writes. Anything else wraps global.ErrMalformed.
+// UnmarshalText parses the format that String returns. Errors wrap global.ErrMalformed.
 func (s *Signature) UnmarshalText(text []byte) error {
 	if err := decodeHex(s[:], string(text)); err != nil {
 		return fmt.Errorf("parse signature: %w", err)
@@ -139,26 +143,29 @@ func (s *Signature) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// halfOrder is half the group order of secp256k1 (SEC 2, section 2.4.1), rounded down, as big-endian bytes,
-// which compare as the numbers do. big.Int would take as long as all other work on a report's attestation.
+// halfOrder is half the secp256k1 group order (SEC 2, section 2.4.1), rounded down. It is stored as
+// big-endian bytes so that string comparison gives numeric order. Using big.Int would cost as much as all the
+// other work on a report's attestation.
 const halfOrder = "\x7f\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff" +
 	"\x5d\x57\x6e\x73\x57\xa4\x50\x1d\xdf\xe9\x2f\x46\x68\x1b\x20\xa0"
 
-// Verify checks that signer made the signature over the digest. Errors wrap global.ErrSignature.
+// Verify checks that s is signer's signature over the digest. Errors wrap global.ErrSignature.
 func Verify(d Digest, signer Address, s Signature) error {
-	// go-ethereum's recovery accepts high s in all builds, and further values of v without cgo.
-	v := s[64]
-	highS := string(s[32:64]) > halfOrder
-	if (v != 27 && v != 28) || highS {
-		return fmt.Errorf("verify signature: %w: v is %d, want 27 or 28, or s is not low", global.ErrSignature, v)
+	// go-ethereum's recovery always accepts a high s, and accepts additional values of v when built without
+	// cgo.
+	if v := s[64]; v != 27 && v != 28 {
+		return fmt.Errorf("verify signature: %w: v is %d, want 27 or 28", global.ErrSignature, v)
 	}
-	s[64] -= 27 // go-ethereum counts the recovery id from 0
+	if string(s[32:64]) > halfOrder {
+		return fmt.Errorf("verify signature: %w: s is too high (EIP-2)", global.ErrSignature)
+	}
+	s[64] -= 27 // go-ethereum's recovery ID is zero-based
 	public, err := crypto.Ecrecover(d[:], s[:])
 	if err != nil {
 		return fmt.Errorf("verify signature: %w: %w", global.ErrSignature, err)
 	}
 	if got := Address(crypto.Keccak256(public[1:])[12:]); got != signer {
-		return fmt.Errorf("verify signature: %w: made by %s, not by %s", global.ErrSignature, got, signer)
+		return fmt.Errorf("verify signature: %w: recovered signer %s, want %s", global.ErrSignature, got, signer)
 	}
 	return nil
 }

@@ -100,3 +100,21 @@ func TestKeyNeverPrintsItsSecret(t *testing.T) {
 		t.Errorf("%%#v = %s", s)
 	}
 }
+
+func TestErrorsNameTheCause(t *testing.T) {
+	t.Parallel()
+	k, d := anvilKey(t), signing.Digest{1}
+	good := sign(t, k, d)
+	_, prefixErr := signing.ParseAddress("0X" + anvilAddress[2:])
+	for want, err := range map[string]error{
+		"want the prefix 0x, not 0X":            prefixErr,
+		"v is 29, want 27 or 28":                signing.Verify(d, k.Address(), with(good, 64, 29)),
+		"s is too high (EIP-2)":                 signing.Verify(d, k.Address(), highS(good)),
+		"not a regular file":                    signing.CheckKeyFile(t.TempDir()),
+		"file is 1025 bytes, want at most 1024": signing.CheckKeyFile(write(t, strings.Repeat(" ", 1025))),
+	} {
+		if err == nil || !strings.HasSuffix(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

@@ -14,12 +14,13 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxKeyFile bounds a key file, in bytes. The output of keygen in UTF-16 has about 400.
+// maxKeyFile is the maximum size of a key file, in bytes. The output of keygen is about 400 bytes in UTF-16.
 const maxKeyFile = 1024
 
-// LoadKey reads a key file: what ParseKey reads, or the saved output of keygen, in UTF-8 or UTF-16. A file
-// that others can read is refused, see ErrExposed. Errors wrap what os returns, fs.ErrNotExist among it,
-// ErrExposed or global.ErrMalformed, and never show the content.
+// LoadKey reads a key file in UTF-8 or UTF-16. The file contains either a key in ParseKey's format or the
+// saved output of keygen. A file that other users can access is rejected; see ErrExposed. Errors wrap
+// ErrExposed, global.ErrMalformed or an os error such as fs.ErrNotExist, and never include the file's
+// contents.
 func LoadKey(path string) (Key, error) {
 	if err := CheckKeyFile(path); err != nil {
 		return Key{}, err
@@ -35,11 +36,12 @@ func LoadKey(path string) (Key, error) {
 	return k, nil
 }
 
-// LoadOrCreateKey reads the key file. If there is none, it writes a new key with mode 0600 and reports
-// created. It never overwrites a file: if several processes race, one wins and the others load its key.
+// LoadOrCreateKey reads a key file. If the file does not exist, it generates a key, writes it with mode 0600
+// and sets created. It never overwrites a file: if several processes race, one wins and the others load its
+// key.
 //
-// It removes the group's access to an existing file, because Kubernetes grants that at each mount of a volume
-// (fsGroup). Errors are those of LoadKey and of os.
+// It also removes group permissions from an existing file, because Kubernetes adds them every time it mounts
+// a volume with fsGroup. It returns the same errors as LoadKey, or an os error.
 func LoadOrCreateKey(path string) (k Key, created bool, err error) {
 	k, err = LoadKey(path)
 	if errors.Is(err, ErrExposed) {
@@ -52,7 +54,7 @@ func LoadOrCreateKey(path string) (k Key, created bool, err error) {
 	return createKey(path)
 }
 
-// createKey writes a new key, or loads the key of a process that was faster.
+// createKey generates and writes a key, or loads the existing one if another process wins the race.
 func createKey(path string) (k Key, created bool, err error) {
 	k, err = GenerateKey()
 	if err != nil {
@@ -65,19 +67,19 @@ func createKey(path string) (k Key, created bool, err error) {
 	case err != nil:
 		return Key{}, false, fmt.Errorf("create key: %w", err)
 	}
-	if _, err := LoadKey(path); err != nil { // a file system that keeps no modes can't keep a secret
+	if _, err := LoadKey(path); err != nil { // the file system may not support permissions
 		return Key{}, false, errors.Join(fmt.Errorf("create key: %w", err), os.Remove(path))
 	}
 	return k, true, nil
 }
 
-// createKeyFile writes a temporary file and links it to its place, so that a crash leaves no half key and a
-// file that appears at the same time is kept.
+// createKeyFile writes a temporary file and hard-links it into place. A crash therefore cannot leave a
+// partial key, and a file created concurrently is not overwritten.
 func createKeyFile(path string, k Key) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	tmp, err := os.CreateTemp(filepath.Dir(path), ".key-*") // CreateTemp makes files of mode 0600
+	tmp, err := os.CreateTemp(filepath.Dir(path), ".key-*") // created with mode 0600
 	if err != nil {
 		return err
 	}
@@ -90,22 +92,25 @@ func createKeyFile(path string, k Key) error {
 	return os.Link(tmp.Name(), path)
 }
 
-// ErrExposed is wrapped by the error of LoadKey for a key file that somebody else can read or write. The rule
-// is PostgreSQL's. A file of the running user grants nothing to group and others. A file of root may be
-// readable by its group, like a Kubernetes secret with fsGroup. A file of any other user is refused.
+// ErrExposed means that another user can read or write a key file. The rules are the same as PostgreSQL's. A
+// file owned by the current user must have no group or world permissions. A file owned by root may be
+// group-readable, as a Kubernetes secret with fsGroup is. A file owned by anyone else is rejected.
 var ErrExposed = errors.New("key file is exposed")
 
-// CheckKeyFile checks that a key file can be read by this process and by nobody else, and reads nothing of
-// it. Links are followed: Kubernetes makes secrets available as links. Errors wrap what os returns,
-// ErrExposed or global.ErrMalformed.
+// CheckKeyFile checks the type, size, owner and permissions of a key file without reading it. It follows
+// symlinks, because Kubernetes mounts secrets as symlinks. Errors wrap ErrExposed, global.ErrMalformed or an
+// os error.
 func CheckKeyFile(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return fmt.Errorf("check key file: %w", err)
 	}
-	if !info.Mode().IsRegular() || info.Size() > maxKeyFile {
-		return fmt.Errorf("check key file %s: %w: not a file of up to %d bytes",
-			path, global.ErrMalformed, maxKeyFile)
+	if !info.Mode().IsRegular() {
+		return fmt.Errorf("check key file %s: %w: not a regular file", path, global.ErrMalformed)
+	}
+	if info.Size() > maxKeyFile {
+		return fmt.Errorf("check key file %s: %w: file is %d bytes, want at most %d",
+			path, global.ErrMalformed, info.Size(), maxKeyFile)
 	}
 	if owner, known := ownerOf(info); known {
 		return checkAccess(info.Mode().Perm(), owner, os.Geteuid(), path)
@@ -113,59 +118,60 @@ func CheckKeyFile(path string) error {
 	return nil
 }
 
-// removeGroupAccess makes a file of the running user private. It leaves a file alone that the world has
-// access to, because that key may have leaked.
+// removeGroupAccess makes a file private if the current user owns it. It leaves a world-accessible file
+// unchanged, because that key may have leaked.
 func removeGroupAccess(path string) {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() || info.Mode()&modeWorld != 0 {
 		return
 	}
 	if owner, known := ownerOf(info); known && owner == os.Geteuid() {
-		_ = os.Chmod(path, info.Mode().Perm()&^modeOthers) // if this fails, LoadKey still refuses the file
+		_ = os.Chmod(path, info.Mode().Perm()&^modeOthers) // on failure, LoadKey still rejects the file
 	}
 }
 
-// Bits of a file's mode.
+// Permission masks, and root's user ID.
 const (
-	modeWorld      = 0o007 // others than owner and group, any access
-	modeOthers     = 0o077 // group and others, any access
-	modeLentByRoot = 0o037 // the same but for the group's read bit
-	root           = 0     // user id
+	modeWorld         = 0o007 // any world access
+	modeOthers        = 0o077 // any group or world access
+	modeUnsafeForRoot = 0o037 // modeOthers, except for group read
+	root              = 0     // user ID
 )
 
-// checkAccess applies the rule of ErrExposed. Its error names the remedy.
+// checkAccess enforces the rules described at ErrExposed. Its errors include the command that fixes the
+// problem.
 func checkAccess(mode fs.FileMode, owner, user int, path string) error {
 	switch {
 	case owner == user && mode&modeOthers != 0:
-		return fmt.Errorf("%w: mode %04o lets others in; chmod 600 %s", ErrExposed, mode, path)
-	case owner == root && mode&modeLentByRoot != 0:
-		return fmt.Errorf("%w: mode %04o lets others in; as root: chmod 640 %s", ErrExposed, mode, path)
+		return fmt.Errorf("%w: mode %04o is too permissive; chmod 600 %s", ErrExposed, mode, path)
+	case owner == root && mode&modeUnsafeForRoot != 0:
+		return fmt.Errorf("%w: mode %04o is too permissive; as root: chmod 640 %s", ErrExposed, mode, path)
 	case owner != user && owner != root:
-		return fmt.Errorf("%w: it belongs to user %d; as root: chown %d %s", ErrExposed, owner, user, path)
+		return fmt.Errorf("%w: owned by user %d; as root: chown %d %s", ErrExposed, owner, user, path)
 	}
 	return nil
 }
 
-// labelledKey finds the key in the output of keygen, with or without --json.
-var labelledKey = regexp.MustCompile(`(?im)(?:^\s*private key:?\s+|"private_key"\s*:\s*")(\w+)`)
+// labeledKey matches the key in the output of keygen, with or without --json.
+var labeledKey = regexp.MustCompile(`(?im)(?:^\s*private key:?\s+|"private_key"\s*:\s*")(\w+)`)
 
 var bareKey = regexp.MustCompile(`[[:xdigit:]]{64}`)
 
 func parseKeyFile(content []byte) (Key, error) {
 	text, err := global.ReadText(bytes.NewReader(content), maxKeyFile)
 	if err != nil {
-		return Key{}, fmt.Errorf("%w: it is no short text: want a key of 64 hex digits", global.ErrMalformed)
+		return Key{}, fmt.Errorf("%w: want a text file containing a key of 64 hex digits", global.ErrMalformed)
 	}
-	labelled := labelledKey.FindStringSubmatch(text)
+	labeled := labeledKey.FindStringSubmatch(text)
 	keys := bareKey.FindAllString(text, -1)
 	switch {
-	case labelled != nil && len(keys) > 1: // the key without a label may be the new one
-		return Key{}, fmt.Errorf("%w: it has %d keys: want one", global.ErrMalformed, len(keys))
-	case labelled != nil:
-		return ParseKey(labelled[1])
+	case labeled != nil && len(keys) > 1: // ambiguous: the unlabeled key may be the newer one
+		return Key{}, fmt.Errorf("%w: file contains %d keys, want one", global.ErrMalformed, len(keys))
+	case labeled != nil:
+		return ParseKey(labeled[1])
 	case strings.Contains(text, "address"):
-		const want = "want the file that 'gossip-price keygen --out FILE' writes"
-		return Key{}, fmt.Errorf("%w: it has an address, but no plain key: %s", global.ErrMalformed, want)
+		const hint = "use a file written by 'gossip-price keygen --out FILE'"
+		return Key{}, fmt.Errorf("%w: file has an address but no plaintext key; %s", global.ErrMalformed, hint)
 	default:
 		return ParseKey(text)
 	}

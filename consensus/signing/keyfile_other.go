@@ -4,5 +4,5 @@ package signing
 
 import "io/fs"
 
-// ownerOf knows nothing: here the mode of a file does not say who can read it.
+// ownerOf reports the owner as unknown, because file modes do not control access on these platforms.
 func ownerOf(fs.FileInfo) (user int, known bool) { return 0, false }

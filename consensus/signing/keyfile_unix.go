@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// ownerOf returns the id of the user to whom the file belongs.
+// ownerOf returns the user ID of the file's owner.
 func ownerOf(info fs.FileInfo) (user int, known bool) {
 	stat, known := info.Sys().(*syscall.Stat_t)
 	if !known {

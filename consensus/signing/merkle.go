@@ -11,19 +11,19 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// Tree is a Merkle tree of hashes, in the shape of OpenZeppelin's MerkleProof: an array of 2n - 1 places in
-// which hash i stands at place 2n - 2 - i, and each node is the hash of its two children, the smaller one
-// first.
+// Tree is a Merkle tree compatible with OpenZeppelin's MerkleProof. A tree with n leaves is an array of 2n -
+// 1 nodes, with leaf i at index 2n - 2 - i. Each inner node is the hash of its two children in sorted order.
 type Tree []Digest
 
-// NewTree returns the tree of at least one hash.
+// NewTree builds a tree from one or more leaves.
 func NewTree(leaves []Digest) Tree {
 	n := len(leaves)
 	t := make(Tree, 2*n-1)
 	for i, leaf := range leaves {
 		t[2*n-2-i] = leaf
 	}
-	// The places from known on are filled, and they have the children of all places from half of that on.
+	// Build the tree bottom-up in batches. t[known:] is already filled in, and contains the children of every
+	// node in t[known/2:known].
 	for known := n - 1; known > 0; known /= 2 {
 		first := known / 2
 		keccak.SumEach(t[first:known], func(buffer []byte, i int) []byte {
@@ -34,12 +34,12 @@ func NewTree(leaves []Digest) Tree {
 	return t
 }
 
-// Root returns what a signature covers: all hashes of the tree.
+// Root returns the Merkle root, which commits to every leaf.
 func (t Tree) Root() Digest { return t[0] }
 
-// Proof returns the hashes that lead from hash i, counted from 0, to the root.
+// Proof returns the Merkle proof for the leaf at zero-based index i.
 func (t Tree) Proof(i int) []Digest {
-	proof := make([]Digest, 0, bits.Len(uint(len(t)))) // as many as the tree is high
+	proof := make([]Digest, 0, bits.Len(uint(len(t)))) // the height of the tree
 	for at := len(t) - 1 - i; at > 0; at = (at - 1) / 2 {
 		sibling := at + 1
 		if at%2 == 0 {
@@ -50,7 +50,7 @@ func (t Tree) Proof(i int) []Digest {
 	return proof
 }
 
-// RootOf returns the root that a proof leads to from a hash.
+// RootOf computes the Merkle root from a leaf and its proof.
 func RootOf(leaf Digest, proof []Digest) Digest {
 	for _, sibling := range proof {
 		leaf = hashPair(leaf, sibling)
@@ -58,9 +58,10 @@ func RootOf(leaf Digest, proof []Digest) Digest {
 	return leaf
 }
 
-// Multiproof joins the proofs of several leaves of one tree into the arguments of OpenZeppelin's
-// MerkleProof.processMultiProof. proofs has one proof for each leaf. The leaves must be distinct, of one
-// tree, and in its order, as the pairs of a report are. Otherwise the error wraps global.ErrMalformed.
+// Multiproof combines the proofs of several leaves into the arguments for OpenZeppelin's
+// MerkleProof.processMultiProof. proofs[i] is the proof for leaves[i]. The leaves must be distinct, from the
+// same tree, and in tree order, which for a report is pair order. Otherwise the error wraps
+// global.ErrMalformed.
 func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []bool, err error) {
 	type node struct {
 		hash  Digest
@@ -70,7 +71,7 @@ func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []boo
 	for i := range leaves {
 		queue = append(queue, node{leaves[i], proofs[i]})
 	}
-	for len(queue) > 0 && len(queue[0].proof) > 0 { // ends, because each step shortens a proof
+	for len(queue) > 0 && len(queue[0].proof) > 0 { // terminates because each step shortens a proof
 		first := queue[0]
 		queue = queue[1:]
 		sibling := first.proof[0]
@@ -84,7 +85,7 @@ func Multiproof(leaves []Digest, proofs [][]Digest) (proof []Digest, flags []boo
 		queue = append(queue, node{hashPair(first.hash, sibling), first.proof[1:]})
 	}
 	if len(queue) != 1 {
-		return nil, nil, fmt.Errorf("%w: the hashes are not of one tree, or not in its order", global.ErrMalformed)
+		return nil, nil, fmt.Errorf("%w: leaves must be from one tree and in tree order", global.ErrMalformed)
 	}
 	return proof, flags, nil
 }

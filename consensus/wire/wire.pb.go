@@ -4,7 +4,8 @@
 // 	protoc        v3.21.12
 // source: consensus/wire/wire.proto
 
-// The messages of gossip-price, version 2 (docs/protocol.md, "Messages"). scripts/generate.sh makes wire.pb.go from this file.
+// Wire messages of gossip-price protocol version 2, specified in docs/internals/protocol.md. Run
+// scripts/generate.sh to regenerate wire.pb.go after editing this file.
 
 package wire
 
@@ -23,14 +24,14 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
-// Observation has the prices that one node fetched in an attempt.
+// Observation contains the prices that one node fetched in an attempt.
 type Observation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Observer      []byte                 `protobuf:"bytes,1,opt,name=observer,proto3" json:"observer,omitempty"`
-	Round         uint64                 `protobuf:"varint,2,opt,name=round,proto3" json:"round,omitempty"`                             // unix seconds
-	Attempt       uint64                 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`                         // counted from 0
-	ObservedAt    uint64                 `protobuf:"varint,4,opt,name=observed_at,json=observedAt,proto3" json:"observed_at,omitempty"` // unix milliseconds
-	Prices        string                 `protobuf:"bytes,5,opt,name=prices,proto3" json:"prices,omitempty"`                            // a line for each pair: "ETH-USD 3280.25\n"
+	Round         uint64                 `protobuf:"varint,2,opt,name=round,proto3" json:"round,omitempty"`                             // Unix seconds
+	Attempt       uint64                 `protobuf:"varint,3,opt,name=attempt,proto3" json:"attempt,omitempty"`                         // zero-based
+	ObservedAt    uint64                 `protobuf:"varint,4,opt,name=observed_at,json=observedAt,proto3" json:"observed_at,omitempty"` // Unix milliseconds
+	Prices        string                 `protobuf:"bytes,5,opt,name=prices,proto3" json:"prices,omitempty"`                            // one line per pair: "ETH-USD 3280.25\n"
 	Signature     []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -108,8 +109,8 @@ func (x *Observation) GetSignature() []byte {
 	return nil
 }
 
-// Report has observations and the pairs whose prices are computed from them. With a quorum of attestations it is a
-// certificate.
+// Report contains observations and lists the pairs whose medians are computed from them. A report with a
+// quorum of attestations is a certificate.
 type Report struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Pairs         []string               `protobuf:"bytes,1,rep,name=pairs,proto3" json:"pairs,omitempty"`
@@ -178,12 +179,12 @@ func (x *Report) GetAttestations() []*Attestation {
 	return nil
 }
 
-// Attestation is a signature over the root of an answer.
+// Attestation is a member's signature over a report's Merkle root.
 type Attestation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Signer        []byte                 `protobuf:"bytes,1,opt,name=signer,proto3" json:"signer,omitempty"`
 	Signature     []byte                 `protobuf:"bytes,2,opt,name=signature,proto3" json:"signature,omitempty"`
-	Root          []byte                 `protobuf:"bytes,3,opt,name=root,proto3" json:"root,omitempty"` // only if the attestation travels alone
+	Root          []byte                 `protobuf:"bytes,3,opt,name=root,proto3" json:"root,omitempty"` // set only in a standalone attestation, not inside a report
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -239,11 +240,11 @@ func (x *Attestation) GetRoot() []byte {
 	return nil
 }
 
-// Heartbeat has the status of a member.
+// Heartbeat is the status heartbeat, a member's signed liveness message.
 type Heartbeat struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Signer        []byte                 `protobuf:"bytes,1,opt,name=signer,proto3" json:"signer,omitempty"`
-	Clock         uint64                 `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"`  // unix milliseconds
+	Clock         uint64                 `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"`  // Unix milliseconds
 	Status        []byte                 `protobuf:"bytes,3,opt,name=status,proto3" json:"status,omitempty"` // an encoded Status
 	Signature     []byte                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -308,21 +309,22 @@ func (x *Heartbeat) GetSignature() []byte {
 	return nil
 }
 
-// Status is what a member says of itself. Nothing is decided by it but who writes to a shared store.
+// Status is a member's self-reported state. It is used for monitoring and to coordinate writes to a shared
+// database, and never affects which prices are signed.
 type Status struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Start         uint64                 `protobuf:"varint,1,opt,name=start,proto3" json:"start,omitempty"` // of the process, unix milliseconds
+	Start         uint64                 `protobuf:"varint,1,opt,name=start,proto3" json:"start,omitempty"` // process start time, Unix milliseconds
 	Version       string                 `protobuf:"bytes,2,opt,name=version,proto3" json:"version,omitempty"`
-	Settings      map[string]string      `protobuf:"bytes,3,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // those that must agree, as text or its keccak256
-	Waiting       uint64                 `protobuf:"varint,4,opt,name=waiting,proto3" json:"waiting,omitempty"`                                                                            // certified prices that are not known to be stored
-	WaitingSince  uint64                 `protobuf:"varint,5,opt,name=waiting_since,json=waitingSince,proto3" json:"waiting_since,omitempty"`                                              // unix milliseconds
-	Connected     []byte                 `protobuf:"bytes,6,opt,name=connected,proto3" json:"connected,omitempty"`                                                                         // a bit for each member, by address, the lowest first
-	Rounds        uint64                 `protobuf:"varint,7,opt,name=rounds,proto3" json:"rounds,omitempty"`                                                                              // rounds that the node ran of the last 16
-	Received      []uint32               `protobuf:"varint,8,rep,packed,name=received,proto3" json:"received,omitempty"`                                                                   // observations of each member that came in them, by address
-	Store         string                 `protobuf:"bytes,9,opt,name=store,proto3" json:"store,omitempty"`                                                                                 // id of the price store
-	Stored        uint64                 `protobuf:"varint,10,opt,name=stored,proto3" json:"stored,omitempty"`                                                                             // the last round up to which the node saw all its prices in that store, unix seconds
-	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // versions of the protocol that the node speaks; none: only 2
-	Roster        *RosterSummary         `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // only if GP_SIGNERS names a file
+	Settings      map[string]string      `protobuf:"bytes,3,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // settings that must match across nodes, as text or its keccak256
+	Waiting       uint64                 `protobuf:"varint,4,opt,name=waiting,proto3" json:"waiting,omitempty"`                                                                            // pending prices: certified, but not known to be stored
+	WaitingSince  uint64                 `protobuf:"varint,5,opt,name=waiting_since,json=waitingSince,proto3" json:"waiting_since,omitempty"`                                              // Unix milliseconds
+	Connected     []byte                 `protobuf:"bytes,6,opt,name=connected,proto3" json:"connected,omitempty"`                                                                         // one bit per member in address order, least significant bit first
+	Rounds        uint64                 `protobuf:"varint,7,opt,name=rounds,proto3" json:"rounds,omitempty"`                                                                              // how many of the last 16 rounds the node was running for
+	Received      []uint32               `protobuf:"varint,8,rep,packed,name=received,proto3" json:"received,omitempty"`                                                                   // observations received in those rounds, per member in address order
+	Store         string                 `protobuf:"bytes,9,opt,name=store,proto3" json:"store,omitempty"`                                                                                 // database ID
+	Stored        uint64                 `protobuf:"varint,10,opt,name=stored,proto3" json:"stored,omitempty"`                                                                             // the node has seen all its prices stored up to this round, Unix seconds
+	Protocols     []uint32               `protobuf:"varint,11,rep,packed,name=protocols,proto3" json:"protocols,omitempty"`                                                                // supported protocol versions; empty means only version 2
+	Roster        *RosterSummary         `protobuf:"bytes,12,opt,name=roster,proto3" json:"roster,omitempty"`                                                                              // set only if GP_SIGNERS names a file
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -441,15 +443,16 @@ func (x *Status) GetRoster() *RosterSummary {
 	return nil
 }
 
-// RosterSummary sums up a roster with dates. Rounds are unix seconds; 0: there is none.
+// RosterSummary summarizes a dated roster. Rounds are in Unix seconds, and 0 means that there is no such
+// change.
 type RosterSummary struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Running       []byte                 `protobuf:"bytes,1,opt,name=running,proto3" json:"running,omitempty"`                          // digest of the running round's period
-	Next          []byte                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`                                // digest of the period of next_round
-	NextRound     uint64                 `protobuf:"varint,3,opt,name=next_round,json=nextRound,proto3" json:"next_round,omitempty"`    // the first round of the next change
-	NextQuorum    uint32                 `protobuf:"varint,4,opt,name=next_quorum,json=nextQuorum,proto3" json:"next_quorum,omitempty"` // of that round
-	Last          []byte                 `protobuf:"bytes,5,opt,name=last,proto3" json:"last,omitempty"`                                // digest of the last period, and so of the whole roster
-	LastRound     uint64                 `protobuf:"varint,6,opt,name=last_round,json=lastRound,proto3" json:"last_round,omitempty"`    // the first round of the last change
+	Running       []byte                 `protobuf:"bytes,1,opt,name=running,proto3" json:"running,omitempty"`                          // digest of the current round's period
+	Next          []byte                 `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`                                // digest of the period that starts at next_round
+	NextRound     uint64                 `protobuf:"varint,3,opt,name=next_round,json=nextRound,proto3" json:"next_round,omitempty"`    // round in which the next change takes effect
+	NextQuorum    uint32                 `protobuf:"varint,4,opt,name=next_quorum,json=nextQuorum,proto3" json:"next_quorum,omitempty"` // quorum in next_round
+	Last          []byte                 `protobuf:"bytes,5,opt,name=last,proto3" json:"last,omitempty"`                                // digest of the final period, which commits to the whole roster
+	LastRound     uint64                 `protobuf:"varint,6,opt,name=last_round,json=lastRound,proto3" json:"last_round,omitempty"`    // round in which the final change takes effect
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -526,14 +529,14 @@ func (x *RosterSummary) GetLastRound() uint64 {
 	return 0
 }
 
-// Want asks for certificates.
+// Want is a catch-up request for missing certificates.
 type Want struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Interval      uint64                 `protobuf:"varint,1,opt,name=interval,proto3" json:"interval,omitempty"` // length of a round, seconds
-	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`         // first round, unix seconds
-	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`       // last round, unix seconds
-	Pairs         []string               `protobuf:"bytes,4,rep,name=pairs,proto3" json:"pairs,omitempty"`        // ascending
-	Have          []byte                 `protobuf:"bytes,5,opt,name=have,proto3" json:"have,omitempty"`          // a bit for each round and pair: 1 if the asker has a certificate
+	Interval      uint64                 `protobuf:"varint,1,opt,name=interval,proto3" json:"interval,omitempty"` // round length, seconds
+	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`         // first round, Unix seconds
+	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`       // last round (inclusive), Unix seconds
+	Pairs         []string               `protobuf:"bytes,4,rep,name=pairs,proto3" json:"pairs,omitempty"`        // sorted
+	Have          []byte                 `protobuf:"bytes,5,opt,name=have,proto3" json:"have,omitempty"`          // one bit per round and pair, set if the requester has a certificate
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -603,7 +606,7 @@ func (x *Want) GetHave() []byte {
 	return nil
 }
 
-// Found answers a Want, the oldest certificates first.
+// Found is the response to a Want. It lists certificates, oldest first.
 type Found struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reports       []*Report              `protobuf:"bytes,1,rep,name=reports,proto3" json:"reports,omitempty"`

@@ -1,5 +1,5 @@
-// Package keccak computes keccak256 of many short inputs. These hashes are a quarter of the work of a round
-// with 1,000 pairs, and a processor with AVX2 makes four in little more time than one.
+// Package keccak computes keccak256 over batches of short inputs. These hashes are a quarter of the work in a
+// round with 1,000 pairs, and a CPU with AVX2 computes four of them almost as quickly as one.
 package keccak
 
 import (
@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	lanes     = 4   // hashes that are made at once
-	blockSize = 136 // bytes of input that a permutation takes in
+	lanes     = 4   // hashes computed in parallel
+	blockSize = 136 // input bytes absorbed per permutation
 	wordSize  = 8
 )
 
-// SumEach sets sums[i] to the keccak256 of what input appends to an empty buffer for i. input may read
-// sums[i], but no other element of sums.
+// SumEach sets sums[i] to the keccak256 of input(buffer, i), which must append the data for item i to the
+// empty buffer. input may read sums[i], but no other element of sums.
 func SumEach[Sum ~[32]byte](sums []Sum, input func(buffer []byte, i int) []byte) {
 	var inputs [lanes][]byte
 	for first := 0; first < len(sums); first += lanes {
@@ -24,7 +24,7 @@ func SumEach[Sum ~[32]byte](sums []Sum, input func(buffer []byte, i int) []byte)
 		for lane := range group {
 			inputs[lane] = input(inputs[lane][:0], first+lane)
 		}
-		if len(group) == lanes && keccakf1600.IsEnabledX4() && haveSameBlocks(&inputs) {
+		if len(group) == lanes && keccakf1600.IsEnabledX4() && sameBlockCount(&inputs) {
 			sumFour(group, &inputs)
 			continue
 		}
@@ -34,7 +34,7 @@ func SumEach[Sum ~[32]byte](sums []Sum, input func(buffer []byte, i int) []byte)
 	}
 }
 
-func haveSameBlocks(inputs *[lanes][]byte) bool {
+func sameBlockCount(inputs *[lanes][]byte) bool {
 	for _, input := range inputs {
 		if len(input)/blockSize != len(inputs[0])/blockSize {
 			return false
@@ -43,8 +43,8 @@ func haveSameBlocks(inputs *[lanes][]byte) bool {
 	return true
 }
 
-// sumFour is Keccak's sponge for four inputs, which it pads in place. Word w of a lane's state is at
-// state[lanes*w + lane].
+// sumFour runs the Keccak sponge on four inputs in parallel, padding them in place. Word w of a lane's state
+// is at state[lanes*w + lane].
 func sumFour[Sum ~[32]byte](sums []Sum, inputs *[lanes][]byte) {
 	var permutation keccakf1600.StateX4
 	state := permutation.Initialize(false)
@@ -67,7 +67,7 @@ func sumFour[Sum ~[32]byte](sums []Sum, inputs *[lanes][]byte) {
 	}
 }
 
-// pad fills the last block as Ethereum's Keccak does, which differs from SHA-3 in the first of these bytes.
+// pad applies the original Keccak padding used by Ethereum, which starts with a different byte than SHA-3's.
 func pad(input []byte) []byte {
 	end := len(input)
 	input = append(input, make([]byte, blockSize-end%blockSize)...)
