@@ -113,7 +113,7 @@ func TestWrongNetworkKeyIsLogged(t *testing.T) {
 	t.Parallel()
 	a := start(t, gossip.HostConfig{NetworkKey: slices.Repeat([]byte{1}, 32)}, gossip.Config{})
 	b := start(t, gossip.HostConfig{NetworkKey: slices.Repeat([]byte{2}, 32)}, a.via())
-	eventually(t, "the hint", func() bool { return strings.Contains(b.log.String(), "the same network key?") })
+	eventually(t, "the hint", func() bool { return strings.Contains(b.log.String(), "use the same network key") })
 }
 
 func TestNetworkKeyOfWrongLength(t *testing.T) {

@@ -293,7 +293,7 @@ func TestSimulatedBannedBootstrap(t *testing.T) { //nolint:paralleltest // see s
 		if len(n.Peers())+len(boot.Peers()) > 0 {
 			t.Error("connected before the ban is over")
 		}
-		if strings.Contains(n.log.String(), "bootstrap unreachable") {
+		if strings.Contains(n.log.String(), "bootstrap node unreachable") {
 			t.Errorf("dialled a banned peer:\n%s", n.log)
 		}
 		pass(2 * time.Minute)

@@ -13,28 +13,28 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// ErrInvalid marks a message or request that no honest peer sends. A Validator or Handler wraps it in its
-// error. Five within a few minutes get the peer banned for ten minutes.
+// ErrInvalid marks a message or request that an honest peer would never send. A Validator or Handler wraps it
+// to penalize the sender. Five such errors within a few minutes ban the peer for ten minutes.
 var ErrInvalid = errors.New("invalid")
 
 const (
-	// maxInvalid invalid messages get a peer banned, and one is forgiven in each invalidMemory. An honest
-	// node relays only what its own validator accepted, so it sends none. The tolerance is for nodes whose
-	// settings differ during a change.
-	maxInvalid    = 5
-	invalidMemory = 5 * time.Minute
+	// A peer is banned after maxInvalid invalid messages, and one is forgiven every invalidDecay. Honest
+	// nodes forward only messages that they have validated, so the tolerance is only for nodes whose settings
+	// differ during a rollout.
+	maxInvalid   = 5
+	invalidDecay = 5 * time.Minute
 	// banScore is the score at which a peer is banned. An invalid message lowers the score by 1.
 	banScore = -maxInvalid
 
-	// banTime is how long a banned peer is refused.
+	// banTime is how long a ban lasts.
 	banTime = 10 * time.Minute
-	// maxBans bounds the banned peers, because in an open network a new identity costs only a handshake. A
-	// further ban lifts the oldest one.
+	// maxBans limits the size of the ban list, because in an open network a new identity costs only a
+	// handshake. When the list is full, a new ban evicts the oldest.
 	maxBans = 1024
 )
 
-// Penalize records that a peer sent something that no honest peer sends. It counts like a rejected message:
-// five within a few minutes get the peer banned.
+// Penalize records that a peer sent something an honest peer would never send. It has the same effect as a
+// rejected message: five within a few minutes ban the peer.
 func (n *Network) Penalize(id peer.ID) {
 	tooMany := n.limiter.countInvalid(id, time.Now())
 	if tooMany {
@@ -55,8 +55,8 @@ func (n *Network) charge(from peer.ID, c cost) error {
 	return nil
 }
 
-// ban refuses a peer for banTime, and wakes Run to disconnect it. No peer is exempt: its valid messages still
-// arrive through other peers.
+// ban blocks a peer for banTime and wakes Run to disconnect it. No peer is exempt, because a banned peer's
+// valid messages still arrive through other peers.
 func (n *Network) ban(id peer.ID, cause string) {
 	added := n.host.bans.add(id, time.Now())
 	if !added {
@@ -67,18 +67,18 @@ func (n *Network) ban(id peer.ID, cause string) {
 	global.Notify(n.changed)
 }
 
-// bans maps at most maxBans peers to the end of their ban. The cache has its own lock.
+// bans maps up to maxBans peers to the time their ban expires. The cache has its own lock.
 type bans struct{ *lru.Cache[peer.ID, time.Time] }
 
 func newBans() bans {
-	cache, _ := lru.New[peer.ID, time.Time](maxBans) // fails for a size below 1 only
+	cache, _ := lru.New[peer.ID, time.Time](maxBans) // fails only for a size below 1
 	return bans{cache}
 }
 
 // add bans a peer. It returns false if the peer is already banned.
 func (b bans) add(id peer.ID, now time.Time) bool {
 	if !b.has(id, now) {
-		b.Remove(id) // a ban that has ended
+		b.Remove(id) // clear any expired ban
 	}
 	banned, _ := b.ContainsOrAdd(id, now.Add(banTime))
 	return !banned
@@ -89,22 +89,22 @@ func (b bans) has(id peer.ID, now time.Time) bool {
 	return now.Before(end)
 }
 
-// gater refuses connections with peers that are not allowed or are banned.
+// gater blocks connections to and from peers that are banned or not allowed.
 type gater struct {
-	allow func(peer.ID) bool // nil allows each secp256k1 identity
+	allow func(peer.ID) bool // nil allows any secp256k1 identity
 	bans  bans
 }
 
-// InterceptPeerDial applies to all dials, also to those of the DHT.
+// InterceptPeerDial applies to every dial, including the DHT's.
 func (g gater) InterceptPeerDial(id peer.ID) bool { return g.allowed(id) }
 
 func (gater) InterceptAddrDial(peer.ID, multiaddr.Multiaddr) bool { return true }
 
-// InterceptAccept lets the handshake begin: the peer's identity is not known yet.
+// InterceptAccept accepts every connection, because the peer's identity is not known until the handshake.
 func (gater) InterceptAccept(network.ConnMultiaddrs) bool { return true }
 
-// InterceptSecured is called when the handshake has proven the peer's identity, before any protocol is
-// spoken.
+// InterceptSecured is called once the handshake has authenticated the peer, before any application protocol
+// runs.
 func (g gater) InterceptSecured(_ network.Direction, id peer.ID, _ network.ConnMultiaddrs) bool {
 	return g.allowed(id)
 }

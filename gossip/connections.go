@@ -19,26 +19,27 @@ import (
 )
 
 const (
-	// Run pauses for minTick after a member came or went. The pause grows to maxTick while nothing changes.
-	// maxTick is also the period of a node's checks, so both share one wake-up.
+	// Run polls after minTick when a member connects or disconnects, and backs off to maxTick while nothing
+	// changes. maxTick matches the node's health check interval, so the two share a wakeup.
 	minTick = time.Second
 	maxTick = 3 * time.Second
-	// dialTimeout bounds a dial, including the identification of the peer.
+	// dialTimeout limits a dial, including the identify exchange.
 	dialTimeout = 10 * time.Second
-	// idleFor is how long a peer may be connected without taking part. A new peer needs a while to announce
-	// its protocols, open streams and join the topics.
-	idleFor = 15 * time.Second
+	// idleTimeout is how long a peer may stay connected without participating. A new peer needs some time to
+	// announce its protocols, open streams and join the topics.
+	idleTimeout = 15 * time.Second
 )
 
-// Reasons why a peer that was reached does not help to join the network.
+// Reasons why a reachable peer cannot be used to join the network.
 var (
-	// ErrDropped means that the peer closed the connection after the handshake, as it does with a non-member.
-	ErrDropped    = errors.New("the peer closed the connection: it may not let this node in")
+	// ErrDropped means that the peer closed the connection after the handshake, which is how peers reject a
+	// node that they do not allow.
+	ErrDropped    = errors.New("the peer closed the connection: this node may not be allowed to connect")
 	errNotServing = errors.New("the peer does not serve this network")
 )
 
-// Run finds members, keeps them connected, and disconnects banned and idle peers. It returns nil when ctx
-// ends. Call it once.
+// Run discovers members, keeps them connected, and disconnects banned and idle peers. It returns nil when ctx
+// is canceled. Call it only once.
 func (n *Network) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup // dials, lookups and disconnects
 	defer tasks.Wait()
@@ -49,7 +50,7 @@ func (n *Network) Run(ctx context.Context) error {
 	defer n.host.Network().StopNotify(onDisconnect)
 
 	var lookups lookupSchedule
-	var idleSince map[peer.ID]time.Time // only of connected peers
+	var idleSince map[peer.ID]time.Time // connected peers only
 	pause := minTick
 	for ctx.Err() == nil {
 		now := time.Now()
@@ -85,8 +86,8 @@ func (n *Network) Run(ctx context.Context) error {
 	return nil
 }
 
-// Search makes Run look for members soon. Call it when HostConfig.Allow lets in further peers: a quiet
-// network searches only every few minutes.
+// Search makes Run start a discovery lookup soon. Call it when HostConfig.Allow starts allowing new peers,
+// because a stable network runs lookups only every few minutes.
 func (n *Network) Search() {
 	n.mustSearch.Store(true)
 	global.Notify(n.changed)
@@ -96,20 +97,21 @@ func (n *Network) logChanges(ctx context.Context, changes []change) {
 	for _, c := range changes {
 		switch {
 		case c.bootstrap && c.connected:
-			n.log.InfoContext(ctx, "bootstrap reached", "bootstrap", c.id)
+			n.log.InfoContext(ctx, "connected to bootstrap node", "bootstrap", c.id)
 		case c.bootstrap:
-			n.log.InfoContext(ctx, "bootstrap lost", "bootstrap", c.id)
+			n.log.InfoContext(ctx, "disconnected from bootstrap node", "bootstrap", c.id)
 		default:
-			n.log.DebugContext(ctx, "peer came or went", "peer", c.id, "connected", c.connected)
+			n.log.DebugContext(ctx, "peer connection changed", "peer", c.id, "connected", c.connected)
 		}
 	}
 }
 
-// idlePeers returns the connected peers that do not take part, and since when. previous is the last result.
+// idlePeers returns the connected peers that are not participating, and when each became idle. previous is
+// the result of the last call.
 //
-// A new connection cures two causes. libp2p tries only once per connection to learn a peer's protocols. And
-// if gossipsub's stream to a peer breaks, gossipsub forgets the peer's topics, which the peer does not
-// announce again.
+// Idle peers are disconnected because reconnecting fixes two problems. First, libp2p tries to learn a peer's
+// protocols only once per connection. Second, when gossipsub's stream to a peer breaks, it forgets the peer's
+// subscriptions, and the peer does not announce them again.
 func (n *Network) idlePeers(previous map[peer.ID]time.Time, now time.Time) map[peer.ID]time.Time {
 	subscribed := make(map[peer.ID]bool)
 	for _, t := range n.topics {
@@ -122,7 +124,7 @@ func (n *Network) idlePeers(previous map[peer.ID]time.Time, now time.Time) map[p
 		if subscribed[id] {
 			continue
 		}
-		// No topic is expected if either side is a bootstrap node, which runs no gossipsub.
+		// No subscription is expected if either side is a bootstrap node, since those don't run gossipsub.
 		shouldSubscribe := len(n.topics) > 0 && speaks(n.host, id, n.gossipProtocol)
 		if shouldSubscribe || !n.inNetwork(id) {
 			idleSince[id] = cmp.Or(previous[id], now)
@@ -136,9 +138,9 @@ func (n *Network) unwantedPeers(idleSince map[peer.ID]time.Time, now time.Time) 
 	var unwanted []peer.ID
 	for _, id := range n.host.Network().Peers() {
 		since, idle := idleSince[id]
-		idleTooLong := idle && now.Sub(since) >= idleFor
-		refused := n.host.gate.allow != nil && !n.host.gate.allow(id)
-		if refused || idleTooLong || n.host.bans.has(id, now) {
+		idleTooLong := idle && now.Sub(since) >= idleTimeout
+		disallowed := n.host.gate.allow != nil && !n.host.gate.allow(id)
+		if disallowed || idleTooLong || n.host.bans.has(id, now) {
 			unwanted = append(unwanted, id)
 		}
 	}
@@ -147,10 +149,10 @@ func (n *Network) unwantedPeers(idleSince map[peer.ID]time.Time, now time.Time) 
 
 func (n *Network) disconnect(ctx context.Context, id peer.ID) {
 	err := n.host.Network().ClosePeer(id)
-	n.log.DebugContext(ctx, "peer disconnected: banned, or of no use", "peer", id, "err", err)
+	n.log.DebugContext(ctx, "disconnected unwanted peer", "peer", id, "err", err)
 }
 
-// redial dials a remembered peer, records the result and wakes Run.
+// redial dials a known peer, records the result and wakes Run.
 func (n *Network) redial(ctx context.Context, info peer.AddrInfo) {
 	defer global.Notify(n.changed)
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
@@ -167,9 +169,9 @@ func (n *Network) redial(ctx context.Context, info peer.AddrInfo) {
 	}
 
 	pause := next.pause.Round(100 * time.Millisecond)
-	powerOfTwo := bits.OnesCount(uint(next.failures)) == 1 // so a long outage does not fill the log
+	powerOfTwo := bits.OnesCount(uint(next.failures)) == 1 // keeps a long outage from flooding the log
 	if next.bootstrap && powerOfTwo {
-		n.log.WarnContext(ctx, "bootstrap unreachable, trying again",
+		n.log.WarnContext(ctx, "bootstrap node unreachable, retrying",
 			"in", pause, "bootstrap", info.ID, "tries", next.failures, "err", err)
 		return
 	}
@@ -179,11 +181,11 @@ func (n *Network) redial(ctx context.Context, info peer.AddrInfo) {
 
 // dial connects to a peer and checks that it is a member.
 func (n *Network) dial(ctx context.Context, info peer.AddrInfo) error {
-	// A direct dial ignores the host's own pauses of up to five minutes: the peer store has its own.
+	// Forcing a direct dial bypasses libp2p's backoff of up to five minutes. peerStore has its own backoff.
 	if err := n.host.Connect(network.WithForceDirectDial(ctx, "redial"), info); err != nil {
 		return withKeyHint(err)
 	}
-	// A peer that refuses this node lets the dial succeed and then closes the connection.
+	// When a peer rejects this node, the dial succeeds and the peer then closes the connection.
 	if n.host.Network().Connectedness(info.ID) != network.Connected {
 		return ErrDropped
 	}
@@ -193,15 +195,16 @@ func (n *Network) dial(ctx context.Context, info peer.AddrInfo) error {
 	return nil
 }
 
-// withKeyHint names the likely cause of a handshake that fails at its beginning.
+// withKeyHint adds a hint to errors from the start of the handshake, which usually mean that the network keys
+// differ.
 func withKeyHint(err error) error {
-	if strings.Contains(err.Error(), "negotiate security protocol") { // the library has no sentinel for it
-		return fmt.Errorf("%w; have both sides the same network key?", err)
+	if strings.Contains(err.Error(), "negotiate security protocol") { // libp2p has no sentinel error for this
+		return fmt.Errorf("%w; check that both sides use the same network key", err)
 	}
 	return err
 }
 
-// whyNotServing returns why a connected peer does not serve a network.
+// whyNotServing returns an error that explains why a connected peer is not part of the network.
 func whyNotServing(h host.Host, id peer.ID, network string) error {
 	if err := foreignError(h, id, network); err != nil {
 		return err

@@ -16,24 +16,24 @@ const (
 	// dhtSuffix is what the DHT appends to its prefix (libp2p kad-dht specification).
 	dhtSuffix = "/kad/1.0.0"
 
-	// The pause between lookups grows by lookupBackoff from minLookupPause to maxLookupPause while no member
-	// comes or goes.
+	// While the set of members is stable, the delay between lookups grows by a factor of lookupBackoff, from
+	// minLookupPause to maxLookupPause.
 	lookupBackoff  = 4
 	minLookupPause = time.Second
 	maxLookupPause = 5 * time.Minute
 	// wantedPeers is the number of connected members at which a node stops searching. It is ten times what
-	// gossipsub needs, so that random choices make one connected graph.
+	// gossipsub needs, so that randomly chosen peers form a connected graph.
 	wantedPeers = 64
-	// lookupTimeout ends a lookup among peers that don't answer.
+	// lookupTimeout limits a lookup when peers are unresponsive.
 	lookupTimeout = 20 * time.Second
-	// maxLookupBytes bounds a request to the DHT, which only carries a key of tens of bytes.
+	// maxLookupBytes limits the size of a DHT request, which only needs to carry a key of a few dozen bytes.
 	maxLookupBytes = 4 << 10
 )
 
-// startDHT joins the network's DHT. It stores no records: only the routing tables are used, to find members.
+// startDHT joins the network's DHT. It stores no records: the routing table is used only for peer discovery.
 func (n *Network) startDHT(prefix protocol.ID) (*dht.IpfsDHT, error) {
 	chargeRequest := func(_ context.Context, s network.Stream, _ *pb.Message) {
-		_ = n.charge(s.Conn().RemotePeer(), cost{control: 1}) // a hook can't refuse; a flood ends in a ban
+		_ = n.charge(s.Conn().RemotePeer(), cost{control: 1}) // a hook cannot reject, but flooding leads to a ban
 	}
 	started, err := dht.New(dhtHost{n.host},
 		dht.ProtocolPrefix(prefix),
@@ -48,8 +48,8 @@ func (n *Network) startDHT(prefix protocol.ID) (*dht.IpfsDHT, error) {
 	return started, nil
 }
 
-// dhtHost bounds the requests that the DHT reads. The library would reserve 4 MiB for each stream that
-// announces as much.
+// dhtHost limits the size of incoming DHT requests. Otherwise a peer could make the library allocate 4 MiB
+// per stream just by sending a length prefix.
 type dhtHost struct{ *Host }
 
 func (h dhtHost) SetStreamHandler(id protocol.ID, handle network.StreamHandler) {
@@ -58,8 +58,8 @@ func (h dhtHost) SetStreamHandler(id protocol.ID, handle network.StreamHandler) 
 
 type lookupStream struct{ network.Stream }
 
-// Read refuses long requests: the library reads a request into a buffer of the length that the peer
-// announced.
+// Read rejects oversized requests. This works because the library reads each request into a buffer sized by
+// its length prefix.
 func (s lookupStream) Read(p []byte) (int, error) {
 	if len(p) > maxLookupBytes {
 		return 0, ErrTooLarge
@@ -67,34 +67,35 @@ func (s lookupStream) Read(p []byte) (int, error) {
 	return s.Stream.Read(p)
 }
 
-// lookupSchedule says when to search the DHT. The goroutine of Run owns it.
+// lookupSchedule decides when to run DHT lookups. Only Run's goroutine uses it.
 type lookupSchedule struct {
 	next  time.Time
 	pause time.Duration // after the next lookup
 }
 
-// restart schedules a lookup soon, but not at once: a new member needs a moment to enter the routing table.
+// restart resets the backoff and schedules a lookup after a short delay, which gives a new member time to
+// enter the routing table.
 func (s *lookupSchedule) restart(now time.Time) {
 	s.next = now.Add(minTick / 2)
 	s.pause = minLookupPause
 }
 
-// due reports whether it is time for a lookup. Without a connected member there is nobody to ask.
+// due reports whether to start a lookup. A lookup needs at least one connected member to query.
 func (s *lookupSchedule) due(now time.Time, members int) bool {
 	return members > 0 && members < wantedPeers && !now.Before(s.next)
 }
 
-// advance schedules the lookup after the one that is starting.
+// advance schedules the next lookup. Call it when starting one.
 func (s *lookupSchedule) advance(now time.Time) {
 	s.next = now.Add(s.pause)
 	s.pause = min(lookupBackoff*s.pause, maxLookupPause)
 }
 
-// lookup searches for the members closest to a random key. The DHT connects to them on the way.
+// lookup searches for the members closest to a random key. The DHT connects to them as a side effect.
 func (n *Network) lookup(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	if _, err := n.dht.GetClosestPeers(ctx, rand.Text()); err != nil {
-		n.log.DebugContext(ctx, "DHT lookup", "err", err)
+		n.log.DebugContext(ctx, "DHT lookup failed", "err", err)
 	}
 }

@@ -17,48 +17,49 @@ import (
 )
 
 const (
-	// maxForeign bounds the foreign peers that are remembered. Further ones are left out.
+	// maxForeign limits how many foreign peers are tracked. Any others are ignored.
 	maxForeign = maxEntries
-	// foreignFor is how long a foreign peer is remembered after its last connection. It is disconnected after
-	// idleFor, and the next dial comes after lastRetry.
-	foreignFor = 10 * time.Minute
+	// foreignTTL is how long a foreign peer is remembered after it was last connected. It must outlast the
+	// gaps between connections: the peer is disconnected after idleTimeout, and redialed after about
+	// maxRetryDelay.
+	foreignTTL = 10 * time.Minute
 )
 
-// ForeignError says that a peer runs gossip-price, but speaks another version of the protocol or is in
-// another network.
+// ForeignError describes a foreign peer: one that runs gossip-price, but with a different protocol version or
+// on a different network.
 type ForeignError struct {
 	Peer    peer.ID
 	Network string // the name of the peer's network
-	Version int    // the latest version of the protocol that the peer speaks there
+	Version int    // the highest protocol version that the peer supports on that network
 	own     string // the name of this node's network
 }
 
-// Error says what differs, and for another protocol which node to upgrade.
+// Error describes the mismatch. For a version mismatch, it also names the node to upgrade.
 func (e *ForeignError) Error() string { return e.About("the peer") }
 
-// About returns the text of the error with a name that people know the peer by.
+// About is like Error, but refers to the peer by the given display name.
 func (e *ForeignError) About(name string) string {
 	if e.OtherNetwork() {
-		return fmt.Sprintf("%s is in the network %s, this node in %s", name, e.Network, e.own)
+		return fmt.Sprintf("%s is on network %s, but this node is on %s", name, e.Network, e.own)
 	}
 	older := name
 	if e.Version > ownVersion() {
 		older = "this node"
 	}
-	return fmt.Sprintf("%s speaks protocol %d, this node %d: upgrade %s", name, e.Version, ownVersion(), older)
+	return fmt.Sprintf("%s uses protocol version %d, but this node uses version %d; upgrade %s",
+		name, e.Version, ownVersion(), older)
 }
 
-// OtherNetwork reports whether the peer is in another network. Otherwise only its version of the protocol
-// differs.
+// OtherNetwork reports whether the peer is on a different network. If not, only its protocol version differs.
 func (e *ForeignError) OtherNetwork() bool { return e.Network != e.own }
 
-// Foreign returns the peers that run gossip-price but can't take part in this network, the longest known
-// first. There are at most 1024. Each is remembered until it speaks this node's protocol, or was not
-// connected for ten minutes.
+// Foreign returns up to 1024 peers that run gossip-price but cannot participate in this network, in the order
+// they were first seen. A peer stays on the list until it supports this node's protocol or has been
+// disconnected for ten minutes.
 func (n *Network) Foreign() []*ForeignError { return n.foreign.list() }
 
-// updateForeign records which connected peers are foreign. A peer that has not announced any protocol yet
-// keeps its state.
+// updateForeign records which connected peers are foreign. A peer that has not announced any protocols yet
+// keeps its previous state.
 func (n *Network) updateForeign(now time.Time) {
 	n.foreign.forgetAbsent(now)
 	for _, id := range n.host.Network().Peers() {
@@ -70,14 +71,14 @@ func (n *Network) updateForeign(now time.Time) {
 	}
 }
 
-// protocolName matches the protocols of all versions and networks. A hostile peer can announce any text: only
-// short numbers and valid names of networks are read.
+// protocolName matches the protocol IDs of any version and network. A malicious peer can announce arbitrary
+// strings, so it matches only short version numbers and valid network names.
 var protocolName = regexp.MustCompile(`^/` + global.Name + `/([1-9][0-9]{0,2})/([a-z0-9-]{1,32})/`)
 
-// foreignError returns how the protocols of a peer differ from those of a network. It returns nil for a peer
-// that speaks them, and for one that has not announced any of gossip-price.
+// foreignError describes how a peer's protocols differ from the given network's. It returns nil if the peer
+// supports the network's protocols, or has not announced any gossip-price protocol.
 func foreignError(h host.Host, id peer.ID, network string) *ForeignError {
-	protocols, _ := h.Peerstore().GetProtocols(id) // none if there is an error
+	protocols, _ := h.Peerstore().GetProtocols(id) // empty on error
 	slices.Sort(protocols)
 	var found *ForeignError
 	for _, protocol := range protocols {
@@ -85,7 +86,7 @@ func foreignError(h host.Host, id peer.ID, network string) *ForeignError {
 		if parts == nil {
 			continue
 		}
-		version, _ := strconv.Atoi(parts[1]) // digits
+		version, _ := strconv.Atoi(parts[1]) // the pattern matches only digits
 		e := &ForeignError{Peer: id, Network: parts[2], Version: version, own: network}
 		if !e.OtherNetwork() && version == ownVersion() {
 			return nil
@@ -97,8 +98,8 @@ func foreignError(h host.Host, id peer.ID, network string) *ForeignError {
 	return found
 }
 
-// outranks reports whether e says more of a peer than other does: this node's network comes first, and there
-// the latest version.
+// outranks reports whether e is more relevant to report than other. A mismatch on this node's network is
+// preferred, and among those the highest version.
 func (e *ForeignError) outranks(other *ForeignError) bool {
 	if e.OtherNetwork() {
 		return false
@@ -107,11 +108,11 @@ func (e *ForeignError) outranks(other *ForeignError) bool {
 }
 
 func ownVersion() int {
-	version, _ := strconv.Atoi(global.Version) // a number
+	version, _ := strconv.Atoi(global.Version) // a numeric constant
 	return version
 }
 
-// foreignPeers remembers the peers that can't take part, also in the pauses between their connections.
+// foreignPeers tracks foreign peers, including between connections.
 type foreignPeers struct {
 	mu    sync.Mutex              // guards peers
 	peers map[peer.ID]foreignPeer // at most maxForeign
@@ -143,14 +144,14 @@ func (f *foreignPeers) forget(id peer.ID) {
 	delete(f.peers, id)
 }
 
-// forgetAbsent removes the peers that have stayed away for foreignFor.
+// forgetAbsent removes peers that have been disconnected for foreignTTL.
 func (f *foreignPeers) forgetAbsent(now time.Time) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	maps.DeleteFunc(f.peers, func(_ peer.ID, p foreignPeer) bool { return now.Sub(p.lastSeen) >= foreignFor })
+	maps.DeleteFunc(f.peers, func(_ peer.ID, p foreignPeer) bool { return now.Sub(p.lastSeen) >= foreignTTL })
 }
 
-// list returns the peers, the longest known first.
+// list returns the peers in the order they were first seen.
 func (f *foreignPeers) list() []*ForeignError {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -21,7 +21,7 @@ func TestForeignPeersAreBounded(t *testing.T) {
 	if len(list) != maxForeign || list[0].Peer != "0" {
 		t.Errorf("%d foreign peers, want %d with the first one first", len(list), maxForeign)
 	}
-	f.forgetAbsent(now.Add(foreignFor))
+	f.forgetAbsent(now.Add(foreignTTL))
 	if left := len(f.list()); left > 0 || len(f.peers) > 0 {
 		t.Errorf("%d foreign peers that stayed away are still known", left)
 	}

@@ -31,7 +31,7 @@ func about(n *testNode, id peer.ID) string {
 }
 
 func TestSimulatedForeignPeers(t *testing.T) { //nolint:paralleltest // see simulate
-	const later = "PEER speaks protocol 3, this node 2: upgrade this node"
+	const later = "PEER uses protocol version 3, but this node uses version 2; upgrade this node"
 	simulate(t, func(sim *simNetwork) {
 		t := sim.t
 		node := start(t, sim.host(1), gossip.Config{})
@@ -42,13 +42,13 @@ func TestSimulatedForeignPeers(t *testing.T) { //nolint:paralleltest // see simu
 			want      string
 		}{
 			{"later", []string{"/gossip-price/3/test/kad/1.0.0", "/gossip-price/3/test/meshsub/1.2.0"}, later},
-			{"earlier", []string{"/gossip-price/1/test/kad/1.0.0"}, "PEER speaks protocol 1, this node 2: upgrade PEER"},
+			{"earlier", []string{"/gossip-price/1/test/kad/1.0.0"}, "PEER uses protocol version 1, but this node uses version 2; upgrade PEER"},
 			{
 				"several versions",
 				[]string{"/gossip-price/4/test/sync", "/gossip-price/11/test/sync", "/gossip-price/1/test/sync"},
-				"PEER speaks protocol 11, this node 2: upgrade this node",
+				"PEER uses protocol version 11, but this node uses version 2; upgrade this node",
 			},
-			{"another network", []string{"/gossip-price/2/blue/kad/1.0.0"}, "PEER is in the network blue, this node in test"},
+			{"another network", []string{"/gossip-price/2/blue/kad/1.0.0"}, "PEER is on network blue, but this node is on test"},
 			{"two networks", []string{"/gossip-price/2/blue/kad/1.0.0", "/gossip-price/3/test/kad/1.0.0"}, later},
 			{"ours beside a later one", []string{kadID, "/gossip-price/3/test/kad/1.0.0"}, ""},
 			{"another program", []string{"/ipfs/kad/1.0.0"}, ""},
@@ -109,7 +109,7 @@ func TestForeignBootstrap(t *testing.T) {
 	info := peer.AddrInfo{ID: later.ID(), Addrs: later.Addrs()}
 	n := start(t, gossip.HostConfig{}, gossip.Config{Bootstrap: []peer.AddrInfo{info}})
 	eventually(t, "the cause in the log", func() bool {
-		return strings.Contains(n.log.String(), "the peer speaks protocol 3, this node 2: upgrade this node")
+		return strings.Contains(n.log.String(), "the peer uses protocol version 3, but this node uses version 2; upgrade this node")
 	})
 	eventually(t, "the foreign bootstrap node", func() bool { return about(n, later.ID()) != "" })
 

@@ -18,30 +18,32 @@ import (
 )
 
 const (
-	// gossipSuffix names the only version of gossipsub that is spoken. It follows the network's prefix, so
-	// nodes of two networks open no gossip stream to each other.
+	// gossipSuffix selects the only supported gossipsub version. It is appended to the network's prefix, so
+	// nodes on different networks never open gossip streams to each other.
 	gossipSuffix = "/meshsub/1.2.0"
 
-	// maxWaiting bounds the validation queue, the outbound queue of each peer, and the validators that run at
-	// once. The library's 32 are too few for the start of a round, and it drops what does not fit.
-	maxWaiting = 1024
-	// envelopeBytes is the room that a message may take beside its data and topic.
+	// queueSize limits the validation queue, each peer's outbound queue, and the number of concurrent
+	// validators. The library's default queue size of 32 drops messages during the burst at the start of a
+	// round.
+	queueSize = 1024
+	// envelopeBytes is the allowance for a message's framing, in addition to its data and topic.
 	envelopeBytes = 1024
-	// seenFor is how long gossipsub remembers a message.
-	seenFor = 120 * time.Second
+	// seenTTL is how long gossipsub remembers a message for deduplication.
+	seenTTL = 120 * time.Second
 
-	// behaviourPenalties is how many of gossipsub's penalties (P7) are free. It gives one for a graft too
-	// soon after a prune, or for an announced message that never arrives. Honest peers get a few when they
-	// restart or when the network is cut.
-	behaviourPenalties = 10
-	// penaltyMemory is how long penalties take to fade to fadedPenalty of their value.
-	penaltyMemory = 5 * time.Minute
-	fadedPenalty  = 0.01
+	// freePenalties is how many gossipsub behavior penalties (P7) a peer can incur without affecting its
+	// score. Gossipsub assigns one for a GRAFT too soon after a PRUNE, or for an announced message that never
+	// arrives. Honest peers incur a few during restarts and partitions.
+	freePenalties = 10
+	// penaltyDecay is how long penalties take to decay to the fraction fadedPenalty.
+	penaltyDecay = 5 * time.Minute
+	fadedPenalty = 0.01
 	// scorePeriod is how often scores decay and are checked.
 	scorePeriod = 5 * time.Second
 )
 
-// joinTopics starts gossipsub, if there are topics, and returns them by name. Gossipsub runs until ctx ends.
+// joinTopics starts gossipsub if any topics are configured, and returns the topics by name. Gossipsub runs
+// until ctx is canceled.
 func (n *Network) joinTopics(ctx context.Context, cfg Config) (map[string]*Topic, error) {
 	topics := make(map[string]*Topic, len(cfg.Topics))
 	if len(cfg.Topics) == 0 {
@@ -65,7 +67,7 @@ func (n *Network) joinTopic(ps *pubsub.PubSub, cfg TopicConfig) (*Topic, error) 
 	validator := func(_ context.Context, from peer.ID, m *pubsub.Message) pubsub.ValidationResult {
 		return n.validate(cfg, from, m.GetData())
 	}
-	err := ps.RegisterTopicValidator(cfg.Name, validator, pubsub.WithValidatorConcurrency(maxWaiting))
+	err := ps.RegisterTopicValidator(cfg.Name, validator, pubsub.WithValidatorConcurrency(queueSize))
 	if err != nil {
 		return nil, fmt.Errorf("register validator of %s: %w", cfg.Name, err)
 	}
@@ -92,18 +94,18 @@ func (n *Network) gossipOptions(cfg Config) []pubsub.Option {
 		pubsub.WithGossipSubProtocols([]protocol.ID{n.gossipProtocol}, n.supportsFeature),
 		pubsub.WithGossipSubParams(meshParams(cfg.Nodes)),
 		pubsub.WithPeerExchange(false),
-		// All peers of the topic get a message at once, not only those in the mesh.
+		// Send this node's own messages directly to every peer on the topic, not only to the mesh.
 		pubsub.WithFloodPublish(true),
 		pubsub.WithMessageIdFn(messageID),
-		pubsub.WithSeenMessagesTTL(seenFor),
-		// StrictNoSign alone leaves a field for the author that anybody can write.
+		pubsub.WithSeenMessagesTTL(seenTTL),
+		// StrictNoSign alone would still allow an author field, which anyone could forge.
 		pubsub.WithMessageSignaturePolicy(pubsub.StrictNoSign),
 		pubsub.WithNoAuthor(),
 		pubsub.WithSubscriptionFilter(pubsub.NewAllowlistSubscriptionFilter(names...)),
 		pubsub.WithMaxMessageSize(longest + envelopeBytes),
-		pubsub.WithValidateQueueSize(maxWaiting),
-		pubsub.WithValidateThrottle(maxWaiting),
-		pubsub.WithPeerOutboundQueueSize(maxWaiting),
+		pubsub.WithValidateQueueSize(queueSize),
+		pubsub.WithValidateThrottle(queueSize),
+		pubsub.WithPeerOutboundQueueSize(queueSize),
 		pubsub.WithAppSpecificRpcInspector(n.admitRPC),
 		pubsub.WithRawTracer(tracer{n}),
 		pubsub.WithPeerScore(score, thresholds),
@@ -112,29 +114,30 @@ func (n *Network) gossipOptions(cfg Config) []pubsub.Option {
 	}
 }
 
-// meshParams returns the library's parameters, with a slower heartbeat for a network that fits into one mesh.
-// The heartbeat announces messages to the peers outside the mesh. Without such peers it only adds a new peer
-// to the mesh, and that peer gets the node's own messages before that too.
+// meshParams returns the default gossipsub parameters, with a slower gossipsub heartbeat if the whole network
+// fits in one mesh. The heartbeat's main job is to announce messages to peers outside the mesh. Without such
+// peers it only grafts newcomers, and flood publishing reaches those in the meantime.
 func meshParams(nodes int) pubsub.GossipSubParams {
 	params := pubsub.DefaultGossipSubParams()
 	peers := nodes - 1
 	if nodes > 0 && peers <= params.Dlo {
 		params.HeartbeatInterval = maxTick
-		params.HistoryLength = 2 // in heartbeats: messages are cached about as long as by default
+		params.HistoryLength = 2 // in heartbeats; keeps messages cached about as long as the default
 		params.HistoryGossip = 1
 	}
 	params.HeartbeatInitialDelay = global.UntilTick(params.HeartbeatInterval)
 	return params
 }
 
-// supportsFeature allows only the mesh. With peer exchange and IDONTWANT, hostile peers could make an honest
-// node send more than the rate limits of its other peers allow.
+// supportsFeature enables only the mesh. With peer exchange or IDONTWANT, malicious peers could make an
+// honest node exceed the rate limits of its other peers.
 func (n *Network) supportsFeature(feature pubsub.GossipSubFeature, spoken protocol.ID) bool {
-	// spoken is empty for a peer to which there is no stream.
+	// spoken is empty if there is no stream to the peer.
 	return feature == pubsub.GossipSubFeatureMesh && spoken == n.gossipProtocol
 }
 
-// messageID is sha256(topic, a zero byte, data): the same bytes on another topic are another message.
+// messageID returns sha256(topic, a zero byte, data), so identical data on different topics has different
+// IDs.
 func messageID(m *pb.Message) string {
 	sum := sha256.New()
 	_, _ = io.WriteString(sum, m.GetTopic())
@@ -143,33 +146,33 @@ func messageID(m *pb.Message) string {
 	return string(sum.Sum(nil))
 }
 
-// scoreParams has gossipsub score peers by their invalid messages, which the limiter counts, and by its own
-// penalties for behaviour. Nothing adds to a score: an honest peer's is 0, and no peer can save up for an
-// attack. The other parts of the score are off: rounds may be minutes apart, so no rate of deliveries can be
-// expected, and a cluster may share one address.
+// scoreParams configures gossipsub to score peers by their invalid messages, which the limiter counts, and by
+// its own behavior penalties. Scores are never positive: an honest peer scores 0, and an attacker cannot
+// build up credit. The other score components are disabled. Rounds may be minutes apart, so there is no
+// expected delivery rate, and a cluster may share one IP address.
 func (n *Network) scoreParams() (*pubsub.PeerScoreParams, *pubsub.PeerScoreThresholds) {
 	score := &pubsub.PeerScoreParams{
 		AppSpecificScore:  func(id peer.ID) float64 { return n.limiter.score(id, time.Now()) },
 		AppSpecificWeight: 1,
-		// Multiplied by the square of the excess.
-		BehaviourPenaltyWeight:    float64(banScore) / (behaviourPenalties * behaviourPenalties),
-		BehaviourPenaltyThreshold: behaviourPenalties,
-		BehaviourPenaltyDecay:     pubsub.ScoreParameterDecayWithBase(penaltyMemory, scorePeriod, fadedPenalty),
+		// Gossipsub multiplies this weight by the square of the penalties above the threshold.
+		BehaviourPenaltyWeight:    float64(banScore) / (freePenalties * freePenalties),
+		BehaviourPenaltyThreshold: freePenalties,
+		BehaviourPenaltyDecay:     pubsub.ScoreParameterDecayWithBase(penaltyDecay, scorePeriod, fadedPenalty),
 		DecayInterval:             scorePeriod,
 		DecayToZero:               fadedPenalty,
-		RetainScore:               banTime / 2, // a peer starts afresh after a ban
-		SeenMsgTTL:                seenFor,
+		RetainScore:               banTime / 2, // the score has expired by the time a ban ends
+		SeenMsgTTL:                seenTTL,
 	}
 	return score, &pubsub.PeerScoreThresholds{
 		GossipThreshold:  banScore,
 		PublishThreshold: banScore,
-		// No graylist: admitRPC drops the messages of banned peers, and counts them.
+		// Disable the graylist, because admitRPC already drops and counts messages from banned peers.
 		GraylistThreshold: -math.MaxFloat32,
-		AcceptPXThreshold: 1, // no score reaches it
+		AcceptPXThreshold: 1, // unreachable, since scores are never positive
 	}
 }
 
-// onScores is called by gossipsub every scorePeriod. The rate limits share this timer.
+// onScores is called by gossipsub every scorePeriod. It also refreshes the rate limits, which saves a timer.
 func (n *Network) onScores(scores map[peer.ID]float64) {
 	n.limiter.refresh()
 	lowest := 0.0

@@ -31,64 +31,65 @@ import (
 )
 
 const (
-	// defaultMaxPeers is the number of connections above which some are closed. Up to that size a network is
-	// a full mesh.
+	// defaultMaxPeers is the connection count above which the connection manager starts trimming. A network
+	// up to this size can be fully connected.
 	defaultMaxPeers = 256
-	// trimGrace is how long a new connection is safe from being closed for that reason.
+	// trimGrace is how long a new connection is protected from trimming.
 	trimGrace = 30 * time.Second
-	// trimPeriod is how often the connections are counted for that.
+	// trimPeriod is how often the connection manager checks whether to trim.
 	trimPeriod = 30 * time.Second
-	// rttPeriod is how often yamux measures a connection's round trip again. The result only tunes its
-	// windows: a dead connection is found by the keep-alive, after 30 s of silence.
+	// rttPeriod is how often yamux measures a connection's round-trip time. It can be long because the result
+	// only tunes window sizes. Dead connections are detected by the keep-alive, after 30 s of silence.
 	rttPeriod = 10 * time.Minute
 
-	// maxPerAddress bounds the connections of one IP address. It allows 1000 nodes behind the address, with
-	// two connections each if both sides dial at once.
+	// maxPerAddress limits connections per IP address. It allows for 1,000 nodes behind one address, with two
+	// connections each when both sides dial simultaneously.
 	maxPerAddress = 2048
-	// maxConns bounds all connections.
+	// maxConns limits the total number of connections.
 	maxConns = 2 * maxPerAddress
-	// maxHandshakes bounds the connections whose peer has not proven its identity yet. One address can't use
-	// them all: it gets connBurst, plus connRate for the 15 s that a handshake may take.
+	// maxHandshakes limits connections that are not authenticated yet. A single address cannot exhaust it: in
+	// the 15 s that a handshake may take, an address can open only connBurst + 15*connRate connections.
 	maxHandshakes = 2048
 	connBurst     = 1024
-	connRate      = 32 // a second
-	// maxPeerConns bounds the connections with one peer. Both sides may dial at once, and old connections
-	// take a while to end.
+	connRate      = 32 // per second
+	// maxPeerConns limits connections per peer. Both sides may dial simultaneously, and stale connections
+	// take a while to close.
 	maxPeerConns = 16
-	// maxPeerStreams bounds the streams that one peer may open: ten times what identify, DHT and gossipsub
+	// maxPeerStreams limits inbound streams per peer. It is ten times what identify, the DHT and gossipsub
 	// need.
 	maxPeerStreams = 64
 )
 
-// HostConfig is what NewHost needs to make a host.
+// HostConfig configures NewHost.
 type HostConfig struct {
-	// Key is the node's secp256k1 key; IdentityKey makes it.
+	// Key is the node's secp256k1 key, as returned by IdentityKey.
 	Key crypto.PrivKey
-	// Listen are the addresses to listen on: TCP, or QUIC without a NetworkKey. One that begins with /ip6/::
-	// may fail if the list has the same one with /ip4/0.0.0.0.
+	// Listen lists the addresses to listen on. TCP is always supported, and QUIC only without a NetworkKey.
+	// Failure to listen on an /ip6/:: address is ignored if the list also has its /ip4/0.0.0.0 equivalent.
 	Listen []multiaddr.Multiaddr
-	// External, if set, is announced to peers instead of the listen addresses: the public addresses of a node
-	// in a container or behind NAT.
+	// External, if set, is announced to peers instead of the listen addresses. Use it for the public
+	// addresses of a node in a container or behind NAT.
 	External []multiaddr.Multiaddr
-	// NetworkKey makes the network private: 32 bytes without which not even the handshake succeeds. Nil
-	// leaves it open.
+	// NetworkKey is a 32-byte pre-shared key that makes the network private: peers without it cannot complete
+	// the handshake. If it is nil, no key is required.
 	NetworkKey []byte
-	// Allow reports whether a peer may connect. Other peers are not dialled, and are disconnected once the
-	// handshake has proven their identity. It is called concurrently and must be quick. Nil allows each peer
-	// with a secp256k1 identity. If the answer changes, Network.Run disconnects the peer within 5 s.
+	// Allow reports whether a peer may connect. Other peers are never dialed, and are disconnected as soon as
+	// the handshake identifies them. Allow is called concurrently and must be fast. If it is nil, every peer
+	// with a secp256k1 identity is allowed. If a connected peer stops being allowed, Network.Run disconnects
+	// it within 5 s.
 	Allow func(peer.ID) bool
-	// MaxPeers is the number of connections above which some are closed; zero is 256. A bootstrap node needs
-	// room for all nodes of its network.
+	// MaxPeers is the connection count above which connections are trimmed. The default is 256. A bootstrap
+	// node needs room for every node in its network.
 	MaxPeers int
-	// Metrics registers libp2p's metrics of connections and streams (libp2p_swarm_, libp2p_rcmgr_); nil
-	// leaves them out.
+	// Metrics, if set, is where libp2p's connection and stream metrics (libp2p_swarm_*, libp2p_rcmgr_*) are
+	// registered.
 	Metrics prometheus.Registerer
-	// Options are applied last: simulated transports in tests.
+	// Options are applied last. Tests use them to install simulated transports.
 	Options []libp2p.Option
 }
 
-// Host is a libp2p host that refuses banned peers. It dials a peer at the addresses that the peer itself
-// announced. Addresses from the DHT may be wrong or hostile, so they are only a fallback.
+// Host is a libp2p host that blocks banned peers. It dials a peer at the addresses that the peer itself
+// announced. Addresses from the DHT may be wrong or malicious, so they are only a fallback.
 type Host struct {
 	host.Host
 	gate  *gater // a pointer, so that Host stays comparable
@@ -96,23 +97,24 @@ type Host struct {
 	peers *peerStore
 }
 
-// NewHost starts a libp2p host: TCP with noise and yamux, and QUIC if there is no network key. Relays, NAT
-// traversal and address discovery are off: a node is where its operator says it is. It returns the library's
-// error if it can't listen on one of the addresses. The caller closes the host.
+// NewHost starts a libp2p host that uses TCP with Noise and yamux, plus QUIC if there is no network key.
+// Circuit relays, NAT traversal and address discovery are disabled, so the operator must configure reachable
+// addresses. NewHost returns libp2p's error if it cannot listen on an address. The caller must close the
+// host.
 func NewHost(cfg HostConfig) (*Host, error) {
-	// libp2p treats an empty key as no key, so anybody could connect.
+	// libp2p treats an empty key as no key, which would let anyone connect.
 	if cfg.NetworkKey != nil && len(cfg.NetworkKey) != 32 {
-		return nil, errors.New("start host: network key must have 32 bytes")
+		return nil, errors.New("start host: network key must be 32 bytes")
 	}
 	resources, err := newResourceManager(cfg.Metrics != nil)
 	if err != nil {
-		return nil, fmt.Errorf("start host: make resource manager: %w", err)
+		return nil, fmt.Errorf("start host: create resource manager: %w", err)
 	}
 	maxPeers := cmp.Or(cfg.MaxPeers, defaultMaxPeers)
 	conns, err := connmgr.NewConnManager(maxPeers*3/4, maxPeers,
 		connmgr.WithGracePeriod(trimGrace), connmgr.WithSilencePeriod(trimPeriod))
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("start host: make connection manager: %w", err), resources.Close())
+		return nil, errors.Join(fmt.Errorf("start host: create connection manager: %w", err), resources.Close())
 	}
 	bans := newBans()
 	gate := &gater{allow: cfg.Allow, bans: bans}
@@ -138,16 +140,16 @@ func (cfg HostConfig) options() []libp2p.Option {
 		libp2p.NoListenAddrs,
 		libp2p.AddrsFactory(cfg.announced),
 		libp2p.UserAgent("gossip-price"),
-		// With reuse of ports, two nodes with the same port would share connections.
+		// With SO_REUSEPORT, two nodes configured with the same port would split its incoming connections.
 		libp2p.Transport(tcp.NewTCPTransport, tcp.DisableReuseport()),
 		libp2p.Security(noise.ID, noise.New),
 		libp2p.Muxer(yamux.ID, newMuxer()),
 		libp2p.DisableRelay(),
-		libp2p.DisableMetrics(), // the library would use the registry of the whole process
+		libp2p.DisableMetrics(), // libp2p would use the global Prometheus registry
 		libp2p.DisableIdentifyAddressDiscovery(),
 		libp2p.ForceReachabilityPublic(), // no AutoNAT client
 		libp2p.Ping(false),
-		// Otherwise the host stops dialling over UDP or IPv6 after an hour without a peer.
+		// Black hole detection would stop the host from dialing over UDP or IPv6 after an hour without peers.
 		libp2p.UDPBlackHoleSuccessCounter(nil),
 		libp2p.IPv6BlackHoleSuccessCounter(nil),
 	}
@@ -168,21 +170,21 @@ func newMuxer() *yamux.Transport {
 	return &muxer
 }
 
-// announced returns the addresses that peers get: the external ones if there are any, else the listen
-// addresses.
+// announced returns the addresses to announce to peers: the external addresses if any are configured,
+// otherwise the listen addresses.
 func (cfg HostConfig) announced(listen []multiaddr.Multiaddr) []multiaddr.Multiaddr {
 	if len(cfg.External) > 0 {
 		return slices.Clone(cfg.External)
 	}
-	// On another machine a loopback address leads a peer to itself: announce it only if there is no other.
+	// A remote peer that dials a loopback address reaches itself, so announce loopback only as a last resort.
 	if public := slices.DeleteFunc(slices.Clone(listen), manet.IsIPLoopback); len(public) > 0 {
 		return public
 	}
 	return listen
 }
 
-// newResourceManager replaces the library's limits. Those allow eight connections and one new connection in
-// five seconds for an IP address: too little for a cluster behind one address.
+// newResourceManager replaces libp2p's default limits of eight connections per IP address and one new
+// connection every five seconds, which are too low for a cluster behind one address.
 func newResourceManager(metrics bool) (network.ResourceManager, error) {
 	limits := rcmgr.PartialLimitConfig{
 		System:      rcmgr.ResourceLimits{Conns: maxConns},
@@ -196,7 +198,7 @@ func newResourceManager(metrics bool) (network.ResourceManager, error) {
 			[]rcmgr.ConnLimitPerSubnet{{PrefixLength: 56, ConnCount: maxPerAddress}},
 		),
 		rcmgr.WithConnRateLimiters(&rate.Limiter{
-			NetworkPrefixLimits: []rate.PrefixLimit{ // no limit for the machine itself
+			NetworkPrefixLimits: []rate.PrefixLimit{ // no limit for loopback
 				{Prefix: netip.MustParsePrefix("127.0.0.0/8")}, {Prefix: netip.MustParsePrefix("::1/128")},
 			},
 			SubnetRateLimiter: rate.SubnetLimiter{
@@ -212,8 +214,8 @@ func newResourceManager(metrics bool) (network.ResourceManager, error) {
 	return rcmgr.NewResourceManager(rcmgr.NewFixedLimiter(limits), options...)
 }
 
-// Connect makes sure that there is a connection to a peer. If the peer has announced addresses, they replace
-// those of info. The DHT dials through this method too.
+// Connect ensures that the host is connected to a peer. If the peer has announced its own addresses, they are
+// used instead of info.Addrs. The DHT also dials through this method.
 func (h *Host) Connect(ctx context.Context, info peer.AddrInfo) error {
 	announced := h.peers.announced(info.ID)
 	if announced != nil && h.Network().Connectedness(info.ID) != network.Connected {
@@ -223,7 +225,7 @@ func (h *Host) Connect(ctx context.Context, info peer.AddrInfo) error {
 	return h.Host.Connect(ctx, info)
 }
 
-// NewStream opens a stream to a peer. Like the library it connects first if necessary, but with Host.Connect.
+// NewStream opens a stream to a peer, connecting first with Host.Connect if necessary.
 func (h *Host) NewStream(ctx context.Context, id peer.ID, protocols ...protocol.ID) (network.Stream, error) {
 	if noDial, _ := network.GetNoDial(ctx); !noDial {
 		if err := h.Connect(ctx, peer.AddrInfo{ID: id}); err != nil {
@@ -233,8 +235,8 @@ func (h *Host) NewStream(ctx context.Context, id peer.ID, protocols ...protocol.
 	return h.Host.NewStream(ctx, id, protocols...)
 }
 
-// IdentityKey makes the libp2p identity of a node from the 32 bytes of its secp256k1 secret, which also signs
-// its prices.
+// IdentityKey returns a node's libp2p identity for a 32-byte secp256k1 private key. The same key signs the
+// node's prices.
 func IdentityKey(secret [32]byte) (crypto.PrivKey, error) {
 	key, err := crypto.UnmarshalSecp256k1PrivateKey(secret[:])
 	if err != nil {
@@ -243,22 +245,22 @@ func IdentityKey(secret [32]byte) (crypto.PrivKey, error) {
 	return key, nil
 }
 
-// PublicKey returns the 33 bytes of the compressed secp256k1 public key that a peer ID contains. It needs no
-// network and takes tens of microseconds: cache the result. It returns an error for a key of another type,
-// with which a node could never sign a price, and for an ID without a key.
+// PublicKey extracts the 33-byte compressed secp256k1 public key from a peer ID. It performs no I/O but takes
+// tens of microseconds, so cache the result. It fails if the ID does not embed a key, or embeds another key
+// type, which could not sign prices.
 func PublicKey(id peer.ID) ([]byte, error) {
 	key, err := id.ExtractPublicKey()
 	if err != nil {
 		return nil, fmt.Errorf("read public key of %s: %w", id, err)
 	}
-	if key.Type() != crypto.Secp256k1 { // IDs contain Ed25519 keys too
+	if key.Type() != crypto.Secp256k1 { // IDs can also embed Ed25519 keys
 		return nil, fmt.Errorf("read public key of %s: not a secp256k1 key", id)
 	}
 	return key.Raw()
 }
 
-// listen opens each address. libp2p.New would accept that only some of them work, and leak goroutines if none
-// does.
+// listen listens on every address. libp2p.New is not used for this because it tolerates partial failure, and
+// leaks goroutines if every address fails.
 func listen(h host.Host, addrs []multiaddr.Multiaddr) error {
 	for _, addr := range addrs {
 		err := h.Network().Listen(addr)
@@ -269,8 +271,9 @@ func listen(h host.Host, addrs []multiaddr.Multiaddr) error {
 	return nil
 }
 
-// isOptional reports whether an address only adds IPv6 to another one. So one default fits all machines, also
-// those whose kernel or sandbox has no IPv6.
+// isOptional reports whether addr is the IPv6 wildcard counterpart of an IPv4 wildcard address in all.
+// Allowing such an address to fail lets the default configuration work on machines and sandboxes without
+// IPv6.
 func isOptional(addr multiaddr.Multiaddr, all []multiaddr.Multiaddr) bool {
 	rest, isWildcard := strings.CutPrefix(addr.String(), "/ip6/::/")
 	isTwin := func(other multiaddr.Multiaddr) bool { return other.String() == "/ip4/0.0.0.0/"+rest }

@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap/zapcore"
 )
 
-// RouteLogs sends the errors of libp2p and of its DHT to h. It changes state of the whole process: call it
-// once, before the first host is made. Lower levels are left out: libp2p logs each message.
+// RouteLogs sends errors logged by libp2p and its DHT to h. Lower levels are dropped, because libp2p logs
+// every message. RouteLogs modifies global state, so call it once, before creating any host.
 func RouteLogs(h slog.Handler) {
 	gologshim.SetDefaultHandler(errorsOnly{h})
 	// The DHT still logs through zap.

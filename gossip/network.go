@@ -1,15 +1,16 @@
-// Package gossip carries bytes between the nodes of one network over libp2p. It knows nothing about prices or
-// signer addresses.
+// Package gossip transports opaque messages between the nodes of one network over libp2p. It is independent
+// of prices and signer addresses.
 //
-// Call NewHost, New, Network.Run until its context ends, Network.Close, and last the host's own Close.
+// To use it, call NewHost, New and Network.Run. After Run returns, call Network.Close and then close the
+// host.
 //
-// To read the code, start with topic.go, which follows a message from Publish to the Validator of a peer, and
-// requests.go, which follows a request to its response. connections.go has the loop that keeps peers
-// connected. Each receiver of a message runs admitRPC, which applies bans and rate limits, and then validate,
-// which decides whether gossipsub relays the message. Each request has its own stream.
+// To read the code, start with topic.go, which follows a message from Publish to a peer's Validator, and
+// requests.go, which follows a request to its response. connections.go contains the loop that keeps peers
+// connected. An incoming message passes through admitRPC, which enforces bans and rate limits, and then
+// validate, which decides whether gossipsub forwards it. Each request uses its own stream.
 //
-// A member, in this package, is a connected peer that speaks the network's protocols and is not banned.
-// Bootstrap nodes are members too.
+// In this package, a member is any connected peer that supports the network's protocols and is not banned,
+// including bootstrap nodes. The term does not refer to the roster.
 package gossip
 
 import (
@@ -34,26 +35,27 @@ import (
 // sendGrace is how long Close waits after the last Publish, because closing discards unsent messages.
 const sendGrace = 500 * time.Millisecond
 
-// Config is what New needs to join a network.
+// Config describes the network that New joins.
 type Config struct {
-	// Network is the network's name; it separates the protocols of one network from those of another.
+	// Network is the name of the network. It is part of the protocol IDs, which keeps networks separate.
 	Network string
-	// Bootstrap are the nodes to join through, dialled for ever. The host itself may be among them.
+	// Bootstrap lists the nodes to join through. They are redialed indefinitely, and may include this host.
 	Bootstrap []peer.AddrInfo
-	// Known are peers of earlier runs, dialled at the start and until they are missed for a month.
+	// Known lists peers from previous runs. They are dialed at startup and retried until they have been
+	// unreachable for 30 days.
 	Known []peer.AddrInfo
-	// Static leaves out discovery: only Bootstrap and Known are dialled, and there is no DHT. It is for
-	// simulations of networks so large that a DHT in each node would cost too much.
+	// Static disables the DHT, so only Bootstrap and Known are dialed. It is meant for simulations that are
+	// too large to run a DHT on every node.
 	Static bool
-	// Nodes is how many nodes take part in the topics; zero is unknown. It only tunes gossipsub, which needs
-	// less upkeep in a small network: more nodes may join.
+	// Nodes is the expected number of nodes on the topics, or zero if unknown. It is not a limit: it only
+	// lets gossipsub do less maintenance in a small network.
 	Nodes int
-	// Topics are the gossip topics. A node without topics runs no gossipsub and only helps others find each
-	// other: a bootstrap node.
+	// Topics lists the gossip topics. A node with no topics is a bootstrap node: it does not run gossipsub,
+	// and only helps other nodes discover each other.
 	Topics []TopicConfig
-	// Serve are the protocols by which members send each other requests.
+	// Serve lists the request-response protocols that members use with each other.
 	Serve []ServeConfig
-	// Log gets "bootstrap reached", "bootstrap unreachable", "peer banned" and the like; nil discards it.
+	// Log receives connection and ban events. If it is nil, they are discarded.
 	Log *slog.Logger
 }
 
@@ -66,7 +68,7 @@ type Network struct {
 	log            *slog.Logger
 	dhtProtocol    protocol.ID
 	gossipProtocol protocol.ID
-	dht            *dht.IpfsDHT           // nil without discovery
+	dht            *dht.IpfsDHT           // nil if discovery is disabled
 	topics         map[string]*Topic      // by name
 	services       map[string]ServeConfig // by protocol
 	cancel         context.CancelFunc     // stops gossipsub and the running Handlers
@@ -76,22 +78,22 @@ type Network struct {
 	stats   *stats
 	foreign *foreignPeers
 
-	answering   chan struct{} // one token for each request that is being answered; at most maxAnswering
+	serving     chan struct{} // semaphore for requests being served; capacity maxServing
 	changed     chan struct{} // wakes Run after a dial, a disconnect or a ban; capacity 1
-	mustSearch  atomic.Bool   // Search was called since the last pass of Run
-	lastPublish atomic.Int64  // in unix nanoseconds
+	mustSearch  atomic.Bool   // Search was called since Run's last iteration
+	lastPublish atomic.Int64  // Unix nanoseconds
 
-	// running is read-locked during each Validator, Handler and Publish. Close locks it for good.
+	// running is read-locked during each Validator, Handler and Publish call. Close locks it permanently.
 	running   sync.RWMutex
 	closeOnce sync.Once // guards closeErr
 	closeErr  error
 }
 
-// New joins the host to a network: it serves the network's DHT, topics and requests. It dials nobody before
-// Network.Run. The caller calls Network.Close and then closes the host.
+// New joins the host to a network and starts serving its DHT, topics and requests. No peers are dialed until
+// Network.Run is called. The caller must call Network.Close before closing the host.
 //
-// In a synctest bubble call synctest.Wait between NewHost and New: a host subscribes to its own events in a
-// goroutine, and gossipsub must start after that.
+// In a synctest bubble, call synctest.Wait between NewHost and New. The host subscribes to its own events in
+// a goroutine, and gossipsub must start after that.
 func New(h *Host, cfg Config) (*Network, error) {
 	prefix := protocol.ID(global.DHTPrefix(cfg.Network))
 	ctx, cancel := context.WithCancel(context.Background())
@@ -106,7 +108,7 @@ func New(h *Host, cfg Config) (*Network, error) {
 		limiter:        newLimiter(cfg.Topics),
 		stats:          newStats(cfg.Topics),
 		foreign:        newForeignPeers(),
-		answering:      make(chan struct{}, maxAnswering),
+		serving:        make(chan struct{}, maxServing),
 		changed:        make(chan struct{}, 1),
 	}
 
@@ -130,8 +132,8 @@ func New(h *Host, cfg Config) (*Network, error) {
 	return n, nil
 }
 
-// Peers returns the connected members, including bootstrap nodes, in no order. Each has the addresses that it
-// announces, at most 32.
+// Peers returns the connected members, including bootstrap nodes, in unspecified order. Each entry has up to
+// 32 of the addresses that the peer announces.
 func (n *Network) Peers() []peer.AddrInfo {
 	var members []peer.AddrInfo
 	for _, id := range n.host.Network().Peers() {
@@ -143,26 +145,25 @@ func (n *Network) Peers() []peer.AddrInfo {
 	return members
 }
 
-// inNetwork reports whether a peer has announced this network's DHT or gossipsub.
+// inNetwork reports whether a peer has announced this network's DHT or gossipsub protocol.
 func (n *Network) inNetwork(id peer.ID) bool {
 	return speaks(n.host, id, n.dhtProtocol, n.gossipProtocol)
 }
 
-// speaks reports whether a peer has announced one of the protocols.
+// speaks reports whether a peer has announced any of the given protocols.
 func speaks(h host.Host, id peer.ID, protocols ...protocol.ID) bool {
 	spoken, err := h.Peerstore().SupportsProtocols(id, protocols...)
 	return err == nil && len(spoken) > 0
 }
 
-// Known returns the peers for Config.Known of the next run, ordered by ID. It includes absent peers that are
-// still being redialled, so a node that stops while it is cut off forgets nobody. There are at most 1024,
-// with 32 addresses each.
+// Known returns the peers to pass as Config.Known on the next run, sorted by ID. It includes disconnected
+// peers that are still being redialed, so a node that stops during a partition does not lose them. It returns
+// at most 1024 peers, with up to 32 addresses each.
 func (n *Network) Known() []peer.AddrInfo { return n.host.peers.known() }
 
-// Close leaves the topics and the DHT. End Network.Run first. When Close returns, no Validator or Handler is
-// running and none will be called again. The last published message gets half a second to leave, because
-// gossipsub sends in the background. The host stays open: the caller closes it next. Further calls return the
-// result of the first.
+// Close leaves the topics and the DHT, but does not close the host. Stop Network.Run first. Because gossipsub
+// sends in the background, Close waits until half a second after the last Publish. Once it returns, no
+// Validator or Handler is running or will be called again. Subsequent calls return the first call's result.
 func (n *Network) Close() error {
 	n.closeOnce.Do(func() { n.closeErr = n.leave() })
 	return n.closeErr
@@ -170,7 +171,7 @@ func (n *Network) Close() error {
 
 func (n *Network) leave() error {
 	sincePublish := time.Since(time.Unix(0, n.lastPublish.Load()))
-	<-time.After(sendGrace - max(0, sincePublish)) // negative if the clock was set back
+	<-time.After(sendGrace - max(0, sincePublish)) // sincePublish is negative if the clock was set back
 	for name := range n.services {
 		n.host.RemoveStreamHandler(protocol.ID(name))
 	}

@@ -12,21 +12,22 @@ import (
 )
 
 const (
-	// maxEntries bounds the remembered peers.
+	// maxEntries limits the number of known peers.
 	maxEntries = 1024
-	// maxAddrs bounds the addresses of a peer. A machine with many containers has as many interfaces.
+	// maxAddrs limits the addresses per peer. A machine that runs many containers can have this many
+	// interfaces.
 	maxAddrs = 32
 
-	// The pause before a peer is dialled again doubles from firstRetry to lastRetry, with 30 % of jitter.
-	firstRetry = time.Second
-	lastRetry  = 30 * time.Second
-	// steadyAfter is how long a connection must last to count as a success. Otherwise a peer that accepts and
-	// then disconnects would be redialled without a pause.
-	steadyAfter = lastRetry
-	// maxDials bounds the dials in progress. Bootstrap nodes are exempt.
+	// Redials use exponential backoff from minRetryDelay to maxRetryDelay, with ±30% jitter.
+	minRetryDelay = time.Second
+	maxRetryDelay = 30 * time.Second
+	// stableAfter is how long a connection must last to reset the backoff. Without it, a peer that accepts
+	// and then disconnects would be redialed in a tight loop.
+	stableAfter = maxRetryDelay
+	// maxDials limits concurrent dials. Bootstrap nodes are exempt.
 	maxDials = 32
-	// enoughMembers is the number of connected members at which a node stops redialling. It is below the
-	// limit of the connection manager, which would close the new connections again.
+	// enoughMembers is the number of connected members at which a node stops redialing. It is below the
+	// connection manager's limit, so that new connections are not trimmed right away.
 	enoughMembers = defaultMaxPeers * 3 / 4
 
 	// outdatedAfter is how long a peer must be unreachable before addresses from the DHT are tried.
@@ -35,26 +36,26 @@ const (
 	forgetAfter = 30 * 24 * time.Hour
 )
 
-// peerStore remembers peers and when to dial them. It does no I/O and reads no clock.
+// peerStore tracks known peers and when to dial them. It performs no I/O and never reads the clock.
 type peerStore struct {
 	mu      sync.Mutex         // guards entries and their fields
 	entries map[peer.ID]*entry // at most maxEntries
 }
 
-// entry is one remembered peer: a bootstrap node, or a peer that was connected in this run or an earlier one.
+// entry is a known peer: a bootstrap node, or a peer that was connected during this or a previous run.
 type entry struct {
 	id         peer.ID
-	bootstrap  bool                  // never forgotten, and exempt from the limits on dials
-	configured []multiaddr.Multiaddr // by the operator, for a bootstrap node
-	addrs      []multiaddr.Multiaddr // the configured ones, and those that the peer announced
-	announced  bool                  // the peer announced addrs in this run, and they are not outdated
+	bootstrap  bool                  // never forgotten, and exempt from dial limits
+	configured []multiaddr.Multiaddr // set by the operator, for a bootstrap node
+	addrs      []multiaddr.Multiaddr // configured and announced addresses
+	announced  bool                  // the peer announced addrs during this run, and they are not stale
 
-	connectedSince time.Time // zero if it is not connected
-	seen           time.Time // the last update that saw the connection
+	connectedSince time.Time // zero while disconnected
+	seen           time.Time // time of the last update that found it connected
 
 	dialing          bool
 	nextDial         time.Time
-	failures         int       // in a row
+	failures         int       // consecutive
 	unreachableSince time.Time // the first failed dial since the last connection, or zero
 }
 
@@ -74,7 +75,7 @@ func (s *peerStore) add(info peer.AddrInfo, bootstrap bool) {
 	if e == nil {
 		return
 	}
-	if bootstrap { // one node may be configured with several addresses, one by one
+	if bootstrap { // a node may be listed several times, once per address
 		e.bootstrap = true
 		e.configured = mergeAddrs(e.configured, info.Addrs)
 	}
@@ -83,14 +84,15 @@ func (s *peerStore) add(info peer.AddrInfo, bootstrap bool) {
 	}
 }
 
-// change says that a member came or went.
+// change records that a member connected or disconnected.
 type change struct {
 	id        peer.ID
 	bootstrap bool
 	connected bool
 }
 
-// update records which members are connected, with the addresses that they announce. It returns the changes.
+// update records the connected members and their announced addresses, and returns the changes since the last
+// call.
 func (s *peerStore) update(members []peer.AddrInfo, now time.Time) []change {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -113,7 +115,7 @@ func (s *peerStore) update(members []peer.AddrInfo, now time.Time) []change {
 			e.markDisconnected(now)
 			changes = append(changes, change{id: e.id, bootstrap: e.bootstrap, connected: false})
 		case healed && e.unreachable():
-			// Another unreachable peer is back, so the network may have healed.
+			// Another unreachable peer has reconnected, so a partition may have healed. Retry immediately.
 			e.nextDial = now
 		}
 	}
@@ -121,7 +123,7 @@ func (s *peerStore) update(members []peer.AddrInfo, now time.Time) []change {
 }
 
 func (e *entry) markConnected(addrs []multiaddr.Multiaddr, now time.Time) {
-	// Right after a reconnect, the host may still list addresses that other peers gave.
+	// Right after a reconnect, the host may still list addresses that it learned from other peers.
 	reconnected := e.announced && !e.connected()
 	if len(addrs) > 0 && !reconnected {
 		e.addrs = mergeAddrs(e.configured, addrs)
@@ -135,7 +137,7 @@ func (e *entry) markConnected(addrs []multiaddr.Multiaddr, now time.Time) {
 }
 
 func (e *entry) markDisconnected(now time.Time) {
-	if now.Sub(e.connectedSince) < steadyAfter {
+	if now.Sub(e.connectedSince) < stableAfter {
 		e.backOff(now)
 	} else {
 		e.failures = 0
@@ -144,8 +146,8 @@ func (e *entry) markDisconnected(now time.Time) {
 	e.connectedSince = time.Time{}
 }
 
-// beginDials marks the peers that are due as being dialled, and returns them. The caller ends each dial with
-// dialSucceeded or dialFailed. members is the number of connected members.
+// beginDials returns the peers that are due for a dial and marks them as dialing. The caller must finish each
+// dial with dialSucceeded or dialFailed. members is the number of connected members.
 func (s *peerStore) beginDials(
 	now time.Time, members int, banned func(peer.ID, time.Time) bool,
 ) []peer.AddrInfo {
@@ -160,7 +162,7 @@ func (s *peerStore) beginDials(
 			due = append(due, e)
 		}
 	}
-	// In a fixed order, all nodes of a large network would connect to the same few peers.
+	// With a fixed order, every node in a large network would connect to the same few peers.
 	rand.Shuffle(len(due), func(i, j int) { due[i], due[j] = due[j], due[i] })
 
 	var infos []peer.AddrInfo
@@ -169,7 +171,8 @@ func (s *peerStore) beginDials(
 		if noRoom && !e.bootstrap {
 			continue
 		}
-		// A node without members may itself be cut off, so it forgets nobody.
+		// A node with no connected members may be the one that is partitioned, so it does not expire any
+		// peers.
 		if members > 0 && e.expired(now) {
 			delete(s.entries, e.id)
 			continue
@@ -185,24 +188,25 @@ func (e *entry) expired(now time.Time) bool {
 	return !e.bootstrap && e.unreachable() && now.Sub(e.unreachableSince) >= forgetAfter
 }
 
-// dialSucceeded ends a dial that reached a member.
+// dialSucceeded records that a dial reached a member.
 func (s *peerStore) dialSucceeded(id peer.ID, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e, exists := s.entries[id]; exists {
 		e.dialing = false
-		e.nextDial = now.Add(firstRetry) // time for the next update to see the connection
+		e.nextDial = now.Add(minRetryDelay) // give the next update time to see the connection
 	}
 }
 
 // retry describes the state of a peer after a failed dial, for the log.
 type retry struct {
-	failures  int           // in a row
+	failures  int           // consecutive
 	pause     time.Duration // before the next dial
 	bootstrap bool
 }
 
-// dialFailed ends a dial and schedules the next one. It forgets a peer that the gater does not allow.
+// dialFailed records a failed dial and schedules the next one. A peer that the gater does not allow is
+// removed instead, unless it is a bootstrap node.
 func (s *peerStore) dialFailed(id peer.ID, allowed bool, now time.Time) retry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -227,15 +231,15 @@ func (s *peerStore) dialFailed(id peer.ID, allowed bool, now time.Time) retry {
 
 // backOff counts a failed dial or a short-lived connection, and schedules the next dial.
 func (e *entry) backOff(now time.Time) {
-	doublings := min(e.failures, 10) // enough to reach lastRetry, and no overflow
-	pause := min(firstRetry<<doublings, lastRetry)
+	doublings := min(e.failures, 10) // enough to reach maxRetryDelay without overflowing
+	pause := min(minRetryDelay<<doublings, maxRetryDelay)
 	jittered := pause*7/10 + rand.N(pause*6/10)
 	e.nextDial = now.Add(jittered)
 	e.failures++
 }
 
-// announced returns the addresses that a peer announced to this node itself: only these are dialled. It
-// returns nil for a peer that announced none in this run, or none that still work.
+// announced returns the addresses that a peer announced directly to this node, which are then the only ones
+// dialed. It returns nil if the peer has not announced any during this run, or if they are stale.
 func (s *peerStore) announced(id peer.ID) []multiaddr.Multiaddr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -245,7 +249,7 @@ func (s *peerStore) announced(id peer.ID) []multiaddr.Multiaddr {
 	return nil
 }
 
-// known returns all peers that have an address, ordered by ID.
+// known returns all peers that have an address, sorted by ID.
 func (s *peerStore) known() (infos []peer.AddrInfo) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -258,8 +262,8 @@ func (s *peerStore) known() (infos []peer.AddrInfo) {
 	return infos
 }
 
-// ensureEntry returns the entry of a peer, and creates it if necessary. In a full store it replaces the worst
-// absent peer, or returns nil if there is none. The caller holds s.mu.
+// ensureEntry returns a peer's entry, creating it if necessary. If the store is full, it evicts the worst
+// disconnected peer, or returns nil if none can be evicted. The caller must hold s.mu.
 func (s *peerStore) ensureEntry(id peer.ID) *entry {
 	if e, ok := s.entries[id]; ok {
 		return e
@@ -289,7 +293,7 @@ func (s *peerStore) worstAbsent() *entry {
 	return worst
 }
 
-// worseThan reports whether e has failed more often than other, or as often and was seen longer ago.
+// worseThan reports whether e has more failures than other. Ties go to the peer seen least recently.
 func (e *entry) worseThan(other *entry) bool {
 	return cmp.Or(
 		cmp.Compare(e.failures, other.failures),
@@ -298,7 +302,7 @@ func (e *entry) worseThan(other *entry) bool {
 	) > 0
 }
 
-// mergeAddrs returns at most maxAddrs different addresses, in the order given.
+// mergeAddrs returns up to maxAddrs distinct addresses, preserving their order.
 func mergeAddrs(lists ...[]multiaddr.Multiaddr) []multiaddr.Multiaddr {
 	var out []multiaddr.Multiaddr
 	for _, a := range slices.Concat(lists...) {

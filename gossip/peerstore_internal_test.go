@@ -40,7 +40,7 @@ func TestRetriesGrowToTheirCap(t *testing.T) {
 		if next.failures != try || !next.bootstrap {
 			t.Fatalf("try %d: %d failures, bootstrap %v", try, next.failures, next.bootstrap)
 		}
-		want := min(firstRetry<<min(try-1, 10), lastRetry)
+		want := min(minRetryDelay<<min(try-1, 10), maxRetryDelay)
 		if pause < want*7/10 || pause > want*13/10 {
 			t.Fatalf("try %d: pause %v, want about %v", try, pause, want)
 		}
@@ -68,7 +68,7 @@ func TestPeerThatDisconnectsAtOnceKeepsItsPause(t *testing.T) {
 	if due := s.beginDials(now.Add(10*time.Second), 0, nobody); len(due) > 0 {
 		t.Error("a peer that disconnects at once is dialled within 10 s")
 	}
-	meet(steadyAfter)
+	meet(stableAfter)
 	if due := s.beginDials(now, 0, nobody); len(due) != 1 {
 		t.Error("a peer that was lost after a steady connection is not dialled at once")
 	}

@@ -21,11 +21,12 @@ const (
 	probePause  = 50 * time.Millisecond
 )
 
-// Probe connects the host to a peer once and returns this host's address as the peer sees it, or nil if the
-// peer does not say. The error says why the peer is no help for joining the network of that name: the peer is
-// not reached, has another identity or network key, does not let this host in, or serves another network. It
-// wraps a ForeignError if the peer runs gossip-price with another version of the protocol, or in another
-// network, and ErrDropped if it does not let this host in. ctx bounds it.
+// Probe connects to a peer once and checks that it can be used to join the named network. It returns this
+// host's address as observed by the peer, or nil if the peer does not report one. Use ctx to set a timeout.
+//
+// Probe fails if the peer is unreachable, has a different identity or network key, rejects this host, or does
+// not serve the network. The error wraps ErrDropped if the peer rejects this host, and a ForeignError if it
+// runs gossip-price with a different protocol version or network.
 func Probe(ctx context.Context, h host.Host, info peer.AddrInfo, name string) (multiaddr.Multiaddr, error) {
 	events, err := h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
 	if err != nil {
@@ -49,8 +50,8 @@ func Probe(ctx context.Context, h host.Host, info peer.AddrInfo, name string) (m
 	return identified.ObservedAddr, whyNotServing(h, info.ID, name)
 }
 
-// findIdentification returns the identification of a peer, if it is among the queued events. It does not
-// wait, because Connect returns only after the identification has succeeded or failed.
+// findIdentification returns a peer's identify event if one is queued. It does not need to wait, because
+// Connect returns only after identify has succeeded or failed.
 func findIdentification(events event.Subscription, id peer.ID) (event.EvtPeerIdentificationCompleted, bool) {
 	for {
 		select {

@@ -10,41 +10,41 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Limit is the most that an honest peer sends on a topic in a period. A peer may send each message twice, and
-// four periods' worth in one burst.
+// Limit is the maximum traffic that an honest peer sends on a topic per period. The enforced rate is twice
+// this, to allow for duplicates, with bursts of up to four periods' worth.
 type Limit struct {
-	Messages int           // different messages
-	Bytes    int64         // of their data
+	Messages int           // distinct messages
+	Bytes    int64         // total size of their data
 	Every    time.Duration // the period
 }
 
 const (
-	// repeats is how often a peer may send the same message: gossipsub requests an announced message even if
-	// it is already on its way.
+	// repeats is how many times a peer may send the same message. Gossipsub requests an announced message
+	// even if it is already in flight.
 	repeats = 2
-	// burstPeriods is how many periods of a Limit may arrive at once: two adjacent ones with repeats, or the
-	// backlog after a cut.
+	// burstPeriods is how many periods' worth of traffic may arrive in a burst. It covers two adjacent
+	// periods with duplicates, or the backlog after a partition.
 	burstPeriods = 2 * repeats
-	// burstLongest is how many messages of a topic's MaxBytes may arrive at once, whatever the Limit. A node
-	// that has just started does not know yet how long the messages of its network are.
+	// burstLongest is how many maximum-size messages a burst may contain in addition to the Limit. A node
+	// that has just started does not yet know how large its network's messages are.
 	burstLongest = 8
-	// overhead is the bytes of a message beside its data: frame, topic, and three announcements of its ID.
+	// overhead is the per-message cost in bytes of the frame, the topic, and three announcements of its ID.
 	overhead = 256
 
-	// controlRate is how many control entries an honest peer sends a second for each topic: gossipsub makes
-	// at most one each of IHAVE, IWANT, GRAFT and PRUNE.
+	// controlRate is how many control entries an honest peer sends per second and topic. Gossipsub sends at
+	// most one each of IHAVE, IWANT, GRAFT and PRUNE.
 	controlRate = 4
-	// controlSize is the average length of a control entry, with 30 message IDs.
+	// controlSize is the average size of a control entry, assuming 30 message IDs.
 	controlSize = 1024
 	// controlBurst is how many control entries may arrive when a peer connects.
 	controlBurst = 64
 
-	// excessMemory is how long it takes to forgive one whole burst beyond the budget.
-	excessMemory = 10 * time.Minute
-	// maxUsages bounds the peers whose usage is remembered: as many as one address may connect.
+	// excessDecay is how long it takes to forgive one full burst of over-budget traffic.
+	excessDecay = 10 * time.Minute
+	// maxUsages limits how many peers' usage is tracked. It matches the connection limit for one IP address.
 	maxUsages = maxPerAddress
-	// shrink is the share of a budget that a refresh keeps at least, because messages sent under the old
-	// budget may still be on their way.
+	// shrink is the minimum fraction of the budget that each refresh retains, because messages sent under the
+	// old budget may still be in flight.
 	shrink = 0.995
 )
 
@@ -64,22 +64,22 @@ func costOf(rpc *pubsub.RPC) cost {
 	return cost{messages: messages, control: entries, bytes: proto.Size(&rpc.RPC)}
 }
 
-// limiter compares what each peer sends with a budget that is the same for all peers.
+// limiter tracks each peer's traffic against a per-peer budget. All peers have the same budget.
 type limiter struct {
 	topics []TopicConfig
 
-	mu     sync.Mutex // guards the fields below; gossipsub calls score with a lock of its own held
+	mu     sync.Mutex // guards the fields below; gossipsub calls score while holding its own lock
 	budget budget
 	usages *simplelru.LRU[peer.ID, *usage] // at most maxUsages
 }
 
-// usage is what one peer has used. limiter.mu guards the buckets.
+// usage is one peer's recent traffic. limiter.mu guards the buckets.
 type usage struct {
 	messages  bucket
 	control   bucket
 	bytes     bucket
-	excess    bucket // what arrived beyond the budget, measured in bursts
-	invalid   bucket // invalid messages that are not forgiven yet
+	excess    bucket // over-budget traffic, measured in bursts
+	invalid   bucket // invalid messages that have not been forgiven yet
 	requester *requester
 }
 
@@ -88,8 +88,8 @@ func newLimiter(topics []TopicConfig) *limiter {
 	return &limiter{topics: topics, budget: newBudget(topics), usages: usages}
 }
 
-// spend deducts a cost from a peer's budget. within reports whether the budget had room, and flood whether
-// the peer has exceeded it by more than a whole burst.
+// spend deducts a cost from a peer's budget. within reports whether the cost fit in the budget, and flood
+// whether the peer has exceeded the budget by more than a full burst.
 func (l *limiter) spend(id peer.ID, c cost, now time.Time) (within, flood bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,9 +113,9 @@ func (l *limiter) spend(id peer.ID, c cost, now time.Time) (within, flood bool) 
 	return true, false
 }
 
-func excessLimit() rateLimit { return rateLimit{rate: 1 / excessMemory.Seconds(), burst: 1} }
+func excessLimit() rateLimit { return rateLimit{rate: 1 / excessDecay.Seconds(), burst: 1} }
 
-// countInvalid counts an invalid message of a peer.
+// countInvalid records an invalid message from a peer and reports whether the peer should be banned.
 func (l *limiter) countInvalid(id peer.ID, now time.Time) (tooMany bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -123,7 +123,7 @@ func (l *limiter) countInvalid(id peer.ID, now time.Time) (tooMany bool) {
 	return !tolerated
 }
 
-// score is the negative number of a peer's invalid messages that are not forgiven yet.
+// score returns the number of a peer's invalid messages that have not been forgiven yet, negated.
 func (l *limiter) score(id peer.ID, now time.Time) float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -134,17 +134,17 @@ func (l *limiter) score(id peer.ID, now time.Time) float64 {
 }
 
 func invalidLimit() rateLimit {
-	return rateLimit{rate: 1 / invalidMemory.Seconds(), burst: maxInvalid - 1}
+	return rateLimit{rate: 1 / invalidDecay.Seconds(), burst: maxInvalid - 1}
 }
 
-// ensureRequester returns the state of a peer's requests, and creates it if necessary.
+// ensureRequester returns a peer's request state, creating it if necessary.
 func (l *limiter) ensureRequester(id peer.ID) *requester {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.ensureUsage(id).requester
 }
 
-// ensureUsage returns the usage of a peer, and creates it if necessary. The caller holds l.mu.
+// ensureUsage returns a peer's usage, creating it if necessary. The caller must hold l.mu.
 func (l *limiter) ensureUsage(id peer.ID) *usage {
 	u, ok := l.usages.Get(id)
 	if !ok {
@@ -154,7 +154,8 @@ func (l *limiter) ensureUsage(id peer.ID) *usage {
 	return u
 }
 
-// refresh recomputes the budget from the topics' current limits. It grows at once, but shrinks slowly.
+// refresh recomputes the budget from the topics' current limits. Increases apply immediately and decreases
+// gradually.
 func (l *limiter) refresh() {
 	b := newBudget(l.topics)
 	l.mu.Lock()
@@ -166,7 +167,7 @@ func (l *limiter) refresh() {
 	}
 }
 
-// budget is what one peer may send on all topics together.
+// budget is the traffic that one peer may send across all topics.
 type budget struct{ messages, control, bytes rateLimit }
 
 func newBudget(topics []TopicConfig) budget {
@@ -182,25 +183,25 @@ func newBudget(topics []TopicConfig) budget {
 		b.control.add(controlRate, time.Second)
 		b.bytes.add(controlRate*controlSize, time.Second)
 	}
-	// DHT requests and refused requests count as the control entries of one more topic.
+	// DHT requests and rejected requests are charged as control entries, so allow one extra topic's worth.
 	b.control.add(controlRate, time.Second)
 	b.control.burst += controlBurst
 	return b
 }
 
-// rateLimit is the size of a bucket and the speed at which it drains.
+// rateLimit is a bucket's capacity and drain rate.
 type rateLimit struct {
-	rate  float64 // a second
+	rate  float64 // per second
 	burst float64
 }
 
-// add raises the limit by n in each period.
+// add raises the limit to allow for n more units per period.
 func (l *rateLimit) add(n float64, every time.Duration) {
 	l.rate += repeats * n / max(every, time.Millisecond).Seconds()
 	l.burst += burstPeriods * n
 }
 
-// shrunkFrom returns l, or a little less than old if that is more.
+// shrunkFrom returns l, raised if necessary so that it is at least shrink times old.
 func (l rateLimit) shrunkFrom(old rateLimit) rateLimit {
 	return rateLimit{
 		rate:  max(l.rate, old.rate*shrink),
@@ -208,7 +209,8 @@ func (l rateLimit) shrunkFrom(old rateLimit) rateLimit {
 	}
 }
 
-// bucket is a leaky bucket. Each call gets the limit, so that a new budget applies to all peers at once.
+// bucket is a leaky bucket. The limit is passed to each call, so a new budget applies to all peers
+// immediately.
 type bucket struct {
 	used float64
 	at   time.Time // when used was measured

@@ -99,7 +99,7 @@ func TestInvalidMessagesAreForgiven(t *testing.T) {
 	t.Parallel()
 	l := newLimiter(nil)
 	for i := range 100 {
-		if l.countInvalid("seldom", epoch().Add(time.Duration(i)*invalidMemory)) {
+		if l.countInvalid("seldom", epoch().Add(time.Duration(i)*invalidDecay)) {
 			t.Fatalf("banned after %d", i)
 		}
 	}

@@ -16,32 +16,32 @@ import (
 )
 
 const (
-	// A request or response must move minProgress bytes in each progressTime. Otherwise a slow peer could
+	// A request or response must transfer minProgress bytes every progressTime. Otherwise a slow peer could
 	// keep a node from catching up.
 	minProgress  = 64 << 10
 	progressTime = 10 * time.Second
 
-	// maxAnswering bounds the requests of all peers that are answered at once. Further ones are refused.
-	maxAnswering = 32
-	// responseRate and responseBurst bound the bytes of the responses to one peer. Each request costs
-	// requestCost bytes extra, so a peer gets at most 20 responses a second.
-	responseRate  = 4 << 20 // a second
+	// maxServing limits concurrent requests across all peers. Requests above the limit are rejected.
+	maxServing = 32
+	// responseRate and responseBurst limit the response bytes sent to one peer. Each request is charged an
+	// extra requestCost bytes, which limits a peer to 20 responses per second.
+	responseRate  = 4 << 20 // per second
 	responseBurst = 32 << 20
 	requestCost   = responseRate / 20
 )
 
-// ServeConfig is a protocol of requests and responses in a Config.
+// ServeConfig configures a request-response protocol.
 type ServeConfig struct {
-	// Protocol is its full name; protocols of different networks need different names.
+	// Protocol is the full protocol ID. It must differ between networks.
 	Protocol string
-	// MaxRequest and MaxResponse bound a request and a response, in bytes.
+	// MaxRequest and MaxResponse are the size limits, in bytes.
 	MaxRequest, MaxResponse int
-	// Handler answers requests.
+	// Handler serves incoming requests.
 	Handler Handler
 }
 
-// Handler answers a peer's request. It is called concurrently, but at most once at a time for a peer. With an
-// error the peer gets no response. ctx ends with Network.Close, which waits for running handlers.
+// Handler serves a peer's request. It is called concurrently, but for only one request per peer at a time. If
+// it returns an error, the peer gets no response. Network.Close cancels ctx and waits for running handlers.
 type Handler func(ctx context.Context, from peer.ID, request []byte) (response []byte, err error)
 
 func byProtocol(configs []ServeConfig) map[string]ServeConfig {
@@ -52,17 +52,17 @@ func byProtocol(configs []ServeConfig) map[string]ServeConfig {
 	return services
 }
 
-// Request sends a request to a connected peer by one of the configured protocols and returns its response.
-// Send one request at a time per peer: concurrent requests are refused and eventually get the caller banned.
-// A response that brings less than 64 KiB in 10 s is given up. Errors wrap ErrTooLarge for a response that is
-// longer than the protocol's MaxResponse, or what libp2p returns.
+// Request sends a request to a connected peer over one of the configured protocols and returns the response.
+// Send only one request per peer at a time: the peer rejects concurrent requests and eventually bans the
+// caller. The request fails if the response arrives at less than 64 KiB per 10 s. Errors wrap ErrTooLarge if
+// the response exceeds the protocol's MaxResponse, or the underlying libp2p error.
 func (n *Network) Request(ctx context.Context, id peer.ID, name string, request []byte) ([]byte, error) {
 	cfg, ok := n.services[name]
 	if !ok {
-		return nil, fmt.Errorf("send request by %s: no such protocol", name)
+		return nil, fmt.Errorf("send request: unknown protocol %s", name)
 	}
-	if !speaks(n.host, id, protocol.ID(name)) { // it runs another version, or has just connected
-		return nil, errors.New("send request: peer does not speak the protocol")
+	if !speaks(n.host, id, protocol.ID(name)) { // it runs a different version, or has only just connected
+		return nil, errors.New("send request: peer does not support the protocol")
 	}
 	opening, cancel := context.WithTimeout(network.WithNoDial(ctx, "request"), progressTime)
 	defer cancel()
@@ -81,8 +81,8 @@ func (n *Network) Request(ctx context.Context, id peer.ID, name string, request 
 	return response, s.Close()
 }
 
-// roundTrip sends the request and reads the response. It also waits for the end of the stream, because until
-// then the peer would refuse the next request.
+// roundTrip sends the request and reads the response. It also waits for the peer to close the stream, because
+// until then the peer would reject the next request.
 func roundTrip(s network.Stream, request []byte, maxResponse int) ([]byte, error) {
 	if err := errors.Join(writeMessage(s, request), s.CloseWrite()); err != nil {
 		return nil, err
@@ -94,19 +94,19 @@ func roundTrip(s network.Stream, request []byte, maxResponse int) ([]byte, error
 	_ = s.SetReadDeadline(time.Now().Add(progressTime))
 	rest, err := io.ReadAll(io.LimitReader(s, 1))
 	if len(rest) > 0 {
-		err = errors.New("more than one response")
+		err = errors.New("unexpected data after the response")
 	}
 	return response, err
 }
 
-// serveRequests has libp2p call serveStream for each incoming request, in a goroutine of its own.
+// serveRequests registers the stream handlers. libp2p runs each incoming request in its own goroutine.
 func (n *Network) serveRequests(ctx context.Context) {
 	for name, cfg := range n.services {
 		n.host.SetStreamHandler(protocol.ID(name), func(s network.Stream) { n.serveStream(ctx, cfg, s) })
 	}
 }
 
-// serveStream answers or refuses the request of one stream, and ends the stream.
+// serveStream serves or rejects the request on a stream, and then closes the stream.
 func (n *Network) serveStream(ctx context.Context, cfg ServeConfig, s network.Stream) {
 	if !n.running.TryRLock() {
 		_ = s.Reset()
@@ -117,7 +117,7 @@ func (n *Network) serveStream(ctx context.Context, cfg ServeConfig, s network.St
 	defer stop()
 
 	if err := n.respond(ctx, cfg, s); err != nil {
-		n.refuse(ctx, s, err)
+		n.reject(ctx, s, err)
 		return
 	}
 	n.stats.count(func(c *Counts) { c.RequestsAnswered++ })
@@ -126,8 +126,8 @@ func (n *Network) serveStream(ctx context.Context, cfg ServeConfig, s network.St
 
 // requester is the state of one peer's requests. It is safe for concurrent use.
 type requester struct {
-	busy      atomic.Bool   // a request of the peer is being answered
-	responses *rate.Limiter // of the bytes sent to the peer
+	busy      atomic.Bool   // one of the peer's requests is being served
+	responses *rate.Limiter // limits the bytes sent to the peer
 }
 
 func newRequester() *requester {
@@ -142,20 +142,20 @@ func (n *Network) respond(ctx context.Context, cfg ServeConfig, s network.Stream
 	}
 	sender := n.limiter.ensureRequester(from)
 	if !sender.busy.CompareAndSwap(false, true) {
-		return errors.New("another request of the peer is being answered")
+		return errors.New("peer already has a request in progress")
 	}
 	defer sender.busy.Store(false)
 
-	// Read first, so that a peer that sends slowly holds none of the shared tokens.
+	// Read the request before taking a semaphore slot, so that a slow sender cannot tie one up.
 	request, err := readMessage(s, cfg.MaxRequest)
 	if err != nil {
 		return err
 	}
 	select {
-	case n.answering <- struct{}{}:
-		defer func() { <-n.answering }()
+	case n.serving <- struct{}{}:
+		defer func() { <-n.serving }()
 	default:
-		return errors.New("too many requests of other peers")
+		return errors.New("too many concurrent requests")
 	}
 
 	response, err := cfg.Handler(ctx, from, request)
@@ -171,27 +171,28 @@ func (n *Network) respond(ctx context.Context, cfg ServeConfig, s network.Stream
 	return writeMessage(s, response)
 }
 
-// refuse resets the stream of a request. Each refusal costs the peer something, so a flood ends in a ban.
-func (n *Network) refuse(ctx context.Context, s network.Stream, cause error) {
+// reject resets a request's stream. Every rejection is charged to the peer, so flooding leads to a ban.
+func (n *Network) reject(ctx context.Context, s network.Stream, cause error) {
 	from := s.Conn().RemotePeer()
 	if errors.Is(cause, ErrInvalid) {
 		n.Penalize(from)
 	} else {
-		_ = n.charge(from, cost{control: 1}) // the request is refused either way
+		_ = n.charge(from, cost{control: 1}) // the request is rejected either way
 	}
 	n.stats.count(func(c *Counts) { c.RequestsRefused++ })
-	n.log.DebugContext(ctx, "request refused", "peer", from, "err", cause)
+	n.log.DebugContext(ctx, "request rejected", "peer", from, "err", cause)
 	_ = s.Reset()
 }
 
-// resetWhenDone interrupts a blocked read or write when ctx ends. Streams take no context.
+// resetWhenDone interrupts blocked reads and writes when ctx is canceled, since streams don't accept a
+// context.
 func resetWhenDone(ctx context.Context, s network.Stream) (stop func() bool) {
 	return context.AfterFunc(ctx, func() { _ = s.Reset() })
 }
 
 // readMessage reads a length-prefixed message.
 func readMessage(s network.Stream, maxBytes int) ([]byte, error) {
-	message, err := msgio.NewVarintReaderSize(&steadyStream{Stream: s}, maxBytes).ReadMsg()
+	message, err := msgio.NewVarintReaderSize(&progressStream{Stream: s}, maxBytes).ReadMsg()
 	if errors.Is(err, msgio.ErrMsgTooLarge) {
 		return nil, ErrTooLarge
 	}
@@ -200,16 +201,16 @@ func readMessage(s network.Stream, maxBytes int) ([]byte, error) {
 
 // writeMessage writes a length-prefixed message.
 func writeMessage(s network.Stream, message []byte) error {
-	return msgio.NewVarintWriter(&steadyStream{Stream: s}).WriteMsg(message)
+	return msgio.NewVarintWriter(&progressStream{Stream: s}).WriteMsg(message)
 }
 
-// steadyStream fails if minProgress bytes take longer than progressTime.
-type steadyStream struct {
+// progressStream is a stream that times out if transferring minProgress bytes takes longer than progressTime.
+type progressStream struct {
 	network.Stream
 	left int // bytes to read before the deadline is extended
 }
 
-func (s *steadyStream) Read(p []byte) (int, error) {
+func (s *progressStream) Read(p []byte) (int, error) {
 	if s.left <= 0 {
 		s.left = minProgress
 		_ = s.SetReadDeadline(time.Now().Add(progressTime))
@@ -219,7 +220,7 @@ func (s *steadyStream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (s *steadyStream) Write(p []byte) (int, error) {
+func (s *progressStream) Write(p []byte) (int, error) {
 	written := 0
 	for written < len(p) {
 		end := min(len(p), written+minProgress)

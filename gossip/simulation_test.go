@@ -155,7 +155,7 @@ func TestSimulatedBootstrapIsDialledForEver(t *testing.T) { //nolint:paralleltes
 		info := peer.AddrInfo{ID: idOf(t, bootHost.Key), Addrs: bootHost.Listen}
 		early := start(t, sim.host(1), gossip.Config{Bootstrap: []peer.AddrInfo{info}})
 		pass(time.Hour)
-		warned := strings.Count(early.log.String(), "bootstrap unreachable, trying again")
+		warned := strings.Count(early.log.String(), "bootstrap node unreachable, retrying")
 		if warned < 5 || warned > 9 { // about 100 tries: the 1st, 2nd, 4th .. 64th
 			t.Errorf("%d warnings in an hour:\n%s", warned, early.log)
 		}
@@ -164,7 +164,7 @@ func TestSimulatedBootstrapIsDialledForEver(t *testing.T) { //nolint:paralleltes
 		if len(early.Peers()) != 1 || len(boot.Peers()) != 1 {
 			t.Errorf("not connected after an hour: %v %v", early.Peers(), boot.Peers())
 		}
-		if !strings.Contains(early.log.String(), "bootstrap reached") {
+		if !strings.Contains(early.log.String(), "connected to bootstrap node") {
 			t.Error("not logged that the bootstrap was reached")
 		}
 	})

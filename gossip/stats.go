@@ -11,30 +11,31 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 )
 
-// Counts says what became of the messages and requests of peers since the start. Each message ends in exactly
-// one of the causes from Limited to Accepted. A message that is still being validated is only in Received.
+// Counts contains cumulative counters for the messages and requests received from peers. Each message ends up
+// in exactly one of the counters from Limited to Accepted. A message that is still being validated appears
+// only in Received.
 type Counts struct {
-	Received uint64 // all messages, copies of the same one too
+	Received uint64 // all messages, including duplicates
 
-	Limited   uint64 // beyond their peer's rate limit, and not read
-	Refused   uint64 // from a banned peer, and not read
-	Foreign   uint64 // for a topic that this node does not take part in
-	Duplicate uint64 // with the bytes of a message of the last 120 s
-	Authored  uint64 // with an author, a signature or a sequence number; that counts against the sender
-	QueueFull uint64 // came while the validation queue was full
-	Throttled uint64 // came while too many validators ran
-	Oversize  uint64 // longer than the topic's MaxBytes; that counts against the sender
+	Limited   uint64 // dropped unread: the peer exceeded its rate limit
+	Refused   uint64 // dropped unread: the peer is banned
+	Foreign   uint64 // for a topic that this node has not joined
+	Duplicate uint64 // identical to a message seen in the last 120 s
+	Authored  uint64 // had an author, signature or sequence number; penalizes the sender
+	QueueFull uint64 // dropped: the validation queue was full
+	Throttled uint64 // dropped: too many validators were running
+	Oversize  uint64 // larger than the topic's MaxBytes; penalizes the sender
 	Ignored   uint64 // by the Validator
-	Rejected  uint64 // by the Validator; that counts against the sender
+	Rejected  uint64 // by the Validator; penalizes the sender
 	Accepted  uint64 // by the Validator
 
-	Outbound uint64 // RPCs that were not sent because a peer's queue was full
-	Banned   uint64 // how often a peer was banned
+	Outbound uint64 // outgoing RPCs dropped because a peer's queue was full
+	Banned   uint64 // bans issued
 
-	RequestsAnswered, RequestsRefused uint64 // requests of peers
+	RequestsAnswered, RequestsRefused uint64 // incoming requests
 }
 
-// Causes returns the number of received messages that ended in each cause, by the cause's name.
+// Causes returns the number of received messages for each outcome, keyed by the outcome's name.
 func (c Counts) Causes() map[string]uint64 {
 	return map[string]uint64{
 		"limited":    c.Limited,
@@ -51,15 +52,15 @@ func (c Counts) Causes() map[string]uint64 {
 	}
 }
 
-// Counts returns what became of the messages and requests of peers since the start.
+// Counts returns a snapshot of the message and request counters.
 func (n *Network) Counts() Counts {
 	n.stats.mu.Lock()
 	defer n.stats.mu.Unlock()
 	return n.stats.counts
 }
 
-// Meshes returns the size of each topic's mesh, by the topic's name. The mesh is the peers to which the node
-// relays messages at once.
+// Meshes returns the size of each topic's mesh, keyed by topic name. The mesh is the set of peers to which
+// the node eagerly forwards messages.
 func (n *Network) Meshes() map[string]int {
 	n.stats.mu.Lock()
 	defer n.stats.mu.Unlock()
@@ -81,13 +82,13 @@ func (n *Network) LowestScore() float64 {
 	return n.stats.lowestScore
 }
 
-// stats holds the figures for the metrics. No decision depends on them.
+// stats collects values for metrics. Nothing else depends on them.
 type stats struct {
 	topics map[string]bool // the names of the joined topics; never changes
 
-	mu          sync.Mutex // guards the fields below; gossipsub calls with its own locks held
+	mu          sync.Mutex // guards the fields below; gossipsub calls in while holding its own locks
 	counts      Counts
-	mesh        map[meshPeer]struct{} // bounded by gossipsub: about 12 peers a topic
+	mesh        map[meshPeer]struct{} // bounded by gossipsub to about 12 peers per topic
 	lowestScore float64
 }
 
@@ -112,7 +113,7 @@ func (s *stats) count(increment func(*Counts)) {
 	increment(&s.counts)
 }
 
-// countArrived counts the messages of an RPC. err is why they are dropped unread, if they are.
+// countArrived counts the messages in an RPC. A non-nil err is the reason they are being dropped unread.
 func (s *stats) countArrived(messages []*pb.Message, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -125,7 +126,7 @@ func (s *stats) countArrived(messages []*pb.Message, err error) {
 	default:
 		for _, m := range messages {
 			if !s.topics[m.GetTopic()] {
-				s.counts.Foreign++ // gossipsub drops it without a trace
+				s.counts.Foreign++ // gossipsub drops it without calling the tracer
 			}
 		}
 	}
@@ -140,10 +141,10 @@ func (s *stats) setLowestScore(score float64) {
 // tracer counts the events that only gossipsub sees.
 type tracer struct{ *Network }
 
-// RejectMessage is called for each message that is not relayed.
+// RejectMessage is called for each message that gossipsub rejects or ignores.
 func (t tracer) RejectMessage(m *pubsub.Message, reason string) {
 	switch reason {
-	case pubsub.RejectValidationFailed, pubsub.RejectValidationIgnored: // validate has counted it
+	case pubsub.RejectValidationFailed, pubsub.RejectValidationIgnored: // already counted by validate
 	case pubsub.RejectValidationQueueFull:
 		t.stats.count(func(c *Counts) { c.QueueFull++ })
 	case pubsub.RejectValidationThrottled:
@@ -171,7 +172,7 @@ func (t tracer) Prune(id peer.ID, topic string) {
 	delete(t.stats.mesh, meshPeer{topic, id})
 }
 
-// OnClosedOutboundStream is called when a peer is gone. Gossipsub does not call Prune then.
+// OnClosedOutboundStream is called when a peer disconnects. Gossipsub does not call Prune in that case.
 func (t tracer) OnClosedOutboundStream(id peer.ID) {
 	t.stats.mu.Lock()
 	defer t.stats.mu.Unlock()

@@ -11,66 +11,68 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 )
 
-// Errors of Topic.Publish.
+// Errors returned by Topic.Publish.
 var (
-	// ErrTooLarge is returned for data that is longer than the topic's MaxBytes.
+	// ErrTooLarge is returned if the data exceeds the topic's MaxBytes.
 	ErrTooLarge = errors.New("message is too large")
-	// ErrNoPeers is returned if no peer of the topic is connected. Nothing was sent, and the same bytes can
-	// be published later.
+	// ErrNoPeers is returned if no connected peer has joined the topic. Nothing was sent, so the same data
+	// can be published later.
 	ErrNoPeers = errors.New("topic has no peers")
 	// ErrClosed is returned after Network.Close.
 	ErrClosed = errors.New("network is closed")
 )
 
-// ErrNoRelay is what a Validator returns for a message that it has accepted, but that no peer needs from this
-// node. The message is neither relayed nor announced.
-var ErrNoRelay = errors.New("message is not relayed")
+// ErrNoRelay is returned by a Validator to accept a message that no peer needs from this node. The message is
+// neither forwarded nor announced.
+var ErrNoRelay = errors.New("message is not forwarded")
 
-// Reasons to drop what a peer sent without reading it.
+// Reasons for dropping a peer's traffic unread.
 var (
-	errLimited = errors.New("peer is beyond its rate limit")
+	errLimited = errors.New("peer exceeded its rate limit")
 	errBanned  = errors.New("peer is banned")
 )
 
-// TopicConfig is one topic of a Config.
+// TopicConfig configures a gossip topic.
 type TopicConfig struct {
-	// Name is the topic's full name; topics of different networks need different names.
+	// Name is the full topic name. It must differ between networks.
 	Name string
-	// MaxBytes bounds a message's data: longer messages are refused in both directions.
+	// MaxBytes is the maximum size of a message's data, for both sending and receiving.
 	MaxBytes int
-	// Validate gets the messages of peers.
+	// Validate receives the messages from peers.
 	Validate Validator
-	// Limit returns what an honest peer sends on this topic at most. It is called every few seconds, so it
-	// can change while the node runs, and must be quick. Nil stands for 1,024 messages and 8 MiB a second.
+	// Limit returns the maximum traffic that an honest peer sends on this topic. It is called every few
+	// seconds, so the limit can change at runtime, and it must be fast. If it is nil, the limit is 1,024
+	// messages and 8 MiB per second.
 	Limit func() Limit
 }
 
-// Validator checks and consumes the data of a message: there is no later delivery. If it returns nil, the
-// message is relayed. An error drops the message, and an error that wraps ErrInvalid also counts against the
-// sender. With ErrNoRelay the message counts as accepted.
+// Validator both validates and consumes a message; there is no separate delivery step. If it returns nil, the
+// message is forwarded. If it returns an error, the message is dropped, and the sender is penalized if the
+// error wraps ErrInvalid. A message dropped with ErrNoRelay is still counted as accepted.
 //
-// It is called concurrently, at most once for the same bytes within 120 s, and never for the node's own
-// messages. It must not change data. Network.Close waits for running validators.
+// A Validator is called concurrently, at most once per 120 s for the same data, and never for the node's own
+// messages. It must not modify data. Network.Close waits for running validators.
 type Validator func(data []byte) error
 
-// Topic is a gossip topic that the node takes part in.
+// Topic is a gossip topic that the node has joined.
 type Topic struct {
 	network  *Network
 	topic    *pubsub.Topic
 	maxBytes int
 }
 
-// Topic returns a topic of the configuration, or nil.
+// Topic returns the configured topic with the given name, or nil.
 func (n *Network) Topic(name string) *Topic { return n.topics[name] }
 
-// Publish sends data to all connected peers of the topic, which relay it. It does not call the node's own
-// Validator. The caller must not change data afterwards.
+// Publish sends data to every connected peer on the topic, and those peers forward it. It does not call this
+// node's Validator. The caller must not modify data afterward.
 //
-// It returns nil once the message is queued, which is no proof of delivery. Bytes that were published or
-// accepted on this topic in the last 120 s are silently skipped. Errors wrap ErrTooLarge, ErrNoPeers or
-// ErrClosed.
+// Publish returns nil once the message is queued, which does not guarantee delivery. Data that was already
+// published or accepted on this topic in the last 120 s is silently skipped. Errors wrap ErrTooLarge,
+// ErrNoPeers or ErrClosed.
 //
-// The message is sent even if ctx ends, so that a stopping node still sends what it has signed.
+// The message is sent even if ctx is canceled, so that a node that is shutting down still sends what it has
+// signed.
 func (t *Topic) Publish(ctx context.Context, data []byte) error {
 	if err := t.enqueue(ctx, data); err != nil {
 		return fmt.Errorf("publish %d bytes on %s: %w", len(data), t.topic, err)
@@ -93,14 +95,14 @@ func (t *Topic) enqueue(ctx context.Context, data []byte) error {
 	return t.topic.Publish(context.WithoutCancel(ctx), data)
 }
 
-// Peers returns how many connected peers take part in the topic.
+// Peers returns the number of connected peers on the topic.
 func (t *Topic) Peers() int { return len(t.PeerIDs()) }
 
-// PeerIDs returns the connected peers that take part in the topic, in no order.
+// PeerIDs returns the connected peers on the topic, in unspecified order.
 func (t *Topic) PeerIDs() []peer.ID { return t.topic.ListPeers() }
 
-// admitRPC sees each RPC, a batch of messages and control entries, before gossipsub processes it. An error
-// drops the whole RPC.
+// admitRPC inspects each RPC (a batch of messages and control entries) before gossipsub processes it.
+// Returning an error drops the whole RPC.
 func (n *Network) admitRPC(from peer.ID, rpc *pubsub.RPC) error {
 	messages := rpc.GetPublish()
 	if n.host.bans.has(from, time.Now()) {
@@ -112,14 +114,15 @@ func (n *Network) admitRPC(from peer.ID, rpc *pubsub.RPC) error {
 	if err != nil {
 		return err
 	}
-	// Gossipsub would add a peer to which it has no stream to the mesh, and never remove it.
+	// Ignore GRAFTs from a peer with no outbound stream. Gossipsub would add it to the mesh and never remove
+	// it.
 	if len(rpc.GetControl().GetGraft()) > 0 && !n.hasStream(from) {
 		rpc.Control.Graft = nil
 	}
 	return nil
 }
 
-// hasStream reports whether this node has a stream to send gossip to a peer.
+// hasStream reports whether this node has an outbound gossip stream to a peer.
 func (n *Network) hasStream(id peer.ID) bool {
 	for _, c := range n.host.Network().ConnsToPeer(id) {
 		for _, s := range c.GetStreams() {
@@ -131,7 +134,7 @@ func (n *Network) hasStream(id peer.ID) bool {
 	return false
 }
 
-// validate hands a message to the topic's Validator and translates the result for gossipsub, which has
+// validate passes a message to the topic's Validator and translates the result for gossipsub, which has
 // already dropped duplicates.
 func (n *Network) validate(cfg TopicConfig, from peer.ID, data []byte) pubsub.ValidationResult {
 	if from == n.host.ID() {

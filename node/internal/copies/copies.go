@@ -1,9 +1,10 @@
-// Package copies decides whether a node passes on the messages of a round. See rules 5.1 to 5.3 in
-// docs/protocol.md.
+// Package copies decides whether a node forwards other nodes' round messages. See rules 5.1 to 5.3 in
+// docs/internals/protocol.md.
 //
-// Each node sends its own messages to all its peers. If those pass them on, each message of four nodes
-// travels nine times, not three. The copies bridge missing connections, and across regions they come sooner
-// than a lost packet is sent again. Where all members are connected and near, they are waste.
+// Every node sends its own messages directly to all its peers. If the peers forward them too, a message in a
+// four-node network is sent nine times instead of three. The extra copies bridge missing connections, and
+// across regions they arrive sooner than a lost packet can be retransmitted. When all members are directly
+// connected with low latency, the copies are wasted work.
 package copies
 
 import (
@@ -13,39 +14,40 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// swiftInARow keeps a network across regions from holding back after one lucky attempt.
+// swiftInARow is how many consecutive swift attempts (see consensus.Pace) it takes to start holding back
+// copies. It keeps a multi-region network from doing so after one lucky attempt.
 const swiftInARow = 3
 
-// Gate holds back the copies that seem needless. It is safe for concurrent use.
+// Gate holds back copies that are probably redundant. It is safe for concurrent use.
 //
-// It has no timer: even a stopped one wakes the process, which costs a tenth of a round with one pair. Its
-// owner has a timer anyway, and calls ReleaseOverdue.
+// A Gate has no timer, because even a stopped timer wakes the process, which adds a tenth to the cost of a
+// single-pair round. Instead, the owner calls ReleaseOverdue from its own timer.
 type Gate struct {
 	wait      time.Duration
 	wakeOwner chan struct{}
 
 	mu     sync.Mutex // guards the fields below, and the deadline of each batch
 	state  State
-	swift  int // attempts in a row, at most swiftInARow
+	swift  int // consecutive swift attempts, capped at swiftInARow
 	closed bool
-	held   *batch // the messages since the last certificate or release
+	held   *batch // messages received since the last certificate or release
 }
 
-// batch is some messages that are passed on or dropped together.
+// batch is a group of messages that are forwarded or dropped together.
 type batch struct {
-	deadline time.Time // zero: none of them waits yet
+	deadline time.Time // zero until a message starts waiting
 	decided  chan struct{}
-	passOn   bool // is set before decided is closed
+	forward  bool // set before decided is closed
 }
 
-// State is what a node knows at the start of an attempt.
+// State is the node's connectivity and load at the start of an attempt.
 type State struct {
-	Connected bool // each member has a connection to each other, and this node has no further peers
-	Busy      bool // as in consensus.Load; with Connected, all copies are dropped at once
+	Connected bool // all members are connected to each other, and this node has no other peers
+	Busy      bool // see consensus.Load; if Connected is also set, all copies are dropped immediately
 }
 
-// NewGate returns a gate that lets all copies pass. Later it holds them back for wait at most, and notifies
-// wakeOwner when that time begins.
+// NewGate returns a Gate that initially forwards every copy. Once it starts holding copies back, it delays
+// them by at most wait, and notifies wakeOwner whenever a delay starts.
 func NewGate(wait time.Duration, wakeOwner chan struct{}) *Gate {
 	return &Gate{wait: wait, wakeOwner: wakeOwner, held: &batch{decided: make(chan struct{})}}
 }
@@ -57,7 +59,8 @@ func (g *Gate) BeginAttempt(state State) {
 	g.state = state
 }
 
-// EndAttempt counts an attempt in which the node had work.
+// EndAttempt records whether an attempt was swift. Call it only for attempts in which the node had work to
+// do.
 func (g *Gate) EndAttempt(swift bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -67,9 +70,10 @@ func (g *Gate) EndAttempt(swift bool) {
 	}
 }
 
-// Admit returns a function that says whether a message is passed on, and may wait for that. Call Admit before
-// the engine gets the message, because that message may complete the certificate.
-func (g *Gate) Admit() (passOn func() bool) {
+// Admit returns a function that reports whether to forward a message, blocking if necessary until that is
+// decided. Call Admit before passing the message to the engine, because the message may complete the
+// certificate.
+func (g *Gate) Admit() (forward func() bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	held := g.held
@@ -83,7 +87,7 @@ func (g *Gate) Admit() (passOn func() bool) {
 	}
 }
 
-// await returns the decision on a batch. The owner makes it by the deadline, or when it closes the gate.
+// await blocks until a batch is decided, which happens by its deadline or when the gate is closed.
 func (g *Gate) await(b *batch) bool {
 	g.mu.Lock()
 	if b.deadline.IsZero() {
@@ -92,18 +96,18 @@ func (g *Gate) await(b *batch) bool {
 	}
 	g.mu.Unlock()
 	<-b.decided
-	return b.passOn
+	return b.forward
 }
 
-// Certified drops the copies that are held back: the node has completed a certificate.
+// Certified drops the held copies. Call it when the node completes a certificate.
 func (g *Gate) Certified() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.decide(false)
 }
 
-// ReleaseOverdue passes on the copies that have waited for a certificate in vain. It returns when to call it
-// again, at most after longest.
+// ReleaseOverdue forwards the held copies if no certificate arrived by their deadline. It returns the delay
+// until the next call, which is at most longest.
 func (g *Gate) ReleaseOverdue(longest time.Duration) (next time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -118,7 +122,7 @@ func (g *Gate) ReleaseOverdue(longest time.Duration) (next time.Duration) {
 	return longest
 }
 
-// Close passes on what is held back, and lets nothing wait again. The owner calls it when it stops.
+// Close forwards the held copies and stops holding back new ones. The owner calls it on shutdown.
 func (g *Gate) Close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -126,8 +130,8 @@ func (g *Gate) Close() {
 	g.decide(true)
 }
 
-func (g *Gate) decide(passOn bool) {
-	g.held.passOn = passOn
+func (g *Gate) decide(forward bool) {
+	g.held.forward = forward
 	close(g.held.decided)
 	g.held = &batch{decided: make(chan struct{})}
 }

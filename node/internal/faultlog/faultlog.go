@@ -1,5 +1,5 @@
-// Package faultlog keeps recurring faults from flooding the log. Throttle decides which repetitions get a
-// line, and Log applies that to failed HTTP requests.
+// Package faultlog keeps recurring errors from flooding the log. Throttle decides which repetitions to log,
+// and Log applies a Throttle to failed HTTP requests.
 package faultlog
 
 import (
@@ -12,40 +12,41 @@ import (
 	"unicode"
 )
 
-// Throttle decides which repetitions of a warning are logged. A warning with new text passes after a gap that
-// doubles from MinGap to MaxGap while warnings keep coming. The same text passes again after MaxGap.
-// It is not safe for concurrent use.
+// Throttle rate-limits a recurring warning. A warning whose text keeps changing is logged with exponential
+// backoff from MinGap to MaxGap. A warning with unchanged text is logged once per MaxGap. Words that contain
+// digits are ignored when comparing text. A Throttle is not safe for concurrent use.
 type Throttle struct {
 	MinGap, MaxGap time.Duration
 
-	words   string // of the last warning that passed
-	passed  time.Time
-	offered time.Time
-	gap     time.Duration
+	lastText   string // the last logged warning, without numbers
+	lastLogged time.Time
+	lastSeen   time.Time
+	gap        time.Duration
 }
 
 // Allow reports whether to log a warning.
 func (t *Throttle) Allow(text string, now time.Time) bool {
-	if now.Sub(t.offered) >= t.MaxGap {
+	if now.Sub(t.lastSeen) >= t.MaxGap {
 		t.gap = 0
 	}
-	t.offered = now
-	words := withoutFigures(text)
-	waited := now.Sub(t.passed)
-	if waited < t.gap || words == t.words && waited < t.MaxGap {
+	t.lastSeen = now
+	normalized := withoutNumbers(text)
+	waited := now.Sub(t.lastLogged)
+	if waited < t.gap || normalized == t.lastText && waited < t.MaxGap {
 		return false
 	}
-	t.words = words
-	t.passed = now
+	t.lastText = normalized
+	t.lastLogged = now
 	t.gap = min(max(2*t.gap, t.MinGap), t.MaxGap)
 	return true
 }
 
-// Recovered says that the fault has ended, so the same words are news again. The gap stays.
-func (t *Throttle) Recovered() { t.words = "" }
+// Recovered records that the problem has cleared, so the same text is treated as new if it recurs. It does
+// not reset the backoff.
+func (t *Throttle) Recovered() { t.lastText = "" }
 
-// withoutFigures drops the words with a digit: ages, amounts, hashes and the ids of requests.
-func withoutFigures(text string) string {
+// withoutNumbers removes words that contain a digit, such as durations, amounts, hashes and request IDs.
+func withoutNumbers(text string) string {
 	var kept []string
 	for word := range strings.FieldsSeq(text) {
 		if !strings.ContainsFunc(word, unicode.IsDigit) {
@@ -55,15 +56,15 @@ func withoutFigures(text string) string {
 	return strings.Join(kept, " ")
 }
 
-// Clients decide how many requests fail, so both the rate and the length of lines are bounded.
+// Clients control how many requests fail, so both the rate and the length of log lines are limited.
 const (
-	requestGap = time.Minute // between two lines of one kind
-	maxCause   = 4096        // characters; enough for the stack of a panic
+	requestGap = time.Minute // minimum interval between lines of the same kind
+	maxCause   = 4096        // characters; enough for a panic's stack trace
 )
 
-// Log logs why HTTP requests failed, at most once a minute for each kind of fault. Clients don't get the
-// causes, which name the operator's users, hosts and files. A Log travels in a request's context, so the API
-// and the dashboard share it. It is safe for concurrent use.
+// Log logs the causes of failed HTTP requests, at most once a minute for each kind of failure. Causes are not
+// sent to clients, because they can reveal the operator's usernames, hosts and file paths. A Log is carried
+// in the request context, so the API and the status page share it. It is safe for concurrent use.
 type Log struct {
 	log *slog.Logger
 
@@ -71,10 +72,10 @@ type Log struct {
 	kinds map[string]*failures
 }
 
-// failures is the state of one kind of fault.
+// failures is the state for one kind of failure.
 type failures struct {
 	throttle Throttle
-	requests int // that failed since the last line
+	requests int // failed requests since the last log line
 }
 
 // New returns a Log that writes warnings to a logger.
@@ -82,11 +83,11 @@ func New(log *slog.Logger) *Log { return &Log{log: log, kinds: map[string]*failu
 
 type key struct{}
 
-// Attach returns a context in which Record writes to this log.
+// Attach returns a context that makes Record write to this Log.
 func (l *Log) Attach(ctx context.Context) context.Context { return context.WithValue(ctx, key{}, l) }
 
-// Record logs the cause of a fault, if ctx has a Log. Kinds are remembered for ever, so a kind must not
-// contain any text of a reader.
+// Record logs the cause of a failure if a Log is attached to ctx. Kinds are never evicted, so kind must not
+// contain client-supplied text.
 func Record(ctx context.Context, kind string, cause error) {
 	l, attached := ctx.Value(key{}).(*Log)
 	if !attached {
@@ -99,7 +100,7 @@ func Record(ctx context.Context, kind string, cause error) {
 	}
 }
 
-// count adds a failed request, and reports whether a line is due.
+// count records a failed request and reports whether to log it.
 func (l *Log) count(kind string) (requests int, due bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

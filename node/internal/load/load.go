@@ -1,9 +1,9 @@
-// Package load finds out whether a node's machine keeps up with its rounds, and how many of its pairs the
-// node leaves out if it does not. Numbered rules are those of docs/protocol.md.
+// Package load detects whether a node's machine is keeping up with its rounds, and decides how many pairs to
+// shed if it is not. Rule numbers refer to docs/internals/protocol.md.
 //
-// A late attempt alone proves nothing, because peers and exchanges can be late too. So the node also measures
-// its own work, by the time that passes. That includes the waits for a CPU, whatever their cause: a slow
-// processor, other programs, or the quota of a container.
+// A late attempt does not by itself indicate overload, because peers and exchanges can be slow too. The node
+// therefore also measures the wall-clock time of its own work. That includes time spent waiting for a CPU,
+// whether the cause is a slow processor, other programs or a container quota.
 package load
 
 import (
@@ -15,52 +15,55 @@ import (
 )
 
 const (
-	// Rule 6.2: a node is busy for 8 attempts after a heavy one.
+	// Rule 6.2: a node stays busy for 8 attempts after a heavy attempt.
 	busyAttempts = 8
-	// overrunsInARow keeps a single pause of the machine from costing the prices of further rounds. It also
-	// gives a smaller part the time to show its effect.
+	// overrunsInARow keeps a single stall from costing prices in later rounds. It also gives a smaller subset
+	// of pairs time to take effect.
 	overrunsInARow = 2
-	// roomyInARow keeps a part from growing because one attempt happened to be quick.
-	roomyInARow = 2
-	// quarter is a part whose messages cost more than its pairs. A smaller one saves little and makes the
-	// pairs wait much longer, so a node leaves it only after overrunsAtQuarter.
+	// relaxedInARow keeps the subset from growing because of one unusually fast attempt.
+	relaxedInARow = 2
+	// With a quarter of the groups, per-message overhead already outweighs the per-pair work. Shedding more
+	// saves little and makes each pair wait much longer, so a node does that only after overrunsAtQuarter
+	// overruns.
 	quarter           = consensus.Groups / 4
 	overrunsAtQuarter = 8
 
-	// How much of its time an attempt has used, in percent. On a crowded machine that varies by a third from
-	// round to round, and work that misses its end delays the next round too. So the aim is well below all.
+	// Thresholds for the percentage of an attempt's available time that was used. On a contended machine,
+	// this varies by a third between rounds, and work that overruns also delays the next round, so the target
+	// is well below 100.
 	ample   = 25
-	roomy   = 70
+	relaxed = 70
 	tight   = 85
 	overrun = 100
 )
 
-// Gauge measures the work of one node. The zero value is ready, and safe for concurrent use.
+// Gauge measures a node's workload. The zero value is ready to use. It is safe for concurrent use.
 type Gauge struct {
-	worked atomic.Int64 // in the running attempt, in nanoseconds
+	worked atomic.Int64 // nanoseconds of work in the current attempt
 
-	mu       sync.Mutex // guards the fields below
-	reading  Reading
-	busyLeft int // attempts
-	overruns int // heavy attempts that used all their time, since the last that did not, or the last halving
-	roomies  int // attempts in a row that had room, since the part last grew for that
+	mu         sync.Mutex // guards the fields below
+	reading    Reading
+	busyLeft   int // attempts until the node stops being busy
+	overruns   int // heavy overruns since the last halving or the last attempt that finished in time
+	relaxedRun int // consecutive attempts at or below relaxed, since they last grew the subset
 }
 
 // Reading is the state of a Gauge after an attempt.
 type Reading struct {
 	Load   consensus.Load
-	Worked time.Duration // how long the node's own work took in that attempt
+	Worked time.Duration // time spent on the node's own work in that attempt
 }
 
-// Attempt is how an attempt went.
+// Attempt contains the timings of one attempt.
 type Attempt struct {
 	Length   time.Duration
-	Counts   bool          // with prices and a quorum of peers, a quick machine could have been in time
-	Fetching time.Duration // how long the node waited for its sources
-	Took     time.Duration // as in [consensus.Pace]
+	Counts   bool          // the node had prices and a quorum of peers, so it could have finished in time
+	Fetching time.Duration // time spent waiting for price sources
+	Took     time.Duration // see [consensus.Pace]
 }
 
-// used returns how much of the time that its sources left (rule 6.1) the node needed, in percent.
+// used returns the percentage of the time remaining after the fetch that the node needed to finish
+// (rule 6.1).
 func (a Attempt) used() int {
 	if a.Took >= a.Length {
 		return overrun
@@ -69,7 +72,7 @@ func (a Attempt) used() int {
 	return int(100 * max(0, a.Took-a.Fetching) / left)
 }
 
-// AddSince counts work, or a wait for a CPU, that ends at this moment.
+// AddSince records the time since began as work, including any time spent waiting for a CPU.
 func (g *Gauge) AddSince(began time.Time) { g.worked.Add(int64(time.Since(began))) }
 
 // Reading returns the result of the last EndAttempt.
@@ -79,12 +82,12 @@ func (g *Gauge) Reading() Reading {
 	return g.reading
 }
 
-// EndAttempt judges an attempt, and returns the load for the next one.
+// EndAttempt evaluates a finished attempt and returns the load for the next one.
 func (g *Gauge) EndAttempt(a Attempt) consensus.Load {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	worked := time.Duration(g.worked.Swap(0))
-	heavy := worked > a.Length/8 // the node's own work took more than an eighth of it (rule 6.1)
+	heavy := worked > a.Length/8 // rule 6.1
 	g.busyLeft = max(0, g.busyLeft-1)
 	if heavy {
 		g.busyLeft = busyAttempts
@@ -109,26 +112,27 @@ func (g *Gauge) count(used int, heavy bool) {
 	} else if heavy {
 		g.overruns++
 	}
-	if used <= roomy {
-		g.roomies++
+	if used <= relaxed {
+		g.relaxedRun++
 	} else {
-		g.roomies = 0
+		g.relaxedRun = 0
 	}
 }
 
-// resize returns how many groups of pairs the next attempt could have; at least one.
+// resize returns how many groups of pairs to observe in the next attempt (rule 6.4). The result is at least
+// 1, and the caller caps it at consensus.Groups.
 func (g *Gauge) resize(groups, used int, heavy bool) int {
-	inParts := groups < consensus.Groups
+	shedding := groups < consensus.Groups
 	switch {
 	case g.overruns >= overrunsToHalve(groups):
 		g.overruns = 0
 		return halve(groups)
-	case heavy && used > tight && inParts && groups > quarter:
+	case heavy && used > tight && shedding && groups > quarter:
 		return groups - 1
 	case used <= ample:
 		return groups + max(1, groups/2)
-	case g.roomies >= roomyInARow:
-		g.roomies = 0
+	case g.relaxedRun >= relaxedInARow:
+		g.relaxedRun = 0
 		return groups + 1
 	default:
 		return groups
@@ -142,7 +146,7 @@ func overrunsToHalve(groups int) int {
 	return overrunsInARow
 }
 
-// halve returns half of the groups, at least 1. A part above a quarter shrinks no further than to a quarter.
+// halve returns half of groups, but at least 1. Starting above a quarter, it stops at a quarter.
 func halve(groups int) int {
 	if groups > quarter {
 		return max(quarter, groups/2)

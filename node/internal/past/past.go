@@ -1,8 +1,8 @@
-// Package past decides whose signatures counted in earlier rounds.
+// Package past determines the members and quorum of earlier rounds.
 //
-// A dated roster answers that itself, and overrules whatever the node believed at the time. A plain list only
-// describes the present, so the node falls back on its journal, which records the members and the quorum with
-// each certificate and at each start.
+// A dated roster contains that history, and overrides whatever the node believed at the time. A plain list
+// describes only the present, so the node falls back on its journal, which records the members and quorum
+// with each certificate and at each startup.
 package past
 
 import (
@@ -26,27 +26,27 @@ func FromJournal(recorded store.Term) roster.Term {
 	return roster.Plain(recorded.Roster, recorded.Quorum).Periods()[0].Term
 }
 
-// StillCounts reports whether a certificate of the journal has the quorum of its round. It can lose the quorum
-// only when a new roster file arrives late.
+// StillCounts reports whether a certificate in the journal still has the quorum of its round. It can lose its
+// quorum only when a new roster file arrives late.
 func StillCounts(policy *consensus.Policy, c *consensus.Certificate) bool {
 	members := policy.Members()
 	return !members.Dated() || consensus.HasQuorum(c.Attestations, members.At(c.Round.Start()))
 }
 
-// Lists are the plain lists that a node has run with before. They are empty with a dated roster, which needs
-// none.
+// Lists is the history of plain member lists that a node has run with. It is empty with a dated roster, which
+// has its own history.
 type Lists struct {
 	earlier   []store.Era     // oldest first
-	knownFrom consensus.Round // the members of earlier rounds are unknown
+	knownFrom consensus.Round // membership before this round is unknown
 }
 
-// Load records in the journal which list is in force from the running round on, and returns the earlier ones.
-// The result is usable even with an error, so that a node can start on a full disk.
+// Load records in the journal that the configured list applies from round running onward, and returns the
+// earlier lists. The result is usable even on error, so that a node can start with a full disk.
 func Load(
 	ctx context.Context, journal *store.Journal, policy *consensus.Policy, running consensus.Round,
 ) (Lists, error) {
 	if policy.Members().Dated() {
-		_, err := journal.Begin(ctx, store.Term{}, running) // ends the era of the last list
+		_, err := journal.Begin(ctx, store.Term{}, running) // ends the previous list's era
 		return Lists{}, err
 	}
 	earlier, err := journal.Begin(ctx, ToJournal(policy.In(running)), running)
@@ -54,12 +54,12 @@ func Load(
 	if len(earlier) > 0 {
 		knownFrom = earlier[0].Until
 	}
-	// Round 0 comes from a clock that wasn't set yet, so it says nothing.
+	// Round 0 means that the clock had not been set yet, so treat all rounds as unknown.
 	return Lists{earlier: earlier, knownFrom: cmp.Or(knownFrom, math.MaxInt64)}, err
 }
 
-// NameQuorum reports whether a row's signers were a quorum of a list that was in force in its round or later.
-// It verifies no signature.
+// NameQuorum reports whether a row's signers form a quorum of an earlier list that applied in or after the
+// row's round. It does not verify signatures.
 func (l Lists) NameQuorum(row *consensus.Row) bool {
 	return slices.ContainsFunc(l.earlier, func(era store.Era) bool {
 		then := FromJournal(era.Term)
@@ -67,5 +67,5 @@ func (l Lists) NameQuorum(row *consensus.Row) bool {
 	})
 }
 
-// Unknown reports whether a round is too old for the node to know its members.
+// Unknown reports whether a round predates the node's membership history.
 func (l Lists) Unknown(round consensus.Round) bool { return round < l.knownFrom }
