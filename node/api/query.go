@@ -145,7 +145,7 @@ var parameters = map[string]parameter{
 	"since": startParameter("Alias for from."),
 	"until": endParameter("Alias for to."),
 	"every": {
-		description: "Candle interval: 7d, or a duration that divides a day evenly, such as 5m or 1d. Default: 1h.",
+		description: "Candle interval, such as 5m or 1d. It must be 7d or divide a day evenly. Default: 1h.",
 		set:         setter(store.ParseEvery, func(q *query) *time.Duration { return &q.every }),
 	},
 	"limit": {

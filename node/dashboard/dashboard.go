@@ -154,7 +154,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "/api":
 		page, err = h.apiDocs()
 	default:
-		http.Error(w, "Asset not found. It may belong to a different version; reload the page.", http.StatusNotFound)
+		http.Error(w, "Asset not found. It may be from another version; reload the page.", http.StatusNotFound)
 		return
 	}
 	if err != nil {

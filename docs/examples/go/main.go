@@ -77,7 +77,7 @@ func parseAddresses(args []string) ([]signing.Address, error) {
 	for _, arg := range args {
 		address, err := signing.ParseAddress(strings.Replace(arg, "0X", "0x", 1))
 		if err != nil {
-			return nil, fmt.Errorf("%q is not an address: expected 0x and 40 hex digits with a valid checksum", arg)
+			return nil, fmt.Errorf("%q is not an address: expected 0x, 40 hex digits and a valid checksum", arg)
 		}
 		addresses = append(addresses, address)
 	}
