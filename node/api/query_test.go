@@ -55,9 +55,9 @@ func TestRefusalsNameTheCause(t *testing.T) {
 	t.Parallel()
 	_, get := serve(t, newFake(t))
 	for query, cause := range map[string]string{
-		"since=2026-03-04&until=2026-03-03": "before it begins",
+		"since=2026-03-04&until=2026-03-03": "before it starts",
 		"since=01/02/2026":                  "ambiguous",
-		"until=2026-03-04+25:00":            "no such time of day",
+		"until=2026-03-04+25:00":            "invalid time of day",
 		"until=2026-03-04+09:30+IST":        "zone",
 		"until=0001-01-01T00:00:00Z":        "1970 to 9999",
 		"since=-1":                          "negative",

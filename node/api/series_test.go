@@ -97,7 +97,7 @@ func TestCandlesAndPairs(t *testing.T) {
 		candles + "&every=1M":                              {400, "divides a day"},
 		candles + "&cursor=x":                              {400, "cursor"},
 		candles + "&from=2026-01-01&since=1h":              {400, "since is an alias for from"},
-		candles + "&from=2026-01-02&to=2026-01-01":         {400, "before it begins"},
+		candles + "&from=2026-01-02&to=2026-01-01":         {400, "before it starts"},
 		"/v1/candles.csv?pair=ETH-USD&from=1767351600": {
 			200, "start,pair,open,high,low,close,count,twap\n2026-01-02T11:00:00.000Z,ETH-USD,1940,1999,1940,1999,60,1969.5\n",
 		},
