@@ -1,5 +1,8 @@
-# The product's image: one static binary, certificates, an empty data folder. The classic builder can build it.
-# build arguments: GO_IMAGE (a Debian with Go, gcc and certificates), VERSION (default: the tag or commit)
+# Builds an image with the static binary, CA certificates and an empty data directory. BuildKit is not required.
+#
+# Build arguments:
+#   GO_IMAGE   a Debian image with Go, gcc and CA certificates (scripts/images.sh updates the pinned digest)
+#   VERSION    the version to report (default: the tag or commit, which ignores uncommitted changes)
 ARG GO_IMAGE=golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
 
 FROM ${GO_IMAGE} AS build
@@ -8,8 +11,8 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION=
-# cgo brings libsecp256k1, several times faster than the Go code; netgo and osusergo make the static link complete.
-# Go can't read the commit itself: the builder gets only a part of .git.
+# cgo enables libsecp256k1, which is faster than the pure Go fallback. The netgo and osusergo tags allow a fully
+# static link. The version is passed explicitly because the build context contains only part of .git.
 RUN VERSION=${VERSION:-$(sh scripts/version.sh)} \
  && CGO_ENABLED=1 go build -buildvcs=false -trimpath -tags netgo,osusergo \
       -ldflags "-linkmode external -extldflags -static -s -w -X main.stamped=${VERSION}" \
@@ -19,7 +22,7 @@ RUN VERSION=${VERSION:-$(sh scripts/version.sh)} \
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/gossip-price /gossip-price
-# A named volume takes its owner from the folder that it covers.
+# A new named volume inherits the owner of the directory it is mounted on.
 COPY --from=build --chown=10001:10001 /out/data /data
 USER 10001:10001
 ENV GP_DATADIR=/data

@@ -1,13 +1,11 @@
-# A whole network on one machine: PostgreSQL, a bootstrap node and four gossip nodes. Compose 1.29 and v2. docs/docker-compose.md says how to
-# use it, also without internet.
+# Runs a complete network on one machine: PostgreSQL, a bootstrap node and four gossip nodes. Works with
+# Compose 1.29 and v2. See docs/guides/compose.md.
 #
-# ┌───────────────────────────────────────────────────────────────────────────────────────────────────────┐
-# │ THE KEYS BELOW ARE PUBLIC. They are the development accounts 0 to 4 of Anvil and Hardhat: everybody    │
-# │ can sign with them. Put keys of your own (`gossip-price keygen`) into a file .env; see .env.example.   │
-# └───────────────────────────────────────────────────────────────────────────────────────────────────────┘
+# WARNING: THE KEYS IN THIS FILE ARE PUBLIC. They are development accounts 0 to 4 of Anvil and Hardhat, so anyone
+# can sign with them. Generate your own with `gossip-price keygen` and put them in .env (see .env.example).
 
-# Every GP_ setting of the caller's environment or of .env goes to all nodes, but for those that each node has for itself:
-# key, folder, addresses, database (.env.example lists them). An empty one counts as unset.
+# These settings are passed to every node from your shell or from .env. An empty value is treated as unset.
+# Per-node settings (key, data directory, addresses and database) are not passed through; .env.example lists them.
 x-settings: &settings
   GP_NETWORK: ${GP_NETWORK:-}
   GP_NETWORKKEY: ${GP_NETWORKKEY:-}
@@ -34,7 +32,7 @@ x-settings: &settings
   GP_APIADDR: 0.0.0.0:9000
   HTTPS_PROXY: ${HTTPS_PROXY:-}
 
-# Nodes have a database role of their own, which migrate makes: it can add prices and read them, and nothing else.
+# The nodes share a database role that can only read and insert prices. The migrate service creates it.
 x-node-database-url: &node-database-url postgres://gossip_price_node:${NODE_DB_PASSWORD:-development}@db:5432/gossip_price?sslmode=disable
 
 x-node-settings: &node-settings
@@ -64,8 +62,8 @@ services:
   db:
     image: ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
     restart: unless-stopped
-    stop_signal: SIGINT # stop at once instead of waiting for clients
-    user: postgres # the image owns its data folder, so a start without root needs no capability
+    stop_signal: SIGINT # fast shutdown: don't wait for clients to disconnect
+    user: postgres # owns the image's data directory, so it needs no capabilities
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -73,11 +71,11 @@ services:
     mem_limit: ${DB_MEMORY:-1g}
     environment:
       POSTGRES_DB: gossip_price
-      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-development} # it goes into a URL: letters and digits
+      POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:-development} # used in a URL, so letters and digits only
     ports: ["127.0.0.1:${DB_PORT:-15432}:5432"]
     volumes: ["db:/var/lib/postgresql/data"]
     logging: *logging
-    healthcheck: # over TCP: while the image initialises, the server listens on its socket only
+    healthcheck: # uses TCP, because the temporary server that runs during initialization has only a Unix socket
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", "postgres", "-d", "gossip_price"]
       interval: 2s
       timeout: 3s
@@ -85,7 +83,7 @@ services:
 
   bootstrap:
     <<: *app
-    build: # the one service that builds: all others depend on it and use its image
+    build: # builds the image that the nodes, migrate and replay also use
       context: .
       args:
         GO_IMAGE: ${GO_IMAGE:-golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c}
@@ -102,13 +100,13 @@ services:
   migrate:
     <<: *app
     command: [migrate]
-    environment: # the owner's password goes to db and migrate only
+    environment: # only db and migrate get the owner's password
       GP_DATABASEURL: postgres://postgres:${POSTGRES_PASSWORD:-development}@db:5432/gossip_price?sslmode=disable
       GP_NODEDATABASEURL: *node-database-url
     healthcheck: {disable: true}
     depends_on:
       db: {condition: service_healthy}
-      bootstrap: {condition: service_started} # for the image only
+      bootstrap: {condition: service_started} # only so that the image is built first
 
   node1:
     <<: *node
@@ -149,7 +147,7 @@ services:
     restart: unless-stopped
     healthcheck: {disable: true}
     depends_on:
-      bootstrap: {condition: service_started} # for the image only
+      bootstrap: {condition: service_started} # only so that the image is built first
 
   prometheus: # docker-compose --profile monitoring up -d
     image: ${PROMETHEUS_IMAGE:-prom/prometheus:v3.5.0@sha256:63805ebb8d2b3920190daf1cb14a60871b16fd38bed42b857a3182bc621f4996}
@@ -174,7 +172,7 @@ services:
     command:
       - --config.file=/etc/alertmanager/alertmanager.yml
       - --storage.path=/alertmanager
-      - --cluster.listen-address= # a single one needs no port for others
+      - --cluster.listen-address= # disables clustering
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
@@ -188,7 +186,7 @@ services:
     image: ${GRAFANA_IMAGE:-grafana/grafana:12.1.0@sha256:6ac590e7cabc2fbe8d7b8fc1ce9c9f0582177b334e0df9c927ebd9670469440f}
     profiles: [monitoring]
     environment:
-      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-development} # to look needs none
+      GF_SECURITY_ADMIN_PASSWORD: ${GRAFANA_PASSWORD:-development} # viewing needs no login
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Viewer
       GF_ANALYTICS_REPORTING_ENABLED: "false"

@@ -1,12 +1,13 @@
-# The member node1, and what all members share. For another member, replace node1 by its name everywhere.
-# docs/kubernetes.md makes the Secrets and ConfigMaps, and gives the reasons.
+# Defines the member node1 and the resources that all members share. For another member, replace every
+# occurrence of node1 with its name. See docs/guides/kubernetes.md for creating the Secrets and ConfigMaps.
 
 apiVersion: v1
 kind: Service
 metadata: {name: node1}
 spec:
   clusterIP: None
-  publishNotReadyAddresses: true # a node gets ready only after its peers have found it
+  # Readiness requires a quorum and the database, so peers must be able to resolve a node that isn't ready.
+  publishNotReadyAddresses: true
   selector: {app: gossip-price, node: node1}
   ports:
     - {name: peers, port: 8000}
@@ -17,23 +18,23 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: node1}
 spec:
-  replicas: 1 # never more: a second pod would sign with the same key
+  replicas: 1 # never scale up: a second pod could sign a conflicting price with the same key
   serviceName: node1
-  podManagementPolicy: Parallel # otherwise an update does not replace a pod that is not ready
+  podManagementPolicy: Parallel # lets an update replace a pod that isn't ready
   selector:
     matchLabels: {app: gossip-price, node: node1}
   template:
     metadata:
       labels: {app: gossip-price, role: member, node: node1}
     spec:
-      enableServiceLinks: false # a Service named gp-something would set GP_ variables
+      enableServiceLinks: false # a Service named gp or gp-* would inject GP_ variables
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         runAsGroup: 10001
         fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch # otherwise each mount opens all files in /data to the group
+        fsGroupChangePolicy: OnRootMismatch # otherwise every mount makes the files in /data group-writable
         seccompProfile: {type: RuntimeDefault}
       topologySpreadConstraints:
         - maxSkew: 1
@@ -51,19 +52,19 @@ spec:
             - {name: GP_PRIVATEKEY_FILE, value: /secrets/GP_PRIVATEKEY}
             - {name: GP_NETWORKKEY_FILE, value: /secrets/GP_NETWORKKEY}
             - {name: GP_DATABASEURL_FILE, value: /secrets/GP_DATABASEURL}
-            - {name: GP_EXTERNALADDR, value: /dns/node1/tcp/8000} # the name outlives the pod's address
+            - {name: GP_EXTERNALADDR, value: /dns/node1/tcp/8000} # stable across pod restarts
             - {name: GP_APIADDR, value: "0.0.0.0:9000"}
             - {name: GP_METRICSADDR, value: "0.0.0.0:9100"}
           ports:
             - {name: peers, containerPort: 8000}
             - {name: api, containerPort: 9000}
             - {name: metrics, containerPort: 9100}
-          startupProbe: # opening a large journal may take 5 min
+          startupProbe: # opening a large journal can take 5 minutes
             httpGet: {path: /healthz, port: api}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 72
-          livenessProbe: # never /readyz: a restart brings back neither the database nor the quorum
+          livenessProbe: # never use /readyz here: a database outage would put every member in a restart loop
             httpGet: {path: /healthz, port: api}
             timeoutSeconds: 5
             failureThreshold: 6
@@ -72,7 +73,7 @@ spec:
             timeoutSeconds: 5
           resources:
             requests: {cpu: 50m, memory: 128Mi}
-            limits: {memory: 512Mi}
+            limits: {memory: 512Mi} # no CPU limit, because a throttled node signs late
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
@@ -80,9 +81,10 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secrets, mountPath: /secrets, readOnly: true}
-            - {name: roster, mountPath: /etc/gossip-price, readOnly: true} # a folder, so that changes arrive
+            - {name: roster, mountPath: /etc/gossip-price, readOnly: true} # a subPath would miss updates
       volumes:
         - name: secrets
+          # A node rejects a key file with the default mode, 0644. fsGroup turns 0400 into 0440.
           secret: {secretName: node1, defaultMode: 0400}
         - name: roster
           configMap: {name: roster}
@@ -159,13 +161,13 @@ spec:
             - {name: roster, mountPath: /etc/gossip-price, readOnly: true}
       volumes:
         - name: data
-          emptyDir: {} # members dial the bootstrap node, so it has nothing to keep
+          emptyDir: {} # members dial the bootstrap node, so it needs no persistent state
         - name: secrets
           secret: {secretName: bootstrap, defaultMode: 0400}
         - name: roster
           configMap: {name: roster}
 ---
-# For readers: page and API of any member that is ready.
+# Routes status page and API requests to any ready member.
 apiVersion: v1
 kind: Service
 metadata: {name: prices}
@@ -174,7 +176,7 @@ spec:
   ports:
     - {name: api, port: 9000}
 ---
-# Machines are drained of one member at a time, so that the quorum stays.
+# Evict at most one member at a time, to preserve the quorum.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: members}
