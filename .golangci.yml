@@ -1,4 +1,4 @@
-# The written style of the project; run it by scripts/lint.sh. Format is gofumpt's and checked there.
+# The project's linter configuration. Run it with scripts/lint.sh, which also checks formatting with gofumpt.
 version: "2"
 
 run:
@@ -9,7 +9,7 @@ run:
 linters:
   default: none
   enable:
-    # errors: none lost, wrapped and compared the right way
+    # error handling
     - errcheck
     - errname
     - errorlint
@@ -27,22 +27,22 @@ linters:
     - staticcheck
     - unused
     - wastedassign
-    # contexts, bodies and rows: passed on, closed, checked (not contextcheck: it takes every libp2p constructor for a loss)
+    # contexts and resource leaks (not contextcheck, which flags every libp2p constructor)
     - bodyclose
     - containedctx
     - fatcontext
     - noctx
     - rowserrcheck
     - sqlclosecheck
-    # no hidden state, no forbidden means
+    # hidden state and banned APIs
     - depguard
     - forbidigo
     - gochecknoinits
     - sloglint
-    # size: only catches functions that have got out of hand
+    # function size, with limits that catch only extreme cases
     - funlen
     - gocyclo
-    # plain code and words
+    # style and spelling
     - godox
     - intrange
     - misspell
@@ -52,7 +52,7 @@ linters:
     - unconvert
     - unparam
     - usestdlibvars
-    # tests: parallel, from outside, with the means of package testing
+    # tests: parallel, black-box, and using the testing package's helpers
     - paralleltest
     - testpackage
     - thelper
@@ -67,31 +67,31 @@ linters:
             - pkg: log$
               desc: log through the slog.Logger that is passed in
             - pkg: github.com/pkg/errors
-              desc: errors and fmt have it
+              desc: use errors and fmt
             - pkg: math/rand$
-              desc: math/rand/v2, or crypto/rand for secrets
+              desc: use math/rand/v2, or crypto/rand for secrets
     errcheck:
       check-type-assertions: true
     forbidigo:
       analyze-types: true
       forbid:
         - pattern: ^time\.Sleep$
-          msg: wait on a condition, a timer beside a context, or testing/synctest
+          msg: wait on a condition, select on a timer and a context, or use testing/synctest
         - pattern: ^fmt\.Print(|f|ln)$
-          msg: results go to the writer that was passed in, progress to the logger
+          msg: write results to the writer that was passed in, and progress to the logger
         - pattern: ^(print|println)$
         - pattern: ^os\.Exit$
-          msg: return an error; main alone decides on the exit code
+          msg: return an error; only main sets the exit code
     funlen:
       lines: 120
       statements: -1
     gocritic:
       enabled-tags: [diagnostic, performance]
       disabled-checks:
-        - hugeParam # values are copied on purpose where that keeps them ours
+        - hugeParam # values are copied on purpose, to avoid aliasing
         - rangeValCopy
         - sloppyReassign
-        - sprintfQuotedString # SQL quotes otherwise than Go
+        - sprintfQuotedString # SQL and Go have different quoting rules
     gocyclo:
       min-complexity: 30
     godox:
@@ -99,8 +99,8 @@ linters:
     govet:
       enable-all: true
       disable:
-        - fieldalignment # fields stand in the order in which they are read
-        - shadow # err in an inner scope is the idiom
+        - fieldalignment # fields are ordered for readability
+        - shadow # shadowing err is idiomatic
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -137,10 +137,10 @@ linters:
       no-global: all
       no-mixed-args: true
     staticcheck:
-      checks: [all, -QF*, -ST1000, -ST1020, -ST1021, -ST1022] # comments are revive's part
+      checks: [all, -QF*, -ST1000, -ST1020, -ST1021, -ST1022] # revive checks comments
     usetesting:
-      os-mkdir-temp: false # the path of a Unix socket must be short; t.TempDir's is not
-    thelper: # a step of a test is no helper: it needs no t.Helper()
+      os-mkdir-temp: false # t.TempDir's paths are too long for a Unix socket
+    thelper: # test steps don't need t.Helper(), because failures should point into them
       test: {begin: false}
       benchmark: {begin: false}
       fuzz: {begin: false}
@@ -150,10 +150,10 @@ linters:
     generated: strict
     presets: [std-error-handling] # Close after reading, writes to stdout and stderr
     rules:
-      # A table of cases is long, not intricate.
+      # Table-driven tests are long without being complex.
       - path: _test\.go$
         linters: [funlen, gocyclo, containedctx]
-      # The places that talk to a terminal and end the process.
+      # Commands print to the terminal and set the exit code.
       - path: ^(cmd|test/idle|test/cost)/
         linters: [forbidigo]
         text: fmt\.Print|os\.Exit
@@ -163,13 +163,13 @@ linters:
       # Closing the database closes its prepared statements, and ending a transaction closes its copies of them.
       - path: ^consensus/store/journal\.go$
         linters: [sqlclosecheck]
-      # Examples are written as their readers would.
+      # Examples are written the way their readers would write them.
       - path: ^docs/examples/
         linters: [depguard, forbidigo]
-      # Tests that look inside are few, and named for it.
+      # The few white-box tests are marked by their file names.
       - path: (export|internal)_test\.go$
         linters: [testpackage]
-      # TestMain tells and gives its exit code to the system itself.
+      # TestMain prints its own errors and sets the exit code.
       - path: main(_internal)?_test\.go$
         linters: [forbidigo]
         text: fmt\.Print|os\.Exit

@@ -1,44 +1,44 @@
 #!/usr/bin/env bash
-# Fails if an exported Go name of a release is gone or changed: programs of others may use it.
-# It compares with each release in test/released/testdata, and with the latest tag.
-# Names below test/, docs/ and internal/ may change.
+# Fails if an exported Go name was removed or changed incompatibly since a release.
+# It compares the API with each release in test/released/testdata, and with the latest tag.
+# Packages under test/, docs/ and internal/ are exempt.
 # usage: scripts/api.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
-# here runs git in this folder, also as root in a folder of another user, as CI does.
-here() { git -c safe.directory="$PWD" "$@"; }
+# trusted_git runs git even if another user owns the checkout, which is the case for root in CI.
+trusted_git() { git -c safe.directory="$PWD" "$@"; }
 
-folder=$(mktemp -d)
-trap 'rm -rf "$folder"' EXIT
+tmp=$(mktemp -d)
+trap 'rm -rf "$tmp"' EXIT
 apidiff=$(go tool -modfile=scripts/tools/apidiff.mod -n apidiff)
 module=$(go list -m)
 
-# compare fails if a name of a release is gone or changed: compare COMMIT
+# compare fails if the API is incompatible with a release: compare COMMIT
 compare() {
   local release=$1 changes
-  here cat-file -e "$release^{commit}" 2>/dev/null ||
-    die "this clone lacks the released commit $release: run git fetch --unshallow"
-  mkdir "$folder/$release"
-  here archive "$release" | tar -x -C "$folder/$release"
-  (cd "$folder/$release" && "$apidiff" -m -w "$folder/released.api" "$module")
-  changes=$("$apidiff" -m -incompatible "$folder/released.api" "$folder/today.api")
+  trusted_git cat-file -e "$release^{commit}" 2>/dev/null ||
+    die "released commit $release is missing from this clone: run git fetch --unshallow"
+  mkdir "$tmp/$release"
+  trusted_git archive "$release" | tar -x -C "$tmp/$release"
+  (cd "$tmp/$release" && "$apidiff" -m -w "$tmp/released.api" "$module")
+  changes=$("$apidiff" -m -incompatible "$tmp/released.api" "$tmp/current.api")
   changes=$(grep '^- ' <<<"$changes" | grep -vE "^- (package $module|\.)/(test|docs)/" || true)
-  [ -z "$changes" ] || die "exported names of $release are gone or changed:
+  [ -z "$changes" ] || die "exported names were removed or changed since release $release:
 $changes
-Keep the old name as one line that calls the new one, marked with a comment \"Deprecated: use NEW.\"
-An interface can't get a method, because others may implement it: put the method into a second interface."
+To rename something, keep the old name as a wrapper with the comment \"Deprecated: use NEW.\"
+Adding a method to an interface breaks other implementations of it. Define a second interface instead."
 }
 
 main() {
   local recorded latest
-  "$apidiff" -m -w "$folder/today.api" "$module"
+  "$apidiff" -m -w "$tmp/current.api" "$module"
   for recorded in test/released/testdata/*/; do
     compare "$(basename "$recorded")"
   done
-  latest=$(here describe --tags --abbrev=0 --match='v[01].*.*' --exclude='*-*' 2>/dev/null) || return 0
+  latest=$(trusted_git describe --tags --abbrev=0 --match='v[01].*.*' --exclude='*-*' 2>/dev/null) || return 0
   compare "$latest"
 }
 

@@ -1,21 +1,26 @@
 #!/usr/bin/env bash
-# Measures what prices cost, and prints tables: 1,000 a second through five nodes and a PostgreSQL, for 10 min; and nodes that have
-# nothing to do, beside the bare libraries; large tables; and large input. Linux only.
-# usage: scripts/bench.sh cost [FLAG..]   CPU, bytes and time of a signed price, and overload, beside what is wanted; -h lists the flags
-#        scripts/bench.sh load [-pairs N] [-interval TIME] [-duration TIME]
-#        scripts/bench.sh idle [-duration TIME]
-#        scripts/bench.sh table [ROWS]    what nodes and readers ask of a price store with 10 million rows; takes 40 GB in /tmp
-#        scripts/bench.sh input           files and lists of the usual size, of ten times that, and beyond their limit
-#        scripts/bench.sh start [FLAG..]  from 'go run' of a devnet to a price, with empty and filled caches
+# Runs a benchmark and prints the results as Markdown tables. Linux only. See docs/internals/benchmarks.md.
+# usage: scripts/bench.sh cost [FLAG...]
+#          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
+#        scripts/bench.sh load [-pairs N] [-interval DURATION] [-duration DURATION]
+#          Sustained load on five nodes and Postgres. The default is 1,000 prices per second for 10 minutes.
+#        scripts/bench.sh idle [-duration DURATION]
+#          Memory and CPU of idle nodes, compared with a bare libp2p host.
+#        scripts/bench.sh table [ROWS]
+#          Query times on a large table. The default of 10 million rows needs 40 GB in /tmp.
+#        scripts/bench.sh input
+#          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
+#        scripts/bench.sh start [FLAG...]
+#          Time from 'go run' of a devnet to its first price, with cold and warm Go caches.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
-# measure runs a test and prints its tables: measure TEST PACKAGE [ARGUMENT..]
+# measure runs a test and prints its tables: measure TEST PACKAGE [ARGUMENT...]
 measure() { table go test -tags slow -count 1 -timeout 3h -v -run "$@"; }
 
-# compare_sizes turns the lines of the benchmarks BenchmarkInputKIND/SIZE into a table. Of several runs the fastest counts.
+# compare_sizes turns the output of BenchmarkInputKIND/SIZE into a table, using the fastest run of each.
 compare_sizes() {
   awk '
     /^(FAIL|--- FAIL|panic)/ { print > "/dev/stderr" }
@@ -27,7 +32,7 @@ compare_sizes() {
       bytes[kind, size] = $5
     }
     END {
-      print "| input | usual size: time; allocated | ten times the size: time; allocated | beyond the limit: refused after |"
+      print "| Input | Typical size: time; allocated | 10x the size: time; allocated | Over the limit: time to reject |"
       print "|---|---|---|---|"
       for (i = 1; i <= count; i++) {
         k = kinds[i]
@@ -38,8 +43,8 @@ compare_sizes() {
     }'
 }
 
-# first_price runs a devnet as README does, and prints a row with the seconds until its first price:
-# first_price TITLE FOLDER [FLAG..]
+# first_price runs a devnet the way the README does, and prints a row with the seconds to its first price:
+# first_price TITLE DIRECTORY [FLAG...]
 first_price() {
   local begin=$SECONDS line started='' priced=''
   while read -r line; do
@@ -51,9 +56,9 @@ first_price() {
   echo "| $1 | $started s | $priced s |"
 }
 
-# costliest_modules prints the CPU time of a build by module, from Go's action graph: costliest_modules FILE
+# costliest_modules prints a build's CPU time by module, from Go's action graph: costliest_modules FILE
 costliest_modules() {
-  echo '| module | packages | CPU of the build |'
+  echo '| Module | Packages | Build CPU time |'
   echo '|---|---|---|'
   go list -deps -f '{{.ImportPath}} {{with .Module}}{{.Path}}{{else}}std{{end}}' ./cmd/gossip-price | awk '
     NR == FNR { module[$1] = $2; packages[$2]++; packages["all"]++; next }
@@ -65,18 +70,18 @@ costliest_modules() {
   ' - "$1" | sort -t '|' -k 4 -rn | sed -n 1,16p
 }
 
-# measure_start uses Go caches of its own, so the user's caches stay as they are.
+# measure_start uses temporary Go caches, so that the user's caches are left alone.
 measure_start() {
-  folder=$(mktemp -d)
-  trap 'rm -rf "$folder"' EXIT
-  export GOMODCACHE=$folder/modules GOCACHE=$folder/cache GOFLAGS="$GOFLAGS -modcacherw"
-  say "this downloads and builds all modules, which takes minutes"
-  echo '| Go caches | until the first line of the devnet | until the first price |'
+  tmp=$(mktemp -d)
+  trap 'rm -rf "$tmp"' EXIT
+  export GOMODCACHE=$tmp/modules GOCACHE=$tmp/cache GOFLAGS="$GOFLAGS -modcacherw"
+  say "downloading and building all modules, which takes several minutes"
+  echo '| Go caches | Time to first output | Time to first price |'
   echo '|---|---|---|'
-  first_price empty "$folder/cold" "$@"
-  first_price filled "$folder/warm" "$@"
+  first_price cold "$tmp/cold" "$@"
+  first_price warm "$tmp/warm" "$@"
   echo
-  costliest_modules "$folder/cold.json"
+  costliest_modules "$tmp/cold.json"
 }
 
 case ${1:-} in
@@ -95,5 +100,5 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|load|idle|table|input|start [ARGUMENT..]" ;;
+  *) die "usage: scripts/bench.sh cost|load|idle|table|input|start [ARGUMENT...]" ;;
 esac

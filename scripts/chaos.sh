@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs five nodes, a bootstrap node and PostgreSQL as real processes under faults that are drawn from a seed: killed, stopped, frozen, cut
-# off. Then it checks that no price is lost, stored twice or false. It exits with 0 if all is well.
+# Runs five nodes, a bootstrap node and Postgres as real processes, and injects random faults: crashes,
+# restarts, freezes, network partitions and failing sources. It exits with 0 if no signed price was lost and
+# no row is duplicated or invalid. The seed determines the sequence of faults.
 # usage: scripts/chaos.sh [MINUTES, default 3] [SEED, default 1]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes consensus/wire/wire.pb.go from wire.proto. Needs protoc.
+# Generates consensus/wire/wire.pb.go from wire.proto. It needs protoc.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Renews the digests of all images that the project names, after its registry's word. Where a newer version is wanted, write its tag first.
-# usage: scripts/images.sh     It needs a Docker engine, and pulls the images.
+# Updates every pinned image digest in the repository to the one that the registry has for the image's tag.
+# To move to a newer version, edit the tag first. It needs a Docker engine, and pulls the images.
+# usage: scripts/images.sh
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -15,7 +16,7 @@ main() {
   mapfile -t images < <(grep -hoE "$PINNED" "${files[@]}" | cut -d@ -f1 | sort -u)
   for image in "${images[@]}"; do
     digest=$(docker pull "$image" | sed -n 's/^Digest: //p')
-    [[ $digest =~ ^sha256:[0-9a-f]{64}$ ]] || die "the registry names no digest of $image"
+    [[ $digest =~ ^sha256:[0-9a-f]{64}$ ]] || die "docker pull printed no digest for $image"
     sed -i -E "s|${image//./[.]}@sha256:[0-9a-f]{64}|$image@$digest|" "${files[@]}"
     say "$image@$digest"
   done

@@ -1,13 +1,13 @@
-# Shared by the scripts of this folder; sourced, not run.
+# Helpers shared by the scripts. Source this file; don't run it.
 # shellcheck shell=bash
 
-# Go names versions by git, which refuses a checkout of another user: root has one in a container.
+# Go runs git to stamp the version. That fails for root in a container, because another user owns the checkout.
 export GOFLAGS="${GOFLAGS:+$GOFLAGS }-buildvcs=false"
 
-# say prints a line of progress. Stdout stays free for results.
+# say prints a progress message to stderr, which keeps stdout free for results.
 say() { printf '%s: %s\n' "$(basename "$0")" "$*" >&2; }
 
-# die says why the script can't go on, and ends it.
+# die prints an error message and exits with 1.
 die() {
   say "$*"
   exit 1
@@ -15,16 +15,16 @@ die() {
 
 have() { command -v "$1" >/dev/null 2>&1; }
 
-# can_install reports whether missing packages may be installed: root, on a machine with apt.
+# can_install reports whether the script can install missing packages, which needs root and apt.
 can_install() { [ "$(id -u)" = 0 ] && have apt-get; }
 
 apt_install() {
   say "installing $*"
-  apt-get update -qq >&2 || say "apt-get update had errors; the lists that are there must do"
+  apt-get update -qq >&2 || say "apt-get update failed; using the existing package lists"
   DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=300 "$@" >&2
 }
 
-# need makes sure that a command exists: need COMMAND PACKAGE..
+# need installs the packages if a command is missing, or fails if it can't: need COMMAND PACKAGE...
 need() {
   local command=$1
   shift
@@ -33,8 +33,9 @@ need() {
   apt_install "$@"
 }
 
-# postgres_folder prints the folder with initdb and postgres: that of TEST_POSTGRESBIN, that of PATH, or Debian's newest.
-postgres_folder() {
+# postgres_bin prints the directory that contains initdb and postgres. It tries TEST_POSTGRESBIN, then PATH,
+# then the newest version installed by Debian.
+postgres_bin() {
   if [ -n "${TEST_POSTGRESBIN:-}" ]; then
     echo "$TEST_POSTGRESBIN"
   elif have postgres; then
@@ -44,61 +45,63 @@ postgres_folder() {
   fi
 }
 
-# need_postgres sets TEST_POSTGRESBIN, which tests read. A missing server is installed without the cluster that Debian's package makes and
-# starts.
+# need_postgres exports TEST_POSTGRESBIN for the tests. If Postgres is missing, it installs the server
+# without the default cluster that Debian's package would create and start.
 need_postgres() {
-  local keep=/etc/postgresql-common/createcluster.d/gossip-price.conf status=0
-  if ! TEST_POSTGRESBIN=$(postgres_folder); then
-    can_install || die "PostgreSQL is missing; on Debian: apt-get install postgresql, or set TEST_POSTGRESBIN (folder with initdb and postgres)"
-    mkdir -p "$(dirname "$keep")"
-    echo 'create_main_cluster = false' >"$keep"
+  local config=/etc/postgresql-common/createcluster.d/gossip-price.conf status=0
+  if ! TEST_POSTGRESBIN=$(postgres_bin); then
+    can_install ||
+      die "Postgres is missing; on Debian: apt-get install postgresql, or set TEST_POSTGRESBIN to the directory of initdb"
+    mkdir -p "$(dirname "$config")"
+    echo 'create_main_cluster = false' >"$config"
     apt_install postgresql || status=$?
-    rm -f "$keep"
-    [ "$status" = 0 ] || die "PostgreSQL can't be installed"
-    TEST_POSTGRESBIN=$(postgres_folder)
+    rm -f "$config"
+    [ "$status" = 0 ] || die "installing Postgres failed"
+    TEST_POSTGRESBIN=$(postgres_bin)
   fi
   export TEST_POSTGRESBIN
 }
 
-# need_monitoring puts prometheus, promtool, alertmanager and amtool into PATH. Debian's packages are unpacked
-# until the script ends, because installing them would start servers.
-# It sets the EXIT trap, so the caller must have none.
+# need_monitoring puts prometheus, promtool, alertmanager and amtool on PATH. It unpacks Debian's packages
+# into a temporary directory, because installing them would start the servers.
+# It sets the EXIT trap, so the caller must not have one.
 need_monitoring() {
-  local folder templates=/usr/share/prometheus/alertmanager # Debian's build reads them only there
+  local tmp templates=/usr/share/prometheus/alertmanager # Debian's build reads its templates only from here
   have prometheus && have promtool && have alertmanager && have amtool && return
-  folder=$(mktemp -d)
+  tmp=$(mktemp -d)
   # shellcheck disable=SC2064
-  trap "rm -rf '$folder'" EXIT
-  mkdir -p "$folder/usr/bin"
-  PATH=$PATH:$folder/usr/bin
+  trap "rm -rf '$tmp'" EXIT
+  mkdir -p "$tmp/usr/bin"
+  PATH=$PATH:$tmp/usr/bin
   if ! { have prometheus && have promtool && have prometheus-alertmanager && have amtool; }; then
     can_install || die "Prometheus or Alertmanager is missing; on Debian: apt-get install prometheus prometheus-alertmanager"
-    apt-get update -qq >&2 || say "apt-get update had errors; the lists that are there must do"
-    (cd "$folder" && apt-get download -qq -o APT::Sandbox::User=root prometheus prometheus-alertmanager >&2)
-    find "$folder" -maxdepth 1 -name '*.deb' -exec dpkg-deb -x {} "$folder" ';'
-    [ -e "$templates/default.tmpl" ] || install -D -m 644 -t "$templates" "$folder$templates"/*.tmpl
+    apt-get update -qq >&2 || say "apt-get update failed; using the existing package lists"
+    (cd "$tmp" && apt-get download -qq -o APT::Sandbox::User=root prometheus prometheus-alertmanager >&2)
+    find "$tmp" -maxdepth 1 -name '*.deb' -exec dpkg-deb -x {} "$tmp" ';'
+    [ -e "$templates/default.tmpl" ] || install -D -m 644 -t "$templates" "$tmp$templates"/*.tmpl
   fi
-  ln -s "$(command -v prometheus-alertmanager)" "$folder/usr/bin/alertmanager" # Debian renames it
+  ln -s "$(command -v prometheus-alertmanager)" "$tmp/usr/bin/alertmanager" # Debian renames it
 }
 
-# slow_packages prints the packages that have tests with the build tag slow, except those with a script of their own.
+# slow_packages prints the packages that have tests with the build tag slow, except those with their own script.
 slow_packages() {
   grep -rlE --include='*_test.go' '^//go:build.* slow\b' . | xargs dirname | sort -u |
     grep -vE '^\./test/(faults|chaos|outages|load)$' | xargs go list -tags slow
 }
 
-# wait_for polls a command until it succeeds: wait_for SECONDS WHAT COMMAND..
+# wait_for polls a command until it succeeds, or fails after a timeout: wait_for SECONDS CONDITION COMMAND...
 wait_for() {
   local limit=$1 what=$2 begin=$SECONDS
   shift 2
   until "$@"; do
-    [ $((SECONDS - begin)) -lt "$limit" ] || die "not within $limit s: $what"
+    [ $((SECONDS - begin)) -lt "$limit" ] || die "timed out after $limit s waiting until $what"
     sleep 1
   done
-  say "$what, after $((SECONDS - begin)) s"
+  say "$what (after $((SECONDS - begin)) s)"
 }
 
-# table prints the tables that a test writes, as they come, and all that it said if it fails: table COMMAND..
+# table runs a test and streams the table rows in its output. If the test fails, table also prints the full
+# output to stderr: table COMMAND...
 table() {
   local output status=0
   output=$(mktemp)
@@ -108,8 +111,8 @@ table() {
   return "$status"
 }
 
-# block prints the fenced code block of a document that starts with TEXT, so that a test can run it: block FILE TEXT
-# test/docs/commands_test.go checks that some test runs every block.
+# block prints a document's fenced code block that starts with TEXT, so that a test can run it: block FILE TEXT
+# test/docs/commands_test.go checks that every block is run by some test.
 block() {
   TEXT=$2 awk '
     /^ *```/ { fenced = !fenced; first = fenced && !/```text/; on = 0; indent = index($0, "`") - 1; next }

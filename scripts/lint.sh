@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Checks, in this order:
-#   format and style: gofumpt, go mod tidy, golangci-lint with .golangci.yml, shellcheck
-#   the files of deploy/, with the tools of Prometheus and Alertmanager
-#   known weaknesses in the code that the program calls: govulncheck
-#   that no released Go name changes: scripts/api.sh
-# The versions of the Go tools are fixed in scripts/tools. They are apart from the module, so that they move no
-# version of ours.
+# Runs the static checks, in this order:
+#   formatting and style: gofumpt, go mod tidy, golangci-lint with .golangci.yml, shellcheck
+#   the monitoring configuration in deploy/: promtool, amtool
+#   known vulnerabilities in code that the program calls: govulncheck
+#   Go API compatibility with the releases: scripts/api.sh
+# The Go tools are pinned in scripts/tools. They have their own module files, so that they don't affect the
+# versions of the product's dependencies.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -16,10 +16,10 @@ tool() { go tool -modfile=scripts/tools/go.mod "$@"; }
 check_format() {
   local unformatted
   unformatted=$(tool gofumpt -l .)
-  [ -z "$unformatted" ] || die "not in gofumpt's format (go tool -modfile=scripts/tools/go.mod gofumpt -w FILE): $unformatted"
+  [ -z "$unformatted" ] || die "these files need formatting (go tool -modfile=scripts/tools/go.mod gofumpt -w FILE): $unformatted"
 }
 
-# check_deploy has Prometheus and Alertmanager check their files, and runs the unit tests of the alerts.
+# check_deploy validates the Prometheus and Alertmanager configuration, and runs the alert rules' unit tests.
 check_deploy() {
   local config=deploy/alertmanager/alertmanager.yml route
   need_monitoring
@@ -31,11 +31,11 @@ check_deploy() {
   done
 }
 
-check_weaknesses() {
+check_vulnerabilities() {
   local output status=0
   output=$(tool govulncheck ./... 2>&1) || status=$?
   if grep -q 'fetching vulnerabilities' <<<"$output"; then
-    say "NOT CHECKED: the database of weaknesses is out of reach"
+    say "NOT CHECKED: the vulnerability database is unreachable"
   elif [ "$status" != 0 ]; then
     die "$output"
   fi
@@ -48,7 +48,7 @@ main() {
   need shellcheck shellcheck
   say "shellcheck" && shellcheck --external-sources scripts/*.sh scripts/*/*.sh docs/examples/*.sh test/docs/*.sh .ci/run
   say "deploy" && check_deploy
-  say "weaknesses" && check_weaknesses
+  say "vulnerabilities" && check_vulnerabilities
   say "exported names" && scripts/api.sh
   say "passed in $SECONDS s"
 }

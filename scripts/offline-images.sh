@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Builds stand-ins for the base images from Debian packages, for machines that reach no image registry.
-# usage: scripts/offline-images.sh >> .env    then docker-compose as usual, also in another terminal
+# Builds substitutes for the base images from Debian packages, for machines without access to an image registry.
+# usage: scripts/offline-images.sh >> .env    then run docker-compose as usual, from any terminal
 #
-# Prints the settings that select the stand-ins on stdout, progress on stderr. Images that exist are kept;
-# remove them with docker rmi to have new ones made. Debian's own package sources of this machine are used.
+# It prints the settings that select the substitutes to stdout, and progress to stderr. Packages come from this
+# machine's apt sources. Existing images are reused; remove them with docker rmi to force a rebuild.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -16,23 +16,24 @@ readonly RELEASE_WITH_POSTGRES=trixie # the first Debian release that has POSTGR
 readonly KEYRING=/usr/share/keyrings/debian-archive-keyring.gpg
 readonly CERTIFICATES=/etc/ssl/certs/ca-certificates.crt
 
-own_release() { sed -n 's/^VERSION_CODENAME=//p' /etc/os-release; }
+host_release() { sed -n 's/^VERSION_CODENAME=//p' /etc/os-release; }
 
-# release prints the Debian release of the stand-ins: this machine's own if it has PostgreSQL 17.
+# release prints the Debian release to build from, which is the host's if that has Postgres 17.
 release() {
-  if apt-cache show "$POSTGRES_PACKAGE" >/dev/null 2>&1; then own_release; else echo "$RELEASE_WITH_POSTGRES"; fi
+  if apt-cache show "$POSTGRES_PACKAGE" >/dev/null 2>&1; then host_release; else echo "$RELEASE_WITH_POSTGRES"; fi
 }
 
-# sources prints this machine's Debian package sources, moved to the wanted release: sources RELEASE
+# sources prints the host's apt sources, rewritten for another release: sources RELEASE
 sources() {
   local lines
-  # shellcheck disable=SC2016 # the $() are apt's, not the shell's
+  # shellcheck disable=SC2016 # apt expands the $(), not the shell
   lines=$(apt-get indextargets --format 'deb $(REPO_URI) $(RELEASE) $(COMPONENT)' 'Origin: Debian' 'Created-By: Packages')
   [ -n "$lines" ] || die "this machine has no Debian package sources (try apt-get update)"
-  sed -E "s/ $(own_release)(-| )/ $1\1/" <<<"$lines" | sort -u
+  sed -E "s/ $(host_release)(-| )/ $1\1/" <<<"$lines" | sort -u
 }
 
-# bootstrap makes a Debian root file system and imports it as an image: bootstrap NAME PACKAGES MMDEBSTRAP-OPTION.. -- IMPORT-OPTION..
+# bootstrap builds a Debian root file system and imports it as an image:
+# bootstrap NAME PACKAGES MMDEBSTRAP-OPTION... -- IMPORT-OPTION...
 bootstrap() {
   local name=$1 packages=$2 suite
   local -a options=()
@@ -47,12 +48,12 @@ bootstrap() {
   if ! sources "$suite" |
     mmdebstrap --variant=minbase --keyring="$KEYRING" --include="$packages" "${options[@]}" "$suite" - - |
     docker import "$@" - "$name" >&2; then
-    docker rmi "$name" >/dev/null 2>&1 || true # half an image would be kept the next time
+    docker rmi "$name" >/dev/null 2>&1 || true # otherwise the next run would reuse the partial image
     die "building $name failed"
   fi
 }
 
-# go_settings prints, as docker import options, what the machine's Go needs to reach its module proxy.
+# go_settings prints the host's Go module and HTTP proxy settings as docker import options.
 go_settings() {
   local name value
   for name in GOPROXY GOSUMDB GONOSUMDB GONOPROXY GOPRIVATE GOINSECURE; do
@@ -65,12 +66,12 @@ go_settings() {
   done
 }
 
-# golang_image: gcc for cgo, this machine's Go toolchain and the certificates that it trusts.
+# golang_image builds an image with gcc for cgo, and the host's Go toolchain and CA certificates.
 golang_image() {
   local -a settings
-  have go || die "go is missing: install the version that go.mod names"
+  have go || die "go is missing: install the version in go.mod"
   mapfile -t settings < <(go_settings)
-  # shellcheck disable=SC2016 # $1 is the new root file system, told to the hook by mmdebstrap
+  # shellcheck disable=SC2016 # mmdebstrap passes the new root file system to the hook as $1
   bootstrap "$GO_NAME" gcc,libc6-dev,ca-certificates \
     --customize-hook='mkdir -p "$1/usr/local/go"' \
     --customize-hook="sync-in '$(go env GOROOT)' /usr/local/go" \
@@ -79,12 +80,13 @@ golang_image() {
     --change='ENV GOTOOLCHAIN=local' "${settings[@]}"
 }
 
-# postgres_image: the Debian server with the official image's folders, and an entry point that reads its main variables.
+# postgres_image builds an image with Debian's server, the official image's directory layout, and an entry point
+# that supports the official image's main variables.
 postgres_image() {
-  local folder='install -d -o postgres -g postgres -m'
+  local create_dir='install -d -o postgres -g postgres -m'
   bootstrap "$POSTGRES_NAME" "$POSTGRES_PACKAGE" --skip=cleanup/run \
-    --customize-hook="chroot \"\$1\" $folder 1777 /var/lib/postgresql/data" \
-    --customize-hook="chroot \"\$1\" $folder 3777 /var/run/postgresql" \
+    --customize-hook="chroot \"\$1\" $create_dir 1777 /var/lib/postgresql/data" \
+    --customize-hook="chroot \"\$1\" $create_dir 3777 /var/run/postgresql" \
     --customize-hook='copy-in scripts/offline/postgres-entrypoint.sh /usr/local/bin' \
     -- --change='ENV PATH=/usr/lib/postgresql/17/bin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' \
     --change='ENV PGDATA=/var/lib/postgresql/data' --change='VOLUME /var/lib/postgresql/data' \
@@ -93,14 +95,15 @@ postgres_image() {
 
 exists() { docker image inspect "$1" >/dev/null 2>&1; }
 
-# starts_without_root is false for an image of an earlier version, whose new volumes belong to root.
+# starts_without_root reports whether postgres owns the image's data and socket directories. If root owns them,
+# the server can't start as postgres, and the image has to be rebuilt.
 starts_without_root() {
   docker run --rm --network none --user postgres --entrypoint test "$1" \
     -O /var/lib/postgresql/data -a -O /run/postgresql
 }
 
 main() {
-  docker info >/dev/null 2>&1 || die "no Docker engine answers"
+  docker info >/dev/null 2>&1 || die "cannot connect to the Docker engine"
   need mmdebstrap mmdebstrap
   exists "$GO_NAME" || golang_image
   { exists "$POSTGRES_NAME" && starts_without_root "$POSTGRES_NAME"; } || postgres_image

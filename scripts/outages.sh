@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Makes outages with real nodes and PostgreSQL, and counts the calls of a real Prometheus and Alertmanager
-# with the files of deploy/. Each outage must cause one or two calls, the first within three minutes.
-# usage: scripts/outages.sh [MINUTES that they last, default 3]    with 16 every warning has time to fire
+# Causes outages of real nodes, sources and Postgres, and counts the notifications that Prometheus and
+# Alertmanager send with the configuration in deploy/. Each outage must cause one or two notifications, the
+# first within three minutes. A rolling restart must cause none.
+# usage: scripts/outages.sh [MINUTES per outage, default 3]    16 is long enough for every warning to fire
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Makes a release in dist/: a static binary for each system, the licences of what is linked in, and checksums.
-# usage: scripts/release.sh            releases the last commit; uncommitted changes are refused
-#        scripts/release.sh --check    fails if a binary built in two folders differs, or a licence is unknown
+# Builds a release in dist/: a static binary for each platform, the licenses of all linked code, and checksums.
+# usage: scripts/release.sh            builds HEAD, and fails if there are uncommitted changes
+#        scripts/release.sh --check    fails if the build isn't reproducible or a license is unknown
 #
-# Anyone with the same version of Go gets the same bytes. Cgo would need the same C compiler, so it is off.
+# The same Go version produces the same bytes on any machine. Cgo is off, because it would also require the
+# same C compiler.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -11,23 +12,23 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 readonly TARGETS=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64)
 
-folder=$(mktemp -d)
-trap 'rm -rf "$folder"' EXIT
+tmp=$(mktemp -d)
+trap 'rm -rf "$tmp"' EXIT
 
-# Settings of the machine must not change a binary.
+# The machine's Go settings must not affect the binaries.
 export CGO_ENABLED=0 GOAMD64=v1 GOARM64=v8.0 GOWORK=off GOEXPERIMENT='' GOFLAGS=-buildvcs=false
-# CI runs as root in a folder of another user, which git refuses otherwise.
-export GIT_CONFIG_GLOBAL=$folder/gitconfig
+# In CI, root works in a checkout that another user owns, which git rejects by default.
+export GIT_CONFIG_GLOBAL=$tmp/gitconfig
 printf '[safe]\n\tdirectory = *\n' >"$GIT_CONFIG_GLOBAL"
 
-# build makes the binary of the last commit, in a clone: build CLONE SYSTEM/PROCESSOR OUTPUT
+# build compiles HEAD in a fresh clone: build CLONE OS/ARCH OUTPUT
 build() {
   [ -d "$1" ] || git clone --quiet . "$1" # Go records no version in a worktree
   GOOS=${2%/*} GOARCH=${2#*/} \
     go -C "$1" build -buildvcs=true -trimpath -ldflags='-s -w' -o "$3" ./cmd/gossip-price
 }
 
-# linked prints MODULE VERSION FOLDER for each folder that may have the licence of a linked package.
+# linked prints "MODULE VERSION DIRECTORY" for each directory that may contain a linked package's license.
 linked() {
   local format='{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{$.Dir}} {{.Dir}}{{end}}{{end}}'
   local target module version package root
@@ -43,8 +44,9 @@ linked() {
   done | sort -u
 }
 
-# kinds names the licences in a text. It ignores the GPL, whose text is there because the LGPL refers to it.
-kinds() {
+# identify prints the names of the licenses in a file. It ignores the GPL, whose text is included only because
+# the LGPL refers to it.
+identify() {
   local text
   text=$(tr -s '[:space:]*#/' ' ' <"$1")
   case $text in *"Permission is hereby granted, free of charge"* | *"MIT Software License"*) echo MIT ;; esac
@@ -58,31 +60,31 @@ kinds() {
   esac
 }
 
-# licences prints our licence, a list of the modules that linked names, and their licences.
-licences() {
-  local module version place file hash list
+# licenses reads the output of linked. It prints this project's license, the list of modules, and their licenses.
+licenses() {
+  local module version dir file hash list
   local -A names=() texts=() users=()
-  while read -r module version place; do
-    names["$module $version"]+=' ' # also a module in which no licence is found: that is an error below
+  while read -r module version dir; do
+    names["$module $version"]+=' ' # record modules without a license file too, so that they fail below
     while read -r file; do
-      names["$module $version"]+="$(kinds "$file") "
+      names["$module $version"]+="$(identify "$file") "
       hash=$(sha256sum <"$file")
       texts[$hash]=$file
       [[ " ${users[$hash]:-} " == *" $module "* ]] || users[$hash]+="${users[$hash]:+ }$module"
-    done < <(find "$place" -maxdepth 1 -type f -not -name '*.go' \
+    done < <(find "$dir" -maxdepth 1 -type f -not -name '*.go' \
       \( -iname '*licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' -o -iname 'patents*' \) | sort)
   done
 
   cat LICENSE - <<'END'
 
-The binaries of gossip-price contain the modules below. `go mod download` gets their sources. To link another
-version of a module, such as the LGPL-3.0 library go-ethereum, add a "replace" line to go.mod and build again.
-The contracts in the binaries contain compiled code of OpenZeppelin Contracts (OpenZeppelin Community, MIT).
+The gossip-price binaries contain the modules below. Run `go mod download` to get their source code. To link a
+different version of a module, such as the LGPL-3.0 library go-ethereum, add a "replace" line to go.mod and rebuild.
+The embedded contracts contain compiled code from OpenZeppelin Contracts (OpenZeppelin Community, MIT).
 
 END
   for module in "${!names[@]}"; do
     list=$(tr -s ' ' '\n' <<<"${names[$module]}" | sort -u | xargs)
-    [ -n "$list" ] || die "unknown licence of $module: read it, then add its words to kinds()"
+    [ -n "$list" ] || die "$module has an unknown license: review it, then add a pattern for it to identify()"
     printf '%s: %s\n' "$module" "${list// /, }"
   done | sort
   for hash in "${!texts[@]}"; do
@@ -95,35 +97,35 @@ END
 
 check() {
   local clone
-  linked | licences >/dev/null
+  linked | licenses >/dev/null
   for clone in a b; do
-    build "$folder/$clone" "${TARGETS[0]}" "$folder/$clone.binary"
+    build "$tmp/$clone" "${TARGETS[0]}" "$tmp/$clone.binary"
   done
-  cmp "$folder"/{a,b}.binary || die "the binary depends on the folder where it is built"
-  say "the same bytes from two folders, after $SECONDS s"
+  cmp "$tmp"/{a,b}.binary || die "the build is not reproducible: the binary depends on the build directory"
+  say "builds in two directories are identical ($SECONDS s)"
 }
 
 release() {
   local target annotated version
-  [ -z "$(git status --porcelain)" ] || die "there are uncommitted changes: commit them, or move them away"
+  [ -z "$(git status --porcelain)" ] || die "there are uncommitted changes: commit or remove them"
   annotated=$(git for-each-ref --points-at HEAD --format='%(objecttype) %(refname:short)' refs/tags |
     sed -n 's/^tag //p')
-  # Go would name the version by it, and scripts/version.sh can't.
+  # Go would use an annotated tag as the version, but scripts/version.sh can't always resolve one.
   [ -z "$annotated" ] ||
-    die "the tag $annotated is annotated; make a plain one: git tag -f $annotated $annotated^{}"
+    die "tag $annotated is annotated; replace it with a lightweight tag: git tag -f $annotated $annotated^{}"
   [[ $(sh scripts/version.sh) == v* ]] ||
-    say "this commit has no tag v0.x.y or v1.x.y: the binaries will name their version by the commit"
+    say "this commit has no v0.x.y or v1.x.y tag, so the binaries will report the commit hash as their version"
   rm -rf dist
   mkdir dist
-  linked | licences >dist/LICENSES.txt
+  linked | licenses >dist/LICENSES.txt
   for target in "${TARGETS[@]}"; do
     say "$target"
-    build "$folder/clone" "$target" "$PWD/dist/gossip-price-${target/\//-}"
+    build "$tmp/clone" "$target" "$PWD/dist/gossip-price-${target/\//-}"
   done
-  (cd dist && sha256sum -- * >"$folder/sums" && mv "$folder/sums" SHA256SUMS)
+  (cd dist && sha256sum -- * >"$tmp/sums" && mv "$tmp/sums" SHA256SUMS)
   version=$(go version -m "dist/gossip-price-${TARGETS[0]/\//-}" | awk '$1 == "mod" { print $3 }')
-  version=$(sed -E 's/^v.+[-.][0-9]{14}-//' <<<"$version") # as the program says it
-  say "dist/ has $version, built with $(go env GOVERSION), after $SECONDS s"
+  version=$(sed -E 's/^v.+[-.][0-9]{14}-//' <<<"$version") # shorten a pseudo-version, as the program does
+  say "built $version in dist/ with $(go env GOVERSION) in $SECONDS s"
 }
 
 case ${1:-} in

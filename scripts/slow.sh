@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Runs the slow tests with the race detector: those that need PostgreSQL, Chromium, shells or real processes.
-# usage: scripts/slow.sh [arguments of go test]
+# Runs the slow tests, which need Postgres, Chromium, shells or real processes, with the race detector.
+# usage: scripts/slow.sh [arguments for go test]
 #
-# The default is every package that has such tests. Simulations, chaos, outages and benchmarks have their own scripts.
+# By default it tests every package that has slow tests, except the simulations, chaos, outages and benchmarks,
+# which have their own scripts.
 #
-# What is missing is installed when it runs as root on Debian.
+# As root on Debian, it installs missing dependencies.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -12,7 +13,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 main() {
   local packages
-  need gcc gcc libc6-dev # the race detector goes through cgo
+  need gcc gcc libc6-dev # the race detector needs cgo
   need curl curl
   need jq jq
   need node nodejs
@@ -28,7 +29,7 @@ main() {
     mapfile -t packages < <(slow_packages)
     set -- "${packages[@]}"
   fi
-  # -count 1: some tests build the program themselves, so Go's cache of results misses changes to it.
+  # -count 1 disables the test cache. Some tests build the program themselves, so the cache misses changes to it.
   go test -race -tags slow -count 1 -timeout 40m "$@"
 }
 

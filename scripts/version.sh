@@ -1,24 +1,25 @@
 #!/bin/sh
-# Prints the version of this folder for an image: the tag of the commit (v1.2.3), or its first 12 digits.
+# Prints the version for an image built from the current directory: the commit's tag (v1.2.3), or else the
+# first 12 digits of its hash.
 # usage: scripts/version.sh
 #
-# The builder of an image gets only HEAD and the refs of .git, which git itself can't read. Without a .git
-# folder, as from a tarball or in a worktree, the version is a digest of the files.
-# TestOneVersion in cmd/gossip-price checks that it is also the version of a binary.
+# The build context contains only HEAD and the refs from .git, which is too little for git itself. Without a
+# .git directory, as in a tarball or a worktree, the version is a digest of the files.
+# TestOneVersion in cmd/gossip-price checks that a binary reports the same version.
 set -eu
 
-# refs prints "HASH NAME" for each branch and tag. Loose refs come last, because they replace packed ones.
+# refs prints "HASH NAME" for each branch and tag. Loose refs come last, because they override packed refs.
 refs() {
   if [ -f .git/packed-refs ]; then cat .git/packed-refs; fi
   if [ -d .git/refs ]; then (cd .git && grep -r . refs | sed 's/\(.*\):\(.*\)/\2 \1/'); fi
 }
 
-# names prints the first 12 digits of the commit, and its tags that Go accepts as versions of this module. The
-# digits sort below each tag, so they are the version only where there is none.
+# names prints the commit's short hash, and each of its tags that Go accepts as a version of this module. The
+# hash sorts before any tag, so it becomes the version only if there is no tag.
 names() {
   refs | awk -v head="$(cat .git/HEAD)" '
     /^#/ { next }
-    /^\^/ { commit[name] = substr($1, 2); next } # the line before is an annotated tag, this is its commit
+    /^\^/ { commit[name] = substr($1, 2); next } # the commit of the annotated tag on the previous line
     { name = $2; commit[name] = $1 }
     END {
       if (sub(/^ref: /, "", head)) head = commit[head]

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs a relay in each kind of weather, all at once, and prints the table of docs/relay-weather.md.
-# usage: scripts/weather.sh [PATTERN of the kinds, default all]
+# Tests the relay against chain, RPC provider and node failures. It runs one relay per failure mode, in
+# parallel, and prints a table of the results.
+# usage: scripts/weather.sh [PATTERN of failure modes, default all]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh

@@ -20,9 +20,9 @@ jobs:
       matrix: # the steps of .ci/run --all
         step: [test, lint, race, upgrade, compose, release, slow, faults, fuzz, outages, chaos]
     runs-on: ubuntu-latest
-    container: # root on Debian, where .ci/run installs what is missing
+    container: # runs as root on Debian, so that .ci/run can install missing dependencies
       image: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
-      options: --privileged # for the engine of the compose cluster
+      options: --privileged # the compose step starts its own Docker engine
     timeout-minutes: 45
     env:
       GOCACHE: /cache/build

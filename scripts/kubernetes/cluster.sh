@@ -1,16 +1,16 @@
-# A Kubernetes cluster of one machine, for scripts/kubernetes.sh; sourced, not run.
-# It expects network, mount and process namespaces of its own, and keeps its files in the current folder.
-# Nothing outside can reach it, so one token serves all parts and nobody checks certificates.
+# Starts a single-node Kubernetes cluster for scripts/kubernetes.sh. Source this file; don't run it.
+# It must run in its own network, mount and PID namespaces, and keeps its files in the current directory.
+# The cluster is unreachable from outside, so all components share one token and skip certificate checks.
 # shellcheck shell=bash
 
 readonly MACHINE=10.24.0.1 PODS=10.24.1.0/24 SERVICES=10.24.2.0/24 PAUSE_IMAGE=gossip-price/pause:local
 
-# daemon starts a program with a log of its own. It ends with the process namespace: daemon COMMAND..
+# daemon starts a program with its own log file. The program exits with the PID namespace: daemon COMMAND...
 daemon() { "$@" >>"logs/$(basename "$1").log" 2>&1 & }
 
 quietly() { "$@" >/dev/null 2>&1; }
 
-# isolate keeps the cluster away from the machine's folders and kernel settings, and gives it an address.
+# isolate hides the host's directories and kernel settings from the cluster, and gives the cluster an address.
 isolate() {
   local path
   mount --make-rshared /
@@ -18,7 +18,7 @@ isolate() {
     mount -t tmpfs tmpfs "$path"
   done
   for path in vm/{overcommit_memory,panic_on_oom} kernel/{panic,panic_on_oops,keys/root_max{keys,bytes}}; do
-    cp "/proc/sys/$path" "/run/${path##*/}" # the kubelet would set these for the whole machine
+    cp "/proc/sys/$path" "/run/${path##*/}" # otherwise the kubelet would change these on the host
     mount --bind "/run/${path##*/}" "/proc/sys/$path"
   done
   hostname machine
@@ -52,7 +52,7 @@ start_control_plane() {
   daemon kube-scheduler --kubeconfig "$KUBECONFIG" --leader-elect=false --secure-port 0
 }
 
-# start_runtime starts containerd with the images of images.tar.
+# start_runtime starts containerd and imports images.tar.
 start_runtime() {
   mkdir cni
   cat >cni/pods.conflist <<END
@@ -70,11 +70,11 @@ restrict_oom_score_adj = true # so that it needs no CAP_SYS_RESOURCE
 cni = {bin_dir = "/usr/lib/cni", conf_dir = "$PWD/cni"}
 END
   daemon containerd --config containerd.toml
-  wait_for 60 "containerd answers" quietly ctr version
+  wait_for 60 "containerd is ready" quietly ctr version
   ctr --namespace k8s.io images import images.tar >/dev/null
 }
 
-start_machine() {
+start_kubernetes_node() {
   cat >kubelet.yaml <<END
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
@@ -88,7 +88,7 @@ cgroupsPerQOS: false
 enforceNodeAllocatable: []
 failSwapOn: false
 oomScoreAdj: 0
-evictionHard: {memory.available: 100Mi} # and none for a disk that is nearly full
+evictionHard: {memory.available: 100Mi} # no disk thresholds, because the host's disk may be nearly full
 imageGCHighThresholdPercent: 100
 END
   daemon kubelet --config kubelet.yaml --kubeconfig "$KUBECONFIG" --root-dir "$PWD/kubelet" \
@@ -103,10 +103,10 @@ cluster.local {
 }
 END
   daemon coredns -conf Corefile
-  wait_for 180 "the machine is ready" quietly kubectl wait --for condition=Ready node/machine
+  wait_for 180 "the Kubernetes node is ready" quietly kubectl wait --for condition=Ready node/machine
 }
 
-# make_volumes offers folders as volumes. They are of the kind local, because hostPath ignores fsGroup.
+# make_volumes creates a PersistentVolume for each name. They are local volumes, because hostPath ignores fsGroup.
 make_volumes() {
   local name
   for name in "$@"; do
@@ -131,5 +131,5 @@ start_cluster() {
   isolate
   start_control_plane
   start_runtime
-  start_machine
+  start_kubernetes_node
 }

@@ -1,10 +1,10 @@
 #!/bin/sh
-# Starts PostgreSQL in the local stand-in image: POSTGRES_PASSWORD, POSTGRES_DB and PGDATA mean what they mean in the
-# official image; the superuser is postgres. It has nothing else of the official image.
+# Entry point of the Postgres image that scripts/offline-images.sh builds. Of the official image's features, it
+# supports only POSTGRES_PASSWORD, POSTGRES_DB and PGDATA. The superuser is postgres.
 set -eu
 : "${POSTGRES_PASSWORD:?POSTGRES_PASSWORD must be set}" "${PGDATA:?PGDATA must be set}"
 
-# As root: hand the folders to the user postgres and go on as that user.
+# If started as root, give the directories to the postgres user and continue as that user.
 if [ "$(id -u)" = 0 ]; then
   mkdir -p "$PGDATA" /run/postgresql
   chown postgres:postgres "$PGDATA" /run/postgresql
@@ -12,7 +12,7 @@ if [ "$(id -u)" = 0 ]; then
   exec setpriv --reuid=postgres --regid=postgres --init-groups "$0" "$@"
 fi
 
-initialise() {
+initialize() {
   secret=$(mktemp)
   printf '%s\n' "$POSTGRES_PASSWORD" >"$secret"
   initdb --pgdata="$PGDATA" --username=postgres --pwfile="$secret" --encoding=UTF8 --locale=C.UTF-8 \
@@ -24,5 +24,5 @@ initialise() {
   fi
 }
 
-[ -s "$PGDATA/PG_VERSION" ] || initialise
+[ -s "$PGDATA/PG_VERSION" ] || initialize
 exec postgres -D "$PGDATA" -c listen_addresses='*' "$@"

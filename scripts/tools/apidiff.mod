@@ -1,4 +1,4 @@
-// apidiff needs a newer golang.org/x/tools than golangci-lint was released with, so it has a file of its own.
+// apidiff needs a newer golang.org/x/tools than golangci-lint was released with, so it has its own module file.
 module github.com/gossip-price/gossip-price/scripts/tools
 
 go 1.26.0
