@@ -38,8 +38,8 @@ const (
 // TestChaos takes arguments behind "-args --": -minutes and -seed.
 func TestChaos(t *testing.T) { //nolint:paralleltest // it takes the whole machine
 	flags := flag.NewFlagSet("chaos", flag.ContinueOnError)
-	minutes := flags.Float64("minutes", 3, "how long faults come")
-	seed := flags.Uint64("seed", 1, "what they are drawn from")
+	minutes := flags.Float64("minutes", 3, "minutes of fault injection")
+	seed := flags.Uint64("seed", 1, "random seed for the faults")
 	if err := flags.Parse(flag.Args()); err != nil {
 		t.Fatal(err)
 	}
@@ -67,12 +67,12 @@ func TestChaos(t *testing.T) { //nolint:paralleltest // it takes the whole machi
 		p.Stop()
 	}
 	a.run(began, until)
-	fmt.Fprintf(t.Output(), "| faults | rounds | with a price | rows | lost | doubled | false |\n"+
+	fmt.Fprintf(t.Output(), "| Faults | Rounds | Rounds with a price | Rows | Lost | Duplicate | Invalid |\n"+
 		"|---|---|---|---|---|---|---|\n"+
 		"| %d %v | %d | %d | %d | %d | %d | %d |\n",
 		total(count), count, until.Sub(began)/interval, a.rounds, a.rows, a.lost, a.doubled, a.wrong)
 	if a.lost+a.doubled+a.wrong > 0 || a.rounds < 3 {
-		t.Errorf("lost %d, doubled %d, false %d, rounds with a price %d", a.lost, a.doubled, a.wrong, a.rounds)
+		t.Errorf("lost %d, duplicate %d, invalid %d, rounds with a price %d", a.lost, a.doubled, a.wrong, a.rounds)
 	}
 }
 
@@ -107,13 +107,13 @@ func breakSource(c *cluster.Cluster, random *rand.Rand) (how string, end func())
 	name := cluster.Sources()[random.IntN(4)]
 	switch random.IntN(4) {
 	case 0:
-		how = "silent source"
+		how = "hung source"
 		c.Break(name, source.Fault{Silent: true})
 	case 1:
 		how = "source with errors"
 		c.Break(name, source.Fault{Status: 400 + random.IntN(200)})
 	default:
-		how = "lying source"
+		how = "source with wrong prices"
 		c.Break(name, source.Fault{Lie: (20_000 + random.Int64N(180_000)) * (1 - 2*random.Int64N(2))})
 	}
 	return how, func() { c.Break(name, source.Fault{}) }

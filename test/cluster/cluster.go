@@ -1,5 +1,5 @@
-// Package cluster runs a network of real processes on loopback, for tests. All connections of a node go through a proxy
-// that can cut them, unless NewDirect has made the network.
+// Package cluster runs a network of real node processes on loopback, for tests. Peer connections go through
+// proxies that can simulate a network partition, unless the cluster was created with NewDirect.
 package cluster
 
 import (
@@ -26,24 +26,24 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// Cluster is a bootstrap node and gossip nodes that share a stand-in for the price sources. It has recorded prices, a new
-// one each minute.
+// Cluster is a bootstrap node and gossip nodes that share a mock of the exchanges. The mock serves recorded
+// prices, which change once a minute.
 type Cluster struct {
-	Settings []string // of all nodes, as NAME=VALUE; add to it before they start
+	Settings []string // NAME=VALUE settings for all nodes; append to it before starting them
 	Roster   []signing.Address
-	Nodes    []*Process // number 0 is the bootstrap node
+	Nodes    []*Process // Nodes[0] is the bootstrap node
 	Replay   *source.Replay
 
 	t      testing.TB
 	binary string
-	folder string
-	direct bool // its nodes have no proxies
+	dir    string
+	direct bool // the nodes connect without proxies
 
 	mu     sync.Mutex // guards faults
 	faults map[string]source.Fault
 }
 
-// Break makes a price source answer wrongly from now on. The zero Fault ends that.
+// Break injects a fault into a price source. Pass the zero Fault to restore the source.
 func (c *Cluster) Break(name string, f source.Fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,7 +62,8 @@ const Network = "cluster"
 // Sources returns the names of the price sources.
 func Sources() []string { return []string{"coinbase", "kraken", "bitstamp", "gemini"} }
 
-// New builds the program, with the arguments of go build, and makes a network of n nodes. It starts none of them.
+// New builds the program with the given go build arguments, and creates a network of n members and a
+// bootstrap node. It does not start them.
 func New(t testing.TB, n, quorum int, build ...string) *Cluster {
 	t.Helper()
 	keys := forge.Keys(t, n+1)
@@ -77,7 +78,7 @@ func New(t testing.TB, n, quorum int, build ...string) *Cluster {
 	return c
 }
 
-// Build builds the program, with the arguments of go build, and returns its path.
+// Build builds the program with the given go build arguments, and returns the path of the binary.
 func Build(t testing.TB, build ...string) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "gossip-price")
@@ -88,8 +89,9 @@ func Build(t testing.TB, build ...string) string {
 	return program
 }
 
-// NewDirect makes a network that has only its bootstrap node, and does not start it. The caller sets
-// GP_SIGNERS. The nodes can't be cut, because they have no proxies: those are too slow for dozens of nodes.
+// NewDirect creates a network with only a bootstrap node, and does not start it. The caller must set
+// GP_SIGNERS. The nodes connect directly, because the proxies are too slow for dozens of nodes, so
+// Process.Cut can't be used.
 func NewDirect(t testing.TB, program string, bootstrapKey signing.Key) *Cluster {
 	t.Helper()
 	return newCluster(t, program, bootstrapKey, true)
@@ -97,7 +99,7 @@ func NewDirect(t testing.TB, program string, bootstrapKey signing.Key) *Cluster 
 
 func newCluster(t testing.TB, program string, bootstrapKey signing.Key, direct bool) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, binary: program, folder: t.TempDir(), direct: direct, faults: map[string]source.Fault{}}
+	c := &Cluster{t: t, binary: program, dir: t.TempDir(), direct: direct, faults: map[string]source.Fault{}}
 	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, time.Minute, time.Now)
 	c.check(err)
 	replay.Fault = c.fault
@@ -109,14 +111,14 @@ func newCluster(t testing.TB, program string, bootstrapKey signing.Key, direct b
 	id, err := node.PeerID(bootstrapKey)
 	c.check(err)
 	c.Settings = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + c.folder, "GP_NETWORK=" + Network, "GP_PRICEURL=" + server.URL,
+		"PATH=" + os.Getenv("PATH"), "HOME=" + c.dir, "GP_NETWORK=" + Network, "GP_PRICEURL=" + server.URL,
 		"GP_SOURCES=" + strings.Join(Sources(), ","), "GP_LOGFORMAT=json",
 		fmt.Sprintf("GP_BOOTSTRAPADDR=%s/p2p/%s", bootstrap.address, id),
 	}
 	return c
 }
 
-// Add appends a node to Nodes. It neither starts the node nor makes it a member.
+// Add appends a node to Nodes. It does not start the node or add it to the roster.
 func (c *Cluster) Add(key signing.Key) *Process {
 	c.t.Helper()
 	p := c.newProcess(len(c.Nodes), key)
@@ -131,7 +133,7 @@ func (c *Cluster) check(err error) {
 	}
 }
 
-// Run runs the program with the nodes' settings and returns what it prints.
+// Run runs a command of the program with the shared settings, and returns its stdout and stderr.
 func (c *Cluster) Run(arguments ...string) []byte {
 	c.t.Helper()
 	command := exec.CommandContext(c.t.Context(), c.binary, arguments...)
@@ -143,7 +145,7 @@ func (c *Cluster) Run(arguments ...string) []byte {
 	return out
 }
 
-// StartAll starts all nodes that do not run, the bootstrap node first.
+// StartAll starts every node that isn't running, beginning with the bootstrap node.
 func (c *Cluster) StartAll() {
 	c.t.Helper()
 	for _, p := range c.Nodes {
@@ -151,26 +153,26 @@ func (c *Cluster) StartAll() {
 	}
 }
 
-// Process is a node, with what stays over restarts.
+// Process is a node. Its key, ports, data directory and log file are kept across restarts.
 type Process struct {
-	Program string // its path; New sets that of today's
+	Program string // path of the binary; New builds one from the checkout
 	Number  int
-	URL     string // of its API
-	Folder  string
+	URL     string // base URL of the API
+	Folder  string // data directory
 	LogFile string
 
 	cluster  *Cluster
 	settings []string
-	address  string    // at which the others reach it
+	address  string    // multiaddr that peers dial
 	link     *Proxy    // nil in a direct network
-	command  *exec.Cmd // nil: it does not run
+	command  *exec.Cmd // nil while the node isn't running
 }
 
 func (c *Cluster) newProcess(number int, key signing.Key) *Process {
 	c.t.Helper()
 	port, secret := FreePort(c.t), key.Secret()
-	folder := filepath.Join(c.folder, fmt.Sprint("node", number))
-	p := &Process{Program: c.binary, Number: number, Folder: folder, cluster: c}
+	dir := filepath.Join(c.dir, fmt.Sprint("node", number))
+	p := &Process{Program: c.binary, Number: number, Folder: dir, cluster: c}
 	p.address = fmt.Sprint("/ip4/127.0.0.1/tcp/", port)
 	if !c.direct {
 		p.link = NewProxy(c.t, fmt.Sprint("127.0.0.1:", port))
@@ -187,7 +189,7 @@ func (c *Cluster) newProcess(number int, key signing.Key) *Process {
 	return p
 }
 
-// Start starts the process, unless it runs.
+// Start starts the process if it isn't running.
 func (p *Process) Start() {
 	c := p.cluster
 	c.t.Helper()
@@ -203,23 +205,23 @@ func (p *Process) Start() {
 	c.check(p.command.Start())
 }
 
-// Set gives the process settings of its own, as NAME=VALUE. They override others from its next start on.
+// Set adds NAME=VALUE settings for this process only. They override earlier values at the next start.
 func (p *Process) Set(settings ...string) { p.settings = append(p.settings, settings...) }
 
-// Environ returns the settings with which the process starts, as NAME=VALUE.
+// Environ returns the process's environment as NAME=VALUE strings.
 func (p *Process) Environ() []string { return slices.Concat(p.cluster.Settings, p.settings) }
 
-// PID returns the id of the running process.
+// PID returns the ID of the running process.
 func (p *Process) PID() int { return p.command.Process.Pid }
 
-// Signal sends a signal, if the process runs.
+// Signal sends a signal to the process if it is running.
 func (p *Process) Signal(s syscall.Signal) {
 	if p.command != nil {
 		_ = p.command.Process.Signal(s)
 	}
 }
 
-// Kill ends the process at once, as a power cut does.
+// Kill ends the process with SIGKILL, to simulate a crash.
 func (p *Process) Kill() {
 	if p.command != nil {
 		_ = p.command.Process.Kill()
@@ -228,22 +230,23 @@ func (p *Process) Kill() {
 	}
 }
 
-// Stop tells the process to stop. It must end by itself, in time and well.
+// Stop sends SIGTERM and waits. The test fails unless the process exits with 0 within 15 seconds.
 func (p *Process) Stop() {
 	if p.command == nil {
 		return
 	}
-	const most = 15 * time.Second // a node takes 5 s for what it still has to do
+	const timeout = 15 * time.Second // a node may spend 5 s finishing its work
 	_ = p.command.Process.Signal(syscall.SIGTERM)
-	late := time.AfterFunc(most, func() { _ = p.command.Process.Kill() })
+	killTimer := time.AfterFunc(timeout, func() { _ = p.command.Process.Kill() })
 	if err := p.command.Wait(); err != nil {
-		p.cluster.t.Errorf("node %d stopped: %v; see %s", p.Number, err, p.LogFile)
+		p.cluster.t.Errorf("node %d did not shut down cleanly: %v; see %s", p.Number, err, p.LogFile)
 	}
-	late.Stop()
+	killTimer.Stop()
 	p.command = nil
 }
 
-// Cut cuts all connections of the running process, or ends that. What was sent waits, as TCP has it.
+// Cut starts or ends a partition between the running process and its peers. Data is delayed rather than
+// dropped, as it would be by TCP retransmission.
 func (p *Process) Cut(cut bool) {
 	for _, other := range p.cluster.Nodes {
 		if p.command != nil {
@@ -253,7 +256,7 @@ func (p *Process) Cut(cut bool) {
 	p.link.Cut(cut)
 }
 
-// Get asks the node's API, and returns the body and whether the status was 200.
+// Get sends a GET request to the node's API. It returns the body and whether the status was 200.
 func (p *Process) Get(path string) (string, bool) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -270,20 +273,20 @@ func (p *Process) Get(path string) (string, bool) {
 	return string(body), err == nil && response.StatusCode == http.StatusOK
 }
 
-// FreePort returns a loopback port that stays free until the test ends, also while its process is down.
-// It lies below the ports that the system gives to connections and to listeners on port 0.
+// FreePort reserves a loopback port until the test ends, even while no process is listening on it. The port
+// is below the ephemeral range, so the system won't assign it to a connection or to a listener on port 0.
 func FreePort(t testing.TB) int {
 	t.Helper()
 	return FreePortIn(t, 24000, 26000)
 }
 
-// FreePortIn does what FreePort does, with the ports from first to last.
+// FreePortIn is like FreePort, but picks a port from first to last inclusive.
 func FreePortIn(t testing.TB, first, last int) int {
 	t.Helper()
 	var system net.ListenConfig
 	for port := first; port <= last; port++ {
 		address := fmt.Sprint("127.0.0.1:", port)
-		// The UDP port of the same number is a lock against other calls, also those of other processes.
+		// Binding the same UDP port acts as a lock against other callers, including other processes.
 		lock, err := system.ListenPacket(t.Context(), "udp", address)
 		if err != nil {
 			continue
@@ -298,14 +301,15 @@ func FreePortIn(t testing.TB, first, last int) int {
 	return 0
 }
 
-// Eventually waits until something is so, or ends the test.
-func Eventually(t testing.TB, most time.Duration, what string, is func() bool) {
+// Eventually polls until condition returns true, and fails the test after the timeout. The failure message
+// includes what, which describes the condition.
+func Eventually(t testing.TB, timeout time.Duration, what string, condition func() bool) {
 	t.Helper()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
-	for end := time.Now().Add(most); !is(); <-tick.C {
+	for end := time.Now().Add(timeout); !condition(); <-tick.C {
 		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", most, what)
+			t.Fatalf("timed out after %v waiting for this condition: %s", timeout, what)
 		}
 	}
 }

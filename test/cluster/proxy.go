@@ -14,13 +14,13 @@ import (
 	"time"
 )
 
-// Proxy carries TCP connections to an address. It can hold them up, all or those of one dialler.
+// Proxy forwards TCP connections to an address. It can stall all connections, or only those from one process.
 type Proxy struct {
 	listener net.Listener
 	target   string
 
-	mu   sync.Mutex       // guards what follows
-	held map[int]struct{} // processes whose connections are cut; 0: all are
+	mu      sync.Mutex       // guards stalled
+	stalled map[int]struct{} // PIDs whose connections are stalled; 0 stands for all processes
 }
 
 // NewProxy returns a proxy that runs until the test ends.
@@ -30,7 +30,7 @@ func NewProxy(t testing.TB, target string) *Proxy {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &Proxy{listener: listener, target: target, held: map[int]struct{}{}}
+	p := &Proxy{listener: listener, target: target, stalled: map[int]struct{}{}}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -39,7 +39,7 @@ func NewProxy(t testing.TB, target string) *Proxy {
 			if err != nil {
 				return
 			}
-			running.Go(func() { p.carry(ctx, from) })
+			running.Go(func() { p.forward(ctx, from) })
 		}
 	})
 	t.Cleanup(func() {
@@ -50,14 +50,14 @@ func NewProxy(t testing.TB, target string) *Proxy {
 	return p
 }
 
-// Addr returns where the proxy listens, as HOST:PORT.
+// Addr returns the proxy's listen address as HOST:PORT.
 func (p *Proxy) Addr() string { return p.listener.Addr().String() }
 
 func (p *Proxy) address() string { return fmt.Sprint("/ip4/127.0.0.1/tcp/", portOf(p.listener.Addr())) }
 
 func portOf(a net.Addr) int { return a.(*net.TCPAddr).Port } //nolint:errcheck,forcetypeassert // it is TCP
 
-// owner returns the id of the process that has a TCP connection from a port of loopback, or -1.
+// owner returns the ID of the process that has a TCP connection from the given loopback port, or -1.
 func owner(port int) int {
 	table, _ := os.ReadFile("/proc/net/tcp")
 	local := regexp.MustCompile(fmt.Sprintf(`(?m)^ *\d+: 0100007F:%04X( +\S+){7} +(\d+)`, port)).FindSubmatch(table)
@@ -74,27 +74,27 @@ func owner(port int) int {
 	return -1
 }
 
-// Cut holds up all connections, or ends that.
+// Cut stalls all connections if cut is true, and resumes them otherwise.
 func (p *Proxy) Cut(cut bool) { p.cut(0, cut) }
 
-func (p *Proxy) cut(dialler int, cut bool) {
+func (p *Proxy) cut(dialer int, cut bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.held, dialler)
+	delete(p.stalled, dialer)
 	if cut {
-		p.held[dialler] = struct{}{}
+		p.stalled[dialer] = struct{}{}
 	}
 }
 
-func (p *Proxy) isCut(dialler int) bool {
+func (p *Proxy) isCut(dialer int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	_, all := p.held[0]
-	_, this := p.held[dialler]
+	_, all := p.stalled[0]
+	_, this := p.stalled[dialer]
 	return all || this
 }
 
-func (p *Proxy) carry(ctx context.Context, from net.Conn) {
+func (p *Proxy) forward(ctx context.Context, from net.Conn) {
 	defer from.Close()
 	to, err := new(net.Dialer).DialContext(ctx, "tcp", p.target)
 	if err != nil {
@@ -102,20 +102,20 @@ func (p *Proxy) carry(ctx context.Context, from net.Conn) {
 	}
 	defer to.Close()
 	defer context.AfterFunc(ctx, func() { _, _ = from.Close(), to.Close() })()
-	dialler := owner(portOf(from.RemoteAddr()))
+	dialer := owner(portOf(from.RemoteAddr()))
 	var back sync.WaitGroup
-	back.Go(func() { p.copy(ctx, from, to, dialler) })
-	p.copy(ctx, to, from, dialler)
+	back.Go(func() { p.copy(ctx, from, to, dialer) })
+	p.copy(ctx, to, from, dialer)
 	back.Wait()
 }
 
-// copy carries one direction. When that ends, so does the connection.
-func (p *Proxy) copy(ctx context.Context, to, from net.Conn, dialler int) {
+// copy forwards data in one direction, and closes both connections when that direction ends.
+func (p *Proxy) copy(ctx context.Context, to, from net.Conn, dialer int) {
 	defer func() { _, _ = to.Close(), from.Close() }()
 	buffer := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buffer)
-		for p.isCut(dialler) && ctx.Err() == nil {
+		for p.isCut(dialer) && ctx.Err() == nil {
 			<-time.After(20 * time.Millisecond)
 		}
 		if _, writeErr := to.Write(buffer[:n]); err != nil || writeErr != nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// ConnectedTo reports whether the kernel has a TCP connection between two processes. It needs Linux, and a
-// network of NewDirect.
+// ConnectedTo reports whether two processes have a TCP connection to each other, according to the kernel.
+// It works only on Linux, in a network created with NewDirect.
 func (p *Process) ConnectedTo(other *Process) bool {
 	if p.command == nil || other.command == nil {
 		return false
@@ -27,10 +27,10 @@ func (p *Process) ConnectedTo(other *Process) bool {
 // socket is one end of a TCP connection.
 type socket struct{ local, remote string }
 
-// socketsOf returns the sockets of /proc/net/tcp that a process has open.
+// socketsOf returns the sockets in table (the contents of /proc/net/tcp) that a process has open.
 func socketsOf(pid int, table string) map[socket]bool {
 	open := map[string]bool{}
-	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // errs on a bad pattern only
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // fails only on a bad pattern
 	for _, file := range files {
 		target, _ := os.Readlink(file) // the file may just have been closed
 		open[target] = true

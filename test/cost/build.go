@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 )
 
-// version is a column of the table: ./node, built against one state of the product.
+// version is a build of ./node against one revision of the product. Each version is a column of the table.
 type version struct {
 	name    string
 	program string
 }
 
-// buildScript builds ./node as $1: against the commit $2, or without one against the checkout.
+// buildScript builds ./node to the path $1. It builds against commit $2, or against the checkout if $2 is empty.
 const buildScript = `set -eu
 cd "$(dirname "$(go env GOMOD)")"
 if [ -n "$2" ]; then
@@ -28,19 +28,19 @@ if [ -n "$2" ]; then
 fi
 go build -buildvcs=false -o "$1" ./test/cost/node`
 
-// buildVersions builds the commit of -commit, if there is one, and the checkout, which comes last.
-func (b *bench) buildVersions(ctx context.Context, folder string) error {
+// buildVersions builds the commit given with -commit, if any, and then the checkout.
+func (b *bench) buildVersions(ctx context.Context, dir string) error {
 	if b.commit != "" {
-		older := version{b.commit, filepath.Join(folder, "node-commit")}
+		older := version{b.commit, filepath.Join(dir, "node-commit")}
 		if err := b.build(ctx, older, b.commit); err != nil {
 			return err
 		}
 	}
-	return b.build(ctx, version{"this checkout", filepath.Join(folder, "node")}, "")
+	return b.build(ctx, version{"this checkout", filepath.Join(dir, "node")}, "")
 }
 
 func (b *bench) build(ctx context.Context, v version, commit string) error {
-	b.sayf("building %s", v.name)
+	b.logf("building %s", v.name)
 	out, err := exec.CommandContext(ctx, "sh", "-c", buildScript, "build", v.program, commit).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("build %s: %w\n%s", v.name, err, out)

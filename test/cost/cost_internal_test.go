@@ -28,7 +28,7 @@ func TestTally(t *testing.T) {
 	var got tally
 	got.add(certificates, 3, time.Unix(10, 0), 4)
 	want := tally{
-		rounds: 4, whole: 1, wanted: 12, prices: 6, longestGap: 3,
+		rounds: 4, complete: 1, expected: 12, prices: 6, longestGap: 3,
 		toQuorum: []time.Duration{7 * time.Millisecond, 20 * time.Millisecond, 30 * time.Millisecond},
 	}
 	if !reflect.DeepEqual(got, want) {
@@ -45,12 +45,12 @@ func TestOverloadVerdict(t *testing.T) {
 		tally tally
 		want  string
 	}{
-		"whole rounds":        {tally{rounds: 200, whole: 180, longestGap: 20}, "yes"},
-		"in turn":             {tally{rounds: 30, longestGap: wantedGap}, "yes"},
-		"a long gap":          {tally{rounds: 30, whole: 15, longestGap: wantedGap + 1}, "no"},
+		"whole rounds":        {tally{rounds: 200, complete: 180, longestGap: 20}, "yes"},
+		"in turn":             {tally{rounds: 30, longestGap: targetGap}, "yes"},
+		"a long gap":          {tally{rounds: 30, complete: 15, longestGap: targetGap + 1}, "no"},
 		"short, and no price": {tally{rounds: 3, longestGap: 3, unpriced: true}, "no"},
 	} {
-		older := &result{tally: tally{rounds: 1, whole: 1}}
+		older := &result{tally: tally{rounds: 1, complete: 1}}
 		if got := overloadRows("", []*result{older, {tally: c.tally}})[0].verdict(); got != c.want {
 			t.Errorf("%s: met = %s, want %s", name, got, c.want)
 		}

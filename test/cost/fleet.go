@@ -15,16 +15,16 @@ import (
 	"time"
 )
 
-// As in ./node.
+// These must match the constants in ./node.
 const (
 	members = 4
 	quorum  = 3
 )
 
-// longestStart is how long a fleet waits for the certificates of its further networks.
-const longestStart = 10 * time.Second
+// startTimeout is how long a fleet waits for the networks after the first to produce a certificate.
+const startTimeout = 10 * time.Second
 
-// load is what a fleet runs.
+// load describes the networks that a fleet runs.
 type load struct {
 	program  string
 	networks int
@@ -32,26 +32,26 @@ type load struct {
 	interval time.Duration
 }
 
-// fleet is the processes of one run.
+// fleet is the set of processes in one run.
 type fleet struct {
 	load
-	folder  string
-	pids    []int // of all processes
-	members []int // the pids whose CPU time counts
+	dir     string
+	pids    []int // all processes
+	members []int // PIDs of the members, whose CPU time is measured
 	running sync.WaitGroup
-	abort   context.CancelCauseFunc // ends the run, and kills all processes
+	abort   context.CancelCauseFunc // ends the run and kills all processes
 }
 
-// runFleet starts the networks, calls measure, and leaves no process and no file behind. The context of
-// measure ends if a process does.
+// runFleet starts the networks, calls measure, and then cleans up all processes and files. The context passed
+// to measure is canceled if any process exits.
 func runFleet(ctx context.Context, l load, measure func(context.Context, *fleet) error) error {
-	folder, err := os.MkdirTemp("/dev/shm", "gossip-price-cost-") // in memory, so no disk is measured
+	dir, err := os.MkdirTemp("/dev/shm", "gossip-price-cost-") // in memory, to exclude disk latency
 	if err != nil {
-		return fmt.Errorf("make a folder for the nodes: %w", err)
+		return fmt.Errorf("create data directory: %w", err)
 	}
-	defer os.RemoveAll(folder)
+	defer os.RemoveAll(dir)
 	ctx, abort := context.WithCancelCause(ctx)
-	f := &fleet{load: l, folder: folder, abort: abort}
+	f := &fleet{load: l, dir: dir, abort: abort}
 	defer f.running.Wait()
 	defer abort(nil)
 	if err := f.startNetworks(ctx); err != nil {
@@ -63,8 +63,8 @@ func runFleet(ctx context.Context, l load, measure func(context.Context, *fleet)
 	return context.Cause(ctx)
 }
 
-// startNetworks returns when each network has a certificate. Only the first one must get it: the others may
-// be too much for the machine, which is a result.
+// startNetworks starts the networks and waits for a certificate from each. Only the first network has to
+// produce one. The others may overload the machine, which is a valid result.
 func (f *fleet) startNetworks(ctx context.Context) error {
 	if err := f.startNetwork(ctx, 0); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (f *fleet) startNetworks(ctx context.Context) error {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, longestStart)
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for network := 1; network < f.networks; network++ {
 		err := f.awaitCertificate(ctx, network)
@@ -109,16 +109,16 @@ func (f *fleet) startNetwork(ctx context.Context, network int) error {
 	return nil
 }
 
-// path returns the folder of a node.
+// path returns a node's data directory.
 func (f *fleet) path(network, number int) string {
-	return filepath.Join(f.folder, fmt.Sprintf("node-%d-%d", network, number))
+	return filepath.Join(f.dir, fmt.Sprintf("node-%d-%d", network, number))
 }
 
 func (f *fleet) startNode(ctx context.Context, network, number int, bootstrap string) error {
 	path := f.path(network, number)
 	out, err := os.Create(path + ".out")
 	if err != nil {
-		return fmt.Errorf("make the output of a node: %w", err)
+		return fmt.Errorf("create node output file: %w", err)
 	}
 	defer out.Close()
 	command := exec.CommandContext(ctx, f.program, "-data", path, "-bootstrap", bootstrap,
@@ -127,29 +127,30 @@ func (f *fleet) startNode(ctx context.Context, network, number int, bootstrap st
 	return f.start(command)
 }
 
-// start starts a process that has to run until the end of its context.
+// start starts a process, and aborts the run if the process exits before its context is canceled.
 func (f *fleet) start(command *exec.Cmd) error {
-	stderr, err := os.CreateTemp(f.folder, "stderr-")
+	stderr, err := os.CreateTemp(f.dir, "stderr-")
 	if err != nil {
-		return fmt.Errorf("make the log of a process: %w", err)
+		return fmt.Errorf("create process log: %w", err)
 	}
 	defer stderr.Close()
 	command.Stderr = stderr
-	// Ctrl-C reaches this process alone, which cleans up. If it is killed, the kernel kills the others.
+	// With separate process groups, Ctrl-C reaches only this process, which then cleans up. Pdeathsig kills
+	// the children if this process is killed.
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := command.Start(); err != nil {
 		return fmt.Errorf("start a process: %w", err)
 	}
 	f.pids = append(f.pids, command.Process.Pid)
 	f.running.Go(func() {
-		_ = command.Wait()                    // ProcessState says how it ended
-		said, _ := os.ReadFile(stderr.Name()) // only for the message
-		f.abort(fmt.Errorf("%v ended early, %v:\n%.2000s", command, command.ProcessState, said))
+		_ = command.Wait()                      // ProcessState has the exit status
+		output, _ := os.ReadFile(stderr.Name()) // only used in the error message
+		f.abort(fmt.Errorf("%v exited unexpectedly (%v):\n%.2000s", command, command.ProcessState, output))
 	})
 	return nil
 }
 
-// certificates returns what the members of a network have printed so far.
+// certificates returns the certificates that a network's members have printed so far.
 func (f *fleet) certificates(network int) (all []certificate, err error) {
 	for number := 1; number <= members; number++ {
 		text, err := os.ReadFile(f.path(network, number) + ".out")

@@ -11,30 +11,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What all members together can't do without in a round.
+// The floor is the minimum cryptographic work in a round, summed over all members.
 const (
-	signatures = members + quorum           // an observation of each member, and the attestations
-	checks     = signatures * (members - 1) // all other members check each signature
+	signatures    = members + quorum           // one observation per member, and a quorum of attestations
+	verifications = signatures * (members - 1) // every other member verifies each signature
 
 	structBytes = 192 // the EIP-712 struct of a price
 	digestBytes = 66  // 0x1901, the domain, and the hash of the struct
-	branchBytes = 64  // a node of the Merkle tree, of which there is one for each pair
+	branchBytes = 64  // an inner node of the Merkle tree; there is about one per pair
 	lineBytes   = len("P0000-USD 3000.01\n")
 )
 
-// floorSamples is how often timeFloor times a round.
+// floorSamples is the number of rounds that timeFloor measures.
 const floorSamples = 25
 
-// timeFloor returns samples of the CPU time that the signatures, checks and hashes of a round take. It uses
-// no code of the product, so the floor stays when the product changes.
+// timeFloor returns samples of the CPU time needed to sign, verify and hash one round. It uses none of the
+// product's code, so changes to the product don't move the floor.
 func timeFloor(pairs int) ([]time.Duration, error) {
 	key, err := crypto.GenerateKey()
 	if err != nil {
-		return nil, fmt.Errorf("make a key: %w", err)
+		return nil, fmt.Errorf("generate key: %w", err)
 	}
 	text := make([]byte, max(pairs*lineBytes, structBytes))
 	digest := crypto.Keccak256(text)
-	runtime.LockOSThread() // the thread's clock stands still while other processes have the core
+	runtime.LockOSThread() // the thread's CPU clock excludes the time that other processes use
 	defer runtime.UnlockOSThread()
 	samples := make([]time.Duration, floorSamples)
 	for i := range samples {
@@ -46,9 +46,9 @@ func timeFloor(pairs int) ([]time.Duration, error) {
 				return nil, fmt.Errorf("sign: %w", err)
 			}
 		}
-		for range checks {
+		for range verifications {
 			if _, err := crypto.Ecrecover(digest, signature); err != nil {
-				return nil, fmt.Errorf("check a signature: %w", err)
+				return nil, fmt.Errorf("verify signature: %w", err)
 			}
 		}
 		for range members {
@@ -59,7 +59,7 @@ func timeFloor(pairs int) ([]time.Duration, error) {
 	return samples, nil
 }
 
-// hashRound hashes as much as one member must in a round.
+// hashRound does the hashing that one member needs for one round.
 func hashRound(pairs int, text []byte) {
 	state := crypto.NewKeccakState()
 	sum := make([]byte, 32)
@@ -80,6 +80,6 @@ func hashRound(pairs int, text []byte) {
 
 func threadTime() time.Duration {
 	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now) // each Linux has this clock
+	_ = unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &now) // Linux always has this clock
 	return time.Duration(now.Nano())
 }

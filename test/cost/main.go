@@ -1,9 +1,10 @@
 //go:build linux
 
-// Command cost measures what a signed price costs, and prints a table with the wanted figures. A network is
-// four members and a bootstrap node, each a process of ./node, on loopback. A missed figure is no error.
+// Command cost measures the CPU, traffic and latency of a signed price, and prints a table that compares them
+// with their targets. Each network is four members and a bootstrap node, which run as ./node processes on
+// loopback. Missing a target does not affect the exit code.
 //
-// scripts/bench.sh cost runs it; -h lists the flags.
+// Run it with scripts/bench.sh cost. -h lists the flags.
 package main
 
 import (
@@ -22,18 +23,18 @@ import (
 	"time"
 )
 
-// mostPairs of ./node fit into an observation.
-const mostPairs = 1500
+// maxPairs limits -pairs, so that the prices of ./node fit into one observation.
+const maxPairs = 1500
 
-// bench is one run of the command.
+// bench holds the configuration of one invocation.
 type bench struct {
 	cases    []string
-	sizes    []int // pairs of a round; overload has the last size
+	sizes    []int // pairs per round; overload and starved use only the last size
 	commit   string
 	runs     int
 	warmUp   time.Duration
 	duration time.Duration
-	carried  int // 0: search for it
+	capacity int // networks that one core sustains; 0 means search for it
 	loops    int
 
 	versions []version
@@ -56,17 +57,17 @@ func run(ctx context.Context, arguments []string, out, progress io.Writer) error
 		return err
 	}
 	if _, err := exec.LookPath("ss"); err != nil {
-		return fmt.Errorf("find ss, which counts the bytes (on Debian: apt-get install iproute2): %w", err)
+		return fmt.Errorf("find ss, which measures traffic (on Debian: apt-get install iproute2): %w", err)
 	}
-	folder, err := os.MkdirTemp("", "gossip-price-cost-")
+	dir, err := os.MkdirTemp("", "gossip-price-cost-")
 	if err != nil {
-		return fmt.Errorf("make a folder for the programs: %w", err)
+		return fmt.Errorf("create build directory: %w", err)
 	}
-	defer os.RemoveAll(folder)
-	if err := b.buildVersions(ctx, folder); err != nil {
+	defer os.RemoveAll(dir)
+	if err := b.buildVersions(ctx, dir); err != nil {
 		return err
 	}
-	printHead(out, b.versions)
+	printHeader(out, b.versions)
 	for _, name := range b.cases {
 		rows, err := b.measurers()[name](ctx)
 		if err != nil {
@@ -77,7 +78,7 @@ func run(ctx context.Context, arguments []string, out, progress io.Writer) error
 	return nil
 }
 
-// measurers returns the cases by the names that -only takes.
+// measurers returns the function for each case, keyed by the name that -only accepts.
 func (b *bench) measurers() map[string]func(context.Context) ([]row, error) {
 	return map[string]func(context.Context) ([]row, error){
 		"price":    b.measurePrices,
@@ -91,30 +92,33 @@ func parseFlags(arguments []string, progress io.Writer) (*bench, error) {
 	b := &bench{progress: progress}
 	flags := flag.NewFlagSet("scripts/bench.sh cost", flag.ContinueOnError)
 	flags.SetOutput(progress)
-	only := flags.String("only", "price,idle,overload,starved", "the `cases` to measure")
-	sizes := flags.String("pairs", "1,1000", "the `sizes` of a round; overload and starved take the last")
-	flags.StringVar(&b.commit, "commit", "", "add a column for this `commit`, from alternating runs")
-	flags.IntVar(&b.runs, "runs", 2, "runs of price and idle; overload and starved have one that is as long")
-	flags.DurationVar(&b.warmUp, "warmup", 8*time.Second, "how long the nodes run before they are measured")
-	flags.DurationVar(&b.duration, "duration", 15*time.Second, "how long a run is measured, in whole seconds")
-	flags.IntVar(&b.carried, "carried", 0, "overload: the `networks` that one core just carries; 0: search")
-	flags.IntVar(&b.loops, "loops", 2, "starved: the busy loops on the core")
+	only := flags.String("only", "price,idle,overload,starved", "comma-separated `cases` to measure")
+	sizes := flags.String("pairs", "1,1000",
+		"comma-separated `counts` of pairs per round; overload and starved use\nthe last count")
+	flags.StringVar(&b.commit, "commit", "", "also measure this `commit`, alternating runs with the checkout")
+	flags.IntVar(&b.runs, "runs", 2,
+		"number of runs for price and idle; overload and starved run once, for\nthe same total time")
+	flags.DurationVar(&b.warmUp, "warmup", 8*time.Second, "warm-up time before each measurement")
+	flags.DurationVar(&b.duration, "duration", 15*time.Second, "length of each run, in whole seconds")
+	flags.IntVar(&b.capacity, "carried", 0,
+		"for overload: the number of `networks` that one core can sustain\n(default: search for it)")
+	flags.IntVar(&b.loops, "loops", 2, "for starved: the number of busy loops on the core")
 	if err := flags.Parse(arguments); err != nil {
-		return nil, fmt.Errorf("read the flags: %w", err)
+		return nil, fmt.Errorf("parse flags: %w", err)
 	}
 	if flags.NArg() > 0 {
-		return nil, fmt.Errorf("%q is no flag", flags.Arg(0))
+		return nil, fmt.Errorf("unexpected argument %q", flags.Arg(0))
 	}
 	b.cases = strings.Split(*only, ",")
 	for _, name := range b.cases {
 		if b.measurers()[name] == nil {
-			return nil, fmt.Errorf("-only: %q is not price, idle, overload or starved", name)
+			return nil, fmt.Errorf("-only: unknown case %q: want price, idle, overload or starved", name)
 		}
 	}
 	for text := range strings.SplitSeq(*sizes, ",") {
 		size, err := strconv.Atoi(text)
-		if err != nil || size < 1 || size > mostPairs {
-			return nil, fmt.Errorf("-pairs: %q is no number from 1 to %d", text, mostPairs)
+		if err != nil || size < 1 || size > maxPairs {
+			return nil, fmt.Errorf("-pairs: invalid count %q: want a number from 1 to %d", text, maxPairs)
 		}
 		b.sizes = append(b.sizes, size)
 	}
@@ -129,23 +133,23 @@ func (b *bench) checkLimits() error {
 	case b.runs < 1:
 		return errors.New("-runs must be at least 1")
 	case b.duration < time.Second || b.duration%time.Second != 0:
-		return errors.New("-duration must be whole seconds, at least 1s")
-	case b.warmUp < 0 || b.carried < 0 || b.loops < 0:
-		return errors.New("-warmup, -carried and -loops can't be negative")
-	case b.carried > mostNetworks || b.loops > mostLoops:
-		return fmt.Errorf("-carried is at most %d, and -loops at most %d", mostNetworks, mostLoops)
+		return errors.New("-duration must be a whole number of seconds, at least 1s")
+	case b.warmUp < 0 || b.capacity < 0 || b.loops < 0:
+		return errors.New("-warmup, -carried and -loops must not be negative")
+	case b.capacity > maxNetworks || b.loops > maxLoops:
+		return fmt.Errorf("-carried must be at most %d, and -loops at most %d", maxNetworks, maxLoops)
 	case slices.Contains(b.cases, "idle") && b.duration > idleRound/2:
-		return fmt.Errorf("for idle, -duration is at most %v", idleRound/2)
+		return fmt.Errorf("-duration must be at most %v for the idle case", idleRound/2)
 	}
 	return nil
 }
 
-// sayf prints a line of progress.
-func (b *bench) sayf(format string, values ...any) {
+// logf prints a progress message.
+func (b *bench) logf(format string, values ...any) {
 	fmt.Fprintf(b.progress, "cost: "+format+"\n", values...)
 }
 
-// wait returns after a time, or with an error when ctx ends.
+// wait sleeps for d. It returns early, with an error, if ctx is canceled.
 func wait(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):
@@ -155,13 +159,13 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// await calls done until it reports true, for a minute at most.
+// await polls done until it returns true or an error, for up to a minute.
 func await(ctx context.Context, what string, done func() (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
-		is, err := done()
-		if is || err != nil {
+		ok, err := done()
+		if ok || err != nil {
 			return err
 		}
 		if err := wait(ctx, 100*time.Millisecond); err != nil {
@@ -172,7 +176,7 @@ func await(ctx context.Context, what string, done func() (bool, error)) error {
 
 func milliseconds(d time.Duration) float64 { return d.Seconds() * 1000 }
 
-// percentile returns the value that p percent of a list lie below. The list is not empty.
+// percentile returns the pth percentile of a non-empty list. p must be less than 100.
 func percentile(list []time.Duration, p int) time.Duration {
 	return slices.Sorted(slices.Values(list))[len(list)*p/100]
 }

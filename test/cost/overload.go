@@ -12,52 +12,52 @@ import (
 )
 
 const (
-	mostNetworks = 100 // that a core is said to carry; each takes five processes
-	mostLoops    = 50
-	mostTrials   = 6
+	maxNetworks = 100 // upper bound on a core's capacity; each network is five processes
+	maxLoops    = 50
+	maxTrials   = 6
 
-	carriedPercent = 95 // of the rounds have all their prices at a load that is carried
-	wantedPercent  = 90 // of the rounds should have all their prices under overload
-	wantedGap      = 10 // rounds; pairs take turns if none waits longer
+	sustainedPercent = 95 // a load is sustained if at least this percentage of rounds is complete
+	targetPercent    = 90 // target percentage of complete rounds under overload
+	targetGap        = 10 // the pairs are taking turns if none misses more rounds than this in a row
 )
 
-// crowd is the load on one core.
-type crowd struct {
+// coreLoad describes the processes that share one core.
+type coreLoad struct {
 	networks int
-	loops    int // busy loops; with any, the nodes get the lowest priority
+	loops    int // number of busy loops; if there are any, the nodes run at the lowest priority
 }
 
-// measureOverload measures 133 % of the networks that one core just carries.
+// measureOverload runs 133% of the number of networks that one core can sustain.
 func (b *bench) measureOverload(ctx context.Context) ([]row, error) {
-	var carried, running []float64
+	var capacity, running []float64
 	var results []*result
 	for _, v := range b.versions {
-		n, err := b.findCarried(ctx, v)
+		n, err := b.findCapacity(ctx, v)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", v.name, err)
 		}
 		networks := max(n+1, int(math.Round(1.33*float64(n))))
-		r, err := b.measurePinned(ctx, v, crowd{networks: networks}, time.Duration(b.runs)*b.duration)
+		r, err := b.measurePinned(ctx, v, coreLoad{networks: networks}, time.Duration(b.runs)*b.duration)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", v.name, err)
 		}
-		carried = append(carried, float64(n))
+		capacity = append(capacity, float64(n))
 		running = append(running, float64(networks))
 		results = append(results, r)
 	}
-	size := counted(b.lastSize(), "pair")
+	size := pluralize(b.lastSize(), "pair")
 	return append([]row{
-		{"overload: networks of " + size + " that one core carries", "%.0f", carried, goal{}},
-		{"overload: networks at 133 % of that", "%.0f", running, goal{}},
+		{"overload: networks of " + size + " that one core sustains", "%.0f", capacity, goal{}},
+		{"overload: networks at 133% load", "%.0f", running, goal{}},
 	}, overloadRows("overload: ", results)...), nil
 }
 
-// measureStarved measures one network whose round is too large for its machine: it has the lowest priority
-// beside busy loops.
+// measureStarved measures one network that gets too little CPU time to finish a round. Its nodes run at the
+// lowest priority and share a core with busy loops.
 func (b *bench) measureStarved(ctx context.Context) ([]row, error) {
 	var results []*result
 	for _, v := range b.versions {
-		r, err := b.measurePinned(ctx, v, crowd{networks: 1, loops: b.loops}, time.Duration(b.runs)*b.duration)
+		r, err := b.measurePinned(ctx, v, coreLoad{networks: 1, loops: b.loops}, time.Duration(b.runs)*b.duration)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", v.name, err)
 		}
@@ -68,26 +68,26 @@ func (b *bench) measureStarved(ctx context.Context) ([]row, error) {
 
 func overloadRows(title string, results []*result) []row {
 	checkout := results[len(results)-1]
-	wanted := goal{
-		text: fmt.Sprintf("%d %%; otherwise each pair in turn: no gap above %d", wantedPercent, wantedGap),
-		metBy: func(whole float64) bool {
-			return whole >= wantedPercent || checkout.longestGap <= wantedGap && !checkout.unpriced
+	target := goal{
+		text: fmt.Sprintf("%d%%, or no pair misses more than %d rounds in a row", targetPercent, targetGap),
+		metBy: func(complete float64) bool {
+			return complete >= targetPercent || checkout.longestGap <= targetGap && !checkout.unpriced
 		},
 	}
 	gap := func(r *result) float64 { return float64(r.longestGap) }
 	return []row{
-		{title + "rounds with all their prices", "%.0f %%", each(results, (*result).percentWhole), wanted},
-		{title + "rounds with any price", "%.0f %%", each(results, (*result).percentAny), goal{}},
-		{title + "prices signed", "%.0f %%", each(results, (*result).percentPrices), goal{}},
-		{title + "longest gap of a pair, in rounds", "%.0f", each(results, gap), goal{}},
+		{title + "rounds with all prices", "%.0f%%", each(results, (*result).percentComplete), target},
+		{title + "rounds with any price", "%.0f%%", each(results, (*result).percentAny), goal{}},
+		{title + "prices signed", "%.0f%%", each(results, (*result).percentPrices), goal{}},
+		{title + "longest gap for a pair (rounds)", "%.0f", each(results, gap), goal{}},
 	}
 }
 
 func (b *bench) lastSize() int { return b.sizes[len(b.sizes)-1] }
 
-// measureNeed returns the milliseconds of CPU that a round takes in a network that has a core to itself.
-func (b *bench) measureNeed(ctx context.Context, v version) (float64, error) {
-	r, err := b.measurePinned(ctx, v, crowd{networks: 1}, min(b.duration, 3*time.Second))
+// measureRoundCPU returns the milliseconds of CPU per round for a network that has a core to itself.
+func (b *bench) measureRoundCPU(ctx context.Context, v version) (float64, error) {
+	r, err := b.measurePinned(ctx, v, coreLoad{networks: 1}, min(b.duration, 3*time.Second))
 	if err != nil {
 		return 0, err
 	}
@@ -97,42 +97,42 @@ func (b *bench) measureNeed(ctx context.Context, v version) (float64, error) {
 	return r.cpuPerSecond(), nil
 }
 
-// findCarried returns the largest number of networks that one core carries.
-func (b *bench) findCarried(ctx context.Context, v version) (int, error) {
-	if b.carried > 0 {
-		return b.carried, nil
+// findCapacity returns the largest number of networks that one core can sustain.
+func (b *bench) findCapacity(ctx context.Context, v version) (int, error) {
+	if b.capacity > 0 {
+		return b.capacity, nil
 	}
-	need, err := b.measureNeed(ctx, v)
+	cpu, err := b.measureRoundCPU(ctx, v)
 	if err != nil {
 		return 0, err
 	}
-	return search(int(1000/need), func(networks int) (bool, error) {
-		r, err := b.measurePinned(ctx, v, crowd{networks: networks}, min(b.duration, 10*time.Second))
+	return search(int(1000/cpu), func(networks int) (bool, error) {
+		r, err := b.measurePinned(ctx, v, coreLoad{networks: networks}, min(b.duration, 10*time.Second))
 		if err != nil {
 			return false, err
 		}
-		return r.percentWhole() >= carriedPercent, nil
+		return r.percentComplete() >= sustainedPercent, nil
 	})
 }
 
-// search returns the largest number that carries accepts, to a twentieth if the trials suffice. It steps from
-// the estimate by a quarter until the answer changes, and then halves the distance.
-func search(estimate int, carries func(int) (bool, error)) (int, error) {
-	good, bad := 0, 0 // 0: none is known
-	next := min(max(estimate, 1), mostNetworks)
-	for range mostTrials {
-		carried, err := carries(next)
+// search returns the largest number for which sustains returns true, to within 5% if maxTrials is enough. It
+// moves from the estimate in steps of 25% until the result flips, and then bisects.
+func search(estimate int, sustains func(int) (bool, error)) (int, error) {
+	good, bad := 0, 0 // 0 means not found yet
+	next := min(max(estimate, 1), maxNetworks)
+	for range maxTrials {
+		ok, err := sustains(next)
 		if err != nil {
 			return 0, err
 		}
-		if carried {
+		if ok {
 			good = next
 		} else {
 			bad = next
 		}
 		switch {
 		case bad == 0:
-			next = min(good+1+good/4, mostNetworks)
+			next = min(good+1+good/4, maxNetworks)
 		case good == 0:
 			next = bad - 1 - bad/4
 		default:
@@ -143,20 +143,20 @@ func search(estimate int, carries func(int) (bool, error)) (int, error) {
 		}
 	}
 	if good == 0 || bad == 0 {
-		return 0, errors.New("the trials found no limit of the core; give it with -carried")
+		return 0, errors.New("could not determine how many networks one core sustains: set it with -carried")
 	}
 	return good, nil
 }
 
-// measurePinned measures a crowd on one core. The networks start on all cores.
+// measurePinned measures a load on one core. The networks start on all cores and are pinned afterward.
 func (b *bench) measurePinned(
-	ctx context.Context, v version, c crowd, duration time.Duration,
+	ctx context.Context, v version, c coreLoad, duration time.Duration,
 ) (*result, error) {
-	title := v.name + ", " + counted(c.networks, "network") + " on one core"
+	title := v.name + ", " + pluralize(c.networks, "network") + " on one core"
 	if c.loops > 0 {
-		title += " beside " + counted(c.loops, "busy loop")
+		title += " with " + pluralize(c.loops, "busy loop")
 	}
-	b.sayf("%s: running for %v", title, b.warmUp+duration)
+	b.logf("%s: running for %v", title, b.warmUp+duration)
 	r := &result{}
 	l := load{program: v.program, networks: c.networks, pairs: b.lastSize(), interval: time.Second}
 	err := runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
@@ -174,8 +174,8 @@ func (b *bench) measurePinned(
 	if err != nil {
 		return nil, err
 	}
-	b.sayf("%s: %.0f %% of the rounds are whole, %.0f %% of the prices are signed, with %.1f %% of the core",
-		title, r.percentWhole(), r.percentPrices(), r.cpuPerSecond()/10)
+	b.logf("%s: %.0f%% of rounds complete, %.0f%% of prices signed, %.1f%% of the core used",
+		title, r.percentComplete(), r.percentPrices(), r.cpuPerSecond()/10)
 	return r, nil
 }
 

@@ -11,21 +11,21 @@ import (
 
 var errNoPrice = errors.New("no price was signed")
 
-// priceGoals is what is wanted of a price.
+// priceGoals holds the targets for one number of pairs.
 type priceGoals struct{ floors, kilobytes, toQuorum goal }
 
-func wantedFor(pairs int) priceGoals {
+func goalsFor(pairs int) priceGoals {
 	return map[int]priceGoals{
 		1:    {floors: atMost(10), kilobytes: atMost(10), toQuorum: atMost(5)},
 		1000: {floors: atMost(3), kilobytes: atMost(0.5), toQuorum: atMost(15)},
 	}[pairs]
 }
 
-// measurePrices measures one network that has the machine to itself, for each size.
+// measurePrices measures a single network with no competing load, for each number of pairs.
 func (b *bench) measurePrices(ctx context.Context) (rows []row, err error) {
 	for _, pairs := range b.sizes {
 		var floors []time.Duration
-		results, err := b.alternate(counted(pairs, "pair"), func(v version, r *result) error {
+		results, err := b.alternate(pluralize(pairs, "pair"), func(v version, r *result) error {
 			samples, err := timeFloor(pairs)
 			if err != nil {
 				return err
@@ -33,7 +33,7 @@ func (b *bench) measurePrices(ctx context.Context) (rows []row, err error) {
 			floors = append(floors, samples...)
 			l := load{program: v.program, networks: 1, pairs: pairs, interval: time.Second}
 			return runFleet(ctx, l, func(ctx context.Context, f *fleet) error {
-				return b.measureFree(ctx, f, r)
+				return b.measureUnpinned(ctx, f, r)
 			})
 		})
 		if err != nil {
@@ -44,7 +44,7 @@ func (b *bench) measurePrices(ctx context.Context) (rows []row, err error) {
 	return rows, nil
 }
 
-// alternate measures the versions in turn, so that a change of the machine's speed hits them alike.
+// alternate interleaves the runs of the versions, so that changes in the machine's speed affect them equally.
 func (b *bench) alternate(title string, measure func(version, *result) error) ([]*result, error) {
 	results := make([]*result, len(b.versions))
 	for i := range results {
@@ -52,7 +52,7 @@ func (b *bench) alternate(title string, measure func(version, *result) error) ([
 	}
 	for run := range b.runs {
 		for i, v := range b.versions {
-			b.sayf("%s, %s: run %d of %d", v.name, title, run+1, b.runs)
+			b.logf("%s, %s: run %d of %d", v.name, title, run+1, b.runs)
 			if err := measure(v, results[i]); err != nil {
 				return nil, fmt.Errorf("%s, %s: %w", v.name, title, err)
 			}
@@ -61,7 +61,7 @@ func (b *bench) alternate(title string, measure func(version, *result) error) ([
 	return results, nil
 }
 
-func (b *bench) measureFree(ctx context.Context, f *fleet, r *result) error {
+func (b *bench) measureUnpinned(ctx context.Context, f *fleet, r *result) error {
 	if err := wait(ctx, b.warmUp); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (b *bench) measureFree(ctx context.Context, f *fleet, r *result) error {
 		return errNoPrice
 	}
 	if r.bytes <= 0 || r.cpu <= 0 {
-		return fmt.Errorf("the system counted %d bytes and %v of CPU", r.bytes, r.cpu)
+		return fmt.Errorf("implausible measurement: %d bytes of traffic and %v of CPU", r.bytes, r.cpu)
 	}
 	return nil
 }
@@ -84,15 +84,15 @@ func priceRows(pairs int, floor time.Duration, results []*result) []row {
 	segments := func(r *result) float64 { return float64(r.segments) / float64(r.prices) }
 	p50 := func(r *result) float64 { return milliseconds(percentile(r.toQuorum, 50)) }
 	p99 := func(r *result) float64 { return milliseconds(percentile(r.toQuorum, 99)) }
-	size := counted(pairs, "pair") + ": "
-	inFloors := fmt.Sprintf("CPU in multiples of the floor, which is %.2f ms", milliseconds(floor))
-	wanted := wantedFor(pairs)
+	size := pluralize(pairs, "pair") + ": "
+	inFloors := fmt.Sprintf("CPU as a multiple of the cryptographic floor (%.2f ms)", milliseconds(floor))
+	goals := goalsFor(pairs)
 	return []row{
-		{size + inFloors, "%.2f", each(results, floors), wanted.floors},
-		{size + "ms of CPU a price", "%.3g", each(results, cpu), goal{}},
-		{size + "KB a price", "%.3g", each(results, kilobytes), wanted.kilobytes},
-		{size + "TCP segments a price", "%.3g", each(results, segments), goal{}},
-		{size + "ms to the quorum, p50", "%.0f", each(results, p50), wanted.toQuorum},
-		{size + "ms to the quorum, p99", "%.0f", each(results, p99), goal{}},
+		{size + inFloors, "%.2f", each(results, floors), goals.floors},
+		{size + "CPU per price (ms)", "%.3g", each(results, cpu), goal{}},
+		{size + "traffic per price (KB)", "%.3g", each(results, kilobytes), goals.kilobytes},
+		{size + "TCP segments per price", "%.3g", each(results, segments), goal{}},
+		{size + "time to quorum, p50 (ms)", "%.0f", each(results, p50), goals.toQuorum},
+		{size + "time to quorum, p99 (ms)", "%.0f", each(results, p99), goal{}},
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// eachThread calls do with the id of each thread of some processes.
+// eachThread calls do for every thread of the given processes.
 func eachThread(pids []int, do func(pid, thread int) error) error {
 	for _, pid := range pids {
 		entries, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
@@ -25,7 +25,7 @@ func eachThread(pids []int, do func(pid, thread int) error) error {
 			return fmt.Errorf("list threads: %w", err)
 		}
 		for _, entry := range entries {
-			thread, _ := strconv.Atoi(entry.Name()) // the folder has only numbers
+			thread, _ := strconv.Atoi(entry.Name()) // every entry is a thread ID
 			if err := do(pid, thread); err != nil {
 				return fmt.Errorf("thread %d: %w", thread, err)
 			}
@@ -34,7 +34,8 @@ func eachThread(pids []int, do func(pid, thread int) error) error {
 	return nil
 }
 
-// cpuTime returns how long some processes have run, by the scheduler's count. Go ends no thread.
+// cpuTime returns the total CPU time of the processes, from the scheduler's per-thread statistics. The Go
+// runtime keeps its threads alive, so none are missed.
 func cpuTime(pids []int) (sum time.Duration, err error) {
 	err = eachThread(pids, func(pid, thread int) error {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/schedstat", pid, thread))
@@ -49,8 +50,8 @@ func cpuTime(pids []int) (sum time.Duration, err error) {
 	return sum, err
 }
 
-// changeThreads calls change for each thread twice: a thread that starts during the first pass may inherit
-// the old setting.
+// changeThreads calls change twice for every thread, because a thread that starts during the first pass may
+// inherit the old setting.
 func changeThreads(pids []int, change func(thread int) error) error {
 	return eachThread(slices.Concat(pids, pids), func(_, thread int) error { return change(thread) })
 }
@@ -67,17 +68,17 @@ func pin(pids []int) error {
 	return changeThreads(pids, func(thread int) error { return unix.SchedSetaffinity(thread, &cores) })
 }
 
-// renice gives processes the lowest priority, which needs no root.
+// renice gives processes the lowest priority. That doesn't require root.
 func renice(pids []int) error {
 	return changeThreads(pids, func(thread int) error {
 		return unix.Setpriority(unix.PRIO_PROCESS, thread, 19)
 	})
 }
 
-// traffic is what the open TCP sockets of some processes have sent.
+// traffic is the data sent on a set of open TCP sockets.
 type traffic struct {
-	bytes    int // of payload
-	segments int // with payload
+	bytes    int // payload only
+	segments int // only segments that carry payload
 }
 
 func readTraffic(ctx context.Context, pids []int) (traffic, error) {
@@ -89,7 +90,8 @@ func readTraffic(ctx context.Context, pids []int) (traffic, error) {
 	return parseTraffic(string(out), pids), nil
 }
 
-// parseTraffic reads the output of ss, which has a line for each socket and leaves out counts of 0.
+// parseTraffic sums the counters of the given processes in the output of ss, which prints one line per socket
+// and omits counters that are 0.
 func parseTraffic(text string, pids []int) (sum traffic) {
 	field := regexp.MustCompile(`\b(pid|bytes_sent|data_segs_out)[=:](\d+)`)
 	for line := range strings.Lines(text) {

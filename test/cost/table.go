@@ -8,38 +8,38 @@ import (
 	"strings"
 )
 
-// row is a line of the table.
+// row is one metric in the results table.
 type row struct {
-	title   string
-	format  string    // of a figure
-	figures []float64 // one for each version
-	wanted  goal
+	title  string
+	format string    // fmt verb for the values
+	values []float64 // one per version
+	target goal
 }
 
-// goal is what is wanted of the checkout's figure. The zero goal wants nothing.
+// goal is the target for the checkout's value. The zero goal means that there is no target.
 type goal struct {
 	text  string
-	metBy func(figure float64) bool
+	metBy func(value float64) bool
 }
 
 func atMost(limit float64) goal {
-	return goal{fmt.Sprint("at most ", limit), func(figure float64) bool { return figure <= limit }}
+	return goal{fmt.Sprint("at most ", limit), func(value float64) bool { return value <= limit }}
 }
 
-// each returns one figure of each result.
-func each[R any](results []R, figure func(R) float64) (figures []float64) {
+// each extracts one value from each result.
+func each[R any](results []R, value func(R) float64) (values []float64) {
 	for _, r := range results {
-		figures = append(figures, figure(r))
+		values = append(values, value(r))
 	}
-	return figures
+	return values
 }
 
-func printHead(out io.Writer, versions []version) {
-	cells := []string{"four nodes, quorum 3, rounds of 1 s, nothing stored"}
+func printHeader(out io.Writer, versions []version) {
+	cells := []string{"Four members, quorum 3, 1 s rounds, no database writes"}
 	for _, v := range versions {
 		cells = append(cells, v.name)
 	}
-	cells = append(cells, "wanted", "met")
+	cells = append(cells, "Target", "Met")
 	printCells(out, cells)
 	fmt.Fprintln(out, strings.Repeat("|---", len(cells))+"|")
 }
@@ -47,18 +47,18 @@ func printHead(out io.Writer, versions []version) {
 func printRows(out io.Writer, rows []row) {
 	for _, r := range rows {
 		cells := []string{r.title}
-		for _, figure := range r.figures {
-			cells = append(cells, fmt.Sprintf(r.format, figure))
+		for _, value := range r.values {
+			cells = append(cells, fmt.Sprintf(r.format, value))
 		}
-		printCells(out, append(cells, r.wanted.text, r.verdict()))
+		printCells(out, append(cells, r.target.text, r.verdict()))
 	}
 }
 
 func (r row) verdict() string {
 	switch {
-	case r.wanted.metBy == nil:
+	case r.target.metBy == nil:
 		return ""
-	case r.wanted.metBy(r.figures[len(r.figures)-1]):
+	case r.target.metBy(r.values[len(r.values)-1]):
 		return "yes"
 	default:
 		return "no"
@@ -69,8 +69,8 @@ func printCells(out io.Writer, cells []string) {
 	fmt.Fprintf(out, "| %s |\n", strings.Join(cells, " | "))
 }
 
-// counted returns "1 pair" or "2 pairs".
-func counted(n int, noun string) string {
+// pluralize returns "1 pair" or "2 pairs".
+func pluralize(n int, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}

@@ -10,11 +10,11 @@ import (
 	"time"
 )
 
-// certificate is a line that a member has printed.
+// certificate is one parsed line of a member's output.
 type certificate struct {
-	start     int64  // of its round, in Unix milliseconds
+	start     int64  // start of the round, in Unix milliseconds
 	completed int64  // in Unix milliseconds
-	digits    string // one for each pair of the network: 1 if the certificate has it
+	digits    string // one digit per pair of the network: 1 if the certificate includes the pair
 }
 
 func parseCertificates(text string, pairs int) (list []certificate, err error) {
@@ -32,18 +32,18 @@ func parseCertificates(text string, pairs int) (list []certificate, err error) {
 	return list, nil
 }
 
-// tally counts what became of rounds of 1 s. A price counts once, whichever members have it.
+// tally summarizes the results of 1 s rounds. Each price is counted once, however many members have it.
 type tally struct {
 	rounds     int
-	whole      int // rounds with all their prices
-	wanted     int // prices
+	complete   int // rounds in which every pair got a price
+	expected   int // number of prices if every round were complete
 	prices     int
-	longestGap int             // the most rounds in a row in which one pair had no price
-	unpriced   bool            // a pair had no price at all
-	toQuorum   []time.Duration // until the first certificate, for each round that has one
+	longestGap int             // most consecutive rounds that a pair went without a price
+	unpriced   bool            // some pair never got a price
+	toQuorum   []time.Duration // time to the first certificate, for each round that has one
 }
 
-// add counts some rounds of one network. The first of them starts at first.
+// add tallies consecutive rounds of one network, beginning with the round that starts at first.
 func (t *tally) add(certificates []certificate, pairs int, first time.Time, rounds int) {
 	byStart := map[int64][]certificate{}
 	for _, c := range certificates {
@@ -57,7 +57,7 @@ func (t *tally) add(certificates []certificate, pairs int, first time.Time, roun
 	t.unpriced = t.unpriced || slices.Contains(gaps, rounds)
 }
 
-// addRound counts one round. gaps has for each pair the rounds since its last price.
+// addRound tallies one round and updates gaps, the number of rounds since each pair's last price.
 func (t *tally) addRound(certificates []certificate, gaps []int) {
 	prices := 0
 	for pair := range gaps {
@@ -68,11 +68,11 @@ func (t *tally) addRound(certificates []certificate, gaps []int) {
 		}
 	}
 	t.rounds++
-	t.wanted += len(gaps)
+	t.expected += len(gaps)
 	t.prices += prices
 	t.longestGap = max(t.longestGap, slices.Max(gaps))
 	if prices == len(gaps) {
-		t.whole++
+		t.complete++
 	}
 	if len(certificates) > 0 {
 		first := slices.MinFunc(certificates, byCompletion)
@@ -82,8 +82,8 @@ func (t *tally) addRound(certificates []certificate, gaps []int) {
 
 func byCompletion(a, b certificate) int { return cmp.Compare(a.completed, b.completed) }
 
-func (t *tally) percentWhole() float64  { return percent(t.whole, t.rounds) }
-func (t *tally) percentAny() float64    { return percent(len(t.toQuorum), t.rounds) }
-func (t *tally) percentPrices() float64 { return percent(t.prices, t.wanted) }
+func (t *tally) percentComplete() float64 { return percent(t.complete, t.rounds) }
+func (t *tally) percentAny() float64      { return percent(len(t.toQuorum), t.rounds) }
+func (t *tally) percentPrices() float64   { return percent(t.prices, t.expected) }
 
 func percent(part, all int) float64 { return 100 * float64(part) / float64(all) }

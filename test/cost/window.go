@@ -8,25 +8,26 @@ import (
 )
 
 const (
-	// lead is how long before a round a window opens and closes, so that it has the work of whole rounds.
+	// lead is how long before a round boundary a measurement window opens and closes, so that the window
+	// covers the work of whole rounds.
 	lead = 200 * time.Millisecond
-	// grace is how long after a window the nodes get to print its last certificates.
+	// grace is the time that the nodes get after a window to print its last certificates.
 	grace = 1500 * time.Millisecond
 )
 
-// result is the sum of the windows in which a version was measured.
+// result accumulates the measurement windows of one version.
 type result struct {
 	tally
 	elapsed  time.Duration
-	cpu      time.Duration // of the members
+	cpu      time.Duration // members only
 	bytes    int
 	segments int
 }
 
-// cpuPerSecond returns the milliseconds of CPU that the members took in a second.
+// cpuPerSecond returns the members' CPU usage in milliseconds per second.
 func (r *result) cpuPerSecond() float64 { return milliseconds(r.cpu) / r.elapsed.Seconds() }
 
-// measureCPU adds the CPU time that the members take from now on, for a duration.
+// measureCPU waits for the duration, and adds the CPU time that the members used meanwhile.
 func (r *result) measureCPU(ctx context.Context, f *fleet, duration time.Duration) error {
 	began := time.Now()
 	before, err := cpuTime(f.members)
@@ -42,7 +43,7 @@ func (r *result) measureCPU(ctx context.Context, f *fleet, duration time.Duratio
 	return err
 }
 
-// measureRounds adds the CPU time, the traffic and the prices of the next rounds.
+// measureRounds adds the CPU time, traffic and prices of the rounds in the next window.
 func (r *result) measureRounds(ctx context.Context, f *fleet, duration time.Duration) error {
 	first := time.Now().Add(lead + time.Second).Truncate(time.Second)
 	if err := wait(ctx, time.Until(first)-lead); err != nil {

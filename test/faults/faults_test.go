@@ -28,20 +28,20 @@ type fault struct {
 
 func faults() []fault {
 	return []fault{
-		{name: "all well", messages: map[int]int{4: 7}},
+		{name: "no faults", messages: map[int]int{4: 7}},
 		{name: "quorum 3, 1 pair", quorum: 3, messages: map[int]int{4: 7, 16: 20}},
 		{name: "quorum 3, 100 pairs", pairs: 100, quorum: 3, messages: map[int]int{4: 7, 16: 20}},
 		{name: "a third dead", others: simulation.Dead},
 		{name: "a third silent after observing", others: simulation.Silent},
 		{name: "a third two-faced", others: simulation.TwoFaced},
-		{name: "each lacks another pair", pairs: 20, setup: lacking},
-		{name: "5 % of packets lost", setup: func(n *simulation.Network) { n.Links.Lose(0.05) }},
-		{name: "cut in halves for 10 s", during: cut(10 * time.Second)},
-		{name: "cut in halves for 60 s", during: cut(time.Minute)},
-		{name: "cut in halves for 5 min", during: cut(5 * time.Minute)},
+		{name: "each node missing a different pair", pairs: 20, setup: lacking},
+		{name: "5% of packets lost", setup: func(n *simulation.Network) { n.Links.Lose(0.05) }},
+		{name: "cut in half for 10 s", during: cut(10 * time.Second)},
+		{name: "cut in half for 60 s", during: cut(time.Minute)},
+		{name: "cut in half for 5 min", during: cut(5 * time.Minute)},
 		{name: "all restarted", during: restart},
 		{name: "threshold, a third two-faced", others: simulation.TwoFaced, setup: moving},
-		{name: "threshold, cut in halves for 60 s", setup: moving, during: cut(time.Minute)},
+		{name: "threshold, cut in half for 60 s", setup: moving, during: cut(time.Minute)},
 		{name: "threshold, all restarted", setup: moving, during: restart},
 	}
 }
@@ -162,7 +162,7 @@ func (f fault) judge(n *simulation.Network, first consensus.Round, rounds int) {
 		each := float64(n.Messages.Load()) / float64(rounds)
 		messages = fmt.Sprintf("%.1f", each)
 		if most := f.messages[len(n.Nodes)]; most > 0 && each > float64(most) {
-			n.T.Errorf("%s messages a round, want at most %d", messages, most)
+			n.T.Errorf("%s messages per round, want at most %d", messages, most)
 		}
 	}
 	fmt.Fprintf(n.T.Output(), "| %s | %d | %d | %d | %s | %d / %d |\n", f.name, len(n.Nodes), rounds, empty, messages,

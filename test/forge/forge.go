@@ -1,4 +1,5 @@
-// Package forge makes signed messages with any content, true or false, as an attacker who has keys can.
+// Package forge builds signed protocol messages with arbitrary content, for tests. It can produce anything
+// that an attacker with the same keys could.
 package forge
 
 import (
@@ -15,16 +16,16 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
-// Forger makes messages for one network.
+// Forger builds messages for one network.
 type Forger struct {
 	t      testing.TB
 	domain signing.Domain
 }
 
-// New returns a Forger for a network. Its methods end the test if they can't do what they are asked for.
+// New returns a Forger for a network. Its methods fail the test on any error.
 func New(t testing.TB, network string) Forger { return Forger{t, signing.NewDomain(network)} }
 
-// Keys returns n keys, ascending by address. They are the same in every run.
+// Keys returns n deterministic keys, sorted by address.
 func Keys(t testing.TB, n int) []signing.Key {
 	t.Helper()
 	keys := make([]signing.Key, n)
@@ -47,7 +48,7 @@ func Addresses(keys []signing.Key) []signing.Address {
 	return addresses
 }
 
-// Observation returns a signed observation. prices is its text: "ETH-USD 3280.25\n".
+// Observation returns a signed observation. prices is in the wire format, such as "ETH-USD 3280.25\n".
 func (f Forger) Observation(key signing.Key, a consensus.Attempt, at time.Time, prices string) *wire.Observation {
 	f.t.Helper()
 	self := key.Address()
@@ -65,8 +66,8 @@ func (f Forger) Observation(key signing.Key, a consensus.Attempt, at time.Time, 
 	return m
 }
 
-// Report returns a report with the attestations of the signers. The first signer is the proposer. It sorts
-// the observations.
+// Report returns a report with an attestation from each signer. The first signer is the proposer.
+// Observations and attestations are sorted by address.
 func (f Forger) Report(pairs []string, observations []*wire.Observation, signers ...signing.Key) *wire.Report {
 	f.t.Helper()
 	proposer := signers[0].Address()
@@ -86,7 +87,7 @@ func (f Forger) Report(pairs []string, observations []*wire.Observation, signers
 	return m
 }
 
-// Root returns what the signers of a report sign.
+// Root returns the Merkle root that a report's signers attest to.
 func (f Forger) Root(m *wire.Report) signing.Digest {
 	f.t.Helper()
 	r, err := consensus.ReadCertificate(f.domain, f.Encode(m))
@@ -96,7 +97,7 @@ func (f Forger) Root(m *wire.Report) signing.Digest {
 	return r.Root
 }
 
-// Attestation returns an attestation that travels alone.
+// Attestation returns a standalone attestation, which includes the root, unlike one embedded in a report.
 func (f Forger) Attestation(key signing.Key, root signing.Digest) *wire.Attestation {
 	f.t.Helper()
 	self := key.Address()
@@ -104,7 +105,7 @@ func (f Forger) Attestation(key signing.Key, root signing.Digest) *wire.Attestat
 	return &wire.Attestation{Signer: self[:], Signature: signature, Root: root[:]}
 }
 
-// Heartbeat returns a heartbeat with any status.
+// Heartbeat returns an encoded status heartbeat with the given clock and status.
 func (f Forger) Heartbeat(key signing.Key, clock time.Time, status *wire.Status) []byte {
 	f.t.Helper()
 	data, err := consensus.NewHeartbeat(f.domain, key, clock, status)
@@ -114,7 +115,7 @@ func (f Forger) Heartbeat(key signing.Key, clock time.Time, status *wire.Status)
 	return data
 }
 
-// Encode returns a message as it travels.
+// Encode returns the protobuf encoding of a message.
 func (f Forger) Encode(m proto.Message) []byte {
 	f.t.Helper()
 	data, err := proto.Marshal(m)

@@ -1,5 +1,5 @@
-// Command idle is what a node can't cost less than: the bare libraries, a host with gossipsub and a DHT, connected to
-// the addresses that it is given, with nothing to do. It prints its own address, and runs until it is killed.
+// Command idle is the baseline for a node's idle memory and CPU usage: a bare libp2p host with gossipsub and
+// a DHT. It connects to the addresses in its arguments, prints its own address, and waits to be killed.
 package main
 
 import (

@@ -26,7 +26,7 @@ const (
 // -duration behind "-args --".
 func TestIdle(t *testing.T) { //nolint:paralleltest // it measures
 	flags := flag.NewFlagSet("idle", flag.ContinueOnError)
-	duration := flags.Duration("duration", 3*time.Minute, "how long it is measured, after as long a start")
+	duration := flags.Duration("duration", 3*time.Minute, "length of the measurement, and of the warm-up before it")
 	check(t, flags.Parse(flag.Args()))
 	build := []string{"-trimpath", "-ldflags=-s -w"}
 	c := cluster.New(t, nodes, quorum, build...)
@@ -46,14 +46,14 @@ func TestIdle(t *testing.T) { //nolint:paralleltest // it measures
 	for i, pid := range pids {
 		cpu[i], memory[i] = cpu[i]+used(t, pid).Seconds(), anonymous(t, pid)
 	}
-	fmt.Fprint(t.Output(), "\n| with 4 peers | memory | of one core | by the bare libraries |\n|---|---|---|---|\n")
+	fmt.Fprint(t.Output(), "\n| Process, with 4 peers | Memory | CPU (share of one core) | CPU relative to bare libp2p |\n|---|---|---|---|\n")
 	groups := []int{0, nodes + 1, nodes + 2, len(pids)}
-	for i, name := range []string{"bare libraries", "bootstrap node", "gossip node"} {
+	for i, name := range []string{"bare libp2p", "bootstrap node", "gossip node"} {
 		size, seconds := median(memory[groups[i]:groups[i+1]]), median(cpu[groups[i]:groups[i+1]])
 		ratio := seconds / median(cpu[:nodes+1])
-		fmt.Fprintf(t.Output(), "| %s | %.1f MiB | %.2f %% | %.1f |\n", name, size, 100*seconds/duration.Seconds(), ratio)
+		fmt.Fprintf(t.Output(), "| %s | %.1f MiB | %.2f%% | %.1f |\n", name, size, 100*seconds/duration.Seconds(), ratio)
 		if size > mostMemory || ratio > mostCPU {
-			t.Errorf("%s: want at most %.0f MiB, and %.0f times the CPU of the bare libraries", name, mostMemory, mostCPU)
+			t.Errorf("%s: want at most %.0f MiB, and %.0f times the CPU of bare libp2p", name, mostMemory, mostCPU)
 		}
 	}
 }

@@ -122,9 +122,9 @@ func (n *network) start(t *testing.T, cfg config.Config, keys []signing.Key) (st
 // TestLoad takes arguments behind "-args --": -pairs, -interval and -duration.
 func TestLoad(t *testing.T) { //nolint:paralleltest // it measures
 	flags := flag.NewFlagSet("load", flag.ContinueOnError)
-	pairs := flags.Int("pairs", 1000, "pairs of each round")
+	pairs := flags.Int("pairs", 1000, "pairs per round")
 	interval := flags.Duration("interval", time.Second, "length of a round")
-	duration := flags.Duration("duration", 10*time.Minute, "how long it is measured")
+	duration := flags.Duration("duration", 10*time.Minute, "length of the measurement")
 	check(t, flags.Parse(flag.Args()))
 	keys := forge.Keys(t, nodes+1)
 	cfg := config.Default()
@@ -156,13 +156,14 @@ func TestLoad(t *testing.T) { //nolint:paralleltest // it measures
 	}
 	percentile := func(p int) int64 { return took[(len(took)-1)*p/100].Milliseconds() }
 	stored, wrong := n.audit(t, cfg)
-	fmt.Fprintf(t.Output(), "\n| pairs | prices a second | CPU for a price, all 5 nodes | tick to quorum, p50, p95, p99 "+
-		"| memory, first and last third | certified | stored | lost | twice or false |\n"+strings.Repeat("|---", 9)+"|\n"+
+	fmt.Fprintf(t.Output(), "\n| Pairs | Prices per second | CPU per price, all 5 nodes | Time to quorum: p50, p95, p99 "+
+		"| Memory: first third, last third | Certified | Stored | Lost | Duplicate or invalid |\n"+
+		strings.Repeat("|---", 9)+"|\n"+
 		"| %d | %.0f | %.3f ms | %d, %d, %d ms | %.0f, %.0f MiB | %d | %d | %d | %d |\n", *pairs,
 		float64(count)/seconds, cpu.Seconds()*1e3/float64(count), percentile(50), percentile(95), percentile(99),
 		median(memory[:20]), median(memory[40:]), n.count, stored, n.count-stored, wrong)
 	if n.count != stored || wrong > 0 {
-		t.Error("prices are lost, stored twice or false")
+		t.Error("some prices are lost, duplicated or invalid")
 	}
 }
 

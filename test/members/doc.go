@@ -1,5 +1,5 @@
-// Package members has the test that changes members and quorum of running networks: real processes, Postgres,
-// and the files of 'org new' and 'org change'. It takes five minutes:
+// Package members tests changes to the members and quorum of a running network. It uses real processes,
+// Postgres, and the files that 'org new' and 'org change' write. The tests take about five minutes:
 //
 //	scripts/slow.sh -v ./test/members
 package members

@@ -1,3 +1,3 @@
-// Package outages has tests only. They count the calls that outages of real processes cause, with the
-// Prometheus and Alertmanager files of deploy/. scripts/outages.sh runs them.
+// Package outages tests the Prometheus and Alertmanager configuration in deploy/. It causes outages of real
+// processes and counts the resulting notifications. Run it with scripts/outages.sh.
 package outages

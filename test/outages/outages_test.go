@@ -109,7 +109,7 @@ func TestOutages(t *testing.T) { //nolint:paralleltest // it takes the whole mac
 	}
 	<-time.After(min(length/2, maxRecovery))
 
-	fmt.Fprint(t.Output(), "| outage | alerts that fired | calls | first call after |\n|---|---|---|---|\n")
+	fmt.Fprint(t.Output(), "| Outage | Alerts fired | Notifications | Time to first notification |\n|---|---|---|---|\n")
 	for _, o := range list {
 		report(t, o.name, o.cause, began, a, p)
 		if o.ownCause != "" {

@@ -1,3 +1,3 @@
-// Package released tests today's code against every release: the files that it stored, its messages, its
-// command output and its exported names. The slow tests also run each release's program beside today's.
+// Package released tests the code for compatibility with every release: its stored files, peer messages,
+// command output and exported names. The slow tests also run released and current binaries together.
 package released

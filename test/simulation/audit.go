@@ -9,19 +9,22 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-type place struct {
+// roundPair identifies a price.
+type roundPair struct {
 	round consensus.Round
 	pair  price.Pair
 }
 
-// finish ends all faults and all sources, waits until the last prices are stored, stops all nodes and audits the price
-// store: whatever happened, there is one row for each pair and round that had a certificate, and none is false.
+// finish ends all faults, turns off the sources, waits for the last prices to be stored, and stops the nodes.
+// It then audits the database: each certified pair and round must have exactly one row, and every row must be
+// valid.
 func (n *Network) finish() {
 	n.T.Helper()
-	n.over.Store(true)
+	n.sourcesOff.Store(true)
 	n.Links.Lose(0)
 	n.Links.Cut(nil)
-	// Nodes that were stopped when a certificate came need a few minutes, and each window has another writer.
+	// A node that was down when a certificate arrived needs a few minutes to catch up, and the nodes take
+	// turns writing, one per flush interval.
 	windows := time.Duration(len(n.Nodes)) * n.Settings.FlushInterval
 	for end := time.Now().Add(5*time.Minute + windows); time.Now().Before(end); {
 		Pass(n.Settings.FlushInterval)
@@ -33,11 +36,11 @@ func (n *Network) finish() {
 	for _, p := range n.missing() {
 		n.T.Errorf("%s of round %d had a certificate, but is not stored", p.pair, p.round)
 	}
-	rows := map[place]int{}
+	rows := map[roundPair]int{}
 	policy := n.Policy()
 	verifier := policy.Verifier()
 	for _, r := range n.Rows() {
-		p := place{r.Round(), r.Pair}
+		p := roundPair{r.Round(), r.Pair}
 		rows[p]++
 		if rows[p] > 1 {
 			n.T.Errorf("%s has %d rows in round %d", r.Pair, rows[p], r.Round())
@@ -45,17 +48,17 @@ func (n *Network) finish() {
 		if err := verifier.Verify(&r); err != nil {
 			n.T.Errorf("row %s: %v", r.ID, err)
 		}
-		if !n.saw(&r) {
-			n.T.Errorf("row %s: no honest node saw %s at %s in round %d", r.ID, r.Pair, r.Price, r.Round())
+		if !n.wasObserved(&r) {
+			n.T.Errorf("row %s: no honest node observed %s at %s in round %d", r.ID, r.Pair, r.Price, r.Round())
 		}
 	}
 }
 
-// missing returns what a node had a certificate for and the price store has no row of.
-func (n *Network) missing() (list []place) {
-	stored, listed := map[place]bool{}, map[place]bool{}
+// missing returns the prices that have a certificate on some node but no row in the database.
+func (n *Network) missing() (list []roundPair) {
+	stored, listed := map[roundPair]bool{}, map[roundPair]bool{}
 	for _, r := range n.Rows() {
-		stored[place{r.Round(), r.Pair}] = true
+		stored[roundPair{r.Round(), r.Pair}] = true
 	}
 	policy := n.Policy()
 	for _, member := range n.Nodes {
@@ -64,7 +67,7 @@ func (n *Network) missing() (list []place) {
 				continue // the node had an old roster
 			}
 			for _, pair := range e.Certificate.Pairs {
-				if p := (place{e.Certificate.Round, pair}); !stored[p] && !listed[p] {
+				if p := (roundPair{e.Certificate.Round, pair}); !stored[p] && !listed[p] {
 					list, listed[p] = append(list, p), true
 				}
 			}
@@ -73,8 +76,8 @@ func (n *Network) missing() (list []place) {
 	return list
 }
 
-// saw reports whether an honest node saw nearly the price of a row in its round.
-func (n *Network) saw(r *consensus.Row) bool {
+// wasObserved reports whether an honest node observed a price within MaxDeviation of the row's, in that round.
+func (n *Network) wasObserved(r *consensus.Row) bool {
 	for _, member := range n.Nodes {
 		for _, e := range member.Events(node.Observed) {
 			for _, q := range e.Quotes {
@@ -87,7 +90,7 @@ func (n *Network) saw(r *consensus.Row) bool {
 	return false
 }
 
-// Rows returns all rows of the price store, the newest rounds first.
+// Rows returns all rows in the database, newest round first.
 func (n *Network) Rows() (rows []consensus.Row) {
 	n.T.Helper()
 	q := store.Query{Network: n.Settings.Network}

@@ -18,139 +18,141 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// Behaviour is how a node behaves.
+// Behaviour selects whether a node is honest, and if not, how it fails.
 type Behaviour int
 
-// The behaviours of nodes.
+// The behaviors that a node can have.
 const (
 	Honest   Behaviour = iota
 	Dead               // never starts
-	Silent             // observes, and neither proposes nor co-signs
-	TwoFaced           // proposes one answer to nodes with even numbers and another to the others, and co-signs none
+	Silent             // publishes observations, but never proposes or co-signs
+	TwoFaced           // proposes different reports to even and odd nodes, and never co-signs
 )
 
-// liar is a member that speaks the protocol and does not keep to it. It has two hosts: one knows the nodes with even
-// numbers, the other the rest. Honest nodes pass on what they get.
-type liar struct {
+// faultyNode is a Byzantine member, which sends well-formed messages but violates the protocol. It has two
+// hosts, one connected to the even nodes and one to the odd nodes, so that it can send them different
+// messages. The honest nodes still relay those to each other.
+type faultyNode struct {
 	*Node
 	forge  forge.Forger
 	engine *consensus.Engine
-	faces  [2]*gossip.Network
-	ready  chan struct{} // of capacity 1: the engine has received something
+	sides  [2]*gossip.Network
+	ready  chan struct{} // capacity 1; signals that the engine has new input
 }
 
-// startLiar starts a liar and returns what stops it.
-func (n *Network) startLiar(by *Node) (stop func() error) {
+// startFaulty runs a node as a faultyNode, and returns a function that stops it.
+func (n *Network) startFaulty(member *Node) (stop func() error) {
 	n.T.Helper()
-	l := &liar{
-		Node: by, forge: forge.New(n.T, n.Settings.Network), engine: consensus.NewEngine(n.Policy(), by.key),
+	f := &faultyNode{
+		Node: member, forge: forge.New(n.T, n.Settings.Network), engine: consensus.NewEngine(n.Policy(), member.key),
 		ready: make(chan struct{}, 1),
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	closing := make([]func() error, 0, 4)
-	for face := range l.faces {
-		key := by.key
-		if face == 1 {
+	closers := make([]func() error, 0, 4)
+	for side := range f.sides {
+		key := member.key
+		if side == 1 {
 			var err error
-			key, err = signing.GenerateKey() // of a peer that is no member
+			key, err = signing.GenerateKey() // the second host's identity is not a member
 			n.check(err)
 		}
-		some := n.peers(func(number int) bool { return number%2 == face })
-		host := n.plug(by.Number+face*faces, key, func(id peer.ID) bool {
-			return slices.ContainsFunc(some, func(p peer.AddrInfo) bool { return p.ID == id })
+		peers := n.peers(func(number int) bool { return number%2 == side })
+		host := n.newHost(member.Number+side*secondHostOffset, key, func(id peer.ID) bool {
+			return slices.ContainsFunc(peers, func(p peer.AddrInfo) bool { return p.ID == id })
 		})
 		var err error
-		l.faces[face], err = gossip.New(host, gossip.Config{
-			Network: n.Settings.Network, Known: some, Static: true, Topics: []gossip.TopicConfig{
-				l.topic("observations", consensus.MaxObservation, l.engine.ReceiveObservation),
-				l.topic("reports", consensus.MaxReport, l.engine.ReceiveReport),
-				l.topic("attestations", consensus.MaxAttestation, l.engine.ReceiveAttestation),
+		f.sides[side], err = gossip.New(host, gossip.Config{
+			Network: n.Settings.Network, Known: peers, Static: true, Topics: []gossip.TopicConfig{
+				f.topic("observations", consensus.MaxObservation, f.engine.ReceiveObservation),
+				f.topic("reports", consensus.MaxReport, f.engine.ReceiveReport),
+				f.topic("attestations", consensus.MaxAttestation, f.engine.ReceiveAttestation),
 			},
 		})
 		n.check(err)
-		running.Go(func() { _ = l.faces[face].Run(ctx) })
-		closing = append(closing, l.faces[face].Close, host.Close)
+		running.Go(func() { _ = f.sides[side].Run(ctx) })
+		closers = append(closers, f.sides[side].Close, host.Close)
 	}
-	running.Go(func() { l.observe(ctx) })
-	running.Go(func() { l.step(ctx) })
+	running.Go(func() { f.observe(ctx) })
+	running.Go(func() { f.step(ctx) })
 	return func() error {
 		cancel()
 		running.Wait()
 		var errs []error
-		for _, f := range closing {
-			errs = append(errs, f())
+		for _, closer := range closers {
+			errs = append(errs, closer())
 		}
 		return errors.Join(errs...)
 	}
 }
 
-func (l *liar) topic(kind string, limit int, receive func(time.Time, []byte) error) gossip.TopicConfig {
+func (f *faultyNode) topic(kind string, limit int, receive func(time.Time, []byte) error) gossip.TopicConfig {
 	return gossip.TopicConfig{
-		Name: global.Topic(l.network.Settings.Network, kind), MaxBytes: consensus.WireSize(limit),
+		Name: global.Topic(f.network.Settings.Network, kind), MaxBytes: consensus.WireSize(limit),
 		Validate: func(data []byte) error {
-			err := receive(l.Now(), data)
+			err := receive(f.Now(), data)
 			if err == nil {
-				global.Notify(l.ready)
+				global.Notify(f.ready)
 			}
 			return err
 		},
 	}
 }
 
-func (l *liar) publish(face int, kind string, data []byte) {
-	_ = l.faces[face].Topic(global.Topic(l.network.Settings.Network, kind)).Publish(context.Background(), data)
+func (f *faultyNode) publish(side int, kind string, data []byte) {
+	_ = f.sides[side].Topic(global.Topic(f.network.Settings.Network, kind)).Publish(context.Background(), data)
 }
 
 // observe publishes an observation in each attempt, as an honest node does.
-func (l *liar) observe(ctx context.Context) {
-	policy := l.network.Policy()
+func (f *faultyNode) observe(ctx context.Context) {
+	policy := f.network.Policy()
 	for ctx.Err() == nil {
-		a := policy.AttemptAt(l.Now())
+		a := policy.AttemptAt(f.Now())
 		_, end, _ := policy.Times(a)
-		if quotes := l.quotes(ctx, l.engine.ToObserve(a)); len(quotes) > 0 {
-			if data, err := l.engine.Observe(l.Now(), l.Now(), a, quotes); err == nil && data != nil {
-				l.publish(0, "observations", data)
-				l.publish(1, "observations", data)
-				global.Notify(l.ready)
+		if quotes := f.quotes(ctx, f.engine.ToObserve(a)); len(quotes) > 0 {
+			if data, err := f.engine.Observe(f.Now(), f.Now(), a, quotes); err == nil && data != nil {
+				f.publish(0, "observations", data)
+				f.publish(1, "observations", data)
+				global.Notify(f.ready)
 			}
 		}
-		global.Wait(ctx, end.Sub(l.Now()))
+		global.Wait(ctx, end.Sub(f.Now()))
 	}
 }
 
-func (l *liar) step(ctx context.Context) {
+func (f *faultyNode) step(ctx context.Context) {
 	for ctx.Err() == nil {
-		s, err := l.engine.Step(l.Now(), false)
+		s, err := f.engine.Step(f.Now(), false)
 		if err != nil {
-			l.network.T.Error(err)
+			f.network.T.Error(err)
 		}
 		for _, data := range s.Reports {
-			if l.Behaviour == TwoFaced {
-				l.publish(0, "reports", data)
-				l.publish(1, "reports", l.other(data))
+			if f.Behaviour == TwoFaced {
+				f.publish(0, "reports", data)
+				f.publish(1, "reports", f.conflictingReport(data))
 			}
 		}
 		wait := time.Minute
 		if !s.Next.IsZero() {
-			wait = s.Next.Sub(l.Now())
+			wait = s.Next.Sub(f.Now())
 		}
 		select {
 		case <-ctx.Done():
-		case <-l.ready:
+		case <-f.ready:
 		case <-time.After(wait):
 		}
 	}
 }
 
-// other returns a report of the same pairs that leaves out an observation, if enough are left.
-func (l *liar) other(data []byte) []byte {
+// conflictingReport returns a report for the same pairs that omits another member's observation. It returns
+// data unchanged if that would leave fewer observations than the quorum.
+func (f *faultyNode) conflictingReport(data []byte) []byte {
 	m := new(wire.Report)
-	l.network.check(proto.Unmarshal(data, m))
-	self := l.key.Address()
+	f.network.check(proto.Unmarshal(data, m))
+	self := f.key.Address()
 	for i, o := range m.GetObservations() {
-		if signing.Address(o.GetObserver()) != self && len(m.GetObservations()) > l.network.Settings.MinimumSignerCount {
-			return l.forge.Encode(l.forge.Report(m.GetPairs(), slices.Delete(m.GetObservations(), i, i+1), l.key))
+		if signing.Address(o.GetObserver()) != self && len(m.GetObservations()) > f.network.Settings.MinimumSignerCount {
+			return f.forge.Encode(f.forge.Report(m.GetPairs(), slices.Delete(m.GetObservations(), i, i+1), f.key))
 		}
 	}
 	return data

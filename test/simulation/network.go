@@ -1,5 +1,5 @@
-// Package simulation runs networks of whole nodes in virtual time: real gossipsub, journals and price store. Only the
-// network, the price sources and the clock are not real.
+// Package simulation runs networks of complete nodes in virtual time. The nodes use real gossipsub, journals
+// and a SQLite database. Only the transport, the price sources and the clock are simulated.
 package simulation
 
 import (
@@ -35,47 +35,49 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// Network is a simulated network. The fields up to Links may be changed before the first node starts.
+// Network is a simulated network. The fields before Links may be changed until the first node starts.
 type Network struct {
 	T        *testing.T
-	Settings config.Config // of all nodes, but for what makes each of them one of its own
-	// Feed returns what a node's source says of a pair in a round; "" if it does not know the pair.
+	Settings config.Config // shared by all nodes, except for per-node settings such as the key
+	// Feed returns the price that a node's source reports for a pair in a round, or "" for no price.
 	Feed func(node int, round consensus.Round, pair price.Pair) string
-	// Choose replaces Feed, if it is set, by the sources that it writes into a node's settings. Their server runs outside
-	// the bubble and keeps no connection: virtual time stands still while a socket is open.
+	// Choose, if set, configures real sources in a node's settings, which are used instead of Feed. Their
+	// server must run outside the synctest bubble and close each connection, because virtual time doesn't
+	// advance while a socket is open.
 	Choose func(node int, c *config.Config)
-	// Discovery lets nodes find each other by the DHT, through the first one. Otherwise they know all addresses.
+	// Discovery makes the nodes find each other through the DHT, with node 0 as the bootstrap node. Otherwise
+	// every node is given all addresses.
 	Discovery bool
-	// QuickSources lets each fetch take 1 to 3 ms, not 40 to 120.
+	// QuickSources makes each fetch take 1 to 3 ms instead of 40 to 120 ms.
 	QuickSources bool
-	Log          slog.Level // what is shown if the test fails
+	Log          slog.Level // minimum level of the node logs in the test output
 
 	Links links
 	Nodes []*Node // by number
 
-	// Statements counts those that nodes sent to the price store to read and write rows, and Messages what was published
-	// on the topics but for heartbeats, since CountMessages.
+	// Statements counts the statements that nodes sent to the database to read and write rows. Messages counts
+	// the gossip messages published since CountMessages, excluding status heartbeats.
 	Statements, Messages atomic.Int64
-	// StoreLatency is how long the answer to a writer's SELECT is under way. Set it before the start.
+	// StoreLatency delays the response to each SELECT from a writer. Set it before starting the nodes.
 	StoreLatency time.Duration
 
-	net     *simnet.Simnet
-	folder  string
-	shared  store.Prices
-	stopTap func() error // nil: messages are not counted
-	over    atomic.Bool  // the sources have no more prices
+	net        *simnet.Simnet
+	dir        string
+	shared     store.Prices
+	stopTap    func() error // nil unless messages are being counted
+	sourcesOff atomic.Bool  // makes the sources stop returning prices
 }
 
-// links decide what becomes of packets.
+// links controls packet latency and loss between nodes.
 type links struct {
-	mu     sync.Mutex // guards all below
+	mu     sync.Mutex // guards the fields below
 	random *rand.Rand
 	loss   float64
 	near   bool
 	cut    func(from, to int) bool
 }
 
-// latencies between five regions, one way, in milliseconds. Node i is in region i % 5.
+// latencies returns the one-way latencies between five regions, in milliseconds. Node i is in region i % 5.
 func latencies() [5][5]float64 {
 	return [5][5]float64{
 		{10, 45, 130, 60, 40},
@@ -86,15 +88,15 @@ func latencies() [5][5]float64 {
 	}
 }
 
-// lost is how late a lost packet comes: simnet can't drop one, and no test is as long.
-const lost = 100 * 24 * time.Hour
+// lostDelay simulates packet loss. simnet can't drop a packet, so it is delayed for longer than any test runs.
+const lostDelay = 100 * 24 * time.Hour
 
 func (l *links) delay(p *simnet.Packet) time.Duration {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	from, to := number(p.From)%faces, number(p.To)%faces
+	from, to := number(p.From)%secondHostOffset, number(p.To)%secondHostOffset
 	if (l.cut != nil && l.cut(from, to)) || (l.loss > 0 && l.random.Float64() < l.loss) {
-		return lost
+		return lostDelay
 	}
 	ms := latencies()[from%5][to%5] + min(20, 3*l.random.ExpFloat64())
 	if l.near {
@@ -103,36 +105,36 @@ func (l *links) delay(p *simnet.Packet) time.Duration {
 	return time.Duration(ms * float64(time.Millisecond))
 }
 
-// Near puts all nodes into one region from now on: they are 1 to 3 ms apart.
+// Near moves all nodes into one region, with a latency of up to about 3 ms.
 func (l *links) Near() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.near = true
 }
 
-// Lose loses a share of all packets from now on.
+// Lose sets the fraction of packets that are dropped.
 func (l *links) Lose(share float64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.loss = share
 }
 
-// Cut loses all packets between some nodes from now on; nil ends that.
+// Cut drops every packet for which between returns true. Pass nil to end the partition.
 func (l *links) Cut(between func(from, to int) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cut = between
 }
 
-// Random returns a number of the network's own sequence, from 0 to below 1.
+// Random returns a number in [0, 1) from the network's seeded generator.
 func (l *links) Random() float64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.random.Float64()
 }
 
-// faces is how much the number of a liar's second host is above that of its first one, which is the node's.
-const faces = 100
+// secondHostOffset is added to a faulty node's number to get the number of its second host.
+const secondHostOffset = 100
 
 func number(a net.Addr) int { return int(netip.MustParseAddrPort(a.String()).Addr().As4()[3]) - 1 }
 
@@ -140,20 +142,20 @@ func listen(number int) multiaddr.Multiaddr {
 	return multiaddr.StringCast(fmt.Sprintf("/ip4/1.0.0.%d/udp/8000/quic-v1", number+1))
 }
 
-// Run makes a network of nodes that are not started, runs f in a bubble of virtual time, stops what f left running, and
-// audits the price store. It is not for parallel tests.
+// Run creates a network without starting its nodes, and calls f in a synctest bubble. Afterward it stops the
+// nodes and audits the database. Run changes GOMAXPROCS, so it must not be used in parallel tests.
 func Run(t *testing.T, nodes int, f func(n *Network)) {
 	t.Helper()
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // golang/go#78156: the race detector and timers of a bubble
-	folder, wall := t.TempDir(), time.Now()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // golang/go#78156: synctest timers under the race detector
+	dir, wall := t.TempDir(), time.Now()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		n := &Network{T: t, folder: folder, Settings: config.Default(), Log: slog.LevelInfo}
+		n := &Network{T: t, dir: dir, Settings: config.Default(), Log: slog.LevelInfo}
 		n.Links.random = rand.New(rand.NewPCG(uint64(nodes), 7))
 		n.net = &simnet.Simnet{LatencyFunc: n.Links.delay, Logger: slog.New(slog.DiscardHandler)}
 		n.net.Start()
 		defer n.net.Close()
-		n.Settings.Network, n.Settings.DatabaseURL = "sim", "sqlite:"+filepath.Join(folder, "prices.db")
+		n.Settings.Network, n.Settings.DatabaseURL = "sim", "sqlite:"+filepath.Join(dir, "prices.db")
 		n.Settings.MinimumSignerCount = nodes*2/3 + 1
 		for i, key := range forge.Keys(t, nodes) {
 			n.Nodes = append(n.Nodes, &Node{Number: i, network: n, key: key})
@@ -181,10 +183,10 @@ func (n *Network) check(err error) {
 	}
 }
 
-// Policy returns the settings that decide about prices.
+// Policy returns the consensus policy that results from the network's settings.
 func (n *Network) Policy() consensus.Policy { return node.Policy(n.Settings) }
 
-// SetPairs gives the network n pairs.
+// SetPairs replaces the network's pairs with count generated ones.
 func (n *Network) SetPairs(count int) {
 	n.Settings.Pairs = nil
 	for i := range count {
@@ -192,8 +194,8 @@ func (n *Network) SetPairs(count int) {
 	}
 }
 
-// plug makes a host on the simulated network.
-func (n *Network) plug(number int, key signing.Key, allow func(peer.ID) bool) *gossip.Host {
+// newHost creates a libp2p host on the simulated network.
+func (n *Network) newHost(number int, key signing.Key, allow func(peer.ID) bool) *gossip.Host {
 	n.T.Helper()
 	identity, err := gossip.IdentityKey(key.Secret())
 	n.check(err)
@@ -207,21 +209,21 @@ func (n *Network) plug(number int, key signing.Key, allow func(peer.ID) bool) *g
 	return h
 }
 
-// peers returns where to find some of the nodes.
-func (n *Network) peers(which func(number int) bool) []peer.AddrInfo {
+// peers returns the addresses of the nodes that match the filter, or of all nodes if it is nil.
+func (n *Network) peers(filter func(number int) bool) []peer.AddrInfo {
 	n.T.Helper()
 	var list []peer.AddrInfo
 	for _, other := range n.Nodes {
 		id, err := node.PeerID(other.key)
 		n.check(err)
-		if which == nil || which(other.Number) {
+		if filter == nil || filter(other.Number) {
 			list = append(list, peer.AddrInfo{ID: id, Addrs: []multiaddr.Multiaddr{listen(other.Number)}})
 		}
 	}
 	return list
 }
 
-// StartAll starts all nodes that do not run.
+// StartAll starts every node that isn't running.
 func (n *Network) StartAll() {
 	n.T.Helper()
 	for _, node := range n.Nodes {
@@ -229,7 +231,7 @@ func (n *Network) StartAll() {
 	}
 }
 
-// StopAll stops all nodes that run, all at the same time.
+// StopAll stops all running nodes concurrently.
 func (n *Network) StopAll() {
 	if n.stopTap != nil {
 		n.check(n.stopTap())
@@ -242,12 +244,12 @@ func (n *Network) StopAll() {
 	stopping.Wait()
 }
 
-// CountMessages starts to count messages, by a peer that takes all and sends nothing of its own.
+// CountMessages starts counting messages in Messages. It adds a peer that subscribes but never publishes.
 func (n *Network) CountMessages() {
 	n.T.Helper()
 	key, err := signing.GenerateKey()
 	n.check(err)
-	h := n.plug(len(n.Nodes), key, nil)
+	h := n.newHost(len(n.Nodes), key, nil)
 	var topics []gossip.TopicConfig
 	for _, kind := range []string{"observations", "reports", "attestations"} {
 		topics = append(topics, gossip.TopicConfig{
@@ -264,10 +266,10 @@ func (n *Network) CountMessages() {
 	n.stopTap = func() error { cancel(); return errors.Join(<-ended, tap.Close(), h.Close()) }
 }
 
-// Pass lets virtual time go by.
+// Pass sleeps for d in virtual time.
 func Pass(d time.Duration) { <-time.After(d) }
 
-// NextRound waits for the start of the next round, and returns it.
+// NextRound waits until the next round starts, and returns that round.
 func (n *Network) NextRound() consensus.Round {
 	interval := n.Settings.FetchPriceInterval
 	Pass(time.Until(time.Now().Truncate(interval).Add(interval)))

@@ -20,33 +20,33 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// Node is a member with what stays over restarts: its key, its folder and its events.
+// Node is a simulated member. Its key, data directory and events are kept across restarts.
 type Node struct {
-	*node.Node              // the running one, or the last that ran
-	Number     int          // from 0 on
-	Behaviour  Behaviour    // set it before the start
-	Ahead      atomic.Int64 // of its clock, in nanoseconds
-	Late       atomic.Bool  // one of its sources hangs: it has its prices when the fetch must end
-	PerPrice   atomic.Int64 // how long its machine takes for each price that it observes, in nanoseconds
+	*node.Node              // the running instance, or the most recent one
+	Number     int          // index in Network.Nodes
+	Behaviour  Behaviour    // set it before starting the node
+	Ahead      atomic.Int64 // clock offset, in nanoseconds
+	Late       atomic.Bool  // simulates a hung source: prices arrive only at the fetch deadline
+	PerPrice   atomic.Int64 // simulated processing time per observed price, in nanoseconds
 	Metrics    *prometheus.Registry
 
 	network    *Network
 	key        signing.Key
-	rosterFile string                           // empty: it has the plain list of the settings
-	policy     atomic.Pointer[consensus.Policy] // of its last start
-	stop       func() error                     // nil: it does not run
+	rosterFile string                           // if empty, the node uses Settings.Signers
+	policy     atomic.Pointer[consensus.Policy] // policy at the most recent start
+	stop       func() error                     // nil while the node isn't running
 
 	mu     sync.Mutex // guards events
 	events []node.Event
 }
 
-// Folder returns where the node keeps its files.
-func (n *Node) Folder() string { return filepath.Join(n.network.folder, fmt.Sprint("node", n.Number)) }
+// Folder returns the node's data directory.
+func (n *Node) Folder() string { return filepath.Join(n.network.dir, fmt.Sprint("node", n.Number)) }
 
-// Now returns the time by the node's clock.
+// Now returns the current time on the node's clock.
 func (n *Node) Now() time.Time { return time.Now().Add(time.Duration(n.Ahead.Load())) }
 
-// Start starts the node with what is in its folder, unless it runs or is dead.
+// Start starts the node with its existing data directory. It does nothing if the node is running or Dead.
 func (n *Node) Start() {
 	w := n.network
 	w.T.Helper()
@@ -54,7 +54,7 @@ func (n *Node) Start() {
 		return
 	}
 	if n.Behaviour != Honest {
-		n.stop = w.startLiar(n)
+		n.stop = w.startFaulty(n)
 		return
 	}
 	settings := w.Settings
@@ -64,8 +64,8 @@ func (n *Node) Start() {
 	settings.SignersFile = n.rosterFile
 	n.Metrics = prometheus.NewRegistry()
 	parts := node.Parts{
-		Log: log, Now: n.Now, Source: &feed{n}, Host: w.plug(n.Number, n.key, n.admission()),
-		Prices:  counted{w.shared, &w.Statements, w.StoreLatency},
+		Log: log, Now: n.Now, Source: &feed{n}, Host: w.newHost(n.Number, n.key, n.admission()),
+		Prices:  countingStore{w.shared, &w.Statements, w.StoreLatency},
 		Version: "simulated", Observe: n.observe, Metrics: n.Metrics,
 	}
 	if w.Choose != nil {
@@ -87,7 +87,7 @@ func (n *Node) Start() {
 	n.stop = func() error { cancel(); return <-stopped }
 }
 
-// Stop stops the node, if it runs, and waits for it.
+// Stop stops the node if it is running, and waits for it to exit.
 func (n *Node) Stop() {
 	if n.stop == nil {
 		return
@@ -107,7 +107,7 @@ func (n *Node) observe(e node.Event) {
 	n.events = append(n.events, e)
 }
 
-// Events returns the node's events of a kind since its first start.
+// Events returns all of the node's events of one kind, including those from before a restart.
 func (n *Node) Events(kind node.EventKind) (list []node.Event) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -119,7 +119,7 @@ func (n *Node) Events(kind node.EventKind) (list []node.Event) {
 	return list
 }
 
-// Certificates returns those that the node kept for a round.
+// Certificates returns the certificates that the node accepted for a round.
 func (n *Node) Certificates(round consensus.Round) (list []*consensus.Certificate) {
 	for _, e := range n.Events(node.Certified) {
 		if e.Certificate.Round == round {
@@ -129,7 +129,7 @@ func (n *Node) Certificates(round consensus.Round) (list []*consensus.Certificat
 	return list
 }
 
-// feed has the prices of Network.Feed. It takes 40 ms and more.
+// feed is a price source backed by Network.Feed, with simulated latency.
 type feed struct{ *Node }
 
 func (s *feed) Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error {
@@ -155,7 +155,7 @@ func (n *Node) quotes(ctx context.Context, pairs []price.Pair) (quotes []price.Q
 	global.Wait(ctx, time.Duration(ms*float64(time.Millisecond)))
 	policy := consensus.Policy{Interval: n.network.Settings.FetchPriceInterval}
 	for _, pair := range pairs {
-		if n.network.over.Load() {
+		if n.network.sourcesOff.Load() {
 			break
 		}
 		if p, err := price.Parse(n.network.Feed(n.Number, policy.RoundAt(n.Now()), pair)); err == nil {
@@ -165,23 +165,23 @@ func (n *Node) quotes(ctx context.Context, pairs []price.Pair) (quotes []price.Q
 	return quotes
 }
 
-// counted is a price store that counts the statements of writers.
-type counted struct {
+// countingStore wraps the database to count the writers' statements and to add latency.
+type countingStore struct {
 	store.Prices
 	statements *atomic.Int64
 	latency    time.Duration
 }
 
-// Read implements store.Prices by one statement.
-func (c counted) Read(ctx context.Context, own []consensus.Row, also []string) ([]store.Found, error) {
+// Read implements store.Prices, and counts as one statement.
+func (c countingStore) Read(ctx context.Context, own []consensus.Row, also []string) ([]store.Found, error) {
 	c.statements.Add(1)
 	found, err := c.Prices.Read(ctx, own, also)
 	<-time.After(c.latency)
 	return found, err
 }
 
-// Insert implements store.Prices by a statement for each 1000 rows.
-func (c counted) Insert(ctx context.Context, rows []consensus.Row) (store.Inserted, error) {
+// Insert implements store.Prices, and counts as one statement per store.MaxInsert rows.
+func (c countingStore) Insert(ctx context.Context, rows []consensus.Row) (store.Inserted, error) {
 	c.statements.Add(int64((len(rows) + store.MaxInsert - 1) / store.MaxInsert))
 	return c.Prices.Insert(ctx, rows)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// SetRoster makes a text the true roster, by which the audit checks rows. No node gets it.
+// SetRoster sets the authoritative roster, which the audit uses to verify rows. It is not given to any node.
 func (n *Network) SetRoster(text string) {
 	n.T.Helper()
 	var err error
@@ -19,18 +19,18 @@ func (n *Network) SetRoster(text string) {
 	n.check(err)
 }
 
-// Signer returns the node's address, also before its first start.
+// Signer returns the node's address. It works before the node has started.
 func (n *Node) Signer() signing.Address { return n.key.Address() }
 
-// CopyRoster writes the node's roster file. From its next start on, GP_SIGNERS names that file.
+// CopyRoster writes the node's roster file, which the node uses as GP_SIGNERS from its next start.
 func (n *Node) CopyRoster(text string) {
 	n.network.T.Helper()
 	n.rosterFile = n.Folder() + "-roster.txt"
 	n.network.check(os.WriteFile(n.rosterFile, []byte(text), 0o600))
 }
 
-// admission returns who may connect to a node with a roster file. A node can't set that on a host that it was
-// given.
+// admission returns the connection filter for a node with a roster file, or nil if it has none. The
+// simulation has to supply the filter, because a node can't install one on a host that is passed in.
 func (n *Node) admission() func(peer.ID) bool {
 	if n.rosterFile == "" {
 		return nil

@@ -1,11 +1,11 @@
-// Command node is the process that test/cost measures: a whole node with prices from memory, which stores
-// no rows. It runs until it is killed.
+// Command node is the process that test/cost measures: a complete node that reads prices from memory and
+// stores no rows. It runs until it is killed.
 //
-// Number 0 is the bootstrap node, and prints its address. The members, 1 to 4, print a line for each
-// certificate: the start of its round and its completion in Unix milliseconds, and a digit for each pair of
-// the network, 1 if the certificate has it.
+// Node 0 is the bootstrap node, and prints its address. Nodes 1 to 4 are the members, and print one line per
+// certificate: the round's start and the certificate's completion in Unix milliseconds, then one digit per
+// pair of the network, which is 1 if the certificate includes the pair.
 //
-// It is built against older commits too, so this file uses only names that 64e38eb has.
+// This file is also built against older commits, so it may use only the API of release 64e38eb.
 package main
 
 import (
@@ -31,14 +31,14 @@ const (
 	members  = 4
 	quorum   = 3
 	never    = 10 * time.Hour // longer than any measurement
-	variants = 8              // prices of a pair, one for each second in turn
+	variants = 8              // each pair cycles through this many prices, one per second
 )
 
 func main() {
-	number := flag.Int("number", 0, "0 is the bootstrap node")
-	pairs := flag.Int("pairs", 1, "pairs of each round")
+	number := flag.Int("number", 0, "node number; 0 is the bootstrap node")
+	pairs := flag.Int("pairs", 1, "pairs per round")
 	interval := flag.Duration("interval", time.Second, "length of a round")
-	data := flag.String("data", "", "folder of the node")
+	data := flag.String("data", "", "data directory")
 	bootstrap := flag.String("bootstrap", "", "address of the bootstrap node")
 	flag.Parse()
 
@@ -84,7 +84,7 @@ func key(number int) signing.Key { return must(signing.ParseKey(fmt.Sprintf("%06
 // index returns the number in a pair's name.
 func index(pair price.Pair) int { return must(strconv.Atoi(string(pair[1:5]))) }
 
-// source has the prices of each pair. They differ from node to node, and from second to second.
+// source holds precomputed prices for each pair. They differ between nodes and change every second.
 type source [][variants]price.Price
 
 func newSource(number, pairs int) source {
@@ -97,7 +97,7 @@ func newSource(number, pairs int) source {
 	return s
 }
 
-// Fetch has all prices at once.
+// Fetch reports all prices immediately.
 func (s source) Fetch(_ context.Context, pairs []price.Pair, found func(price.Quote)) error {
 	now := time.Now()
 	variant := now.Unix() % variants

@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// init gives the process the timer slack that the gossip-price command gives itself. This file is not copied
-// into older commits, so each commit is measured the way its own command runs.
+// init sets the same timer slack as the gossip-price command. This file is not copied into builds of other
+// commits, so that each commit is measured with the slack that its own command uses.
 func init() { //nolint:gochecknoinits // main.go can't call into a file that older commits don't have
 	if must(unix.PrctlRetInt(unix.PR_GET_TIMERSLACK, 0, 0, 0, 0)) == int(50*time.Microsecond) {
 		check(unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(time.Millisecond), 0, 0, 0))
