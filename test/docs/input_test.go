@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// valueParser returns the value of a text in printed form.
+// valueParser parses text and formats the result for comparison.
 type valueParser func(text string) (string, error)
 
 func printed[T any](parse func(string) (T, error)) valueParser {
@@ -20,26 +20,26 @@ func printed[T any](parse func(string) (T, error)) valueParser {
 	}
 }
 
-// parsers has the parser of each kind in the table of values.
+// parsers maps each row of the table of values to its parser.
 func parsers() map[string]valueParser {
 	anyInt := func(text string) (int, error) { return input.Int(text, math.MinInt, math.MaxInt) }
 	return map[string]valueParser{
-		"time":                 printed(input.Time),
-		"day":                  printed(input.Time),
-		"duration":             printed(input.Duration),
-		"whole number":         printed(anyInt),
-		"number":               printed(input.Decimal),
-		"percentage":           printed(input.Percent),
-		"switch":               printed(input.Bool),
-		"pair":                 printed(input.Pair),
-		"address to listen at": printed(input.HostPort),
-		"path":                 printed(input.Path),
-		"URL":                  printed(input.HTTPURL),
-		"price store":          printed(input.StoreURL),
+		"time":           printed(input.Time),
+		"date":           printed(input.Time),
+		"duration":       printed(input.Duration),
+		"integer":        printed(anyInt),
+		"decimal":        printed(input.Decimal),
+		"percentage":     printed(input.Percent),
+		"boolean":        printed(input.Bool),
+		"pair":           printed(input.Pair),
+		"listen address": printed(input.HostPort),
+		"path":           printed(input.Path),
+		"URL":            printed(input.HTTPURL),
+		"database URL":   printed(input.StoreURL),
 	}
 }
 
-// examples returns the pieces of code in a cell.
+// examples returns the code spans in a table cell.
 func examples(cell string) (texts []string) {
 	for _, match := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(cell, -1) {
 		texts = append(texts, match[1])
@@ -47,7 +47,7 @@ func examples(cell string) (texts []string) {
 	return texts
 }
 
-// The forms in a row of docs/reference/input.md mean the same, and its refused examples are refused.
+// In each row of docs/reference/input.md, the accepted examples are equivalent and the rejected ones fail.
 func TestFormsOfValues(t *testing.T) {
 	t.Parallel()
 	document := read(t, "docs/reference/input.md")
@@ -66,7 +66,7 @@ func TestFormsOfValues(t *testing.T) {
 		}
 		for _, form := range examples(row[2]) {
 			if got, err := parse(form); err == nil || !strings.Contains(err.Error(), "want ") {
-				t.Errorf("%s %q: %s, %v; want an error that names the right form", kind, form, got, err)
+				t.Errorf("%s %q: %s, %v; want an error that describes the expected format", kind, form, got, err)
 			}
 		}
 	}
