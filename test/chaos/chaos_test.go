@@ -255,7 +255,7 @@ func (a *audit) told(p *cluster.Process, began time.Time) (list []place) {
 			a.Errorf("node %d: %s", p.Number, lines.Bytes())
 			continue
 		}
-		if line.Msg != "price signed by a quorum" {
+		if line.Msg != "price signed" {
 			continue
 		}
 		clock, err := time.Parse(time.TimeOnly, line.Round)

@@ -80,7 +80,7 @@ func TestDifferentSources(t *testing.T) { //nolint:paralleltest // see simulatio
 			t.Errorf("%d certificates in %d rounds", certificates, rounds)
 		}
 		// A node may start too late to see the first round.
-		named := regexp.MustCompile(liar + `: ETH-USD is 1.+ \(for [67] rounds\)`)
+		named := regexp.MustCompile(liar + ` has been an outlier for [67] rounds: ETH-USD is 1.+`)
 		for _, member := range n.Nodes {
 			for _, c := range member.Checks() {
 				if c.Name == "sources" && (c.State != health.Warning || !named.MatchString(c.Detail)) {

@@ -49,7 +49,7 @@ func isNoAlarm(c health.Check) bool {
 	return c.State == health.OK ||
 		c.Name == "live_prices" ||
 		c.Name == "disk" ||
-		c.Detail == "the quorum is 3, for 5 members it should be 4"
+		c.Detail == "the quorum is too small: 3 of 5 members, 4 recommended"
 }
 
 // expectation allows one warning, which names the faulty node and blames no other.
@@ -69,7 +69,7 @@ func (e expectation) check(alarms []health.Check) error {
 
 func (e expectation) allows(c health.Check) bool {
 	name := map[fault]string{oneDown: "members_heard", oneLate: "roster"}[e.fault]
-	// Semicolons part the problems. The late node itself adds who does know of the change.
-	onlyFaulty := regexp.MustCompile(`^` + e.faulty.Short() + `[^;]*(; 0x\w+ does)?$`)
+	// Problems are separated by semicolons, so this matches exactly one.
+	onlyFaulty := regexp.MustCompile(`^` + e.faulty.Short() + `[^;]*$`)
 	return c.Name == name && c.State == health.Warning && onlyFaulty.MatchString(c.Detail)
 }

@@ -143,11 +143,11 @@ func (n *network) apply(c change) {
 // awaitAnnouncement waits until 'status' and the page show the change, and who does not know of it. They show
 // that only before its date.
 func (n *network) awaitAnnouncement(c change, date time.Time) {
-	what := fmt.Sprintf("From %s, %d of %d must sign.", date.Format(time.RFC3339), c.quorum, c.members)
+	what := fmt.Sprintf("From %s, the quorum is %d of %d.", date.Format(time.RFC3339), c.quorum, c.members)
 	who := map[fault]string{
-		allWell: "All members know of it.",
-		oneDown: "Not heard of: " + n.faulty().address.Short() + ".",
-		oneLate: "Not aware of it: " + n.faulty().address.Short() + ".",
+		allWell: "All members have this change.",
+		oneDown: "Offline: " + n.faulty().address.Short() + ".",
+		oneLate: "Missing this change: " + n.faulty().address.Short() + ".",
 	}[n.fault]
 	announces := func(text string) bool { return strings.Contains(text, what) && strings.Contains(text, who) }
 	n.await(fmt.Sprintf("the page and 'status' say %q and %q", what, who), func() bool {

@@ -86,7 +86,7 @@ func (n *network) install(name string, process *cluster.Process) *node {
 
 // deliverRoster copies the roster to nodes, and waits until those that run have put it in force.
 func (n *network) deliverRoster(to ...*node) {
-	adopted := func(p *node) int { return strings.Count(p.log(), "new roster in force") }
+	adopted := func(p *node) int { return strings.Count(p.log(), "roster reloaded") }
 	before := map[*node]int{}
 	for _, p := range to {
 		before[p] = adopted(p)
