@@ -13,7 +13,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/state"
-	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -39,7 +38,6 @@ type chain struct {
 	now    time.Time      // of the block
 	sender common.Address // of all transactions
 	folder string         // of the compiled contracts; empty: the committed ones
-	tracer *tracing.Hooks // may be nil
 }
 
 func newChain(t testing.TB) *chain {
@@ -85,7 +83,7 @@ func (c *chain) transact(to *common.Address, data []byte) receipt {
 	}
 	id := crypto.Keccak256Hash(fmt.Append(nil, c.sender, message.Nonce))
 	c.state.SetTxContext(id, 0, 0)
-	evm := vm.NewEVM(block, c.state, params.MergedTestChainConfig, vm.Config{Tracer: c.tracer})
+	evm := vm.NewEVM(block, c.state, params.MergedTestChainConfig, vm.Config{})
 	result, err := core.ApplyMessage(evm, message, core.NewGasPool(params.MaxTxGas))
 	if err != nil {
 		c.t.Fatal(err)

@@ -53,8 +53,8 @@ func deployAndUpdate(t *testing.T, rules params.ChainConfig) error {
 	return nil
 }
 
-// TestForks: the contract needs Cancun and nothing later, as docs/integrate.md says. An older chain must
-// refuse the deployment, not the first price.
+// TestForks: the contract needs Cancun and nothing later, as docs/guides/solidity.md says. An older chain
+// must reject the deployment, not the first price.
 func TestForks(t *testing.T) {
 	t.Parallel()
 	for name, rules := range forks() {

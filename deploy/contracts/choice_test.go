@@ -30,7 +30,7 @@ func (g gains) String() string {
 		}
 	}
 	hundredths := (greatest + 50) / 100
-	return fmt.Sprintf("%d of %d | %d.%02d %%", above, len(g), hundredths/100, hundredths%100)
+	return fmt.Sprintf("%d of %d | %d.%02d%%", above, len(g), hundredths/100, hundredths%100)
 }
 
 // recordedNight returns the prices of a volatile night, one each 10 minutes.
@@ -74,18 +74,18 @@ func trade(t *testing.T, folder string) (inOneBlock, inTwoBlocks gains) {
 	return inOneBlock, inTwoBlocks
 }
 
-// TestChoice prints what a trader gains by pushing prices, and compares it with docs/integrate.md:
+// TestChoice prints what a trader gains by pushing prices, and compares it with docs/guides/solidity.md:
 // go test -run TestChoice -v ./deploy/contracts
 func TestChoice(t *testing.T) {
 	t.Parallel()
 	released, _ := trade(t, firstRelease)
 	inOneBlock, inTwoBlocks := trade(t, "")
-	table := "| buy, push and sell | rounds that gain more than 0.3 % | greatest gain |\n|---|---|---|\n" +
-		fmt.Sprintf("| in one block, with a contract of the first release | %s |\n", released) +
-		fmt.Sprintf("| in one block | %s |\n", inOneBlock) +
-		fmt.Sprintf("| the sale in the next block | %s |\n", inTwoBlocks)
-	compareWithDocs(t, "integrate.md", "choice", table)
-	if got := inOneBlock.String(); !strings.HasSuffix(got, "| 0.00 %") {
+	table := "| Sell in | Rounds with profit above 0.3% | Largest profit |\n|---|---|---|\n" +
+		fmt.Sprintf("| Same block (v1 contract) | %s |\n", released) +
+		fmt.Sprintf("| Same block | %s |\n", inOneBlock) +
+		fmt.Sprintf("| Next block | %s |\n", inTwoBlocks)
+	compareWithDocs(t, "guides/solidity.md", "choice", table)
+	if got := inOneBlock.String(); !strings.HasSuffix(got, "| 0.00%") {
 		t.Errorf("in one block: %s", got)
 	}
 }

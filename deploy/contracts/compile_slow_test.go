@@ -74,9 +74,9 @@ func TestCompiled(t *testing.T) {
 	folder := workshop(t, text(t, "build.js"))
 	writeFiles(t, folder, sources(t))
 	blocks := regexp.MustCompile("(?s)```solidity\n(.*?)```")
-	examples := blocks.FindAllStringSubmatch(text(t, "../../docs/integrate.md"), -1)
+	examples := blocks.FindAllStringSubmatch(text(t, "../../docs/guides/solidity.md"), -1)
 	if len(examples) == 0 {
-		t.Error("docs/integrate.md has no example")
+		t.Error("docs/guides/solidity.md has no example")
 	}
 	for i, example := range examples {
 		writeFiles(t, folder, map[string]string{fmt.Sprintf("Example%d.sol", i): example[1]})

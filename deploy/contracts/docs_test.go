@@ -21,7 +21,7 @@ func compareWithDocs(t *testing.T, page, section, table string) {
 		t.Errorf("docs/%s has no section %q", page, section)
 	case written == table:
 	case os.Getenv("UPDATE_DOCS") == "":
-		t.Errorf("docs/%s has other figures: UPDATE_DOCS=1 go test -parallel 1 ./deploy/contracts", page)
+		t.Errorf("docs/%s is out of date; run UPDATE_DOCS=1 go test -parallel 1 ./deploy/contracts", page)
 	default:
 		if err := os.WriteFile(file, []byte(before+begin+table+end+after), 0o600); err != nil {
 			t.Fatal(err)

@@ -130,26 +130,26 @@ func withCommas(gas int) string {
 	return fmt.Sprintf("%s,%03d", withCommas(gas/1000), gas%1000)
 }
 
-// TestGas prints what prices cost, and compares it with docs/gas.md:
+// TestGas prints what prices cost, and compares it with docs/internals/gas.md:
 // go test -run TestGas -v ./deploy/contracts
 func TestGas(t *testing.T) {
 	t.Parallel()
-	table := "| gas for each price | 3 of 4 signers | 13 of 19 signers |\n|---|---|---|\n"
+	table := "| Update | 3 of 4 signers | 13 of 19 signers |\n|---|---|---|\n"
 	for _, row := range []struct {
 		what         string
 		measure      func(b *bench, count int) int
 		count, pairs int
 		most         int // with 3 of 4 signers; 0: any
 	}{
-		{"one price, of a network with one pair", (*bench).later, 1, 1, mostForOne},
-		{"the same while a change of the roster is scheduled", (*bench).whileScheduled, 1, 1, mostForOne},
-		{"one price, of ten pairs", (*bench).later, 1, 10, mostForOne},
-		{"ten prices at once", (*bench).later, 10, 10, mostForOne / 3},
-		{"30 of 100 prices at once", (*bench).later, 30, 100, mostForOne / 3},
-		{"the first price of a pair without a feed", (*bench).first, 1, 1, 0},
-		{"a price that is there already (`NothingNew`)", (*bench).repeated, 1, 1, 0},
-		{"`read` in a consumer's transaction, one price of ten", (*bench).pull, 1, 10, 0},
-		{"`readMany` in a consumer's transaction, ten prices", (*bench).pull, 10, 10, 0},
+		{"Single pair", (*bench).later, 1, 1, mostForOne},
+		{"Single pair, roster change scheduled", (*bench).whileScheduled, 1, 1, mostForOne},
+		{"1 of 10 pairs", (*bench).later, 1, 10, mostForOne},
+		{"Batch of 10 pairs", (*bench).later, 10, 10, mostForOne / 3},
+		{"Batch of 30 out of 100 pairs", (*bench).later, 30, 100, mostForOne / 3},
+		{"First price, without a feed", (*bench).first, 1, 1, 0},
+		{"Duplicate (reverts with `NothingNew`)", (*bench).repeated, 1, 1, 0},
+		{"Caller-supplied: `read`, 1 of 10 pairs", (*bench).pull, 1, 10, 0},
+		{"Caller-supplied: `readMany`, 10 pairs", (*bench).pull, 10, 10, 0},
 	} {
 		few := row.measure(newBench(t, 4, 3, row.pairs), row.count)
 		many := row.measure(newBench(t, 19, 13, row.pairs), row.count)
@@ -158,31 +158,31 @@ func TestGas(t *testing.T) {
 		}
 		table += fmt.Sprintf("| %s | %s | %s |\n", row.what, withCommas(few), withCommas(many))
 	}
-	compareWithDocs(t, "gas.md", "gas", table)
+	compareWithDocs(t, "internals/gas.md", "gas", table)
 }
 
 // TestGasOfOtherCalls prints what readers and owners pay.
 func TestGasOfOtherCalls(t *testing.T) {
 	t.Parallel()
-	table := "| with 3 of 4 signers | gas |\n|---|---|\n"
+	table := "| Operation (3 of 4 signers) | Gas |\n|---|---|\n"
 	add := func(what string, gas int) { table += fmt.Sprintf("| %s | %s |\n", what, withCommas(gas)) }
 	b := newBench(t, 4, 3, 1)
 	pair := string(b.pairs[0])
-	add("deploy `GossipPrice`", int(b.last.UsedGas))
+	add("Deploy `GossipPrice`", int(b.last.UsedGas))
 	feed := b.priceFeed(pair, 8)
-	add("deploy a `PriceFeed`, with room for 64 prices", int(feed.last.UsedGas))
-	add("the first price of a pair with a feed", b.first(1))
+	add("Deploy a `PriceFeed` (64 history slots)", int(feed.last.UsedGas))
+	add("First price, with a feed", b.first(1))
 	for range 64 {
 		b.first(1)
 	}
 	previous := id(b.now.Add(-blockTime - time.Second))
 	b.wait(blockTime)
-	add("`latest`, called by a contract", b.inContract(b.contract, "latest", pair))
-	add("`latestRoundData`, called by a contract", b.inContract(feed, "latestRoundData"))
-	add("`getRoundData` of the round before, of 64", b.inContract(feed, "getRoundData", previous))
+	add("`latest`", b.inContract(b.contract, "latest", pair))
+	add("`latestRoundData`", b.inContract(feed, "latestRoundData"))
+	add("`getRoundData`, previous round", b.inContract(feed, "getRoundData", previous))
 	b.expect(done, "keep", pair, uint16(164))
-	add("`keep`, for 100 prices more", int(b.last.UsedGas))
+	add("`keep`, 100 more slots", int(b.last.UsedGas))
 	b.schedule(b.members, 3, b.now.Add(time.Hour))
 	add("`schedule`", int(b.last.UsedGas))
-	compareWithDocs(t, "gas.md", "other gas", table)
+	compareWithDocs(t, "internals/gas.md", "other gas", table)
 }
