@@ -1,3 +1,3 @@
-// Package onchain has the test that follows the commands of docs/onchain.md, with anvil and cast from npm and
-// a network of `org new`. It needs the build tag slow.
+// Package onchain runs the commands in docs/guides/contracts.md against a network created by `org new`, using
+// anvil and cast from npm. The test requires the slow build tag.
 package onchain

@@ -24,11 +24,12 @@ type operator struct {
 	nodes map[string]func() // stops them
 }
 
-// TestOperatorsPage runs each block of docs/onchain.md, in their order.
+// TestOperatorsPage runs every command block in docs/guides/contracts.md, in order.
 func TestOperatorsPage(t *testing.T) {
 	t.Parallel()
 	s := newShell(t)
-	o := &operator{shell: s, page: openPage(t, s.read("../../docs/onchain.md")), nodes: map[string]func(){}}
+	guide := openPage(t, s.read("../../docs/guides/contracts.md"))
+	o := &operator{shell: s, page: guide, nodes: map[string]func(){}}
 	o.startNetwork()
 	o.deploy()
 	o.bringFirstPrice()
@@ -61,7 +62,7 @@ func (o *operator) deploy() {
 	o.run(o.page.next("export ETH_RPC_URL",
 		"https://RPC", fmt.Sprint("http://127.0.0.1:", port), "0xYOURKEY", fmt.Sprintf("%#x", key)))
 	o.await("cast rpc anvil_setBalance $OWNER 0xffffffffffffffff")
-	o.expect(o.run(o.page.next("contract deploy")), "Nothing differs")
+	o.expect(o.run(o.page.next("contract deploy")), "The contract matches the roster.")
 	o.run(o.page.next("contract feed"))
 }
 
@@ -84,9 +85,9 @@ func (o *operator) changeRoster() {
 	if isEqual {
 		o.t.Error("the check passes before schedule is sent")
 	}
-	o.expect(differences, "the contract lacks node5")
+	o.expect(differences, "the contract is missing signer node5")
 	o.start("sh acme/local.sh node5")
-	o.expect(o.run(o.page.next("--data")), "Nothing differs")
+	o.expect(o.run(o.page.next("--data")), "The contract matches the roster.")
 
 	text := o.read(filepath.Join(o.dir, "acme", "roster.txt"))
 	until := regexp.MustCompile(`until=(2\S+) +# node1`).FindStringSubmatch(text)[1]

@@ -133,10 +133,16 @@ type page struct {
 	blocks []string
 }
 
-// openPage fails the test at its end if a block is left.
+// openPage collects a document's fenced blocks, except sample output (language "text"). The test fails if it
+// ends without running all of them.
 func openPage(t *testing.T, text string) *page {
 	t.Helper()
-	p := &page{t: t, blocks: regexp.MustCompile(`(?m)(^    .*\n)+|^`+"```").FindAllString(text, -1)}
+	p := &page{t: t}
+	for _, m := range regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?)^ *```$").FindAllStringSubmatch(text, -1) {
+		if language, body := m[1], m[2]; language != "text" {
+			p.blocks = append(p.blocks, body)
+		}
+	}
 	t.Cleanup(func() {
 		if !t.Failed() && len(p.blocks) > 0 {
 			t.Errorf("nothing runs this block:\n%s", p.blocks[0])
