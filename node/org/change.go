@@ -12,56 +12,57 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// ChangeOptions says what changes in an organisation, and when.
+// ChangeOptions describes a change to an organization and when it takes effect.
 type ChangeOptions struct {
-	Dir    string   // a folder that New has made
-	Add    []string // NAME for a node that gets its key here, NAME=0xADDRESS for one that keeps its own
+	Dir    string   // directory created by New
+	Add    []string // NAME to generate a key, or NAME=0xADDRESS for a member with its own key
 	Remove []string // names or addresses
-	Quorum int      // 0: the same quorum for the same number of members, else two thirds plus one
+	Quorum int      // 0 keeps the quorum if the member count is unchanged, else uses two thirds plus one
 
-	// At is the date of the change. Zero stands for the next round that is at least 30 s away.
+	// At is when the change takes effect. The zero value means the first round at least 30 s away.
 	At time.Time
-	// Cancel takes back all changes of the date At. Add, Remove and Quorum must be empty.
+	// Cancel cancels all changes scheduled for At. Add, Remove and Quorum must be unset.
 	Cancel bool
-	// PlanOnly computes the outcome, and writes nothing.
+	// PlanOnly computes the outcome without writing any files.
 	PlanOnly bool
 }
 
 const (
-	// readingTime is how long a node may take to put a new roster in force.
-	readingTime = 10 * time.Second
-	// copyingTime is the least time that a change without a date leaves to copy the roster.
-	copyingTime = 20 * time.Second
+	// reloadTime is how long a node may take to load a new roster.
+	reloadTime = 10 * time.Second
+	// copyTime is the minimum time that an immediate change allows for distributing the roster.
+	copyTime = 20 * time.Second
 )
 
-// Change writes a change of members or quorum into an organisation's roster, and makes the files of new
-// nodes: all of it or, after an error, nothing. It writes the roster as roster.Normalize does, and never
-// deletes or overwrites a key. now is the wall clock. While one call changes a folder, others fail. Errors
-// wrap global.ErrUsage if the options are at fault.
+// Change schedules a change of members or quorum in an organization's roster, and creates the files for new
+// nodes. On error, it rolls back what it has written. It writes the roster in the format of roster.Normalize,
+// and never deletes or overwrites a key. now is the current time.
+//
+// Concurrent calls on the same directory fail. Errors caused by invalid options wrap global.ErrUsage.
 func Change(o ChangeOptions, now time.Time) (Outcome, error) {
-	outcome, err := changeFolder(o, now.UTC())
+	outcome, err := changeDir(o, now.UTC())
 	if err != nil {
-		return Outcome{}, fmt.Errorf("change organisation: %w", err)
+		return Outcome{}, fmt.Errorf("change organization: %w", err)
 	}
 	return outcome, nil
 }
 
-func changeFolder(o ChangeOptions, now time.Time) (Outcome, error) {
+func changeDir(o ChangeOptions, now time.Time) (Outcome, error) {
 	if err := o.check(); err != nil {
 		return Outcome{}, err
 	}
 	if !o.PlanOnly {
-		unlock, err := lockFolder(o.Dir)
+		unlock, err := lockDir(o.Dir)
 		if err != nil {
 			return Outcome{}, err
 		}
 		defer unlock()
 	}
-	f, err := readWholeFolder(o.Dir, now)
+	d, err := readFullDir(o.Dir, now)
 	if err != nil {
 		return Outcome{}, err
 	}
-	c, err := planChange(f, o, now)
+	c, err := planChange(d, o, now)
 	if err != nil {
 		return Outcome{}, err
 	}
@@ -75,11 +76,11 @@ func (o ChangeOptions) check() error {
 	changes := len(o.Add) > 0 || len(o.Remove) > 0 || o.Quorum != 0
 	switch {
 	case o.Cancel && changes:
-		return usagef("cancel a change or make one, not both at once")
+		return usagef("--cancel cannot be combined with --add, --remove or --quorum")
 	case !o.Cancel && !changes:
-		return usagef("nothing to change: want --add, --remove or --quorum")
+		return usagef("nothing to change; use --add, --remove or --quorum")
 	case o.Quorum < 0 || o.Quorum > consensus.MaxSigners:
-		return usagef("quorum %d, want 1 to %d", o.Quorum, consensus.MaxSigners)
+		return usagef("--quorum must be between 1 and %d, got %d", consensus.MaxSigners, o.Quorum)
 	}
 	return nil
 }
@@ -88,58 +89,59 @@ func usagef(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", global.ErrUsage, fmt.Sprintf(format, args...))
 }
 
-// change is a valid change that is not written yet.
+// change is a validated change that has not been written yet.
 type change struct {
-	folder    *folder // as it is before the change
-	date      time.Time
-	newcomers []newcomer
-	roster    rosterText // with the change
+	dir        *orgDir // contents before the change
+	date       time.Time
+	newMembers []newMember
+	roster     rosterText // roster after the change
 }
 
-func planChange(f *folder, o ChangeOptions, now time.Time) (*change, error) {
-	date, err := chooseDate(f, o, now)
+func planChange(d *orgDir, o ChangeOptions, now time.Time) (*change, error) {
+	date, err := chooseDate(d, o, now)
 	if err != nil {
 		return nil, err
 	}
-	newcomers, err := f.prepareNewcomers(o.Add, date)
+	newMembers, err := d.prepareNewMembers(o.Add, date)
 	if err != nil {
 		return nil, err
 	}
-	edited, err := editRoster(f.roster, o, newcomers, date)
+	edited, err := editRoster(d.roster, o, newMembers, date)
 	if err != nil {
 		return nil, err
 	}
 	if err := edited.Check(now); err != nil {
 		return nil, usagef("%v%s", err, adviseCancel(edited, date))
 	}
-	if edited.digest() == f.roster.digest() && !o.Cancel {
-		return nil, usagef("nothing to change: %s says so already", rosterFile)
+	if edited.digest() == d.roster.digest() && !o.Cancel {
+		return nil, usagef("nothing to change: %s already has these members and this quorum", rosterFile)
 	}
-	return &change{folder: f, date: date, newcomers: newcomers, roster: edited}, nil
+	return &change{dir: d, date: date, newMembers: newMembers, roster: edited}, nil
 }
 
-// chooseDate returns the date for the roster. It refuses one that the nodes can't learn of in time.
-func chooseDate(f *folder, o ChangeOptions, now time.Time) (time.Time, error) {
+// chooseDate returns the date to write in the roster. It rejects a date that is too soon for nodes to reload
+// it.
+func chooseDate(d *orgDir, o ChangeOptions, now time.Time) (time.Time, error) {
 	if o.At.IsZero() {
-		return f.firstRoundFrom(now.Add(copyingTime + readingTime)), nil
+		return d.firstRoundFrom(now.Add(copyTime + reloadTime)), nil
 	}
-	date := o.At.Add(time.Second - 1).Truncate(time.Second).UTC() // as a roster reads it
-	tooSoon := f.firstRoundFrom(date).Before(now.Add(readingTime))
+	date := o.At.Add(time.Second - 1).Truncate(time.Second).UTC() // round up to a whole second, as the roster parser does
+	tooSoon := d.firstRoundFrom(date).Before(now.Add(reloadTime))
 	switch {
 	case o.Cancel && tooSoon:
-		return time.Time{}, usagef("it is too late to cancel a change of %s: make the opposite change",
+		return time.Time{}, usagef("too late to cancel the change at %s; schedule the reverse change instead",
 			global.RFC3339(date))
 	case !o.Cancel && date.Before(now):
-		return time.Time{}, usagef("%s has passed, so true rows would fail: name a time after %s, or --at now",
-			global.RFC3339(date), global.RFC3339(now))
+		return time.Time{}, usagef("%s is in the past, which would invalidate stored rows; "+
+			"use a time after %s, or --at now", global.RFC3339(date), global.RFC3339(now))
 	case tooSoon:
-		return time.Time{}, usagef("%s is too soon, nodes need %s to read a roster: name a later time, or --at now",
-			global.RFC3339(date), readingTime)
+		return time.Time{}, usagef("%s is too soon, because nodes need %s to reload the roster; "+
+			"use a later time, or --at now", global.RFC3339(date), reloadTime)
 	}
 	return date, nil
 }
 
-func editRoster(old rosterText, o ChangeOptions, newcomers []newcomer, date time.Time) (rosterText, error) {
+func editRoster(old rosterText, o ChangeOptions, newMembers []newMember, date time.Time) (rosterText, error) {
 	if o.Cancel {
 		return old.withoutDate(date)
 	}
@@ -147,7 +149,7 @@ func editRoster(old rosterText, o ChangeOptions, newcomers []newcomer, date time
 	if err != nil {
 		return rosterText{}, err
 	}
-	edited, err := old.withMembers(newcomers, leaving, date)
+	edited, err := old.withMembers(newMembers, leaving, date)
 	if err != nil {
 		return rosterText{}, err
 	}
@@ -163,96 +165,98 @@ func editRoster(old rosterText, o ChangeOptions, newcomers []newcomer, date time
 	}
 }
 
-// adviseCancel names a later change that is left with too few members. --quorum does not reach its date.
+// adviseCancel suggests canceling a later change that would be left with too few members, since --quorum does
+// not affect later changes.
 func adviseCancel(edited rosterText, date time.Time) string {
 	for _, later := range edited.PeriodsFrom(date)[1:] {
 		if len(later.Members) < later.Quorum {
-			return "; or first take back the later change with --cancel " + global.RFC3339(later.From)
+			return "; or first cancel the later change with --cancel " + global.RFC3339(later.From)
 		}
 	}
 	return ""
 }
 
-// edits returns the files to write. The roster comes after the keys, so that an interrupted change never
-// leaves a roster with a key that was not saved.
+// edits returns the files to write, in order. Keys come before the roster, so an interrupted change never
+// leaves a roster that lists an unsaved key.
 func (c *change) edits() []edit {
 	var edits []edit
-	for _, n := range c.newcomers {
+	for _, n := range c.newMembers {
 		if n.keyIsNew {
 			edits = append(edits, edit{name: envFile(n.name), text: n.settings, mustBeNew: true})
 		}
 	}
-	f := c.folder
-	compose, _ := editCompose(f.files[composeFile], c.newcomers)
+	d := c.dir
+	compose, _ := editCompose(d.files[composeFile], c.newMembers)
 	for _, e := range []edit{
 		{name: composeFile, text: compose},
-		{name: localScript, text: pointScriptToRoster(f.files[localScript])},
-		{name: networkFile, text: pointSettingsToRoster(f.files[networkFile])},
+		{name: localScript, text: pointScriptToRoster(d.files[localScript])},
+		{name: networkFile, text: pointSettingsToRoster(d.files[networkFile])},
 		{name: rosterFile, text: c.roster.text},
 		{name: mountedRoster, text: c.roster.text},
 	} {
-		if e.text != f.files[e.name] {
+		if e.text != d.files[e.name] {
 			edits = append(edits, e)
 		}
 	}
 	return edits
 }
 
-// Outcome is what Change has done, or would do. It has no secrets.
+// Outcome describes what [Change] did, or would do. It contains no secrets.
 type Outcome struct {
-	Name       string    `json:"name"` // of the network
+	Name       string    `json:"name"` // network name
 	Dir        string    `json:"dir"`
-	Applied    bool      `json:"applied"`     // false for a plan
+	Applied    bool      `json:"applied"`     // false if PlanOnly was set
 	At         time.Time `json:"at"`          // the date in the roster
-	FirstRound time.Time `json:"first_round"` // the start of the first round from that date on
-	CopyBy     time.Time `json:"copy_by"`     // when each node must have the roster
-	StopAfter  time.Time `json:"stop_after"`  // when removed nodes may stop
-	Quorum     int       `json:"quorum"`      // in the first round
-	Members    []Member  `json:"members"`     // in the first round, in the order of the roster's lines
-	Added      []Member  `json:"added"`       // for a cancelled change: the members that stay after all
-	Removed    []Member  `json:"removed"`     // for a cancelled change: the members that do not come
-	Files      []string  `json:"files"`       // in Dir, written or to be written
-	Warnings   []string  `json:"warnings"`    // for people
+	FirstRound time.Time `json:"first_round"` // start of the first round at or after At
+	CopyBy     time.Time `json:"copy_by"`     // deadline for distributing the roster
+	StopAfter  time.Time `json:"stop_after"`  // when removed nodes can be stopped
+	Quorum     int       `json:"quorum"`      // quorum in FirstRound
+	Members    []Member  `json:"members"`     // members in FirstRound, in roster order
+	Added      []Member  `json:"added"`       // when canceling, the members that no longer leave
+	Removed    []Member  `json:"removed"`     // when canceling, the members that no longer join
+	Files      []string  `json:"files"`       // files written (or to be written), relative to Dir
+	Warnings   []string  `json:"warnings"`    // human-readable
 	Contract   Contract  `json:"contract"`
 
-	// RestartMachines says that network.env had a list of members. A node that runs by that list needs the new
-	// network.env and one restart.
+	// RestartMachines reports that GP_SIGNERS in network.env was an address list. Nodes that use that list
+	// need the new network.env and one restart.
 	RestartMachines bool `json:"restart_machines"`
-	// RestartLocal says that the nodes of the folder's compose file and local.sh need one restart too.
+	// RestartLocal reports that nodes started by the directory's Compose file or local.sh also need one
+	// restart.
 	RestartLocal bool `json:"restart_local"`
 }
 
-// Member is a member of an organisation.
+// Member is a member of an organization's roster.
 type Member struct {
-	Name         string          `json:"name"`                    // empty if its line has no name
-	Address      signing.Address `json:"address,omitzero"`        // zero in a plan, for a key that is not made
-	File         string          `json:"file,omitempty"`          // in the folder, if its key is there
-	DatabaseRole string          `json:"database_role,omitempty"` // if no other node has it
+	Name         string          `json:"name"`                    // empty if its roster line has no name
+	Address      signing.Address `json:"address,omitzero"`        // zero in a plan if the key has yet to be generated
+	File         string          `json:"file,omitempty"`          // its env file, if the directory has its key
+	DatabaseRole string          `json:"database_role,omitempty"` // set only if no other node shares the role
 }
 
-// stoppingTime is how long a node runs on after its last round, to store that round's prices.
-const stoppingTime = 2 * time.Minute
+// drainTime is how long a removed node should keep running to store the prices from its last round.
+const drainTime = 2 * time.Minute
 
 func (c *change) outcome(o ChangeOptions) Outcome {
-	f := c.folder
-	round := f.firstRoundFrom(c.date)
+	d := c.dir
+	round := d.firstRoundFrom(c.date)
 	term := c.roster.At(round)
-	before := f.roster.presentAndComing(c.date)
-	after := c.roster.presentAndComing(c.date)
+	before := d.roster.activeFrom(c.date)
+	after := c.roster.activeFrom(c.date)
 	var files []string
 	for _, e := range c.edits() {
 		files = append(files, e.name)
 	}
-	compose, hasCompose := f.files[composeFile]
-	script, hasScript := f.files[localScript]
+	compose, hasCompose := d.files[composeFile]
+	script, hasScript := d.files[localScript]
 	return Outcome{
-		Name:            f.network,
+		Name:            d.network,
 		Dir:             filepath.Clean(o.Dir),
 		Applied:         !o.PlanOnly,
 		At:              c.date,
 		FirstRound:      round,
-		CopyBy:          round.Add(-readingTime),
-		StopAfter:       round.Add(stoppingTime),
+		CopyBy:          round.Add(-reloadTime),
+		StopAfter:       round.Add(drainTime),
 		Quorum:          term.Quorum,
 		Members:         c.describeAll(term.Members, o),
 		Added:           c.describeAll(without(after, before), o),
@@ -260,8 +264,8 @@ func (c *change) outcome(o ChangeOptions) Outcome {
 		Files:           files,
 		Warnings:        append(c.quorumWarnings(), c.fileWarnings()...),
 		Contract:        c.planContract(o),
-		RestartMachines: roster.IsList(f.setting(networkFile, "GP_SIGNERS")),
-		RestartLocal:    hasScript && !namesRoster(script) || hasCompose && !mountsRoster(compose),
+		RestartMachines: roster.IsList(d.setting(networkFile, "GP_SIGNERS")),
+		RestartLocal:    hasScript && !setsRosterFile(script) || hasCompose && !mountsRoster(compose),
 	}
 }
 
@@ -269,10 +273,10 @@ func without(all, some []signing.Address) []signing.Address {
 	return slices.DeleteFunc(slices.Clone(all), func(a signing.Address) bool { return slices.Contains(some, a) })
 }
 
-// describeAll returns members in the order of their lines, never nil.
+// describeAll returns the given members in roster order. The result is never nil.
 func (c *change) describeAll(addresses []signing.Address, o ChangeOptions) []Member {
 	members := []Member{}
-	for _, line := range slices.Concat(c.roster.memberLinesInOrder(), c.folder.roster.memberLinesInOrder()) {
+	for _, line := range slices.Concat(c.roster.memberLinesInOrder(), c.dir.roster.memberLinesInOrder()) {
 		if slices.Contains(addresses, line.Address) {
 			members = append(members, c.describe(line.Name(), line.Address, o))
 			addresses = without(addresses, []signing.Address{line.Address})
@@ -283,24 +287,25 @@ func (c *change) describeAll(addresses []signing.Address, o ChangeOptions) []Mem
 
 func (c *change) describe(name string, address signing.Address, o ChangeOptions) Member {
 	settings := ""
-	if inFile, found := c.folder.addressOf(name); found && inFile == address {
-		settings = c.folder.files[envFile(name)]
+	if inFile, found := c.dir.addressOf(name); found && inFile == address {
+		settings = c.dir.files[envFile(name)]
 	}
-	i := slices.IndexFunc(c.newcomers, func(n newcomer) bool { return n.keyIsNew && n.address == address })
+	i := slices.IndexFunc(c.newMembers, func(n newMember) bool { return n.keyIsNew && n.address == address })
 	if i >= 0 {
-		settings = c.newcomers[i].settings
+		settings = c.newMembers[i].settings
 	}
-	if i >= 0 && o.PlanOnly { // the key is thrown away, so nobody may rely on its address
+	if i >= 0 && o.PlanOnly { // a plan discards the key, so its address must not be used
 		address = signing.Address{}
 	}
 	if settings == "" {
 		return Member{Name: name, Address: address}
 	}
-	role := c.folder.ownRole(parseEnv(settings)["GP_DATABASEURL"])
+	role := c.dir.ownRole(parseEnv(settings)["GP_DATABASEURL"])
 	return Member{Name: name, Address: address, File: envFile(name), DatabaseRole: role}
 }
 
-// quorumWarnings covers later periods too: their quorums were chosen without this change. It is never nil.
+// quorumWarnings warns about unsafe or fragile quorums, including those of later periods, which were chosen
+// without this change in mind. The result is never nil.
 func (c *change) quorumWarnings() []string {
 	warnings := []string{}
 	for i, period := range c.roster.PeriodsFrom(c.date) {
@@ -311,11 +316,11 @@ func (c *change) quorumWarnings() []string {
 		members := len(period.Members)
 		fact := fmt.Sprintf("from %s the quorum is %d of %d", global.RFC3339(from), period.Quorum, members)
 		if period.Quorum == members {
-			warnings = append(warnings, fact+": no node may be down or late")
+			warnings = append(warnings, fact+", so one offline or slow node stops all prices")
 		}
 		if period.Quorum < max(safeQuorum(members), MinNodes) {
-			warnings = append(warnings, fmt.Sprintf("%s: that is unsafe, too few keys can sign a price; want %d",
-				fact, max(safeQuorum(members), MinNodes)))
+			warnings = append(warnings, fmt.Sprintf("%s, which is unsafe: too few keys are needed to sign a price; "+
+				"use at least %d", fact, max(safeQuorum(members), MinNodes)))
 		}
 	}
 	return warnings
@@ -323,20 +328,20 @@ func (c *change) quorumWarnings() []string {
 
 func (c *change) fileWarnings() []string {
 	var warnings []string
-	compose, exists := c.folder.files[composeFile]
-	if _, recognised := editCompose(compose, c.newcomers); exists && !recognised {
-		warnings = append(warnings, fmt.Sprintf("%s has a form of your own, and stays as it is. Each node needs a "+
-			"service with the volume %s and the environment %s, the bootstrap node too",
+	compose, exists := c.dir.files[composeFile]
+	if _, recognized := editCompose(compose, c.newMembers); exists && !recognized {
+		warnings = append(warnings, fmt.Sprintf("%s has been customized and was not updated. Every node, including "+
+			"the bootstrap node, needs a service with the volume %s and the environment variable %s",
 			composeFile, rosterMount, rosterSetting))
 	}
-	script, exists := c.folder.files[localScript]
-	if exists && !namesRoster(pointScriptToRoster(script)) {
-		warnings = append(warnings, fmt.Sprintf("%s has a form of your own, and stays as it is. It must export %s",
+	script, exists := c.dir.files[localScript]
+	if exists && !setsRosterFile(pointScriptToRoster(script)) {
+		warnings = append(warnings, fmt.Sprintf("%s has been customized and was not updated. It must export %s",
 			localScript, scriptSetting))
 	}
-	for _, n := range c.newcomers {
+	for _, n := range c.newMembers {
 		if n.settings != "" && !n.keyIsNew {
-			warnings = append(warnings, fmt.Sprintf("%s exists: %s keeps the key in it", envFile(n.name), n.name))
+			warnings = append(warnings, fmt.Sprintf("%s already exists, so %s reuses its key", envFile(n.name), n.name))
 		}
 	}
 	return warnings

@@ -94,7 +94,7 @@ func TestNewNodeLoads(t *testing.T) {
 	shared["GP_SIGNERS"] = filepath.Join(dir, "roster.txt")
 	cfg, err := load(t, shared)
 	if err != nil || !cfg.Roster.At(noon()).Has(cfg.PrivateKey.Address()) {
-		t.Errorf("node5 is no member: %v", err)
+		t.Errorf("node5 is not a member: %v", err)
 	}
 }
 
@@ -125,11 +125,11 @@ func TestQuorumOfChange(t *testing.T) {
 		warning string
 	}{
 		{request("a", "", 0), 4, "[]"},
-		{request("", "", 3), 3, "3 of 5: that is unsafe"},
-		{delayed(request("", "", 5), time.Hour), 5, "5 of 5: no node may be down"},
+		{request("", "", 3), 3, "3 of 5, which is unsafe"},
+		{delayed(request("", "", 5), time.Hour), 5, "5 of 5, so one offline or slow node"},
 		{delayed(request("b", "a", 0), 2*time.Hour), 5, "5 of 5"},
 		{delayed(request("", "b", 0), 3*time.Hour), 3, "[]"},
-		{request("c", "", 0), 5, "15:00:00Z the quorum is 3 of 5: that is unsafe"},
+		{request("c", "", 0), 5, "15:00:00Z the quorum is 3 of 5, which is unsafe"},
 	} {
 		outcome := change(t, dir, step.options)
 		written := readRoster(t, dir).At(outcome.At).Quorum
@@ -171,25 +171,25 @@ func TestChangeRefused(t *testing.T) {
 	write(t, o.Dir, "copy.env", read(t, o.Dir)["node1.env"])
 	change(t, o.Dir, request("node4="+partner, "", 0))
 	for want, options := range map[string]org.ChangeOptions{
-		"want --add":           request("", "", 0),
-		"says so already":      request("", "", 4),
-		"want 1 to 31":         request("", "", 32),
+		"use --add":            request("", "", 0),
+		"already has these":    request("", "", 4),
+		"between 1 and 31":     request("", "", 32),
 		"the members are 6":    request("a", "", 7),
 		"such as node1b":       request("node1", "node1", 0),
 		"notes.env exists":     request("notes", "", 0),
 		"copy.env exists":      request("copy", "", 0),
 		"added twice":          request("a a", "", 0),
-		"want NAME":            request("../a", "", 0),
+		"invalid member name":  request("../a", "", 0),
 		"reserved":             request("db", "", 0),
 		"want an address":      request("a=0x12", "", 0),
-		"or later already":     request("a="+partner, "", 0),
-		"is no member":         request("a", "node9", 0),
+		"already a member":     request("a="+partner, "", 0),
+		"is not a member":      request("a", "node9", 0),
 		"several members":      request("", "node4", 0),
-		"true rows would":      {Quorum: 4, At: morning().Add(-time.Second)},
+		"is in the past":       {Quorum: 4, At: morning().Add(-time.Second)},
 		"too soon":             {Quorum: 4, At: morning()},
 		"too late to cancel":   {Cancel: true, At: morning()},
-		"no change has":        {Cancel: true, At: noon().Add(time.Hour)},
-		"not both":             {Cancel: true, At: noon(), Quorum: 3},
+		"no change is":         {Cancel: true, At: noon().Add(time.Hour)},
+		"cannot be combined":   {Cancel: true, At: noon(), Quorum: 3},
 		"12:00:00Z the quorum": delayed(request("", "node1 node2", 0), -time.Hour),
 	} {
 		err := refuse(t, o.Dir, options, want)
@@ -218,7 +218,7 @@ func TestFolderRefused(t *testing.T) {
 		replace(t, dir, fault.file, fault.old, fault.text)
 		_ = refuse(t, dir, request("node5", "", 0), want)
 	}
-	_ = refuse(t, t.TempDir(), request("node5", "", 0), "want a folder that 'org new' has made")
+	_ = refuse(t, t.TempDir(), request("node5", "", 0), "is not a directory created by 'org new'")
 }
 
 // The last file can't be written, because a broken link is in the place of its folder.
@@ -308,11 +308,46 @@ func TestReleasedFolder(t *testing.T) {
 	}
 	// A change of members leaves limits and the database's rights alone: new ones would restart containers.
 	const limits = `(?m)^ +mem_limit:.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n`
-	incidental := regexp.MustCompile(limits + `|#.*|image:.*|/p2p/\w+`)
+	incidental := regexp.MustCompile(limits + `|^#.*\n|#.*|image:.*|/p2p/\w+|:\?[^}]*`)
 	for _, name := range []string{"docker-compose.yaml", "local.sh"} {
 		got := incidental.ReplaceAllString(read(t, released)[name], "")
 		if got != incidental.ReplaceAllString(read(t, fresh)[name], "") {
 			t.Errorf("%s:\n%s", name, got)
+		}
+	}
+}
+
+// Releases word their comments differently, so a change must not depend on them.
+func TestChangeIgnoresComments(t *testing.T) {
+	t.Parallel()
+	comments := regexp.MustCompile(`(?m)^#.*\n| #.*`)
+	for _, release := range []string{"64e38eb", "2ebcaa2", ""} {
+		var results [2]map[string]string
+		source := "../../test/released/testdata/" + release + "/org"
+		if release == "" {
+			source = newOrg(t, 4).Dir
+		}
+		for i := range results {
+			dir := t.TempDir()
+			if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
+				t.Fatal(err)
+			}
+			edited := []string{"network.env", "docker-compose.yaml", "local.sh"}
+			if i == 1 {
+				for _, name := range edited {
+					write(t, dir, name, comments.ReplaceAllString(read(t, dir)[name], ""))
+				}
+			}
+			if warnings := change(t, dir, request("node5", "", 0)).Warnings; len(warnings) > 0 {
+				t.Errorf("release %q: %q", release, warnings)
+			}
+			results[i] = map[string]string{}
+			for _, name := range edited {
+				results[i][name] = comments.ReplaceAllString(read(t, dir)[name], "")
+			}
+		}
+		if !maps.Equal(results[0], results[1]) {
+			t.Errorf("release %q: with comments:\n%v\nwithout:\n%v", release, results[0], results[1])
 		}
 	}
 }

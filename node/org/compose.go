@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// The compose file is edited as text, so that people's comments and layout stay.
+// The Compose file is edited as text to preserve the user's comments and layout.
 
 const (
 	rosterMount   = `"./.roster:/roster:ro"`
@@ -19,23 +19,23 @@ const (
     volumes: ["%[1]s:/data", ` + rosterMount + "]\n"
 )
 
-// editCompose returns a compose file whose nodes follow the roster, with a service for each newcomer that has
-// its key here. A file whose form it does not recognise is returned as it is.
-func editCompose(original string, newcomers []newcomer) (text string, recognised bool) {
-	text, recognised = mountRoster(original)
-	for _, n := range newcomers {
-		if recognised && n.settings != "" {
-			text, recognised = addService(text, n.name)
+// editCompose mounts the roster in every node, and adds a service for each new member whose key is in the
+// directory. If it doesn't recognize the file's layout, it returns the file unchanged.
+func editCompose(original string, newMembers []newMember) (text string, recognized bool) {
+	text, recognized = mountRoster(original)
+	for _, n := range newMembers {
+		if recognized && n.settings != "" {
+			text, recognized = addService(text, n.name)
 		}
 	}
-	if !recognised {
+	if !recognized {
 		return original, false
 	}
 	return text, true
 }
 
-// mountRoster gives the compose file of the first release the lines by which its nodes follow the roster.
-func mountRoster(text string) (edited string, recognised bool) {
+// mountRoster adds the roster volume and GP_ROSTERFILE to a Compose file written by release 64e38eb.
+func mountRoster(text string) (edited string, recognized bool) {
 	if mountsRoster(text) {
 		return text, true
 	}
@@ -43,7 +43,7 @@ func mountRoster(text string) (edited string, recognised bool) {
 		nodes     = `  environment: {GP_APIADDR: "0.0.0.0:9000"`
 		bootstrap = "    env_file: [network.env, bootstrap.env]\n"
 	)
-	// A service's own environment would hide the shared one.
+	// A service's own environment block would override the shared one.
 	hasOneEnvironment := strings.Count(text, "environment:") == 1
 	text = strings.Replace(text, nodes, nodes+", "+rosterSetting, 1)
 	text = strings.Replace(text, bootstrap, bootstrap+"    environment: {"+rosterSetting+"}\n", 1)
@@ -54,8 +54,8 @@ func mountRoster(text string) (edited string, recognised bool) {
 
 func mountsRoster(compose string) bool { return strings.Contains(compose, "./.roster") }
 
-func addService(text, name string) (edited string, recognised bool) {
-	if strings.Contains(text, "\n  "+name+":") { // a cancelled change leaves its service
+func addService(text, name string) (edited string, recognized bool) {
+	if strings.Contains(text, "\n  "+name+":") { // left over from a canceled change
 		return text, strings.Contains(text, envFile(name))
 	}
 	text, hasServices := appendToSection(text, "services", fmt.Sprintf(serviceFormat, name))
@@ -63,7 +63,7 @@ func addService(text, name string) (edited string, recognised bool) {
 	return text, hasServices && hasVolumes && strings.Contains(text, ": &node\n")
 }
 
-// appendToSection adds lines to a top-level mapping whose keys are indented by two blanks.
+// appendToSection appends lines to a top-level mapping whose keys are indented by two spaces.
 func appendToSection(text, section, lines string) (edited string, found bool) {
 	const (
 		comments  = `(?: *(?:#.*)?\n)*`

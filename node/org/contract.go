@@ -13,31 +13,32 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// Contract says when a contract of the first release that has the members and the quorum from before a change
-// can get the new ones by its function configure, so that it refuses no price.
+// Contract describes when to call configure on a v1 contract, which can't schedule changes, so that it
+// switches to the new members and quorum without rejecting any price.
 type Contract struct {
 	// Round is the first round with the new members and the new quorum.
 	Round time.Time `json:"round"`
-	// Signers are the argument of configure, ascending. A plan that needs new keys has none.
+	// Signers is the argument to configure, in ascending order. It is empty in a plan that needs new keys.
 	Signers []signing.Address `json:"signers,omitempty"`
-	// Quorum is the argument of configure.
+	// Quorum is the argument to configure.
 	Quorum int `json:"quorum"`
-	// After is a round: wait until the contract has a price of it, or a later one. Zero: no need to wait.
+	// After, if set, means wait until the contract has a price from this round or a later one.
 	After time.Time `json:"after,omitzero"`
-	// Before is when configure must be in a block. Zero: no limit.
+	// Before, if set, is the deadline for the configure transaction to be mined.
 	Before time.Time `json:"before,omitzero"`
-	// Obstacle says why there is no such time. It is empty if there is one.
+	// Obstacle explains why there is no safe time to call configure. It is empty if there is one.
 	Obstacle string `json:"obstacle,omitempty"`
-	// TwoDates has the flags of two calls of `org change` that reach the same end without the obstacle.
+	// TwoDates holds the flags for two runs of `org change` that reach the same result without the obstacle.
 	TwoDates [][]string `json:"two_dates,omitempty"`
-	// Later replaces what was planned for the roster's later changes, which may name a key that is removed.
+	// Later supersedes the plans for the roster's later changes, which may list a key that is being removed.
 	Later []Contract `json:"later,omitempty"`
 }
 
-// configuringTime is the least time that TwoDates leaves for configure. A multisig may need that long.
-const configuringTime = 24 * time.Hour
+// configureWindow is the minimum time that TwoDates allows for calling configure. A multisig may need that
+// long.
+const configureWindow = 24 * time.Hour
 
-// planContract plans configure for this change and for each later one.
+// planContract plans the configure call for this change and for each later one.
 func (c *change) planContract(o ChangeOptions) Contract {
 	contract := c.planConfigure(c.date, o)
 	for _, later := range c.roster.PeriodsFrom(contract.Round)[1:] {
@@ -46,39 +47,41 @@ func (c *change) planContract(o ChangeOptions) Contract {
 	return contract
 }
 
-// planConfigure applies one rule: in each round the network's term must satisfy the contract's.
+// planConfigure plans one configure call. The rule is that in every round, the network's term must satisfy
+// the contract's term.
 func (c *change) planConfigure(date time.Time, o ChangeOptions) Contract {
-	round := c.folder.firstRoundFrom(date)
-	before := c.roster.PeriodsFrom(round.Add(-c.folder.interval))[0]
-	coming := c.roster.PeriodsFrom(round)
-	after := coming[0]
+	round := c.dir.firstRoundFrom(date)
+	before := c.roster.PeriodsFrom(round.Add(-c.dir.interval))[0]
+	upcoming := c.roster.PeriodsFrom(round)
+	after := upcoming[0]
 	contract := Contract{Round: round, Signers: slices.Clone(after.Members), Quorum: after.Quorum}
-	if o.PlanOnly && slices.ContainsFunc(c.newcomers, func(n newcomer) bool { return n.keyIsNew }) {
+	if o.PlanOnly && slices.ContainsFunc(c.newMembers, func(n newMember) bool { return n.keyIsNew }) {
 		contract.Signers = nil
 	}
 	switch {
 	case 3*after.Quorum < 2*len(after.Members):
-		contract.Obstacle = "the contract refuses a quorum below two thirds of the signers"
+		contract.Obstacle = "the contract rejects a quorum below two thirds of the signers"
 	case before.Satisfies(after.Term):
 		contract.Before = round
 		if !before.From.IsZero() {
-			contract.After = c.folder.firstRoundFrom(before.From)
+			contract.After = c.dir.firstRoundFrom(before.From)
 		}
 	case after.Satisfies(before.Term):
 		contract.After = round
-		if len(coming) > 1 {
-			contract.Before = c.folder.firstRoundFrom(coming[1].From)
+		if len(upcoming) > 1 {
+			contract.Before = c.dir.firstRoundFrom(upcoming[1].From)
 		}
 	default:
-		contract.Obstacle = "the contract may refuse prices between the change and configure, whichever comes first"
-		if date.Equal(c.date) && len(coming) == 1 { // the second date could collide with a later change
+		contract.Obstacle = "the contract may reject prices between the change and the configure call, in either order"
+		if date.Equal(c.date) && len(upcoming) == 1 { // the second date could collide with a later change
 			contract.TwoDates = c.splitInTwo(before.Term, after.Term, o)
 		}
 	}
 	return contract
 }
 
-// splitInTwo adds at the first date and removes at the second. The quorum between them satisfies both terms.
+// splitInTwo splits a change into two: the first adds members and the second removes them. The interim quorum
+// satisfies both terms.
 func (c *change) splitInTwo(before, after roster.Term, o ChangeOptions) [][]string {
 	added := c.describeAll(after.Without(before), o)
 	removed := c.describeAll(before.Without(after), o)
@@ -96,12 +99,12 @@ func (c *change) splitInTwo(before, after roster.Term, o ChangeOptions) [][]stri
 	}
 	for _, m := range removed {
 		request := m.Name
-		if len(c.roster.linesOf(m.Name)) != 1 || checkName(m.Name) != nil { // a shell would trip on O'Brien
+		if len(c.roster.linesOf(m.Name)) != 1 || checkName(m.Name) != nil { // ambiguous or not shell-safe, like O'Brien
 			request = m.Address.String()
 		}
 		second = append(second, "--remove", request)
 	}
-	secondDate := c.date.Add(max(configuringTime, 2*c.folder.interval))
+	secondDate := c.date.Add(max(configureWindow, 2*c.dir.interval))
 	return [][]string{
 		append(first, "--quorum", strconv.Itoa(between), "--at", global.RFC3339(c.date)),
 		append(second, "--quorum", strconv.Itoa(after.Quorum), "--at", global.RFC3339(secondDate)),

@@ -8,15 +8,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// installedRoster is where docs/operations.md puts the roster on a node's machine.
+// installedRoster is the roster's path on a node's machine, as in docs/guides/deploy.md.
 const installedRoster = "/etc/gossip-price/roster.txt"
 
-// assignment matches a variable of an env file. Its groups are the name, and the value with its quotes. A
-// value in quotes may have several lines.
+// assignment matches a variable in an env file. The submatches are the name and the value, including any
+// quotes. A quoted value may span lines.
 var assignment = regexp.MustCompile(`(?m)^[ \t]*(?:export[ \t]+)?(\w+)[ \t]*=` +
 	`([ \t]*'[^']*'|[ \t]*"[^"]*"|.*?);?(?:[ \t]+#.*)?[ \t]*$`)
 
-// parseEnv returns the variables of an env file. As in a shell, the last line of a name counts.
+// parseEnv returns the variables in an env file. As in a shell, the last assignment wins.
 func parseEnv(text string) map[string]string {
 	variables := map[string]string{}
 	for _, match := range assignment.FindAllStringSubmatch(text, -1) {
@@ -25,7 +25,7 @@ func parseEnv(text string) map[string]string {
 	return variables
 }
 
-// unquoteEnv returns a value as a node gets and trims it.
+// unquoteEnv returns a value as a node would see it: unquoted and trimmed.
 func unquoteEnv(value string) string {
 	value = input.Trim(value)
 	for _, mark := range []string{`'`, `"`} {
@@ -38,7 +38,7 @@ func unquoteEnv(value string) string {
 	return value
 }
 
-// quoteEnv quotes a value only if a shell needs that, because `docker run --env-file` keeps the quotes.
+// quoteEnv quotes a value only if a shell requires it, because `docker run --env-file` doesn't strip quotes.
 func quoteEnv(value string) string {
 	if !strings.ContainsAny(value, " \t'\"\\$`;&|<>()#") {
 		return value
@@ -46,8 +46,8 @@ func quoteEnv(value string) string {
 	return "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
 }
 
-// pointSettingsToRoster replaces the list of members in network.env, which a change makes wrong. The compose
-// file and local.sh name their own path in GP_ROSTERFILE.
+// pointSettingsToRoster replaces the GP_SIGNERS address list in network.env, which a change makes stale, with
+// the roster's path. The Compose file and local.sh set their own path in GP_ROSTERFILE.
 func pointSettingsToRoster(settings string) string {
 	return assignment.ReplaceAllStringFunc(settings, func(line string) string {
 		match := assignment.FindStringSubmatch(line)
@@ -59,9 +59,9 @@ func pointSettingsToRoster(settings string) string {
 	})
 }
 
-// pointScriptToRoster gives local.sh of the first release the line by which its nodes follow the roster.
+// pointScriptToRoster adds GP_ROSTERFILE to a local.sh written by release 64e38eb.
 func pointScriptToRoster(script string) string {
-	if namesRoster(script) {
+	if setsRosterFile(script) {
 		return script
 	}
 	return strings.Replace(script, "\nGP_DATADIR=", "\n"+scriptSetting+"\nGP_DATADIR=", 1)
@@ -69,4 +69,4 @@ func pointScriptToRoster(script string) string {
 
 const scriptSetting = "GP_ROSTERFILE=$PWD/roster.txt"
 
-func namesRoster(script string) bool { return strings.Contains(script, "GP_ROSTERFILE=") }
+func setsRosterFile(script string) bool { return strings.Contains(script, "GP_ROSTERFILE=") }

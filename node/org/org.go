@@ -1,5 +1,6 @@
-// Package org makes a new organisation: its keys, its roster, the settings of each node and a compose file
-// that runs them, all in one folder. [New] makes the folder, and [Change] changes its members and its quorum.
+// Package org manages an organization: a directory containing a network's keys, its roster, the settings for
+// each node, and a Compose file that runs them. [New] creates the directory, and [Change] changes its members
+// or quorum.
 package org
 
 import (
@@ -20,81 +21,85 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// Options says what organisation to make.
+// Options configures [New].
 type Options struct {
-	Name  string // of the network: GP_NETWORK
-	Nodes int    // MinNodes to MaxNodes
-	Dir   string // a folder that does not exist yet, in one that does
+	Name  string // network name (GP_NETWORK)
+	Nodes int    // number of gossip nodes, from MinNodes to MaxNodes
+	Dir   string // directory to create; its parent must exist
 }
 
-// Bounds of the number of nodes.
+// Limits on the number of nodes.
 const (
-	// MinNodes is the smallest roster in which three can sign. It takes four to survive an outage.
+	// MinNodes is the smallest roster that can reach a quorum of three. Tolerating an outage takes four
+	// nodes.
 	MinNodes = 3
-	// MaxNodes is the most signatures that a price can have. Larger networks need several machines.
+	// MaxNodes is the maximum number of signatures on a price. Larger networks need several machines.
 	MaxNodes = 31
 )
 
-// Organisation is what New has made, without its secrets: they are only in the files.
+// Organisation describes an organization created by [New]. It contains no secrets; those are only in the
+// files.
 type Organisation struct {
 	Name      string            `json:"name"`
 	Dir       string            `json:"dir"`
 	Quorum    int               `json:"quorum"`            // GP_MINIMUMSIGNERCOUNT
-	Signers   []signing.Address `json:"signers"`           // GP_SIGNERS: node1, node2 ..
-	Bootstrap string            `json:"bootstrap_peer_id"` // of the bootstrap node
+	Signers   []signing.Address `json:"signers"`           // GP_SIGNERS, in node order
+	Bootstrap string            `json:"bootstrap_peer_id"` // peer ID of the bootstrap node
 }
 
-// New makes an organisation: its whole folder or, after an error, nothing. An existing folder is never
-// touched. The folder has mode 0700, every file in it 0600, but for the containers' copy of the roster. The
-// quorum is two thirds of the nodes plus one. Errors wrap global.ErrUsage, fs.ErrExist, or what os returns.
+// New creates an organization. It is atomic: on error it leaves nothing behind, and it never modifies an
+// existing directory. The directory has mode 0700 and its files have mode 0600, except for the copy of the
+// roster that containers mount. The quorum is two thirds of the nodes, plus one.
+//
+// Errors wrap global.ErrUsage, fs.ErrExist, or an error from package os.
 func New(o Options) (Organisation, error) {
 	if err := o.check(); err != nil {
 		return Organisation{}, err
 	}
-	made := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: safeQuorum(o.Nodes)}
-	files, err := made.generateFiles(o.Nodes)
+	created := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: safeQuorum(o.Nodes)}
+	files, err := created.generateFiles(o.Nodes)
 	if err == nil {
-		err = writeFolder(made.Dir, files)
+		err = writeDir(created.Dir, files)
 	}
 	if err != nil {
-		return Organisation{}, fmt.Errorf("make organisation: %w", err)
+		return Organisation{}, fmt.Errorf("create organization: %w", err)
 	}
-	return made, nil
+	return created, nil
 }
 
-// safeQuorum is two thirds plus one: then any two quorums share an honest member while less than a third of
-// the members lie.
+// safeQuorum returns two thirds of members, plus one. Any two such quorums share an honest member, provided
+// that fewer than a third of the members are faulty.
 func safeQuorum(members int) int { return 2*members/3 + 1 }
 
 func (o Options) check() error {
 	switch {
 	case !config.ValidNetwork(o.Name):
-		return fmt.Errorf("%w: name %q, want %s", global.ErrUsage, o.Name, config.NetworkRule)
+		return fmt.Errorf("%w: invalid network name %q: expected %s", global.ErrUsage, o.Name, config.NetworkRule)
 	case o.Nodes < MinNodes || o.Nodes > MaxNodes:
-		return fmt.Errorf("%w: %d nodes, want %d to %d", global.ErrUsage, o.Nodes, MinNodes, MaxNodes)
+		return fmt.Errorf("%w: --nodes must be between %d and %d, got %d", global.ErrUsage, MinNodes, MaxNodes, o.Nodes)
 	}
 	_, err := os.Lstat(o.Dir)
 	switch {
 	case err == nil:
-		return fmt.Errorf("make organisation: %s: %w; keys are never written over", o.Dir, fs.ErrExist)
+		return fmt.Errorf("create organization: %s: %w; existing keys are never overwritten", o.Dir, fs.ErrExist)
 	case !errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("make organisation: %w", err)
+		return fmt.Errorf("create organization: %w", err)
 	}
 	return nil
 }
 
-// page is what the templates show. Passwords have at least 128 bits in letters and digits, which need no
-// escape in a URL, a shell or a settings file.
-type page struct {
+// templateData is the input to the templates. Passwords are alphanumeric with at least 128 bits of entropy,
+// so they need no escaping in a URL, a shell or an env file.
+type templateData struct {
 	*Organisation
-	Project       string // of compose
-	Roster        string // comma list
+	Project       string // Compose project name
+	Roster        string // comma-separated addresses
 	NetworkKey    string
 	BootstrapKey  string
-	OwnerPassword string // of the database's owner, for the migration
-	NodePassword  string // of the nodes' database role
+	OwnerPassword string // password of the database owner, used for migrations
+	NodePassword  string // password of the nodes' database role
 	Members       []member
-	Member        member // whose file it is
+	Member        member // the node whose env file is being rendered
 }
 
 // member is one node.
@@ -105,9 +110,9 @@ var templates embed.FS
 
 // generateFiles generates keys and passwords, sets o.Signers and o.Bootstrap, and returns the files by name.
 func (o *Organisation) generateFiles(nodes int) (map[string]string, error) {
-	p := page{Organisation: o, OwnerPassword: rand.Text(), NodePassword: rand.Text()}
+	p := templateData{Organisation: o, OwnerPassword: rand.Text(), NodePassword: rand.Text()}
 	var networkKey [32]byte
-	_, _ = rand.Read(networkKey[:]) // never fails: crypto/rand ends the program instead
+	_, _ = rand.Read(networkKey[:]) // never fails: crypto/rand crashes the program instead
 	p.NetworkKey = hex.EncodeToString(networkKey[:])
 	bootstrap, err := signing.GenerateKey()
 	if err != nil {
@@ -131,20 +136,20 @@ func (o *Organisation) generateFiles(nodes int) (map[string]string, error) {
 		addresses = append(addresses, m.Address)
 	}
 	p.Roster = strings.Join(addresses, ",")
-	// The address makes the project unique. Otherwise compose could reuse the volumes of another organisation
-	// with the same name.
+	// The address makes the project name unique. Otherwise Compose could reuse the volumes of another
+	// organization with the same name.
 	p.Project = o.Name + "-" + strings.ToLower(addresses[0][2:10])
 	return p.render()
 }
 
-// secret returns a key as a node reads it.
+// secret encodes a private key in the format of GP_PRIVATEKEY.
 func secret(k signing.Key) string {
 	b := k.Secret()
 	return hex.EncodeToString(b[:])
 }
 
 // render fills in the templates and returns the files by name.
-func (p page) render() (map[string]string, error) {
+func (p templateData) render() (map[string]string, error) {
 	parsed, err := template.ParseFS(templates, "template/*")
 	if err != nil {
 		return nil, err
@@ -163,8 +168,8 @@ func (p page) render() (map[string]string, error) {
 	return files, nil
 }
 
-// filesOf returns the names of the files that a template makes, each with its member if it has one.
-func (p page) filesOf(templateName string) map[string]member {
+// filesOf returns the names of the files rendered from a template, each with its member, if any.
+func (p templateData) filesOf(templateName string) map[string]member {
 	switch templateName {
 	case "compose.env": // docker-compose reads .env automatically
 		return map[string]member{".env": {}}
@@ -181,9 +186,9 @@ func (p page) filesOf(templateName string) map[string]member {
 	}
 }
 
-// writeFolder fills a temporary folder and renames it, so that a failure leaves nothing behind.
-func writeFolder(dir string, files map[string]string) error {
-	tmp, err := os.MkdirTemp(filepath.Dir(dir), ".org-*") // of mode 0700
+// writeDir populates a temporary directory and renames it, so that a failure leaves nothing behind.
+func writeDir(dir string, files map[string]string) error {
+	tmp, err := os.MkdirTemp(filepath.Dir(dir), ".org-*") // mode 0700
 	if err != nil {
 		return err
 	}
@@ -195,7 +200,7 @@ func writeFolder(dir string, files map[string]string) error {
 	if err := applyEdits(tmp, []edit{{name: mountedRoster, text: files[rosterFile]}}); err != nil {
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
-	if err := os.Rename(tmp, dir); err != nil { // it fails if a folder with files has appeared there
+	if err := os.Rename(tmp, dir); err != nil { // fails if a non-empty directory has appeared there
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	return nil

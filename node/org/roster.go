@@ -13,11 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// rosterText is a roster with its text. An edit changes single lines and parses the result, so comments stay
-// and each rosterText is valid.
+// rosterText is a parsed roster together with its source text. Edits change individual lines and reparse the
+// result, so comments are preserved and every rosterText is valid.
 type rosterText struct {
 	*roster.Roster
-	text string // in the form of roster.Normalize: no edit of a line can touch another member
+	text string // normalized by roster.Normalize, so editing a line affects only one member
 }
 
 var (
@@ -39,9 +39,9 @@ func parseRoster(text string, quorum int) (rosterText, error) {
 	return rosterText{Roster: parsed, text: plain}, nil
 }
 
-// withMembers returns the roster in which some members begin at a date, and others end.
+// withMembers returns the roster with members added and removed at date.
 func (r rosterText) withMembers(
-	newcomers []newcomer, leaving []signing.Address, date time.Time,
+	newMembers []newMember, leaving []signing.Address, date time.Time,
 ) (rosterText, error) {
 	lines := r.lines()
 	for _, m := range r.MemberLines() {
@@ -49,14 +49,14 @@ func (r rosterText) withMembers(
 			lines[m.Line-1] = endLine(lines[m.Line-1], m.Until, date)
 		}
 	}
-	for _, n := range newcomers {
+	for _, n := range newMembers {
 		lines = append(lines, fmt.Sprintf("%s from=%s # %s\n", n.address, global.RFC3339(date), n.name))
 	}
 	return r.withLines(lines)
 }
 
-// withQuorum returns the roster with a quorum from a date on. It names the first quorum too, so that readers
-// need nothing but the file.
+// withQuorum returns the roster with the quorum changed at date. It also records the initial quorum, so that
+// the file alone is enough to verify prices.
 func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
 	lines := r.lines()
 	added := ""
@@ -76,20 +76,21 @@ func (r rosterText) withQuorum(quorum int, date time.Time) (rosterText, error) {
 	return r.withLines(lines)
 }
 
-// withoutDate returns the roster in which nothing begins or ends at a date.
+// withoutDate returns the roster with every change at date removed.
 func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 	lines := r.lines()
 	for _, m := range r.MemberLines() {
 		endsEarlier := !m.Until.IsZero() && m.Until.Before(date)
 		switch {
 		case m.From.Equal(date) && endsEarlier:
-			// The key was removed before it joined, so it may be stolen. Its line keeps --add from reusing it.
+			// The key was removed before it joined, so it may have been stolen. Keeping its line stops --add
+			// from reusing it.
 			lines[m.Line-1] = fromField.ReplaceAllString(lines[m.Line-1], "${1}"+global.RFC3339(m.Until))
 		case m.From.Equal(date):
 			lines[m.Line-1] = ""
 		case m.Until.Equal(date):
 			lines[m.Line-1] = restoreEnd(lines[m.Line-1])
-		default: // otherwise restoreEnd could bring the cancelled date back
+		default: // otherwise restoreEnd could bring back the canceled date
 			lines[m.Line-1] = strings.Replace(lines[m.Line-1], formerEnd+global.RFC3339(date), "", 1)
 		}
 	}
@@ -99,14 +100,15 @@ func (r rosterText) withoutDate(date time.Time) (rosterText, error) {
 		}
 	}
 	if slices.Equal(lines, r.lines()) {
-		return rosterText{}, usagef("no change has the date %s: name a from= or until= of %s",
+		return rosterText{}, usagef("no change is scheduled for %s; use a from= or until= date from %s",
 			global.RFC3339(date), rosterFile)
 	}
 	return r.withLines(lines)
 }
 
-// formerEnd marks the comment that keeps an until= which a change has brought forward. Otherwise cancelling
-// that change would let the member stay for ever.
+// formerEnd starts the comment that records a member's previous until= date when a change moves it earlier.
+// Without it, canceling that change would make the member permanent. Existing rosters contain this exact
+// text, so it must not be reworded.
 const formerEnd = " # was to leave at "
 
 func endLine(line string, former, date time.Time) string {
@@ -139,30 +141,30 @@ func (r rosterText) withLines(lines []string) (rosterText, error) {
 
 func (r rosterText) firstQuorum() int { return r.At(time.Time{}).Quorum }
 
-// findMembers returns the members that some names or addresses stand for, of those that count from a date on.
+// findMembers resolves names or addresses to members, among those that are active at date or later.
 func (r rosterText) findMembers(words []string, date time.Time) ([]signing.Address, error) {
-	counting := r.presentAndComing(date)
+	active := r.activeFrom(date)
 	var members []signing.Address
 	for _, word := range words {
 		var found []signing.Address
 		for _, line := range r.linesOf(input.Trim(word)) {
-			if slices.Contains(counting, line.Address) && !slices.Contains(found, line.Address) {
+			if slices.Contains(active, line.Address) && !slices.Contains(found, line.Address) {
 				found = append(found, line.Address)
 			}
 		}
 		switch {
 		case len(found) == 0:
-			return nil, usagef("%.42q is no member at that time or later: want a name or an address of %s",
+			return nil, usagef("%.42q is not a member at that time or later; use a name or address from %s",
 				roster.HideKeys(word), rosterFile)
 		case len(found) > 1:
-			return nil, usagef("several members have the name %s: want one of %v", word, found)
+			return nil, usagef("several members are named %s; use one of these addresses: %v", word, found)
 		}
 		members = append(members, found[0])
 	}
 	return members, nil
 }
 
-// linesOf returns the lines that have a name or an address.
+// linesOf returns the member lines that match a name or address.
 func (r rosterText) linesOf(word string) []roster.MemberLine {
 	return slices.DeleteFunc(r.memberLinesInOrder(), func(m roster.MemberLine) bool {
 		fullName, _, _ := strings.Cut(m.Comment, " #")
@@ -177,12 +179,12 @@ func (r rosterText) memberLinesInOrder() []roster.MemberLine {
 	return lines
 }
 
-// presentAndComing returns the members that count at a date or later.
-func (r rosterText) presentAndComing(date time.Time) []signing.Address {
+// activeFrom returns the members that are active at date or later.
+func (r rosterText) activeFrom(date time.Time) []signing.Address {
 	return r.PeriodsFrom(date)[0].PresentAndComing
 }
 
-// digest is the same for rosters that agree on all rounds.
+// digest returns a hash that is equal for rosters with the same members and quorum in every round.
 func (r rosterText) digest() signing.Digest {
 	periods := r.Periods()
 	return periods[len(periods)-1].Digest

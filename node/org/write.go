@@ -12,35 +12,35 @@ import (
 
 const (
 	secretMode fs.FileMode = 0o600
-	// The containers' user owns nothing in the folder.
-	mountedMode       fs.FileMode = 0o644
-	mountedFolderMode fs.FileMode = 0o755
+	// The containers run as a different user, so their copy must be world-readable.
+	mountedMode    fs.FileMode = 0o644
+	mountedDirMode fs.FileMode = 0o755
 )
 
-// lockFolder keeps two changes from starting with the same roster: one of them would be lost.
-func lockFolder(dir string) (unlock func(), err error) {
+// lockDir prevents concurrent changes. If two started from the same roster, one would be lost.
+func lockDir(dir string) (unlock func(), err error) {
 	path := filepath.Join(dir, ".change.lock")
 	err = writeFile(path, "", secretMode)
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		return nil, fmt.Errorf("another change is running; if none is, delete %s and copy %s to %s: %w",
+		return nil, fmt.Errorf("another change is in progress; if not, delete %s and copy %s to %s: %w",
 			path, rosterFile, mountedRoster, fs.ErrExist)
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, noOrganisation(dir, fs.ErrNotExist)
+		return nil, notOrgDirError(dir, fs.ErrNotExist)
 	case err != nil:
 		return nil, err
 	}
-	return func() { _ = os.Remove(path) }, nil // the next change names a lock that is left
+	return func() { _ = os.Remove(path) }, nil // the next change reports a stale lock
 }
 
 // edit is the new content of a file.
 type edit struct {
 	name      string
 	text      string
-	mustBeNew bool // it has a key
+	mustBeNew bool // the file contains a key, so never overwrite it
 }
 
-// applyEdits writes files in their order. After an error it undoes those that it has written.
+// applyEdits writes the files in order. On error, it rolls back the ones already written.
 func applyEdits(dir string, edits []edit) error {
 	var undos []func() error
 	for _, e := range edits {
@@ -53,11 +53,11 @@ func applyEdits(dir string, edits []edit) error {
 	return nil
 }
 
-// undoAll stops at the first error, so that a roster which stays changed keeps its keys.
+// undoAll stops at the first error, so that keys are not deleted while the roster still lists them.
 func undoAll(undos []func() error) error {
 	for _, undo := range slices.Backward(undos) {
 		if err := undo(); err != nil {
-			return fmt.Errorf("undo the change, of which a part stays written: %w", err)
+			return fmt.Errorf("roll back (the change remains partially applied): %w", err)
 		}
 	}
 	return nil
@@ -90,16 +90,16 @@ func (e edit) apply(dir string) (undo func() error, err error) {
 
 func writeMounted(path, text string) error {
 	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, mountedFolderMode); err != nil {
+	if err := os.MkdirAll(dir, mountedDirMode); err != nil {
 		return err
 	}
-	if err := os.Chmod(dir, mountedFolderMode); err != nil { // whatever the umask is
+	if err := os.Chmod(dir, mountedDirMode); err != nil { // override the umask
 		return err
 	}
 	return replaceFile(path, text, mountedMode)
 }
 
-// replaceFile renames a whole file into place, so that no node reads half of it.
+// replaceFile replaces a file atomically, so that nodes never read a partial file.
 func replaceFile(path, text string, mode fs.FileMode) error {
 	temporary := filepath.Join(filepath.Dir(path), ".new-"+rand.Text())
 	if err := writeFile(temporary, text, mode); err != nil {
@@ -111,14 +111,14 @@ func replaceFile(path, text string, mode fs.FileMode) error {
 	return nil
 }
 
-// writeFile makes a new file that is whole and on the disk, or none.
+// writeFile creates and syncs a new file. On error, it removes the partial file.
 func writeFile(path, text string, mode fs.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
 	_, err = f.WriteString(text)
-	if mode != secretMode { // the umask may have taken the rights of others
+	if mode != secretMode { // the umask may have cleared group and other permissions
 		err = errors.Join(err, f.Chmod(mode))
 	}
 	err = errors.Join(err, f.Sync(), f.Close())

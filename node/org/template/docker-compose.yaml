@@ -1,4 +1,4 @@
-# Organisation {{.Name}}: PostgreSQL, a bootstrap node and the gossip nodes. Compose 1.29 and v2; README.txt says more.
+# Runs network {{.Name}}: Postgres, a bootstrap node and the gossip nodes. Works with Compose 1.29 and v2. See README.txt.
 
 x-app: &app
   image: ${GOSSIP_PRICE_IMAGE:-gossip-price:local}
@@ -15,7 +15,7 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 10s
   environment: {GP_APIADDR: "0.0.0.0:9000", GP_ROSTERFILE: /roster/roster.txt}
-  ports: ["127.0.0.1::9000"] # the engine chooses: docker-compose port node1 9000
+  ports: ["127.0.0.1::9000"] # random host port; find it with: docker-compose port node1 9000
   depends_on:
     migrate: {condition: service_completed_successfully}
     bootstrap: {condition: service_healthy}
@@ -24,8 +24,8 @@ services:
   db:
     image: ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
     restart: unless-stopped
-    stop_signal: SIGINT # stop at once instead of waiting for clients
-    user: postgres # the image owns its data folder, so a start without root needs no capability
+    stop_signal: SIGINT # fast shutdown: don't wait for clients to disconnect
+    user: postgres # owns the data directory in the image, so it needs neither root nor capabilities
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
@@ -34,7 +34,7 @@ services:
     env_file: [db.env]
     volumes: ["db:/var/lib/postgresql/data"]
     logging: *logging
-    healthcheck: # over TCP: while the image initialises, the server listens on its socket only
+    healthcheck: # uses TCP, because the server listens only on its Unix socket during initialization
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", "postgres", "-d", "gossip_price"]
       interval: 2s
       timeout: 3s

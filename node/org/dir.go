@@ -19,39 +19,40 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// Files of an organisation's folder.
+// Files in an organization's directory.
 const (
 	rosterFile  = "roster.txt"
 	networkFile = "network.env"
 	composeFile = "docker-compose.yaml"
 	localScript = "local.sh"
 
-	// mountedRoster is the containers' copy of the roster. They must mount a folder to see a file that is
-	// replaced, and must not see the keys. It is hidden, so that a shell's * names only plain files.
+	// mountedRoster is the containers' copy of the roster. It has its own directory because a bind-mounted
+	// file doesn't follow renames, and the containers must not see the keys. It is hidden so that the glob *
+	// matches only regular files.
 	mountedRoster = ".roster/roster.txt"
 )
 
 func envFile(node string) string { return node + ".env" }
 
-// folder is what an organisation's folder holds. It never changes.
-type folder struct {
-	files    map[string]string // by name
+// orgDir is an immutable snapshot of an organization's directory.
+type orgDir struct {
+	files    map[string]string // contents by file name
 	network  string
 	interval time.Duration
 	roster   rosterText
 }
 
-// readWholeFolder reads the files that a change needs.
-func readWholeFolder(dir string, now time.Time) (*folder, error) {
+// readFullDir reads all the files that a change needs.
+func readFullDir(dir string, now time.Time) (*orgDir, error) {
 	envFiles, err := fs.Glob(os.DirFS(dir), envFile("*"))
 	if err != nil {
 		return nil, err
 	}
-	return readFolder(dir, now, append(envFiles, composeFile, localScript, mountedRoster)...)
+	return readDir(dir, now, append(envFiles, composeFile, localScript, mountedRoster)...)
 }
 
-// readFolder reads roster.txt, network.env, and other files that people may have deleted.
-func readFolder(dir string, now time.Time, others ...string) (*folder, error) {
+// readDir reads roster.txt and network.env, which are required, and the optional files in others.
+func readDir(dir string, now time.Time, others ...string) (*orgDir, error) {
 	files, err := readFiles(dir, others)
 	if err != nil {
 		return nil, err
@@ -61,7 +62,7 @@ func readFolder(dir string, now time.Time, others ...string) (*folder, error) {
 	intervalText := cmp.Or(settings["GP_FETCHPRICEINTERVAL"], defaults.FetchPriceInterval.String())
 	interval, err := input.Duration(intervalText)
 	if err != nil || interval < time.Second || interval%time.Second != 0 {
-		return nil, fmt.Errorf("%s: GP_FETCHPRICEINTERVAL=%q: want whole seconds, such as 10m",
+		return nil, fmt.Errorf("%s: GP_FETCHPRICEINTERVAL=%q: expected whole seconds, such as 10m",
 			networkFile, intervalText)
 	}
 	quorumText := cmp.Or(settings["GP_MINIMUMSIGNERCOUNT"], strconv.Itoa(defaults.MinimumSignerCount))
@@ -73,13 +74,13 @@ func readFolder(dir string, now time.Time, others ...string) (*folder, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &folder{
+	d := &orgDir{
 		files:    files,
 		network:  cmp.Or(settings["GP_NETWORK"], defaults.Network),
 		interval: interval,
 		roster:   parsed,
 	}
-	return f, errors.Join(f.checkList(now), f.checkMountedRoster(dir))
+	return d, errors.Join(d.checkList(now), d.checkMountedRoster(dir))
 }
 
 func readFiles(dir string, others []string) (map[string]string, error) {
@@ -91,24 +92,24 @@ func readFiles(dir string, others []string) (map[string]string, error) {
 		case err == nil:
 			files[name] = text
 		case errors.Is(err, global.ErrMalformed) && !slices.Contains(required, name):
-			files[name] = "" // such as an encrypted key, or the ._node1.env of macOS
+			files[name] = "" // not text, such as an encrypted key or macOS's ._node1.env
 		case !errors.Is(err, fs.ErrNotExist):
 			return nil, fmt.Errorf("read %s: %w", name, err)
 		case slices.Contains(required, name):
-			return nil, noOrganisation(dir, err)
+			return nil, notOrgDirError(dir, err)
 		}
 	}
 	return files, nil
 }
 
-func noOrganisation(dir string, cause error) error {
-	return fmt.Errorf("%s: want a folder that 'org new' has made: %w", dir, cause)
+func notOrgDirError(dir string, cause error) error {
+	return fmt.Errorf("%s is not a directory created by 'org new': %w", dir, cause)
 }
 
-// maxFileBytes bounds each file of the folder. Nodes read no larger roster.
+// maxFileBytes limits the size of each file. Nodes apply the same limit to the roster.
 const maxFileBytes = 1 << 20
 
-// readText returns a file in UTF-8 with LF, which the edits rely on.
+// readText returns a file's contents as UTF-8 with LF line endings, which the edits rely on.
 func readText(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -118,10 +119,10 @@ func readText(path string) (string, error) {
 	return global.ReadText(file, maxFileBytes)
 }
 
-// checkList refuses a list in network.env that differs from the roster. The roster replaces that list, which
-// would change members that nobody has named.
-func (f *folder) checkList(now time.Time) error {
-	list := f.setting(networkFile, "GP_SIGNERS")
+// checkList rejects a GP_SIGNERS list in network.env that differs from the roster. A change replaces the list
+// with the roster, which would otherwise add or remove members silently.
+func (d *orgDir) checkList(now time.Time) error {
+	list := d.setting(networkFile, "GP_SIGNERS")
 	if !roster.IsList(list) {
 		return nil
 	}
@@ -130,17 +131,17 @@ func (f *folder) checkList(now time.Time) error {
 		return fmt.Errorf("%s: GP_SIGNERS: %w", networkFile, err)
 	}
 	slices.SortFunc(listed, signing.Address.Compare)
-	if slices.Equal(listed, f.roster.At(now).Members) {
+	if slices.Equal(listed, d.roster.At(now).Members) {
 		return nil
 	}
-	return fmt.Errorf("GP_SIGNERS in %s and %s name different members: correct %[2]s or, if it is right, "+
+	return fmt.Errorf("%s (GP_SIGNERS) and %s list different members; fix %[2]s or, if it is correct, "+
 		"set GP_SIGNERS=%s", networkFile, rosterFile, installedRoster)
 }
 
-// checkMountedRoster refuses to write over an edit that was made only in the copy.
-func (f *folder) checkMountedRoster(dir string) error {
-	text, exists := f.files[mountedRoster]
-	if !exists || text == f.files[rosterFile] {
+// checkMountedRoster fails if only the mounted copy was edited, because a change would overwrite that edit.
+func (d *orgDir) checkMountedRoster(dir string) error {
+	text, exists := d.files[mountedRoster]
+	if !exists || text == d.files[rosterFile] {
 		return nil
 	}
 	original, err := os.Stat(filepath.Join(dir, rosterFile))
@@ -152,55 +153,56 @@ func (f *folder) checkMountedRoster(dir string) error {
 		return err
 	}
 	if mounted.ModTime().After(original.ModTime()) {
-		return fmt.Errorf("%s was edited after %s: copy the right one over the other", mountedRoster, rosterFile)
+		return fmt.Errorf("%s was edited after %s; copy the correct one over the other", mountedRoster, rosterFile)
 	}
 	return nil
 }
 
-// setting returns a variable of an env file. It is empty if the file or the variable is missing.
-func (f *folder) setting(file, name string) string { return parseEnv(f.files[file])[name] }
+// setting returns a variable from an env file, or "" if the file or variable is missing.
+func (d *orgDir) setting(file, name string) string { return parseEnv(d.files[file])[name] }
 
-// addressOf returns the address of the key in a node's file.
-func (f *folder) addressOf(node string) (address signing.Address, found bool) {
-	key, err := signing.ParseKey(f.setting(envFile(node), "GP_PRIVATEKEY"))
+// addressOf returns the address of the key in a node's env file.
+func (d *orgDir) addressOf(node string) (address signing.Address, found bool) {
+	key, err := signing.ParseKey(d.setting(envFile(node), "GP_PRIVATEKEY"))
 	if err != nil {
 		return signing.Address{}, false
 	}
 	return key.Address(), true
 }
 
-// firstRoundFrom returns the start of the first round that begins at a date or later.
-func (f *folder) firstRoundFrom(date time.Time) time.Time {
-	policy := consensus.Policy{Interval: f.interval}
+// firstRoundFrom returns the start of the first round at or after date.
+func (d *orgDir) firstRoundFrom(date time.Time) time.Time {
+	policy := consensus.Policy{Interval: d.interval}
 	return policy.FirstRoundFrom(date).Start().UTC()
 }
 
-// Network is what a contract must know of an organisation.
+// Network is the part of an organization's configuration that a contract needs.
 type Network struct {
 	Name      string // GP_NETWORK
 	Roster    *roster.Roster
 	Round     time.Duration // GP_FETCHPRICEINTERVAL
-	Heartbeat time.Duration // GP_HEARTBEAT; zero if the nodes sign a price in each round
+	Heartbeat time.Duration // GP_HEARTBEAT; zero if the nodes sign a price every round
 }
 
-// ReadNetwork reads a folder that New has made. It opens no file with a key. now is the wall clock.
+// ReadNetwork reads a directory created by [New], without opening any file that contains a key. now is the
+// current time.
 func ReadNetwork(dir string, now time.Time) (Network, error) {
-	f, err := readFolder(dir, now, mountedRoster)
+	d, err := readDir(dir, now, mountedRoster)
 	if err != nil {
-		return Network{}, fmt.Errorf("read organisation: %w", err)
+		return Network{}, fmt.Errorf("read organization: %w", err)
 	}
-	heartbeat, err := f.heartbeat()
+	heartbeat, err := d.heartbeat()
 	if err != nil {
-		return Network{}, fmt.Errorf("read organisation: %w", err)
+		return Network{}, fmt.Errorf("read organization: %w", err)
 	}
-	return Network{Name: f.network, Roster: f.roster.Roster, Round: f.interval, Heartbeat: heartbeat}, nil
+	return Network{Name: d.network, Roster: d.roster.Roster, Round: d.interval, Heartbeat: heartbeat}, nil
 }
 
-func (f *folder) heartbeat() (time.Duration, error) {
-	if f.setting(networkFile, "GP_DEVIATIONTHRESHOLD") == "" {
+func (d *orgDir) heartbeat() (time.Duration, error) {
+	if d.setting(networkFile, "GP_DEVIATIONTHRESHOLD") == "" {
 		return 0, nil
 	}
-	text := cmp.Or(f.setting(networkFile, "GP_HEARTBEAT"), config.Default().Heartbeat.String())
+	text := cmp.Or(d.setting(networkFile, "GP_HEARTBEAT"), config.Default().Heartbeat.String())
 	heartbeat, err := input.Duration(text)
 	if err != nil {
 		return 0, fmt.Errorf("%s: GP_HEARTBEAT=%q: %w", networkFile, text, err)
