@@ -15,10 +15,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// betweenObjects are the characters of a list of objects. The list itself is never held in memory.
+// betweenObjects lists the characters that surround objects in a JSON array. Skipping them lets an array be
+// streamed.
 const betweenObjects = "[], \t"
 
-// jsonReader finds the objects of a text. Unlike a json.Decoder, it goes on after a broken one.
+// jsonReader extracts JSON objects from the input. Unlike json.Decoder, it recovers after a malformed object.
 type jsonReader struct {
 	lines  *lineReader
 	handle func(*Entry) error
@@ -28,12 +29,12 @@ type jsonReader struct {
 // openObject is an object whose closing brace has not been read yet.
 type openObject struct {
 	line   int
-	indent int // of that line
+	indent int // indentation of that line
 	depth  int
-	text   []byte // at most maxText bytes and a line
+	text   []byte // at most maxText bytes plus one line
 }
 
-// readJSON reads from the current line on.
+// readJSON reads JSON, starting at the current line.
 func readJSON(lines *lineReader, handle func(*Entry) error) error {
 	r := &jsonReader{lines: lines, handle: handle}
 	for {
@@ -51,9 +52,9 @@ func readJSON(lines *lineReader, handle func(*Entry) error) error {
 }
 
 func (r *jsonReader) readLine() error {
-	line := strings.TrimSuffix(input.Trim(r.lines.text), "+") // psql marks a line end inside a value
-	// Programs indent nested objects. So this line begins the next row, and the open one is cut off.
-	if r.open != nil && beginsJSON(line) && indentOf(r.lines.text) <= r.open.indent {
+	line := strings.TrimSuffix(input.Trim(r.lines.text), "+") // psql marks line breaks inside a value with +
+	// Nested objects are always indented, so this line starts the next row and the open object was truncated.
+	if r.open != nil && startsJSON(line) && indentOf(r.lines.text) <= r.open.indent {
 		if err := r.closeObject(); err != nil {
 			return err
 		}
@@ -64,10 +65,10 @@ func (r *jsonReader) readLine() error {
 	return r.readPieces(line)
 }
 
-// indentOf counts the bracket of a list as a blank, because json_agg aligns its rows behind it.
+// indentOf returns a line's indentation. "[" counts as a space, because json_agg aligns its rows after it.
 func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, "[ \t")) }
 
-// readPieces reads a line that has several objects, or a part of one.
+// readPieces reads a line that contains several objects, or part of one.
 func (r *jsonReader) readPieces(line string) error {
 	indent := indentOf(r.lines.text)
 	for {
@@ -80,7 +81,7 @@ func (r *jsonReader) readPieces(line string) error {
 		}
 		line = r.open.consume(line)
 		if len(r.open.text) > maxText {
-			return fmt.Errorf("line %d: a JSON object of more than 64 MiB: write a row a line", r.open.line)
+			return fmt.Errorf("line %d: JSON object exceeds 64 MiB; export one row per line", r.open.line)
 		}
 		if r.open.depth > 0 {
 			return nil
@@ -91,19 +92,20 @@ func (r *jsonReader) readPieces(line string) error {
 	}
 }
 
-// consume adds the part of a line that belongs to the object, and returns the rest.
+// consume appends the part of line that belongs to the object, and returns the rest.
 func (o *openObject) consume(line string) (rest string) {
 	end := o.findEnd(line)
-	behind := strings.TrimLeft(line[end:], betweenObjects)
-	if behind != "" && behind[0] != '{' {
-		end = len(line) // other text behind a row makes that row fail
+	after := strings.TrimLeft(line[end:], betweenObjects)
+	if after != "" && after[0] != '{' {
+		end = len(line) // trailing text makes the row invalid
 	}
 	o.text = append(o.text, line[:end]...)
 	o.text = append(o.text, '\n')
 	return line[end:]
 }
 
-// findEnd counts braces. It returns the position behind the closing one, or else the length of the line.
+// findEnd tracks brace depth. It returns the offset just past the object's closing brace, or len(line) if the
+// object is still open.
 func (o *openObject) findEnd(line string) int {
 	inString := false
 	for i := 0; i < len(line); i++ {
@@ -124,7 +126,7 @@ func (o *openObject) findEnd(line string) int {
 	return len(line)
 }
 
-// closeObject hands on the rows of the open object, or the reason why it is broken.
+// closeObject emits the rows in the open object, or its syntax error.
 func (r *jsonReader) closeObject() error {
 	o := r.open
 	if o == nil {
@@ -138,7 +140,7 @@ func (r *jsonReader) closeObject() error {
 	return r.readValue(o.line, value)
 }
 
-// readValue hands on the rows of an object, or of a list of objects. The text is valid JSON.
+// readValue emits the rows in an object or an array of objects. text must be valid JSON.
 func (r *jsonReader) readValue(line int, text []byte) error {
 	if text[0] != '[' {
 		return r.readObject(line, text)
@@ -169,18 +171,18 @@ func (r *jsonReader) readObject(line int, text []byte) error {
 	return nil
 }
 
-// object is a JSON object that all readers understand alike.
+// object is a JSON object that all parsers interpret the same way.
 type object map[string]json.RawMessage
 
-// parseObject reads valid JSON by the rules of consensus.CheckJSON.
+// parseObject parses valid JSON, and applies the stricter rules of consensus.CheckJSON.
 func parseObject(text []byte) (object, error) {
 	if !isObject(text) {
-		return nil, errors.New("a row must be a JSON object with the names of the columns; " +
+		return nil, errors.New("a row must be a JSON object keyed by column name; " +
 			"in pandas use to_json(orient='records')")
 	}
 	err := consensus.CheckJSON(text)
 	if err != nil {
-		err = consensus.CheckJSON(respell(text))
+		err = consensus.CheckJSON(normalizeJSON(text))
 	}
 	if err != nil {
 		return nil, malformed(err)
@@ -190,24 +192,26 @@ func parseObject(text []byte) (object, error) {
 
 func isObject(text []byte) bool { return bytes.HasPrefix(text, []byte("{")) }
 
-// asObject returns nil for any other value. As a row, that fails for its missing sign_data.
+// asObject returns nil if text is not an object. Such a row is later rejected for missing sign_data.
 func asObject(text []byte) (o object) {
 	_ = json.Unmarshal(text, &o)
 	return o
 }
 
-// respell rewrites what CheckJSON refuses though it is harmless: exponents, and the names that pandas adds.
-func respell(text []byte) []byte {
+// normalizeJSON rewrites harmless constructs that CheckJSON rejects: exponents, and field names added by
+// pandas.
+func normalizeJSON(text []byte) []byte {
 	plain := make([]byte, 0, len(text))
 	for len(text) > 0 {
 		token := text[:tokenLength(text)]
-		plain = append(plain, respellToken(token)...)
+		plain = append(plain, normalizeToken(token)...)
 		text = text[len(token):]
 	}
 	return plain
 }
 
-// tokenLength returns the length of the string or number with which valid JSON begins, or else 1.
+// tokenLength returns the length of the string or number at the start of text, or 1 for any other token. text
+// must be valid JSON.
 func tokenLength(text []byte) int {
 	if text[0] != '"' {
 		return max(1, len(text)-len(bytes.TrimLeft(text, numberCharacters)))
@@ -221,7 +225,7 @@ func tokenLength(text []byte) int {
 	return end + 1
 }
 
-func respellToken(token []byte) []byte {
+func normalizeToken(token []byte) []byte {
 	switch string(token) {
 	case `"Unnamed: 0"`:
 		return []byte(`"unnamed_0"`)
@@ -238,7 +242,7 @@ func respellToken(token []byte) []byte {
 	return []byte(plain)
 }
 
-// text returns a string without its quotes, nothing for null, and any other value as it is written.
+// text returns a field as text: strings are unquoted, null is empty, and other values are returned verbatim.
 func (o object) text(name string) string {
 	value := string(o[name])
 	switch {
@@ -249,7 +253,7 @@ func (o object) text(name string) string {
 	case !strings.Contains(value, `\`):
 		return value[1 : len(value)-1]
 	}
-	_ = json.Unmarshal(o[name], &value) // a valid string
+	_ = json.Unmarshal(o[name], &value) // already validated
 	return value
 }
 
@@ -263,36 +267,37 @@ func (o object) record() record {
 }
 
 func (o object) entry(line int) *Entry {
-	if err := o.refuseLocalForms(); err != nil {
+	if err := o.rejectLocalizedValues(); err != nil {
 		return &Entry{Line: line, Fault: err}
 	}
 	return newEntry(line, o.record())
 }
 
-// refuseLocalForms refuses the forms of spreadsheets. JavaScript reads 3,270.5 as 3, and 05.11.2026 as May.
-func (o object) refuseLocalForms() error {
+// rejectLocalizedValues rejects locale-specific numbers and dates, as written by spreadsheets. JavaScript
+// reads 3,270.5 as 3, and 05.11.2026 as a date in May.
+func (o object) rejectLocalizedValues() error {
 	if text := o.text("price"); strings.Trim(text, numberCharacters) != "" {
-		return fmt.Errorf("price %.60q: in JSON, want a number such as 3270.54", text)
+		return fmt.Errorf("price %.60q: JSON input needs a plain number, such as 3270.54", text)
 	}
 	for _, name := range signedTimes {
 		text := o.text(name)
 		year := text[:min(len(text), len("2006"))]
 		if strings.Trim(year, digits) != "" {
-			return fmt.Errorf("%s %.60q: in JSON, want the form %s or a unix time", name, text, consensus.TimeFormat)
+			return fmt.Errorf("%s %.60q: JSON input needs the format %s or a Unix time", name, text, consensus.TimeFormat)
 		}
 	}
 	return nil
 }
 
-var errDiffersFromProof = errors.New("pair, price or round_time are not those of the proof")
+var errProofMismatch = errors.New("pair, price or round_time does not match the proof")
 
-// unwrap returns the rows of an answer of the API, or of a data frame of pandas. Any other object is a row.
+// unwrap extracts the rows from an API response or a pandas data frame. Any other object is itself a row.
 func (o object) unwrap() ([]object, error) {
 	switch {
 	case isObject(o["sign_data"]):
 		return o.unwrapColumns()
-	case o.text("prices") != "" || isObject(o["proof"]): // the proof of a row is a list
-		return o.unwrapAnswer()
+	case o.text("prices") != "" || isObject(o["proof"]): // in a plain row, proof is an array
+		return o.unwrapResponse()
 	case o["data"] != nil && o.hasOnly("schema", "data"): // orient='table'
 		return o.list("data")
 	case o["data"] != nil && o.hasOnly("columns", "index", "data"):
@@ -313,11 +318,11 @@ func (o object) hasOnly(names ...string) bool {
 	return true
 }
 
-// list returns the objects of a field, and none if the field is missing.
+// list returns the objects in an array field, or none if the field is missing.
 func (o object) list(name string) ([]object, error) {
 	var items []json.RawMessage
 	if o[name] != nil && json.Unmarshal(o[name], &items) != nil {
-		return nil, fmt.Errorf("%s is no list of rows", name)
+		return nil, fmt.Errorf("%s is not an array of rows", name)
 	}
 	rows := make([]object, len(items))
 	for i, item := range items {
@@ -326,38 +331,38 @@ func (o object) list(name string) ([]object, error) {
 	return rows, nil
 }
 
-// unwrapAnswer returns the rows of a page, and the proof of a single price.
-func (o object) unwrapAnswer() ([]object, error) {
+// unwrapResponse returns the rows in an API response: a page of prices, or the proof of a single price.
+func (o object) unwrapResponse() ([]object, error) {
 	rows, err := o.list("prices")
 	if err != nil {
 		return nil, err
 	}
 	proof := asObject(o["proof"])
 	if !o.agreesWith(proof, "pair", "price", "round_time") {
-		return nil, errDiffersFromProof
+		return nil, errProofMismatch
 	}
 	if proof == nil {
 		return rows, nil
 	}
 	if !o.agreesWith(proof, "network", "observed_time") {
-		return nil, errors.New("network or observed_time are not those of the proof")
+		return nil, errors.New("network or observed_time does not match the proof")
 	}
-	return append(rows, proof), o.refuseLocalForms()
+	return append(rows, proof), o.rejectLocalizedValues()
 }
 
 // agreesWith reports whether each named field is missing or has the same value as in the proof.
 func (o object) agreesWith(proof object, names ...string) bool {
 	for _, name := range names {
-		beside := o.text(name)
-		if beside != "" && plainForm(name, beside) != plainForm(name, proof.text(name)) {
+		outer := o.text(name)
+		if outer != "" && canonical(name, outer) != canonical(name, proof.text(name)) {
 			return false
 		}
 	}
 	return true
 }
 
-// plainForm returns the same text for all forms of a price or a time.
-func plainForm(name, text string) string {
+// canonical returns the same text for every representation of a given price or time.
+func canonical(name, text string) string {
 	if plain, err := input.Point.Decimal(text); err == nil && name == "price" {
 		return plain
 	}
@@ -367,12 +372,12 @@ func plainForm(name, text string) string {
 	return text
 }
 
-// unwrapColumns reads the default of pandas: {"price": {"0": 3270.5, "1": 3271}, ..}.
+// unwrapColumns reads pandas' default layout: {"price": {"0": 3270.5, "1": 3271}, ...}.
 func (o object) unwrapColumns() ([]object, error) {
 	rows := map[string]object{}
 	for name, column := range o {
 		if !isObject(column) {
-			return nil, errors.New("sign_data is no list")
+			return nil, errors.New("sign_data is not an array")
 		}
 		for label, value := range asObject(column) {
 			if rows[label] == nil {
@@ -387,12 +392,12 @@ func (o object) unwrapColumns() ([]object, error) {
 	return sortByLabel(rows), nil
 }
 
-// unwrapSplit reads orient='split': {"columns": ["price", ..], "data": [[3270.5, ..], ..]}.
+// unwrapSplit reads orient='split': {"columns": ["price", ...], "data": [[3270.5, ...], ...]}.
 func (o object) unwrapSplit() ([]object, error) {
 	var names []string
 	var data [][]json.RawMessage
 	if json.Unmarshal(o["columns"], &names) != nil || json.Unmarshal(o["data"], &data) != nil {
-		return nil, errors.New("want a list of names in columns, and a list of lists in data")
+		return nil, errors.New("columns must be an array of names, and data an array of arrays")
 	}
 	rows := make([]object, len(data))
 	for i, values := range data {
@@ -407,8 +412,8 @@ func (o object) unwrapSplit() ([]object, error) {
 	return rows, checkNames(names)
 }
 
-// isIndex recognises orient='index': {"0": {"price": 3270.5, ..}, ..}. A label must be a number, because a
-// name such as btc_usd would say something that nobody signed.
+// isIndex detects orient='index': {"0": {"price": 3270.5, ...}, ...}. Labels must be numbers, because a label
+// such as btc_usd would convey information that nobody signed.
 func (o object) isIndex() bool {
 	for label, value := range o {
 		if !isObject(value) || strings.Trim(label, digits) != "" {
@@ -426,7 +431,7 @@ func (o object) unwrapIndex() []object {
 	return sortByLabel(rows)
 }
 
-// sortByLabel puts 9 before 10.
+// sortByLabel sorts rows numerically by label, so that 9 comes before 10.
 func sortByLabel(rows map[string]object) (sorted []object) {
 	byNumber := func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 	for _, label := range slices.SortedFunc(maps.Keys(rows), byNumber) {

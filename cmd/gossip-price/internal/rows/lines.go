@@ -11,29 +11,30 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// maxText bounds a line, a JSON object and a row of a table, in bytes. A row has less than 8 KiB, an answer
-// of the API some MiB.
+// maxText is the maximum size in bytes of a line, a JSON object or a table row. A row is under 8 KiB, and an
+// API response is a few MiB.
 const maxText = 64 << 20
 
-// framePattern matches the lines that SQL shells print around a result. None of them can hold a price.
+// framePattern matches the borders, headings and footers that SQL shells print around a result. None of them
+// can contain a price.
 var framePattern = regexp.MustCompile(`^(` +
 	`[-+|: ┌├└]*(---|───)[-+|: ─┬┼┴┐┤┘]*` +
 	`|\(\d+ (rows?|Zeilen?|lignes?|filas?)\)` +
 	`|row_to_json|to_jsonb?|jsonb?_agg|jsonb_pretty|array_to_json|jsonb?_build_object` +
 	`)$`)
 
-// maxFrame bounds the lines that are compared with framePattern, in bytes.
+// maxFrame is the size in bytes of the longest line that is matched against framePattern.
 const maxFrame = 1 << 20
 
-// lineReader reads lines of at most maxText bytes. It empties the lines of a frame.
+// lineReader reads lines of up to maxText bytes. Lines that match framePattern are returned as empty.
 type lineReader struct {
-	text   string // the current line, without its end
+	text   string // the current line, without its line ending
 	number int
 
 	source *bufio.Reader
 }
 
-// skipToContent moves on to the next line that is not empty, or returns io.EOF.
+// skipToContent advances to the next non-empty line, or returns io.EOF.
 func (r *lineReader) skipToContent() error {
 	for {
 		if err := r.next(); err != nil || r.text != "" {
@@ -42,7 +43,7 @@ func (r *lineReader) skipToContent() error {
 	}
 }
 
-// next moves on by one line, or returns io.EOF.
+// next advances by one line, or returns io.EOF.
 func (r *lineReader) next() error {
 	r.number++
 	line, err := r.readLine()
@@ -54,7 +55,7 @@ func (r *lineReader) next() error {
 	return err
 }
 
-// readLine takes linear time. A bufio.Scanner would search a long line again after each read.
+// readLine reads a line in linear time. A bufio.Scanner would rescan a long line after every read.
 func (r *lineReader) readLine() (string, error) {
 	var parts []string
 	size := 0
@@ -64,7 +65,7 @@ func (r *lineReader) readLine() (string, error) {
 		size += len(part)
 		switch {
 		case size > maxText:
-			return "", fmt.Errorf("line %d: a line of more than 64 MiB: write a row a line", r.number)
+			return "", fmt.Errorf("line %d: line exceeds 64 MiB; export one row per line", r.number)
 		case err == nil, errors.Is(err, io.EOF) && size > 0:
 			return strings.Join(parts, ""), nil
 		case errors.Is(err, io.EOF):

@@ -137,7 +137,7 @@ func TestChangedValueNeverHolds(t *testing.T) {
 			row.ObservedTime.Time = row.ObservedTime.Add(shift)
 		}
 		good, faults := verify(drawFile(t, drawFields(t, row)))
-		if len(good) > 0 || faults == "" || strings.Count(faults, "a program") != strings.Count(faults, "forged") {
+		if len(good) > 0 || faults == "" || strings.Count(faults, "an export tool") != strings.Count(faults, "forged") {
 			t.Fatalf("%d rows hold\n%s", len(good), faults)
 		}
 	})
@@ -151,7 +151,7 @@ func TestRefusalNamesTheColumn(t *testing.T) {
 		f[name] = oneOf(t, "", "#VALUE!", "####", "NaN", "-1", "1E+99")
 		want := name + " " + strconv.Quote(f[name])
 		if f[name] == "" {
-			want = "there is no " + name
+			want = "missing " + name
 		}
 		good, faults := verify(drawFile(t, f))
 		if len(good) > 0 || !strings.Contains(faults, want) {

@@ -22,16 +22,17 @@ const (
 	numberCharacters = digits + ".eE+-"
 )
 
-var errNoSignData = errors.New("there is no sign_data")
+var errNoSignData = errors.New("missing sign_data")
 
-// record is a row as text.
+// record is a row whose values have not been parsed yet.
 type record struct {
-	values      map[string]string // by the names of the columns
-	mark        input.DecimalMark // empty if the file does not show it
-	priceIsText bool              // a JSON string, which no program rounds
+	values      map[string]string // keyed by column name
+	mark        input.DecimalMark // empty if it can't be inferred from the file
+	priceIsText bool              // the price is a JSON string, which tools don't round
 }
 
-// decode returns the row. A missing value stays zero: Entry.Explain names it if the row needs it.
+// decode parses the record. Missing values are left zero; Entry.Explain names them if verification then
+// fails.
 func (r record) decode() (consensus.Row, error) {
 	row := consensus.Row{Network: r.values["network"], Pair: price.Pair(r.values["pair"])}
 	err := cmp.Or(
@@ -72,28 +73,28 @@ func decodeField[T any](r record, name string, field *T, parse func(string) (T, 
 	return nil
 }
 
-// hexOnly adds the likely cause to a parser's error for a decimal number.
+// hexOnly wraps a hex parser to give a more helpful error when the value was converted to a decimal number.
 func hexOnly[T any](parse func(string) (T, error)) func(string) (T, error) {
 	return func(text string) (T, error) {
 		value, err := parse(text)
 		if err != nil && strings.Trim(text, numberCharacters+",") == "" {
-			err = errors.New("want 0x and hex digits, which a program may have turned into a number: " + keepText)
+			err = errors.New("expected 0x and hex digits, but it looks converted to a number; " + textExportHint)
 		}
 		return value, err
 	}
 }
 
-// parsePrice never rounds: other readers would see the digits that it dropped.
+// parsePrice parses a price exactly. It never rounds, because other tools would still see the dropped digits.
 func (r record) parsePrice(text string) (price.Price, error) {
 	if p, ok := r.plainPrice(text); ok {
 		return p, nil
 	}
-	if hasTwoReadings(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
-		return price.Price{}, fmt.Errorf("it is %w, because its mark may group thousands: "+
-			"save prices with four decimals or more, or as CSV with commas and decimal points", input.ErrAmbiguous)
+	if isAmbiguous(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
+		return price.Price{}, fmt.Errorf("%w: the separator could be a thousands separator; "+
+			"export prices with at least four decimals, or as CSV with commas and decimal points", input.ErrAmbiguous)
 	}
 	if own := markOf(text); own != "" && own != r.mark {
-		return price.Price{}, fmt.Errorf("want the decimal mark %q in all prices of the file", r.mark)
+		return price.Price{}, fmt.Errorf("all prices in the file must use the decimal mark %q", r.mark)
 	}
 	plain, err := cmp.Or(r.mark, input.Point).Decimal(text)
 	if err != nil {
@@ -101,13 +102,14 @@ func (r record) parsePrice(text string) (price.Price, error) {
 	}
 	p, err := price.ParseExact(plain)
 	if err != nil {
-		return price.Price{}, errors.New("want more than 0, with up to 20 digits and 18 decimals; " +
-			"a program may have rounded it: " + keepText)
+		return price.Price{}, errors.New("must be positive, with at most 20 digits and 18 decimals; " +
+			"if an export tool rounded it, " + textExportHint)
 	}
 	return p, nil
 }
 
-// parseUnprovenPrice reads lowest or highest. They prove nothing, so the likely meaning is enough.
+// parseUnprovenPrice parses lowest or highest. These are not signed, so the most likely interpretation is
+// enough.
 func (r record) parseUnprovenPrice(text string) (price.Price, error) {
 	if p, ok := r.plainPrice(text); ok {
 		return p, nil
@@ -119,26 +121,29 @@ func (r record) parseUnprovenPrice(text string) (price.Price, error) {
 	return input.Price(plain)
 }
 
-// plainPrice reads the form that we write. Nearly all rows have it, and the search for marks is slow.
+// plainPrice is the fast path for the format that gossip-price writes. Nearly all rows use it, and detecting
+// the decimal mark is slow.
 func (r record) plainPrice(text string) (p price.Price, ok bool) {
 	p, err := price.ParseExact(text)
 	return p, err == nil && r.mark == input.Point
 }
 
-// parseCount also reads 4,00 and 4E+00: a spreadsheet may give all numbers one format.
+// parseCount parses an integer. It accepts 4,00 and 4E+00, because a spreadsheet may apply one format to all
+// numbers.
 func parseCount(text string) (int, error) {
-	plain, _ := input.Decimal(text) // Int refuses the empty text
+	plain, _ := input.Decimal(text) // on error plain is empty, which Int rejects
 	return input.Int(plain, math.MinInt, math.MaxInt)
 }
 
-// parseSignedTime refuses the forms in which Postgres or pandas see another time.
+// parseSignedTime parses a signed time, rejecting formats that Postgres or pandas would read as a different
+// time.
 func parseSignedTime(text string) (consensus.Time, error) {
 	if i := strings.IndexByte(text, '.'); i == len("5") || i == len("05") {
-		text = strings.Replace(text, ".", "/", 2) // 05.11.2026 is as ambiguous to them as 05/11/2026
+		text = strings.Replace(text, ".", "/", 2) // they treat 05.11.2026 like the ambiguous 05/11/2026
 	}
-	// Unix times have 10, 13, 16 or 19 digits. pandas takes 20261127183005 for one too.
+	// Unix times have 10, 13, 16 or 19 digits. pandas also reads 20261127183005 as a Unix time.
 	if strings.Trim(text, digits) == "" && len(text)%3 != 1 {
-		return consensus.Time{}, errors.New("it has too many or too few digits for a unix time: " + keepTimes)
+		return consensus.Time{}, errors.New("wrong number of digits for a Unix time; " + timeExportHint)
 	}
 	return parseTime(text)
 }
@@ -146,27 +151,27 @@ func parseSignedTime(text string) (consensus.Time, error) {
 func parseTime(text string) (consensus.Time, error) {
 	t, err := input.Time(text)
 	if err != nil {
-		return consensus.Time{}, fmt.Errorf("%w; a program may have reformatted it: %s", err, keepTimes)
+		return consensus.Time{}, fmt.Errorf("%w; if an export tool reformatted it, %s", err, timeExportHint)
 	}
 	return consensus.Time{Time: t}, nil
 }
 
-// parseSignData refuses "any other name inside `sign_data`".
+// parseSignData parses sign_data, rejecting unknown fields.
 func parseSignData(text string) (signData []consensus.Attestation, err error) {
 	text = listAsJSON(text)
 	if err := json.Unmarshal([]byte(text), &signData); err != nil {
 		return nil, err
 	}
-	if hasUsualNames(text, len(signData)) {
-		return signData, nil // the strict reader is several times slower
+	if hasOnlyExpectedFields(text, len(signData)) {
+		return signData, nil // fast path: the strict decoder is several times slower
 	}
 	var strict consensus.Row
 	err = strict.UnmarshalJSON([]byte(`{"sign_data":` + text + `}`))
 	return strict.SignData, err
 }
 
-// hasUsualNames reports whether a list has a signer and a signature for each item, and no other name.
-func hasUsualNames(text string, items int) bool {
+// hasOnlyExpectedFields reports whether each item has exactly the fields signer and signature.
+func hasOnlyExpectedFields(text string, items int) bool {
 	return strings.Count(text, `"signer":`) == items &&
 		strings.Count(text, `"signature":`) == items &&
 		strings.Count(text, ":") == 2*items &&
@@ -178,7 +183,7 @@ func parseProof(text string) (proof []signing.Digest, err error) {
 	return proof, err
 }
 
-// listAsJSON rewrites ['0x12'] of Python and [0x12] of DuckDB.
+// listAsJSON converts the list syntax of Python (['0x12']) and DuckDB ([0x12]) to JSON.
 func listAsJSON(text string) string {
 	if strings.Contains(text, `"`) {
 		return text
@@ -198,23 +203,24 @@ func listAsJSON(text string) string {
 	return quoted.String()
 }
 
-// provenNames are the columns that verification needs.
-var provenNames = []string{
+// requiredColumns are the columns needed for verification.
+var requiredColumns = []string{
 	"id", "network", "pair", "price", "round_time", "observed_time", "first_signer", "sign_data", "proof",
 }
 
 var signedTimes = []string{"round_time", "observed_time"}
 
-// checkNames refuses columns of which a reader could take the wrong one.
+// checkNames rejects duplicate or lookalike column names, which could lead another tool to read the wrong
+// column.
 func checkNames(names []string) error {
 	seen := map[string]bool{}
 	for _, name := range names {
 		if strings.ContainsFunc(name, isUnusual) {
-			return fmt.Errorf("the column %+.40q has unusual characters and may look like another: rename it", name)
+			return fmt.Errorf("column %+.40q has unusual characters and could be mistaken for another; rename it", name)
 		}
 		name = apparentName(name)
 		if seen[name] && name != "" {
-			return fmt.Errorf("a column is there twice: remove one %.40q", name)
+			return fmt.Errorf("duplicate column %.40q; remove one", name)
 		}
 		seen[name] = true
 	}
@@ -223,12 +229,13 @@ func checkNames(names []string) error {
 
 func isUnusual(c rune) bool { return c > unicode.MaxLatin1 || !unicode.IsPrint(c) }
 
-// apparentName returns price for Price, 'price' and price.1, as pandas calls a second column of that name.
+// apparentName returns the name that a column could be mistaken for. It maps Price, 'price' and price.1
+// (pandas' name for a duplicate column) to price.
 func apparentName(name string) string {
 	name = strings.ToLower(name)
 	stem, _, _ := strings.Cut(name, ".")
 	stem = strings.Trim(stem, ` "'`)
-	if slices.Contains(provenNames, stem) {
+	if slices.Contains(requiredColumns, stem) {
 		return stem
 	}
 	return name

@@ -1,9 +1,10 @@
-// Package rows reads rows of prices as programs export them, in JSON or as a table.
+// Package rows parses price rows exported by other programs, as JSON or as a table.
 //
-// One rule keeps it safe: a text is read only if an ordinary reader sees the same values in it. So an
-// ambiguous value is refused even if one of its meanings is signed, and no line with data is skipped.
+// One rule keeps this safe: input is accepted only if ordinary tools would see the same values in it. An
+// ambiguous value is therefore rejected even if one interpretation is validly signed, and no line that
+// contains data is skipped.
 //
-// The JSON and table readers split the input into records of text, and each record is then decoded to a row.
+// The JSON and table readers split the input into text records, and each record is then decoded into a row.
 package rows
 
 import (
@@ -19,17 +20,17 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// Entry is a row of the input, or a part of the input that is no row.
+// Entry is a row from the input, or a piece of input that could not be parsed as a row.
 type Entry struct {
-	Line  int           // in which the entry begins
+	Line  int           // line on which the entry starts
 	Row   consensus.Row // not verified; zero if Fault is set
-	Fault error         // why the entry is no row
+	Fault error         // why the entry could not be parsed
 
 	record record
 }
 
-// Read calls handle with each entry as it arrives. An entry with a Fault does not end the reading, but an
-// error of handle does.
+// Read streams the input, calling handle for each entry. It continues after an entry with a Fault, but stops
+// if handle returns an error.
 func Read(in io.Reader, handle func(*Entry) error) error {
 	text, err := global.Text(in)
 	if err != nil {
@@ -42,14 +43,14 @@ func Read(in io.Reader, handle func(*Entry) error) error {
 		return nil
 	case err != nil:
 		return err
-	case beginsJSON(lines.text):
+	case startsJSON(lines.text):
 		return readJSON(lines, handle)
 	default:
 		return readTable(lines, handle)
 	}
 }
 
-func beginsJSON(line string) bool {
+func startsJSON(line string) bool {
 	line = input.Trim(line)
 	return strings.HasPrefix(line, "{") || strings.HasPrefix(line, "[")
 }
@@ -60,19 +61,19 @@ func newEntry(line int, r record) *Entry {
 }
 
 const (
-	keepText = "export it again, and load the columns as text " +
+	textExportHint = "export again with the columns loaded as text " +
 		"(pandas: dtype=str, DuckDB: all_varchar=true, Excel: type Text, jq: no tonumber)"
-	keepTimes = "export times as text such as 2026-12-23T17:40:05.123Z (psql: PGDATESTYLE=ISO, Excel: type Text)"
+	timeExportHint = "export times as text such as 2026-12-23T17:40:05.123Z (psql: PGDATESTYLE=ISO, Excel: type Text)"
 )
 
-// Explain adds to the error of a row's verification what a program may have changed. A forger can imitate
-// any program, so the text never calls the row harmless.
+// Explain annotates a verification error with the likely way that an export tool altered the row. A forger
+// can imitate any tool, so the message never says the row is harmless.
 func (e *Entry) Explain(fault error) error {
 	if fault == nil {
 		return nil
 	}
 	if missing := e.missingNames(); len(missing) > 0 {
-		return fmt.Errorf("%w; there is no %s: export all columns", fault, strings.Join(missing, ", "))
+		return fmt.Errorf("%w; missing %s (export all columns)", fault, strings.Join(missing, ", "))
 	}
 	if !errors.Is(fault, global.ErrMalformed) || e.Row.VerifyID() == nil {
 		return fault
@@ -81,11 +82,11 @@ func (e *Entry) Explain(fault error) error {
 	if change == "" {
 		return fault
 	}
-	return fmt.Errorf("%w; the row is forged, or a program %s", fault, change)
+	return fmt.Errorf("%w; either the row is forged or an export tool %s", fault, change)
 }
 
-// CheckContent returns the Fault, or an error if the row is incomplete or was changed after its id was
-// computed. It checks no signature. The id and the network may be missing: a transaction does not carry them.
+// CheckContent returns e.Fault, or an error if the row is incomplete or doesn't match its ID. It does not
+// verify signatures. The ID and network may be missing, because a transaction doesn't include them.
 func (e *Entry) CheckContent() error {
 	if e.Fault != nil {
 		return e.Fault
@@ -101,31 +102,32 @@ func (e *Entry) CheckContent() error {
 }
 
 func (e *Entry) missingNames() []string {
-	return slices.DeleteFunc(slices.Clone(provenNames), func(name string) bool { return e.record.values[name] != "" })
+	return slices.DeleteFunc(slices.Clone(requiredColumns), func(name string) bool { return e.record.values[name] != "" })
 }
 
-// likelyChange returns nothing if the row shows no trace of another program.
+// likelyChange describes how an export tool probably altered the row, or returns "" if there is no sign of
+// one.
 func (e *Entry) likelyChange() string {
 	observed := e.Row.ObservedTime
 	isReformatted := e.record.values["observed_time"] != observed.Format(consensus.TimeFormat)
 	pair, _ := input.Pair(string(e.Row.Pair))
 	switch {
 	case pair != e.Row.Pair:
-		return "" // the fault names the pair
+		return "" // the error already names the pair
 	case isReformatted && e.fitsOtherZone():
-		return "dropped or changed the time zone: " + keepTimes
+		return "dropped or changed the time zone; " + timeExportHint
 	case isReformatted && observed.Equal(observed.Truncate(time.Minute)):
-		return "dropped the seconds or milliseconds of its times: " + keepTimes
+		return "dropped the seconds or milliseconds from its times; " + timeExportHint
 	case isReformatted && observed.Nanosecond() == 0:
-		return "dropped the milliseconds of observed_time: " + keepTimes
+		return "dropped the milliseconds from observed_time; " + timeExportHint
 	case !e.record.priceIsText:
-		return "rounded the price: " + keepText
+		return "rounded the price; " + textExportHint
 	default:
 		return ""
 	}
 }
 
-// fitsOtherZone reports whether the id would be right if the times were local ones.
+// fitsOtherZone reports whether the row would match its ID if its times were in another time zone.
 func (e *Entry) fitsOtherZone() bool {
 	row := e.Row
 	for offset := -12 * time.Hour; offset <= 14*time.Hour; offset += 30 * time.Minute {

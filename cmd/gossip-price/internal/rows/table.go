@@ -11,18 +11,18 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-var errNoHeader = errors.New("the first line is neither JSON nor the names of the columns, with sign_data: " +
-	"export all columns with a header, as psql --csv, sqlite3 -csv -header and duckdb -csv do")
+var errNoHeader = errors.New("the first line is neither JSON nor a table header with sign_data; " +
+	"export all columns with a header (psql --csv, sqlite3 -csv -header or duckdb -csv)")
 
-// tableReader makes records of the rows of a table.
+// tableReader converts the rows of a table to records.
 type tableReader struct {
 	*input.Table
 
-	width     int   // cells of the header, with the empty ones at its end
-	nameFault error // makes every row fail
+	width     int   // number of header cells, including trailing empty ones
+	headerErr error // header error, reported for every row
 }
 
-// readTable reads from the current line on.
+// readTable reads a table, starting at the current line.
 func readTable(lines *lineReader, handle func(*Entry) error) error {
 	t, err := openTable(lines)
 	if err != nil {
@@ -44,7 +44,7 @@ func openTable(lines *lineReader) (*tableReader, error) {
 	case err != nil:
 		return nil, err
 	case !slices.Contains(table.Names, "sign_data"):
-		return nil, fmt.Errorf("line %d: the column sign_data is missing: export all columns", table.HeaderLine)
+		return nil, fmt.Errorf("line %d: column sign_data is missing; export all columns", table.HeaderLine)
 	}
 	header := table.HeaderText
 	separator := string(table.Separator)
@@ -53,13 +53,13 @@ func openTable(lines *lineReader) (*tableReader, error) {
 	}
 	end := header[len(strings.TrimRight(header, separator+`" `)):]
 	width := len(table.Names) + strings.Count(end, separator)
-	nameFault := cmp.Or(checkNames(table.Names), checkHeader(header, table.Separator))
-	return &tableReader{Table: table, width: width, nameFault: nameFault}, nil
+	headerErr := cmp.Or(checkNames(table.Names), checkHeader(header, table.Separator))
+	return &tableReader{Table: table, width: width, headerErr: headerErr}, nil
 }
 
-// isHeader asks for two known names only, so that the message can name the missing ones.
+// isHeader requires only two known columns, so that a later error can name the missing ones.
 func isHeader(names []string) bool {
-	known := slices.DeleteFunc(slices.Clone(provenNames), func(name string) bool { return !slices.Contains(names, name) })
+	known := slices.DeleteFunc(slices.Clone(requiredColumns), func(name string) bool { return !slices.Contains(names, name) })
 	return len(known) >= 2
 }
 
@@ -70,13 +70,13 @@ func (t *tableReader) readRows(marks *markFinder) error {
 			return nil
 		}
 		if err != nil && !errors.Is(err, input.ErrWideRow) {
-			return err // it names the line
+			return err // already includes the line number
 		}
-		if err == nil && (t.RepeatsHeader(row) || t.namesTypes(row)) {
+		if err == nil && (t.RepeatsHeader(row) || t.isTypeRow(row)) {
 			continue
 		}
-		textFault := cmp.Or(checkQuotes(row.Text, string(t.Separator)), checkDirection(row.Text))
-		fault := cmp.Or(t.nameFault, t.checkCells(row), err, textFault)
+		textErr := cmp.Or(checkQuotes(row.Text, string(t.Separator)), checkDirection(row.Text))
+		fault := cmp.Or(t.headerErr, t.checkCells(row), err, textErr)
 		entry := Entry{Line: row.Line, Fault: fault, record: t.record(row)}
 		if err := marks.add(entry, len(row.Text)); err != nil {
 			return err
@@ -84,8 +84,8 @@ func (t *tableReader) readRows(marks *markFinder) error {
 	}
 }
 
-// namesTypes recognises the line that DuckDB's shell prints below the names.
-func (t *tableReader) namesTypes(row input.Row) bool {
+// isTypeRow detects the row of column types that DuckDB's shell prints below the header.
+func (t *tableReader) isTypeRow(row input.Row) bool {
 	if row.Line != t.HeaderLine+1 {
 		return false
 	}
@@ -102,11 +102,11 @@ func (t *tableReader) record(row input.Row) record {
 	return record{values: values}
 }
 
-// tableSource gives an input.Table the lines of a lineReader from the current one on.
+// tableSource adapts a lineReader, starting at its current line, to the io.Reader that input.Table needs.
 type tableSource struct {
 	lines  *lineReader
-	number int    // of the line that is being passed on
-	rest   string // of that line
+	number int    // number of the line being read
+	rest   string // unread part of that line
 }
 
 func (s *tableSource) Read(p []byte) (int, error) {
@@ -125,26 +125,26 @@ func (s *tableSource) Read(p []byte) (int, error) {
 func (s *tableSource) nextLine() (string, error) {
 	s.number++
 	if s.number < s.lines.number {
-		return "", nil // the Table must count the lines that were skipped at the top
+		return "", nil // emit skipped leading lines as empty, to keep line numbers correct
 	}
 	if s.number > s.lines.number {
 		if err := s.lines.next(); err != nil {
 			return "", err
 		}
 	}
-	if strings.HasPrefix(s.lines.text, "│") { // a box of sqlite3 or DuckDB
+	if strings.HasPrefix(s.lines.text, "│") { // box output from sqlite3 or DuckDB
 		return strings.ReplaceAll(s.lines.text, "│", "|"), nil
 	}
 	return s.lines.text, nil
 }
 
-// checkTitles hands on a fault for each line above the header that may be data.
+// checkTitles emits an error entry for each line above the header that could be data.
 func (t *tableReader) checkTitles(handle func(*Entry) error) error {
 	for _, title := range t.Titles {
-		if t.isPlainTitle(title.Text) && !isOddSeparatorHint(title) {
+		if t.isPlainTitle(title.Text) && !isSeparatorHint(title) {
 			continue
 		}
-		fault := errors.New("this line above the header may be data, and nobody signed it: remove it")
+		fault := errors.New("this line above the header looks like unsigned data; remove it")
 		if err := handle(&Entry{Line: title.Line, Fault: fault}); err != nil {
 			return err
 		}
@@ -152,10 +152,11 @@ func (t *tableReader) checkTitles(handle func(*Entry) error) error {
 	return nil
 }
 
-// isPlainTitle accepts words, days and times of day. A column's name would make the line a header for others.
+// isPlainTitle reports whether a line contains only words, dates and times. It rejects column names, because
+// other tools would treat that line as the header.
 func (t *tableReader) isPlainTitle(line string) bool {
 	for _, separator := range input.Separators {
-		if hasProvenName(line, separator) {
+		if hasRequiredColumn(line, separator) {
 			return false
 		}
 	}
@@ -164,35 +165,36 @@ func (t *tableReader) isPlainTitle(line string) bool {
 	return quotesAreClosed && !slices.ContainsFunc(words, mayBePrice)
 }
 
-// isOddSeparatorHint recognises a first line such as sep=:, at whose character Excel cuts all rows.
-func isOddSeparatorHint(title input.Title) bool {
+// isSeparatorHint detects a first line such as "sep=:", which makes Excel split every row at that character.
+func isSeparatorHint(title input.Title) bool {
 	return title.Line == 1 && strings.HasPrefix(strings.ToLower(strings.TrimLeft(title.Text, `" `)), "sep=")
 }
 
-// checkHeader refuses a header in which a reader with another separator finds a price or a time.
+// checkHeader rejects a header that would yield a required column if split on a different separator.
 func checkHeader(line string, own rune) error {
 	for _, separator := range input.Separators {
-		if separator != own && hasProvenName(line, separator) {
-			return fmt.Errorf("the header also has %q between names: use one separator", separator)
+		if separator != own && hasRequiredColumn(line, separator) {
+			return fmt.Errorf("the header also has %q between column names; use a single separator", separator)
 		}
 	}
 	return checkDirection(line)
 }
 
-func hasProvenName(line string, separator rune) bool {
+func hasRequiredColumn(line string, separator rune) bool {
 	for cell := range strings.SplitSeq(line, string(separator)) {
 		name := strings.Join(strings.Fields(input.Trim(cell)), "_")
-		if slices.Contains(provenNames, apparentName(name)) {
+		if slices.Contains(requiredColumns, apparentName(name)) {
 			return true
 		}
 	}
 	return false
 }
 
-// checkDirection refuses the invisible character behind which a spreadsheet shows 1.29 as 92.1.
+// checkDirection rejects the invisible right-to-left override, which makes a spreadsheet display 1.29 as
+// 92.1.
 func checkDirection(text string) error {
 	if strings.Contains(text, "\u202e") {
-		return errors.New("the character U+202E makes programs show text backwards: remove it")
+		return errors.New("contains U+202E, which makes text display backward; remove it")
 	}
 	return nil
 }
@@ -211,30 +213,30 @@ func mayBePrice(word string) bool {
 func (t *tableReader) checkCells(row input.Row) error {
 	// pandas shifts all columns if a row has one cell too many, even an empty one.
 	if row.Width < len(t.Names) || row.Width > t.width {
-		return fmt.Errorf("the header has %d cells and this line %d: is it a note, cut off, or missing quotes?",
-			t.width, row.Width)
+		return fmt.Errorf("expected %d cells as in the header, got %d", t.width, row.Width)
 	}
 	if t.Separator == ',' || t.Separator == ';' {
 		return nil
 	}
-	// Many readers of tabs and bars know no quotes.
+	// Many parsers of tab- and pipe-separated files don't support quoting.
 	for i, cell := range row.Cells {
 		if strings.ContainsAny(cell, string(t.Separator)+"\n") {
-			return fmt.Errorf("the cell of %.40q has %q or a line end in it: export CSV with commas",
+			return fmt.Errorf("column %.40q contains %q or a line break; export comma-separated CSV instead",
 				t.Names[i], t.Separator)
 		}
 	}
 	return nil
 }
 
-// checkQuotes refuses a, "b,c". Most readers ignore a quote behind a blank, and so find three cells.
+// checkQuotes rejects input such as a, "b,c". Most parsers ignore a quote that follows a space, and so see
+// three cells.
 func checkQuotes(text, separator string) error {
 	quoted := false
-	ignored := false // the quotes of the current cell
+	ignored := false // whether other parsers would ignore the current cell's quotes
 	for part := range strings.SplitSeq(text, `"`) {
 		if quoted && ignored && strings.ContainsAny(part, separator+"\n") {
-			return errors.New("programs disagree about a quote that does not begin its cell: " +
-				"remove the blanks behind the separators")
+			return errors.New("ambiguous quote in the middle of a cell; " +
+				"remove the spaces after the separators")
 		}
 		if !quoted && part != "" {
 			ignored = !strings.HasSuffix(part, separator) && !strings.HasSuffix(part, "\n")
@@ -244,53 +246,53 @@ func checkQuotes(text, separator string) error {
 	return nil
 }
 
-// maxWaiting bounds the text of the rows that wait for a decimal mark, in bytes.
-const maxWaiting = 4 << 20
+// maxBuffered is the maximum size in bytes of the rows buffered while the decimal mark is unknown.
+const maxBuffered = 4 << 20
 
-// markFinder decodes the records of a table by its decimal mark. The first price that has only one meaning
-// shows the mark. Until then, a price such as 3,271 waits, and so do the rows behind it.
+// markFinder infers a table's decimal mark from the first unambiguous price, and decodes records with it.
+// Until then, it buffers any ambiguous price such as 3,271, along with all the rows after it.
 type markFinder struct {
 	separator rune
 	handle    func(*Entry) error
 
-	mark    input.DecimalMark
-	waiting []Entry // not decoded yet
-	size    int     // of their text
+	mark     input.DecimalMark
+	buffered []Entry // not decoded yet
+	size     int     // total size of the buffered rows
 }
 
-// add takes an entry with a record or a fault, and the size of its text.
+// add queues an entry, which has either a record or a Fault. size is the length of its text.
 func (f *markFinder) add(e Entry, size int) error {
 	price := e.record.values["price"]
 	if f.mark == "" {
-		f.mark = f.markShownBy(price)
+		f.mark = f.inferMark(price)
 	}
-	mustWait := f.mark == "" && (len(f.waiting) > 0 || hasTwoReadings(price))
-	f.waiting = append(f.waiting, e)
-	f.size += max(size, 1<<10) // even a short row takes that much memory
-	if mustWait && f.size < maxWaiting {
+	mustBuffer := f.mark == "" && (len(f.buffered) > 0 || isAmbiguous(price))
+	f.buffered = append(f.buffered, e)
+	f.size += max(size, 1<<10) // even a short row uses about 1 KiB
+	if mustBuffer && f.size < maxBuffered {
 		return nil
 	}
 	return f.flush()
 }
 
-func (f *markFinder) markShownBy(price string) input.DecimalMark {
-	if f.separator == ',' && hasTwoReadings(price) && strings.Contains(price, ".") {
-		return input.Point // plain CSV, which must stream
+func (f *markFinder) inferMark(price string) input.DecimalMark {
+	if f.separator == ',' && isAmbiguous(price) && strings.Contains(price, ".") {
+		return input.Point // assume plain CSV, so that it can be streamed
 	}
 	return markOf(price)
 }
 
-// flush hands on the waiting entries.
+// flush decodes and emits the buffered entries.
 func (f *markFinder) flush() error {
 	mark := f.mark
-	if mark == "" && f.separator != ';' { // semicolons come from countries where 3.271 is 3271
+	if mark == "" && f.separator != ';' { // semicolons suggest a locale where 3.271 means 3271
 		mark = input.Point
 	}
-	waiting := f.waiting
-	f.waiting = nil
+	buffered := f.buffered
+	f.buffered = nil
 	f.size = 0
-	for i := range waiting {
-		e := &waiting[i]
+	for i := range buffered {
+		e := &buffered[i]
 		if e.Fault == nil {
 			e.record.mark = mark
 			e = newEntry(e.Line, e.record)
@@ -302,13 +304,13 @@ func (f *markFinder) flush() error {
 	return nil
 }
 
-// markOf returns the decimal mark that a number must have, or none if both or neither fit.
+// markOf returns the decimal mark that number must be using, or "" if both or neither are possible.
 func markOf(number string) input.DecimalMark {
-	if hasTwoReadings(number) || !strings.ContainsAny(number, ".,") {
+	if isAmbiguous(number) || !strings.ContainsAny(number, ".,") {
 		return ""
 	}
 	marks := []input.DecimalMark{input.Point, input.Comma}
-	if strings.Contains(number, ",") { // 8,084E-06 has no thousands
+	if strings.Contains(number, ",") { // the comma in 8,084E-06 can't be a thousands separator
 		marks = []input.DecimalMark{input.Comma, input.Point}
 	}
 	for _, mark := range marks {
@@ -319,8 +321,8 @@ func markOf(number string) input.DecimalMark {
 	return ""
 }
 
-// hasTwoReadings reports whether a number has two meanings, as 1,234 and 3.270 do.
-func hasTwoReadings(number string) bool {
+// isAmbiguous reports whether a number's value depends on the decimal mark, as with 1,234 and 3.270.
+func isAmbiguous(number string) bool {
 	byPoint, pointErr := input.Point.Decimal(number)
 	byComma, commaErr := input.Comma.Decimal(number)
 	return pointErr == nil && commaErr == nil && byPoint != byComma && !strings.ContainsAny(number, "eE")
