@@ -18,8 +18,10 @@ func fitHelp(root *cobra.Command) {
 		"for more information about a command.", "for help on a command.",
 	).Replace(root.UsageTemplate()))
 
-	// Cobra's instructions for these two shells are too wide.
-	for shell, instructions := range map[string]string{"bash": bashCompletionHelp, "zsh": zshCompletionHelp} {
+	// Cobra's instructions for these shells are too wide.
+	for shell, instructions := range map[string]string{
+		"bash": bashCompletionHelp, "fish": fishCompletionHelp, "zsh": zshCompletionHelp,
+	} {
 		c, _, _ := root.Find([]string{"completion", shell})
 		c.Long = instructions
 	}
@@ -35,6 +37,16 @@ To load completions in the current shell:
 To load them in every new shell (on macOS, use $(brew --prefix)/etc for /etc):
 
   gossip-price completion bash > /etc/bash_completion.d/gossip-price`
+
+const fishCompletionHelp = `Generate the autocompletion script for fish.
+
+To load completions in the current shell:
+
+  gossip-price completion fish | source
+
+To load them in every new shell:
+
+  gossip-price completion fish > ~/.config/fish/completions/gossip-price.fish`
 
 const zshCompletionHelp = `Generate the autocompletion script for zsh. It requires completion to be enabled
 in ~/.zshrc, with 'autoload -U compinit; compinit'.

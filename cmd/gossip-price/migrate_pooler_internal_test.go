@@ -55,7 +55,7 @@ func TestAnySession(t *testing.T) {
 func TestDottedRole(t *testing.T) {
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
 	t.Setenv("GP_NODEDATABASEURL", strings.Replace(node, "node_", "node.", 1))
-	expect(t, 0, `CREATE ROLE "node.`, "if your pooler wants users as ROLE.PROJECT", "",
+	expect(t, 0, `CREATE ROLE "node.`, "if your pooler uses ROLE.PROJECT logins", "",
 		"migrate", "--database", owner)
 }
 

@@ -13,23 +13,23 @@ func TestOrgChange(t *testing.T) {
 		code           int
 		stdout, stderr string
 	}{
-		"--add a --remove node1 --quorum 4 --at 2126-12-24T12:00Z": {0, "4 of 4: no node may be down", ""},
+		"--add a --remove node1 --quorum 4 --at 2126-12-24T12:00Z": {0, "4 of 4, so one offline or slow node", ""},
 
-		"--add a --add b --at 2126-12-24T13:01+01:00": {0, "6 members, quorum 5, from the round of 2126", ""},
+		"--add a --add b --at 2126-12-24T13:01+01:00": {0, "6 members, quorum 5, starting with round 2126", ""},
 		"--add a --at 2126-12-24T13:01+01:00":         {0, "By 2126-12-24T12:09:50Z", ""},
 		"--add a --at 2126-12-24 --json":              {0, `"first_round":"2126-12-24T00:00:00Z"`, ""},
-		"--add a --at +1h --plan":                     {0, "Nothing is written", ""},
-		"--add a --remove node1 --at now":             {0, "send configure at once", ""},
+		"--add a --at +1h --plan":                     {0, "Dry run.", ""},
+		"--add a --remove node1 --at now":             {0, "call configure immediately", ""},
 		"--add a --remove node1 --at 2126-12-24":      {0, "schedule before 2126-12-24T00:00:00Z", ""},
-		"--add a --quorum 3 --at +1h":                 {0, "no call helps", ""},
-		"--add a":                                     {exitUsage, "", "want --at"},
+		"--add a --quorum 3 --at +1h":                 {0, "it cannot accept this change", ""},
+		"--add a":                                     {exitUsage, "", "--at is required"},
 		"--add a --at 2126-12-24T12:00":               {0, "By 2126-12-24T11:59:50Z", ""},
 		"--add a --at 4953787200 --json":              {0, `"at":"2126-12-24T12:00:00Z"`, ""},
 		"--add a --at +2d --quorum 5.0":               {0, "quorum 5", ""},
 		"--add a --at NOW":                            {0, "5 members", ""},
 		"--add a --at 01/02/2126":                     {exitUsage, "", `"01/02/2126": day and month`},
-		"--add a --at 0001-01-01":                     {exitUsage, "", "has passed"},
-		"--add a --at 2020-01-01":                     {exitUsage, "", "has passed"},
+		"--add a --at 0001-01-01":                     {exitUsage, "", "is in the past"},
+		"--add a --at 2020-01-01":                     {exitUsage, "", "is in the past"},
 		"--add a --at now --quorum 0":                 {exitUsage, "", "at least 1"},
 		"--cancel 2126-12-24 --at now":                {exitUsage, "", "cancel"},
 	} {
@@ -41,12 +41,12 @@ func TestOrgChange(t *testing.T) {
 func TestOrgChangeInTwoDates(t *testing.T) {
 	t.Parallel()
 	dir := newOrgFolder(t)
-	advice := expect(t, 0, "two dates", "", "", orgChangeArgs(dir, "--add a --remove node1 --at 2126-12-24")...)
+	advice := expect(t, 0, "two steps", "", "", orgChangeArgs(dir, "--add a --remove node1 --at 2126-12-24")...)
 	last := ""
 	for _, command := range regexp.MustCompile(`org change .*acme'? (.*)`).FindAllStringSubmatch(advice, -1) {
-		last = expect(t, 0, "send configure", "", "", orgChangeArgs(dir, command[1])...)
+		last = expect(t, 0, "call configure", "", "", orgChangeArgs(dir, command[1])...)
 	}
-	want := "2126-12-24T00:00:00Z or a later one\n    before 2126-12-25T00:00:00Z\n    QUORUM=3 SIGNERS=" +
+	want := "2126-12-24T00:00:00Z or later\n    before 2126-12-25T00:00:00Z\n    QUORUM=3 SIGNERS=" +
 		regexp.MustCompile(`(0x\w+,){3}0x\w+`).FindString(advice) + "\n"
 	if !strings.HasSuffix(last, want) {
 		t.Errorf("want %q in:\n%s", want, last)
@@ -60,7 +60,7 @@ func TestOrgChangeRenewsLaterConfigure(t *testing.T) {
 	expect(t, 0, "", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24")...)
 	advice := expect(t, 0, "", "", "", orgChangeArgs(dir, "--add b --remove node1 --at now")...)
 	stolen := regexp.MustCompile(`(0x\w+) +leaves`).FindStringSubmatch(advice)[1]
-	later := regexp.MustCompile(`2126-12-24T00:00:00Z or a later one\n +QUORUM=4 SIGNERS=.*`).FindString(advice)
+	later := regexp.MustCompile(`2126-12-24T00:00:00Z or later\n +QUORUM=4 SIGNERS=.*`).FindString(advice)
 	if strings.Count(later, "0x") != 5 || strings.Contains(later, stolen) {
 		t.Errorf("want the five later signers in:\n%s", advice)
 	}
@@ -72,11 +72,11 @@ func TestOrgChangesInARow(t *testing.T) {
 	dir := newOrgFolder(t)
 	for _, step := range []struct{ flags, want string }{
 		{"--add a --at 2126-02-01", "former members and quorums"},
-		{"--remove a --add " + partner + " --at 2126-01-01", "two thirds plus one"},
+		{"--remove a --add " + partner + " --at 2126-01-01", "quorum was chosen automatically"},
 		{"--remove partner --at 2126-03-01", "stop partner"},
 		{"--add " + partner + " --at 2126-04-01", "Start partner"},
-		{"--cancel 2126-04-01", "Stop partner if it runs, unless it is still a member"},
-		{"--cancel 2126-03-01", "its owner takes it back before 2126-03-01"},
+		{"--cancel 2126-04-01", "Stop partner if it is running, unless it is still a member"},
+		{"--cancel 2126-03-01", "the owner must cancel it before 2126-03-01"},
 	} {
 		expect(t, 0, step.want, "", "", orgChangeArgs(dir, step.flags)...)
 	}

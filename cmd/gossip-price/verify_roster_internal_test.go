@@ -144,7 +144,7 @@ func TestCommandsWithBrokenRoster(t *testing.T) {
 	expect(t, 0, `"ready":true`, "", "", "status", "--json")
 	expect(t, 0, "", "", "", "healthcheck", "--ready")
 	expect(t, 0, "3000.5", "", "", "prices")
-	expect(t, exitFailure, "", "a file needs none", "", "migrate") // so it has read GP_DATABASEURL
+	expect(t, exitFailure, "", "SQLite needs no migration", "", "migrate") // so it has read GP_DATABASEURL
 
 	const fault = `roster.txt: line 1: "quorum=many"`
 	expect(t, exitFailure, "", fault, "", "config")

@@ -125,10 +125,12 @@ func (s *SourceFlags) resolveTiming() (store.Pace, error) {
 		return timing, nil
 	}
 	if given.Changed("interval") && (timing.Interval < time.Second || timing.Interval > day) {
-		return timing, fmt.Errorf("%w: --interval must be between 1s and 1d, got %s", global.ErrUsage, timing.Interval)
+		return timing, fmt.Errorf("%w: --interval must be between 1s and 1d, got %s",
+			global.ErrUsage, timing.Interval)
 	}
 	if timing.Heartbeat < 0 || timing.Heartbeat > 366*day {
-		return timing, fmt.Errorf("%w: --heartbeat must be between 0 and 366d, got %s", global.ErrUsage, timing.Heartbeat)
+		return timing, fmt.Errorf("%w: --heartbeat must be between 0 and 366d, got %s",
+			global.ErrUsage, timing.Heartbeat)
 	}
 	intervalIsSetting := !given.Changed("interval") && isSet("GP_FETCHPRICEINTERVAL")
 	heartbeatIsSetting := !given.Changed("heartbeat") && isSet("GP_DEVIATIONTHRESHOLD")

@@ -44,7 +44,7 @@ Exits with code 1 unless the node is ready, which means that prices are reaching
 quorum and being stored. Warnings don't affect the exit code.`,
 		Example: `  gossip-price status
   gossip-price status --watch --url http://10.0.0.7:9000
-  gossip-price status --json | jq -r '.checks[] | select(.state != "ok") | .remedy'`,
+  gossip-price status --json | jq '.checks[] | select(.state != "ok")'`,
 		Args: cobra.NoArgs,
 	}
 	target := cli.URLFlag(c)

@@ -30,7 +30,7 @@ a running node. The output shows each member's observation, the proposer, the
 signatures, and the responses from this node's sources.
 
 Select a round by its start time, or a price by a prefix of its ID. The default
-is the latest completed round.`,
+is the latest round in which every pair has an outcome.`,
 		Example: `  gossip-price why latest
 
   # A round, by timestamp, Unix time or time of day (18:34:00Z)
@@ -159,15 +159,15 @@ func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
 			if s.Signer == p.Proposer {
 				action = "proposed"
 			}
-			note := ""
-			if p.Certified && n == r.Quorum-1 {
-				note = "quorum reached"
-			}
 			after := "" // unknown for certificates received from a peer
 			if s.After != nil {
 				after = fmt.Sprintf("after %d ms", *s.After)
 			}
-			lines = append(lines, []string{"  " + s.Signer.Short(), action, after, note})
+			cells := []string{"  " + s.Signer.Short(), action, after}
+			if p.Certified && n == r.Quorum-1 {
+				cells = append(cells, "quorum reached")
+			}
+			lines = append(lines, cells)
 		}
 	}
 	b.WriteString(cli.Table(lines))

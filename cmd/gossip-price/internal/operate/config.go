@@ -12,19 +12,19 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-// ConfigCommand returns the command config.
+// ConfigCommand returns the config command.
 func ConfigCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "config",
-		Short: "Show the settings in force, without secrets",
-		Long: "Show the settings in force, without secrets. If some are wrong, all of them are named, and the exit " +
-			"code is 1.",
+		Short: "Validate and print the effective settings",
+		Long: `Print the effective value of every GP_* setting, with secrets redacted. If any
+settings are invalid, list the errors and exit with code 1.`,
 		Example: `  GP_FETCHPRICEINTERVAL=30s gossip-price config
-  gossip-price config --explain     # what each setting is`,
+  gossip-price config --explain`,
 		Args: cobra.NoArgs,
 	}
-	asJSON := c.Flags().Bool("json", false, "one JSON object of names and values")
-	explain := c.Flags().Bool("explain", false, "with the meaning of each setting")
+	asJSON := c.Flags().Bool("json", false, "print as a JSON object")
+	explain := c.Flags().Bool("explain", false, "include a description of each setting")
 	c.RunE = func(*cobra.Command, []string) error {
 		cfg, err := config.Load()
 		if err != nil {
@@ -50,7 +50,7 @@ func ConfigCommand(env *cli.Env) *cobra.Command {
 			if s.File != "" {
 				lines = append(lines, []string{s.Name + config.FileSuffix, s.File})
 			}
-			if *explain { // each setting is a table of its own, below its description
+			if *explain { // print each setting separately, below its description
 				fmt.Fprintf(&text, "# %s\n%s", s.Description, cli.Table(lines))
 				lines = nil
 			}

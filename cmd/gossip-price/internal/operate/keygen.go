@@ -13,18 +13,20 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// KeygenCommand returns the command keygen.
+// KeygenCommand returns the keygen command.
 func KeygenCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "keygen",
-		Short: "Make a key, or show address and peer ID of one",
+		Short: "Generate a node key, or show a key's address and peer ID",
+		Long: `Generate a node key and print its address and peer ID. The private key is also
+printed, unless you save it to a file with --out.`,
 		Example: `  gossip-price keygen --out node.key
   gossip-price keygen --from node.key --json`,
 		Args: cobra.NoArgs,
 	}
-	out := c.Flags().String("out", "", "write the key to a new `FILE` of mode 0600 instead of showing it")
-	from := c.Flags().String("from", "", "show address and peer ID of the key in `FILE` instead of making one")
-	asJSON := c.Flags().Bool("json", false, "one JSON object")
+	out := c.Flags().String("out", "", "write the key to a new `FILE` with mode 0600 instead of printing it")
+	from := c.Flags().String("from", "", "show the address and peer ID of the existing key in `FILE`")
+	asJSON := c.Flags().Bool("json", false, "print as JSON")
 	c.MarkFlagsMutuallyExclusive("out", "from")
 	c.RunE = func(*cobra.Command, []string) error {
 		key, err := obtainKey(*out, *from)
@@ -35,27 +37,27 @@ func KeygenCommand(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		shown := shownKey{Address: key.Address(), PeerID: id.String()}
+		info := keyInfo{Address: key.Address(), PeerID: id.String()}
 		if *out == "" && *from == "" {
 			secret := key.Secret()
-			shown.PrivateKey = hex.EncodeToString(secret[:])
+			info.PrivateKey = hex.EncodeToString(secret[:])
 		}
 		if *asJSON {
-			return json.NewEncoder(env.Stdout).Encode(shown)
+			return json.NewEncoder(env.Stdout).Encode(info)
 		}
-		return showKey(env, shown)
+		return printKey(env, info)
 	}
 	return c
 }
 
-// shownKey is the output of keygen. signing.LoadKey reads both of its forms.
-type shownKey struct {
+// keyInfo is the output of keygen. signing.LoadKey can read it back in both text and JSON form.
+type keyInfo struct {
 	PrivateKey string          `json:"private_key,omitempty"` // empty if the key is in a file
 	Address    signing.Address `json:"address"`
 	PeerID     string          `json:"peer_id"`
 }
 
-func showKey(env *cli.Env, key shownKey) error {
+func printKey(env *cli.Env, key keyInfo) error {
 	if key.PrivateKey != "" {
 		fmt.Fprintf(env.Stdout, "private key  %s\n", key.PrivateKey)
 	}
@@ -63,7 +65,7 @@ func showKey(env *cli.Env, key shownKey) error {
 	return err
 }
 
-// obtainKey reads or makes a key.
+// obtainKey loads the key in the file from, or else generates one and, if out is set, saves it there.
 func obtainKey(out, from string) (signing.Key, error) {
 	switch {
 	case from != "":

@@ -18,59 +18,68 @@ import (
 	"github.com/gossip-price/gossip-price/migrations"
 )
 
-// MigrateCommand returns the command migrate.
+// MigrateCommand returns the migrate command.
 func MigrateCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "migrate",
-		Short: "Bring the Postgres schema and the nodes' roles up to date",
-		Long: `Bring the Postgres schema up to date, and the rights of all nodes' database roles. With
-GP_NODEDATABASEURL it makes such a role, or sets its password. It never drops or changes columns.
-A new one may block a large table for a while: look at the plan first.
+		Short: "Create or update the Postgres schema and node roles",
+		Long: `Create or update the Postgres schema and the privileges of all node roles. Run
+it as the database owner. If GP_NODEDATABASEURL is set, migrate also creates the
+role in that URL, or updates its password. SQLite needs no migration.
 
-New tables show a price as it was signed, 3192.43. Those of the first release show 18 decimals,
-3192.430000000000000000. '--decimals signed' and '--decimals 18' change a table to the one or the other.
-This writes the whole table, and nobody can use it in that time: nodes keep their prices and store them
-afterwards. Start no pg_dump in that time: it would save an empty table. Look at the plan first.`,
-		Example: `  GP_DATABASEURL=postgres://postgres:PASSWORD@localhost/gossip_price gossip-price migrate
-  GP_NODEDATABASEURL=postgres://nodes:THEIRS@localhost/gossip_price gossip-price migrate
+A regular migration never drops or alters a column. Adding a column can lock a
+large table for a while, so review the SQL with --plan first.
+
+New tables store prices as signed (3192.43). Tables created by release 64e38eb
+store 18 decimals (3192.430000000000000000). --decimals converts between the two
+formats. It rewrites the table under an exclusive lock; nodes keep their prices
+and store them afterward. Don't start pg_dump during the conversion, or the dump
+will contain an empty table.`,
+		Example: `  # Create the schema and a role for the nodes
+  export GP_DATABASEURL=postgres://postgres:OWNER_PW@localhost/gossip_price
+  export GP_NODEDATABASEURL=postgres://nodes:NODE_PW@localhost/gossip_price
+  gossip-price migrate
+
+  # Review the SQL without applying it
   gossip-price migrate --plan
   gossip-price migrate --decimals signed --plan`,
 		Args: cobra.NoArgs,
 	}
-	database := c.Flags().String("database", "", "`URL` of the database as its owner; default GP_DATABASEURL")
-	decimals := c.Flags().String("decimals", "", "change the table to another `FORM` of prices: signed or 18")
-	plan := c.Flags().Bool("plan", false, "print the SQL and change nothing")
-	asJSON := c.Flags().Bool("json", false, "one JSON object: the database, the SQL, and whether it was applied")
+	database := c.Flags().String("database", "",
+		"database `URL` with the owner's credentials (default: GP_DATABASEURL)")
+	decimals := c.Flags().String("decimals", "", "convert stored prices to `FORMAT`: signed or 18")
+	plan := c.Flags().Bool("plan", false, "print the SQL without applying it")
+	asJSON := c.Flags().Bool("json", false, "print the database, the SQL and whether it was applied, as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		cfg, err := config.LoadWithoutRoster()
 		if err != nil {
 			return err
 		}
-		flagged, err := cli.ParseDatabase("--database", *database)
+		flagURL, err := cli.ParseDatabase("--database", *database)
 		if err != nil {
 			return err
 		}
-		cfg.DatabaseURL = cmp.Or(flagged, cfg.DatabaseURL)
+		cfg.DatabaseURL = cmp.Or(flagURL, cfg.DatabaseURL)
 		statements, err := migrate(c.Context(), env, cfg, input.Trim(*decimals), *plan)
 		if err != nil {
 			return err
 		}
 		noteDottedRole(env, statements)
-		shown := config.RedactURL(cfg.StoreURL())
+		redacted := config.RedactURL(cfg.StoreURL())
 		if *asJSON {
 			return json.NewEncoder(env.Stdout).Encode(struct {
 				Database   string   `json:"database"`
 				Statements []string `json:"statements"`
 				Applied    bool     `json:"applied"`
-			}{shown, statements, !*plan})
+			}{redacted, statements, !*plan})
 		}
 		for _, s := range statements {
 			if _, err := fmt.Fprintln(env.Stdout, s+";"); err != nil {
 				return fmt.Errorf("write SQL: %w", err)
 			}
 		}
-		if len(statements) == 0 { // which is no result
-			fmt.Fprintln(env.Stderr, "up to date:", shown)
+		if len(statements) == 0 { // stdout is reserved for SQL
+			fmt.Fprintln(env.Stderr, "up to date:", redacted)
 		}
 		return nil
 	}
@@ -79,23 +88,23 @@ afterwards. Start no pg_dump in that time: it would save an empty table. Look at
 
 var createsDottedRole = regexp.MustCompile(`^CREATE ROLE "[^"]*\.`)
 
-// noteDottedRole warns of a new role that may be a pooler's ROLE.PROJECT. If the owner connects directly,
-// migrate can't tell the suffix from the name.
+// noteDottedRole warns about a new role whose name may be a connection pooler's ROLE.PROJECT login. If the
+// owner connects directly, migrate can't tell the suffix from the role name.
 func noteDottedRole(env *cli.Env, statements []string) {
 	if slices.ContainsFunc(statements, createsDottedRole.MatchString) {
-		fmt.Fprintln(env.Stderr, "the new role has a dot in its name: if your pooler wants users as ROLE.PROJECT, "+
-			"run migrate with a GP_NODEDATABASEURL that has ROLE alone, or with both URLs through the pooler")
+		fmt.Fprintln(env.Stderr, "warning: the new role name contains a dot; if your pooler uses ROLE.PROJECT logins, "+
+			"run migrate with only ROLE in GP_NODEDATABASEURL, or with both URLs pointing at the pooler")
 	}
 }
 
-// migrate applies or plans, and returns the statements, never nil. A statement that takes long is named on
-// stderr.
+// migrate applies or plans the migration and returns its statements, never nil. It reports long-running
+// statements on stderr.
 func migrate(
 	ctx context.Context, env *cli.Env, cfg config.Config, decimals string, plan bool,
 ) ([]string, error) {
 	if _, embedded := config.EmbeddedStore(cfg.StoreURL()); embedded {
-		return nil, errors.New("there is no database to migrate, for a file needs none: " +
-			"set GP_DATABASEURL to that of its owner, postgres://USER:PASSWORD@HOST/DATABASE")
+		return nil, errors.New("SQLite needs no migration; to migrate Postgres, " +
+			"set GP_DATABASEURL to the owner's URL, postgres://USER:PASSWORD@HOST/DATABASE")
 	}
 	statements, err := migrations.Run(ctx, migrations.Options{
 		DatabaseURL: cfg.StoreURL(),
@@ -103,7 +112,7 @@ func migrate(
 		Decimals:    decimals,
 		PlanOnly:    plan,
 		Progress: func(statement string, running time.Duration) {
-			fmt.Fprintf(env.Stderr, "running for %s: %.80s..\n", running.Round(time.Second), statement)
+			fmt.Fprintf(env.Stderr, "running for %s: %.80s...\n", running.Round(time.Second), statement)
 		},
 	})
 	return append([]string{}, statements...), err

@@ -8,8 +8,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// parsePathFlag reads a flag that says where keys are. An error of pflag would show a key that was given in
-// its place.
+// parsePathFlag parses a flag that holds the path to a key file or directory. It is not a pflag.Value,
+// because pflag would echo a private key that was passed by mistake instead of the path.
 func parsePathFlag(flag, text string) (string, error) {
 	path, err := input.Path(text)
 	if err != nil {

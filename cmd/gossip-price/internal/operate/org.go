@@ -13,14 +13,16 @@ import (
 	"github.com/gossip-price/gossip-price/node/org"
 )
 
-// OrgCommand returns the command org.
+// OrgCommand returns the org command.
 func OrgCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "org",
-		Short: "Make a network of your own, or change its members",
-		// The general error would name the first command of the alphabet, which is not the one to begin with.
+		Short: "Create a network, or change its members",
+		Long: `Manage an organization: a directory containing the keys, roster and settings for
+a network that you operate.`,
+		// The default error would suggest "change", which sorts first but is not where users start.
 		PreRunE: func(*cobra.Command, []string) error {
-			return fmt.Errorf("%w: want a command, such as: org new NAME", global.ErrUsage)
+			return fmt.Errorf("%w: missing subcommand, for example 'org new NAME'", global.ErrUsage)
 		},
 	}
 	c.AddCommand(orgNewCommand(env), orgChangeCommand(env))
@@ -30,25 +32,29 @@ func OrgCommand(env *cli.Env) *cobra.Command {
 func orgNewCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Make a folder with keys, roster, settings of each node, and a compose file that runs them",
+		Short: "Generate the keys, roster and settings for a new network",
+		Long: `Create a directory with everything needed to run a network called NAME: keys,
+a roster, an env file for each node, and a Docker Compose file. The quorum is
+two thirds of the nodes, plus one. See README.txt in the new directory for the
+next steps.`,
 		Example: `  gossip-price org new acme
   gossip-price org new acme --nodes 7 --dir /srv/acme`,
 		Args: cobra.ExactArgs(1),
 	}
 	var nodes int
 	cli.IntFlag(c.Flags(), &nodes, "nodes", 4,
-		fmt.Sprintf("`N` gossip nodes, %d to %d; the quorum is two thirds plus one", org.MinNodes, org.MaxNodes))
-	dir := c.Flags().String("dir", "", "new folder `DIR` for all of it; default ./NAME")
-	asJSON := c.Flags().Bool("json", false, "one JSON object of what was made, without secrets")
+		fmt.Sprintf("create `N` gossip nodes, from %d to %d", org.MinNodes, org.MaxNodes))
+	dir := c.Flags().String("dir", "", "write the files to `DIR`, which must not exist (default: ./NAME)")
+	asJSON := c.Flags().Bool("json", false, "print a JSON summary, without secrets")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		made, err := newOrg(args[0], nodes, *dir)
+		created, err := newOrg(args[0], nodes, *dir)
 		if err != nil {
 			return err
 		}
 		if *asJSON {
-			return json.NewEncoder(env.Stdout).Encode(made)
+			return json.NewEncoder(env.Stdout).Encode(created)
 		}
-		return showOrg(env, made)
+		return printOrg(env, created)
 	}
 	return c
 }
@@ -64,9 +70,9 @@ func newOrg(name string, nodes int, dir string) (org.Organisation, error) {
 	return org.New(org.Options{Name: name, Nodes: nodes, Dir: path})
 }
 
-// showOrg says what was made and how to go on. Nothing of it is secret.
-func showOrg(env *cli.Env, o org.Organisation) error {
-	fmt.Fprintf(env.Stdout, "%s: %d nodes, quorum %d, in %s\n\n", o.Name, len(o.Signers), o.Quorum, o.Dir)
+// printOrg prints a summary of a new organization and the next steps. It prints no secrets.
+func printOrg(env *cli.Env, o org.Organisation) error {
+	fmt.Fprintf(env.Stdout, "Created network %s in %s: %d nodes, quorum %d\n\n", o.Name, o.Dir, len(o.Signers), o.Quorum)
 	fmt.Fprintf(env.Stdout, "bootstrap  %s\n", o.Bootstrap)
 	for i, a := range o.Signers {
 		fmt.Fprintf(env.Stdout, "%-9s  %s\n", fmt.Sprintf("node%d", i+1), a)
@@ -75,11 +81,12 @@ func showOrg(env *cli.Env, o org.Organisation) error {
 	signers := devnet.ShellWord(filepath.Join(o.Dir, "roster.txt"))
 	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", cli.CalledAs(), signers, o.Quorum)
 	_, err := fmt.Fprintf(env.Stdout, `
-Start it:         %s up -d
-See its prices:   %[1]s exec node1 /gossip-price prices
-Verify them:      %[1]s exec -T node1 /gossip-price prices --all --json | %s
+Start the nodes:  %s up -d
+List prices:      %[1]s exec node1 /gossip-price prices
+Verify prices:    %[1]s exec -T node1 /gossip-price prices --all --json | %s
 
-The keys and passwords are in the .env files there, and nowhere else. README.txt says which to guard.
+Back up the .env files: they contain the only copy of the keys and passwords.
+README.txt lists the files to keep secret.
 `, compose, verify)
 	return err
 }

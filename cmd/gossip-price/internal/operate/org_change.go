@@ -21,31 +21,38 @@ import (
 func orgChangeCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "change DIR",
-		Short: "Change members, keys or the quorum at a date, without a restart",
-		Long: `Write a change into roster.txt of a folder that 'org new' has made, make the files of new nodes, and
-say what to copy where, and until when. All nodes switch in the first round from the date on.
+		Short: "Schedule a change of members, keys or quorum",
+		Long: `Schedule a change in the roster.txt of a directory created by 'org new'. The
+command generates files for new nodes, then prints what to copy where, and by
+when. All nodes switch without a restart, in the first round that starts at or
+after the given time.
 
-Without --quorum, the same number of members keeps its quorum, and another number gets two thirds plus one.
-A new key is a new member with a new name. '--at now' is the next round that is at least 30 s away.`,
+Without --quorum, the quorum stays the same if the number of members does, and
+otherwise becomes two thirds of the members, plus one. To replace a key, remove
+the member and add one with a new name.`,
 		Example: `  gossip-price org change acme --add node5 --remove node1 --at 2026-12-24T12:00Z
-  gossip-price org change acme --add partner=0x.. --quorum 4 --at +48h --plan
-  gossip-price org change acme --remove node2 --add node2b --at now     # a stolen key
-  gossip-price org change acme --cancel 2026-12-24T12:00Z`,
+  gossip-price org change acme --add partner=0x... --quorum 4 --at +48h --plan
+  gossip-price org change acme --cancel 2026-12-24T12:00Z
+
+  # Replace a stolen key
+  gossip-price org change acme --remove node2 --add node2b --at now`,
 		Args: cobra.ExactArgs(1),
 	}
 	f := c.Flags()
-	add := f.StringSlice("add", nil, "a new member: `NAME` gets a key, NAME=0xADDRESS keeps its own; repeatable")
-	remove := f.StringSlice("remove", nil, "`NAME` or address of a member that leaves; repeatable")
+	add := f.StringSlice("add", nil,
+		"add member `NAME` with a generated key, or NAME=0xADDRESS with its own key (repeatable)")
+	remove := f.StringSlice("remove", nil, "remove the member with this `NAME` or address (repeatable)")
 	var quorum int
-	cli.IntFlag(f, &quorum, "quorum", 0, "`N` members must sign from the date on")
-	at := f.String("at", "", "`TIME` of the change: 2026-12-24T12:00Z, +2h or now")
-	cancel := f.String("cancel", "", "take back all changes of a `TIME` that has not come")
-	plan := f.Bool("plan", false, "show the change and write nothing")
-	asJSON := f.Bool("json", false, "one JSON object of the change, without secrets")
+	cli.IntFlag(f, &quorum, "quorum", 0, "set the quorum to `N`")
+	at := f.String("at", "",
+		"`TIME` of the change: 2026-12-24T12:00Z, +2h, or now (the first round at least 30 seconds away)")
+	cancel := f.String("cancel", "", "cancel all pending changes scheduled for `TIME`")
+	plan := f.Bool("plan", false, "show the change without writing any files")
+	asJSON := f.Bool("json", false, "print the change as JSON, without secrets")
 	c.MarkFlagsMutuallyExclusive("at", "cancel")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		if f.Changed("quorum") && quorum == 0 { // 0 would choose the default
-			return fmt.Errorf("%w: --quorum 0, want at least 1", global.ErrUsage)
+		if f.Changed("quorum") && quorum == 0 { // org.Change treats 0 as "use the default"
+			return fmt.Errorf("%w: --quorum must be at least 1, got 0", global.ErrUsage)
 		}
 		now := time.Now()
 		date, err := parseChangeDate(cmp.Or(*at, *cancel), now)
@@ -74,26 +81,26 @@ A new key is a new member with a new name. '--at now' is the next round that is 
 	return c
 }
 
-// parseChangeDate returns the zero time for "now", as org.ChangeOptions wants it.
+// parseChangeDate parses --at or --cancel. It returns the zero time for "now", as org.ChangeOptions expects.
 func parseChangeDate(text string, now time.Time) (time.Time, error) {
 	switch strings.ToLower(input.Trim(text)) {
 	case "":
-		return time.Time{}, fmt.Errorf("%w: want --at and a time, such as 2026-12-24T12:00Z, +2h or now",
+		return time.Time{}, fmt.Errorf("%w: --at is required, for example 2026-12-24T12:00Z, +2h or now",
 			global.ErrUsage)
 	case "now":
 		return time.Time{}, nil
 	}
 	date, err := input.TimeAfter(text, now)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("%w: time %.80q: %w", global.ErrUsage, text, err)
+		return time.Time{}, fmt.Errorf("%w: invalid time %.80q: %w", global.ErrUsage, text, err)
 	}
-	if date.IsZero() { // it would stand for "now"
-		return time.Time{}, fmt.Errorf("%w: time %q has passed", global.ErrUsage, text)
+	if date.IsZero() { // the zero time would be mistaken for "now"
+		return time.Time{}, fmt.Errorf("%w: time %q is in the past", global.ErrUsage, text)
 	}
 	return date, nil
 }
 
-// explainChange says what a change does, and what its operator must do next. Nothing of it is secret.
+// explainChange describes a change and the steps the operator must take next. It includes no secrets.
 func explainChange(options org.ChangeOptions, outcome org.Outcome, now time.Time) string {
 	s := &changeSteps{Outcome: outcome, options: options}
 	s.writeSummary()
@@ -113,7 +120,7 @@ func explainChange(options org.ChangeOptions, outcome org.Outcome, now time.Time
 	return s.text.String()
 }
 
-// changeSteps collects the text of explainChange.
+// changeSteps builds the output of explainChange.
 type changeSteps struct {
 	org.Outcome
 	options org.ChangeOptions
@@ -122,24 +129,24 @@ type changeSteps struct {
 }
 
 func (s *changeSteps) writeSummary() {
-	s.linef("%s: %d members, quorum %d, from the round of %s on",
+	s.linef("%s: %d members, quorum %d, starting with round %s",
 		s.Name, len(s.Members), s.Quorum, global.RFC3339(s.FirstRound))
 	added := "joins"
 	removed := "leaves"
 	switch {
 	case s.options.Cancel:
-		s.linef("That is without the change of %s.", global.RFC3339(s.At))
+		s.linef("This cancels the change scheduled for %s.", global.RFC3339(s.At))
 		added = "stays"
 		removed = "does not join"
 	case s.options.Quorum == 0:
-		s.linef("Without --quorum, the same number of members keeps its quorum; another gets two thirds plus one.")
+		s.linef("The quorum was chosen automatically. Use --quorum to override it.")
 	}
 	s.writeMembers(s.Added, added)
 	s.writeMembers(s.Removed, removed)
 	if s.Applied {
-		s.linef("Written in %s: %s", s.Dir, strings.Join(s.Files, ", "))
+		s.linef("Updated in %s: %s", s.Dir, strings.Join(s.Files, ", "))
 	} else {
-		s.linef("Nothing is written. Without --plan: %s", strings.Join(s.Files, ", "))
+		s.linef("Dry run. Without --plan, these files would be written: %s", strings.Join(s.Files, ", "))
 	}
 	for _, warning := range s.Warnings {
 		s.linef("WARNING: %s.", warning)
@@ -151,49 +158,52 @@ func (s *changeSteps) writeMembers(members []org.Member, verb string) {
 	for _, m := range members {
 		address := m.Address.String()
 		if m.Address == (signing.Address{}) {
-			address = "(a new key)"
+			address = "(new key)"
 		}
 		s.linef("  %-9s  %-42s  %s", m.Name, address, verb)
 	}
 }
 
 func (s *changeSteps) writeCopyStep(now time.Time) {
-	s.stepf("By %s (in %s), copy roster.txt to the bootstrap node first, then to all nodes,",
+	s.stepf("By %s (in %s), copy roster.txt to the bootstrap node first, then to every node,",
 		global.RFC3339(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second))
-	s.linef("   relays and people who verify prices. On each machine:")
+	s.linef("   relay and user who verifies prices. On each machine:")
 	s.linef("       install -m 0644 roster.txt /etc/gossip-price/")
-	s.linef("   'gossip-price status' names the members that lack it. It does not check bootstrap nodes.")
+	s.linef("   'gossip-price status' lists members that don't have it yet. It doesn't check bootstrap nodes.")
 	if !s.RestartLocal {
-		s.linef("   Nodes of this folder's docker-compose.yaml and local.sh need no copy and no restart.")
+		s.linef("   Nodes started with this directory's docker-compose.yaml or local.sh reload it automatically.")
 	}
 }
 
 func (s *changeSteps) writeRestartStep() {
-	s.stepf("Once, by the same time: upgrade nodes, relays and 'verify' of the first release.")
+	s.stepf("By the same deadline, upgrade any node, relay or 'verify' still on release 64e38eb.")
 	if s.RestartMachines {
-		s.linef("   A machine whose GP_SIGNERS is a list needs the new network.env too, and one restart.")
-		s.linef("   If the list or the quorum was ever edited, first write the former members and quorums into")
-		s.linef("   roster.txt (docs/operations.md), or true rows fail. Then restart this folder's nodes too.")
+		s.linef("   On machines where GP_SIGNERS is an address list, install the new network.env and restart once.")
+		s.linef("   If that list or the quorum was ever edited, first add the former members and quorums to")
+		s.linef("   roster.txt (see docs/guides/members.md), or valid rows will fail verification.")
+		s.linef("   Then also restart the nodes that run from this directory.")
 	}
 	if s.RestartLocal {
-		s.linef("   This folder's nodes run by a list: restart each 'sh local.sh', or run 'docker-compose up -d'.")
+		s.linef("   The nodes in this directory use a fixed member list and need one restart:")
+		s.linef("   run 'docker-compose up -d', or restart each 'sh local.sh'.")
 	}
 }
 
 func (s *changeSteps) writeStartStep(m org.Member) {
 	s.stepf("Start %s before %s.", m.Name, global.RFC3339(s.FirstRound))
 	if m.File == "" {
-		s.linef("   Its operator needs network.env, roster.txt, the secret GP_NETWORKKEY and, to write to your")
-		s.linef("   database, a role that 'migrate' makes.")
+		s.linef("   Send its operator network.env, roster.txt and the secret GP_NETWORKKEY. To write to your")
+		s.linef("   database, it also needs a role, which 'migrate' creates.")
 		return
 	}
 	if m.DatabaseRole != "" {
-		s.linef("   First make its role %s, with GP_DATABASEURL of the database's owner:", m.DatabaseRole)
+		s.linef("   First create its database role %s, with GP_DATABASEURL set to the owner's URL:", m.DatabaseRole)
 		s.linef(`       GP_NODEDATABASEURL=$(. %s/%s; echo "$GP_DATABASEURL") gossip-price migrate`,
 			s.shellDir(), m.File)
-		s.linef("   If its URL names a file as sslrootcert, this machine needs that file too.")
+		s.linef("   If the node's URL sets sslrootcert, that file must also exist on this machine.")
 	}
-	s.linef("   Its machine takes network.env, roster.txt, and the secret %s as node.env. Or here:", m.File)
+	s.linef("   Copy network.env, roster.txt and the secret %s (as node.env) to its machine.", m.File)
+	s.linef("   Or start it on this machine:")
 	s.linef("       (cd %s && docker-compose up -d --no-deps %s)     # or: sh %[1]s/local.sh %[2]s",
 		s.shellDir(), m.Name)
 }
@@ -201,42 +211,42 @@ func (s *changeSteps) writeStartStep(m org.Member) {
 func (s *changeSteps) writeStopStep(m org.Member) {
 	name := cmp.Or(m.Name, m.Address.String())
 	if s.options.Cancel {
-		s.stepf("Stop %s if it runs, unless it is still a member. Its files stay, for a later --add.", name)
+		s.stepf("Stop %s if it is running, unless it is still a member. Its files are kept for a later --add.", name)
 		return
 	}
-	s.stepf("After %s, stop %s and delete each copy of its key.", global.RFC3339(s.StopAfter), name)
+	s.stepf("After %s, stop %s and delete every copy of its key.", global.RFC3339(s.StopAfter), name)
 	if m.File != "" {
 		s.linef("       (cd %s && docker-compose rm --stop --force %s)     # if it runs here",
 			s.shellDir(), devnet.ShellWord(name))
-		s.linef("   Then delete %s, and its service in docker-compose.yaml. Keep its line in roster.txt.", m.File)
+		s.linef("   Then delete %s and its service in docker-compose.yaml. Keep its line in roster.txt.", m.File)
 	}
 	if m.DatabaseRole != "" {
-		s.linef("   Remove its role: DROP OWNED BY %q; DROP ROLE %[1]q", m.DatabaseRole)
+		s.linef("   Drop its database role: DROP OWNED BY %q; DROP ROLE %[1]q", m.DatabaseRole)
 	}
 }
 
 func (s *changeSteps) writeContract() {
 	switch {
-	case !s.suitsContract():
-		s.linef("\nWith a contract: no call helps, it needs a quorum of two thirds of the members or more.")
+	case !s.quorumFitsContract():
+		s.linef("\nIf you use a contract: it cannot accept this change, because the quorum is below two thirds.")
 	case s.options.Cancel:
-		s.linef("\nWith a contract that has the change: its owner takes it back before %s.", global.RFC3339(s.At))
+		s.linef("\nIf the change is scheduled on a contract, the owner must cancel it before %s.", global.RFC3339(s.At))
 	default:
-		s.linef("\nWith a contract: its owner sends schedule before %s, and no price is lost.", global.RFC3339(s.At))
+		s.linef("\nIf you use a contract, the owner must call schedule before %s to avoid missing prices.", global.RFC3339(s.At))
 	}
-	s.linef("    gossip-price contract check %s     # prints what to send", s.shellDir())
-	if s.mayBeTheft() {
-		s.linef("If keys were stolen, send at once what this prints instead:")
+	s.linef("    gossip-price contract check %s     # prints the transactions to send", s.shellDir())
+	if s.mayBeKeyTheft() {
+		s.linef("If a key was stolen, immediately send the transaction that this command prints instead:")
 		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedKeys())
 	}
-	s.writeFirstRelease()
+	s.writeV1Contract()
 }
 
-func (s *changeSteps) suitsContract() bool { return 3*s.Quorum >= 2*len(s.Members) }
+func (s *changeSteps) quorumFitsContract() bool { return 3*s.Quorum >= 2*len(s.Members) }
 
-func (s *changeSteps) mayBeTheft() bool { return s.options.At.IsZero() && len(s.Removed) > 0 }
+func (s *changeSteps) mayBeKeyTheft() bool { return s.options.At.IsZero() && len(s.Removed) > 0 }
 
-// removedKeys lists addresses, because several keys may have one name.
+// removedKeys lists the removed members by address, because several keys can share a name.
 func (s *changeSteps) removedKeys() string {
 	var keys []string
 	for _, m := range s.Removed {
@@ -245,34 +255,34 @@ func (s *changeSteps) removedKeys() string {
 	return strings.Join(keys, ",")
 }
 
-// writeFirstRelease says when to send configure to a contract that lacks schedule.
-func (s *changeSteps) writeFirstRelease() {
+// writeV1Contract explains when to call configure on a v1 contract, which has no schedule function.
+func (s *changeSteps) writeV1Contract() {
 	c := s.Contract
 	switch {
 	case c.Obstacle != "":
-		s.linef("\nWith a contract of the first release: %s.", c.Obstacle)
+		s.linef("\nFor a v1 contract: %s.", c.Obstacle)
 	case s.options.Cancel:
-		s.linef("\nWith a contract of the first release that has the change: send configure again")
+		s.linef("\nFor a v1 contract that already has the change, call configure again:")
 	default:
-		s.linef("\nWith a contract of the first release that has the former members: send configure")
+		s.linef("\nFor a v1 contract that still has the previous members, call configure:")
 	}
 	s.writeConfigure(c)
 	switch {
-	case s.mayBeTheft(): // a second date would keep a stolen key in force
-		s.linef("If a key was stolen, send configure at once, even if the contract refuses a price.")
+	case s.mayBeKeyTheft(): // a two-step change would keep the stolen key valid for longer
+		s.linef("If a key was stolen, call configure immediately, even if the contract then rejects some prices.")
 	case len(c.TwoDates) > 0:
 		s.writeTwoDates()
 	}
 	for _, later := range c.Later {
-		s.linef("For the change of %s, in place of what was printed before: %s",
-			global.RFC3339(later.Round), cmp.Or(later.Obstacle, "send configure"))
+		s.linef("For the change at %s, discard the earlier instructions: %s",
+			global.RFC3339(later.Round), cmp.Or(later.Obstacle, "call configure"))
 		s.writeConfigure(later)
 	}
 }
 
 func (s *changeSteps) writeConfigure(c org.Contract) {
 	if !c.After.IsZero() {
-		s.linef("    when it has a price of the round of %s or a later one", global.RFC3339(c.After))
+		s.linef("    once the contract has a price from round %s or later", global.RFC3339(c.After))
 	}
 	if !c.Before.IsZero() {
 		s.linef("    before %s", global.RFC3339(c.Before))
@@ -281,11 +291,11 @@ func (s *changeSteps) writeConfigure(c org.Contract) {
 	for _, signer := range c.Signers {
 		signers = append(signers, signer.String())
 	}
-	s.linef("    QUORUM=%d SIGNERS=%s", c.Quorum, cmp.Or(strings.Join(signers, ","), "(known without --plan)"))
+	s.linef("    QUORUM=%d SIGNERS=%s", c.Quorum, cmp.Or(strings.Join(signers, ","), "(not known until the keys are generated)"))
 }
 
 func (s *changeSteps) writeTwoDates() {
-	s.linef("For that contract only, two dates lose no price. Send that configure between them:")
+	s.linef("To avoid that on a v1 contract, make the change in two steps and call configure between them:")
 	calls := s.Contract.TwoDates
 	if s.Applied {
 		calls = append([][]string{{"--cancel", global.RFC3339(s.At)}}, calls...)

@@ -106,7 +106,8 @@ func devnetDir(flagValue string) (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", fmt.Errorf("%w: this user has no home directory; choose a data directory with --data", global.ErrUsage)
+		return "", fmt.Errorf("%w: this user has no home directory; choose a data directory with --data",
+			global.ErrUsage)
 	}
 	return filepath.Join(home, ".gossip-price", "devnet"), nil
 }
