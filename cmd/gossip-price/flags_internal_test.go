@@ -47,8 +47,8 @@ func TestWrongPlacesInFlags(t *testing.T) {
 		"migrate --database mysql://me:hunter2@127.0.0.1/prices":    "want postgres://",
 		"devnet --prices none --database sqlite:$HOME/prices.db":    "only a shell",
 		"devnet --prices none --data=~/net":                         "only a shell",
-		"devnet --prices none --api 127.0.0.1":                      "no port",
-		"replay-prices --addr 8080":                                 "no host",
+		"devnet --prices none --api 127.0.0.1":                      "missing port",
+		"replay-prices --addr 8080":                                 "missing host",
 	} {
 		code, _, said := gp(t, "", strings.Fields(args)...)
 		if code == 0 || !strings.Contains(said, cause) || strings.Contains(said, "hunter2") {

@@ -16,7 +16,7 @@ func TestMigrateDecimals(t *testing.T) {
 	url := postgrestest.Start(t).Database(t)
 	expect(t, 0, "CREATE TABLE", "", "", "migrate", "--database", url)
 	expect(t, 0, "", "up to date", "", "migrate", "--database", url)
-	expect(t, exitUsage, "", "want signed or 18", "", "migrate", "--database", url, "--decimals", "2")
+	expect(t, exitUsage, "", "must be signed or 18", "", "migrate", "--database", url, "--decimals", "2")
 	rows, signer := signedRows(t, "acme", 3)
 	prices, err := store.Open(t.Context(), url)
 	if err != nil {

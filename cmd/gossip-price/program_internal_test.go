@@ -74,12 +74,12 @@ func TestExitCodes(t *testing.T) {
 		"org":                              {exitUsage, "", "missing subcommand, for example 'org new NAME'"},
 		"org nwe":                          {exitUsage, "", "did you mean new?"},
 		"org new":                          {exitUsage, "", "accepts 1 arg"},
-		"org new Acme":                     {exitUsage, "", "a-z"},
+		"org new Acme":                     {exitUsage, "", "invalid network name"},
 		"devnet --nodes 2":                 {exitUsage, "", "between 3 and 32"},
 		"devnet --log loud":                {exitUsage, "", "want debug"},
 		"keygen --out a --from b":          {exitUsage, "", "out"},
 		"keygen --from nowhere.key":        {exitFailure, "", "nowhere.key"},
-		"status --url http://[::1]:1":      {exitFailure, "", "no node answers"},
+		"status --url http://[::1]:1":      {exitFailure, "", "cannot reach a node"},
 		"migrate":                          {exitFailure, "", "set GP_DATABASEURL to the owner's URL"},
 		"migrate --database sqlite:a.db":   {exitFailure, "", "SQLite needs no migration"},
 		"replay-prices --step 1ms":         {exitUsage, "", "must be at least 1s"},
@@ -164,7 +164,7 @@ func TestConfig(t *testing.T) {
 	if out := expect(t, 0, "GP_SETTLEPERIOD", "", "", "config"); strings.Contains(out, "secret") {
 		t.Errorf("a password is shown:\n%s", out)
 	}
-	expect(t, 0, "# how long after its last signature", "", "", "config", "--explain")
+	expect(t, 0, "# How long to wait after", "", "", "config", "--explain")
 	expect(t, 0, `"GP_SETTLEPERIOD":"7s"`, "", "", "config", "--json")
 	t.Setenv("GP_EXTERNALADDR", "/ip4/10.0.0.7")
 	expect(t, 0, "GP_SETTLEPERIOD", "warning: GP_EXTERNALADDR", "", "config")
@@ -173,7 +173,7 @@ func TestConfig(t *testing.T) {
 	}
 	t.Setenv("GP_PROPOSERS", "4")
 	t.Setenv("GP_SETTLEPERIOD", "soon")
-	expect(t, exitFailure, "", "GP_PROPOSERS: not used since version 2", "", "config")
+	expect(t, exitFailure, "", "GP_PROPOSERS: this setting is obsolete", "", "config")
 	expect(t, exitFailure, "GP_SETTLEPERIOD", "1 check failing: settings", "", "doctor")
 	expect(t, exitFailure, "", "GP_SETTLEPERIOD", "")
 }

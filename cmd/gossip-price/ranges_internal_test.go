@@ -33,8 +33,8 @@ func TestPricesTellWhatIsLeftOut(t *testing.T) {
 		"--from 2026-11-27T18:40 --to 18:45": {0, 10, ""},
 		"--from 2026-11-26 --to 2026-11-27":  {0, 0, "to include that day, use --to 2026-11-28"},
 		"--from 1795804200 --to 1795804200":  {0, 0, "time range is empty"},
-		"--from 2026-11-28 --to 2026-11-27":  {exitUsage, 0, "before it begins"},
-		"--from 2026":                        {exitUsage, 0, `"2026" for "--from" flag: it is too small`},
+		"--from 2026-11-28 --to 2026-11-27":  {exitUsage, 0, "before it starts"},
+		"--from 2026":                        {exitUsage, 0, `"2026" for "--from" flag: too small`},
 	} {
 		code, out, notes := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
 		count := strings.Count(out, "\n")
@@ -89,7 +89,7 @@ func TestRangesOfVerify(t *testing.T) {
 		"--from 1795804140.5 --to 18:32":    {0, "gaps or duplicates: 0 ", ""},
 		"--from now --to +1h":               {0, "gaps or duplicates: 0 ", "those rounds have not ended"},
 		"--from 2026-11-27 --to 2026-11-27": {exitFailure, "to 2026-11-27 23:59:00Z", ""},
-		"--from 2026-11-28 --to 2026-11-27": {exitUsage, "", "before it begins"},
+		"--from 2026-11-28 --to 2026-11-27": {exitUsage, "", "before it starts"},
 		"--from now --to now":               {exitUsage, "", "time range is empty"},
 		"--from +1h --to +2h":               {exitUsage, "", "in the future"},
 	} {

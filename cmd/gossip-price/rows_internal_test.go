@@ -164,9 +164,10 @@ func TestVerify(t *testing.T) {
 		"left":           {out, roster, exitFailure, "4 checked, 2 ok, 2 failed", "2 of 4 rows fail"},
 		"price":          {strings.Replace(out, "3001.5", "9001.5", 1), signer.String(), exitFailure, "FAIL  line 1 ", "1 of 4"},
 		"stranger":       {row, foreign[0].FirstSigner.String(), exitFailure, "quorum", "1 of 1"},
-		"name twice":     {`{"price":"1",` + row[1:], signer.String(), exitFailure, "twice", "1 of 1"},
-		"other case":     {`{"Price":"1",` + row[1:], signer.String(), exitFailure, `"Price" has other characters`, "1 of 1"},
+		"name twice":     {`{"price":"1",` + row[1:], signer.String(), exitFailure, "duplicate key", "1 of 1"},
+		"other case":     {`{"Price":"1",` + row[1:], signer.String(), exitFailure, `"Price" contains characters other than`, "1 of 1"},
 		"no row":         {"{}\n" + row, signer.String(), exitFailure, "FAIL  line 1", "1 of 2"},
+		"no network":     {"{}", signer.String(), exitFailure, "network (unknown): 1 checked", "1 of 1"},
 		"nothing":        {"\n", signer.String(), exitFailure, "", "no rows"},
 		"other networks": {row + "\n" + string(encoded), signer.String(), exitFailure, "", "line 2: the input mixes networks"},
 	} {
@@ -243,7 +244,7 @@ func TestFollow(t *testing.T) {
 	}
 	watching, stop := context.WithCancel(t.Context())
 	defer stop()
-	p.Stdout = &until{text: "no node answers", done: stop}
+	p.Stdout = &until{text: "cannot reach a node", done: stop}
 	if code := p.run(watching, []string{"status", "--watch", "--url", "http://127.0.0.1:1"}); code != 0 {
 		t.Errorf("status --watch: exit code %d", code)
 	}

@@ -131,7 +131,7 @@ func TestWhy(t *testing.T) {
 		for _, text := range []string{
 			"1 of 2 observations agree", "observed ETH-USD 3280.25 (too far from the median)", "proposed after 315 ms quorum reached",
 			"This node's sources for ETH-USD coinbase 3280.25 in 42 ms " +
-				"kraken 3280.25 in 7 ms but far from the others gemini: status 503",
+				"kraken 3280.25 in 7 ms (outlier) gemini: status 503",
 		} {
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 				t.Errorf("why %s: no %q in\n%s", what, text, out)

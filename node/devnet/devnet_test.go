@@ -146,7 +146,7 @@ func TestRunEnds(t *testing.T) {
 		"live made-up pairs": {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic pairs have no live prices"},
 		"no recording":       {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
 		"address":            {func(o *devnet.Options) { o.API = "nowhere" }, "choose another address with --api"},
-		"database":           {func(o *devnet.Options) { o.Database = "mysql://x" }, "open price store"},
+		"database":           {func(o *devnet.Options) { o.Database = "mysql://x" }, "open database"},
 		"stopped at once":    {func(o *devnet.Options) { o.Duration = 1 }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

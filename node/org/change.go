@@ -125,7 +125,7 @@ func chooseDate(d *orgDir, o ChangeOptions, now time.Time) (time.Time, error) {
 	if o.At.IsZero() {
 		return d.firstRoundFrom(now.Add(copyTime + reloadTime)), nil
 	}
-	date := o.At.Add(time.Second - 1).Truncate(time.Second).UTC() // round up to a whole second, as the roster parser does
+	date := o.At.Add(time.Second - 1).Truncate(time.Second).UTC() // round up, as the roster parser does
 	tooSoon := d.firstRoundFrom(date).Before(now.Add(reloadTime))
 	switch {
 	case o.Cancel && tooSoon:

@@ -244,7 +244,8 @@ func (s *status) writeMembers(b *strings.Builder) {
 			version = fmt.Sprint("protocol ", protocol)
 		}
 		connections := fmt.Sprint(len(m.ConnectedTo))
-		if len(m.ConnectedTo)+len(m.Received) == 0 { // unknown: it has sent no status heartbeat for this node's member list
+		// Connections are unknown unless its status heartbeat refers to the same member list as this node's.
+		if len(m.ConnectedTo)+len(m.Received) == 0 {
 			connections = "-"
 		}
 		lines = append(lines, []string{m.Address.Short(), lastSeen, clock, version, pending(m), connections})

@@ -33,7 +33,7 @@ Select a round by its start time, or a price by a prefix of its ID. The default
 is the latest round in which every pair has an outcome.`,
 		Example: `  gossip-price why latest
 
-  # A round, by timestamp, Unix time or time of day (18:34:00Z)
+  # A round, by date and time, Unix timestamp or time of day (18:34:00Z)
   gossip-price why 2026-11-27T18:34:00Z --pair ETH-USD
 
   # A price, by the ID prefix shown in the log

@@ -72,7 +72,8 @@ func newOrg(name string, nodes int, dir string) (org.Organisation, error) {
 
 // printOrg prints a summary of a new organization and the next steps. It prints no secrets.
 func printOrg(env *cli.Env, o org.Organisation) error {
-	fmt.Fprintf(env.Stdout, "Created network %s in %s: %d nodes, quorum %d\n\n", o.Name, o.Dir, len(o.Signers), o.Quorum)
+	fmt.Fprintf(env.Stdout, "Created network %s in %s: %d nodes, quorum %d\n\n",
+		o.Name, o.Dir, len(o.Signers), o.Quorum)
 	fmt.Fprintf(env.Stdout, "bootstrap  %s\n", o.Bootstrap)
 	for i, a := range o.Signers {
 		fmt.Fprintf(env.Stdout, "%-9s  %s\n", fmt.Sprintf("node%d", i+1), a)

@@ -232,7 +232,8 @@ func (s *changeSteps) writeContract() {
 	case s.options.Cancel:
 		s.linef("\nIf the change is scheduled on a contract, the owner must cancel it before %s.", global.RFC3339(s.At))
 	default:
-		s.linef("\nIf you use a contract, the owner must call schedule before %s to avoid missing prices.", global.RFC3339(s.At))
+		s.linef("\nIf you use a contract, the owner must call schedule before %s to avoid missing prices.",
+			global.RFC3339(s.At))
 	}
 	s.linef("    gossip-price contract check %s     # prints the transactions to send", s.shellDir())
 	if s.mayBeKeyTheft() {
@@ -291,7 +292,7 @@ func (s *changeSteps) writeConfigure(c org.Contract) {
 	for _, signer := range c.Signers {
 		signers = append(signers, signer.String())
 	}
-	s.linef("    QUORUM=%d SIGNERS=%s", c.Quorum, cmp.Or(strings.Join(signers, ","), "(not known until the keys are generated)"))
+	s.linef("    QUORUM=%d SIGNERS=%s", c.Quorum, cmp.Or(strings.Join(signers, ","), "(available without --plan)"))
 }
 
 func (s *changeSteps) writeTwoDates() {

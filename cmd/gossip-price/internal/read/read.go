@@ -21,7 +21,7 @@ type rangeFlags struct {
 func (r *rangeFlags) register(c *cobra.Command) {
 	f := c.Flags()
 	cli.StartFlag(f, &r.from, "from",
-		"include rounds starting at or after `TIME`: 2026-11-27, '2026-11-27 18:34', a Unix time, or -2h")
+		"include rounds starting at or after `TIME`: 2026-11-27, '2026-11-27 18:34', a Unix timestamp, or -2h")
 	cli.StartFlag(f, &r.from, "since",
 		"include rounds from the last `DURATION`, such as 24h or 7d (alias for --from)")
 	cli.TimeFlag(f, &r.to, "to",

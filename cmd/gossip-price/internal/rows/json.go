@@ -283,7 +283,8 @@ func (o object) rejectLocalizedValues() error {
 		text := o.text(name)
 		year := text[:min(len(text), len("2006"))]
 		if strings.Trim(year, digits) != "" {
-			return fmt.Errorf("%s %.60q: JSON input needs the format %s or a Unix time", name, text, consensus.TimeFormat)
+			return fmt.Errorf("%s %.60q: JSON input needs the format %s or a Unix timestamp",
+				name, text, consensus.TimeFormat)
 		}
 	}
 	return nil

@@ -143,7 +143,7 @@ func parseSignedTime(text string) (consensus.Time, error) {
 	}
 	// Unix times have 10, 13, 16 or 19 digits. pandas also reads 20261127183005 as a Unix time.
 	if strings.Trim(text, digits) == "" && len(text)%3 != 1 {
-		return consensus.Time{}, errors.New("wrong number of digits for a Unix time; " + timeExportHint)
+		return consensus.Time{}, errors.New("wrong number of digits for a Unix timestamp; " + timeExportHint)
 	}
 	return parseTime(text)
 }

@@ -102,7 +102,8 @@ func (e *Entry) CheckContent() error {
 }
 
 func (e *Entry) missingNames() []string {
-	return slices.DeleteFunc(slices.Clone(requiredColumns), func(name string) bool { return e.record.values[name] != "" })
+	present := func(name string) bool { return e.record.values[name] != "" }
+	return slices.DeleteFunc(slices.Clone(requiredColumns), present)
 }
 
 // likelyChange describes how an export tool probably altered the row, or returns "" if there is no sign of

@@ -59,7 +59,8 @@ func openTable(lines *lineReader) (*tableReader, error) {
 
 // isHeader requires only two known columns, so that a later error can name the missing ones.
 func isHeader(names []string) bool {
-	known := slices.DeleteFunc(slices.Clone(requiredColumns), func(name string) bool { return !slices.Contains(names, name) })
+	missing := func(name string) bool { return !slices.Contains(names, name) }
+	known := slices.DeleteFunc(slices.Clone(requiredColumns), missing)
 	return len(known) >= 2
 }
 

@@ -397,7 +397,7 @@ func (c *rowChecker) writeSummary(gaps []string) error {
 		fmt.Fprintln(&b, gap)
 	}
 	fmt.Fprintf(&b, "network %s: %d checked, %d ok, %d failed (quorum %s)\n",
-		c.network, c.checked, c.checked-c.failed, c.failed, describeQuorums(c.appliedQuorums()))
+		cmp.Or(c.network, "(unknown)"), c.checked, c.checked-c.failed, c.failed, describeQuorums(c.appliedQuorums()))
 	if c.flags.complete {
 		fmt.Fprintf(&b, "gaps or duplicates: %d (pairs checked: %s)\n", len(gaps), describePairs(c.pairs()))
 	}
