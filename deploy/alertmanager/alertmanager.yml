@@ -1,7 +1,8 @@
-# One cause, one call: groups and inhibits the alerts of ../prometheus/alerts.yml. docs/alerts.md explains it.
-# scripts/lint.sh checks the routes, and scripts/outages.sh the calls.
+# Groups and inhibits the alerts in ../prometheus/alerts.yml, so that one outage sends one notification. See
+# docs/alerts.md. scripts/lint.sh tests the routes, and scripts/outages.sh tests the notifications.
 
-# Nothing is sent until you name your pager, chat or mail here. With send_resolved each end is a call too.
+# No alerts are sent until you configure these receivers: night for critical alerts, day for warnings. With
+# send_resolved: true, you are also notified when an alert clears.
 receivers:
   - name: night
     # webhook_configs: [{url: "https://pager.example/night", send_resolved: false}]
@@ -11,8 +12,8 @@ receivers:
 
 route:
   receiver: day
-  group_by: [job, network, alertname, name] # all nodes and all sources share a call
-  group_wait: 30s # two scrapes, so a cause arrives before its symptom is sent
+  group_by: [job, network, alertname, name] # one notification covers all nodes and sources
+  group_wait: 30s # two scrape intervals, so that a root cause arrives in time to inhibit its symptoms
   group_interval: 2m
   repeat_interval: 24h
   routes:
@@ -22,8 +23,8 @@ route:
     - matchers: [severity = info]
       receiver: nobody
 
-# A cause inhibits only what it explains, and only in its own network.
-# NodeNotReady is safe to inhibit: CheckFailing fires for each reason that a node has.
+# A root cause inhibits only the alerts that it explains, and only within its network. Inhibiting NodeNotReady
+# can't hide an unrelated problem, because CheckFailing fires separately for each failing check.
 inhibit_rules:
   - source_matchers: [alertname = DatabaseDown]
     target_matchers: [alertname =~ "PricesNotStored|BacklogOld|NodeNotReady"]
@@ -52,11 +53,11 @@ inhibit_rules:
   - source_matchers: [alertname = NodeDown]
     target_matchers: [alertname = MemberSilent]
     equal: [job, network, member]
-  - source_matchers: [alertname = MemberSilent] # LinkPoor still tells of members that can't connect
+  - source_matchers: [alertname = MemberSilent] # LinkPoor still reports members that can't connect
     target_matchers: [alertname = FewPeers]
     equal: [job, network]
 
-  # The faults of one node.
+  # Problems on a single node.
   - source_matchers: [alertname = CheckFailing]
     target_matchers: [alertname = NodeNotReady]
     equal: [job, network, instance]
@@ -85,7 +86,7 @@ inhibit_rules:
   - source_matchers: [alertname = RelayNotReady]
     target_matchers: [alertname = RelayFeedOld]
     equal: [job, network, instance]
-  # The relay has a job of its own, so only a label says which network it reads.
+  # The relay is scraped in a separate job, so only the network label links it to its nodes.
   - source_matchers: [alertname =~ "QuorumLost|NoPrices", network != ""]
     target_matchers: [alertname = RelayFeedOld]
     equal: [network]

@@ -1,13 +1,16 @@
-# Alert rules, for Prometheus 2.42 or newer. docs/alerts.md is made from them; scripts/lint.sh tests them.
+# Alerting rules for Prometheus 2.42 or later. The runbook in docs/alerts.md is generated from the annotations,
+# and scripts/lint.sh runs the unit tests.
 #
-# Limits follow from the settings that each node has, so they fit rounds of 10 min and of 5 s.
-# A network is a job, or the targets of a job that have the same label `network`.
-# An alert that inhibits others in ../alertmanager/alertmanager.yml keeps firing until those have ended too.
+# Thresholds are derived from settings that each node exports as metrics, so they suit any round length.
+# Rules treat each job as one network, unless its targets have different `network` labels.
+# An alert that inhibits others (../alertmanager/alertmanager.yml) uses keep_firing_for to outlast them.
 groups:
-  # What most scraped nodes of a network see. Each fires once for the network, and before its symptoms.
+  # Root causes, as seen by a majority of the scraped nodes. Each fires for the network as a whole, before the
+  # per-node alerts that it explains.
   - name: gossip-price-causes
     rules:
-      # A node may fail only in its turn to write. So a recent failure is enough if prices are overdue on all.
+      # Nodes take turns writing, so a node may see an error only during its turn. One recent failure is
+      # therefore enough if every node has overdue prices.
       - alert: DatabaseDown
         expr: |-
           avg by (job, network) (gossip_price_check{name="store"} == bool 2) > 0.5
@@ -21,19 +24,19 @@ groups:
         keep_firing_for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The database takes no prices'
+          summary: 'Nodes cannot write to the database'
           description: >-
-            The nodes can't reach the database, or it refuses their rows. Nothing is lost: signed prices wait
-            on the nodes' disks, and the API has the latest one. Readers of the table get old prices.
+            The database is unreachable or is rejecting writes. No prices are lost: nodes store them when it
+            recovers.
           action: >-
-            `gossip-price status --url http://{{ range printf "topk(1,
+            Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'store'})" $labels.job $labels.network | query }}{{
-            .Labels.instance }}{{ end }}` shows the error. Check that the database runs, has disk space, and
-            takes the nodes' user, password and certificate. Don't restart the nodes: they write what waited
-            when the database is back.
+            .Labels.instance }}{{ end }}` for the error. Check the database's availability, disk space and
+            credentials.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#databasedown
 
-      # A start resets a node's last round. So a node that keeps restarting counts if it never gets a price.
+      # Restarting resets a node's last-round timestamp, which would hide the outage. The second clause
+      # catches nodes that keep restarting without ever seeing a signed price.
       - alert: QuorumLost
         expr: |-
           avg by (job, network) (
@@ -57,17 +60,15 @@ groups:
         keep_firing_for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'Too few members sign: there are no new prices'
+          summary: 'Quorum lost: no prices are being signed'
           description: >-
-            Fewer members than the quorum are online, or no price was signed for two rounds, or for half an
-            hour in which the nodes kept restarting. Rounds that end without a price stay empty. If you scrape
-            only your own node, the fault may be that node's alone.
+            Most scraped nodes see too few members online, or have had no signed price for two rounds or
+            across repeated restarts. Missed rounds never get a price.
           action: >-
-            `gossip-price status --url http://{{ range printf "topk(1,
+            Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'peers|quorum_possible|quorum_reached'})" $labels.job
-            $labels.network | query }}{{ .Labels.instance }}{{ end }}` names the missing members. Start them,
-            or call their operators. If all are online, `why latest` in place of `status` shows who saw which
-            price and who signed.
+            $labels.network | query }}{{ .Labels.instance }}{{ end }}` and start the offline members. If all
+            are online, compare their prices with `gossip-price why latest`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#quorumlost
 
       - alert: NoPrices
@@ -84,16 +85,15 @@ groups:
         keep_firing_for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The sources give the nodes no price'
+          summary: 'Nodes cannot fetch prices'
           description: >-
-            For half a round most nodes have had no price: the sources are silent or disagree. Nothing is
-            signed. With GP_PRICERULE=first it is enough that the first source fails.
+            Most nodes have had no price for half a round, so nothing is signed. With GP_PRICERULE=first,
+            losing the primary source is enough.
           action: >-
-            `gossip-price why latest --url http://{{ range printf "topk(1,
+            Run `gossip-price why latest --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'price'})" $labels.job $labels.network | query }}{{
-            .Labels.instance }}{{ end }}` shows what each source answered. If all fail, check DNS, proxy and
-            firewall of the nodes.
-            If the first one fails, put another first in GP_SOURCES and restart the nodes one by one.
+            .Labels.instance }}{{ end }}` for each source's response. If only the primary fails, reorder
+            GP_SOURCES and restart the nodes.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#noprices
 
       - alert: SourceDown
@@ -103,19 +103,17 @@ groups:
         keep_firing_for: 3m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.source }} does not answer'
-          description: >-
-            All requests of most nodes to this exchange failed in the last round. Prices go on unless NoPrices
-            fires, but fewer sources check them.
+          summary: 'Source {{ $labels.source }} is down'
+          description: 'On most nodes, every request to this source failed in the last round that queried it.'
           action: >-
-            `gossip-price why latest --url http://{{ range printf "topk(1,
+            Run `gossip-price why latest --url http://{{ range printf "topk(1,
             gossip_price_source_silent{job=%q,network=%q,source=%q})" $labels.job $labels.network
-            $labels.source | query }}{{ .Labels.instance }}{{ end }}` shows the error. The nodes ask again
-            within five minutes, or when the exchange allows it. If it lasts for days, replace the source in
-            GP_SOURCES.
+            $labels.source | query }}{{ .Labels.instance }}{{ end }}` for the error. If it persists, replace
+            the source in GP_SOURCES.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcedown
 
-      # Its window outlasts an outage, so it looks back at the causes itself.
+      # Inhibition would end with the outage, while this rule's lookback window still covers it. So the
+      # expression excludes recent root-cause alerts itself.
       - alert: RoundMissed
         expr: |-
           avg by (job, network, pair) (
@@ -129,21 +127,19 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: 'A round had no {{ $labels.pair }} price'
-          description: >-
-            In the last ten minutes a round ended without a signed price, and no other alert explains it. The
-            round stays empty. A round that needs no price (GP_DEVIATIONTHRESHOLD) does not count.
+          summary: 'A round ended without a signed {{ $labels.pair }} price'
+          description: 'Most nodes missed a round in the last 10 minutes, and no other alert explains it.'
           action: >-
-            If prices come again, this can wait. `gossip-price why TIME --url http://{{ range printf "topk(1,
-            gossip_price_rounds_missed_total{job=%q,network=%q})" $labels.job $labels.network | query }}{{
-            .Labels.instance }}{{ end }}` shows who saw which price in that round, and who signed.
-            `gossip_price_rounds_missed_total` has the time.
+            Find the round's time in `gossip_price_rounds_missed_total`, then run `gossip-price why TIME --url
+            http://{{ range printf "topk(1, gossip_price_rounds_missed_total{job=%q,network=%q})" $labels.job
+            $labels.network | query }}{{ .Labels.instance }}{{ end }}`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#roundmissed
 
-  # Processes that are gone, and targets that Prometheus has lost.
+  # Stopped processes and missing scrape targets.
   - name: gossip-price-targets
     rules:
-      # The label `member` ties it to MemberSilent. A member that has left may be down for an hour.
+      # The join adds the `member` label, so that this alert can inhibit MemberSilent. A node that was removed
+      # from the roster is exempt for an hour.
       - alert: NodeDown
         expr: |-
           (
@@ -158,17 +154,13 @@ groups:
         keep_firing_for: 2m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} does not answer'
+          summary: '{{ $labels.instance }} is down'
           description: >-
-            Prometheus gets no metrics of a node, a bootstrap node or a relay: it is stopped, hangs, or can't
-            be reached. Prices go on while a quorum is left. Without a bootstrap node the running nodes go on,
-            but a new one may not find them.
-            If none is to join, that can wait for the morning.
+            Prometheus can't scrape a node, bootstrap node or relay. Signing continues while a quorum is
+            online.
           action: >-
-            `curl http://{{ $labels.instance }}/metrics` shows whether it answers you.
-            If not, read the last errors in its log (`journalctl -u gossip-price -n 50`,
-            `docker-compose logs`, `kubectl logs`), and start it. `gossip-price status` on another node says
-            how many members are left. Take a former member off the targets.
+            Try `curl http://{{ $labels.instance }}/metrics`. If that fails, read the process's log and
+            restart it.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#nodedown
 
       - alert: NodeRestarting
@@ -178,17 +170,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} keeps restarting'
-          description: >-
-            The process started four times or more in an hour. It crashes, runs out of memory, or a probe ends
-            it.
+          description: 'The process restarted at least four times in the last hour.'
           action: >-
-            Read the last lines of its log before a start. If they name no error, look for the memory limit
-            (`dmesg`) and for a liveness probe that asks /readyz instead of /healthz. `curl -s http://{{
-            $labels.instance }}/metrics | grep ^process_` shows its memory.
+            Check the log of {{ $labels.instance }}, then `dmesg` for out-of-memory kills. Liveness probes
+            must use /healthz, not /readyz.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#noderestarting
 
-      # It counts, because a node may come back at another address. A member that has left is not lost.
-      # A count must last for seven minutes, because after a restart Prometheus keeps old addresses for five.
+      # Compares target counts, because a node may come back at a different address. Nodes that were removed
+      # from the roster are exempt. The earlier count must have lasted 7 minutes, because Prometheus keeps the
+      # series of old addresses for 5 minutes after it restarts.
       - alert: TargetsLost
         expr: |-
           max_over_time(
@@ -208,13 +198,11 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'Job {{ $labels.job }} has fewer targets than the {{ $value }} that it had'
+          summary: 'Job {{ $labels.job }} had {{ $value }} targets and has lost at least one'
           description: >-
-            Prometheus scrapes fewer targets than in the last hour. No other alert warns of a node that is not
-            scraped. This alert ends after an hour, also if the target stays away.
-          action: >-
-            Compare the page /targets of Prometheus with your nodes, and check prometheus.yml or the service
-            discovery. If you removed the target on purpose, do nothing.
+            A target disappeared from Prometheus and is unmonitored. The alert clears after an hour
+            regardless.
+          action: 'Unless you removed it deliberately, check prometheus.yml or your service discovery.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#targetslost
 
       - alert: NoTargets
@@ -223,14 +211,12 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'Prometheus scrapes no node'
-          description: 'No job whose name begins with gossip-price has a target. No other alert can fire.'
-          action: >-
-            Look at the page /targets of Prometheus. Check the job names and targets in prometheus.yml, or the
-            service discovery.
+          summary: 'Prometheus has no gossip-price targets'
+          description: 'No job whose name starts with gossip-price has any targets.'
+          action: 'Check the job names and targets in prometheus.yml.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#notargets
 
-  # What single nodes see.
+  # Problems reported by individual nodes.
   - name: gossip-price
     rules:
       - alert: NodeNotReady
@@ -240,9 +226,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} is not ready'
-          description: 'As this node sees it, prices do not reach their quorum, or are not stored.'
-          action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` names the reasons and what to do.
+          description: 'The node has failed its readiness check for 5 minutes.'
+          action: 'Run `gossip-price status --url http://{{ $labels.instance }}` for the cause.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#nodenotready
 
       - alert: CheckFailing
@@ -252,12 +237,9 @@ groups:
         keep_firing_for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'Check {{ $labels.name }} of {{ $labels.instance }} fails'
-          description: >-
-            A check of the node on itself fails: prices do not reach their quorum, or are not stored. The
-            other nodes may be well.
-          action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` says what it found and what to do.
+          summary: 'Health check {{ $labels.name }} is failing on {{ $labels.instance }}'
+          description: 'A health check has been failing on this node for 5 minutes.'
+          action: 'Run `gossip-price status --url http://{{ $labels.instance }}` for the cause and remedy.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#checkfailing
 
       - alert: NoOwnPrice
@@ -272,11 +254,10 @@ groups:
           summary: >-
             {{ $labels.instance }} has fetched no {{ $labels.pair }} price for {{ $value | humanizeDuration }}
           description: >-
-            For two rounds or more this node has no price: its sources gave none, or disagree. A node without
-            one proposes and signs nothing.
+            This node's sources have failed or disagreed on a pair for at least two rounds.
           action: >-
-            `gossip-price why latest --url http://{{ $labels.instance }}` shows what each source answered. If
-            no exchange has the pair any more, take it off GP_PAIRS on all nodes.
+            Run `gossip-price why latest --url http://{{ $labels.instance }}` for each source's response.
+            Remove delisted pairs from GP_PAIRS on all nodes.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#noownprice
 
       - alert: NoQuorum
@@ -290,14 +271,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            {{ $labels.instance }} has no signed {{ $labels.pair }} price for {{ $value | humanizeDuration }}
-          description: >-
-            For two rounds or more no price of a pair had the signatures of a quorum on this node. On one node
-            alone: it is cut off. On all: too few members sign this pair.
+            {{ $labels.instance }} has seen no signed {{ $labels.pair }} price for {{ $value |
+            humanizeDuration }}
+          description: 'This node has seen no signed price for a pair for at least two rounds.'
           action: >-
-            `gossip-price why latest --url http://{{ $labels.instance }}` shows who saw which price and who
-            signed. For one node, check its connection to the others. For one pair, check whether the sources
-            have it and agree.
+            Run `gossip-price why latest --url http://{{ $labels.instance }}` to compare the members' prices.
+            If only this node is affected, check its connectivity.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#noquorum
 
       - alert: PricesNotStored
@@ -310,14 +289,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: >-
-            {{ $labels.instance }} knows of no stored {{ $labels.pair }} price for {{ $value |
+            {{ $labels.instance }} has seen no {{ $labels.pair }} price stored for {{ $value |
             humanizeDuration }}
-          description: >-
-            No row of the last rounds is known to be in the price store. Signed prices wait on the disks of
-            the nodes; nothing is lost.
+          description: 'This node has seen no new database row for a pair for more than two rounds.'
           action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` has the error, in the check `store` or
-            `backlog`. Check that this node reaches the database, and that user and password are right.
+            Run `gossip-price status --url http://{{ $labels.instance }}` and read the `store` and `backlog`
+            checks.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#pricesnotstored
 
       - alert: BacklogOld
@@ -326,14 +303,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has prices that are not stored in time'
-          description: >-
-            A signed price is due for longer than writing in turns explains, and is not known to be in the
-            price store. It is not lost.
+          summary: '{{ $labels.instance }} has overdue pending prices'
+          description: 'Signed prices are reaching the database late. They stay in the journal until stored.'
           action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` says how many prices wait and for how
-            long, and whether the database refuses some. Check whether the database is slow, and whether all
-            nodes use the same one.
+            Run `gossip-price status --url http://{{ $labels.instance }}`. Check the database's load, and that
+            all nodes use the same database.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#backlogold
 
       - alert: FalseRows
@@ -341,14 +315,12 @@ groups:
           gossip_price_false_rows > 0
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} found {{ $value }} false rows in the price store'
+          summary: '{{ $labels.instance }} found invalid rows in the database: {{ $value }}'
           description: >-
-            The id, the proof or a signature of a row is wrong, or it has too few signatures: it was written
-            or changed by hand. False rows never count, but readers that do not verify may take them.
+            Database rows fail verification. Nodes ignore them, but readers that don't verify may use them.
           action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` names their ids. Find out who can write
-            to the table, then delete the rows that it calls false.
-            Keep those that it cannot read: they may be true.
+            Run `gossip-price status --url http://{{ $labels.instance }}` for their IDs. Find out who wrote
+            them, then delete the invalid rows but not the unreadable ones.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#falserows
 
       - alert: UnreadableRows
@@ -358,16 +330,16 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} found rows in the price store that it can''t read'
+          summary: '{{ $labels.instance }} found unreadable rows in the database'
           description: >-
-            They may be true or false. Nodes leave them out, but readers that do not verify may take them. A
-            price with the id of such a row waits.
+            The node can't decode some database rows. Don't delete them: they may be valid.
           action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` names their ids. Compare them with other
-            rows in SQL, and correct the value or the type of its column.
+            Run `gossip-price status --url http://{{ $labels.instance }}` for their IDs, then fix the bad
+            value or column type.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#unreadablerows
 
-      # Its window outlasts an outage, so it looks back at the causes itself.
+      # Inhibition would end with the outage, while this rule's lookback window still covers it. So the
+      # expression excludes recent root-cause alerts itself.
       - alert: SourceFailing
         expr: |-
           sum by (job, network, instance, source) (increase(gossip_price_source_errors_total[1h]))
@@ -378,17 +350,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ $value | humanize }} requests of {{ $labels.instance }} to {{ $labels.source }} failed in an
-            hour
-          description: 'More requests to a source failed than fetches succeeded, though it answers at times.'
+            {{ $value | humanize }} requests from {{ $labels.instance }} to {{ $labels.source }} failed in the
+            last hour
+          description: >-
+            In the last hour, failed requests to a source outnumbered the node's successful fetches.
           action: >-
-            `curl -s http://{{ $labels.instance }}/metrics | grep source_errors` has the cause. `status` is
-            the source itself, or its limit for this address. `timeout` and `unreachable` are the network, a
-            proxy or DNS. `malformed` is often a proxy.
+            Run `curl -s http://{{ $labels.instance }}/metrics | grep source_errors`. The cause `status` means
+            an HTTP error, such as rate limiting.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcefailing
 
-      # The label `source` keeps SourceDown of one source from hiding another source.
-      # A source that answers again gets ten minutes, because the check only changes with the next round.
+      # The join adds the `source` label, so that SourceDown inhibits this alert only for the same source. A
+      # source that has recovered is exempt for 10 minutes, because the check isn't updated until the next
+      # round.
       - alert: SourceWrong
         expr: |-
           (
@@ -403,14 +376,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            A price source of {{ $labels.instance }} is silent, stands still, or is away from the others
+            {{ or $labels.source "A source" }} is failing, frozen or an outlier on {{ $labels.instance }}
           description: >-
-            For three rounds or more a source gave no price, or one that is further than GP_MAXDEVIATION from
-            most others. Or its price has not moved for an hour and six rounds. If more fail, the node has no
-            price, or a wrong one.
+            A source has failed or been an outlier for three rounds, or its price has been frozen for at least
+            an hour.
           action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` names the source and the pair. If that
-            lasts, replace the source in GP_SOURCES.
+            Run `gossip-price status --url http://{{ $labels.instance }}` for details. If it persists, replace
+            the source in GP_SOURCES.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcewrong
 
       - alert: ClockOff
@@ -420,13 +392,11 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off'
+          summary: 'The clock on {{ $labels.instance }} is off by {{ $value | humanizeDuration }}'
           description: >-
-            The clock is further than half of GP_CLOCKSKEW from the median of the others. Beyond all of it,
-            the others ignore the prices that this node observes.
-          action: >-
-            Set up NTP on the machine of {{ $labels.instance }}: `timedatectl`, `chronyc tracking`. The node
-            needs no restart.
+            The node's clock is off by more than half of GP_CLOCKSKEW. Beyond GP_CLOCKSKEW, peers may ignore
+            its observations.
+          action: 'Check NTP on {{ $labels.instance }} with `timedatectl`.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#clockoff
 
       - alert: FewPeers
@@ -437,12 +407,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has {{ $value }} peers'
-          description: 'The node is connected with less than two thirds of the other members.'
+          summary: '{{ $labels.instance }} has too few peers: {{ $value }}'
+          description: 'The node is connected to fewer than two thirds of the other members.'
           action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` shows who is connected. Check the
-            firewall, GP_EXTERNALADDR and the bootstrap nodes. On many nodes at once, the network may have
-            split in two.
+            Run `gossip-price status --url http://{{ $labels.instance }}` to list connections. Check the
+            firewall, GP_EXTERNALADDR and the bootstrap nodes.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#fewpeers
 
       - alert: MemberSilent
@@ -453,19 +422,18 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'Most nodes do not hear of {{ $labels.member }}'
+          summary: >-
+            {{ if eq $labels.member "all" }}A member{{ else }}Member {{ $labels.member }}{{ end }} is offline
           description: >-
-            No heartbeat of the member comes: it is stopped, cut off or speaks another protocol, and can't
-            sign. When only a quorum is left, the next failure stops the prices. Of rosters over 64 the label
-            is `all`, and the value how many.
+            Most nodes aren't receiving a member's status heartbeats, so the network tolerates fewer failures.
           action: >-
-            `gossip-price status --url http://{{ range printf "topk(1,
+            Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_member_silent{job=%q,network=%q,member=%q})" $labels.job $labels.network
-            $labels.member | query }}{{ .Labels.instance }}{{ end }}` says how many members are left, and
-            whether this one speaks another protocol. Tell its operator.
+            $labels.member | query }}{{ .Labels.instance }}{{ end }}` to see who is offline, and contact that
+            member's operator.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#membersilent
 
-      # `for` outlasts the window, so a single burst calls nobody.
+      # `for` is longer than the lookback window, so a single burst doesn't fire the alert.
       - alert: MessagesDropped
         expr: |-
           sum without (cause) (increase(gossip_price_messages_total{cause=~"queue_full|throttled"}[5m]))
@@ -473,14 +441,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} lost {{ $value | humanize }} messages in five minutes'
-          description: >-
-            Queues are full: this node, or a peer that it sends to, is overloaded. The next attempt of a round
-            makes good what was lost.
+          summary: '{{ $labels.instance }} dropped {{ $value | humanize }} messages in 5 minutes'
+          description: 'Gossip queues keep overflowing because this node or a peer is overloaded.'
           action: >-
-            `curl -s http://{{ $labels.instance }}/metrics | grep messages_` shows whose queue it is: `unsent`
-            is a peer's. Give that node more processor time, or take fewer pairs or longer rounds. With
-            PeerCut it may be flooded.
+            Run `curl -s http://{{ $labels.instance }}/metrics | grep messages_`; `unsent` points to a slow
+            peer. Add CPU or reduce GP_PAIRS.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#messagesdropped
 
       - alert: PeerCut
@@ -489,11 +454,10 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} banned a peer'
-          description: >-
-            A peer flooded or sent what no honest node sends. It is let in again after ten minutes.
+          description: 'A peer was banned for 10 minutes for flooding or invalid messages.'
           action: >-
-            The log of {{ $labels.instance }} names the peer and why. A member may have another version or
-            setting, or a broken network, or is not honest (docs/security.md).
+            Search the log of {{ $labels.instance }} for "peer banned". Check that peer's version and
+            settings.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#peercut
 
       - alert: Disagrees
@@ -503,14 +467,13 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: >-
-            {{ $labels.instance }} disagrees with the signed prices: {{ $value | humanize }} times in an hour
+          summary: '{{ $labels.instance }} observed {{ $value | humanize }} outlier prices in the last hour'
           description: >-
-            The prices that this node sees are further than GP_MAXDEVIATION from the signed ones, in half of
-            the rounds or more.
+            This node's prices were more than GP_MAXDEVIATION from the median, averaging over one outlier per
+            two rounds.
           action: >-
-            `gossip-price why latest --url http://{{ $labels.instance }}` shows what each node saw. Does this
-            one ask other sources (GP_SOURCES), or through a proxy that caches?
+            Run `gossip-price why latest --url http://{{ $labels.instance }}`. Look for different GP_SOURCES
+            or a caching proxy.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#disagrees
 
       - alert: LinkPoor
@@ -519,14 +482,14 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Members do not hear each other well ({{ $labels.kind }})'
+          summary: 'Poor connectivity between members ({{ $labels.kind }})'
           description: >-
-            Prices of a member reach others but not all, or two members are not connected. Prices go on.
+            Two members aren't connected, or one is missing observations that the others receive.
           action: >-
-            `gossip-price status --url http://{{ range printf "topk(1,
+            Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_findings{job=%q,network=%q,kind=%q})" $labels.job $labels.network $labels.kind |
-            query }}{{ .Labels.instance }}{{ end }}` names the two. Check firewall, NAT and GP_EXTERNALADDR
-            between them.
+            query }}{{ .Labels.instance }}{{ end }}` to identify them. Check their firewalls, NAT and
+            GP_EXTERNALADDR.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#linkpoor
 
       - alert: SettingsDiffer
@@ -535,15 +498,12 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Members do not agree ({{ $labels.kind }})'
-          description: >-
-            A setting that must be the same on all nodes is not, or a member writes to another price store
-            than most.
+          summary: 'Members are configured differently ({{ $labels.kind }})'
+          description: 'Members differ in a setting that must match, or use different databases.'
           action: >-
-            `gossip-price status --url http://{{ range printf "topk(1,
+            Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_findings{job=%q,network=%q,kind=%q})" $labels.job $labels.network $labels.kind |
-            query }}{{ .Labels.instance }}{{ end }}` says which and whose. Correct the setting and restart
-            that node.
+            query }}{{ .Labels.instance }}{{ end }}` to find the setting. Fix it and restart that node.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#settingsdiffer
 
       - alert: RosterDiffers
@@ -552,14 +512,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'A node lacks the newest roster'
+          summary: 'A node has an outdated or invalid roster'
           description: >-
-            A node does not know of a change of members or quorum, or its roster file is broken. From the
-            change on it writes no rows.
+            A node's roster is outdated or can't be loaded. A node that misses a roster change stops storing
+            prices.
           action: >-
-            `gossip-price status --url http://{{ range printf "topk(1,
+            Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'roster'})" $labels.job $labels.network | query }}{{
-            .Labels.instance }}{{ end }}` names the node. Copy the roster to it. It needs no restart.
+            .Labels.instance }}{{ end }}` to find the node, and copy the latest roster to it.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#rosterdiffers
 
       - alert: VersionSkew
@@ -569,13 +529,12 @@ groups:
         for: 6h
         labels: {severity: info}
         annotations:
-          summary: 'The nodes run different versions'
-          description: >-
-            An upgrade was not finished. Versions mix, but what only the newer one does is missing elsewhere.
+          summary: 'Nodes are running different versions'
+          description: 'Nodes have run different software or protocol versions for 6 hours.'
           action: >-
-            `gossip-price status --url http://{{ range printf "topk(1,
+            Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_findings{network=%q,kind=~'version|protocol'})" $labels.network | query }}{{
-            .Labels.instance }}{{ end }}` says who runs what. Upgrade the rest.
+            .Labels.instance }}{{ end }}` to find the outdated nodes, and upgrade them.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#versionskew
 
       - alert: DiskLow
@@ -584,15 +543,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} runs out of disk'
+          summary: '{{ $labels.instance }} is low on disk space'
           description: >-
-            The data folder has little room left. A node that can't keep certificates co-signs nothing.
-          action: >-
-            `gossip-price status --url http://{{ $labels.instance }}` says how much is left. Make room or a
-            larger volume; the node goes on by itself.
+            Free space in GP_DATADIR is below 512 MiB or can't be measured. A full disk stops the node from
+            co-signing.
+          action: 'Free up space on {{ $labels.instance }}.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#disklow
 
-  # The relay. Scrape it in a job whose name begins with gossip-price, so that NodeDown covers it.
+  # Scrape the relay in a job whose name starts with gossip-price, so that NodeDown covers it too.
   - name: gossip-price-relay
     rules:
       - alert: RelayNotReady
@@ -602,17 +560,16 @@ groups:
         keep_firing_for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The contract of the relay {{ $labels.instance }} may be behind'
+          summary: 'Relay {{ $labels.instance }} is not ready'
           description: >-
-            The contract lacks a price, or has one that is older or further off than the relay's settings
-            promise. Or the relay can't tell, because no node sends it prices or the chain does not answer.
+            An on-chain price is missing or out of date, or the relay can't reach the chain or any node.
           action: >-
-            `curl -s http://{{ $labels.instance }}/readyz` names the pair and the reason, and the address to
-            pay if coins are missing. The log has it in the last line "not pushed" or "no prices from a node".
-            Check the key's balance, GP_RELAYMAXFEE, GP_RELAYMAXSPEND, GP_RELAYRPC and GP_RELAYNODES.
+            Run `curl -s http://{{ $labels.instance }}/readyz` for the cause. Check the relay's balance,
+            GP_RELAYMAXFEE and GP_RELAYMAXSPEND.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaynotready
 
-      # Twice, because with GP_DEVIATIONTHRESHOLD the network has a pause of its own.
+      # Allows twice the relay's heartbeat interval, because with GP_DEVIATIONTHRESHOLD the network also waits
+      # between updates.
       - alert: RelayFeedOld
         expr: |-
           time() - gossip_price_relay_round_seconds
@@ -620,28 +577,23 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The contract of {{ $labels.instance }} has an old {{ $labels.pair }} price, or none'
-          description: >-
-            The contract's price is older than twice GP_RELAYHEARTBEAT and 15 minutes. Contracts that check
-            its age may refuse it. The network may have signed no newer price.
+          summary: 'The on-chain {{ $labels.pair }} price is stale or missing (relay {{ $labels.instance }})'
+          description: 'An on-chain price is missing, or older than twice GP_RELAYHEARTBEAT plus 15 minutes.'
           action: >-
-            `curl -s http://{{ $labels.instance }}/metrics | grep relay_` shows the round that the contract
-            has. If the nodes have a newer price, read the relay's log. If not, check the network, and that it
-            prices this pair at least once a GP_RELAYHEARTBEAT.
+            If the nodes have a newer price, read the log of {{ $labels.instance }}. Otherwise, troubleshoot
+            the nodes.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relayfeedold
 
-      # The balance reads 0 until the chain has answered. RelayNotReady covers a key that never had coins.
+      # Ignores a zero balance, which is also the value before the first RPC response. RelayNotReady covers an
+      # account that was never funded.
       - alert: RelayBalanceLow
         expr: |-
           (gossip_price_relay_balance > 0) < 3 * max_over_time(gossip_price_relay_spent[2d])
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The relay {{ $labels.instance }} has {{ $value }} coins left'
+          summary: 'Relay {{ $labels.instance }} has a low balance: {{ $value }} in native tokens'
           description: >-
-            The balance of the relay's key is less than three times what it spent on a recent day. When it is
-            gone, nothing is pushed.
-          action: >-
-            `curl -s http://{{ $labels.instance }}/metrics | grep relay_` shows the balance and today's
-            spending. Send coins to the address in the relay's log.
+            The relay's balance covers less than three days at its recent peak spending.
+          action: 'Fund the account shown in the log of {{ $labels.instance }}.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaybalancelow

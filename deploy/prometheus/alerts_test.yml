@@ -1,5 +1,6 @@
-# Unit tests of the alerts, each firing and not firing: promtool test rules alerts_test.yml. What ALERTS holds is compared with the labels
-# by which an alert tells whom it is about.
+# Unit tests for the alerting rules. Run them with: promtool test rules alerts_test.yml
+# Every alert has a firing and a non-firing case. Tests query the ALERTS series and compare the labels that
+# identify the affected node, member or check.
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:

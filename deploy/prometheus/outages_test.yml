@@ -1,7 +1,7 @@
-# Outages at the default settings, with rounds of 10 minutes. Each begins at 1m, just after a round was signed
-# and stored, and ends after 60m. Each test shows when the first alert fires, and what fires at the end: one or
-# two calls, and alerts that ../alertmanager/alertmanager.yml inhibits. No symptom fires before its cause or
-# outlasts it. A call follows its alert after group_wait, 30 s.
+# Simulated outages with the default settings (10-minute rounds). Each starts at 1m, just after a round was
+# signed and stored, and lasts an hour. Each test checks when the first alert fires and which alerts are firing
+# near the end: one or two that notify, plus those that ../alertmanager/alertmanager.yml inhibits. No symptom may
+# fire before its root cause or outlast it. Notifications are sent 30 s (group_wait) after the alert fires.
 rule_files: [alerts.yml]
 evaluation_interval: 15s
 tests:

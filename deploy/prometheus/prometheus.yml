@@ -1,5 +1,5 @@
-# Scrapes the nodes of docker-compose.yaml. For other nodes write their GP_METRICSADDR or GP_APIADDR under
-# targets. /metrics has no secret, but needs no password either: leave it on a network of your own.
+# Scrapes the nodes in docker-compose.yaml. For other deployments, list each node's GP_METRICSADDR or GP_APIADDR
+# under targets. /metrics contains no secrets, but it is unauthenticated, so keep it on a private network.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -10,7 +10,8 @@ alerting:
   alertmanagers:
     - static_configs: [{targets: ["alertmanager:9093"]}]
 
-# With several networks, give each list of targets a label: `labels: {network: NAME}`.
+# Job names must start with gossip-price. To monitor several networks, add `labels: {network: NAME}` to each
+# list of targets.
 scrape_configs:
   - job_name: gossip-price
     static_configs:

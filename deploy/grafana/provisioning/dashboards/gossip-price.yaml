@@ -4,5 +4,5 @@ providers:
     folder: gossip-price
     type: file
     disableDeletion: true
-    allowUiUpdates: false # change the file
+    allowUiUpdates: false # edit the JSON file instead
     options: {path: /etc/grafana/dashboards}
