@@ -32,7 +32,7 @@ groups:
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'store'})" $labels.job $labels.network | query }}{{
             .Labels.instance }}{{ end }}` for the error. Check the database's availability, disk space and
-            credentials.
+            credentials, and leave the nodes running.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#databasedown
 
       # Restarting resets a node's last-round timestamp, which would hide the outage. The second clause
@@ -92,8 +92,8 @@ groups:
           action: >-
             Run `gossip-price why latest --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'price'})" $labels.job $labels.network | query }}{{
-            .Labels.instance }}{{ end }}` for each source's response. If only the primary fails, reorder
-            GP_SOURCES and restart the nodes.
+            .Labels.instance }}{{ end }}` for each source's response. If all fail, check DNS, the proxy and
+            the firewall; if only the primary fails, reorder GP_SOURCES and restart the nodes.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#noprices
 
       - alert: SourceDown
@@ -104,7 +104,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Source {{ $labels.source }} is down'
-          description: 'On most nodes, every request to this source failed in the last round that queried it.'
+          description: >-
+            On most nodes, every request to this source failed in the last round that queried it. Signing
+            continues unless it is the primary source and GP_PRICERULE=first.
           action: >-
             Run `gossip-price why latest --url http://{{ range printf "topk(1,
             gossip_price_source_silent{job=%q,network=%q,source=%q})" $labels.job $labels.network
@@ -157,7 +159,7 @@ groups:
           summary: '{{ $labels.instance }} is down'
           description: >-
             Prometheus can't scrape a node, bootstrap node or relay. Signing continues while a quorum is
-            online.
+            online, and a bootstrap outage only prevents new nodes from joining.
           action: >-
             Try `curl http://{{ $labels.instance }}/metrics`. If that fails, read the process's log and
             restart it.
@@ -356,7 +358,7 @@ groups:
             In the last hour, failed requests to a source outnumbered the node's successful fetches.
           action: >-
             Run `curl -s http://{{ $labels.instance }}/metrics | grep source_errors`. The cause `status` means
-            an HTTP error, such as rate limiting.
+            an HTTP error, such as rate limiting, while `timeout` and `unreachable` point to the network.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcefailing
 
       # The join adds the `source` label, so that SourceDown inhibits this alert only for the same source. A
@@ -445,7 +447,7 @@ groups:
           description: 'Gossip queues keep overflowing because this node or a peer is overloaded.'
           action: >-
             Run `curl -s http://{{ $labels.instance }}/metrics | grep messages_`; `unsent` points to a slow
-            peer. Add CPU or reduce GP_PAIRS.
+            peer. Give the overloaded node more CPU, or reduce GP_PAIRS.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#messagesdropped
 
       - alert: PeerCut
@@ -469,8 +471,8 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} observed {{ $value | humanize }} outlier prices in the last hour'
           description: >-
-            This node's prices were more than GP_MAXDEVIATION from the median, averaging over one outlier per
-            two rounds.
+            This node's prices are often more than GP_MAXDEVIATION from the median: more than once every two
+            rounds over the last hour.
           action: >-
             Run `gossip-price why latest --url http://{{ $labels.instance }}`. Look for different GP_SOURCES
             or a caching proxy.
@@ -519,7 +521,8 @@ groups:
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'roster'})" $labels.job $labels.network | query }}{{
-            .Labels.instance }}{{ end }}` to find the node, and copy the latest roster to it.
+            .Labels.instance }}{{ end }}` to find the node, and copy the latest roster to it. No restart is
+            needed.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#rosterdiffers
 
       - alert: VersionSkew
@@ -578,10 +581,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The on-chain {{ $labels.pair }} price is stale or missing (relay {{ $labels.instance }})'
-          description: 'An on-chain price is missing, or older than twice GP_RELAYHEARTBEAT plus 15 minutes.'
+          description: >-
+            An on-chain price is missing, or older than twice GP_RELAYHEARTBEAT plus 15 minutes. Consumers
+            that check its age may reject it.
           action: >-
-            If the nodes have a newer price, read the log of {{ $labels.instance }}. Otherwise, troubleshoot
-            the nodes.
+            If the nodes have a newer price, read the log of {{ $labels.instance }}. Otherwise, check that the
+            network signs this pair at least once per GP_RELAYHEARTBEAT.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relayfeedold
 
       # Ignores a zero balance, which is also the value before the first RPC response. RelayNotReady covers an
@@ -595,5 +600,6 @@ groups:
           summary: 'Relay {{ $labels.instance }} has a low balance: {{ $value }} in native tokens'
           description: >-
             The relay's balance covers less than three days at its recent peak spending.
-          action: 'Fund the account shown in the log of {{ $labels.instance }}.'
+          action: >-
+            Fund the relay's account. Its address is in the `pays` field of the log of {{ $labels.instance }}.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#relaybalancelow
