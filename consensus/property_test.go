@@ -17,7 +17,7 @@ import (
 
 const networkRuns = 400
 
-// FuzzNetwork lets liars do what they like in a network that a random number makes, and checks what docs/protocol.md
+// FuzzNetwork lets liars do what they like in a network that a random number makes, and checks what docs/internals/protocol.md
 // promises under "What liars can do".
 func FuzzNetwork(f *testing.F) {
 	for seed := range uint64(networkRuns) {

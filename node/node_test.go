@@ -371,7 +371,7 @@ func (l *lines) wait(t *testing.T, pattern string) string {
 	}
 }
 
-// Members are changed as docs/operations.md says: "stop the old node, change GP_SIGNERS everywhere, then start the new one.
+// Members in a plain list are changed like this: "stop the old node, change GP_SIGNERS everywhere, then start the new one.
 // Prices go on all the time."
 func TestMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 5, func(t *testing.T, s network) {

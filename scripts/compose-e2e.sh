@@ -1,28 +1,29 @@
 #!/usr/bin/env bash
-# Runs the compose cluster end to end, by the commands of README.md and docs/docker-compose.md: rows appear, each verifies, nodes can't change them, a node dies, rows go
-# on, the node comes back, a fifth one joins. Then an organisation replaces a member without a restart.
+# Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
+# and verify, the nodes can't modify them, prices survive a node failure, and a fifth node joins. Then it
+# replaces a member of a network created by `org new`, without a restart.
 # usage: [OFFLINE=1] scripts/compose-e2e.sh
 #
-# Prices are recorded ones, so that it needs no internet. Where no image registry can be reached, or with OFFLINE=1, the base images are made
-# by scripts/offline-images.sh. Where no engine runs, root on Debian gets one for the time of the run; elsewhere the script says so and ends
-# well. Everything that is made is removed again, but for images.
+# It uses recorded prices. Without an image registry, or with OFFLINE=1, scripts/offline-images.sh builds the
+# base images. If Docker isn't running, it starts a temporary daemon as root on Debian, and otherwise skips the
+# test. It removes everything it creates except images.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
-readonly QUORUM=3 ROWS_WAIT=120 # seconds for new rows: a round, settling and writing take 20 s
+readonly QUORUM=3 ROWS_WAIT=120 # seconds to wait for new rows, which normally take 20 s
 
-# Free ports and names of our own: a cluster of the user is left alone.
+# Use a unique project name and free ports, so as not to disturb the user's own cluster.
 export COMPOSE_PROJECT_NAME="gossip-price-e2e-$$" GOSSIP_PRICE_IMAGE=gossip-price:e2e GP_MINIMUMSIGNERCOUNT=$QUORUM
 export COMPOSE_PROFILES=offline GP_PRICEURL=http://replay:8080 GP_SOURCES=coinbase,kraken,bitstamp,gemini
 export DB_PORT=0 NODE1_PORT=0 NODE2_PORT=0 NODE3_PORT=0 NODE4_PORT=0 NODE5_PORT=0
 
-engine=  # id of the engine that was started here
+engine=  # PID of the Docker daemon, if this script started it
 started= # set once there may be containers to remove
-folder=  # a copy of the project, with a file .env of its own
+workdir= # a copy of the project, with its own .env
 
-# follow runs a block of a document word for word, as in a terminal, and prints what it said: follow FILE TEXT
+# follow runs a code block in a pseudo-terminal and prints its output: follow FILE TEXT
 follow() {
   say "$1: $2"
   SHELL=$(command -v bash) script --quiet --return --command "set -e; stty rows 50; $(block "$1" "$2")" /dev/null </dev/null
@@ -31,18 +32,18 @@ follow() {
 sql() { docker-compose exec -T db psql -U postgres -d gossip_price -At -c "$1" </dev/null | tr -d '\r'; }
 rows_reach() { [ "$(sql "SELECT count(*) FROM prices ${2:-}" || echo 0)" -ge "$1" ]; }
 healthy() { [ "$(docker inspect -f '{{.State.Health.Status}}' "$(docker-compose ps -q "$1")")" = healthy ]; }
-answers() { docker info >/dev/null 2>&1; }
+docker_responds() { docker info >/dev/null 2>&1; }
 ended() { ! kill -0 "$engine" 2>/dev/null; }
 
-# find_engine starts what is missing. It fails where there is no engine and none can be had.
+# find_engine installs and starts Docker and Compose if needed. It fails if Docker is unavailable.
 find_engine() {
-  if ! answers; then
+  if ! docker_responds; then
     can_install || return 1
     have dockerd || apt_install docker.io
     have docker || apt_install docker-cli # a package of its own since Debian 13
     dockerd >/tmp/dockerd.log 2>&1 &
     engine=$!
-    wait_for 60 "the engine answers" answers
+    wait_for 60 "Docker responds" docker_responds
   fi
   have docker-compose && return
   if docker compose version >/dev/null 2>&1; then
@@ -53,66 +54,66 @@ find_engine() {
   fi
 }
 
-# base_images takes those of the registry, or makes stand-ins.
+# base_images pulls the base images, or builds local substitutes.
 base_images() {
   local image
   for image in $(docker-compose config | sed -nE 's/^ *(image: *(postgres.*)|GO_IMAGE: *(.*))$/\2\3/p'); do
     if [ -n "${OFFLINE:-}" ] ||
       { ! docker image inspect "$image" >/dev/null 2>&1 && ! timeout 300 docker pull -q "$image" >&2; }; then
-      say "no registry, or OFFLINE is set: local base images"
-      follow docs/docker-compose.md 'scripts/offline-images.sh >> .env'
+      say "building the base images locally"
+      follow docs/guides/compose.md 'scripts/offline-images.sh >> .env'
       return
     fi
   done
 }
 
-# verify_rows checks every stored row with the program alone: no network, no database, no settings.
+# verify_rows checks every stored row in a container without a network, a database or settings.
 verify_rows() {
-  local roster
-  roster=$(docker-compose config | sed -n 's/^ *GP_SIGNERS: *//p' | tr -d "'\"" | head -n 1)
+  follow docs/guides/prices.md 'docker-compose exec -T node1 /gossip-price config' >&2
   docker-compose exec -T node1 /gossip-price prices --json --all </dev/null |
-    docker run --rm -i --network none "$GOSSIP_PRICE_IMAGE" verify --signers "$roster" --quorum "$QUORUM" | tail -n 2 >&2
+    docker run --rm -i --network none "$GOSSIP_PRICE_IMAGE" verify --signers "$(cat roster.txt)" --quorum "$QUORUM" |
+    tail -n 2 >&2
   [ "$(sql 'SELECT count(*) - count(DISTINCT (round_time, pair)) FROM prices')" = 0 ] || die "a round has two rows for a pair"
 }
 
-# refuse_changes checks that a node, and who breaks into it, can add rows and read them, and nothing else.
-refuse_changes() {
-  local statement answer
+# check_node_role checks that the nodes' database role can only insert and read rows.
+check_node_role() {
+  local statement output
   for statement in 'DELETE FROM prices' 'UPDATE prices SET price = 1' 'TRUNCATE prices' 'DROP TABLE prices' \
     "COPY prices TO PROGRAM 'cat'" 'SELECT * FROM pg_authid' 'CREATE TABLE mine (id text)'; do
-    answer=$(docker-compose exec -T -e PGPASSWORD=development db psql -h db -U gossip_price_node -d gossip_price -c "$statement" </dev/null 2>&1) &&
-      die "the nodes' role may: $statement"
-    grep -qE 'permission denied|must be owner' <<<"$answer" || die "$statement as the nodes' role: $answer"
+    output=$(docker-compose exec -T -e PGPASSWORD=development db psql -h db -U gossip_price_node -d gossip_price -c "$statement" </dev/null 2>&1) &&
+      die "the nodes' role is allowed to run: $statement"
+    grep -qE 'permission denied|must be owner' <<<"$output" || die "$statement as the nodes' role: $output"
   done
 }
 
-# check_limits checks what the containers may do.
+# check_limits checks the containers' memory limits and privileges.
 check_limits() {
   local container status
   for container in $(docker-compose ps -a -q); do
     [ "$(docker inspect -f '{{and .HostConfig.ReadonlyRootfs (gt .HostConfig.Memory 0)}}' "$container")" = true ] ||
-      die "$(docker inspect -f '{{.Name}}' "$container") has no memory limit, or may write to its root folder"
+      die "$(docker inspect -f '{{.Name}}' "$container") has no memory limit, or a writable root file system"
   done
   status=$(docker-compose exec -T db cat /proc/1/status </dev/null)
   [ "$(grep -cE '^(Uid:\s+[1-9].*|CapBnd:\s+0+|NoNewPrivs:\s+1)$' <<<"$status")" = 3 ] ||
-    die "the database has rights that it does not need: $status"
+    die "the database container has too many privileges: $status"
 }
 
-# add_node adds node5, and stops two others so that no price comes without it.
+# add_node adds node5, then stops two other nodes so that the quorum depends on it.
 add_node() {
   local since
-  block docs/docker-compose.md '# One more member' >node5.yaml
+  block docs/guides/compose.md '# One more member' >node5.yaml
   sed -i -e '/^volumes:$/{r node5.yaml' -e 'd}' docker-compose.yaml
-  follow docs/docker-compose.md 'key=' >&2
+  follow docs/guides/compose.md 'key=' >&2
   docker-compose stop node3 node4 >&2
   since=$(sql 'SELECT now()')
   wait_for "$ROWS_WAIT" "node5 is a member" rows_reach 1 "WHERE round_time > '$since'"
 }
 
-# starts prints when the containers of some services were started.
+# starts prints the IDs and start times of the given services' containers.
 starts() { docker-compose ps -q "$@" | xargs docker inspect -f '{{.Id}} {{.State.StartedAt}}' | sort; }
 
-# change_members runs an organisation in place of the cluster, and replaces node1 by node5.
+# change_members starts a network from `org new` instead of the cluster, and replaces node1 with node5.
 change_members() {
   local before since
   mkdir -p bin
@@ -128,11 +129,11 @@ change_members() {
   echo "services: {replay: {image: '$GOSSIP_PRICE_IMAGE', command: [replay-prices, --addr, '0.0.0.0:8080']," \
     "read_only: true, mem_limit: 128m}}" >docker-compose.override.yaml
   docker-compose up -d >&2
-  wait_for "$ROWS_WAIT" "the organisation has rows" rows_reach 1
+  wait_for "$ROWS_WAIT" "the new network has rows" rows_reach 1
   check_limits
   before=$(starts bootstrap node2 node3)
-  follow docs/docker-compose.md 'gossip-price org change' >&2
-  docker-compose stop node4 >&2 # so that no price comes without node5
+  follow docs/guides/compose.md 'gossip-price org change' >&2
+  docker-compose stop node4 >&2 # the quorum now depends on node5
   since=$(sed -n 's/.* from=\([^ ]*\) # node5/\1/p' roster.txt)
   wait_for $((60 + ROWS_WAIT)) "node5 signs" rows_reach 2 "WHERE round_time >= '$since'"
   [ "$(starts bootstrap node2 node3)" = "$before" ] || die "the change restarted a node"
@@ -145,13 +146,13 @@ clean_up() {
   trap - EXIT
   if [ -n "$started" ]; then
     [ "$status" = 0 ] || docker-compose logs --no-color --tail=40 >&2 || true
-    docker-compose down -v --remove-orphans --timeout 10 >/dev/null 2>&1 || say "compose down had errors"
+    docker-compose down -v --remove-orphans --timeout 10 >/dev/null 2>&1 || say "docker-compose down failed"
   fi
-  rm -rf "$folder"
+  rm -rf "$workdir"
   if [ -n "$engine" ]; then
     [ "$status" = 0 ] || tail -n 20 /tmp/dockerd.log >&2
     kill "$engine" || true
-    wait_for 60 "the engine ended" ended
+    wait_for 60 "Docker has stopped" ended
   fi
   exit "$status"
 }
@@ -160,48 +161,48 @@ main() {
   local since service
   trap clean_up EXIT
   if ! find_engine; then
-    say "NOT RUN: no Docker engine answers, and none can be installed here"
+    say "NOT RUN: Docker is not running and can't be installed here"
     return
   fi
-  folder=$(mktemp -d)
-  cp -a . "$folder"
-  cd "$folder"
+  workdir=$(mktemp -d)
+  cp -a . "$workdir"
+  cd "$workdir"
   rm -f .env
-  follow docs/docker-compose.md 'touch .env' >&2
+  follow docs/guides/compose.md 'touch .env' >&2
   docker buildx version >/dev/null 2>&1 || export DOCKER_BUILDKIT=0
-  docker rmi --force "$GOSSIP_PRICE_IMAGE" >/dev/null 2>&1 || true # of an earlier run
+  docker rmi --force "$GOSSIP_PRICE_IMAGE" >/dev/null 2>&1 || true # left over from an earlier run
   started=yes
   base_images
   follow README.md 'docker-compose up -d' >&2
-  block docs/docker-compose.md services: >docker-compose.override.yaml
-  follow docs/docker-compose.md GP_FETCHPRICEINTERVAL=10s >&2
-  printf 'GP_%s\n' FETCHPRICEINTERVAL=10s SETTLEPERIOD=5s FLUSHINTERVAL=5s >>.env # for what follows
+  block docs/guides/compose.md services: >docker-compose.override.yaml
+  follow docs/guides/compose.md GP_FETCHPRICEINTERVAL=10s >&2
+  printf 'GP_%s\n' FETCHPRICEINTERVAL=10s SETTLEPERIOD=5s FLUSHINTERVAL=5s >>.env # for the remaining steps
   docker-compose exec -T node1 /gossip-price version </dev/null | grep -F " $(sh scripts/version.sh) " >&2 ||
-    die "the image does not know its version"
+    die "the image reports the wrong version"
   wait_for "$ROWS_WAIT" "there are rows" rows_reach 3
   follow README.md 'docker-compose exec db psql' | grep ETH-USD >&2
-  follow docs/docker-compose.md 'docker-compose up -d --build' >&2
+  follow docs/guides/compose.md 'docker-compose up -d --build' >&2
   docker-compose exec -T node2 /gossip-price config </dev/null | grep 'GP_LOGLEVEL.*debug' >&2
-  refuse_changes
+  check_node_role
   check_limits
   since=$(sql 'SELECT now()')
-  follow docs/docker-compose.md 'docker-compose build' >&2
-  follow docs/docker-compose.md 'docker-compose run --rm' | grep 'TYPE numeric(38,18)' >&2
-  wait_for "$ROWS_WAIT" "rows go on after an update" rows_reach 3 "WHERE round_time > '$since'"
+  follow docs/guides/compose.md 'docker-compose build' >&2
+  follow docs/guides/upgrade.md 'docker-compose run --rm' | grep 'TYPE numeric(38,18)' >&2
+  wait_for "$ROWS_WAIT" "new rows appear after an upgrade" rows_reach 3 "WHERE round_time > '$since'"
   docker-compose kill node4 >&2
   since=$(sql 'SELECT now()')
-  wait_for "$ROWS_WAIT" "rows go on without node4" rows_reach 3 "WHERE round_time > '$since'"
+  wait_for "$ROWS_WAIT" "new rows appear without node4" rows_reach 3 "WHERE round_time > '$since'"
   docker-compose start node4 >&2
   wait_for 60 "node4 is healthy again" healthy node4
   verify_rows
-  follow docs/docker-compose.md 'docker-compose exec db psql -U postgres -c "ALTER ROLE' >&2
+  follow docs/guides/compose.md 'docker-compose exec db psql -U postgres -c "ALTER ROLE' >&2
   since=$(sql 'SELECT now()')
   wait_for "$ROWS_WAIT" "the nodes write with new passwords" rows_reach 2 "WHERE round_time > '$since'"
   add_node
   [ "$(stat -c %a .env)" = 600 ] || die "others can read .env"
   docker-compose stop node1 node2 node5 bootstrap >&2
   for service in node1 node2 node3 node4 node5 bootstrap; do
-    [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not stop by itself"
+    [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not shut down cleanly"
   done
   change_members
   say "passed in $SECONDS s"

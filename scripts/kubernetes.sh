@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Tries deploy/kubernetes/gossip-price.yaml in a real cluster of one machine, by the commands of
-# docs/kubernetes.md: rows appear, the database fails, a pod is deleted, a member joins, all restart in turn.
+# Tests deploy/kubernetes/gossip-price.yaml in a single-machine cluster, with the commands in
+# docs/guides/kubernetes.md: rows appear, the database fails, a pod is deleted, a member joins, and all nodes
+# restart in turn.
 # usage: docker build -t gossip-price:local . && scripts/kubernetes.sh
 #
-# It needs root on Linux, and a Docker engine that has the image. The cluster has namespaces of its own and no
-# way to the internet. Prices are recorded ones. Everything that is made is removed again.
+# Requires root on Linux and the image in Docker. The cluster runs in its own namespaces, without internet
+# access, on recorded prices. The script removes everything it creates.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
@@ -15,9 +16,9 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 readonly IMAGE=gossip-price:local ROUND=10 PATIENCE=240 # seconds
 readonly OWNER="postgres://postgres@$MACHINE/postgres?sslmode=require"
 
-folder= # has all files of the run
+workdir= # contains all files of the run
 
-# follow runs a block of a document word for word: follow FILE TEXT
+# follow runs a code block exactly as written: follow FILE TEXT
 follow() {
   local commands
   say "$1: $2"
@@ -33,22 +34,22 @@ as_postgres() {
 }
 database() { as_postgres pg_ctl -D db/data -l db/log "$1"; }
 
-# ask requests a URL from within a pod, by the cluster's DNS: ask URL
-ask() { acme exec bootstrap-0 -- /gossip-price healthcheck --url "$1"; }
-ask_metrics_port() { kubectl get --raw "/api/v1/namespaces/acme/pods/node1-0:9100/proxy$1"; }
+# get requests a URL from inside a pod, using the cluster's DNS: get URL
+get() { acme exec bootstrap-0 -- /gossip-price healthcheck --url "$1"; }
+get_metrics_port() { kubectl get --raw "/api/v1/namespaces/acme/pods/node1-0:9100/proxy$1"; }
 members_ready() { [ "$(acme get pods -l role=member --no-headers | grep -c ' 1/1 ')" = "$1" ]; }
 starts() { acme get pods "$@" -o jsonpath='{.items[*].status.containerStatuses[*].containerID}'; }
 journal() { stat -c 'inode %i, made %W, mode %a' "volumes/$1/acme.db"; }
-has_roster() { [[ $(acme logs "$1") == *'new roster in force'* ]]; }
+has_roster() { [[ $(acme logs "$1") == *'roster reloaded'* ]]; }
 
 need_programs() {
   local program
   [ "$(id -u)" = 0 ] || die "only root can run a kubelet"
   for program in etcd coredns kubectl kubelet kube-{apiserver,controller-manager,scheduler,proxy}; do
-    have "$program" || die "$program is missing; put it into PATH. conda-forge has all that is needed:" \
+    have "$program" || die "$program is missing; add it to PATH. These conda-forge packages provide everything:" \
       "kubernetes-server kubernetes-node kubernetes-client etcd coredns"
   done
-  quietly docker image inspect "$IMAGE" || die "no Docker engine has the image: docker build -t $IMAGE ."
+  quietly docker image inspect "$IMAGE" || die "the image is missing; run: docker build -t $IMAGE ."
   need containerd containerd
   need /usr/lib/cni/bridge containernetworking-plugins
   need catatonit catatonit
@@ -63,10 +64,10 @@ export_images() {
   local container
   tar -chC "$(dirname "$(command -v catatonit)")" catatonit |
     docker import --change 'ENTRYPOINT ["/catatonit", "-P"]' - "$PAUSE_IMAGE" >/dev/null
-  docker save -o "$folder/images.tar" "$IMAGE" "$PAUSE_IMAGE"
+  docker save -o "$workdir/images.tar" "$IMAGE" "$PAUSE_IMAGE"
   docker rmi "$PAUSE_IMAGE" >/dev/null
   container=$(docker create "$IMAGE")
-  docker cp "$container:/gossip-price" "$folder/"
+  docker cp "$container:/gossip-price" "$workdir/"
   docker rm "$container" >/dev/null
 }
 
@@ -82,7 +83,7 @@ start_database() {
   database start
 }
 
-# give_role does for a member what steps 3 and 4 of docs/operations.md say: give_role NAME
+# give_role creates a member's database role, as in steps 3 and 4 of docs/guides/deploy.md: give_role NAME
 give_role() {
   local url="postgres://acme_$1:password$1@$MACHINE/postgres?sslmode=verify-full&sslrootcert="
   GP_DATABASEURL=$OWNER GP_NODEDATABASEURL=${url}ca.pem ./gossip-price migrate >/dev/null
@@ -90,7 +91,7 @@ give_role() {
   echo "GP_DATABASEURL='$url/etc/gossip-price/ca.pem'" >>"acme/$1.env"
 }
 
-start_organisation() {
+start_network() {
   local name
   ./gossip-price org new acme >/dev/null
   sed -i -E '/^GP_(FETCHPRICEINTERVAL|SETTLEPERIOD|FLUSHINTERVAL)=/d' acme/network.env
@@ -99,15 +100,15 @@ start_organisation() {
   for name in node{1..4}; do
     give_role "$name"
   done
-  follow docs/kubernetes.md 'kubectl create namespace'
-  follow docs/kubernetes.md 'for n in node1'
+  follow docs/guides/kubernetes.md 'kubectl create namespace'
+  follow docs/guides/kubernetes.md 'for n in node1'
   wait_for "$PATIENCE" "there are rows" rows_reach 2
-  follow docs/kubernetes.md 'kubectl -n acme wait'
-  wait_for 60 "the Service of readers answers" ask http://prices:9000/v1/prices/latest
-  [[ $(ask_metrics_port /metrics) == *gossip_price_* ]] || die "the port of metrics has none"
-  ! quietly ask_metrics_port /healthz || die "the port of metrics serves more"
+  follow docs/guides/kubernetes.md 'kubectl -n acme wait'
+  wait_for 60 "the prices Service responds" get http://prices:9000/v1/prices/latest
+  [[ $(get_metrics_port /metrics) == *gossip_price_* ]] || die "the metrics port serves no metrics"
+  ! quietly get_metrics_port /healthz || die "the metrics port also serves /healthz"
   [ "$(stat -L -c %a kubelet/pods/*/volumes/*secret/secrets/GP_PRIVATEKEY | sort -u)" = 440 ] ||
-    die "a secret has another mode than 0440"
+    die "a secret's mode is not 0440"
   acme wait --for jsonpath='{.status.disruptionsAllowed}=1' poddisruptionbudget members >&2
 }
 
@@ -120,7 +121,7 @@ lose_database() {
   database stop
   wait_for $((2 * PATIENCE)) "no member is ready" members_ready 0
   acme delete pod node1-0 >&2
-  wait_for "$PATIENCE" "node1 is back, by its name" quietly ask http://node1:9000/v1/prices/latest
+  wait_for "$PATIENCE" "node1 is reachable by name again" quietly get http://node1:9000/v1/prices/latest
   [ "$(journal node1)" = "$before" ] || die "the journal was $before, and is $(journal node1)"
   database start
   wait_for "$PATIENCE" "all members are ready" members_ready 4
@@ -130,12 +131,12 @@ lose_database() {
   [ "$(starts -l 'node!=node1')" = "$others" ] || die "the outage restarted a node"
 }
 
-# add_member makes node5 a member, and stops node4 so that no price comes without node5.
+# add_member adds node5, then stops node4 so that the quorum depends on node5.
 add_member() {
   local before since name
   before=$(starts -l 'node notin (node4, node5)')
   ./gossip-price org change acme --add node5 --at +2m >/dev/null
-  follow docs/kubernetes.md 'kubectl -n acme create configmap roster'
+  follow docs/guides/kubernetes.md 'kubectl -n acme create configmap roster'
   give_role node5
   tr -d "'" <acme/node5.env | acme create secret generic node5 --from-env-file /dev/stdin >&2
   sed s/node1/node5/g deploy/kubernetes/gossip-price.yaml | acme apply -f - >&2
@@ -160,7 +161,7 @@ explain_failure() {
   done
 }
 
-# try_manifest is the first process of its namespaces: when it ends, the kernel ends all others.
+# try_manifest runs as PID 1 of its namespace, so the kernel kills all other processes when it exits.
 try_manifest() {
   cd "$1"
   trap '[ $? = 0 ] || explain_failure >&2' EXIT
@@ -168,29 +169,29 @@ try_manifest() {
   make_volumes node{1..5}
   start_database
   daemon ./gossip-price replay-prices --addr "$MACHINE:8080"
-  start_organisation
+  start_network
   lose_database
   add_member
-  follow docs/kubernetes.md 'for n in bootstrap'
-  wait_for "$PATIENCE" "rows go on" rows_reach 2 "WHERE round_time > '$(sql 'SELECT now()')'"
+  follow docs/guides/kubernetes.md 'for n in bootstrap'
+  wait_for "$PATIENCE" "new rows appear" rows_reach 2 "WHERE round_time > '$(sql 'SELECT now()')'"
   acme exec node5-0 -- /gossip-price prices --all --json |
     ./gossip-price verify --signers acme/roster.txt --network acme | tail -n 2 >&2
 }
 
 clean_up() {
-  rm -rf "$folder"
+  rm -rf "$workdir"
   rmdir /sys/fs/cgroup/{,*/}k8s.io/{*/,} 2>/dev/null || true # only empty control groups can be removed
 }
 
 main() {
   need_programs
-  folder=$(mktemp -d)
+  workdir=$(mktemp -d)
   trap clean_up EXIT
-  chmod 755 "$folder" # for the database's user
-  cp -r docs deploy "$folder"
+  chmod 755 "$workdir" # for the database's user
+  cp -r docs deploy "$workdir"
   export_images
   unshare --net --mount --uts --ipc --pid --fork --kill-child --mount-proc \
-    scripts/kubernetes.sh inside "$folder"
+    scripts/kubernetes.sh inside "$workdir"
   say "passed in $SECONDS s"
 }
 

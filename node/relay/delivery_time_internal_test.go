@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The first cases are the table of docs/relay.md.
+// docs/guides/relay.md quotes some of these cases.
 func TestDeliveryTime(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -9,27 +9,25 @@ import (
 	"testing"
 )
 
-// elsewhere has the blocks of the documents that follow.sh and compose-e2e.sh do not run, and why.
+// elsewhere lists the code blocks that none of the scripts runs, each with the reason.
 func elsewhere() map[string]string {
 	return map[string]string{
-		"go install":            ".ci/run has the tests",
+		"go install":            "follow.sh installs the binary as the deployment guide does",
 		"go test ./...":         "these are the steps of .ci/run",
-		"systemctl enable":      "needs systemd as the first process. follow.sh runs the node as the unit does",
-		"export GP_RELAYRPC":    "needs a chain. The tests of node/relay have one",
-		"cast send CONTRACT":    "needs a chain, and a program of Foundry's",
+		"systemctl enable":      "needs systemd as PID 1; follow.sh runs the node the way the unit does",
+		"export GP_RELAYRPC":    "needs a chain; test/onchain runs a relay against anvil",
 		"// SPDX":               "TestCompiled in deploy/contracts compiles it",
-		"import { Contract":     "needs a chain with an address. What it calls is in the ABI",
-		"docker-compose --prof": "needs images that only a registry has. scripts/lint.sh checks what they run",
+		"docker-compose --prof": "needs images from a registry; scripts/lint.sh checks their configuration",
 	}
 }
 
-// TestCommandsAreRun: each command of the documents is run word for word by a test, so none can go wrong unseen.
+// TestCommandsAreRun checks that some test runs every code block in the documents.
 func TestCommandsAreRun(t *testing.T) {
 	t.Parallel()
 	run := regexp.MustCompile(`(?m)^[^#\n]*(?:follow|block).* (\S+\.md) ("[^"]+"|'[^']+'|\S+)`)
-	var stories [][]string
+	var calls [][]string
 	for _, script := range []string{"test/docs/follow.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh"} {
-		stories = append(stories, run.FindAllStringSubmatch(read(t, script), -1)...)
+		calls = append(calls, run.FindAllStringSubmatch(read(t, script), -1)...)
 	}
 	files, reasons, seen := documents(t), elsewhere(), map[string]bool{}
 	for _, file := range files {
@@ -38,7 +36,7 @@ func TestCommandsAreRun(t *testing.T) {
 		}
 		for _, block := range blocks(read(t, file)) {
 			found := false
-			for _, s := range stories {
+			for _, s := range calls {
 				if begin := strings.Trim(s[2], `"'`); s[1] == file && strings.HasPrefix(block, begin) {
 					found, seen[s[0]] = true, true
 				}
@@ -53,7 +51,7 @@ func TestCommandsAreRun(t *testing.T) {
 			}
 		}
 	}
-	for _, s := range stories {
+	for _, s := range calls {
 		if !seen[s[0]] {
 			t.Errorf("no document has the block of: %s", s[0])
 		}
@@ -76,7 +74,7 @@ func blocks(document string) (list []string) {
 	return list
 }
 
-// TestNames: documents name only tests and scripts that there are.
+// TestNames checks that the tests and scripts named in the documents exist.
 func TestNames(t *testing.T) {
 	t.Parallel()
 	var code strings.Builder
