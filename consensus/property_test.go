@@ -17,8 +17,8 @@ import (
 
 const networkRuns = 400
 
-// FuzzNetwork lets liars do what they like in a network that a random number makes, and checks what docs/internals/protocol.md
-// promises under "What liars can do".
+// FuzzNetwork runs a random network with Byzantine members and checks the guarantees in section 11 of
+// docs/internals/protocol.md.
 func FuzzNetwork(f *testing.F) {
 	for seed := range uint64(networkRuns) {
 		f.Add(seed)

@@ -75,7 +75,7 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	needed := e.needsObservation(e.attemptOrEmpty(o.Attempt), o.Observer)
 	e.mu.Unlock()
 	if !needed {
-		return ignored("observation is not needed")
+		return ignored("observation is from a non-observer or is a duplicate")
 	}
 	// Rule 4.2: the timestamp must be within GP_CLOCKSKEW + 5 s of the local clock.
 	if now.Sub(o.ObservedAt).Abs() > e.policy.ClockSkew+maxDelay {
@@ -89,7 +89,7 @@ func (e *Engine) ReceiveObservation(now time.Time, data []byte) error {
 	defer e.mu.Unlock()
 	t := e.attemptOrEmpty(o.Attempt)
 	if !e.needsObservation(t, o.Observer) {
-		return ignored("observation is not needed")
+		return ignored("observation is from a non-observer or is a duplicate")
 	}
 	e.addObservation(now, t, o)
 	return nil

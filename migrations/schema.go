@@ -132,7 +132,8 @@ func additions(ctx context.Context, driver migrate.Driver, wanted *schema.Schema
 	if len(rejected) > 0 {
 		statements, err := render(ctx, driver, rejected)
 		rejection := fmt.Errorf("%w: the database differs from the expected schema, and migrate does not drop or "+
-			"alter existing objects; if this SQL is safe for your data, run it yourself and retry:\n%s",
+			"alter existing objects; check that this is the latest gossip-price, and then, if this SQL is safe "+
+			"for your data, run it yourself and retry:\n%s",
 			ErrDestructive, strings.Join(statements, ";\n"))
 		return nil, errors.Join(rejection, err)
 	}

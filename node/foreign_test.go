@@ -40,7 +40,7 @@ func TestPeerOfLaterVersion(t *testing.T) {
 	t.Parallel()
 	key := forge.Keys(t, 1)[0]
 	other := later(t, key)
-	text := key.Address().Short() + " speaks protocol 3, this node 2: upgrade this node"
+	text := key.Address().Short() + " uses protocol version 3, but this node uses version 2; upgrade this node"
 	for _, bootstrap := range []bool{true, false} {
 		cfg := process(t.TempDir())
 		cfg.Network, cfg.Bootstrap, cfg.BootstrapAddr = "main", bootstrap, []peer.AddrInfo{other}

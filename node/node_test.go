@@ -371,8 +371,8 @@ func (l *lines) wait(t *testing.T, pattern string) string {
 	}
 }
 
-// Members in a plain list are changed like this: "stop the old node, change GP_SIGNERS everywhere, then start the new one.
-// Prices go on all the time."
+// Prices continue while a member in a plain list is replaced: stop the old node, change GP_SIGNERS everywhere,
+// then start the new node.
 func TestMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 5, func(t *testing.T, s network) {
 		all := s.Settings.Signers

@@ -105,5 +105,5 @@ func TestCalldataRefusesChangedRows(t *testing.T) {
 	expect(t, 0, want, "", change(`"3000.5"`, "3.0005e3"), "calldata", "-")
 	expect(t, 0, want, "", change(`"network":"acme",`, ""), "calldata", "-")
 	expect(t, exitFailure, "", "rounded the price", change(`"3000.5"`, "3001"), "calldata", "-")
-	expect(t, exitFailure, "", "no observed_time", change("observed_time", "seen"), "calldata", "-")
+	expect(t, exitFailure, "", "missing observed_time", change("observed_time", "seen"), "calldata", "-")
 }

@@ -306,7 +306,7 @@ func TestContractRefusesInput(t *testing.T) {
 		"deploy DIR FLAGS --max-age 1m":          {0, "WARNING: maxAge"},
 		"deploy DIR FLAGS --quorum 4":            {exitUsage, "org change --quorum"},
 		"deploy DIR FLAGS --network A/B":         {exitUsage, "invalid --network"},
-		"deploy . FLAGS":                         {exitUsage, "want a folder that 'org new' has made"},
+		"deploy . FLAGS":                         {exitUsage, "is not a directory created by 'org new'"},
 		"deploy KEY FLAGS":                       {exitUsage, "(hidden"},
 		"deploy THREE FLAGS":                     {exitUsage, "pass --quorum"},
 		"deploy THREE,quorum=2 FLAGS --quorum 3": {exitUsage, "omit --quorum"},

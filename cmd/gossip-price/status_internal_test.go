@@ -84,6 +84,7 @@ func answers(t *testing.T, state health.State) map[string]any {
 			{Address: self, Alive: true, Protocols: []uint32{2}},
 			{Address: other, Alive: true, ClockOffset: &offset, Version: "v3", Protocols: []uint32{2, 3}, Waiting: 8, WaitingFor: 974},
 			{Address: signing.Address{3}, Version: "v4", Protocols: []uint32{3}},
+			{Address: signing.Address{4}, LastHeard: consensus.Time{Time: began.Add(-time.Minute)}},
 		}},
 		"/v1/rounds":            map[string]any{"rounds": []history.Round{running, round}},
 		"/v1/rounds/1795804200": round,
@@ -99,6 +100,7 @@ func TestStatus(t *testing.T) {
 	for _, text := range []string{
 		"WARNING store: no route to host\n  Start the database.\n", "Round 2026-11-27 18:30:00Z",
 		"1 of 2 observations agree, 2 are needed", "3280.25", "stored (reported by 0x02000000)", "this node", "-12 ms", "v3", "8 (oldest 1s)",
+		"1m0s ago (offline)",
 	} {
 		if !strings.Contains(out, text) {
 			t.Errorf("no %q in\n%s", text, out)
@@ -117,6 +119,9 @@ func TestStatus(t *testing.T) {
 	expect(t, 0, "", "", "", "healthcheck", "--url", well, "--ready")
 	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", ill, "--ready")
 	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", ill+"/readyz")
+	withoutRemedy := health.Check{Name: "chain", State: health.Warning, Detail: "status 429", Meaning: "Prices are late."}
+	relay := nodeWith(t, map[string]any{"/healthz": api.Alive{}, "/v1/checks": api.Checks{Checks: []health.Check{withoutRemedy}}})
+	expect(t, 0, "Relay\n\nWARNING chain: status 429\n  Prices are late.\n", "", "", "status", "--url", relay)
 	bootstrap := nodeWith(t, map[string]any{"/healthz": api.Alive{}, "/v1/checks": api.Checks{}})
 	expect(t, 0, "Bootstrap node (does not serve prices)", "", "", "status", "--url", bootstrap)
 }

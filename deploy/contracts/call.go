@@ -29,7 +29,7 @@ type Call struct {
 	// Before is the time by which the call must be mined to avoid rejected prices. Zero means that the call
 	// is already due or has no deadline.
 	Before time.Time
-	// When describes After and Before for people, such as "immediately" or "before 2026-12-24T12:00:00Z".
+	// When describes After and Before for people, such as "at once" or "before 2026-12-24T12:00:00Z".
 	When string
 	// Warning, if not empty, must be shown to the owner before the call is sent. It has no final period.
 	Warning string

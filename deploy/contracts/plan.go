@@ -163,7 +163,7 @@ func (p *planner) configure() {
 	if p.describeInvalidTerm("the current roster", term) {
 		return
 	}
-	p.add(Call{Function: "configure", Term: term, MaxAge: p.goal.MaxAge, When: "immediately"})
+	p.add(Call{Function: "configure", Term: term, MaxAge: p.goal.MaxAge, When: "at once"})
 	p.planned = Settings{Terms: []Term{{Term: term}}, MaxAge: p.goal.MaxAge}
 }
 
@@ -202,7 +202,7 @@ func (p *planner) schedule(date time.Time, term roster.Term) {
 	if p.describeInvalidTerm("the change at "+global.RFC3339(date), term) {
 		return
 	}
-	call := Call{Function: "schedule", Term: term, From: date, When: "immediately"}
+	call := Call{Function: "schedule", Term: term, From: date, When: "at once"}
 	if date.After(p.now) {
 		call.Before = date
 		call.When = "before " + global.RFC3339(date)

@@ -124,18 +124,18 @@ func TestPlanWords(t *testing.T) {
 		"configure drops a right plan": {
 			contract: "4abcd 1h:4abcde", network: "3abcd 1h:4abcde",
 			want: "for the current round, the contract has a quorum of 4 instead of 3 | " +
-				"configure([a,b,c,d], 3, 120) immediately | schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
+				"configure([a,b,c,d], 3, 120) at once | schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
 		},
 		"a little late": {
 			contract: "3abcd", network: "3abcd -1m:3bcde",
 			want: "for the current round, the contract is missing signer e; it has extra signer a | " +
-				"schedule([b,c,d,e], 3, 1798804740) immediately",
+				"schedule([b,c,d,e], 3, 1798804740) at once",
 		},
 		"strangers of a moment ago": {
 			contract: "2efg -1m:3abcd", network: "3abcd",
 			want: "for rounds before 11:59, the contract is missing signers a, b, c, d; " +
 				"it has extra signers e, f, g; " +
-				"it has a quorum of 2 instead of 3 | configure([a,b,c,d], 3, 120) immediately",
+				"it has a quorum of 2 instead of 3 | configure([a,b,c,d], 3, 120) at once",
 		},
 		"a stolen key is out already": {
 			contract: "3bcde", network: "3abcd 1m:3bcde",
@@ -146,14 +146,14 @@ func TestPlanWords(t *testing.T) {
 		"a key is out too early": {
 			contract: "3bcde", network: "3abcd 1h:3bcde",
 			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
-				"configure([a,b,c,d], 3, 120) immediately " +
+				"configure([a,b,c,d], 3, 120) at once " +
 				"this call adds signer a, which the roster later removes; never send it for a stolen key | " +
 				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
 		},
 		"maxAge": {
 			contract: "3abcd", network: "3abcd", maxAge: time.Hour,
 			want: "maxAge is 120 s instead of 3600 s, so the contract may reject the latest price as too old | " +
-				"configure([a,b,c,d], 3, 3600) immediately",
+				"configure([a,b,c,d], 3, 3600) at once",
 		},
 		"maxAge after a date": {
 			contract: "3abcd -1m:3bcde", network: "3abcd -1m:3bcde", maxAge: time.Hour,
@@ -164,7 +164,7 @@ func TestPlanWords(t *testing.T) {
 			contract: "3abcd", network: "3abcd -1m:3bcde", maxAge: time.Minute,
 			want: "for the current round, the contract is missing signer e; it has extra signer a | " +
 				"maxAge is 120 s instead of 60 s, so the contract accepts older prices than necessary | " +
-				"configure([b,c,d,e], 3, 60) immediately",
+				"configure([b,c,d,e], 3, 60) at once",
 		},
 		"below two thirds": {
 			contract: "3abcd", network: "3abcd 1h:3abcde",
@@ -189,7 +189,7 @@ func TestPlanFirstRelease(t *testing.T) {
 		{"3abcd", "4abcde 1h:3abcd", ""},
 		{"3abcd", "3abcd 1h:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "13:00 or later"},
 		{"3abcd", "3abcd -1m:4abcde", "configure([a,b,c,d,e], 4, 120) " + priced + "11:59 or later"},
-		{"3abcd", "3abcd -1h:4abcde", "configure([a,b,c,d,e], 4, 120) immediately"},
+		{"3abcd", "3abcd -1h:4abcde", "configure([a,b,c,d,e], 4, 120) at once"},
 		{"4abcde", "4abcde 59m30s:3abcd", "configure([a,b,c,d], 3, 120) before 13:00"},
 		{"3abcd", "3abcd 1h:4abcde 2h:3bcde", priced + "13:00 or later, but before 14:00"},
 		{"3abcd", "3abcd 1h:3bcde", "split the change into two steps (see docs/guides/contracts.md)"},

@@ -1,6 +1,7 @@
 package health_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -66,14 +67,14 @@ func TestAdviceMatchesCause(t *testing.T) {
 		},
 		"price": {
 			"Wait for the first fetch": func(s *snapshot) { s.Source = health.Source{} },
-			"access to kraken":         responses(coinbase, price.SourcePrice{Source: "kraken", Err: errors.New("403")}),
+			"kraken (or GP_PRICEURL":   responses(coinbase, price.SourcePrice{Source: "kraken", Err: errors.New("403")}),
 			"that list BTC-USD":        responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNoSuchPair}),
 			"rate limits":              responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNotAsked}),
 			"sources disagree":         responses(coinbase, quoted("kraken", "4000")),
 		},
 		"sources": {
-			"fewer sources":    source(history.SourceState{Rounds: 3}),
-			"sources disagree": source(history.SourceState{Rounds: 3, Distance: 30_000}),
+			"fewer sources":    source(history.SourceState{Rounds: 9, Distance: 30_000, Problem: "no price for BTC-USD"}),
+			"sources disagree": source(history.SourceState{Rounds: 3, Distance: 30_000, Problem: "ETH-USD is 3% away"}),
 			"stale":            source(history.SourceState{Frozen: "unchanged"}),
 		},
 		"live_prices": {
@@ -85,10 +86,11 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"dmesg":        func(s *snapshot) { s.Journal = syscall.EIO },
 		},
 		"store": {
-			"reachable":    func(s *snapshot) { s.Store = &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED} },
-			"migrate":      func(s *snapshot) { s.Store = fmt.Errorf("query: %w", global.ErrSchema) },
-			"server's log": func(s *snapshot) { s.Store = errors.New("permission denied") },
-			"partition":    func(s *snapshot) { s.Backlog.Refused = 1 },
+			"reachable":      func(s *snapshot) { s.Store = &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED} },
+			"locks":          func(s *snapshot) { s.Store = fmt.Errorf("insert: %w", context.DeadlineExceeded) },
+			"database owner": func(s *snapshot) { s.Store = fmt.Errorf("query: %w", global.ErrSchema) },
+			"server's log":   func(s *snapshot) { s.Store = errors.New("permission denied") },
+			"every hour":     func(s *snapshot) { s.Backlog.Refused = 1 },
 		},
 		"rows": {
 			"then delete":  func(s *snapshot) { s.FalseRows = []string{"0x12"} },

@@ -143,7 +143,7 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 	var remedies []string
 	if len(failed) > 0 {
 		remedies = append(remedies,
-			fmt.Sprintf("Check this machine's access to %s, or change GP_SOURCES.", Named(failed, ", ")))
+			checkAccess(Named(failed, ", ")))
 	}
 	if len(unlisted) > 0 {
 		remedies = append(remedies, unlistedRemedy(q.Pair))
@@ -159,6 +159,10 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 		err.remedy = remedies[0]
 	}
 	return err
+}
+
+func checkAccess(sources string) string {
+	return fmt.Sprintf("Check this machine's access to %s (or GP_PRICEURL, if set), or change GP_SOURCES.", sources)
 }
 
 func unlistedRemedy(pair price.Pair) string {

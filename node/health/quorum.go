@@ -224,7 +224,7 @@ func checkPrice(s *Snapshot) result {
 	case source.Fetched.IsZero() && !slices.ContainsFunc(s.Policy.Pairs, open):
 		return ok("no fetch needed yet: this round was already signed at startup")
 	case source.Fetched.IsZero() && source.Err != nil:
-		return failing("no prices fetched yet: %s", source.Err).withRemedy(checkAccessRemedy)
+		return failing("no prices fetched yet: %s", source.Err).withRemedy(checkAccess("the source"))
 	case source.Fetched.IsZero():
 		return failing("no prices fetched yet").withRemedy(
 			"Wait for the first fetch. It starts when enough peers are connected, or with the next attempt.")
@@ -239,8 +239,6 @@ func checkPrice(s *Snapshot) result {
 	others := global.Plural(source.Prices, "other price")
 	return warning("no price for %s: %s (%s fetched)", missing, cause, others).withRemedy(remedy)
 }
-
-const checkAccessRemedy = "Check this machine's access to the source, or change GP_SOURCES."
 
 // explainMissing returns why the first missing pair has no price, and the remedy if there is a specific one.
 func explainMissing(source *Source) (cause, remedy string) {
@@ -268,8 +266,10 @@ func checkSources(s *Snapshot) result {
 	limited := ""
 	for _, source := range s.Sources {
 		problem := fmt.Sprintf("for %d rounds: %s", source.Rounds, source.Problem)
+		// Distance is the maximum over all pairs, while Problem may be about another pair that has no price.
+		outlier := source.Distance > int64(s.Policy.MaxDeviation) && !strings.HasPrefix(source.Problem, "no price")
 		switch {
-		case source.Rounds >= missedRounds && source.Distance > int64(s.Policy.MaxDeviation):
+		case source.Rounds >= missedRounds && outlier:
 			report(source.Source, "has been an outlier "+problem,
 				"The sources disagree by more than GP_MAXDEVIATION, so at least one price is wrong.")
 		case source.Rounds >= missedRounds:

@@ -181,7 +181,7 @@ func examineRules() []Rule {
 	}, {
 		Name:    "secret_files",
 		Worst:   Warning,
-		Meaning: "Other users on this machine can read a secret. This is harmless in a single-user container.",
-		Remedy:  "Make the node's user the file's owner, and set mode 400.",
+		Meaning: "Other users on this machine can read a secret.",
+		Remedy:  "Make the node's user the file's owner, and set mode 400. In a single-user container, ignore this.",
 	}}
 }

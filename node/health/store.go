@@ -16,7 +16,7 @@ func storeRules() []Rule {
 		Worst:    Failing,
 		evaluate: checkJournal,
 		Meaning:  "This node doesn't co-sign prices while it can't write to its journal.",
-		Remedy:   "Check that GP_DATADIR is writable. If the disk hangs, look for device or mount errors in dmesg.",
+		Remedy:   "Check that GP_DATADIR is writable and has free space. If the disk hangs, look for device or mount errors in dmesg.",
 	}, {
 		Name:     "outbox",
 		Worst:    Failing,
@@ -28,7 +28,8 @@ func storeRules() []Rule {
 		Worst:    Failing,
 		evaluate: checkStore,
 		Meaning:  "Signed prices stay in the journal until the database accepts them.",
-		Remedy:   "Check GP_DATABASEURL and the database server's log.",
+		Remedy: "Check GP_DATABASEURL and the database server's log. " +
+			"If rows are rejected, fix the constraint, trigger or missing partition.",
 	}, {
 		Name:     "rows",
 		Worst:    Warning,
@@ -70,12 +71,15 @@ func blameFullDisk(s *Snapshot, v result) result {
 
 func checkStore(s *Snapshot) result {
 	switch {
-	case errors.As(s.Store, new(net.Error)):
+	case errors.As(s.Store, new(*net.OpError)), errors.As(s.Store, new(*net.DNSError)):
 		return failing("the database is unreachable: %s", s.Store).withRemedy(
 			"Check that the database in GP_DATABASEURL is running and reachable from this machine.")
+	case errors.As(s.Store, new(net.Error)): // includes context.DeadlineExceeded
+		return failing("the database is not responding: %s", s.Store).withRemedy(
+			"Check the database's load and locks, and the network path to it.")
 	case errors.Is(s.Store, global.ErrSchema):
 		return failing("the database is not set up: %s", s.Store).withRemedy(
-			"Run 'gossip-price migrate' as the database owner.")
+			"Apply the fix that the error names, as the database owner.")
 	case s.Store != nil:
 		return failing("database error: %s", s.Store)
 	case s.Backlog.Refused > 0:

@@ -238,7 +238,7 @@ func (r *Relay) logTerms(terms []contracts.Term) {
 			log = log.With("from", term.From)
 		}
 		log.Info("loaded contract signers", "chain", r.chainID.Load(), "contract", r.Contract,
-			"network", r.contract.Network, "signers", term.Members, "quorum", term.Quorum, "pays", r.Key)
+			"network", r.contract.Network, "signers", term.Members, "quorum", term.Quorum, "pays", r.Key.Address())
 		if slices.ContainsFunc(term.Members, health.DevelopmentKey) {
 			log.Warn("contract trusts publicly known development keys; anyone may be able to forge its prices")
 		}

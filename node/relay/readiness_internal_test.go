@@ -3,6 +3,7 @@ package relay
 import (
 	"crypto/rand"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -313,5 +314,16 @@ func TestMinedTransactionIsNoReason(t *testing.T) {
 		w.wait(usualDeliveryTime)
 		w.expect("while the estimate hangs", "3000.00", 1)
 		r.expectMissing("while the estimate hangs", "the RPC has not accepted")
+	})
+}
+
+// The JSON log names the account that pays for gas. A signing.Key would be encoded as {}.
+func TestJSONLogNamesThePayer(t *testing.T) {
+	t.Parallel()
+	withBoth(t, func(w *world) {
+		log := new(logBook)
+		w.start(func(o *Options) { o.Log = slog.New(slog.NewJSONHandler(log, nil)) })
+		w.wait(time.Second)
+		expectWords(w.t, log.String(), `"pays":"`+w.payers[0].Address().String()+`"`)
 	})
 }

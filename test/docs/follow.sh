@@ -133,6 +133,15 @@ run_printed() {
   bash -eo pipefail /tmp/block >/tmp/shown || die "$(cat /tmp/block /tmp/shown)"
 }
 
+devnet_has_prices() { gossip-price prices --url http://127.0.0.1:9000 2>/dev/null | grep ETH-USD >/dev/null; }
+
+# read_devnet plays the README's second terminal, while the devnet runs in the first.
+read_devnet() {
+  wait_for 55 "the devnet has prices" devnet_has_prices
+  block README.md 'gossip-price prices ' | bash -eo pipefail | grep ETH-USD >/dev/null
+  block README.md 'curl -s' | bash -eo pipefail | grep '1 ok, 0 failed' >/dev/null
+}
+
 main() {
   local n id
   # The nodes use only IPv6 here. scripts/compose-e2e.sh covers IPv4.
@@ -181,7 +190,6 @@ main() {
   follow docs/guides/deploy.md 'gossip-price prices --network acme'
 
   export GP_NETWORK=acme
-  follow README.md 'gossip-price prices '
   follow docs/guides/prices.md "SELECT price, round_time FROM prices WHERE network = 'acme' AND pair = 'ETH-USD'"
   follow docs/guides/prices.md 'SELECT DISTINCT ON'
   follow docs/guides/prices.md 'gossip-price prices --at'
@@ -216,7 +224,9 @@ main() {
   grep -q '^First set GP_DATABASEURL' /tmp/output || die "$(cat /tmp/output)"
   GP_DATABASEURL="postgres://postgres:OWNERS@db.example/gossip_price" run_printed
   go run ./cmd/gossip-price version >/dev/null # build first, outside the timeout
+  read_devnet &
   follow_for 60 'See them:' README.md 'go run -v ./cmd/gossip-price devnet'
+  wait $!
   run_printed
   follow_for 20 'BTC-USD.*signed by' docs/guides/sources.md 'gossip-price devnet --pairs'
   go build -o /dev/null ./deploy/contracts/demo # as above

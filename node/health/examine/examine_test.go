@@ -305,18 +305,18 @@ func ills() map[string]ill {
 			t.Helper()
 			cfg.BootstrapAddr[0].Addrs = []multiaddr.Multiaddr{tcp(closedAddress(t))}
 		}},
-		"not let in": {"bootstrap", failing, "may not let this node in", func(t *testing.T, cfg *config.Config) {
+		"not let in": {"bootstrap", failing, "this node may not be allowed to connect", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.BootstrapAddr = []peer.AddrInfo{bootstrap(t)}
 		}},
-		"another network": {"bootstrap", failing, "is in the network gossip-price, this node in other", func(_ *testing.T, cfg *config.Config) {
+		"another network": {"bootstrap", failing, "is on network gossip-price, but this node is on other", func(_ *testing.T, cfg *config.Config) {
 			cfg.Network = "other"
 		}},
-		"another protocol": {"bootstrap", failing, "speaks protocol 3, this node 2: upgrade this node", func(t *testing.T, cfg *config.Config) {
+		"another protocol": {"bootstrap", failing, "uses protocol version 3, but this node uses version 2; upgrade this node", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.BootstrapAddr = []peer.AddrInfo{later(t)}
 		}},
-		"another network key": {"bootstrap", failing, "same network key?", func(_ *testing.T, cfg *config.Config) {
+		"another network key": {"bootstrap", failing, "use the same network key", func(_ *testing.T, cfg *config.Config) {
 			cfg.NetworkKey = make([]byte, 32)
 		}},
 		"one of two": {"bootstrap", warning, "1 of 2", func(t *testing.T, cfg *config.Config) {

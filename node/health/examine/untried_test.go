@@ -31,7 +31,7 @@ func TestBootstrapWithoutKey(t *testing.T) {
 
 	otherKey := cfg
 	otherKey.NetworkKey = make([]byte, 32)
-	wantCheck(t, run(t, otherKey)["bootstrap"], failing, "same network key?")
+	wantCheck(t, run(t, otherKey)["bootstrap"], failing, "use the same network key")
 
 	cfg.BootstrapAddr[0].Addrs = []multiaddr.Multiaddr{tcp(closedAddress(t))}
 	wantCheck(t, run(t, cfg)["bootstrap"], failing, "0 of 1")

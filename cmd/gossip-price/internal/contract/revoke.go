@@ -129,7 +129,7 @@ func newRevocation(
 	if err != nil {
 		return revocation{}, err
 	}
-	call := contracts.Call{Function: "revoke", Term: periods[0].Term, MaxAge: network.MaxAge, When: "immediately"}
+	call := contracts.Call{Function: "revoke", Term: periods[0].Term, MaxAge: network.MaxAge, When: "at once"}
 	isQuorum := wasEverQuorum(stolen, network.Roster)
 	if keepPrices && isQuorum {
 		return revocation{}, errors.New("the stolen keys form a quorum, so stored prices may be forged; " +

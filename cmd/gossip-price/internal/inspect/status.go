@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -148,13 +149,16 @@ func (s *status) String() string {
 		state = "NOT READY"
 	}
 	fmt.Fprintf(&b, "%s  %s  %s\n", state, s.URL, s.Version)
-	if s.Network != nil {
+	switch {
+	case s.Network != nil:
 		now := input.FormatTime(s.Network.Time.Time)
 		fmt.Fprintf(&b, "Node %s in network %s, as of %s\n", s.Network.Self, s.Network.Name, now)
 		for _, sentence := range s.Network.Roster.Sentences() {
 			fmt.Fprintln(&b, sentence)
 		}
-	} else if !s.isStarting() {
+	case s.hasCheck("chain"):
+		b.WriteString("Relay\n")
+	case !s.hasCheck("start"):
 		b.WriteString("Bootstrap node (does not serve prices)\n")
 	}
 	s.writeHealth(&b)
@@ -176,8 +180,8 @@ func (s *status) writeHealth(b *strings.Builder) {
 		if c := &s.Checks[i]; c.State != health.OK {
 			healthy = false
 			fmt.Fprintf(b, "\n%s %s: %s\n", strings.ToUpper(string(c.State)), c.Name, c.Detail)
-			if c.Remedy != "" {
-				fmt.Fprintf(b, "  %s\n", c.Remedy)
+			if advice := cmp.Or(c.Remedy, c.Meaning); advice != "" {
+				fmt.Fprintf(b, "  %s\n", advice)
 			}
 		}
 	}
@@ -186,8 +190,8 @@ func (s *status) writeHealth(b *strings.Builder) {
 	}
 }
 
-func (s *status) isStarting() bool {
-	return slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == "start" })
+func (s *status) hasCheck(name string) bool {
+	return slices.ContainsFunc(s.Checks, func(c health.Check) bool { return c.Name == name })
 }
 
 // writePrices writes one line per pair.
@@ -234,6 +238,9 @@ func (s *status) writeMembers(b *strings.Builder) {
 			lastSeen = "this node"
 		case !m.LastHeard.IsZero():
 			lastSeen = n.Time.Sub(m.LastHeard.Time).Round(time.Second).String() + " ago"
+			if !m.Alive {
+				lastSeen += " (offline)"
+			}
 		}
 		clock := ""
 		if m.ClockOffset != nil {

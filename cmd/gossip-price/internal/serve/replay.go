@@ -48,10 +48,11 @@ use. Point a node at it with GP_PRICEURL. Each source's API is served under
 		Args: cobra.NoArgs,
 		Example: `  gossip-price replay-prices --addr 127.0.0.1:8080
   GP_PRICEURL=http://127.0.0.1:8080 \
-    GP_SOURCES=coinbase,kraken,gemini,okx gossip-price
+    GP_SOURCES=coinbase,kraken,gemini,bitstamp gossip-price
 
   # Inject faults
-  gossip-price replay-prices --lie kraken=+3% --silent gemini --error okx=451`,
+  gossip-price replay-prices --lie kraken=+3% --silent gemini \
+    --error bitstamp=451`,
 		RunE: func(c *cobra.Command, _ []string) error { return runReplay(c.Context(), env, &o) },
 	}
 	o.register(c.Flags())

@@ -58,9 +58,9 @@ func TestRowsThatDoNotHold(t *testing.T) {
 		"the contract is for":      func(r *consensus.Row) { r.Network = "other" },
 		"only 1 of the required 2": func(r *consensus.Row) { r.SignData = r.SignData[:1] },
 		"only 0 of the required 2": func(r *consensus.Row) { *r = newFixture(t).row(100) },
-		"do not ascend":            func(r *consensus.Row) { r.SignData[1] = r.SignData[0] },
+		"not sorted and unique":    func(r *consensus.Row) { r.SignData[1] = r.SignData[0] },
 		"bad signature":            func(r *consensus.Row) { r.SignData[1].Signature = r.SignData[0].Signature },
-		"not the digest":           func(r *consensus.Row) { r.RoundTime.Time = at(99) },
+		"id does not match":        func(r *consensus.Row) { r.RoundTime.Time = at(99) },
 		"200 signatures":           func(r *consensus.Row) { r.SignData = slices.Repeat(r.SignData, 100) },
 	} {
 		row := f.row(100)
