@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Members returns the current roster: the dated roster if there is one, otherwise the plain list. All
+// Members returns the current roster: the roster file if there is one, otherwise the plain list. All
 // membership lookups go through it. The result is a snapshot, and does not change when a new roster file is
 // loaded.
 func (p *Policy) Members() *roster.Roster {

@@ -38,9 +38,9 @@ type Policy struct {
 	// moved. It is unrelated to the [Heartbeat] message.
 	Heartbeat time.Duration
 
-	// Dated is the dated roster, set if GP_SIGNERS names a file. It overrides Roster and Quorum. Copies of a
-	// Policy share it, so they all see a reloaded file. Use [Policy.Members] instead of reading these three
-	// fields directly.
+	// Dated provides the roster from the roster file, and is nil if there is no such file. It overrides
+	// Roster and Quorum. Copies of a Policy share it, so they all see a reloaded file. Use [Policy.Members]
+	// instead of reading these three fields directly.
 	Dated roster.Source `json:"-"`
 }
 

@@ -28,7 +28,7 @@ var (
 	ErrQuorum = errors.New("quorum not reached")
 	// ErrSchema is returned when the tables of a database or journal are missing or have an unknown version.
 	ErrSchema = errors.New("unusable schema")
-	// ErrInUse is returned when another process has locked the node's data directory.
+	// ErrInUse is returned when another process has locked the node's journal.
 	ErrInUse = errors.New("in use by another process")
 	// ErrUsage is returned when a command, or a function that implements one, is given invalid arguments.
 	ErrUsage = errors.New("usage error")
@@ -60,8 +60,9 @@ func Wait(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// UntilTick returns the time until the wall clock reaches the next multiple of period. The result is in (0,
-// period]. Periodic loops use it to wake up together, because waking the process costs more than their work.
+// UntilTick returns the time until the wall clock reaches the next multiple of period. The result is positive
+// and at most period. Periodic loops use it to wake up together, because waking the process costs more than
+// their work.
 func UntilTick(period time.Duration) time.Duration {
 	now := time.Now()
 	return now.Truncate(period).Add(period).Sub(now)

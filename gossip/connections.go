@@ -38,8 +38,8 @@ var (
 	errNotServing = errors.New("the peer does not serve this network")
 )
 
-// Run discovers members, keeps them connected, and disconnects banned and idle peers. It returns nil when ctx
-// is canceled. Call it only once.
+// Run discovers the network's peers, keeps them connected, and disconnects banned and idle peers. It returns
+// nil when ctx is canceled. Call it only once.
 func (n *Network) Run(ctx context.Context) error {
 	var tasks sync.WaitGroup // dials, lookups and disconnects
 	defer tasks.Wait()

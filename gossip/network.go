@@ -9,8 +9,8 @@
 // connected. An incoming message passes through admitRPC, which enforces bans and rate limits, and then
 // validate, which decides whether gossipsub forwards it. Each request uses its own stream.
 //
-// In this package, a member is any connected peer that supports the network's protocols and is not banned,
-// including bootstrap nodes. The term does not refer to the roster.
+// A peer is in the network if it is connected, supports the network's protocols and is not banned. That
+// includes bootstrap nodes. This package has no roster, and its internals call any such peer a member.
 package gossip
 
 import (
@@ -53,13 +53,13 @@ type Config struct {
 	// Topics lists the gossip topics. A node with no topics is a bootstrap node: it does not run gossipsub,
 	// and only helps other nodes discover each other.
 	Topics []TopicConfig
-	// Serve lists the request-response protocols that members use with each other.
+	// Serve lists the request-response protocols that this node serves and can call on its peers.
 	Serve []ServeConfig
 	// Log receives connection and ban events. If it is nil, they are discarded.
 	Log *slog.Logger
 }
 
-// Network is a host's membership in one network: discovery, topics and requests. It is safe for concurrent
+// Network is a host's participation in one network: discovery, topics and requests. It is safe for concurrent
 // use.
 type Network struct {
 	// These fields do not change after New.
@@ -132,8 +132,8 @@ func New(h *Host, cfg Config) (*Network, error) {
 	return n, nil
 }
 
-// Peers returns the connected members, including bootstrap nodes, in unspecified order. Each entry has up to
-// 32 of the addresses that the peer announces.
+// Peers returns the connected peers that are in the network, including bootstrap nodes, in unspecified order.
+// Each entry has up to 32 of the addresses that the peer announces.
 func (n *Network) Peers() []peer.AddrInfo {
 	var members []peer.AddrInfo
 	for _, id := range n.host.Network().Peers() {

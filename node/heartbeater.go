@@ -29,8 +29,8 @@ type heartbeater struct {
 	wake     chan struct{} // capacity 1; triggers an immediate heartbeat after a roster change
 }
 
-// secondHeartbeat is the delay before the second heartbeat. It is short because the first may have been sent
-// before any peer connected.
+// secondHeartbeat is the delay before the second status heartbeat. It is short because the first may have
+// been sent before any peer connected.
 const secondHeartbeat = 2 * time.Second
 
 func newHeartbeater(self identity, m memory, l *link, w *writer.Writer, version string) *heartbeater {
@@ -66,7 +66,7 @@ func sharedSettings(cfg config.Config) map[string]string {
 	}
 }
 
-// Run sends heartbeats until ctx is canceled.
+// Run sends status heartbeats until ctx is canceled.
 func (h *heartbeater) Run(ctx context.Context) {
 	problems := problemLog{log: h.log}
 	h.send(ctx)
@@ -85,9 +85,9 @@ func (h *heartbeater) Run(ctx context.Context) {
 	}
 }
 
-// heartbeatPause returns the time until the next heartbeat, at most interval. It aligns with the health check
-// tick to save a wakeup, but avoids the start of a long round. Heartbeats share a stream with the round's
-// messages, so a lost heartbeat packet would delay them.
+// heartbeatPause returns the time until the next status heartbeat, at most interval. It aligns with the
+// health check tick to save a wakeup, but avoids the start of a long round. Heartbeats share a stream with
+// the round's messages, so a lost heartbeat packet would delay them.
 func heartbeatPause(policy *consensus.Policy, interval time.Duration) time.Duration {
 	pause := interval - health.Period + global.UntilTick(health.Period)
 	due := time.Now().Add(pause)

@@ -49,7 +49,7 @@ type Parts struct {
 	PairOrder []price.Pair
 	// Metrics is where the node registers its metrics.
 	Metrics prometheus.Registerer
-	// Version is the program version reported in status heartbeats.
+	// Version is the program version reported in status heartbeats and on the status page.
 	Version string
 	// Observe is called for each Event, possibly from several goroutines concurrently. It must return quickly.
 	Observe func(Event)
@@ -85,7 +85,8 @@ type Node struct {
 }
 
 // New opens a gossip node's journal, database and libp2p host. Call Run to start the node. Errors wrap
-// global.ErrInUse, global.ErrSchema, or an error from the key file, the stores or libp2p.
+// global.ErrInUse, global.ErrSchema, or an error from the key file, the roster file, the journal, the
+// database or libp2p.
 func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 	opened := newCloser(parts.Host)
 	n, err := assemble(ctx, cfg, parts, opened)
@@ -164,8 +165,9 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	}, nil
 }
 
-// Run runs the node until ctx is canceled. It then finishes in-flight work, stores the prices that are due,
-// and closes everything. It returns nil after a clean shutdown, or the error that stopped the node.
+// Run runs the node until ctx is canceled. It then finishes in-flight work, stores the due prices if it is
+// the writer for the current flush window, and closes everything. Any other prices stay pending in the
+// journal. It returns nil after a clean shutdown, or the error that stopped the node.
 func (n *Node) Run(ctx context.Context) error {
 	var running sync.WaitGroup
 	running.Go(func() { n.observer.Run(ctx) })

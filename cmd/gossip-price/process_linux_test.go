@@ -155,7 +155,7 @@ func tryNohup(t *testing.T, program string) {
 	p.stop(t, syscall.SIGINT)
 }
 
-// docker-compose reads both compose files, and passes on what the caller sets.
+// tryCompose checks that docker-compose reads both Compose files and passes on the caller's variables.
 func tryCompose(t *testing.T, program string) {
 	t.Helper()
 	if _, err := exec.LookPath("docker-compose"); err != nil {

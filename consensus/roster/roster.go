@@ -111,8 +111,8 @@ func Plain(members []signing.Address, quorum int) *Roster {
 	return &Roster{plain: []Period{{Term: term, PresentAndComing: members}}}
 }
 
-// Dated reports whether the roster is also authoritative for past and future rounds, as every parsed roster
-// is. A plain list is not, because operators replace it node by node and it has no record of earlier lists.
+// Dated reports whether the roster is also authoritative for past and future rounds, as a roster file is. A
+// plain list is not, because operators replace it node by node and it has no record of earlier lists.
 func (r *Roster) Dated() bool { return r.plain == nil }
 
 // maxTerms is the size of a Roster's term cache. Nearly all lookups are for the two most recent terms.

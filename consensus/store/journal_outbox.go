@@ -234,7 +234,7 @@ func loadMarkedRows(
 	return rows, nil
 }
 
-// loadMarks evaluates an SQL expression for a record and decodes the result as marks.
+// loadMarks evaluates a SQL expression for a record and decodes the result as marks.
 func loadMarks(ctx context.Context, tx *sql.Tx, r record, expression string) (marked marks, err error) {
 	var text []byte
 	query := "SELECT " + expression + " FROM certificates WHERE number = ?"

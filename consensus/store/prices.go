@@ -103,7 +103,7 @@ type Inserted struct {
 // server doesn't have to be reachable yet. A missing SQLite file is created, along with its directory.
 //
 // Errors wrap global.ErrMalformed for an invalid URL, and never include its credentials. They wrap
-// global.ErrSchema for an SQLite file with an incompatible schema.
+// global.ErrSchema for a SQLite file with an incompatible schema.
 func Open(ctx context.Context, databaseURL string) (Prices, error) {
 	db, err := openDatabase(ctx, databaseURL, openSQLite)
 	if err != nil {
@@ -112,7 +112,7 @@ func Open(ctx context.Context, databaseURL string) (Prices, error) {
 	return newPrices(db, callTimeout), nil
 }
 
-// OpenReader is like Open, for programs that only read. It needs no write access to an SQLite file or its
+// OpenReader is like Open, for programs that only read. It needs no write access to a SQLite file or its
 // directory, and never creates, migrates or modifies the file, so Insert and Check fail. The error for a
 // missing file wraps fs.ErrNotExist.
 //
@@ -126,7 +126,7 @@ func OpenReader(ctx context.Context, databaseURL string) (Prices, error) {
 	return newPrices(db, callTimeout), nil
 }
 
-// fileOpener opens an SQLite file, either read-write or read-only.
+// fileOpener opens a SQLite file, either read-write or read-only.
 type fileOpener func(ctx context.Context, path string) (database, error)
 
 func openDatabase(ctx context.Context, databaseURL string, openFile fileOpener) (database, error) {

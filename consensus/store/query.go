@@ -159,7 +159,7 @@ func boundRange(since, until time.Time) (boundSince, boundUntil time.Time) {
 
 var endOfTime = time.Date(9999, time.December, 31, 0, 0, 0, 0, time.UTC)
 
-// stepTimes returns an SQL list of the multiples of step between since and until: at least one, and at most
+// stepTimes returns a SQL list of the multiples of step between since and until: at least one, and at most
 // the first MaxRows.
 func stepTimes(since, until time.Time, step time.Duration) string {
 	seconds := max(1, int64(step/time.Second))

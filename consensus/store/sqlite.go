@@ -36,7 +36,7 @@ const (
 	checkpointRetry = time.Second
 )
 
-// sqliteFile implements database for an SQLite file, which several processes may share.
+// sqliteFile implements database for a SQLite file, which several processes may share.
 type sqliteFile struct {
 	sqliteDialect
 	db       *sql.DB

@@ -28,7 +28,7 @@ type Config struct {
 	ExternalAddr       []multiaddr.Multiaddr
 	Network            string
 	NetworkKey         []byte            // 32 bytes, or nil
-	Signers            []signing.Address // the roster; empty for an open network
+	Signers            []signing.Address // the members; empty for an open network
 	AllowedPeers       []peer.ID
 	MinimumSignerCount int         // the quorum
 	PrivateKey         signing.Key // if zero, the key is read from KeyPath
@@ -44,7 +44,7 @@ type Config struct {
 	FetchPriceInterval time.Duration // whole seconds, like SettlePeriod and FlushInterval
 	MaxDeviation       uint64        // ppm
 	DeviationThreshold uint64        // ppm; if 0, a price is signed every round
-	Heartbeat          time.Duration // how long until an unchanged price is signed again
+	Heartbeat          time.Duration // heartbeat interval: how long until an unchanged price is signed again
 	SettlePeriod       time.Duration
 	FlushInterval      time.Duration
 	ClockSkew          time.Duration

@@ -17,7 +17,8 @@ import (
 )
 
 // Relay is a valid set of relay settings. LoadRelay builds one from the environment, and a program that
-// embeds a relay may fill one in directly. The fields have the same names and order as the variables.
+// embeds a relay may fill one in directly. The fields up to MaxSpend are named after the GP_RELAY variables,
+// in the same order.
 type Relay struct {
 	Nodes     []string // URLs
 	RPC       string

@@ -69,7 +69,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 				Answer: `{"data":{"currency":"{QUOTE}","rates":{"{BASE}":"{INVERSE}"}}}`,
 			},
 		},
-		{ // its timestamp is that of the last trade, so it is not used
+		{ // its timestamp is the time of the last trade, so it is not used
 			Name:       "coinbase-exchange",
 			Address:    "https://api.exchange.coinbase.com",
 			Quotes:     allQuotes,

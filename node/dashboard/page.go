@@ -25,7 +25,7 @@ type frame struct {
 	Style, Script, Icon string // asset URLs
 }
 
-// bootstrapPage is the data for bootstrap.html.
+// bootstrapPage is the data for the "bootstrap.html" template in frame.html.
 type bootstrapPage struct {
 	frame
 	Health checks
@@ -38,7 +38,7 @@ func newBootstrapPage(n api.Checker, text []string, f frame) *bootstrapPage {
 	return &bootstrapPage{frame: f, Health: newChecks(n.Checks(), false, f.Time), Text: text}
 }
 
-// unknownPairPage is the data for unknown.html.
+// unknownPairPage is the data for the "unknown.html" template in frame.html.
 type unknownPairPage struct {
 	frame
 	Requested string

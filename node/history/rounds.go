@@ -80,7 +80,8 @@ func FromCertificates(
 }
 
 // Rounds returns the rounds that match q, newest first. live holds the attempts in progress, as returned by
-// Engine.Attempts.
+// Engine.Attempts. Regardless of q.Limit, no more rounds are added once the result contains 40,000 observed
+// prices.
 func (h *History) Rounds(live []consensus.AttemptState, q Query, now time.Time) []Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()

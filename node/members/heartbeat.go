@@ -19,7 +19,7 @@ import (
 // maxText is the maximum length, in bytes, of a setting's value in a heartbeat. Longer values are hashed.
 const maxText = 64
 
-// Own is the status that a node reports in its heartbeats.
+// Own is the status that a node reports in its status heartbeats.
 type Own struct {
 	Started      time.Time
 	Version      string

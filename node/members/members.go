@@ -53,7 +53,7 @@ type heartbeat struct {
 // clockOffset returns how far the member's clock was ahead of this node's.
 func (h *heartbeat) clockOffset() time.Duration { return h.Clock.Sub(h.arrived) }
 
-// New returns a Members that has not received any heartbeats.
+// New returns a Members that has not received any status heartbeats.
 func New(policy consensus.Policy, self signing.Address) *Members {
 	return &Members{
 		policy:    policy,
@@ -65,7 +65,7 @@ func New(policy consensus.Policy, self signing.Address) *Members {
 	}
 }
 
-// Interval returns how often each member sends a heartbeat.
+// Interval returns the status interval, which is how often each member sends a status heartbeat (rule 8.7).
 func (m *Members) Interval() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()

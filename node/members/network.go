@@ -31,13 +31,13 @@ type Network struct {
 // Clock compares this node's clock with the other members' clocks.
 type Clock struct {
 	// Offset is this node's clock minus the median of the other members' clocks. It is nil if too few members
-	// have sent a recent heartbeat.
+	// have sent a recent status heartbeat.
 	Offset *int64 `json:"offset"`
 	// Compared is the number of other clocks.
 	Compared int `json:"compared"`
 }
 
-// Member describes a member, possibly this node, based on its latest heartbeat.
+// Member describes a member, possibly this node, based on its latest status heartbeat.
 type Member struct {
 	Address     signing.Address `json:"address"`
 	Alive       bool            `json:"alive"`
@@ -67,7 +67,7 @@ type Member struct {
 // this node.
 //
 // Network also records when each problem first appeared, because most problems are reported only after they
-// have lasted a status heartbeat interval. Call it at least that often.
+// have lasted for Interval. Call it at least that often.
 func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -37,7 +37,7 @@ type Kind string
 
 // Problem kinds.
 const (
-	Silent       Kind = "silent"        // a member's heartbeats aren't arriving
+	Silent       Kind = "silent"        // a member's status heartbeats aren't arriving
 	Disconnected Kind = "not_connected" // two members are not connected to each other
 	WrongClock   Kind = "clock"         // a clock is more than GP_CLOCKSKEW from the median
 	Settings     Kind = "settings"      // a setting that must match differs

@@ -65,7 +65,7 @@ type rosterView struct {
 	signers string // the value of signersSetting; empty if unknown
 	quorum  int
 
-	// These fields are set only for a dated roster.
+	// These fields are set only for a roster file.
 	dated         bool
 	running, last string          // digests of the current and final periods
 	nextChange    consensus.Round // 0 if no change is scheduled
@@ -212,7 +212,9 @@ func (v *vote) listsSameMembers(status *wire.Status) bool {
 // RosterStatus is the state of the roster in the current round.
 type RosterStatus struct {
 	Quorum int `json:"quorum"`
-	// Outvoted is true if most members have a different roster. An outvoted node writes no rows.
+	// Outvoted is true if more of the members that are alive disagree with this node's roster than agree with
+	// it. In a tie, it is true if a differing roster has a larger quorum (rule 9.5). An outvoted node writes
+	// no rows.
 	Outvoted bool `json:"outvoted"`
 	// Left is the start of the first round without this node, if it is a former member.
 	Left consensus.Time `json:"left,omitzero"`

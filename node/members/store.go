@@ -15,7 +15,8 @@ import (
 
 // Writes reports whether it is this node's turn to write to the given database in the window that contains
 // now. Among the live members that use the same database, the writer is the one with the lowest
-// keccak256(floor(unix time / GP_FLUSHINTERVAL), address) (rule 8.2).
+// keccak256(floor(unix time / GP_FLUSHINTERVAL), address) (rule 8.2). In an open network every node writes,
+// and an outvoted node never does (rule 9.5).
 func (m *Members) Writes(now time.Time, store string, window time.Duration) bool {
 	if m.policy.Open() { // in an open network, every node writes (rule 8.2)
 		return true
@@ -44,8 +45,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 }
 
 // awaitsVotes reports whether the node has just started and may still learn that its roster file is outdated.
-// It waits until more than half of the members agree with it, for at most two status heartbeat intervals
-// (rule 9.5).
+// It waits until more than half of the members agree with it, for at most two status intervals (rule 9.5).
 func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
 	if !rosters.own.dated || m.own == nil {
 		return false
@@ -88,9 +88,9 @@ func writerHash(now time.Time, window time.Duration, writer signing.Address) []b
 	return crypto.Keccak256(binary.BigEndian.AppendUint64(nil, number), writer[:])
 }
 
-// StoredUntil returns the latest round up to which at least voices members report having seen all rows in the
-// given database. by is the one among them with the lowest claim. The round is 0 if fewer than voices members
-// use that database. voices must be positive.
+// StoredUntil returns the latest round up to which enough other members report having seen all rows in the
+// given database. voices is the number of members required, and must be positive. by is the member among them
+// with the lowest claim. The round is 0 if too few members use that database.
 func (m *Members) StoredUntil(store string, voices int) (until consensus.Round, by signing.Address) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -212,8 +212,8 @@ type Outcome struct {
 	StopAfter  time.Time `json:"stop_after"`  // when removed nodes can be stopped
 	Quorum     int       `json:"quorum"`      // quorum in FirstRound
 	Members    []Member  `json:"members"`     // members in FirstRound, in roster order
-	Added      []Member  `json:"added"`       // when canceling, the members that no longer leave
-	Removed    []Member  `json:"removed"`     // when canceling, the members that no longer join
+	Added      []Member  `json:"added"`       // when canceling, the members whose removal is canceled
+	Removed    []Member  `json:"removed"`     // when canceling, the members whose addition is canceled
 	Files      []string  `json:"files"`       // files written (or to be written), relative to Dir
 	Warnings   []string  `json:"warnings"`    // human-readable
 	Contract   Contract  `json:"contract"`
@@ -304,8 +304,8 @@ func (c *change) describe(name string, address signing.Address, o ChangeOptions)
 	return Member{Name: name, Address: address, File: envFile(name), DatabaseRole: role}
 }
 
-// quorumWarnings warns about unsafe or fragile quorums, including those of later periods, which were chosen
-// without this change in mind. The result is never nil.
+// quorumWarnings warns about unsafe or fragile quorums, including the quorums of later periods, which were
+// chosen without this change in mind. The result is never nil.
 func (c *change) quorumWarnings() []string {
 	warnings := []string{}
 	for i, period := range c.roster.PeriodsFrom(c.date) {

@@ -235,7 +235,7 @@ func failed(name string, err error) []health.Check {
 	return []health.Check{health.New(name, health.Failing, err.Error())}
 }
 
-// withAdvice replaces the rule's general meaning and remedy with those of a specific cause. An empty string
+// withAdvice replaces the rule's general meaning and remedy with advice for a specific cause. An empty string
 // keeps the rule's text.
 func withAdvice(checks []health.Check, meaning, remedy string) []health.Check {
 	for i := range checks {

@@ -130,7 +130,7 @@ func later(t *testing.T) peer.AddrInfo {
 	return peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
 }
 
-// source answers as Coinbase does.
+// coinbase responds as Coinbase does.
 func coinbase(w http.ResponseWriter, r *http.Request) {
 	if base := r.URL.Query().Get("currency"); base == "ETH" {
 		_, _ = fmt.Fprintf(w, `{"data":{"currency":%q,"rates":{"USD":"3000.5"}}}`, base)

@@ -1,7 +1,7 @@
 // Package load detects whether a node's machine is keeping up with its rounds, and decides how many pairs to
 // shed if it is not. Rule numbers refer to docs/internals/protocol.md.
 //
-// A late attempt does not by itself indicate overload, because peers and exchanges can be slow too. The node
+// A late attempt alone does not indicate overload, because peers and exchanges can be slow too. The node
 // therefore also measures the wall-clock time of its own work. That includes time spent waiting for a CPU,
 // whether the cause is a slow processor, other programs or a container quota.
 package load

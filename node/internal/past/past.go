@@ -1,6 +1,6 @@
 // Package past determines the members and quorum of earlier rounds.
 //
-// A dated roster contains that history, and overrides whatever the node believed at the time. A plain list
+// A roster file contains that history, and overrides whatever the node believed at the time. A plain list
 // describes only the present, so the node falls back on its journal, which records the members and quorum
 // with each certificate and at each startup.
 package past
@@ -33,8 +33,8 @@ func StillCounts(policy *consensus.Policy, c *consensus.Certificate) bool {
 	return !members.Dated() || consensus.HasQuorum(c.Attestations, members.At(c.Round.Start()))
 }
 
-// Lists is the history of plain member lists that a node has run with. It is empty with a dated roster, which
-// has its own history.
+// Lists is the history of the plain lists that a node has run with. It is empty with a roster file, which has
+// its own history.
 type Lists struct {
 	earlier   []store.Era     // oldest first
 	knownFrom consensus.Round // membership before this round is unknown

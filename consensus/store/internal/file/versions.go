@@ -177,7 +177,7 @@ func (k Kind) runSteps(ctx context.Context, tx *sql.Tx, version int) error {
 	return nil
 }
 
-// HasCode reports whether err is an SQLite error with one of the given primary or extended result codes.
+// HasCode reports whether err is a SQLite error with one of the given primary or extended result codes.
 func HasCode(err error, codes ...int) bool {
 	var e *sqlite.Error
 	if !errors.As(err, &e) {

@@ -123,8 +123,8 @@ func thinOut(prices []Price) []Price {
 	return slices.Delete(prices, smallest, smallest+1)
 }
 
-// SetTiming updates the latest block time and the delivery time, and evicts prices that are not needed
-// anymore. A longer delivery time extends the deadlines that have not passed yet.
+// SetTiming updates the latest block time and the delivery time, and evicts obsolete prices. A longer
+// delivery time extends the deadlines that have not passed yet.
 func (p *Prices) SetTiming(now, block time.Time, deliveryTime time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
