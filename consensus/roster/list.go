@@ -45,7 +45,7 @@ func ParseList(text string) ([]signing.Address, error) {
 }
 
 // WantAddress describes the expected format in errors about a malformed address.
-const WantAddress = "want an address (0x and 40 hex digits, with a valid checksum)"
+const WantAddress = "want an address: 0x and 40 hex digits with the right checksum"
 
 func parseAddress(word string) (signing.Address, error) {
 	address, err := signing.ParseAddress(word)

@@ -121,7 +121,7 @@ func EmbeddedStore(storeURL string) (file string, ok bool) {
 }
 
 // NetworkRule describes valid network names, for use in error messages.
-const NetworkRule = "1 to 32 lowercase letters, digits or hyphens, with no leading hyphen ('prices' is reserved)"
+const NetworkRule = "1 to 32 of a-z, 0-9 and -, not beginning with -, and not 'prices'"
 
 var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,31}$`)
 
