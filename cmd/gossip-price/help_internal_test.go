@@ -15,7 +15,7 @@ func TestHelpWidth(t *testing.T) {
 	for commands := []*cobra.Command{root}; len(commands) > 0; commands = commands[1:] {
 		c := commands[0]
 		commands = append(commands, c.Commands()...)
-		args := append(strings.Fields(c.CommandPath())[1:], "--help")
+		args := strings.Fields(c.CommandPath() + " --help")[1:]
 		help := expect(t, 0, "Usage:\n  "+c.CommandPath(), "", "", args...)
 		for line := range strings.SplitSeq(strings.ReplaceAll(help, "\t", "        "), "\n") {
 			if width := utf8.RuneCountInString(line); width > helpWidth {

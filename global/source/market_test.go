@@ -226,7 +226,7 @@ func TestProxy(t *testing.T) { //nolint:paralleltest // a process has one enviro
 	}
 }
 
-func TestInvalidHTTPSProxy(t *testing.T) { //nolint:paralleltest // a process has one environment
+func TestInvalidHTTPSProxy(t *testing.T) {
 	t.Setenv("HTTP_PROXY", "")
 	t.Setenv("HTTPS_PROXY", "http://me:hunter2@a b:1")
 	ctx, cancel := context.WithCancel(t.Context())

@@ -68,7 +68,7 @@ func section(t *testing.T, name, want string) {
 		found := marked.FindStringSubmatch(content)
 		seen = seen || found != nil
 		switch {
-		case found == nil || found[1] == want:
+		case len(found) < 2 || found[1] == want:
 		case os.Getenv("UPDATE_DOCS") == "":
 			t.Errorf("%s: section %q is out of date; run UPDATE_DOCS=1 go test ./test/docs", file, name)
 		default:

@@ -139,16 +139,17 @@ func network(t *testing.T, folder string) (url, members string) {
 			t.Error(err)
 		}
 	})
+	defer time.AfterFunc(2*time.Minute, cancel).Stop()
 	for lines := bufio.NewScanner(reader); lines.Scan(); {
 		if found := regexp.MustCompile(`http://\S+:\d+`).FindString(lines.Text()); found != "" {
 			url = found
 		}
-		if strings.Contains(lines.Text(), "saved") {
+		if strings.Contains(lines.Text(), "stored") && url != "" {
 			go func() { _, _ = io.Copy(io.Discard, reader) }() // until the devnet ends
 			return url, filepath.Join(data, "roster.txt")
 		}
 	}
-	t.Fatal("no price was saved")
+	t.Fatal("the devnet stored no price")
 	return "", ""
 }
 
