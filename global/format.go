@@ -18,7 +18,7 @@ func Plural(n int, noun string) string {
 }
 
 // Percent formats parts per million as a percentage with the given number of decimals, or with as many as are
-// needed if decimals is negative. Percent(12_500, -1) is "1.25 %".
+// needed if decimals is negative. Percent(12_500, -1) is "1.25%".
 func Percent[T int64 | uint64](ppm T, decimals int) string {
-	return strconv.FormatFloat(float64(ppm)/1e4, 'f', decimals, 64) + " %"
+	return strconv.FormatFloat(float64(ppm)/1e4, 'f', decimals, 64) + "%"
 }

@@ -15,10 +15,10 @@ func TestFormat(t *testing.T) {
 		"0 nodes":              global.Plural(0, "node"),
 		"1 node":               global.Plural(1, "node"),
 		"3 nodes":              global.Plural(3, "node"),
-		"1.25 %":               global.Percent(int64(12_500), -1),
-		"0.0001 %":             global.Percent(uint64(1), -1),
-		"3.00 %":               global.Percent(uint64(29_999), 2),
-		"100.0000 %":           global.Percent(int64(1_000_000), 4),
+		"1.25%":                global.Percent(int64(12_500), -1),
+		"0.0001%":              global.Percent(uint64(1), -1),
+		"3.00%":                global.Percent(uint64(29_999), 2),
+		"100.0000%":            global.Percent(int64(1_000_000), 4),
 	} {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)

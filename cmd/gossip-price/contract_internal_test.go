@@ -75,7 +75,7 @@ func TestContractDataHoldsBack(t *testing.T) {
 			chain.send(address, data)
 		}
 		args := chain.checkArgs(dir, address, "--data")
-		if data := expect(t, exitFailure, "", "omits the data from call 1", "", args...); data != "" {
+		if data := expect(t, exitFailure, "", "Call 1 and later calls are not printed", "", args...); data != "" {
 			t.Errorf("%s: %s", change, data)
 		}
 	}

@@ -357,7 +357,7 @@ func (p *planner) signers(addresses []signing.Address) string {
 
 // describeWait describes when to send a schedule call that the contract would not accept yet.
 func describeWait(earliest, date time.Time) string {
-	const reason = "the contract stores at most 8 terms and accepts changes at most a year ahead"
+	const reason = "the contract stores at most 8 signer sets and accepts changes at most a year ahead"
 	if earliest.Before(date) {
 		return fmt.Sprintf("after %s and before %s (%s)", global.RFC3339(earliest), global.RFC3339(date), reason)
 	}

@@ -205,7 +205,7 @@ func quiet(tb testing.TB) *fake {
 	for k := range f.rounds {
 		p := &f.rounds[k].Prices[0]
 		if k%7 != 3 {
-			*p = history.Price{Pair: p.Pair, State: history.Quiet, Reason: "within 0.5 % of 93508.19, signed at 11:30:00"}
+			*p = history.Price{Pair: p.Pair, State: history.Quiet, Reason: "within 0.5% of 93508.19, signed at 11:30:00"}
 			held := f.rows[k+(10-k%7)%7]
 			p.Held, p.HeldRound = held.Price, held.Round()
 			f.rounds[k].Attempts[0].Proposals = nil

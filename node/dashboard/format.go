@@ -67,7 +67,7 @@ func minus(text string) string { return strings.Replace(text, "-", "−", 1) }
 
 // change is a formatted price change.
 type change struct {
-	Text      string // such as "+1.25 %"; empty if either price is missing
+	Text      string // such as "+1.25%"; empty if either price is missing
 	Direction string // "up", "down", or empty
 }
 
@@ -77,11 +77,11 @@ func newChange(from, to price.Price) change {
 	case percent == "":
 		return change{}
 	case percent == "0.00":
-		return change{Text: "0.00 %"}
+		return change{Text: "0.00%"}
 	case to.Compare(from) < 0:
-		return change{Text: minus(percent) + " %", Direction: "down"}
+		return change{Text: minus(percent) + "%", Direction: "down"}
 	}
-	return change{Text: "+" + percent + " %", Direction: "up"}
+	return change{Text: "+" + percent + "%", Direction: "up"}
 }
 
 func groupThousands(whole string) string {

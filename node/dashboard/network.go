@@ -74,7 +74,7 @@ func newCell(sender, receiver signing.Address, share int) cell {
 	return cell{
 		Text:  strconv.Itoa(share),
 		Level: level(share),
-		Title: fmt.Sprintf("%s received %d %% of %s's observations", receiver.Short(), share, sender.Short()),
+		Title: fmt.Sprintf("%s received %d%% of %s's observations", receiver.Short(), share, sender.Short()),
 	}
 }
 

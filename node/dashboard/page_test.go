@@ -83,7 +83,7 @@ func TestPage(t *testing.T) {
 		"replay": {replayed, "/", []string{"Demo mode: recorded prices.", "Healthy"}, []string{"live_prices"}},
 		"broken": {broken, "/?chart=day", []string{"Failed to load rounds", "the database is unavailable"}, nil},
 		"quiet": {quiet(t), "/", []string{
-			"on a 0.5 % move · at least every hour, quorum 3 of 4", "unchanged", "within 0.5 % of 93508.19",
+			"on a 0.5% move · at least every hour, quorum 3 of 4", "unchanged", "within 0.5% of 93508.19",
 		}, []string{"missing", "no price"}},
 		"unsaved":  {unsaved, "/", []string{"Prices are being signed but not stored. 4 of 4"}, nil},
 		"late":     {late, "/", []string{"Unhealthy, but prices are still being signed. 4 of 4"}, nil},

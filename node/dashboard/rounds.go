@@ -148,7 +148,7 @@ func formatDeviation(observed price.Price, median *price.Price) string {
 	case median == nil:
 		return ""
 	case observed == *median:
-		return "0 %"
+		return "0%"
 	case observed.Compare(*median) < 0:
 		return "−" + global.Percent(median.Parts(observed, *median), 4)
 	}

@@ -133,7 +133,7 @@ func (s *stocked) figuresBySQL(t *testing.T, since time.Time) (text, change stri
 	err = db.QueryRowContext(t.Context(), `
 		WITH rounds AS (
 			SELECT round_time, CAST(price AS REAL) AS price FROM prices WHERE pair = 'BTC-USD' AND round_time >= ?)
-		SELECT printf('%,.2f', min(price)), printf('%,.2f', max(price)), printf('%+.2f %%', 100 * (
+		SELECT printf('%,.2f', min(price)), printf('%,.2f', max(price)), printf('%+.2f%%', 100 * (
 			(SELECT price FROM rounds ORDER BY round_time DESC) / (SELECT price FROM rounds ORDER BY round_time) - 1))
 		FROM rounds`, since.Format(consensus.TimeFormat)).Scan(&low, &high, &change)
 	if err != nil {
@@ -313,7 +313,7 @@ func TestListOfPairs(t *testing.T) {
 		s.recorded = true
 		page := s.html(t, "/")
 		list := between(page, `<nav aria-label="Pairs">`, "</nav>")
-		const row = ` [\d,]+\.\d+ [+−]\d\.\d\d %`
+		const row = ` [\d,]+\.\d+ [+−]\d\.\d\d%`
 		want := regexp.MustCompile(`^C02-USD synthetic` + row + ` BTC-USD` + row + ` C01-USD` + row + `$`)
 		if !want.MatchString(words(list)) || strings.Count(list, `<path d="M0 `) != 3 {
 			t.Errorf("the list: %s", list)

@@ -118,9 +118,9 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"GP_MINIMUMSIGNERCOUNT=3": func(s *snapshot) { s.Policy.Quorum = 2 },
 		},
 		"roster": {
-			"last valid roster":      func(s *snapshot) { s.RosterErr = errors.New("line 3") },
-			"this node's GP_SIGNERS": problem(members.OtherRoster, 0, 0),
-			"listed members":         problem(members.OtherRoster, 0, 1),
+			"last valid roster": func(s *snapshot) { s.RosterErr = errors.New("line 3") },
+			"file on this node": problem(members.OtherRoster, 0, 0),
+			"listed members":    problem(members.OtherRoster, 0, 1),
 		},
 		"versions_agree": {
 			"incomplete":        problem(members.Version, time.Hour, 1),

@@ -108,7 +108,7 @@ func rosterRules() []Rule {
 		evaluate:    checkRoster,
 		onBootstrap: true,
 		Meaning:     "A node that misses a roster change stops storing prices and may serve stale ones.",
-		Remedy:      "Copy the latest roster to the GP_SIGNERS file on every node. No restart is needed.",
+		Remedy:      "Install the latest roster file on every node. No restart is needed.",
 	}}
 }
 
@@ -116,7 +116,7 @@ func checkRoster(s *Snapshot) result {
 	if s.RosterErr != nil {
 		return warning("can't apply the roster file: %s", s.RosterErr).withAdvice(
 			"The node keeps using the last valid roster, but may not restart with this file.",
-			"Fix the GP_SIGNERS file, or copy it again.")
+			"Fix the roster file, or copy it again.")
 	}
 	const ifCanceled = " No restart is needed. If the change was canceled, update the nodes that still have it."
 	v := checkProblems(members.OtherRoster)(s)
@@ -126,9 +126,9 @@ func checkRoster(s *Snapshot) result {
 	if isOutdated {
 		return v.withAdvice(
 			"Once the change takes effect, this node stops storing prices and may serve stale ones.",
-			"Copy the latest roster to this node's GP_SIGNERS file."+ifCanceled)
+			"Install the latest roster file on this node."+ifCanceled)
 	}
-	return v.withRemedy("Copy the latest roster to the GP_SIGNERS file on the listed members." + ifCanceled)
+	return v.withRemedy("Install the latest roster file on the listed members." + ifCanceled)
 }
 
 // unlessInGrace suppresses a check during the roster grace period, so that a roster change raises at most one

@@ -18,7 +18,7 @@ func TestSourcesWithPairsInTurn(t *testing.T) {
 		rounds            int
 	}{
 		"all is well":       {"3000 3000 3000", "90000 90000 90000", "", 0},
-		"one pair is far":   {"3100 3000 3000", "90000 90000 90000", "ETH-USD is 3.33 % away from the other sources", 3},
+		"one pair is far":   {"3100 3000 3000", "90000 90000 90000", "ETH-USD is 3.33% away from the other sources", 3},
 		"it lacks one pair": {"3000 3000 3000", lacks, "", 0},
 		"it lacks all":      {lacks, lacks, "no price: pair not listed", 6},
 		"it is down":        {"- 3000 3000", "- 90000 90000", "no price: status 503", 7},

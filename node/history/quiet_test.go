@@ -33,7 +33,7 @@ func TestQuiet(t *testing.T) {
 		h.Ended(states[len(states)-1:])
 	}
 	got := h.Rounds(nil, history.Query{}, at(last, interval))[0].Prices[0]
-	const want = "within 0.5 % of the last signed price (3280.25 at 08:00:00Z)"
+	const want = "within 0.5% of the last signed price (3280.25 at 08:00:00Z)"
 	if got.State != history.Quiet || got.Reason != want || got.Held.String() != "3280.25" {
 		t.Errorf("%s, %s held: %s, want %s", got.State, got.Held, got.Reason, want)
 	}

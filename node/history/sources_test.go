@@ -87,7 +87,7 @@ func TestRoundSources(t *testing.T) {
 func TestSourceStates(t *testing.T) {
 	t.Parallel()
 	h := newNetwork(t, btc, eth).history()
-	const far, lost, silent = "ETH-USD is 3.33 % away from the other sources", "no price for ETH-USD: status 503", "no price: status 503"
+	const far, lost, silent = "ETH-USD is 3.33% away from the other sources", "no price for ETH-USD: status 503", "no price: status 503"
 	for i, round := range []struct{ eth, btc, want string }{
 		{"3000 3000 3000 -", "90000 90000 90000 -", "silent 1"},
 		{"3000 3000 3000 3000", "90000 90000 90000 -", "0"}, // it may never have had BTC

@@ -121,7 +121,7 @@ func describe(pair price.Pair, seen seenPrice, prices []cache.Price, now time.Ti
 // explain returns the reason that a pair is out of date.
 func (r *Relay) explain(s *status, prices, due []cache.Price, now time.Time) string {
 	if len(prices) == 0 && s.nodeErr != nil {
-		return "cannot get it from any node: " + s.nodeErr.Error()
+		return "cannot get the price from any node: " + s.nodeErr.Error()
 	}
 	if len(prices) == 0 {
 		return "no node has sent a valid price for it; check that it is in the nodes' GP_PAIRS"

@@ -56,7 +56,7 @@ func (r *Relay) rosterChecks() []health.Check {
 func checkFile(file *roster.File) health.Check {
 	err := file.Err()
 	if err == nil {
-		return health.Check{Name: "roster", State: health.OK, Detail: "the GP_SIGNERS file is loaded"}
+		return health.Check{Name: "roster", State: health.OK, Detail: "the roster file is loaded"}
 	}
 	return health.Check{
 		Name:    "roster",

@@ -144,7 +144,7 @@ func (r *reader) print(row *consensus.Row) error {
 	}
 	if row.Network == r.network && string(row.Pair) == r.pair && row.Round() > r.round {
 		r.round = row.Round()
-		fmt.Printf("%s %s, seen %s ago\n", row.Pair, row.Price, time.Since(row.ObservedTime.UTC()).Round(time.Millisecond))
+		fmt.Printf("%s %s, observed %s ago\n", row.Pair, row.Price, time.Since(row.ObservedTime.UTC()).Round(time.Millisecond))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
@@ -142,4 +143,20 @@ func (e *Env) NoteExcludedDay(to string, end time.Time) {
 		fmt.Fprintf(e.Stderr, "the range excludes %s; to include that day, use --to %s\n",
 			day.Format(time.DateOnly), day.AddDate(0, 0, 1).Format(time.DateOnly))
 	}
+}
+
+// OneArg is the argument validator for a command whose usage line names one required argument.
+func OneArg(c *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return fmt.Errorf("missing argument %s", strings.Fields(c.Use)[1])
+	}
+	return OptionalArg(c, args)
+}
+
+// OptionalArg is the argument validator for a command that accepts at most one argument.
+func OptionalArg(_ *cobra.Command, args []string) error {
+	if len(args) > 1 {
+		return fmt.Errorf("unexpected argument %.80q", args[1])
+	}
+	return nil
 }

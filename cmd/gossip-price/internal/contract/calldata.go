@@ -59,7 +59,7 @@ func CalldataCommand(env *cli.Env) *cobra.Command {
 
   # Read prices from stdin
   gossip-price prices --at 2026-11-27T18:34:00Z --json | gossip-price calldata -`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 		RunE: func(c *cobra.Command, args []string) error { return runCalldata(env, c, &flags, args[0]) },
 	}
 	f := c.Flags()

@@ -61,7 +61,7 @@ The exit code is 0 only if there are no differences.` + networkHelp,
   for data in $(gossip-price contract check acme --data); do
     cast send CONTRACT $data --ledger
   done`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 		RunE: func(c *cobra.Command, args []string) error {
 			return checkContract(c.Context(), env, &flags, args[0])
 		},

@@ -121,7 +121,7 @@ func (e *explanation) writeCalls(calls []printedCall, withData bool) {
 		}
 	}
 	if due := len(sendableData(calls)); !withData && due < len(calls) {
-		e.linef("Stdout omits the data from call %d onward. Use --json to get every call.", due+1)
+		e.linef("Call %d and later calls are not printed to stdout. Use --json to get every call.", due+1)
 	}
 }
 

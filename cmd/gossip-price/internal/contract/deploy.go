@@ -56,7 +56,7 @@ schedule them.` + networkHelp,
     --create $(gossip-price contract deploy acme --owner 0x..)
   gossip-price contract deploy roster.txt --network acme --interval 1m \
     --owner 0x.. --json`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 		RunE: func(_ *cobra.Command, args []string) error { return deployContract(env, &flags, args[0]) },
 	}
 	f := c.Flags()

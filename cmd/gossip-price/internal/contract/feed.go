@@ -45,7 +45,7 @@ command first checks that this contract supports feeds.`,
 		Example: `  cast send --private-key KEY \
     --create $(gossip-price contract feed 0x.. --pair ETH-USD)
   gossip-price contract feed 0x.. --pair BTC-ETH --decimals 18 --json`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 		RunE: func(c *cobra.Command, args []string) error { return deployFeed(c.Context(), env, &flags, args[0]) },
 	}
 	f := c.Flags()

@@ -48,7 +48,7 @@ stored prices.` + networkHelp,
 		Example: `  cast send CONTRACT \
     $(gossip-price contract revoke acme --stolen node1,node2,node3) --ledger
   gossip-price contract revoke acme --stolen node1 --keep-prices --json`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 		RunE: func(_ *cobra.Command, args []string) error { return revokeKeys(env, &flags, args[0]) },
 	}
 	f := c.Flags()

@@ -28,7 +28,7 @@ from the contract's actual state.` + networkHelp,
     cast send CONTRACT $data --ledger
   done
   gossip-price contract schedule roster.txt --json`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 	}
 	flags.register(c.Flags())
 	asJSON := c.Flags().Bool("json", false, "print the calls as JSON")

@@ -219,7 +219,7 @@ func writePrices(b *strings.Builder, prices []history.Price) {
 func storageState(p *history.Price) string {
 	switch {
 	case p.State != history.Stored:
-		return "not yet stored"
+		return "pending"
 	case p.StoredBy != nil:
 		return "stored (reported by " + p.StoredBy.Short() + ")"
 	default:

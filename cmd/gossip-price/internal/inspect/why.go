@@ -36,9 +36,9 @@ is the latest round in which every pair has an outcome.`,
   # A round, by date and time, Unix timestamp or time of day (18:34:00Z)
   gossip-price why 2026-11-27T18:34:00Z --pair ETH-USD
 
-  # A price, by the ID prefix shown in the log
+  # A price, by the ID prefix shown by the prices command
   gossip-price why 0x1a2b3c4d`,
-		Args: cobra.MaximumNArgs(1),
+		Args: cli.OptionalArg,
 	}
 	var pair price.Pair
 	cli.PairFlag(c.Flags(), &pair, "", "show only this `PAIR`, such as ETH-USD")
@@ -147,6 +147,9 @@ func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
 					text += " (too far from the median)"
 				}
 				observed = append(observed, text)
+			}
+			if len(observed) == 0 {
+				observed = []string{"no price"}
 			}
 		}
 		at := "at " + clockTime(o.ObservedTime)

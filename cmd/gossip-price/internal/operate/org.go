@@ -39,7 +39,7 @@ two thirds of the nodes, plus one. See README.txt in the new directory for the
 next steps.`,
 		Example: `  gossip-price org new acme
   gossip-price org new acme --nodes 7 --dir /srv/acme`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 	}
 	var nodes int
 	cli.IntFlag(c.Flags(), &nodes, "nodes", 4,
@@ -87,7 +87,7 @@ List prices:      %[1]s exec node1 /gossip-price prices
 Verify prices:    %[1]s exec -T node1 /gossip-price prices --all --json | %s
 
 Back up the .env files: they contain the only copy of the keys and passwords.
-README.txt lists the files to keep secret.
+README.txt lists the files to keep secret and covers separate machines.
 `, compose, verify)
 	return err
 }

@@ -36,7 +36,7 @@ the member and add one with a new name.`,
 
   # Replace a stolen key
   gossip-price org change acme --remove node2 --add node2b --at now`,
-		Args: cobra.ExactArgs(1),
+		Args: cli.OneArg,
 	}
 	f := c.Flags()
 	add := f.StringSlice("add", nil,
@@ -167,7 +167,7 @@ func (s *changeSteps) writeMembers(members []org.Member, verb string) {
 func (s *changeSteps) writeCopyStep(now time.Time) {
 	s.stepf("By %s (in %s), copy roster.txt to the bootstrap node first, then to every node,",
 		global.RFC3339(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second))
-	s.linef("   relay and user who verifies prices. On each machine:")
+	s.linef("   every relay, and anyone who verifies prices. On each machine:")
 	s.linef("       install -m 0644 roster.txt /etc/gossip-price/")
 	s.linef("   'gossip-price status' lists members that don't have it yet. It doesn't check bootstrap nodes.")
 	if !s.RestartLocal {

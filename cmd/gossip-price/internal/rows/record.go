@@ -90,7 +90,7 @@ func (r record) parsePrice(text string) (price.Price, error) {
 		return p, nil
 	}
 	if isAmbiguous(text) && (r.mark == "" || !strings.Contains(text, string(r.mark))) {
-		return price.Price{}, fmt.Errorf("%w: the separator could be a thousands separator; "+
+		return price.Price{}, fmt.Errorf("%w: the point or comma could be a thousands separator; "+
 			"export prices with at least four decimals, or as CSV with commas and decimal points", input.ErrAmbiguous)
 	}
 	if own := markOf(text); own != "" && own != r.mark {

@@ -76,7 +76,7 @@ func Command(env *cli.Env) *cobra.Command {
   # Also check that no round in November is missing
   gossip-price verify --signers roster.txt --complete --interval 10m \
     --from 2026-11-01 --to 2026-12-01 november.csv`,
-		Args: cobra.MaximumNArgs(1),
+		Args: cli.OptionalArg,
 		RunE: func(c *cobra.Command, args []string) error { return runVerify(env, c, &flags, args) },
 	}
 	flags.register(c)
