@@ -16,7 +16,6 @@ func elsewhere() map[string]string {
 		"go test ./...":         "these are the steps of .ci/run",
 		"systemctl enable":      "needs systemd as PID 1; follow.sh runs the node the way the unit does",
 		"export GP_RELAYRPC":    "needs a chain; test/onchain runs a relay against anvil",
-		"// SPDX":               "TestCompiled in deploy/contracts compiles it",
 		"docker-compose --prof": "needs images from a registry; scripts/lint.sh checks their configuration",
 	}
 }
@@ -31,8 +30,8 @@ func TestCommandsAreRun(t *testing.T) {
 	}
 	files, reasons, seen := documents(t), elsewhere(), map[string]bool{}
 	for _, file := range files {
-		if file == "docs/guides/contracts.md" { // TestOperatorsPage in test/onchain fails unless it runs each block
-			continue
+		if file == "docs/guides/contracts.md" || file == "docs/guides/solidity.md" {
+			continue // TestOperatorsPage in test/onchain fails unless it runs each block
 		}
 		for _, block := range blocks(read(t, file)) {
 			found := false
@@ -66,7 +65,7 @@ func TestCommandsAreRun(t *testing.T) {
 // blocks returns the fenced code blocks of a document without their indentation, like block in scripts/lib.sh.
 // It skips sample output (language "text") and diagrams.
 func blocks(document string) (list []string) {
-	for _, m := range regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?)^ *```$").FindAllStringSubmatch(document, -1) {
+	for _, m := range regexp.MustCompile("(?ms)^( *)```(\\w*)\n(.*?\n) *```$").FindAllStringSubmatch(document, -1) {
 		if indent, language, body := m[1], m[2], m[3]; language != "text" && language != "mermaid" {
 			list = append(list, strings.ReplaceAll("\n"+body, "\n"+indent, "\n")[1:])
 		}

@@ -65,7 +65,7 @@ server() {
     openssl req -newkey rsa:2048 -nodes -keyout db.key -out db.csr -subj /CN=db.example
     openssl x509 -req -in db.csr -CA ca.pem -CAkey ca.key -CAcreateserial -days 1 -out db.pem \
       -extfile <(echo subjectAltName=DNS:db.example)
-    echo OWNERS >password
+    echo OWNER_PASSWORD >password
     install -d -m 0700 -o nobody /srv/primary
     runuser -u nobody -- "$TEST_POSTGRESBIN/initdb" -D /srv/primary -U postgres -A scram-sha-256 --pwfile=password -E UTF8 --no-sync
     install -m 0600 -o nobody -t /srv/primary db.key db.pem
@@ -74,7 +74,7 @@ server() {
   else
     install -d -m 0700 -o nobody "/srv/$1"
     runuser -u nobody -- "$TEST_POSTGRESBIN/pg_basebackup" --checkpoint fast --write-recovery-conf --pgdata "/srv/$1" \
-      --dbname "host=db.example user=postgres password=OWNERS application_name=$1"
+      --dbname "host=db.example user=postgres password=OWNER_PASSWORD application_name=$1"
   fi >/tmp/server.log 2>&1 || die "create the database: $(cat /tmp/server.log)"
   runuser -u nobody -- "$TEST_POSTGRESBIN/postgres" -D "/srv/$1" -p "$2" >"/tmp/$1.log" 2>&1 &
   wait_for 30 "the database $1 accepts connections" pg_isready --quiet --host db.example --port "$2"
@@ -157,23 +157,22 @@ main() {
   printf 'GP_%s\n' FETCHPRICEINTERVAL=10s SETTLEPERIOD=3s FLUSHINTERVAL=3s PRICEURL=http://127.0.0.1:8080 >>acme/network.env
   for n in 1 2 3 4; do
     add_machine "$n"
-    block docs/guides/deploy.md "GP_DATABASEURL='postgres://acme_node1" |
-      sed "s/node1:PASSWORD1/node$n:PASSWORD$n/; s/node1[.]example/node$n.example/" >>"acme/node$n.env"
+    block docs/guides/deploy.md GP_EXTERNALADDR= | sed "s/node1/node$n/" >>"acme/node$n.env"
     echo "GP_CONNECTIONADDR=/ip6/2001:db8::$n/tcp/8000" >>"acme/node$n.env"
   done
   need_postgres
   server primary 5432
-  export PGHOST=db.example PGUSER=postgres PGPASSWORD=OWNERS PGSSLMODE=verify-full PGSSLROOTCERT=$PWD/ca.pem
+  export PGHOST=db.example PGUSER=postgres PGPASSWORD=OWNER_PASSWORD PGSSLMODE=verify-full PGSSLROOTCERT=$PWD/ca.pem
   createdb gossip_price
   export PGDATABASE=gossip_price
-  follow docs/guides/deploy.md 'export GP_DATABASEURL='
+  follow docs/guides/deploy.md 'install -D -m 0644 ca.pem'
+  follow docs/guides/deploy.md DB=
 
   cp acme/network.env acme/roster.txt .
   cp acme/node1.env node.env
   follow docs/guides/deploy.md useradd
-  follow docs/guides/deploy.md 'install -m 0644 ca.pem'
   secrets_in_files acme/node2.env
-  gossip-price replay-prices >/tmp/replay.log 2>&1 &
+  gossip-price replay-prices --also BTC-USD >/tmp/replay.log 2>&1 &
   node acme/bootstrap.env ::1 9009
   wait_for 30 "the bootstrap node runs" gossip-price healthcheck --url http://127.0.0.1:9009/healthz
   follow docs/guides/deploy.md '(set -a; . /etc/gossip-price/network.env'
@@ -182,6 +181,7 @@ main() {
   wait_for 60 "there are prices" has_prices
   follow docs/guides/monitoring.md 'gossip-price status'
   follow docs/guides/monitoring.md '(set -a; . /etc/gossip-price/network.env'
+  GP_PRICEURL=http://127.0.0.1:8080 follow_for 30 'BTC-USD is' docs/guides/sources.md GP_PAIRS=BTC-USD
   follow docs/guides/sources.md 'gossip-price pairs' | grep ETH-USD >/dev/null
   cp /tmp/2001:db8::1.log node.log
   # shellcheck disable=SC2034 # the block reads it
@@ -200,7 +200,7 @@ main() {
   gossip-price verify --signers roster.txt day.csv
   follow_for 10 gap docs/guides/prices.md 'gossip-price verify --signers roster.txt --complete'
   follow docs/guides/prices.md 'CREATE ROLE reader'
-  GP_DATABASEURL="postgres://reader:READERS@db.example/gossip_price?sslmode=verify-full&sslrootcert=ca.pem" has_prices
+  GP_DATABASEURL="postgres://reader:READER_PASSWORD@db.example/gossip_price?sslmode=verify-full&sslrootcert=ca.pem" has_prices
   follow_for 15 'event: certificate' docs/guides/prices.md "curl -s 'http://127.0.0.1:9000/v1/prices/latest?pair=ETH-USD'"
   follow docs/guides/prices.md 'curl -s http://127.0.0.1:9000/v1/prices |'
   follow_for 10 '0 ok, 1 failed' docs/guides/prices.md "curl -fsS 'http://127.0.0.1:9000/v1/prices/latest"
@@ -211,8 +211,8 @@ main() {
 
   pkill -u gossip-price # the sandbox has its own PID namespace
   pkill gossip-price
-  follow_for 5 replaying docs/guides/sources.md 'gossip-price replay-prices --addr'
-  follow_for 5 replaying docs/guides/sources.md 'gossip-price replay-prices --lie'
+  follow_for 5 'serving recorded prices' docs/guides/sources.md 'gossip-price replay-prices --addr'
+  follow_for 5 'serving recorded prices' docs/guides/sources.md 'gossip-price replay-prices --lie'
   server db2 5433
   follow docs/guides/database.md 'ALTER SYSTEM SET synchronous_standby_names'
   wait_for 10 "the standby confirms" in_sync
@@ -220,9 +220,9 @@ main() {
   unset GP_DATABASEURL GP_NETWORK
 
   say "a devnet on a database with a password"
-  gossip-price devnet --duration 20s --database "postgres://postgres:OWNERS@db.example/gossip_price" >/tmp/output
+  gossip-price devnet --duration 20s --database "postgres://postgres:OWNER_PASSWORD@db.example/gossip_price" >/tmp/output
   grep -q '^First set GP_DATABASEURL' /tmp/output || die "$(cat /tmp/output)"
-  GP_DATABASEURL="postgres://postgres:OWNERS@db.example/gossip_price" run_printed
+  GP_DATABASEURL="postgres://postgres:OWNER_PASSWORD@db.example/gossip_price" run_printed
   go run ./cmd/gossip-price version >/dev/null # build first, outside the timeout
   read_devnet &
   follow_for 60 'See them:' README.md 'go run -v ./cmd/gossip-price devnet'

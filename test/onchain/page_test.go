@@ -5,6 +5,7 @@ package onchain_test
 import (
 	"crypto/rand"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -33,6 +34,7 @@ func TestOperatorsPage(t *testing.T) {
 	o.startNetwork()
 	o.deploy()
 	o.bringFirstPrice()
+	o.readFromSolidity()
 	o.changeRoster()
 	o.revoke()
 }
@@ -77,6 +79,21 @@ func (o *operator) bringFirstPrice() {
 	made := o.run("mkdir -p .gossip-price; gossip-price keygen --out .gossip-price/relay.key")
 	o.run("cast rpc anvil_setBalance " + regexp.MustCompile(`0x\w{40}`).FindString(made) + " 0xffffffffffffffff")
 	o.start("GP_RELAYHEARTBEAT=1s " + o.page.next("gossip-price relay", "127.0.0.1:9001", o.freeAddress()))
+}
+
+// readFromSolidity compiles, deploys and calls the consumer in the Solidity guide.
+func (o *operator) readFromSolidity() {
+	guide := openPage(o.t, o.read("../../docs/guides/solidity.md"))
+	for name, text := range map[string]string{
+		"Shop.sol":         guide.next("contract Shop"),
+		"IGossipPrice.sol": o.read("../../deploy/contracts/IGossipPrice.sol"),
+	} {
+		o.check(os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o600))
+	}
+	// All recorded prices are between $3,000 and $3,999.
+	if usd := o.run(guide.next("solcjs")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
+		o.t.Errorf("toUsd(1 ether) printed %s", usd)
+	}
 }
 
 // changeRoster replaces one member of four at a single date. Then the newcomer's signature must count.

@@ -27,26 +27,32 @@ type shell struct {
 	variables []string
 }
 
-// newShell returns a shell in an empty folder that has gossip-price, anvil and cast.
+// newShell returns a shell in an empty folder that has gossip-price, solcjs, anvil and cast.
 func newShell(t *testing.T) *shell {
 	t.Helper()
 	s := &shell{t: t, dir: t.TempDir()}
-	tools := t.TempDir()
-	for _, name := range []string{"package.json", "package-lock.json"} {
-		s.check(os.WriteFile(filepath.Join(tools, name), []byte(s.read(name)), 0o600))
-	}
-	install := exec.CommandContext(t.Context(), "npm", "ci", "--ignore-scripts", "--silent")
-	install.Dir = tools
-	if out, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("npm ci: %v\n%s", err, out)
-	}
-	path := []string{filepath.Dir(cluster.Build(t))}
+	tools := s.npmInstall(".")
+	path := []string{filepath.Dir(cluster.Build(t)), filepath.Join(s.npmInstall("../../deploy/contracts"), ".bin")}
 	for _, tool := range []string{"anvil", "cast"} { // without their wrappers, which a kill would not pass
 		platform := strings.Join([]string{tool, runtime.GOOS, runtime.GOARCH}, "-")
-		path = append(path, filepath.Join(tools, "node_modules", "@foundry-rs", platform, "bin"))
+		path = append(path, filepath.Join(tools, "@foundry-rs", platform, "bin"))
 	}
 	s.variables = []string{"HOME=" + s.dir, "PATH=" + strings.Join(append(path, os.Getenv("PATH")), ":")}
 	return s
+}
+
+// npmInstall installs the locked dependencies of the npm package in dir, and returns their temporary directory.
+func (s *shell) npmInstall(dir string) string {
+	s.t.Helper()
+	install := exec.CommandContext(s.t.Context(), "npm", "ci", "--ignore-scripts", "--silent")
+	install.Dir = s.t.TempDir()
+	for _, name := range []string{"package.json", "package-lock.json"} {
+		s.check(os.WriteFile(filepath.Join(install.Dir, name), []byte(s.read(filepath.Join(dir, name))), 0o600))
+	}
+	if out, err := install.CombinedOutput(); err != nil {
+		s.t.Fatalf("npm ci: %v\n%s", err, out)
+	}
+	return filepath.Join(install.Dir, "node_modules")
 }
 
 func (s *shell) check(err error) {
@@ -73,7 +79,8 @@ func (s *shell) command(script string) *exec.Cmd {
 // try runs commands until one fails, and returns what they print.
 func (s *shell) try(script string) (output string, succeeded bool) {
 	s.t.Helper()
-	out, err := s.command(script + "\nenv -0 >variables").CombinedOutput()
+	// bash -e ignores a failure before &&, so check the last exit status too.
+	out, err := s.command(script + "\n[ $? = 0 ]\nenv -0 >variables").CombinedOutput()
 	if err == nil {
 		saved := strings.TrimSuffix(s.read(filepath.Join(s.dir, "variables")), "\x00")
 		s.variables = strings.Split(saved, "\x00")
@@ -138,7 +145,7 @@ type page struct {
 func openPage(t *testing.T, text string) *page {
 	t.Helper()
 	p := &page{t: t}
-	for _, m := range regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?)^ *```$").FindAllStringSubmatch(text, -1) {
+	for _, m := range regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?\n) *```$").FindAllStringSubmatch(text, -1) {
 		if language, body := m[1], m[2]; language != "text" {
 			p.blocks = append(p.blocks, body)
 		}
