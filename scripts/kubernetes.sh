@@ -83,7 +83,7 @@ start_database() {
   database start
 }
 
-# give_role creates a member's database role, as in steps 3 and 4 of docs/guides/deploy.md: give_role NAME
+# give_role creates a member's database role, as in step 3 of docs/guides/deploy.md: give_role NAME
 give_role() {
   local url="postgres://acme_$1:password$1@$MACHINE/postgres?sslmode=verify-full&sslrootcert="
   GP_DATABASEURL=$OWNER GP_NODEDATABASEURL=${url}ca.pem ./gossip-price migrate >/dev/null
