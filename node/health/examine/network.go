@@ -111,7 +111,8 @@ func explainFailure(err error) (reason, remedy string) {
 	}
 	reason = strings.Join(strings.Fields(err.Error()), " ") // libp2p puts each address on its own line
 	if errors.Is(err, gossip.ErrDropped) {
-		return reason, "Add this node's address to GP_SIGNERS on the bootstrap node."
+		return reason, "Add this node's address to GP_SIGNERS on the bootstrap node. " +
+			"If you just did, wait 10 seconds and retry."
 	}
 	return reason, "Check that the bootstrap node is running, and that GP_BOOTSTRAPADDR and GP_NETWORKKEY are correct."
 }

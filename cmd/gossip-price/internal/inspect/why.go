@@ -30,7 +30,8 @@ a running node. The output shows each member's observation, the proposer, the
 signatures, and the responses from this node's sources.
 
 Select a round by its start time, or a price by a prefix of its ID. The default
-is the latest round in which every pair has an outcome.`,
+is the latest round in which every pair has an outcome. With --pair, the output
+still lists all signatures in the round, including those for other pairs.`,
 		Example: `  gossip-price why latest
 
   # A round, by date and time, Unix timestamp or time of day (18:34:00Z)
