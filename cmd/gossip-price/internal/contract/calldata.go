@@ -48,8 +48,8 @@ func CalldataCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the calldata to push prices to a contract manually",
 		Long:  calldataHelp,
 		Example: `  # Push the latest ETH-USD price
-  cast send CONTRACT $(gossip-price calldata latest) \
-    --rpc-url URL --private-key KEY
+  data=$(gossip-price calldata latest) &&
+    cast send CONTRACT $data --rpc-url URL --private-key KEY
 
   # Get the report as JSON, for contract.update(report) in ethers
   gossip-price calldata 2026-11-27T18:34:00Z --pairs ETH-USD,BTC-USD --json

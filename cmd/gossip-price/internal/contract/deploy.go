@@ -52,8 +52,8 @@ func deployCommand(env *cli.Env) *cobra.Command {
 current members. The data goes to stdout and a summary to stderr. If the roster
 has upcoming changes, run 'contract check' afterward to get the calls that
 schedule them.` + networkHelp,
-		Example: `  cast send --private-key KEY \
-    --create $(gossip-price contract deploy acme --owner 0x..)
+		Example: `  data=$(gossip-price contract deploy acme --owner 0x..) &&
+    cast send --private-key KEY --create $data
   gossip-price contract deploy roster.txt --network acme --interval 1m \
     --owner 0x.. --json`,
 		Args: cli.OneArg,

@@ -42,8 +42,8 @@ func feedCommand(env *cli.Env) *cobra.Command {
 pair through Chainlink's AggregatorV3Interface. CONTRACT is the address of the
 GossipPrice contract that the feed reads from. If an RPC URL is configured, the
 command first checks that this contract supports feeds.`,
-		Example: `  cast send --private-key KEY \
-    --create $(gossip-price contract feed 0x.. --pair ETH-USD)
+		Example: `  data=$(gossip-price contract feed 0x.. --pair ETH-USD) &&
+    cast send --private-key KEY --create $data
   gossip-price contract feed 0x.. --pair BTC-ETH --decimals 18 --json`,
 		Args: cli.OneArg,
 		RunE: func(c *cobra.Command, args []string) error { return deployFeed(c.Context(), env, &flags, args[0]) },

@@ -45,8 +45,8 @@ Remove the keys from the roster first, with 'org change --at now'.
 If fewer than a quorum of keys were stolen, they cannot have forged a price. In
 that case, pass --keep-prices to print a configure call instead, which keeps the
 stored prices.` + networkHelp,
-		Example: `  cast send CONTRACT \
-    $(gossip-price contract revoke acme --stolen node1,node2,node3) --ledger
+		Example: `  data=$(gossip-price contract revoke acme --stolen node1,node2,node3) &&
+    cast send CONTRACT $data --ledger
   gossip-price contract revoke acme --stolen node1 --keep-prices --json`,
 		Args: cli.OneArg,
 		RunE: func(_ *cobra.Command, args []string) error { return revokeKeys(env, &flags, args[0]) },
