@@ -37,7 +37,7 @@ still lists all signatures in the round, including those for other pairs.`,
   # A round, by date and time, Unix timestamp or time of day (18:34:00Z)
   gossip-price why 2026-11-27T18:34:00Z --pair ETH-USD
 
-  # A price, by the ID prefix shown by the prices command
+  # A price, by the ID that the prices command lists
   gossip-price why 0x1a2b3c4d`,
 		Args: cli.OptionalArg,
 	}

@@ -87,7 +87,7 @@ List prices:      %[1]s exec node1 /gossip-price prices
 Verify prices:    %[1]s exec -T node1 /gossip-price prices --all --json | %s
 
 Back up the .env files: they contain the only copy of the keys and passwords.
-README.txt lists the files to keep secret and covers separate machines.
+See README.txt for which files are secret, and how to run on separate machines.
 `, compose, verify)
 	return err
 }
