@@ -44,6 +44,12 @@ func TestCandles(t *testing.T) {
 	}
 }
 
+func TestCandlesDefaultToTheFirstPair(t *testing.T) {
+	signed, _ := signedRows(t, "acme", 3)
+	t.Setenv("GP_PAIRS", "ETH-USD,BTC-USD")
+	expect(t, 0, "ETH-USD", "", "", "candles", "--network", "acme", "--database", storeOf(t, signed))
+}
+
 // The rows show how long a round is, so the last price before an outage counts for one round.
 func TestAverageWithOutage(t *testing.T) {
 	t.Parallel()

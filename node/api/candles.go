@@ -51,17 +51,10 @@ func listCandles(ctx context.Context, node Node, r *request) (Candles, error) {
 	}, nil
 }
 
-// candleQuery converts a request to a store query. The pair is optional if the node has only one.
+// candleQuery converts a request to a store query.
 func candleQuery(n SeriesNode, r *request) (store.CandleQuery, error) {
 	q := store.CandleQuery{Pair: r.pair, Every: r.every, Since: r.since, Until: r.until, Limit: r.limit}
-	if q.Pair == "" {
-		pairs := n.Pairs()
-		if len(pairs) > 1 {
-			return q, problemf(http.StatusBadRequest,
-				"pair is required because this node has %d pairs, such as %s; see /v1/pairs", len(pairs), pairs[0])
-		}
-		q.Pair = pairs[0]
-	}
+	q.Pair = pairOrDefault(n, q.Pair)
 	if r.cursor != "" {
 		until, err := input.Time(string(r.cursor))
 		if err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
@@ -22,6 +23,7 @@ type Latest struct {
 
 // latestPrice serves from memory, unless the request specifies a time.
 func latestPrice(ctx context.Context, n Node, r *request) (Latest, error) {
+	r.pair = pairOrDefault(n, r.pair)
 	if !r.at.IsZero() {
 		return priceAtTime(ctx, n, r)
 	}
@@ -41,13 +43,19 @@ func latestPrice(ctx context.Context, n Node, r *request) (Latest, error) {
 	return result, nil
 }
 
+// pairOrDefault returns the requested pair, or else the first one as written in GP_PAIRS. Appending a pair
+// therefore doesn't change what existing clients get.
+func pairOrDefault(n Node, requested price.Pair) price.Pair {
+	return cmp.Or(requested, AsSeriesNode(n).Pairs()[0])
+}
+
 // priceAtTime looks up a historical price in the database.
 func priceAtTime(ctx context.Context, n Node, r *request) (Latest, error) {
 	if err := r.acquire(ctx, r.queues.store); err != nil {
 		return Latest{}, err
 	}
 	policy := n.Policy()
-	row, err := n.PriceAt(ctx, cmp.Or(r.pair, policy.Pairs[0]), r.at)
+	row, err := n.PriceAt(ctx, r.pair, r.at)
 	if err != nil {
 		return Latest{}, err
 	}

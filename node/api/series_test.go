@@ -92,7 +92,7 @@ func TestCandlesAndPairs(t *testing.T) {
 		"/v1/prices.csv?pair=XRP-USD":                      {404, "unknown pair XRP-USD"},
 		"/v1/candles?pair=BTC-USD":                         {200, `"made_up":true`},
 		candles + "&format=csv":                            {400, "/v1/candles.csv"},
-		"/v1/candles":                                      {400, "pair is required"},
+		"/v1/candles?limit=1":                              {200, `"candles":[` + eleven},
 		candles + "&every=7m":                              {400, "divides a day"},
 		candles + "&every=1M":                              {400, "divides a day"},
 		candles + "&cursor=x":                              {400, "cursor"},
@@ -108,6 +108,18 @@ func TestCandlesAndPairs(t *testing.T) {
 	} {
 		if got := get(target); got.Code != want.status || !strings.Contains(got.Body.String(), want.part) {
 			t.Errorf("%s: %d %.1000s", target, got.Code, got.Body)
+		}
+	}
+}
+
+// The default pair is the first in GP_PAIRS, so appending one that sorts earlier doesn't switch clients to it.
+func TestDefaultPair(t *testing.T) {
+	t.Parallel()
+	_, get := serve(t, newMarket(t))
+	for _, target := range []string{"/v1/prices/latest", "/v1/prices/latest?at=2026-01-02T12:30Z", "/v1/candles.csv"} {
+		got := get(target)
+		if body := got.Body.String(); got.Code != 200 || !strings.Contains(body, "ETH-USD") || strings.Contains(body, "BTC-USD") {
+			t.Errorf("%s: %d %.300s", target, got.Code, body)
 		}
 	}
 }

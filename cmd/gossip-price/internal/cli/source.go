@@ -171,13 +171,8 @@ func (n nodeSource) Series(ctx context.Context, pair price.Pair) (CandleSeries, 
 	if err != nil {
 		return CandleSeries{}, err
 	}
-	var pairs []price.Pair
-	for i := range response.Pairs {
-		pairs = append(pairs, response.Pairs[i].Pair)
-	}
-	pair, err = choosePair(pair, pairs)
-	if err != nil {
-		return CandleSeries{}, err
+	if pair == "" && len(response.Pairs) > 0 {
+		pair = response.Pairs[0].Pair // the node lists them in GP_PAIRS order
 	}
 	n.noteReplay(&response, pair)
 	return CandleSeries{Pair: pair, Candles: n.Candles}, nil
@@ -268,6 +263,13 @@ func (d *databaseSource) Series(ctx context.Context, pair price.Pair) (CandleSer
 	pairs, err := d.series(d.timing).Pairs(ctx)
 	if err != nil {
 		return CandleSeries{}, err
+	}
+	if pair == "" && len(pairs) > 1 && isSet("GP_PAIRS") {
+		cfg, err := config.LoadWithoutRoster()
+		if err != nil {
+			return CandleSeries{}, err
+		}
+		pair = cfg.PairOrder()[0]
 	}
 	if pair != "" && len(pairs) > 0 && !slices.Contains(pairs, pair) {
 		return CandleSeries{}, fmt.Errorf("no prices for %s; available pairs: %s", pair, listNames(pairs))

@@ -54,7 +54,7 @@ these intervals. When reading from a database, see --interval and --heartbeat.`,
 	flags.FormatFlags.Register(c)
 	flags.RegisterTiming(c)
 	f := c.Flags()
-	cli.PairFlag(f, &flags.pair, "", "`PAIR` to show, such as ETH-USD; required if the network has more than one")
+	cli.PairFlag(f, &flags.pair, "", "`PAIR` to show, such as ETH-USD (default: the first in GP_PAIRS)")
 	f.Var(cli.ParsedValue(&flags.every, "duration", store.ParseEvery), "every",
 		"`DURATION` of each candle; must divide a day evenly, or be 7d (default 1h)")
 	cli.IntFlag(f, &flags.limit, "limit", 24, "show at most `N` candles; unlimited with --from or --since unless set")
