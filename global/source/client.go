@@ -23,6 +23,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/transport"
 )
 
 const (
@@ -48,7 +49,7 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 		return nil, newRequestError(CauseUnreachable, "invalid source URL")
 	}
 	get.Header.Set("User-Agent", global.Name)
-	response, err := f.client.Do(get)
+	response, err := s.client.Do(get)
 	if err != nil {
 		return nil, transportError(ctx, err)
 	}
@@ -90,22 +91,28 @@ func transportError(ctx context.Context, err error) *requestError {
 	return newRequestError(CauseUnreachable, "%w", err)
 }
 
-// newClient returns the HTTP client that all sources share.
-func newClient() *http.Client {
+// newTransport returns the connection settings for all sources.
+func newTransport() *http.Transport {
+	return &http.Transport{
+		Proxy:                  proxyFromEnvironment(),
+		ForceAttemptHTTP2:      true,
+		MaxResponseHeaderBytes: maxHeader,
+		MaxIdleConnsPerHost:    maxRequests,
+		IdleConnTimeout:        idleTimeout,
+		// A dial continues after its request is canceled, so it needs its own timeouts.
+		DialContext:         (&net.Dialer{Timeout: tryTimeout}).DialContext,
+		TLSHandshakeTimeout: tryTimeout,
+		// Without pings, the next request could reuse a dead connection.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: tryTimeout, PingTimeout: tryTimeout},
+	}
+}
+
+// newClient returns a client for one source, so that its failures don't cost the others their connections.
+func newClient(settings *http.Transport) *http.Client {
 	return &http.Client{
-		Transport: &http.Transport{
-			Proxy:                  proxyFromEnvironment(),
-			ForceAttemptHTTP2:      true,
-			MaxResponseHeaderBytes: maxHeader,
-			MaxIdleConnsPerHost:    maxRequests,
-			IdleConnTimeout:        idleTimeout,
-			// A dial continues after its request is canceled, so it needs its own timeouts.
-			DialContext:         (&net.Dialer{Timeout: tryTimeout}).DialContext,
-			TLSHandshakeTimeout: tryTimeout,
-			// Without pings, the next request could reuse a dead connection.
-			HTTP2: &http.HTTP2Config{SendPingTimeout: tryTimeout, PingTimeout: tryTimeout},
-		},
-		// Treat a redirect as a bad status. It could lead to a source that nobody chose, or to another pair.
+		Transport: transport.Renewing(settings),
+		// Treat a redirect as a bad status. It could lead to a source that nobody chose, or to another pair,
+		// and would send secret headers there.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }

@@ -101,3 +101,23 @@ func TestDeadConnections(t *testing.T) {
 		_ = server.Close() // and the bubble fails if a goroutine is left
 	})
 }
+
+// TestExchangeMoves checks that a failing source gets a new connection, and so a new DNS lookup.
+func TestExchangeMoves(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var served atomic.Int32
+		w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+			if served.Add(1) > 1 && r.Context().Value(connectionNumber{}) == 1 {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+			answering(200, usd)(w, r)
+		})
+		for range 2 {
+			if _, err := w.fetch(t, "ETH-USD"); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"net/http"
 
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -15,10 +14,8 @@ const MaxBody = maxBody
 // DialWith makes m connect by dial, for tests in virtual time: the clock of a bubble does not run while a socket is waited
 // for.
 func (m *Market) DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
-	if transport, ok := m.client.Transport.(*http.Transport); ok {
-		transport.DialContext = dial
-		transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // there is no authority
-	}
+	m.transport.DialContext = dial
+	m.transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // there is no authority
 }
 
 // Decide is Rule.decide.

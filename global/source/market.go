@@ -53,15 +53,16 @@ type Config struct {
 // Market fetches prices from several sources. Its methods must not be called concurrently.
 type Market struct {
 	Config
-	client   *http.Client
-	sources  []*source
-	isReplay atomic.Bool // the server at URL has identified itself as a Replay, which has no rate limits
+	transport *http.Transport // template for the sources' clients
+	sources   []*source
+	isReplay  atomic.Bool // the server at URL has identified itself as a Replay, which has no rate limits
 }
 
 // source is an exchange together with the state that a Market keeps between fetches.
 type source struct {
 	Exchange
-	url string // Exchange.Address, or the URL of the mock or proxy
+	url    string // Exchange.Address, or the URL of the mock or proxy
+	client *http.Client
 
 	// During a fetch, these fields belong to the source's querySource goroutine.
 	failures         int       // consecutive failed tries
@@ -80,6 +81,7 @@ type source struct {
 
 // New returns a Market without opening any connections. It panics if a source is not in Names.
 func New(c Config) *Market {
+	transport := newTransport()
 	sources := make([]*source, len(c.Sources))
 	for i, name := range c.Sources {
 		exchange := Exchanges()[slices.Index(Names(), name)]
@@ -87,16 +89,20 @@ func New(c Config) *Market {
 		if c.URL != "" && len(c.Sources) > 1 {
 			url += "/" + name
 		}
-		sources[i] = &source{Exchange: exchange, url: url, unknownUntil: map[price.Pair]time.Time{}}
+		sources[i] = &source{Exchange: exchange, url: url, client: newClient(transport), unknownUntil: map[price.Pair]time.Time{}}
 	}
-	return &Market{Config: c, client: newClient(), sources: sources}
+	return &Market{Config: c, transport: transport, sources: sources}
 }
 
 // Address returns the base URL of the primary source.
 func (m *Market) Address() string { return m.sources[0].url }
 
 // Close closes idle connections.
-func (m *Market) Close() { m.client.CloseIdleConnections() }
+func (m *Market) Close() {
+	for _, s := range m.sources {
+		s.client.CloseIdleConnections()
+	}
+}
 
 // Fetch queries all sources concurrently and retries failed requests. It stops half a second after the rule
 // first yields a price, or when ctx is done. Requests that would exceed a source's Limit are paced over a few

@@ -53,6 +53,9 @@ type world struct {
 	quotes   map[price.Pair]price.Quote
 }
 
+// connectionNumber is the context key for a request's connection, counted from 1.
+type connectionNumber struct{}
+
 // newWorld returns a market of sources, "first" if c has no rule. Prices that are up to 1 % apart agree.
 func newWorld(t *testing.T, c source.Config, handler http.HandlerFunc) *world {
 	t.Helper()
@@ -65,6 +68,11 @@ func newWorld(t *testing.T, c source.Config, handler http.HandlerFunc) *world {
 		mu.Unlock()
 		handler(rw, r)
 	})}
+	connections := 0
+	server.ConnContext = func(ctx context.Context, _ net.Conn) context.Context {
+		connections++
+		return context.WithValue(ctx, connectionNumber{}, connections)
+	}
 	go func() { _ = server.Serve(l) }() // ends with Close
 	c.URL, c.MaxDeviation = "http://127.0.0.1/", 10_000
 	if c.Now == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/transport"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
@@ -66,14 +67,14 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 }
 
 func newHTTPClient() *http.Client {
-	transport := http.DefaultTransport
-	if standard, ok := transport.(*http.Transport); ok {
+	next := http.DefaultTransport
+	if standard, ok := next.(*http.Transport); ok {
 		own := standard.Clone()
 		own.MaxIdleConns = maxIdleConnections
 		own.MaxIdleConnsPerHost = maxIdleConnections
-		transport = own
+		next = transport.Renewing(own)
 	}
-	return &http.Client{Timeout: callTimeout, Transport: boundedTransport{transport}}
+	return &http.Client{Timeout: callTimeout, Transport: boundedTransport{next}}
 }
 
 // boundedTransport limits response bodies to maxRPCResponse.

@@ -31,3 +31,27 @@ func TestAnswersAreBounded(t *testing.T) {
 		t.Errorf("read %d bytes: %v", read, err)
 	}
 }
+
+// A server that has started failing must not keep the relay's connection, or its new address is never found.
+func TestRPCReconnectsAfterFailure(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Client", r.RemoteAddr)
+		w.WriteHeader(http.StatusBadGateway)
+	}))
+	t.Cleanup(server.Close)
+	client := newHTTPClient()
+	connections := map[string]bool{}
+	for range 3 {
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, server.URL, http.NoBody)
+		response, err := client.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = response.Body.Close()
+		connections[response.Header.Get("Client")] = true
+	}
+	if len(connections) != 3 {
+		t.Errorf("3 failed requests used %d connections, want 3", len(connections))
+	}
+}

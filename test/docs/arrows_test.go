@@ -18,7 +18,8 @@ func arrows() map[string][]string {
 		"global":                    {},
 		"global/price":              {},
 		"global/input":              {},
-		"global/source":             {},
+		"global/transport":          {},
+		"global/source":             {"global/transport"},
 		"global/config":             {"consensus/roster", "consensus/signing", "global/source"},
 		"consensus/internal/keccak": {},
 		"consensus/signing":         {"consensus/internal/keccak"},
@@ -64,7 +65,7 @@ func arrows() map[string][]string {
 		"deploy/contracts": {"consensus", "consensus/roster", "consensus/signing"},
 		"node/relay": {
 			"consensus", "consensus/roster", "consensus/signing", "deploy/contracts", "global/config",
-			"node/api", "node/health", "node/internal/faultlog",
+			"global/transport", "node/api", "node/health", "node/internal/faultlog",
 		},
 		"deploy/contracts/demo": {
 			"consensus/signing", "deploy/contracts", "global/config", "node/api", "node/devnet", "node/relay",

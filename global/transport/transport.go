@@ -1,0 +1,76 @@
+// Package transport keeps long-running HTTP clients from getting stuck on a bad connection.
+package transport
+
+import (
+	"net/http"
+	"sync"
+	"time"
+)
+
+// lifetime is how long connections are reused while nothing fails. It bounds the problems that aren't visible
+// at this level, such as a retired server that still responds with its last data.
+const lifetime = time.Minute
+
+// Renewing returns a RoundTripper that behaves like template, but switches to new connections after a failed
+// request and at least once a minute. A client that polls would otherwise reuse one connection forever, and
+// never look up the server's address again. Requests in flight are not interrupted.
+//
+// template is cloned on use, and should have an IdleConnTimeout. The result supports
+// http.Client.CloseIdleConnections.
+func Renewing(template *http.Transport) http.RoundTripper { return &renewing{template: template} }
+
+// renewing replaces the whole connection pool. Closing idle connections would not be enough, because an
+// HTTP/2 connection with overlapping requests is never idle.
+type renewing struct {
+	template *http.Transport
+
+	mu       sync.Mutex // guards the fields below
+	current  *http.Transport
+	previous *http.Transport // may still have requests in flight
+	expires  time.Time       // when current must be replaced
+}
+
+// RoundTrip implements http.RoundTripper.
+func (r *renewing) RoundTrip(request *http.Request) (*http.Response, error) {
+	pool := r.pool()
+	response, err := pool.RoundTrip(request)
+	// Reconnecting doesn't help against a rate limit, and adds to the server's load.
+	if err != nil || (response.StatusCode >= 400 && response.StatusCode != http.StatusTooManyRequests) {
+		r.expire(pool)
+	}
+	return response, err
+}
+
+func (r *renewing) pool() *http.Transport {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !time.Now().Before(r.expires) {
+		r.closeIdle()
+		r.previous, r.current = r.current, r.template.Clone()
+		r.expires = time.Now().Add(lifetime)
+	}
+	return r.current
+}
+
+func (r *renewing) expire(pool *http.Transport) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if pool == r.current {
+		r.expires = time.Time{}
+	}
+}
+
+// CloseIdleConnections is called by the http.Client method of the same name.
+func (r *renewing) CloseIdleConnections() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.closeIdle()
+}
+
+func (r *renewing) closeIdle() {
+	for _, pool := range []*http.Transport{r.previous, r.current} {
+		if pool != nil {
+			pool.CloseIdleConnections()
+		}
+	}
+}
