@@ -70,11 +70,32 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 		f.recording.Store(new(price.Pair(pair)))
 	}
 	results, failure := s.parseResponse(r, response.StatusCode, body, f.Now())
+	if failure == nil {
+		failure = checkCacheAge(response.Header, f.Now(), maxAge)
+	}
 	if failure != nil {
 		failure.retryAfter = retryAfter(response.Header, f.Now())
 		failure.rateLimited = !isReplay && isRateLimited(response.StatusCode, body)
 	}
 	return results, failure
+}
+
+// checkCacheAge rejects an old response. A cache may keep serving its last copy while the source is down.
+func checkCacheAge(header http.Header, now time.Time, limit time.Duration) *requestError {
+	if age := parseSeconds(header.Get("Age")); age > limit {
+		return newRequestError(CauseMalformed, "stale response: it has been cached for %s (limit %s)", age, limit)
+	}
+	if date, err := http.ParseTime(header.Get("Date")); err == nil && now.Sub(date) > limit {
+		return newRequestError(CauseMalformed, "stale response: its Date is %s behind this machine's clock (limit %s)",
+			now.Sub(date).Round(time.Second), limit)
+	}
+	return nil
+}
+
+// parseSeconds parses a header that is a number of seconds. It returns 0 for invalid text.
+func parseSeconds(text string) time.Duration {
+	seconds, _ := strconv.ParseUint(text, 10, 32) // the maximum value on overflow
+	return time.Duration(seconds) * time.Second
 }
 
 // transportError classifies the error of a request that did not get a complete response.
@@ -144,7 +165,7 @@ func isValidProxy(address string) bool {
 
 const (
 	maxSpread     = 10_000          // ppm between bid and ask; a wider spread yields no price
-	maxAge        = 2 * time.Minute // for responses that include a timestamp
+	maxAge        = 2 * time.Minute // of an exchange's response, by its timestamp or its HTTP headers
 	maxList       = 10_000          // array elements searched for a pair
 	inverseDigits = 10              // significant digits of an inverted rate; further digits are inexact
 
@@ -411,8 +432,7 @@ var (
 	// ErrSource is wrapped by the error of Market.Fetch when a pair has no price.
 	ErrSource = errors.New("no price from the sources")
 
-	errTimeout  = errors.New("timed out")
-	errDisagree = errors.New("the sources disagree")
+	errTimeout = errors.New("timed out")
 )
 
 // Cause classifies why a request returned no price.

@@ -216,19 +216,19 @@ func TestRules(t *testing.T) {
 		between := func(p price.Price) bool { return p.Compare(lowest) >= 0 && p.Compare(highest) <= 0 }
 		near := func(p price.Price) bool { return between(p) || p.Within(lowest, one) || p.Within(highest, one) }
 
-		first := source.First.Decide(prices, 4, 0, one)
+		first := source.First.Decide(prices, 0, one)
 		if !first.IsZero() && (first != prices[0] || !near(first)) {
 			t.Errorf("first of %v: %s", prices, first)
 		}
 		if first.IsZero() && liars == 0 && !prices[0].IsZero() {
 			t.Errorf("first of %v: none", prices)
 		}
-		median := source.Median.Decide(prices, 4, 0, one)
+		median := source.Median.Decide(prices, 0, one)
 		if !median.IsZero() && !near(median) || liars < 2 && !between(median) {
 			t.Errorf("median of %v: %s", prices, median)
 		}
 		for _, rule := range []source.Rule{source.First, source.Median} {
-			if p := rule.Decide(prices, 4, 4, one); silent && !p.IsZero() {
+			if p := rule.Decide(prices, 4, one); silent && !p.IsZero() {
 				t.Errorf("%s of %v, of which 4 must answer: %s", rule, prices, p)
 			}
 		}
@@ -240,7 +240,7 @@ func TestRules(t *testing.T) {
 func TestFirst(t *testing.T) {
 	t.Parallel()
 	for prices, want := range map[string]string{
-		"100": "100", "100 150": "100", "100 150 200": "100", "100 150 150": "0", "100 101 150": "100", "0 100 100": "0",
+		"100": "100", "100 105": "100", "100 150": "0", "100 150 200": "0", "100 150 150": "0", "100 101 150": "100", "0 100 100": "0",
 		"100 150 150 100": "0", "150 100 150 100": "0", "100 99 150 101": "100", "101 100 100": "101", "102 100 100": "0",
 	} {
 		var list []price.Price
@@ -248,7 +248,7 @@ func TestFirst(t *testing.T) {
 			p, _ := price.Parse(text) // 0 is none
 			list = append(list, p)
 		}
-		if got := source.First.Decide(list, len(list), 0, 10_000); got.String() != want {
+		if got := source.First.Decide(list, 0, 10_000); got.String() != want {
 			t.Errorf("first of %s: %s, want %s", prices, got, want)
 		}
 	}

@@ -3,7 +3,12 @@ package source
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
+	"maps"
 	"net"
+	"net/http"
+	"slices"
+	"time"
 
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -18,7 +23,24 @@ func (m *Market) DialWith(dial func(ctx context.Context, network, addr string) (
 	m.transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // there is no authority
 }
 
-// Decide is Rule.decide.
-func (r Rule) Decide(prices []price.Price, voters, minimum int, ppm uint64) price.Price {
-	return r.decide(prices, voters, minimum, ppm)
+// Decide applies the rule to prices, where zero stands for a failed source.
+func (r Rule) Decide(prices []price.Price, minimum int, ppm uint64) price.Price {
+	results := make([]price.SourcePrice, len(prices))
+	for i, p := range prices {
+		results[i].Price = p
+	}
+	combined, _ := r.combine(results, minimum, ppm, false)
+	return combined
+}
+
+// ServePrices responds like the exchange that the request is meant for, if it listed only these prices.
+func ServePrices(w http.ResponseWriter, request *http.Request, prices map[price.Pair]price.Price) {
+	exchange, path := route(request.URL.RequestURI())
+	response := exchange.mockResponse(path, slices.Sorted(maps.Keys(prices)), time.Now(),
+		func(pair price.Pair) price.Price { return prices[pair] })
+	if response == nil {
+		w.WriteHeader(http.StatusBadRequest)
+		response = exchange.Unknown
+	}
+	_ = json.NewEncoder(w).Encode(response)
 }

@@ -8,7 +8,6 @@ package source
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -55,7 +54,8 @@ type Market struct {
 	Config
 	transport *http.Transport // template for the sources' clients
 	sources   []*source
-	isReplay  atomic.Bool // the server at URL has identified itself as a Replay, which has no rate limits
+	disputed  map[price.Pair]bool // see Rule.combine; bounded by the node's pairs
+	isReplay  atomic.Bool         // the server at URL has identified itself as a Replay, which has no rate limits
 }
 
 // source is an exchange together with the state that a Market keeps between fetches.
@@ -91,7 +91,7 @@ func New(c Config) *Market {
 		}
 		sources[i] = &source{Exchange: exchange, url: url, client: newClient(transport), unknownUntil: map[price.Pair]time.Time{}}
 	}
-	return &Market{Config: c, transport: transport, sources: sources}
+	return &Market{Config: c, transport: transport, sources: sources, disputed: map[price.Pair]bool{}}
 }
 
 // Address returns the base URL of the primary source.
@@ -126,6 +126,7 @@ func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price
 	for _, pair := range pairs {
 		quote, err := f.quote(pair)
 		found(quote)
+		m.disputed[pair] = err != nil && (m.disputed[pair] || isDispute(err))
 		if err != nil {
 			missing = append(missing, fmt.Errorf("%s: %w", pair, err))
 			m.resetSources(pair)
@@ -204,15 +205,6 @@ func (m *Market) queryAll(ctx context.Context, pairs []price.Pair) *fetch {
 	return f
 }
 
-// Rule determines how a node combines the prices of its sources into one.
-type Rule string
-
-// The values of GP_PRICERULE.
-const (
-	First  Rule = "first"  // the primary source's price, unless at least two others agree that it is wrong
-	Median Rule = "median" // the median, if more than half of the sources agree with it
-)
-
 func (f *fetch) hasPrice(pair price.Pair) bool {
 	_, err := f.quote(pair)
 	return err == nil
@@ -236,18 +228,18 @@ func (f *fetch) quote(pair price.Pair) (price.Quote, error) {
 		results[i] = f.results[s][pair]
 		prices[i] = results[i].Price
 	}
-	voters := countVoters(results, agreementOf(prices, f.MaxDeviation))
+	combined, err := f.Rule.combine(results, f.Minimum, f.MaxDeviation, f.disputed[pair])
 	recording := f.recording.Load()
 	quote := price.Quote{
 		Pair:     pair,
-		Price:    f.Rule.decide(prices, voters, f.Minimum, f.MaxDeviation),
+		Price:    combined,
 		At:       f.Now().UTC(),
 		Sources:  results,
 		Recorded: f.recorded.Load(),
 		MadeUp:   recording != nil && *recording != pair,
 	}
-	if quote.Price.IsZero() {
-		return quote, explainNoPrice(results)
+	if err != nil {
+		return quote, explainNoPrice(results, err)
 	}
 	// Timestamp the price with the arrival of its response. Subtracting the age from the current time stays
 	// correct even if the wall clock has been adjusted since.
@@ -255,74 +247,4 @@ func (f *fetch) quote(pair price.Pair) (price.Quote, error) {
 	age := time.Since(f.began) - chosen.Took
 	quote.At = quote.At.Add(-age)
 	return quote, nil
-}
-
-// countVoters returns the number of sources among which Median needs a majority. Failed sources are included.
-// Otherwise, two bad sources out of four could set the price while a third is down.
-func countVoters(results []price.SourcePrice, all agreement) int {
-	unanimous := all.near == all.priced
-	voters := 0
-	for _, result := range results {
-		if errors.Is(result.Err, price.ErrNoSuchPair) {
-			continue
-		}
-		// A source that was not queried matters only if the others disagree.
-		if unanimous && errors.Is(result.Err, price.ErrNotAsked) {
-			continue
-		}
-		voters++
-	}
-	return voters
-}
-
-// decide combines the sources' prices into one, or returns zero. A source that returned no price has a zero
-// entry in prices. At least minimum sources must have a price, and prices agree if they are within ppm.
-func (r Rule) decide(prices []price.Price, voters, minimum int, ppm uint64) price.Price {
-	all := agreementOf(prices, ppm)
-	if all.priced < minimum {
-		return price.Price{}
-	}
-	if r == Median {
-		if 2*all.near <= voters {
-			return price.Price{}
-		}
-		return all.median
-	}
-	first := prices[0]
-	others := agreementOf(prices[1:], ppm)
-	if others.near >= 2 && !first.Within(others.median, ppm) {
-		return price.Price{}
-	}
-	return first
-}
-
-// agreement summarizes how well a set of sources agree.
-type agreement struct {
-	priced int         // number of sources with a price
-	median price.Price // median of those prices
-	near   int         // number of prices that agree with the median
-}
-
-func agreementOf(prices []price.Price, ppm uint64) agreement {
-	prices = append(make([]price.Price, 0, 16), prices...) // a copy that stays on the stack
-	prices = slices.DeleteFunc(prices, price.Price.IsZero)
-	median := price.LowerMedian(prices)
-	near := 0
-	for _, p := range prices {
-		if p.Within(median, ppm) {
-			near++
-		}
-	}
-	return agreement{priced: len(prices), median: median, near: near}
-}
-
-// explainNoPrice returns the error of the first source that has no price, or errDisagree if they all have
-// one.
-func explainNoPrice(results []price.SourcePrice) error {
-	for _, result := range results {
-		if result.Err != nil {
-			return fmt.Errorf("%s: %w", result.Source, result.Err)
-		}
-	}
-	return errDisagree
 }

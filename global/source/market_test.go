@@ -66,6 +66,7 @@ func newWorld(t *testing.T, c source.Config, handler http.HandlerFunc) *world {
 		mu.Lock()
 		w.requests = append(w.requests, r.RequestURI)
 		mu.Unlock()
+		rw.Header().Set("Date", c.Now().UTC().Format(http.TimeFormat))
 		handler(rw, r)
 	})}
 	connections := 0

@@ -91,7 +91,10 @@ func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		return
 	}
 	fault := r.Fault(exchange.Name)
-	response := r.response(exchange, path, fault.Lie)
+	now := r.now()
+	response := exchange.mockResponse(path, r.pairs, now, func(pair price.Pair) price.Price {
+		return r.Price(pair, now).Times(uint64(million+fault.Lie), million)
+	})
 	switch {
 	case fault.Silent:
 		global.Wait(request.Context(), 2*tryTimeout) // longer than any node waits
@@ -118,17 +121,17 @@ func route(uri string) (*Exchange, string) {
 	return nil, ""
 }
 
-// response builds an exchange's response to a request. It returns nil if the pair is not listed.
-func (r *Replay) response(e *Exchange, path string, offset int64) (response any) {
-	now := r.now()
+// mockResponse builds the exchange's response to a request. It returns nil if the pair is not in listed.
+func (e *Exchange) mockResponse(
+	path string, listed []price.Pair, now time.Time, priceOf func(price.Pair) price.Price,
+) (response any) {
 	for _, c := range []*Call{&e.One, &e.All} {
-		for _, pair := range r.pairs {
+		for _, pair := range listed {
 			if !e.trades(pair) || e.fill(c.Get, pair) != path {
 				continue
 			}
-			p := r.Price(pair, now).Times(uint64(million+offset), million)
 			pattern := e.fill(strings.ReplaceAll(c.Answer, "*", "{BASE}{QUOTE}"), pair)
-			response = merge(response, fillPrice(pattern, p, now))
+			response = merge(response, fillPrice(pattern, priceOf(pair), now))
 		}
 	}
 	return response

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -494,9 +493,7 @@ func retryAfter(header http.Header, now time.Time) time.Duration {
 	text := strings.TrimSpace(header.Get("Retry-After"))
 	until, err := http.ParseTime(text)
 	if err != nil {
-		// The error can be ignored: ParseUint returns 0 for invalid text and the maximum value on overflow.
-		seconds, _ := strconv.ParseUint(text, 10, 32)
-		return min(time.Duration(seconds)*time.Second, maxRetryAfter)
+		return min(parseSeconds(text), maxRetryAfter)
 	}
 	if date, err := http.ParseTime(header.Get("Date")); err == nil {
 		now = date

@@ -1,0 +1,151 @@
+package source
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// Rule determines how a node combines the prices of its sources into one.
+type Rule string
+
+// The values of GP_PRICERULE.
+const (
+	First  Rule = "first"  // the primary source's price, unless the other sources show that it is wrong
+	Median Rule = "median" // the median, if more than half of the sources agree with it
+)
+
+// grossFactor times GP_MAXDEVIATION is the distance at which a single source can block an unconfirmed price.
+// Such a gap suggests two different assets or a unit error, not a lagging market.
+const grossFactor = 10
+
+var (
+	errSourceFailed = errors.New("a required source has no price") // that source's own error says why
+	errDisagree     = errors.New("the sources disagree")
+	errDisputed     = errors.New("the primary source was contradicted earlier, and no source has confirmed it since")
+)
+
+// tooFewError reports that fewer sources have a price than required.
+type tooFewError struct{ priced, minimum int }
+
+func (e tooFewError) Error() string {
+	if e.priced == 1 {
+		return fmt.Sprintf("only 1 source has a price, and %d are required", e.minimum)
+	}
+	return fmt.Sprintf("only %d sources have a price, and %d are required", e.priced, e.minimum)
+}
+
+// contradictionError reports that a source is far away from a primary source that nobody confirms.
+type contradictionError struct{ primary, other string }
+
+func (e contradictionError) Error() string {
+	return fmt.Sprintf("%s contradicts %s, and no source confirms %s", e.other, e.primary, e.primary)
+}
+
+// combine applies the rule to the sources' results for a pair. Prices agree if they are within ppm. disputed
+// says whether the primary source has been contradicted since the pair last had a price.
+func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, disputed bool) (price.Price, error) {
+	if r == Median && minimum == 0 {
+		minimum = min(2, len(results)) // a median of one would let the last remaining source set the price
+	}
+	all := agreementOf(results, ppm)
+	switch {
+	case all.priced == 0 || (r != Median && results[0].Price.IsZero()):
+		return price.Price{}, errSourceFailed
+	case all.priced < minimum:
+		return price.Price{}, tooFewError{all.priced, minimum}
+	case r == Median:
+		return medianOf(results, ppm)
+	}
+	return primaryOf(results, ppm, disputed)
+}
+
+// medianOf returns the median if a majority of the sources agree with it. Failed sources count as well.
+// Otherwise, two bad sources out of four could set the price while a third is down.
+func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
+	all := agreementOf(results, ppm)
+	voters := 0
+	for _, result := range results {
+		// A source that was not queried matters only if the others disagree.
+		isExcused := all.near == all.priced && errors.Is(result.Err, price.ErrNotAsked)
+		if !isExcused && !errors.Is(result.Err, price.ErrNoSuchPair) {
+			voters++
+		}
+	}
+	switch {
+	case 2*all.near > voters:
+		return all.median, nil
+	case all.near == all.priced:
+		return price.Price{}, tooFewError{all.priced, voters/2 + 1}
+	}
+	return price.Price{}, errDisagree
+}
+
+// primaryOf returns the first source's price, unless the other sources show that it is wrong.
+func primaryOf(results []price.SourcePrice, ppm uint64, disputed bool) (price.Price, error) {
+	primary, others := results[0], results[1:]
+	if rest := agreementOf(others, ppm); rest.near >= 2 && !primary.Price.Within(rest.median, ppm) {
+		return price.Price{}, errDisagree
+	}
+	if slices.ContainsFunc(others, func(r price.SourcePrice) bool { return r.Price.Within(primary.Price, ppm) }) {
+		return primary.Price, nil
+	}
+	for _, other := range others {
+		lower, higher := price.Min(primary.Price, other.Price), price.Max(primary.Price, other.Price)
+		if !lower.IsZero() && !higher.Within(lower, grossFactor*ppm) {
+			return price.Price{}, contradictionError{primary.Source, other.Source}
+		}
+	}
+	// The source that objected may only be slow or down this time.
+	isSilent := func(r price.SourcePrice) bool { return r.Err != nil && !errors.Is(r.Err, price.ErrNoSuchPair) }
+	if disputed && slices.ContainsFunc(others, isSilent) {
+		return price.Price{}, errDisputed
+	}
+	return primary.Price, nil
+}
+
+// isDispute reports whether an error from combine means that the primary source was contradicted.
+func isDispute(err error) bool {
+	_, contradicted := errors.AsType[contradictionError](err)
+	return contradicted || errors.Is(err, errDisagree)
+}
+
+// agreement summarizes how well a set of sources agree.
+type agreement struct {
+	priced int         // number of sources with a price
+	median price.Price // median of those prices
+	near   int         // number of prices that agree with the median
+}
+
+func agreementOf(results []price.SourcePrice, ppm uint64) agreement {
+	prices := make([]price.Price, 0, 16) // stays on the stack
+	for i := range results {
+		if p := results[i].Price; !p.IsZero() {
+			prices = append(prices, p)
+		}
+	}
+	median := price.LowerMedian(prices)
+	near := 0
+	for _, p := range prices {
+		if p.Within(median, ppm) {
+			near++
+		}
+	}
+	return agreement{priced: len(prices), median: median, near: near}
+}
+
+// explainNoPrice adds the first relevant error of a source to an error from combine.
+func explainNoPrice(results []price.SourcePrice, err error) error {
+	for _, result := range results {
+		switch {
+		case result.Err == nil:
+		case errors.Is(err, errSourceFailed):
+			return fmt.Errorf("%s: %w", result.Source, result.Err)
+		case !errors.Is(result.Err, price.ErrNoSuchPair):
+			return fmt.Errorf("%w (%s: %w)", err, result.Source, result.Err)
+		}
+	}
+	return err
+}

@@ -1,0 +1,141 @@
+package source_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
+)
+
+// books mocks the exchanges. It maps an exchange's name to its markets, as in "ETH-USD=3200 BTC-USD=95000",
+// or to "down". Other exchanges list nothing. Tests may change it between fetches.
+type books struct {
+	mu      sync.Mutex
+	markets map[string]string
+}
+
+func (b *books) set(exchange, markets string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.markets[exchange] = markets
+}
+
+func (b *books) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	b.mu.Lock()
+	markets := b.markets[strings.Split(r.URL.Path, "/")[1]]
+	b.mu.Unlock()
+	if markets == "down" {
+		w.WriteHeader(http.StatusBadGateway)
+		return
+	}
+	prices := map[price.Pair]price.Price{}
+	for market := range strings.FieldsSeq(markets) {
+		pair, text, _ := strings.Cut(market, "=")
+		prices[price.Pair(pair)], _ = price.Parse(text)
+	}
+	source.ServePrices(w, r, prices)
+}
+
+// expect fetches a pair, and checks for the wanted price or else for an error that contains want.
+func (w *world) expect(t *testing.T, pair price.Pair, want string) price.Quote {
+	t.Helper()
+	_, err := w.fetch(t, pair)
+	q := w.quotes[pair]
+	if got := q.Price.String(); got != want && (err == nil || want[0] <= '9' || !strings.Contains(err.Error(), want)) {
+		t.Errorf("%s is %s, error %v; want %s\n%+v", pair, got, err, want, q.Sources)
+	}
+	return q
+}
+
+func TestUnconfirmedPrices(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		rule    source.Rule
+		minimum int
+		prices  string // of the default sources; "-" means not listed
+		want    string
+	}{
+		{source.First, 0, "0.00028 1.12 - -", "kraken contradicts coinbase"},
+		{source.First, 0, "1.12 0.00028 down down", "kraken contradicts coinbase"},
+		{source.First, 0, "100 103 150 -", "bitstamp contradicts coinbase"},
+		{source.First, 0, "100 110 - -", "100"},
+		{source.First, 0, "100 110.01 - -", "contradicts"},
+		{source.First, 0, "100 100.5 100000 -", "100"},
+		{source.First, 0, "100 - - -", "100"},
+		{source.Median, 0, "0.9 - - -", "only 1 source has a price, and 2 are required"},
+		{source.Median, 1, "0.9 - - -", "0.9"},
+		{source.Median, 0, "0.9 0.901 - -", "0.9"},
+		{source.Median, 0, "100 100000 - -", "disagree"},
+		{source.Median, 0, "100 100000 100.5 100.7", "100.5"},
+	} {
+		t.Run(fmt.Sprint(c.rule, " ", c.minimum, " ", c.prices), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				b := &books{markets: map[string]string{}}
+				for i, p := range strings.Fields(c.prices) {
+					if p != "down" {
+						p = "COIN-USD=" + p
+					}
+					b.set(defaults[i], strings.TrimSuffix(p, "COIN-USD=-"))
+				}
+				w := newWorld(t, source.Config{Sources: defaults, Rule: c.rule, Minimum: c.minimum}, b.ServeHTTP)
+				w.expect(t, "COIN-USD", c.want)
+			})
+		})
+	}
+}
+
+// An outage of the source that contradicts the primary must not let the wrong price through.
+func TestContradictionOutlastsOutage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := &books{markets: map[string]string{"coinbase": "COIN-USD=0.00028"}}
+		w := newWorld(t, source.Config{Sources: defaults}, b.ServeHTTP)
+		for _, step := range [][2]string{
+			{"COIN-USD=1.12", "contradicts"},
+			{"down", "contradicted"},
+			{"down", "contradicted"},
+			{"COIN-USD=0.00028", "0.00028"},
+			{"down", "0.00028"},
+			{"COIN-USD=1.12", "contradicts"},
+			{"", "0.00028"}, // delisted
+		} {
+			b.set("kraken", step[0])
+			w.expect(t, "COIN-USD", step[1])
+		}
+	})
+}
+
+func TestCachedResponses(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		age  string
+		date time.Duration // how long ago
+		want string
+	}{
+		{"2400", 0, "stale"},
+		{"", 40 * time.Minute, "stale"},
+		{"99999999999999999999", 0, "stale"},
+		{"121", 0, "stale"},
+		{"100", 100 * time.Second, "3280.25"}, // both headers describe the same age
+		{"soon", -time.Hour, "3280.25"},
+	} {
+		t.Run(fmt.Sprint(c.age, " ", c.date), func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+					w.Header().Set("Age", c.age)
+					w.Header().Set("Date", time.Now().Add(-c.date).UTC().Format(http.TimeFormat))
+					answering(200, usd)(w, r)
+				})
+				w.expect(t, "ETH-USD", c.want)
+			})
+		})
+	}
+}
