@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/holiman/uint256"
 
@@ -257,16 +256,23 @@ func (p Price) Times(numerator, denominator uint64) Price {
 	return narrow(product.Div(product, uint256.NewInt(denominator)))
 }
 
+// Mul returns p x other, truncated at 18 decimals and rounded to the given number of significant digits. It
+// returns zero if the result is out of range.
+func (p Price) Mul(other Price, digits int) Price { return ratio(p, other, Price{lo: one}, digits) }
+
+// Div is like Mul, but returns p / other. It returns zero if other is zero.
+func (p Price) Div(other Price, digits int) Price { return ratio(p, Price{lo: one}, other, digits) }
+
+// ratio returns a x b / c.
+func ratio(a, b, c Price, digits int) Price {
+	product := a.wide()
+	product.Mul(product, b.wide())                                       // each factor is below 2^127
+	return narrow(roundToDigits(product.Div(product, c.wide()), digits)) // division by zero yields 0
+}
+
 // Inverse returns 1 / p, rounded to the given number of significant digits. It returns zero if p is zero or
 // the result is out of range.
-func (p Price) Inverse(digits int) Price {
-	if p.IsZero() {
-		return Price{}
-	}
-	inverse := uint256.NewInt(one)
-	inverse.Mul(inverse, inverse).Div(inverse, p.wide())
-	return narrow(roundToDigits(inverse, digits))
-}
+func (p Price) Inverse(digits int) Price { return Price{lo: one}.Div(p, digits) }
 
 // narrow converts a scaled value to a Price, or returns zero if it is out of range.
 func narrow(scaled *uint256.Int) Price {
@@ -325,35 +331,6 @@ func (p Pair) Base() string {
 func (p Pair) Quote() string {
 	_, quote, _ := strings.Cut(string(p), "-")
 	return quote
-}
-
-// Quote is this node's observed price for one pair.
-type Quote struct {
-	Pair  Pair
-	Price Price // zero if the sources gave no usable price; Sources has the reasons
-	// At is when the source's response was received, in UTC.
-	At time.Time
-	// Recorded is true if the source reports that it is replaying recorded prices.
-	Recorded bool
-	// MadeUp is true if the source has no recording of this pair and returned a synthetic price.
-	MadeUp bool
-	// Sources lists each source's result for the pair, in the order of GP_SOURCES.
-	Sources []SourcePrice
-}
-
-// ErrNotAsked is a SourcePrice's error when the source's request budget went to other pairs. It does not
-// indicate a failure of the source.
-var ErrNotAsked = errors.New("not queried: too many pairs for one attempt")
-
-// ErrNoSuchPair is a SourcePrice's error when the source does not list the pair.
-var ErrNoSuchPair = errors.New("pair not listed")
-
-// SourcePrice is one source's result for a pair.
-type SourcePrice struct {
-	Source string        // such as "kraken"
-	Price  Price         // zero if Err is set
-	Took   time.Duration // time from the start of the fetch to the response
-	Err    error         // why there is no price
 }
 
 // Mean accumulates a weighted mean of prices. Its sums are exact as long as the total weight is below 2^64.

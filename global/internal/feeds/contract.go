@@ -1,0 +1,112 @@
+package feeds
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+// Contract is a call to a view function that returns a number.
+type Contract struct {
+	ChainID  uint64
+	Address  common.Address
+	Calldata hexutil.Bytes
+	Decimals int // of the result
+}
+
+const wordSize = 32 // bytes per ABI value
+
+func (p *parser) parseContract(v value, keys map[string]value) *Contract {
+	p.require(v, keys, "rpc", "${ETH_RPC}")
+	p.require(v, keys, "chain_id", "1")
+	p.require(v, keys, "contract", `"0x..."`)
+	p.require(v, keys, "call", "stEthPerToken()")
+	p.require(v, keys, "decimals", "18")
+	p.require(v, keys, "pair", "WSTETH-STETH")
+	number := func(key string, minimum, maximum int) int {
+		return scalar(&p.document, keys[key], func(text string) (int, error) { return input.Int(text, minimum, maximum) })
+	}
+	return &Contract{
+		ChainID:  uint64(number("chain_id", 1, math.MaxInt)),
+		Address:  scalar(&p.document, keys["contract"], parseAddress),
+		Calldata: p.encodeCall(keys["call"], keys["args"]),
+		Decimals: number("decimals", 0, 60),
+	}
+}
+
+func parseAddress(text string) (common.Address, error) {
+	if !strings.HasPrefix(text, "0x") || !common.IsHexAddress(text) {
+		return common.Address{}, errors.New("want an address: 0x and 40 hex digits")
+	}
+	address := common.HexToAddress(text)
+	if text != strings.ToLower(text) && text != address.Hex() {
+		return common.Address{}, errors.New("the address has a wrong checksum: copy it again")
+	}
+	return address, nil
+}
+
+var signature = regexp.MustCompile(`^[A-Za-z_$][\w$]*\(((?:address|bool|bytes32|uint\d+)(?:,(?:address|bool|bytes32|uint\d+))*)?\)$`)
+
+// encodeCall returns the calldata for a function signature and its list of arguments.
+func (p *parser) encodeCall(call, args value) []byte {
+	parts := scalar(&p.document, call, func(text string) ([]string, error) {
+		if parts := signature.FindStringSubmatch(strings.ReplaceAll(text, ", ", ",")); parts != nil {
+			return parts, nil
+		}
+		return nil, errors.New("want a signature without parameter names, such as convertToAssets(uint256); " +
+			"parameters may be uint8 to uint256, address, bool or bytes32")
+	})
+	items := p.items(args, "[1e18]")
+	if parts == nil || (args.isSet() && items == nil) {
+		return nil
+	}
+	types := strings.FieldsFunc(parts[1], func(r rune) bool { return r == ',' })
+	if len(items) != len(types) {
+		p.failf(call, "the function takes %d arguments, but args has %d: add a line such as 'args: [1e18]', "+
+			"or correct the signature", len(types), len(items))
+		return nil
+	}
+	calldata := crypto.Keccak256([]byte(parts[0]))[:4]
+	for i, item := range items {
+		word := scalar(&p.document, item, func(text string) ([]byte, error) { return encodeArgument(types[i], text) })
+		calldata = append(calldata, common.LeftPadBytes(word, wordSize)...)
+	}
+	return calldata
+}
+
+// encodeArgument returns the big-endian bytes of an argument, without padding.
+func encodeArgument(kind, text string) ([]byte, error) {
+	switch kind {
+	case "address":
+		address, err := parseAddress(text)
+		return address[:], err
+	case "bool":
+		isTrue, err := input.Bool(text)
+		if isTrue {
+			return []byte{1}, err
+		}
+		return nil, err
+	case "bytes32":
+		if word, err := hexutil.Decode(text); err == nil && len(word) == wordSize {
+			return word, nil
+		}
+		return nil, errors.New("want 0x and 64 hex digits")
+	}
+	bits, _ := strconv.Atoi(strings.TrimPrefix(kind, "uint"))
+	plain, _ := input.Decimal(text) // empty if invalid
+	n, ok := new(big.Int).SetString(plain, 10)
+	if !ok || n.Sign() < 0 || n.BitLen() > min(bits, 8*wordSize) {
+		return nil, fmt.Errorf("want a whole number that fits a %s, such as 1 or 1e18", kind)
+	}
+	return n.Bytes(), nil
+}

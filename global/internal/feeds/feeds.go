@@ -1,0 +1,216 @@
+// Package feeds parses the GP_FEEDS file, and works out which sources and rule apply to a pair. It does no
+// I/O: package config reads the file, and package source sends the requests.
+package feeds
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// File is a valid feeds file. A nil *File behaves like an empty one.
+type File struct {
+	sources map[string]*Source
+	entries map[price.Pair]Feed
+	pairs   []price.Pair // the keys of entries, in file order
+}
+
+// Feed says how to price one pair.
+type Feed struct {
+	Pair      price.Pair
+	Sources   []Ref  // starting with the primary source
+	Rule      string // "first" or "median"
+	Minimum   int    // sources that must return a price; if 0, only the rule applies
+	Bounds    Bounds
+	Threshold uint64 // ppm; if 0, GP_DEVIATIONTHRESHOLD applies
+}
+
+// Bounds are the limits of a plausible price. Either may be zero, which means no limit.
+type Bounds struct{ Min, Max price.Price }
+
+// Check fails if p is out of bounds.
+func (b Bounds) Check(p price.Price) error {
+	switch {
+	case p.Compare(b.Min) < 0:
+		return fmt.Errorf("%s is below the configured min of %s", p, b.Min)
+	case !b.Max.IsZero() && p.Compare(b.Max) > 0:
+		return fmt.Errorf("%s is above the configured max of %s", p, b.Max)
+	}
+	return nil
+}
+
+// Ref is an item in a list of sources, such as kraken or binance:USDT.
+type Ref struct {
+	Name string // an exchange or a custom source
+	Via  string // the currency that the source quotes in, if its price must be converted
+	// Base and Quote override the source's symbols for the market, unless they are empty.
+	Base, Quote string
+}
+
+var (
+	sourceName = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,31}$`)
+	errWantRef = errors.New("want a source such as kraken, or a source and a currency such as binance:USDT")
+)
+
+// ParseRef parses NAME or NAME:CURRENCY, ignoring case. It doesn't check that the source exists.
+func ParseRef(text string) (Ref, error) {
+	name, via, converts := strings.Cut(strings.ToLower(text), ":")
+	if !sourceName.MatchString(name) {
+		return Ref{}, errWantRef
+	}
+	if !converts {
+		return Ref{Name: name}, nil
+	}
+	pair, err := input.Pair("A-" + via)
+	if err != nil {
+		return Ref{}, errWantRef
+	}
+	return Ref{Name: name, Via: pair.Quote()}, nil
+}
+
+// String returns the form that ParseRef accepts.
+func (r Ref) String() string { return strings.TrimSuffix(r.Name+":"+r.Via, ":") }
+
+// Market returns the pair to request from the source in order to price pair.
+func (r Ref) Market(pair price.Pair) price.Pair {
+	if r.Via == "" {
+		return pair
+	}
+	return price.Pair(pair.Base() + "-" + r.Via)
+}
+
+// Defaults returns the feed for pairs that have no entry, from GP_SOURCES, GP_PRICERULE and
+// GP_MINIMUMSOURCES. An invalid item becomes a source with an empty name.
+func Defaults(sources []string, rule string, minimum int) Feed {
+	defaults := Feed{Rule: rule, Minimum: minimum}
+	for _, text := range sources {
+		ref, _ := ParseRef(text)
+		defaults.Sources = append(defaults.Sources, ref)
+	}
+	return defaults
+}
+
+func (f *File) entry(pair price.Pair) (feed Feed, ok bool) {
+	if f != nil {
+		feed, ok = f.entries[pair]
+	}
+	return feed, ok
+}
+
+// Feed returns the pair's entry, or the defaults if it has none.
+func (f *File) Feed(pair price.Pair, defaults Feed) Feed {
+	feed, ok := f.entry(pair)
+	if !ok {
+		feed = defaults
+	}
+	feed.Pair = pair
+	feed.Sources = slices.Clone(feed.Sources)
+	for i := range feed.Sources {
+		if ref := &feed.Sources[i]; ref.Via == pair.Quote() {
+			ref.Via = "" // binance:USDT needs no conversion for ETH-USDT
+		}
+	}
+	return feed
+}
+
+// Leg returns the feed that converts a price from one currency to another. Its pair is either FROM-TO, to
+// multiply by, or TO-FROM, to divide by. It has only direct sources, so conversions can't form a cycle.
+func (f *File) Leg(from, to string, defaults Feed) Feed {
+	pair, inverse := price.Pair(from+"-"+to), price.Pair(to+"-"+from)
+	_, hasPair := f.entry(pair)
+	_, hasInverse := f.entry(inverse)
+	if !hasPair && (hasInverse || quoteRank(from) > quoteRank(to)) {
+		pair = inverse
+	}
+	defaults.Rule = "median"
+	defaults.Minimum = min(defaults.Minimum, 2) // a higher minimum was meant to include converted sources
+	leg := f.Feed(pair, defaults)
+	leg.Sources = slices.DeleteFunc(leg.Sources, func(r Ref) bool { return r.Via != "" })
+	leg.Minimum = min(leg.Minimum, len(leg.Sources))
+	return leg
+}
+
+// quoteRank follows the exchanges' convention: of two currencies, the one with the higher rank is the quote.
+func quoteRank(symbol string) int {
+	return slices.Index([]string{"ETH", "BTC", "USDC", "USDT", "EUR", "GBP", "USD"}, symbol)
+}
+
+// Needed returns the feeds of the pairs, and the legs that they convert with.
+func (f *File) Needed(pairs []price.Pair, defaults Feed) []Feed {
+	var needed []Feed
+	seen := map[[2]string]bool{}
+	for _, pair := range pairs {
+		feed := f.Feed(pair, defaults)
+		needed = append(needed, feed)
+		for _, ref := range feed.Sources {
+			if key := [2]string{ref.Via, pair.Quote()}; ref.Via != "" && !seen[key] {
+				seen[key] = true
+				needed = append(needed, f.Leg(ref.Via, pair.Quote(), defaults))
+			}
+		}
+	}
+	return needed
+}
+
+// ExchangeMarkets returns the markets that exchanges are asked for in order to price the pairs, given
+// GP_SOURCES. It omits markets that only custom sources serve.
+func (f *File) ExchangeMarkets(pairs []price.Pair, sources []string) []price.Pair {
+	var markets []price.Pair
+	for _, feed := range f.Needed(pairs, Defaults(sources, "", 0)) {
+		for _, ref := range feed.Sources {
+			if market := ref.Market(feed.Pair); f.Source(ref.Name) == nil && !slices.Contains(markets, market) {
+				markets = append(markets, market)
+			}
+		}
+	}
+	return markets
+}
+
+// Names returns the names of the given sources, followed by the other sources that the file's pairs use.
+func (f *File) Names(sources []string) []string {
+	refs := Defaults(sources, "", 0).Sources
+	for _, pair := range f.Pairs() {
+		refs = append(refs, f.entries[pair].Sources...)
+	}
+	var names []string
+	for _, ref := range refs {
+		if !slices.Contains(names, ref.Name) {
+			names = append(names, ref.Name)
+		}
+	}
+	return names
+}
+
+// Pairs returns the pairs that have an entry, in file order. The caller must not modify the slice.
+func (f *File) Pairs() []price.Pair {
+	if f == nil {
+		return nil
+	}
+	return f.pairs
+}
+
+// Source returns the custom source with the given name, or nil if there is none.
+func (f *File) Source(name string) *Source {
+	if f == nil {
+		return nil
+	}
+	return f.sources[name]
+}
+
+// Thresholds returns the deviation thresholds that the file sets, in ppm, or nil if there are none.
+func (f *File) Thresholds() (thresholds map[price.Pair]uint64) {
+	for _, pair := range f.Pairs() {
+		if ppm := f.entries[pair].Threshold; ppm > 0 {
+			if thresholds == nil {
+				thresholds = map[price.Pair]uint64{}
+			}
+			thresholds[pair] = ppm
+		}
+	}
+	return thresholds
+}

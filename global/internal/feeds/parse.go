@@ -1,0 +1,242 @@
+package feeds
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// Limits on the file.
+const (
+	MaxSize    = 1 << 20  // bytes
+	MaxRefs    = maxItems // sources per pair
+	maxSources = 100
+	maxPairs   = 2000 // room for a leg for each signed pair
+)
+
+// Settings holds what the file's meaning depends on.
+type Settings struct {
+	Exchanges    []string     // names of the built-in sources
+	Pairs        []price.Pair // GP_PAIRS
+	Defaults     Feed         // from Defaults
+	HasThreshold bool         // whether GP_DEVIATIONTHRESHOLD is set
+	// Secret returns the value of a ${NAME}. Its errors must not contain the value.
+	Secret func(name string) (string, error)
+}
+
+// parser builds a File.
+type parser struct {
+	document
+	Settings
+	file *File
+	// Where each source is defined, and where each pair lists its sources.
+	sourceAt map[string]value
+	listAt   map[price.Pair]value
+}
+
+// Parse parses and validates a feeds file. If it has mistakes, Parse returns them in line order and no File.
+// The problems of GP_SOURCES come first, and have that name as their key.
+func Parse(text string, s Settings) (*File, []Problem) {
+	p := &parser{
+		Settings: s,
+		file:     &File{sources: map[string]*Source{}, entries: map[price.Pair]Feed{}},
+		sourceAt: map[string]value{},
+		listAt:   map[price.Pair]value{},
+	}
+	root := p.root(text)
+	if !root.isSet() {
+		return nil, p.problems
+	}
+	sections := p.fields(root, "sources", "pairs")
+	for _, v := range p.members(sections["sources"], maxSources) {
+		p.addSource(v)
+	}
+	for _, v := range p.members(sections["pairs"], maxPairs) {
+		p.addEntry(v)
+	}
+	p.checkUse()
+	if len(p.problems) > 0 {
+		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
+		return nil, p.problems
+	}
+	return p.file, nil
+}
+
+// Check returns the problems of GP_SOURCES for a node without a feeds file.
+func Check(s Settings) []Problem {
+	p := &parser{Settings: s}
+	p.checkUse()
+	return p.problems
+}
+
+// addEntry parses a member of the pairs section.
+func (p *parser) addEntry(v value) {
+	pair, err := input.Pair(v.name)
+	if first, repeated := p.listAt[pair]; repeated {
+		err = fmt.Errorf("%s already has an entry near line %d: merge the two", pair, first.line)
+	}
+	if err != nil {
+		p.failf(v, "%v", err)
+	}
+	d := &p.document
+	keys := p.fields(v, "sources", "rule", "min_sources", "min", "max", "threshold", "symbols")
+	feed := Feed{
+		Sources:   slices.Clone(p.Defaults.Sources),
+		Rule:      cmp.Or(scalar(d, keys["rule"], parseRule), p.Defaults.Rule),
+		Bounds:    p.parseBounds(keys),
+		Threshold: scalar(d, keys["threshold"], p.parseThreshold),
+	}
+	if keys["sources"].isSet() {
+		feed.Sources = p.parseRefs(keys["sources"], pair)
+	}
+	feed.Minimum = cmp.Or(scalar(d, keys["min_sources"], func(text string) (int, error) {
+		n, err := input.Int(text, 1, MaxRefs)
+		if count := len(feed.Sources); err == nil && count > 0 && n > count {
+			err = fmt.Errorf("want at most %d, the number of sources", count)
+		}
+		return n, err
+	}), min(p.Defaults.Minimum, len(feed.Sources)))
+	p.parseSymbols(keys["symbols"], feed.Sources)
+	if err == nil {
+		p.file.entries[pair] = feed
+		p.file.pairs = append(p.file.pairs, pair)
+		p.listAt[pair] = cmp.Or(keys["sources"], v)
+	}
+}
+
+func (p *parser) parseBounds(keys map[string]value) Bounds {
+	b := Bounds{scalar(&p.document, keys["min"], input.Price), scalar(&p.document, keys["max"], input.Price)}
+	if !b.Max.IsZero() && b.Min.Compare(b.Max) > 0 {
+		p.failf(keys["max"], "want at least %s, the value of min", b.Min)
+	}
+	return b
+}
+
+func parseRule(text string) (string, error) {
+	if rule := strings.ToLower(text); rule == "first" || rule == "median" {
+		return rule, nil
+	}
+	return "", errors.New("want first or median")
+}
+
+func (p *parser) parseThreshold(text string) (uint64, error) {
+	ppm, err := input.Percent(text)
+	switch {
+	case err != nil:
+		return 0, err
+	case ppm < 1 || ppm > 1_000_000:
+		return 0, errors.New("want a percentage from 0.0001% to 100%")
+	case !p.HasThreshold:
+		return 0, errors.New("it overrides GP_DEVIATIONTHRESHOLD, which is unset: set that on every node")
+	}
+	return uint64(ppm), nil
+}
+
+// parseRefs parses a pair's list of sources. It leaves an empty Ref in place of an invalid item.
+func (p *parser) parseRefs(v value, pair price.Pair) (refs []Ref) {
+	for _, item := range p.items(v, "[kraken, binance:USDT]") {
+		refs = append(refs, scalar(&p.document, item, func(text string) (Ref, error) {
+			ref, err := ParseRef(text)
+			if err != nil {
+				return ref, err
+			}
+			return ref, cmp.Or(p.checkName(ref, refs), p.checkMarket(ref, pair))
+		}))
+	}
+	return refs
+}
+
+// checkName checks that a source exists, and that it isn't among the earlier items of its list.
+func (p *parser) checkName(ref Ref, earlier []Ref) error {
+	if p.file.Source(ref.Name) == nil && !slices.Contains(p.Exchanges, ref.Name) {
+		return fmt.Errorf("unknown source %s: want a source that the feeds file defines, or one of %s",
+			ref.Name, strings.Join(p.Exchanges, ", "))
+	}
+	if slices.ContainsFunc(earlier, func(r Ref) bool { return r.Name == ref.Name }) {
+		return fmt.Errorf("%s is listed twice, but a source gets only one vote: remove one of the two", ref.Name)
+	}
+	return nil
+}
+
+// checkMarket checks that the symbols chain: A-B times B-C is A-C.
+func (p *parser) checkMarket(ref Ref, pair price.Pair) error {
+	custom := p.file.Source(ref.Name)
+	switch {
+	case pair == "":
+		return nil
+	case ref.Via == pair.Base():
+		return fmt.Errorf("%s would price %s in itself: remove :%s", ref, ref.Via, ref.Via)
+	case custom == nil || custom.Pair == "" || custom.Pair == ref.Market(pair):
+		return nil
+	case custom.Pair.Base() == pair.Base():
+		return fmt.Errorf("%s returns %s, not %s: write %s:%s to convert it",
+			ref.Name, custom.Pair, ref.Market(pair), ref.Name, custom.Pair.Quote())
+	}
+	return fmt.Errorf("%s returns %s, not %s: use a source that prices %s",
+		ref.Name, custom.Pair, ref.Market(pair), pair.Base())
+}
+
+var symbols = regexp.MustCompile(`^(\w[\w.:-]{0,63})(?:/(\w[\w.:-]{0,63}))?$`)
+
+// parseSymbols sets the symbols that override those of the sources in refs.
+func (p *parser) parseSymbols(v value, refs []Ref) {
+	for _, m := range p.members(v, maxItems) {
+		i := slices.IndexFunc(refs, func(r Ref) bool { return strings.EqualFold(r.Name, m.name) })
+		if i < 0 {
+			p.failf(m, "not one of this pair's sources: want the name of one, without a currency")
+			continue
+		}
+		scalar(&p.document, m, func(text string) (string, error) {
+			parts := symbols.FindStringSubmatch(text)
+			if parts == nil {
+				return "", errors.New("want the source's symbol for the base, such as MANTLE, or BASE/QUOTE")
+			}
+			refs[i].Base, refs[i].Quote = parts[1], parts[2]
+			return text, nil
+		})
+	}
+}
+
+// checkUse checks what depends on several parts of the configuration: that GP_SOURCES names real sources,
+// that every conversion has a leg, and that no custom source is used for markets that it can't tell apart.
+func (p *parser) checkUse() {
+	setting := value{key: "GP_SOURCES"}
+	for i, ref := range p.Defaults.Sources {
+		if err := p.checkName(ref, p.Defaults.Sources[:i]); err != nil {
+			p.failf(setting, "%v", err)
+		}
+	}
+	pairs := slices.Concat(p.Pairs, p.file.Pairs())
+	firstMarkets := map[string]price.Pair{}
+	for _, feed := range p.file.Needed(pairs, p.Defaults) {
+		for _, ref := range feed.Sources {
+			p.checkLeg(cmp.Or(p.listAt[feed.Pair], setting), ref, feed.Pair)
+			market := ref.Market(feed.Pair)
+			first := cmp.Or(firstMarkets[ref.Name], market)
+			firstMarkets[ref.Name] = first
+			if missing := p.file.Source(ref.Name).missingPlaceholder(first, market); missing != "" {
+				p.failf(p.sourceAt[ref.Name], "it would return the same price for %s and %s: "+
+					"add %s to its url or path, or define a separate source", first, market, missing)
+			}
+		}
+	}
+}
+
+func (p *parser) checkLeg(at value, ref Ref, pair price.Pair) {
+	if ref.Via == "" {
+		return
+	}
+	if leg := p.file.Leg(ref.Via, pair.Quote(), p.Defaults); len(leg.Sources) == 0 {
+		fix := "add one to GP_SOURCES, such as kraken, or give the pair an entry in the feeds file"
+		if entry, ok := p.listAt[leg.Pair]; ok {
+			fix = fmt.Sprintf("add one to its entry near line %d", entry.line)
+		}
+		p.failf(at, "converting from %s needs %s, which has no direct source: %s", ref.Via, leg.Pair, fix)
+	}
+}

@@ -1,0 +1,179 @@
+package feeds
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+// Aliases can repeat a node many times, so the file's size alone doesn't limit the work. These limits do.
+const (
+	maxProblems = 100
+	maxItems    = 32   // in a list, or in a mapping other than the top-level sources and pairs
+	maxScalar   = 8192 // bytes
+)
+
+// Problem is a mistake in the file. It never quotes a value that could be a secret.
+type Problem struct {
+	Line int    // 0 if unknown
+	Key  string // such as pairs.BNB-USD.rule; empty for the file as a whole
+	Text string // what is wrong, and the fix
+}
+
+// value is a node of the document and its position. The zero value stands for a key that is absent.
+type value struct {
+	node *yaml.Node
+	line int
+	key  string // the path from the top level
+	name string // the last part of the path, as written
+}
+
+func (v value) isSet() bool { return v.node != nil }
+
+// document reads YAML nodes and collects the problems. An invalid value is read as zero.
+type document struct{ problems []Problem }
+
+func (d *document) failf(v value, format string, args ...any) {
+	problem := Problem{Line: v.line, Key: v.key, Text: fmt.Sprintf(format, args...)}
+	if len(d.problems) < maxProblems && !slices.Contains(d.problems, problem) {
+		d.problems = append(d.problems, problem)
+	}
+}
+
+var syntaxError = regexp.MustCompile(`^(?:yaml: )?(?:line (\d+): )?(.*)`)
+
+// root returns the top-level node, which is unset if the syntax is invalid.
+func (d *document) root(text string) value {
+	var first, second yaml.Node
+	decoder := yaml.NewDecoder(strings.NewReader(text))
+	err := decoder.Decode(&first)
+	switch {
+	case errors.Is(err, io.EOF):
+		d.failf(value{}, "the file is empty: add a pairs section, or don't pass the file")
+		return value{}
+	case err == nil:
+		err = decoder.Decode(&second)
+	}
+	if err == nil {
+		d.failf(value{line: second.Line}, "a second YAML document starts here: remove the ---")
+	} else if !errors.Is(err, io.EOF) {
+		parts := syntaxError.FindStringSubmatch(err.Error())
+		line, _ := strconv.Atoi(parts[1])
+		d.failf(value{line: line}, "invalid YAML at or after this line (%s): indent with spaces, not tabs, "+
+			"and quote values that contain a colon, a bracket or a brace", parts[2])
+		return value{}
+	}
+	return value{node: first.Content[0], line: first.Content[0].Line}
+}
+
+func followAlias(node *yaml.Node) *yaml.Node {
+	if node.Kind == yaml.AliasNode {
+		return node.Alias
+	}
+	return node
+}
+
+// plainKey matches the keys that are safe to print. Anything else may be a misplaced secret.
+var plainKey = regexp.MustCompile(`^[\w./:-]{1,32}$`)
+
+// members returns the members of a mapping in file order, followed by those that it inherits with "<<".
+func (d *document) members(v value, limit int) []value {
+	own := d.ownMembers(v, limit)
+	i := slices.IndexFunc(own, func(m value) bool { return m.name == "<<" })
+	if i < 0 {
+		return own
+	}
+	inherited := d.ownMembers(value{node: own[i].node, line: own[i].line, key: v.key}, limit)
+	own = slices.Delete(own, i, i+1)
+	for _, m := range inherited {
+		if !slices.ContainsFunc(own, func(o value) bool { return o.name == m.name }) {
+			own = append(own, m)
+		}
+	}
+	return own
+}
+
+func (d *document) ownMembers(v value, limit int) (members []value) {
+	switch {
+	case !v.isSet() || v.node.Tag == "!!null" || len(d.problems) == maxProblems:
+		return nil
+	case v.node.Kind != yaml.MappingNode:
+		d.failf(v, "want indented lines of the form 'key: value', with a space after the colon")
+		return nil
+	case len(v.node.Content) > 2*limit:
+		d.failf(v, "too many keys: want at most %d", limit)
+		return nil
+	}
+	lines := map[string]int{}
+	for pair := range slices.Chunk(v.node.Content, 2) {
+		name, shown := pair[0].Value, pair[0].Value
+		if !plainKey.MatchString(name) {
+			shown = "?"
+		}
+		m := value{followAlias(pair[1]), pair[0].Line, strings.TrimPrefix(v.key+"."+shown, "."), name}
+		if first, repeated := lines[name]; repeated {
+			d.failf(m, "already set on line %d: remove one of the two", first)
+			continue
+		}
+		lines[name] = m.line
+		members = append(members, m)
+	}
+	return members
+}
+
+// fields returns the members of a mapping by name, and rejects unknown ones.
+func (d *document) fields(v value, known ...string) map[string]value {
+	fields := map[string]value{}
+	for _, m := range d.members(v, maxItems) {
+		if slices.Contains(known, m.name) {
+			fields[m.name] = m
+		} else {
+			d.failf(m, "unknown key: want one of %s", strings.Join(known, ", "))
+		}
+	}
+	return fields
+}
+
+// items returns the items of a list.
+func (d *document) items(v value, example string) (items []value) {
+	if !v.isSet() {
+		return nil
+	}
+	if n := len(v.node.Content); v.node.Kind != yaml.SequenceNode || n == 0 || n > maxItems {
+		d.failf(v, "want a list of 1 to %d items, such as %s", maxItems, example)
+		return nil
+	}
+	for _, node := range v.node.Content {
+		items = append(items, value{node: followAlias(node), line: node.Line, key: v.key})
+	}
+	return items
+}
+
+// scalar parses a single value from its text, so that numbers keep all their digits.
+func scalar[T any](d *document, v value, parse func(string) (T, error)) (parsed T) {
+	var err error
+	switch {
+	case !v.isSet():
+	case v.node.Kind != yaml.ScalarNode:
+		err = errors.New("want a single value: quote it if it starts with [ or {, and put no space after a colon in it")
+	case input.Trim(v.node.Value) == "" || v.node.Tag == "!!null":
+		err = errors.New("missing value: add one or remove the key")
+	case len(v.node.Value) > maxScalar:
+		err = fmt.Errorf("value is too long: want at most %d bytes", maxScalar)
+	default:
+		parsed, err = parse(input.Trim(v.node.Value))
+	}
+	if err != nil {
+		d.failf(v, "%v", err)
+		return *new(T)
+	}
+	return parsed
+}

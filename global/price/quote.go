@@ -1,0 +1,51 @@
+package price
+
+import (
+	"errors"
+	"time"
+)
+
+// Quote is this node's observed price for one pair.
+type Quote struct {
+	Pair  Pair
+	Price Price // zero if the sources gave no usable price; Sources has the reasons
+	// At is when the source's response was received, in UTC.
+	At time.Time
+	// Recorded is true if the source reports that it is replaying recorded prices.
+	Recorded bool
+	// MadeUp is true if the source has no recording of this pair and returned a synthetic price.
+	MadeUp bool
+	// Sources lists each source's result for the pair, in the order of GP_SOURCES or the pair's entry in
+	// GP_FEEDS.
+	Sources []SourcePrice
+	// Err says why there is no price although some sources returned one, such as a disagreement.
+	Err error
+}
+
+// ErrNotAsked is a SourcePrice's error when the source's request budget went to other pairs. It does not
+// indicate a failure of the source.
+var ErrNotAsked = errors.New("not queried: too many pairs for one attempt")
+
+// ErrNoSuchPair is a SourcePrice's error when the source does not list the pair.
+var ErrNoSuchPair = errors.New("pair not listed")
+
+// SourcePrice is one source's result for a pair.
+type SourcePrice struct {
+	Source string        // such as "kraken"
+	Price  Price         // zero if Err is set
+	Took   time.Duration // time from the start of the fetch to the response
+	Err    error         // why there is no price
+	// Conversion is set if the source quotes in another currency. Price is then the converted price.
+	Conversion *Conversion
+	// Steady is true if the price may stay the same for hours, like a fund's NAV or a staking rate.
+	Steady bool
+}
+
+// Conversion holds the two parts of a converted price.
+type Conversion struct {
+	Pair  Pair  // the market at the source, such as BNB-USDT
+	Price Price // the source's price for Pair; zero if it returned none
+	// Leg is this node's quote for the pair to convert with, such as USDT-USD. Price is divided by it if both
+	// pairs have the same quote currency, and otherwise multiplied. Conversions in one fetch share their legs.
+	Leg *Quote
+}
