@@ -1,20 +1,15 @@
 package source
 
 import (
-	"bytes"
 	"context"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"math/big"
 	"net"
 	"net/http"
 	"net/url"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -40,44 +35,84 @@ const (
 	maxBody     = 4 << 20          // bytes; a bulk response can be about 1 MB
 )
 
-// send sends one request and returns a result for each of its pairs.
+// send sends one request and returns a result for each of its listings.
 func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
-	get, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url+r.path, http.NoBody)
-	if err != nil { // don't wrap err, which may contain a password
-		return nil, newRequestError(CauseUnreachable, "invalid source URL")
+	switch {
+	case s.custom == nil:
+		return f.queryExchange(ctx, s, r)
+	case s.custom.Contract != nil:
+		return f.queryContract(ctx, s)
 	}
-	get.Header.Set("User-Agent", global.Name)
-	response, err := s.client.Do(get)
-	if err != nil {
-		return nil, transportError(ctx, err)
+	return f.queryAPI(ctx, s, r)
+}
+
+func (f *fetch) queryExchange(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
+	response, failure := s.do(ctx, s.url+r.path, "")
+	if failure != nil {
+		return nil, failure
 	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxBody+1))
-	if err != nil {
-		return nil, transportError(ctx, fmt.Errorf("read response: %w", err))
-	}
-	if len(body) > maxBody {
-		return nil, newRequestError(CauseMalformed, "response is larger than %d bytes", maxBody)
-	}
-	isReplay := response.Header.Get(sourceHeader) == replaySource
+	isReplay := response.header.Get(sourceHeader) == replaySource
 	if isReplay {
 		f.recorded.Store(true)
 		f.isReplay.Store(true)
 	}
-	if pair := response.Header.Get(recordingHeader); pair != "" {
+	if pair := response.header.Get(recordingHeader); pair != "" {
 		f.recording.Store(new(price.Pair(pair)))
 	}
-	results, failure := s.parseResponse(r, response.StatusCode, body, f.Now())
+	results, failure := s.parseResponse(r, response.status, response.body, f.Now())
 	if failure == nil {
-		failure = checkCacheAge(response.Header, f.Now(), maxAge)
+		failure = checkCacheAge(response.header, f.Now(), maxAge)
 	}
 	if failure != nil {
-		failure.retryAfter = retryAfter(response.Header, f.Now())
-		failure.rateLimited = !isReplay && isRateLimited(response.StatusCode, body)
+		failure.retryAfter = retryAfter(response.header, f.Now())
+		failure.rateLimited = !isReplay && isRateLimited(response.status, response.body)
 	}
 	return results, failure
+}
+
+// response is a complete HTTP response.
+type response struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+// do sends a GET request, or a POST request if there is a JSON body.
+func (s *source) do(ctx context.Context, address, body string) (response, *requestError) {
+	method := http.MethodGet
+	if body != "" {
+		method = http.MethodPost
+	}
+	request, err := http.NewRequestWithContext(ctx, method, address, strings.NewReader(body))
+	if err != nil { // don't wrap err, which may contain a password
+		return response{}, newRequestError(CauseUnreachable, "invalid source URL")
+	}
+	request.Header.Set("User-Agent", global.Name)
+	if body != "" {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	if s.custom != nil {
+		maps.Copy(request.Header, s.custom.Header)
+	}
+	received, err := s.client.Do(request)
+	if err != nil {
+		return response{}, s.transportError(ctx, err)
+	}
+	defer received.Body.Close()
+	content, err := io.ReadAll(io.LimitReader(received.Body, maxBody+1))
+	if err != nil {
+		return response{}, s.transportError(ctx, fmt.Errorf("read response: %w", err))
+	}
+	if len(content) > maxBody {
+		return response{}, newRequestError(CauseMalformed, "response is larger than %d bytes", maxBody)
+	}
+	return response{received.StatusCode, received.Header, content}, nil
+}
+
+func statusError(status int) *requestError {
+	return newRequestError(CauseStatus, "status %d %s", status, http.StatusText(status))
 }
 
 // checkCacheAge rejects an old response. A cache may keep serving its last copy while the source is down.
@@ -99,12 +134,15 @@ func parseSeconds(text string) time.Duration {
 }
 
 // transportError classifies the error of a request that did not get a complete response.
-func transportError(ctx context.Context, err error) *requestError {
+func (s *source) transportError(ctx context.Context, err error) *requestError {
 	if ctx.Err() != nil {
 		return newRequestError(CauseTimeout, "%w", errTimeout)
 	}
 	if wrapper, ok := errors.AsType[*url.Error](err); ok {
 		err = wrapper.Err // drop the URL, which may contain a password
+	}
+	if s.custom != nil {
+		err = withoutSecrets(err)
 	}
 	if _, private := errors.AsType[x509.UnknownAuthorityError](err); private {
 		err = fmt.Errorf("%w; to trust a private CA, set SSL_CERT_FILE to its certificate file", err)
@@ -145,10 +183,10 @@ func proxyFromEnvironment() func(*http.Request) (*url.URL, error) {
 	choose := settings.ProxyFunc()
 	return func(r *http.Request) (*url.URL, error) {
 		if !isValidProxy(settings.HTTPProxy) {
-			return nil, errors.New("HTTP_PROXY is not a valid URL")
+			return nil, fmt.Errorf("HTTP_PROXY is %w", errInvalidProxy)
 		}
 		if !isValidProxy(settings.HTTPSProxy) {
-			return nil, errors.New("HTTPS_PROXY is not a valid URL")
+			return nil, fmt.Errorf("HTTPS_PROXY is %w", errInvalidProxy)
 		}
 		return choose(r.URL)
 	}
@@ -163,276 +201,12 @@ func isValidProxy(address string) bool {
 	return err == nil
 }
 
-const (
-	maxSpread     = 10_000          // ppm between bid and ask; a wider spread yields no price
-	maxAge        = 2 * time.Minute // of an exchange's response, by its timestamp or its HTTP headers
-	maxList       = 10_000          // array elements searched for a pair
-	inverseDigits = 10              // significant digits of an inverted rate; further digits are inexact
-
-	// Limits in characters on a number in exponent notation. Longer numbers would take too long to expand.
-	maxNumber   = 100
-	maxExponent = 3
-)
-
-// parseResponse returns a price or an error for each pair of a request. It fails if the body has no
-// information about any of the pairs.
-func (e *Exchange) parseResponse(
-	r request, status int, body []byte, now time.Time,
-) ([]price.SourcePrice, *requestError) {
-	root := decodeJSON(body)
-	results := slices.Repeat([]price.SourcePrice{{Err: price.ErrNoSuchPair}}, len(r.pairs))
-	search := newMatcher(e, r.call, root)
-	hasPair := false
-	for i, pair := range r.pairs {
-		found, ok := search.find(pair)
-		if !ok {
-			continue
-		}
-		midPrice, err := found.midPrice(now)
-		if err != nil && status != http.StatusOK {
-			continue // an error response in array form can match a pattern by accident
-		}
-		results[i] = price.SourcePrice{Price: midPrice, Err: err}
-		hasPair = true
-	}
-	switch {
-	case hasPair && status == http.StatusOK:
-		return results, nil
-	case !hasPair && root != nil && e.isUnknownPair(r.pairs[0], status, body):
-		return results, nil
-	case status != http.StatusOK:
-		return nil, newRequestError(CauseStatus, "status %d %s", status, http.StatusText(status))
-	}
-	return nil, newRequestError(CauseMalformed, "no prices in response %.100q", body)
-}
-
-// isUnknownPair reports whether a response means that the exchange does not list the pair. The status alone
-// is not enough, because some exchanges report this with 200 and others with 500.
-func (e *Exchange) isUnknownPair(pair price.Pair, status int, body []byte) bool {
-	if status == http.StatusTooManyRequests || status > http.StatusInternalServerError {
-		return false
-	}
-	return regexp.MustCompile(e.fill(e.Unknown, pair)).Match(body)
-}
-
-// decodeJSON decodes a JSON value, or returns nil if it is malformed. Numbers are kept as text to avoid
-// rounding.
-func decodeJSON(text []byte) any {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	var value any
-	err := decoder.Decode(&value)
-	if err != nil || decoder.More() {
-		return nil
-	}
-	return value
-}
-
-// midPrice returns the midpoint of bid and ask. It fails if they are crossed, too far apart or stale.
-func (c captures) midPrice(now time.Time) (price.Price, error) {
-	bid, ask, err := c.bidAndAsk()
-	if err != nil {
-		return price.Price{}, newRequestError(CauseMalformed, "%w", err)
-	}
-	if bid.Compare(ask) > 0 {
-		return price.Price{}, newRequestError(CauseMalformed, "bid %s is above ask %s", bid, ask)
-	}
-	if !ask.Within(bid, maxSpread) {
-		return price.Price{}, newRequestError(CauseMalformed, "bid %s and ask %s are more than 1%% apart", bid, ask)
-	}
-	if text := c["{TIME}"]; text != "" {
-		at := parseUnixTime(text)
-		if now.Sub(at) > maxAge {
-			return price.Price{}, newRequestError(CauseMalformed, "stale price from %s", at.UTC())
-		}
-	}
-	return bid.Middle(ask), nil
-}
-
-// bidAndAsk returns the captured bid and ask. If the exchange has only a single rate, both are that rate.
-func (c captures) bidAndAsk() (bid, ask price.Price, err error) {
-	if text := c["{INVERSE}"]; text != "" {
-		rate, err := parsePrice(text)
-		inverse := rate.Inverse(inverseDigits)
-		return inverse, inverse, err
-	}
-	bid, err = parsePrice(c["{BID}"])
-	askText, hasAsk := c["{ASK}"]
-	if err != nil || !hasAsk {
-		return bid, bid, err
-	}
-	ask, err = parsePrice(askText)
-	return bid, ask, err
-}
-
-// parsePrice parses a price that may have an exponent, such as "4.3E8".
-func parsePrice(text string) (price.Price, error) {
-	_, exponent, hasExponent := strings.Cut(strings.ToLower(text), "e")
-	if hasExponent && len(exponent) <= maxExponent && len(text) <= maxNumber {
-		if exact, ok := new(big.Rat).SetString(text); ok {
-			text = exact.FloatString(price.Decimals)
-		}
-	}
-	return price.Parse(text)
-}
-
-// parseUnixTime parses a Unix timestamp in seconds or milliseconds. Invalid text yields 1970, which is
-// rejected as stale.
-func parseUnixTime(text string) time.Time {
-	number, _ := strconv.ParseInt(text, 10, 64)
-	if number < 100_000_000_000 { // millisecond timestamps have been larger than this since 1973
-		return time.Unix(number, 0)
-	}
-	return time.UnixMilli(number)
-}
-
-// captures maps a pattern's placeholders, such as {BID}, to their values in a response.
-type captures map[string]string
-
-// matcher looks up pairs in a response, following the rules of Call.Answer.
-type matcher struct {
-	exchange *Exchange
-	pattern  any
-	response any
-	// indexes caches the elements of each searched array by pair name. Arrays are keyed by the address of
-	// their first element.
-	indexes map[*any]map[string][]any
-
-	pair  price.Pair // the pair being matched
-	found captures
-}
-
-func newMatcher(e *Exchange, call Call, response any) *matcher {
-	return &matcher{
-		exchange: e,
-		pattern:  decodeJSON([]byte(call.Answer)),
-		response: response,
-		indexes:  map[*any]map[string][]any{},
-		found:    captures{},
-	}
-}
-
-// find returns the values for a pair, if the response contains it. The next call overwrites the result.
-func (m *matcher) find(pair price.Pair) (found captures, ok bool) {
-	m.pair = pair
-	clear(m.found)
-	return m.found, m.match(m.pattern, m.response)
-}
-
-// match reports whether a JSON value matches the pattern, and stores the captured values in m.found.
-func (m *matcher) match(pattern, value any) bool {
-	switch pattern := pattern.(type) {
-	case string:
-		return m.matchText(pattern, value)
-	case map[string]any:
-		object, _ := value.(map[string]any)
-		return m.matchObject(pattern, object)
-	case []any:
-		list, _ := value.([]any)
-		return m.matchList(pattern, list)
-	}
-	return true
-}
-
-func (m *matcher) matchText(pattern string, value any) bool {
-	if !isCapture(pattern) {
-		text, isString := value.(string)
-		return isString && text == m.exchange.fill(pattern, m.pair)
-	}
-	switch value := value.(type) {
-	case string:
-		m.found[pattern] = value
-	case json.Number:
-		m.found[pattern] = value.String()
-	default:
-		return false
-	}
-	return true
-}
-
-func isCapture(pattern string) bool {
-	return pattern == "{BID}" || pattern == "{ASK}" || pattern == "{INVERSE}" || pattern == "{TIME}"
-}
-
-func (m *matcher) matchObject(pattern, object map[string]any) bool {
-	for name, member := range pattern {
-		if name == "*" && len(object) == 1 {
-			name = slices.Collect(maps.Keys(object))[0]
-		} else {
-			name = m.exchange.fill(name, m.pair)
-		}
-		if !m.match(member, object[name]) {
-			return false
-		}
-	}
-	return true
-}
-
-func (m *matcher) matchList(pattern, list []any) bool {
-	if len(list) < len(pattern) {
-		return false
-	}
-	if len(pattern) == 1 {
-		searched := m.candidates(pattern[0], list[:min(len(list), maxList)])
-		return slices.ContainsFunc(searched, func(element any) bool { return m.match(pattern[0], element) })
-	}
-	for i := range pattern {
-		if !m.match(pattern[i], list[i]) {
-			return false
-		}
-	}
-	return true
-}
-
-// candidates returns the elements of list that may match the pattern. Without an index, 1,000 pairs would
-// need half a million match attempts.
-func (m *matcher) candidates(pattern any, list []any) []any {
-	wanted, _ := pairName(pattern, nil)
-	if wanted == "" || len(list) == 1 {
-		return list
-	}
-	index := m.indexes[&list[0]]
-	if index == nil {
-		index = make(map[string][]any, len(list))
-		for _, element := range list {
-			_, name := pairName(pattern, element)
-			index[name] = append(index[name], element)
-		}
-		m.indexes[&list[0]] = index
-	}
-	return index[m.exchange.fill(wanted, m.pair)]
-}
-
-// pairName returns the template in pattern that identifies the pair, and the corresponding string in value.
-// Both are empty if the pattern has no such template.
-func pairName(pattern, value any) (wanted, name string) {
-	switch pattern := pattern.(type) {
-	case map[string]any:
-		object, _ := value.(map[string]any)
-		for key, member := range pattern {
-			if text, _ := member.(string); namesPair(text) {
-				name, _ = object[key].(string)
-				return text, name
-			}
-		}
-	case []any: // the name comes first
-		if text, _ := pattern[0].(string); namesPair(text) {
-			if list, _ := value.([]any); len(list) > 0 {
-				name, _ = list[0].(string)
-			}
-			return text, name
-		}
-	}
-	return "", ""
-}
-
-func namesPair(pattern string) bool { return strings.Contains(pattern, "{") && !isCapture(pattern) }
-
 var (
 	// ErrSource is wrapped by the error of Market.Fetch when a pair has no price.
 	ErrSource = errors.New("no price from the sources")
 
-	errTimeout = errors.New("timed out")
+	errTimeout      = errors.New("timed out")
+	errInvalidProxy = errors.New("not a valid URL")
 )
 
 // Cause classifies why a request returned no price.

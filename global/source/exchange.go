@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
@@ -29,6 +30,9 @@ type Exchange struct {
 	// Commercial summarizes the exchange's terms for commercial use. It is empty if they have not been
 	// checked.
 	Commercial string
+
+	// renamed is for assets that the exchange lists under another symbol, even in {Base} and {Quote}.
+	renamed map[string]string
 }
 
 // Call describes an API request and the format of its response.
@@ -59,6 +63,9 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 		{ // returns exchange rates that Coinbase derives, not order book prices
 			Name:    "coinbase",
 			Address: "https://api.coinbase.com",
+			Names: map[string]string{ // its MNT and RON are national currencies, and JUP and LIT are other coins
+				"MNT": "MANTLE", "RON": "RONIN", "JUP": "JUPITER", "LIT": "LIGHTER", "CELO": "CGLD",
+			},
 			Unknown: `invalid|"currency":"{BASE}"`,
 			One: Call{
 				Get:    "/v2/exchange-rates?currency={BASE}",
@@ -73,6 +80,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Name:       "coinbase-exchange",
 			Address:    "https://api.exchange.coinbase.com",
 			Quotes:     allQuotes,
+			Names:      map[string]string{"CELO": "CGLD"},
 			Unknown:    "NotFound",
 			Limit:      Limit{Requests: 10, Per: time.Second},
 			Commercial: "reportedly requires written consent (Market Data Terms of Use)",
@@ -86,6 +94,7 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Address:    "https://api.kraken.com",
 			Quotes:     allQuotes,
 			Names:      map[string]string{"BTC": "XBT", "DOGE": "XDG"},
+			renamed:    map[string]string{"LUNA": "LUNA2", "LUNC": "LUNA"},
 			Unknown:    "EQuery:Unknown",
 			Limit:      Limit{Requests: 1, Per: time.Second},
 			Commercial: "requires permission (marketdata@kraken.com)",
@@ -129,7 +138,11 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Name:    "bitfinex",
 			Address: "https://api-pub.bitfinex.com",
 			Quotes:  allQuotes,
-			Names:   map[string]string{"USDT": "UST", "USDC": "UDC", "UST": "-"},
+			Names: map[string]string{
+				"USDT": "UST", "USDC": "UDC", "ALGO": "ALG", "ATOM": "ATO", "BCH": "BCHN", "DASH": "DSH",
+				"IOTA": "IOT", "MANA": "MNA", "QTUM": "QTM", "TUSD": "TSD", "WBTC": "WBT",
+				"UST": "-", "WBT": "-", // these would return Tether and wrapped bitcoin
+			},
 			Unknown: "10020",
 			One: Call{
 				Get:    "/v2/ticker/t{BASE}{:}{QUOTE}",
@@ -259,8 +272,21 @@ func (e *Exchange) trades(pair price.Pair) bool {
 	return e.Quotes == "" || slices.Contains(strings.Fields(e.Quotes), pair.Quote())
 }
 
-// fill replaces the pair placeholders in one of the exchange's templates.
-func (e *Exchange) fill(text string, pair price.Pair) string {
+// ticker holds the symbols that a source uses for a pair.
+type ticker struct {
+	base, quote       string // {Base} and {Quote}
+	ownBase, ownQuote string // {BASE} and {QUOTE}
+}
+
+// ticker returns the exchange's symbols for a pair. The user's symbols in ref take precedence.
+func (e *Exchange) ticker(pair price.Pair, ref feeds.Ref) ticker {
+	base := cmp.Or(ref.Base, e.renamed[pair.Base()], pair.Base())
+	quote := cmp.Or(ref.Quote, e.renamed[pair.Quote()], pair.Quote())
+	return ticker{base, quote, cmp.Or(ref.Base, e.Names[base], base), cmp.Or(ref.Quote, e.Names[quote], quote)}
+}
+
+// fill replaces the pair placeholders in a template.
+func (t *ticker) fill(text string) string {
 	if !strings.Contains(text, "{") {
 		return text
 	}
@@ -272,34 +298,31 @@ func (e *Exchange) fill(text string, pair price.Pair) string {
 		}
 		start := max(0, strings.LastIndexByte(text[:end], '{'))
 		filled = append(filled, text[:start]...)
-		filled = append(filled, e.expand(text[start:end], pair)...)
+		filled = append(filled, t.expand(text[start:end])...)
 		text = text[end:]
 	}
 }
 
 // expand returns the value of a pair placeholder. It returns any other text unchanged.
-func (e *Exchange) expand(placeholder string, pair price.Pair) string {
+func (t *ticker) expand(placeholder string) string {
 	switch placeholder {
 	case "{Base}":
-		return pair.Base()
+		return t.base
 	case "{Quote}":
-		return pair.Quote()
+		return t.quote
 	case "{BASE}":
-		return e.nameOf(pair.Base())
+		return t.ownBase
 	case "{QUOTE}":
-		return e.nameOf(pair.Quote())
+		return t.ownQuote
 	case "{base}":
-		return strings.ToLower(e.nameOf(pair.Base()))
+		return strings.ToLower(t.ownBase)
 	case "{quote}":
-		return strings.ToLower(e.nameOf(pair.Quote()))
+		return strings.ToLower(t.ownQuote)
 	case "{:}":
-		if len(e.nameOf(pair.Base())) > 3 || len(e.nameOf(pair.Quote())) > 3 {
+		if len(t.ownBase) > 3 || len(t.ownQuote) > 3 {
 			return ":"
 		}
 		return ""
 	}
 	return placeholder
 }
-
-// nameOf returns the exchange's name for a symbol.
-func (e *Exchange) nameOf(symbol string) string { return cmp.Or(e.Names[symbol], symbol) }

@@ -35,7 +35,7 @@ func (r Rule) Decide(prices []price.Price, minimum int, ppm uint64) price.Price 
 
 // ServePrices responds like the exchange that the request is meant for, if it listed only these prices.
 func ServePrices(w http.ResponseWriter, request *http.Request, prices map[price.Pair]price.Price) {
-	exchange, path := route(request.URL.RequestURI())
+	exchange, path := findExchange(request.URL.RequestURI())
 	response := exchange.mockResponse(path, slices.Sorted(maps.Keys(prices)), time.Now(),
 		func(pair price.Pair) price.Price { return prices[pair] })
 	if response == nil {

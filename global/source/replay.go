@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source/internal/recording"
 )
@@ -46,7 +47,7 @@ type Fault struct {
 }
 
 // NewReplay returns a Replay that serves the recording as the first pair's prices. The other pairs get
-// synthetic prices that are fixed fractions of those. The recording is CSV with a time column and a price
+// synthetic prices that are derived from those. The recording is CSV with a time column and a price
 // column (see docs/reference/input.md), and the times determine only the order. Each price is served for one
 // step, which must be at least a millisecond, and the recording loops after the last price.
 func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func() time.Time) (*Replay, error) {
@@ -69,13 +70,26 @@ func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func()
 func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
 	steps := uint64(at.UnixNano() / int64(r.step))
 	p := r.rows[steps%uint64(len(r.rows))]
-	if pair == r.pairs[0] {
-		return p
+	if pair.Quote() == r.pairs[0].Quote() {
+		return r.value(pair.Base(), p)
 	}
+	// Derive the other pairs from the same values, so that converted prices agree with direct ones.
+	return r.value(pair.Base(), p).Div(r.value(pair.Quote(), p), inverseDigits)
+}
+
+// value returns an asset's price in the recording's quote currency, given the recorded price.
+func (r *Replay) value(symbol string, recorded price.Price) price.Price {
 	const parts = 1000
+	quote := r.pairs[0].Quote()
+	switch {
+	case symbol == r.pairs[0].Base():
+		return recorded
+	case symbol == quote || (strings.HasPrefix(symbol, "USD") && strings.HasPrefix(quote, "USD")):
+		return recorded.Div(recorded, 1)
+	}
 	name := fnv.New32a()
-	_, _ = name.Write([]byte(pair)) // never fails
-	return p.Times(uint64(name.Sum32()%parts+1), parts)
+	_, _ = name.Write([]byte(symbol + "-" + quote)) // never fails
+	return recorded.Times(uint64(name.Sum32()%parts+1), parts)
 }
 
 // ServeHTTP responds in the format of the exchange that the request is meant for.
@@ -85,7 +99,7 @@ func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		w.Header().Set(recordingHeader, string(r.pairs[0]))
 	}
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
-	exchange, path := route(request.URL.RequestURI())
+	exchange, path := findExchange(request.URL.RequestURI())
 	if exchange == nil {
 		http.NotFound(w, request)
 		return
@@ -109,8 +123,8 @@ func (r *Replay) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	_ = json.NewEncoder(w).Encode(response) // fails only if the client has disconnected
 }
 
-// route returns the exchange whose API matches uri, or nil, along with uri without the /NAME prefix.
-func route(uri string) (*Exchange, string) {
+// findExchange returns the exchange whose API matches uri, or nil, along with uri without the /NAME prefix.
+func findExchange(uri string) (*Exchange, string) {
 	for _, e := range Exchanges() {
 		path := strings.TrimPrefix(uri, "/"+e.Name)
 		beforePair, _, _ := strings.Cut(e.One.Get, "{")
@@ -127,10 +141,11 @@ func (e *Exchange) mockResponse(
 ) (response any) {
 	for _, c := range []*Call{&e.One, &e.All} {
 		for _, pair := range listed {
-			if !e.trades(pair) || e.fill(c.Get, pair) != path {
+			t := e.ticker(pair, feeds.Ref{})
+			if !e.trades(pair) || t.fill(c.Get) != path {
 				continue
 			}
-			pattern := e.fill(strings.ReplaceAll(c.Answer, "*", "{BASE}{QUOTE}"), pair)
+			pattern := t.fill(strings.ReplaceAll(c.Answer, "*", "{BASE}{QUOTE}"))
 			response = merge(response, fillPrice(pattern, priceOf(pair), now))
 		}
 	}

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -56,10 +57,59 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, disp
 		return price.Price{}, errSourceFailed
 	case all.priced < minimum:
 		return price.Price{}, tooFewError{all.priced, minimum}
-	case r == Median:
+	}
+	p, err := r.vote(results, ppm, disputed)
+	if outvotesDirectSources(results, p, ppm) {
+		return r.vote(r.oneVotePerLeg(results), ppm, disputed)
+	}
+	return p, err
+}
+
+func (r Rule) vote(results []price.SourcePrice, ppm uint64, disputed bool) (price.Price, error) {
+	if r == Median {
 		return medianOf(results, ppm)
 	}
 	return primaryOf(results, ppm, disputed)
+}
+
+// outvotesDirectSources reports whether converted sources may have caused an outcome that goes against direct
+// sources that agree with each other. The outcome is zero if there is no price.
+func outvotesDirectSources(results []price.SourcePrice, outcome price.Price, ppm uint64) bool {
+	hasTwoDirectSources := func(p price.Price) bool {
+		count := 0
+		for i := range results {
+			if results[i].Conversion == nil && results[i].Price.Within(p, ppm) {
+				count++
+			}
+		}
+		return count >= 2
+	}
+	isConverted := func(r price.SourcePrice) bool { return r.Conversion != nil }
+	isConfirmed := func(r price.SourcePrice) bool { return r.Conversion == nil && hasTwoDirectSources(r.Price) }
+	return slices.ContainsFunc(results, isConverted) && !hasTwoDirectSources(outcome) &&
+		slices.ContainsFunc(results, isConfirmed)
+}
+
+// oneVotePerLeg replaces the sources that share a leg with one of them, because a wrong leg makes them all
+// wrong in the same way. It keeps the one with their median price, or the primary source.
+func (r Rule) oneVotePerLeg(results []price.SourcePrice) (votes []price.SourcePrice) {
+	for i, result := range results {
+		sharesLeg := func(other price.SourcePrice) bool {
+			return result.Conversion != nil && other.Conversion != nil && other.Conversion.Leg == result.Conversion.Leg
+		}
+		if slices.ContainsFunc(results[:i], sharesLeg) {
+			continue
+		}
+		group := slices.DeleteFunc(slices.Clone(results[i:]), func(other price.SourcePrice) bool {
+			return !sharesLeg(other) || errors.Is(other.Err, price.ErrNoSuchPair)
+		})
+		if len(group) > 0 && (i > 0 || r == Median) {
+			median := agreementOf(group, 0).median
+			result = group[slices.IndexFunc(group, func(other price.SourcePrice) bool { return other.Price == median })]
+		}
+		votes = append(votes, result)
+	}
+	return votes
 }
 
 // medianOf returns the median if a majority of the sources agree with it. Failed sources count as well.
@@ -70,7 +120,9 @@ func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
 	for _, result := range results {
 		// A source that was not queried matters only if the others disagree.
 		isExcused := all.near == all.priced && errors.Is(result.Err, price.ErrNotAsked)
-		if !isExcused && !errors.Is(result.Err, price.ErrNoSuchPair) {
+		// A leg is most likely to be lost in a depeg, when the direct sources' price matters most.
+		hasNoLeg := result.Conversion != nil && result.Conversion.Leg.Price.IsZero()
+		if !isExcused && !hasNoLeg && !errors.Is(result.Err, price.ErrNoSuchPair) {
 			voters++
 		}
 	}
@@ -136,16 +188,16 @@ func agreementOf(results []price.SourcePrice, ppm uint64) agreement {
 	return agreement{priced: len(prices), median: median, near: near}
 }
 
-// explainNoPrice adds the first relevant error of a source to an error from combine.
-func explainNoPrice(results []price.SourcePrice, err error) error {
-	for _, result := range results {
+// explainNoPrice combines the reason that a quote has no price with the first relevant error of a source.
+func explainNoPrice(q *price.Quote) error {
+	for _, result := range q.Sources {
 		switch {
 		case result.Err == nil:
-		case errors.Is(err, errSourceFailed):
+		case q.Err == nil:
 			return fmt.Errorf("%s: %w", result.Source, result.Err)
 		case !errors.Is(result.Err, price.ErrNoSuchPair):
-			return fmt.Errorf("%w (%s: %w)", err, result.Source, result.Err)
+			return fmt.Errorf("%w (%s: %w)", q.Err, result.Source, result.Err)
 		}
 	}
-	return err
+	return cmp.Or(q.Err, errSourceFailed)
 }

@@ -29,17 +29,24 @@ const (
 
 // request is one HTTP request to a source, covering one or more pairs.
 type request struct {
-	call  Call
-	path  string
-	pairs []price.Pair
+	call     Call
+	path     string // for a custom source, the whole URL
+	body     string
+	listings []*listing
 	// optional marks a bulk request to a mock or proxy that covers so few pairs that single requests can
 	// replace it.
 	optional bool
 }
 
+func (r request) setInFlight(inFlight bool) {
+	for _, l := range r.listings {
+		l.inFlight = inFlight
+	}
+}
+
 // plan returns the requests to send to a source, and a default error for each pair that a response will
 // overwrite.
-func (m *Market) plan(s *source, pairs []price.Pair) ([]request, resultsByPair) {
+func (m *Market) plan(s *source, listings []*listing) ([]request, resultsByListing) {
 	now := time.Now()
 	defaultErr := errTimeout
 	switch {
@@ -49,15 +56,18 @@ func (m *Market) plan(s *source, pairs []price.Pair) ([]request, resultsByPair) 
 	case now.Before(s.breakerOpenUntil):
 		defaultErr = fmt.Errorf("%w; circuit breaker is open, retrying in a few minutes", s.lastErr)
 	}
-	results := make(resultsByPair, len(pairs))
-	var traded []price.Pair
-	for _, pair := range pairs {
-		if !s.trades(pair) || now.Before(s.unknownUntil[pair]) {
-			results[pair] = price.SourcePrice{Source: s.Name, Err: price.ErrNoSuchPair}
+	results := make(resultsByListing, len(listings))
+	var traded []*listing
+	for _, l := range listings {
+		if _, repeated := results[l]; repeated {
 			continue
 		}
-		results[pair] = price.SourcePrice{Source: s.Name, Err: defaultErr}
-		traded = append(traded, pair)
+		if !l.isTraded || now.Before(l.unknownUntil) {
+			results[l] = price.SourcePrice{Source: s.Name, Err: l.unknown}
+			continue
+		}
+		results[l] = price.SourcePrice{Source: s.Name, Err: defaultErr}
+		traded = append(traded, l)
 	}
 
 	requests := m.chooseCall(s, traded)
@@ -67,22 +77,22 @@ func (m *Market) plan(s *source, pairs []price.Pair) ([]request, resultsByPair) 
 }
 
 // setError sets err as the result for all pairs of the requests.
-func (m resultsByPair) setError(s *source, requests []request, err error) {
+func (m resultsByListing) setError(s *source, requests []request, err error) {
 	for _, r := range requests {
-		for _, pair := range r.pairs {
-			m[pair] = price.SourcePrice{Source: s.Name, Err: err}
+		for _, l := range r.listings {
+			m[l] = price.SourcePrice{Source: s.Name, Err: err}
 		}
 	}
 }
 
 // chooseCall chooses between the source's bulk call and single-pair requests. For a few pairs it prefers
 // single requests if the bulk call is less precise or unsupported.
-func (m *Market) chooseCall(s *source, pairs []price.Pair) []request {
-	singles := s.groupByPath(s.One, pairs)
+func (m *Market) chooseCall(s *source, listings []*listing) []request {
+	singles := s.groupByPath(s.One, listings)
 	if len(singles) <= 1 || s.All.Get == "" {
 		return singles
 	}
-	all := s.groupByPath(s.All, pairs)
+	all := s.groupByPath(s.All, listings)
 	if len(singles) > maxSingles {
 		return all
 	}
@@ -96,18 +106,23 @@ func (m *Market) chooseCall(s *source, pairs []price.Pair) []request {
 
 func (s *source) isBulkUnsupported() bool { return time.Now().Before(s.noBulkUntil) }
 
-// groupByPath builds the requests that a call needs for the pairs. Pairs with the same path share a request.
-func (s *source) groupByPath(call Call, pairs []price.Pair) []request {
+// groupByPath builds the requests that a call needs for the listings. Those with the same path and body share
+// a request.
+func (s *source) groupByPath(call Call, listings []*listing) []request {
 	var requests []request
-	positions := map[string]int{} // index in requests, by path
-	for _, pair := range pairs {
-		path := s.fill(call.Get, pair)
-		if i, shared := positions[path]; shared {
-			requests[i].pairs = append(requests[i].pairs, pair)
-			continue
+	positions := map[string]int{} // index in requests
+	for _, l := range listings {
+		r := request{call: call, path: l.fill(call.Get)}
+		if s.custom != nil {
+			r.body = l.fill(s.custom.Body)
 		}
-		positions[path] = len(requests)
-		requests = append(requests, request{call: call, path: path, pairs: []price.Pair{pair}})
+		i, shared := positions[r.path+r.body]
+		if !shared {
+			i = len(requests)
+			positions[r.path+r.body] = i
+			requests = append(requests, r)
+		}
+		requests[i].listings = append(requests[i].listings, l)
 	}
 	return requests
 }
@@ -119,13 +134,13 @@ func (s *source) fallBack(r request, results []price.SourcePrice, err *requestEr
 	if err != nil && (s.bulkSupported || err.rateLimited || err.retryAfter > 0) {
 		return nil
 	}
-	var missing []price.Pair
-	for i, pair := range r.pairs {
+	var missing []*listing
+	for i, l := range r.listings {
 		if err != nil || errors.Is(results[i].Err, price.ErrNoSuchPair) {
-			missing = append(missing, pair)
+			missing = append(missing, l)
 		}
 	}
-	if len(missing) == len(r.pairs) {
+	if len(missing) == len(r.listings) {
 		s.noBulkUntil = time.Now().Add(unknownTTL)
 	} else {
 		s.bulkSupported = true
@@ -281,8 +296,11 @@ func (sc *scheduler) anyUnsentNeedsPrice() bool {
 	return slices.ContainsFunc(sc.unsent, sc.needsPrice)
 }
 
-// needsPrice reports whether the first pair of a request has no price yet. The caller must hold f.mu.
-func (f *fetch) needsPrice(r request) bool { return !f.hasPrice(r.pairs[0]) }
+// needsPrice reports whether a pair that depends on the request's first listing has no price yet. The caller
+// must hold f.mu.
+func (f *fetch) needsPrice(r request) bool {
+	return slices.ContainsFunc(r.listings[0].feeds, func(fd *feed) bool { return f.wants(fd) && !f.hasPrice(fd) })
+}
 
 // withLateTimeout returns a context that is canceled with ctx, or once both the grace period and lateTimeout
 // have passed. The timeout is extended by the source's last response time, as far as the pacing window
@@ -350,18 +368,22 @@ func (f *fetch) sendAll(
 	var running sync.WaitGroup
 	for _, r := range requests {
 		running.Go(func() {
+			f.mu.Lock()
+			r.setInFlight(true)
+			f.mu.Unlock()
 			results, err := f.send(ctx, s, r)
 			f.mu.Lock() // also guards failed and singles
 			defer f.mu.Unlock()
+			r.setInFlight(false)
 			if r.optional && ctx.Err() == nil && !f.isReplay.Load() {
 				singles = s.fallBack(r, results, err) // an optional request is always sent alone
 			}
 			switch {
-			case len(singles) == len(r.pairs): // single requests replace the whole call, so there is nothing to record
+			case len(singles) == len(r.listings): // single requests replace the whole call, so there is nothing to record
 			case err == nil:
 				f.recordResults(s, r, results)
 				for _, single := range singles {
-					delete(s.unknownUntil, single.pairs[0])
+					single.listings[0].unknownUntil = time.Time{}
 				}
 			case isRetry && ctx.Err() != nil: // the fetch canceled this retry, so keep the earlier error
 				failed = append(failed, r)
@@ -387,39 +409,32 @@ func (f *fetch) recordError(s *source, r request, err *requestError) {
 		s.strictUntil = retryAt.Add(strictTime)
 		s.noBulkUntil = time.Time{} // the bulk call may have failed only because a proxy was down
 	}
-	f.recordResults(s, r, slices.Repeat([]price.SourcePrice{{Err: err}}, len(r.pairs)))
+	f.recordResults(s, r, slices.Repeat([]price.SourcePrice{{Err: err}}, len(r.listings)))
 }
 
 // recordResults stores the result for each pair of a request. The caller must hold f.mu.
 func (f *fetch) recordResults(s *source, r request, results []price.SourcePrice) {
 	var prices int
 	var failure error
-	for i, pair := range r.pairs {
+	for i, l := range r.listings {
 		result := results[i]
 		switch {
 		case result.Err == nil:
 			prices++
 		case errors.Is(result.Err, price.ErrNoSuchPair):
-			s.unknownUntil[pair] = time.Now().Add(unknownTTL)
+			l.unknown, l.unknownUntil = result.Err, time.Now().Add(unknownTTL)
 		default:
 			failure = result.Err
 		}
 		result.Source = s.Name
 		result.Took = time.Since(f.began)
-		f.results[s][pair] = result
+		f.results[s][l] = result
 	}
+	clear(f.legQuotes)
 	if f.Asked != nil {
 		f.Asked(s.Name, prices, failure)
 	}
-	f.startGraceIfPriced(r.pairs)
-}
-
-// startGraceIfPriced starts the grace period when the fetch gets its first price. The caller must hold f.mu.
-func (f *fetch) startGraceIfPriced(pairs []price.Pair) {
-	if !f.inGrace && slices.ContainsFunc(pairs, f.hasPrice) {
-		f.inGrace = true
-		time.AfterFunc(grace, f.cancel)
-	}
+	f.startGraceIfPriced(r.listings)
 }
 
 const (

@@ -1,0 +1,236 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/theory/jsonpath"
+
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// A custom source's URL, headers and body may contain secrets, and a server may echo them in any encoding. So
+// instead of being redacted, the errors of a custom source consist only of our own words, JSONPath expressions,
+// and values that were parsed as a number or a time.
+
+// steadyAge is the max_age from which a price is expected to stay unchanged for long periods.
+const steadyAge = time.Hour
+
+// queryAPI sends one request to a custom JSON API.
+func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
+	root, response, failure := f.requestJSON(ctx, s, r.path, r.body)
+	isUnlisted := response.status == http.StatusNotFound && r.path != s.custom.URL // the URL names the pair
+	if failure != nil && !isUnlisted {
+		return nil, failure
+	}
+	results := make([]price.SourcePrice, len(r.listings))
+	for i, l := range r.listings {
+		if isUnlisted {
+			results[i].Err = fmt.Errorf("%w (%w)", price.ErrNoSuchPair, failure)
+			continue
+		}
+		p, err := readPrice(s.custom, document{root, &l.ticker}, response.header, f.Now())
+		results[i] = customResult(s.custom, p, err)
+	}
+	return results, nil
+}
+
+// customResult applies a custom source's bounds to the price that it returned.
+func customResult(s *feeds.Source, p price.Price, err error) price.SourcePrice {
+	if err == nil {
+		err = s.Bounds.Check(p)
+	}
+	if err != nil {
+		return price.SourcePrice{Err: &requestError{error: err, cause: CauseMalformed}}
+	}
+	return price.SourcePrice{Price: p, Steady: s.Contract != nil || s.MaxAge >= steadyAge}
+}
+
+// requestJSON sends a request to a custom source, and decodes a successful and recent response.
+func (f *fetch) requestJSON(ctx context.Context, s *source, address, body string) (any, response, *requestError) {
+	response, failure := s.do(ctx, address, body)
+	if failure != nil {
+		return nil, response, failure
+	}
+	root := decodeJSON(response.body)
+	switch {
+	case response.status >= 300 && response.status < 400:
+		failure = newRequestError(CauseStatus, "%w; redirects aren't followed, so use the final URL",
+			statusError(response.status))
+	case response.status != http.StatusOK:
+		failure = statusError(response.status)
+	case root == nil:
+		failure = newRequestError(CauseMalformed, "the response is not JSON")
+	default:
+		failure = checkCacheAge(response.header, f.Now(), cmp.Or(s.custom.MaxAge, maxAge))
+	}
+	if failure != nil {
+		failure.retryAfter = retryAfter(response.header, f.Now())
+	}
+	return root, response, failure
+}
+
+// withoutSecrets reduces a transport error to its kind. Its text may quote the host name or the response.
+func withoutSecrets(err error) error {
+	if authority, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
+		return authority
+	}
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return errno
+	}
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
+		return errors.New("the host name can't be resolved")
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return errors.New("the server's certificate is expired or is for another host")
+	}
+	if errors.Is(err, errInvalidProxy) || errors.Is(err, http.ErrSchemeMismatch) {
+		return err
+	}
+	return errors.New("the connection failed, or the response is not valid HTTP")
+}
+
+// readPrice returns a pair's price from a response, unless it is halted or stale.
+func readPrice(s *feeds.Source, d document, header http.Header, now time.Time) (price.Price, error) {
+	bid, err := d.price(s.Bid)
+	if errors.Is(err, errNoMatch) && d.fill(s.Bid) != s.Bid { // the path names the pair
+		return price.Price{}, fmt.Errorf("%w (%w)", price.ErrNoSuchPair, err)
+	}
+	ask, askErr := bid, error(nil)
+	if s.Ask != "" {
+		ask, askErr = d.price(s.Ask)
+	}
+	if err := cmp.Or(d.checkHalt(s.HaltIf), err, askErr, d.checkTime(s, header, now)); err != nil {
+		return price.Price{}, err
+	}
+	return midpoint(bid, ask)
+}
+
+// document is a decoded response, and the pair to look up in it.
+type document struct {
+	root any
+	*ticker
+}
+
+var errNoMatch = errors.New("matches nothing in the response")
+
+// compile fills in the placeholders of a JSONPath expression, and parses it.
+func (d document) compile(template string) (*jsonpath.Path, error) {
+	path, err := jsonpath.Parse(d.fill(template))
+	if err != nil {
+		return nil, fmt.Errorf("%s is not valid JSONPath: put the symbol in brackets, as in ['{BASE}']", d.fill(template))
+	}
+	return path, nil
+}
+
+// text returns the single string, number or boolean that a JSONPath expression selects.
+func (d document) text(template string) (string, error) {
+	path, err := d.compile(template)
+	if err != nil {
+		return "", err
+	}
+	values := path.Select(d.root)
+	switch {
+	case len(values) == 0:
+		return "", fmt.Errorf("%s %w", d.fill(template), errNoMatch)
+	case len(values) > 1:
+		return "", fmt.Errorf("%s matches %d values: want exactly one", d.fill(template), len(values))
+	}
+	switch values[0].(type) {
+	case string, json.Number, bool:
+		return strings.TrimSpace(fmt.Sprint(values[0])), nil
+	}
+	return "", fmt.Errorf("%s is null, an object or an array: want a single value", d.fill(template))
+}
+
+func (d document) price(template string) (price.Price, error) {
+	text, err := d.text(template)
+	if err != nil {
+		return price.Price{}, err
+	}
+	p, err := parsePrice(text)
+	if err != nil {
+		return price.Price{}, fmt.Errorf("%s is not a positive decimal number below 10^20", d.fill(template))
+	}
+	return p, nil
+}
+
+// checkHalt fails if the source is halted. A path to one value must lead to true or false, so that a renamed
+// field doesn't disable the check. A filter means halted if it matches anything.
+func (d document) checkHalt(template string) error {
+	if template == "" {
+		return nil
+	}
+	path, err := d.compile(template)
+	if err != nil {
+		return err
+	}
+	halted := len(path.Select(d.root)) > 0
+	if path.Query().Singular() != nil {
+		text, err := d.text(template)
+		if err != nil {
+			return err
+		}
+		if halted, err = input.Bool(text); err != nil {
+			return fmt.Errorf("%s is neither true nor false", d.fill(template))
+		}
+	}
+	if halted {
+		return fmt.Errorf("halted, according to %s", d.fill(template))
+	}
+	return nil
+}
+
+// checkTime fails if the price is too old. For a source without a time, it relies on Last-Modified, which
+// reveals a static file that is no longer updated.
+func (d document) checkTime(s *feeds.Source, header http.Header, now time.Time) error {
+	if s.Time == "" {
+		if modified, err := http.ParseTime(header.Get("Last-Modified")); err == nil {
+			return checkAge("the response's Last-Modified time", modified, now, s)
+		}
+		return nil
+	}
+	text, err := d.text(s.Time)
+	if err != nil {
+		return err
+	}
+	at, ok := parseTime(text)
+	if !ok {
+		return fmt.Errorf("%s is not a time: want Unix seconds or milliseconds, RFC 3339 or a date", d.fill(s.Time))
+	}
+	return checkAge("the price's time", at, now, s)
+}
+
+func parseTime(text string) (time.Time, bool) {
+	for _, layout := range []string{time.RFC3339, time.DateOnly} {
+		if at, err := time.Parse(layout, text); err == nil {
+			return at, true
+		}
+	}
+	whole, _, _ := strings.Cut(text, ".")
+	at := parseUnixTime(whole)
+	return at, at.Unix() > 0
+}
+
+// checkAge enforces max_age. It also rejects a time in the future, which would never become stale.
+func checkAge(what string, at, now time.Time, s *feeds.Source) error {
+	switch limit := cmp.Or(s.MaxAge, maxAge); {
+	case now.Sub(at) > limit:
+		return fmt.Errorf("stale: %s is %s, more than max_age (%s) ago", what, input.FormatTime(at), limit)
+	case at.Sub(now) > maxAge:
+		return fmt.Errorf("%s is %s, which is in the future", what, input.FormatTime(at))
+	}
+	return nil
+}

@@ -1,0 +1,208 @@
+package source
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// convertedDigits is the number of significant digits in a converted price. The limit on GP_PAIRS assumes
+// that prices are no longer than this.
+const convertedDigits = 17
+
+// feed connects a pair, or the leg of a conversion, to its sources.
+type feed struct {
+	feeds.Feed
+	routes       []route // parallel to Feed.Sources
+	usesExchange bool    // directly or through a leg
+	disputed     bool    // see Rule.combine
+	lastFetch    int     // the value of Market.fetches when the feed was last wanted
+}
+
+// route is how a feed gets a price from one source.
+type route struct {
+	source  *source
+	listing *listing
+	leg     *feed // nil unless the price is converted
+}
+
+// listing is a market at one source. The feeds that use it share one request.
+type listing struct {
+	listingKey
+	isTraded bool    // false if the source can't have this market, so that no request is needed
+	feeds    []*feed // the feeds that depend on it, directly or through a leg
+
+	// fetch.mu guards these fields while requests to the source are in flight.
+	inFlight     bool
+	unknown      error // wraps price.ErrNoSuchPair
+	unknownUntil time.Time
+}
+
+type listingKey struct {
+	ticker
+	pair price.Pair
+}
+
+// feed returns the feed of a pair, creating it on first use.
+func (m *Market) feed(pair price.Pair) *feed {
+	if m.feeds[pair] == nil {
+		m.feeds[pair] = m.newFeed(m.Feeds.Feed(pair, m.defaults))
+	}
+	return m.feeds[pair]
+}
+
+// leg returns the feed that converts between two currencies, creating it on first use.
+func (m *Market) leg(from, to string) *feed {
+	key := [2]string{from, to}
+	if m.legs[key] == nil {
+		m.legs[key] = m.newFeed(m.Feeds.Leg(from, to, m.defaults))
+	}
+	return m.legs[key]
+}
+
+func (m *Market) newFeed(settings feeds.Feed) *feed {
+	fd := &feed{Feed: settings}
+	for _, ref := range settings.Sources {
+		s := m.sources[slices.IndexFunc(m.sources, func(s *source) bool { return s.Name == ref.Name })]
+		r := route{source: s, listing: s.listing(ref, settings.Pair)}
+		if ref.Via != "" {
+			r.leg = m.leg(ref.Via, settings.Pair.Quote())
+		}
+		fd.routes = append(fd.routes, r)
+	}
+	for r := range fd.allRoutes {
+		fd.usesExchange = fd.usesExchange || r.source.custom == nil
+		if users := r.listing.feeds; len(users) == 0 || users[len(users)-1] != fd {
+			r.listing.feeds = append(users, fd)
+		}
+	}
+	return fd
+}
+
+// listing returns the market that ref needs from the source in order to price pair.
+func (s *source) listing(ref feeds.Ref, pair price.Pair) *listing {
+	market := ref.Market(pair)
+	key := listingKey{s.ticker(market, ref), market}
+	if s.listings[key] == nil {
+		isServed := s.custom == nil || s.custom.Pair == "" || s.custom.Pair == market
+		isTraded := isServed && s.trades(market) && ref.Via != pair.Base()
+		s.listings[key] = &listing{listingKey: key, isTraded: isTraded, unknown: price.ErrNoSuchPair}
+	}
+	return s.listings[key]
+}
+
+// allRoutes iterates over the feed's routes and those of its legs. A route may appear more than once.
+func (fd *feed) allRoutes(yield func(route) bool) {
+	for _, r := range fd.routes {
+		if !yield(r) || (r.leg != nil && slices.ContainsFunc(r.leg.routes, func(r route) bool { return !yield(r) })) {
+			return
+		}
+	}
+}
+
+// listingsBySource returns the listings that the feeds need, possibly with duplicates. Those of legs come
+// first, so that a source's request limit never drops them.
+func listingsBySource(wanted []*feed) map[*source][]*listing {
+	var legs []*feed
+	for _, fd := range wanted {
+		for _, r := range fd.routes {
+			if r.leg != nil && !slices.Contains(legs, r.leg) {
+				legs = append(legs, r.leg)
+			}
+		}
+	}
+	listings := map[*source][]*listing{}
+	for _, fd := range append(legs, wanted...) {
+		for _, r := range fd.routes {
+			listings[r.source] = append(listings[r.source], r.listing)
+		}
+	}
+	return listings
+}
+
+// recordOutcome prepares the feed for the next fetch. After a fetch without a price, the next one queries all
+// of the feed's sources: the node's own network may have been down, or a source may have dropped the pair only
+// briefly.
+func (fd *feed) recordOutcome(q *price.Quote) {
+	fd.disputed = q.Price.IsZero() && (fd.disputed || isDispute(q.Err))
+	if !q.Price.IsZero() {
+		return
+	}
+	for _, r := range fd.routes {
+		r.source.breakerOpenUntil = time.Time{}
+		r.listing.unknownUntil = time.Time{}
+	}
+}
+
+// quote combines the current results for a feed. The caller must hold f.mu while requests are in flight.
+func (f *fetch) quote(fd *feed) price.Quote {
+	recording := f.recording.Load()
+	q := price.Quote{
+		Pair:     fd.Pair,
+		At:       f.Now().UTC(),
+		Sources:  make([]price.SourcePrice, len(fd.routes)),
+		Recorded: fd.usesExchange && f.recorded.Load(),
+		MadeUp:   fd.usesExchange && recording != nil && *recording != fd.Pair,
+	}
+	for i, r := range fd.routes {
+		q.Sources[i] = f.results[r.source][r.listing]
+		if r.leg != nil {
+			convert(&q.Sources[i], r.listing.pair, f.legQuote(r.leg))
+		}
+	}
+	q.Price, q.Err = fd.decide(q.Sources, f.MaxDeviation)
+	if q.Err != nil {
+		if errors.Is(q.Err, errSourceFailed) {
+			q.Err = nil
+		}
+		return q
+	}
+	// Timestamp the price with the arrival of its response. Subtracting the age from the current time stays
+	// correct even if the wall clock has been adjusted since.
+	chosen := q.Sources[slices.IndexFunc(q.Sources, func(r price.SourcePrice) bool { return r.Price == q.Price })]
+	q.At = q.At.Add(chosen.Took - time.Since(f.began))
+	if chosen.Conversion != nil && chosen.Conversion.Leg.At.Before(q.At) {
+		q.At = chosen.Conversion.Leg.At
+	}
+	return q
+}
+
+func (f *fetch) legQuote(leg *feed) *price.Quote {
+	if f.legQuotes[leg] == nil {
+		f.legQuotes[leg] = new(f.quote(leg))
+	}
+	return f.legQuotes[leg]
+}
+
+// convert turns a source's result for a market into a result in the leg's other currency.
+func convert(result *price.SourcePrice, market price.Pair, leg *price.Quote) {
+	result.Conversion = &price.Conversion{Pair: market, Price: result.Price, Leg: leg}
+	if leg.Pair.Quote() == market.Quote() {
+		result.Price = result.Price.Div(leg.Price, convertedDigits)
+	} else {
+		result.Price = result.Price.Mul(leg.Price, convertedDigits)
+	}
+	switch {
+	case result.Err != nil:
+	case leg.Price.IsZero():
+		result.Err = fmt.Errorf("no %s price to convert with", leg.Pair)
+	case result.Price.IsZero():
+		result.Err = errors.New("the converted price is out of range")
+	}
+}
+
+// decide applies the feed's rule and bounds to its sources' results.
+func (fd *feed) decide(results []price.SourcePrice, ppm uint64) (price.Price, error) {
+	p, err := Rule(fd.Rule).combine(results, fd.Minimum, ppm, fd.disputed)
+	if err == nil {
+		err = fd.Bounds.Check(p)
+	}
+	if err != nil {
+		return price.Price{}, err
+	}
+	return p, nil
+}

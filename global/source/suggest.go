@@ -1,0 +1,123 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// maxTrials is the number of conversions that Suggest tries.
+const maxTrials = 40
+
+// Suggest looks for settings that would give a price to those quotes from Fetch that have none. It returns a
+// sentence of advice for each pair that it finds some for. It tries the median rule first. If a source doesn't
+// list the pair, it then queries all exchanges, even those that aren't configured, to try a conversion.
+func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pair]string {
+	c := m.Config
+	c.Sources, c.Asked = slices.Concat(c.Sources, Names()), nil
+	trial := New(c)
+	defer trial.Close()
+	trial.defaults = m.defaults
+
+	advice := map[price.Pair]string{}
+	var candidates []*feed
+	for _, q := range quotes {
+		if !q.Price.IsZero() {
+			continue
+		}
+		median := feed{Feed: m.feed(q.Pair).Feed}
+		median.Rule = string(Median)
+		if p, err := median.decide(q.Sources, m.MaxDeviation); err == nil {
+			fix := "Set GP_PRICERULE=median"
+			if slices.Contains(m.Feeds.Pairs(), q.Pair) {
+				fix = "Add 'rule: median' to its entry in GP_FEEDS"
+			}
+			advice[q.Pair] = fmt.Sprintf("The median rule would price %s at %s. %s.", q.Pair, p, fix)
+			continue
+		}
+		for _, via := range []string{"USDT", "USD"} {
+			if via != q.Pair.Base() && via != q.Pair.Quote() && len(candidates) < maxTrials && trial.mayConvert(&q) {
+				candidates = append(candidates, trial.withConversion(median.Feed, q.Sources, via))
+			}
+		}
+	}
+	f := trial.queryAll(ctx, candidates)
+	for _, fd := range candidates {
+		if advice[fd.Pair] == "" {
+			advice[fd.Pair] = f.describeConversion(fd)
+		}
+	}
+	return advice
+}
+
+// mayConvert reports whether an exchange said that it doesn't list a pair, as opposed to being unreachable.
+func (m *Market) mayConvert(q *price.Quote) bool {
+	return slices.ContainsFunc(q.Sources, func(r price.SourcePrice) bool {
+		return errors.Is(r.Err, price.ErrNoSuchPair) && m.Feeds.Source(r.Source) == nil
+	})
+}
+
+// withConversion returns a feed with the sources that have a price, and every other exchange converted from
+// the currency via.
+func (m *Market) withConversion(settings feeds.Feed, results []price.SourcePrice, via string) *feed {
+	var refs []feeds.Ref
+	for i, result := range results {
+		if !result.Price.IsZero() {
+			refs = append(refs, settings.Sources[i])
+		}
+	}
+	for _, name := range Names() {
+		if !slices.ContainsFunc(refs, func(r feeds.Ref) bool { return r.Name == name }) {
+			refs = append(refs, feeds.Ref{Name: name, Via: via})
+		}
+	}
+	leg := m.leg(via, settings.Pair.Quote())
+	usable := slices.DeleteFunc(slices.Clone(leg.routes), func(r route) bool { return !r.listing.isTraded })
+	if len(usable) < 2 && !slices.Contains(m.Feeds.Pairs(), leg.Pair) {
+		replacement := feeds.Defaults([]string{"coinbase-exchange", "kraken", "bitstamp"}, string(Median), 0)
+		replacement.Pair = leg.Pair
+		m.legs[[2]string{via, settings.Pair.Quote()}] = m.newFeed(replacement)
+	}
+	settings.Sources, settings.Minimum = refs, 0
+	return m.newFeed(settings)
+}
+
+// describeConversion returns the GP_FEEDS entry that prices a pair from those of the feed's sources that
+// agree. It returns "" if they give no price, or if none of them is converted.
+func (f *fetch) describeConversion(fd *feed) string {
+	q := f.quote(fd)
+	all := agreementOf(q.Sources, f.MaxDeviation)
+	var agreeing []price.SourcePrice
+	var refs []feeds.Ref
+	var leg *feed
+	for i, result := range q.Sources {
+		if result.Price.Within(all.median, f.MaxDeviation) {
+			agreeing, refs = append(agreeing, result), append(refs, fd.Sources[i])
+			if fd.routes[i].leg != nil {
+				leg = fd.routes[i].leg
+			}
+		}
+	}
+	p, err := fd.decide(agreeing, f.MaxDeviation)
+	if err != nil || leg == nil || 2*all.near <= all.priced {
+		return ""
+	}
+	entries := formatEntry(fd.Pair, refs)
+	if !slices.Equal(leg.Sources, f.Feeds.Leg(leg.Pair.Base(), leg.Pair.Quote(), f.defaults).Sources) {
+		entries += " and " + formatEntry(leg.Pair, leg.Sources)
+	}
+	return fmt.Sprintf("A conversion would price %s at %s. Under pairs in GP_FEEDS, add %s.", fd.Pair, p, entries)
+}
+
+func formatEntry(pair price.Pair, refs []feeds.Ref) string {
+	names := make([]string, len(refs))
+	for i, ref := range refs {
+		names[i] = ref.String()
+	}
+	return fmt.Sprintf("'%s: {sources: [%s], rule: median}'", pair, strings.Join(names, ", "))
+}
