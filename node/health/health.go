@@ -128,6 +128,7 @@ func (e *quoteError) Error() string { return e.responses }
 func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 	responses := history.SourcesOf(*q, maxDeviation)
 	var failed, unlisted []string
+	var noLeg price.Pair
 	skipped := false
 	for _, source := range q.Sources {
 		switch {
@@ -136,6 +137,8 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 			unlisted = append(unlisted, source.Source)
 		case errors.Is(source.Err, price.ErrNotAsked):
 			skipped = true
+		case source.Conversion != nil && !source.Conversion.Price.IsZero():
+			noLeg = source.Conversion.Leg.Pair
 		default:
 			failed = append(failed, source.Source)
 		}
@@ -148,11 +151,14 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 	if len(unlisted) > 0 {
 		remedies = append(remedies, unlistedRemedy(q.Pair))
 	}
+	if noLeg != "" {
+		remedies = append(remedies, fmt.Sprintf("Check the sources for %s, which the conversion needs.", noLeg))
+	}
 	if skipped {
 		remedies = append(remedies, "Reduce GP_PAIRS, or use sources with higher rate limits.")
 	}
 	if slices.ContainsFunc(responses.Answers, func(a history.SourceAnswer) bool { return a.Far }) {
-		remedies = append(remedies, "The sources disagree. If that persists, remove the outlier from GP_SOURCES.")
+		remedies = append(remedies, "The sources disagree. If that persists, remove the outlier from GP_SOURCES or GP_FEEDS.")
 	}
 	err := &quoteError{responses: responses.Join(", ")}
 	if len(remedies) == 1 {
@@ -162,11 +168,11 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 }
 
 func checkAccess(sources string) string {
-	return fmt.Sprintf("Check this machine's access to %s (or GP_PRICEURL, if set), or change GP_SOURCES.", sources)
+	return fmt.Sprintf("Check this machine's access to %s (or GP_PRICEURL, if set), or change GP_SOURCES or GP_FEEDS.", sources)
 }
 
 func unlistedRemedy(pair price.Pair) string {
-	return fmt.Sprintf("Set GP_SOURCES to exchanges that list %s, or remove the pair from GP_PAIRS.", pair)
+	return fmt.Sprintf("Choose sources that list %s in GP_SOURCES or GP_FEEDS, or remove the pair from GP_PAIRS.", pair)
 }
 
 // withoutPrice returns the pairs for which no quote has a price.

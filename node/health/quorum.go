@@ -59,13 +59,13 @@ func quorumRules() []Rule {
 		Worst:    Failing,
 		evaluate: checkPrice,
 		Meaning:  "This node can't propose or co-sign a pair without fetching its price.",
-		Remedy:   "Check that the exchanges in GP_SOURCES are reachable, list the pair and agree on its price.",
+		Remedy:   "Check that the sources in GP_SOURCES or GP_FEEDS are reachable, list the pair and agree on its price.",
 	}, {
 		Name:     "sources",
 		Worst:    Warning,
 		evaluate: checkSources,
-		Meaning:  "A source is failing, frozen or an outlier.",
-		Remedy:   "If the problem persists, replace the source in GP_SOURCES.",
+		Meaning:  "A source is failing, frozen or an outlier, or a pair is down to one source.",
+		Remedy:   "If the problem persists, replace the source in GP_SOURCES or GP_FEEDS.",
 	}, {
 		Name:     "live_prices",
 		Worst:    Warning,
@@ -252,8 +252,8 @@ func explainMissing(source *Source) (cause, remedy string) {
 }
 
 // checkSources warns about sources that are frozen, or that have failed or been outliers for missedRounds
-// consecutive rounds. A source whose rate limit forces it to skip pairs is only mentioned: checkPrice warns if
-// that leaves a pair without a price.
+// consecutive rounds, and about pairs that are down to one source. A source whose rate limit forces it to skip
+// pairs is only mentioned: checkPrice warns if that leaves a pair without a price.
 func checkSources(s *Snapshot) result {
 	var names, details, meanings []string
 	report := func(name, detail, meaning string) {
@@ -283,12 +283,24 @@ func checkSources(s *Snapshot) result {
 				source.Source, global.Plural(source.NotAsked, "pair"))
 		}
 	}
+	var remedies []string
+	if len(names) > 0 {
+		remedies = append(remedies, fmt.Sprintf("'gossip-price why latest' shows each source's response. "+
+			"If the problem persists, replace %s in GP_SOURCES or GP_FEEDS.", strings.Join(names, ", ")))
+	}
+	for _, source := range s.Sources {
+		if source.Unconfirmed != "" {
+			report(source.Source, "is the only source with a price for "+source.Unconfirmed,
+				"No other source would catch a wrong price.")
+			remedies = append(remedies,
+				"Give the pair a second working source. To accept a single one, list only that in the pair's GP_FEEDS entry.")
+		}
+	}
 	if len(details) == 0 {
 		return ok("%s, no persistent problems%s", global.Plural(len(s.Sources), "source"), limited)
 	}
-	return warning("%s", strings.Join(details, "; ")).withAdvice(strings.Join(meanings, " "),
-		fmt.Sprintf("'gossip-price why latest' shows each source's response. "+
-			"If the problem persists, replace %s in GP_SOURCES.", strings.Join(names, ", ")))
+	return warning("%s", strings.Join(details, "; ")).
+		withAdvice(strings.Join(meanings, " "), strings.Join(slices.Compact(remedies), " "))
 }
 
 // devnetNetwork is the network name that the devnet command uses. A devnet ignores GP_PRICEURL.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -16,16 +17,17 @@ import (
 
 // sourceTrackers tracks the health of all price sources across rounds.
 type sourceTrackers struct {
-	round    consensus.Round // round of the last fetch
-	trackers []sourceTracker // in GP_SOURCES order
-	fetched  cursor          // indexes sourceTracker.results; bounded by GP_PAIRS
+	round    consensus.Round  // round of the last fetch
+	trackers []*sourceTracker // in order of first use
+	fetched  cursor           // the pairs fetched so far; bounded by GP_PAIRS
 }
 
 // sourceTracker tracks the health of one price source.
 type sourceTracker struct {
 	SourceState
 	emptyRounds int          // consecutive rounds without any price
-	results     []pairResult // one per pair fetched so far, sorted by pair
+	pairs       cursor       // indexes results
+	results     []pairResult // one per pair or leg that the source was used for, sorted by pair
 	freeze      freezeDetector
 }
 
@@ -39,30 +41,31 @@ type pairResult struct {
 	alone    bool  // no other source had a price
 	distance int64 // deviation from the other sources' median, in ppm
 
-	everPriced bool // the source has returned a price for this pair at least once
-	badRounds  int  // consecutive fetches with an outlier or no price
-	last       lastPrice
+	everPriced  bool // the source has returned a price for this pair at least once
+	badRounds   int  // consecutive fetches with an outlier or no price
+	aloneRounds int  // consecutive fetches in which only this one of several sources had a price
+	last        lastPrice
 }
 
-// recordRound updates the trackers from a round's first fetch. quotes must not be empty.
+// recordRound updates the trackers from a round's first fetch.
 func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.Round, quotes []price.Quote) {
 	t.round = round
-	if len(t.trackers) != len(quotes[0].Sources) {
-		t.start(quotes[0].Sources)
+	for i := range quotes {
+		t.fetched.insert(quotes[i].Pair)
 	}
+	quotes = WithLegs(quotes)
 	for k := range quotes {
 		q := &quotes[k]
-		position := t.ensurePosition(q.Pair)
-		all := mediansOf(q.Sources)
-		for i := range t.trackers {
-			t.trackers[i].recordResult(position, round, &q.Sources[i], &all)
+		all := mediansOf(q)
+		for i := range q.Sources {
+			t.tracker(q.Sources[i].Source).recordResult(round, q, &q.Sources[i], &all)
 		}
 	}
-	for i := range t.trackers {
-		s := &t.trackers[i]
+	for _, s := range t.trackers {
 		s.Frozen = s.freeze.describeOldest(s.results, round)
 		s.NotAsked = s.countSkipped(round)
-		s.countEmptyRound(i, quotes, len(policy.Pairs))
+		s.Unconfirmed = s.describeUnconfirmed()
+		s.countEmptyRound(round, len(t.fetched.pairs) >= len(policy.Pairs))
 		s.Distance = 0
 		s.Rounds = s.emptyRounds
 		if s.emptyRounds == 0 {
@@ -71,30 +74,32 @@ func (t *sourceTrackers) recordRound(policy *consensus.Policy, round consensus.R
 	}
 }
 
-func (t *sourceTrackers) start(sources []price.SourcePrice) {
-	t.fetched = cursor{}
-	t.trackers = make([]sourceTracker, len(sources))
-	for i, s := range sources {
-		t.trackers[i] = sourceTracker{SourceState: SourceState{Source: s.Source}, freeze: newFreezeDetector()}
+// tracker returns a source's tracker, creating it on first use.
+func (t *sourceTrackers) tracker(name string) *sourceTracker {
+	for _, s := range t.trackers {
+		if s.Source == name {
+			return s
+		}
 	}
+	s := &sourceTracker{SourceState: SourceState{Source: name}, freeze: newFreezeDetector()}
+	t.trackers = append(t.trackers, s)
+	return s
 }
 
-// ensurePosition returns a pair's index in each tracker's results, inserting an entry if the pair is new.
-func (t *sourceTrackers) ensurePosition(pair price.Pair) int {
-	position, known := t.fetched.find(pair)
-	if known {
-		return position
+// insert returns a pair's position, adding the pair if it is new.
+func (c *cursor) insert(pair price.Pair) (position int, isNew bool) {
+	position, known := c.find(pair)
+	if !known {
+		c.pairs = slices.Insert(c.pairs, position, pair)
 	}
-	t.fetched.pairs = slices.Insert(t.fetched.pairs, position, pair)
-	for i := range t.trackers {
-		t.trackers[i].results = slices.Insert(t.trackers[i].results, position, pairResult{pair: pair})
-	}
-	return position
+	return position, !known
 }
 
-func (s *sourceTracker) recordResult(
-	position int, round consensus.Round, source *price.SourcePrice, all *medians,
-) {
+func (s *sourceTracker) recordResult(round consensus.Round, q *price.Quote, source *price.SourcePrice, all *medians) {
+	position, isNew := s.pairs.insert(q.Pair)
+	if isNew {
+		s.results = slices.Insert(s.results, position, pairResult{pair: q.Pair})
+	}
 	a := &s.results[position]
 	a.round = round
 	a.err = source.Err
@@ -103,7 +108,46 @@ func (s *sourceTracker) recordResult(
 	a.alone = all.prices == 1
 	a.distance = all.distance(source.Price)
 	a.everPriced = a.everPriced || !a.missing
-	s.freeze.recordPrice(&a.last, source.Price, round)
+	a.countAlone(q)
+	switch {
+	case source.Steady:
+	case source.Conversion != nil: // a moving leg would hide a frozen market
+		s.freeze.recordPrice(&a.last, source.Conversion.Price, round)
+	default:
+		s.freeze.recordPrice(&a.last, source.Price, round)
+	}
+}
+
+// unconfirmedRounds is how long the other sources may fail before a pair counts as having only one source.
+const unconfirmedRounds = 3
+
+// countAlone counts the fetches in which the pair's price rested on this source alone. If no other source lists
+// the pair, waiting won't help, so that counts in full at once.
+func (a *pairResult) countAlone(q *price.Quote) {
+	mayRecover := func(s price.SourcePrice) bool { return s.Price.IsZero() && !errors.Is(s.Err, price.ErrNoSuchPair) }
+	switch {
+	case a.missing || !a.alone || len(q.Sources) == 1 || q.Price.IsZero():
+		a.aloneRounds = 0
+	case slices.ContainsFunc(q.Sources, mayRecover):
+		a.aloneRounds++
+	default:
+		a.aloneRounds = unconfirmedRounds
+	}
+}
+
+func (s *sourceTracker) describeUnconfirmed() string {
+	var first price.Pair
+	count := 0
+	for i := range s.results {
+		if a := &s.results[i]; a.aloneRounds >= unconfirmedRounds {
+			first = cmp.Or(first, a.pair)
+			count++
+		}
+	}
+	if count > 1 {
+		return fmt.Sprintf("%s and %s", first, global.Plural(count-1, "other pair"))
+	}
+	return string(first)
 }
 
 func (s *sourceTracker) countSkipped(round consensus.Round) int {
@@ -116,43 +160,34 @@ func (s *sourceTracker) countSkipped(round consensus.Round) int {
 	return count
 }
 
-// countEmptyRound updates the number of consecutive rounds in which source i returned no prices. It ignores a
-// round in which the source was queried only for pairs that it does not list, unless it lists none of the
-// node's pairs.
-func (s *sourceTracker) countEmptyRound(i int, quotes []price.Quote, pairs int) {
-	hasPrice := func(q price.Quote) bool { return !q.Sources[i].Price.IsZero() }
-	switch {
-	case slices.ContainsFunc(quotes, hasPrice):
-		s.emptyRounds = 0
-	case hasFailed(i, quotes) || s.listsNoPairs(pairs):
-		s.emptyRounds++
-		s.Problem = fmt.Sprintf("no price: %v", firstError(i, quotes))
-	}
-}
-
-// listsNoPairs reports whether the source has rejected every one of the node's pairs as unknown.
-func (s *sourceTracker) listsNoPairs(pairs int) bool {
-	mayHave := func(a pairResult) bool { return !errors.Is(a.err, price.ErrNoSuchPair) }
-	return len(s.results) >= pairs && !slices.ContainsFunc(s.results, mayHave)
-}
-
-// hasFailed reports whether source i, which returned no prices, had a real failure, as opposed to skipping a
-// pair or not listing it.
-func hasFailed(i int, quotes []price.Quote) bool {
-	return slices.ContainsFunc(quotes, func(q price.Quote) bool {
-		err := q.Sources[i].Err
-		return !errors.Is(err, price.ErrNotAsked) && !errors.Is(err, price.ErrNoSuchPair)
-	})
-}
-
-// firstError returns source i's error for the first pair that it was queried for.
-func firstError(i int, quotes []price.Quote) error {
-	for _, q := range quotes {
-		if err := q.Sources[i].Err; !errors.Is(err, price.ErrNotAsked) {
-			return err
+// countEmptyRound updates the number of consecutive rounds in which the source returned no prices. It ignores a
+// round in which the source was queried only for pairs that it does not list, unless it lists none of its
+// pairs. That is known only once all of the node's pairs have been fetched.
+func (s *sourceTracker) countEmptyRound(round consensus.Round, fetchedAll bool) {
+	var failure, unlisted error
+	listsNone := fetchedAll
+	for i := range s.results {
+		a := &s.results[i]
+		isUnlisted := errors.Is(a.err, price.ErrNoSuchPair)
+		listsNone = listsNone && isUnlisted
+		switch {
+		case a.round != round || a.skipped:
+		case !a.missing:
+			s.emptyRounds = 0
+			return
+		case isUnlisted && unlisted == nil:
+			unlisted = a.err
+		case !isUnlisted && failure == nil:
+			failure = a.err
 		}
 	}
-	return quotes[0].Sources[i].Err
+	if failure == nil && listsNone {
+		failure = unlisted
+	}
+	if failure != nil {
+		s.emptyRounds++
+		s.Problem = fmt.Sprintf("no price: %v", failure)
+	}
 }
 
 // findProblem updates the per-pair counts of outliers and missing prices, and reports the longest-running

@@ -14,8 +14,9 @@ import (
 // PairSources holds the responses from this node's sources to its last fetch of a pair in a round.
 type PairSources struct {
 	Pair     price.Pair     `json:"pair"`
-	Answers  []SourceAnswer `json:"answers"`            // in GP_SOURCES order
+	Answers  []SourceAnswer `json:"answers"`            // in the configured order
 	Recorded bool           `json:"recorded,omitempty"` // the prices are replayed, not live
+	Error    string         `json:"error,omitempty"`    // why the responses gave no price, such as a disagreement
 }
 
 // SourceAnswer is one source's response for a pair.
@@ -25,20 +26,54 @@ type SourceAnswer struct {
 	Ms     int64        `json:"ms"`              // milliseconds from the start of the fetch to the response
 	Error  string       `json:"error,omitempty"` // why there is no price
 	Far    bool         `json:"far,omitempty"`   // beyond GP_MAXDEVIATION from the other sources' median
+	// Conversion is set if the source quotes in another currency. Price is then the converted price.
+	Conversion *Conversion `json:"conversion,omitempty"`
+}
+
+// Conversion holds the two parts of a converted price. Price is divided by LegPrice if both pairs have the same
+// quote currency, and otherwise multiplied by it.
+type Conversion struct {
+	Pair     price.Pair   `json:"pair"`      // the market at the source, such as BNB-USDT
+	Price    *price.Price `json:"price"`     // null if the source returned no price
+	Leg      price.Pair   `json:"leg"`       // such as USDT-USD
+	LegPrice *price.Price `json:"leg_price"` // null if this node had no price for Leg
+}
+
+// String formats the calculation, as in "BNB-USDT 600 * USDT-USD 0.9". Both prices must be set.
+func (c *Conversion) String() string {
+	operator := "*"
+	if c.Leg.Quote() == c.Pair.Quote() {
+		operator = "/"
+	}
+	return fmt.Sprintf("%s %s %s %s %s", c.Pair, c.Price, operator, c.Leg, c.LegPrice)
+}
+
+// Label returns the source as it is written in GP_SOURCES, such as "kraken" or "binance:USDT".
+func (a SourceAnswer) Label() string {
+	if a.Conversion == nil {
+		return a.Source
+	}
+	return a.Source + ":" + a.Conversion.Pair.Quote()
 }
 
 // Join formats each response, as in "kraken 3280.5 in 42 ms", and joins them with separator.
 func (p PairSources) Join(separator string) string {
 	texts := make([]string, len(p.Answers))
 	for i, a := range p.Answers {
-		if a.Price == nil {
-			texts[i] = a.Source + ": " + a.Error
-		} else {
+		switch {
+		case a.Price == nil:
+			texts[i] = a.Label() + ": " + a.Error
+		case a.Conversion == nil:
 			texts[i] = fmt.Sprintf("%s %s in %d ms", a.Source, a.Price, a.Ms)
+		default:
+			texts[i] = fmt.Sprintf("%s %s in %d ms (%s)", a.Label(), a.Price, a.Ms, a.Conversion)
 		}
 		if a.Far {
 			texts[i] += " (outlier)"
 		}
+	}
+	if p.Error != "" {
+		texts = append(texts, "so no price: "+p.Error)
 	}
 	return strings.Join(texts, separator)
 }
@@ -51,10 +86,13 @@ type SourceState struct {
 	Problem  string // description of that problem
 	Frozen   string // describes a price unchanged for at least an hour and six rounds; empty if none
 	NotAsked int    // pairs skipped because of the source's rate limit
+	// Unconfirmed lists the pairs that have several sources but persistently get a price only from this one.
+	// It is empty if there are none.
+	Unconfirmed string
 }
 
-// Fetched records the sources' responses in an attempt. Every quote must list the same sources in the same
-// order. quotes may cover only some pairs; the state of the others is kept.
+// Fetched records the sources' responses in an attempt. quotes may cover only some pairs; the state of the
+// others is kept.
 func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -70,25 +108,30 @@ func (h *History) Fetched(wanted consensus.Attempt, quotes []price.Quote) {
 	}
 }
 
-// Sources returns the current health of each price source, in GP_SOURCES order.
+// Sources returns the current health of each price source, in order of first use.
 func (h *History) Sources() []SourceState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	var states []SourceState
-	for i := range h.sources.trackers {
-		states = append(states, h.sources.trackers[i].SourceState)
+	for _, tracker := range h.sources.trackers {
+		states = append(states, tracker.SourceState)
 	}
 	return states
 }
 
-// describeSources returns the sources' last responses for each pair in a round, sorted by pair.
+// describeSources returns the sources' last responses for each pair in a round and for the legs that convert
+// them, sorted by pair.
 func (h *History) describeSources(attempts []*attempt, only price.Pair) []PairSources {
 	var list []PairSources
 	for _, a := range slices.Backward(attempts) {
-		for i, pair := range a.fetched.pairs {
-			if only == "" || pair == only {
-				list = append(list, SourcesOf(a.fetched.quote(i), h.policy.MaxDeviation))
+		var quotes []price.Quote
+		for i := range a.fetched.pairs {
+			if only == "" || a.fetched.pairs[i].pair == only {
+				quotes = append(quotes, a.fetched.quote(i))
 			}
+		}
+		for _, q := range WithLegs(quotes) {
+			list = append(list, SourcesOf(q, h.policy.MaxDeviation))
 		}
 	}
 	byPair := func(a, b PairSources) int { return cmp.Compare(a.Pair, b.Pair) }
@@ -96,21 +139,51 @@ func (h *History) describeSources(attempts []*attempt, only price.Pair) []PairSo
 	return slices.CompactFunc(list, func(a, b PairSources) bool { return a.Pair == b.Pair })
 }
 
+// WithLegs returns the quotes, followed by the legs of their conversions that aren't among them.
+func WithLegs(quotes []price.Quote) []price.Quote {
+	all := slices.Clip(quotes)
+	var seen []*price.Quote
+	for i := range quotes {
+		for k := range quotes[i].Sources {
+			c := quotes[i].Sources[k].Conversion
+			if c == nil || slices.Contains(seen, c.Leg) {
+				continue
+			}
+			seen = append(seen, c.Leg)
+			if !slices.ContainsFunc(all, func(q price.Quote) bool { return q.Pair == c.Leg.Pair }) {
+				all = append(all, *c.Leg)
+			}
+		}
+	}
+	return all
+}
+
 // SourcesOf returns the per-source details of a quote. maxDeviation is GP_MAXDEVIATION in ppm.
 func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 	p := PairSources{Pair: q.Pair, Answers: []SourceAnswer{}, Recorded: q.Recorded}
-	all := mediansOf(q.Sources)
+	if q.Err != nil {
+		p.Error = q.Err.Error()
+	}
+	all := mediansOf(&q)
 	for _, s := range q.Sources {
 		far := all.distance(s.Price) > int64(maxDeviation)
-		a := SourceAnswer{Source: s.Source, Ms: s.Took.Milliseconds(), Far: far}
-		if !s.Price.IsZero() {
-			a.Price = &s.Price
-		} else if s.Err != nil {
+		a := SourceAnswer{Source: s.Source, Price: nilIfZero(s.Price), Ms: s.Took.Milliseconds(), Far: far}
+		if a.Price == nil && s.Err != nil {
 			a.Error = s.Err.Error()
+		}
+		if c := s.Conversion; c != nil {
+			a.Conversion = &Conversion{c.Pair, nilIfZero(c.Price), c.Leg.Pair, nilIfZero(c.Leg.Price)}
 		}
 		p.Answers = append(p.Answers, a)
 	}
 	return p
+}
+
+func nilIfZero(p price.Price) *price.Price {
+	if p.IsZero() {
+		return nil
+	}
+	return &p
 }
 
 // medians holds the lower and upper median of a pair's source prices. They are equal for an odd count.
@@ -119,12 +192,18 @@ type medians struct {
 	prices       int // number of sources with a price
 }
 
-func mediansOf(sources []price.SourcePrice) medians {
+func mediansOf(q *price.Quote) medians {
 	prices := make([]price.Price, 0, 16) // stays on the stack
-	for i := range sources {
-		if !sources[i].Price.IsZero() {
-			prices = append(prices, sources[i].Price)
+	isConverted := false
+	for i := range q.Sources {
+		if s := &q.Sources[i]; !s.Price.IsZero() {
+			prices = append(prices, s.Price)
+			isConverted = isConverted || s.Conversion != nil
 		}
+	}
+	// A wrong leg can put most sources in the wrong, so their median would blame the right ones.
+	if isConverted && !q.Price.IsZero() {
+		return medians{lower: q.Price, upper: q.Price, prices: len(prices)}
 	}
 	if len(prices) == 0 {
 		return medians{}
@@ -149,11 +228,20 @@ func (m *medians) distance(own price.Price) int64 {
 // fetched is a compact copy of an attempt's quotes. It uses half the memory and has few pointers for the
 // garbage collector to scan.
 type fetched struct {
-	sources  []string // in GP_SOURCES order
-	pairs    []price.Pair
-	recorded []bool         // parallel to pairs
-	results  []sourceResult // one per pair and source, grouped by pair
-	errs     []error        // parallel to results; nil if there are no errors
+	pairs   []fetchedPair
+	results []sourceResult // one per pair and source, grouped by pair
+	// These are parallel to results, or nil if no result has one.
+	errs        []error
+	conversions []*price.Conversion
+}
+
+type fetchedPair struct {
+	pair     price.Pair
+	sources  []string // names; shared with the previous pair if they are the same
+	price    price.Price
+	err      error
+	first    int32 // index of the first result
+	recorded bool
 }
 
 type sourceResult struct {
@@ -161,50 +249,60 @@ type sourceResult struct {
 	took  time.Duration
 }
 
-// newFetched copies the quotes, skipping any whose number of sources differs from the first quote's.
 func newFetched(quotes []price.Quote) fetched {
-	if len(quotes) == 0 || len(quotes[0].Sources) == 0 {
+	results := 0
+	for i := range quotes {
+		results += len(quotes[i].Sources)
+	}
+	if results == 0 {
 		return fetched{}
 	}
-	f := fetched{
-		pairs:    make([]price.Pair, 0, len(quotes)),
-		recorded: make([]bool, 0, len(quotes)),
-		results:  make([]sourceResult, 0, len(quotes)*len(quotes[0].Sources)),
-	}
-	for _, s := range quotes[0].Sources {
-		f.sources = append(f.sources, s.Source)
-	}
+	f := fetched{pairs: make([]fetchedPair, 0, len(quotes)), results: make([]sourceResult, 0, results)}
+	var names []string
 	for i := range quotes {
-		if len(quotes[i].Sources) == len(f.sources) {
-			f.add(&quotes[i])
+		q := &quotes[i]
+		if !slices.EqualFunc(names, q.Sources, func(name string, s price.SourcePrice) bool { return name == s.Source }) {
+			names = nil
+			for _, s := range q.Sources {
+				names = append(names, s.Source)
+			}
+		}
+		f.pairs = append(f.pairs, fetchedPair{q.Pair, names, q.Price, q.Err, int32(len(f.results)), q.Recorded})
+		for k := range q.Sources {
+			f.add(&q.Sources[k])
 		}
 	}
 	return f
 }
 
-func (f *fetched) add(q *price.Quote) {
-	f.pairs = append(f.pairs, q.Pair)
-	f.recorded = append(f.recorded, q.Recorded)
-	for i := range q.Sources {
-		s := &q.Sources[i]
-		if s.Err != nil {
-			if f.errs == nil {
-				f.errs = make([]error, cap(f.results))
-			}
-			f.errs[len(f.results)] = s.Err
+func (f *fetched) add(s *price.SourcePrice) {
+	if s.Err != nil {
+		if f.errs == nil {
+			f.errs = make([]error, cap(f.results))
 		}
-		f.results = append(f.results, sourceResult{price: s.Price, took: s.Took})
+		f.errs[len(f.results)] = s.Err
 	}
+	if s.Conversion != nil {
+		if f.conversions == nil {
+			f.conversions = make([]*price.Conversion, cap(f.results))
+		}
+		f.conversions[len(f.results)] = s.Conversion
+	}
+	f.results = append(f.results, sourceResult{price: s.Price, took: s.Took})
 }
 
 // quote reconstructs the quote for pair i from the retained fields.
 func (f *fetched) quote(i int) price.Quote {
-	q := price.Quote{Pair: f.pairs[i], Recorded: f.recorded[i]}
-	for k, name := range f.sources {
-		at := i*len(f.sources) + k
+	p := &f.pairs[i]
+	q := price.Quote{Pair: p.pair, Price: p.price, Err: p.err, Recorded: p.recorded}
+	for k, name := range p.sources {
+		at := int(p.first) + k
 		s := price.SourcePrice{Source: name, Price: f.results[at].price, Took: f.results[at].took}
 		if f.errs != nil {
 			s.Err = f.errs[at]
+		}
+		if f.conversions != nil {
+			s.Conversion = f.conversions[at]
 		}
 		q.Sources = append(q.Sources, s)
 	}
