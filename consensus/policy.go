@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
@@ -34,6 +35,8 @@ type Policy struct {
 	// moved by more than this, or when the heartbeat interval has elapsed. If it is 0, every price is signed
 	// in every round.
 	DeviationThreshold uint64
+	// Thresholds overrides DeviationThreshold for some pairs, unless that is 0. Nodes need not agree on it.
+	Thresholds map[price.Pair]uint64 `json:",omitempty"`
 	// Heartbeat is GP_HEARTBEAT, the heartbeat interval: the age at which a price is due even if it has not
 	// moved. It is unrelated to the [Heartbeat] message.
 	Heartbeat time.Duration
@@ -42,6 +45,12 @@ type Policy struct {
 	// Roster and Quorum. Copies of a Policy share it, so they all see a reloaded file. Use [Policy.Members]
 	// instead of reading these three fields directly.
 	Dated roster.Source `json:"-"`
+}
+
+// Threshold returns a pair's deviation threshold, in parts per million. It applies only if DeviationThreshold
+// is set.
+func (p *Policy) Threshold(pair price.Pair) uint64 {
+	return cmp.Or(p.Thresholds[pair], p.DeviationThreshold)
 }
 
 // LongestPause returns the longest expected time between the rounds of two consecutive prices, assuming that

@@ -76,6 +76,6 @@ func (e *Engine) isDue(round Round, pair price.Pair, current price.Price) bool {
 	if round.Start().Sub(last.Round.Start()) >= e.policy.maxQuiet() {
 		return true
 	}
-	// Rule 4.6: a pair is due if its price has moved by more than GP_DEVIATIONTHRESHOLD since then.
-	return !current.Within(last.Price, e.policy.DeviationThreshold)
+	// Rule 4.6: a pair is due if its price has moved by more than its threshold since then.
+	return !current.Within(last.Price, e.policy.Threshold(pair))
 }

@@ -105,6 +105,7 @@ func Policy(cfg config.Config) consensus.Policy {
 		MaxDeviation:       cfg.MaxDeviation,
 		ClockSkew:          cfg.ClockSkew,
 		DeviationThreshold: cfg.DeviationThreshold,
+		Thresholds:         cfg.Feeds.Thresholds(),
 		Heartbeat:          cfg.Heartbeat,
 		Dated:              dated,
 	}

@@ -76,6 +76,7 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 		r = prometheus.NewRegistry()
 	}
 	pairLabels := labelPairs(self.cfg.Pairs)
+	sources := self.cfg.Feeds.Names(self.cfg.Sources)
 	m := &metrics{
 		Registerer: r,
 		now:        self.now,
@@ -88,8 +89,8 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 		requests:   map[string]lastRequests{},
 
 		sourceAnswers: newCounters(r, "source_answers_total", "Prices returned by each source.",
-			"source", self.cfg.Sources),
-		sourceErrors: newSourceErrors(r, self.cfg.Sources),
+			"source", sources),
+		sourceErrors: newSourceErrors(r, sources),
 		syncs: newCounters(r, "syncs_total", "Requests to peers for missed certificates, by result.",
 			"result", []string{"failed", "fetched", "same"}),
 		syncFetched: promauto.With(r).NewCounter(prometheus.CounterOpts{

@@ -165,7 +165,7 @@ func (n *Node) readSources(s scrape) {
 	for _, state := range n.history.Sources() {
 		states[state.Source] = state
 	}
-	for _, name := range n.cfg.Sources {
+	for _, name := range n.cfg.Feeds.Names(n.cfg.Sources) {
 		state := states[name]
 		of := s.with("source", name)
 		of.gauge("source_distance_ratio", float64(state.Distance)/1e6, // from ppm

@@ -22,7 +22,7 @@ type Source interface {
 	Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error
 }
 
-// openSource returns given or, if that is nil, a Source for the configured exchanges.
+// openSource returns given or, if that is nil, a Source for the configured sources.
 func openSource(self identity, m memory, given Source, opened *closer) Source {
 	if given != nil {
 		return given
@@ -39,7 +39,7 @@ func openSource(self identity, m memory, given Source, opened *closer) Source {
 	return market
 }
 
-// Market returns a Source that queries the configured exchanges. asked is passed on as source.Config.Asked.
+// Market returns a Source that queries the configured sources. asked is passed on as source.Config.Asked.
 func Market(
 	cfg config.Config, now func() time.Time, asked func(source string, answers int, err error),
 ) *source.Market {
@@ -53,6 +53,7 @@ func Market(
 		Asked:        asked,
 		ClockSkew:    cfg.ClockSkew,
 		Interval:     cfg.FetchPriceInterval,
+		Feeds:        cfg.Feeds,
 	})
 }
 

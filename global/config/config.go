@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 )
@@ -37,9 +38,10 @@ type Config struct {
 	DatabaseURL        string       // if empty, prices.db in DataDir is used
 	NodeDatabaseURL    string       // URL of the nodes' database role; used only by migrations
 	Pairs              []price.Pair // sorted bytewise, without duplicates
-	Sources            []string     // exchange names, starting with the primary source
+	Sources            []string     // such as kraken or binance:USDT, starting with the primary source
 	PriceRule          source.Rule
 	MinimumSources     int           // if 0, only PriceRule's own requirements apply
+	FeedsFile          string        // GP_FEEDS
 	PriceURL           string        // if empty, requests go to the exchanges
 	FetchPriceInterval time.Duration // whole seconds, like SettlePeriod and FlushInterval
 	MaxDeviation       uint64        // ppm
@@ -60,6 +62,8 @@ type Config struct {
 	SignersFile string
 	// Roster is the content of SignersFile when Load ran. Signers lists the members at that time.
 	Roster *roster.Roster
+	// Feeds is the content of FeedsFile, or nil. It is opaque: pass it on as source.Config.Feeds.
+	Feeds *feeds.File
 	// IgnoredRosterFile is the value of GP_ROSTERFILE if it was overridden by a different member list in
 	// GP_SIGNERS.
 	IgnoredRosterFile string

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
@@ -32,16 +33,17 @@ const (
 	maxArchive   = 10 * 365 * 24 * time.Hour
 )
 
-// Load reads the GP_ variables and any secret files they name. Whitespace around a value is ignored, and an
+// Load reads the GP_ variables and the files they name. Whitespace around a value is ignored, and an
 // empty variable counts as unset.
 //
 // The error wraps ErrInvalid and lists every problem on its own line, with the variable's name, its value (or
 // only the length of a secret) and the expected form.
-func Load() (Config, error) { return load((*parser).readRoster) }
+func Load() (Config, error) { return load((*parser).readRoster, (*parser).readFeeds) }
 
-// LoadWithoutRoster is like Load but does not read the roster file, so that commands that only query a node
-// or its database keep working while the file is broken. The returned Config has no data from that file.
-func LoadWithoutRoster() (Config, error) { return load(func(*parser, *raw, *Config) {}) }
+// LoadWithoutRoster is like Load but reads neither the roster file nor the feeds file, so that commands that
+// only query a node or its database keep working while one of them is broken. The returned Config has no data
+// from those files.
+func LoadWithoutRoster() (Config, error) { return load() }
 
 // Default returns the settings that a node uses when no GP_ variable is set.
 func Default() Config {
@@ -50,7 +52,7 @@ func Default() Config {
 	return new(parser).parseConfig(&r)
 }
 
-func load(readFiles func(*parser, *raw, *Config)) (Config, error) {
+func load(readers ...func(*parser, *raw, *Config)) (Config, error) {
 	var r raw
 	if err := envconfig.Process(prefix, &r); err != nil {
 		return Config{}, fmt.Errorf("read environment: %w", err)
@@ -62,7 +64,9 @@ func load(readFiles func(*parser, *raw, *Config)) (Config, error) {
 	c := p.parseConfig(&r)
 	p.checkMissing(&r)
 	p.checkRelations(&r, &c)
-	readFiles(&p, &r, &c)
+	for _, read := range readers {
+		read(&p, &r, &c)
+	}
 	if err := p.err(); err != nil {
 		return Config{}, err
 	}
@@ -100,9 +104,10 @@ func (p *parser) parseConfig(r *raw) Config {
 		DatabaseURL:        p.parseUntrimmed(&r.DatabaseURL, parseStoreURL),
 		NodeDatabaseURL:    parseOne(p, &r.NodeDatabaseURL, parsePostgresURL),
 		Pairs:              p.pairs(&r.Pairs),
-		Sources:            distinct(p, &r.Sources, parseList(p, &r.Sources, oneOf(source.Names()...))),
+		Sources:            p.sources(r),
 		PriceRule:          parseOne(p, &r.PriceRule, oneOf(source.First, source.Median)),
-		MinimumSources:     parseOne(p, &r.MinimumSources, countUpTo(len(source.Names()))),
+		MinimumSources:     parseOne(p, &r.MinimumSources, countUpTo(feeds.MaxRefs)),
+		FeedsFile:          p.parseUntrimmed(&r.Feeds, input.Path),
 		PriceURL:           parseOne(p, &r.PriceURL, parsePriceURL),
 		FetchPriceInterval: parseOne(p, &r.FetchPriceInterval, secondsUpTo(maxInterval)),
 		MaxDeviation:       parseOne(p, &r.MaxDeviation, parsePPM),

@@ -162,6 +162,7 @@ func everything() map[string]string {
 		"GP_SOURCES":            "kraken, binance",
 		"GP_PRICERULE":          "median",
 		"GP_MINIMUMSOURCES":     "2",
+		"GP_FEEDS":              "/etc/feeds.yaml", // a bootstrap node doesn't read it
 		"GP_PRICEURL":           "http://127.0.0.1:8080/mock",
 		"GP_FETCHPRICEINTERVAL": "20",
 		"GP_MAXDEVIATION":       "0.25%",
@@ -228,6 +229,7 @@ func TestEverything(t *testing.T) {
 		MetricsAddr:        "[::]:9100",
 		LogLevel:           slog.LevelDebug,
 		LogFormat:          "json",
+		FeedsFile:          "/etc/feeds.yaml",
 	}
 	c := mustLoad(t, everything())
 	if got := withoutShown(c); !reflect.DeepEqual(got, want) {

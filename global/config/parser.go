@@ -18,8 +18,9 @@ const (
 
 // parser parses variables and collects their errors. An unset or invalid variable yields the zero value.
 type parser struct {
-	problems []string
-	warnings []string
+	problems     []string
+	feedProblems []string // in line order
+	warnings     []string
 }
 
 // warnf records a problem that does not stop a node from starting.
@@ -48,11 +49,11 @@ func (p *parser) require(v *variable, want string) {
 
 // err combines all problems into one error, or returns nil if there are none.
 func (p *parser) err() error {
-	if len(p.problems) == 0 {
+	problems := append(slices.Sorted(slices.Values(p.problems)), p.feedProblems...)
+	if len(problems) == 0 {
 		return nil
 	}
-	slices.Sort(p.problems)
-	return fmt.Errorf("%w:\n  %s", ErrInvalid, roster.HideKeys(strings.Join(p.problems, "\n  ")))
+	return fmt.Errorf("%w:\n  %s", ErrInvalid, roster.HideKeys(strings.Join(problems, "\n  ")))
 }
 
 // parseOne parses a variable that has a single value.

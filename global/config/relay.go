@@ -50,7 +50,7 @@ func (r *Relay) KeyPath() string { return filepath.Join(r.DataDir, "relay.key") 
 // GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
 // GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.
 func LoadRelay() (Config, Relay, error) {
-	c, err := Load()
+	c, err := load((*parser).readRoster)
 	if err != nil {
 		return Config{}, Relay{}, err
 	}

@@ -76,6 +76,15 @@ func (p *parser) readSecretFile(v *variable) {
 
 // readSecret returns the trimmed content of a file. Its errors include neither the path nor the content.
 func readSecret(path string) (string, error) {
+	text, err := readTextFile(path, maxValue)
+	if err == nil && input.Trim(text) == "" {
+		return "", errors.New("the file is empty: write the secret to it or unset the variable")
+	}
+	return input.Trim(text), err
+}
+
+// readTextFile reads at most limit bytes of text. Its errors include neither the path nor the content.
+func readTextFile(path string, limit int) (string, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
@@ -90,14 +99,7 @@ func readSecret(path string) (string, error) {
 		return "", explainUnreadable(err)
 	}
 	defer func() { _ = file.Close() }()
-	text, err := global.ReadText(file, maxValue)
-	if err != nil {
-		return "", err
-	}
-	if input.Trim(text) == "" {
-		return "", errors.New("the file is empty: write the secret to it or unset the variable")
-	}
-	return input.Trim(text), nil
+	return global.ReadText(file, limit)
 }
 
 func explainUnreadable(err error) error {

@@ -34,10 +34,11 @@ type raw struct {
 	DatabaseURL        variable `secret:"url" desc:"Database for signed prices: postgres://USER:PASSWORD@HOST/DB or sqlite:FILE. Defaults to prices.db in GP_DATADIR."`
 	NodeDatabaseURL    variable `secret:"url" desc:"The Postgres URL that the nodes use. Only 'migrate' uses this setting, to create that role and grant it the privileges a node needs."`
 	Pairs              variable `defaultValue:"ETH-USD" desc:"Comma-separated pairs to price, written as BASE-QUOTE. The limit is about 1,000 pairs."`
-	Sources            variable `defaultValue:"coinbase,kraken,bitstamp,gemini" desc:"Comma-separated exchanges, starting with the primary source (see docs/guides/sources.md). If GP_PRICEURL is set, the default is coinbase only."`
-	PriceRule          variable `defaultValue:"first" desc:"How a node combines its sources. 'first' uses the primary source, and gives no price if it is down or at least two others agree that it is wrong; 'median' uses the median if a majority of sources agree with it."`
-	MinimumSources     variable `desc:"Minimum number of sources that must return a price for a pair. By default, only the requirements of GP_PRICERULE apply."`
-	PriceURL           variable `secret:"url" desc:"Base URL of a mock or proxy to use instead of the exchanges. With several sources, requests go to URL/SOURCE."`
+	Sources            variable `defaultValue:"coinbase,kraken,bitstamp,gemini" desc:"Comma-separated sources, starting with the primary source (see docs/guides/sources.md). A suffix, as in binance:USDT, converts from that currency. If GP_PRICEURL is set, the default is coinbase only."`
+	PriceRule          variable `defaultValue:"first" desc:"How a node combines its sources. 'first' uses the primary source, and gives no price if it is down or the others show that it is wrong; 'median' uses the median if a majority of sources agree with it."`
+	MinimumSources     variable `desc:"Minimum number of sources that must return a price for a pair. By default, 'first' needs one, and 'median' needs two unless only one is configured."`
+	Feeds              variable `desc:"Path of a YAML file that defines custom sources, and sets the sources, rule, bounds and threshold per pair (see docs/guides/feeds.md). It is read at startup."`
+	PriceURL           variable `secret:"url" desc:"Base URL of a mock or proxy to use instead of the exchanges. With several exchanges, requests go to URL/EXCHANGE. Custom sources ignore it."`
 	FetchPriceInterval variable `defaultValue:"10m" desc:"Length of a round, which is how often prices are fetched. A number without a unit means seconds."`
 	MaxDeviation       variable `defaultValue:"1%" desc:"A price is signed only if a quorum of observations lies within this distance of it. GP_PRICERULE uses the same tolerance to decide whether a node's sources agree."`
 	DeviationThreshold variable `desc:"Sign a new price only when it differs from the last signed price by more than this percentage (such as 0.5%), or when GP_HEARTBEAT has passed. By default, a price is signed every round."`

@@ -32,7 +32,7 @@ func newPriceView(
 		Format:   format,
 		Today:    latest.Proof.ObservedTime.Truncate(day).Equal(now.Truncate(day)),
 		Position: positionInBand(&latest),
-		Next:     describeNext(policy, now),
+		Next:     describeNext(policy, latest.Pair, now),
 		Rule:     describeRule(policy, now),
 	}
 }
@@ -52,9 +52,9 @@ func positionInBand(latest *history.Latest) int {
 	return int(math.Round(1000 * (toFloat(latest.Price) - lowest) / width))
 }
 
-func describeNext(policy *consensus.Policy, now time.Time) string {
+func describeNext(policy *consensus.Policy, pair price.Pair, now time.Time) string {
 	if policy.DeviationThreshold > 0 {
-		return "on a " + global.Percent(policy.DeviationThreshold, -1) + " move"
+		return "on a " + global.Percent(policy.Threshold(pair), -1) + " move"
 	}
 	nextRound := policy.RoundAt(now).Start().Add(policy.Interval)
 	return "in " + formatDuration(nextRound.Sub(now.Truncate(time.Second)))

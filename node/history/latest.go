@@ -181,7 +181,7 @@ func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bo
 		return h.describeCertified(a, pair)
 	}
 	if q := lastQuiet(attempts, pair); q != nil {
-		threshold := global.Percent(h.policy.DeviationThreshold, -1)
+		threshold := global.Percent(h.policy.Threshold(pair), -1)
 		signedAt := input.FormatClock(q.Last.Round.Start())
 		reason := fmt.Sprintf("within %s of the last signed price (%s at %s)", threshold, q.Last.Price, signedAt)
 		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price, HeldRound: q.Last.Round}

@@ -1,0 +1,111 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/source"
+)
+
+// sources parses GP_SOURCES. Names from the feeds file are checked later, by the commands that read it.
+func (p *parser) sources(r *raw) []string {
+	return distinct(p, &r.Sources, parseList(p, &r.Sources, func(text string) (string, error) {
+		ref, err := feeds.ParseRef(text)
+		if err == nil && r.Feeds.text == "" {
+			_, err = oneOf(source.Names()...)(ref.Name)
+		}
+		return ref.String(), err
+	}))
+}
+
+// readFeeds reads GP_FEEDS, and checks that every pair can be priced as configured.
+func (p *parser) readFeeds(r *raw, c *Config) {
+	switch {
+	case c.Bootstrap: // it fetches no prices, and may not have the secrets
+	case r.Feeds.text == "":
+		p.feedProblems = formatProblems("", feeds.Check(c.feedSettings(false)))
+	case c.FeedsFile != "":
+		text, err := readTextFile(c.FeedsFile, feeds.MaxSize)
+		if err != nil {
+			p.reject(&r.Feeds, err)
+			return
+		}
+		var problems []feeds.Problem
+		c.Feeds, problems = feeds.Parse(text, c.feedSettings(r.DeviationThreshold.text != ""))
+		p.feedProblems = formatProblems(c.FeedsFile, problems)
+		p.warnOfUnusedEntries(c)
+	}
+}
+
+// warnOfUnusedEntries catches a pair that is misspelled in the file, and so would be priced by the defaults.
+func (p *parser) warnOfUnusedEntries(c *Config) {
+	needed := c.Feeds.Needed(c.Pairs, c.feedSettings(false).Defaults)
+	for _, pair := range c.Feeds.Pairs() {
+		if !slices.ContainsFunc(needed, func(f feeds.Feed) bool { return f.Pair == pair }) {
+			p.warnf("GP_FEEDS: %s is unused, because it is not in GP_PAIRS and no conversion needs it. "+
+				"Add it to GP_PAIRS to sign it", pair)
+		}
+	}
+}
+
+// ReadFeeds sets FeedsFile and Feeds in a Config that didn't come from Load. Set Pairs and the source settings
+// first. The file's thresholds have no effect unless DeviationThreshold is set. The error wraps ErrInvalid.
+func (c *Config) ReadFeeds(path string) error {
+	text, err := readTextFile(path, feeds.MaxSize)
+	if err != nil {
+		return fmt.Errorf("%w: %s: %w", ErrInvalid, path, err)
+	}
+	file, problems := feeds.Parse(text, c.feedSettings(true))
+	c.FeedsFile, c.Feeds = path, file
+	p := parser{feedProblems: formatProblems(path, problems)}
+	return p.err()
+}
+
+func (c *Config) feedSettings(hasThreshold bool) feeds.Settings {
+	return feeds.Settings{
+		Exchanges:    source.Names(),
+		Pairs:        c.Pairs,
+		Defaults:     feeds.Defaults(c.Sources, string(c.PriceRule), c.MinimumSources),
+		HasThreshold: hasThreshold,
+		Secret:       lookUpSecret,
+	}
+}
+
+// formatProblems formats each problem as FILE:LINE: KEY: TEXT, which editors can jump to.
+func formatProblems(path string, problems []feeds.Problem) (lines []string) {
+	for _, problem := range problems {
+		line := problem.Text
+		if problem.Key != "" {
+			line = problem.Key + ": " + line
+		}
+		if problem.Line > 0 {
+			line = fmt.Sprintf("%s:%d: %s", path, problem.Line, line)
+		} else if problem.Key == "" {
+			line = path + ": " + line
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// lookUpSecret returns the value of ${NAME} in a feeds file.
+func lookUpSecret(name string) (string, error) {
+	value, path := input.Trim(os.Getenv(name)), input.Trim(os.Getenv(name+FileSuffix))
+	switch {
+	case value != "" && path != "":
+		return "", fmt.Errorf("set %s or %s%s, not both", name, name, FileSuffix)
+	case value != "":
+		return value, nil
+	case path == "":
+		return "", errors.New(name + " is unset: set it, or set " + name + FileSuffix + " to a file that contains it")
+	}
+	value, err := readSecret(path)
+	if err != nil {
+		return "", fmt.Errorf("%s%s: %w", name, FileSuffix, err)
+	}
+	return value, nil
+}
