@@ -43,6 +43,7 @@ type Options struct {
 	Database string        // database URL; defaults to prices.db in Data
 	Pairs    string        // comma-separated pairs, or a number of synthetic pairs
 	Prices   string        // auto, live, or a CSV file of recorded prices
+	Feeds    string        // path of a feeds file; if Pairs is empty, all its pairs are signed
 	API      string        // HOST:PORT of the first node's HTTP server
 	Program  string        // command that invokes this program, for suggested command lines
 	Version  string
@@ -140,6 +141,7 @@ func parsePairNames(list string) ([]price.Pair, error) {
 // devnet is a running network.
 type devnet struct {
 	Options
+	settings  config.Config // shared by all nodes
 	pairs     []price.Pair
 	sourceURL string // URL of the replay server; empty for live prices
 	roster    []signing.Address
@@ -153,7 +155,8 @@ func Run(ctx context.Context, o Options) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	pairs, synthetic, err := o.parsePairs()
+	d := &devnet{Options: o, settings: config.Default()}
+	synthetic, err := d.choosePairs()
 	if err != nil {
 		return err
 	}
@@ -167,7 +170,6 @@ func Run(ctx context.Context, o Options) error {
 		return fmt.Errorf("%w; choose another address with --api", err)
 	}
 	fmt.Fprintf(o.Out, "Status page: http://%s/ (press Ctrl-C to stop)\n", server.Addr())
-	d := &devnet{Options: o, pairs: pairs}
 	g, running := errgroup.WithContext(ctx)
 	g.Go(func() error { return server.Run(running) })
 	g.Go(func() error {
@@ -184,6 +186,31 @@ func Run(ctx context.Context, o Options) error {
 		d.printSummary()
 	}
 	return err
+}
+
+// choosePairs sets d.pairs from the options, and reads the feeds file.
+func (d *devnet) choosePairs() (synthetic bool, err error) {
+	if d.Pairs != "" || d.Feeds == "" {
+		d.pairs, synthetic, err = d.parsePairs()
+	}
+	if err != nil || d.Feeds == "" {
+		return synthetic, err
+	}
+	d.settings.Pairs = d.pairs
+	if err := d.settings.ReadFeeds(d.Feeds); err != nil {
+		return false, err
+	}
+	if d.pairs == nil {
+		d.pairs = d.settings.Feeds.Pairs()
+	}
+	if len(d.pairs) == 0 || len(d.pairs) > MaxPairs {
+		return false, fmt.Errorf("%w: %s has %d pairs; select between 1 and %d with --pairs",
+			global.ErrUsage, d.Feeds, len(d.pairs), MaxPairs)
+	}
+	if d.settings.Feeds.Thresholds() != nil {
+		fmt.Fprintln(d.Out, "A devnet signs every round, so it ignores the thresholds in the feeds file.")
+	}
+	return synthetic, nil
 }
 
 // start creates the nodes and runs each of them in g.
@@ -242,7 +269,7 @@ func (d *devnet) storeURL() string {
 
 // config returns the settings of one node: the defaults, overridden by the options.
 func (d *devnet) config(dataDir string) config.Config {
-	c := config.Default()
+	c := d.settings
 	c.ConnectionAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
 	c.Network = network
 	c.Signers = d.roster

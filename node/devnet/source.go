@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,11 +19,11 @@ import (
 const probeTimeout = 4 * time.Second // how long to wait for Coinbase before using recorded prices
 
 // openSource selects the price source. For recorded prices, it starts a replay server and prints a notice.
-// Synthetic pairs always use recorded prices.
+// Synthetic pairs always use recorded prices, and custom sources never do.
 func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, synthetic bool) error {
 	notice := "Demo mode: replaying recorded prices from November 2025."
 	switch {
-	case d.Prices == "live":
+	case d.Prices == "live" || len(d.markets()) == 0:
 		return nil
 	case d.Prices == "auto" && !synthetic:
 		err := d.probe(ctx)
@@ -44,10 +45,18 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, synthetic bo
 	g.Go(func() error { return api.Serve(ctx, listener, replay) })
 	d.sourceURL = "http://" + listener.Addr().String()
 	fmt.Fprintln(d.Out, notice)
-	if recorded := d.recordedPair(); len(d.pairs) > 1 || d.pairs[0] != recorded {
+	if recorded := d.recordedPair(); !slices.Equal(d.markets(), []price.Pair{recorded}) {
 		fmt.Fprintf(d.Out, "Only %s is recorded. Prices for other pairs are synthetic.\n", recorded)
 	}
+	if d.Feeds != "" {
+		fmt.Fprintln(d.Out, "This applies only to exchanges. Custom sources use their own URLs.")
+	}
 	return nil
+}
+
+// markets returns the pairs that the nodes request from exchanges.
+func (d *devnet) markets() []price.Pair {
+	return d.settings.Feeds.ExchangeMarkets(d.pairs, d.settings.Sources)
 }
 
 // readReplayInterruptibly is like readReplay, but returns when ctx is canceled even if the read is blocked on
@@ -79,7 +88,7 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 		defer func() { _ = file.Close() }()
 		csv = file
 	}
-	pairs := append([]price.Pair{d.recordedPair()}, d.pairs...)
+	pairs := append([]price.Pair{d.recordedPair()}, d.markets()...)
 	replay, err := source.NewReplay(csv, pairs, d.Interval, time.Now)
 	if err != nil {
 		return nil, fmt.Errorf("%w: --prices %s: %w", global.ErrUsage, d.Prices, err)
@@ -106,6 +115,6 @@ func (d *devnet) probe(ctx context.Context) error {
 	}
 	market := source.New(source.Config{Sources: []string{"coinbase"}, Now: time.Now, Asked: stopAtFirstResponse})
 	defer market.Close()
-	_ = market.Fetch(ctx, d.pairs[:1], func(price.Quote) {})
+	_ = market.Fetch(ctx, d.markets()[:1], func(price.Quote) {})
 	return probeErr
 }

@@ -175,7 +175,7 @@ func TestWell(t *testing.T) {
 	checks := run(t, cfg)
 	for name, says := range map[string]string{
 		"settings": "valid", "key": cfg.PrivateKey.Address().String(), "node": "no node is running", "data_folder": "is writable",
-		"disk": "MiB free", "ports": "available", "clock": "a few seconds", "price": "ETH-USD is 3000.5 (coinbase 3000.5 in ", "live_prices": "",
+		"disk": "MiB free", "ports": "available", "clock": "a few seconds", "price": "ETH-USD is 3000.5\n  coinbase 3000.5 in ", "live_prices": "",
 		"store": "prices.db", "bootstrap": "1 of 1 bootstrap nodes accepted this node", "announced": "127.0.0.1",
 		"membership": "is a member", "development_key": "not a known", "open_network": "4 members",
 		"quorum_size": "3", "report_size": "KiB", "journal": "is usable",
@@ -270,10 +270,10 @@ func ills() map[string]ill {
 			t.Helper()
 			cfg.PriceURL = "http://" + closedAddress(t)
 		}},
-		"unknown pair": {"price", warning, "no price for BTC-USD: coinbase: " + price.ErrNoSuchPair.Error(), func(_ *testing.T, cfg *config.Config) {
+		"unknown pair": {"price", warning, "BTC-USD has no price\n  coinbase: " + price.ErrNoSuchPair.Error(), func(_ *testing.T, cfg *config.Config) {
 			cfg.Pairs = append(cfg.Pairs, "BTC-USD")
 		}},
-		"the first of two sources is away": {"price", failing, "coinbase: status 404 Not Found, kraken 3000.5 in ", func(
+		"the first of two sources is away": {"price", failing, "coinbase: status 404 Not Found\n  kraken 3000.5 in ", func(
 			t *testing.T, cfg *config.Config,
 		) {
 			t.Helper()
@@ -349,7 +349,7 @@ func TestIll(t *testing.T) {
 		"metrics port taken":         "Change GP_METRICSADDR",
 		"peer port taken":            "Change GP_CONNECTIONADDR",
 		"no source":                  "access to coinbase",
-		"unknown pair":               "exchanges that list BTC-USD",
+		"unknown pair":               "sources that list BTC-USD",
 		"no bootstrap node":          "Set GP_BOOTSTRAPADDR",
 		"nobody there":               "bootstrap node is running",
 		"not let in":                 "GP_SIGNERS on the bootstrap node",

@@ -1,12 +1,17 @@
 package examine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
@@ -18,9 +23,11 @@ const (
 	// spreadTimeout applies instead when there are several pairs, because rate limits may spread out the
 	// requests.
 	spreadTimeout = 11 * time.Second
+	// suggestTimeout limits the search for settings that would give a missing price.
+	suggestTimeout = 4 * time.Second
 )
 
-// checkSources fetches all pairs once.
+// checkSources fetches all pairs once, and lists each source's response.
 func (e *examination) checkSources(ctx context.Context) []health.Check {
 	market := node.Market(e.cfg, e.now, nil)
 	defer market.Close()
@@ -28,22 +35,59 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	if len(e.cfg.Pairs) > 1 {
 		timeout = spreadTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	fetching, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var quotes []price.Quote
-	var found []string
-	err := market.Fetch(ctx, e.cfg.Pairs, func(q price.Quote) {
-		quotes = append(quotes, q)
-		responses := history.SourcesOf(q, e.cfg.MaxDeviation).Join(", ")
-		found = append(found, fmt.Sprintf("%s is %s (%s)", q.Pair, q.Price, responses))
-	})
+	err := market.Fetch(fetching, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
 	policy := node.Policy(e.cfg)
 	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), e.cfg.Pairs, quotes, err)}
 	check := health.Judge("price", snapshot)
-	if check.State == health.OK {
-		check.Detail = health.Named(found, "; ")
+	if missing := snapshot.Source.Missing; len(missing) > 0 {
+		check.Detail = "no price for " + health.Named(missing, ", ")
+		check.Remedy = cmp.Or(suggest(ctx, market, quotes), check.Remedy)
 	}
-	return []health.Check{check, health.Judge("live_prices", snapshot)}
+	for _, q := range history.WithLegs(quotes) {
+		outcome := "has no price"
+		if !q.Price.IsZero() {
+			outcome = "is " + q.Price.String()
+		}
+		responses := history.SourcesOf(q, e.cfg.MaxDeviation).Join("\n  ")
+		check.Detail += fmt.Sprintf("\n%s %s\n  %s", q.Pair, outcome, responses)
+	}
+	checks := []health.Check{check, health.Judge("live_prices", snapshot)}
+	if snapshot.Sources = soleSources(quotes); len(snapshot.Sources) > 0 {
+		checks = append(checks, health.Judge("sources", snapshot))
+	}
+	return checks
+}
+
+// soleSources returns the sources that were alone in pricing a pair that has several sources.
+func soleSources(quotes []price.Quote) (states []history.SourceState) {
+	pairs := map[string][]price.Pair{}
+	for _, q := range history.WithLegs(quotes) {
+		priced := slices.DeleteFunc(slices.Clone(q.Sources), func(s price.SourcePrice) bool { return s.Price.IsZero() })
+		if !q.Price.IsZero() && len(priced) == 1 && len(q.Sources) > 1 {
+			pairs[priced[0].Source] = append(pairs[priced[0].Source], q.Pair)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(pairs)) {
+		states = append(states, history.SourceState{Source: name, Unconfirmed: health.Named(pairs[name], ", ")})
+	}
+	return states
+}
+
+// suggest returns a line of advice for each pair that other settings would give a price.
+func suggest(ctx context.Context, market *source.Market, quotes []price.Quote) string {
+	ctx, cancel := context.WithTimeout(ctx, suggestTimeout)
+	defer cancel()
+	advice := market.Suggest(ctx, quotes)
+	var lines []string
+	for _, q := range quotes {
+		if line := advice[q.Pair]; line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // checkClock compares the local clock with the Date header of a response from the price source, whatever its
@@ -51,6 +95,9 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 func (e *examination) checkClock(ctx context.Context) []health.Check {
 	const coarse = 2 * time.Second // Date has one-second resolution, and the response takes time
 	address := node.Market(e.cfg, e.now, nil).Address()
+	if address == "" {
+		return notTried("clock", "no exchange is configured to compare with")
+	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
 	if err != nil {
 		return notTried("clock", "GP_PRICEURL is not a URL")

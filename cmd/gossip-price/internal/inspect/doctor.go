@@ -71,6 +71,7 @@ func writeChecks(out io.Writer, checks []health.Check, asJSON bool) error {
 	}
 	const skipped health.State = "skipped" // display only: in JSON, these checks are ok
 	var b strings.Builder
+	indent := strings.NewReplacer("\n", fmt.Sprintf("\n%-28s", ""))
 	counts := map[health.State]int{}
 	for i := range checks {
 		c := &checks[i]
@@ -80,9 +81,9 @@ func writeChecks(out io.Writer, checks []health.Check, asJSON bool) error {
 			state = skipped
 		}
 		counts[state]++
-		fmt.Fprintf(&b, "%-8s %-18s %s\n", state, c.Name, detail)
+		fmt.Fprintf(&b, "%-8s %-18s %s\n", state, c.Name, indent.Replace(detail))
 		if c.Remedy != "" {
-			fmt.Fprintf(&b, "%-27s %s\n", "", c.Remedy)
+			fmt.Fprintf(&b, "%-27s %s\n", "", indent.Replace(c.Remedy))
 		}
 	}
 	fmt.Fprintf(&b, "\n%d ok, %s, %d failing, %d skipped\n",

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -27,11 +28,15 @@ func DevnetCommand(env *cli.Env) *cobra.Command {
 database and the status page. No setup is required.
 
 Prices come from Coinbase. If Coinbase is unreachable, the devnet runs in demo
-mode and replays recorded prices.`,
+mode and replays recorded prices.
+
+To try your own sources, pass a feeds file (see docs/guides/feeds.md). The
+devnet then signs every pair in the file, unless you select some with --pairs.`,
 		Args: cobra.NoArgs,
 		Example: `  gossip-price devnet
   gossip-price devnet --nodes 8 --interval 10s --duration 2m
   gossip-price devnet --pairs ETH-USD,BTC-USD,SOL-USD
+  gossip-price devnet --feeds feeds.yaml
   gossip-price devnet --pairs 100 --data ./net`,
 	}
 	o := devnet.Options{Version: env.Version, Program: cli.CalledAs()}
@@ -50,6 +55,7 @@ mode and replays recorded prices.`,
 	f.StringVar(&o.Prices, "prices", "auto",
 		"price `SOURCE`: live (Coinbase), auto (Coinbase, or recorded prices if it is unreachable), "+
 			"or the path of a CSV file with time and close columns")
+	f.StringVar(&o.Feeds, "feeds", "", "YAML `FILE` with sources and rules per pair (default: GP_FEEDS)")
 	cli.HostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "serve the status page and API on `HOST:PORT`")
 	level := f.String("log", "warn", "node log `LEVEL`: debug, info, warn or error")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -59,6 +65,10 @@ mode and replays recorded prices.`,
 		}
 		if err := resolveDevnetPaths(&o); err != nil {
 			return err
+		}
+		o.Feeds = cmp.Or(o.Feeds, input.Trim(os.Getenv("GP_FEEDS")))
+		if o.Feeds != "" && !f.Changed("pairs") {
+			o.Pairs = ""
 		}
 		out := cli.NewQueue(env.Stdout) // pausing the terminal with Ctrl-S must not block the nodes
 		defer out.Close()
