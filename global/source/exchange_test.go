@@ -301,6 +301,10 @@ func TestNames(t *testing.T) {
 		"bitstamp BTC-USD": "/api/v2/ticker/btcusd/", "gemini ETH-BTC": "/v1/pubticker/ethbtc",
 		"bitfinex ETH-USDT": "/v2/ticker/tETHUST", "bitfinex DOGE-USD": "/v2/ticker/tDOGE:USD", "bitfinex UST-USD": "/v2/ticker/t-USD",
 		"htx ETH-USDT": "/market/detail/merged?symbol=ethusdt", "gate ETH-USDC": "/api/v4/spot/tickers?currency_pair=ETH_USDC",
+		"coinbase MNT-USD": "/v2/exchange-rates?currency=MANTLE", "coinbase JUP-USD": "/v2/exchange-rates?currency=JUPITER",
+		"coinbase LIT-USD": "/v2/exchange-rates?currency=LIGHTER", "coinbase RON-USD": "/v2/exchange-rates?currency=RONIN",
+		"kraken LUNA-USD": "/0/public/Ticker?pair=LUNA2USD", "kraken LUNC-USD": "/0/public/Ticker?pair=LUNAUSD",
+		"bitfinex WBTC-USD": "/v2/ticker/tWBTUSD", "bitfinex WBT-USD": "/v2/ticker/t-USD", "bitfinex ATOM-USD": "/v2/ticker/tATOUSD",
 		"binance ETH-USD": "", "okx ETH-EUR": "", "kraken ETH-TRY": "", // the exchange has no such market
 	} {
 		t.Run(question, func(t *testing.T) {

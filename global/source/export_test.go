@@ -33,6 +33,12 @@ func (r Rule) Decide(prices []price.Price, minimum int, ppm uint64) price.Price 
 	return combined
 }
 
+// Combine applies the rule to results that agree if they are within 1%.
+func (r Rule) Combine(results []price.SourcePrice) price.Price {
+	combined, _ := r.combine(results, 0, 10_000, false)
+	return combined
+}
+
 // ServePrices responds like the exchange that the request is meant for, if it listed only these prices.
 func ServePrices(w http.ResponseWriter, request *http.Request, prices map[price.Pair]price.Price) {
 	exchange, path := findExchange(request.URL.RequestURI())

@@ -96,10 +96,12 @@ type source struct {
 }
 
 // New returns a Market without opening any connections. It panics if a source is not in Names or Feeds.
-func New(c Config) *Market {
+func New(c Config) *Market { return newMarket(c, newTransport()) }
+
+func newMarket(c Config, transport *http.Transport) *Market {
 	m := &Market{
 		Config:    c,
-		transport: newTransport(),
+		transport: transport,
 		defaults:  feeds.Defaults(c.Sources, string(c.Rule), c.Minimum),
 		feeds:     map[price.Pair]*feed{},
 		legs:      map[[2]string]*feed{},

@@ -1,7 +1,6 @@
 package source
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -151,8 +150,7 @@ func primaryOf(results []price.SourcePrice, ppm uint64, disputed bool) (price.Pr
 		}
 	}
 	// The source that objected may only be slow or down this time.
-	isSilent := func(r price.SourcePrice) bool { return r.Err != nil && !errors.Is(r.Err, price.ErrNoSuchPair) }
-	if disputed && slices.ContainsFunc(others, isSilent) {
+	if disputed && slices.ContainsFunc(others, hasFailed) {
 		return price.Price{}, errDisputed
 	}
 	return primary.Price, nil
@@ -188,16 +186,21 @@ func agreementOf(results []price.SourcePrice, ppm uint64) agreement {
 	return agreement{priced: len(prices), median: median, near: near}
 }
 
-// explainNoPrice combines the reason that a quote has no price with the first relevant error of a source.
+// explainNoPrice returns the main reason that a quote has no price.
 func explainNoPrice(q *price.Quote) error {
-	for _, result := range q.Sources {
-		switch {
-		case result.Err == nil:
-		case q.Err == nil:
-			return fmt.Errorf("%s: %w", result.Source, result.Err)
-		case !errors.Is(result.Err, price.ErrNoSuchPair):
-			return fmt.Errorf("%w (%s: %w)", q.Err, result.Source, result.Err)
-		}
+	i := slices.IndexFunc(q.Sources, hasFailed)
+	switch {
+	case q.Err != nil && i < 0:
+		return q.Err
+	case q.Err != nil:
+		return fmt.Errorf("%w (%s: %w)", q.Err, q.Sources[i].Source, q.Sources[i].Err)
+	case i < 0 || agreementOf(q.Sources, 0).priced > 0: // only the primary source matters
+		i = 0
 	}
-	return cmp.Or(q.Err, errSourceFailed)
+	return fmt.Errorf("%s: %w", q.Sources[i].Source, q.Sources[i].Err)
+}
+
+// hasFailed reports whether a source has no price although it may list the pair.
+func hasFailed(r price.SourcePrice) bool {
+	return r.Err != nil && !errors.Is(r.Err, price.ErrNoSuchPair)
 }

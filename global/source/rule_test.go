@@ -47,7 +47,8 @@ func (w *world) expect(t *testing.T, pair price.Pair, want string) price.Quote {
 	t.Helper()
 	_, err := w.fetch(t, pair)
 	q := w.quotes[pair]
-	if got := q.Price.String(); got != want && (err == nil || want[0] <= '9' || !strings.Contains(err.Error(), want)) {
+	_, notAPrice := price.Parse(want)
+	if got := q.Price.String(); got != want && (err == nil || notAPrice == nil || !strings.Contains(err.Error(), want)) {
 		t.Errorf("%s is %s, error %v; want %s\n%+v", pair, got, err, want, q.Sources)
 	}
 	return q

@@ -6,13 +6,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// maxTrials is the number of conversions that Suggest tries.
-const maxTrials = 40
+// Limits on the conversions that Suggest tries.
+const (
+	maxTrials    = 40
+	trialTimeout = 4 * time.Second
+)
 
 // Suggest looks for settings that would give a price to those quotes from Fetch that have none. It returns a
 // sentence of advice for each pair that it finds some for. It tries the median rule first. If a source doesn't
@@ -20,7 +24,7 @@ const maxTrials = 40
 func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pair]string {
 	c := m.Config
 	c.Sources, c.Asked = slices.Concat(c.Sources, Names()), nil
-	trial := New(c)
+	trial := newMarket(c, m.transport)
 	defer trial.Close()
 	trial.defaults = m.defaults
 
@@ -41,11 +45,13 @@ func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pa
 			continue
 		}
 		for _, via := range []string{"USDT", "USD"} {
-			if via != q.Pair.Base() && via != q.Pair.Quote() && len(candidates) < maxTrials && trial.mayConvert(&q) {
+			if via != q.Pair.Base() && via != q.Pair.Quote() && len(candidates) < maxTrials && m.mayConvert(&q) {
 				candidates = append(candidates, trial.withConversion(median.Feed, q.Sources, via))
 			}
 		}
 	}
+	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
+	defer cancel()
 	f := trial.queryAll(ctx, candidates)
 	for _, fd := range candidates {
 		if advice[fd.Pair] == "" {

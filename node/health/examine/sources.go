@@ -23,8 +23,6 @@ const (
 	// spreadTimeout applies instead when there are several pairs, because rate limits may spread out the
 	// requests.
 	spreadTimeout = 11 * time.Second
-	// suggestTimeout limits the search for settings that would give a missing price.
-	suggestTimeout = 4 * time.Second
 )
 
 // checkSources fetches all pairs once, and lists each source's response.
@@ -78,8 +76,6 @@ func soleSources(quotes []price.Quote) (states []history.SourceState) {
 
 // suggest returns a line of advice for each pair that other settings would give a price.
 func suggest(ctx context.Context, market *source.Market, quotes []price.Quote) string {
-	ctx, cancel := context.WithTimeout(ctx, suggestTimeout)
-	defer cancel()
 	advice := market.Suggest(ctx, quotes)
 	var lines []string
 	for _, q := range quotes {

@@ -1,0 +1,218 @@
+package config_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+const validFeeds = `# A comment with ü.
+sources:
+  fund-admin:
+    url: https://api.example.com/nav/{base}
+    headers:
+      Authorization: Bearer ${FUND_TOKEN}
+    price: $.data.nav
+    time: $.data.as_of
+    max_age: 26h
+    halt_if: $.data.halted
+  vault:
+    rpc: ${ETH_RPC}
+    chain_id: 1
+    contract: 0x70997970C51812dc3A010C7d01b50e0d17dc79C8
+    call: rate(uint256, address,bool,bytes32)
+    args: [1e18, 0x00000000000000000000000000000000000000aa, true, 0x00000000000000000000000000000000000000000000000000000000000000bb]
+    decimals: 18
+    pair: VETH-ETH
+pairs:
+  ACME-USD:
+    sources: [fund-admin]
+    min: 50.000000000000000001
+  bnb/usd: &converted
+    sources: [Kraken, binance:usdt, okx:USDT, gate:USDT]
+    rule: median
+    threshold: 0.25%
+  XYZ-USD:
+    <<: *converted
+    threshold: 1%
+  VETH-USD:
+    sources:
+      - vault:ETH
+  USDT-USD:
+    sources: [coinbase-exchange, kraken, bitstamp]
+    rule: median
+`
+
+// loadFeeds loads the settings with a feeds file. Further variables are given as NAME=VALUE.
+func loadFeeds(t *testing.T, text string, variables ...string) (config.Config, error) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("feeds.yaml", []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	env := map[string]string{
+		"HOME": home, "GP_FEEDS": "feeds.yaml", "GP_PAIRS": "ETH-USD,ACME-USD,BNB-USD,XYZ-USD,VETH-USD",
+		"GP_DEVIATIONTHRESHOLD": "0.5%", "FUND_TOKEN": secretPassword, "FUND_TOKEN_FILE": "",
+		"ETH_RPC": "", "ETH_RPC_FILE": secretFile(t, "https://rpc.example/"+secretPassword+"\r\n"),
+	}
+	for _, variable := range variables {
+		name, value, _ := strings.Cut(variable, "=")
+		env[name] = value
+	}
+	return load(t, env)
+}
+
+func TestFeeds(t *testing.T) {
+	crlf := strings.ReplaceAll(validFeeds, "\n", "\r\n")
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(crlf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for encoding, text := range map[string]string{"UTF-8": validFeeds, "BOM and CRLF": "\ufeff" + crlf, "UTF-16": utf16} {
+		c, err := loadFeeds(t, text, "GP_MINIMUMSOURCES=3")
+		if err != nil {
+			t.Fatalf("%s: %v", encoding, err)
+		}
+		fund, vault := c.Feeds.Source("fund-admin"), c.Feeds.Source("vault")
+		for got, want := range map[string]string{
+			fmt.Sprint(c.Feeds.Pairs(), c.Warnings()):    "[ACME-USD BNB-USD XYZ-USD VETH-USD USDT-USD] []",
+			fmt.Sprint(c.Feeds.Thresholds()):             "map[BNB-USD:2500 XYZ-USD:10000]",
+			fmt.Sprint(c.Feeds.Names(c.Sources[:1])):     "[coinbase fund-admin kraken binance okx gate vault coinbase-exchange bitstamp]",
+			fund.Header.Get("Authorization") + vault.URL: "Bearer " + secretPassword + "https://rpc.example/" + secretPassword,
+			vault.Contract.Calldata[4:].String():         fmt.Sprintf("0x%064x%064x%064x%064x", uint64(1e18), 0xaa, 1, 0xbb),
+		} {
+			if got != want {
+				t.Errorf("%s: got %s, want %s", encoding, got, want)
+			}
+		}
+		noSecrets(t, fmt.Sprintf("%v %+v %#v %v %v", c, c, c, c.Values(), c.LogAttr()))
+	}
+}
+
+func TestFeedMistakes(t *testing.T) {
+	for _, c := range []struct{ old, replacement, want string }{
+		{"pairs:", "pair:", ":19: pair: unknown key: want one of sources, pairs"},
+		{"    rule: median\n    thr", "\trule: median\n    thr", "indent with spaces, not tabs"},
+		{"pairs:", "---\npairs:", ":19: a second YAML document"},
+		{"  vault:", "  fund-admin:", ":11: sources.fund-admin: already set on line 3"},
+		{"  vault:", "  kraken:", ":11: sources.kraken: there already is a source with this name"},
+		{"https://api", "api", ":4: sources.fund-admin.url: want an http"},
+		{"nav/{base}", "nav/{symbol}", ":4: sources.fund-admin.url: unknown placeholder"},
+		{"nav/{base}", "nav/{base}?key=$KEY", ":4: sources.fund-admin.url: unknown placeholder"},
+		{"nav/{base}", "nav", ":3: sources.fund-admin: missing key pair"},
+		{"${FUND_TOKEN}", "${OTHER}", ":6: sources.fund-admin.headers: OTHER is unset: set it, or set OTHER_FILE"},
+		{"${FUND_TOKEN}", "$FUND_TOKEN", ":6: sources.fund-admin.headers: write a variable as ${NAME}"},
+		{"${FUND_TOKEN}", "${GP_PRIVATEKEY}", "GP_PRIVATEKEY is reserved"},
+		{"Authorization: Bearer ${FUND_TOKEN}", "Authorization Bearer " + secretPassword, ":5: sources.fund-admin.headers: want indented"},
+		{"Authorization: Bearer ${FUND_TOKEN}", "{" + secretPassword + "}", ":6: sources.fund-admin.headers: missing value"},
+		{"$.data.nav", "data.nav", ":7: sources.fund-admin.price: want a JSONPath"},
+		{"price: $.data.nav", "bid: $.bid", ":3: sources.fund-admin: missing key ask"},
+		{"26h", "daily", ":9: sources.fund-admin.max_age: want a duration"},
+		{"max_age", "maxage", ":9: sources.fund-admin.maxage: unknown key: want one of url,"},
+		{"    chain_id: 1\n", "", ":11: sources.vault: missing key chain_id"},
+		{"0x70997970C5", "0x70997970c5", ":14: sources.vault.contract: the address has a wrong checksum"},
+		{"uint256,", "uint256 shares,", ":15: sources.vault.call: want a signature without parameter names"},
+		{"[1e18, ", "[", ":15: sources.vault.call: the function takes 4 arguments, but args has 3"},
+		{"[1e18,", "[1.5,", ":16: sources.vault.args: want a whole number"},
+		{"vault:ETH", "vault", ":32: pairs.VETH-USD.sources: vault returns VETH-ETH, not VETH-USD: write vault:ETH"},
+		{"vault:ETH", "vault:USDT", "vault returns VETH-ETH, not VETH-USDT"},
+		{"vault:ETH", "vault: ETH", ":32: pairs.VETH-USD.sources: want a single value"},
+		{"[fund-admin]", "[fund-admn]", ":21: pairs.ACME-USD.sources: unknown source fund-admn"},
+		{"[fund-admin]", "fund-admin", ":21: pairs.ACME-USD.sources: want a list"},
+		{"[fund-admin]", "[fund-admin:ACME]", "would price ACME in itself"},
+		{"min: 50.0", "max: 50\n    min: 50.0", ":22: pairs.ACME-USD.max: want at least 50.000000000000000001"},
+		{"min: 50.000000000000000001", "min_sources: 2", ":22: pairs.ACME-USD.min_sources: want at most 1"},
+		{"min: 50.000000000000000001", "symbols: {kraken: X}", ":22: pairs.ACME-USD.symbols.kraken: not one of this pair's sources"},
+		{"min: 50.000000000000000001", "symbols: {fund-admin: a&b}", ":22: pairs.ACME-USD.symbols.fund-admin: want the source's symbol"},
+		{"gate:USDT", "binance:USDC", ":24: pairs.bnb/usd.sources: binance is listed twice"},
+		{"threshold: 1%", "threshold: 0.01", ":29: pairs.XYZ-USD.threshold: missing percent sign"},
+		{"  XYZ-USD", "  BNB-USD", ":27: pairs.BNB-USD: BNB-USD already has an entry"},
+		{"  XYZ-USD", "  XYZUSD", ":27: pairs.XYZUSD: want a pair such as"},
+		{"[coinbase-exchange, kraken, bitstamp]", "[kraken:EUR]", ":24: pairs.bnb/usd.sources: converting from USDT needs USDT-USD, which has no direct source"},
+		{"  ACME-USD:", "  ACME-EUR: {sources: [fund-admin]}\n  ACME-USD:", ":3: sources.fund-admin: it would return the same price for ACME-USD and ACME-EUR: add {QUOTE}"},
+		{validFeeds, "# nothing\n", "feeds.yaml: the file is empty"},
+		{validFeeds, "- a list", "feeds.yaml:1: want indented lines"},
+		{validFeeds, validFeeds + strings.Repeat("# padding\n", 110_000), "file too large: want at most 1024 KiB"},
+		{validFeeds, "pairs: " + strings.Repeat("[", 500_000), "invalid YAML"},
+	} {
+		if !strings.Contains(validFeeds, c.old) {
+			t.Fatalf("the file doesn't contain %q", c.old)
+		}
+		_, err := loadFeeds(t, strings.Replace(validFeeds, c.old, c.replacement, 1))
+		if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%.60q: %v\nwant %s", c.replacement, err, c.want)
+		}
+		noSecrets(t, fmt.Sprint(err))
+	}
+}
+
+func TestFeedMistakesAreReportedTogether(t *testing.T) {
+	text := strings.NewReplacer("26h", "daily", "decimals: 18", "decimals: many", "rule: median", "rule: mean").Replace(validFeeds)
+	_, err := loadFeeds(t, text, "GP_DEVIATIONTHRESHOLD=", "GP_SOURCES=coinbase,fund", "GP_LOGLEVEL=loud", "FUND_TOKEN_FILE=/token")
+	want := []string{
+		"invalid settings", "GP_LOGLEVEL", "GP_SOURCES: unknown source fund", "feeds.yaml:6: sources.fund-admin.headers: set FUND_TOKEN or",
+		"feeds.yaml:9: ", "feeds.yaml:17: ", "feeds.yaml:25: pairs.bnb/usd.rule", "feeds.yaml:25: pairs.XYZ-USD.rule",
+		"feeds.yaml:26: pairs.bnb/usd.threshold: it overrides GP_DEVIATIONTHRESHOLD", "feeds.yaml:29: ", "feeds.yaml:35: ",
+	}
+	lines := strings.Split(fmt.Sprint(err), "\n  ")
+	for i := range want {
+		if len(lines) != len(want) || !strings.HasPrefix(lines[i], want[i]) {
+			t.Fatalf("line %d doesn't start with %q:\n%v", i, want[i], err)
+		}
+	}
+}
+
+// Aliases can't make a small file slow to check, or its error long.
+func TestFeedAliasesAreBounded(t *testing.T) {
+	var b strings.Builder
+	b.WriteString("pairs:\n  A0-USD: &a0 {sources: [x, y], <<: *a0}\n")
+	for i := 1; i < 2000; i++ {
+		fmt.Fprintf(&b, "  A%d-USD: &a%[1]d {<<: *a%d, symbols: {a: *a%[2]d, b: *a%[2]d}}\n", i, i-1)
+	}
+	if _, err := loadFeeds(t, b.String()); strings.Count(fmt.Sprint(err), "\n") != 100 {
+		t.Errorf("%.1000v", err)
+	}
+}
+
+func TestSourcesWithoutFeeds(t *testing.T) {
+	for sources, want := range map[string]string{
+		"Kraken, binance:usdt":  "[kraken binance:USDT]",
+		"binance:USDT":          "GP_SOURCES: converting from USDT needs USDT-USD, which has no direct source",
+		"kraken,kraken:USDT":    "GP_SOURCES: kraken is listed twice",
+		"kraken,binance:":       "a source and a currency such as binance:USDT",
+		"kraken,fund-admin:USD": "want coinbase, ",
+	} {
+		c, err := load(t, map[string]string{"HOME": home, "GP_SOURCES": sources})
+		if got := fmt.Sprint(c.Sources, err); !strings.Contains(got, want) {
+			t.Errorf("GP_SOURCES=%s: %s, want %s", sources, got, want)
+		}
+	}
+}
+
+func TestUnusedFeedWarns(t *testing.T) {
+	c, err := loadFeeds(t, validFeeds, "GP_PAIRS=ACME-USD,BNB-USD,VETH-USD", "GP_SOURCES=fund-admin,kraken")
+	if got := c.Warnings(); err != nil || len(got) != 1 || !strings.Contains(got[0], "XYZ-USD is unused") {
+		t.Errorf("warnings %q, error %v", got, err)
+	}
+}
+
+// Bootstrap nodes, relays and query commands often share a node's env file, but not its feeds or secrets.
+func TestOnlyGossipNodesReadFeeds(t *testing.T) {
+	env := leastRelay()
+	env["HOME"], env["GP_FEEDS"], env["GP_SOURCES"] = home, "/missing/feeds.yaml", "fund-admin"
+	if _, err := load(t, env); !isFault(err, "GP_FEEDS", "no such file") {
+		t.Errorf("gossip node: %v", err)
+	}
+	_, queryErr := config.LoadWithoutRoster()
+	if err := errors.Join(queryErr, loadRelay(t, env).err); err != nil {
+		t.Error(err)
+	}
+	env["GP_BOOTSTRAP"] = "true"
+	mustLoad(t, env)
+}

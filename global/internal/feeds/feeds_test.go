@@ -1,0 +1,73 @@
+package feeds_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// The mistakes that Parse reports are tested through package config, as users see them.
+
+func settings(minimum int) feeds.Settings {
+	return feeds.Settings{
+		Exchanges: []string{"kraken", "bitstamp", "gemini", "binance"},
+		Pairs:     []price.Pair{"ETH-USD"},
+		Defaults:  feeds.Defaults([]string{"binance:USDT", "kraken", "bitstamp", "gemini"}, "first", minimum),
+		Secret:    func(string) (string, error) { return "hunter2", nil },
+	}
+}
+
+func TestLeg(t *testing.T) {
+	t.Parallel()
+	s := settings(4)
+	file, problems := feeds.Parse("pairs: {USD-GBP: {sources: [kraken, binance:USDT]}, SOL-JUP: {rule: median}}", s)
+	if problems != nil {
+		t.Fatal(problems)
+	}
+	const direct = " [kraken bitstamp gemini] median "
+	for conversion, want := range map[string]string{
+		"USDT USD":  "USDT-USD" + direct + "2",
+		"USD USDT":  "USDT-USD" + direct + "2",
+		"USD EUR":   "EUR-USD" + direct + "2",
+		"BTC ETH":   "ETH-BTC" + direct + "2",
+		"STETH USD": "STETH-USD" + direct + "2",
+		"USD SOL":   "SOL-USD" + direct + "2",
+		"JUP SOL":   "SOL-JUP" + direct + "3",
+		"USD GBP":   "USD-GBP [kraken] first 1",
+		"GBP USD":   "USD-GBP [kraken] first 1",
+		"BTC USDT":  "BTC-USDT [binance kraken bitstamp gemini] median 2",
+	} {
+		from, to, _ := strings.Cut(conversion, " ")
+		leg := file.Leg(from, to, s.Defaults)
+		if got := fmt.Sprintf("%s %v %s %d", leg.Pair, leg.Sources, leg.Rule, leg.Minimum); got != want {
+			t.Errorf("from %s to %s: %s, want %s", from, to, got, want)
+		}
+	}
+}
+
+// FuzzParse checks that a file is either rejected without revealing a secret, or names only real sources.
+func FuzzParse(f *testing.F) {
+	f.Add("pairs: {A-USD: &a {sources: [kraken:EUR], symbols: {kraken: B/C}, min: 1}, B-USD: {<<: *a}}")
+	f.Add("sources: {a: {url: 'http://a/{base}?${K}', headers: {K: '${K}'}, price: $.a}}\npairs: {A-USD: {sources: [a]}}")
+	f.Add("sources: {a: {rpc: '${K}', call: a(uint8), args: [1], contract: 0x1, pair: A-B}}")
+	f.Fuzz(func(t *testing.T, text string) {
+		s := settings(0)
+		file, problems := feeds.Parse(text, s)
+		if (file == nil) == (problems == nil) || (strings.Contains(fmt.Sprint(problems), "hunter2") && !strings.Contains(text, "hunter2")) {
+			t.Fatalf("file %v, problems %v", file, problems)
+		}
+		for _, feed := range file.Needed(file.Pairs(), s.Defaults) {
+			if len(feed.Sources) == 0 || feed.Minimum > len(feed.Sources) {
+				t.Errorf("%+v can never have a price", feed)
+			}
+		}
+		for _, name := range file.Names(s.Exchanges)[len(s.Exchanges):] {
+			if file.Source(name) == nil {
+				t.Errorf("unknown source %q", name)
+			}
+		}
+	})
+}

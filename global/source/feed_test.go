@@ -1,0 +1,371 @@
+package source_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/internal/feeds"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
+)
+
+const token = "s3cr3t-t0ken"
+
+// withFeeds adds a feeds file to c. Every ${NAME} in it is token.
+func withFeeds(t *testing.T, c source.Config, text string) source.Config {
+	t.Helper()
+	if c.Sources == nil {
+		c.Sources = defaults
+	}
+	file, problems := feeds.Parse(text, feeds.Settings{
+		Exchanges: source.Names(),
+		Defaults:  feeds.Defaults(c.Sources, string(c.Rule), c.Minimum),
+		Secret:    func(string) (string, error) { return token, nil },
+	})
+	if problems != nil {
+		t.Fatal(problems)
+	}
+	c.Feeds = file
+	return c
+}
+
+// newBooks parses "kraken bitstamp: ETH-USD=3200; gemini: down". Later markets add to earlier ones.
+func newBooks(text string) *books {
+	b := &books{markets: map[string]string{}}
+	for part := range strings.SplitSeq(text, ";") {
+		exchanges, markets, _ := strings.Cut(part, ":")
+		for name := range strings.FieldsSeq(exchanges) {
+			b.set(name, strings.TrimSpace(b.markets[name]+markets))
+		}
+	}
+	return b
+}
+
+func TestConversion(t *testing.T) {
+	t.Parallel()
+	const (
+		usdBooks  = "coinbase kraken bitstamp gemini"
+		usdtBooks = "binance okx gate kucoin"
+		eight     = "coinbase,kraken,bitstamp,gemini,binance:USDT,okx:USDT,gate:USDT,kucoin:USDT"
+		convFirst = "binance:USDT,okx:USDT,gate:USDT,kraken,bitstamp"
+		mostly    = "kraken,bitstamp,binance:USDT,okx:USDT,gate:USDT,kucoin:USDT"
+	)
+	for name, c := range map[string]struct {
+		rule           source.Rule
+		sources, books string
+		pair           price.Pair
+		want           string
+	}{
+		"USDT at $0.90": {
+			source.Median, mostly, "kraken bitstamp: USDT-USD=0.9;" + usdtBooks + ": BNB-USDT=600", "BNB-USD", "540",
+		},
+		"USDT at $0.90 beside direct books": {
+			source.Median, eight, usdBooks + ": USDT-USD=0.9 BTC-USD=90000;" + usdtBooks + ": BTC-USDT=100000", "BTC-USD", "90000",
+		},
+		"missing leg while the direct books agree": {
+			source.Median, eight, usdBooks + ": BTC-USD=90000;" + usdtBooks + ": BTC-USDT=100000", "BTC-USD", "90000",
+		},
+		"the leg's sources disagree": {
+			source.Median, mostly, "kraken: USDT-USD=0.9; bitstamp: USDT-USD=1; kraken bitstamp: BTC-USD=90000;" +
+				usdtBooks + ": BTC-USDT=100000", "BTC-USD", "90000",
+		},
+		"a missing leg is not assumed to be 1": {
+			source.Median, convFirst, usdtBooks + ": BNB-USDT=600", "BNB-USD", "binance: no USDT-USD price to convert with",
+		},
+		"a leg needs two sources": {
+			source.First, convFirst, "kraken: USDT-USD=1;" + usdtBooks + ": BNB-USDT=600", "BNB-USD", "no USDT-USD price",
+		},
+		"a missing leg leaves one direct book": {
+			source.Median, mostly, "kraken: BNB-USD=540;" + usdtBooks + ": BNB-USDT=600", "BNB-USD", "only 1 source",
+		},
+		"a lagging leg doesn't outvote direct books": {
+			source.Median, mostly, "kraken bitstamp: USDT-USD=1 BTC-USD=90000;" + usdtBooks + ": BTC-USDT=100000", "BTC-USD", "90000",
+		},
+		"nor when half of the direct books are down": {
+			source.Median, eight + ",htx:USDT", "coinbase gemini: down; kraken bitstamp: USDT-USD=1 BTC-USD=90000;" +
+				"htx " + usdtBooks + ": BTC-USDT=100000", "BTC-USD", "no price",
+		},
+		"a lagging leg doesn't veto a confirmed primary": {
+			source.First, mostly, "kraken bitstamp: USDT-USD=1 BTC-USD=90000;" + usdtBooks + ": BTC-USDT=100000", "BTC-USD", "90000",
+		},
+		"direct books veto a converted primary": {
+			source.First, convFirst, "kraken bitstamp: USDT-USD=1 BTC-USD=90000;" + usdtBooks + ": BTC-USDT=100000", "BTC-USD", "disagree",
+		},
+		"all converted sources are down": {
+			source.Median, eight, usdBooks + ": USDT-USD=1 BTC-USD=90000;" + usdtBooks + ": down", "BTC-USD", "90000",
+		},
+		"a direct source is 1,000 times off": {
+			source.Median, mostly, "kraken bitstamp: USDT-USD=1; kraken: BNB-USD=600000;" + usdtBooks + ": BNB-USDT=600", "BNB-USD", "600",
+		},
+		"a converted source is 1,000 times off": {
+			source.Median, convFirst, "kraken bitstamp: USDT-USD=1; binance: BNB-USDT=0.6; okx gate: BNB-USDT=600", "BNB-USD", "600",
+		},
+		"one of the last two is 1,000 times off": {
+			source.Median, convFirst, "kraken bitstamp: USDT-USD=1; binance: BNB-USDT=600000; okx: BNB-USDT=600", "BNB-USD", "disagree",
+		},
+		"cross rate": {
+			source.First, "gemini:USD,kraken,bitstamp", "gemini: ETH-USD=3000; kraken bitstamp: EUR-USD=1.2", "ETH-EUR", "2500",
+		},
+		"17 significant digits": {
+			source.First, "gemini:USD,kraken,bitstamp", "gemini: ETH-USD=2000; kraken bitstamp: EUR-USD=3", "ETH-EUR", "666.66666666666667",
+		},
+		"no conversion to the same currency": {source.First, convFirst, "binance: BNB-USDT=600", "BNB-USDT", "600"},
+		"the leg itself":                     {source.Median, convFirst, "kraken bitstamp: USDT-USD=0.9", "USDT-USD", "0.9"},
+		"out of range": {
+			source.First, convFirst, "kraken bitstamp: USDT-USD=99999999999; binance: A-USDT=99999999999", "A-USD", "out of range",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t, source.Config{Sources: strings.Split(c.sources, ","), Rule: c.rule}, newBooks(c.books).ServeHTTP)
+				w.expect(t, c.pair, c.want)
+			})
+		})
+	}
+}
+
+// However many sources share a wrong leg, and whichever sources fail, two direct books that agree are never
+// outvoted.
+func TestWrongLegNeverWins(t *testing.T) {
+	t.Parallel()
+	rapid.Check(t, func(t *rapid.T) {
+		right, _ := price.Parse("100")
+		wrong := right.Times(rapid.SampledFrom([]uint64{1, 900, 1030, 1_000_000}).Draw(t, "error"), 1000)
+		leg := &price.Quote{Price: right}
+		results := []price.SourcePrice{{Price: right}, {Price: right}}
+		for range rapid.IntRange(0, 3).Draw(t, "failed") {
+			results = append(results, price.SourcePrice{Err: source.ErrSource})
+		}
+		for range rapid.IntRange(1, 9).Draw(t, "converted") {
+			results = append(results, price.SourcePrice{Price: wrong, Conversion: &price.Conversion{Leg: leg}})
+		}
+		rule := rapid.SampledFrom([]source.Rule{source.First, source.Median}).Draw(t, "rule")
+		if got := rule.Combine(rapid.Permutation(results).Draw(t, "order")); got == wrong {
+			t.Errorf("the price is %s", got)
+		}
+	})
+}
+
+func TestLegIsNotReused(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("binance: BNB-USDT=600")
+		w := newWorld(t, source.Config{Sources: []string{"binance:USDT", "kraken"}}, b.ServeHTTP)
+		for _, step := range [][2]string{{"USDT-USD=1", "600"}, {"down", "no USDT-USD"}, {"", "no USDT-USD"}, {"USDT-USD=0.9", "540"}} {
+			b.set("kraken", step[0])
+			w.expect(t, "BNB-USD", step[1])
+		}
+	})
+}
+
+func TestConvertedPriceHasTheOlderTime(t *testing.T) {
+	t.Parallel()
+	for _, slow := range []string{"/kraken/", "/binance/"} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBooks("binance: BNB-USDT=600; kraken: USDT-USD=0.9")
+			w := newWorld(t, source.Config{Sources: []string{"binance:USDT", "kraken"}}, func(w http.ResponseWriter, r *http.Request) {
+				if strings.HasPrefix(r.URL.Path, slow) {
+					global.Wait(r.Context(), 2*time.Second)
+				}
+				b.ServeHTTP(w, r)
+			})
+			began := time.Now()
+			q := w.expect(t, "BNB-USD", "540")
+			c := q.Sources[0].Conversion
+			if parts := fmt.Sprint(c.Pair, " ", c.Price, " ", c.Leg.Pair, " ", c.Leg.Price); parts != "BNB-USDT 600 USDT-USD 0.9" || !q.At.Equal(began) {
+				t.Errorf("%s is slow: the parts are %s, and the time is %s after the start", slow, parts, q.At.Sub(began))
+			}
+		})
+	}
+}
+
+func TestEntries(t *testing.T) {
+	t.Parallel()
+	const file = `
+pairs:
+  BNB-USD: {sources: [kraken, binance:USDT, okx:USDT, gate:USDT], rule: median, min_sources: 3, min: 100, max: 1000}
+  USDT-USD: {sources: [coinbase-exchange, bitstamp, htx:USDC], rule: median, min: 0.5}
+  ETH-GBP: {sources: [gemini:USD]}
+  USD-GBP: {sources: [kraken]}
+  RON-USD: {sources: [coinbase], symbols: {coinbase: RON}}
+  RON-EUR: {sources: [coinbase:USD]}
+  USD-LEU: {sources: [coinbase], symbols: {coinbase: USD/RON}}
+`
+	const leg = "coinbase-exchange bitstamp: USDT-USD=0.9;"
+	for name, c := range map[string]struct {
+		books string
+		pair  price.Pair
+		want  string
+	}{
+		"own sources":        {leg + "binance okx gate: BNB-USDT=600", "BNB-USD", "540"},
+		"own minimum":        {leg + "binance okx: BNB-USDT=600", "BNB-USD", "only 2 sources have a price, and 3 are required"},
+		"below min":          {leg + "binance okx gate: BNB-USDT=100", "BNB-USD", "90 is below the configured min of 100"},
+		"above max":          {leg + "binance okx gate: BNB-USDT=2000", "BNB-USD", "1800 is above the configured max of 1000"},
+		"the leg's bounds":   {"coinbase-exchange bitstamp: USDT-USD=0.4; binance okx gate: BNB-USDT=600", "BNB-USD", "no USDT-USD price"},
+		"one hop":            {"bitstamp: USDT-USD=1; coinbase kraken: USDC-USD=1; htx: USDT-USDC=1; binance okx gate: BNB-USDT=600", "BNB-USD", "no USDT-USD price"},
+		"the entry's order":  {"gemini: ETH-USD=3000; kraken: USD-GBP=0.8 GBP-USD=7", "ETH-GBP", "2400"},
+		"a pair without one": {"coinbase: ETH-USD=3000", "ETH-USD", "3000"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				newWorld(t, withFeeds(t, source.Config{}, file), newBooks(c.books).ServeHTTP).expect(t, c.pair, c.want)
+			})
+		})
+	}
+	t.Run("symbols apply to one pair", func(t *testing.T) {
+		t.Parallel()
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, withFeeds(t, source.Config{Sources: []string{"coinbase"}}, file), func(w http.ResponseWriter, r *http.Request) {
+				base := r.URL.Query().Get("currency")
+				rates := map[string]string{"RON": `"USD":"0.22"`, "RONIN": `"USD":"0.06"`, "EUR": `"USD":"1.2"`, "USD": `"RON":"4.5"`}
+				fmt.Fprintf(w, `{"data":{"currency":%q,"rates":{%s}}}`, base, rates[base])
+			})
+			_, err := w.fetch(t, "RON-USD", "RON-EUR", "USD-LEU")
+			if got := fmt.Sprint(w.quotes["RON-USD"].Price, w.quotes["RON-EUR"].Price, w.quotes["USD-LEU"].Price); got != "0.22 0.05 4.5" {
+				t.Errorf("the leu, Ronin and the dollar are %s: %v", got, err)
+			}
+		})
+	})
+}
+
+// The bulk calls must find the same asset as the single calls in TestNames.
+func TestAmbiguousSymbolsInBulk(t *testing.T) {
+	t.Parallel()
+	for name, body := range map[string]string{
+		"coinbase MNT": `{"data":{"currency":"USD","rates":{"MNT":"3500","MANTLE":"0.8"}}}`,
+		"kraken LUNA":  `{"result":{"LUNA/USD":{"a":["0.0001"],"b":["0.0001"]},"LUNA2/USD":{"a":["1.25"],"b":["1.25"]}}}`,
+		"bitfinex BCH": `[["tBCHUSD",7,1,7],["tBCHN:USD",1.25,1,1.25]]`,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			exchange, base, _ := strings.Cut(name, " ")
+			w := newWorld(t, source.Config{Sources: []string{exchange}}, answering(200, body))
+			pair := price.Pair(base + "-USD")
+			if _, _ = w.fetch(t, append(somePairs(5), pair)...); w.quotes[pair].Price.String() != "1.25" {
+				t.Errorf("%s: %+v", name, w.quotes[pair])
+			}
+		})
+	}
+}
+
+func TestConversionAddsNoRequests(t *testing.T) {
+	t.Parallel()
+	exchanges := []string{"coinbase", "kraken", "bitstamp", "gemini", "binance", "okx", "gate"}
+	var usd, usdt []price.Pair
+	for i := range 100 {
+		usd, usdt = append(usd, price.Pair(fmt.Sprintf("A%d-USD", i))), append(usdt, price.Pair(fmt.Sprintf("A%d-USDT", i)))
+	}
+	requests := func(sources []string, pairs []price.Pair) (counts []int) {
+		synctest.Test(t, func(t *testing.T) {
+			s := newSources(t, slices.Concat([]price.Pair{"ETH-USD", "USDT-USD"}, usd, usdt)...)
+			w := newWorld(t, source.Config{Sources: sources, Rule: source.Median}, s.ServeHTTP)
+			if _, err := w.fetch(t, pairs...); err != nil {
+				t.Error(err)
+			}
+			for _, result := range w.quotes[pairs[99]].Sources {
+				if result.Conversion != nil && !result.Price.Within(w.quotes[pairs[99]].Price, 1) {
+					t.Errorf("%s was not converted: %+v", result.Source, result)
+				}
+			}
+			for _, name := range exchanges {
+				counts = append(counts, w.asked(name))
+			}
+		})
+		return counts
+	}
+	direct := append(requests(exchanges[:4], usd)[:4], requests(exchanges[4:], usdt)[4:]...)
+	converted := requests(append(exchanges[:4:4], "binance:USDT", "okx:USDT", "gate:USDT"), usd)
+	t.Logf("requests to %v: %v without conversion, %v with", exchanges, direct, converted)
+	if !slices.Equal(direct, converted) {
+		t.Error("conversion changed the number of requests")
+	}
+}
+
+// A source's request limit applies to the legs last, whatever the order of the pairs.
+func TestLegsComeFirst(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		pairs := append(somePairs(20), "BNB-USD")
+		s := newSources(t, append(somePairs(20), "BNB-USDT", "USDT-USD")...)
+		c := withFeeds(t, source.Config{Sources: []string{"coinbase-exchange"}}, "pairs: {BNB-USD: {sources: [binance:USDT]}}")
+		w := newWorld(t, c, s.ServeHTTP)
+		if _, _ = w.fetch(t, pairs...); w.quotes["BNB-USD"].Price.IsZero() {
+			t.Errorf("%+v", w.quotes["BNB-USD"])
+		}
+	})
+}
+
+// A slow source that a pair depends on isn't cut off by other pairs' prices, and a dead one can't hold them up
+// for long.
+func TestSlowSourceOfOnePair(t *testing.T) {
+	t.Parallel()
+	for delay, want := range map[time.Duration]string{2 * time.Second: "2s 600", time.Hour: "3s 0"} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBooks("coinbase: ETH-USD=3000; binance: BNB-USDT=600")
+			c := withFeeds(t, source.Config{Sources: []string{"coinbase"}}, "pairs: {BNB-USDT: {sources: [binance]}}")
+			w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+				if strings.HasPrefix(r.URL.Path, "/binance/") {
+					global.Wait(r.Context(), delay)
+				}
+				b.ServeHTTP(w, r)
+			})
+			took, _ := w.fetch(t, "ETH-USD", "BNB-USDT")
+			if got := fmt.Sprint(took, " ", w.quotes["BNB-USDT"].Price); got != want || w.quotes["ETH-USD"].Price.IsZero() {
+				t.Errorf("with a delay of %s, the duration and price are %s, want %s", delay, got, want)
+			}
+		})
+	}
+}
+
+func TestSlowSourceCanContradict(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("coinbase: COIN-USD=0.00028; kraken: COIN-USD=1.12")
+		newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasPrefix(r.URL.Path, "/kraken/") {
+				global.Wait(r.Context(), 2*time.Second)
+			}
+			b.ServeHTTP(w, r)
+		}).expect(t, "COIN-USD", "kraken contradicts coinbase")
+	})
+}
+
+func TestSuggest(t *testing.T) {
+	t.Parallel()
+	const leg = "coinbase-exchange kraken bitstamp: USDT-USD=0.9;"
+	for name, c := range map[string]struct{ sources, books, want string }{
+		"median": {"", "kraken bitstamp gemini: XYZ-USD=5", "The median rule would price XYZ-USD at 5. Set GP_PRICERULE=median."},
+		"conversion": {"", leg + "binance okx: XYZ-USDT=10; gate: XYZ-USDT=10000; htx: down", "A conversion would price XYZ-USD at 9. " +
+			"Under pairs in GP_FEEDS, add 'XYZ-USD: {sources: [binance:USDT, okx:USDT], rule: median}'."},
+		"conversion and its leg": {"binance,okx", leg + "binance: XYZ-USDT=10", "A conversion would price XYZ-USD at 9. " +
+			"Under pairs in GP_FEEDS, add 'XYZ-USD: {sources: [binance:USDT], rule: median}' and " +
+			"'USDT-USD: {sources: [coinbase-exchange, kraken, bitstamp], rule: median}'."},
+		"nothing for sources that disagree": {"", leg + "binance: XYZ-USDT=10; okx: XYZ-USDT=20", ""},
+		"nothing without a leg":             {"", "binance okx: XYZ-USDT=10", ""},
+		"nothing in an outage":              {"", "coinbase kraken bitstamp gemini: down; binance okx: XYZ-USDT=10", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				sources := defaults
+				if c.sources != "" {
+					sources = strings.Split(c.sources, ",")
+				}
+				w := newWorld(t, source.Config{Sources: sources}, newBooks(c.books).ServeHTTP)
+				q := w.expect(t, "XYZ-USD", "no price")
+				if got := w.Suggest(t.Context(), []price.Quote{q})["XYZ-USD"]; got != c.want {
+					t.Errorf("got  %s\nwant %s", got, c.want)
+				}
+			})
+		})
+	}
+}
