@@ -3,6 +3,7 @@
 package feeds
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -109,6 +110,7 @@ func (f *File) Feed(pair price.Pair, defaults Feed) Feed {
 		feed = defaults
 	}
 	feed.Pair = pair
+	feed.Rule = cmp.Or(feed.Rule, defaults.Rule)
 	feed.Sources = slices.Clone(feed.Sources)
 	for i := range feed.Sources {
 		if ref := &feed.Sources[i]; ref.Via == pair.Quote() {
@@ -127,7 +129,7 @@ func (f *File) Leg(from, to string, defaults Feed) Feed {
 	if !hasPair && (hasInverse || quoteRank(from) > quoteRank(to)) {
 		pair = inverse
 	}
-	defaults.Rule = "median"
+	defaults.Rule = "median"                    // under first, one exchange would set the price of every converted pair
 	defaults.Minimum = min(defaults.Minimum, 2) // a higher minimum was meant to include converted sources
 	leg := f.Feed(pair, defaults)
 	leg.Sources = slices.DeleteFunc(leg.Sources, func(r Ref) bool { return r.Via != "" })

@@ -23,7 +23,7 @@ func settings(minimum int) feeds.Settings {
 func TestLeg(t *testing.T) {
 	t.Parallel()
 	s := settings(4)
-	file, problems := feeds.Parse("pairs: {USD-GBP: {sources: [kraken, binance:USDT]}, SOL-JUP: {rule: median}}", s)
+	file, problems := feeds.Parse("pairs: {USD-GBP: {sources: [kraken, binance:USDT], rule: first}, SOL-JUP: {min: 1}}", s)
 	if problems != nil {
 		t.Fatal(problems)
 	}

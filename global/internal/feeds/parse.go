@@ -88,7 +88,7 @@ func (p *parser) addEntry(v value) {
 	keys := p.fields(v, "sources", "rule", "min_sources", "min", "max", "threshold", "symbols")
 	feed := Feed{
 		Sources:   slices.Clone(p.Defaults.Sources),
-		Rule:      cmp.Or(scalar(d, keys["rule"], parseRule), p.Defaults.Rule),
+		Rule:      scalar(d, keys["rule"], parseRule),
 		Bounds:    p.parseBounds(keys),
 		Threshold: scalar(d, keys["threshold"], p.parseThreshold),
 	}

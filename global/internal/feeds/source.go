@@ -129,7 +129,7 @@ var (
 func (p *parser) expandSecrets(text string) (_ string, err error) {
 	return secret.ReplaceAllStringFunc(text, func(reference string) string {
 		name := secret.FindStringSubmatch(reference)[1]
-		if strings.HasPrefix(name, "GP_") { // a file from another operator must not be able to read the key
+		if strings.HasPrefix(strings.ToUpper(name), "GP_") { // a file from another operator must not be able to read the key
 			err = fmt.Errorf("%s is reserved for settings: use a name that doesn't start with GP_", name)
 			return ""
 		}
