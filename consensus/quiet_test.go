@@ -185,3 +185,30 @@ func TestCosignNotDue(t *testing.T) {
 		t.Errorf("%d attestations, want 1", len(s.Attestations))
 	}
 }
+
+// A pair's own threshold replaces the network's in both directions, and doesn't affect other pairs.
+func TestThresholdPerPair(t *testing.T) {
+	t.Parallel()
+	for threshold, c := range map[uint64]struct{ seen, due string }{
+		1_000:  {"BTC-USD 90200\nETH-USD 3004\n", "[ETH-USD]"},
+		20_000: {"BTC-USD 91000\nETH-USD 3050\n", "[BTC-USD]"},
+	} {
+		g := quietGroup(t)
+		g.policy.Thresholds = map[price.Pair]uint64{"ETH-USD": threshold}
+		e := g.engine(0)
+		g.certify(e, time.Minute, "BTC-USD 90000\nETH-USD 3000\n")
+		if _, err := e.Observe(start(), start(), first(), quotes(t, c.seen)); err != nil {
+			t.Fatal(err)
+		}
+		for i := range 3 {
+			g.take(e.ReceiveObservation(start(), g.Encode(g.observation(i+1, c.seen))))
+		}
+		reports := step(t, e, start()).Reports
+		if len(reports) != 1 {
+			t.Fatalf("%d reports", len(reports))
+		}
+		if due := fmt.Sprint(decode(t, reports[0], new(wire.Report)).GetPairs()); due != c.due {
+			t.Errorf("at %d ppm for ETH-USD, %s is due, want %s", threshold, due, c.due)
+		}
+	}
+}

@@ -111,7 +111,7 @@ groups:
             Run `gossip-price why latest --url http://{{ range printf "topk(1,
             gossip_price_source_silent{job=%q,network=%q,source=%q})" $labels.job $labels.network
             $labels.source | query }}{{ .Labels.instance }}{{ end }}` for the error. If it persists, replace
-            the source in GP_SOURCES.
+            the source in GP_SOURCES or GP_FEEDS.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcedown
 
       # Inhibition would end with the outage, while this rule's lookback window still covers it. So the
@@ -378,13 +378,13 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            {{ or $labels.source "A source" }} is failing, frozen or an outlier on {{ $labels.instance }}
+            {{ or $labels.source "A source" }} is failing, frozen, an outlier or unconfirmed on {{ $labels.instance }}
           description: >-
-            A source has failed or been an outlier for three rounds, or its price has been frozen for at least
-            an hour.
+            A source has failed or been an outlier for three rounds, its price has been frozen for at least
+            an hour, or a pair is down to one source.
           action: >-
             Run `gossip-price status --url http://{{ $labels.instance }}` for details. If it persists, replace
-            the source in GP_SOURCES.
+            or add a source in GP_SOURCES or GP_FEEDS.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcewrong
 
       - alert: ClockOff

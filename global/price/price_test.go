@@ -283,3 +283,25 @@ func TestArithmetic(t *testing.T) {
 		t.Errorf("1 / no price = %s", got)
 	}
 }
+
+func TestMulAndDiv(t *testing.T) {
+	t.Parallel()
+	const tiny = "0.000000000000000001"
+	for operands, want := range map[string]string{
+		"600 0.9":                      "540 666.66666666666667",
+		"1.123456789012345678 3000":    "3370.370367037037 0.000374485596337448",
+		"0.0000080844 0.9998":          "0.00000808278312 0.00000808601720344",
+		top + " " + top:                "0 1",
+		tiny + " " + tiny:              "0 1",
+		"99999999999999999999.9 1":     "0 0", // rounds up to 10^20
+		"10000000000000000000 " + tiny: "10 0",
+		"1 0":                          "0 0",
+	} {
+		first, second, _ := strings.Cut(operands, " ")
+		a, _ := price.Parse(first)
+		b, _ := price.Parse(second) // "0" is the zero Price
+		if got := a.Mul(b, 17).String() + " " + a.Div(b, 17).String(); got != want {
+			t.Errorf("product and quotient of %s: %s, want %s", operands, got, want)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 // Limits on the conversions that Suggest tries.
 const (
 	maxTrials    = 40
+	maxSuggested = 5 // sources per pair
 	trialTimeout = 4 * time.Second
 )
 
@@ -78,7 +79,8 @@ func (m *Market) withConversion(settings feeds.Feed, results []price.SourcePrice
 		}
 	}
 	for _, name := range Names() {
-		if !slices.ContainsFunc(refs, func(r feeds.Ref) bool { return r.Name == name }) {
+		isDerived := name == "coinbase" // its rates aren't order books, and would count Coinbase twice
+		if !isDerived && !slices.ContainsFunc(refs, func(r feeds.Ref) bool { return r.Name == name }) {
 			refs = append(refs, feeds.Ref{Name: name, Via: via})
 		}
 	}
@@ -102,7 +104,7 @@ func (f *fetch) describeConversion(fd *feed) string {
 	var refs []feeds.Ref
 	var leg *feed
 	for i, result := range q.Sources {
-		if result.Price.Within(all.median, f.MaxDeviation) {
+		if result.Price.Within(all.median, f.MaxDeviation) && len(refs) < maxSuggested {
 			agreeing, refs = append(agreeing, result), append(refs, fd.Sources[i])
 			if fd.routes[i].leg != nil {
 				leg = fd.routes[i].leg

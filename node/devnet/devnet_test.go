@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -207,4 +209,38 @@ func TestMadeUpPairs(t *testing.T) {
 	if err != nil || len(page.Candles) == 0 || page.Candles[0].TWAP.String() != "2500.25" {
 		t.Errorf("candles %v, %v", page, err)
 	}
+}
+
+// A devnet signs the pairs of a feeds file. Exchanges are replayed, and custom sources are live.
+func TestFeeds(t *testing.T) {
+	t.Parallel()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, _ = w.Write([]byte(`{"rate": 1.2}`))
+	}))
+	t.Cleanup(server.Close)
+	o, out := options(t)
+	o.Pairs, o.Feeds = "", filepath.Join(t.TempDir(), "feeds.yaml")
+	write := func(source string) {
+		text := "sources: {rate: {url: '" + server.URL + "', price: $.rate, pair: VETH-ETH}}\n" +
+			"pairs: {VETH-USD: {sources: [" + source + "], threshold: 1%}}"
+		if err := os.WriteFile(o.Feeds, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("rate")
+	if err := devnet.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "feeds.yaml:2: pairs.VETH-USD.sources") {
+		t.Errorf("with a missing conversion: %v", err)
+	}
+	write("rate:ETH")
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- devnet.Run(ctx, o) }()
+	defer func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	}()
+	out.wait(t, "ignores the thresholds")
+	out.wait(t, "VETH-USD 3000.3  observed by")
 }

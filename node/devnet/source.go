@@ -98,8 +98,8 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 
 // recordedPair returns the pair that gets the recorded prices. Other pairs get synthetic prices.
 func (d *devnet) recordedPair() price.Pair {
-	if d.Prices != "auto" && len(d.pairs) == 1 {
-		return d.pairs[0]
+	if markets := d.markets(); d.Prices != "auto" && len(markets) == 1 {
+		return markets[0]
 	}
 	return "ETH-USD"
 }

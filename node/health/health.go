@@ -168,7 +168,7 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 }
 
 func checkAccess(sources string) string {
-	return fmt.Sprintf("Check this machine's access to %s (or GP_PRICEURL, if set), or change GP_SOURCES or GP_FEEDS.", sources)
+	return fmt.Sprintf("Check this machine's access to %s, and its settings in GP_SOURCES, GP_FEEDS or GP_PRICEURL.", sources)
 }
 
 func unlistedRemedy(pair price.Pair) string {

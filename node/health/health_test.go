@@ -115,6 +115,9 @@ func ills() []ill {
 		{"sources", warning, "kraken is frozen: ETH-USD has not moved from 3000", func(s *health.Snapshot) {
 			s.Sources[1].Frozen = "ETH-USD has not moved from 3000"
 		}},
+		{"sources", warning, "kraken is the only source with a price for OLD-USD", func(s *health.Snapshot) {
+			s.Sources[1].Unconfirmed = "OLD-USD"
+		}},
 		{"live_prices", warning, "recorded", func(s *health.Snapshot) { s.Source.Recorded = true }},
 		{"journal", failing, "can't write to the journal: disk full", func(s *health.Snapshot) { s.Journal = errors.New("disk full") }},
 		{"outbox", failing, "no such table", func(s *health.Snapshot) { s.Outbox = errors.New("no such table") }},

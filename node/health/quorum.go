@@ -58,7 +58,7 @@ func quorumRules() []Rule {
 		Name:     "price",
 		Worst:    Failing,
 		evaluate: checkPrice,
-		Meaning:  "This node can't propose or co-sign a pair without fetching its price.",
+		Meaning:  "This node doesn't count toward the quorum of a pair that it has no price for.",
 		Remedy:   "Check that the sources in GP_SOURCES or GP_FEEDS are reachable, list the pair and agree on its price.",
 	}, {
 		Name:     "sources",

@@ -155,3 +155,90 @@ func TestAnswersAreKept(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
+
+// A pair that is down to one source is reported even if the node has never seen the others list it.
+func TestSoleSource(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		answers string
+		err     error // replaces the other sources' errors
+		after   int   // rounds; 0 means never
+	}{
+		"delisted elsewhere": {"3000 - -", price.ErrNoSuchPair, 1},
+		"the others fail":    {"3000 - -", errSource, 3},
+		"never queried":      {"3000 x", price.ErrNotAsked, 3},
+		"confirmed":          {"3000 3000 -", price.ErrNoSuchPair, 0},
+		"only one by choice": {"3000", nil, 0},
+	} {
+		h := newNetwork(t, btc, eth).history()
+		for round := 1; round <= 5; round++ {
+			q := answers(t, eth, c.answers)
+			q.Price = q.Sources[0].Price
+			for i := range q.Sources {
+				if q.Sources[i].Err != nil {
+					q.Sources[i].Err = c.err
+				}
+			}
+			h.Fetched(consensus.Attempt{Round: first + 30*consensus.Round(round)}, []price.Quote{answers(t, btc, "9 9 9 9"), q})
+			if got := h.Sources()[0].Unconfirmed; (got == "ETH-USD") != (c.after > 0 && round >= c.after) {
+				t.Errorf("%s, round %d: %q", name, round, got)
+			}
+		}
+	}
+}
+
+// converted returns a quote for ETH-USD from two direct sources and three that share a lagging leg.
+func converted(t *testing.T, legPrice string) price.Quote {
+	t.Helper()
+	leg := answers(t, "USDT-USD", legPrice+" -")
+	leg.Price, leg.Sources[0].Source, leg.Sources[1].Source = leg.Sources[0].Price, "leg0", "leg1"
+	q := answers(t, eth, "2700 2700 3000 3000 3000")
+	q.Price = q.Sources[0].Price
+	for i := 2; i < len(q.Sources); i++ {
+		s := &q.Sources[i]
+		s.Conversion = &price.Conversion{Pair: "ETH-USDT", Price: s.Price, Leg: &leg}
+		s.Price = s.Price.Mul(leg.Price, 17)
+	}
+	return q
+}
+
+func TestConvertedSources(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, btc, eth)
+	h := n.history()
+	h.Fetched(consensus.Attempt{Round: first}, []price.Quote{answers(t, btc, "90000"), converted(t, "0.99")})
+	n.add(t, h, first, n.all("2700")...)
+	var got []string
+	for _, p := range h.Rounds(nil, history.Query{Pair: eth}, at(first, time.Second))[0].Sources {
+		got = append(got, string(p.Pair), p.Join("\n"))
+	}
+	const want = `ETH-USD
+source0 2700 in 0 ms
+source1 2700 in 10 ms
+source2:USDT 2970 in 20 ms (ETH-USDT 3000 * USDT-USD 0.99) (outlier)
+source3:USDT 2970 in 30 ms (ETH-USDT 3000 * USDT-USD 0.99) (outlier)
+source4:USDT 2970 in 40 ms (ETH-USDT 3000 * USDT-USD 0.99) (outlier)
+USDT-USD
+leg0 0.99 in 0 ms
+leg1: status 503`
+	if text := strings.Join(got, "\n"); text != want {
+		t.Errorf("got\n%s\nwant\n%s", text, want)
+	}
+	if states := h.Sources(); len(states) != 7 || states[6].Source != "leg1" || states[6].Rounds != 1 {
+		t.Errorf("the leg's failing source isn't tracked: %+v", states)
+	}
+}
+
+// A moving leg doesn't hide a frozen market, and a NAV that changes once a day isn't frozen.
+func TestFrozenConvertedAndSteadySources(t *testing.T) {
+	t.Parallel()
+	h := newNetwork(t, btc, eth).history()
+	for i := range 10 {
+		nav := answers(t, btc, "104.27")
+		nav.Sources[0].Source, nav.Sources[0].Steady = "fund", true
+		h.Fetched(consensus.Attempt{Round: first + 600*consensus.Round(i)}, []price.Quote{nav, converted(t, fmt.Sprintf("0.90%d", i))})
+	}
+	if states := h.Sources(); states[0].Frozen != "" || !strings.Contains(states[3].Frozen, "stuck at 3000") {
+		t.Errorf("%+v", states)
+	}
+}

@@ -446,3 +446,39 @@ func TestBootstrapNode(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 }
+
+// doctor lists each source's response for every pair, and says what would give a missing pair a price.
+func TestSourceAdvice(t *testing.T) {
+	t.Parallel()
+	replay := func(pairs ...price.Pair) http.Handler {
+		r, err := source.NewReplay(strings.NewReader("time,close\n2026-01-01T00:00:00Z,3000\n"), pairs, time.Hour, time.Now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	exchanges := http.NewServeMux()
+	exchanges.Handle("/", replay("ETH-USD", "USDT-USD", "BTC-USD", "XYZ-USDT"))
+	exchanges.Handle("/coinbase/", replay("ETH-USD", "USDT-USD", "LONE-USD"))
+	cfg := settings(t)
+	cfg.PriceURL, cfg.Sources = serve(t, exchanges), []string{"coinbase", "kraken", "bitstamp"}
+	cfg.Pairs = []price.Pair{"BTC-USD", "ETH-USD", "LONE-USD", "XYZ-USD"}
+	checks := run(t, cfg)
+	for text, parts := range map[string][]string{
+		checks["price"].Detail: {
+			"no price for BTC-USD, XYZ-USD\n", "\nBTC-USD has no price\n  coinbase: pair not listed\n  kraken ",
+			"\nETH-USD is 3000\n  coinbase 3000 in ", "\nXYZ-USD has no price\n",
+		},
+		checks["price"].Remedy: {
+			"The median rule would price BTC-USD at ", "Set GP_PRICERULE=median.\nA conversion would price XYZ-USD at ",
+			"add 'XYZ-USD: {sources: [coinbase-exchange:USDT, kraken:USDT, ",
+		},
+		checks["sources"].Detail: {"coinbase is the only source with a price for LONE-USD"},
+	} {
+		for _, part := range parts {
+			if !strings.Contains(text, part) {
+				t.Errorf("%q is missing from\n%s", part, text)
+			}
+		}
+	}
+}
