@@ -99,6 +99,16 @@ check_limits() {
     die "the database container has too many privileges: $status"
 }
 
+# check_feeds checks that the guide's override file gives a node a feeds file and its secret.
+check_feeds() {
+  block docs/guides/feeds.md '# docker-compose.override.yaml' >feeds.override.yaml
+  # shellcheck disable=SC2016 # the node expands the variable
+  echo 'sources: {fund: {url: "http://fund/{base}?key=${FUND_TOKEN}", price: $.nav}}' >feeds.yaml
+  chmod 644 feeds.yaml
+  FUND_TOKEN=secret docker-compose -f docker-compose.yaml -f feeds.override.yaml run --rm --no-deps -T node1 config </dev/null |
+    grep 'GP_FEEDS.*/etc/feeds.yaml' >&2
+}
+
 # add_node adds node5, then stops two other nodes so that the quorum depends on it.
 add_node() {
   local since
@@ -185,6 +195,7 @@ main() {
   docker-compose exec -T node2 /gossip-price config </dev/null | grep 'GP_LOGLEVEL.*debug' >&2
   check_node_role
   check_limits
+  check_feeds
   since=$(sql 'SELECT now()')
   follow docs/guides/compose.md 'docker-compose build' >&2
   follow docs/guides/upgrade.md 'docker-compose run --rm' | grep 'TYPE numeric(38,18)' >&2

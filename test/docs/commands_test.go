@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -30,8 +31,8 @@ func TestCommandsAreRun(t *testing.T) {
 	}
 	files, reasons, seen := documents(t), elsewhere(), map[string]bool{}
 	for _, file := range files {
-		if file == "docs/guides/contracts.md" || file == "docs/guides/solidity.md" {
-			continue // TestOperatorsPage in test/onchain fails unless it runs each block
+		if slices.Contains([]string{"docs/guides/contracts.md", "docs/guides/solidity.md", "docs/guides/feeds.md"}, file) {
+			continue // the tests in test/onchain fail unless they run each block
 		}
 		for _, block := range blocks(read(t, file)) {
 			found := false

@@ -1,0 +1,190 @@
+//go:build slow && unix
+
+package onchain_test
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
+	"github.com/gossip-price/gossip-price/test/cluster"
+)
+
+// feedSecret is the API key of the fund and of the RPC.
+const feedSecret = "k3y-that-must-not-leak"
+
+// TestFeedsGuide runs every block in docs/guides/feeds.md. The exchanges and the fund's API are mocks, and the
+// contracts run on anvil.
+func TestFeedsGuide(t *testing.T) {
+	t.Parallel()
+	s := newShell(t)
+	o := &operator{shell: s, page: openPage(t, s.read("../../docs/guides/feeds.md"))}
+	o.write("eth.csv", "time,close\n2026-01-01T00:00:00Z,3000\n")
+	o.run("GP_PRICEURL=" + o.startExchanges() + " GP_CONNECTIONADDR=/ip4/127.0.0.1/tcp/0 GP_MINIMUMSIGNERCOUNT=1")
+	o.expect(o.run("(set -a\n"+o.page.next("GP_SOURCES=")+"gossip-price doctor)"), "BNB-USD is 540\n")
+	o.priceUSDTOnlyCoin()
+	o.priceFund()
+	o.priceStakedToken()
+	o.write("feeds.yaml", o.page.next("symbols:"))
+	o.expect(o.run("GP_PAIRS=RON-USD gossip-price doctor"), "RON-USD is 0.22\n")
+	o.page.next("docker-compose.override.yaml") // scripts/compose-e2e.sh runs it
+}
+
+func (o *operator) write(name, text string) {
+	o.t.Helper()
+	o.check(os.WriteFile(filepath.Join(o.dir, name), []byte(text), 0o600))
+}
+
+// startExchanges mocks the exchanges during a depeg, with USDT at $0.90.
+func (o *operator) startExchanges() string {
+	var replays []*source.Replay
+	for pair, p := range map[price.Pair]string{"USDT-USD": "0.9", "BNB-USDT": "600", "XYZ-USDT": "2.5", "ETH-USD": "3000"} {
+		csv := strings.NewReader("time,close\n2026-01-01T00:00:00Z," + p + "\n")
+		replay, err := source.NewReplay(csv, []price.Pair{pair}, time.Hour, time.Now)
+		o.check(err)
+		replays = append(replays, replay)
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.RequestURI() {
+		case "/v2/exchange-rates?currency=RON":
+			fmt.Fprint(w, `{"data":{"currency":"RON","rates":{"USD":"0.22"}}}`)
+			return
+		case "/kraken/0/public/Ticker?assetVersion=1", "/bitstamp/api/v2/ticker/": // one replay can't serve these
+			http.NotFound(w, r)
+			return
+		}
+		var response *httptest.ResponseRecorder
+		for _, replay := range replays {
+			response = httptest.NewRecorder()
+			if replay.ServeHTTP(response, r); response.Code == http.StatusOK {
+				break
+			}
+		}
+		w.WriteHeader(response.Code)
+		fmt.Fprint(w, response.Body)
+	}))
+	o.t.Cleanup(server.Close)
+	return server.URL
+}
+
+// startDevnet runs a devnet command from the guide with recorded prices, and points later commands at it.
+func (o *operator) startDevnet(command string) (stop func()) {
+	api := o.freeAddress()
+	o.run("GP_APIADDR=" + api)
+	return o.start(fmt.Sprintf("%s --prices eth.csv --interval 2s --api %s --data %s --log debug >devnet.log 2>&1",
+		strings.TrimSpace(command), api, o.t.TempDir()))
+}
+
+// awaitStored waits until the devnet has stored a pair's price.
+func (o *operator) awaitStored(pair, want string) {
+	o.t.Helper()
+	o.await(fmt.Sprintf(`gossip-price prices --url http://$GP_APIADDR --pair %s --json | grep '"price":"%s'`, pair, want))
+}
+
+// checkNoSecret checks the log, the commands, the API and the page of the running devnet.
+func (o *operator) checkNoSecret() {
+	o.t.Helper()
+	shown := o.run(`cat devnet.log; gossip-price why latest; gossip-price status || true
+		curl -s "http://$GP_APIADDR/"{,metrics,v1/rounds,v1/checks}`)
+	o.expect(shown, "<html")
+	if i := strings.Index(shown, feedSecret[:8]); i >= 0 {
+		o.t.Errorf("the secret appears in %.500s", shown[max(0, i-250):])
+	}
+}
+
+func (o *operator) priceUSDTOnlyCoin() {
+	o.write("feeds.yaml", o.page.next("XYZ-USD:"))
+	stop := o.startDevnet(o.page.next("gossip-price devnet"))
+	o.awaitStored("XYZ-USD", "") // a synthetic price
+	stop()
+
+	const parts = " ms (XYZ-USDT 2.5 * USDT-USD 0.9)\n"
+	checks := o.run(o.page.next("gossip-price doctor"))
+	o.expect(checks, "XYZ-USD is 2.25\n")
+	o.expect(checks, parts)
+	defer o.start("GP_FETCHPRICEINTERVAL=2s GP_SETTLEPERIOD=1s GP_FLUSHINTERVAL=1s gossip-price")()
+	o.awaitStored("XYZ-USD", `2.25"`)
+	why := o.run(o.page.next("gossip-price why"))
+	o.expect(why, parts)
+	o.expect(why, "sources for USDT-USD\n  coinbase-exchange 0.9 in ")
+}
+
+func (o *operator) priceFund() {
+	var state atomic.Value
+	state.Store("open")
+	fund := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		key := r.Header.Get("Authorization")
+		if key != "Bearer "+feedSecret || r.URL.Path != "/nav/acme" || state.Load() == "revoked" {
+			http.Error(w, "invalid key: "+key, http.StatusUnauthorized)
+			return
+		}
+		fmt.Fprintf(w, `{"data": {"nav": 104.270000000000000001, "as_of": %q, "halted": %t}}`,
+			time.Now().Add(-25*time.Hour).Format(time.RFC3339), state.Load() == "halted")
+	}))
+	defer fund.Close()
+	o.write("feeds.yaml", o.page.next("fund-admin:", "https://api.example.com", fund.URL))
+	o.write("token.txt", feedSecret+"\n")
+	defer o.startDevnet(o.page.next("FUND_TOKEN_FILE"))()
+	o.awaitStored("ACME-USD", `104.270000000000000001"`)
+	state.Store("halted")
+	o.await("gossip-price why latest | grep 'fund-admin: halted'")
+	state.Store("revoked")
+	o.await("gossip-price why latest | grep 'fund-admin: status 401'")
+	o.checkNoSecret()
+}
+
+const stakingContract = `// SPDX-License-Identifier: MIT
+pragma solidity ^0.8.0;
+contract Staked {
+    uint256 assets;
+    uint256 shares;
+    function report(uint256 newAssets, uint256 newShares) external { (assets, shares) = (newAssets, newShares); }
+    function convertToAssets(uint256 amount) public view returns (uint256) { return amount * assets / shares; }
+    function getExchangeRate() external view returns (uint256) { return convertToAssets(1e18); }
+}`
+
+func (o *operator) priceStakedToken() {
+	const address = "0xae78736Cd615f374D3085123A210448E74Fc6393"
+	port := cluster.FreePort(o.t)
+	defer o.start(fmt.Sprint("anvil --quiet --chain-id 1 --block-time 1 --port ", port))()
+	o.write("Staked.sol", stakingContract)
+	o.await(fmt.Sprintf("ETH_RPC_URL=http://127.0.0.1:%d; ETH_FROM=$(cast rpc eth_accounts | cut -d'\"' -f2); cast chain-id", port))
+	o.run(`solcjs --bin Staked.sol
+		cast rpc anvil_setCode ` + address + ` "$(cast call --create "$(cat Staked_sol_Staked.bin)")"`)
+	report := func(assets int) {
+		o.run(fmt.Sprintf("cast send --unlocked %s 'report(uint256,uint256)' %d 1000", address, assets))
+	}
+	report(1150)
+
+	file := o.page.next(address)
+	rpc := fmt.Sprintf("http://127.0.0.1:%d/?key=%s", port, feedSecret)
+	doctor := func(old, replacement, want string) {
+		o.t.Helper()
+		o.write("other.yaml", strings.Replace(file, old, replacement, 1))
+		output, _ := o.try("ETH_RPC=" + rpc + " GP_FEEDS=other.yaml GP_PAIRS=RETH-USD GP_APIADDR=127.0.0.1:0 gossip-price doctor")
+		o.expect(output, want)
+	}
+	doctor("getExchangeRate()", "convertToAssets(uint256)\n    args: [1e18]", "(RETH-ETH 1.15 * ETH-USD 3000)")
+	doctor("chain_id: 1", "chain_id: 10", "the RPC serves chain 1, but chain_id is 10")
+	doctor("getExchangeRate()", "missing()", "the call reverted")
+	doctor(address, "0x"+strings.Repeat("1", 40), "the call returned nothing")
+
+	o.write("feeds.yaml", strings.Replace(file, "    min: 1\n", "    min: 1\n    max_age: 10s\n", 1))
+	defer o.startDevnet(o.page.next("ETH_RPC=", "https://rpc.example.com", rpc))()
+	o.awaitStored("RETH-USD", `3450"`)
+	report(1700) // a donation attack
+	o.await("gossip-price why latest | grep '1.7 is above the configured max of 1.3'")
+	report(1160)
+	o.awaitStored("RETH-USD", `3480"`)
+	o.run("cast rpc evm_setIntervalMining 0")
+	o.await(`gossip-price why latest | grep "stale: the latest block's time"`)
+	o.checkNoSecret()
+}
