@@ -57,7 +57,7 @@ func loadFeeds(t *testing.T, text string, variables ...string) (config.Config, e
 		t.Fatal(err)
 	}
 	env := map[string]string{
-		"HOME": home, "GP_FEEDS": "feeds.yaml", "GP_PAIRS": "ETH-USD,ACME-USD,BNB-USD,XYZ-USD,VETH-USD",
+		"GP_FEEDS": "feeds.yaml", "GP_PAIRS": "ETH-USD,ACME-USD,BNB-USD,XYZ-USD,VETH-USD",
 		"GP_DEVIATIONTHRESHOLD": "0.5%", "FUND_TOKEN": secretPassword, "FUND_TOKEN_FILE": "",
 		"ETH_RPC": "", "ETH_RPC_FILE": secretFile(t, "https://rpc.example/"+secretPassword+"\r\n"),
 	}
@@ -69,6 +69,7 @@ func loadFeeds(t *testing.T, text string, variables ...string) (config.Config, e
 }
 
 func TestFeeds(t *testing.T) {
+	t.Setenv("HOME", home)
 	crlf := strings.ReplaceAll(validFeeds, "\n", "\r\n")
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(crlf)
 	if err != nil {
@@ -96,6 +97,7 @@ func TestFeeds(t *testing.T) {
 }
 
 func TestFeedMistakes(t *testing.T) {
+	t.Setenv("HOME", home)
 	for _, c := range []struct{ old, replacement, want string }{
 		{"pairs:", "pair:", ":19: pair: unknown key: want one of sources, pairs"},
 		{"    rule: median\n    thr", "\trule: median\n    thr", "indent with spaces, not tabs"},
@@ -153,6 +155,7 @@ func TestFeedMistakes(t *testing.T) {
 }
 
 func TestFeedMistakesAreReportedTogether(t *testing.T) {
+	t.Setenv("HOME", home)
 	text := strings.NewReplacer("26h", "daily", "decimals: 18", "decimals: many", "rule: median", "rule: mean").Replace(validFeeds)
 	_, err := loadFeeds(t, text, "GP_DEVIATIONTHRESHOLD=", "GP_SOURCES=coinbase,fund", "GP_LOGLEVEL=loud", "FUND_TOKEN_FILE=/token")
 	want := []string{
@@ -170,6 +173,7 @@ func TestFeedMistakesAreReportedTogether(t *testing.T) {
 
 // Aliases can't make a small file slow to check, or its error long.
 func TestFeedAliasesAreBounded(t *testing.T) {
+	t.Setenv("HOME", home)
 	var b strings.Builder
 	b.WriteString("pairs:\n  A0-USD: &a0 {sources: [x, y], <<: *a0}\n")
 	for i := 1; i < 2000; i++ {
@@ -181,6 +185,7 @@ func TestFeedAliasesAreBounded(t *testing.T) {
 }
 
 func TestSourcesWithoutFeeds(t *testing.T) {
+	t.Setenv("HOME", home)
 	for sources, want := range map[string]string{
 		"Kraken, binance:usdt":  "[kraken binance:USDT]",
 		"binance:USDT":          "GP_SOURCES: converting from USDT needs USDT-USD, which has no direct source",
@@ -188,7 +193,7 @@ func TestSourcesWithoutFeeds(t *testing.T) {
 		"kraken,binance:":       "a source and a currency such as binance:USDT",
 		"kraken,fund-admin:USD": "want coinbase, ",
 	} {
-		c, err := load(t, map[string]string{"HOME": home, "GP_SOURCES": sources})
+		c, err := load(t, map[string]string{"GP_SOURCES": sources})
 		if got := fmt.Sprint(c.Sources, err); !strings.Contains(got, want) {
 			t.Errorf("GP_SOURCES=%s: %s, want %s", sources, got, want)
 		}
@@ -196,6 +201,7 @@ func TestSourcesWithoutFeeds(t *testing.T) {
 }
 
 func TestUnusedFeedWarns(t *testing.T) {
+	t.Setenv("HOME", home)
 	c, err := loadFeeds(t, validFeeds, "GP_PAIRS=ACME-USD,BNB-USD,VETH-USD", "GP_SOURCES=fund-admin,kraken")
 	if got := c.Warnings(); err != nil || len(got) != 1 || !strings.Contains(got[0], "XYZ-USD is unused") {
 		t.Errorf("warnings %q, error %v", got, err)
@@ -204,8 +210,9 @@ func TestUnusedFeedWarns(t *testing.T) {
 
 // Bootstrap nodes, relays and query commands often share a node's env file, but not its feeds or secrets.
 func TestOnlyGossipNodesReadFeeds(t *testing.T) {
+	t.Setenv("HOME", home)
 	env := leastRelay()
-	env["HOME"], env["GP_FEEDS"], env["GP_SOURCES"] = home, "/missing/feeds.yaml", "fund-admin"
+	env["GP_FEEDS"], env["GP_SOURCES"] = "/missing/feeds.yaml", "fund-admin"
 	if _, err := load(t, env); !isFault(err, "GP_FEEDS", "no such file") {
 		t.Errorf("gossip node: %v", err)
 	}

@@ -77,7 +77,7 @@ func (m *Market) newFeed(settings feeds.Feed) *feed {
 	for r := range fd.allRoutes {
 		fd.usesExchange = fd.usesExchange || r.source.custom == nil
 		if users := r.listing.feeds; len(users) == 0 || users[len(users)-1] != fd {
-			r.listing.feeds = append(users, fd)
+			r.listing.feeds = append(r.listing.feeds, fd)
 		}
 	}
 	return fd

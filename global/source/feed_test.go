@@ -282,7 +282,7 @@ func TestConversionAddsNoRequests(t *testing.T) {
 		})
 		return counts
 	}
-	direct := append(requests(exchanges[:4], usd)[:4], requests(exchanges[4:], usdt)[4:]...)
+	direct := slices.Concat(requests(exchanges[:4], usd)[:4], requests(exchanges[4:], usdt)[4:])
 	converted := requests(append(exchanges[:4:4], "binance:USDT", "okx:USDT", "gate:USDT"), usd)
 	t.Logf("requests to %v: %v without conversion, %v with", exchanges, direct, converted)
 	if !slices.Equal(direct, converted) {

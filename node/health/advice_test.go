@@ -67,7 +67,7 @@ func TestAdviceMatchesCause(t *testing.T) {
 		},
 		"price": {
 			"Wait for the first fetch": func(s *snapshot) { s.Source = health.Source{} },
-			"kraken, and its settings":   responses(coinbase, price.SourcePrice{Source: "kraken", Err: errors.New("403")}),
+			"kraken, and its settings": responses(coinbase, price.SourcePrice{Source: "kraken", Err: errors.New("403")}),
 			"that list BTC-USD":        responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNoSuchPair}),
 			"rate limits":              responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNotAsked}),
 			"sources disagree":         responses(coinbase, quoted("kraken", "4000")),

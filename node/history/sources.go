@@ -58,19 +58,19 @@ func (a SourceAnswer) Label() string {
 
 // Join formats each response, as in "kraken 3280.5 in 42 ms", and joins them with separator.
 func (p PairSources) Join(separator string) string {
-	texts := make([]string, len(p.Answers))
-	for i, a := range p.Answers {
-		switch {
-		case a.Price == nil:
-			texts[i] = a.Label() + ": " + a.Error
-		case a.Conversion == nil:
-			texts[i] = fmt.Sprintf("%s %s in %d ms", a.Source, a.Price, a.Ms)
-		default:
-			texts[i] = fmt.Sprintf("%s %s in %d ms (%s)", a.Label(), a.Price, a.Ms, a.Conversion)
+	var texts []string
+	for _, a := range p.Answers {
+		text := a.Label() + ": " + a.Error
+		if a.Price != nil {
+			text = fmt.Sprintf("%s %s in %d ms", a.Label(), a.Price, a.Ms)
+		}
+		if a.Price != nil && a.Conversion != nil {
+			text += fmt.Sprintf(" (%s)", a.Conversion)
 		}
 		if a.Far {
-			texts[i] += " (outlier)"
+			text += " (outlier)"
 		}
+		texts = append(texts, text)
 	}
 	if p.Error != "" {
 		texts = append(texts, "so no price: "+p.Error)

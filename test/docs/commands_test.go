@@ -31,11 +31,10 @@ func TestCommandsAreRun(t *testing.T) {
 	}
 	files, reasons, seen := documents(t), elsewhere(), map[string]bool{}
 	for _, file := range files {
-		if slices.Contains([]string{"docs/guides/contracts.md", "docs/guides/solidity.md", "docs/guides/feeds.md"}, file) {
-			continue // the tests in test/onchain fail unless they run each block
-		}
+		// The tests in test/onchain fail unless they run each block of these guides.
+		onchain := slices.Contains([]string{"docs/guides/contracts.md", "docs/guides/solidity.md", "docs/guides/feeds.md"}, file)
 		for _, block := range blocks(read(t, file)) {
-			found := false
+			found := onchain
 			for _, s := range calls {
 				if begin := strings.Trim(s[2], `"'`); s[1] == file && strings.HasPrefix(block, begin) {
 					found, seen[s[0]] = true, true
