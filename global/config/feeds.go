@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
@@ -66,8 +67,12 @@ func (c *Config) ReadFeeds(path string) error {
 }
 
 func (c *Config) feedSettings(hasThreshold bool) feeds.Settings {
+	exchanges := map[string][]string{}
+	for _, e := range source.Exchanges() {
+		exchanges[e.Name] = strings.Fields(e.Quotes)
+	}
 	return feeds.Settings{
-		Exchanges:    source.Names(),
+		Exchanges:    exchanges,
 		Pairs:        c.Pairs,
 		Defaults:     feeds.Defaults(c.Sources, string(c.PriceRule), c.MinimumSources),
 		HasThreshold: hasThreshold,

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/theory/jsonpath"
+	"github.com/theory/jsonpath/spec"
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
@@ -31,16 +32,12 @@ const steadyAge = time.Hour
 // queryAPI sends one request to a custom JSON API.
 func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
 	root, response, failure := f.requestJSON(ctx, s, r.path, r.body)
-	isUnlisted := response.status == http.StatusNotFound && r.path != s.custom.URL // the URL names the pair
-	if failure != nil && !isUnlisted {
+	if failure != nil {
 		return nil, failure
 	}
+	// A missing price is a failure and never price.ErrNoSuchPair, because an error response looks the same.
 	results := make([]price.SourcePrice, len(r.listings))
 	for i, l := range r.listings {
-		if isUnlisted {
-			results[i].Err = fmt.Errorf("%w (%w)", price.ErrNoSuchPair, failure)
-			continue
-		}
 		p, err := readPrice(s.custom, document{root, &l.ticker}, response.header, f.Now())
 		results[i] = customResult(s.custom, p, err)
 	}
@@ -105,9 +102,6 @@ func withoutSecrets(err error) error {
 // readPrice returns a pair's price from a response, unless it is halted or stale.
 func readPrice(s *feeds.Source, d document, header http.Header, now time.Time) (price.Price, error) {
 	bid, err := d.price(s.Bid)
-	if errors.Is(err, errNoMatch) && d.fill(s.Bid) != s.Bid { // the path names the pair
-		return price.Price{}, fmt.Errorf("%w (%w)", price.ErrNoSuchPair, err)
-	}
 	ask, askErr := bid, error(nil)
 	if s.Ask != "" {
 		ask, askErr = d.price(s.Ask)
@@ -124,7 +118,7 @@ type document struct {
 	*ticker
 }
 
-var errNoMatch = errors.New("matches nothing in the response")
+var errHalted = errors.New("halted")
 
 // compile fills in the placeholders of a JSONPath expression, and parses it.
 func (d document) compile(template string) (*jsonpath.Path, error) {
@@ -144,7 +138,7 @@ func (d document) text(template string) (string, error) {
 	values := path.Select(d.root)
 	switch {
 	case len(values) == 0:
-		return "", fmt.Errorf("%s %w", d.fill(template), errNoMatch)
+		return "", fmt.Errorf("%s matches nothing in the response", d.fill(template))
 	case len(values) > 1:
 		return "", fmt.Errorf("%s matches %d values: want exactly one", d.fill(template), len(values))
 	}
@@ -167,8 +161,8 @@ func (d document) price(template string) (price.Price, error) {
 	return p, nil
 }
 
-// checkHalt fails if the source is halted. A path to one value must lead to true or false, so that a renamed
-// field doesn't disable the check. A filter means halted if it matches anything.
+// checkHalt fails if the source is halted. A path that ends in a filter means halted if it matches anything.
+// Any other path must lead to true or false, so that a renamed field doesn't disable the check.
 func (d document) checkHalt(template string) error {
 	if template == "" {
 		return nil
@@ -178,7 +172,7 @@ func (d document) checkHalt(template string) error {
 		return err
 	}
 	halted := len(path.Select(d.root)) > 0
-	if path.Query().Singular() != nil {
+	if !endsInFilter(path) {
 		text, err := d.text(template)
 		if err != nil {
 			return err
@@ -188,9 +182,16 @@ func (d document) checkHalt(template string) error {
 		}
 	}
 	if halted {
-		return fmt.Errorf("halted, according to %s", d.fill(template))
+		return fmt.Errorf("%w, according to %s", errHalted, d.fill(template))
 	}
 	return nil
+}
+
+func endsInFilter(path *jsonpath.Path) (is bool) {
+	if segments := path.Query().Segments(); len(segments) > 0 {
+		_, is = segments[len(segments)-1].Selectors()[0].(*spec.FilterSelector)
+	}
+	return is
 }
 
 // checkTime fails if the price is too old. For a source without a time, it relies on Last-Modified, which

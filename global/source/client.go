@@ -33,6 +33,10 @@ const (
 	idleTimeout = 90 * time.Second // how long a connection is kept for the next fetch
 	maxHeader   = 64 << 10         // bytes
 	maxBody     = 4 << 20          // bytes; a bulk response can be about 1 MB
+
+	// connectionLifetime bounds how long a node stays with a retired server whose responses look valid. It spans
+	// several rounds, because a distant source may miss the grace period while it reconnects.
+	connectionLifetime = 5 * time.Minute
 )
 
 // send sends one request and returns a result for each of its listings.
@@ -43,7 +47,7 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 	case s.custom == nil:
 		return f.queryExchange(ctx, s, r)
 	case s.custom.Contract != nil:
-		return f.queryContract(ctx, s)
+		return f.queryContract(ctx, s, r)
 	}
 	return f.queryAPI(ctx, s, r)
 }
@@ -169,7 +173,7 @@ func newTransport() *http.Transport {
 // newClient returns a client for one source, so that its failures don't cost the others their connections.
 func newClient(settings *http.Transport) *http.Client {
 	return &http.Client{
-		Transport: transport.Renewing(settings),
+		Transport: transport.Renewing(settings, connectionLifetime),
 		// Treat a redirect as a bad status. It could lead to a source that nobody chose, or to another pair,
 		// and would send secret headers there.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

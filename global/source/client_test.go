@@ -105,19 +105,18 @@ func TestDeadConnections(t *testing.T) {
 // TestExchangeMoves checks that a failing source gets a new connection, and so a new DNS lookup.
 func TestExchangeMoves(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var served atomic.Int32
-		w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
-			if served.Add(1) > 1 && r.Context().Value(connectionNumber{}) == 1 {
-				w.WriteHeader(http.StatusServiceUnavailable)
-				return
-			}
-			answering(200, usd)(w, r)
+	for _, old := range []http.HandlerFunc{answering(503, ""), answering(200, "<html>moved")} {
+		synctest.Test(t, func(t *testing.T) {
+			var served atomic.Int32
+			w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+				if served.Add(1) > 1 && r.Context().Value(connectionNumber{}) == 1 {
+					old(w, r)
+					return
+				}
+				answering(200, usd)(w, r)
+			})
+			w.expect(t, "ETH-USD", "3280.25")
+			w.expect(t, "ETH-USD", "3280.25")
 		})
-		for range 2 {
-			if _, err := w.fetch(t, "ETH-USD"); err != nil {
-				t.Error(err)
-			}
-		}
-	})
+	}
 }

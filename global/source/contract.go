@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 
 // queryContract calls a view function at the chain's latest block. It doesn't use ethclient, so that the
 // requests get the same limits, backoff and secret handling as those of other sources.
-func (f *fetch) queryContract(ctx context.Context, s *source) ([]price.SourcePrice, *requestError) {
+func (f *fetch) queryContract(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
 	contract := s.custom.Contract
 	var chainID hexutil.Uint64
 	if failure := f.callRPC(ctx, s, &chainID, "eth_chainId"); failure != nil {
@@ -40,7 +41,7 @@ func (f *fetch) queryContract(ctx context.Context, s *source) ([]price.SourcePri
 		return nil, failure
 	}
 	rate, err := decodeRate(output, contract.Decimals)
-	return []price.SourcePrice{customResult(s.custom, rate, err)}, nil
+	return slices.Repeat([]price.SourcePrice{customResult(s.custom, rate, err)}, len(r.listings)), nil
 }
 
 // callRPC sends one JSON-RPC request and decodes its result.
@@ -79,10 +80,13 @@ func decodeRate(output []byte, decimals int) (price.Price, error) {
 	if len(output) != wordSize {
 		return price.Price{}, fmt.Errorf("the call returned %d bytes: want a single number", len(output))
 	}
+	if output[0] >= 0x80 {
+		return price.Price{}, errors.New("the call returned a negative number")
+	}
 	number := new(big.Int).SetBytes(output)
 	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(decimals)), nil)
 	p, err := price.Parse(new(big.Rat).SetFrac(number, unit).FloatString(price.Decimals))
-	if err != nil { // includes negative numbers, which have their highest bit set
+	if err != nil {
 		return price.Price{}, fmt.Errorf("the call returned %s, which is not a valid price with %d decimals", number, decimals)
 	}
 	return p, nil

@@ -8,10 +8,12 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
@@ -51,7 +53,7 @@ func TestAPISource(t *testing.T) {
 		{nav + ", min: 50", `{"nav": 0.1}`, "below the configured min of 50"},
 		{`price: "$[*].p"`, `[{"p": 1}, {"p": 2}]`, "matches 2 values"},
 		{`price: "$[?@.id == '{BASE}'].p"`, `[{"id": "X", "p": 1}, {"id": "ACME", "p": 2}]`, "2"},
-		{`price: "$.{BASE}"`, `{"X": 1}`, "pair not listed ($.ACME matches nothing"},
+		{`price: "$.{BASE}"`, `{"X": 1}`, "fund: $.ACME matches nothing"},
 		{"bid: $.b, ask: $.a", `{"b": 100, "a": 100.5}`, "100.25"},
 		{"bid: $.b, ask: $.a", `{"b": 100, "a": 110}`, "more than 1% apart"},
 		{"bid: $.b, ask: $.a", `{"b": 100}`, "$.a matches nothing"},
@@ -70,6 +72,9 @@ func TestAPISource(t *testing.T) {
 		{nav + ", halt_if: $.h", `{"nav": null, "h": 1}`, "halted"},
 		{nav + ", halt_if: $.h", `{"nav": 1}`, "$.h matches nothing"},
 		{nav + ", halt_if: $.h", `{"nav": 1, "h": "` + token + `"}`, "neither true nor false"},
+		{nav + `, halt_if: "$[?@.id == '{BASE}'].h"`, `{"nav": 1, "m": {"id": "ACME", "h": false}}`, "1"},
+		{nav + `, halt_if: "$[?@.id == '{BASE}'].h"`, `{"nav": 1, "m": {"id": "ACME", "h": true}}`, "halted"},
+		{nav + `, halt_if: "$[?@.id == '{BASE}'].h"`, `{"nav": 1, "m": {"id": "ACME"}}`, "matches nothing"},
 		{nav + `, halt_if: "$[?@.state != 'open']"`, `{"nav": {}, "m": {"state": "closed"}}`, "halted"},
 		{nav + `, halt_if: "$[?@.state == 'closed']"`, `{"nav": 1, "m": {"state": "open"}}`, "1"},
 	} {
@@ -107,14 +112,14 @@ func TestAPISourceFailures(t *testing.T) {
 		handler     http.HandlerFunc
 		least, most int // requests in 30 s
 	}{
-		"status 401":                  {answering(401, token), 5, 9},
-		"pair not listed (status 404": {answering(404, token), 1, 1},
-		"redirects aren't followed":   {withHeader("Location", "/elsewhere?"+token, 307), 5, 9},
-		"status 429":                  {withHeader("Retry-After", "60", 429), 1, 1},
-		"cached for 1h0m0s":           {withHeader("Age", "3600", 200), 5, 9},
-		"Last-Modified time is 1999":  {withHeader("Last-Modified", "Fri, 31 Dec 1999 00:00:00 GMT", 200), 1, 1},
-		"timed out":                   {hang, 5, 9},
-		"not valid HTTP":              {notHTTP, 5, 9},
+		"status 401":                 {answering(401, token), 5, 9},
+		"fund: status 404":           {answering(404, token), 5, 9},
+		"redirects aren't followed":  {withHeader("Location", "/elsewhere?"+token, 307), 5, 9},
+		"status 429":                 {withHeader("Retry-After", "60", 429), 1, 1},
+		"cached for 1h0m0s":          {withHeader("Age", "3600", 200), 5, 9},
+		"Last-Modified time is 1999": {withHeader("Last-Modified", "Fri, 31 Dec 1999 00:00:00 GMT", 200), 1, 1},
+		"timed out":                  {hang, 5, 9},
+		"not valid HTTP":             {notHTTP, 5, 9},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
@@ -187,7 +192,7 @@ func TestContractSource(t *testing.T) {
 		"returned nothing":                       {"eth_call": `"result": "0x"`},
 		"returned 64 bytes":                      {"eth_call": `"result": "0x` + strings.Repeat("0", 127) + `1"`},
 		"returned 0,":                            {"eth_call": word(0)},
-		"not a valid price":                      {"eth_call": `"result": "0x` + strings.Repeat("f", 64) + `"`},
+		"returned a negative number":             {"eth_call": `"result": "0x` + strings.Repeat("f", 64) + `"`},
 		"rate: 1.7 is above the configured max":  {"eth_call": word(1_700_000)},
 	} {
 		t.Run(want, func(t *testing.T) {
@@ -199,6 +204,7 @@ sources:
   rate: {rpc: "http://rpc.test/${KEY}", chain_id: 1, contract: 0x00000000000000000000000000000000000000aa,
          call: convertToAssets(uint256), args: [1e6], decimals: 6, pair: VETH-ETH, max: 1.3}
 pairs:
+  VETH-ETH: {sources: [rate], symbols: {rate: vETH}}
   VETH-USD: {sources: [rate:ETH]}`), func(w http.ResponseWriter, r *http.Request) {
 					if r.Host != "rpc.test" {
 						b.ServeHTTP(w, r)
@@ -221,6 +227,9 @@ pairs:
 					fmt.Fprintf(w, `{"jsonrpc": "2.0", "id": 1, %s}`, response)
 				})
 				w.expect(t, "VETH-USD", want)
+				if _, err := w.fetch(t, "VETH-ETH", "VETH-USD"); (err == nil) != (responses == nil) { // they share the call
+					t.Errorf("with two pairs: %v", err)
+				}
 				w.checkNoSecret(t)
 			})
 		})
@@ -245,6 +254,39 @@ func TestBreakerOfAnotherPair(t *testing.T) {
 		}
 		if w.asked("gemini") != 0 || w.asked("nav") == 0 {
 			t.Errorf("the last fetch requested %q", w.requests)
+		}
+	})
+}
+
+// An API's error response must not pass for a delisting, which would remove its vote for an hour.
+func TestAPIErrorIsNotADelisting(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var body atomic.Value
+		b := newBooks("coinbase: A-USD=1; kraken: A-USD=1; bitstamp: down")
+		c := withFeeds(t, source.Config{}, `
+sources: {api: {url: "http://api.test/rates", price: "$.{BASE}", halt_if: $.halted}}
+pairs:
+  A-USD: {sources: [coinbase, kraken, bitstamp, api], rule: median}
+  B-USD: {sources: [api, coinbase, kraken]}`)
+		w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+			if r.Host == "api.test" {
+				fmt.Fprint(w, body.Load())
+				return
+			}
+			b.ServeHTTP(w, r)
+		})
+		body.Store(`{"error": "rate limit exceeded", "halted": false}`)
+		w.expect(t, "A-USD", "only 2 sources have a price, and 3 are required")
+		body.Store(`{"A": 1, "halted": false}`)
+		w.expect(t, "A-USD", "1")
+
+		// doctor must not advise a way around a halt.
+		body.Store(`{"B": 1, "halted": true}`)
+		b.set("coinbase", "B-USD=1")
+		b.set("kraken", "B-USD=1")
+		if advice := w.Suggest(t.Context(), []price.Quote{w.expect(t, "B-USD", "halted")}); advice["B-USD"] != "" {
+			t.Error(advice)
 		}
 	})
 }

@@ -33,6 +33,8 @@ type Exchange struct {
 
 	// renamed is for assets that the exchange lists under another symbol, even in {Base} and {Quote}.
 	renamed map[string]string
+	// currencies are the keys of Names that mean a national currency when they are a pair's quote.
+	currencies []string
 }
 
 // Call describes an API request and the format of its response.
@@ -66,7 +68,8 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Names: map[string]string{ // its MNT and RON are national currencies, and JUP and LIT are other coins
 				"MNT": "MANTLE", "RON": "RONIN", "JUP": "JUPITER", "LIT": "LIGHTER", "CELO": "CGLD",
 			},
-			Unknown: `invalid|"currency":"{BASE}"`,
+			currencies: []string{"MNT", "RON"},
+			Unknown:    `invalid|"currency":"{BASE}"`,
 			One: Call{
 				Get:    "/v2/exchange-rates?currency={BASE}",
 				Answer: `{"data":{"currency":"{BASE}","rates":{"{QUOTE}":"{BID}"}}}`,
@@ -282,6 +285,9 @@ type ticker struct {
 func (e *Exchange) ticker(pair price.Pair, ref feeds.Ref) ticker {
 	base := cmp.Or(ref.Base, e.renamed[pair.Base()], pair.Base())
 	quote := cmp.Or(ref.Quote, e.renamed[pair.Quote()], pair.Quote())
+	if ref.Via == "" && slices.Contains(e.currencies, quote) {
+		ref.Quote = quote
+	}
 	return ticker{base, quote, cmp.Or(ref.Base, e.Names[base], base), cmp.Or(ref.Quote, e.Names[quote], quote)}
 }
 

@@ -20,6 +20,7 @@ type feed struct {
 	routes       []route // parallel to Feed.Sources
 	usesExchange bool    // directly or through a leg
 	disputed     bool    // see Rule.combine
+	confirmed    bool    // two sources have agreed on a price at least once
 	lastFetch    int     // the value of Market.fetches when the feed was last wanted
 }
 
@@ -38,8 +39,7 @@ type listing struct {
 
 	// fetch.mu guards these fields while requests to the source are in flight.
 	inFlight     bool
-	unknown      error // wraps price.ErrNoSuchPair
-	unknownUntil time.Time
+	unknownUntil time.Time // the source said that it doesn't list this market
 }
 
 type listingKey struct {
@@ -90,7 +90,7 @@ func (s *source) listing(ref feeds.Ref, pair price.Pair) *listing {
 	if s.listings[key] == nil {
 		isServed := s.custom == nil || s.custom.Pair == "" || s.custom.Pair == market
 		isTraded := isServed && s.trades(market) && ref.Via != pair.Base()
-		s.listings[key] = &listing{listingKey: key, isTraded: isTraded, unknown: price.ErrNoSuchPair}
+		s.listings[key] = &listing{listingKey: key, isTraded: isTraded}
 	}
 	return s.listings[key]
 }
@@ -127,7 +127,8 @@ func listingsBySource(wanted []*feed) map[*source][]*listing {
 // recordOutcome prepares the feed for the next fetch. After a fetch without a price, the next one queries all
 // of the feed's sources: the node's own network may have been down, or a source may have dropped the pair only
 // briefly.
-func (fd *feed) recordOutcome(q *price.Quote) {
+func (fd *feed) recordOutcome(q *price.Quote, ppm uint64) {
+	fd.confirmed = fd.confirmed || countNear(q.Sources, q.Price, ppm) >= 2
 	fd.disputed = q.Price.IsZero() && (fd.disputed || isDispute(q.Err))
 	if !q.Price.IsZero() {
 		return
@@ -188,8 +189,8 @@ func convert(result *price.SourcePrice, market price.Pair, leg *price.Quote) {
 	}
 	switch {
 	case result.Err != nil:
-	case leg.Price.IsZero():
-		result.Err = fmt.Errorf("no %s price to convert with", leg.Pair)
+	case leg.Price.IsZero(): // the leg's error isn't wrapped, because this source does list its pair
+		result.Err = fmt.Errorf("no %s price to convert with (%s)", leg.Pair, explainNoPrice(leg).Error())
 	case result.Price.IsZero():
 		result.Err = errors.New("the converted price is out of range")
 	}

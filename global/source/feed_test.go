@@ -25,8 +25,12 @@ func withFeeds(t *testing.T, c source.Config, text string) source.Config {
 	if c.Sources == nil {
 		c.Sources = defaults
 	}
+	exchanges := map[string][]string{}
+	for _, name := range source.Names() {
+		exchanges[name] = nil
+	}
 	file, problems := feeds.Parse(text, feeds.Settings{
-		Exchanges: source.Names(),
+		Exchanges: exchanges,
 		Defaults:  feeds.Defaults(c.Sources, string(c.Rule), c.Minimum),
 		Secret:    func(string) (string, error) { return token, nil },
 	})
@@ -81,7 +85,8 @@ func TestConversion(t *testing.T) {
 			source.Median, convFirst, usdtBooks + ": BNB-USDT=600", "BNB-USD", "binance: no USDT-USD price to convert with",
 		},
 		"a leg needs two sources": {
-			source.First, convFirst, "kraken: USDT-USD=1;" + usdtBooks + ": BNB-USDT=600", "BNB-USD", "no USDT-USD price",
+			source.First, convFirst, "kraken: USDT-USD=1;" + usdtBooks + ": BNB-USDT=600", "BNB-USD",
+			"no USDT-USD price to convert with (only 1 source has a price",
 		},
 		"a missing leg leaves one direct book": {
 			source.Median, mostly, "kraken: BNB-USD=540;" + usdtBooks + ": BNB-USDT=600", "BNB-USD", "only 1 source",
@@ -107,6 +112,12 @@ func TestConversion(t *testing.T) {
 		},
 		"a converted source is 1,000 times off": {
 			source.Median, convFirst, "kraken bitstamp: USDT-USD=1; binance: BNB-USDT=0.6; okx gate: BNB-USDT=600", "BNB-USD", "600",
+		},
+		"a leg with one source doesn't outvote a direct book": {
+			source.Median, "binance:USDT,okx:USDT,kraken", "kraken: USDT-USD=1000 BNB-USD=600; binance okx: BNB-USDT=600", "BNB-USD", "disagree",
+		},
+		"nor does it confirm the primary": {
+			source.First, "binance:USDT,okx:USDT,kraken", "kraken: USDT-USD=1000 BNB-USD=600; binance okx: BNB-USDT=600", "BNB-USD", "contradicts",
 		},
 		"one of the last two is 1,000 times off": {
 			source.Median, convFirst, "kraken bitstamp: USDT-USD=1; binance: BNB-USDT=600000; okx: BNB-USDT=600", "BNB-USD", "disagree",
@@ -197,6 +208,7 @@ pairs:
   ETH-GBP: {sources: [gemini:USD]}
   USD-GBP: {sources: [kraken]}
   RON-USD: {sources: [coinbase], symbols: {coinbase: RON}}
+  ETH-RON: {sources: [coinbase]}
   RON-EUR: {sources: [coinbase:USD]}
   USD-LEU: {sources: [coinbase], symbols: {coinbase: USD/RON}}
 `
@@ -227,9 +239,13 @@ pairs:
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, withFeeds(t, source.Config{Sources: []string{"coinbase"}}, file), func(w http.ResponseWriter, r *http.Request) {
 				base := r.URL.Query().Get("currency")
-				rates := map[string]string{"RON": `"USD":"0.22"`, "RONIN": `"USD":"0.06"`, "EUR": `"USD":"1.2"`, "USD": `"RON":"4.5"`}
+				rates := map[string]string{
+					"RON": `"USD":"0.22"`, "RONIN": `"USD":"0.06"`, "EUR": `"USD":"1.2"`, "USD": `"RON":"4.5"`,
+					"ETH": `"RON":"13000","RONIN":"50000"`,
+				}
 				fmt.Fprintf(w, `{"data":{"currency":%q,"rates":{%s}}}`, base, rates[base])
 			})
+			w.expect(t, "ETH-RON", "13000") // a quote is the national currency
 			_, err := w.fetch(t, "RON-USD", "RON-EUR", "USD-LEU")
 			if got := fmt.Sprint(w.quotes["RON-USD"].Price, w.quotes["RON-EUR"].Price, w.quotes["USD-LEU"].Price); got != "0.22 0.05 4.5" {
 				t.Errorf("the leu, Ronin and the dollar are %s: %v", got, err)
@@ -330,7 +346,7 @@ func TestSlowSourceCanContradict(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newBooks("coinbase: COIN-USD=0.00028; kraken: COIN-USD=1.12")
-		newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+		newWorld(t, source.Config{Sources: defaults[:2]}, func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasPrefix(r.URL.Path, "/kraken/") {
 				global.Wait(r.Context(), 2*time.Second)
 			}

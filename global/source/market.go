@@ -9,7 +9,6 @@ package source
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -140,10 +139,10 @@ func (m *Market) Close() {
 }
 
 // Fetch queries all sources concurrently and retries failed requests. It stops half a second after the first
-// pair has a price, or when ctx is done, but allows three seconds for a response that another pair needs.
-// Requests that would exceed a source's Limit are paced over a few more seconds. Pairs that still don't fit get
-// price.ErrNotAsked from that source, so callers should vary the order of the pairs. If a price goes stale
-// while waiting for a slow source, all sources are queried again.
+// pair has a price, or when ctx is done, but allows three seconds for a response that a missing or never
+// confirmed price needs. Requests that would exceed a source's Limit are paced over a few more seconds. Pairs
+// that still don't fit get price.ErrNotAsked from that source, so callers should vary the order of the pairs. If
+// a price goes stale while waiting for a slow source, all sources are queried again.
 //
 // Fetch then calls found once per pair, in order. Each quote includes the results of its sources, and its
 // price is zero if the rule yields none.
@@ -171,13 +170,13 @@ func (m *Market) Fetch(ctx context.Context, pairs []price.Pair, found func(price
 	for _, fd := range wanted {
 		quote := f.quote(fd)
 		found(quote)
-		fd.recordOutcome(&quote)
+		fd.recordOutcome(&quote, m.MaxDeviation)
 		if quote.Price.IsZero() {
 			missing = append(missing, fmt.Errorf("%s: %w", fd.Pair, explainNoPrice(&quote)))
 		}
 	}
 	for leg, quote := range f.legQuotes {
-		leg.recordOutcome(quote)
+		leg.recordOutcome(quote, m.MaxDeviation)
 	}
 	if len(missing) > 0 {
 		return fmt.Errorf("fetch prices, %d missing: %w: %w", len(missing), ErrSource, missing[0])
@@ -277,9 +276,8 @@ func (f *fetch) endGrace() {
 	f.cancel()
 }
 
-// isWaiting reports whether a source has yet to respond for a pair that has no price. It also reports this
-// for a price from a single source if another doesn't list the pair: such a symbol is the most likely to mean
-// different assets.
+// isWaiting reports whether a source has yet to respond for a pair that has no price, or that no second source
+// has ever confirmed. Until one has, the symbol may mean different assets to them.
 func (f *fetch) isWaiting(fd *feed) bool {
 	isPending := false
 	for r := range fd.allRoutes {
@@ -289,9 +287,7 @@ func (f *fetch) isWaiting(fd *feed) bool {
 		return false
 	}
 	quote := f.quote(fd)
-	isUnlisted := func(r price.SourcePrice) bool { return errors.Is(r.Err, price.ErrNoSuchPair) }
-	isAlone := agreementOf(quote.Sources, 0).priced == 1 && slices.ContainsFunc(quote.Sources, isUnlisted)
-	return quote.Price.IsZero() || isAlone
+	return quote.Price.IsZero() || (!fd.confirmed && countNear(quote.Sources, quote.Price, f.MaxDeviation) < 2)
 }
 
 // wants reports whether a feed is one of f.wanted.

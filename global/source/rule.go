@@ -71,22 +71,34 @@ func (r Rule) vote(results []price.SourcePrice, ppm uint64, disputed bool) (pric
 	return primaryOf(results, ppm, disputed)
 }
 
-// outvotesDirectSources reports whether converted sources may have caused an outcome that goes against direct
-// sources that agree with each other. The outcome is zero if there is no price.
+// outvotesDirectSources reports whether converted sources may have caused an outcome that goes against two
+// direct sources that agree. One is enough if a leg itself rests on one source. The outcome is zero if there is
+// no price.
 func outvotesDirectSources(results []price.SourcePrice, outcome price.Price, ppm uint64) bool {
-	hasTwoDirectSources := func(p price.Price) bool {
-		count := 0
-		for i := range results {
-			if results[i].Conversion == nil && results[i].Price.Within(p, ppm) {
-				count++
-			}
-		}
-		return count >= 2
+	if !slices.ContainsFunc(results, func(r price.SourcePrice) bool { return r.Conversion != nil }) {
+		return false
 	}
-	isConverted := func(r price.SourcePrice) bool { return r.Conversion != nil }
-	isConfirmed := func(r price.SourcePrice) bool { return r.Conversion == nil && hasTwoDirectSources(r.Price) }
-	return slices.ContainsFunc(results, isConverted) && !hasTwoDirectSources(outcome) &&
-		slices.ContainsFunc(results, isConfirmed)
+	enough := 2
+	var direct []price.SourcePrice
+	for _, r := range results {
+		if r.Conversion == nil {
+			direct = append(direct, r)
+		} else if leg := r.Conversion.Leg; countNear(leg.Sources, leg.Price, ppm) == 1 {
+			enough = 1
+		}
+	}
+	isBacked := func(r price.SourcePrice) bool { return countNear(direct, r.Price, ppm) >= enough }
+	return countNear(direct, outcome, ppm) < enough && slices.ContainsFunc(direct, isBacked)
+}
+
+// countNear returns the number of results that agree with p, which is 0 if p is zero.
+func countNear(results []price.SourcePrice, p price.Price, ppm uint64) (count int) {
+	for i := range results {
+		if results[i].Price.Within(p, ppm) {
+			count++
+		}
+	}
+	return count
 }
 
 // oneVotePerLeg replaces the sources that share a leg with one of them, because a wrong leg makes them all
@@ -140,7 +152,7 @@ func primaryOf(results []price.SourcePrice, ppm uint64, disputed bool) (price.Pr
 	if rest := agreementOf(others, ppm); rest.near >= 2 && !primary.Price.Within(rest.median, ppm) {
 		return price.Price{}, errDisagree
 	}
-	if slices.ContainsFunc(others, func(r price.SourcePrice) bool { return r.Price.Within(primary.Price, ppm) }) {
+	if countNear(others, primary.Price, ppm) > 0 {
 		return primary.Price, nil
 	}
 	for _, other := range others {
@@ -149,8 +161,7 @@ func primaryOf(results []price.SourcePrice, ppm uint64, disputed bool) (price.Pr
 			return price.Price{}, contradictionError{primary.Source, other.Source}
 		}
 	}
-	// The source that objected may only be slow or down this time.
-	if disputed && slices.ContainsFunc(others, hasFailed) {
+	if disputed { // the source that objected may only be slow or down this time
 		return price.Price{}, errDisputed
 	}
 	return primary.Price, nil
@@ -177,19 +188,16 @@ func agreementOf(results []price.SourcePrice, ppm uint64) agreement {
 		}
 	}
 	median := price.LowerMedian(prices)
-	near := 0
-	for _, p := range prices {
-		if p.Within(median, ppm) {
-			near++
-		}
-	}
-	return agreement{priced: len(prices), median: median, near: near}
+	return agreement{priced: len(prices), median: median, near: countNear(results, median, ppm)}
 }
 
 // explainNoPrice returns the main reason that a quote has no price.
 func explainNoPrice(q *price.Quote) error {
+	hasFailed := func(r price.SourcePrice) bool { return r.Err != nil && !errors.Is(r.Err, price.ErrNoSuchPair) }
 	i := slices.IndexFunc(q.Sources, hasFailed)
 	switch {
+	case len(q.Sources) == 0:
+		return errSourceFailed
 	case q.Err != nil && i < 0:
 		return q.Err
 	case q.Err != nil:
@@ -198,9 +206,4 @@ func explainNoPrice(q *price.Quote) error {
 		i = 0
 	}
 	return fmt.Errorf("%s: %w", q.Sources[i].Source, q.Sources[i].Err)
-}
-
-// hasFailed reports whether a source has no price although it may list the pair.
-func hasFailed(r price.SourcePrice) bool {
-	return r.Err != nil && !errors.Is(r.Err, price.ErrNoSuchPair)
 }

@@ -105,7 +105,7 @@ func TestContradictionOutlastsOutage(t *testing.T) {
 			{"COIN-USD=0.00028", "0.00028"},
 			{"down", "0.00028"},
 			{"COIN-USD=1.12", "contradicts"},
-			{"", "0.00028"}, // delisted
+			{"", "contradicted"}, // delisted
 		} {
 			b.set("kraken", step[0])
 			w.expect(t, "COIN-USD", step[1])

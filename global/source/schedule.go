@@ -63,7 +63,7 @@ func (m *Market) plan(s *source, listings []*listing) ([]request, resultsByListi
 			continue
 		}
 		if !l.isTraded || now.Before(l.unknownUntil) {
-			results[l] = price.SourcePrice{Source: s.Name, Err: l.unknown}
+			results[l] = price.SourcePrice{Source: s.Name, Err: price.ErrNoSuchPair}
 			continue
 		}
 		results[l] = price.SourcePrice{Source: s.Name, Err: defaultErr}
@@ -422,7 +422,7 @@ func (f *fetch) recordResults(s *source, r request, results []price.SourcePrice)
 		case result.Err == nil:
 			prices++
 		case errors.Is(result.Err, price.ErrNoSuchPair):
-			l.unknown, l.unknownUntil = result.Err, time.Now().Add(unknownTTL)
+			l.unknownUntil = time.Now().Add(unknownTTL)
 		default:
 			failure = result.Err
 		}
@@ -431,6 +431,9 @@ func (f *fetch) recordResults(s *source, r request, results []price.SourcePrice)
 		f.results[s][l] = result
 	}
 	clear(f.legQuotes)
+	if prices == 0 && CauseOf(failure) == CauseMalformed { // the server may be a retired one
+		s.client.CloseIdleConnections()
+	}
 	if f.Asked != nil {
 		f.Asked(s.Name, prices, failure)
 	}

@@ -32,7 +32,8 @@ func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pa
 	advice := map[price.Pair]string{}
 	var candidates []*feed
 	for _, q := range quotes {
-		if !q.Price.IsZero() {
+		isHalted := func(r price.SourcePrice) bool { return errors.Is(r.Err, errHalted) }
+		if !q.Price.IsZero() || slices.ContainsFunc(q.Sources, isHalted) {
 			continue
 		}
 		median := feed{Feed: m.feed(q.Pair).Feed}

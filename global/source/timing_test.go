@@ -77,10 +77,11 @@ func TestWaits(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				s := newSources(t, "ETH-USD")
+				w := newWorld(t, source.Config{Sources: defaults, Rule: c.rule}, s.ServeHTTP)
+				_, _ = w.fetch(t, "ETH-USD") // until the sources have agreed once, a fetch waits longer
 				for i, name := range defaults {
 					s.delays[name] = c.delays[i]
 				}
-				w := newWorld(t, source.Config{Sources: defaults, Rule: c.rule}, s.ServeHTTP)
 				took, err := w.fetch(t, "ETH-USD")
 				if c.took == never && err == nil || c.took != never && (took != c.took || err != nil) {
 					t.Errorf("it took %s: %v", took, err)

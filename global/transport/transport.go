@@ -2,27 +2,28 @@
 package transport
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"sync"
 	"time"
 )
 
-// lifetime is how long connections are reused while nothing fails. It bounds the problems that aren't visible
-// at this level, such as a retired server that still responds with its last data.
-const lifetime = time.Minute
-
 // Renewing returns a RoundTripper that behaves like template, but switches to new connections after a failed
-// request and at least once a minute. A client that polls would otherwise reuse one connection forever, and
-// never look up the server's address again. Requests in flight are not interrupted.
+// request, on http.Client.CloseIdleConnections, and when the current ones have been in use for lifetime. A
+// client that polls would otherwise reuse one connection forever, and never look up the server's address again.
+// Requests in flight are not interrupted.
 //
-// template is cloned on use, and should have an IdleConnTimeout. The result supports
-// http.Client.CloseIdleConnections.
-func Renewing(template *http.Transport) http.RoundTripper { return &renewing{template: template} }
+// template is cloned on use, and should have an IdleConnTimeout.
+func Renewing(template *http.Transport, lifetime time.Duration) http.RoundTripper {
+	return &renewing{template: template, lifetime: lifetime}
+}
 
 // renewing replaces the whole connection pool. Closing idle connections would not be enough, because an
 // HTTP/2 connection with overlapping requests is never idle.
 type renewing struct {
 	template *http.Transport
+	lifetime time.Duration
 
 	mu       sync.Mutex // guards the fields below
 	current  *http.Transport
@@ -34,8 +35,10 @@ type renewing struct {
 func (r *renewing) RoundTrip(request *http.Request) (*http.Response, error) {
 	pool := r.pool()
 	response, err := pool.RoundTrip(request)
-	// Reconnecting doesn't help against a rate limit, and adds to the server's load.
-	if err != nil || (response.StatusCode >= 400 && response.StatusCode != http.StatusTooManyRequests) {
+	switch {
+	case errors.Is(request.Context().Err(), context.Canceled): // the caller lost interest, perhaps during the dial
+	case err == nil && (response.StatusCode < 400 || response.StatusCode == http.StatusTooManyRequests):
+	default:
 		r.expire(pool)
 	}
 	return response, err
@@ -47,7 +50,7 @@ func (r *renewing) pool() *http.Transport {
 	if !time.Now().Before(r.expires) {
 		r.closeIdle()
 		r.previous, r.current = r.current, r.template.Clone()
-		r.expires = time.Now().Add(lifetime)
+		r.expires = time.Now().Add(r.lifetime)
 	}
 	return r.current
 }
@@ -65,6 +68,7 @@ func (r *renewing) CloseIdleConnections() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.closeIdle()
+	r.expires = time.Time{}
 }
 
 func (r *renewing) closeIdle() {

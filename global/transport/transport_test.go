@@ -90,7 +90,7 @@ func TestServerMoves(t *testing.T) {
 							address.Load().conns <- far
 							return near, nil
 						},
-					})}
+					}, time.Minute)}
 					defer client.CloseIdleConnections()
 					get := func() string {
 						defer func() { <-time.After(10 * time.Second) }()
@@ -117,4 +117,37 @@ func TestServerMoves(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A caller that stops waiting for a distant server must get to use the connection next time.
+func TestCancelKeepsConnection(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		l := pipeListener{make(chan net.Conn), make(chan struct{})}
+		server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+		go func() { _ = server.Serve(l) }()
+		defer server.Close()
+		client := &http.Client{Transport: transport.Renewing(&http.Transport{
+			DialContext: func(context.Context, string, string) (net.Conn, error) {
+				<-time.After(time.Second)
+				near, far := net.Pipe()
+				l.conns <- far
+				return near, nil
+			},
+		}, time.Minute)}
+		defer client.CloseIdleConnections()
+		for i := range 3 {
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(time.Second/2, cancel)
+			request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "http://example.com", http.NoBody)
+			response, err := client.Do(request)
+			if err == nil {
+				_ = response.Body.Close()
+			}
+			if (err == nil) != (i > 0) {
+				t.Errorf("request %d: %v", i, err)
+			}
+			<-time.After(10 * time.Second)
+		}
+	})
 }

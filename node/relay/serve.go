@@ -21,6 +21,8 @@ import (
 const (
 	// callTimeout limits each RPC call, so that one lost response doesn't use up a whole poll.
 	callTimeout = 20 * time.Second
+	// connectionLifetime bounds how long the relay stays with a retired server that still responds.
+	connectionLifetime = time.Minute
 	// maxIdleConnections is large enough to keep a connection open for each of a poll's concurrent calls.
 	maxIdleConnections = 128
 	// maxRPCResponse limits the size of an RPC response, in bytes. The largest expected response is a block
@@ -72,7 +74,7 @@ func newHTTPClient() *http.Client {
 		own := standard.Clone()
 		own.MaxIdleConns = maxIdleConnections
 		own.MaxIdleConnsPerHost = maxIdleConnections
-		next = transport.Renewing(own)
+		next = transport.Renewing(own, connectionLifetime)
 	}
 	return &http.Client{Timeout: callTimeout, Transport: boundedTransport{next}}
 }

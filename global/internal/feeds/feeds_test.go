@@ -13,7 +13,7 @@ import (
 
 func settings(minimum int) feeds.Settings {
 	return feeds.Settings{
-		Exchanges: []string{"kraken", "bitstamp", "gemini", "binance"},
+		Exchanges: map[string][]string{"kraken": nil, "bitstamp": nil, "gemini": nil, "binance": {"USDT"}},
 		Pairs:     []price.Pair{"ETH-USD"},
 		Defaults:  feeds.Defaults([]string{"binance:USDT", "kraken", "bitstamp", "gemini"}, "first", minimum),
 		Secret:    func(string) (string, error) { return "hunter2", nil },
@@ -64,8 +64,8 @@ func FuzzParse(f *testing.F) {
 				t.Errorf("%+v can never have a price", feed)
 			}
 		}
-		for _, name := range file.Names(s.Exchanges)[len(s.Exchanges):] {
-			if file.Source(name) == nil {
+		for _, name := range file.Names(nil) {
+			if _, isExchange := s.Exchanges[name]; !isExchange && file.Source(name) == nil {
 				t.Errorf("unknown source %q", name)
 			}
 		}

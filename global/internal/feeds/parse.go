@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,10 +23,10 @@ const (
 
 // Settings holds what the file's meaning depends on.
 type Settings struct {
-	Exchanges    []string     // names of the built-in sources
-	Pairs        []price.Pair // GP_PAIRS
-	Defaults     Feed         // from Defaults
-	HasThreshold bool         // whether GP_DEVIATIONTHRESHOLD is set
+	Exchanges    map[string][]string // the built-in sources and their quote currencies; none means any
+	Pairs        []price.Pair        // GP_PAIRS
+	Defaults     Feed                // from Defaults
+	HasThreshold bool                // whether GP_DEVIATIONTHRESHOLD is set
 	// Secret returns the value of a ${NAME}. Its errors must not contain the value.
 	Secret func(name string) (string, error)
 }
@@ -154,9 +155,9 @@ func (p *parser) parseRefs(v value, pair price.Pair) (refs []Ref) {
 
 // checkName checks that a source exists, and that it isn't among the earlier items of its list.
 func (p *parser) checkName(ref Ref, earlier []Ref) error {
-	if p.file.Source(ref.Name) == nil && !slices.Contains(p.Exchanges, ref.Name) {
+	if p.file.Source(ref.Name) == nil && !p.isExchange(ref.Name) {
 		return fmt.Errorf("unknown source %s: want a source that the feeds file defines, or one of %s",
-			ref.Name, strings.Join(p.Exchanges, ", "))
+			ref.Name, strings.Join(slices.Sorted(maps.Keys(p.Exchanges)), ", "))
 	}
 	if slices.ContainsFunc(earlier, func(r Ref) bool { return r.Name == ref.Name }) {
 		return fmt.Errorf("%s is listed twice, but a source gets only one vote: remove one of the two", ref.Name)
@@ -164,14 +165,21 @@ func (p *parser) checkName(ref Ref, earlier []Ref) error {
 	return nil
 }
 
-// checkMarket checks that the symbols chain: A-B times B-C is A-C.
+func (p *parser) isExchange(name string) bool {
+	_, ok := p.Exchanges[name]
+	return ok
+}
+
+// checkMarket checks that the source can have the market, and that the symbols chain: A-B times B-C is A-C.
 func (p *parser) checkMarket(ref Ref, pair price.Pair) error {
-	custom := p.file.Source(ref.Name)
-	switch {
+	custom, quotes := p.file.Source(ref.Name), p.Exchanges[ref.Name]
+	switch quote := ref.Market(pair).Quote(); {
 	case pair == "":
 		return nil
 	case ref.Via == pair.Base():
 		return fmt.Errorf("%s would price %s in itself: remove :%s", ref, ref.Via, ref.Via)
+	case len(quotes) > 0 && !slices.Contains(quotes, quote):
+		return fmt.Errorf("%s has no %s markets: write %[1]s:%[3]s to convert its price", ref.Name, quote, quotes[0])
 	case custom == nil || custom.Pair == "" || custom.Pair == ref.Market(pair):
 		return nil
 	case custom.Pair.Base() == pair.Base():
@@ -232,7 +240,8 @@ func (p *parser) checkLeg(at value, ref Ref, pair price.Pair) {
 	if ref.Via == "" {
 		return
 	}
-	if leg := p.file.Leg(ref.Via, pair.Quote(), p.Defaults); len(leg.Sources) == 0 {
+	leg := p.file.Leg(ref.Via, pair.Quote(), p.Defaults)
+	if !slices.ContainsFunc(leg.Sources, func(r Ref) bool { return p.checkMarket(r, leg.Pair) == nil }) {
 		fix := "add one to GP_SOURCES, such as kraken, or give the pair an entry in the feeds file"
 		if entry, ok := p.listAt[leg.Pair]; ok {
 			fix = fmt.Sprintf("add one to its entry near line %d", entry.line)

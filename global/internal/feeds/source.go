@@ -39,7 +39,7 @@ type Source struct {
 func (p *parser) addSource(v value) {
 	name := strings.ToLower(v.name)
 	switch {
-	case slices.Contains(p.Exchanges, name) || p.file.sources[name] != nil:
+	case p.isExchange(name) || p.file.sources[name] != nil:
 		p.failf(v, "there already is a source with this name: choose another")
 	case !sourceName.MatchString(name):
 		p.failf(v, "want a name of up to 32 letters, digits, - and _, starting with a letter")
@@ -65,7 +65,7 @@ func (p *parser) addSource(v value) {
 	} else {
 		p.parseAPI(v, keys, s)
 	}
-	if !slices.Contains(p.Exchanges, name) {
+	if !p.isExchange(name) {
 		p.file.sources[name], p.sourceAt[name] = s, v
 	}
 }
@@ -121,12 +121,15 @@ func (s *Source) missingPlaceholder(a, b price.Pair) string {
 var (
 	placeholder = regexp.MustCompile(`\{(BASE|QUOTE|base|quote)\}`)
 	secret      = regexp.MustCompile(`\$\{([A-Za-z_]\w{0,63})\}`)
-	urlLeftover = regexp.MustCompile(`[{}]|\$[A-Z]`) // a lower-case $name is common in OData URLs
-	bareSecret  = regexp.MustCompile(`\$[A-Za-z_{]|%[A-Z_]{3,}%`)
+	// bareSecret matches other ways to write a variable. A lower-case $name is common in OData and GraphQL.
+	bareSecret = regexp.MustCompile(`\$[A-Z{]|%[A-Z_]{3,}%`)
 )
 
 // expandSecrets replaces each ${NAME} in text.
 func (p *parser) expandSecrets(text string) (_ string, err error) {
+	if bareSecret.MatchString(secret.ReplaceAllString(text, "")) {
+		return "", errors.New("write a variable as ${NAME}")
+	}
 	return secret.ReplaceAllStringFunc(text, func(reference string) string {
 		name := secret.FindStringSubmatch(reference)[1]
 		if strings.HasPrefix(strings.ToUpper(name), "GP_") { // a file from another operator must not be able to read the key
@@ -140,7 +143,7 @@ func (p *parser) expandSecrets(text string) (_ string, err error) {
 }
 
 func (p *parser) parseURL(text string) (string, error) {
-	if rest := placeholder.ReplaceAllString(secret.ReplaceAllString(text, ""), ""); urlLeftover.MatchString(rest) {
+	if strings.ContainsAny(placeholder.ReplaceAllString(secret.ReplaceAllString(text, ""), ""), "{}") {
 		return "", errors.New("unknown placeholder: want {BASE}, {QUOTE}, {base}, {quote} or ${VARIABLE}")
 	}
 	template, err := p.expandSecrets(text)
@@ -159,9 +162,6 @@ func (p *parser) parseHeaders(v value) http.Header {
 			continue
 		}
 		header.Set(m.name, scalar(&p.document, m, func(text string) (string, error) {
-			if bareSecret.MatchString(secret.ReplaceAllString(text, "")) {
-				return "", errors.New("write a variable as ${NAME}")
-			}
 			text, err := p.expandSecrets(text)
 			if err == nil && !httpguts.ValidHeaderFieldValue(text) {
 				err = errors.New("the value contains a line break or a control character: want a single line")

@@ -48,7 +48,8 @@ func (d *document) failf(v value, format string, args ...any) {
 	}
 }
 
-var syntaxError = regexp.MustCompile(`^(?:yaml: )?(?:line (\d+): )?(.*)`)
+// syntaxError extracts the line and the reason, up to any word that is quoted from the file.
+var syntaxError = regexp.MustCompile(`^(?:yaml: )?(?:line (\d+): )?(.*?)(?: '[^']{2,}'.*)?(?:\n|$)`)
 
 // root returns the top-level node, which is unset if the syntax is invalid.
 func (d *document) root(text string) value {
@@ -67,8 +68,8 @@ func (d *document) root(text string) value {
 	} else if !errors.Is(err, io.EOF) {
 		parts := syntaxError.FindStringSubmatch(err.Error())
 		line, _ := strconv.Atoi(parts[1])
-		d.failf(value{line: line}, "invalid YAML at or after this line (%s): indent with spaces, not tabs, "+
-			"and quote values that contain a colon, a bracket or a brace", parts[2])
+		d.failf(value{line: line}, "invalid YAML (%s): indent with spaces, not tabs, "+
+			"and quote values that contain punctuation", parts[2])
 		return value{}
 	}
 	return value{node: first.Content[0], line: first.Content[0].Line}
@@ -82,7 +83,7 @@ func followAlias(node *yaml.Node) *yaml.Node {
 }
 
 // plainKey matches the keys that are safe to print. Anything else may be a misplaced secret.
-var plainKey = regexp.MustCompile(`^[\w./:-]{1,32}$`)
+var plainKey = regexp.MustCompile(`^[\w./-]{1,32}$`)
 
 // members returns the members of a mapping in file order, followed by those that it inherits with "<<".
 func (d *document) members(v value, limit int) []value {
