@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/theory/jsonpath"
-	"github.com/theory/jsonpath/spec"
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
@@ -101,12 +100,16 @@ func withoutSecrets(err error) error {
 
 // readPrice returns a pair's price from a response, unless it is halted or stale.
 func readPrice(s *feeds.Source, d document, header http.Header, now time.Time) (price.Price, error) {
+	haltErr := d.checkHalt(s.HaltIf)
+	if errors.Is(haltErr, errHalted) { // a halted source may omit its price
+		return price.Price{}, haltErr
+	}
 	bid, err := d.price(s.Bid)
 	ask, askErr := bid, error(nil)
 	if s.Ask != "" {
 		ask, askErr = d.price(s.Ask)
 	}
-	if err := cmp.Or(d.checkHalt(s.HaltIf), err, askErr, d.checkTime(s, header, now)); err != nil {
+	if err := cmp.Or(err, askErr, haltErr, d.checkTime(s, header, now)); err != nil {
 		return price.Price{}, err
 	}
 	return midpoint(bid, ask)
@@ -161,37 +164,26 @@ func (d document) price(template string) (price.Price, error) {
 	return p, nil
 }
 
-// checkHalt fails if the source is halted. A path that ends in a filter means halted if it matches anything.
-// Any other path must lead to true or false, so that a renamed field doesn't disable the check.
-func (d document) checkHalt(template string) error {
-	if template == "" {
+// checkHalt fails if the source is halted. It also fails if the value is missing, so that a mistyped or renamed
+// field doesn't disable the check.
+func (d document) checkHalt(c feeds.Condition) error {
+	if c.Path == "" {
 		return nil
 	}
-	path, err := d.compile(template)
+	text, err := d.text(c.Path)
 	if err != nil {
 		return err
 	}
-	halted := len(path.Select(d.root)) > 0
-	if !endsInFilter(path) {
-		text, err := d.text(template)
-		if err != nil {
-			return err
-		}
+	halted := strings.EqualFold(text, c.Value) == (c.Operator == "==")
+	if c.Operator == "" {
 		if halted, err = input.Bool(text); err != nil {
-			return fmt.Errorf("%s is neither true nor false", d.fill(template))
+			return fmt.Errorf("%s is neither true nor false", d.fill(c.Path))
 		}
 	}
 	if halted {
-		return fmt.Errorf("%w, according to %s", errHalted, d.fill(template))
+		return fmt.Errorf("%w, according to %s", errHalted, d.fill(c.Path))
 	}
 	return nil
-}
-
-func endsInFilter(path *jsonpath.Path) (is bool) {
-	if segments := path.Query().Segments(); len(segments) > 0 {
-		_, is = segments[len(segments)-1].Selectors()[0].(*spec.FilterSelector)
-	}
-	return is
 }
 
 // checkTime fails if the price is too old. For a source without a time, it relies on Last-Modified, which

@@ -75,8 +75,12 @@ func TestAPISource(t *testing.T) {
 		{nav + `, halt_if: "$[?@.id == '{BASE}'].h"`, `{"nav": 1, "m": {"id": "ACME", "h": false}}`, "1"},
 		{nav + `, halt_if: "$[?@.id == '{BASE}'].h"`, `{"nav": 1, "m": {"id": "ACME", "h": true}}`, "halted"},
 		{nav + `, halt_if: "$[?@.id == '{BASE}'].h"`, `{"nav": 1, "m": {"id": "ACME"}}`, "matches nothing"},
-		{nav + `, halt_if: "$[?@.state != 'open']"`, `{"nav": {}, "m": {"state": "closed"}}`, "halted"},
-		{nav + `, halt_if: "$[?@.state == 'closed']"`, `{"nav": 1, "m": {"state": "open"}}`, "1"},
+		{nav + `, halt_if: "$.m[?@.h == true]"`, `{"nav": 1, "m": {"h": true}}`, "matches nothing"}, // the filter is one level too deep
+		{nav + `, halt_if: $.state != open`, `{"nav": 1, "state": "closed"}`, "halted"},
+		{nav + `, halt_if: $.state != 'open'`, `{"nav": 1, "state": "OPEN"}`, "1"},
+		{nav + `, halt_if: $.state == "closed"`, `{"nav": 1}`, "$.state matches nothing"},
+		{nav + `, halt_if: "$[?@.id == 'ACME'].h == true"`, `{"nav": 1, "m": {"id": "ACME", "h": true}}`, "halted"},
+		{nav + ", halt_if: $.h", `{"error": "quota"}`, "$.nav matches nothing"},
 	} {
 		t.Run(fmt.Sprintf("%s %.60s", c.keys, c.body), func(t *testing.T) {
 			t.Parallel()

@@ -28,10 +28,19 @@ type Source struct {
 	MaxAge time.Duration // of the price or the chain's latest block; 0 means the default
 	Bounds Bounds        // of the source's own price, before any conversion
 
-	Body                   string // if not empty, it is sent with POST
-	Bid, Ask, Time, HaltIf string // JSONPath expressions, which may be empty; without Ask, Bid is the price
+	Body           string // if not empty, it is sent with POST
+	Bid, Ask, Time string // JSONPath expressions, which may be empty; without Ask, Bid is the price
+
+	HaltIf Condition
 
 	Contract *Contract // nil for a JSON API
+}
+
+// Condition tests one value in a response. It is unset if Path is empty.
+type Condition struct {
+	Path     string
+	Operator string // == or !=; if empty, the value must be a boolean
+	Value    string
 }
 
 // addSource parses a member of the sources section. It adds even an invalid source, so that the pairs that use
@@ -93,7 +102,7 @@ func (p *parser) parseAPI(v value, keys map[string]value, s *Source) {
 	s.Bid = cmp.Or(scalar(d, keys["price"], parsePath), scalar(d, keys["bid"], parsePath))
 	s.Ask = scalar(d, keys["ask"], parsePath)
 	s.Time = scalar(d, keys["time"], parsePath)
-	s.HaltIf = scalar(d, keys["halt_if"], parsePath)
+	s.HaltIf = scalar(d, keys["halt_if"], parseCondition)
 	if s.URL != "" && s.Bid != "" && !s.uses("{base}") && !s.uses("{quote}") {
 		p.require(v, keys, "pair", "ACME-USD")
 	}
@@ -177,6 +186,19 @@ func parsePath(text string) (string, error) {
 		return "", errors.New("want a JSONPath expression such as $.data.price, $[0].price or $['last-price']")
 	}
 	return text, nil
+}
+
+var comparison = regexp.MustCompile(`^(.+?)\s*(==|!=)\s*['"]?([^'"\]]+)['"]?$`)
+
+func parseCondition(text string) (Condition, error) {
+	c := Condition{Path: text}
+	if parts := comparison.FindStringSubmatch(text); parts != nil {
+		c = Condition{parts[1], parts[2], parts[3]}
+	}
+	if _, err := parsePath(c.Path); err != nil {
+		return c, errors.New("want the path of a boolean, such as $.halted, or a comparison such as $.status != open")
+	}
+	return c, nil
 }
 
 func parseMaxAge(text string) (time.Duration, error) {
