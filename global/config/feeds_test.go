@@ -75,7 +75,10 @@ func TestFeeds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for encoding, text := range map[string]string{"UTF-8": validFeeds, "BOM and CRLF": "\ufeff" + crlf, "UTF-16": utf16} {
+	for encoding, text := range map[string]string{
+		"UTF-8": validFeeds, "BOM and CRLF": "\ufeff" + crlf, "UTF-16": utf16,
+		"Windows-1252": strings.Replace(crlf, "ü", "\xfc", 1),
+	} {
 		c, err := loadFeeds(t, text, "GP_MINIMUMSOURCES=3")
 		if err != nil {
 			t.Fatalf("%s: %v", encoding, err)
@@ -100,7 +103,7 @@ func TestFeedMistakes(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, c := range []struct{ old, replacement, want string }{
 		{"pairs:", "pair:", ":19: pair: unknown key: want one of sources, pairs"},
-		{"    rule: median\n    thr", "\trule: median\n    thr", "indent with spaces, not tabs"},
+		{"    rule: median\n    thr", "\trule: median\n    thr", ":25: invalid YAML (found character that cannot start any token): align the keys with spaces, not tabs"},
 		{"pairs:", "---\npairs:", ":19: a second YAML document"},
 		{"  vault:", "  fund-admin:", ":11: sources.fund-admin: already set on line 3"},
 		{"  vault:", "  kraken:", ":11: sources.kraken: there already is a source with this name"},
@@ -113,7 +116,13 @@ func TestFeedMistakes(t *testing.T) {
 		{"${FUND_TOKEN}", "${GP_PRIVATEKEY}", "GP_PRIVATEKEY is reserved"},
 		{"Authorization: Bearer ${FUND_TOKEN}", "Authorization Bearer " + secretPassword, ":5: sources.fund-admin.headers: want indented"},
 		{"Authorization: Bearer ${FUND_TOKEN}", "{" + secretPassword + "}", ":6: sources.fund-admin.headers: missing value"},
-		{"Bearer ${FUND_TOKEN}", "*" + secretPassword, "feeds.yaml: invalid YAML (unknown anchor"},
+		{"Bearer ${FUND_TOKEN}", "*" + secretPassword, ":6: invalid YAML (unknown anchor"},
+		{"    max_age", "   max_age", ":9: invalid YAML"},
+		{"    max_age", "     max_age", ":9: invalid YAML"},
+		{"[fund-admin]", "[fund-admin", ":21: invalid YAML"},
+		{"${FUND_TOKEN}", "{FUND_TOKEN}", ":6: sources.fund-admin.headers: write a variable as ${NAME}"},
+		{"nav/{base}", "nav/${base}", ":4: sources.fund-admin.url: write the placeholder as {base}"},
+		{"okx:USDT", "okx/USDT", ":24: pairs.bnb/usd.sources: item 3: want a source"},
 		{"    max_age: 26h", "    X-Key:" + secretPassword + ": 1", ":9: sources.fund-admin.?: unknown key"},
 		{"max_age: 26h", `body: '{"key": "$KEY"}'`, ":9: sources.fund-admin.body: write a variable as ${NAME}"},
 		{"okx:USDT", "okx", ":24: pairs.bnb/usd.sources: okx has no USD markets: write okx:USDT"},
@@ -129,7 +138,7 @@ func TestFeedMistakes(t *testing.T) {
 		{"vault:ETH", "vault", ":32: pairs.VETH-USD.sources: vault returns VETH-ETH, not VETH-USD: write vault:ETH"},
 		{"vault:ETH", "vault:USDT", "vault returns VETH-ETH, not VETH-USDT"},
 		{"vault:ETH", "vault: ETH", ":32: pairs.VETH-USD.sources: want a single value"},
-		{"[fund-admin]", "[fund-admn]", ":21: pairs.ACME-USD.sources: unknown source fund-admn"},
+		{"[fund-admin]", "[fund-admn]", ":21: pairs.ACME-USD.sources: unknown source fund-admn: define it under sources, or use one of fund-admin, vault, "},
 		{"[fund-admin]", "fund-admin", ":21: pairs.ACME-USD.sources: want a list"},
 		{"[fund-admin]", "[fund-admin:ACME]", "would price ACME in itself"},
 		{"min: 50.0", "max: 50\n    min: 50.0", ":22: pairs.ACME-USD.max: want at least 50.000000000000000001"},

@@ -141,11 +141,11 @@ func (p *parser) parseThreshold(text string) (uint64, error) {
 
 // parseRefs parses a pair's list of sources. It leaves an empty Ref in place of an invalid item.
 func (p *parser) parseRefs(v value, pair price.Pair) (refs []Ref) {
-	for _, item := range p.items(v, "[kraken, binance:USDT]") {
+	for i, item := range p.items(v, "[kraken, binance:USDT]") {
 		refs = append(refs, scalar(&p.document, item, func(text string) (Ref, error) {
 			ref, err := ParseRef(text)
 			if err != nil {
-				return ref, err
+				return ref, fmt.Errorf("item %d: %w", i+1, err)
 			}
 			return ref, cmp.Or(p.checkName(ref, refs), p.checkMarket(ref, pair))
 		}))
@@ -156,8 +156,8 @@ func (p *parser) parseRefs(v value, pair price.Pair) (refs []Ref) {
 // checkName checks that a source exists, and that it isn't among the earlier items of its list.
 func (p *parser) checkName(ref Ref, earlier []Ref) error {
 	if p.file.Source(ref.Name) == nil && !p.isExchange(ref.Name) {
-		return fmt.Errorf("unknown source %s: want a source that the feeds file defines, or one of %s",
-			ref.Name, strings.Join(slices.Sorted(maps.Keys(p.Exchanges)), ", "))
+		known := slices.Concat(slices.Sorted(maps.Keys(p.sourceAt)), slices.Sorted(maps.Keys(p.Exchanges)))
+		return fmt.Errorf("unknown source %s: define it under sources, or use one of %s", ref.Name, strings.Join(known, ", "))
 	}
 	if slices.ContainsFunc(earlier, func(r Ref) bool { return r.Name == ref.Name }) {
 		return fmt.Errorf("%s is listed twice, but a source gets only one vote: remove one of the two", ref.Name)

@@ -131,18 +131,22 @@ var (
 	placeholder = regexp.MustCompile(`\{(BASE|QUOTE|base|quote)\}`)
 	secret      = regexp.MustCompile(`\$\{([A-Za-z_]\w{0,63})\}`)
 	// bareSecret matches other ways to write a variable. A lower-case $name is common in OData and GraphQL.
-	bareSecret = regexp.MustCompile(`\$[A-Z{]|%[A-Z_]{3,}%`)
+	bareSecret = regexp.MustCompile(`\$[A-Z{]|%[A-Z_]{3,}%|\{[A-Z_]+\}`)
 )
 
 // expandSecrets replaces each ${NAME} in text.
 func (p *parser) expandSecrets(text string) (_ string, err error) {
-	if bareSecret.MatchString(secret.ReplaceAllString(text, "")) {
+	if bareSecret.MatchString(placeholder.ReplaceAllString(secret.ReplaceAllString(text, ""), "")) {
 		return "", errors.New("write a variable as ${NAME}")
 	}
 	return secret.ReplaceAllStringFunc(text, func(reference string) string {
 		name := secret.FindStringSubmatch(reference)[1]
 		if strings.HasPrefix(strings.ToUpper(name), "GP_") { // a file from another operator must not be able to read the key
 			err = fmt.Errorf("%s is reserved for settings: use a name that doesn't start with GP_", name)
+			return ""
+		}
+		if placeholder.MatchString(reference) {
+			err = fmt.Errorf("write the placeholder as {%s}, without the $", name)
 			return ""
 		}
 		value, lookupErr := p.Secret(name)

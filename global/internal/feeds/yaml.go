@@ -6,10 +6,12 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"strconv"
+	"sort"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+	"golang.org/x/text/encoding/charmap"
 
 	"github.com/gossip-price/gossip-price/global/input"
 )
@@ -48,31 +50,52 @@ func (d *document) failf(v value, format string, args ...any) {
 	}
 }
 
-// syntaxError extracts the line and the reason, up to any word that is quoted from the file.
-var syntaxError = regexp.MustCompile(`^(?:yaml: )?(?:line (\d+): )?(.*?)(?: '[^']{2,}'.*)?(?:\n|$)`)
+// syntaxReason extracts the reason for a syntax error, up to any word that is quoted from the file.
+var syntaxReason = regexp.MustCompile(`^(?:yaml: )?(?:line \d+: )?(.*?)(?: '[^']{2,}'.*)?(?:\n|$)`)
 
 // root returns the top-level node, which is unset if the syntax is invalid.
 func (d *document) root(text string) value {
-	var first, second yaml.Node
-	decoder := yaml.NewDecoder(strings.NewReader(text))
-	err := decoder.Decode(&first)
+	if !utf8.ValidString(text) { // saved as "ANSI" on Windows
+		text, _ = charmap.Windows1252.NewDecoder().String(text) // never fails
+	}
+	documents, err := decode(text)
 	switch {
-	case errors.Is(err, io.EOF):
+	case err != nil:
+		d.failf(value{line: lineOfError(text, err)}, "invalid YAML (%s): align the keys with spaces, not tabs, "+
+			"and quote values that contain punctuation", syntaxReason.FindStringSubmatch(err.Error())[1])
+		return value{}
+	case len(documents) == 0:
 		d.failf(value{}, "the file is empty: add a pairs section, or don't pass the file")
 		return value{}
-	case err == nil:
-		err = decoder.Decode(&second)
+	case len(documents) > 1:
+		d.failf(value{line: documents[1].Line}, "a second YAML document starts here: remove the ---")
 	}
-	if err == nil {
-		d.failf(value{line: second.Line}, "a second YAML document starts here: remove the ---")
-	} else if !errors.Is(err, io.EOF) {
-		parts := syntaxError.FindStringSubmatch(err.Error())
-		line, _ := strconv.Atoi(parts[1])
-		d.failf(value{line: line}, "invalid YAML (%s): indent with spaces, not tabs, "+
-			"and quote values that contain punctuation", parts[2])
-		return value{}
+	return value{node: documents[0].Content[0], line: documents[0].Content[0].Line}
+}
+
+// decode returns up to two YAML documents from text.
+func decode(text string) (documents []yaml.Node, err error) {
+	decoder := yaml.NewDecoder(strings.NewReader(text))
+	for len(documents) < 2 {
+		var node yaml.Node
+		if err := decoder.Decode(&node); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, err
+		}
+		documents = append(documents, node)
 	}
-	return value{node: first.Content[0], line: first.Content[0].Line}
+	return documents, nil
+}
+
+// lineOfError returns the first line at which text has a syntax error. The error's own line number is often
+// that of the enclosing section.
+func lineOfError(text string, want error) int {
+	lines := slices.Collect(strings.Lines(text))
+	return sort.Search(len(lines), func(n int) bool {
+		_, err := decode(strings.Join(lines[:n], ""))
+		return err != nil && err.Error() == want.Error()
+	})
 }
 
 func followAlias(node *yaml.Node) *yaml.Node {
