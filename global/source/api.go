@@ -28,6 +28,8 @@ import (
 // steadyAge is the max_age from which a price is expected to stay unchanged for long periods.
 const steadyAge = time.Hour
 
+const checkDefinition = "Compare the source's response with its keys, secrets and the pair's symbols in GP_FEEDS."
+
 // queryAPI sends one request to a custom JSON API.
 func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
 	root, response, failure := f.requestJSON(ctx, s, r.path, r.body)
@@ -48,8 +50,12 @@ func customResult(s *feeds.Source, p price.Price, err error) price.SourcePrice {
 	if err == nil {
 		err = s.Bounds.Check(p)
 	}
+	if errors.Is(err, errHalted) {
+		const remedy = "The price resumes when the source ends the halt."
+		return price.SourcePrice{Err: &requestError{error: err, cause: CauseOther, remedy: remedy}}
+	}
 	if err != nil {
-		return price.SourcePrice{Err: &requestError{error: err, cause: CauseMalformed}}
+		return price.SourcePrice{Err: &requestError{error: err, cause: CauseMalformed, remedy: checkDefinition}}
 	}
 	return price.SourcePrice{Price: p, Steady: s.Contract != nil || s.MaxAge >= steadyAge}
 }

@@ -43,13 +43,18 @@ const (
 func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
+	query := f.queryAPI
 	switch {
 	case s.custom == nil:
 		return f.queryExchange(ctx, s, r)
 	case s.custom.Contract != nil:
-		return f.queryContract(ctx, s, r)
+		query = f.queryContract
 	}
-	return f.queryAPI(ctx, s, r)
+	results, failure := query(ctx, s, r)
+	if failure != nil && (failure.cause == CauseStatus || failure.cause == CauseMalformed) {
+		failure.remedy = checkDefinition
+	}
+	return results, failure
 }
 
 func (f *fetch) queryExchange(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
@@ -222,7 +227,7 @@ const (
 	CauseMalformed   Cause = "malformed"   // the response, or a price in it, is unusable
 	CauseTimeout     Cause = "timeout"     // the request timed out
 	CauseUnreachable Cause = "unreachable" // the connection failed or was interrupted
-	CauseOther       Cause = "other"       // the error did not come from a request
+	CauseOther       Cause = "other"       // the source is halted, or the error did not come from a request
 )
 
 // Causes returns every possible Cause.
@@ -243,10 +248,15 @@ type requestError struct {
 	error
 	cause       Cause
 	retryAfter  time.Duration // from the Retry-After header, or 0
+	remedy      string        // for a custom source that responded; see Remedy
 	rateLimited bool          // the source reported that its rate limit was exceeded
 }
 
 func (e *requestError) Unwrap() error { return e.error }
+
+// Remedy returns what an operator should do, or "" if the advice for an unreachable source applies. The health
+// checks look for this method.
+func (e *requestError) Remedy() string { return e.remedy }
 
 func newRequestError(cause Cause, format string, a ...any) *requestError {
 	return &requestError{error: fmt.Errorf(format, a...), cause: cause}

@@ -358,13 +358,14 @@ func TestSlowSourceCanContradict(t *testing.T) {
 func TestSuggest(t *testing.T) {
 	t.Parallel()
 	const leg = "coinbase-exchange kraken bitstamp: USDT-USD=0.9;"
+	const save = "Save this as feeds.yaml, and set GP_FEEDS to its path:\npairs:\n  "
 	for name, c := range map[string]struct{ sources, books, want string }{
 		"median": {"", "kraken bitstamp gemini: XYZ-USD=5", "The median rule would price XYZ-USD at 5. Set GP_PRICERULE=median."},
 		"conversion": {"", leg + "binance okx: XYZ-USDT=10; gate: XYZ-USDT=10000; htx: down", "A conversion would price XYZ-USD at 9. " +
-			"Under pairs in GP_FEEDS, add 'XYZ-USD: {sources: [binance:USDT, okx:USDT], rule: median}'."},
+			save + "XYZ-USD: {sources: [binance:USDT, okx:USDT], rule: median}"},
 		"conversion and its leg": {"binance,okx", leg + "binance: XYZ-USDT=10", "A conversion would price XYZ-USD at 9. " +
-			"Under pairs in GP_FEEDS, add 'XYZ-USD: {sources: [binance:USDT], rule: median}' and " +
-			"'USDT-USD: {sources: [coinbase-exchange, kraken, bitstamp], rule: median}'."},
+			save + "XYZ-USD: {sources: [binance:USDT], rule: median}\n  " +
+			"USDT-USD: {sources: [coinbase-exchange, kraken, bitstamp], rule: median}"},
 		"nothing for sources that disagree": {"", leg + "binance: XYZ-USDT=10; okx: XYZ-USDT=20", ""},
 		"nothing without a leg":             {"", "binance okx: XYZ-USDT=10", ""},
 		"nothing in an outage":              {"", "coinbase kraken bitstamp gemini: down; binance okx: XYZ-USDT=10", ""},

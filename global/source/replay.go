@@ -80,12 +80,17 @@ func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
 // value returns an asset's price in the recording's quote currency, given the recorded price.
 func (r *Replay) value(symbol string, recorded price.Price) price.Price {
 	const parts = 1000
+	one, _ := price.Parse("1") // never fails
 	quote := r.pairs[0].Quote()
 	switch {
 	case symbol == r.pairs[0].Base():
 		return recorded
 	case symbol == quote || (strings.HasPrefix(symbol, "USD") && strings.HasPrefix(quote, "USD")):
-		return recorded.Div(recorded, 1)
+		return one
+	case symbol == "EUR" && quote == "USD": // roughly the rates at the time of the built-in recording
+		return one.Times(115, 100)
+	case symbol == "GBP" && quote == "USD":
+		return one.Times(130, 100)
 	}
 	name := fnv.New32a()
 	_, _ = name.Write([]byte(symbol + "-" + quote)) // never fails

@@ -19,8 +19,8 @@ const (
 	trialTimeout = 4 * time.Second
 )
 
-// Suggest looks for settings that would give a price to those quotes from Fetch that have none. It returns a
-// sentence of advice for each pair that it finds some for. It tries the median rule first. If a source doesn't
+// Suggest looks for settings that would give a price to those quotes from Fetch that have none. It returns
+// advice for each pair that it finds some for. It tries the median rule first. If a source doesn't
 // list the pair, it then queries all exchanges, even those that aren't configured, to try a conversion.
 func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pair]string {
 	c := m.Config
@@ -118,9 +118,13 @@ func (f *fetch) describeConversion(fd *feed) string {
 	}
 	entries := formatEntry(fd.Pair, refs)
 	if !slices.Equal(leg.Sources, f.Feeds.Leg(leg.Pair.Base(), leg.Pair.Quote(), f.defaults).Sources) {
-		entries += " and " + formatEntry(leg.Pair, leg.Sources)
+		entries += formatEntry(leg.Pair, leg.Sources)
 	}
-	return fmt.Sprintf("A conversion would price %s at %s. Under pairs in GP_FEEDS, add %s.", fd.Pair, p, entries)
+	fix := "Save this as feeds.yaml, and set GP_FEEDS to its path"
+	if f.Feeds != nil {
+		fix = "Merge this into the GP_FEEDS file"
+	}
+	return fmt.Sprintf("A conversion would price %s at %s. %s:\npairs:%s", fd.Pair, p, fix, entries)
 }
 
 func formatEntry(pair price.Pair, refs []feeds.Ref) string {
@@ -128,5 +132,5 @@ func formatEntry(pair price.Pair, refs []feeds.Ref) string {
 	for i, ref := range refs {
 		names[i] = ref.String()
 	}
-	return fmt.Sprintf("'%s: {sources: [%s], rule: median}'", pair, strings.Join(names, ", "))
+	return fmt.Sprintf("\n  %s: {sources: [%s], rule: median}", pair, strings.Join(names, ", "))
 }

@@ -125,14 +125,23 @@ type quoteError struct {
 
 func (e *quoteError) Error() string { return e.responses }
 
+// remediable is an error from package source that may know its own remedy.
+type remediable interface {
+	error
+	Remedy() string
+}
+
 func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 	responses := history.SourcesOf(*q, maxDeviation)
-	var failed, unlisted []string
+	var failed, unlisted, remedies []string
 	var noLeg price.Pair
 	skipped := false
 	for _, source := range q.Sources {
+		advice, hasAdvice := errors.AsType[remediable](source.Err)
 		switch {
 		case !source.Price.IsZero():
+		case hasAdvice && advice.Remedy() != "":
+			remedies = append(remedies, advice.Remedy())
 		case errors.Is(source.Err, price.ErrNoSuchPair):
 			unlisted = append(unlisted, source.Source)
 		case errors.Is(source.Err, price.ErrNotAsked):
@@ -143,7 +152,6 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 			failed = append(failed, source.Source)
 		}
 	}
-	var remedies []string
 	if len(failed) > 0 {
 		remedies = append(remedies,
 			checkAccess(Named(failed, ", ")))
@@ -155,13 +163,16 @@ func newQuoteError(q *price.Quote, maxDeviation uint64) error {
 		remedies = append(remedies, fmt.Sprintf("Check the sources for %s, which the conversion needs.", noLeg))
 	}
 	if skipped {
-		remedies = append(remedies, "Reduce GP_PAIRS, or use sources with higher rate limits.")
+		remedies = append(remedies, "Reduce GP_PAIRS, or use sources that return many pairs in one request.")
 	}
 	if slices.ContainsFunc(responses.Answers, func(a history.SourceAnswer) bool { return a.Far }) {
 		remedies = append(remedies, "The sources disagree. If that persists, remove the outlier from GP_SOURCES or GP_FEEDS.")
 	}
 	err := &quoteError{responses: responses.Join(", ")}
-	if len(remedies) == 1 {
+	if len(remedies) == 0 && q.Err != nil {
+		remedies = append(remedies, "If the sources are right, adjust the pair's min and max in GP_FEEDS.")
+	}
+	if len(slices.Compact(remedies)) == 1 {
 		err.remedy = remedies[0]
 	}
 	return err

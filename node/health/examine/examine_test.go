@@ -471,7 +471,7 @@ func TestSourceAdvice(t *testing.T) {
 		},
 		checks["price"].Remedy: {
 			"The median rule would price BTC-USD at ", "Set GP_PRICERULE=median.\nA conversion would price XYZ-USD at ",
-			"add 'XYZ-USD: {sources: [coinbase-exchange:USDT, kraken:USDT, ",
+			"pairs:\n  XYZ-USD: {sources: [coinbase-exchange:USDT, kraken:USDT, ",
 		},
 		checks["sources"].Detail: {"coinbase is the only source with a price for LONE-USD"},
 	} {
@@ -479,6 +479,29 @@ func TestSourceAdvice(t *testing.T) {
 			if !strings.Contains(text, part) {
 				t.Errorf("%q is missing from\n%s", part, text)
 			}
+		}
+	}
+}
+
+// The remedy for a custom source that responded doesn't blame the network.
+func TestCustomSourceAdvice(t *testing.T) {
+	t.Parallel()
+	for body, want := range map[string]string{
+		`{"nav": 1, "halted": true}`:  "when the source ends the halt",
+		`{"error": "quota"}`:          "Compare the source's response",
+		`{"nav": 9, "halted": false}`: "adjust the pair's min and max",
+	} {
+		url := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, body) }))
+		file := filepath.Join(t.TempDir(), "feeds.yaml")
+		text := "sources: {fund: {url: '" + url + "/{base}?key=hunter2', price: $.nav, halt_if: $.halted}}\n" +
+			"pairs: {ACME-USD: {sources: [fund], max: 5}}"
+		cfg := settings(t)
+		cfg.Pairs = []price.Pair{"ACME-USD"}
+		if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), cfg.ReadFeeds(file)); err != nil {
+			t.Fatal(err)
+		}
+		if c := run(t, cfg)["price"]; c.State != failing || !strings.Contains(c.Remedy, want) {
+			t.Errorf("%s: %+v, want the remedy %q", body, c, want)
 		}
 	}
 }

@@ -21,7 +21,7 @@ const (
 	// sourceTimeout limits the fetch, which would otherwise keep retrying.
 	sourceTimeout = 6 * time.Second
 	// spreadTimeout applies instead when there are several pairs, because rate limits may spread out the
-	// requests.
+	// requests. It also gives a slow custom source as much time as a node does.
 	spreadTimeout = 11 * time.Second
 )
 
@@ -30,7 +30,7 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	market := node.Market(e.cfg, e.now, nil)
 	defer market.Close()
 	timeout := sourceTimeout
-	if len(e.cfg.Pairs) > 1 {
+	if len(e.cfg.Pairs) > 1 || e.cfg.Feeds != nil {
 		timeout = spreadTimeout
 	}
 	fetching, cancel := context.WithTimeout(ctx, timeout)
