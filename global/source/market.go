@@ -198,7 +198,7 @@ type fetch struct {
 	*Market
 	wanted       []*feed
 	began        time.Time
-	patience     time.Duration
+	patience     time.Duration              // how long the grace period may be extended, from began
 	timeout      time.Duration              // per request
 	pacingWindow time.Duration              // how long to keep sending requests that a rate limit has delayed
 	cancel       context.CancelFunc         // ends the grace period
@@ -210,7 +210,7 @@ type fetch struct {
 	legQuotes map[*feed]*price.Quote // computed from the current results
 	wasPaced  bool                   // a request was sent after the grace period
 	grace     *time.Timer            // started when the first pair has a price
-	finished  bool
+	finished  bool                   // no requests are in flight any more
 }
 
 // resultsByListing holds one source's prices and errors.
@@ -259,7 +259,8 @@ func (m *Market) queryAll(ctx context.Context, wanted []*feed) *fetch {
 // startGraceIfPriced starts the grace period when the fetch gets its first price. The caller must hold f.mu.
 func (f *fetch) startGraceIfPriced(updated []*listing) {
 	isPriced := func(fd *feed) bool { return f.wants(fd) && f.hasPrice(fd) }
-	if f.grace == nil && slices.ContainsFunc(updated, func(l *listing) bool { return slices.ContainsFunc(l.feeds, isPriced) }) {
+	yieldsPrice := func(l *listing) bool { return slices.ContainsFunc(l.feeds, isPriced) }
+	if f.grace == nil && slices.ContainsFunc(updated, yieldsPrice) {
 		f.grace = time.AfterFunc(grace, f.endGrace)
 	}
 }
