@@ -9,6 +9,10 @@ import (
 	"time"
 )
 
+// stallTime is how long a request must have waited for its cancellation to count as a failure. A caller that gives
+// up sooner may have been waiting for the dial, and should get to use that connection next time.
+const stallTime = 2 * time.Second
+
 // Renewing returns a RoundTripper that behaves like template, but switches to new connections after a failed
 // request, on http.Client.CloseIdleConnections, and when the current ones have been in use for lifetime. A
 // client that polls would otherwise reuse one connection forever, and never look up the server's address again.
@@ -34,9 +38,10 @@ type renewing struct {
 // RoundTrip implements http.RoundTripper.
 func (r *renewing) RoundTrip(request *http.Request) (*http.Response, error) {
 	pool := r.pool()
+	began := time.Now()
 	response, err := pool.RoundTrip(request)
 	switch {
-	case errors.Is(request.Context().Err(), context.Canceled): // the caller lost interest, perhaps during the dial
+	case errors.Is(request.Context().Err(), context.Canceled) && time.Since(began) < stallTime:
 	case err == nil && (response.StatusCode < 400 || response.StatusCode == http.StatusTooManyRequests):
 	default:
 		r.expire(pool)

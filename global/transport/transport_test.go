@@ -82,7 +82,7 @@ func TestServerMoves(t *testing.T) {
 							c.old(w, r)
 						}
 					}))
-					client := &http.Client{Timeout: time.Second, Transport: transport.Renewing(&http.Transport{
+					client := &http.Client{Transport: transport.Renewing(&http.Transport{
 						ForceAttemptHTTP2: true,
 						TLSClientConfig:   &tls.Config{InsecureSkipVerify: true},
 						DialContext: func(context.Context, string, string) (net.Conn, error) {
@@ -94,7 +94,10 @@ func TestServerMoves(t *testing.T) {
 					defer client.CloseIdleConnections()
 					get := func() string {
 						defer func() { <-time.After(10 * time.Second) }()
-						request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, scheme+"://example.com", http.NoBody)
+						ctx, cancel := context.WithCancel(t.Context())
+						defer time.AfterFunc(3*time.Second, cancel).Stop()
+						defer cancel()
+						request, _ := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://example.com", http.NoBody)
 						response, err := client.Do(request)
 						if err != nil {
 							return err.Error()
