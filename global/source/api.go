@@ -180,13 +180,15 @@ func (d document) checkHalt(c feeds.Condition) error {
 	if err != nil {
 		return err
 	}
-	halted := strings.EqualFold(text, c.Value) == (c.Operator == "==")
-	if c.Operator == "" {
-		if halted, err = input.Bool(text); err != nil {
+	isEqual := strings.EqualFold(text, c.Value)
+	if c.Value == "true" || c.Value == "false" {
+		flag, err := input.Bool(text)
+		if err != nil {
 			return fmt.Errorf("%s is neither true nor false", d.fill(c.Path))
 		}
+		isEqual = flag == (c.Value == "true")
 	}
-	if halted {
+	if isEqual != c.Negated {
 		return fmt.Errorf("%w, according to %s", errHalted, d.fill(c.Path))
 	}
 	return nil

@@ -80,6 +80,8 @@ func TestAPISource(t *testing.T) {
 		{nav + `, halt_if: $.state != 'open'`, `{"nav": 1, "state": "OPEN"}`, "1"},
 		{nav + `, halt_if: $.state == "closed"`, `{"nav": 1}`, "$.state matches nothing"},
 		{nav + `, halt_if: "$[?@.id == 'ACME'].h == true"`, `{"nav": 1, "m": {"id": "ACME", "h": true}}`, "halted"},
+		{nav + ", halt_if: $.h == true", `{"nav": 1, "h": 1}`, "halted"},
+		{nav + ", halt_if: $.h != false", `{"nav": 1, "h": 0}`, "1"},
 		{nav + ", halt_if: $.h", `{"error": "quota"}`, "$.nav matches nothing"},
 	} {
 		t.Run(fmt.Sprintf("%s %.60s", c.keys, c.body), func(t *testing.T) {

@@ -17,11 +17,11 @@ const convertedDigits = 17
 // feed connects a pair, or the leg of a conversion, to its sources.
 type feed struct {
 	feeds.Feed
-	routes       []route // parallel to Feed.Sources
-	usesExchange bool    // directly or through a leg
-	disputed     bool    // see Rule.combine
-	confirmed    bool    // two sources have agreed on a price at least once
-	lastFetch    int     // the value of Market.fetches when the feed was last wanted
+	routes       []route     // parallel to Feed.Sources
+	usesExchange bool        // directly or through a leg
+	disputed     bool        // see Rule.combine
+	confirmed    price.Price // the last price that a second source confirmed
+	lastFetch    int         // the value of Market.fetches when the feed was last wanted
 }
 
 // route is how a feed gets a price from one source.
@@ -58,16 +58,29 @@ func (m *Market) feed(pair price.Pair) *feed {
 // leg returns the feed that converts between two currencies, creating it on first use.
 func (m *Market) leg(from, to string) *feed {
 	key := [2]string{from, to}
-	if m.legs[key] == nil {
-		m.legs[key] = m.newFeed(m.Feeds.Leg(from, to, m.defaults))
+	if m.legs[key] != nil {
+		return m.legs[key]
 	}
+	settings := m.Feeds.Leg(from, to, m.defaults)
+	// The pair's quote must stay a national currency even if the leg has it as its base.
+	isInverted := settings.Pair.Base() == to && !slices.Contains(m.Feeds.Pairs(), settings.Pair)
+	for i, ref := range settings.Sources {
+		if isInverted && slices.Contains(m.source(ref.Name).currencies, to) {
+			settings.Sources[i].Base = to
+		}
+	}
+	m.legs[key] = m.newFeed(settings)
 	return m.legs[key]
+}
+
+func (m *Market) source(name string) *source {
+	return m.sources[slices.IndexFunc(m.sources, func(s *source) bool { return s.Name == name })]
 }
 
 func (m *Market) newFeed(settings feeds.Feed) *feed {
 	fd := &feed{Feed: settings}
 	for _, ref := range settings.Sources {
-		s := m.sources[slices.IndexFunc(m.sources, func(s *source) bool { return s.Name == ref.Name })]
+		s := m.source(ref.Name)
 		r := route{source: s, listing: s.listing(ref, settings.Pair)}
 		if ref.Via != "" {
 			r.leg = m.leg(ref.Via, settings.Pair.Quote())
@@ -128,7 +141,9 @@ func listingsBySource(wanted []*feed) map[*source][]*listing {
 // of the feed's sources: the node's own network may have been down, or a source may have dropped the pair only
 // briefly.
 func (fd *feed) recordOutcome(q *price.Quote, ppm uint64) {
-	fd.confirmed = fd.confirmed || countNear(q.Sources, q.Price, ppm) >= 2
+	if isConfirmed(q, ppm) {
+		fd.confirmed = q.Price
+	}
 	fd.disputed = q.Price.IsZero() && (fd.disputed || isDispute(q.Err))
 	if !q.Price.IsZero() {
 		return

@@ -117,7 +117,14 @@ func TestConversion(t *testing.T) {
 			source.Median, "binance:USDT,okx:USDT,kraken", "kraken: USDT-USD=1000 BNB-USD=600; binance okx: BNB-USDT=600", "BNB-USD", "disagree",
 		},
 		"nor does it confirm the primary": {
-			source.First, "binance:USDT,okx:USDT,kraken", "kraken: USDT-USD=1000 BNB-USD=600; binance okx: BNB-USDT=600", "BNB-USD", "contradicts",
+			source.First, "binance:USDT,okx:USDT,kraken", "kraken: USDT-USD=1000 BNB-USD=600; binance okx: BNB-USDT=600", "BNB-USD", "disagree",
+		},
+		"nor does it lift a veto": {
+			source.First, "binance:USDT,okx:USDT,gate:USDT,kraken",
+			"kraken: USDT-USD=1 BNB-USD=600; binance: BNB-USDT=650; okx gate: BNB-USDT=600", "BNB-USD", "disagree",
+		},
+		"a converted quote is the national currency": {
+			source.First, "kraken:USD,coinbase", "kraken: ETH-USD=3000; kraken coinbase: RON-USD=0.06", "ETH-RON", "no RON-USD price",
 		},
 		"one of the last two is 1,000 times off": {
 			source.Median, convFirst, "kraken bitstamp: USDT-USD=1; binance: BNB-USDT=600000; okx: BNB-USDT=600", "BNB-USD", "disagree",
@@ -144,24 +151,31 @@ func TestConversion(t *testing.T) {
 	}
 }
 
-// However many sources share a wrong leg, and whichever sources fail, two direct books that agree are never
-// outvoted.
+// However many sources share a wrong leg, and whichever sources fail, they and one wrong direct book never
+// outvote two direct books that agree. Nor do they make a price of one that most sources contradict.
 func TestWrongLegNeverWins(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
+		count := func(name string, least, most int) int { return rapid.IntRange(least, most).Draw(t, name) }
 		right, _ := price.Parse("100")
 		wrong := right.Times(rapid.SampledFrom([]uint64{1, 900, 1030, 1_000_000}).Draw(t, "error"), 1000)
-		leg := &price.Quote{Price: right}
-		results := []price.SourcePrice{{Price: right}, {Price: right}}
-		for range rapid.IntRange(0, 3).Draw(t, "failed") {
-			results = append(results, price.SourcePrice{Err: source.ErrSource})
+		leg := &price.Quote{Price: right, Sources: slices.Repeat([]price.SourcePrice{{Price: right}}, count("leg", 1, 2))}
+		direct := func(p price.Price, n int) []price.SourcePrice {
+			return slices.Repeat([]price.SourcePrice{{Price: p}}, n)
 		}
-		for range rapid.IntRange(1, 9).Draw(t, "converted") {
-			results = append(results, price.SourcePrice{Price: wrong, Conversion: &price.Conversion{Leg: leg}})
+		converted := func(p price.Price, n int) []price.SourcePrice {
+			return slices.Repeat([]price.SourcePrice{{Price: p, Conversion: &price.Conversion{Leg: leg}}}, n)
 		}
+		failed := slices.Repeat([]price.SourcePrice{{Err: source.ErrSource}}, count("failed", 0, 3))
 		rule := rapid.SampledFrom([]source.Rule{source.First, source.Median}).Draw(t, "rule")
-		if got := rule.Combine(rapid.Permutation(results).Draw(t, "order")); got == wrong {
-			t.Errorf("the price is %s", got)
+		for _, results := range [][]price.SourcePrice{
+			slices.Concat(failed, direct(right, 2), direct(wrong, count("wrong", 0, 1)), converted(wrong, count("converted", 1, 9))),
+			slices.Concat(failed, direct(right, count("right", 0, 2)), converted(right, 2), converted(wrong, 1)),
+			slices.Concat(failed, direct(right, count("right", 0, 2)), converted(right, 2), direct(wrong, 1)),
+		} {
+			if got := rule.Combine(rapid.Permutation(results).Draw(t, "order")); got == wrong {
+				t.Errorf("the price is %s", got)
+			}
 		}
 	})
 }
@@ -342,16 +356,29 @@ func TestSlowSourceOfOnePair(t *testing.T) {
 	}
 }
 
+// A fetch waits for a slow source if the price is new or has jumped, and nothing independent confirms it.
 func TestSlowSourceCanContradict(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newBooks("coinbase: COIN-USD=0.00028; kraken: COIN-USD=1.12")
-		newWorld(t, source.Config{Sources: defaults[:2]}, func(w http.ResponseWriter, r *http.Request) {
+	slowKraken := func(b *books) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasPrefix(r.URL.Path, "/kraken/") {
 				global.Wait(r.Context(), 2*time.Second)
 			}
 			b.ServeHTTP(w, r)
-		}).expect(t, "COIN-USD", "kraken contradicts coinbase")
+		}
+	}
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("kraken: COIN-USD=1.12")
+		w := newWorld(t, source.Config{Sources: defaults[:2]}, slowKraken(b))
+		for _, step := range [][2]string{{"0.00028", "contradicts"}, {"1.12", "1.12"}, {"1120", "contradicts"}} {
+			b.set("coinbase", "COIN-USD="+step[0])
+			w.expect(t, "COIN-USD", step[1])
+		}
+	})
+	synctest.Test(t, func(t *testing.T) {
+		c := withFeeds(t, source.Config{Sources: []string{"binance:USDT", "okx:USDT", "kraken"}}, "pairs: {USDT-USD: {sources: [gemini]}}")
+		b := newBooks("gemini: USDT-USD=1000; binance okx: BNB-USDT=600; kraken: BNB-USD=600")
+		newWorld(t, c, slowKraken(b)).expect(t, "BNB-USD", "disagree")
 	})
 }
 

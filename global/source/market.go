@@ -139,8 +139,8 @@ func (m *Market) Close() {
 }
 
 // Fetch queries all sources concurrently and retries failed requests. It stops half a second after the first
-// pair has a price, or when ctx is done, but allows three seconds for a response that a missing or never
-// confirmed price needs. Requests that would exceed a source's Limit are paced over a few more seconds. Pairs
+// pair has a price, or when ctx is done, but allows three seconds for a response that a missing or
+// suspicious price needs. Requests that would exceed a source's Limit are paced over a few more seconds. Pairs
 // that still don't fit get price.ErrNotAsked from that source, so callers should vary the order of the pairs. If
 // a price goes stale while waiting for a slow source, all sources are queried again.
 //
@@ -277,8 +277,8 @@ func (f *fetch) endGrace() {
 	f.cancel()
 }
 
-// isWaiting reports whether a source has yet to respond for a pair that has no price, or that no second source
-// has ever confirmed. Until one has, the symbol may mean different assets to them.
+// isWaiting reports whether a source has yet to respond for a pair that has no price, or whose price is
+// unconfirmed and either new or far from the last confirmed one. Only a response can block such a price.
 func (f *fetch) isWaiting(fd *feed) bool {
 	isPending := false
 	for r := range fd.allRoutes {
@@ -288,7 +288,7 @@ func (f *fetch) isWaiting(fd *feed) bool {
 		return false
 	}
 	quote := f.quote(fd)
-	return quote.Price.IsZero() || (!fd.confirmed && countNear(quote.Sources, quote.Price, f.MaxDeviation) < 2)
+	return !isConfirmed(&quote, f.MaxDeviation) && isGross(quote.Price, fd.confirmed, f.MaxDeviation)
 }
 
 // wants reports whether a feed is one of f.wanted.

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -58,10 +59,15 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, disp
 		return price.Price{}, tooFewError{all.priced, minimum}
 	}
 	p, err := r.vote(results, ppm, disputed)
-	if outvotesDirectSources(results, p, ppm) {
-		return r.vote(r.oneVotePerLeg(results), ppm, disputed)
+	if !outvotesDirectSources(results, p, ppm) {
+		return p, err
 	}
-	return p, err
+	// Vote again without the converted sources' advantage in numbers. That may only help the direct sources.
+	p, _ = r.vote(r.oneVotePerLeg(results), ppm, disputed)
+	if countNear(directOnly(results), p, ppm) >= 2 && !outvotesDirectSources(results, p, ppm) {
+		return p, nil
+	}
+	return price.Price{}, cmp.Or(err, errDisagree)
 }
 
 func (r Rule) vote(results []price.SourcePrice, ppm uint64, disputed bool) (price.Price, error) {
@@ -71,24 +77,47 @@ func (r Rule) vote(results []price.SourcePrice, ppm uint64, disputed bool) (pric
 	return primaryOf(results, ppm, disputed)
 }
 
-// outvotesDirectSources reports whether converted sources may have caused an outcome that goes against two
-// direct sources that agree. One is enough if a leg itself rests on one source. The outcome is zero if there is
-// no price.
+// outvotesDirectSources reports whether converted sources may have caused an outcome that has fewer direct
+// sources behind it than a group that agrees on another price. The group needs two members, or just one against
+// a weak leg. The outcome is zero if there is no price.
 func outvotesDirectSources(results []price.SourcePrice, outcome price.Price, ppm uint64) bool {
-	if !slices.ContainsFunc(results, func(r price.SourcePrice) bool { return r.Conversion != nil }) {
+	if !slices.ContainsFunc(results, isConverted) {
 		return false
 	}
-	enough := 2
-	var direct []price.SourcePrice
-	for _, r := range results {
-		if r.Conversion == nil {
-			direct = append(direct, r)
-		} else if leg := r.Conversion.Leg; countNear(leg.Sources, leg.Price, ppm) == 1 {
-			enough = 1
-		}
+	direct := directOnly(results)
+	needed := countNear(direct, outcome, ppm) + 1
+	if !hasWeakLeg(results, ppm) {
+		needed = max(needed, 2)
 	}
-	isBacked := func(r price.SourcePrice) bool { return countNear(direct, r.Price, ppm) >= enough }
-	return countNear(direct, outcome, ppm) < enough && slices.ContainsFunc(direct, isBacked)
+	opposed := slices.DeleteFunc(direct, func(r price.SourcePrice) bool { return r.Price.Within(outcome, ppm) })
+	return slices.ContainsFunc(opposed, func(r price.SourcePrice) bool { return countNear(opposed, r.Price, ppm) >= needed })
+}
+
+func isConverted(r price.SourcePrice) bool { return r.Conversion != nil }
+
+func directOnly(results []price.SourcePrice) []price.SourcePrice {
+	return slices.DeleteFunc(slices.Clone(results), isConverted)
+}
+
+// hasWeakLeg reports whether a conversion uses a leg whose price rests on one source.
+func hasWeakLeg(results []price.SourcePrice, ppm uint64) bool {
+	return slices.ContainsFunc(results, func(r price.SourcePrice) bool {
+		return isConverted(r) && countNear(r.Conversion.Leg.Sources, r.Conversion.Leg.Price, ppm) == 1
+	})
+}
+
+// isConfirmed reports whether two independent sources agree with a quote's price.
+func isConfirmed(q *price.Quote, ppm uint64) bool {
+	votes := q.Sources
+	if hasWeakLeg(votes, ppm) {
+		votes = Median.oneVotePerLeg(votes)
+	}
+	return countNear(votes, q.Price, ppm) >= 2
+}
+
+// isGross reports whether two prices are more than grossFactor times ppm apart, or one of them is zero.
+func isGross(a, b price.Price, ppm uint64) bool {
+	return !price.Max(a, b).Within(price.Min(a, b), grossFactor*ppm)
 }
 
 // countNear returns the number of results that agree with p, which is 0 if p is zero.
@@ -156,8 +185,7 @@ func primaryOf(results []price.SourcePrice, ppm uint64, disputed bool) (price.Pr
 		return primary.Price, nil
 	}
 	for _, other := range others {
-		lower, higher := price.Min(primary.Price, other.Price), price.Max(primary.Price, other.Price)
-		if !lower.IsZero() && !higher.Within(lower, grossFactor*ppm) {
+		if !other.Price.IsZero() && isGross(primary.Price, other.Price, ppm) {
 			return price.Price{}, contradictionError{primary.Source, other.Source}
 		}
 	}

@@ -38,9 +38,9 @@ type Source struct {
 
 // Condition tests one value in a response. It is unset if Path is empty.
 type Condition struct {
-	Path     string
-	Operator string // == or !=; if empty, the value must be a boolean
-	Value    string
+	Path    string
+	Value   string // to compare with
+	Negated bool   // whether the condition is met by any other value instead
 }
 
 // addSource parses a member of the sources section. It adds even an invalid source, so that the pairs that use
@@ -192,12 +192,12 @@ func parsePath(text string) (string, error) {
 	return text, nil
 }
 
-var comparison = regexp.MustCompile(`^(.+?)\s*(==|!=)\s*['"]?([^'"\]]+)['"]?$`)
+var comparison = regexp.MustCompile(`^(.+?)\s*(==|!=)\s*([\w.-]+|'[\w .-]+'|"[\w .-]+")$`)
 
 func parseCondition(text string) (Condition, error) {
-	c := Condition{Path: text}
+	c := Condition{Path: text, Value: "true"}
 	if parts := comparison.FindStringSubmatch(text); parts != nil {
-		c = Condition{parts[1], parts[2], parts[3]}
+		c = Condition{Path: parts[1], Value: strings.Trim(parts[3], `'"`), Negated: parts[2] == "!="}
 	}
 	if _, err := parsePath(c.Path); err != nil {
 		return c, errors.New("want the path of a boolean, such as $.halted, or a comparison such as $.status != open")
