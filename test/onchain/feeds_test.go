@@ -156,7 +156,8 @@ func (o *operator) priceStakedToken() {
 	port := cluster.FreePort(o.t)
 	defer o.start(fmt.Sprint("anvil --quiet --chain-id 1 --block-time 1 --port ", port))()
 	o.write("Staked.sol", stakingContract)
-	o.await(fmt.Sprintf("ETH_RPC_URL=http://127.0.0.1:%d; ETH_FROM=$(cast rpc eth_accounts | cut -d'\"' -f2); cast chain-id", port))
+	o.await(fmt.Sprintf("ETH_RPC_URL=http://127.0.0.1:%d; cast chain-id", port))
+	o.run(`ETH_FROM=$(cast rpc eth_accounts | cut -d'"' -f2)`)
 	o.run(`solcjs --bin Staked.sol
 		cast rpc anvil_setCode ` + address + ` "$(cast call --create "$(cat Staked_sol_Staked.bin)")"`)
 	report := func(assets int) {
