@@ -28,7 +28,7 @@ import (
 // steadyAge is the max_age from which a price is expected to stay unchanged for long periods.
 const steadyAge = time.Hour
 
-const checkDefinition = "Compare the source's response with its keys, secrets and the pair's symbols in GP_FEEDS."
+const checkDefinition = "Compare the source's response with its definition in GP_FEEDS. Also check its API key and symbols."
 
 // queryAPI sends one request to a custom JSON API.
 func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {

@@ -20,10 +20,10 @@ const MaxBody = maxBody
 // for.
 func (m *Market) DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
 	m.transport.DialContext = dial
-	m.transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // there is no authority
+	m.transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the test certificate is self-signed
 }
 
-// Decide applies the rule to prices, where zero stands for a failed source.
+// Decide applies the rule to prices, where zero means that the source failed.
 func (r Rule) Decide(prices []price.Price, minimum int, ppm uint64) price.Price {
 	results := make([]price.SourcePrice, len(prices))
 	for i, p := range prices {

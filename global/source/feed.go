@@ -62,7 +62,8 @@ func (m *Market) leg(from, to string) *feed {
 		return m.legs[key]
 	}
 	settings := m.Feeds.Leg(from, to, m.defaults)
-	// The pair's quote must stay a national currency even if the leg has it as its base.
+	// On Coinbase, RON is the leu in ETH-RON but Ronin in RON-USD. If RON-USD is the leg for ETH-RON, it must
+	// be the leu too.
 	isInverted := settings.Pair.Base() == to && !slices.Contains(m.Feeds.Pairs(), settings.Pair)
 	for i, ref := range settings.Sources {
 		if isInverted && slices.Contains(m.source(ref.Name).currencies, to) {

@@ -62,7 +62,8 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, disp
 	if !outvotesDirectSources(results, p, ppm) {
 		return p, err
 	}
-	// Vote again without the converted sources' advantage in numbers. That may only help the direct sources.
+	// Vote again with one vote per leg. Accept the result only if two direct sources support it, because
+	// merging votes can also remove the sources that rejected an outlier.
 	p, _ = r.vote(r.oneVotePerLeg(results), ppm, disputed)
 	if countNear(directOnly(results), p, ppm) >= 2 && !outvotesDirectSources(results, p, ppm) {
 		return p, nil
@@ -77,9 +78,9 @@ func (r Rule) vote(results []price.SourcePrice, ppm uint64, disputed bool) (pric
 	return primaryOf(results, ppm, disputed)
 }
 
-// outvotesDirectSources reports whether converted sources may have caused an outcome that has fewer direct
-// sources behind it than a group that agrees on another price. The group needs two members, or just one against
-// a weak leg. The outcome is zero if there is no price.
+// outvotesDirectSources reports whether converted sources may have overruled the direct ones. That is the case
+// if more direct sources agree on another price than on the outcome. It takes at least two of them, unless a
+// leg has only one source (see hasWeakLeg). The outcome is zero if there is no price.
 func outvotesDirectSources(results []price.SourcePrice, outcome price.Price, ppm uint64) bool {
 	if !slices.ContainsFunc(results, isConverted) {
 		return false

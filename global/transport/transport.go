@@ -40,10 +40,10 @@ func (r *renewing) RoundTrip(request *http.Request) (*http.Response, error) {
 	pool := r.pool()
 	began := time.Now()
 	response, err := pool.RoundTrip(request)
-	switch {
-	case errors.Is(request.Context().Err(), context.Canceled) && time.Since(began) < stallTime:
-	case err == nil && (response.StatusCode < 400 || response.StatusCode == http.StatusTooManyRequests):
-	default:
+	canceledEarly := errors.Is(request.Context().Err(), context.Canceled) && time.Since(began) < stallTime
+	// Reconnecting doesn't help against a rate limit.
+	failed := err != nil || (response.StatusCode >= 400 && response.StatusCode != http.StatusTooManyRequests)
+	if failed && !canceledEarly {
 		r.expire(pool)
 	}
 	return response, err

@@ -30,7 +30,7 @@ type Problem struct {
 	Text string // what is wrong, and the fix
 }
 
-// value is a node of the document and its position. The zero value stands for a key that is absent.
+// value is a YAML node and its position in the file. The zero value means that the key is missing.
 type value struct {
 	node *yaml.Node
 	line int
