@@ -180,10 +180,11 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if err := r.verifySignatures(e.domain, verified); err != nil {
 		return nil, err
 	}
-	// Rule 7.3: the completion time is the arrival time, capped at the end of the attempt.
-	completed := now
-	if end.Before(now) {
-		completed = end
+	// Rule 7.3: the completion time is the arrival time, capped at the last moment at which an honest node can
+	// have signed. A busy node co-signs after the attempt has ended, and its clock may be behind.
+	completed := end.Add(e.policy.grace() + e.policy.ClockSkew)
+	if now.Before(completed) {
+		completed = now
 	}
 	return &Certificate{Report: r, Pairs: pairs, Completed: wholeMillis(completed)}, nil
 }

@@ -79,10 +79,10 @@ func TestFetchedCertificateDate(t *testing.T) {
 		clock, want time.Duration // after the start of the round
 	}{
 		{0, 10 * time.Second, 10 * time.Second},
-		{0, 31 * time.Second, 30 * time.Second},
-		{0, 9 * time.Hour, 30 * time.Second},
+		{0, 31 * time.Second, 31 * time.Second},
+		{0, 9 * time.Hour, 30*time.Second + 2*skew},
 		{1, 31 * time.Second, 31 * time.Second},
-		{1, 9 * time.Hour, time.Minute},
+		{1, 9 * time.Hour, time.Minute + 2*skew},
 	} {
 		var list []*wire.Observation
 		for _, key := range g.keys {
@@ -93,6 +93,35 @@ func TestFetchedCertificateDate(t *testing.T) {
 		g.take(err)
 		if date := got.Completed.Sub(start()); date != c.want {
 			t.Errorf("attempt %d, fetched after %v: dated %v, want %v", c.attempt, c.clock, date, c.want)
+		}
+	}
+}
+
+// A price is due GP_SETTLEPERIOD after its last signature. A busy node co-signs after the attempt has ended,
+// and its clock may be behind, so a node that fetches the certificate must allow for both.
+func TestFetchedCertificateIsNotDatedBeforeItsLastSignature(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	lastMoment := start().Add(consensus.AttemptLength + skew - time.Millisecond) // by the busy node's clock
+	busy := g.engine(1)
+	busy.SetLoad(consensus.Load{Busy: true})
+	g.observe(busy, start(), 0, 2)
+	report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
+	g.take(busy.ReceiveReport(lastMoment, g.Encode(report)))
+	g.take(busy.ReceiveAttestation(lastMoment, g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
+	certificates := step(t, busy, lastMoment).Certificates
+	if len(certificates) != 1 {
+		t.Fatalf("got %d certificates, want 1", len(certificates))
+	}
+	data, err := certificates[0].Encode()
+	g.take(err)
+
+	for _, ahead := range []time.Duration{-skew, 0, skew} { // of the fetching node's clock
+		signed := lastMoment.Add(ahead)
+		fetched, err := g.engine(3).ReceiveCertificate(signed.Add(time.Second), decode(t, data, new(wire.Report)))
+		g.take(err)
+		if early := signed.Sub(fetched.Completed); early > 0 {
+			t.Errorf("clock %v ahead: the certificate is dated %v before its last signature", ahead, early)
 		}
 	}
 }

@@ -315,7 +315,7 @@ func TestReceiveCertificate(t *testing.T) {
 		if verdict(err) != c.want {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
-		completed := start().Add(min(c.at, consensus.AttemptLength))
+		completed := start().Add(min(c.at, consensus.AttemptLength+2*skew))
 		if err == nil && (len(got.Pairs) != 2 || !got.Completed.Equal(completed)) {
 			t.Errorf("%s: certificate of %s, completed %s", name, got.Pairs, got.Completed)
 		}

@@ -51,7 +51,8 @@ type Certificate struct {
 	// of the report's pairs, because the first certificate for a pair and round wins (rule 4.11).
 	Pairs []price.Pair
 	// Completed is when the last attestation arrived, by the local clock, in UTC and truncated to
-	// milliseconds. For a certificate fetched from a peer, it is capped at the end of the attempt.
+	// milliseconds. For a certificate fetched from a peer, it is capped at the latest possible signing time
+	// (rule 7.3).
 	Completed time.Time
 }
 
