@@ -109,11 +109,11 @@ func roundTopics(self identity, m memory) []gossip.TopicConfig {
 		return func(data []byte) error {
 			shouldForward := m.copies.Admit()
 			began := time.Now()
-			err := receive(self.now(), data)
-			m.gauge.AddSince(began)
-			if err != nil {
+			if err := receive(self.now(), data); err != nil {
 				return blameSender(err)
 			}
+			// Rule 6.1: only accepted messages count as load. Otherwise any peer could make this node busy.
+			m.gauge.AddSince(began)
 			global.Notify(m.engineChanged)
 			if !shouldForward() {
 				return gossip.ErrNoRelay
