@@ -183,8 +183,6 @@ func TestBusyNodeProposes(t *testing.T) {
 		"the second":                     {member: 1, others: []int{0, 2, 3}, after: 8 * stage, want: both},
 		"at the last moment":             {member: 0, others: []int{1, 2, 3}, after: lastMoment, want: both},
 		"after it":                       {member: 0, others: []int{1, 2, 3}, after: lastMoment + 1},
-		"after a report of all":          {member: 1, others: []int{0, 2, 3}, held: both, after: 8 * stage},
-		"after a report of some":         {1, []int{0, 2, 3}, 0, both[:1], 8 * stage, both[1:]},
 		"after a report out of its turn": {0, []int{1, 2, 3}, 2, both, 0, both},
 	} {
 		g := newGroup(t, 4, 3)
@@ -200,6 +198,40 @@ func TestBusyNodeProposes(t *testing.T) {
 		}
 		if !slices.Equal(proposed.GetPairs(), c.want) {
 			t.Errorf("%s: proposes %s, want %s", name, proposed.GetPairs(), c.want)
+		}
+	}
+}
+
+// A report from an earlier turn postpones a busy node's proposal, but never cancels it.
+func TestBusyNodeKeepsItsTurn(t *testing.T) {
+	t.Parallel()
+	both := []string{"BTC-USD", "ETH-USD"}
+	const end = consensus.AttemptLength
+	for name, c := range map[string]struct {
+		observed, report, proposes time.Duration // the node's turn starts 4 stages after observed
+		complete                   bool          // the report, which lists only BTC-USD, gets its quorum
+		want                       []string
+	}{
+		"report before the turn": {0, stage, 8 * stage, false, both},
+		"report during the turn": {0, 7 * stage, 11 * stage, false, both},
+		"report with a quorum":   {0, 7 * stage, 8 * stage, true, both[1:]},
+		"report near the end":    {end - 11*stage, end - 4*stage, end - 2*stage, false, both},
+	} {
+		g := newGroup(t, 4, 3)
+		e := g.engine(1)
+		e.SetLoad(consensus.Load{Busy: true})
+		g.observe(e, start().Add(c.observed), 0, 2, 3)
+		report, arrival := g.Report(both[:1], g.observations(0, 1, 2), g.keys[0]), start().Add(c.report)
+		g.take(e.ReceiveReport(arrival, g.Encode(report)))
+		if c.complete {
+			g.take(e.ReceiveAttestation(arrival, g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
+		}
+		if next := step(t, e, arrival).Next.Sub(start()); next != c.proposes {
+			t.Errorf("%s: the next step is after %v, want %v", name, next, c.proposes)
+		}
+		reports := step(t, e, start().Add(c.proposes)).Reports
+		if len(reports) != 1 || !slices.Equal(decode(t, reports[0], new(wire.Report)).GetPairs(), c.want) {
+			t.Errorf("%s: got %d reports, want one for %s", name, len(reports), c.want)
 		}
 	}
 }
@@ -249,5 +281,23 @@ func TestPace(t *testing.T) {
 		if got := e.Pace(consensus.Attempt{Round: round, Number: 1}); got != (consensus.Pace{Took: whole}) {
 			t.Errorf("%s: an attempt without an own observation has %+v", name, got)
 		}
+	}
+}
+
+// If the last observation arrives after the certificate, its observer is slow or far away, and may depend on
+// forwarded messages.
+func TestObservationAfterCertificateIsNotSwift(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	e := g.engine(3)
+	g.observe(e, start(), 0, 1)
+	report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 3), g.keys[0])
+	g.take(e.ReceiveReport(start(), g.Encode(report)))
+	for _, key := range g.keys[1:3] {
+		g.take(e.ReceiveAttestation(start(), g.Encode(g.Attestation(key, g.Root(report)))))
+	}
+	g.hear(e, start().Add(time.Millisecond), 2)
+	if got := e.Pace(first()); got != (consensus.Pace{}) {
+		t.Errorf("got %+v, want an attempt that finished at once but isn't swift", got)
 	}
 }
