@@ -45,6 +45,9 @@ func checkWords(t *testing.T, a, b *big.Int, ppm uint64) {
 	if got := p.Compare(seen); got != a.Cmp(b) {
 		t.Errorf("%s compared with %s: %d", p, seen, got)
 	}
+	if sum := new(big.Int).Add(a, b); scaled(p.Middle(seen)).Cmp(sum.Rsh(sum, 1)) != 0 {
+		t.Errorf("the midpoint of %s and %s is %s", p, seen, p.Middle(seen))
+	}
 	difference := new(big.Int).Sub(a, b)
 	difference.Mul(difference, power(6))
 	allowed := new(big.Int).Mul(b, new(big.Int).SetUint64(ppm))
