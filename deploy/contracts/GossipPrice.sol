@@ -33,10 +33,11 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     string public network;
     bytes32 private immutable _domain;
 
-    // These three variables share a storage slot.
+    // These four variables share a storage slot.
     address private _terms;
     uint32 private _maxAge;
     uint32 private _epoch; // incremented by revoke, which invalidates all stored prices
+    uint32 private _signersEpoch; // the last epoch that invalidated all earlier reports too
 
     mapping(bytes32 pairHash => History.Ring) private _rings;
 
@@ -85,11 +86,15 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
 
     /// @notice Clears all stored prices, then does the same as `configure`. Use it if a quorum's keys were
     /// stolen. Consumers get no price for a pair until the block after its next update.
+    /// @dev If the remaining signers still form a quorum, their old reports stay valid, so the next price must
+    /// not have been observed before the cleared one. Otherwise that rule would only let a forged timestamp
+    /// delay the new signers' first price.
     /// @param signers See `configure`.
     /// @param quorum See `configure`.
     /// @param maxAge See `configure`.
     function revoke(address[] calldata signers, uint8 quorum, uint32 maxAge) external onlyOwner {
         _epoch++;
+        if (!terms().includeQuorum(signers, quorum)) _signersEpoch = _epoch;
         emit Revoked();
         _configure(signers, quorum, maxAge);
     }
@@ -100,7 +105,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         bytes32[] memory ids = new bytes32[](prices.length);
         Entry memory entry = Entry(0, report.round, report.observedAt);
         address proposer = report.proposer;
-        uint32 epoch = _epoch;
+        (uint32 epoch, uint32 signersEpoch) = (_epoch, _signersEpoch);
         bool stored;
         for (uint256 i = 0; i < prices.length; i++) {
             Price calldata p = prices[i];
@@ -109,7 +114,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
             entry.price = p.price;
             ids[i] = _id(pairHash, entry, proposer);
             History.Ring storage ring = _rings[pairHash];
-            History.Head memory head = ring.loadHead(epoch);
+            History.Head memory head = ring.loadHead(epoch, signersEpoch);
             if (head.isOlderThan(entry)) {
                 ring.add(head, entry);
                 emit PriceStored(bytes32(pair), entry.price, entry.round, entry.observedAt);
@@ -139,7 +144,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
     /// @inheritdoc IGossipPrice
     function tryLatest(string calldata pair) public view returns (bool found, Entry memory entry) {
         History.Ring storage ring = _ring(pair);
-        entry = ring.latestEntry(ring.loadHead(_epoch));
+        entry = ring.latestEntry(ring.loadHead(_epoch, _signersEpoch));
         found = entry.round > 0;
     }
 
@@ -150,7 +155,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         returns (bool found, Entry memory entry)
     {
         History.Ring storage ring = _ring(pair);
-        entry = ring.entryOf(ring.loadHead(_epoch), round);
+        entry = ring.entryOf(ring.loadHead(_epoch, _signersEpoch), round);
         found = entry.round > 0;
     }
 
@@ -193,7 +198,7 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         entries = new Entry[](pairs.length);
         for (uint256 i = 0; i < pairs.length; i++) {
             History.Ring storage ring = _ring(pairs[i]);
-            entries[i] = ring.newestEntry(ring.loadHead(_epoch));
+            entries[i] = ring.newestEntry(ring.loadHead(_epoch, _signersEpoch));
         }
     }
 
@@ -239,12 +244,15 @@ contract GossipPrice is IGossipPrice, Ownable2Step {
         return all[index];
     }
 
-    /// @dev Returns `entry` if it is newer than the stored price, and the stored price otherwise.
+    /// @dev Returns the stored price if it is within maxAge and `entry` is not newer. Otherwise returns `entry`.
     function _entryOrStored(string calldata pair, Entry memory entry) private view returns (Entry memory) {
         History.Ring storage ring = _ring(pair);
-        History.Head memory head = ring.loadHead(_epoch);
+        History.Head memory head = ring.loadHead(_epoch, _signersEpoch);
         if (head.isOlderThan(entry)) return entry;
-        return ring.newestEntry(head);
+        Entry memory stored = ring.newestEntry(head);
+        if (block.timestamp - stored.observedAt / 1000 <= _maxAge) return stored;
+        if (entry.observedAt < head.observedAt) revert TooOld(); // older than a price that revoke cleared
+        return entry;
     }
 
     function _ring(string calldata pair) private view returns (History.Ring storage) {

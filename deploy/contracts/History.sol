@@ -30,13 +30,18 @@ library History {
     /// @dev One entry for consumers to read, and one for a price stored in the current block.
     uint16 private constant MIN_SIZE = 2;
 
-    /// @dev Loads a ring's head. A ring from an earlier epoch is treated as empty.
-    function loadHead(Ring storage ring, uint32 epoch) internal view returns (Head memory head) {
+    /// @dev Loads a ring's head. A ring from an earlier epoch is treated as empty. Unless it is from before
+    /// `signersEpoch`, it keeps its observedAt, so that no older price can follow the cleared one.
+    function loadHead(Ring storage ring, uint32 epoch, uint32 signersEpoch)
+        internal
+        view
+        returns (Head memory head)
+    {
         head = ring.head;
         if (head.epoch != epoch) {
+            if (head.epoch < signersEpoch) head.observedAt = 0;
             head.epoch = epoch;
             head.round = 0;
-            head.observedAt = 0;
             head.storedAt = 0;
             head.count = 0;
         }

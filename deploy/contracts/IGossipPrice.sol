@@ -82,7 +82,8 @@ interface IGossipPrice {
     error BadSettings();
     /// @notice The report is too new for this block's timestamp. Retry in a later block.
     error OfTheFuture();
-    /// @notice The prices were observed more than maxAge ago, or their term ended at least maxAge ago.
+    /// @notice The prices were observed more than maxAge ago, or their term ended at least maxAge ago. `read`
+    /// and `readMany` also use it for a price observed before one that `revoke` cleared.
     error TooOld();
     /// @notice The report has fewer signatures than the quorum.
     error TooFewSignatures();
@@ -90,7 +91,8 @@ interface IGossipPrice {
     /// or signed for another network also fails this way, because it recovers to an unrelated address.
     /// @param signer The recovered address, or zero if the signature is malformed.
     error NotASigner(address signer);
-    /// @notice None of the report's prices is newer than the stored price for its pair.
+    /// @notice None of the report's prices is newer than the stored price for its pair, or than the one that
+    /// `revoke` cleared.
     error NothingNew();
     /// @notice No price is available for the pair.
     error NoPrice(string pair);
@@ -126,10 +128,9 @@ interface IGossipPrice {
         returns (bool found, Entry memory entry);
 
     /// @notice Verifies a report supplied by the caller and returns its price, without storing it. If the
-    /// report is not newer than the stored price, returns the stored price instead, even one from the current
-    /// block.
-    /// @dev Whoever supplies the report can choose any price signed in the last maxAge seconds. maxAge
-    /// applies only to the report, not to a stored price returned in its place, so check `observedAt`.
+    /// report is not newer than the stored price, and that price is within maxAge, returns the stored price
+    /// instead, even one from the current block.
+    /// @dev Whoever supplies the report can choose any price signed in the last maxAge seconds.
     /// @param pair The pair to read. The signatures are verified against this name, not the one in the report.
     /// @param report A report with exactly one price. Otherwise the call reverts with `NoPrice`.
     /// @return price The price, with 18 decimals.

@@ -67,6 +67,24 @@ library Terms {
         }
     }
 
+    /// @dev Returns true if at least `quorum` of `signers` belong to one of the terms.
+    function includeQuorum(IGossipPrice.Term[] memory terms, address[] calldata signers, uint8 quorum)
+        internal
+        pure
+        returns (bool)
+    {
+        for (uint256 t = 0; t < terms.length; t++) {
+            uint256 shared = 0;
+            for (uint256 i = 0; i < terms[t].signers.length; i++) {
+                for (uint256 j = 0; j < signers.length; j++) {
+                    if (terms[t].signers[i] == signers[j]) shared++;
+                }
+            }
+            if (shared >= quorum) return true;
+        }
+        return false;
+    }
+
     /// @dev Reverts unless there is a quorum of signatures over `digest`, all of them from the term's signers.
     function checkSignatures(
         IGossipPrice.Term memory term,

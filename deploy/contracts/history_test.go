@@ -26,9 +26,10 @@ func (s stored) found() string { return "[true {" + entry(s.usd, s.round) + "}]"
 type history struct {
 	*contract
 	keys   []signing.Key
-	prices []stored // since the last revoke
-	paid   int      // slots
-	sure   int      // how many of the newest prices the contract must have
+	prices []stored  // since the last revoke
+	newest time.Time // the last stored round, even if revoke has cleared it
+	paid   int       // slots
+	sure   int       // how many of the newest prices the contract must have
 }
 
 func newHistory(t *testing.T) *history {
@@ -45,6 +46,11 @@ func (h *history) push(usd int64, ago time.Duration) {
 	if last >= 0 && !next.round.After(h.prices[last].round) {
 		return
 	}
+	if next.round.Before(h.newest) {
+		h.expect("NothingNew", "update", eth(h.t, usd, next.round, h.keys...))
+		return
+	}
+	h.newest = next.round
 	h.expect(done, "update", eth(h.t, usd, next.round, h.keys...))
 	if last >= 0 && h.prices[last].storedAt.Equal(h.now) {
 		h.prices[last] = next

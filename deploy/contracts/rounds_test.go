@@ -94,3 +94,27 @@ func TestReadMany(t *testing.T) {
 	c.expect("[[{"+entry(142, round)+"}]]", "readMany", []string{"SOL-USD"}, all)
 	c.expect("NoPrice", "read", "BTC-USD", all)
 }
+
+// A report that isn't newer than the stored price yields to it only while that price is within maxAge.
+func TestReadNeverExceedsMaxAge(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 4)
+	for name, offset := range map[string]time.Duration{"same round": 0, "earlier round": -time.Second} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newChain(t).gossipPrice(keys, 3)
+			round := c.now
+			c.wait(blockTime)
+			c.expect(done, "update", eth(t, 3000, round, keys...))
+			observedAt := round.Add(30 * time.Second)
+			r := report(t, certify(t, network, round.Add(offset), observedAt, prices, keys...), "ETH-USD")
+
+			c.now = round.Add(maxAge)
+			c.expect(latest(3000, round), "read", "ETH-USD", r)
+			c.wait(time.Second)
+			fresh := fmt.Sprint(r.Prices[0].Price, r.Round, r.ObservedAt)
+			c.expect("["+fresh+"]", "read", "ETH-USD", r)
+			c.expect("[[{"+fresh+"}]]", "readMany", []string{"ETH-USD"}, r)
+		})
+	}
+}

@@ -227,3 +227,26 @@ func TestRevoke(t *testing.T) {
 	c.expect(latest(3000, round), "latest", "ETH-USD")
 	feed.expect("NoDataPresent", "getRoundData", big.NewInt(round.Unix()-1))
 }
+
+// The signers that remain are still a quorum, so their old reports are still validly signed.
+func TestRevokeRejectsOlderPrices(t *testing.T) {
+	t.Parallel()
+	keys := forge.Keys(t, 4)
+	c := newChain(t).gossipPrice(keys, 3)
+	old := eth(t, 3500, c.now, keys[:3]...)
+	round := c.now.Add(time.Minute)
+	c.now = round.Add(blockTime)
+	cleared := eth(t, 3000, round, keys[:3]...)
+	c.expect(done, "update", cleared)
+	for range 2 {
+		c.wait(blockTime)
+		c.expect(done, "revoke", addressesOf(keys[:3]), uint8(3), maxAgeArgument)
+		c.expect(done, "keep", "ETH-USD", uint16(4))
+		c.expect("NothingNew", "update", old)
+		c.expect("TooOld", "read", "ETH-USD", old)
+		c.expect("TooOld", "readMany", []string{"ETH-USD"}, old)
+	}
+	// The cleared price itself is accepted, so consumers don't have to wait for the next round.
+	c.expect(latest(3000, round), "read", "ETH-USD", cleared)
+	c.expect(done, "update", cleared)
+}
