@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/gossip-price/gossip-price/global"
 )
 
@@ -117,6 +119,27 @@ func TestContractWithOtherMetadataHash(t *testing.T) {
 	address := chain.deployRelease("2ebcaa2", dir)
 	expect(t, 0, `"first_release":false`, "", "", chain.checkArgs(dir, address, "--json")...)
 	chain.create(expect(t, 0, "0x", "", "", feedArgs(address, chain.url)...))
+}
+
+// A pending owner can take over at any time, by calling acceptOwnership.
+func TestContractCheckReportsPendingOwner(t *testing.T) {
+	t.Parallel()
+	chain := newTestChain(t)
+	dir := newOrgFolder(t)
+	stranger := common.HexToAddress(plainAddress(2))
+	pending := stranger.Hex() + " is the pending owner"
+	for _, address := range []string{
+		chain.deploy(dir), chain.deployRelease("2ebcaa2", dir), chain.deployFirstRelease(dir),
+	} {
+		_, err := chain.ask("GossipPrice", address, "transferOwnership", stranger)
+		chain.check(err)
+		expect(t, exitFailure, "* "+pending, "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
+		expect(t, 0, "WARNING: "+pending, "", "", chain.checkArgs(dir, address)...)
+
+		_, err = chain.ask("GossipPrice", address, "transferOwnership", common.Address{})
+		chain.check(err)
+		expect(t, 0, `"warnings":[]`, "", "", chain.checkArgs(dir, address, "--owner", chainOwner, "--json")...)
+	}
 }
 
 func TestContractOfFirstRelease(t *testing.T) {

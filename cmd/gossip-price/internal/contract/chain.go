@@ -7,7 +7,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	ethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/spf13/pflag"
@@ -64,6 +66,7 @@ type contractState struct {
 	network string
 	isV1    bool
 	owner   signing.Address
+	pending signing.Address // may call acceptOwnership; zero if no transfer is under way
 }
 
 // fetchContractState reads a contract's state over RPC. Secrets in the URL are redacted from errors.
@@ -103,10 +106,24 @@ func readContract(ctx context.Context, chain *ethclient.Client, at signing.Addre
 		return contractState{}, fmt.Errorf("%s is not a GossipPrice contract: terms() returned an empty list", at)
 	}
 	owner, err := deployed.Owner(ctx)
+	if err != nil {
+		return contractState{}, err
+	}
+	pending, err := readPendingOwner(ctx, chain, common.Address(at))
 	return contractState{
 		Settings: settings,
 		network:  deployed.Network,
 		isV1:     deployed.FirstRelease,
 		owner:    signing.Address(owner),
+		pending:  pending,
 	}, err
+}
+
+func readPendingOwner(ctx context.Context, chain *ethclient.Client, at common.Address) (signing.Address, error) {
+	selector := crypto.Keccak256([]byte("pendingOwner()"))[:4]
+	output, err := chain.CallContract(ctx, ethereum.CallMsg{To: &at, Data: selector}, nil)
+	if err != nil {
+		return signing.Address{}, fmt.Errorf("call pendingOwner(): %w", err)
+	}
+	return signing.Address(common.BytesToAddress(output)), nil
 }

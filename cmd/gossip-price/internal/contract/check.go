@@ -167,6 +167,14 @@ func (c *comparison) compare(
 		c.addDifference("the owner is %s, not %s; the current owner must call transferOwnership, "+
 			"then the new owner must call acceptOwnership", state.owner, owner)
 	}
+	if state.pending != (signing.Address{}) && state.pending != owner {
+		list := &c.Differences
+		if owner == (signing.Address{}) { // the transfer may be intended
+			list = &c.Warnings
+		}
+		*list = append(*list, fmt.Sprintf("%s is the pending owner and can take over at any time; "+
+			"to cancel that, the owner must call transferOwnership with the zero address", state.pending))
+	}
 	c.warn(state, network, now)
 	planner := state.Plan
 	if state.isV1 {
