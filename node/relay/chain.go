@@ -15,7 +15,8 @@ import (
 )
 
 // Chain is the subset of ethclient.Client that a relay uses. If the implementation also has that client's
-// TransactionReceipt method, the relay logs reverted transactions.
+// TransactionReceipt method, the relay logs reverted transactions and counts the fees actually paid. Otherwise
+// each transaction counts toward the daily limit at its maximum cost.
 //
 // A Chain need not be safe for concurrent use, because a relay makes one call at a time. The exception is a
 // plain *ethclient.Client, which is called concurrently. This matters when pushing many pairs to a v1

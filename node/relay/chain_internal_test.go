@@ -16,7 +16,7 @@ type customChain struct{ *ethclient.Client }
 // Calls of a custom Chain never overlap, whether they come from a poll or from a node's follower.
 func TestCustomChainGetsOneCallAtATime(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		var running, overlaps atomic.Int32
 		countOverlaps := func(c *call) answer {
 			if running.Add(1) > 1 {

@@ -14,7 +14,7 @@ func pairs(n int) func(*Options) { return func(o *Options) { o.Pairs = storetest
 
 func TestThousandPairsOnSlowRPC(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		began := time.Now()
 		r := w.startIn(slow(500*time.Millisecond), pairs(1000))
 		for r.snapshot().seen == nil && time.Since(began) < time.Minute {

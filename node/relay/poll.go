@@ -50,14 +50,16 @@ func (r *Relay) poll(ctx context.Context) (busy bool, err error) {
 	if err := r.recordRead(ctx, func(ctx context.Context) error { return r.read(ctx, v) }); err != nil {
 		return false, err
 	}
-	if err := r.countSpending(v); err != nil {
+	spent, err := r.sender.SetAccount(ctx, v.Account, time.Now())
+	if err != nil {
 		r.update(func(s *status) { s.pushErr = err })
 		return false, err
 	}
-	r.sender.SetAccount(ctx, v.Account, time.Now())
+	r.gauges.spent.Set(spending.Ether(spent))
 	r.publishProgress()
 	busy, err = r.push(ctx, v)
-	return busy || v.hidesPrice(), err
+	wasApart := func(seen seenPrice) bool { return !seen.lastApart.IsZero() }
+	return busy || v.hidesPrice() || slices.ContainsFunc(r.snapshot().seen, wasApart), err
 }
 
 // read fills v and publishes it. Independent calls run concurrently.
@@ -158,12 +160,17 @@ func (r *Relay) withoutHidden(ctx context.Context, v *view) []contracts.Stored {
 func (r *Relay) publish(v *view) {
 	before := r.snapshot().seen
 	deliveryTime := r.deliveryTime()
+	r.cache.SetTiming(time.Now(), v.time(), deliveryTime)
 	seen := make([]seenPrice, len(r.Pairs))
+	copy(seen, before)
 	for i, stored := range v.readable {
-		seen[i] = seenPrice{Stored: stored, deliveryTime: deliveryTime}
-		if len(before) > 0 && before[i].Round.Equal(stored.Round) {
-			seen[i].deliveryTime = before[i].deliveryTime
+		if seen[i].Price == nil || !seen[i].Round.Equal(stored.Round) {
+			seen[i].deliveryTime = deliveryTime
+			seen[i].owed = nil
 		}
+		seen[i].Stored = stored
+		prices, _ := r.cache.Of(r.Pairs[i])
+		r.compare(&seen[i], prices, time.Now())
 		r.gauges.setRound(r.Pairs[i], stored)
 	}
 	r.gauges.balance.Set(spending.Ether(v.Balance))
@@ -174,18 +181,10 @@ func (r *Relay) publish(v *view) {
 		s.readAt = time.Now()
 		s.deliveryTime = deliveryTime
 	})
-	r.cache.SetTiming(time.Now(), v.time(), deliveryTime)
 }
 
-func (r *Relay) countSpending(v *view) error {
-	path := filepath.Join(r.DataDir, fmt.Sprintf("relay-%s-%s.spent", r.chainID.Load(), r.Key.Address()))
-	spent, err := spending.Count(path, v.Head.Time, v.Nonce, v.Balance, r.Log)
-	if err != nil {
-		return fmt.Errorf("track spending: %w", err)
-	}
-	v.Spent = spent
-	r.gauges.spent.Set(spending.Ether(spent))
-	return nil
+func (r *Relay) spendingPath() string {
+	return filepath.Join(r.DataDir, fmt.Sprintf("relay-%s-%s.spent", r.chainID.Load(), r.Key.Address()))
 }
 
 // mismatchError indicates that the settings, the key and the chain don't match. Retrying can't fix that, so

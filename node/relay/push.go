@@ -143,7 +143,7 @@ func (r *Relay) sendOne(ctx context.Context, batches []*batch) (sent bool, waitR
 		case rejected && b.early, errors.Is(err, contracts.Refusal("OfTheFuture")):
 			waitReason = "waiting for a block that is newer than the price (OfTheFuture)"
 		case errors.Is(err, contracts.Refusal("NothingNew")):
-			waitReason = "the contract reports a newer price than the latest block shows (NothingNew)"
+			waitReason = "the contract has had a newer price than the latest block shows (NothingNew)"
 		case rejected: // the contract may still accept another certificate
 			rejection = fmt.Errorf("push %s: %w", b.rows[0].Pair, err)
 		default:

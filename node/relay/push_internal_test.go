@@ -21,7 +21,7 @@ import (
 
 func TestThresholdAndHeartbeat(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.startReady()
 		w.expect("the first price", "3000.00", 1)
 		w.deliver("3014.99", r)
@@ -87,7 +87,7 @@ func TestTurnComesDespiteNewRounds(t *testing.T) {
 // Of the machines behind the URL of a chain some lag. Nothing is paid or counted twice.
 func TestLaggingMachines(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.start()
 		old := result(hexutil.Big(*w.head().Number)).Result
 		w.deliver("3000", r)
@@ -174,7 +174,7 @@ func TestClockOfChainLags(t *testing.T) {
 // A price that the contract finds too old is not offered, and keeps no other one away.
 func TestTooOld(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"BTC-USD", "ETH-USD"} })
 		old := w.rows(60_000, r.Pairs[:1])
 		w.skip(2 * testMaxAge * time.Second)

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
@@ -70,12 +72,12 @@ func (r *Relay) findProblem(s *status, now time.Time) string {
 	for i, pair := range r.Pairs {
 		prices, everValid := r.cache.Of(pair)
 		due := r.duePrices(prices, s.seen[i].Stored)
-		if everValid && r.isUpToDate(s, s.seen[i], due, now) {
+		if everValid && r.isUpToDate(s, s.seen[i], due, now) && !r.isDisputed(s.seen[i], prices) {
 			continue
 		}
 		count++
 		if count == 1 {
-			first = describe(pair, s.seen[i], prices, s.clock(now)) + ": " + r.explain(s, prices, due, now)
+			first = describe(pair, s.seen[i], prices, s.clock(now)) + ": " + r.explain(s, s.seen[i], prices, now)
 		}
 	}
 	if count > 1 {
@@ -88,12 +90,51 @@ func (r *Relay) isUpToDate(s *status, seen seenPrice, due []cache.Price, now tim
 	if seen.Price == nil {
 		return false
 	}
-	if len(due) > 0 && now.After(due[0].Deadline) {
+	if len(due) > 0 && now.After(due[0].Deadline) || seen.owed != nil && now.After(seen.owed.Deadline) {
 		return false
 	}
 	// By convention, maxAge is the network's longest gap between prices, plus a minute.
 	pause := min(s.settings.MaxAge, r.Heartbeat+maxExtraPause)
 	return s.clock(now).Sub(seen.Round) <= r.Heartbeat+pause+seen.deliveryTime
+}
+
+// compare updates seen with the cached prices. Only agreement stops a clock: a new round, a signer change or
+// a brief return to the right price does not.
+func (r *Relay) compare(seen *seenPrice, prices []cache.Price, now time.Time) {
+	if len(prices) == 0 {
+		return
+	}
+	switch due := r.duePrices(prices, seen.Stored); {
+	case len(due) > 0 && (seen.owed == nil || seen.owed.ID == due[0].ID): // the deadline may have been extended
+		seen.owed = &due[0]
+	case len(due) == 0 && seen.owed != nil && !prices[len(prices)-1].Received.Before(seen.owed.Received):
+		seen.owed = nil // a later price has come back to the contract's
+	}
+	switch {
+	case r.isApart(seen.Stored, prices):
+		seen.firstApart = cmp.Or(seen.firstApart, now)
+		seen.lastApart = now
+	case now.Sub(seen.lastApart) > seen.deliveryTime:
+		seen.agreed = true
+		seen.firstApart, seen.lastApart = time.Time{}, time.Time{}
+	}
+}
+
+// minApart is the smallest deviation, in ppm, that suggests a forged price. Two valid certificates of one round
+// can differ by more than a low GP_RELAYTHRESHOLD.
+const minApart = 5_000
+
+// isApart reports whether a stored price differs from all the cached ones, and is too recent to be merely stale.
+func (r *Relay) isApart(stored contracts.Stored, prices []cache.Price) bool {
+	limit := big.NewRat(int64(max(r.Threshold, minApart)), million)
+	isNear := func(p cache.Price) bool { return deviation(&p.Row, stored).Cmp(limit) < 0 }
+	return len(prices) > 0 && !stored.Round.Before(prices[0].RoundTime.Time) && !slices.ContainsFunc(prices, isNear)
+}
+
+// isDisputed reports whether the contract has been apart from the nodes for longer than the delivery time. That
+// allows for another relay with a faster node. A restart gets no allowance.
+func (r *Relay) isDisputed(seen seenPrice, prices []cache.Price) bool {
+	return seen.lastApart.Sub(seen.firstApart) > seen.deliveryTime || !seen.agreed && r.isApart(seen.Stored, prices)
 }
 
 // clock returns the time against which ages are measured. Consumers see the chain's clock, so that is used
@@ -119,18 +160,31 @@ func describe(pair price.Pair, seen seenPrice, prices []cache.Price, now time.Ti
 }
 
 // explain returns the reason that a pair is out of date.
-func (r *Relay) explain(s *status, prices, due []cache.Price, now time.Time) string {
-	if len(prices) == 0 && s.nodeErr != nil {
+func (r *Relay) explain(s *status, seen seenPrice, prices []cache.Price, now time.Time) string {
+	due := r.duePrices(prices, seen.Stored)
+	switch {
+	case r.isDisputed(seen, prices):
+		return "the contract has received a price that differs from the nodes'; " +
+			"check for stolen keys, or for stuck nodes in GP_RELAYNODES"
+	case len(prices) == 0 && s.nodeErr != nil:
 		return "cannot get the price from any node: " + s.nodeErr.Error()
-	}
-	if len(prices) == 0 {
+	case len(due) == 0 && seen.owed != nil:
+		return "the price that was due has been dropped after a signer change"
+	case len(prices) == 0:
 		return "no node has sent a valid price for it; check that it is in the nodes' GP_PAIRS"
 	}
-	age := s.clock(now).Sub(prices[len(prices)-1].ObservedTime.Time)
-	if len(due) == 0 {
-		return fmt.Sprintf("the nodes are not sending new prices (the latest is %s old)", toSeconds(age))
+	var causes []string
+	if ahead := s.blockTime.Sub(s.readAt); ahead > min(maxBlockTime, s.settings.MaxAge/4) {
+		causes = append(causes, fmt.Sprintf("the chain's clock is %s ahead of the relay's", toSeconds(ahead)))
 	}
-	causes := s.causes(now)
+	age := now.Sub(prices[len(prices)-1].ObservedTime.Time)
+	if len(due) == 0 {
+		if len(causes) == 0 || age > s.settings.MaxAge {
+			causes = append(causes, fmt.Sprintf("the nodes are not sending new prices (the latest is %s old)", toSeconds(age)))
+		}
+		return strings.Join(causes, "; ")
+	}
+	causes = append(causes, s.causes(now)...)
 	if age > s.settings.MaxAge {
 		causes = append(causes, fmt.Sprintf("the nodes' latest price is %s old, but maxAge is %s (TooOld)",
 			toSeconds(age), s.settings.MaxAge))

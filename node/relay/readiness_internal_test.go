@@ -34,7 +34,7 @@ func (w *world) moveEachSecond(d time.Duration, after func(), relays ...*running
 
 func TestNotReadyBeforeFirstPrice(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.start()
 		w.wait(time.Second)
 		r.give(w.row("3000"))
@@ -145,7 +145,7 @@ func TestBadWeather(t *testing.T) {
 
 func TestMissingPriceIsDescribed(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.startReady()
 		r.rpc.set(on(sendMethod, refuse("not in your plan")))
 		r.give(w.row("3030"))
@@ -184,7 +184,7 @@ func TestChainStandsStill(t *testing.T) {
 
 func TestNodesSendNothingNew(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.startReady()
 		w.skip(r.Heartbeat + testMaxAge*time.Second - settle)
 		r.expectReady("within heartbeat and maxAge")
@@ -199,7 +199,7 @@ func TestNodesSendNothingNew(t *testing.T) {
 
 func TestPairThatNoNodeHas(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.start(func(o *Options) { o.Pairs = []price.Pair{"ETH-USD", "XYZ-USD"} })
 		w.deliver("3000", r)
 		w.wait(usualDeliveryTime)
@@ -320,7 +320,7 @@ func TestMinedTransactionIsNoReason(t *testing.T) {
 // The JSON log names the account that pays for gas. A signing.Key would be encoded as {}.
 func TestJSONLogNamesThePayer(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		log := new(logBook)
 		w.start(func(o *Options) { o.Log = slog.New(slog.NewJSONHandler(log, nil)) })
 		w.wait(time.Second)

@@ -33,6 +33,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
+	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
 const (
@@ -133,7 +134,7 @@ func (r *Relay) connect(ctx context.Context) error {
 	}
 	r.sender = sender.New(sender.Options{
 		Chain: r.chain, RPC: r.RPC, ChainID: chainID, Contract: common.Address(r.Contract),
-		Key: r.Key, MaxFee: r.MaxFee, MaxSpend: r.MaxSpend, Log: r.Log,
+		Key: r.Key, MaxFee: r.MaxFee, MaxSpend: r.MaxSpend, Ledger: spending.New(r.spendingPath), Log: r.Log,
 	})
 	return r.readSettings(ctx)
 }
@@ -198,10 +199,15 @@ type status struct {
 	nodeErr     error     // why the last stream ended; cleared when a stream opens
 }
 
-// seenPrice is a stored price that is visible to the contract's consumers.
+// seenPrice is a stored price that is visible to the contract's consumers, and how the contract has compared
+// with the nodes' prices so far.
 type seenPrice struct {
 	contracts.Stored
 	deliveryTime time.Duration // frozen when the price is first seen, so that its age limit doesn't drift
+	owed         *cache.Price  // the first price due to replace this one, even if the cache has dropped it
+
+	agreed                bool      // some poll has found that the contract agrees with the nodes
+	firstApart, lastApart time.Time // span of the polls that have found otherwise; zero after a recovery
 }
 
 func (r *Relay) snapshot() status {

@@ -50,7 +50,8 @@ func (r *Relay) rosterChecks() []health.Check {
 	if s.roster == nil || len(s.settings.Terms) == 0 {
 		return nil
 	}
-	return []health.Check{checkFile(s.roster), s.checkContract(time.Now())}
+	round := r.cache.RoundLength(s.settings.MaxAge) // maxAge should exceed one round
+	return []health.Check{checkFile(s.roster), s.checkContract(round, time.Now())}
 }
 
 func checkFile(file *roster.File) health.Check {
@@ -68,12 +69,12 @@ func checkFile(file *roster.File) health.Check {
 }
 
 // checkContract compares the contract's signers with the roster, both now and at each upcoming change.
-func (s *status) checkContract(now time.Time) health.Check {
+func (s *status) checkContract(round time.Duration, now time.Time) health.Check {
 	if s.isV1 {
 		old := v1Settings{Term: s.settings.At(now), maxAge: uint32(s.settings.MaxAge / time.Second)}
 		return old.check(s.roster.Current().PeriodsFrom(now))
 	}
-	plan := s.settings.Plan(contracts.Goal{Roster: s.roster.Current()}, now)
+	plan := s.settings.Plan(contracts.Goal{Roster: s.roster.Current(), Round: round}, now)
 	if len(plan.Differences) == 0 {
 		return contractMatches()
 	}

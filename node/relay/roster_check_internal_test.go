@@ -14,7 +14,7 @@ import (
 
 func TestChecksFollowRoster(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.start(func(o *Options) { o.SignersFile = filepath.Join(o.DataDir, "roster.txt") })
 		expectAfter := func(d time.Duration, words ...string) {
 			w.t.Helper()
@@ -89,5 +89,32 @@ func TestAdviceForFirstRelease(t *testing.T) {
 		if !strings.Contains(advice, test.want) || (check.State == health.OK) != (test.want == "") {
 			t.Errorf("%+v: %s: %s", test, check.State, advice)
 		}
+	}
+}
+
+// A key that leaves with the next round may be stolen, so the advice must not add it to the contract. How soon
+// the next round starts depends on the network.
+func TestAdviceDependsOnRoundLength(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		round, maxAge, removedIn time.Duration
+		mayBeStolen              bool
+	}{
+		"hourly rounds":            {time.Hour, 61 * time.Minute, 30 * time.Minute, true},
+		"short rounds":             {time.Minute, 2 * time.Minute, 5 * time.Minute, false},
+		"short rounds, long pause": {time.Minute, 61 * time.Minute, 5 * time.Minute, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				w.govern("configure", "3abc", uint32(test.maxAge/time.Second))
+				r := w.start(w.withRoster(test.removedIn, "3abcd", "3abce"))
+				round := time.Now().Truncate(test.round)
+				r.give(w.rowAt(round.Add(-test.round), "3000", "abc"), w.rowAt(round, "3000", "abc"))
+				if checks := fmt.Sprint(r.Checks()); strings.Contains(checks, "may be stolen") != test.mayBeStolen {
+					w.t.Error(checks)
+				}
+			})
+		})
 	}
 }

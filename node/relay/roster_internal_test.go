@@ -65,7 +65,7 @@ func TestPriceOfEndedTerm(t *testing.T) {
 // Anybody can add a signature to a price, and the owner may send configure while a price waits.
 func TestSignaturesAreChosenLate(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.start()
 		r.give(w.rowAt(time.Now(), "3000", "abcei"))
 		w.configure("3bcde")
@@ -107,7 +107,7 @@ func TestHonestPriceRightAfterRevoke(t *testing.T) {
 
 func TestUnfitSigners(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.startReady()
 		w.configure("4abcd")
 		w.skip(idleInterval)
@@ -132,7 +132,7 @@ func TestUnfitSigners(t *testing.T) {
 
 func TestStolenKey(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		r := w.startReady(w.withRoster(time.Hour, "3abcd", "3bcde"))
 		if r.log.count("contract does not match roster") != 1 {
 			w.t.Errorf("want one warning: %s", r.log)

@@ -190,6 +190,11 @@ func TestSpending(t *testing.T) {
 			w.t.Errorf("%g are spent, %g are left", spent, r.gauge("balance"))
 		}
 
+		written, err := os.ReadFile(path)
+		w.check(err)
+		_, err = fmt.Sscan(string(written), new(uint64), new(uint64), new(big.Int), new(big.Int))
+		w.check(err) // earlier releases read the file this way after a rollback
+
 		r = w.start(inDir, func(o *Options) { o.MaxSpend = big.NewInt(params.Ether / 2) })
 		w.deliver("4000", r)
 		w.expect("over the ceiling", "3000.00", 1)
@@ -239,7 +244,7 @@ func TestRoomAboveEstimate(t *testing.T) {
 // The other relay gets into a block between this one's estimate and its transaction.
 func TestRevertIsSaid(t *testing.T) {
 	t.Parallel()
-	withBoth(t, func(w *world) {
+	withEachContract(t, func(w *world) {
 		late := w.startIn(on(sendMethod, slow(2*time.Second)))
 		w.deliver("3000", late, w.start(w.secondPayer))
 		w.expect("after both", "3000.00", 2)

@@ -33,10 +33,11 @@ import (
 // The tests run relays in virtual time against go-ethereum's simulated chain, with a block each second.
 // A letter from a to e is a member, and "3abcd" is a term: three of four members.
 
-// The files of the two contracts.
+// The compiled contracts: the current one, and that of each release.
 const (
-	newContract  = "../../deploy/contracts/GossipPrice.json"
-	firstRelease = "../../test/released/testdata/64e38eb/contracts/GossipPrice.json"
+	newContract   = "../../deploy/contracts/GossipPrice.json"
+	firstRelease  = "../../test/released/testdata/64e38eb/contracts/GossipPrice.json"
+	secondRelease = "../../test/released/testdata/2ebcaa2/contracts/GossipPrice.json"
 )
 
 const (
@@ -61,10 +62,11 @@ type world struct {
 	lag      atomic.Int64  // of the chain's clock, as a Duration
 }
 
-// withBoth runs a test with each contract.
-func withBoth(t *testing.T, test func(*world)) {
+// withEachContract runs a test with the current contract and with those of both releases.
+func withEachContract(t *testing.T, test func(*world)) {
 	t.Helper()
-	for name, file := range map[string]string{"new": newContract, "first release": firstRelease} {
+	files := map[string]string{"new": newContract, "first release": firstRelease, "second release": secondRelease}
+	for name, file := range files {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			with(t, file, test)

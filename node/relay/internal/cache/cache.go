@@ -27,8 +27,8 @@ type Price struct {
 	// Deadline is when this price must be on chain, if it is due. It is zero for a pair's first price, which
 	// may have been due long before the relay started.
 	Deadline time.Time
+	Received time.Time
 
-	received   time.Time
 	signatures []consensus.Attestation // unfiltered, in case the rules change
 }
 
@@ -51,6 +51,7 @@ type Prices struct {
 	byPair       map[price.Pair][]Price // oldest round first; slices are replaced, never modified
 	everValid    map[price.Pair]bool    // whether the pair has ever had a valid price
 	block        time.Time              // timestamp of the latest block
+	roundGCD     consensus.Round        // greatest common divisor of all valid rounds
 	deliveryTime time.Duration          // from a price's arrival to its deadline
 }
 
@@ -96,7 +97,7 @@ func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	added := Price{Row: verified, received: now, signatures: row.SignData}
+	added := Price{Row: verified, Received: now, signatures: row.SignData}
 	if p.everValid[row.Pair] {
 		added.Deadline = now.Add(p.deliveryTime)
 	}
@@ -104,7 +105,21 @@ func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
 	slices.SortFunc(prices, func(a, b Price) int { return a.RoundTime.Compare(b.RoundTime.Time) })
 	p.byPair[row.Pair] = thinOut(prices)
 	p.everValid[row.Pair] = true
+	for rest := row.Round(); rest != 0; {
+		p.roundGCD, rest = rest, p.roundGCD%rest
+	}
 	return true, nil
+}
+
+// RoundLength estimates the network's round length, up to limit. Rounds start at multiples of their length, so
+// the estimate is exact once two consecutive rounds have arrived, and too long until then.
+func (p *Prices) RoundLength(limit time.Duration) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.roundGCD == 0 || p.roundGCD > consensus.Round(limit/time.Second) {
+		return limit
+	}
+	return time.Duration(p.roundGCD) * time.Second
 }
 
 // thinOut drops one price if there are too many, choosing the one that leaves the smallest gap. The oldest
@@ -137,7 +152,7 @@ func (p *Prices) SetTiming(now, block time.Time, deliveryTime time.Duration) {
 		}
 		prices = slices.Clone(prices)
 		for i, cached := range prices {
-			extended := cached.received.Add(deliveryTime)
+			extended := cached.Received.Add(deliveryTime)
 			if !now.After(cached.Deadline) && extended.After(cached.Deadline) {
 				prices[i].Deadline = extended
 			}

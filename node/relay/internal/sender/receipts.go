@@ -40,7 +40,7 @@ func (s *Sender) awaitReceipt(tx *types.Transaction) {
 }
 
 // readReceipts finds the transaction that was mined for each used nonce, and records its outcome.
-func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
+func (s *Sender) readReceipts(ctx context.Context, now time.Time) (err error) {
 	receipts := make([]*types.Receipt, len(s.sent))
 	var calls sync.WaitGroup
 	for i, tx := range s.sent {
@@ -55,15 +55,33 @@ func (s *Sender) readReceipts(ctx context.Context, now time.Time) {
 		if receipts[i] != nil {
 			settled[tx.Nonce()] = true
 			s.recordReceipt(ctx, tx.Transaction, receipts[i], now)
+			err = errors.Join(err, s.settle(tx.Transaction, costOf(tx.Transaction, receipts[i])))
 		}
 	}
 	s.sent = slices.DeleteFunc(s.sent, func(tx sentTx) bool {
 		return settled[tx.Nonce()] || tx.attempts >= maxReceiptAttempts
 	})
+	return err
 }
 
-// fetchReceipt returns nil on error. A missing receipt is harmless: the contract's state shows whether the
-// prices arrived.
+// settle adds a mined transaction's cost to today's spending.
+func (s *Sender) settle(tx *types.Transaction, cost *big.Int) error {
+	if tx.Hash() == s.settled { // a lagging RPC made the relay send it again
+		return s.Ledger.Settle(tx.Nonce(), new(big.Int))
+	}
+	s.settled = tx.Hash()
+	if err := s.Ledger.Settle(tx.Nonce(), cost); err != nil {
+		return err
+	}
+	today, err := s.Ledger.Spent(s.account.Nonce)
+	if err == nil {
+		s.Log.Info("fees paid", "transactions", 1, "coins", spending.Format(cost), "today", spending.Format(today))
+	}
+	return err
+}
+
+// fetchReceipt returns nil on error. Without a receipt, the transaction counts at its maximum cost, and the
+// contract's state shows whether the prices arrived.
 func fetchReceipt(ctx context.Context, chain Chain, hash common.Hash) *types.Receipt {
 	receipt, err := chain.TransactionReceipt(ctx, hash)
 	if err != nil { // after a decoding error, the client returns a partial receipt that must not be used
@@ -108,11 +126,12 @@ func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *ty
 	return errors.New("the RPC gave no reason")
 }
 
-// costOf returns a transaction's gas cost in wei, excluding any data fee that a rollup adds.
+// costOf returns a transaction's gas cost in wei, excluding any data fee that a rollup adds. Whatever the
+// receipt says, that is at most what the transaction offered.
 func costOf(tx *types.Transaction, r *types.Receipt) *big.Int {
 	gasPrice := r.EffectiveGasPrice
 	if gasPrice == nil {
 		gasPrice = tx.GasFeeCap()
 	}
-	return new(big.Int).Mul(gasPrice, new(big.Int).SetUint64(r.GasUsed))
+	return smaller(new(big.Int).Mul(gasPrice, new(big.Int).SetUint64(r.GasUsed)), tx.Cost())
 }

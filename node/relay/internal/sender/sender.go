@@ -25,6 +25,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
 )
 
 // blocksToMine is how many blocks a transaction may stay pending before it is replaced.
@@ -50,6 +51,7 @@ type Options struct {
 	Key      signing.Key
 	MaxFee   uint64   // wei per gas
 	MaxSpend *big.Int // wei per day
+	Ledger   *spending.Ledger
 	Log      *slog.Logger
 }
 
@@ -58,17 +60,18 @@ type Account struct {
 	Head    *types.Header
 	Nonce   uint64
 	Balance *big.Int // in wei
-	Spent   *big.Int // today, in wei
 }
 
 // Sender sends transactions from a single account. It is not safe for concurrent use.
 type Sender struct {
 	Options
 	account Account
+	spent   *big.Int // today, in wei
 
-	pending  *pendingTx // accepted by the RPC but not mined yet, or nil
-	toOutbid *gasFees   // fees of the transaction in the mempool, or nil
-	sent     []sentTx   // awaiting receipts; at most maxSent
+	pending  *pendingTx  // accepted by the RPC but not mined yet, or nil
+	toOutbid *gasFees    // fees of the transaction in the mempool, or nil
+	sent     []sentTx    // awaiting receipts; at most maxSent
+	settled  common.Hash // the last transaction with a receipt
 
 	gasMargin   uint64 // percent above the estimate
 	probeSize   int    // batch size to try after an unrecognized rejection; 0 means half
@@ -90,8 +93,9 @@ type pendingTx struct {
 // New returns a Sender. Call SetAccount before any other method.
 func New(o Options) *Sender { return &Sender{Options: o, gasMargin: initialGasMargin} }
 
-// SetAccount updates the account state to the latest block and reads the receipts of mined transactions.
-func (s *Sender) SetAccount(ctx context.Context, account Account, now time.Time) {
+// SetAccount updates the account state to the latest block and reads the receipts of mined transactions. It
+// returns today's spending in wei.
+func (s *Sender) SetAccount(ctx context.Context, account Account, now time.Time) (_ *big.Int, err error) {
 	if account.Nonce != s.account.Nonce {
 		s.pending = nil
 		s.toOutbid = nil
@@ -100,7 +104,11 @@ func (s *Sender) SetAccount(ctx context.Context, account Account, now time.Time)
 	if s.pending != nil {
 		s.pending.block = min(s.pending.block, s.block()) // a reorg may shorten the chain
 	}
-	s.readReceipts(ctx, now)
+	if err := s.readReceipts(ctx, now); err != nil {
+		return nil, err
+	}
+	s.spent, err = s.Ledger.Spent(account.Nonce)
+	return s.spent, err
 }
 
 // CorrectChainID switches to a new chain ID and reports whether it did. It only switches if the RPC has
@@ -187,9 +195,14 @@ func (s *Sender) sendBatch(ctx context.Context, rows []consensus.Row, fees gasFe
 	if err != nil {
 		return err
 	}
+	reserved := s.Ledger.Reserved(tx.Nonce())
+	if err := s.Ledger.Reserve(tx.Nonce(), larger(reserved, tx.Cost())); err != nil {
+		return err
+	}
+	s.awaitReceipt(tx) // it may be mined, whatever the RPC responds
 	err = contracts.PlainError(s.Chain.SendTransaction(ctx, tx), s.RPC)
-	if !isRPCError(err) || matches(err, alreadyKnown) { // after a transport error, it may still have arrived
-		s.awaitReceipt(tx)
+	if isRPCError(err) && !matches(err, alreadyKnown) { // after a transport error, it may still have arrived
+		err = errors.Join(err, s.Ledger.Reserve(tx.Nonce(), reserved))
 	}
 	if err != nil && !matches(err, alreadyKnown) {
 		return s.handleRejection(err, tx)

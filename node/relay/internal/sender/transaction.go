@@ -94,10 +94,10 @@ func (s *Sender) checkCost(cost *big.Int) error {
 			"the balance is %s, but the transaction may cost %s (native token); fund the relay account %s",
 			spending.Format(s.account.Balance), spending.Format(cost), s.Key))
 	}
-	if new(big.Int).Add(s.account.Spent, cost).Cmp(s.MaxSpend) > 0 {
+	if new(big.Int).Add(s.spent, cost).Cmp(s.MaxSpend) > 0 {
 		return limitError(fmt.Sprintf(
 			"daily spending limit reached: spent %s today, the transaction may cost %s, and GP_RELAYMAXSPEND is %g",
-			spending.Format(s.account.Spent), spending.Format(cost), spending.Ether(s.MaxSpend)))
+			spending.Format(s.spent), spending.Format(cost), spending.Ether(s.MaxSpend)))
 	}
 	return nil
 }

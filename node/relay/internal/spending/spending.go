@@ -1,81 +1,100 @@
-// Package spending tracks how much a relay's account has spent today. The total is stored in a file, so that
-// the daily limit still applies to a relay that keeps restarting.
+// Package spending tracks the fees that a relay has paid today. A transaction counts at its maximum cost from
+// before it is sent until its receipt shows the actual cost. The total is stored in a file, so that the daily
+// limit still applies to a relay that keeps restarting.
 package spending
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"math/big"
 	"os"
+	"time"
 
 	"github.com/ethereum/go-ethereum/params"
 )
 
 const secondsPerDay = 24 * 60 * 60
 
-// record is the content of the file.
-type record struct {
-	day     uint64 // days since the Unix epoch, by the chain's clock
-	nonce   uint64
-	spent   *big.Int // on that day, in wei
-	balance *big.Int // in wei
+// Ledger is the spending of one account. Days are in UTC by the local clock, so that no RPC response can reset
+// the total. It is not safe for concurrent use.
+type Ledger struct {
+	path     func() string
+	day      int64               // days since the Unix epoch
+	reserved map[uint64]*big.Int // by nonce: the part of the day's total that no receipt has confirmed yet
 }
 
-func (r record) String() string { return fmt.Sprintln(r.day, r.nonce, r.spent, r.balance) }
+// New returns a ledger. path is a function because the file's name includes the chain ID, which may be corrected.
+func New(path func() string) *Ledger { return &Ledger{path: path, reserved: map[uint64]*big.Int{}} }
 
-// Count records the account's nonce and balance at a block, and returns the wei spent on that block's day
-// (UTC). Whenever the nonce has increased, it adds the drop in balance, so transactions sent by other
-// programs are included. A deposit between two calls masks an equal amount of spending.
-func Count(path string, blockTime, nonce uint64, balance *big.Int, log *slog.Logger) (*big.Int, error) {
-	next := record{day: blockTime / secondsPerDay, nonce: nonce, spent: new(big.Int), balance: balance}
-	last, err := read(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return next.spent, write(path, next)
-	}
+// Spent returns today's total in wei, given the account's next nonce. It omits reservations from that nonce on,
+// because those transactions have not been mined.
+func (l *Ledger) Spent(next uint64) (*big.Int, error) {
+	total, err := l.read()
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w; delete the file to reset today's total", path, err)
+		return nil, err
 	}
-	if last.day == next.day {
-		next.spent.Set(last.spent)
+	for nonce, cost := range l.reserved {
+		if nonce >= next {
+			total.Sub(total, cost)
+		}
 	}
-	// A lower nonce means a reorg or a lagging RPC. Keep the record, or transactions would be counted twice.
-	if last.day == next.day && nonce < last.nonce {
-		return next.spent, nil
-	}
-	cost := new(big.Int).Sub(last.balance, balance)
-	if nonce > last.nonce && cost.Sign() > 0 {
-		next.spent.Add(next.spent, cost)
-		log.Info("fees paid", "transactions", nonce-last.nonce, "coins", Format(cost), "today", Format(next.spent))
-	}
-	if next.String() == last.String() {
-		return next.spent, nil
-	}
-	return next.spent, write(path, next)
+	return total, nil
 }
 
-func read(path string) (record, error) {
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return record{}, err
-	}
-	r := record{spent: new(big.Int), balance: new(big.Int)}
-	_, err = fmt.Sscan(string(content), &r.day, &r.nonce, r.spent, r.balance)
-	return r, err
-}
+// Reserved returns the amount that is reserved for a nonce.
+func (l *Ledger) Reserved(nonce uint64) *big.Int { return cmp.Or(l.reserved[nonce], new(big.Int)) }
 
-func write(path string, r record) error {
-	file, err := os.Create(path + ".new")
+// Reserve replaces the amount that is reserved for a nonce. Only one transaction per nonce can be mined.
+func (l *Ledger) Reserve(nonce uint64, cost *big.Int) error {
+	total, err := l.read()
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteString(r.String())
+	if err := l.write(total.Add(total, cost).Sub(total, l.Reserved(nonce))); err != nil {
+		return fmt.Errorf("track spending: %w", err)
+	}
+	l.reserved[nonce] = cost
+	return nil
+}
+
+// Settle replaces a nonce's reservation with the cost from its receipt.
+func (l *Ledger) Settle(nonce uint64, cost *big.Int) error {
+	defer delete(l.reserved, nonce)
+	return l.Reserve(nonce, cost)
+}
+
+// read returns the total in the file. The reservations are part of it, so they end when it is reset.
+func (l *Ledger) read() (*big.Int, error) {
+	var day int64
+	total := new(big.Int)
+	content, err := os.ReadFile(l.path())
+	if err == nil {
+		_, err = fmt.Sscan(string(content), &day, new(uint64), total)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("track spending: read %s: %w; delete the file to reset today's total", l.path(), err)
+	}
+	l.day = time.Now().Unix() / secondsPerDay
+	if day != l.day {
+		clear(l.reserved)
+		total.SetInt64(0)
+	}
+	return total, nil
+}
+
+func (l *Ledger) write(total *big.Int) error {
+	file, err := os.Create(l.path() + ".new")
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(file, l.day, 0, total, 0) // earlier releases expect a nonce and a balance too
 	// Without Sync, a crash could leave an empty file.
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	return os.Rename(file.Name(), path)
+	return os.Rename(file.Name(), l.path())
 }
 
 // Format formats wei as an amount of the native token, with nine decimals.

@@ -1,0 +1,154 @@
+package relay
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"math/big"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
+)
+
+// feesPaid returns what the first payer has really paid, in ETH.
+func (w *world) feesPaid() float64 {
+	balance, err := w.client.BalanceAt(w.t.Context(), common.Address(w.payers[0].Address()), nil)
+	w.check(err)
+	return spending.Ether(balance.Sub(big.NewInt(params.Ether), balance))
+}
+
+// nth applies a fault to the nth call of a method only.
+func nth(n int32, method string, fault weather) weather {
+	var calls atomic.Int32
+	return on(method, func(c *call) answer {
+		if calls.Add(1) == n {
+			return fault(c)
+		}
+		return c.pass()
+	})
+}
+
+func returning(value any) weather { return func(*call) answer { return result(value) } }
+
+// withField overwrites one field of the response.
+func withField(name string, value any) weather {
+	return func(c *call) answer {
+		var object map[string]any
+		_ = json.Unmarshal(c.pass().Result, &object)
+		object[name] = value
+		return result(object)
+	}
+}
+
+func TestSpendingMatchesReceipts(t *testing.T) {
+	t.Parallel()
+	minedButRejected := func(c *call) answer {
+		c.pass()
+		return refuse("nonce too low")(c)
+	}
+	for name, fault := range map[string]weather{
+		"one zero balance":   nth(2, "eth_getBalance", returning("0x0")),
+		"one high balance":   nth(2, "eth_getBalance", returning("0xffffffffffffffffff")),
+		"one high nonce":     nth(1, "eth_getTransactionCount", returning("0x3e8")),
+		"one low nonce":      nth(3, "eth_getTransactionCount", returning("0x0")),
+		"one wrong date":     nth(2, "eth_getBlockByNumber", withField("timestamp", hexutil.Uint64(1000))),
+		"one lost receipt":   nth(1, "eth_getTransactionReceipt", returning(nil)),
+		"one lost send":      nth(1, sendMethod, lose),
+		"mined but rejected": on(sendMethod, minedButRejected),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startReady()
+				r.rpc.set(fault)
+				for i := range 3 {
+					w.deliver(strconv.Itoa(4000+100*i), r)
+				}
+				w.wait(settle)
+				if got, want := r.gauge("spent"), w.feesPaid(); got != want || w.latest("ETH-USD") != "4200.00" {
+					w.t.Errorf("counted %g, paid %g, price %s:\n%s", got, want, w.latest("ETH-USD"), r.log)
+				}
+			})
+		})
+	}
+}
+
+// Without a usable receipt, a transaction counts at the most that it could have cost.
+func TestSpendingWithoutUsableReceipt(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]weather{
+		"unsupported": refuse("the method does not exist"),
+		"absurd":      withField("gasUsed", hexutil.Uint64(math.MaxInt64)),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startIn(on("eth_getTransactionReceipt", fault))
+				w.deliver("3000", r)
+				if got, want := r.gauge("spent"), spending.Ether(r.rpc.sent()[0].Cost()); got != want {
+					w.t.Errorf("counted %g, want %g", got, want)
+				}
+			})
+		})
+	}
+}
+
+// The relay stops right after each transaction, so it never sees a receipt.
+func TestSpendingInRestartLoop(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		dir := w.t.TempDir()
+		inDir := func(o *Options) { o.DataDir = dir }
+		for i := range 4 {
+			r := w.start(inDir)
+			r.give(w.row(strconv.Itoa(3000 + 100*i)))
+			w.wait(busyInterval + time.Second)
+			r.stop()
+		}
+		w.expect("after the restarts", "3200.00", 4)
+		if counted := w.start(inDir).gauge("spent"); counted < w.feesPaid() {
+			w.t.Errorf("counted %g, paid %g", counted, w.feesPaid())
+		}
+	})
+}
+
+// A lagging server makes the relay sign the same transaction again, so it gets the same receipt twice.
+func TestResentTransactionCountsOnce(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		row := w.row("3000")
+		w.wait(2 * time.Second)
+		w.stalled.Store(true)
+		var responses sync.Map
+		replay := func(c *call) answer {
+			response, _ := responses.LoadOrStore(fmt.Sprintf("%s %s", c.Method, c.Params), c.pass())
+			first, _ := response.(answer)
+			return first
+		}
+		r := w.startIn(replay)
+		r.give(row)
+		w.wait(busyInterval + time.Second)
+		w.lag.Store(int64(busyInterval + time.Second)) // a gap between blocks would empty the mempool
+		w.stalled.Store(false)
+		for _, server := range []weather{fine, replay, fine} {
+			r.rpc.set(server)
+			global.Notify(r.wake)
+			w.wait(settle)
+		}
+		if sent := r.rpc.sent(); len(sent) != 2 || sent[0].Hash() != sent[1].Hash() {
+			w.t.Fatalf("want the same transaction twice:\n%s", r.log)
+		}
+		if got, want := r.gauge("spent"), w.feesPaid(); got != want {
+			w.t.Errorf("counted %g, paid %g", got, want)
+		}
+	})
+}
