@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -24,7 +23,7 @@ type EventKind string
 const (
 	Observed  EventKind = "observed"  // the node fetched its prices: Attempt, Quotes
 	Certified EventKind = "certified" // a certificate was written to the journal: Certificate
-	Stored    EventKind = "stored"    // rows are known to be in the database: Rows, By
+	Stored    EventKind = "stored"    // the node saw the rows in the database: Rows
 )
 
 // Event reports a node's progress to devnets and tests.
@@ -34,7 +33,7 @@ type Event struct {
 	Quotes      []price.Quote
 	Certificate *consensus.Certificate
 	Rows        []consensus.Row
-	By          signing.Address // the member that reported the rows as stored; zero if this node saw them
+	By          signing.Address // always zero, because a node reports only rows that it saw itself
 }
 
 // announcer fans out the components' results to the history, metrics, event stream, log and Parts.Observe. It
@@ -43,8 +42,7 @@ type announcer struct {
 	identity
 	memory
 	emit       func(Event)
-	certifying sync.Mutex                // serializes announceSigned
-	lastStored atomic.Pointer[time.Time] // when the writer last saw a price in the database; nil if never
+	certifying sync.Mutex // serializes announceSigned
 }
 
 func newAnnouncer(self identity, m memory, emit func(Event)) *announcer {
@@ -148,11 +146,13 @@ func (a *announcer) announceStored(found, written []store.Outcome) {
 		log := logWithRounds(a.log, written, roundOfOutcome)
 		log.Info("prices written to the database", "prices", len(written))
 	}
-	var nobody signing.Address // zero, because this node saw the rows itself
 	foundRows := a.recordStored(found)
-	a.announceRows(foundRows, nobody)
+	if len(foundRows) > 0 {
+		logWithRounds(a.log, foundRows, roundOfRow).Info("prices stored", "prices", len(foundRows))
+	}
+	a.announceRows(foundRows)
 	writtenRows := a.recordStored(written)
-	a.announceRows(writtenRows, nobody)
+	a.announceRows(writtenRows)
 	for i := range writtenRows {
 		waited := a.now().Sub(writtenRows[i].LastSignedTime.Time)
 		a.metrics.storeSeconds.Observe(max(0, waited).Seconds())
@@ -164,7 +164,6 @@ func (a *announcer) recordStored(outcomes []store.Outcome) []consensus.Row {
 	if len(outcomes) == 0 {
 		return nil
 	}
-	a.lastStored.Store(new(a.now()))
 	prices := make([]history.StoredPrice, len(outcomes))
 	for i, outcome := range outcomes {
 		prices[i] = history.StoredPrice{Round: outcome.Round, Pair: outcome.Pair, Row: outcome.Row}
@@ -172,29 +171,15 @@ func (a *announcer) recordStored(outcomes []store.Outcome) []consensus.Row {
 	return a.history.Stored(prices)
 }
 
-// announceStoredByOthers records the prices that another member's status heartbeat reports as stored in this
-// node's database.
-func (a *announcer) announceStoredByOthers(storeID string) {
-	if storeID == "" { // this node hasn't connected to its database yet
-		return
-	}
-	until, by := a.members.StoredUntil(storeID, 1)
-	rows := a.history.StoredUntil(until, by)
-	if len(rows) > 0 {
-		logWithRounds(a.log, rows, roundOfRow).Info("prices stored", "prices", len(rows), "by", by.Short())
-	}
-	a.announceRows(rows, by)
-}
-
-func (a *announcer) announceRows(rows []consensus.Row, by signing.Address) {
+func (a *announcer) announceRows(rows []consensus.Row) {
 	if len(rows) == 0 {
 		return
 	}
 	a.metrics.countStored(rows)
 	for i := range rows {
-		a.feed.Stored(rows[i], by)
+		a.feed.Stored(rows[i], signing.Address{})
 	}
-	a.emit(Event{Kind: Stored, Rows: rows, By: by})
+	a.emit(Event{Kind: Stored, Rows: rows})
 }
 
 // roundTime formats the round_time log attribute the same way as the API and the rows.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -99,11 +100,14 @@ func BenchmarkAnnounce(b *testing.B) {
 	})
 	b.Run("stored", func(b *testing.B) {
 		rounds := newAnnouncedRounds(b, 1)
-		writer := rounds.certificate.Proposer
+		found := make([]store.Outcome, len(rounds.policy.Pairs))
 		b.ReportAllocs()
 		for b.Loop() {
 			rounds.next()
-			rounds.announceRows(rounds.history.StoredUntil(rounds.round, writer), writer)
+			for i, pair := range rounds.policy.Pairs {
+				found[i] = store.Outcome{Round: rounds.round, Pair: pair}
+			}
+			rounds.announceStored(found, nil)
 		}
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -14,18 +13,17 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// A hash picks the writer, so one member may have many turns in a row.
-// Only that member sees the rows, and the others must not call the prices late.
+// A hash picks the writer, so one member may write many windows in a row. The others must see the rows anyway.
 func TestBacklogWithoutTurn(t *testing.T) { //nolint:paralleltest // see simulate
-	const windows = 8 // more than the 6 that the check allows four members
+	const windows = 8
 	simulate(t, 4, func(t *testing.T, s network) {
 		round := s.roundWithOneWriter(windows)
 		pass(time.Until(round))
 		s.StartAll()
 
 		s.wantNoBacklog((windows + 1) * s.Settings.FlushInterval)
-		if seen := s.countNodesThatSawRows(); seen != 1 {
-			t.Errorf("%d nodes have seen rows, want the one writer", seen)
+		if seen := s.countNodesThatSawRows(); seen != 4 {
+			t.Errorf("%d nodes have seen rows, want all", seen)
 		}
 	})
 }
@@ -93,9 +91,8 @@ func backlogCheck(n *simulation.Node) health.Check {
 
 // countNodesThatSawRows counts the nodes that have seen rows in the price store themselves.
 func (n network) countNodesThatSawRows() (count int) {
-	sawItself := func(e node.Event) bool { return e.By == signing.Address{} }
 	for _, member := range n.Nodes {
-		if slices.ContainsFunc(member.Events(node.Stored), sawItself) {
+		if len(member.Events(node.Stored)) > 0 {
 			count++
 		}
 	}

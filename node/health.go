@@ -86,56 +86,14 @@ func (n *Node) snapshot() health.Snapshot {
 func (n *Node) backlog(writing writer.State) health.Backlog {
 	backlog := health.Backlog{
 		Waiting: writing.Backlog.Waiting,
+		Stored:  writing.Stored,
 		Refused: writing.Backlog.Refused,
 		Reason:  writing.Backlog.Reason,
 	}
-	if stored := n.announcer.lastStored.Load(); stored != nil {
-		backlog.Stored = *stored
-	}
-	if oldest := n.oldestForCheck(writing); !oldest.IsZero() {
-		backlog.Due = oldest.Add(n.cfg.SettlePeriod)
+	if backlog.Waiting > 0 {
+		backlog.Due = writing.Backlog.Since.Add(n.cfg.SettlePeriod)
 	}
 	return backlog
-}
-
-// oldestForCheck is the variant of oldestWaiting for the backlog check. Writers are picked by hash
-// (rule 8.5), so by chance only one member may have seen a row for many windows. To avoid false alarms, it
-// trusts a single member, unless this node has run into a storage problem itself.
-func (n *Node) oldestForCheck(writing writer.State) time.Time {
-	if writing.Leftover || writing.Err != nil {
-		return n.oldestWaiting(writing)
-	}
-	oldest, found := n.history.NextUnstored(writing.Backlog.Stored)
-	if !found {
-		return time.Time{}
-	}
-	start, _, _ := n.policy.Times(oldest)
-	return waitingSince(writing, start)
-}
-
-// oldestWaiting returns the approximate signing time of the oldest price that is not known to be stored, or
-// zero if there is none. A price is known to be stored if this node has seen its row, or if half a quorum of
-// members report it. That way a single faulty node can't hide an outage.
-func (n *Node) oldestWaiting(writing writer.State) time.Time {
-	halfQuorum := (n.currentTerm().Quorum + 1) / 2
-	reportedStored, _ := n.members.StoredUntil(writing.Store, halfQuorum)
-	oldest := n.history.NextCertified(max(reportedStored, writing.Backlog.Stored))
-	if oldest == 0 {
-		return time.Time{}
-	}
-	return waitingSince(writing, oldest.Start())
-}
-
-// waitingSince returns the earliest time at which a price from an attempt that began at start can have
-// entered the outbox. It returns zero if the outbox is empty.
-func waitingSince(writing writer.State, start time.Time) time.Time {
-	if writing.Backlog.Waiting == 0 {
-		return time.Time{}
-	}
-	if start.After(writing.Backlog.Since) {
-		return start
-	}
-	return writing.Backlog.Since
 }
 
 const (

@@ -99,7 +99,7 @@ func newMetrics(self identity, r prometheus.Registerer) *metrics {
 		}),
 		steps: newCounters(r, "steps_total",
 			"Prices that reached a quorum (price_quorum), reached it with this node as proposer "+
-				"(price_proposed), or are known to be stored (price_stored).",
+				"(price_proposed), or were seen in the database (price_stored).",
 			"step", []string{"price_quorum", "price_proposed", "price_stored"}),
 		observations: newCounters(r, "member_observations_total", "Observations received from each member.",
 			"member", []string{allOthers}),

@@ -121,7 +121,6 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	keeper := newKeeper(self, memory, stores.journal, announcer)
 	writer := writer.New(writer.Config{
 		Policy:        self.policy,
-		Self:          self.Address(),
 		SettlePeriod:  cfg.SettlePeriod,
 		FlushInterval: cfg.FlushInterval,
 		Journal:       stores.journal,
@@ -136,7 +135,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	link, err := joinNetwork(self, parts, memory.members, opened, gossip.Config{
 		Known:  append(known, parts.Peers...),
 		Static: parts.Peers != nil,
-		Topics: append(roundTopics(self, memory), heartbeatTopic(self, memory.members, writer, announcer)),
+		Topics: append(roundTopics(self, memory), heartbeatTopic(self, memory.members)),
 		Serve:  []gossip.ServeConfig{syncService(self.policy, stores.journal)},
 	})
 	if err != nil {

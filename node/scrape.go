@@ -147,13 +147,13 @@ func (n *Node) readReadiness(s scrape) {
 func (n *Node) readOutbox(s scrape) {
 	writing := n.writer.State()
 	var age time.Duration
-	if oldest := n.oldestWaiting(writing); !oldest.IsZero() {
-		age = max(0, n.now().Sub(oldest))
+	if writing.Backlog.Waiting > 0 {
+		age = max(0, n.now().Sub(writing.Backlog.Since))
 	}
 	s.gauge("outbox_certificates", float64(writing.Backlog.Waiting),
 		"Pending prices: signed, but not yet seen in the database by this node.")
 	s.gauge("outbox_oldest_seconds", age.Seconds(),
-		"Age of the oldest price that is not known to be stored, or 0 if there is none.")
+		"Age of the oldest pending price, or 0 if there is none.")
 	s.gauge("false_rows", float64(len(writing.False)),
 		"Invalid rows that this node has found in the database.")
 }

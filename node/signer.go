@@ -11,7 +11,6 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
-	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -166,9 +165,8 @@ func attemptBudget(policy *consensus.Policy, messages, size int) gossip.Limit {
 	}
 }
 
-// heartbeatTopic returns the topic for status heartbeats, which carry each member's status and storage
-// progress.
-func heartbeatTopic(self identity, heard *members.Members, w *writer.Writer, a *announcer) gossip.TopicConfig {
+// heartbeatTopic returns the topic for status heartbeats, which carry each member's status.
+func heartbeatTopic(self identity, heard *members.Members) gossip.TopicConfig {
 	return gossip.TopicConfig{
 		Name:     heartbeatMessage.topic(self.policy.Network),
 		MaxBytes: consensus.WireSize(consensus.MaxHeartbeat),
@@ -178,13 +176,7 @@ func heartbeatTopic(self identity, heard *members.Members, w *writer.Writer, a *
 			size := heartbeatBytes + heartbeatBytesPerMember*senders
 			return gossip.Limit{Messages: messages, Bytes: int64(messages * size), Every: heard.Interval()}
 		},
-		Validate: func(data []byte) error {
-			if err := heard.Receive(self.now(), data); err != nil {
-				return blameSender(err)
-			}
-			a.announceStoredByOthers(w.State().Store)
-			return nil
-		},
+		Validate: func(data []byte) error { return blameSender(heard.Receive(self.now(), data)) },
 	}
 }
 

@@ -46,6 +46,8 @@ func (h *History) Stored(list []StoredPrice) (rows []consensus.Row) {
 
 // StoredUntil marks every certified price up to and including round until as stored, based on a report from
 // member by, which must use the same database as this node. It returns the rows that were not marked before.
+//
+// Deprecated: nodes look up rows themselves instead of relying on what other members report.
 func (h *History) StoredUntil(until consensus.Round, by signing.Address) (rows []consensus.Row) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

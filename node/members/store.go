@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// Writes reports whether it is this node's turn to write to the given database in the window that contains
-// now. Among the live members that use the same database, the writer is the one with the lowest
+// Writes reports whether this node writes to the given database first in the window that contains now.
+// Among the live members that use the same database, the writer is the one with the lowest
 // keccak256(floor(unix time / GP_FLUSHINTERVAL), address) (rule 8.2). In an open network every node writes,
 // and an outvoted node never does (rule 9.5).
 func (m *Members) Writes(now time.Time, store string, window time.Duration) bool {
@@ -26,8 +26,7 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	rosters := m.countVotes(now)
-	// Rule 9.5: an outvoted node doesn't write.
-	if rosters.outvoted() || m.awaitsVotes(now, rosters) {
+	if !m.mayWrite(now, rosters) {
 		return false
 	}
 	isMember := rosters.term.Has(m.self)
@@ -36,12 +35,24 @@ func (m *Members) Writes(now time.Time, store string, window time.Duration) bool
 		if !hasTurns || m.heard[a].Status.GetStore() != store {
 			continue
 		}
-		// Rule 8.2: a non-member writes only if no member uses its database.
+		// Rule 8.2: a non-member writes first only if no member uses its database.
 		if !isMember || bytes.Compare(writerHash(now, window, a), own) < 0 {
 			return false
 		}
 	}
 	return true
+}
+
+// MayWrite reports whether this node may insert rows. It may not while it is outvoted, or has just started
+// and doesn't know yet whether it is (rule 9.5).
+func (m *Members) MayWrite(now time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mayWrite(now, m.countVotes(now))
+}
+
+func (m *Members) mayWrite(now time.Time, rosters *vote) bool {
+	return !rosters.outvoted() && !m.awaitsVotes(now, rosters)
 }
 
 // awaitsVotes reports whether the node has just started and may still learn that its roster file is outdated.
@@ -91,6 +102,8 @@ func writerHash(now time.Time, window time.Duration, writer signing.Address) []b
 // StoredUntil returns the latest round up to which enough other members report having seen all rows in the
 // given database. voices is the number of members required, and must be positive. by is the member among them
 // with the lowest claim. The round is 0 if too few members use that database.
+//
+// Deprecated: nodes look up rows themselves instead of relying on what other members report.
 func (m *Members) StoredUntil(store string, voices int) (until consensus.Round, by signing.Address) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

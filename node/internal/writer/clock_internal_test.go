@@ -120,7 +120,7 @@ func TestFetchedPriceIsNotLate(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	w := newTestWriter(t, network, newSharedStore(t))
-	w.writes.Store(false)
+	w.outvoted.Store(true) // keeps the price pending
 	w.turn(t)
 	arrived := w.now
 	missed := network.Certify(t, writeRound, 1)

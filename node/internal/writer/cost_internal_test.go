@@ -78,7 +78,7 @@ func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Durat
 func timeTurn(b *testing.B, w *Writer) time.Duration {
 	b.Helper()
 	began := processTime()
-	err := w.runTurn(b.Context(), insertMissing)
+	err := w.runTurn(b.Context(), insertMissing, w.Now())
 	took := processTime() - began
 	w.recordResult(b.Context(), err)
 	if state := w.State(); state.Err != nil || state.Backlog.Waiting > 0 {

@@ -79,7 +79,7 @@ func (c *readCase) storedByTurn(t *testing.T) map[slot]bool {
 	t.Helper()
 	w := newTestWriter(t, c.network, c.prices)
 	w.keep(t, c.due...)
-	if err := w.runTurn(t.Context(), leaveMissing); err != nil {
+	if err := w.runTurn(t.Context(), leaveMissing, w.Now()); err != nil {
 		t.Fatal(err)
 	}
 	stored := map[slot]bool{}

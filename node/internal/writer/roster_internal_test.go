@@ -48,7 +48,7 @@ type overtakenSchedule struct{ *testWriter }
 
 func (r overtakenSchedule) WriteDelay(time.Time, time.Duration, time.Duration) time.Duration {
 	r.now = r.now.Add(r.Policy.Interval)
-	r.writes.Store(false)
+	r.outvoted.Store(true)
 	return 0
 }
 

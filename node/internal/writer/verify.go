@@ -15,6 +15,8 @@ import (
 type rowVerifier struct {
 	policy  *consensus.Policy
 	byRound *consensus.Verifier
+	// doubtsRoster is set if the node's roster may be outdated, so that an unknown quorum proves nothing.
+	doubtsRoster bool
 	// verified caches the signatures found in stored rows, by root, for at most writeBatch roots. The rows of a
 	// certificate share their signatures, so each set is verified only once.
 	verified      map[signing.Digest][]consensus.Attestation
@@ -53,7 +55,8 @@ func (v *rowVerifier) verifyRow(row *consensus.Row, due *duePrice) rowVerdict {
 		return rowValid
 	}
 	err := v.verifyProof(row, due)
-	if errors.Is(err, global.ErrQuorum) && !hasOwnID { // with the node's own ID, it would block the valid row
+	// A row with the node's own ID would block the valid row.
+	if errors.Is(err, global.ErrQuorum) && (!hasOwnID || v.doubtsRoster) {
 		return rowForeign
 	}
 	if err != nil {

@@ -1,10 +1,10 @@
 // Package writer stores signed prices in the database.
 //
 // Every node keeps every certificate in its journal, where the prices stay pending until the node itself has
-// seen their rows. Time is divided into flush windows, and members take turns writing, one per window. The
-// writer reads the rows for its due prices, verifies them, inserts the missing ones, and marks the prices as
-// stored in the journal. A crash between any two steps loses nothing: the prices are still pending, and the
-// next turn finds the rows.
+// seen their rows. Time is divided into flush windows, and every node takes one turn in each: it reads the
+// rows for its due prices, verifies them, inserts the missing ones, and marks the prices as stored in the
+// journal. One member goes first, so the others normally only read. A crash between any two steps loses
+// nothing: the prices are still pending, and the next turn finds the rows.
 package writer
 
 import (
@@ -27,7 +27,6 @@ import (
 // Config holds a Writer's dependencies. All of them are required.
 type Config struct {
 	Policy        consensus.Policy
-	Self          signing.Address
 	SettlePeriod  time.Duration // GP_SETTLEPERIOD
 	FlushInterval time.Duration // GP_FLUSHINTERVAL, the length of a window
 	Journal       *store.Journal
@@ -48,7 +47,6 @@ type Writer struct {
 	suspectIDs   []string  // rows to check again in the next turn; at most 3 * maxSuspects
 	canaryMissed int       // consecutive turns in which the canary was missing
 	earliest     time.Time // no pending price reached this node before this time
-	dueCutoff    time.Time // prices signed up to this time were due in the last turn; zero before the first
 	rejections   rejections
 
 	mu    sync.Mutex // guards state
@@ -61,10 +59,14 @@ const writeBatch = 4000
 // New returns a Writer that does nothing until Run is called.
 func New(c Config) *Writer { return &Writer{Config: c} }
 
-// Run writes during this node's windows until ctx is canceled. It then flushes once more if the current
-// window is its own.
+// Run takes a turn in each window until ctx is canceled. It then flushes once more if it is the current
+// window's writer.
 func (w *Writer) Run(ctx context.Context) {
-	err := w.connect(ctx) // status heartbeats carry the database ID
+	// Look up the prices that were pending before the restart, so that only missing ones count as overdue.
+	err := w.connect(ctx)
+	if err == nil {
+		err = w.runTurn(ctx, leaveMissing, w.Now())
+	}
 	w.recordResult(ctx, err)
 	flushed := w.currentWindow()
 	// Rule 8.2: a node writes nothing in its first 5 s. Otherwise nodes that start together would all write.
@@ -76,39 +78,38 @@ func (w *Writer) Run(ctx context.Context) {
 			flushed = window
 			w.flush(ctx, w.FlushInterval/2)
 		}
-		global.Wait(ctx, min(w.untilNextWindow(), longestWait))
+		global.Wait(ctx, min(w.windowStart().Add(w.FlushInterval).Sub(w.Now()), longestWait))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	w.flush(ctx, min(stopSpread, w.FlushInterval/2))
+	if w.isWriter() {
+		w.flush(ctx, min(stopSpread, w.FlushInterval/2))
+	}
 }
 
-// flush does this node's work for the current window and records the result. spread limits the delay that
-// staggers the writers of a partitioned network.
+// flush takes this node's turn in the current window and records the result. The window's writer starts
+// within spread, and the other nodes after that (rule 8.3).
 func (w *Writer) flush(ctx context.Context, spread time.Duration) {
-	err := w.connect(ctx)
-	if err != nil {
+	if err := w.connect(ctx); err != nil {
 		w.recordResult(ctx, err)
 		return
 	}
-	switch {
-	case w.hasTurn():
-		round := w.currentRound()
-		delay := w.Schedule.WriteDelay(w.Now(), w.FlushInterval, spread)
-		if !global.Wait(ctx, delay) {
-			return
-		}
-		if w.currentRound() != round && !w.hasTurn() { // a roster change may have taken effect
-			break
-		}
-		err = w.runTurn(ctx, insertMissing)
-	case w.mustLookUp(), w.rejections.failure != nil: // check whether other nodes have stored the prices
-		err = w.runTurn(ctx, leaveMissing)
+	delay := w.Schedule.WriteDelay(w.Now(), w.FlushInterval, spread)
+	mode, dueBy := insertMissing, w.Now().Add(delay)
+	if !w.isWriter() { // cover only the prices that the writer should have stored
+		mode, dueBy = insertOverdue, w.windowStart()
+		delay = dueBy.Add(spread + delay/2).Sub(w.Now())
 	}
-	w.recordResult(ctx, err)
+	if !global.Wait(ctx, delay) {
+		return
+	}
+	if !w.Schedule.MayWrite(w.Now()) { // a roster change may have taken effect during the delay
+		mode = leaveMissing
+	}
+	w.recordResult(ctx, w.runTurn(ctx, mode, dueBy))
 }
 
-// turn is the work of a writer in one flush window.
+// turn is the work of a node in one flush window.
 type turn struct {
 	*Writer
 	mode      turnMode
@@ -123,11 +124,21 @@ type turnMode int
 
 const (
 	insertMissing turnMode = iota
+	insertOverdue          // only prices that have been due for headStart
 	leaveMissing
 )
 
-// runTurn stores the prices that are due.
-func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
+// headStart keeps other nodes from racing a slow writer when windows are short.
+const headStart = 10 * time.Second
+
+// inserts reports whether this turn inserts a certificate's missing rows.
+func (t *turn) inserts(c *store.Kept) bool {
+	overdue := t.Now().Sub(c.Completed) - t.SettlePeriod // negative if the certificate is dated in the future
+	return t.mode == insertMissing || t.mode == insertOverdue && (overdue >= headStart || overdue < 0)
+}
+
+// runTurn stores the prices that were due by the given time.
+func (w *Writer) runTurn(ctx context.Context, mode turnMode, dueBy time.Time) error {
 	// Rule 9.5: a node with a roster file doesn't write a round that hasn't started by its own clock, because
 	// it may be outvoted in that round.
 	var below consensus.Round
@@ -138,8 +149,12 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
 	if err != nil {
 		return err
 	}
+	if w.State().Stored.IsZero() && canary.saved.Created.Before(w.Now()) { // the database's clock may be wrong
+		w.recordStored(canary.saved.Created)
+	}
 	t := turn{Writer: w, mode: mode, below: below, verifier: newRowVerifier(&w.Policy), canary: canary}
-	if err := t.storeDuePrices(ctx); err != nil {
+	t.verifier.doubtsRoster = mode == leaveMissing
+	if err := t.storeDuePrices(ctx, dueBy); err != nil {
 		w.suspectIDs = addIDs(w.suspectIDs, t.verifier.suspectIDs()...)
 		return err
 	}
@@ -149,10 +164,9 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode) error {
 }
 
 // storeDuePrices processes the due prices in batches, newest rounds first, until the window ends.
-func (t *turn) storeDuePrices(ctx context.Context) error {
+func (t *turn) storeDuePrices(ctx context.Context, dueBy time.Time) error {
 	window := t.currentWindow()
-	settled := t.Now().Add(-t.SettlePeriod) // rule 8.2: due GP_SETTLEPERIOD after the last attestation
-	t.dueCutoff = settled
+	settled := dueBy.Add(-t.SettlePeriod) // rule 8.2: due GP_SETTLEPERIOD after the last attestation
 	due, err := t.Journal.DuePrices(ctx, settled, t.below, writeBatch)
 	if err != nil {
 		return err
@@ -195,13 +209,10 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 		t.absentIDs = missingIDs(t.suspectIDs, entries)
 	}
 	found := t.matchRows(b, entries)
-	var written, rejected []store.Outcome
-	var insertErr error
-	if t.mode == insertMissing {
-		written, rejected, insertErr = t.insertRows(ctx, b.missingRows(len(found)))
-	}
-	// A read-only turn that finds no rows must not clear the failure.
-	if t.mode == insertMissing || len(found) > 0 {
+	missing := b.missingRows(t.inserts)
+	written, rejected, insertErr := t.insertRows(ctx, missing)
+	// A turn that neither finds nor inserts a row must not clear the failure.
+	if len(missing) > 0 || len(found) > 0 {
 		rejected = t.rejections.classifyRejections(found, written, rejected)
 	}
 	insertErr = cmp.Or(t.rejections.failure, insertErr)
@@ -211,6 +222,9 @@ func (t *turn) storeBatch(ctx context.Context, due []store.Kept, extraIDs []stri
 		return insertErr
 	}
 	markErr := t.Journal.Mark(ctx, t.Now(), outcomes)
+	if len(found)+len(written) > 0 {
+		t.recordStored(t.Now())
+	}
 	t.Stored(found, written)
 	return errors.Join(insertErr, markErr)
 }
@@ -318,12 +332,10 @@ func newBatch(network string, due []store.Kept) batch {
 	return b
 }
 
-// missingRows returns the rows that are not stored yet. stored is the number of the others, and only sizes
-// the result.
-func (b batch) missingRows(stored int) []consensus.Row {
-	missing := make([]consensus.Row, 0, len(b.rows)-stored)
+// missingRows returns the rows that are not stored yet, from the certificates that wanted selects.
+func (b batch) missingRows(wanted func(*store.Kept) bool) (missing []consensus.Row) {
 	for i := range b.due {
-		if !b.due[i].stored {
+		if !b.due[i].stored && wanted(b.due[i].certificate) {
 			missing = append(missing, b.rows[i])
 		}
 	}
@@ -332,12 +344,14 @@ func (b batch) missingRows(stored int) []consensus.Row {
 
 func slotOf(row *consensus.Row) slot { return slot{round: row.Round(), pair: row.Pair} }
 
-// Schedule decides which node writes in each GP_FLUSHINTERVAL window (rule 8.2). members.Members implements
+// Schedule decides which node writes first in each GP_FLUSHINTERVAL window (rule 8.2). members.Members implements
 // it.
 type Schedule interface {
 	// Writes reports whether this node is the writer for the window containing now, among the nodes that use
 	// the database with the ID store.
 	Writes(now time.Time, store string, window time.Duration) bool
+	// MayWrite reports whether this node may insert rows at all. It may not if its roster could be outdated.
+	MayWrite(now time.Time) bool
 	// WriteDelay returns how long this node waits before writing. The delay is less than spread.
 	WriteDelay(now time.Time, window, spread time.Duration) time.Duration
 }
@@ -364,20 +378,7 @@ func (w *Writer) connect(ctx context.Context) error {
 	return err
 }
 
-func (w *Writer) hasTurn() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
-
-// mustLookUp reports whether a non-member should check the database for its pending prices. Such a node gets
-// no turns, so its outbox would otherwise grow forever. It checks once a price has been due for as many
-// windows as there are members (rule 8.4).
-func (w *Writer) mustLookUp() bool {
-	oldest := w.State().Backlog.Since
-	term := w.Policy.At(w.Now())
-	if term.Has(w.Self) || oldest.IsZero() {
-		return false
-	}
-	windows := time.Duration(len(term.Members)) * w.FlushInterval
-	return w.Now().Sub(oldest) >= w.SettlePeriod+windows
-}
+func (w *Writer) isWriter() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
 
 func (w *Writer) currentRound() consensus.Round { return w.Policy.RoundAt(w.Now()) }
 
@@ -385,10 +386,7 @@ func (w *Writer) currentRound() consensus.Round { return w.Policy.RoundAt(w.Now(
 // are counted from the Unix epoch.
 func (w *Writer) currentWindow() int64 { return w.Now().Unix() / w.windowSeconds() }
 
-func (w *Writer) untilNextWindow() time.Duration {
-	next := time.Unix((w.currentWindow()+1)*w.windowSeconds(), 0)
-	return next.Sub(w.Now())
-}
+func (w *Writer) windowStart() time.Time { return time.Unix(w.currentWindow()*w.windowSeconds(), 0) }
 
 func (w *Writer) windowSeconds() int64 { return int64(w.FlushInterval / time.Second) }
 
@@ -399,10 +397,7 @@ type State struct {
 	Err        error         // why the last turn failed, or nil
 	False      []string      // IDs of known invalid rows, at most 100
 	Unreadable []string      // IDs of known unreadable rows, at most 100
-
-	// Leftover reports whether a price that was due in this node's last turn is still pending. A certificate
-	// fetched from a peer is aged from roughly when it arrived; see correctAge.
-	Leftover bool
+	Stored     time.Time     // when the node last saw a new row, even before a restart; zero if never
 }
 
 // State returns the writer's status. It never blocks on the disk or the database.
@@ -435,7 +430,6 @@ func (w *Writer) recordResult(ctx context.Context, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.state.Backlog = backlog
-	w.state.Leftover = backlog.Waiting > 0 && !backlog.Since.After(w.dueCutoff)
 	w.state.Err = err
 	if err != nil {
 		w.state.Store = "" // the connection may come back to a different database
@@ -464,6 +458,12 @@ func (w *Writer) recordStoreID(id string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.state.Store = id
+}
+
+func (w *Writer) recordStored(at time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.state.Stored = at
 }
 
 func (w *Writer) recordSuspectRows(invalidIDs, unreadableIDs []string) {

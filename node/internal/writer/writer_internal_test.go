@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/test/storetest"
@@ -108,14 +107,17 @@ type toldPrice struct {
 // testWriter is a writer with its journal, and a clock that the test sets.
 type testWriter struct {
 	*Writer
-	network *storetest.Network
-	path    string
-	now     time.Time
-	writes  atomic.Bool // it is this node's turn
-	told    []toldPrice
+	network  *storetest.Network
+	path     string
+	now      time.Time
+	writes   atomic.Bool // this node is the window's writer
+	outvoted atomic.Bool
+	told     []toldPrice
 }
 
 func (w *testWriter) Writes(time.Time, string, time.Duration) bool { return w.writes.Load() }
+
+func (w *testWriter) MayWrite(time.Time) bool { return !w.outvoted.Load() }
 
 func (w *testWriter) WriteDelay(time.Time, time.Duration, time.Duration) time.Duration { return 0 }
 
@@ -139,7 +141,6 @@ func (w *testWriter) start(t *testing.T, prices store.Prices) {
 	}
 	w.Writer = New(Config{
 		Policy:        w.network.Policy,
-		Self:          signing.Address{9}, // not a member
 		SettlePeriod:  writeSettle,
 		FlushInterval: writeFlush,
 		Journal:       journal,
@@ -180,8 +181,8 @@ func writeNetwork(t *testing.T) *storetest.Network {
 	return storetest.NewNetwork(t, "write", 5, 3)
 }
 
-// "So a window costs one SELECT and one INSERT, whatever the number of nodes": the first one writes, the others find
-// the rows in their turns, also where their own certificates are others.
+// The first node needs a SELECT and an INSERT. The others find its rows with one SELECT, even if their own
+// certificates differ.
 func TestStatements(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
@@ -244,7 +245,7 @@ func TestWriterRun(t *testing.T) {
 		wait(2*time.Second, 1)
 		w.writes.Store(false)
 		certify()
-		wait(time.Minute, 1) // it is another one's turn
+		wait(30*time.Second, 1) // the window's writer goes first
 		w.writes.Store(true)
 		cancel()
 		<-done
@@ -359,38 +360,31 @@ func TestWriterFalseRowInOutage(t *testing.T) {
 	}
 }
 
-// A node that is no member has no turn beside members. It "looks its prices up when they are due for as many windows as
-// there are members", and writes nothing.
-func TestWriterOfNonMember(t *testing.T) {
+// A node that isn't the window's writer still stores a missing price, unless its roster may be outdated.
+func TestWriterCoversForOthers(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	w := newTestWriter(t, network, prices)
-	c := network.Certify(t, writeRound, 1)
-	w.now = c.Completed
-	w.keep(t, c)
 	w.writes.Store(false)
-	for range len(network.Roster) { // and the settle period
-		w.turn(t)
-		if prices.statements.Load() > 0 {
-			t.Fatal("it asks while others may have written")
-		}
-	}
-	if state := w.turn(t); prices.statements.Load() != 1 || state.Backlog.Waiting != 1 || len(prices.rows(t)) > 0 {
-		t.Errorf("%+v after %d statements, %d rows", state, prices.statements.Load(), len(prices.rows(t)))
-	}
-	if _, err := prices.Prices.Insert(t.Context(), storetest.Rows(c, "write")); err != nil {
+	w.outvoted.Store(true)
+	byOthers := network.Certify(t, writeRound, 1)
+	w.keep(t, byOthers, network.Certify(t, writeRound+1, 1))
+	if _, err := prices.Prices.Insert(t.Context(), storetest.Rows(byOthers, "write")); err != nil {
 		t.Fatal(err)
 	}
-	if state := w.turn(t); state.Backlog.Waiting > 0 || len(w.told) != 1 || w.told[0].wrote {
-		t.Errorf("%+v, told of %+v", state, w.told)
+	if state := w.turn(t); state.Backlog.Waiting != 1 || len(prices.rows(t)) != 1 || len(w.told) != 1 {
+		t.Errorf("while outvoted: %+v, %d rows, reported %+v", state, len(prices.rows(t)), w.told)
 	}
-	w.Policy.Roster = []signing.Address{w.Self} // a member has its turn later
-	w.keep(t, network.Certify(t, writeRound+1, 1))
-	for range 20 {
-		w.turn(t)
+	w.outvoted.Store(false)
+	if state := w.turn(t); state.Backlog.Waiting != 0 || len(prices.rows(t)) != 2 || !state.Stored.Equal(w.now) {
+		t.Errorf("with the right roster: %+v, %d rows", state, len(prices.rows(t)))
 	}
-	if prices.statements.Load() != 2 {
-		t.Errorf("%d statements", prices.statements.Load())
+
+	justDue := network.Certify(t, writeRound+2, 1)
+	justDue.Completed = w.now.Add(writeFlush - writeSettle - time.Second)
+	w.keep(t, justDue)
+	if first, second := w.turn(t), w.turn(t); first.Backlog.Waiting != 1 || second.Backlog.Waiting != 0 {
+		t.Errorf("a price that has been due for a second: %+v, and a window later %+v", first, second)
 	}
 }
 
@@ -504,9 +498,16 @@ func TestWriterLosesNothing(t *testing.T) {
 			for i, w := range nodes {
 				w.writes.Store(writes(i))
 				w.now = w.now.Add(writeFlush)
-				wg.Go(func() { w.flush(t.Context(), 0) })
+				if w.writes.Load() {
+					wg.Go(func() { w.flush(t.Context(), 0) })
+				}
 			}
 			wg.Wait()
+			for _, w := range nodes {
+				if !w.writes.Load() {
+					w.flush(t.Context(), 0)
+				}
+			}
 		}
 		const rounds = 60
 		pairs := []price.Pair{"A-B", "C-D", "E-F"}
