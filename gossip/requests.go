@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -53,9 +53,9 @@ func byProtocol(configs []ServeConfig) map[string]ServeConfig {
 }
 
 // Request sends a request to a connected peer over one of the configured protocols and returns the response.
-// Send only one request per peer at a time: the peer rejects concurrent requests and eventually bans the
-// caller. The request fails if the response arrives at less than 64 KiB per 10 s. Errors wrap ErrTooLarge if
-// the response exceeds the protocol's MaxResponse, or the underlying libp2p error.
+// Send only one request per peer and protocol at a time: the peer rejects concurrent requests and eventually
+// bans the caller. The request fails if the response arrives at less than 64 KiB per 10 s. Errors wrap
+// ErrTooLarge if the response exceeds the protocol's MaxResponse, or the underlying libp2p error.
 func (n *Network) Request(ctx context.Context, id peer.ID, name string, request []byte) ([]byte, error) {
 	cfg, ok := n.services[name]
 	if !ok {
@@ -126,7 +126,7 @@ func (n *Network) serveStream(ctx context.Context, cfg ServeConfig, s network.St
 
 // requester is the state of one peer's requests. It is safe for concurrent use.
 type requester struct {
-	busy      atomic.Bool   // one of the peer's requests is being served
+	busy      sync.Map      // the protocols on which one of the peer's requests is being served
 	responses *rate.Limiter // limits the bytes sent to the peer
 }
 
@@ -141,10 +141,10 @@ func (n *Network) respond(ctx context.Context, cfg ServeConfig, s network.Stream
 		return errBanned
 	}
 	sender := n.limiter.ensureRequester(from)
-	if !sender.busy.CompareAndSwap(false, true) {
+	if _, busy := sender.busy.LoadOrStore(cfg.Protocol, true); busy {
 		return errors.New("peer already has a request in progress")
 	}
-	defer sender.busy.Store(false)
+	defer sender.busy.Delete(cfg.Protocol)
 
 	// Read the request before taking a semaphore slot, so that a slow sender cannot tie one up.
 	request, err := readMessage(s, cfg.MaxRequest)

@@ -26,6 +26,7 @@ type heartbeater struct {
 	history  *history.History
 	link     *link
 	writer   *writer.Writer
+	exchange *statusExchange
 	wake     chan struct{} // capacity 1; triggers an immediate heartbeat after a roster change
 }
 
@@ -33,7 +34,9 @@ type heartbeater struct {
 // been sent before any peer connected.
 const secondHeartbeat = 2 * time.Second
 
-func newHeartbeater(self identity, m memory, l *link, w *writer.Writer, version string) *heartbeater {
+func newHeartbeater(
+	self identity, m memory, l *link, w *writer.Writer, e *statusExchange, version string,
+) *heartbeater {
 	return &heartbeater{
 		identity: self,
 		started:  self.now(),
@@ -43,6 +46,7 @@ func newHeartbeater(self identity, m memory, l *link, w *writer.Writer, version 
 		history:  m.history,
 		link:     l,
 		writer:   w,
+		exchange: e,
 		wake:     make(chan struct{}, 1),
 	}
 }
@@ -70,15 +74,19 @@ func sharedSettings(cfg config.Config) map[string]string {
 func (h *heartbeater) Run(ctx context.Context) {
 	problems := problemLog{log: h.log}
 	h.send(ctx)
-	pause := secondHeartbeat
+	due := time.NewTimer(secondHeartbeat)
+	defer due.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
+		case heartbeat := <-h.exchange.forward:
+			h.link.publish(ctx, heartbeatMessage, heartbeat)
+			continue
 		case <-h.wake:
-			pause = h.members.Interval()
-		case <-time.After(pause):
-			pause = heartbeatPause(&h.policy, h.members.Interval())
+			due.Reset(h.members.Interval())
+		case <-due.C:
+			due.Reset(heartbeatPause(&h.policy, h.members.Interval()))
 		}
 		h.send(ctx)
 		problems.logChanges(h.link.survey().Problems)
@@ -119,5 +127,6 @@ func (h *heartbeater) send(ctx context.Context) {
 	}
 	if h.policy.Admits(h.Address(), h.now()) { // peers ignore heartbeats from non-members
 		h.link.publish(ctx, heartbeatMessage, signed)
+		h.exchange.send(ctx, h.link, signed)
 	}
 }

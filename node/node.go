@@ -131,12 +131,14 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		Stored:        announcer.announceStored,
 	})
 
+	exchange := newStatusExchange(self, memory.members)
+
 	// Messages can arrive from this point on.
 	link, err := joinNetwork(self, parts, memory.members, opened, gossip.Config{
 		Known:  append(known, parts.Peers...),
 		Static: parts.Peers != nil,
 		Topics: append(roundTopics(self, memory), heartbeatTopic(self, memory.members)),
-		Serve:  []gossip.ServeConfig{syncService(self.policy, stores.journal)},
+		Serve:  []gossip.ServeConfig{syncService(self.policy, stores.journal), exchange.service()},
 	})
 	if err != nil {
 		return nil, err
@@ -158,7 +160,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		writer:      writer,
 		syncer:      syncer,
 		reviewer:    newReviewer(self, memory, stores.journal, keeper, syncer),
-		heartbeater: newHeartbeater(self, memory, link, writer, parts.Version),
+		heartbeater: newHeartbeater(self, memory, link, writer, exchange, parts.Version),
 		janitor:     newJanitor(self, stores, link),
 		disk:        newDiskProbe(self.cfg),
 	}, nil

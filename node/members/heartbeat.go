@@ -53,6 +53,9 @@ func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, e
 	m.own = &heartbeat{Heartbeat: sent, arrived: now}
 	m.term = term
 	maps.DeleteFunc(m.heard, func(a signing.Address, _ *heartbeat) bool { return !m.policy.Admits(a, now) })
+	maps.DeleteFunc(m.otherRuns, func(a signing.Address, h *heartbeat) bool {
+		return now.Sub(h.arrived).Abs() > duplicateIntervals*m.interval()
+	})
 	return data, nil
 }
 
@@ -111,14 +114,14 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if message.Signer == m.self || !m.policy.Admits(message.Signer, now) {
+	if !m.policy.Admits(message.Signer, now) {
 		return ignored("heartbeat from a non-member")
 	}
-	h := &heartbeat{Heartbeat: message, arrived: now}
+	h := &heartbeat{Heartbeat: message, arrived: now, firstArrived: now, data: data}
 
 	// Verifying is expensive, so it is skipped for replays and done outside the lock.
 	m.mu.Lock()
-	wanted := m.wants(now, h)
+	wanted := m.wants(now, h) || m.isOtherRun(now, h)
 	m.mu.Unlock()
 	if !wanted {
 		return ignored("stale heartbeat")
@@ -129,25 +132,41 @@ func (m *Members) Receive(now time.Time, data []byte) error {
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.wants(now, h) { // a newer heartbeat arrived during the verification
+	for _, earlier := range []*heartbeat{m.heard[h.Signer], m.otherRuns[h.Signer]} {
+		if earlier != nil && earlier.started().Equal(h.started()) {
+			h.firstArrived = earlier.firstArrived
+		}
+	}
+	switch {
+	case m.wants(now, h):
+		m.record(now, h)
+	case m.isOtherRun(now, h):
+		m.otherRuns[h.Signer] = h
+	default: // a newer heartbeat arrived during the verification
 		return ignored("stale heartbeat")
 	}
-	m.record(now, h)
+	if h.Signer == m.self {
+		return ignored("heartbeat with this node's key")
+	}
+	latest := m.heard[h.Signer]
 
 	// Rule 8.7: forward only heartbeats with a current timestamp, and at most two per member per interval.
 	if !m.alive(now, h) {
 		return ignored("heartbeat timestamp out of range")
 	}
-	if now.Sub(h.forwarded[0]).Abs() < m.interval() {
+	if now.Sub(latest.forwarded[0]).Abs() < m.interval() {
 		return ignored("more than two heartbeats in one interval")
 	}
-	h.forwarded = [2]time.Time{h.forwarded[1], now}
+	latest.forwarded = [2]time.Time{latest.forwarded[1], now}
 	return nil
 }
 
 // wants reports whether a heartbeat should be recorded, assuming its signature is valid.
 func (m *Members) wants(now time.Time, h *heartbeat) bool {
 	last := m.heard[h.Signer]
+	if h.Signer == m.self {
+		return false
+	}
 	if last == nil {
 		return !m.full() || m.longestSilent(now) != nil
 	}
@@ -162,8 +181,13 @@ func (m *Members) wants(now time.Time, h *heartbeat) bool {
 func (m *Members) record(now time.Time, h *heartbeat) {
 	if last := m.heard[h.Signer]; last != nil {
 		h.forwarded = last.forwarded
+		if !last.started().Equal(h.started()) {
+			m.otherRuns[h.Signer] = last
+		}
 	} else if m.full() {
-		delete(m.heard, m.longestSilent(now).Signer)
+		evicted := m.longestSilent(now).Signer
+		delete(m.heard, evicted)
+		delete(m.otherRuns, evicted)
 	}
 	m.heard[h.Signer] = h
 }

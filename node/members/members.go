@@ -3,7 +3,7 @@
 //
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
 // heartbeat: whose turn it is to write to the database (store.go), member status (network.go), roster
-// agreement (rosters.go) and network problems (problems.go).
+// agreement (rosters.go), keys that are in use twice (duplicates.go) and network problems (problems.go).
 package members
 
 import (
@@ -39,6 +39,7 @@ type Members struct {
 	own       *heartbeat                     // this node's latest heartbeat, or nil
 	term      roster.Term                    // as of own, for methods that aren't given a time
 	heard     map[signing.Address]*heartbeat // latest per admitted member; at most maxOpen in an open network
+	otherRuns map[signing.Address]*heartbeat // latest with a different start time than in heard or own
 	foreign   map[signing.Address]Foreign    // set by SetForeign; at most maxStrangers in an open network
 	firstSeen map[problemKey]time.Time       // when each current problem appeared; at most maxProblems
 }
@@ -46,9 +47,14 @@ type Members struct {
 // heartbeat is a member's status heartbeat, plus timestamps from this node's clock.
 type heartbeat struct {
 	*consensus.Heartbeat
-	arrived   time.Time
-	forwarded [2]time.Time // when the member's last two heartbeats were forwarded, oldest first
+	data         []byte // the signed message; nil for this node's own
+	arrived      time.Time
+	firstArrived time.Time    // when the first heartbeat with the same start time arrived
+	forwarded    [2]time.Time // when the member's last two heartbeats were forwarded, oldest first
 }
+
+// started returns when the process that sent the heartbeat started, by its own clock.
+func (h *heartbeat) started() time.Time { return time.UnixMilli(int64(h.Status.GetStart())) }
 
 // clockOffset returns how far the member's clock was ahead of this node's.
 func (h *heartbeat) clockOffset() time.Duration { return h.Clock.Sub(h.arrived) }
@@ -61,6 +67,7 @@ func New(policy consensus.Policy, self signing.Address) *Members {
 		self:      self,
 		term:      policy.In(0),
 		heard:     map[signing.Address]*heartbeat{},
+		otherRuns: map[signing.Address]*heartbeat{},
 		firstSeen: map[problemKey]time.Time{},
 	}
 }

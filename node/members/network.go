@@ -128,7 +128,7 @@ func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address
 		Connected:   connected,
 		LastHeard:   consensus.Time{Time: h.arrived},
 		ClockOffset: new(h.clockOffset().Milliseconds()),
-		Started:     consensus.Time{Time: time.UnixMilli(int64(status.GetStart()))},
+		Started:     consensus.Time{Time: h.started()},
 		Version:     printable(status.GetVersion()),
 		Protocols:   m.protocols(a, h),
 		Differs:     m.differences(h),

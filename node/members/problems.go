@@ -46,11 +46,15 @@ const (
 	Store        Kind = "store"         // a member uses a different database from the majority
 	Receives     Kind = "receives"      // a member misses observations that the others receive
 	OtherRoster  Kind = "roster"        // a member missed a roster change or has a different roster
+	DuplicateKey Kind = "duplicate_key" // two nodes are running with the same key
 )
 
 // Kinds returns all kinds.
 func Kinds() []Kind {
-	return []Kind{Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives, OtherRoster}
+	return []Kind{
+		Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives, OtherRoster,
+		DuplicateKey,
+	}
 }
 
 // problemKey identifies a problem over time, even if its text changes.
@@ -83,6 +87,7 @@ func (m *Members) findProblems(n *Network, rosters *vote) findings {
 	}
 	m.checkForeign(found)
 	m.checkRosters(found, n.Time.Time, rosters)
+	m.checkDuplicates(found, n.Time.Time)
 	store := commonStore(n.Members)
 	expectMesh := !m.policy.Open() && len(n.Members) <= fullMesh
 	for i := range n.Members {
@@ -275,7 +280,7 @@ func (m *Members) lastingProblems(now time.Time, found findings) []Problem {
 func (m *Members) gracePeriod(key problemKey) time.Duration {
 	neverHeard := key.kind == Silent && m.heard[key.member] == nil
 	switch {
-	case key.kind == Protocol: // known without a heartbeat
+	case key.kind == Protocol, key.kind == DuplicateKey: // these can't be caused by a late heartbeat
 		return 0
 	case key.kind == Disconnected, neverHeard: // a stopped member still counts as alive for this long
 		return aliveIntervals * m.interval()

@@ -61,8 +61,7 @@ func (m *Members) awaitsVotes(now time.Time, rosters *vote) bool {
 	if !rosters.own.dated || m.own == nil {
 		return false
 	}
-	started := time.UnixMilli(int64(m.own.Status.GetStart()))
-	justStarted := now.Sub(started).Abs() < 2*m.interval()
+	justStarted := now.Sub(m.own.started()).Abs() < 2*m.interval()
 	return justStarted && 2*rosters.same <= len(rosters.term.Members)
 }
 

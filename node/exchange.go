@@ -1,0 +1,68 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+// statusExchange delivers each status heartbeat to one peer by request, in addition to gossip (rule 8.8).
+// That is how two nodes with the same key are found: they share a peer ID, so each peer gossips with only one
+// of them.
+type statusExchange struct {
+	identity
+	members *members.Members
+	forward chan []byte // received heartbeats for the heartbeater to publish
+}
+
+const exchangeTimeout = 2 * time.Second
+
+func newStatusExchange(self identity, heard *members.Members) *statusExchange {
+	return &statusExchange{identity: self, members: heard, forward: make(chan []byte, consensus.MaxSigners)}
+}
+
+func (e *statusExchange) service() gossip.ServeConfig {
+	size := consensus.WireSize(consensus.MaxHeartbeat)
+	protocol := global.Topic(e.policy.Network, "status")
+	return gossip.ServeConfig{Protocol: protocol, MaxRequest: size, MaxResponse: size, Handler: e.serve}
+}
+
+// serve records a heartbeat, and responds with that of another node that has the same key, if there is one.
+func (e *statusExchange) serve(_ context.Context, _ peer.ID, heartbeat []byte) ([]byte, error) {
+	err := e.members.Receive(e.now(), heartbeat)
+	if errors.Is(err, consensus.ErrRejected) {
+		return nil, blameSender(err)
+	}
+	if err == nil {
+		select {
+		case e.forward <- heartbeat:
+		default:
+		}
+	}
+	return e.members.Duplicate(e.now(), heartbeat), nil
+}
+
+// send delivers this node's heartbeat to a random peer. Bootstrap nodes and older releases don't support the
+// protocol, so requests to them fail without any traffic.
+func (e *statusExchange) send(ctx context.Context, l *link, heartbeat []byte) {
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	peers := l.host.Network().Peers()
+	for _, i := range rand.Perm(len(peers)) {
+		other, err := l.network.Request(ctx, peers[i], e.service().Protocol, heartbeat)
+		if len(other) > 0 {
+			_ = e.members.Receive(e.now(), other) // it verifies the heartbeat, and always reports it as ignored
+		}
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+	}
+}
