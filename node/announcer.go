@@ -76,6 +76,7 @@ func (a *announcer) announceEnded(attempts []consensus.AttemptState) {
 			a.metrics.countObservation(observation.Observer)
 		}
 		a.recordQuietPairs(attempt)
+		a.margin.Ended(attempt)
 	}
 }
 

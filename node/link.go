@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -26,6 +27,7 @@ type link struct {
 	host      *gossip.Host
 	network   *gossip.Network
 	members   *members.Members
+	margin    *margin.Tracker // nil on a bootstrap node
 	addresses addressCache
 }
 
@@ -142,10 +144,14 @@ func (l *link) connected() (list []signing.Address) {
 	return list
 }
 
-// survey returns this node's view of the network, based on status heartbeats and connections.
+// survey returns this node's view of the network, based on status heartbeats, connections and observations.
 func (l *link) survey() members.Network {
 	l.members.SetForeign(l.foreignPeers())
-	return l.members.Network(l.now(), l.connected())
+	network := l.members.Network(l.now(), l.connected())
+	if l.margin != nil {
+		l.margin.Describe(&network)
+	}
+	return network
 }
 
 // foreignPeers returns the peers with a different protocol version or network name that are worth reporting.

@@ -143,6 +143,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
+	link.margin = memory.margin
 	syncer := newSyncer(self, memory, link, stores.journal, keeper)
 	source := openSource(self, memory, parts.Source, opened)
 	return &Node{

@@ -53,7 +53,7 @@ func (o *observer) Run(ctx context.Context) {
 			o.requestCertificates(ctx, attempt)
 		}
 		o.tuner.beginAttempt()
-		fetch := o.observe(ctx, attempt, deadline)
+		fetch := o.observe(ctx, attempt, deadline, justStarted)
 		o.waitForEnd(ctx, attempt)
 		o.tuner.endAttempt(attempt, fetch)
 		justStarted = false
@@ -95,9 +95,16 @@ func (o *observer) requestCertificates(ctx context.Context, attempt consensus.At
 
 // observe fetches the open pairs and publishes their prices. It returns nil if there was nothing to fetch, or
 // if shutdown interrupted the fetch.
-func (o *observer) observe(ctx context.Context, attempt consensus.Attempt, deadline time.Time) *fetchResult {
+func (o *observer) observe(
+	ctx context.Context, attempt consensus.Attempt, deadline time.Time, justStarted bool,
+) *fetchResult {
 	began := time.Now()
 	open := o.engine.ToObserve(attempt)
+	// Rule 4.1: a member whose clock is slightly behind finds every round already signed. It observes anyway,
+	// because otherwise the others can't tell that it works.
+	if attempt.Number == 0 && !justStarted && o.gauge.Reading().Load == (consensus.Load{}) {
+		open = o.policy.Pairs
+	}
 	if len(open) == 0 || !o.needsPrices(attempt) {
 		return nil
 	}

@@ -112,6 +112,8 @@ func (n *Node) readSettings(s scrape) {
 		"Interval between database writes (GP_FLUSHINTERVAL).")
 	s.gauge("clock_skew_seconds", n.cfg.ClockSkew.Seconds(),
 		"Maximum allowed clock difference between nodes (GP_CLOCKSKEW).")
+	s.gauge("roster_quorum", float64(n.currentTerm().Quorum),
+		"Signatures that a price needs in the current round.")
 	s.gauge("roster_members", float64(len(n.currentTerm().Members)),
 		"Members in the current round (GP_SIGNERS), or 0 in an open network.")
 }
@@ -195,6 +197,9 @@ func (n *Node) readMembers(s scrape) {
 	s.gauge("clock_offset_seconds", offset,
 		"This node's clock minus the median of the other members' clocks, or 0 if too few are online.")
 
+	s.gauge("safety_margin", float64(network.Margin.Failures),
+		"How many more members can fail before prices stop being signed. Negative if they have stopped.")
+
 	problems := map[members.Kind]float64{}
 	for _, problem := range network.Problems {
 		problems[problem.Kind]++
@@ -212,9 +217,21 @@ func (n *Node) readMembers(s scrape) {
 		if member.Alive {
 			alive[label]++
 		}
+		if p := member.Participation; p != nil && label != allOthers {
+			readParticipation(s.with("member", label), p)
+		}
 	}
 	for label := range known {
 		s.with("member", label).gauge("member_silent", known[label]-alive[label],
 			"1 if a member's status heartbeats aren't arriving. For member=\"all\", the number of such members.")
+	}
+}
+
+func readParticipation(s scrape, p *members.Participation) {
+	s.gauge("member_participation_ratio", float64(p.Observed)/float64(p.Rounds),
+		"Share of the last 16 rounds with a quorum in which this node received a member's observation.")
+	if p.Deviation != nil {
+		s.gauge("member_deviation_ratio", float64(*p.Deviation)/1e6, // from ppm
+			"Relative distance of a member's price from the median in the last round, for its worst pair.")
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 // maxProtocols limits the protocol versions shown for a member.
@@ -25,7 +26,27 @@ type Network struct {
 	Members  []Member        `json:"members"` // current members by address; if open, all nodes seen
 	Roster   RosterStatus    `json:"roster"`
 	Clock    Clock           `json:"clock"`
-	Problems []Problem       `json:"problems"` // oldest first
+	Problems []Problem       `json:"problems"`         // oldest first
+	Margin   *Margin         `json:"margin,omitempty"` // nil from releases that don't report it
+}
+
+// Margin is the safety margin of the weakest pair that is being signed. A member counts toward it if it is
+// online and its price agreed with the median in the latest finished round.
+type Margin struct {
+	// Failures is how many more members can fail before prices stop. It is negative if they have stopped.
+	Failures int    `json:"failures"`
+	Text     string `json:"text"` // names the members that don't count, and why
+}
+
+// Participation summarizes the observations that this node received from a member in recent rounds.
+type Participation struct {
+	Rounds   int `json:"rounds"`   // at most 16; only rounds in which a quorum agreed count
+	Observed int `json:"observed"` // how many of them had an observation from the member
+	Outliers int `json:"outliers"` // how many had a price that was more than GP_MAXDEVIATION from the median
+	// Deviation is the member's price minus the median in the latest of those rounds, in ppm, and nil if it had
+	// no price. Pair is its pair that was furthest from the median.
+	Deviation *int64     `json:"deviation"`
+	Pair      price.Pair `json:"pair,omitempty"`
 }
 
 // Clock compares this node's clock with the other members' clocks.
@@ -61,6 +82,9 @@ type Member struct {
 	ConnectedTo []int `json:"connected_to"` // indexes into Network.Members; empty in an open network
 	Rounds      int   `json:"rounds"`       // how many of the last 16 rounds the member ran
 	Received    []int `json:"received"`     // observations received in those rounds, per Network.Members
+
+	// Participation is what this node saw for itself. It is nil until a full round has finished.
+	Participation *Participation `json:"participation,omitempty"`
 }
 
 // Network returns the members' status and the network's problems. connected lists the members connected to

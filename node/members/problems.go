@@ -46,6 +46,8 @@ const (
 	Store        Kind = "store"         // a member uses a different database from the majority
 	Receives     Kind = "receives"      // a member misses observations that the others receive
 	OtherRoster  Kind = "roster"        // a member missed a roster change or has a different roster
+	Outlier      Kind = "outlier"       // a member's prices keep disagreeing with the median
+	Absent       Kind = "absent"        // a member is online, but its prices keep failing to arrive
 	DuplicateKey Kind = "duplicate_key" // two nodes are running with the same key
 )
 
@@ -53,7 +55,7 @@ const (
 func Kinds() []Kind {
 	return []Kind{
 		Silent, Disconnected, WrongClock, Settings, Version, Protocol, Store, Receives, OtherRoster,
-		DuplicateKey,
+		Outlier, Absent, DuplicateKey,
 	}
 }
 

@@ -167,6 +167,9 @@ func (s *status) String() string {
 		writePrices(&b, s.Round.Prices)
 	}
 	if s.Network != nil {
+		if margin := s.Network.Margin; margin != nil {
+			fmt.Fprintf(&b, "\nSafety margin: %s\n", margin.Text)
+		}
 		b.WriteByte('\n')
 		s.writeMembers(&b)
 	}
@@ -229,7 +232,7 @@ func storageState(p *history.Price) string {
 
 func (s *status) writeMembers(b *strings.Builder) {
 	n := s.Network
-	lines := [][]string{{"member", "last seen", "clock offset", "version", "pending", "peers"}}
+	lines := [][]string{{"member", "last seen", "rounds", "deviation", "clock offset", "version", "pending", "peers"}}
 	for i := range n.Members[:min(len(n.Members), maxMembers)] {
 		m := &n.Members[i]
 		lastSeen := "never"
@@ -255,12 +258,26 @@ func (s *status) writeMembers(b *strings.Builder) {
 		if len(m.ConnectedTo)+len(m.Received) == 0 {
 			connections = "-"
 		}
-		lines = append(lines, []string{m.Address.Short(), lastSeen, clock, version, pending(m), connections})
+		rounds, deviation := participation(m.Participation)
+		lines = append(lines,
+			[]string{m.Address.Short(), lastSeen, rounds, deviation, clock, version, pending(m), connections})
 	}
 	b.WriteString(cli.Table(lines))
 	if more := len(n.Members) - maxMembers; more > 0 {
 		fmt.Fprintf(b, "and %d more\n", more)
 	}
+}
+
+// participation formats the rounds in which a member observed, and its latest deviation from the median.
+func participation(p *members.Participation) (rounds, deviation string) {
+	if p == nil {
+		return "-", "-"
+	}
+	rounds = fmt.Sprintf("%d/%d", p.Observed, p.Rounds)
+	if p.Deviation == nil {
+		return rounds, "-"
+	}
+	return rounds, fmt.Sprintf("%+.2f%%", float64(*p.Deviation)/1e4)
 }
 
 // pending describes a member's backlog of signed prices that are not yet stored.

@@ -1,0 +1,223 @@
+// Package margin judges each member by the observations that this node received from it, and derives the
+// safety margin: how many more members can fail before prices stop being signed.
+package margin
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+const (
+	maxRounds = 16 // the window for members.Participation
+	// A fault is persistent if it shows in persistentRounds of the last recentRounds. They need not be
+	// consecutive, so an intermittent fault is reported too.
+	persistentRounds = 3
+	recentRounds     = 6
+)
+
+// Tracker records the outcome of recent rounds. It is safe for concurrent use.
+type Tracker struct {
+	policy consensus.Policy
+	began  consensus.Round
+	signed func() map[price.Pair]consensus.Round
+
+	mu     sync.Mutex // guards the fields below
+	last   *attempt   // the latest attempt that ended, or nil
+	agreed *attempt   // the attempt behind the last entry of rounds, or nil
+	rounds []round    // the latest rounds in which a quorum agreed, oldest first; at most maxRounds
+}
+
+// New returns a Tracker for a node whose first round is began. signed returns each pair's latest round that
+// got a price or needed none.
+func New(policy consensus.Policy, began consensus.Round, signed func() map[price.Pair]consensus.Round) *Tracker {
+	return &Tracker{policy: policy, began: began, signed: signed}
+}
+
+// Ended records a finished attempt. Each round is judged by its first attempt in which a quorum agreed.
+func (t *Tracker) Ended(state consensus.AttemptState) {
+	a := judge(&t.policy, state)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	// Observations that were sent before the node started say nothing about their senders.
+	if a.Round <= t.began && (a.hasQuorum || len(a.Quiet) > 0) {
+		return
+	}
+	t.last = a
+	if a.hasQuorum && (t.agreed == nil || t.agreed.Round != a.Round) {
+		t.agreed = a
+		t.rounds = append(t.rounds[max(0, len(t.rounds)-maxRounds+1):], round{a.Round, a.results})
+	}
+}
+
+// Describe adds the safety margin, each member's participation and any persistent faults to n.
+func (t *Tracker) Describe(n *members.Network) {
+	var signed consensus.Round
+	for _, round := range t.signed() {
+		signed = max(signed, round)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i := range n.Members {
+		m := &n.Members[i]
+		m.Participation = t.participation(m.Address)
+		if m.Address != n.Self && isOnline(m) { // other checks cover the rest
+			n.Problems = append(n.Problems, t.findProblems(m)...)
+		}
+	}
+	slices.SortStableFunc(n.Problems, func(a, b members.Problem) int { return a.Since.Compare(b.Since.Time) })
+
+	a, missed := t.agreed, t.lastFinished(n) > max(signed, t.began)
+	if missed || t.last != nil && t.last.Round > signed {
+		a = t.latest(n)
+	}
+	if a == nil {
+		n.Margin = new(t.assess(n, nil, "", false))
+		return
+	}
+	for _, pair := range a.pairs {
+		if margin := t.assess(n, a, pair, missed); n.Margin == nil || margin.Failures < n.Margin.Failures {
+			n.Margin = &margin
+		}
+	}
+}
+
+// Explain describes why a pair got no price in the latest attempt, or returns "" if that isn't known yet.
+func (t *Tracker) Explain(n *members.Network, pair price.Pair) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if margin := t.assess(n, t.latest(n), pair, true); margin.Failures < 0 {
+		return margin.Text
+	}
+	return ""
+}
+
+// lastFinished returns the latest round whose attempts have all been passed to Ended.
+func (t *Tracker) lastFinished(n *members.Network) consensus.Round {
+	return t.policy.RoundAt(n.Time.Add(-t.policy.Interval - t.policy.ClockSkew - health.Period))
+}
+
+// latest returns the latest attempt, or nil if none has ended yet. The engine doesn't report an attempt in
+// which nobody observed, so latest returns an empty one if a whole round has passed since.
+func (t *Tracker) latest(n *members.Network) *attempt {
+	finished := t.lastFinished(n)
+	if finished > t.began && (t.last == nil || t.last.Round < finished) {
+		return judge(&t.policy, consensus.AttemptState{Attempt: consensus.Attempt{Round: finished}})
+	}
+	return t.last
+}
+
+func isOnline(m *members.Member) bool { return m.Alive || m.Connected }
+
+// assess returns the safety margin of one pair, based on who is online now and on the observations in a,
+// which may be nil. If missed is set and enough members agreed, it counts their signatures instead.
+func (t *Tracker) assess(n *members.Network, a *attempt, pair price.Pair, missed bool) members.Margin {
+	var counted []signing.Address
+	var causes []string
+	for i := range n.Members {
+		m := &n.Members[i]
+		switch {
+		case a != nil && !a.expects(m.Address) && (t.policy.Open() || len(n.Members) > consensus.MaxSigners):
+		case !isOnline(m):
+			causes = append(causes, m.Address.Short()+" is offline")
+		default:
+			counted = append(counted, m.Address)
+		}
+	}
+	exclude := func(faultOf func(signing.Address) string) {
+		counted = slices.DeleteFunc(counted, func(member signing.Address) bool {
+			fault := faultOf(member)
+			if fault != "" {
+				causes = append(causes, member.Short()+" "+fault)
+			}
+			return fault != ""
+		})
+	}
+	verb := "are online"
+	if a != nil {
+		verb = "agree on " + string(pair)
+		median := price.LowerMedian(a.prices(pair))
+		exclude(func(member signing.Address) string { return a.priceFault(member, pair, median, t.policy.MaxDeviation) })
+	}
+	if a != nil && missed && len(counted) >= n.Roster.Quorum {
+		verb = "signed " + string(pair)
+		exclude(func(member signing.Address) string { return a.signatureFault(member, pair) })
+	}
+	return newMargin(min(len(counted), consensus.MaxSigners), n.Roster.Quorum, verb, causes)
+}
+
+func newMargin(count, quorum int, verb string, causes []string) members.Margin {
+	margin := members.Margin{Failures: count - quorum}
+	tally := fmt.Sprintf("%d members %s, %d required", count, verb, quorum)
+	switch {
+	case count > quorum:
+		margin.Text = fmt.Sprintf("the network can tolerate %s (%s)", global.Plural(count-quorum, "more failure"), tally)
+	case count == quorum && count > 1:
+		margin.Text = fmt.Sprintf("the network can't tolerate another failure (%s)", tally)
+	case count == quorum:
+		margin.Text = "the network depends on a single member"
+	default:
+		margin.Text = fmt.Sprintf("only %d of the required %d members %s", count, quorum, verb)
+	}
+	if len(causes) > 0 {
+		margin.Text += ": " + health.Named(causes, ", ")
+	}
+	return margin
+}
+
+func (t *Tracker) participation(member signing.Address) *members.Participation {
+	var p members.Participation
+	for _, round := range t.rounds {
+		r, isJudged := round.results[member]
+		if !isJudged {
+			continue
+		}
+		p.Rounds++
+		p.Deviation, p.Pair = nil, r.pair
+		if r.pair != "" {
+			p.Observed++
+			p.Deviation = &r.deviation
+		}
+		if r.isOutlier {
+			p.Outliers++
+		}
+	}
+	if p.Rounds == 0 {
+		return nil
+	}
+	return &p
+}
+
+// findProblems reports a member that is online, but persistently disagrees or sends no price.
+func (t *Tracker) findProblems(m *members.Member) (problems []members.Problem) {
+	recent := t.rounds[max(0, len(t.rounds)-recentRounds):]
+	report := func(kind members.Kind, isBad func(result) bool, describe func(result) string) {
+		bad := slices.DeleteFunc(slices.Clone(recent), func(r round) bool { return !isBad(r.results[m.Address]) })
+		if len(bad) >= persistentRounds {
+			text := describe(bad[len(bad)-1].results[m.Address])
+			problems = append(problems, members.Problem{
+				Kind:    kind,
+				Members: []signing.Address{m.Address},
+				Text:    fmt.Sprintf("%s %s in %d of the last %d rounds", m.Address.Short(), text, len(bad), len(recent)),
+				Since:   consensus.Time{Time: bad[0].number.Start()},
+			})
+		}
+	}
+	report(members.Outlier, func(r result) bool { return r.isOutlier }, func(r result) string {
+		return fmt.Sprintf("is an outlier (%s %s)", r.pair, describeDeviation(r.deviation))
+	})
+	// A member that is back from an outage gets one round to show that it works.
+	if t.agreed != nil && t.agreed.results[m.Address].missing != "" && m.Started.Before(t.agreed.Round.Start()) {
+		report(members.Absent, func(r result) bool { return r.missing != "" }, func(r result) string {
+			return fmt.Sprintf("is online, but this node received no %s price from it", r.missing)
+		})
+	}
+	return problems
+}
