@@ -290,6 +290,31 @@ func TestNetworkWithoutProblems(t *testing.T) {
 	}
 }
 
+// A missing connection is reported only if observations are lost because of it.
+func TestMissingConnection(t *testing.T) {
+	t.Parallel()
+	for received, want := range map[int][]members.Kind{16: nil, 0: {members.Disconnected, members.Receives}} {
+		n := newNetwork(t, 4, false)
+		var kinds []members.Kind
+		for range 4 {
+			n.beat(func(i int, o *members.Own) {
+				if i == 1 {
+					o.Connected = slices.DeleteFunc(o.Connected, func(a signing.Address) bool { return a == n.address(2) })
+					o.Received[n.address(2)] = received
+				}
+			})
+			kinds = nil
+			for _, p := range n.Network(n.now, nil).Problems {
+				kinds = append(kinds, p.Kind)
+			}
+			n.now = n.now.Add(15 * time.Second)
+		}
+		if slices.Sort(kinds); !slices.Equal(kinds, want) {
+			t.Errorf("%d of 16 observations arrive: problems %v, want %v", received, kinds, want)
+		}
+	}
+}
+
 func TestProblems(t *testing.T) {
 	t.Parallel()
 	tests := []struct {
@@ -313,16 +338,11 @@ func TestProblems(t *testing.T) {
 				o.Version = "2.1\x1b[2J"
 			}
 		}, "NAME1 runs version 2.1?[2J (this node runs 2.0)"},
-		{members.Store, func(_ *testNetwork, i int, o *members.Own) {
+		{members.Store, func(n *testNetwork, i int, o *members.Own) {
 			if i == 1 {
-				o.Store = "another"
+				o.Store, o.Waiting, o.WaitingSince = "another", 1, n.now.Add(-10*time.Minute)
 			}
-		}, "NAME1 uses a different database from most members"},
-		{members.Disconnected, func(n *testNetwork, i int, o *members.Own) {
-			if i == 1 { // one side is enough
-				o.Connected = slices.DeleteFunc(o.Connected, func(a signing.Address) bool { return a == n.address(2) })
-			}
-		}, "NAME1 and NAME2 are not connected to each other"},
+		}, "NAME1 has a separate database, which has been missing prices for 10m0s"},
 		{members.Receives, func(n *testNetwork, i int, o *members.Own) {
 			if i == 1 {
 				o.Received[n.address(2)] = 4

@@ -22,6 +22,8 @@ const (
 	minSkew = 2 * time.Second
 	// minMissing is how many observations a member must miss before it is reported.
 	minMissing = 4
+	// lateStore is how long a price may be overdue in another member's database before that is reported.
+	lateStore = 5 * time.Minute
 )
 
 // Problem is a fault in the network, with a human-readable description.
@@ -38,12 +40,12 @@ type Kind string
 // Problem kinds.
 const (
 	Silent       Kind = "silent"        // a member's status heartbeats aren't arriving
-	Disconnected Kind = "not_connected" // two members are not connected to each other
+	Disconnected Kind = "not_connected" // two members are not connected, and that costs observations
 	WrongClock   Kind = "clock"         // a clock is more than GP_CLOCKSKEW from the median
 	Settings     Kind = "settings"      // a setting that must match differs
 	Version      Kind = "version"       // a member runs a different program version
 	Protocol     Kind = "protocol"      // a peer uses an incompatible protocol version
-	Store        Kind = "store"         // a member uses a different database from the majority
+	Store        Kind = "store"         // a member's separate database is falling behind
 	Receives     Kind = "receives"      // a member misses observations that the others receive
 	OtherRoster  Kind = "roster"        // a member missed a roster change or has a different roster
 	Outlier      Kind = "outlier"       // a member's prices keep disagreeing with the median
@@ -90,12 +92,10 @@ func (m *Members) findProblems(n *Network, rosters *vote) findings {
 	m.checkForeign(found)
 	m.checkRosters(found, n.Time.Time, rosters)
 	m.checkDuplicates(found, n.Time.Time)
-	store := commonStore(n.Members)
 	expectMesh := !m.policy.Open() && len(n.Members) <= fullMesh
 	for i := range n.Members {
-		m.checkMember(found, n, &n.Members[i], store)
+		m.checkMember(found, n, &n.Members[i])
 		if expectMesh {
-			m.checkConnections(found, n, rosters, i)
 			checkReception(found, n, i)
 		}
 	}
@@ -117,27 +117,8 @@ func (m *Members) checkForeign(found findings) {
 	}
 }
 
-// commonStore returns the ID of the database used by a majority of the live members that report one, and by
-// at least two. It returns "" if there is no such database.
-func commonStore(list []Member) string {
-	shares := map[string]int{}
-	known := 0
-	for i := range list {
-		if list[i].Store != "" && list[i].Alive {
-			shares[list[i].Store]++
-			known++
-		}
-	}
-	for id, count := range shares {
-		if count >= 2 && 2*count > known {
-			return id
-		}
-	}
-	return ""
-}
-
-// checkMember reports problems with a single member. store is the result of commonStore.
-func (m *Members) checkMember(found findings, n *Network, member *Member, store string) {
+// checkMember reports problems with a single member.
+func (m *Members) checkMember(found findings, n *Network, member *Member) {
 	a := member.Address
 	if _, foreign := m.foreign[a]; foreign {
 		return // already explains its silence, and its last heartbeat may be stale
@@ -157,7 +138,8 @@ func (m *Members) checkMember(found findings, n *Network, member *Member, store 
 		return // its last heartbeat may be stale
 	}
 	m.checkClock(found, h, n.Clock)
-	m.checkSetup(found, member, store)
+	m.checkSetup(found, member)
+	m.checkStore(found, n, member)
 }
 
 // checkClock compares a heartbeat's timestamp with the median of the members' clocks.
@@ -177,8 +159,8 @@ func (m *Members) checkClock(found findings, h *heartbeat, own Clock) {
 		h.Signer.Short(), offset.Abs().Round(100*time.Millisecond), direction)
 }
 
-// checkSetup checks a member's settings, version and database.
-func (m *Members) checkSetup(found findings, member *Member, store string) {
+// checkSetup checks a member's settings and version.
+func (m *Members) checkSetup(found findings, member *Member) {
 	a := member.Address
 	if len(member.Differs) > 0 {
 		found.add(Settings, a, "%s has different settings: %s", a.Short(), strings.Join(member.Differs, "; "))
@@ -189,33 +171,26 @@ func (m *Members) checkSetup(found findings, member *Member, store string) {
 			found.add(Version, a, "%s runs version %s (this node runs %s)", a.Short(), member.Version, ownVersion)
 		}
 	}
-	if store != "" && member.Store != "" && member.Store != store {
-		found.add(Store, a, "%s uses a different database from most members", a.Short())
-	}
 }
 
-// checkConnections checks that member i is connected to every member with a lower index. Both sides must
-// report the connection.
-func (m *Members) checkConnections(found findings, n *Network, rosters *vote, i int) {
-	reports := func(member *Member) bool {
-		h := m.lastHeartbeat(member.Address) // nil for this node until its first heartbeat, although it is alive
-		return member.Alive && h != nil && rosters.listsSameMembers(h.Status)
+// checkStore reports another member whose database is falling behind, if no one else writes to it. Separate
+// databases are not a problem in themselves, because each node keeps its own complete.
+func (m *Members) checkStore(found findings, n *Network, member *Member) {
+	waited := time.Duration(member.WaitingFor) * time.Millisecond
+	if member.Address == m.self || member.Store == "" || m.own == nil {
+		return // the backlog check covers this node
 	}
-	second := &n.Members[i]
-	if !reports(second) {
-		return
-	}
-	for j := range i {
-		first := &n.Members[j]
-		connected := slices.Contains(first.ConnectedTo, i) && slices.Contains(second.ConnectedTo, j)
-		if !connected && reports(first) {
-			found.addBetween(Disconnected, first.Address, second.Address,
-				"%s and %s are not connected to each other", first.Address.Short(), second.Address.Short())
-		}
+	settle, _ := time.ParseDuration(m.own.Status.GetSettings()["GP_SETTLEPERIOD"])
+	flush, _ := time.ParseDuration(m.own.Status.GetSettings()["GP_FLUSHINTERVAL"])
+	shares := func(other Member) bool { return other.Store == member.Store && other.Address != member.Address }
+	if waited > settle+2*flush+lateStore && !slices.ContainsFunc(n.Members, shares) {
+		found.add(Store, member.Address, "%s has a separate database, which has been missing prices for %s",
+			member.Address.Short(), waited.Round(time.Second))
 	}
 }
 
 // checkReception reports members that receive member i's observations at less than half the median rate.
+// A missing connection matters only then, because other members normally forward the messages.
 func checkReception(found findings, n *Network, i int) {
 	rates, median := n.Reception(i)
 	if len(rates) < 3 { // two receivers can't form a majority
@@ -229,10 +204,16 @@ func checkReception(found findings, n *Network, i int) {
 		}
 		receiver := &n.Members[j]
 		missing := (median - rate) * float64(receiver.Rounds)
-		if 2*rate < median && missing >= minMissing {
-			found.addBetween(Receives, receiver.Address, observer,
-				"%s receives only %.0f%% of the observations from %s",
-				receiver.Address.Short(), 100*rate/median, observer.Short())
+		if 2*rate >= median || missing < minMissing {
+			continue
+		}
+		found.addBetween(Receives, receiver.Address, observer,
+			"%s receives only %.0f%% of the observations from %s",
+			receiver.Address.Short(), 100*rate/median, observer.Short())
+		if n.Members[i].Alive && !slices.Contains(receiver.ConnectedTo, i) {
+			first, second := n.Members[min(i, j)].Address, n.Members[max(i, j)].Address
+			found.addBetween(Disconnected, first, second,
+				"%s and %s are not connected to each other", first.Short(), second.Short())
 		}
 	}
 }

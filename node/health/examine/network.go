@@ -35,15 +35,21 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 		}
 	}
 	ports, own := e.checkPorts(ctx, identity)
+	// Members may serve as each other's bootstrap nodes, with one list for all.
+	isSelf := func(info peer.AddrInfo) bool { return info.ID.MatchesPrivateKey(identity) }
+	others := slices.DeleteFunc(slices.Clone(e.cfg.BootstrapAddr), isSelf)
 	if e.cfg.Bootstrap || len(e.cfg.BootstrapAddr) == 0 {
 		return append(ports, checkAnnounced(own, nil)...)
+	}
+	if len(others) == 0 {
+		return slices.Concat(ports, passed("bootstrap", "this node is the only bootstrap node"), checkAnnounced(own, nil))
 	}
 	h, err := gossip.NewHost(gossip.HostConfig{Key: identity, NetworkKey: e.cfg.NetworkKey}) // needs no port
 	if err != nil {
 		return append(ports, failed("bootstrap", err)...)
 	}
 	defer func() { _ = h.Close() }()
-	probes := e.probeBootstrapNodes(ctx, h)
+	probes := probeBootstrapNodes(ctx, h, others, e.cfg.Network)
 	return slices.Concat(ports, checkBootstrap(probes, e.keyErr == nil), checkAnnounced(own, probes))
 }
 
@@ -54,13 +60,13 @@ type probe struct {
 	err    error
 }
 
-// probeBootstrapNodes connects to all bootstrap nodes concurrently.
-func (e *examination) probeBootstrapNodes(ctx context.Context, h host.Host) []probe {
-	probes := make([]probe, len(e.cfg.BootstrapAddr))
+// probeBootstrapNodes connects to the bootstrap nodes concurrently.
+func probeBootstrapNodes(ctx context.Context, h host.Host, nodes []peer.AddrInfo, network string) []probe {
+	probes := make([]probe, len(nodes))
 	var all sync.WaitGroup
-	for i, info := range e.cfg.BootstrapAddr {
+	for i, info := range nodes {
 		all.Go(func() {
-			seenAt, err := gossip.Probe(ctx, h, info, e.cfg.Network)
+			seenAt, err := gossip.Probe(ctx, h, info, network)
 			probes[i] = probe{id: info.ID, seenAt: seenAt, err: err}
 		})
 	}
