@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -60,13 +61,15 @@ func (n *Node) snapshot() health.Snapshot {
 	} else {
 		storeErr = writing.Err
 	}
+	network := n.link.survey()
 	return health.Snapshot{
 		Now:        n.now(),
 		Policy:     n.policy,
 		Self:       n.Address(),
 		Flush:      n.cfg.FlushInterval,
 		Peers:      len(n.link.topicPeers()),
-		Network:    n.link.survey(),
+		Network:    network,
+		Explain:    func(pair price.Pair) string { return n.margin.Explain(&network, pair) },
 		LastRounds: n.history.LastRounds(),
 		Own:        n.history.Own(),
 		Source:     n.lastFetch.result(),

@@ -79,7 +79,11 @@ func (n *Node) registerCollectors() {
 func (m *metrics) readLastRounds(s scrape) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	fetches := m.policy.Admits(m.self, m.now()) // a non-member has no use for prices
 	for series, round := range m.lastRounds {
+		if series.step == stepFetched && !fetches {
+			continue
+		}
 		s.with("pair", series.pair).with("step", series.step).gauge("last_round_timestamp_seconds", float64(round),
 			"Start of the latest round in which a pair was fetched, verified (signed by a quorum) or stored. "+
 				"Rounds that needed no update (GP_DEVIATIONTHRESHOLD) count too. Initially the node's start time.")

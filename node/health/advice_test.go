@@ -46,8 +46,11 @@ func TestAdviceMatchesCause(t *testing.T) {
 	// Each check maps a fragment of advice to the only cause that may produce it.
 	for check, causes := range map[string]map[string]func(*snapshot){
 		"peers": {
-			"gossip-price doctor":   func(s *snapshot) { s.Peers = 0 },
-			"running and reachable": func(s *snapshot) { s.Peers = 1 },
+			"gossip-price doctor": func(s *snapshot) { s.Peers = 0 },
+			"duplicate_key check": func(s *snapshot) {
+				s.Peers = 0
+				problem(members.DuplicateKey, 0, 0)(s)
+			},
 			"protocol versions": func(s *snapshot) {
 				s.Peers = 0
 				problem(members.Protocol, 0, 1)(s)
@@ -62,11 +65,10 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"disagrees": func(s *snapshot) { s.Own = history.Own{Rounds: 16, Far: s.Policy.Pairs} },
 		},
 		"clock": {
-			"drifts past the limit": offset(3 * time.Second),
-			"clock is wrong":        offset(time.Hour),
+			"past the limit": offset(3 * time.Second),
+			"clock is wrong": offset(time.Hour),
 		},
 		"price": {
-			"Wait for the first fetch":  func(s *snapshot) { s.Source = health.Source{} },
 			"kraken, and its settings":  responses(coinbase, price.SourcePrice{Source: "kraken", Err: errors.New("403")}),
 			"that list BTC-USD":         responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNoSuchPair}),
 			"many pairs in one request": responses(coinbase, price.SourcePrice{Source: "kraken", Err: price.ErrNotAsked}),
@@ -99,8 +101,11 @@ func TestAdviceMatchesCause(t *testing.T) {
 		},
 		"backlog": {
 			"database's load": func(s *snapshot) { s.Backlog.Due = now().Add(-time.Hour) },
-			"store check":     func(s *snapshot) { s.Backlog.Due, s.Store = now().Add(-time.Hour), syscall.EIO },
-			"outbox check":    func(s *snapshot) { s.Backlog.Due, s.Outbox = now().Add(-time.Hour), syscall.EIO },
+			"latest roster": func(s *snapshot) {
+				s.Backlog.Due, s.Network.Roster.Outvoted = now().Add(-time.Hour), true
+			},
+			"store check":  func(s *snapshot) { s.Backlog.Due, s.Store = now().Add(-time.Hour), syscall.EIO },
+			"outbox check": func(s *snapshot) { s.Backlog.Due, s.Outbox = now().Add(-time.Hour), syscall.EIO },
 		},
 		"disk": {
 			"Free up":    func(s *snapshot) { s.Machine.Free = 0 },

@@ -32,12 +32,11 @@ type Board struct {
 
 // run is the state that checks need across snapshots.
 type run struct {
-	bootstrap bool      // the node is a bootstrap node
-	began     time.Time // when the node started
-	// quorumExpected is the first full round after startup, or after quorumExcused was last true.
-	quorumExpected consensus.Round
-	outvotedSince  time.Time // zero unless the node is outvoted
-	lastInGrace    time.Time // when the node was last in its roster grace period; zero if never
+	bootstrap  bool            // the node is a bootstrap node
+	firstRound consensus.Round // the round in which the node started
+
+	outvotedSince time.Time // start of the roster grace period; zero if the node was never outvoted
+	lastOutvoted  time.Time
 }
 
 // entry holds a check's reported result and its latest state, which may still be debouncing.
@@ -61,7 +60,7 @@ func NewBoard(snapshot func() Snapshot, now func() time.Time, bootstrap bool) *B
 	return &Board{
 		snapshot: snapshot,
 		now:      now,
-		run:      run{bootstrap: bootstrap, began: time.Now()},
+		run:      run{bootstrap: bootstrap},
 		entries:  entries,
 	}
 }
@@ -84,8 +83,8 @@ func (b *Board) Checks() []Check {
 	return checks
 }
 
-// InRosterGrace reports whether the node left the network, or was outvoted, less than an hour ago. Missing
-// peers and prices are expected during that time and raise no alerts.
+// InRosterGrace reports whether the node left the network, or was outvoted by a majority, less than an hour
+// ago. Missing peers and prices are expected during that time and raise no alerts.
 func (b *Board) InRosterGrace() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -110,16 +109,11 @@ func (b *Board) refresh() {
 	b.refreshed = now
 
 	s := b.snapshot()
-	b.run.recordOutvoted(&s)
+	if !b.run.bootstrap {
+		b.run.record(&s)
+	}
 	s.run = b.run
 	b.inGrace = inGrace(&s)
-	if b.inGrace {
-		b.run.lastInGrace = now
-	}
-	if !b.run.bootstrap && (b.run.quorumExpected == 0 || quorumExcused(&s)) {
-		b.run.quorumExpected = s.Policy.RoundAt(s.Now) + roundLength(&s.Policy)
-	}
-	s.run = b.run
 
 	ready := true
 	for i := range b.entries {

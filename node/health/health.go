@@ -62,6 +62,7 @@ type Snapshot struct {
 	Network members.Network
 
 	LastRounds map[price.Pair]consensus.Round // History.LastRounds
+	Explain    func(price.Pair) string        // why a pair got no price in the last attempt; may be nil
 	Own        history.Own                    // History.Own
 	Source     Source
 	Sources    []history.SourceState // History.Sources
@@ -202,9 +203,9 @@ func withoutPrice(pairs []price.Pair, quotes []price.Quote) []price.Pair {
 
 // Backlog describes the pending prices: signed, but not yet stored.
 type Backlog struct {
-	Waiting int       // signed prices that are not known to be stored
+	Waiting int       // signed prices that this node has not seen in the database
 	Due     time.Time // when the oldest one became due; zero if there is none
-	Stored  time.Time // when this node last saw a price in the database; zero if not since startup
+	Stored  time.Time // when this node last saw a price in the database; zero if never
 	Refused int       // prices that the database rejected
 	Reason  string    // the database's error for one of them
 }

@@ -76,7 +76,7 @@ type ill struct {
 func ills() []ill {
 	const warning, failing = health.Warning, health.Failing
 	return []ill{
-		{"peers", failing, "too few peers: 1 connected, 2 required", func(s *health.Snapshot) { s.Peers = 1 }},
+		{"peers", failing, "no peers are connected", func(s *health.Snapshot) { s.Peers = 0 }},
 		{"quorum_possible", failing, "too few members online: 2 of the required 3 (offline: " + member(1).Short() + ", " + member(2).Short() + ")", func(s *health.Snapshot) {
 			s.Network.Members[1].Alive, s.Network.Members[2].Alive = false, false
 		}},
@@ -92,7 +92,13 @@ func ills() []ill {
 		{"clock", failing, "5.1s ahead of the median of 3 other members (limit 5s)", offset(5100 * time.Millisecond)},
 		{"clock", failing, "1h0m0s behind", offset(-time.Hour)},
 		{"clock", warning, "3s ahead", offset(3 * time.Second)},
-		{"price", failing, "no prices fetched yet", func(s *health.Snapshot) { s.Source = health.Source{} }},
+		{"clock", warning, "6s ahead", func(s *health.Snapshot) { // the node still takes part
+			offset(6 * time.Second)(s)
+			s.Own.Included = true
+		}},
+		{"price", warning, "(1 other price fetched)", func(s *health.Snapshot) { // a retry of the one missing pair
+			s.Source = health.Source{Fetched: now(), Missing: s.Policy.Pairs[1:]}
+		}},
 		{"price", failing, "no price for BTC-USD, ETH-USD: status 500", func(s *health.Snapshot) {
 			s.Source = health.Source{Fetched: now(), Missing: s.Policy.Pairs, Err: errors.New("status 500")}
 		}},
@@ -157,7 +163,7 @@ func ills() []ill {
 		}},
 		{"open_network", warning, "GP_SIGNERS is unset", func(s *health.Snapshot) { s.Policy.Roster = nil }},
 		{"membership", warning, "is not in GP_SIGNERS", func(s *health.Snapshot) {
-			s.Self = member(9)
+			s.Self, s.Peers, s.Policy.Quorum, s.Policy.Roster = member(9), 0, 1, s.Policy.Roster[:1]
 		}},
 		{"quorum_size", warning, "too small: 2 of 4 members, 3 recommended", func(s *health.Snapshot) {
 			s.Policy.Quorum = 2
@@ -170,6 +176,7 @@ func ills() []ill {
 			}
 			for i := range 1400 {
 				s.Policy.Pairs = append(s.Policy.Pairs, price.Pair(fmt.Sprintf("P%d-USD", i)))
+				s.LastRounds[s.Policy.Pairs[i]] = s.Policy.RoundAt(now())
 			}
 			s.Peers = 30
 		}},
@@ -177,6 +184,12 @@ func ills() []ill {
 		{"roster", warning, "can't apply the roster file: line 3", func(s *health.Snapshot) {
 			s.RosterErr = errors.New("line 3")
 		}},
+		{"safety_margin", warning, "outlier of a member; no margin left", func(s *health.Snapshot) {
+			s.Network.Margin = &members.Margin{Text: "no margin left: causes"}
+			problem(members.Outlier, 0, 1)(s)
+		}},
+		{"safety_margin", warning, "absent of a member", problem(members.Absent, 0, 1)},
+		{"duplicate_key", warning, "duplicate_key of a member", problem(members.DuplicateKey, 0, 1)},
 		{"settings_agree", warning, "settings of a member", problem(members.Settings, 0, 1)},
 		{"versions_agree", warning, "version of a member", problem(members.Version, time.Hour, 1)},
 		{"versions_agree", warning, "protocol of a member", problem(members.Protocol, 0, 1)},
@@ -263,14 +276,13 @@ func TestDiskHangs(t *testing.T) {
 func TestNoFault(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*health.Snapshot){
-		"an upgrade":    problem(members.Version, 59*time.Minute, 1),
-		"the own clock": problem(members.WrongClock, 0, 0),
-		"one round":     func(s *health.Snapshot) { s.Own.Rounds, s.Own.Missing = 2, 2 },
-		"a start into a finished round": func(s *health.Snapshot) {
-			s.Source, s.LastRounds["ETH-USD"] = health.Source{}, s.LastRounds["BTC-USD"]
-		},
-		"a late answer":      func(s *health.Snapshot) { s.LastRounds = nil },
-		"many large members": func(s *health.Snapshot) { s.Policy.Quorum, s.Peers = 4, 6 },
+		"an upgrade":                    problem(members.Version, 59*time.Minute, 1),
+		"the own clock":                 problem(members.WrongClock, 0, 0),
+		"one round":                     func(s *health.Snapshot) { s.Own.Rounds, s.Own.Missing = 2, 2 },
+		"before the first fetch":        func(s *health.Snapshot) { s.Source = health.Source{} },
+		"one peer":                      func(s *health.Snapshot) { s.Peers = 1 },
+		"a non-member without a source": func(s *health.Snapshot) { s.Self, s.Source = member(9), health.Source{} },
+		"many large members":            func(s *health.Snapshot) { s.Policy.Quorum, s.Peers = 4, 6 },
 	} {
 		s := well()
 		change(&s)
@@ -309,13 +321,25 @@ type node struct {
 
 func newNode() *node {
 	n := &node{Snapshot: well()}
-	n.LastRounds = nil
+	n.signRound()
+	n.restart()
+	return n
+}
+
+// signRound gives all pairs a price in the current round.
+func (n *node) signRound() {
+	for _, pair := range n.Policy.Pairs {
+		n.LastRounds[pair] = n.Policy.RoundAt(time.Now())
+	}
+}
+
+// restart replaces the board. The snapshot stays, as the journal does.
+func (n *node) restart() {
 	n.board = health.NewBoard(func() health.Snapshot {
 		s := n.Snapshot
 		s.Now = time.Now()
 		return s
 	}, time.Now, false)
-	return n
 }
 
 // watch looks as a node does, for some time, and returns a check.
@@ -364,65 +388,93 @@ func TestDebounce(t *testing.T) {
 	})
 }
 
-// Three rounds without a quorum are a fault, if nothing else explains them. A pair that alone has none is a warning.
+// Three rounds without a price are a failure, whatever else happened in between.
 func TestQuorumReached(t *testing.T) {
+	t.Parallel()
+	for name, excuse := range map[string]func(*node){
+		"no excuse":      func(*node) {},
+		"restarts":       (*node).restart,
+		"flapping peers": func(n *node) { n.Peers = 3 - n.Peers },
+		"flapping disk": func(n *node) {
+			n.Journal = map[bool]error{true: syscall.EIO}[n.Journal == nil]
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode()
+			n.Explain = func(pair price.Pair) string { return "the cause for " + string(pair) }
+			for minute := range 5 {
+				excuse(n)
+				if c := n.watch(interval, "quorum_reached"); (c.State == health.OK) != (minute < 4) {
+					t.Errorf("%s, after %d minutes: %+v", name, minute+1, c)
+				}
+			}
+			want := "no price reached a quorum in the last 3 rounds: the cause for BTC-USD"
+			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != want {
+				t.Errorf("%s: %+v", name, c)
+			}
+			n.LastRounds["BTC-USD"] = n.Policy.RoundAt(time.Now())
+			want = "no quorum for 1 of 2 pairs (ETH-USD): the cause for ETH-USD"
+			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning || c.Detail != want {
+				t.Errorf("%s, one pair: %+v", name, c)
+			}
+			n.signRound()
+			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.OK {
+				t.Errorf("%s, both pairs: %+v", name, c)
+			}
+		})
+	}
+}
+
+// A new node is ready only once it has seen a price. With GP_DEVIATIONTHRESHOLD, restarts excuse the lack of
+// a new one until it is due.
+func TestQuorumReachedAfterStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
-		round := func() consensus.Round { return n.Policy.RoundAt(time.Now()) }
-		n.Peers = 0
-		if c := n.watch(10*interval, "quorum_reached"); c.State != health.OK {
-			t.Errorf("alone: %+v", c)
+		clear(n.LastRounds)
+		n.Policy.DeviationThreshold, n.Policy.Heartbeat = 5_000, time.Hour
+		if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != "no signed price yet" {
+			t.Errorf("without any price: %+v", c)
 		}
-		n.Peers = 3
-		if c := n.watch(3*interval, "quorum_reached"); c.State != health.OK {
-			t.Errorf("two whole rounds: %+v", c)
-		}
-		if c := n.watch(interval+20*time.Second, "quorum_reached"); c.State != health.Failing ||
-			c.Detail != "no price reached a quorum in the last 3 rounds" {
-			t.Errorf("three whole rounds: %+v", c)
-		}
-		n.LastRounds = map[price.Pair]consensus.Round{"BTC-USD": round()}
-		if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning ||
-			!strings.Contains(c.Detail, "no quorum for 1 of 2 pairs in the last 3 rounds: ETH-USD") {
-			t.Errorf("one pair: %+v", c)
-		}
-		n.LastRounds["ETH-USD"] = round()
-		both := n.watch(10*time.Second, "quorum_reached")
-		if both.State != health.OK || !strings.HasSuffix(both.Detail, ":00Z") {
-			t.Errorf("both pairs: %+v", both)
+		n.signRound()
+		for minute := range 66 {
+			n.restart()
+			if c := n.watch(interval, "quorum_reached"); (c.State == health.OK) != (minute < 64) {
+				t.Fatalf("after %d minutes: %+v", minute+1, c)
+			}
 		}
 	})
 }
 
-// Prices that are late are a warning. If none at all is stored, it is a fault.
+// Overdue prices are a warning, and a failure if none is being stored. A restart resets neither.
 func TestBacklog(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
-		n.Backlog = health.Backlog{Waiting: 100, Due: time.Now().Add(-time.Hour)}
-		if c := n.watch(3*time.Minute, "backlog"); c.State != health.OK {
-			t.Errorf("they waited while the node was off: %+v", c)
-		}
-		if c := n.watch(2*time.Minute, "backlog"); c.State != health.Warning ||
-			!strings.Contains(c.Detail, "100 prices pending: the oldest was due 1h5m0s ago (up to 3m0s is normal)") {
-			t.Errorf("after a start: %+v", c)
+		n.Backlog = health.Backlog{Waiting: 100, Due: time.Now(), Stored: time.Now()}
+		for _, step := range []struct {
+			wait  time.Duration
+			state health.State
+			text  string
+		}{
+			{90 * time.Second, health.OK, "100 prices pending"},
+			{10 * time.Second, health.Warning, "100 prices pending: the oldest was due 1m40s ago (up to 1m30s is normal)"},
+			{140 * time.Second, health.Warning, "4m0s ago"},
+			{10 * time.Second, health.Failing, "nothing stored for 4m10s"},
+		} {
+			n.watch(step.wait, "backlog")
+			n.restart()
+			if c := n.watch(0, "backlog"); c.State != step.state || !strings.Contains(c.Detail, step.text) {
+				t.Errorf("want %s %q: %+v", step.state, step.text, c)
+			}
 		}
 		n.Backlog.Stored = time.Now()
-		if c := n.watch(5*time.Minute, "backlog"); c.State != health.Warning {
-			t.Errorf("others are stored: %+v", c)
+		if c := n.watch(10*time.Second, "backlog"); c.State != health.Warning {
+			t.Errorf("other prices are being stored: %+v", c)
 		}
-		if c := n.watch(100*time.Second, "backlog"); c.State != health.Warning {
-			t.Errorf("the others of the round are stored: %+v", c)
-		}
-		if c := n.watch(time.Minute, "backlog"); c.State != health.Failing ||
-			!strings.Contains(c.Detail, "nothing stored for 7m40s") {
-			t.Errorf("nothing is stored: %+v", c)
-		}
-		n = newNode()
-		n.Flush, n.Backlog = 2*time.Second, health.Backlog{Waiting: 64, Due: time.Now()}
-		if c := n.watch(29*time.Second, "backlog"); c.State != health.OK {
-			t.Errorf("no heartbeat could say yet that they are stored: %+v", c)
+		n.Backlog.Stored = time.Time{}
+		if c := n.watch(10*time.Second, "backlog"); c.State != health.Failing {
+			t.Errorf("no price was ever stored: %+v", c)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -16,6 +17,12 @@ const protocolMeaning = "Nodes with different protocol versions can't communicat
 // networkRules report the problems that package members finds in the status heartbeats.
 func networkRules() []Rule {
 	return []Rule{{
+		Name:     "duplicate_key",
+		Worst:    Warning,
+		evaluate: checkProblems(members.DuplicateKey),
+		Meaning:  "Two nodes with one key disconnect each other, so that member may stop signing.",
+		Remedy:   "Stop one of the two nodes. If the member's operator didn't start both, replace the key: it was stolen.",
+	}, {
 		Name:        "settings_agree",
 		Worst:       Warning,
 		evaluate:    checkProblems(members.Settings),
@@ -39,14 +46,14 @@ func networkRules() []Rule {
 		Name:     "reception",
 		Worst:    Warning,
 		evaluate: checkProblems(members.Disconnected, members.Receives),
-		Meaning:  "Messages between two members may be delayed or lost.",
+		Meaning:  "One member's observations aren't reaching another.",
 		Remedy:   "Check the firewall, NAT and GP_EXTERNALADDR of both members.",
 	}, {
 		Name:     "stores_agree",
 		Worst:    Warning,
 		evaluate: checkProblems(members.Store),
-		Meaning:  "Prices go to more than one database, and each may be incomplete.",
-		Remedy:   "Use the same GP_DATABASEURL on all members, unless separate databases are intended.",
+		Meaning:  "A member has its own database, and that database is falling behind.",
+		Remedy:   "Run 'gossip-price status' on that member. Its prices stay in its journal until they are stored.",
 	}, {
 		Name:     "others",
 		Worst:    Warning,
@@ -145,14 +152,32 @@ func unlessInGrace(check func(*Snapshot) result) func(*Snapshot) result {
 
 // inGrace reports whether the node left the network, or was outvoted, within the last rosterGrace.
 func inGrace(s *Snapshot) bool {
-	since := cmp.Or(s.Network.Roster.Left.Time, s.run.outvotedSince)
-	return !since.IsZero() && s.Now.Sub(since).Abs() < rosterGrace
+	if left := s.Network.Roster.Left; !left.IsZero() {
+		return s.Now.Sub(left.Time).Abs() < rosterGrace
+	}
+	// Once the node has the right roster, it needs a moment to catch up.
+	isOutvoted := !s.run.lastOutvoted.IsZero() && s.Now.Sub(s.run.lastOutvoted).Abs() <= normalDelay(s)
+	return isOutvoted && s.Now.Sub(s.run.outvotedSince).Abs() < rosterGrace && s.outage() < rosterGrace
 }
 
-func (r *run) recordOutvoted(s *Snapshot) {
-	if s.Network.Roster.Outvoted {
-		r.outvotedSince = cmp.Or(r.outvotedSince, s.Now)
-	} else {
-		r.outvotedSince = time.Time{}
+// outage returns how long a price has been overdue, either for signing or for storing. It survives restarts.
+func (s *Snapshot) outage() time.Duration {
+	var newest consensus.Round
+	for _, round := range s.LastRounds {
+		newest = max(newest, round)
+	}
+	return max(s.Now.Sub(s.firstMissed(newest).Start()), s.Now.Sub(cmp.Or(s.Backlog.Due, s.Now)))
+}
+
+// record updates the state that checks need across snapshots. A tie between rosters grants no grace, because
+// there may be no node left that writes. Neither does being outvoted again within rosterGrace of the last time.
+func (r *run) record(s *Snapshot) {
+	current := s.Policy.RoundAt(s.Now)
+	r.firstRound = min(cmp.Or(r.firstRound, current), current) // the clock may be set back
+	if roster := s.Network.Roster; roster.Outvoted && !roster.Tied {
+		if s.Now.Sub(r.lastOutvoted).Abs() > rosterGrace {
+			r.outvotedSince = s.Now
+		}
+		r.lastOutvoted = s.Now
 	}
 }

@@ -15,7 +15,6 @@ import (
 )
 
 const (
-	enoughPeers  = 6               // enough for any quorum, because peers forward messages
 	missedRounds = 3               // consecutive bad rounds before a check reports them
 	minCompared  = 3               // rounds needed before the node's own prices are assessed
 	minSkew      = 2 * time.Second // floor for GP_CLOCKSKEW here, to allow for status heartbeat latency
@@ -28,7 +27,7 @@ func quorumRules() []Rule {
 		Worst:       Failing,
 		evaluate:    unlessInGrace(checkPeers),
 		onBootstrap: true,
-		Meaning:     "This node can't sign prices without enough peers.",
+		Meaning:     "This node can't sign prices without a peer.",
 		Remedy:      "Check that the other nodes are running and reachable.",
 	}, {
 		Name:     "quorum_possible",
@@ -39,9 +38,15 @@ func quorumRules() []Rule {
 	}, {
 		Name:     "quorum_reached",
 		Worst:    Failing,
-		evaluate: checkQuorumReached,
-		Meaning:  "Enough members are online, but prices aren't being signed.",
+		evaluate: unlessInGrace(checkQuorumReached),
+		Meaning:  "Prices aren't being signed.",
 		Remedy:   "Run 'gossip-price why latest' to see what each member observed and who signed.",
+	}, {
+		Name:     "safety_margin",
+		Worst:    Warning,
+		evaluate: unlessInGrace(checkMargin),
+		Meaning:  "A member is online but doesn't help reach a quorum, so the network tolerates fewer failures.",
+		Remedy:   "Ask that member's operator to run 'gossip-price status' and check the node's sources.",
 	}, {
 		Name:     "own_prices",
 		Worst:    Warning,
@@ -75,23 +80,21 @@ func quorumRules() []Rule {
 	}}
 }
 
+// checkPeers is satisfied with a single peer, because peers forward messages. The other quorum checks show
+// whether that works.
 func checkPeers(s *Snapshot) result {
-	const tooFew = "too few peers: %d connected, %d required"
-	need := min(s.term().Quorum-1, enoughPeers)
 	switch {
 	case s.run.bootstrap && s.Peers == 0:
-		return blameProtocol(s, warning("no nodes are connected").withAdvice(
+		return blameKnownCause(s, warning("no nodes are connected").withAdvice(
 			"No node is using this bootstrap node to discover peers.",
 			"Check that the nodes are running and list this node in GP_BOOTSTRAPADDR, and that GP_NETWORK, "+
 				"GP_NETWORKKEY and GP_SIGNERS match."))
-	case s.run.bootstrap || s.Peers >= need:
+	case s.run.bootstrap || s.Peers > 0 || s.term().Quorum == 1:
 		return ok("%s connected", global.Plural(s.Peers, "peer"))
-	case s.Peers == 0: // with even one peer, this node's own network settings are known to work
-		return blameProtocol(s, failing(tooFew, s.Peers, need).withRemedy(
-			"Check that the other nodes are running. If they are, stop this node and run 'gossip-price doctor' "+
-				"to test GP_BOOTSTRAPADDR, GP_NETWORK, GP_NETWORKKEY and GP_SIGNERS."))
 	}
-	return blameProtocol(s, failing(tooFew, s.Peers, need))
+	return blameKnownCause(s, failing("no peers are connected").withRemedy(
+		"Check that the other nodes are running. If they are, stop this node and run 'gossip-price doctor' "+
+			"to test GP_BOOTSTRAPADDR, GP_NETWORK, GP_NETWORKKEY and GP_SIGNERS."))
 }
 
 func checkQuorumPossible(s *Snapshot) result {
@@ -108,15 +111,18 @@ func checkQuorumPossible(s *Snapshot) result {
 	}
 	v := failing("too few members online: %d of the required %d", online, quorum)
 	if len(offline) == 0 { // an open network has no roster to name them from
-		return blameProtocol(s, v.withRemedy("Start more nodes, or restore the connection to them."))
+		return blameKnownCause(s, v.withRemedy("Start more nodes, or restore the connection to them."))
 	}
 	v.detail += fmt.Sprintf(" (offline: %s)", Named(offline, ", "))
-	return blameProtocol(s, v)
+	return blameKnownCause(s, v)
 }
 
-// blameProtocol replaces the advice for missing peers if some peers use another protocol version, because only
-// an upgrade helps then.
-func blameProtocol(s *Snapshot, v result) result {
+// blameKnownCause replaces the advice for missing peers or prices if a duplicate key or a protocol mismatch
+// explains them, because no firewall or setting would help then.
+func blameKnownCause(s *Snapshot, v result) result {
+	if duplicates := checkProblems(members.DuplicateKey)(s); duplicates.state != OK {
+		return v.withRemedy("Stop one of the two nodes that the duplicate_key check reports.")
+	}
 	if protocols := checkProblems(members.Protocol)(s); protocols.state != OK {
 		return v.withAdvice(protocolMeaning, protocols.detail)
 	}
@@ -124,50 +130,61 @@ func blameProtocol(s *Snapshot, v result) result {
 }
 
 // checkQuorumReached fails if every pair has missed its quorum for missedRounds rounds, and warns if only
-// some pairs have.
+// some pairs have. It counts from the last signed price, which is in the journal, so neither a restart nor
+// another fault resets the count.
 func checkQuorumReached(s *Snapshot) result {
-	interval := roundLength(&s.Policy)
 	// Allow for signatures that are still in flight when a round ends.
 	running := s.Policy.RoundAt(s.Now.Add(-s.Policy.ClockSkew - minSkew))
-	missedAfter := func(last consensus.Round) int {
-		first := max(s.run.quorumExpected, last+interval)
-		if first >= running {
-			return 0
-		}
-		return int((running - first) / interval)
-	}
-
 	var newest consensus.Round
 	var behind []price.Pair
 	for _, pair := range s.Policy.Pairs {
 		last := s.LastRounds[pair]
 		newest = max(newest, last)
-		if missedAfter(last) >= missedRounds {
+		if s.firstMissed(last)+missedRounds*roundLength(&s.Policy) <= running {
 			behind = append(behind, pair)
 		}
 	}
-	switch {
-	case len(behind) > 0 && len(behind) == len(s.Policy.Pairs):
-		return failing("no price reached a quorum in the last %d rounds", missedAfter(newest))
-	case len(behind) > 0:
-		return warning("no quorum for %d of %d pairs in the last %d rounds: %s",
-			len(behind), len(s.Policy.Pairs), missedRounds, Named(behind, ", ")).withAdvice(
-			"The listed pairs aren't getting new prices. Other pairs are unaffected.", "")
-	case newest == 0:
-		return ok("waiting for the first quorum")
+	if len(behind) == 0 {
+		return ok("last quorum in round %s", input.FormatClock(newest.Start()))
 	}
-	return ok("last quorum in round %s", input.FormatClock(newest.Start()))
+	var v result
+	switch {
+	case len(behind) < len(s.Policy.Pairs):
+		v = warning("no quorum for %d of %d pairs (%s)", len(behind), len(s.Policy.Pairs), Named(behind, ", ")).
+			withAdvice("The listed pairs aren't getting new prices. Other pairs are unaffected.", "")
+	case newest == 0:
+		v = failing("no signed price yet")
+	default:
+		v = failing("no price reached a quorum in the last %d rounds", (running-newest)/roundLength(&s.Policy)-1)
+	}
+	if s.Explain != nil {
+		v.detail = strings.TrimSuffix(v.detail+": "+s.Explain(behind[0]), ": ")
+	}
+	return blameKnownCause(s, v)
 }
 
-// quorumExcused reports whether another check already explains a missing quorum. checkQuorumReached skips
-// those rounds, so that each fault is reported once.
-func quorumExcused(s *Snapshot) bool {
-	return inGrace(s) ||
-		checkJournal(s).state == Failing ||
-		checkPeers(s).state == Failing ||
-		checkQuorumPossible(s).state == Failing ||
-		checkClock(s).state == Failing ||
-		checkPrice(s).state == Failing
+// firstMissed returns the first round after last that should have had a price. The journal doesn't record
+// rounds that needed none (GP_DEVIATIONTHRESHOLD), so those before the node started are assumed to be fine
+// until GP_HEARTBEAT made a price due.
+func (s *Snapshot) firstMissed(last consensus.Round) consensus.Round {
+	due := s.Policy.RoundAt(last.Start().Add(s.Policy.LongestPause()))
+	length := roundLength(&s.Policy)
+	return max(last+length, min(s.run.firstRound+length, due))
+}
+
+// checkMargin warns about members that are online but persistently don't help. members_heard covers the
+// offline ones.
+func checkMargin(s *Snapshot) result {
+	v := checkProblems(members.Outlier, members.Absent)(s)
+	switch margin := s.Network.Margin; {
+	case margin == nil:
+	case v.state == OK:
+		v.detail = margin.Text
+	default:
+		summary, _, _ := strings.Cut(margin.Text, ": ")
+		v.detail += "; " + summary
+	}
+	return v
 }
 
 // roundLength returns the difference between the numbers of two consecutive rounds.
@@ -184,7 +201,7 @@ func checkOwnPrices(s *Snapshot) result {
 		return warning("this node's observations were left out of %d of the last %d rounds",
 			own.Missing, own.Rounds).withAdvice(
 			"Prices are being signed without this node's observations, usually because they arrive too late.",
-			"Check the latency to the sources and to the other nodes. "+
+			"Check this node's clock, and the latency to its sources and peers. "+
 				"'gossip-price why latest' shows each source's response time.")
 	case len(own.Far) > 0:
 		return warning("this node's prices are outliers: more than %s from the median in most of the last %d "+
@@ -208,35 +225,35 @@ func checkClock(s *Snapshot) result {
 	found := fmt.Sprintf("this node's clock is %s %s the median of %d other members", offset, side, clock.Compared)
 	allowed := max(s.Policy.ClockSkew, minSkew)
 	switch {
-	case offset > allowed:
+	case offset > allowed && !s.Own.Included:
 		return failing("%s (limit %s)", found, allowed)
 	case 2*offset > allowed:
 		return warning("%s (limit %s)", found, allowed).withAdvice(
-			"If the clock drifts past the limit, other nodes will ignore this node's observations.", "")
+			"Other nodes may ignore this node's observations once its clock is past the limit.", "")
 	}
 	return ok("%s", found)
 }
 
 func checkPrice(s *Snapshot) result {
 	source := &s.Source
-	open := func(pair price.Pair) bool { return s.LastRounds[pair] < s.Policy.RoundAt(s.Now) }
 	switch {
-	case source.Fetched.IsZero() && !slices.ContainsFunc(s.Policy.Pairs, open):
-		return ok("no fetch needed yet: this round was already signed at startup")
+	case !s.term().Has(s.Self) && s.Policy.JoinRound(s.Self, s.Now) == 0:
+		return ok("this node is not a member, so it needs no price source")
 	case source.Fetched.IsZero() && source.Err != nil:
 		return failing("no prices fetched yet: %s", source.Err).withRemedy(checkAccess("the source"))
 	case source.Fetched.IsZero():
-		return failing("no prices fetched yet").withRemedy(
-			"Wait for the first fetch. It starts when enough peers are connected, or with the next attempt.")
+		return ok("waiting for the first fetch")
 	case len(source.Missing) == 0:
 		return ok("%s fetched", global.Plural(source.Prices, "price"))
 	}
 	missing := Named(source.Missing, ", ")
 	cause, remedy := explainMissing(source)
-	if source.Prices == 0 {
+	// A round's later attempts fetch only the pairs that are still missing.
+	fetched := max(source.Prices, len(s.Policy.Pairs)-len(source.Missing))
+	if fetched == 0 {
 		return failing("no price for %s: %s", missing, cause).withRemedy(remedy)
 	}
-	others := global.Plural(source.Prices, "other price")
+	others := global.Plural(fetched, "other price")
 	return warning("no price for %s: %s (%s fetched)", missing, cause, others).withRemedy(remedy)
 }
 

@@ -34,6 +34,39 @@ func TestRosterGrace(t *testing.T) {
 	}
 }
 
+// The grace period is granted once: neither a moment with the right roster nor a restart renews it.
+func TestRosterGraceIsNotRenewed(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		minutes int
+		disturb func(*node)
+	}{
+		"tie":      {0, func(n *node) { n.Network.Roster.Tied = true }},
+		"restarts": {60, (*node).restart},
+		"flapping": {60, func(n *node) {
+			n.Backlog.Due = time.Now()
+			n.Network.Roster.Outvoted = false
+			n.watch(10*time.Second, "roster")
+			n.Network.Roster.Outvoted = true
+		}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode()
+			n.Network.Roster.Outvoted = true
+			n.Backlog = health.Backlog{Waiting: 1, Due: time.Now()}
+			for began := time.Now(); time.Since(began) < 3*time.Hour; {
+				test.disturb(n)
+				n.signRound()
+				n.watch(interval, "roster")
+				minutes := int(time.Since(began).Minutes())
+				if minutes != test.minutes && n.board.InRosterGrace() != (minutes < test.minutes) {
+					t.Fatalf("%s: after %d minutes, grace is %t", name, minutes, n.board.InRosterGrace())
+				}
+			}
+		})
+	}
+}
+
 // A late node with a price store of its own stores nothing. That is no second alarm, nor is it right after
 // the node has got the file.
 func TestBacklogOfLateNode(t *testing.T) {

@@ -85,6 +85,9 @@ func checkMembership(s *Snapshot) result {
 		return warning("this node (%s) left the network at %s", s.Self, global.RFC3339(left.Start())).
 			withRemedy("Stop the node and delete its key.")
 	}
+	if !s.term().Has(s.Self) && s.Peers > 0 { // members accept a non-member only if they were told to
+		return ok("%s is not a member: it follows the network without signing", s.Self)
+	}
 	if !s.term().Has(s.Self) {
 		return warning("this node is not a member: %s is not in GP_SIGNERS", s.Self)
 	}

@@ -39,9 +39,9 @@ func storeRules() []Rule {
 	}, {
 		Name:     "backlog",
 		Worst:    Failing,
-		evaluate: checkBacklog,
+		evaluate: unlessInGrace(checkBacklog),
 		Meaning:  "Signed prices are reaching the database late. They stay in the journal until then.",
-		Remedy:   "Check the database's load, and that all nodes use the same database.",
+		Remedy:   "Check the database's load and locks.",
 	}}
 }
 
@@ -116,17 +116,18 @@ func checkRows(s *Snapshot) result {
 func checkBacklog(s *Snapshot) result {
 	normal := normalDelay(s)
 	overdue := s.Now.Sub(s.Backlog.Due).Round(time.Second)
-	// Ignore the time during which the node was down or in its roster grace period.
-	waited := min(overdue, time.Since(s.run.began), time.Since(s.run.lastInGrace))
 	pending := global.Plural(s.Backlog.Waiting, "price") + " pending"
-	if s.Backlog.Due.IsZero() || waited <= normal {
+	if s.Backlog.Due.IsZero() || overdue <= normal {
 		return ok("%s", pending)
 	}
 	v := warning("%s: the oldest was due %s ago (up to %s is normal)", pending, overdue, normal)
-	idle := s.Now.Sub(s.Backlog.Stored).Round(time.Second)
-	stalled := !s.Backlog.Stored.IsZero() && idle > 2*normal+s.Policy.LongestPause()
-	if stalled && waited > 2*normal {
-		v = failing("%s; nothing stored for %s", v.detail, idle).withAdvice(
+	stalled := s.Now.Sub(s.Backlog.Stored) > 2*normal+s.Policy.LongestPause()
+	if stalled && overdue > 2*normal {
+		idle := "yet"
+		if !s.Backlog.Stored.IsZero() {
+			idle = "for " + s.Now.Sub(s.Backlog.Stored).Round(time.Second).String()
+		}
+		v = failing("%s; nothing stored %s", v.detail, idle).withAdvice(
 			"No prices are reaching the database. They stay in the journal until they can be stored.", "")
 	}
 	switch {
@@ -134,19 +135,13 @@ func checkBacklog(s *Snapshot) result {
 		v.remedy = "Fix the database problem that the store check reports."
 	case checkOutbox(s).state != OK:
 		v.remedy = "Fix the journal problem that the outbox check reports."
+	case s.Network.Roster.Outvoted:
+		v.detail += "; this node doesn't write while other members have a different roster"
+		v.remedy = "Install the latest roster file on every node. The roster check lists the differences."
 	}
 	return v
 }
 
-// minDelay is the floor for normalDelay, because it takes a status heartbeat to learn what other members have
-// stored.
-const minDelay = 30 * time.Second
-
-// normalDelay returns how long a due price may stay pending: one flush window per member, plus two.
-func normalDelay(s *Snapshot) time.Duration {
-	turns := 1 // in an open network, every node writes in every window
-	if !s.Policy.Open() {
-		turns = len(s.term().Members)
-	}
-	return max(time.Duration(turns+2)*s.Flush, minDelay)
-}
+// normalDelay returns how long a due price may stay pending: until the end of the next flush window, plus time
+// for a slow write.
+func normalDelay(s *Snapshot) time.Duration { return max(3*s.Flush, 30*time.Second) }

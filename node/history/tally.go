@@ -145,8 +145,9 @@ func (h *History) currentTerm() roster.Term {
 
 // Own summarizes how this node's observations compare with the network's medians over the last 16 rounds.
 type Own struct {
-	Rounds  int // rounds with a result from an attempt that this node observed in
-	Missing int // number of those rounds whose certificates omit this node's observation
+	Rounds   int  // rounds with a result from an attempt that this node observed in
+	Included bool // the result of the latest finished round includes this node's observation
+	Missing  int  // number of those rounds whose certificates omit this node's observation
 	// Far lists, in sorted order, the pairs for which this node was an outlier in more than half of Rounds.
 	// Once a pair has been an outlier three times, it is compared only with the rounds in which this node
 	// observed it.
@@ -162,6 +163,7 @@ func (h *History) Own() Own {
 	own := Own{Disagreements: h.disagreements}
 	outliers := map[price.Pair]int{}
 	for _, t := range h.tallies {
+		own.Included = t.included
 		if !t.compared {
 			continue
 		}

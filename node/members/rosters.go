@@ -216,6 +216,8 @@ type RosterStatus struct {
 	// it. In a tie, it is true if a differing roster has a larger quorum (rule 9.5). An outvoted node writes
 	// no rows.
 	Outvoted bool `json:"outvoted"`
+	// Tied is true if the node is outvoted only by that tie-break.
+	Tied bool `json:"tied,omitempty"`
 	// Left is the start of the first round without this node, if it is a former member.
 	Left consensus.Time `json:"left,omitzero"`
 	// Next is the next change in this node's roster, or nil.
@@ -281,6 +283,7 @@ func (m *Members) describeRoster(now time.Time, votes *vote) RosterStatus {
 	return RosterStatus{
 		Quorum:   votes.term.Quorum,
 		Outvoted: votes.outvoted(),
+		Tied:     votes.outvoted() && votes.different == votes.same,
 		Left:     consensus.Time{Time: left},
 		Next:     m.describeNextChange(now, votes),
 	}

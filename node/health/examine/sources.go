@@ -27,6 +27,11 @@ const (
 
 // checkSources fetches all pairs once, and lists each source's response.
 func (e *examination) checkSources(ctx context.Context) []health.Check {
+	policy := node.Policy(e.cfg)
+	if self := e.key.Address(); e.keyErr == nil && !policy.Admits(self, e.now()) {
+		check := health.Judge("price", health.Snapshot{Now: e.now(), Policy: policy, Self: self})
+		return append([]health.Check{check}, notTried("live_prices", "this node is not a member")...)
+	}
 	market := node.Market(e.cfg, e.now, nil)
 	defer market.Close()
 	timeout := sourceTimeout
@@ -37,7 +42,6 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	defer cancel()
 	var quotes []price.Quote
 	err := market.Fetch(fetching, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
-	policy := node.Policy(e.cfg)
 	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), e.cfg.Pairs, quotes, err)}
 	check := health.Judge("price", snapshot)
 	if missing := snapshot.Source.Missing; len(missing) > 0 {

@@ -6,10 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
@@ -81,4 +83,27 @@ func TestExposedSecretFile(t *testing.T) {
 		}
 		wantCheck(t, run(t, cfg)["secret_files"], want, path)
 	}
+}
+
+// Members that serve as each other's bootstrap nodes share one list, which includes the node itself.
+func TestOwnBootstrapAddress(t *testing.T) {
+	t.Parallel()
+	cfg := settings(t)
+	id, err := node.PeerID(cfg.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := peer.AddrInfo{ID: id, Addrs: []multiaddr.Multiaddr{tcp(closedAddress(t))}}
+	cfg.BootstrapAddr = append(cfg.BootstrapAddr, own)
+	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "1 of 1 bootstrap nodes accepted this node")
+	cfg.BootstrapAddr = []peer.AddrInfo{own}
+	wantCheck(t, run(t, cfg)["bootstrap"], health.OK, "this node is the only bootstrap node")
+}
+
+func TestNonMemberNeedsNoSource(t *testing.T) {
+	t.Parallel()
+	cfg := settings(t)
+	cfg.Signers = cfg.Signers[1:]
+	cfg.PriceURL = "http://" + closedAddress(t)
+	wantCheck(t, run(t, cfg)["price"], health.OK, "needs no price source")
 }
