@@ -13,4 +13,6 @@ func nights() []time.Duration { return []time.Duration{15 * time.Second, time.Mi
 
 func changesToTry() []change { return changes() }
 
+func healthEpisodes() (seeds uint64, episodes int) { return 8, 8 }
+
 func offsets() int { return 6 }

@@ -15,4 +15,6 @@ func nights() []time.Duration { return []time.Duration{15 * time.Second} }
 
 func changesToTry() []change { return []change{replacement()} }
 
+func healthEpisodes() (seeds uint64, episodes int) { return 2, 4 }
+
 func offsets() int { return 1 }

@@ -90,12 +90,14 @@ func (n *Network) wasObserved(r *consensus.Row) bool {
 	return false
 }
 
-// Rows returns all rows in the database, newest round first.
-func (n *Network) Rows() (rows []consensus.Row) {
+// Rows returns all rows in the shared database, newest round first.
+func (n *Network) Rows() []consensus.Row { return n.rowsOf(n.shared) }
+
+func (n *Network) rowsOf(database store.Prices) (rows []consensus.Row) {
 	n.T.Helper()
 	q := store.Query{Network: n.Settings.Network}
 	for {
-		page, err := n.shared.List(n.T.Context(), q)
+		page, err := database.List(n.T.Context(), q)
 		n.check(err)
 		rows = append(rows, page.Rows...)
 		if q.Below = page.Next; q.Below == "" {

@@ -36,6 +36,7 @@ const (
 	// Stalling sends each node a different report, halfway through that node's turn, and never co-signs. It
 	// needs a network of four, in which it is the last node.
 	Stalling
+	Lying // sends only status heartbeats, every 5 s, after passing them to Node.Claims
 )
 
 // faultyNode is a Byzantine member, which sends well-formed messages but violates the protocol. It has two
@@ -57,7 +58,8 @@ func (n *Network) startFaulty(member *Node) (stop func() error) {
 		Node: member, forge: forge.New(n.T, n.Settings.Network), engine: consensus.NewEngine(n.Policy(), member.key),
 		sides: make([]*gossip.Network, 2), ready: make(chan struct{}, 1),
 	}
-	if f.Behaviour == Stalling {
+	sendsHeartbeats := f.Behaviour == Stalling || f.Behaviour == Lying
+	if sendsHeartbeats {
 		f.sides = make([]*gossip.Network, len(n.Nodes)-1)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -65,7 +67,7 @@ func (n *Network) startFaulty(member *Node) (stop func() error) {
 	closers := make([]func() error, 0, 4)
 	for side := range f.sides {
 		key := member.key
-		if side == 1 && f.Behaviour != Stalling {
+		if side == 1 && !sendsHeartbeats {
 			var err error
 			key, err = signing.GenerateKey() // the second host's identity is not a member
 			n.check(err)
@@ -87,9 +89,11 @@ func (n *Network) startFaulty(member *Node) (stop func() error) {
 		running.Go(func() { _ = f.sides[side].Run(ctx) })
 		closers = append(closers, f.sides[side].Close, host.Close)
 	}
-	running.Go(func() { f.observe(ctx) })
-	running.Go(func() { f.step(ctx) })
-	if f.Behaviour == Stalling {
+	if f.Behaviour != Lying {
+		running.Go(func() { f.observe(ctx) })
+		running.Go(func() { f.step(ctx) })
+	}
+	if sendsHeartbeats {
 		running.Go(func() { f.sendHeartbeats(ctx) })
 	}
 	return func() error {
@@ -213,7 +217,14 @@ func (f *faultyNode) sendHeartbeats(ctx context.Context) {
 			"GP_MINIMUMSIGNERCOUNT": strconv.Itoa(settings.MinimumSignerCount),
 		},
 	}
-	for global.Wait(ctx, 15*time.Second) {
+	pause := 15 * time.Second
+	if f.Behaviour == Lying {
+		pause = 5 * time.Second
+	}
+	for global.Wait(ctx, pause) {
+		if f.Claims != nil {
+			f.Claims(status)
+		}
 		f.publishToAll("heartbeats", f.forge.Heartbeat(f.key, f.Now(), status))
 	}
 }

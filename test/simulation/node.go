@@ -1,7 +1,10 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
+	"database/sql"
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -14,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
@@ -29,9 +33,14 @@ type Node struct {
 	Late       atomic.Bool  // simulates a hung source: prices arrive only at the fetch deadline
 	PerPrice   atomic.Int64 // simulated processing time per observed price, in nanoseconds
 	Metrics    *prometheus.Registry
+	// Claims edits each status heartbeat of a Lying node.
+	Claims func(*wire.Status)
+	// DatabaseDown makes the node's statements fail. DatabaseDiscards makes its inserts succeed without effect.
+	DatabaseDown, DatabaseDiscards atomic.Bool
 
 	network    *Network
 	key        signing.Key
+	database   store.Prices                     // nil if the node uses the shared one
 	rosterFile string                           // if empty, the node uses Settings.Signers
 	policy     atomic.Pointer[consensus.Policy] // policy at the most recent start
 	stop       func() error                     // nil while the node isn't running
@@ -65,7 +74,7 @@ func (n *Node) Start() {
 	n.Metrics = prometheus.NewRegistry()
 	parts := node.Parts{
 		Log: log, Now: n.Now, Source: &feed{n}, Host: w.newHost(n.Number, n.key, n.admission()),
-		Prices:  countingStore{w.shared, &w.Statements, w.StoreLatency},
+		Prices:  countingStore{cmp.Or(n.database, w.shared), n, &w.Statements, w.StoreLatency},
 		Version: "simulated", Observe: n.observe, Metrics: n.Metrics,
 	}
 	if w.Choose != nil {
@@ -86,6 +95,39 @@ func (n *Node) Start() {
 	go func() { stopped <- n.Run(ctx) }()
 	n.stop = func() error { cancel(); return <-stopped }
 }
+
+// Running reports whether the node has been started, and not stopped since.
+func (n *Node) Running() bool { return n.stop != nil }
+
+// Clone returns a stopped node that has the same key, but its own address and data directory. The caller must
+// stop it.
+func (n *Node) Clone() *Node {
+	return &Node{Number: len(n.network.Nodes), network: n.network, key: n.key}
+}
+
+// CopyDatabase gives the node its own database. It starts as a copy of the shared one, including its ID.
+func (n *Node) CopyDatabase() {
+	w, path := n.network, n.Folder()+"-prices.db"
+	w.T.Helper()
+	shared, err := sql.Open("sqlite", filepath.Join(w.dir, "prices.db"))
+	w.check(err)
+	_, err = shared.ExecContext(w.T.Context(), "VACUUM INTO ?", path)
+	w.check(errors.Join(err, shared.Close()))
+	n.openDatabase(path)
+}
+
+// UseOwnDatabase gives the node a new database.
+func (n *Node) UseOwnDatabase() { n.openDatabase(n.Folder() + "-prices.db") }
+
+func (n *Node) openDatabase(path string) {
+	var err error
+	n.database, err = store.Open(n.network.T.Context(), "sqlite:"+path)
+	n.network.check(err)
+	n.network.T.Cleanup(func() { _ = n.database.Close() })
+}
+
+// Rows returns all rows in the node's database, newest round first.
+func (n *Node) Rows() []consensus.Row { return n.network.rowsOf(cmp.Or(n.database, n.network.shared)) }
 
 // Stop stops the node if it is running, and waits for it to exit.
 func (n *Node) Stop() {
@@ -165,16 +207,30 @@ func (n *Node) quotes(ctx context.Context, pairs []price.Pair) (quotes []price.Q
 	return quotes
 }
 
-// countingStore wraps the database to count the writers' statements and to add latency.
+// countingStore wraps the database to count the writers' statements, and to add latency and faults.
 type countingStore struct {
 	store.Prices
+	node       *Node
 	statements *atomic.Int64
 	latency    time.Duration
+}
+
+var errDatabaseDown = errors.New("simulated outage")
+
+// Check implements store.Prices.
+func (c countingStore) Check(ctx context.Context) (string, error) {
+	if c.node.DatabaseDown.Load() {
+		return "", errDatabaseDown
+	}
+	return c.Prices.Check(ctx)
 }
 
 // Read implements store.Prices, and counts as one statement.
 func (c countingStore) Read(ctx context.Context, own []consensus.Row, also []string) ([]store.Found, error) {
 	c.statements.Add(1)
+	if c.node.DatabaseDown.Load() {
+		return nil, errDatabaseDown
+	}
 	found, err := c.Prices.Read(ctx, own, also)
 	<-time.After(c.latency)
 	return found, err
@@ -183,5 +239,8 @@ func (c countingStore) Read(ctx context.Context, own []consensus.Row, also []str
 // Insert implements store.Prices, and counts as one statement per store.MaxInsert rows.
 func (c countingStore) Insert(ctx context.Context, rows []consensus.Row) (store.Inserted, error) {
 	c.statements.Add(int64((len(rows) + store.MaxInsert - 1) / store.MaxInsert))
+	if c.node.DatabaseDiscards.Load() {
+		return store.Inserted{}, nil
+	}
 	return c.Prices.Insert(ctx, rows)
 }

@@ -1,0 +1,212 @@
+package faults_test
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/simulation"
+)
+
+func checkOf(member *simulation.Node, name string) health.Check {
+	checks := member.Checks()
+	return checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == name })]
+}
+
+func wantCheck(n *simulation.Network, member *simulation.Node, name string, state health.State, texts ...string) {
+	n.T.Helper()
+	c := checkOf(member, name)
+	if c.State != state || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(c.Detail, s) }) {
+		n.T.Errorf("node %d: %s is %s: %s; want %s with %q", member.Number, name, c.State, c.Detail, state, texts)
+	}
+}
+
+// gauge returns a metric's value, from the series with the given label value if there is one.
+func gauge(n *simulation.Network, member *simulation.Node, name, label string) float64 {
+	n.T.Helper()
+	families, err := member.Metrics.Gather()
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			if family.GetName() == "gossip_price_"+name && (label == "" || m.GetLabel()[0].GetValue() == label) {
+				return m.GetGauge().GetValue()
+			}
+		}
+	}
+	n.T.Fatalf("no metric %s: %v", name, err)
+	return 0
+}
+
+func wantMargin(n *simulation.Network, failures int, texts ...string) {
+	n.T.Helper()
+	margin := n.Nodes[0].Network().Margin
+	missing := slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(margin.Text, s) })
+	if metric := gauge(n, n.Nodes[0], "safety_margin", ""); missing || margin.Failures != failures || metric != float64(failures) {
+		n.T.Errorf("margin %+v, metric %v; want %d with %q", margin, metric, failures, texts)
+	}
+}
+
+// quotes lets a test set each node's price for each of two pairs. The default is 3000, and 0 means no price.
+type quotes [8][2]atomic.Int64
+
+func newQuotes(n *simulation.Network) *quotes {
+	q := new(quotes)
+	for i := range q {
+		q[i][0].Store(3000)
+		q[i][1].Store(3000)
+	}
+	n.Log = slog.LevelError
+	n.Settings.FetchPriceInterval = 15 * time.Second
+	n.Settings.Pairs = []price.Pair{"BTC-USD", "ETH-USD"}
+	n.Feed = func(node int, _ consensus.Round, pair price.Pair) string {
+		return fmt.Sprint(q[node][slices.Index(n.Settings.Pairs, pair)].Load())
+	}
+	return q
+}
+
+func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		q := newQuotes(n)
+		self, third, fourth := n.Nodes[0], n.Nodes[2].Signer().Short(), n.Nodes[3].Signer().Short()
+		n.StartAll()
+		simulation.Pass(time.Minute + 10*time.Second)
+		wantMargin(n, 1, "can tolerate 1 more failure")
+
+		q[3][1].Store(3090)
+		simulation.Pass(30 * time.Second)
+		wantMargin(n, 0, "can't tolerate", fourth+" is 3.00% above the median")
+		wantCheck(n, self, "safety_margin", health.OK) // not persistent yet
+		simulation.Pass(45 * time.Second)
+		wantCheck(n, self, "safety_margin", health.Warning, fourth+" is an outlier", "ETH-USD 3.00% above")
+		if got := gauge(n, self, "member_deviation_ratio", fourth); got != 0.03 {
+			t.Errorf("deviation %v, want 0.03", got)
+		}
+
+		q[2][0].Store(0) // each pair still has three members
+		simulation.Pass(75 * time.Second)
+		wantMargin(n, 0)
+		wantCheck(n, self, "safety_margin", health.Warning, third+" is online, but this node received no BTC-USD price")
+
+		q[2][1].Store(0)
+		simulation.Pass(75 * time.Second)
+		wantCheck(n, self, "quorum_reached", health.Warning,
+			"only 2 of the required 3 members agree on ETH-USD", third+" sent no observation", fourth+" is 3.00% above")
+		isThird := func(m members.Member) bool { return m.Address.Short() == third }
+		list := self.Network().Members
+		if p := list[slices.IndexFunc(list, isThird)].Participation; p.Rounds != 16 || p.Observed != 12 || p.Deviation != nil {
+			t.Errorf("participation %+v, want 12 of 16 rounds and no deviation", p)
+		}
+
+		q[3][0].Store(2910)
+		n.Nodes[2].Stop()
+		simulation.Pass(90 * time.Second)
+		wantMargin(n, -1, third+" is offline")
+		wantCheck(n, self, "quorum_reached", health.Failing, third+" is offline", fourth+" is 3.00% below the median")
+
+		for i := range 4 {
+			q[i][0].Store(0)
+			q[i][1].Store(0)
+		}
+		simulation.Pass(45 * time.Second)
+		wantMargin(n, -3, "only 0 of the required 3")
+
+		for i := range 4 {
+			q[i][0].Store(3000)
+			q[i][1].Store(3000)
+		}
+		n.StartAll()
+		simulation.Pass(45 * time.Second)
+		wantMargin(n, 1)
+		simulation.Pass(time.Minute)
+		wantCheck(n, self, "safety_margin", health.OK)
+	})
+}
+
+// Enough members agree, but one of the three never signs.
+func TestMissingSignatureIsNamed(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		n.Nodes[2].Behaviour, n.Nodes[3].Behaviour = simulation.Silent, simulation.Dead
+		n.StartAll()
+		simulation.Pass(time.Minute)
+		wantMargin(n, -1, n.Nodes[2].Signer().Short()+" didn't sign", n.Nodes[3].Signer().Short()+" is offline")
+	})
+}
+
+func TestKeyOnTwoMachines(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	for _, delay := range []time.Duration{0, 7 * time.Second} { //nolint:paralleltest // as above
+		t.Run(delay.String(), func(t *testing.T) {
+			simulation.Run(t, 4, func(n *simulation.Network) {
+				newQuotes(n)
+				n.StartAll()
+				simulation.Pass(time.Minute + delay)
+				original := n.Nodes[3]
+				clone := original.Clone()
+				defer clone.Stop()
+				clone.Start()
+				simulation.Pass(90 * time.Second)
+				for range 12 {
+					simulation.Pass(10 * time.Second)
+					for _, peer := range n.Nodes[:3] {
+						wantCheck(n, peer, "duplicate_key", health.Warning, original.Signer().Short()+" is running twice")
+					}
+					wantCheck(n, original, "duplicate_key", health.Warning, "another node is running with the same key")
+					wantCheck(n, clone, "duplicate_key", health.Warning, "another node is running with the same key")
+				}
+
+				original.Stop() // this completes an ordinary move
+				simulation.Pass(2 * time.Minute)
+				for _, member := range []*simulation.Node{n.Nodes[0], clone} {
+					wantCheck(n, member, "duplicate_key", health.OK)
+				}
+			})
+		})
+	}
+}
+
+// Each of these setups works, so no check may even warn.
+func TestNoFalseAlarms(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	for name, setup := range map[string]func(*simulation.Network){ //nolint:paralleltest // as above
+		"two members behind NAT": func(n *simulation.Network) {
+			n.Links.Cut(func(from, to int) bool { return from >= 2 && to >= 2 })
+		},
+		"a member with one peer": func(n *simulation.Network) {
+			n.Links.Cut(func(from, to int) bool { return max(from, to) == 3 && min(from, to) != 0 })
+		},
+		"a non-member without a source": func(n *simulation.Network) {
+			n.Settings.Signers, n.Settings.DeviationThreshold = n.Settings.Signers[:3], 5_000
+			n.Nodes[3].Late.Store(true)
+		},
+		"a separate database": func(n *simulation.Network) { n.Nodes[3].UseOwnDatabase() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulation.Run(t, 4, func(n *simulation.Network) {
+				newQuotes(n)
+				n.Links.Near()
+				setup(n)
+				n.StartAll()
+				simulation.Pass(40 * time.Second)
+				wantAlarms(n, n.Nodes, 5*time.Minute, "", nil)
+				wantMargin(n, len(n.Settings.Signers)-3)
+			})
+		})
+	}
+}
+
+// A member whose clock is two seconds behind starts each round after it was signed, but could replace another.
+func TestLaggingMemberCounts(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		n.Nodes[3].Ahead.Store(int64(-2 * time.Second))
+		n.StartAll()
+		simulation.Pass(2 * time.Minute)
+		wantMargin(n, 1)
+	})
+}
