@@ -12,6 +12,8 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"golang.org/x/sync/semaphore"
+
+	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 )
 
 // Chain is the subset of ethclient.Client that a relay uses. If the implementation also has that client's
@@ -104,13 +106,22 @@ func (c *sharedChain) TransactionByHash(ctx context.Context, hash common.Hash) (
 	return tx, pending, err
 }
 
-// TransactionReceipt returns errors.ErrUnsupported if the Chain does not have this method.
-func (c *sharedChain) TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error) {
+// Receipt returns errors.ErrUnsupported if the Chain has no TransactionReceipt method.
+func (c *sharedChain) Receipt(ctx context.Context, hash common.Hash) (*sender.Receipt, error) {
+	if client, ok := c.chain.(*ethclient.Client); ok { // its TransactionReceipt would drop the data fee
+		var receipt *sender.Receipt
+		err := client.Client().CallContext(ctx, &receipt, "eth_getTransactionReceipt", hash)
+		return receipt, err
+	}
 	reader, ok := c.chain.(interface {
 		TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error)
 	})
 	if !ok {
 		return nil, errors.ErrUnsupported
 	}
-	return locked(ctx, c, func() (*types.Receipt, error) { return reader.TransactionReceipt(ctx, hash) })
+	receipt, err := locked(ctx, c, func() (*types.Receipt, error) { return reader.TransactionReceipt(ctx, hash) })
+	if receipt == nil {
+		return nil, err
+	}
+	return &sender.Receipt{Receipt: *receipt}, err
 }

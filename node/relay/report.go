@@ -171,7 +171,7 @@ func (r *Relay) registerGauges() gauges {
 		}),
 		spent: with.NewGauge(prometheus.GaugeOpts{
 			Name: "gossip_price_relay_spent",
-			Help: "Gas fees that the relay has paid today (UTC), in the chain's native token.",
+			Help: "Fees that the relay has paid today (UTC), in the chain's native token.",
 		}),
 	}
 	for _, pair := range r.Pairs {

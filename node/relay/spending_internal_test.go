@@ -82,6 +82,28 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 	}
 }
 
+// Rollups such as OP Mainnet and Base charge a data fee on top of gas, and report it in the receipt.
+func TestSpendingIncludesDataFee(t *testing.T) {
+	t.Parallel()
+	for l1Fee, want := range map[string]float64{
+		"0x38d7ea4c68000":            0.001,
+		"0xffffffffffffffffffffffff": 0.1, // one bad response must not use up the limit
+	} {
+		t.Run(l1Fee, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startIn(on("eth_getTransactionReceipt", withField("l1Fee", l1Fee)),
+					func(o *Options) { o.MaxSpend = big.NewInt(1e18) })
+				w.deliver("3000", r)
+				w.wait(settle)
+				if got := r.gauge("spent") - w.feesPaid(); math.Abs(got-want) > 1e-12 {
+					w.t.Errorf("counted a data fee of %g, want %g", got, want)
+				}
+			})
+		})
+	}
+}
+
 // Without a usable receipt, a transaction counts at the most that it could have cost.
 func TestSpendingWithoutUsableReceipt(t *testing.T) {
 	t.Parallel()

@@ -2,6 +2,7 @@ package sender
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"math/big"
 	"slices"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/gossip-price/gossip-price/deploy/contracts"
@@ -27,6 +29,20 @@ const (
 	maxRevertPause   = 5 * time.Minute
 )
 
+// Receipt is a transaction's receipt, including the data fee that OP Stack rollups charge on top of gas.
+type Receipt struct {
+	types.Receipt
+	DataFee hexutil.Big // in wei
+}
+
+// UnmarshalJSON decodes the response to eth_getTransactionReceipt.
+func (r *Receipt) UnmarshalJSON(data []byte) error {
+	rollup := struct {
+		L1Fee *hexutil.Big `json:"l1Fee"`
+	}{&r.DataFee}
+	return errors.Join(r.Receipt.UnmarshalJSON(data), json.Unmarshal(data, &rollup))
+}
+
 // sentTx is a transaction that may have reached the mempool.
 type sentTx struct {
 	*types.Transaction
@@ -41,7 +57,7 @@ func (s *Sender) awaitReceipt(tx *types.Transaction) {
 
 // readReceipts finds the transaction that was mined for each used nonce, and records its outcome.
 func (s *Sender) readReceipts(ctx context.Context, now time.Time) (err error) {
-	receipts := make([]*types.Receipt, len(s.sent))
+	receipts := make([]*Receipt, len(s.sent))
 	var calls sync.WaitGroup
 	for i, tx := range s.sent {
 		if tx.Nonce() < s.account.Nonce {
@@ -55,7 +71,7 @@ func (s *Sender) readReceipts(ctx context.Context, now time.Time) (err error) {
 		if receipts[i] != nil {
 			settled[tx.Nonce()] = true
 			s.recordReceipt(ctx, tx.Transaction, receipts[i], now)
-			err = errors.Join(err, s.settle(tx.Transaction, costOf(tx.Transaction, receipts[i])))
+			err = errors.Join(err, s.settle(tx.Transaction, s.costOf(tx.Transaction, receipts[i])))
 		}
 	}
 	s.sent = slices.DeleteFunc(s.sent, func(tx sentTx) bool {
@@ -82,15 +98,15 @@ func (s *Sender) settle(tx *types.Transaction, cost *big.Int) error {
 
 // fetchReceipt returns nil on error. Without a receipt, the transaction counts at its maximum cost, and the
 // contract's state shows whether the prices arrived.
-func fetchReceipt(ctx context.Context, chain Chain, hash common.Hash) *types.Receipt {
-	receipt, err := chain.TransactionReceipt(ctx, hash)
+func fetchReceipt(ctx context.Context, chain Chain, hash common.Hash) *Receipt {
+	receipt, err := chain.Receipt(ctx, hash)
 	if err != nil { // after a decoding error, the client returns a partial receipt that must not be used
 		return nil
 	}
 	return receipt
 }
 
-func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *types.Receipt, now time.Time) {
+func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *Receipt, now time.Time) {
 	if r.Status == types.ReceiptStatusSuccessful {
 		s.lastRevert = ""
 		s.revertPause = 0
@@ -98,7 +114,7 @@ func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *ty
 	}
 	reason := s.explainRevert(ctx, tx, r)
 	s.Log.Warn("transaction reverted", "tx", tx.Hash(), "block", r.BlockNumber,
-		"reason", reason.Error(), "gas", r.GasUsed, "coins", spending.Format(costOf(tx, r)))
+		"reason", reason.Error(), "gas", r.GasUsed, "coins", spending.Format(s.costOf(tx, r)))
 	if errors.Is(reason, contracts.Refusal("NothingNew")) { // another relay was faster
 		return
 	}
@@ -113,7 +129,7 @@ func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *ty
 var errOutOfGas = errors.New("out of gas")
 
 // explainRevert replays the call at the transaction's block, because receipts don't include a revert reason.
-func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *types.Receipt) error {
+func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *Receipt) error {
 	// When an inner call runs out of gas, 1/64 of the gas is left over (EIP-150).
 	if r.GasUsed >= tx.Gas()-tx.Gas()/64 {
 		return errOutOfGas
@@ -126,12 +142,13 @@ func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *ty
 	return errors.New("the RPC gave no reason")
 }
 
-// costOf returns a transaction's gas cost in wei, excluding any data fee that a rollup adds. Whatever the
-// receipt says, that is at most what the transaction offered.
-func costOf(tx *types.Transaction, r *types.Receipt) *big.Int {
+// costOf returns a transaction's cost in wei. So that one bad receipt can't use up the daily limit, gas counts
+// at most at what the transaction offered, and a data fee at most at a tenth of the limit.
+func (s *Sender) costOf(tx *types.Transaction, r *Receipt) *big.Int {
 	gasPrice := r.EffectiveGasPrice
 	if gasPrice == nil {
 		gasPrice = tx.GasFeeCap()
 	}
-	return smaller(new(big.Int).Mul(gasPrice, new(big.Int).SetUint64(r.GasUsed)), tx.Cost())
+	gas := smaller(new(big.Int).Mul(gasPrice, new(big.Int).SetUint64(r.GasUsed)), tx.Cost())
+	return new(big.Int).Add(gas, smaller(r.DataFee.ToInt(), new(big.Int).Div(s.MaxSpend, big.NewInt(10))))
 }

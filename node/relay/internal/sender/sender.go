@@ -39,7 +39,7 @@ type Chain interface {
 	ethereum.GasPricer1559
 	ethereum.TransactionSender
 	TransactionByHash(ctx context.Context, hash common.Hash) (tx *types.Transaction, pending bool, err error)
-	TransactionReceipt(ctx context.Context, hash common.Hash) (*types.Receipt, error)
+	Receipt(ctx context.Context, hash common.Hash) (*Receipt, error) // nil if there is none yet
 }
 
 // Options holds a Sender's settings and dependencies. All fields are required.
