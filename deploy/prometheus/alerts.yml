@@ -9,17 +9,9 @@ groups:
   # per-node alerts that it explains.
   - name: gossip-price-causes
     rules:
-      # Nodes take turns writing, so a node may see an error only during its turn. One recent failure is
-      # therefore enough if every node has overdue prices.
       - alert: DatabaseDown
         expr: |-
           avg by (job, network) (gossip_price_check{name="store"} == bool 2) > 0.5
-          or
-          max by (job, network) (max_over_time(gossip_price_check{name="store"}[10m])) == 2
-          and min by (job, network) (
-            gossip_price_outbox_oldest_seconds - gossip_price_settle_seconds - gossip_price_flush_seconds
-            unless on (job, network, instance) gossip_price_roster_grace == 1
-          ) > 0
         for: 1m
         keep_firing_for: 5m
         labels: {severity: critical}
@@ -35,22 +27,21 @@ groups:
             credentials, and leave the nodes running.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#databasedown
 
-      # Restarting resets a node's last-round timestamp, which would hide the outage. The second clause
-      # catches nodes that keep restarting without ever seeing a signed price.
+      # The last-round timestamp shows an outage a round earlier than quorum_reached, but only the check survives
+      # restarts. last_over_time bridges the scrapes that fail during a restart.
       - alert: QuorumLost
         expr: |-
           avg by (job, network) (
             max by (job, network, instance) (
               gossip_price_check{name=~"peers|quorum_possible"} == bool 2
               or (
-                changes(process_start_time_seconds{job=~"gossip-price.*"}[30m]) >= 3
-                and on (job, network, instance)
-                  max_over_time(gossip_price_steps_total{step="price_quorum"}[30m]) == 0
-              ) ^ 0
-              or (
                 time() - max without (pair, step) (gossip_price_last_round_timestamp_seconds{step="verified"})
                   > bool on (job, network, instance)
                   (3 * gossip_price_round_seconds + gossip_price_clock_skew_seconds)
+                unless on (job, network, instance) gossip_price_check{name="price"} == 2
+              )
+              or (
+                (last_over_time(gossip_price_check{name="quorum_reached"}[2m]) == 2) ^ 0
                 unless on (job, network, instance) gossip_price_check{name="price"} == 2
               )
             )
@@ -62,13 +53,13 @@ groups:
         annotations:
           summary: 'Quorum lost: no prices are being signed'
           description: >-
-            Most scraped nodes see too few members online, or have had no signed price for two rounds or
-            across repeated restarts. Missed rounds never get a price.
+            Most scraped nodes see too few members online, or have had no signed price for two rounds. Missed
+            rounds never get a price.
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'peers|quorum_possible|quorum_reached'})" $labels.job
-            $labels.network | query }}{{ .Labels.instance }}{{ end }}` and start the offline members. If all
-            are online, compare their prices with `gossip-price why latest`.
+            $labels.network | query }}{{ .Labels.instance }}{{ end }}` to see who is offline and who
+            disagrees. Start the offline members, or compare prices with `gossip-price why latest`.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#quorumlost
 
       - alert: NoPrices
@@ -113,6 +104,54 @@ groups:
             $labels.source | query }}{{ .Labels.instance }}{{ end }}` for the error. If it persists, replace
             the source in GP_SOURCES or GP_FEEDS.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#sourcedown
+
+      # One node's report is enough, because it has signed heartbeats from both copies. The alert outlasts
+      # SafetyMarginLow's 15-minute window.
+      - alert: DuplicateKey
+        expr: |-
+          max by (job, network) (gossip_price_check{name="duplicate_key"}) >= 1
+        keep_firing_for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Two nodes are running with the same key'
+          description: >-
+            Two nodes with one key disconnect each other, so that member may stop signing. The alert clears 15
+            minutes after the last report.
+          action: >-
+            Run `gossip-price status --url http://{{ range printf "topk(1,
+            gossip_price_check{job=%q,network=%q,name=~'duplicate_key'})" $labels.job $labels.network | query
+            }}{{ .Labels.instance }}{{ end }}` to identify the member, and stop one copy. If its operator didn't
+            start both, the key was stolen: replace it.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#duplicatekey
+
+      # The value is the nodes' median margin. The conditions add up time instead of using `for`, which a flapping
+      # fault would reset: over 2 minutes of a failing member, or over 25 minutes without a spare one, which is
+      # longer than two default rounds. Time that another alert explains, such as a negative margin, doesn't count.
+      # At most 31 members sign a price.
+      - alert: SafetyMarginLow
+        expr: |-
+          clamp_min(floor(quantile by (job, network) (0.5, gossip_price_safety_margin)), 0)
+          and (
+            count_over_time((avg by (job, network) (gossip_price_check{name="safety_margin"}) > 0.5)[15m:30s]) > 4
+            or count_over_time((
+              quantile by (job, network) (0.5, gossip_price_safety_margin) == 0
+              and on (job, network) clamp_max(gossip_price_roster_members, 31) > gossip_price_roster_quorum
+              unless on (job, network) ALERTS{alertname=~"MemberSilent|DuplicateKey", alertstate="firing"}
+            )[1h:1m]) > 25
+          )
+        keep_firing_for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The network can tolerate {{ $value }} more failure{{ if ne $value 1.0 }}s{{ end }}'
+          description: >-
+            Most nodes report a member that is online but persistently an outlier or sends no prices, or have
+            had no spare member for over 25 minutes of the last hour. Offline members trigger MemberSilent instead.
+          action: >-
+            Run `gossip-price status --url http://{{ range printf "topk(1,
+            gossip_price_check{job=%q,network=%q,name=~'safety_margin'})" $labels.job $labels.network | query
+            }}{{ .Labels.instance }}{{ end }}` to see which member is at fault, and ask its operator to check its
+            sources and clock. Postpone restarts of the other members.
+          runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#safetymarginlow
 
       # Inhibition would end with the outage, while this rule's lookback window still covers it. So the
       # expression excludes recent root-cause alerts itself.
@@ -232,9 +271,15 @@ groups:
           action: 'Run `gossip-price status --url http://{{ $labels.instance }}` for the cause.'
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#nodenotready
 
+      # last_over_time keeps a restart from resetting `for`. NoQuorum clears first, so it can't inhibit
+      # quorum_reached in Alertmanager.
       - alert: CheckFailing
         expr: |-
-          gossip_price_check == 2
+          last_over_time(gossip_price_check[2m]) == 2
+          unless (
+            gossip_price_check{name="quorum_reached"}
+            and on (job, network, instance) ALERTS{alertname="NoQuorum", alertstate="firing"}
+          )
         for: 5m
         keep_firing_for: 2m
         labels: {severity: critical}
@@ -308,8 +353,8 @@ groups:
           summary: '{{ $labels.instance }} has overdue pending prices'
           description: 'Signed prices are reaching the database late. They stay in the journal until stored.'
           action: >-
-            Run `gossip-price status --url http://{{ $labels.instance }}`. Check the database's load, and that
-            all nodes use the same database.
+            Run `gossip-price status --url http://{{ $labels.instance }}`. Check the load and locks of this
+            node's database, and that its roster is up to date.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#backlogold
 
       - alert: FalseRows
@@ -405,12 +450,15 @@ groups:
         expr: |-
           gossip_price_peers
             < on (job, network, instance) 2 * clamp_max(gossip_price_roster_members - 1, 192) / 3
+          and on (job, network, instance) gossip_price_check{name=~"own_prices|quorum_reached"} >= 1
           unless on (job, network, instance) gossip_price_roster_grace == 1
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.instance }} has too few peers: {{ $value }}'
-          description: 'The node is connected to fewer than two thirds of the other members.'
+          description: >-
+            The node is connected to fewer than two thirds of the other members, and it is missing signed prices
+            or its observations aren't contributing to them.
           action: >-
             Run `gossip-price status --url http://{{ $labels.instance }}` to list connections. Check the
             firewall, GP_EXTERNALADDR and the bootstrap nodes.
@@ -486,11 +534,12 @@ groups:
         annotations:
           summary: 'Poor connectivity between members ({{ $labels.kind }})'
           description: >-
-            Two members aren't connected, or one is missing observations that the others receive.
+            One member's observations aren't reaching another. With `not_connected`, the two have no direct
+            connection.
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_findings{job=%q,network=%q,kind=%q})" $labels.job $labels.network $labels.kind |
-            query }}{{ .Labels.instance }}{{ end }}` to identify them. Check their firewalls, NAT and
+            query }}{{ .Labels.instance }}{{ end }}` to identify both. Check their firewalls, NAT and
             GP_EXTERNALADDR.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#linkpoor
 
@@ -500,12 +549,17 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'Members are configured differently ({{ $labels.kind }})'
-          description: 'Members differ in a setting that must match, or use different databases.'
+          summary: >-
+            {{ if eq $labels.kind "store" }}A member's separate database is falling behind{{ else }}Members are
+            configured differently{{ end }}
+          description: >-
+            Members differ in a setting that must match (`settings`), or a member's separate database is falling
+            behind (`store`).
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_findings{job=%q,network=%q,kind=%q})" $labels.job $labels.network $labels.kind |
-            query }}{{ .Labels.instance }}{{ end }}` to find the setting. Fix it and restart that node.
+            query }}{{ .Labels.instance }}{{ end }}` to find the member. Fix the setting and restart that node, or
+            check its database.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#settingsdiffer
 
       - alert: RosterDiffers

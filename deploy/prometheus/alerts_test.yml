@@ -29,8 +29,6 @@ tests:
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="b", pair="ETH-USD", step="verified"}', values: '0+60x420'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", pair="ETH-USD", step="stored"}', values: '0 0 0 0+60x417'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="b", pair="ETH-USD", step="stored"}', values: '0 0 0 0+60x417'}
-      - {series: 'gossip_price_outbox_oldest_seconds{job="gossip-price", instance="a"}', values: '0 60 30 90x417'}
-      - {series: 'gossip_price_outbox_oldest_seconds{job="gossip-price", instance="b"}', values: '0 60 30 90x417'}
       - {series: 'gossip_price_source_errors_total{job="gossip-price", instance="a", source="kraken", cause="status"}', values: '0x420'}
       - {series: 'gossip_price_source_errors_total{job="gossip-price", instance="b", source="kraken", cause="status"}', values: '0x420'}
       - {series: 'gossip_price_clock_offset_seconds{job="gossip-price", instance="a"}', values: '0.1 -0.2 2x418'}
@@ -277,7 +275,7 @@ tests:
         exp_samples:
           - {labels: '{instance="a"}', value: 1}
           - {labels: '{instance="c"}', value: 1}
-  - name: 'one of four peers; a large network needs no full mesh; an open one has no roster'
+  - name: 'FewPeers fires for a node that is left out of rounds, but not in a large or open network'
     interval: 1m
     input_series:
       - {series: 'gossip_price_peers{job="gossip-price", instance="a"}', values: '3 1x20'}
@@ -285,6 +283,9 @@ tests:
       - {series: 'gossip_price_roster_members{job="gossip-price", instance="a"}', values: '4x20'}
       - {series: 'gossip_price_roster_members{job="gossip-price", instance="b"}', values: '1000x20'}
       - {series: 'gossip_price_peers{job="gossip-price", instance="c"}', values: '0x20'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="own_prices"}', values: '1x20'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="b", name="own_prices"}', values: '1x20'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="c", name="own_prices"}', values: '1x20'}
       - {series: 'gossip_price_roster_members{job="gossip-price", instance="c"}', values: '0x20'}
     promql_expr_test:
       - expr: 'count by (instance, member, kind, name) (ALERTS{alertname="FewPeers", alertstate="firing"})'
@@ -380,7 +381,7 @@ tests:
         eval_time: 16m
         exp_samples:
           - {labels: '{kind="receives"}', value: 1}
-  - name: 'settings and stores that differ'
+  - name: 'settings differ, and a separate database falls behind'
     interval: 1m
     input_series:
       - {series: 'gossip_price_findings{job="gossip-price", instance="a", kind="settings"}', values: '0 2x40'}
@@ -469,6 +470,7 @@ tests:
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="roster"}', values: '1x80'}
       - {series: 'up{job="gossip-price", instance="a"}', values: '1x80'}
       - {series: 'gossip_price_roster_grace{job="gossip-price", instance="a"}', values: '1x60 0x20'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="own_prices"}', values: '0x60 1x20'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="fetched"}', values: '0x80'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="verified"}', values: '0x80'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", step="stored"}', values: '0x80'}
@@ -601,12 +603,6 @@ tests:
     input_series:
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="store"}', values: '2x20'}
       - {series: 'gossip_price_check{job="gossip-price", instance="b", name="store"}', values: '0x20'}
-      - {series: 'gossip_price_outbox_oldest_seconds{job="gossip-price", instance="a"}', values: '0+60x20'}
-      - {series: 'gossip_price_outbox_oldest_seconds{job="gossip-price", instance="b"}', values: '0 45 0 45 0x16'}
-      - {series: 'gossip_price_settle_seconds{job="gossip-price", instance="a"}', values: '30x20'}
-      - {series: 'gossip_price_settle_seconds{job="gossip-price", instance="b"}', values: '30x20'}
-      - {series: 'gossip_price_flush_seconds{job="gossip-price", instance="a"}', values: '30x20'}
-      - {series: 'gossip_price_flush_seconds{job="gossip-price", instance="b"}', values: '30x20'}
     promql_expr_test:
       - expr: 'count by (instance, member, kind, name) (ALERTS{alertname="DatabaseDown", alertstate="firing"})'
         eval_time: 20m
@@ -714,34 +710,164 @@ tests:
       - {series: 'up{job="gossip-price", instance="a:9100"}', values: '_x21 1x30'}
     promql_expr_test:
       - {expr: 'max_over_time(ALERTS{alertstate="firing"}[50m])', eval_time: 50m}
-  - name: 'the database answers but stores nothing, so a node only fails in its own turns'
-    interval: 30s
-    input_series:
-      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="store"}', values: '0 0 2 0 0 0 2 0 0 0 0 0 2 0x40'}
-      - {series: 'gossip_price_outbox_oldest_seconds{job="gossip-price", instance="a"}', values: '0+30x13 0x39'}
-      - {series: 'gossip_price_settle_seconds{job="gossip-price", instance="a"}', values: '30x53'}
-      - {series: 'gossip_price_flush_seconds{job="gossip-price", instance="a"}', values: '30x53'}
-    promql_expr_test:
-      - expr: 'count by (instance, member, kind, name) (ALERTS{alertname="DatabaseDown", alertstate="firing"})'
-        eval_time: 3m
-        exp_samples:
-          - {labels: '{}', value: 1}
-      - expr: 'count by (instance, member, kind, name) (ALERTS{alertname="DatabaseDown", alertstate="firing"})'
-        eval_time: 13m
-  - name: 'a node crashes before each price, so its last round is always new; another signs between crashes'
+  - name: 'a flapping database that stores nothing fails the backlog check'
     interval: 1m
     input_series:
-      - {series: 'process_start_time_seconds{job="gossip-price", instance="a", network="none"}', values: '0+60x40'}
-      - {series: 'gossip_price_steps_total{job="gossip-price", instance="a", network="none", step="price_quorum"}', values: '9 0x39'}
-      - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", network="none", step="verified"}', values: '0+60x40'}
-      - {series: 'gossip_price_round_seconds{job="gossip-price", instance="a", network="none"}', values: '600x40'}
-      - {series: 'gossip_price_clock_skew_seconds{job="gossip-price", instance="a", network="none"}', values: '5x40'}
-      - {series: 'process_start_time_seconds{job="gossip-price", instance="b", network="some"}', values: '0+60x40'}
-      - {series: 'gossip_price_steps_total{job="gossip-price", instance="b", network="some", step="price_quorum"}', values: '9 0x9 1 0x9 1 0x9 1 0x6'}
-      - {series: 'process_start_time_seconds{job="gossip-price", instance="c", network="quiet"}', values: '0x4 300x35'}
-      - {series: 'gossip_price_steps_total{job="gossip-price", instance="c", network="quiet", step="price_quorum"}', values: '0x40'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="store"}', values: '0 2 0 2 0 2 0 2 0 2 0'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="backlog"}', values: '0 0 2x8'}
     promql_expr_test:
-      - expr: 'count by (network) (max_over_time(ALERTS{severity="critical", alertname!="NoTargets", alertstate="firing"}[40m]))'
-        eval_time: 40m
+      - expr: 'count by (name) (ALERTS{alertname="CheckFailing", alertstate="firing"})'
+        eval_time: 7m
         exp_samples:
-          - {labels: '{network="none"}', value: 1}
+          - {labels: '{name="backlog"}', value: 1}
+  - name: 'a node that keeps restarting without a signed price alerts despite failed scrapes, and a new node does not'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", network="restarts", name="quorum_reached"}', values: '2 stale 2 stale 2 stale 2 stale 2'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", network="new", name="quorum_reached"}', values: '2 0x7'}
+    promql_expr_test:
+      - expr: 'count by (network) (ALERTS{alertname="QuorumLost", alertstate="firing"})'
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{network="restarts"}', value: 1}
+      - expr: 'count by (network) (ALERTS{alertname="CheckFailing", alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{network="restarts"}', value: 1}
+  - name: 'stopped nodes do not dilute the majority for QuorumLost'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="quorum_possible"}', values: '0 2x4'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="b", name="quorum_reached"}', values: '0 stale'}
+    promql_expr_test:
+      - expr: 'count by (network) (ALERTS{alertname="QuorumLost", alertstate="firing"})'
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{}', value: 1}
+  - name: 'CheckFailing does not repeat NoQuorum'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", pair="ETH-USD", step="verified"}', values: '0x15'}
+      - {series: 'gossip_price_round_seconds{job="gossip-price", instance="a"}', values: '60x15'}
+      - {series: 'gossip_price_clock_skew_seconds{job="gossip-price", instance="a"}', values: '5x15'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="quorum_reached"}', values: '0x4 2x10'}
+    promql_expr_test:
+      - expr: 'count by (network) (ALERTS{alertname="NoQuorum", alertstate="firing"})'
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{}', value: 1}
+      - expr: 'count by (network) (ALERTS{alertname="CheckFailing", alertstate="firing"})'
+        eval_time: 15m
+  - name: 'one of four members is 3% off from 1m to 6m, with 20-second rounds'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="safety_margin"}', values: '0 0 1x5 0x22'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="b", name="safety_margin"}', values: '0 0 1x5 0x22'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="c", name="safety_margin"}', values: '0 0 1x5 0x22'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="d", name="safety_margin"}', values: '0x30'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a"}', values: '1 0x5 1x23'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="b"}', values: '1 0x5 1x23'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="c"}', values: '1 0x5 1x23'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="d"}', values: '1 0x5 1x23'}
+    promql_expr_test:
+      - expr: 'count by (network) (ALERTS{alertname="SafetyMarginLow", alertstate="firing"})'
+        eval_time: 3m
+      - expr: 'count by (network) (ALERTS{alertname="SafetyMarginLow", alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{}', value: 1}
+      - expr: 'count by (network) (ALERTS{alertname="SafetyMarginLow", alertstate="firing"})'
+        eval_time: 25m
+    alert_rule_test:
+      - alertname: SafetyMarginLow
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job: gossip-price, severity: warning}
+            exp_annotations:
+              summary: 'The network can tolerate 0 more failures'
+              description: >-
+                Most nodes report a member that is online but persistently an outlier or sends no prices, or have
+                had no spare member for over 25 minutes of the last hour. Offline members trigger MemberSilent instead.
+              action: >-
+                Run `gossip-price status --url http://a` to see which member is at fault, and ask its operator to
+                check its sources and clock. Postpone restarts of the other members.
+              runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#safetymarginlow
+  - name: 'SafetyMarginLow fires for a lasting or flapping fault, and keeps firing between flaps'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="lasting"}', values: '0x90'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="lasting"}', values: '4x90'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="lasting"}', values: '3x90'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="flapping"}', values: '0x4 1x4 0x4 1x4 0x4 1x4 0x4 1x4 0x4 1x4 0x4 1x4 0x4 1x4 0x4 1x4 0x4 1x4'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="flapping"}', values: '4x90'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="flapping"}', values: '3x90'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="outlier"}', values: '2x90'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", network="outlier", name="safety_margin"}', values: '1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2 1 0x2'}
+    promql_expr_test:
+      - expr: 'count by (network) (ALERTS{alertname="SafetyMarginLow", alertstate="firing"})'
+        eval_time: 26m
+        exp_samples:
+          - {labels: '{network="lasting"}', value: 1}
+          - {labels: '{network="outlier"}', value: 1}
+      - expr: 'count by (network) (count_over_time(ALERTS{alertname="SafetyMarginLow", alertstate="firing"}[30m]) >= 30)'
+        eval_time: 85m
+        exp_samples:
+          - {labels: '{network="lasting"}', value: 1}
+          - {labels: '{network="flapping"}', value: 1}
+          - {labels: '{network="outlier"}', value: 1}
+  - name: 'SafetyMarginLow ignores a roster without a spare member, a missed round, restarts, outages and offline members'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="no spare until 70m"}', values: '0x69 1x20'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="no spare until 70m"}', values: '3x69 4x20'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="no spare until 70m"}', values: '3x90'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="largest quorum"}', values: '0x90'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="largest quorum"}', values: '40x90'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="largest quorum"}', values: '31x90'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="missed round"}', values: '1x9 0x9 1x70'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="missed round"}', values: '4x90'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="missed round"}', values: '3x90'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="rolling restart"}', values: '1x4 0 1 0 1 0x11 1 0 1x67'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="rolling restart"}', values: '4x90'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="rolling restart"}', values: '3x90'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="outage"}', values: '1 -1x59 1x29'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="outage"}', values: '4x90'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="outage"}', values: '3x90'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a", network="offline"}', values: '1 0x69 1x19'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a", network="offline"}', values: '4x90'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a", network="offline"}', values: '3x90'}
+      - {series: 'gossip_price_member_silent{job="gossip-price", instance="a", network="offline", member="0x01"}', values: '0 1x59 0x29'}
+    promql_expr_test:
+      - expr: 'max_over_time(ALERTS{alertname="SafetyMarginLow"}[90m])'
+        eval_time: 90m
+  - name: 'DuplicateKey fires once on any report, and keeps firing between reports'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="duplicate_key"}', values: '0 0 1 0x5 1 0x20'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="b", name="duplicate_key"}', values: '0x30'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="c", name="duplicate_key"}', values: '0x30'}
+    promql_expr_test:
+      - expr: 'count by (network) (ALERTS{alertname="DuplicateKey", alertstate="firing"})'
+        eval_time: 1m
+      - expr: 'count by (network) (ALERTS{alertname="DuplicateKey", alertstate="firing"})'
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{}', value: 1}
+      - expr: 'count by (network) (ALERTS{alertname="DuplicateKey", alertstate="firing"})'
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{}', value: 1}
+      - expr: 'count by (network) (ALERTS{alertname="DuplicateKey", alertstate="firing"})'
+        eval_time: 30m
+  - name: 'no alert for a member with one peer that takes part in every round, or for a non-member without a source'
+    interval: 1m
+    input_series:
+      - {series: 'gossip_price_peers{job="gossip-price", instance="a"}', values: '1x30'}
+      - {series: 'gossip_price_roster_members{job="gossip-price", instance="a"}', values: '4x30'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="own_prices"}', values: '0x30'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="quorum_reached"}', values: '0x30'}
+      - {series: 'gossip_price_round_seconds{job="gossip-price", instance="b"}', values: '60x30'}
+      - {series: 'gossip_price_clock_skew_seconds{job="gossip-price", instance="b"}', values: '5x30'}
+      - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="b", pair="ETH-USD", step="verified"}', values: '0+60x30'}
+    promql_expr_test:
+      - {expr: 'max_over_time(ALERTS{alertstate="firing", alertname!="NoTargets"}[30m])', eval_time: 30m}

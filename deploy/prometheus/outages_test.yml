@@ -5,7 +5,7 @@
 rule_files: [alerts.yml]
 evaluation_interval: 15s
 tests:
-  - name: 'database: the first write fails at 11m15s; node b has no turn for ten more minutes'
+  - name: 'database: the first query fails at 11m15s on all nodes'
     interval: 15s
     input_series:
       - {series: 'up{job="gossip-price", instance="a"}', values: '1x520'}
@@ -19,12 +19,10 @@ tests:
       - {series: 'gossip_price_settle_seconds{job="gossip-price", instance="b"}', values: '30x520'}
       - {series: 'gossip_price_flush_seconds{job="gossip-price", instance="b"}', values: '30x520'}
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="store"}', values: '0x44 2x197 0x276'}
-      - {series: 'gossip_price_check{job="gossip-price", instance="b", name="store"}', values: '0x84 2x157 0x276'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="b", name="store"}', values: '0x44 2x197 0x276'}
       - {series: 'gossip_price_ready{job="gossip-price", instance="a"}', values: '1x44 0x201 1x272'}
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="backlog"}', values: '0x67 2x178 0x272'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", pair="ETH-USD", step="stored"}', values: '0x243 3600x39 4200x39 4800x39 5400x39 6000x39 6600x39 7200x35'}
-      - {series: 'gossip_price_outbox_oldest_seconds{job="gossip-price", instance="a"}', values: '0x40 15+15x202 0x275'}
-      - {series: 'gossip_price_outbox_oldest_seconds{job="gossip-price", instance="b"}', values: '0x40 15+15x202 0x275'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 12m
@@ -73,6 +71,8 @@ tests:
       - {series: 'gossip_price_start_timestamp_seconds{job="gossip-price", instance="b", member="0x0b"}', values: '1x4 stale _x235 1x278'}
       - {series: 'gossip_price_member_silent{job="gossip-price", instance="a", member="0x0b"}', values: '0x7 1x234 0x276'}
       - {series: 'gossip_price_peers{job="gossip-price", instance="a"}', values: '3x4 2x236 3x277'}
+      - {series: 'gossip_price_safety_margin{job="gossip-price", instance="a"}', values: '1x7 0x272 1x239'}
+      - {series: 'gossip_price_roster_quorum{job="gossip-price", instance="a"}', values: '3x520'}
       - {series: 'gossip_price_roster_members{job="gossip-price", instance="a"}', values: '4x520'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -114,17 +114,17 @@ tests:
       - {series: 'gossip_price_member_silent{job="gossip-price", instance="a", member="0x0c"}', values: '0x7 1x234 0x276'}
       - {series: 'gossip_price_peers{job="gossip-price", instance="a"}', values: '3x4 1x236 3x277'}
       - {series: 'gossip_price_roster_members{job="gossip-price", instance="a"}', values: '4x520'}
-      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="peers"}', values: '0x4 2x236 0x277'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="quorum_reached"}', values: '0x160 2x89 0x268'}
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="quorum_possible"}', values: '0x7 2x233 0x277'}
-      - {series: 'gossip_price_ready{job="gossip-price", instance="a"}', values: '1x4 0x236 1x277'}
+      - {series: 'gossip_price_ready{job="gossip-price", instance="a"}', values: '1x7 0x242 1x268'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", pair="ETH-USD", step="verified"}', values: '0x250 3600x29 4200x39 4800x39 5400x39 6000x39 6600x39 7200x38'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", pair="ETH-USD", step="stored"}', values: '0x254 3600x28 4200x39 4800x39 5400x39 6000x39 6600x39 7200x35'}
       - {series: 'gossip_price_rounds_missed_total{job="gossip-price", instance="a", pair="ETH-USD"}', values: '0x80 1x39 2x39 3x39 4x39 5x278'}
     promql_expr_test:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
-        eval_time: 1m45s
+        eval_time: 2m30s
       - expr: 'count by (instance, member, kind, name) (ALERTS{alertname="QuorumLost", alertstate="firing"})'
-        eval_time: 2m
+        eval_time: 2m45s
         exp_samples:
           - {labels: '{}', value: 1}
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
@@ -134,7 +134,7 @@ tests:
           - {labels: '{alertname="NodeDown"}', value: 2}
           - {labels: '{alertname="MemberSilent"}', value: 2}
           - {labels: '{alertname="FewPeers"}', value: 1}
-          - {labels: '{alertname="CheckFailing"}', value: 2}
+          - {labels: '{alertname="CheckFailing"}', value: 1}
           - {labels: '{alertname="NodeNotReady"}', value: 1}
           - {labels: '{alertname="NoQuorum"}', value: 1}
           - {labels: '{alertname="PricesNotStored"}', value: 1}
@@ -186,6 +186,7 @@ tests:
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="sources"}', values: '0x120 1x159 0x238'}
       - {series: 'gossip_price_source_errors_total{job="gossip-price", instance="a", source="coinbase", cause="status"}', values: '0x40 2x39 4x39 6x39 8x39 10x39 12x278'}
       - {series: 'gossip_price_check{job="gossip-price", instance="a", name="price"}', values: '0x40 2x209 0x268'}
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="quorum_reached"}', values: '0x160 2x89 0x268'}
       - {series: 'gossip_price_ready{job="gossip-price", instance="a"}', values: '1x40 0x209 1x268'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", pair="ETH-USD", step="fetched"}', values: '0x250 3600x29 4200x39 4800x39 5400x39 6000x39 6600x39 7200x38'}
       - {series: 'gossip_price_last_round_timestamp_seconds{job="gossip-price", instance="a", pair="ETH-USD", step="verified"}', values: '0x250 3600x29 4200x39 4800x39 5400x39 6000x39 6600x39 7200x38'}

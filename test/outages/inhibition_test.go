@@ -34,6 +34,18 @@ func inhibitions() []inhibition {
 		[]string{"NoOwnPrice", "NoQuorum", "SourceDown", "SourceWrong", "CheckFailing name=price"},
 		[]string{"DatabaseDown", "QuorumLost", "NodeDown", "CheckFailing name=store"},
 	}, {
+		"QuorumLost", []string{"SafetyMarginLow", "CheckFailing name=quorum_reached"}, []string{"DuplicateKey"},
+	}, {
+		"NoPrices", []string{"SafetyMarginLow", "CheckFailing name=quorum_reached"}, []string{"DuplicateKey"},
+	}, {
+		"DuplicateKey",
+		[]string{"SafetyMarginLow", "LinkPoor", "FewPeers"},
+		[]string{"QuorumLost", "NodeDown", "MemberSilent", "CheckFailing name=peers"},
+	}, {
+		"SafetyMarginLow", []string{"Disagrees"}, []string{"MemberSilent", "RoundMissed"},
+	}, {
+		"BacklogOld", []string{"SettingsDiffer kind=store"}, []string{"SettingsDiffer kind=settings"},
+	}, {
 		"SourceDown source=kraken",
 		[]string{"SourceWrong source=kraken"},
 		[]string{"SourceWrong source=gemini", "SourceWrong", "NoPrices", "NoOwnPrice"},
@@ -42,21 +54,27 @@ func inhibitions() []inhibition {
 		[]string{"MemberSilent member=0x01"},
 		[]string{"MemberSilent member=0x02", "QuorumLost", "NodeDown instance=b"},
 	}, {
-		"MemberSilent", []string{"FewPeers"}, []string{"LinkPoor", "NoQuorum"},
+		"MemberSilent", []string{"FewPeers"}, []string{"LinkPoor", "NoQuorum", "SafetyMarginLow"},
 	}, {
 		"CheckFailing name=store instance=a",
 		[]string{"NodeNotReady instance=a", "BacklogOld instance=a", "CheckFailing name=backlog instance=a"},
 		[]string{"NodeNotReady instance=b", "PricesNotStored instance=b", "NoQuorum instance=a", "DatabaseDown"},
 	}, {
 		"CheckFailing name=peers instance=a",
-		[]string{"NoQuorum instance=a", "CheckFailing name=quorum_possible instance=a"},
+		[]string{"NoQuorum instance=a", "CheckFailing name=quorum_possible instance=a", "FewPeers instance=a"},
 		[]string{"NoQuorum instance=b", "NoOwnPrice instance=a"},
+	}, {
+		"CheckFailing name=journal instance=a",
+		[]string{"CheckFailing name=quorum_reached instance=a"},
+		[]string{"CheckFailing name=quorum_reached instance=b", "QuorumLost"},
 	}, {
 		"CheckFailing name=price instance=a", []string{"NoOwnPrice instance=a"}, []string{"NoOwnPrice instance=b"},
 	}, {
 		"CheckFailing name=clock instance=a", []string{"ClockOff instance=a"}, []string{"ClockOff instance=b"},
 	}, {
-		"NoQuorum pair=ETH-USD", []string{"PricesNotStored pair=ETH-USD"}, []string{"PricesNotStored pair=BTC-USD"},
+		"NoQuorum pair=ETH-USD",
+		[]string{"PricesNotStored pair=ETH-USD", "NodeNotReady"},
+		[]string{"PricesNotStored pair=BTC-USD"},
 	}, {
 		"RelayNotReady instance=a",
 		[]string{"RelayFeedOld instance=a"},
