@@ -3,16 +3,20 @@
 package outages_test
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/test/cluster"
 	"github.com/gossip-price/gossip-price/test/forge"
@@ -22,7 +26,9 @@ import (
 const (
 	maxCalls  = 2
 	firstCall = 3 * time.Minute
-	// maxRecovery outlasts the longest keep_firing_for and a group_interval.
+	// outlierCall is the deadline for an outlier, which must persist for three rounds and two minutes.
+	outlierCall = 5 * time.Minute
+	// maxRecovery outlasts a root cause's keep_firing_for and a group_interval.
 	maxRecovery = 8 * time.Minute
 	// ownNode ends the name of a network of which only one node is scraped.
 	ownNode = ", one node scraped"
@@ -32,12 +38,13 @@ const (
 type outage struct {
 	name       string
 	begin, end func(c *cluster.Cluster)
-	cause      string // the alert that must be among the calls; empty: nobody must be called
-	ownCause   string // the same for an operator who scrapes only the last member; empty: not tried
-	database   string // its URL; empty: one of a server that stays up
+	cause      string        // the alert that must be among the calls; empty: nobody must be called
+	ownCause   string        // the same for an operator who scrapes only the last member; empty: not tried
+	database   string        // its URL; empty: one of a server that stays up
+	deadline   time.Duration // for the first notification; the default is firstCall
 }
 
-func outages(t *testing.T, d *cluster.Database) []outage {
+func outages(t *testing.T, d *cluster.Database, keys []signing.Key) []outage {
 	t.Helper()
 	kill := func(numbers ...int) func(*cluster.Cluster) {
 		return func(c *cluster.Cluster) {
@@ -68,8 +75,29 @@ func outages(t *testing.T, d *cluster.Database) []outage {
 			name: "the first source", cause: "NoPrices", ownCause: "NoPrices",
 			begin: answer("coinbase", unavailable), end: answer("coinbase", 0),
 		},
+		{
+			name: "outlier", cause: "SafetyMarginLow", ownCause: "SafetyMarginLow", deadline: outlierCall,
+			begin: func(c *cluster.Cluster) { makeOutlier(t, c.Nodes[1]) }, end: start,
+		},
+		{
+			name: "duplicate key", cause: "DuplicateKey", ownCause: "DuplicateKey",
+			begin: func(c *cluster.Cluster) { c.Add(keys[1]).Start() }, end: kill(len(keys)),
+		},
 		{name: "rolling restart", begin: func(c *cluster.Cluster) { restartEach(t, c) }, end: start},
 	}
+}
+
+// makeOutlier restarts a node with sources that are all 3% too high.
+func makeOutlier(t *testing.T, p *cluster.Process) {
+	t.Helper()
+	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, time.Minute, time.Now)
+	must(t, err)
+	replay.Fault = func(string) source.Fault { return source.Fault{Lie: 30_000} }
+	server := httptest.NewServer(replay)
+	t.Cleanup(server.Close)
+	p.Stop()
+	p.Set("GP_PRICEURL=" + server.URL)
+	p.Start()
 }
 
 func restartEach(t *testing.T, c *cluster.Cluster) {
@@ -90,8 +118,9 @@ func TestOutages(t *testing.T) { //nolint:paralleltest // it takes the whole mac
 	must(t, flags.Parse(flag.Args()))
 	length := time.Duration(*minutes * float64(time.Minute))
 
-	list := outages(t, cluster.NewDatabase(t))
-	networks := startNetworks(t, list)
+	keys := forge.Keys(t, 5)
+	list := outages(t, cluster.NewDatabase(t), keys)
+	networks := startNetworks(t, list, keys)
 	a := startAlertmanager(t)
 	nodes, bootstrapNodes := targetsOf(list, networks)
 	p := startPrometheus(t, a, nodes, bootstrapNodes)
@@ -107,13 +136,14 @@ func TestOutages(t *testing.T) { //nolint:paralleltest // it takes the whole mac
 	for i, o := range list {
 		o.end(networks[i])
 	}
-	<-time.After(min(length/2, maxRecovery))
+	<-time.After(max(min(length/2, maxRecovery), time.Until(began.Add(outlierCall))))
 
 	fmt.Fprint(t.Output(), "| Outage | Alerts fired | Notifications | Time to first notification |\n|---|---|---|---|\n")
 	for _, o := range list {
-		report(t, o.name, o.cause, began, a, p)
+		deadline := cmp.Or(o.deadline, firstCall)
+		report(t, o.name, o.cause, began, deadline, a, p)
 		if o.ownCause != "" {
-			report(t, o.name+ownNode, o.ownCause, began, a, p)
+			report(t, o.name+ownNode, o.ownCause, began, deadline, a, p)
 		}
 	}
 	for _, failed := range p.query(t, `max_over_time(ALERTS{network=""}[1d])`) {
@@ -123,11 +153,10 @@ func TestOutages(t *testing.T) { //nolint:paralleltest // it takes the whole mac
 
 // startNetworks starts a network for each outage. Rounds and windows are short, so symptoms follow their
 // cause as closely as they can.
-func startNetworks(t *testing.T, list []outage) (networks []*cluster.Cluster) {
+func startNetworks(t *testing.T, list []outage, keys []signing.Key) (networks []*cluster.Cluster) {
 	t.Helper()
 	program := cluster.Build(t)
 	server := postgrestest.Start(t)
-	keys := forge.Keys(t, 5)
 	var signers []string
 	for _, key := range keys[1:] {
 		signers = append(signers, key.Address().String())
@@ -185,7 +214,7 @@ func countTargets(list []targets) (count int) {
 }
 
 // report prints the row of a network, and checks its calls.
-func report(t *testing.T, network, cause string, began time.Time, a *alertmanager, p prometheus) {
+func report(t *testing.T, network, cause string, began time.Time, deadline time.Duration, a *alertmanager, p prometheus) {
 	t.Helper()
 	calls := a.callsOf(network)
 	var called []string
@@ -200,7 +229,7 @@ func report(t *testing.T, network, cause string, began time.Time, a *alertmanage
 	if len(calls) > 0 {
 		waited := calls[0].at.Sub(began)
 		first = fmt.Sprintf("%.0f s", waited.Seconds())
-		if waited < 0 || waited > firstCall {
+		if waited < 0 || waited > deadline {
 			t.Errorf("%s: the first call came after %s", network, first)
 		}
 	}
