@@ -113,6 +113,7 @@ func (w *Writer) flush(ctx context.Context, spread time.Duration) {
 type turn struct {
 	*Writer
 	mode      turnMode
+	dueBy     time.Time       // the turn covers the prices that were due by then
 	below     consensus.Round // only rounds before this one are stored; 0 means no limit
 	verifier  *rowVerifier
 	canary    *canary  // detects whether the database has lost rows
@@ -124,17 +125,19 @@ type turnMode int
 
 const (
 	insertMissing turnMode = iota
-	insertOverdue          // only prices that have been due for headStart
+	insertOverdue          // only prices that were already due in an earlier window
 	leaveMissing
 )
 
-// headStart keeps other nodes from racing a slow writer when windows are short.
+// headStart is the least time that the writers get to store a price, however short the windows are.
 const headStart = 10 * time.Second
 
-// inserts reports whether this turn inserts a certificate's missing rows.
+// inserts reports whether this turn inserts a certificate's missing rows. Other nodes leave new prices to the
+// window's writer, whose INSERT may still be running.
 func (t *turn) inserts(c *store.Kept) bool {
-	overdue := t.Now().Sub(c.Completed) - t.SettlePeriod // negative if the certificate is dated in the future
-	return t.mode == insertMissing || t.mode == insertOverdue && (overdue >= headStart || overdue < 0)
+	overdue := t.dueBy.Sub(c.Completed) - t.SettlePeriod // negative if the certificate is dated in the future
+	isOverdue := overdue >= max(t.FlushInterval, headStart) || overdue < 0
+	return t.mode == insertMissing || t.mode == insertOverdue && isOverdue
 }
 
 // runTurn stores the prices that were due by the given time.
@@ -152,9 +155,9 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode, dueBy time.Time) er
 	if w.State().Stored.IsZero() && canary.saved.Created.Before(w.Now()) { // the database's clock may be wrong
 		w.recordStored(canary.saved.Created)
 	}
-	t := turn{Writer: w, mode: mode, below: below, verifier: newRowVerifier(&w.Policy), canary: canary}
+	t := turn{Writer: w, mode: mode, dueBy: dueBy, below: below, verifier: newRowVerifier(&w.Policy), canary: canary}
 	t.verifier.doubtsRoster = mode == leaveMissing
-	if err := t.storeDuePrices(ctx, dueBy); err != nil {
+	if err := t.storeDuePrices(ctx); err != nil {
 		w.suspectIDs = addIDs(w.suspectIDs, t.verifier.suspectIDs()...)
 		return err
 	}
@@ -164,9 +167,9 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode, dueBy time.Time) er
 }
 
 // storeDuePrices processes the due prices in batches, newest rounds first, until the window ends.
-func (t *turn) storeDuePrices(ctx context.Context, dueBy time.Time) error {
+func (t *turn) storeDuePrices(ctx context.Context) error {
 	window := t.currentWindow()
-	settled := dueBy.Add(-t.SettlePeriod) // rule 8.2: due GP_SETTLEPERIOD after the last attestation
+	settled := t.dueBy.Add(-t.SettlePeriod) // rule 8.2: due GP_SETTLEPERIOD after the last attestation
 	due, err := t.Journal.DuePrices(ctx, settled, t.below, writeBatch)
 	if err != nil {
 		return err

@@ -381,10 +381,10 @@ func TestWriterCoversForOthers(t *testing.T) {
 	}
 
 	justDue := network.Certify(t, writeRound+2, 1)
-	justDue.Completed = w.now.Add(writeFlush - writeSettle - time.Second)
+	justDue.Completed = w.now.Add(time.Second - writeSettle)
 	w.keep(t, justDue)
 	if first, second := w.turn(t), w.turn(t); first.Backlog.Waiting != 1 || second.Backlog.Waiting != 0 {
-		t.Errorf("a price that has been due for a second: %+v, and a window later %+v", first, second)
+		t.Errorf("a price that the window's writer may still be inserting: %+v, and a window later %+v", first, second)
 	}
 }
 
