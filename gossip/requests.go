@@ -38,6 +38,8 @@ type ServeConfig struct {
 	MaxRequest, MaxResponse int
 	// Handler serves incoming requests.
 	Handler Handler
+	// Independent lets a peer have a request in progress on this protocol while it has one on another.
+	Independent bool
 }
 
 // Handler serves a peer's request. It is called concurrently, but for only one request per peer at a time. If
@@ -53,9 +55,9 @@ func byProtocol(configs []ServeConfig) map[string]ServeConfig {
 }
 
 // Request sends a request to a connected peer over one of the configured protocols and returns the response.
-// Send only one request per peer and protocol at a time: the peer rejects concurrent requests and eventually
-// bans the caller. The request fails if the response arrives at less than 64 KiB per 10 s. Errors wrap
-// ErrTooLarge if the response exceeds the protocol's MaxResponse, or the underlying libp2p error.
+// Send only one request per peer at a time: the peer rejects concurrent requests and eventually bans the
+// caller. The request fails if the response arrives at less than 64 KiB per 10 s. Errors wrap ErrTooLarge if
+// the response exceeds the protocol's MaxResponse, or the underlying libp2p error.
 func (n *Network) Request(ctx context.Context, id peer.ID, name string, request []byte) ([]byte, error) {
 	cfg, ok := n.services[name]
 	if !ok {
@@ -126,7 +128,7 @@ func (n *Network) serveStream(ctx context.Context, cfg ServeConfig, s network.St
 
 // requester is the state of one peer's requests. It is safe for concurrent use.
 type requester struct {
-	busy      sync.Map      // the protocols on which one of the peer's requests is being served
+	busy      sync.Map      // requests being served: by protocol if that is independent, otherwise under ""
 	responses *rate.Limiter // limits the bytes sent to the peer
 }
 
@@ -141,10 +143,14 @@ func (n *Network) respond(ctx context.Context, cfg ServeConfig, s network.Stream
 		return errBanned
 	}
 	sender := n.limiter.ensureRequester(from)
-	if _, busy := sender.busy.LoadOrStore(cfg.Protocol, true); busy {
+	lane := ""
+	if cfg.Independent {
+		lane = cfg.Protocol
+	}
+	if _, busy := sender.busy.LoadOrStore(lane, true); busy {
 		return errors.New("peer already has a request in progress")
 	}
-	defer sender.busy.Delete(cfg.Protocol)
+	defer sender.busy.Delete(lane)
 
 	// Read the request before taking a semaphore slot, so that a slow sender cannot tie one up.
 	request, err := readMessage(s, cfg.MaxRequest)

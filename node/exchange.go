@@ -31,8 +31,13 @@ func newStatusExchange(self identity, heard *members.Members) *statusExchange {
 
 func (e *statusExchange) service() gossip.ServeConfig {
 	size := consensus.WireSize(consensus.MaxHeartbeat)
-	protocol := global.Topic(e.policy.Network, "status")
-	return gossip.ServeConfig{Protocol: protocol, MaxRequest: size, MaxResponse: size, Handler: e.serve}
+	return gossip.ServeConfig{
+		Protocol:    global.Topic(e.policy.Network, "status"),
+		MaxRequest:  size,
+		MaxResponse: size,
+		Handler:     e.serve,
+		Independent: true, // of the syncer's requests
+	}
 }
 
 // serve records a heartbeat, and responds with that of another node that has the same key, if there is one.
