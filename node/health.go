@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
@@ -69,6 +70,7 @@ func (n *Node) snapshot() health.Snapshot {
 		Flush:      n.cfg.FlushInterval,
 		Peers:      len(n.link.topicPeers()),
 		Network:    network,
+		Excused:    n.excused,
 		Explain:    func(pair price.Pair) string { return n.margin.Explain(&network, pair) },
 		LastRounds: n.history.LastRounds(),
 		Own:        n.history.Own(),
@@ -97,6 +99,31 @@ func (n *Node) backlog(writing writer.State) health.Backlog {
 		backlog.Due = writing.Backlog.Since.Add(n.cfg.SettlePeriod)
 	}
 	return backlog
+}
+
+// excuseStart returns the round up to which quorum_reached assumes that no price was needed. With
+// GP_DEVIATIONTHRESHOLD, a node can't know that until the next round. The journal remembers a start until a
+// quorum follows it, so that restarting again doesn't renew the excuse.
+func excuseStart(ctx context.Context, self identity, journal *store.Journal) consensus.Round {
+	if self.policy.DeviationThreshold == 0 {
+		return 0
+	}
+	// Errors are left to the journal check, so that a node can start on a full disk.
+	if round, _ := journal.UnconfirmedStart(ctx); round != 0 && round <= self.currentRound() {
+		return round
+	}
+	_ = journal.SetUnconfirmedStart(ctx, self.currentRound())
+	return self.currentRound()
+}
+
+// confirmStart waits for a quorum, and then lets the next restart be excused again.
+func (n *Node) confirmStart(ctx context.Context) {
+	for n.excused != 0 && global.Wait(ctx, global.UntilTick(health.Period)) {
+		rounds := slices.Collect(maps.Values(n.history.LastRounds()))
+		if len(rounds) > 0 && slices.Max(rounds) >= n.excused && n.journal.SetUnconfirmedStart(ctx, 0) == nil {
+			return
+		}
+	}
 }
 
 const (

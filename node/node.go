@@ -19,6 +19,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -63,6 +64,7 @@ type Node struct {
 	link      *link
 	announcer *announcer
 	opened    *closer
+	excused   consensus.Round // see excuseStart
 
 	// Used to serve queries.
 	listedPairs []price.Pair
@@ -153,6 +155,7 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		link:        link,
 		announcer:   announcer,
 		opened:      opened,
+		excused:     excuseStart(ctx, self, stores.journal),
 		listedPairs: listPairs(cfg, parts.PairOrder),
 		series:      store.NewSeries(stores.prices, cfg.Network, store.PaceOf(&self.policy), self.now),
 		observer:    newObserver(self, memory, link, source, syncer, announcer),
@@ -182,6 +185,7 @@ func (n *Node) Run(ctx context.Context) error {
 	running.Go(func() { n.heartbeater.Run(ctx) })
 	running.Go(func() { n.janitor.Run(ctx) })
 	running.Go(func() { n.disk.Run(ctx) })
+	running.Go(func() { n.confirmStart(ctx) })
 	running.Go(func() { logReadiness(ctx, n.Board, n.log) })
 	err := n.link.network.Run(ctx)
 	running.Wait()

@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store/internal/disk"
 )
 
-// The journal's state table is a small key-value store. It holds the history of terms, the known peers, and
-// the newest row that the node has seen.
+// The journal's state table is a small key-value store. It holds the history of terms, the known peers, the
+// newest row that the node has seen, and the start that hasn't been followed by a quorum yet.
 
 // Era is a Term with the last round that it applied to.
 type Era struct {
@@ -68,6 +68,16 @@ func (j *Journal) SetNewest(ctx context.Context, newest Newest) error {
 // Newest returns the last value passed to SetNewest, or the zero value. DueAgain clears it.
 func (j *Journal) Newest(ctx context.Context) (newest Newest, err error) {
 	return loadState[Newest](ctx, j, callLimit, "newest")
+}
+
+// SetUnconfirmedStart saves the round in which the node started, or 0 once it has seen a quorum since.
+func (j *Journal) SetUnconfirmedStart(ctx context.Context, round consensus.Round) error {
+	return j.saveState(ctx, callLimit, "unconfirmed start", round)
+}
+
+// UnconfirmedStart returns the last value passed to SetUnconfirmedStart, or 0.
+func (j *Journal) UnconfirmedStart(ctx context.Context) (consensus.Round, error) {
+	return loadState[consensus.Round](ctx, j, callLimit, "unconfirmed start")
 }
 
 const (

@@ -32,8 +32,7 @@ type Board struct {
 
 // run is the state that checks need across snapshots.
 type run struct {
-	bootstrap  bool            // the node is a bootstrap node
-	firstRound consensus.Round // the round in which the node started
+	bootstrap bool // the node is a bootstrap node
 
 	outvotedSince time.Time // start of the roster grace period; zero if the node was never outvoted
 	lastOutvoted  time.Time
@@ -109,9 +108,7 @@ func (b *Board) refresh() {
 	b.refreshed = now
 
 	s := b.snapshot()
-	if !b.run.bootstrap {
-		b.run.record(&s)
-	}
+	b.run.recordOutvoted(&s)
 	s.run = b.run
 	b.inGrace = inGrace(&s)
 

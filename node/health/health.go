@@ -62,6 +62,7 @@ type Snapshot struct {
 	Network members.Network
 
 	LastRounds map[price.Pair]consensus.Round // History.LastRounds
+	Excused    consensus.Round                // the node's first start since it last saw a quorum
 	Explain    func(price.Pair) string        // why a pair got no price in the last attempt; may be nil
 	Own        history.Own                    // History.Own
 	Source     Source

@@ -425,8 +425,8 @@ func TestQuorumReached(t *testing.T) {
 	}
 }
 
-// A new node is ready only once it has seen a price. With GP_DEVIATIONTHRESHOLD, restarts excuse the lack of
-// a new one until it is due.
+// A new node is ready only once it has seen a price. With GP_DEVIATIONTHRESHOLD, no start can excuse the
+// lack of a new one once GP_HEARTBEAT has made it due.
 func TestQuorumReachedAfterStart(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -438,7 +438,7 @@ func TestQuorumReachedAfterStart(t *testing.T) {
 		}
 		n.signRound()
 		for minute := range 66 {
-			n.restart()
+			n.Excused = n.Policy.RoundAt(time.Now())
 			if c := n.watch(interval, "quorum_reached"); (c.State == health.OK) != (minute < 64) {
 				t.Fatalf("after %d minutes: %+v", minute+1, c)
 			}
@@ -459,8 +459,8 @@ func TestBacklog(t *testing.T) {
 		}{
 			{90 * time.Second, health.OK, "100 prices pending"},
 			{10 * time.Second, health.Warning, "100 prices pending: the oldest was due 1m40s ago (up to 1m30s is normal)"},
-			{140 * time.Second, health.Warning, "4m0s ago"},
-			{10 * time.Second, health.Failing, "nothing stored for 4m10s"},
+			{80 * time.Second, health.Warning, "3m0s ago"},
+			{10 * time.Second, health.Failing, "nothing stored for 3m10s"},
 		} {
 			n.watch(step.wait, "backlog")
 			n.restart()
@@ -491,6 +491,14 @@ func TestBacklogQuiet(t *testing.T) {
 		}
 		if c := n.watch(10*time.Minute, "backlog"); c.State != health.Failing {
 			t.Errorf("nothing is stored: %+v", c)
+		}
+		n.Backlog = health.Backlog{Waiting: 1, Due: time.Now(), Stored: time.Now().Add(-time.Minute), Refused: 1}
+		if c := n.watch(10*time.Minute, "backlog"); c.State != health.Warning {
+			t.Errorf("the only new price was rejected: %+v", c)
+		}
+		n.Backlog.Waiting++
+		if c := n.watch(10*time.Second, "backlog"); c.State != health.Failing {
+			t.Errorf("another new price isn't stored either: %+v", c)
 		}
 	})
 }

@@ -169,11 +169,9 @@ func (s *Snapshot) outage() time.Duration {
 	return max(s.Now.Sub(s.firstMissed(newest).Start()), s.Now.Sub(cmp.Or(s.Backlog.Due, s.Now)))
 }
 
-// record updates the state that checks need across snapshots. A tie between rosters grants no grace, because
-// there may be no node left that writes. Neither does being outvoted again within rosterGrace of the last time.
-func (r *run) record(s *Snapshot) {
-	current := s.Policy.RoundAt(s.Now)
-	r.firstRound = min(cmp.Or(r.firstRound, current), current) // the clock may be set back
+// recordOutvoted starts the grace period. A tie between rosters grants none, because there may be no node left
+// that writes. Neither does being outvoted again within rosterGrace of the last time.
+func (r *run) recordOutvoted(s *Snapshot) {
 	if roster := s.Network.Roster; roster.Outvoted && !roster.Tied {
 		if s.Now.Sub(r.lastOutvoted).Abs() > rosterGrace {
 			r.outvotedSince = s.Now

@@ -164,12 +164,12 @@ func checkQuorumReached(s *Snapshot) result {
 }
 
 // firstMissed returns the first round after last that should have had a price. The journal doesn't record
-// rounds that needed none (GP_DEVIATIONTHRESHOLD), so those before the node started are assumed to be fine
-// until GP_HEARTBEAT made a price due.
+// rounds that needed none (GP_DEVIATIONTHRESHOLD), so those up to s.Excused are assumed to be fine, unless
+// GP_HEARTBEAT made a price due.
 func (s *Snapshot) firstMissed(last consensus.Round) consensus.Round {
 	due := s.Policy.RoundAt(last.Start().Add(s.Policy.LongestPause()))
 	length := roundLength(&s.Policy)
-	return max(last+length, min(s.run.firstRound+length, due))
+	return max(last+length, min(s.Excused+length, due))
 }
 
 // checkMargin warns about members that are online but persistently don't help. members_heard covers the

@@ -121,8 +121,7 @@ func checkBacklog(s *Snapshot) result {
 		return ok("%s", pending)
 	}
 	v := warning("%s: the oldest was due %s ago (up to %s is normal)", pending, overdue, normal)
-	stalled := s.Now.Sub(s.Backlog.Stored) > 2*normal+s.Policy.LongestPause()
-	if stalled && overdue > 2*normal {
+	if overdue > 2*normal && isStalled(s) {
 		idle := "yet"
 		if !s.Backlog.Stored.IsZero() {
 			idle = "for " + s.Now.Sub(s.Backlog.Stored).Round(time.Second).String()
@@ -142,6 +141,14 @@ func checkBacklog(s *Snapshot) result {
 	return v
 }
 
-// normalDelay returns how long a due price may stay pending: until the end of the next flush window, plus time
-// for a slow write.
+// isStalled reports whether the overdue prices show that nothing is being stored, rather than that a few are
+// stuck. Either they came after the last stored price, or even the longest pause between prices has passed.
+func isStalled(s *Snapshot) bool {
+	b, normal := &s.Backlog, normalDelay(s)
+	stuck := b.Refused + len(s.FalseRows) + len(s.Unreadable)
+	return b.Waiting > stuck && b.Stored.Sub(b.Due) < normal || s.Now.Sub(b.Stored) > 2*normal+s.Policy.LongestPause()
+}
+
+// normalDelay returns how long a due price may stay pending: until this node's turn in the second flush
+// window after it became due.
 func normalDelay(s *Snapshot) time.Duration { return max(3*s.Flush, 30*time.Second) }

@@ -210,3 +210,27 @@ func TestLaggingMemberCounts(t *testing.T) { //nolint:paralleltest // see simula
 		wantMargin(n, 1)
 	})
 }
+
+// In a quiet market, a restarted node sees no quorum until the next round. That is excused, but only once.
+func TestRestartsInQuietMarket(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 2*time.Minute, 5_000
+		n.StartAll()
+		restartAfter := func(pause time.Duration) {
+			simulation.Pass(pause)
+			n.Nodes[0].Stop()
+			n.Nodes[0].Start()
+		}
+		for range 2 {
+			restartAfter(11 * time.Minute)
+			wantCheck(n, n.Nodes[0], "quorum_reached", health.OK)
+		}
+		n.Nodes[2].Stop()
+		n.Nodes[3].Stop()
+		for range 9 {
+			restartAfter(time.Minute)
+		}
+		wantCheck(n, n.Nodes[0], "quorum_reached", health.Failing)
+	})
+}

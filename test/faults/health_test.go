@@ -6,10 +6,12 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/simulation"
@@ -20,7 +22,7 @@ const (
 	healthRound  = 15 * time.Second
 	checkDelay   = 2 * health.Period // evaluation and debouncing
 	signingBound = 4*healthRound + 7*time.Second + checkDelay
-	storingBound = 5*time.Second + time.Minute + healthRound + checkDelay
+	storingBound = 5*time.Second + time.Minute + checkDelay
 )
 
 // TestHealthMatchesOutcome injects random faults that overlap, flap and repeat. It compares each node's checks
@@ -31,7 +33,7 @@ func TestHealthMatchesOutcome(t *testing.T) { //nolint:paralleltest // see simul
 	for seed := range seeds { //nolint:paralleltest // as above
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			simulation.Run(t, 4, func(n *simulation.Network) {
-				w := newWatcher(n, &total)
+				w := newWatcher(n, &total, seed%2 == 1)
 				random := rand.New(rand.NewPCG(seed, 40))
 				for range episodes {
 					w.runEpisode(random)
@@ -55,11 +57,12 @@ type watcher struct {
 	quotes *quotes
 	total  *verdicts
 
-	cut       [4][4]bool
-	started   [4]time.Time
-	excused   [4]time.Time // when the node was last in its roster grace period
-	disturbed [4]time.Time // when a fault last affected the node
-	blinded   [4]time.Time // when its database or its roster last kept it from seeing valid rows
+	cut        [4][4]bool
+	started    [4]time.Time
+	excused    [4]time.Time // when the node was last in its roster grace period
+	firstStart [4]time.Time // the first one after a signed round
+	disturbed  [4]time.Time // when a fault last affected the node
+	blinded    [4]time.Time // when its database or its roster last kept it from seeing valid rows
 	// When the node first had a round's certificate, and when its database first had the row.
 	held, stored [4]map[consensus.Round]time.Time
 	lastSigned   consensus.Round
@@ -74,9 +77,17 @@ type sample struct {
 	underFault bool
 }
 
-func newWatcher(n *simulation.Network, total *verdicts) *watcher {
+func newWatcher(n *simulation.Network, total *verdicts, withThreshold bool) *watcher {
 	w := &watcher{Network: n, quotes: newQuotes(n), total: total}
 	n.Settings.SettlePeriod, n.Settings.FlushInterval = 5*time.Second, 5*time.Second
+	if withThreshold { // the price rises by more than the threshold in every round
+		feed, began := n.Feed, time.Now()
+		n.Settings.DeviationThreshold = 100
+		n.Feed = func(node int, round consensus.Round, pair price.Pair) string {
+			quote, _ := strconv.Atoi(feed(node, round, pair))
+			return fmt.Sprint(quote * (1000 + int(round.Start().Sub(began)/healthRound)))
+		}
+	}
 	n.Links.Near()
 	n.Nodes[3].UseOwnDatabase()
 	for i, member := range n.Nodes {
@@ -111,6 +122,9 @@ func (w *watcher) faults() []healthFault {
 			if member.Stop(); !on {
 				member.Start()
 				w.started[member.Number] = time.Now()
+				if first := &w.firstStart[member.Number]; first.Before(w.lastSigned.Start().Add(healthRound)) {
+					*first = time.Now()
+				}
 			}
 		}},
 		{name: "outlier", set: quote(31)},
@@ -217,7 +231,8 @@ func (w *watcher) sample(underFault bool) {
 		if time.Since(w.excused[i]) <= checkDelay {
 			continue
 		}
-		if time.Since(w.lastSigned.Start()) > signingBound {
+		isExcused := w.Settings.DeviationThreshold > 0 && time.Since(w.firstStart[i]) <= signingBound
+		if time.Since(w.lastSigned.Start()) > signingBound && !isExcused {
 			w.wantSigningAlarm(member, failing)
 		}
 		if readsRows && time.Since(w.lastProgress(member)) > storingBound {
