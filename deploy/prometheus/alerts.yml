@@ -120,8 +120,7 @@ groups:
           action: >-
             Run `gossip-price status --url http://{{ range printf "topk(1,
             gossip_price_check{job=%q,network=%q,name=~'duplicate_key'})" $labels.job $labels.network | query
-            }}{{ .Labels.instance }}{{ end }}` to identify the member, and stop one copy. If its operator didn't
-            start both, the key was stolen: replace it.
+            }}{{ .Labels.instance }}{{ end }}` to identify the member, and stop one copy. If its operator doesn't know both, the key may be stolen: replace it.
           runbook_url: https://github.com/gossip-price/gossip-price/blob/main/docs/alerts.md#duplicatekey
 
       # The value is the nodes' median margin. The conditions add up time instead of using `for`, which a flapping

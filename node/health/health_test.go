@@ -185,7 +185,7 @@ func ills() []ill {
 			s.RosterErr = errors.New("line 3")
 		}},
 		{"safety_margin", warning, "outlier of a member; no margin left", func(s *health.Snapshot) {
-			s.Network.Margin = &members.Margin{Text: "no margin left: causes"}
+			s.Network.Margin = &members.Margin{Text: "no margin left (causes)"}
 			problem(members.Outlier, 0, 1)(s)
 		}},
 		{"safety_margin", warning, "absent of a member", problem(members.Absent, 0, 1)},
@@ -408,7 +408,7 @@ func TestQuorumReached(t *testing.T) {
 					t.Errorf("%s, after %d minutes: %+v", name, minute+1, c)
 				}
 			}
-			want := "no price reached a quorum in the last 3 rounds: the cause for BTC-USD"
+			want := "no price signed for 3 rounds: the cause for BTC-USD"
 			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != want {
 				t.Errorf("%s: %+v", name, c)
 			}

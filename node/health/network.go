@@ -21,7 +21,7 @@ func networkRules() []Rule {
 		Worst:    Warning,
 		evaluate: checkProblems(members.DuplicateKey),
 		Meaning:  "Two nodes with one key disconnect each other, so that member may stop signing.",
-		Remedy:   "Stop one of the two nodes. If the member's operator didn't start both, replace the key: it was stolen.",
+		Remedy:   "Stop one of the two nodes. If the member's operator doesn't know both, the key may be stolen: replace it.",
 	}, {
 		Name:        "settings_agree",
 		Worst:       Warning,

@@ -155,7 +155,7 @@ func checkQuorumReached(s *Snapshot) result {
 	case newest == 0:
 		v = failing("no signed price yet")
 	default:
-		v = failing("no price reached a quorum in the last %d rounds", (running-newest)/roundLength(&s.Policy)-1)
+		v = failing("no price signed for %d rounds", (running-newest)/roundLength(&s.Policy)-1)
 	}
 	if s.Explain != nil {
 		v.detail = strings.TrimSuffix(v.detail+": "+s.Explain(behind[0]), ": ")
@@ -181,7 +181,7 @@ func checkMargin(s *Snapshot) result {
 	case v.state == OK:
 		v.detail = margin.Text
 	default:
-		summary, _, _ := strings.Cut(margin.Text, ": ")
+		summary, _, _ := strings.Cut(margin.Text, " (")
 		v.detail += "; " + summary
 	}
 	return v

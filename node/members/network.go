@@ -30,8 +30,8 @@ type Network struct {
 	Margin   *Margin         `json:"margin,omitempty"` // nil from releases that don't report it
 }
 
-// Margin is the safety margin of the weakest pair that is being signed. A member counts toward it if it is
-// online and its price agreed with the median in the latest finished round.
+// Margin is the safety margin of the weakest pair. A member counts toward it if it is online and its price
+// agreed with the median in the latest finished round.
 type Margin struct {
 	// Failures is how many more members can fail before prices stop. It is negative if they have stopped.
 	Failures int    `json:"failures"`

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -81,7 +82,7 @@ func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 
 		q[3][1].Store(3090)
 		simulation.Pass(30 * time.Second)
-		wantMargin(n, 0, "can't tolerate", fourth+" is 3.00% above the median")
+		wantMargin(n, 0, "can tolerate 0 more failures", fourth+" is 3.00% above the median")
 		wantCheck(n, self, "safety_margin", health.OK) // not persistent yet
 		simulation.Pass(45 * time.Second)
 		wantCheck(n, self, "safety_margin", health.Warning, fourth+" is an outlier", "ETH-USD 3.00% above")
@@ -96,6 +97,7 @@ func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 
 		q[2][1].Store(0)
 		simulation.Pass(75 * time.Second)
+		wantMargin(n, -1, "ETH-USD") // although BTC-USD is still being signed
 		wantCheck(n, self, "quorum_reached", health.Warning,
 			"only 2 of the required 3 members agree on ETH-USD", third+" sent no observation", fourth+" is 3.00% above")
 		isThird := func(m members.Member) bool { return m.Address.Short() == third }
@@ -136,7 +138,7 @@ func TestMissingSignatureIsNamed(t *testing.T) { //nolint:paralleltest // see si
 		n.Nodes[2].Behaviour, n.Nodes[3].Behaviour = simulation.Silent, simulation.Dead
 		n.StartAll()
 		simulation.Pass(time.Minute)
-		wantMargin(n, -1, n.Nodes[2].Signer().Short()+" didn't sign", n.Nodes[3].Signer().Short()+" is offline")
+		wantMargin(n, -1, n.Nodes[2].Signer().Short()+" sent no signature", n.Nodes[3].Signer().Short()+" is offline")
 	})
 }
 
@@ -232,5 +234,21 @@ func TestRestartsInQuietMarket(t *testing.T) { //nolint:paralleltest // see simu
 			restartAfter(time.Minute)
 		}
 		wantCheck(n, n.Nodes[0], "quorum_reached", health.Failing)
+	})
+}
+
+// Node 0 starts with its clock an hour ahead. Node 3 sends no prices, and claims to have just restarted.
+func TestAbsentMemberIsNamed(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		n.Nodes[0].Ahead.Store(int64(time.Hour))
+		n.Nodes[3].Behaviour = simulation.Lying
+		n.Nodes[3].Claims = func(status *wire.Status) { status.Start = uint64(time.Now().UnixMilli()) }
+		n.StartAll()
+		simulation.Pass(20 * time.Second)
+		n.Nodes[0].Ahead.Store(0)
+		simulation.Pass(3 * time.Minute)
+		wantMargin(n, 0, n.Nodes[3].Signer().Short()+" sent no observation")
+		wantCheck(n, n.Nodes[0], "safety_margin", health.Warning, n.Nodes[3].Signer().Short()+" is online, but")
 	})
 }

@@ -124,7 +124,7 @@ func (a *attempt) priceFault(member signing.Address, pair price.Pair, median pri
 	return ""
 }
 
-// signatureFault returns a description if a member didn't sign the report that came closest to a quorum.
+// signatureFault returns a description if a member's signature is missing from the best supported report.
 func (a *attempt) signatureFault(member signing.Address, pair price.Pair) string {
 	var most []consensus.Signed
 	for _, p := range a.Proposals {
@@ -135,7 +135,7 @@ func (a *attempt) signatureFault(member signing.Address, pair price.Pair) string
 	if slices.ContainsFunc(most, func(s consensus.Signed) bool { return s.Signer == member }) {
 		return ""
 	}
-	return "didn't sign"
+	return "sent no signature"
 }
 
 // describeDeviation formats a deviation in ppm, as in "3.00% above the median".

@@ -5,7 +5,9 @@ package margin
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
+	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -26,13 +28,14 @@ const (
 // Tracker records the outcome of recent rounds. It is safe for concurrent use.
 type Tracker struct {
 	policy consensus.Policy
-	began  consensus.Round
 	signed func() map[price.Pair]consensus.Round
 
-	mu     sync.Mutex // guards the fields below
-	last   *attempt   // the latest attempt that ended, or nil
-	agreed *attempt   // the attempt behind the last entry of rounds, or nil
-	rounds []round    // the latest rounds in which a quorum agreed, oldest first; at most maxRounds
+	mu      sync.Mutex                    // guards the fields below
+	began   consensus.Round               // the round in which the node started
+	offline map[signing.Address]time.Time // when each current member was last seen to be offline
+	last    *attempt                      // the latest attempt that ended, or nil
+	agreed  *attempt                      // the attempt behind the last entry of rounds, or nil
+	rounds  []round                       // the latest rounds in which a quorum agreed, oldest first; at most maxRounds
 }
 
 // New returns a Tracker for a node whose first round is began. signed returns each pair's latest round that
@@ -46,6 +49,7 @@ func (t *Tracker) Ended(state consensus.AttemptState) {
 	a := judge(&t.policy, state)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.began = min(t.began, a.Round) // the clock may have been set back
 	// Observations that were sent before the node started say nothing about their senders.
 	if a.Round <= t.began && (a.hasQuorum || len(a.Quiet) > 0) {
 		return
@@ -59,19 +63,27 @@ func (t *Tracker) Ended(state consensus.AttemptState) {
 
 // Describe adds the safety margin, each member's participation and any persistent faults to n.
 func (t *Tracker) Describe(n *members.Network) {
+	lastRounds := t.signed()
 	var signed consensus.Round
-	for _, round := range t.signed() {
+	for _, round := range lastRounds {
 		signed = max(signed, round)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	offline := make(map[signing.Address]time.Time, len(n.Members))
 	for i := range n.Members {
 		m := &n.Members[i]
 		m.Participation = t.participation(m.Address)
-		if m.Address != n.Self && isOnline(m) { // other checks cover the rest
+		if last := t.offline[m.Address]; !last.After(n.Time.Time) { // the clock may have been set back
+			offline[m.Address] = last
+		}
+		if !isOnline(m) { // members_heard reports that
+			offline[m.Address] = n.Time.Time
+		} else if m.Address != n.Self { // own_prices covers this node
 			n.Problems = append(n.Problems, t.findProblems(m)...)
 		}
 	}
+	t.offline = offline
 	slices.SortStableFunc(n.Problems, func(a, b members.Problem) int { return a.Since.Compare(b.Since.Time) })
 
 	a, missed := t.agreed, t.lastFinished(n) > max(signed, t.began)
@@ -82,7 +94,12 @@ func (t *Tracker) Describe(n *members.Network) {
 		n.Margin = new(t.assess(n, nil, "", false))
 		return
 	}
-	for _, pair := range a.pairs {
+	pairs := slices.Clone(a.pairs)
+	hasStopped := func(pair price.Pair) bool { return lastRounds[pair] < a.Round && len(a.prices(pair)) > 0 }
+	if i := slices.IndexFunc(t.policy.Pairs, hasStopped); i >= 0 {
+		pairs = append(pairs, t.policy.Pairs[i])
+	}
+	for _, pair := range pairs {
 		if margin := t.assess(n, a, pair, missed); n.Margin == nil || margin.Failures < n.Margin.Failures {
 			n.Margin = &margin
 		}
@@ -154,22 +171,19 @@ func (t *Tracker) assess(n *members.Network, a *attempt, pair price.Pair, missed
 }
 
 func newMargin(count, quorum int, verb string, causes []string) members.Margin {
-	margin := members.Margin{Failures: count - quorum}
-	tally := fmt.Sprintf("%d members %s, %d required", count, verb, quorum)
-	switch {
-	case count > quorum:
-		margin.Text = fmt.Sprintf("the network can tolerate %s (%s)", global.Plural(count-quorum, "more failure"), tally)
-	case count == quorum && count > 1:
-		margin.Text = fmt.Sprintf("the network can't tolerate another failure (%s)", tally)
-	case count == quorum:
-		margin.Text = "the network depends on a single member"
-	default:
-		margin.Text = fmt.Sprintf("only %d of the required %d members %s", count, quorum, verb)
+	var details []string
+	text := fmt.Sprintf("only %d of the required %d members %s", count, quorum, verb)
+	if count >= quorum {
+		text = "the network can tolerate " + global.Plural(count-quorum, "more failure")
+		details = append(details, fmt.Sprintf("%d %s, %d required", count, verb, quorum))
 	}
 	if len(causes) > 0 {
-		margin.Text += ": " + health.Named(causes, ", ")
+		details = append(details, health.Named(causes, ", "))
 	}
-	return margin
+	if len(details) > 0 {
+		text += " (" + strings.Join(details, "; ") + ")"
+	}
+	return members.Margin{Failures: count - quorum, Text: text}
 }
 
 func (t *Tracker) participation(member signing.Address) *members.Participation {
@@ -198,8 +212,8 @@ func (t *Tracker) participation(member signing.Address) *members.Participation {
 // findProblems reports a member that is online, but persistently disagrees or sends no price.
 func (t *Tracker) findProblems(m *members.Member) (problems []members.Problem) {
 	recent := t.rounds[max(0, len(t.rounds)-recentRounds):]
-	report := func(kind members.Kind, isBad func(result) bool, describe func(result) string) {
-		bad := slices.DeleteFunc(slices.Clone(recent), func(r round) bool { return !isBad(r.results[m.Address]) })
+	report := func(kind members.Kind, isBad func(round) bool, describe func(result) string) {
+		bad := slices.DeleteFunc(slices.Clone(recent), func(r round) bool { return !isBad(r) })
 		if len(bad) >= persistentRounds {
 			text := describe(bad[len(bad)-1].results[m.Address])
 			problems = append(problems, members.Problem{
@@ -210,14 +224,15 @@ func (t *Tracker) findProblems(m *members.Member) (problems []members.Problem) {
 			})
 		}
 	}
-	report(members.Outlier, func(r result) bool { return r.isOutlier }, func(r result) string {
+	isOutlier := func(r round) bool { return r.results[m.Address].isOutlier }
+	report(members.Outlier, isOutlier, func(r result) string {
 		return fmt.Sprintf("is an outlier (%s %s)", r.pair, describeDeviation(r.deviation))
 	})
-	// A member that is back from an outage gets one round to show that it works.
-	if t.agreed != nil && t.agreed.results[m.Address].missing != "" && m.Started.Before(t.agreed.Round.Start()) {
-		report(members.Absent, func(r result) bool { return r.missing != "" }, func(r result) string {
-			return fmt.Sprintf("is online, but this node received no %s price from it", r.missing)
-		})
+	isAbsent := func(r round) bool {
+		return r.results[m.Address].missing != "" && r.number.Start().After(t.offline[m.Address])
 	}
+	report(members.Absent, isAbsent, func(r result) string {
+		return fmt.Sprintf("is online, but this node received no %s price from it", r.missing)
+	})
 	return problems
 }

@@ -255,10 +255,10 @@ func (s *status) writeMembers(b *strings.Builder) {
 		}
 		connections := fmt.Sprint(len(m.ConnectedTo))
 		// Connections are unknown unless its status heartbeat refers to the same member list as this node's.
-		if len(m.ConnectedTo)+len(m.Received) == 0 {
+		if len(m.ConnectedTo)+len(m.Received) == 0 || !m.Alive {
 			connections = "-"
 		}
-		rounds, deviation := participation(m.Participation)
+		rounds, deviation := participation(m)
 		lines = append(lines,
 			[]string{m.Address.Short(), lastSeen, rounds, deviation, clock, version, pending(m), connections})
 	}
@@ -269,12 +269,13 @@ func (s *status) writeMembers(b *strings.Builder) {
 }
 
 // participation formats the rounds in which a member observed, and its latest deviation from the median.
-func participation(p *members.Participation) (rounds, deviation string) {
+func participation(m *members.Member) (rounds, deviation string) {
+	p := m.Participation
 	if p == nil {
 		return "-", "-"
 	}
 	rounds = fmt.Sprintf("%d/%d", p.Observed, p.Rounds)
-	if p.Deviation == nil {
+	if p.Deviation == nil || !m.Alive {
 		return rounds, "-"
 	}
 	return rounds, fmt.Sprintf("%+.2f%%", float64(*p.Deviation)/1e4)
