@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"math"
 	"path"
 	"slices"
 	"time"
@@ -221,8 +223,8 @@ func (n *Node) readMembers(s scrape) {
 		if member.Alive {
 			alive[label]++
 		}
-		if p := member.Participation; p != nil && label != allOthers {
-			readParticipation(s.with("member", label), p)
+		if label != allOthers {
+			readParticipation(s.with("member", label), cmp.Or(member.Participation, new(members.Participation)))
 		}
 	}
 	for label := range known {
@@ -231,11 +233,15 @@ func (n *Node) readMembers(s scrape) {
 	}
 }
 
+// readParticipation exports NaN for values that aren't known.
 func readParticipation(s scrape, p *members.Participation) {
 	s.gauge("member_participation_ratio", float64(p.Observed)/float64(p.Rounds),
 		"Share of the last 16 rounds with a quorum in which this node received a member's observation.")
+	deviation := math.NaN()
 	if p.Deviation != nil {
-		s.gauge("member_deviation_ratio", float64(*p.Deviation)/1e6, // from ppm
-			"Relative distance of a member's price from the median in the last round, for its worst pair.")
+		deviation = float64(*p.Deviation) / 1e6 // from ppm
 	}
+	s.gauge("member_deviation_ratio", deviation,
+		"Relative distance of a member's price from the median in the last round, for its worst pair. "+
+			"NaN if it had no price.")
 }
