@@ -497,8 +497,12 @@ func TestBacklogQuiet(t *testing.T) {
 			t.Errorf("the only new price was rejected: %+v", c)
 		}
 		n.Backlog.Waiting++
+		if c := n.watch(10*time.Second, "backlog"); c.State != health.Warning {
+			t.Errorf("the next price has only just been signed: %+v", c)
+		}
+		n.Backlog.Refused = 0
 		if c := n.watch(10*time.Second, "backlog"); c.State != health.Failing {
-			t.Errorf("another new price isn't stored either: %+v", c)
+			t.Errorf("nothing explains the overdue prices: %+v", c)
 		}
 	})
 }

@@ -142,11 +142,12 @@ func checkBacklog(s *Snapshot) result {
 }
 
 // isStalled reports whether the overdue prices show that nothing is being stored, rather than that a few are
-// stuck. Either they came after the last stored price, or even the longest pause between prices has passed.
+// stuck. Either none is known to be stuck and they came after the last stored price, or even the longest
+// pause between prices has passed.
 func isStalled(s *Snapshot) bool {
 	b, normal := &s.Backlog, normalDelay(s)
 	stuck := b.Refused + len(s.FalseRows) + len(s.Unreadable)
-	return b.Waiting > stuck && b.Stored.Sub(b.Due) < normal || s.Now.Sub(b.Stored) > 2*normal+s.Policy.LongestPause()
+	return stuck == 0 && b.Stored.Sub(b.Due) < normal || s.Now.Sub(b.Stored) > 2*normal+s.Policy.LongestPause()
 }
 
 // normalDelay returns how long a due price may stay pending: until this node's turn in the second flush
