@@ -63,6 +63,7 @@ func (n *Node) snapshot() health.Snapshot {
 		storeErr = writing.Err
 	}
 	network := n.link.survey()
+	n.excused.Store(min(n.excused.Load(), uint64(n.currentRound()))) // the clock may have been set back
 	return health.Snapshot{
 		Now:        n.now(),
 		Policy:     n.policy,
@@ -70,7 +71,7 @@ func (n *Node) snapshot() health.Snapshot {
 		Flush:      n.cfg.FlushInterval,
 		Peers:      len(n.link.topicPeers()),
 		Network:    network,
-		Excused:    n.excused,
+		Excused:    consensus.Round(n.excused.Load()),
 		Explain:    func(pair price.Pair) string { return n.margin.Explain(&network, pair) },
 		LastRounds: n.history.LastRounds(),
 		Own:        n.history.Own(),
@@ -118,9 +119,10 @@ func excuseStart(ctx context.Context, self identity, journal *store.Journal) con
 
 // confirmStart waits for a quorum, and then lets the next restart be excused again.
 func (n *Node) confirmStart(ctx context.Context) {
-	for n.excused != 0 && global.Wait(ctx, global.UntilTick(health.Period)) {
+	for n.excused.Load() != 0 && global.Wait(ctx, global.UntilTick(health.Period)) {
 		rounds := slices.Collect(maps.Values(n.history.LastRounds()))
-		if len(rounds) > 0 && slices.Max(rounds) >= n.excused && n.journal.SetUnconfirmedStart(ctx, 0) == nil {
+		confirmed := len(rounds) > 0 && uint64(slices.Max(rounds)) >= n.excused.Load()
+		if confirmed && n.journal.SetUnconfirmedStart(ctx, 0) == nil {
 			return
 		}
 	}

@@ -13,13 +13,13 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -64,7 +64,7 @@ type Node struct {
 	link      *link
 	announcer *announcer
 	opened    *closer
-	excused   consensus.Round // see excuseStart
+	excused   atomic.Uint64 // a round; see excuseStart
 
 	// Used to serve queries.
 	listedPairs []price.Pair
@@ -95,6 +95,7 @@ func New(ctx context.Context, cfg config.Config, parts Parts) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, opened.closeAll())
 	}
+	n.excused.Store(uint64(excuseStart(ctx, n.identity, n.journal)))
 	n.Board = newBoard(n.identity, n.snapshot, n.metrics)
 	n.page = dashboard.New(n, parts.Version)
 	n.registerCollectors()
@@ -155,7 +156,6 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 		link:        link,
 		announcer:   announcer,
 		opened:      opened,
-		excused:     excuseStart(ctx, self, stores.journal),
 		listedPairs: listPairs(cfg, parts.PairOrder),
 		series:      store.NewSeries(stores.prices, cfg.Network, store.PaceOf(&self.policy), self.now),
 		observer:    newObserver(self, memory, link, source, syncer, announcer),

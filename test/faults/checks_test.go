@@ -252,3 +252,20 @@ func TestAbsentMemberIsNamed(t *testing.T) { //nolint:paralleltest // see simula
 		wantCheck(n, n.Nodes[0], "safety_margin", health.Warning, n.Nodes[3].Signer().Short()+" is online, but")
 	})
 }
+
+// A start with a clock that is ahead must not excuse the rounds up to that time.
+func TestStartInFutureIsNoExcuse(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		n.Settings.DeviationThreshold = 5_000
+		n.Nodes[0].Ahead.Store(int64(2 * time.Hour))
+		n.StartAll()
+		simulation.Pass(20 * time.Second)
+		n.Nodes[0].Ahead.Store(0)
+		simulation.Pass(2 * time.Minute)
+		n.Nodes[2].Stop()
+		n.Nodes[3].Stop()
+		simulation.Pass(signingBound)
+		wantCheck(n, n.Nodes[0], "quorum_reached", health.Failing)
+	})
+}
