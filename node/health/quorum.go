@@ -178,6 +178,7 @@ func checkMargin(s *Snapshot) result {
 	v := checkProblems(members.Outlier, members.Absent)(s)
 	switch margin := s.Network.Margin; {
 	case margin == nil:
+	case v.state == OK && margin.Failures < 0: // quorum_reached reports that
 	case v.state == OK:
 		v.detail = margin.Text
 	default:

@@ -113,8 +113,14 @@ func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		wantCheck(n, self, "quorum_reached", health.Failing, third+" is offline", fourth+" is 3.00% below the median")
 
 		for i := range 4 {
-			q[i][0].Store(0)
+			q[i][0].Store(3000)
 			q[i][1].Store(0)
+		}
+		n.StartAll()
+		simulation.Pass(45 * time.Second)
+		wantMargin(n, -3, "only 0 of the required 3 members agree on ETH-USD")
+		for i := range 4 {
+			q[i][0].Store(0)
 		}
 		simulation.Pass(45 * time.Second)
 		wantMargin(n, -3, "only 0 of the required 3")
@@ -123,7 +129,6 @@ func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 			q[i][0].Store(3000)
 			q[i][1].Store(3000)
 		}
-		n.StartAll()
 		simulation.Pass(45 * time.Second)
 		wantMargin(n, 1)
 		simulation.Pass(time.Minute)

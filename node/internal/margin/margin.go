@@ -95,7 +95,7 @@ func (t *Tracker) Describe(n *members.Network) {
 		return
 	}
 	pairs := slices.Clone(a.pairs)
-	hasStopped := func(pair price.Pair) bool { return lastRounds[pair] < a.Round && len(a.prices(pair)) > 0 }
+	hasStopped := func(pair price.Pair) bool { return lastRounds[pair] < a.Round }
 	if i := slices.IndexFunc(t.policy.Pairs, hasStopped); i >= 0 {
 		pairs = append(pairs, t.policy.Pairs[i])
 	}
