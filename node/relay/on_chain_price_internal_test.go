@@ -1,12 +1,15 @@
 package relay
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
 // store submits a price to the contract directly, so that no relay receives it from a node.
@@ -143,4 +146,23 @@ func TestChainClockAhead(t *testing.T) {
 			})
 		})
 	}
+}
+
+// In a volatile market, another relay's faster node keeps the contract ahead of this relay's prices.
+func TestSlowerNodeIsNoDispute(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		both := func(o *Options) { o.Others = []signing.Address{w.payers[0].Address(), w.payers[1].Address()} }
+		fast, slow := w.start(both), w.start(both, w.secondPayer)
+		w.deliver("3000", fast, slow)
+		w.wait(50 * time.Second) // so that the next idle poll falls into the lag
+		for round := range 12 {
+			row := w.row(strconv.Itoa(3030 + 40*round))
+			fast.give(row)
+			w.wait(10 * time.Second)
+			slow.expectReady("before its node has the price")
+			slow.give(row)
+			w.wait(5 * time.Second)
+		}
+	})
 }

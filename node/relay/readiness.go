@@ -110,9 +110,15 @@ func (r *Relay) compare(seen *seenPrice, prices []cache.Price, now time.Time) {
 	case len(due) == 0 && seen.owed != nil && !prices[len(prices)-1].Received.Before(seen.owed.Received):
 		seen.owed = nil // a later price has come back to the contract's
 	}
+	confirms := func(p cache.Price) bool { return p.RoundTime.Equal(seen.suspect.Round) && r.isNear(p, seen.suspect) }
+	if !seen.firstApart.IsZero() && slices.ContainsFunc(prices, confirms) { // this relay's nodes were merely slower
+		seen.firstApart, seen.lastApart = time.Time{}, time.Time{}
+	}
 	switch {
 	case r.isApart(seen.Stored, prices):
-		seen.firstApart = cmp.Or(seen.firstApart, now)
+		if seen.firstApart.IsZero() {
+			seen.firstApart, seen.suspect = now, seen.Stored
+		}
 		seen.lastApart = now
 	case now.Sub(seen.lastApart) > seen.deliveryTime:
 		seen.agreed = true
@@ -126,9 +132,12 @@ const minApart = 5_000
 
 // isApart reports whether a stored price differs from all the cached ones, and is too recent to be merely stale.
 func (r *Relay) isApart(stored contracts.Stored, prices []cache.Price) bool {
-	limit := big.NewRat(int64(max(r.Threshold, minApart)), million)
-	isNear := func(p cache.Price) bool { return deviation(&p.Row, stored).Cmp(limit) < 0 }
+	isNear := func(p cache.Price) bool { return r.isNear(p, stored) }
 	return len(prices) > 0 && !stored.Round.Before(prices[0].RoundTime.Time) && !slices.ContainsFunc(prices, isNear)
+}
+
+func (r *Relay) isNear(p cache.Price, stored contracts.Stored) bool {
+	return deviation(&p.Row, stored).Cmp(big.NewRat(int64(max(r.Threshold, minApart)), million)) < 0
 }
 
 // isDisputed reports whether the contract has been apart from the nodes for longer than the delivery time. That

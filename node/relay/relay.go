@@ -206,8 +206,9 @@ type seenPrice struct {
 	deliveryTime time.Duration // frozen when the price is first seen, so that its age limit doesn't drift
 	owed         *cache.Price  // the first price due to replace this one, even if the cache has dropped it
 
-	agreed                bool      // some poll has found that the contract agrees with the nodes
-	firstApart, lastApart time.Time // span of the polls that have found otherwise; zero after a recovery
+	agreed                bool             // some poll has found that the contract agrees with the nodes
+	firstApart, lastApart time.Time        // span of the polls that have found otherwise; zero after a recovery
+	suspect               contracts.Stored // the contract's price at firstApart
 }
 
 func (r *Relay) snapshot() status {

@@ -86,6 +86,7 @@ func TestSpendingMatchesReceipts(t *testing.T) {
 func TestSpendingIncludesDataFee(t *testing.T) {
 	t.Parallel()
 	for l1Fee, want := range map[string]float64{
+		"not a number":               0,
 		"0x38d7ea4c68000":            0.001,
 		"0xffffffffffffffffffffffff": 0.1, // one bad response must not use up the limit
 	} {

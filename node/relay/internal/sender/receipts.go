@@ -40,7 +40,8 @@ func (r *Receipt) UnmarshalJSON(data []byte) error {
 	rollup := struct {
 		L1Fee *hexutil.Big `json:"l1Fee"`
 	}{&r.DataFee}
-	return errors.Join(r.Receipt.UnmarshalJSON(data), json.Unmarshal(data, &rollup))
+	_ = json.Unmarshal(data, &rollup) // the receipt is usable without it
+	return r.Receipt.UnmarshalJSON(data)
 }
 
 // sentTx is a transaction that may have reached the mempool.
