@@ -50,7 +50,7 @@ func newAnnouncedRounds(tb testing.TB, sources int) *announcedRounds {
 		lastFetch: &fetchStatus{log: self.log, synthetic: map[price.Pair]bool{}},
 		feed:      api.NewFeed(self.now(), func() bool { return false }),
 		metrics:   newMetrics(self, nil),
-		margin:    margin.New(w.Policy, 0, nil),
+		margin:    margin.New(w.Policy, time.Time{}, nil),
 	}, nil)
 	for odd := range r.quotes {
 		for _, pair := range r.pairs {

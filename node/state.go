@@ -91,7 +91,7 @@ func restoreMemory(
 		feed:          api.NewFeed(self.now(), lastFetch.isReplay),
 		metrics:       newMetrics(self, registerer),
 	}
-	m.margin = margin.New(self.policy, self.currentRound(), m.history.LastRounds)
+	m.margin = margin.New(self.policy, self.now(), m.history.LastRounds)
 	for _, kept := range last {
 		if !past.StillCounts(&self.policy, kept.Certificate) {
 			continue

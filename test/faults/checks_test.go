@@ -112,6 +112,18 @@ func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		wantMargin(n, -1, third+" is offline")
 		wantCheck(n, self, "quorum_reached", health.Failing, third+" is offline", fourth+" is 3.00% below the median")
 
+		n.NextRound()
+		simulation.Pass(time.Second) // this node will miss the round's observations
+		self.Stop()
+		self.Start()
+		simulation.Pass(3 * time.Second)
+		for range 40 {
+			simulation.Pass(time.Second)
+			if c := checkOf(self, "quorum_reached"); strings.Contains(c.Detail, n.Nodes[1].Signer().Short()) {
+				t.Fatalf("a healthy member is blamed after a restart: %s", c.Detail)
+			}
+		}
+
 		for i := range 4 {
 			q[i][0].Store(3000)
 			q[i][1].Store(0)

@@ -251,7 +251,7 @@ func (w *watcher) wantSigningAlarm(member *simulation.Node, failing []health.Che
 	if i < 0 {
 		w.T.Fatalf("%v: no price is being signed, but node %d reports %+v", time.Now(), member.Number, failing)
 	}
-	if time.Since(w.started[member.Number]) < 2*healthRound { // it hasn't seen a whole attempt yet
+	if time.Since(w.started[member.Number]) < 3*healthRound { // it hasn't seen a whole attempt yet
 		return
 	}
 	w.total.named++

@@ -12,6 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -23,6 +24,8 @@ const (
 	// consecutive, so an intermittent fault is reported too.
 	persistentRounds = 3
 	recentRounds     = 6
+	// connectTime is how long a node needs to connect to its peers after it starts.
+	connectTime = 3 * time.Second
 )
 
 // Tracker records the outcome of recent rounds. It is safe for concurrent use.
@@ -31,16 +34,16 @@ type Tracker struct {
 	signed func() map[price.Pair]consensus.Round
 
 	mu      sync.Mutex                    // guards the fields below
-	began   consensus.Round               // the round in which the node started
+	began   time.Time                     // when the node started
 	offline map[signing.Address]time.Time // when each current member was last seen to be offline
 	last    *attempt                      // the latest attempt that ended, or nil
 	agreed  *attempt                      // the attempt behind the last entry of rounds, or nil
 	rounds  []round                       // the latest rounds in which a quorum agreed, oldest first; at most maxRounds
 }
 
-// New returns a Tracker for a node whose first round is began. signed returns each pair's latest round that
+// New returns a Tracker for a node that started at began. signed returns each pair's latest round that
 // got a price or needed none.
-func New(policy consensus.Policy, began consensus.Round, signed func() map[price.Pair]consensus.Round) *Tracker {
+func New(policy consensus.Policy, began time.Time, signed func() map[price.Pair]consensus.Round) *Tracker {
 	return &Tracker{policy: policy, began: began, signed: signed}
 }
 
@@ -49,9 +52,14 @@ func (t *Tracker) Ended(state consensus.AttemptState) {
 	a := judge(&t.policy, state)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.began = min(t.began, a.Round) // the clock may have been set back
-	// Observations that were sent before the node started say nothing about their senders.
-	if a.Round <= t.began && (a.hasQuorum || len(a.Quiet) > 0) {
+	start, end, _ := t.policy.Times(a.Attempt)
+	if end.Before(t.began) { // the clock was set back
+		t.began = start
+	}
+	// Observations that the node may have missed at startup say nothing about their senders. Members that have
+	// finished its first round don't observe again.
+	isFinished := a.Round <= t.policy.RoundAt(t.began) && (a.hasQuorum || len(a.Quiet) > 0)
+	if isFinished || start.Before(t.began.Add(connectTime)) {
 		return
 	}
 	t.last = a
@@ -86,7 +94,7 @@ func (t *Tracker) Describe(n *members.Network) {
 	t.offline = offline
 	slices.SortStableFunc(n.Problems, func(a, b members.Problem) int { return a.Since.Compare(b.Since.Time) })
 
-	a, missed := t.agreed, t.lastFinished(n) > max(signed, t.began)
+	a, missed := t.agreed, t.lastFinished(n) > signed
 	if missed || t.last != nil && t.last.Round > signed {
 		a = t.latest(n)
 	}
@@ -116,16 +124,21 @@ func (t *Tracker) Explain(n *members.Network, pair price.Pair) string {
 	return ""
 }
 
-// lastFinished returns the latest round whose attempts have all been passed to Ended.
+// lastFinished returns the latest round whose attempts have all been passed to Ended, or 0 if the node hasn't
+// seen a whole round yet.
 func (t *Tracker) lastFinished(n *members.Network) consensus.Round {
-	return t.policy.RoundAt(n.Time.Add(-t.policy.Interval - t.policy.ClockSkew - health.Period))
+	round := t.policy.RoundAt(n.Time.Add(-t.policy.Interval - t.policy.ClockSkew - health.Period))
+	if round.Start().Before(t.began.Add(connectTime)) {
+		return 0
+	}
+	return round
 }
 
 // latest returns the latest attempt, or nil if none has ended yet. The engine doesn't report an attempt in
 // which nobody observed, so latest returns an empty one if a whole round has passed since.
 func (t *Tracker) latest(n *members.Network) *attempt {
 	finished := t.lastFinished(n)
-	if finished > t.began && (t.last == nil || t.last.Round < finished) {
+	if finished != 0 && (t.last == nil || t.last.Round < finished) {
 		return judge(&t.policy, consensus.AttemptState{Attempt: consensus.Attempt{Round: finished}})
 	}
 	return t.last
@@ -157,9 +170,9 @@ func (t *Tracker) assess(n *members.Network, a *attempt, pair price.Pair, missed
 			return fault != ""
 		})
 	}
-	verb := "are online"
+	verb, basis := "are online", "prices not compared yet"
 	if a != nil {
-		verb = "agree on " + string(pair)
+		verb, basis = "agree on "+string(pair), "as of round "+input.FormatClock(a.Round.Start())
 		median := price.LowerMedian(a.prices(pair))
 		exclude(func(member signing.Address) string { return a.priceFault(member, pair, median, t.policy.MaxDeviation) })
 	}
@@ -167,15 +180,15 @@ func (t *Tracker) assess(n *members.Network, a *attempt, pair price.Pair, missed
 		verb = "signed " + string(pair)
 		exclude(func(member signing.Address) string { return a.signatureFault(member, pair) })
 	}
-	return newMargin(min(len(counted), consensus.MaxSigners), n.Roster.Quorum, verb, causes)
+	return newMargin(min(len(counted), consensus.MaxSigners), n.Roster.Quorum, verb, basis, causes)
 }
 
-func newMargin(count, quorum int, verb string, causes []string) members.Margin {
+func newMargin(count, quorum int, verb, basis string, causes []string) members.Margin {
 	var details []string
 	text := fmt.Sprintf("only %d of the required %d members %s", count, quorum, verb)
 	if count >= quorum {
 		text = "the network can tolerate " + global.Plural(count-quorum, "more failure")
-		details = append(details, fmt.Sprintf("%d %s, %d required", count, verb, quorum))
+		details = append(details, fmt.Sprintf("%d %s, %d required, %s", count, verb, quorum, basis))
 	}
 	if len(causes) > 0 {
 		details = append(details, health.Named(causes, ", "))

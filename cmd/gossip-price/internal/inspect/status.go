@@ -283,6 +283,9 @@ func participation(m *members.Member) (rounds, deviation string) {
 
 // pending describes a member's backlog of signed prices that are not yet stored.
 func pending(m *members.Member) string {
+	if !m.Alive {
+		return "-"
+	}
 	if m.Waiting == 0 {
 		return "0"
 	}
