@@ -404,7 +404,8 @@ func TestQuorumReached(t *testing.T) {
 			n.Explain = func(pair price.Pair) string { return "the cause for " + string(pair) }
 			for minute := range 5 {
 				excuse(n)
-				if c := n.watch(interval, "quorum_reached"); (c.State == health.OK) != (minute < 4) {
+				want := []health.State{health.OK, health.OK, health.Warning, health.Warning, health.Failing}[minute]
+				if c := n.watch(interval, "quorum_reached"); c.State != want {
 					t.Errorf("%s, after %d minutes: %+v", name, minute+1, c)
 				}
 			}
@@ -439,7 +440,7 @@ func TestQuorumReachedAfterStart(t *testing.T) {
 		n.signRound()
 		for minute := range 66 {
 			n.Excused = n.Policy.RoundAt(time.Now())
-			if c := n.watch(interval, "quorum_reached"); (c.State == health.OK) != (minute < 64) {
+			if c := n.watch(interval, "quorum_reached"); (c.State != health.Failing) != (minute < 64) {
 				t.Fatalf("after %d minutes: %+v", minute+1, c)
 			}
 		}

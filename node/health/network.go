@@ -17,12 +17,6 @@ const protocolMeaning = "Nodes with different protocol versions can't communicat
 // networkRules report the problems that package members finds in the status heartbeats.
 func networkRules() []Rule {
 	return []Rule{{
-		Name:     "duplicate_key",
-		Worst:    Warning,
-		evaluate: checkProblems(members.DuplicateKey),
-		Meaning:  "Two nodes with one key disconnect each other, so that member may stop signing.",
-		Remedy:   "Stop one of the two nodes. If the member's operator doesn't know both, the key may be stolen: replace it.",
-	}, {
 		Name:        "settings_agree",
 		Worst:       Warning,
 		evaluate:    checkProblems(members.Settings),

@@ -23,6 +23,13 @@ const (
 // quorumRules check the conditions for a price to reach its quorum.
 func quorumRules() []Rule {
 	return []Rule{{
+		Name:     "duplicate_key",
+		Worst:    Warning,
+		evaluate: checkProblems(members.DuplicateKey),
+		Meaning:  "Two nodes with one key disconnect each other, so that member may stop signing.",
+		Remedy: "Stop one of the two nodes, and this clears within two minutes. " +
+			"If the member's operator doesn't know both, the key may be stolen: replace it.",
+	}, {
 		Name:        "peers",
 		Worst:       Failing,
 		evaluate:    unlessInGrace(checkPeers),
@@ -129,9 +136,9 @@ func blameKnownCause(s *Snapshot, v result) result {
 	return v
 }
 
-// checkQuorumReached fails if every pair has missed its quorum for missedRounds rounds, and warns if only
-// some pairs have. It counts from the last signed price, which is in the journal, so neither a restart nor
-// another fault resets the count.
+// checkQuorumReached fails if every pair has missed its quorum for missedRounds rounds. It warns if only some
+// pairs have, or if fewer rounds were missed. It counts from the last signed price, which is in the journal, so
+// neither a restart nor another fault resets the count.
 func checkQuorumReached(s *Snapshot) result {
 	// Allow for signatures that are still in flight when a round ends.
 	running := s.Policy.RoundAt(s.Now.Add(-s.Policy.ClockSkew - minSkew))
@@ -144,18 +151,21 @@ func checkQuorumReached(s *Snapshot) result {
 			behind = append(behind, pair)
 		}
 	}
-	if len(behind) == 0 {
+	if len(behind) == 0 && running <= s.firstMissed(newest) {
 		return ok("last quorum in round %s", input.FormatClock(newest.Start()))
 	}
+	missed := global.Plural(int((running-newest)/roundLength(&s.Policy))-1, "round")
 	var v result
 	switch {
+	case len(behind) == 0:
+		v, behind = warning("no price signed for %s", missed), s.Policy.Pairs
 	case len(behind) < len(s.Policy.Pairs):
 		v = warning("no quorum for %d of %d pairs (%s)", len(behind), len(s.Policy.Pairs), Named(behind, ", ")).
 			withAdvice("The listed pairs aren't getting new prices. Other pairs are unaffected.", "")
 	case newest == 0:
 		v = failing("no signed price yet")
 	default:
-		v = failing("no price signed for %d rounds", (running-newest)/roundLength(&s.Policy)-1)
+		v = failing("no price signed for %s", missed)
 	}
 	if s.Explain != nil {
 		v.detail = strings.TrimSuffix(v.detail+": "+s.Explain(behind[0]), ": ")

@@ -33,7 +33,7 @@ func settingsRules() []Rule {
 		Worst:    Warning,
 		evaluate: unlessInGrace(checkMembership),
 		Meaning:  "This node's signatures don't count toward a quorum.",
-		Remedy:   "Add its address to GP_SIGNERS on every node, or give it a member's key.",
+		Remedy:   "If it should sign, add its address to GP_SIGNERS on every node, or give it a member's key.",
 	}, {
 		Name:     "quorum_size",
 		Worst:    Warning,
