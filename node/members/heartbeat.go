@@ -53,7 +53,7 @@ func (m *Members) Heartbeat(now time.Time, key signing.Key, own *Own) ([]byte, e
 	m.own = &heartbeat{Heartbeat: sent, arrived: now}
 	m.term = term
 	maps.DeleteFunc(m.heard, func(a signing.Address, _ *heartbeat) bool { return !m.policy.Admits(a, now) })
-	maps.DeleteFunc(m.otherRuns, func(a signing.Address, h *heartbeat) bool {
+	maps.DeleteFunc(m.otherRuns, func(_ signing.Address, h *heartbeat) bool {
 		return now.Sub(h.arrived).Abs() > duplicateIntervals*m.interval()
 	})
 	return data, nil

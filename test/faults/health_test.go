@@ -303,8 +303,8 @@ func (w *watcher) wantReadyWhileWorking() {
 	policy := w.Policy()
 	for _, s := range w.samples {
 		working := s.at.Sub(s.blinded) > 2*healthRound
-		for rounds := time.Duration(-3); rounds <= 1; rounds++ {
-			working = working && worked[s.node][policy.RoundAt(s.at.Add(rounds*healthRound))]
+		for offset := -3 * healthRound; offset <= healthRound; offset += healthRound {
+			working = working && worked[s.node][policy.RoundAt(s.at.Add(offset))]
 		}
 		if !working {
 			continue
