@@ -761,7 +761,8 @@ tests:
   - name: 'one of four members is 3% off from 1m to 6m, with 20-second rounds'
     interval: 1m
     input_series:
-      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="safety_margin"}', values: '0 0 1x5 0x22'}
+      # A higher value, because the action's topk breaks ties at random.
+      - {series: 'gossip_price_check{job="gossip-price", instance="a", name="safety_margin"}', values: '0 0 1.1x5 0x22'}
       - {series: 'gossip_price_check{job="gossip-price", instance="b", name="safety_margin"}', values: '0 0 1x5 0x22'}
       - {series: 'gossip_price_check{job="gossip-price", instance="c", name="safety_margin"}', values: '0 0 1x5 0x22'}
       - {series: 'gossip_price_check{job="gossip-price", instance="d", name="safety_margin"}', values: '0x30'}
