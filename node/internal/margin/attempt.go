@@ -38,12 +38,20 @@ func judge(policy *consensus.Policy, state consensus.AttemptState) *attempt {
 	quorum := policy.In(a.Round).Quorum
 	results := make([]result, len(a.Observations))
 	seen := map[uint64]bool{} // bit sets over a.Observations, of which there are at most 31
-	for _, pair := range policy.Pairs {
-		median := price.LowerMedian(a.prices(pair))
+	observed := make([]price.Price, len(a.Observations)) // zero where an observation has no price
+	for position, pair := range policy.Pairs {
+		for i, o := range a.Observations {
+			if position < len(o.Pairs) && o.Pairs[position] == pair { // saves a search, since most have all pairs
+				observed[i] = o.Prices[position]
+			} else {
+				observed[i], _ = o.Price(pair)
+			}
+		}
+		median := price.LowerMedian(slices.DeleteFunc(slices.Clone(observed), price.Price.IsZero))
 		var agreeing uint64
 		count := 0
-		for i, o := range a.Observations {
-			if p, _ := o.Price(pair); median.Within(p, policy.MaxDeviation) {
+		for i, p := range observed {
+			if median.Within(p, policy.MaxDeviation) {
 				agreeing |= 1 << i
 				count++
 			}
@@ -55,8 +63,8 @@ func judge(policy *consensus.Policy, state consensus.AttemptState) *attempt {
 			seen[agreeing] = true
 			a.pairs = append(a.pairs, pair)
 		}
-		for i, o := range a.Observations {
-			results[i].add(o, pair, median, agreeing&(1<<i) != 0)
+		for i, p := range observed {
+			results[i].add(pair, p, median, agreeing&(1<<i) != 0)
 		}
 	}
 	a.hasQuorum = len(a.pairs) > 0
@@ -72,9 +80,8 @@ func judge(policy *consensus.Policy, state consensus.AttemptState) *attempt {
 	return a
 }
 
-func (r *result) add(o *consensus.Observation, pair price.Pair, median price.Price, agrees bool) {
-	observed, has := o.Price(pair)
-	if !has {
+func (r *result) add(pair price.Pair, observed, median price.Price, agrees bool) {
+	if observed.IsZero() {
 		r.missing = pair
 		return
 	}
