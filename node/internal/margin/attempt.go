@@ -37,7 +37,7 @@ func judge(policy *consensus.Policy, state consensus.AttemptState) *attempt {
 	a := &attempt{AttemptState: state, results: map[signing.Address]result{}}
 	quorum := policy.In(a.Round).Quorum
 	results := make([]result, len(a.Observations))
-	seen := map[uint64]bool{} // bit sets over a.Observations, of which there are at most 31
+	seen := map[uint64]bool{}                            // bit sets over a.Observations, of which there are at most 31
 	observed := make([]price.Price, len(a.Observations)) // zero where an observation has no price
 	for position, pair := range policy.Pairs {
 		for i, o := range a.Observations {
