@@ -2,11 +2,8 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"os"
 	"slices"
 	"time"
 
@@ -61,33 +58,6 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 		now:        parts.Now,
 		log:        parts.Log.With("node", key.Address().Short(), "network", cfg.Network),
 	}, nil
-}
-
-// loadKey returns the node's key from GP_PRIVATEKEY, GP_KEYFILE or the data directory. It generates a key if
-// the data directory is new.
-func loadKey(cfg config.Config, log *slog.Logger) (signing.Key, error) {
-	if !cfg.PrivateKey.IsZero() {
-		return cfg.PrivateKey, nil
-	}
-	if cfg.KeyFile != "" {
-		return signing.LoadKey(cfg.KeyFile)
-	}
-	if keyIsLost(cfg) { // a new key would change the node's identity
-		return signing.Key{}, fmt.Errorf("load key: %s has data from an earlier run, but no key: "+
-			"set GP_PRIVATEKEY or GP_KEYFILE as before, or use a new GP_DATADIR", cfg.DataDir)
-	}
-	key, created, err := signing.LoadOrCreateKey(cfg.KeyPath())
-	if created {
-		log.Info("key generated", "file", cfg.KeyPath(), "address", key.Address())
-	}
-	return key, err
-}
-
-// keyIsLost reports whether GP_DATADIR contains files from an earlier run, but no key.
-func keyIsLost(cfg config.Config) bool {
-	files, _ := fs.Glob(os.DirFS(cfg.DataDir), "*.db") // fails only for a bad pattern
-	_, err := os.Stat(cfg.KeyPath())
-	return len(files) > 0 && errors.Is(err, fs.ErrNotExist)
 }
 
 // Policy returns the consensus policy that the settings define.
