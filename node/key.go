@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,13 +13,13 @@ import (
 )
 
 // loadKey returns the node's key from GP_PRIVATEKEY, GP_KEYFILE or the data directory. It generates a key if
-// the data directory is new.
+// the data directory is new and no password is set.
 func loadKey(cfg config.Config, log *slog.Logger) (signing.Key, error) {
 	if !cfg.PrivateKey.IsZero() {
 		return cfg.PrivateKey, nil
 	}
-	if cfg.KeyFile != "" {
-		return signing.LoadKey(cfg.KeyFile)
+	if cfg.KeyFile != "" || cfg.KeyPasswordFile != "" {
+		return signing.OpenKey(context.Background(), cfg.KeyPath(), cfg.KeyPasswordFile)
 	}
 	if keyIsLost(cfg) { // a new key would change the node's identity
 		return signing.Key{}, fmt.Errorf("load key: %s has data from an earlier run, but no key: "+

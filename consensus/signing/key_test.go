@@ -111,7 +111,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 		"v is 29, want 27 or 28":                signing.Verify(d, k.Address(), with(good, 64, 29)),
 		"s is too high (EIP-2)":                 signing.Verify(d, k.Address(), highS(good)),
 		"not a regular file":                    signing.CheckKeyFile(t.TempDir()),
-		"file is 1025 bytes, want at most 1024": signing.CheckKeyFile(write(t, strings.Repeat(" ", 1025))),
+		"file is 4097 bytes, want at most 4096": signing.CheckKeyFile(write(t, strings.Repeat(" ", 4097))),
 	} {
 		if err == nil || !strings.HasSuffix(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

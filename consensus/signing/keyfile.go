@@ -2,7 +2,7 @@ package signing
 
 import (
 	"bytes"
-	"encoding/hex"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,26 +14,84 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxKeyFile is the maximum size of a key file, in bytes. The output of keygen is about 400 bytes in UTF-16.
-const maxKeyFile = 1024
+// maxKeyFile is the maximum size of a key or password file, in bytes. A keystore from ethers is about 900.
+const maxKeyFile = 4096
 
-// LoadKey reads a key file in UTF-8 or UTF-16. The file contains either a key in ParseKey's format or the
-// saved output of keygen. A file that other users can access is rejected; see ErrExposed. Errors wrap
-// ErrExposed, global.ErrMalformed or an os error such as fs.ErrNotExist, and never include the file's
-// contents.
-func LoadKey(path string) (Key, error) {
+// LoadKey is OpenKey for a key that is not encrypted.
+func LoadKey(path string) (Key, error) { return OpenKey(context.Background(), path, "") }
+
+// OpenKey reads a key file in UTF-8 or UTF-16. If passwordPath is empty, the file must contain a key in
+// ParseKey's format or the saved output of keygen. Otherwise it must be an Ethereum V3 keystore, and the first
+// line of passwordPath is its password. A key file that other users can access is rejected; see ErrExposed.
+//
+// Either path may be a pipe, such as /dev/stdin, so call OpenKey only once. It waits for each pipe for up to
+// a minute, or until ctx is canceled.
+//
+// Errors never include the key or the password. Those about an unusable key file wrap ErrExposed,
+// global.ErrMalformed or an os error such as fs.ErrNotExist.
+func OpenKey(ctx context.Context, path, passwordPath string) (Key, error) {
 	if err := CheckKeyFile(path); err != nil {
+		if passwordPath != "" && errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf("%w; to generate an encrypted key, run 'gossip-price keygen --out FILE --password-file FILE'", err)
+		}
 		return Key{}, err
 	}
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return Key{}, fmt.Errorf("load key: %w", err)
-	}
-	k, err := parseKeyFile(content)
+	k, err := readKey(ctx, path, passwordPath)
 	if err != nil {
 		return Key{}, fmt.Errorf("load key %s: %w", path, err)
 	}
 	return k, nil
+}
+
+func readKey(ctx context.Context, path, passwordPath string) (Key, error) {
+	content, err := readSecret(ctx, path)
+	if err != nil {
+		return Key{}, err
+	}
+	text, err := global.ReadText(bytes.NewReader(content), maxKeyFile)
+	if err != nil {
+		return Key{}, fmt.Errorf("%w: want a text file containing a key of 64 hex digits", global.ErrMalformed)
+	}
+	switch encrypted := keystoreField.MatchString(text); {
+	case !encrypted && passwordPath == "":
+		return parseKeyFile(text)
+	case !encrypted:
+		return Key{}, fmt.Errorf("%w: a password is set, but the key is not encrypted; remove the password, or run "+
+			"'gossip-price keygen --from FILE --out NEW_FILE --password-file FILE'", global.ErrMalformed)
+	case passwordPath == "":
+		return Key{}, fmt.Errorf("%w: the key is encrypted; set GP_KEYPASSWORD_FILE, or --password-file if the "+
+			"key is given by a flag", global.ErrMalformed)
+	}
+	password, err := readPassword(ctx, passwordPath)
+	if err != nil {
+		return Key{}, err
+	}
+	return decryptKey(text, password)
+}
+
+// SaveKey writes a key to a new file with mode 0600, which OpenKey can read with the same arguments. If
+// passwordPath is set, the file is a V3 keystore. If the file exists, the error wraps fs.ErrExist.
+func SaveKey(ctx context.Context, k Key, path, passwordPath string) error {
+	content := fmt.Appendf(nil, "%x", k.Secret())
+	if passwordPath != "" {
+		password, err := readPassword(ctx, passwordPath)
+		if err != nil {
+			return err
+		}
+		if content, err = encryptKey(k, password); err != nil {
+			return fmt.Errorf("encrypt key: %w", err)
+		}
+	}
+	switch err := createKeyFile(path, append(content, '\n')); {
+	case errors.Is(err, fs.ErrExist):
+		return fmt.Errorf("write key: %w: %s", fs.ErrExist, path)
+	case err != nil:
+		return fmt.Errorf("create key: %w", err)
+	}
+	if err := CheckKeyFile(path); err != nil { // the file system may not support permissions
+		return errors.Join(fmt.Errorf("create key: %w", err), os.Remove(path))
+	}
+	return nil
 }
 
 // LoadOrCreateKey reads a key file. If the file does not exist, it generates a key, writes it with mode 0600
@@ -60,22 +118,19 @@ func createKey(path string) (k Key, created bool, err error) {
 	if err != nil {
 		return Key{}, false, err
 	}
-	switch err := createKeyFile(path, k); {
+	switch err := SaveKey(context.Background(), k, path, ""); {
 	case errors.Is(err, fs.ErrExist):
 		k, err = LoadKey(path)
 		return k, false, err
 	case err != nil:
-		return Key{}, false, fmt.Errorf("create key: %w", err)
-	}
-	if _, err := LoadKey(path); err != nil { // the file system may not support permissions
-		return Key{}, false, errors.Join(fmt.Errorf("create key: %w", err), os.Remove(path))
+		return Key{}, false, err
 	}
 	return k, true, nil
 }
 
 // createKeyFile writes a temporary file and hard-links it into place. A crash therefore cannot leave a
 // partial key, and a file created concurrently is not overwritten.
-func createKeyFile(path string, k Key) error {
+func createKeyFile(path string, content []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -84,8 +139,7 @@ func createKeyFile(path string, k Key) error {
 		return err
 	}
 	defer func() { _ = os.Remove(tmp.Name()) }()
-	secret := k.Secret()
-	_, err = tmp.WriteString(hex.EncodeToString(secret[:]) + "\n")
+	_, err = tmp.Write(content)
 	if err = errors.Join(err, tmp.Sync(), tmp.Close()); err != nil {
 		return err
 	}
@@ -97,22 +151,18 @@ func createKeyFile(path string, k Key) error {
 // group-readable, as a Kubernetes secret with fsGroup is. A file owned by anyone else is rejected.
 var ErrExposed = errors.New("key file is exposed")
 
-// CheckKeyFile checks the type, size, owner and permissions of a key file without reading it. It follows
-// symlinks, because Kubernetes mounts secrets as symlinks. Errors wrap ErrExposed, global.ErrMalformed or an
-// os error.
+// CheckKeyFile checks the type, size, owner and permissions of a key file or pipe without opening it. It
+// follows symlinks, because Kubernetes mounts secrets as symlinks. Errors wrap ErrExposed,
+// global.ErrMalformed or an os error.
 func CheckKeyFile(path string) error {
-	info, err := os.Stat(path)
+	info, err := statSecret(path)
+	if errors.Is(err, global.ErrMalformed) {
+		return fmt.Errorf("check key file %s: %w", path, err)
+	}
 	if err != nil {
 		return fmt.Errorf("check key file: %w", err)
 	}
-	if !info.Mode().IsRegular() {
-		return fmt.Errorf("check key file %s: %w: not a regular file", path, global.ErrMalformed)
-	}
-	if info.Size() > maxKeyFile {
-		return fmt.Errorf("check key file %s: %w: file is %d bytes, want at most %d",
-			path, global.ErrMalformed, info.Size(), maxKeyFile)
-	}
-	if owner, known := ownerOf(info); known {
+	if owner, known := ownerOf(info); known && !isAnonymous(path, info) {
 		return checkAccess(info.Mode().Perm(), owner, os.Geteuid(), path)
 	}
 	return nil
@@ -157,11 +207,7 @@ var labeledKey = regexp.MustCompile(`(?im)(?:^\s*private key:?\s+|"private_key"\
 
 var bareKey = regexp.MustCompile(`[[:xdigit:]]{64}`)
 
-func parseKeyFile(content []byte) (Key, error) {
-	text, err := global.ReadText(bytes.NewReader(content), maxKeyFile)
-	if err != nil {
-		return Key{}, fmt.Errorf("%w: want a text file containing a key of 64 hex digits", global.ErrMalformed)
-	}
+func parseKeyFile(text string) (Key, error) {
 	labeled := labeledKey.FindStringSubmatch(text)
 	keys := bareKey.FindAllString(text, -1)
 	switch {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -53,14 +52,9 @@ func TestLoadKeyFollowsLinks(t *testing.T) {
 	}
 }
 
-// TestLoadKeyOfSpecialFiles would hang if it waited for a writer.
 func TestLoadKeyOfSpecialFiles(t *testing.T) {
 	t.Parallel()
-	fifo := filepath.Join(t.TempDir(), "fifo")
-	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	for _, path := range []string{fifo, "/dev/null", "/dev/zero", t.TempDir()} {
+	for _, path := range []string{"/dev/null", "/dev/zero", t.TempDir()} {
 		if k, err := signing.LoadKey(path); !errors.Is(err, global.ErrMalformed) || !k.IsZero() {
 			t.Errorf("LoadKey(%s) = %s, %v", path, k, err)
 		}

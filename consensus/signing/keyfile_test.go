@@ -66,7 +66,7 @@ func TestLoadKeyRefuses(t *testing.T) {
 	for name, content := range map[string]string{
 		"empty": "", "white space": "\n \n", "short": anvilSecret[:62], "two keys": anvilSecret + "\n" + anvilSecret,
 		"text": "this is no key at all", "zero": strings.Repeat("0", 64), "binary": string(ones(32)),
-		"too long": anvilSecret + strings.Repeat(" ", 1025-64), "endless": strings.Repeat(anvilSecret, 1<<14),
+		"too long": anvilSecret + strings.Repeat(" ", 4097-64), "endless": strings.Repeat(anvilSecret, 1<<14),
 		"PEM": "-----BEGIN EC PRIVATE KEY-----\n" + anvilSecret,
 	} {
 		path := write(t, content)

@@ -62,6 +62,7 @@ func examples(t *testing.T) map[string]string {
 	env := everything()
 	maps.Copy(env, leastRelay())
 	env["GP_KEYFILE"] = "/run/secrets/key"
+	env["GP_KEYPASSWORD_FILE"] = "/run/secrets/password"
 	env["GP_ROSTERFILE"] = "roster.txt"
 	env["GP_RELAYOTHERS"] = anvil2
 	for _, s := range append(config.Settings(), config.RelaySettings()...) {

@@ -100,6 +100,7 @@ func (p *parser) parseConfig(r *raw) Config {
 		MinimumSignerCount: parseOne(p, &r.MinimumSignerCount, countUpTo(roster.MaxQuorum)),
 		PrivateKey:         parseOne(p, &r.PrivateKey, parsePrivateKey),
 		KeyFile:            p.parseUntrimmed(&r.KeyFile, input.Path),
+		KeyPasswordFile:    p.parseUntrimmed(&r.KeyPassword_File, input.Path),
 		DataDir:            p.parseUntrimmed(&r.DataDir, parseDataDir),
 		DatabaseURL:        p.parseUntrimmed(&r.DatabaseURL, parseStoreURL),
 		NodeDatabaseURL:    parseOne(p, &r.NodeDatabaseURL, parsePostgresURL),
@@ -151,6 +152,9 @@ func (p *parser) checkRelations(r *raw, c *Config) {
 	}
 	if !c.PrivateKey.IsZero() && c.KeyFile != "" {
 		p.reject(&r.KeyFile, errors.New("set GP_KEYFILE or GP_PRIVATEKEY, not both"))
+	}
+	if !c.PrivateKey.IsZero() && c.KeyPasswordFile != "" {
+		p.reject(&r.KeyPassword_File, errors.New("GP_PRIVATEKEY is not encrypted: set GP_KEYFILE to a keystore instead"))
 	}
 	if c.MetricsAddr != "" && c.MetricsAddr == c.APIAddr && !strings.HasSuffix(c.APIAddr, ":0") {
 		p.reject(&r.MetricsAddr, errors.New("same as GP_APIADDR, which already serves /metrics: want a different port"))

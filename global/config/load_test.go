@@ -142,7 +142,8 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// everything sets each variable but GP_KEYFILE and GP_ROSTERFILE to something that is not its default.
+// everything sets each variable to something that is not its default, except for GP_ROSTERFILE and the two
+// that conflict with GP_PRIVATEKEY.
 func everything() map[string]string {
 	return map[string]string{
 		"GP_BOOTSTRAP":          "true",
@@ -241,11 +242,13 @@ func TestEverything(t *testing.T) {
 	env := everything()
 	delete(env, "GP_PRIVATEKEY")
 	env["GP_KEYFILE"] = "/run/secrets/key"
-	if c = mustLoad(t, env); c.KeyPath() != "/run/secrets/key" || !c.PrivateKey.IsZero() {
-		t.Errorf("key file %s, key %s", c.KeyPath(), c.PrivateKey)
+	env["GP_KEYPASSWORD_FILE"] = "/run/secrets/password"
+	c = mustLoad(t, env)
+	if c.KeyPath() != "/run/secrets/key" || c.KeyPasswordFile != "/run/secrets/password" || !c.PrivateKey.IsZero() {
+		t.Errorf("key file %s, password file %s, key %s", c.KeyPath(), c.KeyPasswordFile, c.PrivateKey)
 	}
-	if names := len(config.Settings()); names != len(everything())+2 {
-		t.Errorf("%d settings, %d are tried here", names, len(everything())+2)
+	if names := len(config.Settings()); names != len(everything())+3 {
+		t.Errorf("%d settings, %d are tried here", names, len(everything())+3)
 	}
 }
 

@@ -34,6 +34,9 @@ type Relay struct {
 	MetricsAddr string
 	DataDir     string
 
+	KeyFile         string // see KeyPath
+	KeyPasswordFile string // if set, the file at KeyPath is a V3 keystore
+
 	// SignersFile is the roster file named by GP_SIGNERS or GP_ROSTERFILE, if any. If it is set, the relay
 	// pushes only prices that are also valid under that roster.
 	SignersFile string
@@ -43,12 +46,21 @@ type Relay struct {
 	values []Setting // the effective settings, for LogAttr
 }
 
-// KeyPath returns the path of the key file for the account that pays for gas.
-func (r *Relay) KeyPath() string { return filepath.Join(r.DataDir, "relay.key") }
+// KeyPath returns the path of the key file for the account that pays for gas. That is relay.key in DataDir,
+// unless KeyFile is set and relay.key doesn't exist. An existing relay.key takes precedence because it holds
+// the funds, and KeyFile may be meant for a node that shares the relay's environment.
+func (r *Relay) KeyPath() string {
+	own := filepath.Join(r.DataDir, "relay.key")
+	if _, err := os.Lstat(own); err != nil && r.KeyFile != "" {
+		return r.KeyFile
+	}
+	return own
+}
 
 // LoadRelay loads both the node settings and the relay settings. Of the node settings, a relay uses GP_PAIRS,
-// GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
-// GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.
+// GP_APIADDR, GP_METRICSADDR, GP_KEYFILE, GP_KEYPASSWORD_FILE, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus
+// the roster file and GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way
+// as Load.
 func LoadRelay() (Config, Relay, error) {
 	c, err := load((*parser).readRoster)
 	if err != nil {
@@ -85,6 +97,8 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 		APIAddr:            node.APIAddr,
 		MetricsAddr:        node.MetricsAddr,
 		DataDir:            node.DataDir,
+		KeyFile:            node.KeyFile,
+		KeyPasswordFile:    node.KeyPasswordFile,
 		SignersFile:        node.SignersFile,
 		MinimumSignerCount: node.MinimumSignerCount,
 	}

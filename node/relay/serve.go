@@ -34,12 +34,9 @@ const (
 // returns an error if the key or the RPC URL is unusable or the server fails. RPC outages are retried.
 func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version string) error {
 	log.Info("settings loaded", settings.LogAttr())
-	key, created, err := signing.LoadOrCreateKey(settings.KeyPath())
+	key, err := loadKey(ctx, &settings, log)
 	if err != nil {
 		return err
-	}
-	if created {
-		log.Info("generated relay key; fund its address to pay for gas", "address", key.Address())
 	}
 	connection, err := rpc.DialOptions(ctx, settings.RPC, rpc.WithHTTPClient(newHTTPClient()))
 	if err != nil {
@@ -66,6 +63,23 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 		return nil
 	})
 	return g.Wait()
+}
+
+// loadKey returns the relay's key. It generates one only if neither a key file nor a password is set.
+func loadKey(ctx context.Context, settings *config.Relay, log *slog.Logger) (signing.Key, error) {
+	path := settings.KeyPath()
+	if settings.KeyFile != "" && path != settings.KeyFile {
+		log.Warn("GP_KEYFILE is ignored because the relay has its own key; move that file away to use GP_KEYFILE",
+			"file", path)
+	}
+	if path == settings.KeyFile || settings.KeyPasswordFile != "" {
+		return signing.OpenKey(ctx, path, settings.KeyPasswordFile)
+	}
+	key, created, err := signing.LoadOrCreateKey(path)
+	if created {
+		log.Info("generated relay key; fund its address to pay for gas", "address", key.Address())
+	}
+	return key, err
 }
 
 func newHTTPClient() *http.Client {

@@ -142,6 +142,27 @@ read_devnet() {
   block README.md 'curl -s' | bash -eo pipefail | grep '1 ok, 0 failed' >/dev/null
 }
 
+# keys follows the guide to keys, with a stand-in for Vault. Each node must start with the expected key.
+keys() (
+  cd "$(mktemp -d)"
+  ln -s /tmp/gossip-price/docs docs
+  export GP_PRICEURL=http://127.0.0.1:8080 GP_DATADIR=$PWD/data PATH=$PWD:$PATH
+  # shellcheck disable=SC2016 # expanded by the stand-in
+  printf '%s\n' '#!/bin/sh' 'if [ "$3" = -field=key ]; then cat node.key; else cat password.txt; fi' >vault
+  chmod +x vault
+  plain=$(follow docs/guides/keys.md 'gossip-price keygen --out' | grep -o '0x.\{8\}')
+  encrypted=$(follow docs/guides/keys.md '(umask 077' | grep -o '0x.\{8\}' | uniq)
+  follow docs/guides/keys.md 'gossip-price keygen --from' | grep "$plain" >/dev/null
+  follow_for 5 "$plain" docs/guides/keys.md 'vault kv get'
+  block docs/guides/keys.md '[Service]' | sed -n 's/^ExecStart=//p' >unit
+  { timeout 5 bash unit 2>&1 || true; } | grep "$plain" >/dev/null
+  export GP_DATADIR=$PWD/other
+  follow_for 8 "$encrypted" docs/guides/keys.md 'GP_KEYFILE=keystore.json'
+  install -m 0600 keystore.json password.txt /etc/gossip-price/
+  mapfile -t settings < <(block docs/guides/keys.md 'GP_KEYFILE=/etc')
+  { env "${settings[@]}" gossip-price doctor || true; } | grep "$encrypted" >/dev/null
+)
+
 main() {
   local n id
   # The nodes use only IPv6 here. scripts/compose-e2e.sh covers IPv4.
@@ -223,6 +244,7 @@ main() {
   gossip-price devnet --duration 20s --database "postgres://postgres:OWNER_PASSWORD@db.example/gossip_price" >/tmp/output
   grep -q '^First set GP_DATABASEURL' /tmp/output || die "$(cat /tmp/output)"
   GP_DATABASEURL="postgres://postgres:OWNER_PASSWORD@db.example/gossip_price" run_printed
+  keys
   go run ./cmd/gossip-price version >/dev/null # build first, outside the timeout
   read_devnet &
   follow_for 60 'See them:' README.md 'go run -v ./cmd/gossip-price devnet'

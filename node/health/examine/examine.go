@@ -49,7 +49,7 @@ type step func(context.Context) []health.Check
 // Examine checks the settings and the resources they refer to. The checks run concurrently, with a 15 s
 // timeout each. now is the wall clock. The results never contain secrets.
 func Examine(ctx context.Context, cfg config.Config, now func() time.Time) []health.Check {
-	key, identity, keyErr := loadKey(cfg)
+	key, identity, keyErr := loadKey(ctx, cfg)
 	e := &examination{
 		cfg:      cfg,
 		now:      now,
@@ -109,10 +109,10 @@ func (e *examination) untried(checks []health.Check) (missing []health.Check) {
 func Invalid(err error) health.Check { return health.New("settings", health.Failing, err.Error()) }
 
 // loadKey returns the node's key in signing and libp2p form. Unlike a starting node, it never generates one.
-func loadKey(cfg config.Config) (key signing.Key, identity crypto.PrivKey, err error) {
+func loadKey(ctx context.Context, cfg config.Config) (key signing.Key, identity crypto.PrivKey, err error) {
 	key = cfg.PrivateKey
 	if key.IsZero() {
-		key, err = signing.LoadKey(cfg.KeyPath())
+		key, err = signing.OpenKey(ctx, cfg.KeyPath(), cfg.KeyPasswordFile)
 		if err != nil {
 			return key, nil, err
 		}
@@ -172,7 +172,7 @@ func checkIgnored(warnings []string) []health.Check {
 
 func (e *examination) checkKey(context.Context) []health.Check {
 	path := e.cfg.KeyPath()
-	if e.cfg.KeyFile == "" && errors.Is(e.keyErr, fs.ErrNotExist) {
+	if e.cfg.KeyFile == "" && e.cfg.KeyPasswordFile == "" && errors.Is(e.keyErr, fs.ErrNotExist) {
 		if len(e.cfg.Signers) > 0 {
 			const notMember = "no key yet: the node will generate %s, but the new address is not in GP_SIGNERS"
 			return withAdvice(warned("key", notMember, path),

@@ -1,15 +1,16 @@
 package operate
 
 import (
+	"context"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"os"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node"
 )
 
@@ -19,17 +20,28 @@ func KeygenCommand(env *cli.Env) *cobra.Command {
 		Use:   "keygen",
 		Short: "Generate a node key, or show a key's address and peer ID",
 		Long: `Generate a node key and print its address and peer ID. The private key is also
-printed, unless you save it to a file with --out.`,
+printed, unless you save it to a file with --out.
+
+With --password-file, the key file is an encrypted Ethereum V3 keystore. To
+encrypt an existing plaintext key, use --from, --out and --password-file.`,
 		Example: `  gossip-price keygen --out node.key
-  gossip-price keygen --from node.key --json`,
+  gossip-price keygen --from node.key --json
+  gossip-price keygen --out node.key --password-file password.txt`,
 		Args: cobra.NoArgs,
 	}
 	out := c.Flags().String("out", "", "write the key to a new `FILE` with mode 0600 instead of printing it")
 	from := c.Flags().String("from", "", "show the address and peer ID of the existing key in `FILE`")
+	password := c.Flags().String("password-file", "", "read the keystore's password from the first line of `FILE`")
 	asJSON := c.Flags().Bool("json", false, "print as JSON")
-	c.MarkFlagsMutuallyExclusive("out", "from")
-	c.RunE = func(*cobra.Command, []string) error {
-		key, err := obtainKey(*out, *from)
+	c.RunE = func(c *cobra.Command, _ []string) error {
+		// An unset shell variable must not result in a plaintext key.
+		if c.Flags().Changed("password-file") && (*password == "" || *out+*from == "") {
+			return fmt.Errorf("%w: --password-file needs a path, and --out or --from", global.ErrUsage)
+		}
+		if *out != "" && *from != "" && *password == "" {
+			return fmt.Errorf("%w: --from with --out encrypts a key, so it needs --password-file", global.ErrUsage)
+		}
+		key, err := obtainKey(c.Context(), *out, *from, *password)
 		if err != nil {
 			return err
 		}
@@ -65,34 +77,29 @@ func printKey(env *cli.Env, key keyInfo) error {
 	return err
 }
 
-// obtainKey loads the key in the file from, or else generates one and, if out is set, saves it there.
-func obtainKey(out, from string) (signing.Key, error) {
+// obtainKey loads the key in the file from, or else generates one. If out is set, it saves the key there, and
+// the password applies to that file only.
+func obtainKey(ctx context.Context, out, from, password string) (key signing.Key, err error) {
+	for flag, path := range map[string]*string{"--out": &out, "--from": &from, "--password-file": &password} {
+		if *path == "" {
+			continue
+		}
+		if *path, err = parsePathFlag(flag, *path); err != nil {
+			return key, err
+		}
+	}
 	switch {
-	case from != "":
-		return readKey(from)
-	case out != "":
-		return writeNewKey(out)
+	case from == "":
+		key, err = signing.GenerateKey()
+	case out == "":
+		key, err = signing.OpenKey(ctx, from, password)
 	default:
-		return signing.GenerateKey()
+		if key, err = signing.OpenKey(ctx, from, ""); err != nil {
+			err = fmt.Errorf("with --out, --from must be a plaintext key: %w", err)
+		}
 	}
-}
-
-func readKey(from string) (signing.Key, error) {
-	path, err := parsePathFlag("--from", from)
-	if err != nil {
-		return signing.Key{}, err
+	if err != nil || out == "" {
+		return key, err
 	}
-	return signing.LoadKey(path)
-}
-
-func writeNewKey(out string) (signing.Key, error) {
-	path, err := parsePathFlag("--out", out)
-	if err != nil {
-		return signing.Key{}, err
-	}
-	key, created, err := signing.LoadOrCreateKey(path)
-	if err == nil && !created {
-		return signing.Key{}, fmt.Errorf("write key: %w: %s", os.ErrExist, path)
-	}
-	return key, err
+	return key, signing.SaveKey(ctx, key, out, password)
 }
