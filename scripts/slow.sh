@@ -11,6 +11,17 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
+# need_nginx puts nginx on PATH. It unpacks Debian's package, because installing it would start a server on port 80.
+need_nginx() {
+  local dir=${XDG_CACHE_HOME:-$HOME/.cache}/gossip-price/nginx
+  PATH=$PATH:/usr/sbin:$dir/usr/sbin
+  have nginx && return
+  can_install || die "nginx is missing; on Debian: apt-get install nginx"
+  apt-get update -qq >&2 || say "apt-get update failed; using the existing package lists"
+  mkdir -p "$dir"
+  (cd "$dir" && apt-get download -qq -o APT::Sandbox::User=root nginx >&2 && dpkg-deb -x nginx_*.deb .)
+}
+
 main() {
   local packages
   need gcc gcc libc6-dev # the race detector needs cgo
@@ -24,6 +35,7 @@ main() {
   need openssl openssl
   need pkill procps
   [ "$(uname)" != Linux ] || need strace strace
+  need_nginx
   need_postgres
   if [ $# = 0 ]; then
     mapfile -t packages < <(slow_packages)

@@ -18,6 +18,10 @@ func elsewhere() map[string]string {
 		"systemctl enable":      "needs systemd as PID 1; follow.sh runs the node the way the unit does",
 		"export GP_RELAYRPC":    "needs a chain; test/onchain runs a relay against anvil",
 		"docker-compose --prof": "needs images from a registry; scripts/lint.sh checks their configuration",
+
+		"cp deploy/nginx/":                   "changes the system's nginx; test/public runs its own with this file",
+		"nginx -t":                           "needs systemd as PID 1; test/public starts nginx directly",
+		"gossip-price prices --url https://": "needs a public host; test/public runs it through nginx",
 	}
 }
 
