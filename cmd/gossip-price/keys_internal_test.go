@@ -51,3 +51,17 @@ func TestPathsOfKeys(t *testing.T) {
 		t.Errorf("a key in place of its file: %s", stderr)
 	}
 }
+
+func TestKeygenEncryptsAKey(t *testing.T) {
+	t.Parallel()
+	plain, password := saveKeyFile(t, strings.Repeat("5e", 32)), saveKeyFile(t, "secret\n")
+	out := filepath.Join(t.TempDir(), "keystore.json")
+	expect(t, 2, "", "needs a path", "", "keygen", "--out", out, "--password-file", "")
+	expect(t, 2, "", "--out or --from", "", "keygen", "--password-file", password)
+	expect(t, 2, "", "needs --password-file", "", "keygen", "--from", plain, "--out", out)
+
+	public := expect(t, 0, "address", "", "", "keygen", "--from", plain)
+	expect(t, 0, public, "", "", "keygen", "--from", plain, "--out", out, "--password-file", password)
+	expect(t, 1, "", "the key is encrypted", "", "keygen", "--from", out)
+	expect(t, 0, public, "", "", "keygen", "--from", out, "--password-file", password)
+}

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// maxKeyFile is the maximum size of a key or password file, in bytes. A keystore from ethers is about 900.
+// maxKeyFile is the maximum size of a key or password file, in bytes. A keystore from ethers is about 800.
 const maxKeyFile = 4096
 
 // LoadKey is OpenKey for a key that is not encrypted.

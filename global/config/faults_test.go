@@ -205,6 +205,10 @@ func TestRelations(t *testing.T) {
 			map[string]string{"GP_PRIVATEKEY": secretKey, "GP_KEYFILE": "/key"},
 			`GP_KEYFILE="/key": set GP_KEYFILE or GP_PRIVATEKEY, not both`,
 		},
+		"key and password": {
+			map[string]string{"GP_PRIVATEKEY": secretKey, "GP_KEYPASSWORD_FILE": "/password"},
+			"GP_PRIVATEKEY is not encrypted: set GP_KEYFILE to a keystore instead",
+		},
 		"a roster of one, open": {map[string]string{"GP_SIGNERS": anvil, "GP_MINIMUMSIGNERCOUNT": "1"}, ""},
 	} {
 		_, err := load(t, c.env)

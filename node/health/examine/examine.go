@@ -249,15 +249,19 @@ func withAdvice(checks []health.Check, meaning, remedy string) []health.Check {
 // Kubernetes mount secrets that way by default and a container has no other users.
 func (e *examination) checkSecretFiles(context.Context) []health.Check {
 	const othersRead = 0o004
-	var files, exposed []string
+	paths := []string{e.cfg.KeyPasswordFile}
 	for _, setting := range e.cfg.Values() {
-		info, err := os.Stat(setting.File)
-		if err != nil { // the setting doesn't come from a file
+		paths = append(paths, setting.File)
+	}
+	var files, exposed []string
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if err != nil || info.Mode()&fs.ModeSocket != 0 { // no file, or an inherited socket with mode 0777
 			continue
 		}
-		files = append(files, setting.File)
+		files = append(files, path)
 		if info.Mode()&othersRead != 0 && runtime.GOOS != "windows" {
-			exposed = append(exposed, setting.File)
+			exposed = append(exposed, path)
 		}
 	}
 	switch {

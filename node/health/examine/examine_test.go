@@ -223,6 +223,16 @@ func ills() map[string]ill {
 		"no key file": {"key", failing, "no such file", func(_ *testing.T, cfg *config.Config) {
 			cfg.PrivateKey, cfg.KeyFile = signing.Key{}, "/none"
 		}},
+		"password without a key": {"key", failing, "--password-file", func(_ *testing.T, cfg *config.Config) {
+			cfg.PrivateKey, cfg.KeyPasswordFile = signing.Key{}, "/none"
+		}},
+		"exposed password": {"secret_files", warning, "world-readable", func(t *testing.T, cfg *config.Config) {
+			t.Helper()
+			cfg.KeyPasswordFile = filepath.Join(t.TempDir(), "password")
+			if err := errors.Join(os.WriteFile(cfg.KeyPasswordFile, nil, 0o600), os.Chmod(cfg.KeyPasswordFile, 0o644)); err != nil {
+				t.Fatal(err)
+			}
+		}},
 		"key to be made": {"key", warning, "not in GP_SIGNERS", func(_ *testing.T, cfg *config.Config) {
 			cfg.PrivateKey = signing.Key{}
 		}},
