@@ -30,7 +30,7 @@ type raw struct {
 	MinimumSignerCount variable `defaultValue:"3" desc:"The quorum: how many members must sign a price, at most 31. Ignored if the roster file sets a quorum."`
 	PrivateKey         variable `secret:"true" desc:"The node's secp256k1 private key (64 hex digits), used both for signing and as its peer identity."`
 	KeyFile            variable `desc:"Path of a file or pipe containing the private key. If neither this nor GP_PRIVATEKEY is set, the node uses node.key in GP_DATADIR, generating it on first start."`
-	KeyPassword_File   variable `desc:"Path of a file or pipe whose first line is the password of the key file, which must then be an Ethereum V3 keystore (see docs/guides/keys.md). If it is set, no key is generated."` //nolint:revive,staticcheck // the field's name is the variable's name
+	KeyPassword_File   variable `desc:"Path of a file or pipe whose first line is the password of the key file, which must then be an Ethereum V3 keystore (see docs/guides/keys.md). If it is set, no key is generated."` //nolint:staticcheck // the field's name is the variable's name
 	DataDir            variable `desc:"Absolute path of the data directory, which contains the key, the journal and the embedded SQLite database. Defaults to ~/.gossip-price."`
 	DatabaseURL        variable `secret:"url" desc:"Database for signed prices: postgres://USER:PASSWORD@HOST/DB or sqlite:FILE. Defaults to prices.db in GP_DATADIR."`
 	NodeDatabaseURL    variable `secret:"url" desc:"The Postgres URL that the nodes use. Only 'migrate' uses this setting, to create that role and grant it the privileges a node needs."`
