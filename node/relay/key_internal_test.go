@@ -16,7 +16,7 @@ import (
 func TestRelayChoosesItsKey(t *testing.T) {
 	t.Parallel()
 	var logged strings.Builder
-	dir, keyFile := t.TempDir(), filepath.Join(t.TempDir(), "key")
+	dir, keyFile := filepath.Join(t.TempDir(), "new"), filepath.Join(t.TempDir(), "key")
 	load := func(keyFile, passwordFile string) (signing.Key, error) {
 		settings := config.Relay{DataDir: dir, KeyFile: keyFile, KeyPasswordFile: passwordFile}
 		return loadKey(t.Context(), &settings, slog.New(slog.NewTextHandler(&logged, nil)))
@@ -30,6 +30,9 @@ func TestRelayChoosesItsKey(t *testing.T) {
 	supplied, _, _ := signing.LoadOrCreateKey(keyFile)
 	if k, err := load(keyFile, ""); err != nil || k.Address() != supplied.Address() {
 		t.Errorf("got %s, %v; want the key in GP_KEYFILE", k, err)
+	}
+	if _, err := os.Stat(dir); err != nil {
+		t.Errorf("no directory for the spending file: %v", err)
 	}
 	own, _ := load("", "")
 	k, err := load(keyFile, "")

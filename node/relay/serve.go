@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/ethereum/go-ethereum/ethclient"
@@ -73,6 +74,9 @@ func loadKey(ctx context.Context, settings *config.Relay, log *slog.Logger) (sig
 			"file", path)
 	}
 	if path == settings.KeyFile || settings.KeyPasswordFile != "" {
+		if err := os.MkdirAll(settings.DataDir, 0o700); err != nil { // for the spending file
+			return signing.Key{}, fmt.Errorf("create GP_DATADIR: %w", err)
+		}
 		return signing.OpenKey(ctx, path, settings.KeyPasswordFile)
 	}
 	key, created, err := signing.LoadOrCreateKey(path)

@@ -146,7 +146,7 @@ read_devnet() {
 keys() (
   cd "$(mktemp -d)"
   ln -s /tmp/gossip-price/docs docs
-  export GP_PRICEURL=http://127.0.0.1:8080 GP_DATADIR=$PWD/data PATH=$PWD:$PATH
+  export GP_PRICEURL=http://127.0.0.1:8080 HOME=$PWD PATH=$PWD:$PATH
   # shellcheck disable=SC2016 # expanded by the stand-in
   printf '%s\n' '#!/bin/sh' 'if [ "$3" = -field=key ]; then cat node.key; else cat password.txt; fi' >vault
   chmod +x vault
@@ -156,7 +156,7 @@ keys() (
   follow_for 5 "$plain" docs/guides/keys.md 'vault kv get'
   block docs/guides/keys.md '[Service]' | sed -n 's/^ExecStart=//p' >unit
   { timeout 5 bash unit 2>&1 || true; } | grep "$plain" >/dev/null
-  export GP_DATADIR=$PWD/other
+  HOME=$PWD/other # a different key needs its own data directory
   follow_for 8 "$encrypted" docs/guides/keys.md 'GP_KEYFILE=keystore.json'
   install -m 0600 keystore.json password.txt /etc/gossip-price/
   mapfile -t settings < <(block docs/guides/keys.md 'GP_KEYFILE=/etc')
