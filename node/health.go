@@ -162,33 +162,34 @@ func logReadiness(ctx context.Context, board *health.Board, log *slog.Logger) {
 // problemLog logs network problems. It is not safe for concurrent use.
 type problemLog struct {
 	log    *slog.Logger
-	logged map[string]bool // the problems seen in the last call, and whether each was logged
+	logged map[string]string // the problems seen in the last call, with the text that was logged, if any
 }
 
 // logChanges logs the problems that appeared since the last call, and the resolution of those it logged
 // earlier.
 func (l *problemLog) logChanges(problems []members.Problem) {
-	present := map[string]bool{}
+	present := map[string]string{}
 	room := maxLogged
 	for _, problem := range problems {
 		name := problemName(problem)
 		logged, known := l.logged[name]
 		if !known && room > 0 {
 			l.log.Warn("network problem", "kind", problem.Kind, "detail", problem.Text)
-			logged = true
+			logged = problem.Text
 			room--
 		}
 		present[name] = logged
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.logged)) {
 		_, persists := present[name]
-		if l.logged[name] && !persists {
-			l.log.Info("network problem resolved", "problem", name)
+		if l.logged[name] != "" && !persists {
+			l.log.Info("network problem resolved", "problem", name, "was", l.logged[name])
 		}
 	}
 	l.logged = present
 }
 
+// problemName identifies a problem by address, so that renaming a member doesn't make it a new problem.
 func problemName(problem members.Problem) string {
 	words := []string{string(problem.Kind)}
 	for _, member := range problem.Members {

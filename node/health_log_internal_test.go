@@ -44,6 +44,9 @@ func TestProblemsInLog(t *testing.T) {
 			t.Errorf("%s began or is over, not both", name)
 		}
 	}
+	if !strings.Contains(log.String(), `problem="silent 0x01000000" was="problem 1"`) {
+		t.Errorf("the resolution doesn't repeat the problem's text:\n%s", log.String())
+	}
 }
 
 // A node that stays unable to do its work says so once, and when that is over.

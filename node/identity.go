@@ -50,13 +50,14 @@ func loadIdentity(cfg config.Config, parts Parts) (identity, error) {
 		}
 		policy.Dated = rosterFile
 	}
+	log := slog.New(namingHandler{Handler: parts.Log.Handler(), self: key.Address(), roster: policy.Members})
 	return identity{
 		cfg:        cfg,
 		policy:     policy,
 		rosterFile: rosterFile,
 		key:        key,
 		now:        parts.Now,
-		log:        parts.Log.With("node", key.Address().Short(), "network", cfg.Network),
+		log:        log.With("node", key.Address().Short(), "network", cfg.Network),
 	}, nil
 }
 

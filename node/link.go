@@ -165,7 +165,7 @@ func (l *link) foreignPeers() (foreign []members.Foreign) {
 			Address:      address,
 			Protocol:     err.Version,
 			OtherNetwork: err.OtherNetwork(),
-			Text:         err.About(address.Short()),
+			Text:         err.About(l.policy.Members().Names().Label(address)),
 		})
 	}
 	return foreign

@@ -169,6 +169,27 @@ func TestWhyReadsPrintedTimes(t *testing.T) {
 	}
 }
 
+// Named members appear by name, and the others by their short address.
+func TestStatusAndWhyShowNames(t *testing.T) {
+	t.Parallel()
+	responses := answers(t, health.OK)
+	network, _ := responses["/v1/network"].(members.Network)
+	network.Names = map[signing.Address]string{{2}: "bravo"}
+	responses["/v1/network"] = network
+	url := nodeWith(t, responses)
+	for command, patterns := range map[string][]string{
+		"status": {`reported by bravo`, `\nbravo .* ` + signing.Address{2}.String(), `\n0x01000000 +this node`},
+		"why":    {`reported by bravo`, `bravo +observed`, `bravo +proposed`, `0x01000000 +observed`},
+	} {
+		out := expect(t, 0, "", "", "", command, "--url", url)
+		for _, pattern := range patterns {
+			if !regexp.MustCompile(pattern).MatchString(out) {
+				t.Errorf("no %q in\n%s", pattern, out)
+			}
+		}
+	}
+}
+
 // A former member says so at the top, and connections that are not known are not called 0.
 func TestStatusOfFormerMember(t *testing.T) {
 	t.Parallel()
@@ -179,7 +200,7 @@ func TestStatusOfFormerMember(t *testing.T) {
 	}
 	screen := expect(t, 0, "READY", "", "", "status", "--url", nodeWith(t, responses))
 	lines := strings.Split(screen, "\n")
-	if len(lines) < 3 || !strings.HasPrefix(lines[2], "This node left") || !strings.HasSuffix(screen, " -\n") {
+	if len(lines) < 3 || !strings.HasPrefix(lines[2], "This node left") || !strings.HasSuffix(screen, " -      "+signing.Address{1}.String()+"\n") {
 		t.Error(screen)
 	}
 }

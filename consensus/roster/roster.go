@@ -13,6 +13,7 @@
 package roster
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -93,7 +94,8 @@ type QuorumLine struct {
 // Roster defines the members and quorum of every round. It comes from a roster file ([Parse]) or a plain list
 // of addresses ([Plain]). It is immutable and safe for concurrent use.
 type Roster struct {
-	plain []Period // the single period of a plain list; if set, all other fields are zero
+	plain []Period // the single period of a plain list; if set, the fields after names are zero
+	names Names
 
 	members  []MemberLine // sorted by address
 	quorums  []QuorumLine // sorted by From
@@ -121,7 +123,12 @@ const maxTerms = 16
 func newRoster(members []MemberLine, quorums []QuorumLine, fallback int) *Roster {
 	slices.SortStableFunc(members, func(a, b MemberLine) int { return a.Address.Compare(b.Address) })
 	terms, _ := lru.New[int, Term](maxTerms) // fails only for a size below 1
+	names := map[signing.Address]string{}
+	for _, line := range members {
+		names[line.Address] = cmp.Or(names[line.Address], line.Name())
+	}
 	r := &Roster{
+		names:    displayNames(names),
 		members:  members,
 		quorums:  quorums,
 		fallback: fallback,
@@ -185,6 +192,7 @@ func (r *Roster) computeTerm(start time.Time) Term {
 func (r *Roster) MemberLines() []MemberLine { return slices.Clone(r.members) }
 
 // NameOf returns the name of an address, which is the first word of its line's comment, or "" if it has none.
+// The name is arbitrary text. To identify a member in output, use [Roster.Names].
 func (r *Roster) NameOf(address signing.Address) string {
 	for _, line := range r.members {
 		if line.Address == address && line.Name() != "" {

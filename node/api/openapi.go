@@ -12,6 +12,7 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -122,6 +123,12 @@ func customSchemas() map[reflect.Type]*jsonschema.Schema {
 		reflect.TypeFor[health.State]():  enumSchema(health.OK, health.Warning, health.Failing),
 		reflect.TypeFor[history.State](): priceState,
 		reflect.TypeFor[members.Kind]():  enumSchema(members.Kinds()...),
+		reflect.TypeFor[roster.Names](): {
+			Type:                 "object",
+			Description:          "display names by address, for past, current and future members",
+			PropertyNames:        stringSchema(address.Pattern, address.Description),
+			AdditionalProperties: &jsonschema.Schema{Type: "string"},
+		},
 	}
 }
 

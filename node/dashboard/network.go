@@ -60,7 +60,7 @@ func newMatrix(n *members.Network) matrix {
 				rows[to].Cells[from] = cell{Text: "–", Level: "offline"}
 			case known && best > 0:
 				share := min(100, int(math.Round(100*rate/best)))
-				rows[to].Cells[from] = newCell(sender.Address, receiver.Address, share)
+				rows[to].Cells[from] = newCell(sender.Label, receiver.Label, share)
 			default:
 				rows[to].Cells[from] = cell{Level: "unknown"}
 			}
@@ -70,11 +70,11 @@ func newMatrix(n *members.Network) matrix {
 }
 
 // newCell returns the cell for a receiver that got share percent of a sender's observations.
-func newCell(sender, receiver signing.Address, share int) cell {
+func newCell(sender, receiver string, share int) cell {
 	return cell{
 		Text:  strconv.Itoa(share),
 		Level: level(share),
-		Title: fmt.Sprintf("%s received %d%% of %s's observations", receiver.Short(), share, sender.Short()),
+		Title: fmt.Sprintf("%s received %d%% of %s's observations", receiver, share, sender),
 	}
 }
 

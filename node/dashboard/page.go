@@ -167,16 +167,17 @@ func countOnline(n *members.Network) int {
 // Node returns the data for the "name" and "node" templates.
 func (p *nodePage) Node(a signing.Address) node { return nodeOf(&p.Network, a) }
 
-// node is a node's label. Like logs and commands, the page shows the first four bytes of the address.
+// node identifies a node on the page.
 type node struct {
 	Address       signing.Address
+	Label         string
 	Self          bool
 	OfflineStatus string // "offline" or "never seen"; empty for online members and non-members
 }
 
 // nodeOf returns the label for an address, which may belong to a former member.
 func nodeOf(n *members.Network, a signing.Address) node {
-	label := node{Address: a, Self: a == n.Self}
+	label := node{Address: a, Label: n.Names.Label(a), Self: a == n.Self}
 	i := slices.IndexFunc(n.Members, func(m members.Member) bool { return m.Address == a })
 	switch {
 	case i < 0 || n.Members[i].Alive:

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -36,6 +37,21 @@ func page(t *testing.T, f *fake, target string) string {
 		t.Fatalf("%s: %d %s", target, w.Code, w.Body)
 	}
 	return w.Body.String()
+}
+
+// The page shows a member's name, escaped, instead of its short address, and keeps the address in a tooltip.
+func TestPageShowsNames(t *testing.T) {
+	t.Parallel()
+	f := healthy(t, 4, 1)
+	a := f.network.Members[0].Address
+	f.network.Names = map[signing.Address]string{a: "<b>bravo"}
+	html := page(t, f, "/")
+	if !strings.Contains(html, `title="`+a.String()+`">&lt;b&gt;bravo<`) || strings.Contains(html, "<b>bravo") {
+		t.Error("the name is missing or not escaped")
+	}
+	if strings.Contains(strings.ReplaceAll(html, a.String(), ""), a.Short()) {
+		t.Errorf("the page still shows %s", a.Short())
+	}
 }
 
 // words returns what a reader sees of a page.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -23,6 +24,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
@@ -143,9 +145,9 @@ type devnet struct {
 	Options
 	settings  config.Config // shared by all nodes
 	pairs     []price.Pair
-	sourceURL string // URL of the replay server; empty for live prices
-	roster    []signing.Address
-	progress  *progress // nil until the network has started
+	sourceURL string                     // URL of the replay server; empty for live prices
+	names     map[signing.Address]string // the members
+	progress  *progress                  // nil until the network has started
 }
 
 // Run runs a network until ctx is canceled or o.Duration elapses. It writes a line to o.Out for each round
@@ -215,12 +217,13 @@ func (d *devnet) choosePairs() (synthetic bool, err error) {
 
 // start creates the nodes and runs each of them in g.
 func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Server) error {
+	d.names = map[signing.Address]string{}
 	for i := range d.Nodes {
 		key, _, err := signing.LoadOrCreateKey(d.keyFile(i))
 		if err != nil {
 			return err
 		}
-		d.roster = append(d.roster, key.Address())
+		d.names[key.Address()] = nodeName(i)
 	}
 	cfg := d.config(filepath.Join(d.Data, "bootstrap"))
 	cfg.Bootstrap = true
@@ -272,8 +275,10 @@ func (d *devnet) config(dataDir string) config.Config {
 	c := d.settings
 	c.ConnectionAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
 	c.Network = network
-	c.Signers = d.roster
+	c.Signers = slices.SortedFunc(maps.Keys(d.names), signing.Address.Compare)
 	c.MinimumSignerCount = quorumOf(d.Nodes)
+	// A roster file would also apply to the prices of earlier runs, which may have had other members.
+	c.Roster = roster.Plain(c.Signers, c.MinimumSignerCount).WithNames(d.names)
 	c.DataDir = dataDir
 	c.DatabaseURL = d.storeURL()
 	c.PriceURL = d.sourceURL

@@ -22,6 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/devnet"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // output is what a devnet has written so far.
@@ -81,6 +82,11 @@ func TestRun(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- devnet.Run(ctx, o) }()
 	out.wait(t, " price stored\n")
+	var network members.Network
+	client := api.NewClient(regexp.MustCompile(`http://\S+:\d+`).FindString(out.String()))
+	if err := client.Get(ctx, "/v1/network", nil, &network); err != nil || network.Names[network.Self] != "node1" {
+		t.Errorf("names %v: %v", network.Names, err)
+	}
 	// Another one on the same folder is refused, and harms nothing.
 	other, said := options(t)
 	other.Data, other.Nodes = o.Data, 5

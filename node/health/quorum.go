@@ -108,7 +108,7 @@ func checkQuorumPossible(s *Snapshot) result {
 	var offline []string
 	for i := range s.Network.Members {
 		if m := &s.Network.Members[i]; !m.Alive && !m.Connected {
-			offline = append(offline, m.Address.Short())
+			offline = append(offline, s.Network.Names.Label(m.Address))
 		}
 	}
 	online := len(s.Network.Members) - len(offline)

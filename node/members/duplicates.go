@@ -52,14 +52,14 @@ func (m *Members) checkDuplicates(found findings, now time.Time) {
 		first, second := runs[0].started(), runs[1].started()
 		if a == m.self {
 			found.add(DuplicateKey, a, "another node is running with the same key as this one (%s): it started at %s, "+
-				"and this node at %s", a.Short(), input.FormatTime(second), input.FormatTime(first))
+				"and this node at %s", m.label(a), input.FormatTime(second), input.FormatTime(first))
 			continue
 		}
 		if first.After(second) {
 			first, second = second, first
 		}
 		found.add(DuplicateKey, a, "%s is running twice: two nodes with the same key started at %s and %s",
-			a.Short(), input.FormatTime(first), input.FormatTime(second))
+			m.label(a), input.FormatTime(first), input.FormatTime(second))
 	}
 }
 

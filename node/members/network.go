@@ -28,6 +28,8 @@ type Network struct {
 	Clock    Clock           `json:"clock"`
 	Problems []Problem       `json:"problems"`         // oldest first
 	Margin   *Margin         `json:"margin,omitempty"` // nil from releases that don't report it
+	// Names has the display name of every named address in the roster, including former and future members.
+	Names roster.Names `json:"names,omitempty"`
 }
 
 // Margin is the safety margin of the weakest pair. A member counts toward it if it is online and its price
@@ -61,6 +63,7 @@ type Clock struct {
 // Member describes a member, possibly this node, based on its latest status heartbeat.
 type Member struct {
 	Address     signing.Address `json:"address"`
+	Name        string          `json:"name,omitempty"` // its entry in Network.Names
 	Alive       bool            `json:"alive"`
 	Connected   bool            `json:"connected"`    // to this node
 	LastHeard   consensus.Time  `json:"last_heard"`   // by this node's clock; zero if never
@@ -96,9 +99,12 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	rosters := m.countVotes(now)
+	names := m.policy.Members().Names()
 	var list []Member
 	for _, a := range m.addresses(rosters.term) {
-		list = append(list, m.describeMember(now, rosters, a, slices.Contains(connected, a)))
+		member := m.describeMember(now, rosters, a, slices.Contains(connected, a))
+		member.Name = names[a]
+		list = append(list, member)
 	}
 	n := Network{
 		Time:    consensus.Time{Time: now},
@@ -107,12 +113,15 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 		Members: list,
 		Roster:  m.describeRoster(now, rosters),
 		Clock:   m.compareClocks(now),
+		Names:   names,
 	}
 	found := m.findProblems(&n, rosters)
 	m.updateFirstSeen(now, found)
 	n.Problems = m.lastingProblems(now, found)
 	return n
 }
+
+func (m *Members) label(a signing.Address) string { return m.policy.Members().Names().Label(a) }
 
 // addresses returns the members to list, in ascending order.
 func (m *Members) addresses(term roster.Term) []signing.Address {

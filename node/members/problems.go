@@ -126,14 +126,14 @@ func (m *Members) checkMember(found findings, n *Network, member *Member) {
 	h := m.lastHeartbeat(a)
 	if h == nil {
 		if a != m.self {
-			found.add(Silent, a, "%s is offline (not seen since this node started)", a.Short())
+			found.add(Silent, a, "%s is offline (not seen since this node started)", m.label(a))
 		}
 		return
 	}
 	if a != m.self && !m.arrivedRecently(n.Time.Time, h) {
 		if !m.policy.Open() { // members of an open network are free to leave
 			lastHeard := input.FormatClock(h.arrived)
-			found.add(Silent, a, "%s is offline (last seen at %s)", a.Short(), lastHeard)
+			found.add(Silent, a, "%s is offline (last seen at %s)", m.label(a), lastHeard)
 		}
 		return // its last heartbeat may be stale
 	}
@@ -156,19 +156,19 @@ func (m *Members) checkClock(found findings, h *heartbeat, own Clock) {
 		direction = "ahead of"
 	}
 	found.add(WrongClock, h.Signer, "%s's clock is %s %s the other members",
-		h.Signer.Short(), offset.Abs().Round(100*time.Millisecond), direction)
+		m.label(h.Signer), offset.Abs().Round(100*time.Millisecond), direction)
 }
 
 // checkSetup checks a member's settings and version.
 func (m *Members) checkSetup(found findings, member *Member) {
 	a := member.Address
 	if len(member.Differs) > 0 {
-		found.add(Settings, a, "%s has different settings: %s", a.Short(), strings.Join(member.Differs, "; "))
+		found.add(Settings, a, "%s has different settings: %s", m.label(a), strings.Join(member.Differs, "; "))
 	}
 	if m.own != nil {
 		ownVersion := m.own.Status.GetVersion()
 		if member.Version != printable(ownVersion) {
-			found.add(Version, a, "%s runs version %s (this node runs %s)", a.Short(), member.Version, ownVersion)
+			found.add(Version, a, "%s runs version %s (this node runs %s)", m.label(a), member.Version, ownVersion)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func (m *Members) checkStore(found findings, n *Network, member *Member) {
 	shares := func(other Member) bool { return other.Store == member.Store && other.Address != member.Address }
 	if waited > settle+2*flush+lateStore && !slices.ContainsFunc(n.Members, shares) {
 		found.add(Store, member.Address, "%s has a separate database, which has been missing prices for %s",
-			member.Address.Short(), waited.Round(time.Second))
+			m.label(member.Address), waited.Round(time.Second))
 	}
 }
 
@@ -209,11 +209,11 @@ func checkReception(found findings, n *Network, i int) {
 		}
 		found.addBetween(Receives, receiver.Address, observer,
 			"%s receives only %.0f%% of the observations from %s",
-			receiver.Address.Short(), 100*rate/median, observer.Short())
+			n.Names.Label(receiver.Address), 100*rate/median, n.Names.Label(observer))
 		if n.Members[i].Alive && !slices.Contains(receiver.ConnectedTo, i) {
 			first, second := n.Members[min(i, j)].Address, n.Members[max(i, j)].Address
 			found.addBetween(Disconnected, first, second,
-				"%s and %s are not connected to each other", first.Short(), second.Short())
+				"%s and %s are not connected to each other", n.Names.Label(first), n.Names.Label(second))
 		}
 	}
 }

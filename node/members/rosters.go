@@ -236,8 +236,13 @@ type Change struct {
 }
 
 // Sentences returns a human-readable description of the next change, and a notice if this node has left the
-// network. It returns nil if neither applies.
-func (r RosterStatus) Sentences() (list []string) {
+// network. It returns nil if neither applies. It identifies members by address; see [Network.RosterSentences].
+func (r RosterStatus) Sentences() []string { return r.sentences(nil) }
+
+// RosterSentences is like [RosterStatus.Sentences], but identifies members by name.
+func (n *Network) RosterSentences() []string { return n.Roster.sentences(n.Names) }
+
+func (r RosterStatus) sentences(names roster.Names) (list []string) {
 	if !r.Left.IsZero() {
 		list = append(list, "This node left the network at "+global.RFC3339(r.Left.Time)+". You can stop it.")
 	}
@@ -247,10 +252,10 @@ func (r RosterStatus) Sentences() (list []string) {
 	}
 	list = append(list, fmt.Sprintf("From %s, the quorum is %d of %d.",
 		global.RFC3339(c.Round.Time), c.Quorum, c.Members))
-	list = appendNames(list, "Joining", c.Joining)
-	list = appendNames(list, "Leaving", c.Leaving)
-	list = appendNames(list, "Missing this change", c.Unaware)
-	list = appendNames(list, "Offline", c.Unheard)
+	list = appendNames(list, names, "Joining", c.Joining)
+	list = appendNames(list, names, "Leaving", c.Leaving)
+	list = appendNames(list, names, "Missing this change", c.Unaware)
+	list = appendNames(list, names, "Offline", c.Unheard)
 	if len(c.Unaware)+len(c.Unheard) == 0 {
 		list = append(list, "All members have this change.")
 	}
@@ -261,18 +266,18 @@ func (r RosterStatus) Sentences() (list []string) {
 const maxNames = 16
 
 // appendNames appends a sentence that lists addresses, if there are any.
-func appendNames(sentences []string, label string, addresses []signing.Address) []string {
+func appendNames(sentences []string, names roster.Names, title string, addresses []signing.Address) []string {
 	if len(addresses) == 0 {
 		return sentences
 	}
-	var names []string
+	var labels []string
 	for _, a := range addresses[:min(len(addresses), maxNames)] {
-		names = append(names, a.Short())
+		labels = append(labels, names.Label(a))
 	}
 	if more := len(addresses) - maxNames; more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
+		labels = append(labels, fmt.Sprintf("and %d more", more))
 	}
-	return append(sentences, label+": "+strings.Join(names, ", ")+".")
+	return append(sentences, title+": "+strings.Join(labels, ", ")+".")
 }
 
 func (m *Members) describeRoster(now time.Time, votes *vote) RosterStatus {
@@ -329,12 +334,12 @@ func (m *Members) checkRosters(found findings, now time.Time, votes *vote) {
 		switch {
 		case view.lastChange > votes.own.lastChange:
 			found.add(OtherRoster, m.self, "%s (this node) is missing the roster change at %s, which %s has",
-				m.self.Short(), global.RFC3339(view.lastChange.Start()), a.Short())
+				m.label(m.self), global.RFC3339(view.lastChange.Start()), m.label(a))
 		case missed != 0:
 			found.add(OtherRoster, a, "%s is missing the roster change at %s%s",
-				a.Short(), global.RFC3339(missed.Start()), listHint(view))
+				m.label(a), global.RFC3339(missed.Start()), listHint(view))
 		default:
-			found.add(OtherRoster, a, "%s has a different roster from this node%s", a.Short(), listHint(view))
+			found.add(OtherRoster, a, "%s has a different roster from this node%s", m.label(a), listHint(view))
 		}
 	}
 }

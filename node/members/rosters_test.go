@@ -165,6 +165,37 @@ func TestLateNodeIsNamed(t *testing.T) {
 	}
 }
 
+// Members and problems carry the names of the current roster, and renaming a member doesn't restart its problem.
+func TestNamesFollowRoster(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t, 3, false)
+	load := func(name string) *roster.Roster {
+		text := fmt.Sprintf("%s\n%s # %s\n%s from=2100-01-01T00:00:00Z # charlie\n",
+			n.address(0), n.address(1), name, n.address(2))
+		parsed, err := roster.Parse(strings.NewReader(text), 1)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return parsed
+	}
+	source := &struct{ roster.Source }{load("old")}
+	node := members.New(consensus.Policy{Network: "test", Interval: 5 * time.Second, Dated: source}, n.address(0))
+	node.Network(n.now, nil)
+	source.Source = load("bravo")
+	network := node.Network(n.now.Add(time.Minute), nil)
+	for _, m := range network.Members {
+		if (m.Name == "bravo") != (m.Address == n.address(1)) {
+			t.Errorf("%s is named %q", m.Address, m.Name)
+		}
+	}
+	if p := network.Problems; len(p) != 1 || !strings.HasPrefix(p[0].Text, "bravo is offline") {
+		t.Errorf("problems: %+v", p)
+	}
+	if got := network.RosterSentences(); !slices.Contains(got, "Joining: charlie.") {
+		t.Errorf("sentences: %q", got)
+	}
+}
+
 // withDates returns node i with a quorum of 1, and with some words behind the address of node 1.
 func (n *testNetwork) withDates(i int, dates string, lines ...string) *members.Members {
 	n.t.Helper()

@@ -49,7 +49,7 @@ func arrows() map[string][]string {
 		"node/internal/faultlog": {},
 		"node/api": {
 			"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members",
-			"node/internal/faultlog",
+			"consensus/roster", "node/internal/faultlog",
 		},
 		"node/dashboard": {
 			"node/internal/faultlog",
@@ -61,6 +61,7 @@ func arrows() map[string][]string {
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",
+			"consensus/roster",
 		},
 		"node/org":         {"consensus", "consensus/roster", "consensus/signing", "global/config", "node"},
 		"deploy/contracts": {"consensus", "consensus/roster", "consensus/signing"},

@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 )
@@ -55,7 +54,7 @@ func isNoAlarm(c health.Check) bool {
 // expectation allows one warning, which names the faulty node and blames no other.
 type expectation struct {
 	fault  fault
-	faulty signing.Address
+	faulty string // its name in the roster
 }
 
 func (e expectation) check(alarms []health.Check) error {
@@ -70,6 +69,6 @@ func (e expectation) check(alarms []health.Check) error {
 func (e expectation) allows(c health.Check) bool {
 	name := map[fault]string{oneDown: "members_heard", oneLate: "roster"}[e.fault]
 	// Problems are separated by semicolons, so this matches exactly one.
-	onlyFaulty := regexp.MustCompile(`^` + e.faulty.Short() + `[^;]*$`)
+	onlyFaulty := regexp.MustCompile(`^` + e.faulty + `\b[^;]*$`)
 	return c.Name == name && c.State == health.Warning && onlyFaulty.MatchString(c.Detail)
 }

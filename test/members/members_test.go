@@ -146,8 +146,8 @@ func (n *network) awaitAnnouncement(c change, date time.Time) {
 	what := fmt.Sprintf("From %s, the quorum is %d of %d.", date.Format(time.RFC3339), c.quorum, c.members)
 	who := map[fault]string{
 		allWell: "All members have this change.",
-		oneDown: "Offline: " + n.faulty().address.Short() + ".",
-		oneLate: "Missing this change: " + n.faulty().address.Short() + ".",
+		oneDown: "Offline: " + n.faulty().name + ".",
+		oneLate: "Missing this change: " + n.faulty().name + ".",
 	}[n.fault]
 	announces := func(text string) bool { return strings.Contains(text, what) && strings.Contains(text, who) }
 	n.await(fmt.Sprintf("the page and 'status' say %q and %q", what, who), func() bool {

@@ -33,7 +33,7 @@ func (n *network) startReader(p *node) (stop func()) {
 		t:        n.t,
 		name:     p.name,
 		nodeURL:  p.URL,
-		expected: expectation{fault: n.fault, faulty: n.faulty().address},
+		expected: expectation{fault: n.fault, faulty: n.faulty().name},
 		seen:     n.seen,
 		late:     n.isLate(p),
 	}

@@ -88,7 +88,7 @@ func (t *Tracker) Describe(n *members.Network) {
 		if !isOnline(m) { // members_heard reports that
 			offline[m.Address] = n.Time.Time
 		} else if m.Address != n.Self { // own_prices covers this node
-			n.Problems = append(n.Problems, t.findProblems(m)...)
+			n.Problems = append(n.Problems, t.findProblems(m, n.Names.Label(m.Address))...)
 		}
 	}
 	t.offline = offline
@@ -156,7 +156,7 @@ func (t *Tracker) assess(n *members.Network, a *attempt, pair price.Pair, missed
 		switch {
 		case a != nil && !a.expects(m.Address) && (t.policy.Open() || len(n.Members) > consensus.MaxSigners):
 		case !isOnline(m):
-			causes = append(causes, m.Address.Short()+" is offline")
+			causes = append(causes, n.Names.Label(m.Address)+" is offline")
 		default:
 			counted = append(counted, m.Address)
 		}
@@ -165,7 +165,7 @@ func (t *Tracker) assess(n *members.Network, a *attempt, pair price.Pair, missed
 		counted = slices.DeleteFunc(counted, func(member signing.Address) bool {
 			fault := faultOf(member)
 			if fault != "" {
-				causes = append(causes, member.Short()+" "+fault)
+				causes = append(causes, n.Names.Label(member)+" "+fault)
 			}
 			return fault != ""
 		})
@@ -223,7 +223,7 @@ func (t *Tracker) participation(member signing.Address) *members.Participation {
 }
 
 // findProblems reports a member that is online, but persistently disagrees or sends no price.
-func (t *Tracker) findProblems(m *members.Member) (problems []members.Problem) {
+func (t *Tracker) findProblems(m *members.Member, label string) (problems []members.Problem) {
 	recent := t.rounds[max(0, len(t.rounds)-recentRounds):]
 	report := func(kind members.Kind, isBad func(round) bool, describe func(result) string) {
 		bad := slices.DeleteFunc(slices.Clone(recent), func(r round) bool { return !isBad(r) })
@@ -232,7 +232,7 @@ func (t *Tracker) findProblems(m *members.Member) (problems []members.Problem) {
 			problems = append(problems, members.Problem{
 				Kind:    kind,
 				Members: []signing.Address{m.Address},
-				Text:    fmt.Sprintf("%s %s in %d of the last %d rounds", m.Address.Short(), text, len(bad), len(recent)),
+				Text:    fmt.Sprintf("%s %s in %d of the last %d rounds", label, text, len(bad), len(recent)),
 				Since:   consensus.Time{Time: bad[0].number.Start()},
 			})
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -152,8 +153,12 @@ func (s *status) String() string {
 	switch {
 	case s.Network != nil:
 		now := input.FormatTime(s.Network.Time.Time)
-		fmt.Fprintf(&b, "Node %s in network %s, as of %s\n", s.Network.Self, s.Network.Name, now)
-		for _, sentence := range s.Network.Roster.Sentences() {
+		self := s.Network.Self.String()
+		if name := s.Network.Names[s.Network.Self]; name != "" {
+			self = name + " (" + self + ")"
+		}
+		fmt.Fprintf(&b, "Node %s in network %s, as of %s\n", self, s.Network.Name, now)
+		for _, sentence := range s.Network.RosterSentences() {
 			fmt.Fprintln(&b, sentence)
 		}
 	case s.hasCheck("chain"):
@@ -164,7 +169,7 @@ func (s *status) String() string {
 	s.writeHealth(&b)
 	if s.Round != nil {
 		fmt.Fprintf(&b, "\nRound %s\n", input.FormatTime(s.Round.RoundTime.Time))
-		writePrices(&b, s.Round.Prices)
+		writePrices(&b, s.Round.Prices, s.Network.Names)
 	}
 	if s.Network != nil {
 		if margin := s.Network.Margin; margin != nil {
@@ -198,7 +203,7 @@ func (s *status) hasCheck(name string) bool {
 }
 
 // writePrices writes one line per pair.
-func writePrices(b *strings.Builder, prices []history.Price) {
+func writePrices(b *strings.Builder, prices []history.Price, names roster.Names) {
 	var lines [][]string
 	for i := range prices[:min(len(prices), maxPairs)] {
 		p := &prices[i]
@@ -208,7 +213,7 @@ func writePrices(b *strings.Builder, prices []history.Price) {
 			continue
 		}
 		detail := fmt.Sprintf("observed by %d (%s to %s), signed by %d, %s",
-			p.Observers, p.Lowest, p.Highest, p.Signers, storageState(p))
+			p.Observers, p.Lowest, p.Highest, p.Signers, storageState(p, names))
 		lines = append(lines, []string{pair, p.Price.String(), detail})
 	}
 	b.WriteString(cli.Table(lines))
@@ -219,12 +224,12 @@ func writePrices(b *strings.Builder, prices []history.Price) {
 
 // storageState describes whether a certified price is stored. If this node has not seen the row itself, it
 // names the member that reported it.
-func storageState(p *history.Price) string {
+func storageState(p *history.Price, names roster.Names) string {
 	switch {
 	case p.State != history.Stored:
 		return "pending"
 	case p.StoredBy != nil:
-		return "stored (reported by " + p.StoredBy.Short() + ")"
+		return "stored (reported by " + names.Label(*p.StoredBy) + ")"
 	default:
 		return "stored"
 	}
@@ -232,7 +237,9 @@ func storageState(p *history.Price) string {
 
 func (s *status) writeMembers(b *strings.Builder) {
 	n := s.Network
-	lines := [][]string{{"member", "last seen", "rounds", "deviation", "clock offset", "version", "pending", "peers"}}
+	lines := [][]string{
+		{"member", "last seen", "rounds", "deviation", "clock offset", "version", "pending", "peers", "address"},
+	}
 	for i := range n.Members[:min(len(n.Members), maxMembers)] {
 		m := &n.Members[i]
 		lastSeen := "never"
@@ -259,8 +266,9 @@ func (s *status) writeMembers(b *strings.Builder) {
 			connections = "-"
 		}
 		rounds, deviation := participation(m)
-		lines = append(lines,
-			[]string{m.Address.Short(), lastSeen, rounds, deviation, clock, version, pending(m), connections})
+		lines = append(lines, []string{
+			n.Names.Label(m.Address), lastSeen, rounds, deviation, clock, version, pending(m), connections, m.Address.String(),
+		})
 	}
 	b.WriteString(cli.Table(lines))
 	if more := len(n.Members) - maxMembers; more > 0 {

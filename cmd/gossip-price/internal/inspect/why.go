@@ -13,11 +13,13 @@ import (
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 // WhyCommand returns the why command.
@@ -65,6 +67,10 @@ still lists all signatures in the round, including those for other pairs.`,
 		if err != nil {
 			return err
 		}
+		var names roster.Names
+		if !*asJSON {
+			names = fetchNames(c.Context(), node)
+		}
 		for i := range rounds {
 			if pair != "" && len(rounds[i].Prices) == 0 {
 				return fmt.Errorf("pair %s is not in the node's GP_PAIRS", pair)
@@ -72,7 +78,7 @@ still lists all signatures in the round, including those for other pairs.`,
 			if *asJSON {
 				err = json.NewEncoder(env.Stdout).Encode(&rounds[i])
 			} else {
-				_, err = io.WriteString(env.Stdout, explain(&rounds[i]))
+				_, err = io.WriteString(env.Stdout, explain(&rounds[i], names))
 			}
 			if err != nil {
 				return fmt.Errorf("write round: %w", err)
@@ -108,20 +114,29 @@ func selectRounds(ctx context.Context, node *api.Client, round string, query url
 	return []history.Round{*newestDecided(rounds)}, nil
 }
 
+// fetchNames returns the members' names, or nil if the node doesn't provide them.
+func fetchNames(ctx context.Context, node *api.Client) roster.Names {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var network members.Network
+	_ = node.Get(ctx, "/v1/network", nil, &network) // a round can be explained with addresses alone
+	return network.Names
+}
+
 // maxDetailedPairs is the largest number of pairs for which individual observations are shown.
 const maxDetailedPairs = 3
 
 // explain formats a round: its prices, its attempts, and the responses from this node's sources.
-func explain(r *history.Round) string {
+func explain(r *history.Round, names roster.Names) string {
 	var b strings.Builder
 	running := ""
 	if r.Running {
 		running = " (in progress)"
 	}
 	fmt.Fprintf(&b, "Round %d, %s%s\n", r.Round, input.FormatTime(r.RoundTime.Time), running)
-	writePrices(&b, r.Prices)
+	writePrices(&b, r.Prices, names)
 	for i := range r.Attempts {
-		explainAttempt(&b, r, &r.Attempts[i])
+		explainAttempt(&b, r, &r.Attempts[i], names)
 	}
 	if len(r.Prices) <= maxDetailedPairs {
 		for _, p := range r.Sources {
@@ -134,7 +149,7 @@ func explain(r *history.Round) string {
 	return b.String()
 }
 
-func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
+func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt, names roster.Names) {
 	fmt.Fprintf(b, "\nAttempt %d, started %s\n", a.Number, clockTime(a.Start))
 	var lines [][]string
 	for i := range a.Observations {
@@ -154,7 +169,7 @@ func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
 			}
 		}
 		at := "at " + clockTime(o.ObservedTime)
-		lines = append(lines, []string{"  " + o.Observer.Short(), "observed", strings.Join(observed, ", "), at})
+		lines = append(lines, []string{"  " + names.Label(o.Observer), "observed", strings.Join(observed, ", "), at})
 	}
 	for i := range a.Proposals {
 		p := &a.Proposals[i]
@@ -167,7 +182,7 @@ func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt) {
 			if s.After != nil {
 				after = fmt.Sprintf("after %d ms", *s.After)
 			}
-			cells := []string{"  " + s.Signer.Short(), action, after}
+			cells := []string{"  " + names.Label(s.Signer), action, after}
 			if p.Certified && n == r.Quorum-1 {
 				cells = append(cells, "quorum reached")
 			}
