@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -28,6 +29,8 @@ const (
 	// idleTimeout is how long a peer may stay connected without participating. A new peer needs some time to
 	// announce its protocols, open streams and join the topics.
 	idleTimeout = 15 * time.Second
+	// resubscribeTimeout replaces idleTimeout for a peer that was subscribed, in case it has just reconnected.
+	resubscribeTimeout = 2 * time.Second
 )
 
 // Reasons why a reachable peer cannot be used to join the network.
@@ -41,8 +44,15 @@ var (
 // Run discovers the network's peers, keeps them connected, and disconnects banned and idle peers. It returns
 // nil when ctx is canceled. Call it only once.
 func (n *Network) Run(ctx context.Context) error {
-	var tasks sync.WaitGroup // dials, lookups and disconnects
+	var tasks sync.WaitGroup // dials, lookups, disconnects and peer records
 	defer tasks.Wait()
+	identified, err := n.host.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
+	if err != nil {
+		return fmt.Errorf("watch peer records: %w", err)
+	}
+	defer identified.Close()
+	tasks.Go(func() { n.watchRecords(identified) })
+	tasks.Go(func() { n.forwardRecords(ctx) })
 	onDisconnect := &network.NotifyBundle{
 		DisconnectedF: func(network.Network, network.Conn) { global.Notify(n.changed) },
 	}
@@ -50,7 +60,7 @@ func (n *Network) Run(ctx context.Context) error {
 	defer n.host.Network().StopNotify(onDisconnect)
 
 	var lookups lookupSchedule
-	var idleSince map[peer.ID]time.Time // connected peers only
+	var deadlines map[peer.ID]time.Time // connected peers only
 	pause := minTick
 	for ctx.Err() == nil {
 		now := time.Now()
@@ -61,11 +71,13 @@ func (n *Network) Run(ctx context.Context) error {
 		if len(changes) > 0 || mustSearch {
 			pause = minTick
 			lookups.restart(now)
+			n.host.rescanUntil.Store(now.Add(rescanTime).Unix())
+			n.repeatRecords()
 		}
 		n.updateForeign(now)
 
-		idleSince = n.idlePeers(idleSince, now)
-		for _, id := range n.unwantedPeers(idleSince, now) {
+		deadlines = n.idlePeers(deadlines, now)
+		for _, id := range n.unwantedPeers(deadlines, now) {
 			tasks.Go(func() { n.disconnect(ctx, id) })
 		}
 		for _, info := range n.host.peers.beginDials(now, len(members), n.host.bans.has) {
@@ -106,12 +118,13 @@ func (n *Network) logChanges(ctx context.Context, changes []change) {
 	}
 }
 
-// idlePeers returns the connected peers that are not participating, and when each became idle. previous is
-// the result of the last call.
+// idlePeers returns when each connected peer that is not participating is to be disconnected. Subscribed peers
+// have a zero deadline. previous is the result of the last call.
 //
 // Idle peers are disconnected because reconnecting fixes two problems. First, libp2p tries to learn a peer's
 // protocols only once per connection. Second, when gossipsub's stream to a peer breaks, it forgets the peer's
-// subscriptions, and the peer does not announce them again.
+// subscriptions, and the peer does not announce them again. That happens after a move, when the
+// dead connection times out after its replacement has opened.
 func (n *Network) idlePeers(previous map[peer.ID]time.Time, now time.Time) map[peer.ID]time.Time {
 	subscribed := make(map[peer.ID]bool)
 	for _, t := range n.topics {
@@ -119,26 +132,30 @@ func (n *Network) idlePeers(previous map[peer.ID]time.Time, now time.Time) map[p
 			subscribed[id] = true
 		}
 	}
-	idleSince := make(map[peer.ID]time.Time)
+	deadlines := make(map[peer.ID]time.Time)
 	for _, id := range n.host.Network().Peers() {
 		if subscribed[id] {
+			deadlines[id] = time.Time{}
 			continue
 		}
 		// No subscription is expected if either side is a bootstrap node, since those don't run gossipsub.
 		shouldSubscribe := len(n.topics) > 0 && speaks(n.host, id, n.gossipProtocol)
 		if shouldSubscribe || !n.inNetwork(id) {
-			idleSince[id] = cmp.Or(previous[id], now)
+			grace := idleTimeout
+			if _, known := previous[id]; known {
+				grace = resubscribeTimeout
+			}
+			deadlines[id] = cmp.Or(previous[id], now.Add(grace))
 		}
 	}
-	return idleSince
+	return deadlines
 }
 
 // unwantedPeers returns the connected peers that are not allowed, banned, or idle for too long.
-func (n *Network) unwantedPeers(idleSince map[peer.ID]time.Time, now time.Time) []peer.ID {
+func (n *Network) unwantedPeers(deadlines map[peer.ID]time.Time, now time.Time) []peer.ID {
 	var unwanted []peer.ID
 	for _, id := range n.host.Network().Peers() {
-		since, idle := idleSince[id]
-		idleTooLong := idle && now.Sub(since) >= idleTimeout
+		idleTooLong := !deadlines[id].IsZero() && !now.Before(deadlines[id])
 		disallowed := n.host.gate.allow != nil && !n.host.gate.allow(id)
 		if disallowed || idleTooLong || n.host.bans.has(id, now) {
 			unwanted = append(unwanted, id)
@@ -170,7 +187,7 @@ func (n *Network) redial(ctx context.Context, info peer.AddrInfo) {
 
 	pause := next.pause.Round(100 * time.Millisecond)
 	powerOfTwo := bits.OnesCount(uint(next.failures)) == 1 // keeps a long outage from flooding the log
-	if next.bootstrap && powerOfTwo {
+	if next.bootstrap && allowed && powerOfTwo {
 		n.log.WarnContext(ctx, "bootstrap node unreachable, retrying",
 			"in", pause, "bootstrap", info.ID, "tries", next.failures, "err", err)
 		return

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/libp2p/go-libp2p"
@@ -41,6 +42,8 @@ const (
 	// rttPeriod is how often yamux measures a connection's round-trip time. It can be long because the result
 	// only tunes window sizes. Dead connections are detected by the keep-alive, after 30 s of silence.
 	rttPeriod = 10 * time.Minute
+	// rescanTime outlasts libp2p's cache of the interface addresses, which expires after a minute.
+	rescanTime = 70 * time.Second
 
 	// maxPerAddress limits connections per IP address. It allows for 1,000 nodes behind one address, with two
 	// connections each when both sides dial simultaneously.
@@ -95,6 +98,8 @@ type Host struct {
 	gate  *gater // a pointer, so that Host stays comparable
 	bans  bans
 	peers *peerStore
+
+	rescanUntil *atomic.Int64 // Unix seconds; see listenAddrs
 }
 
 // NewHost starts a libp2p host that uses TCP with Noise and yamux, plus QUIC if there is no network key.
@@ -118,19 +123,36 @@ func NewHost(cfg HostConfig) (*Host, error) {
 	}
 	bans := newBans()
 	gate := &gater{allow: cfg.Allow, bans: bans}
+	h := &Host{gate: gate, bans: bans, peers: newPeerStore(), rescanUntil: new(atomic.Int64)}
+	announce := func(cached []multiaddr.Multiaddr) []multiaddr.Multiaddr { return cfg.announced(h.listenAddrs(cached)) }
 	options := append(cfg.options(),
+		libp2p.AddrsFactory(announce),
 		libp2p.ConnectionGater(gate),
 		libp2p.ResourceManager(resources),
 		libp2p.ConnectionManager(conns),
 	)
-	h, err := libp2p.New(append(options, cfg.Options...)...)
+	h.Host, err = libp2p.New(append(options, cfg.Options...)...)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start host: %w", err), conns.Close(), resources.Close())
 	}
 	if err := listen(h, cfg.Listen); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
-	return &Host{Host: h, gate: gate, bans: bans, peers: newPeerStore()}, nil
+	return h, nil
+}
+
+// listenAddrs returns the listen addresses with wildcards expanded, given libp2p's cached list. For a while
+// after a peer connects or disconnects, it reads the interfaces instead, because the cause may be that this
+// machine's address changed.
+func (h *Host) listenAddrs(cached []multiaddr.Multiaddr) []multiaddr.Multiaddr {
+	if time.Now().Unix() >= h.rescanUntil.Load() {
+		return cached
+	}
+	current, err := manet.ResolveUnspecifiedAddresses(h.Network().ListenAddresses(), nil)
+	if err != nil {
+		return cached
+	}
+	return current
 }
 
 // options returns the libp2p options that need no cleanup.
@@ -138,7 +160,6 @@ func (cfg HostConfig) options() []libp2p.Option {
 	options := []libp2p.Option{
 		libp2p.Identity(cfg.Key),
 		libp2p.NoListenAddrs,
-		libp2p.AddrsFactory(cfg.announced),
 		libp2p.UserAgent("gossip-price"),
 		// With SO_REUSEPORT, two nodes configured with the same port would split its incoming connections.
 		libp2p.Transport(tcp.NewTCPTransport, tcp.DisableReuseport()),

@@ -215,7 +215,7 @@ func TestSimulatedBrokenStream(t *testing.T) { //nolint:paralleltest // see simu
 		if broken == 0 || b.Topic(reports).Peers() != 0 {
 			t.Fatalf("%d streams broken, %d peers left: nothing is tested", broken, b.Topic(reports).Peers())
 		}
-		pass(30 * time.Second)
+		pass(10 * time.Second) // less than a new peer is given to subscribe
 		exchange(t, []*testNode{a, b}, "mended")
 	})
 }

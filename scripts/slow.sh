@@ -32,6 +32,7 @@ main() {
   need chromium chromium
   need pgbouncer pgbouncer
   need ip iproute2
+  need nft nftables
   need openssl openssl
   need pkill procps
   [ "$(uname)" != Linux ] || need strace strace
