@@ -104,13 +104,30 @@ func admission(self identity, addresses addressCache) func(peer.ID) bool {
 	if self.policy.Open() {
 		return nil
 	}
-	allowed := slices.Clone(self.cfg.AllowedPeers)
-	for _, info := range self.cfg.BootstrapAddr {
-		allowed = append(allowed, info.ID)
-	}
 	return func(id peer.ID) bool {
-		return slices.Contains(allowed, id) || self.policy.Admits(addresses.of(id), self.now())
+		now := self.now()
+		isPeer := func(info peer.AddrInfo) bool { return info.ID == id }
+		return self.policy.Admits(addresses.of(id), now) || slices.Contains(self.cfg.AllowedPeers, id) ||
+			slices.ContainsFunc(self.cfg.BootstrapAddr, isPeer) &&
+				slices.ContainsFunc(BootstrapNodes(self.cfg.BootstrapAddr, self.policy, now), isPeer)
 	}
+}
+
+// BootstrapNodes returns the entries of GP_BOOTSTRAPADDR that a node uses. Where members serve as bootstrap
+// nodes, former members are dropped, so that removing one from the roster disconnects it without a restart.
+func BootstrapNodes(listed []peer.AddrInfo, policy consensus.Policy, now time.Time) (used []peer.AddrInfo) {
+	hasMember := false
+	for _, info := range listed {
+		address, _ := PeerAddress(info.ID) // zero is not in any roster
+		hasMember = hasMember || policy.Admits(address, now)
+		if policy.LeaveRound(address, now) == 0 {
+			used = append(used, info)
+		}
+	}
+	if !hasMember {
+		return slices.Clone(listed)
+	}
+	return used
 }
 
 // publish gossips a message. Failures are only logged, because messages are never resent (rule 4.1). The next

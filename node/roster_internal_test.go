@@ -132,3 +132,48 @@ func TestAdmissionByDate(t *testing.T) {
 		}
 	}
 }
+
+func TestFormerMemberAsBootstrapNode(t *testing.T) {
+	t.Parallel()
+	self := testIdentity(t, writeNetwork(t))
+	self.now = writeRound.Start
+	var peers [3]peer.AddrInfo
+	var addresses [3]signing.Address
+	for i := range peers {
+		key, err := signing.GenerateKey()
+		if err == nil {
+			peers[i].ID, err = PeerID(key)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		addresses[i] = key.Address()
+	}
+	member, former, dedicated := peers[0], peers[1], peers[2]
+	var err error
+	self.policy.Dated, err = roster.Parse(
+		strings.NewReader(addresses[0].String()+"\n"+addresses[1].String()+" until=2000-01-01T00:00Z"), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cache, err := lru.New[peer.ID, signing.Address](1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, test := range map[string]struct {
+		listed []peer.AddrInfo
+		peer   peer.AddrInfo
+		want   bool
+	}{
+		"former member beside a member":         {peers[:], former, false},
+		"dedicated node beside a member":        {peers[:], dedicated, true},
+		"former member beside a dedicated node": {[]peer.AddrInfo{former, dedicated}, former, true},
+		"former member alone":                   {[]peer.AddrInfo{former}, former, true},
+		"not listed":                            {[]peer.AddrInfo{member}, dedicated, false},
+	} {
+		self.cfg.BootstrapAddr = test.listed
+		if got := admission(self, addressCache{cache})(test.peer.ID); got != test.want {
+			t.Errorf("%s: admitted = %v, want %v", name, got, test.want)
+		}
+	}
+}

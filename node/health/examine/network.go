@@ -37,7 +37,7 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 	ports, own := e.checkPorts(ctx, identity)
 	// Members may serve as each other's bootstrap nodes, with one list for all.
 	isSelf := func(info peer.AddrInfo) bool { return info.ID.MatchesPrivateKey(identity) }
-	others := slices.DeleteFunc(slices.Clone(e.cfg.BootstrapAddr), isSelf)
+	others := slices.DeleteFunc(node.BootstrapNodes(e.cfg.BootstrapAddr, node.Policy(e.cfg), e.now()), isSelf)
 	if e.cfg.Bootstrap || len(e.cfg.BootstrapAddr) == 0 {
 		return append(ports, checkAnnounced(own, nil)...)
 	}
