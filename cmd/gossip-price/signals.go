@@ -41,8 +41,8 @@ func stopRuleOf(c *cobra.Command) stopRule {
 	switch c.CommandPath() {
 	case "gossip-price", "gossip-price devnet", "gossip-price relay": // flush work in progress
 		return stopRule{grace: longGrace}
-	case "gossip-price org new", "gossip-price org change", "gossip-price keygen": // finish writing files
-		return stopRule{grace: longGrace}
+	case "gossip-price org new", "gossip-price org join", "gossip-price org change", "gossip-price keygen":
+		return stopRule{grace: longGrace} // finish writing files
 	case "gossip-price migrate": // Postgres rolls back an unfinished transaction anyway
 		return stopRule{grace: shortGrace}
 	}

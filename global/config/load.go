@@ -174,3 +174,20 @@ func (p *parser) requireTCP(v *variable, addrs []multiaddr.Multiaddr) {
 		}
 	}
 }
+
+// Validate checks the names and values of some node settings, without reading the environment or any file.
+// Its error has the same form as Load's.
+func Validate(settings map[string]string) error {
+	var r raw
+	var p parser
+	for _, v := range nameVariables(&r) {
+		_ = v.Decode(settings[v.name]) // never fails
+	}
+	for name, value := range settings {
+		p.problems = append(p.problems, nameProblems([]string{name + "=" + value})...)
+	}
+	r.fillDefaults()
+	c := p.parseConfig(&r)
+	p.checkRelations(&r, &c)
+	return p.err()
+}

@@ -122,8 +122,8 @@ func readText(path string) (string, error) {
 // checkList rejects a GP_SIGNERS list in network.env that differs from the roster. A change replaces the list
 // with the roster, which would otherwise add or remove members silently.
 func (d *orgDir) checkList(now time.Time) error {
-	list := d.setting(networkFile, "GP_SIGNERS")
-	if !roster.IsList(list) {
+	list, isSet := parseEnv(d.files[networkFile])["GP_SIGNERS"] // independent parties set it locally
+	if !isSet || !roster.IsList(list) {
 		return nil
 	}
 	listed, err := roster.ParseList(list)

@@ -56,3 +56,21 @@ func TestWorkflowRunsAllSteps(t *testing.T) {
 		t.Errorf("the workflow's matrix should be %s", want)
 	}
 }
+
+// The unit that 'org join' writes must be sandboxed like the one in deploy.
+func TestJoinedUnitIsSandboxed(t *testing.T) {
+	t.Parallel()
+	joined := read(t, "cmd/gossip-price/internal/consortium/template/gossip-price.service")
+	_, sandbox, _ := strings.Cut(read(t, "deploy/systemd/gossip-price.service"), "LimitNOFILE")
+	directives := regexp.MustCompile(`(?m)^[A-Z]\w+=.*$`).FindAllString(sandbox, -1)
+	if len(directives) < 20 {
+		t.Fatalf("found only %d directives", len(directives))
+	}
+	for _, directive := range directives {
+		// The node runs as the operator, from a directory that may be in their home.
+		exempt := directive == "ProtectHome=yes" || directive == "RemoveIPC=yes"
+		if !exempt && !strings.Contains(joined, "\n"+directive+"\n") {
+			t.Errorf("missing %s", directive)
+		}
+	}
+}

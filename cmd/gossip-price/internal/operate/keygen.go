@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node"
@@ -22,9 +23,13 @@ func KeygenCommand(env *cli.Env) *cobra.Command {
 		Long: `Generate a node key and print its address and peer ID. The private key is also
 printed, unless you save it to a file with --out.
 
+With --name, keygen also prints your member line. It is public: send it to the
+party that runs 'org new' or 'org change'.
+
 With --password-file, the key file is an encrypted Ethereum V3 keystore. To
 encrypt an existing plaintext key, use --from, --out and --password-file.`,
 		Example: `  gossip-price keygen --out node.key
+  gossip-price keygen --out node.key --name alpha --host alpha.example
   gossip-price keygen --from node.key --json
   gossip-price keygen --out node.key --password-file password.txt`,
 		Args: cobra.NoArgs,
@@ -32,6 +37,8 @@ encrypt an existing plaintext key, use --from, --out and --password-file.`,
 	out := c.Flags().String("out", "", "write the key to a new `FILE` with mode 0600 instead of printing it")
 	from := c.Flags().String("from", "", "show the address and peer ID of the existing key in `FILE`")
 	password := c.Flags().String("password-file", "", "read the keystore's password from the first line of `FILE`")
+	name := c.Flags().String("name", "", "print a member line for the member called `NAME`")
+	host := c.Flags().String("host", "", "with --name, the `HOST[:PORT]` at which other members can reach your node")
 	asJSON := c.Flags().Bool("json", false, "print as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		// An unset shell variable must not result in a plaintext key.
@@ -40,6 +47,12 @@ encrypt an existing plaintext key, use --from, --out and --password-file.`,
 		}
 		if *out != "" && *from != "" && *password == "" {
 			return fmt.Errorf("%w: --from with --out encrypts a key, so it needs --password-file", global.ErrUsage)
+		}
+		if *name+*host != "" && (*name == "" || *out+*from == "") { // never print a private key beside a public line
+			return fmt.Errorf("%w: a member line needs --name, and --out or --from", global.ErrUsage)
+		}
+		if err := parsePathFlags(map[string]*string{"--out": out, "--from": from, "--password-file": password}); err != nil {
+			return err
 		}
 		key, err := obtainKey(c.Context(), *out, *from, *password)
 		if err != nil {
@@ -50,7 +63,16 @@ encrypt an existing plaintext key, use --from, --out and --password-file.`,
 			return err
 		}
 		info := keyInfo{Address: key.Address(), PeerID: id.String()}
-		if *out == "" && *from == "" {
+		if *name != "" {
+			if info.MemberLine, err = consortium.MemberLine(*name, key, *host); err != nil {
+				return err
+			}
+		}
+		if *out != "" {
+			if err := signing.SaveKey(c.Context(), key, *out, *password); err != nil {
+				return err
+			}
+		} else if *from == "" {
 			secret := key.Secret()
 			info.PrivateKey = hex.EncodeToString(secret[:])
 		}
@@ -67,6 +89,7 @@ type keyInfo struct {
 	PrivateKey string          `json:"private_key,omitempty"` // empty if the key is in a file
 	Address    signing.Address `json:"address"`
 	PeerID     string          `json:"peer_id"`
+	MemberLine string          `json:"member_line,omitempty"`
 }
 
 func printKey(env *cli.Env, key keyInfo) error {
@@ -74,32 +97,24 @@ func printKey(env *cli.Env, key keyInfo) error {
 		fmt.Fprintf(env.Stdout, "private key  %s\n", key.PrivateKey)
 	}
 	_, err := fmt.Fprintf(env.Stdout, "address      %s\npeer ID      %s\n", key.Address, key.PeerID)
+	if err == nil && key.MemberLine != "" {
+		_, err = fmt.Fprintf(env.Stdout, "member line  %s\n", key.MemberLine)
+	}
 	return err
 }
 
-// obtainKey loads the key in the file from, or else generates one. If out is set, it saves the key there, and
-// the password applies to that file only.
-func obtainKey(ctx context.Context, out, from, password string) (key signing.Key, err error) {
-	for flag, path := range map[string]*string{"--out": &out, "--from": &from, "--password-file": &password} {
-		if *path == "" {
-			continue
-		}
-		if *path, err = parsePathFlag(flag, *path); err != nil {
-			return key, err
-		}
-	}
+// obtainKey loads the key in the file from, or else generates one. If out is set, the password applies to that
+// file only.
+func obtainKey(ctx context.Context, out, from, password string) (signing.Key, error) {
 	switch {
 	case from == "":
-		key, err = signing.GenerateKey()
+		return signing.GenerateKey()
 	case out == "":
-		key, err = signing.OpenKey(ctx, from, password)
-	default:
-		if key, err = signing.OpenKey(ctx, from, ""); err != nil {
-			err = fmt.Errorf("with --out, --from must be a plaintext key: %w", err)
-		}
+		return signing.OpenKey(ctx, from, password)
 	}
-	if err != nil || out == "" {
-		return key, err
+	key, err := signing.OpenKey(ctx, from, "")
+	if err != nil {
+		return key, fmt.Errorf("with --out, --from must be a plaintext key: %w", err)
 	}
-	return key, signing.SaveKey(ctx, key, out, password)
+	return key, nil
 }

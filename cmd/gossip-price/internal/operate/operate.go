@@ -8,12 +8,18 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// parsePathFlag parses a flag that holds the path to a key file or directory. It is not a pflag.Value,
-// because pflag would echo a private key that was passed by mistake instead of the path.
-func parsePathFlag(flag, text string) (string, error) {
-	path, err := input.Path(text)
-	if err != nil {
-		return "", fmt.Errorf("%s %q: %w", flag, roster.HideKeys(text), err)
+// parsePathFlags parses, in place, the flags that are set and contain the path to a key file or directory. They
+// are not pflag.Values, because pflag would echo a private key that was passed by mistake instead of the path.
+func parsePathFlags(flags map[string]*string) error {
+	for flag, text := range flags {
+		if *text == "" {
+			continue
+		}
+		path, err := input.Path(*text)
+		if err != nil {
+			return fmt.Errorf("%s %q: %w", flag, roster.HideKeys(*text), err)
+		}
+		*text = path
 	}
-	return path, nil
+	return nil
 }

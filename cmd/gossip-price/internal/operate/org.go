@@ -1,13 +1,17 @@
 package operate
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/node/devnet"
 	"github.com/gossip-price/gossip-price/node/org"
@@ -17,37 +21,60 @@ import (
 func OrgCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "org",
-		Short: "Create a network, or change its members",
-		Long: `Manage an organization: a directory containing the keys, roster and settings for
-a network that you operate.`,
+		Short: "Create or join a network, or change its members",
+		Long: `Create a network with 'org new', set up a member's node with 'org join', and
+change the members with 'org change'.`,
 		// The default error would suggest "change", which sorts first but is not where users start.
 		PreRunE: func(*cobra.Command, []string) error {
 			return fmt.Errorf("%w: missing subcommand, for example 'org new NAME'", global.ErrUsage)
 		},
 	}
-	c.AddCommand(orgNewCommand(env), orgChangeCommand(env))
+	c.AddCommand(orgNewCommand(env), orgJoinCommand(env), orgChangeCommand(env))
 	return c
 }
 
 func orgNewCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "new NAME",
-		Short: "Generate the keys, roster and settings for a new network",
-		Long: `Create a directory with everything needed to run a network called NAME: keys,
-a roster, an env file for each node, and a Docker Compose file. The quorum is
-two thirds of the nodes, plus one. See README.txt in the new directory for the
-next steps.`,
-		Example: `  gossip-price org new acme
+		Short: "Create a network",
+		Long: `Create a directory for a network called NAME. The quorum is two thirds of the
+members, plus one.
+
+With --member or --members, the members are independent parties. Each one sends
+you the member line that 'keygen --name' prints. The directory contains no
+secrets: send it to the members, who set up their nodes with 'org join'.
+
+Otherwise you operate every node. The directory contains all of their keys and
+a Docker Compose file. See its README.txt for the next steps.`,
+		Example: `  # Independent parties
+  gossip-price org new acme --members members.txt --set GP_PAIRS=ETH-USD,BTC-USD
+  gossip-price org new acme --member LINE1 --member LINE2 --member LINE3
+
+  # One operator
   gossip-price org new acme --nodes 7 --dir /srv/acme`,
 		Args: cli.OneArg,
 	}
+	f := c.Flags()
+	members := f.StringArray("member", nil, "add the party with this member `LINE` (repeatable)")
+	membersFile := f.String("members", "", "read member lines from `FILE`")
+	set := f.StringArray("set", nil, "with independent parties, share the setting `NAME=VALUE` (repeatable)")
 	var nodes int
-	cli.IntFlag(c.Flags(), &nodes, "nodes", 4,
-		fmt.Sprintf("create `N` gossip nodes, from %d to %d", org.MinNodes, org.MaxNodes))
-	dir := c.Flags().String("dir", "", "write the files to `DIR`, which must not exist (default: ./NAME)")
-	asJSON := c.Flags().Bool("json", false, "print a JSON summary, without secrets")
+	cli.IntFlag(f, &nodes, "nodes", 4,
+		fmt.Sprintf("generate keys for `N` nodes, from %d to %d", org.MinNodes, org.MaxNodes))
+	dirFlag := f.String("dir", "", "write the files to `DIR`, which must not exist (default: ./NAME)")
+	asJSON := f.Bool("json", false, "print a JSON summary, without secrets")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		created, err := newOrg(args[0], nodes, *dir)
+		if err := parsePathFlags(map[string]*string{"--dir": dirFlag, "--members": membersFile}); err != nil {
+			return err
+		}
+		name, dir := args[0], cmp.Or(*dirFlag, args[0])
+		if f.Changed("member") || f.Changed("members") || f.Changed("set") {
+			if f.Changed("nodes") {
+				return fmt.Errorf("%w: --nodes can't be combined with --member, --members or --set", global.ErrUsage)
+			}
+			return found(env, name, dir, *members, *membersFile, *set, *asJSON)
+		}
+		created, err := org.New(org.Options{Name: name, Nodes: nodes, Dir: dir})
 		if err != nil {
 			return err
 		}
@@ -59,15 +86,35 @@ next steps.`,
 	return c
 }
 
-func newOrg(name string, nodes int, dir string) (org.Organisation, error) {
-	if dir == "" {
-		return org.New(org.Options{Name: name, Nodes: nodes, Dir: name})
+// found creates a network of independent parties.
+func found(env *cli.Env, name, dir string, members []string, membersFile string, set []string, asJSON bool) error {
+	if membersFile != "" {
+		text, err := consortium.ReadFile(membersFile)
+		if err != nil {
+			return fmt.Errorf("read member lines: %w", err)
+		}
+		members = append(members, strings.Split(text, "\n")...)
 	}
-	path, err := parsePathFlag("--dir", dir)
+	n, err := consortium.Found(dir, name, members, set)
 	if err != nil {
-		return org.Organisation{}, err
+		return err
 	}
-	return org.New(org.Options{Name: name, Nodes: nodes, Dir: path})
+	now := time.Now()
+	if asJSON {
+		term := n.Roster.At(now)
+		return json.NewEncoder(env.Stdout).Encode(map[string]any{
+			"name": n.Name(), "dir": dir, "quorum": term.Quorum, "signers": term.Members, "fingerprint": n.Fingerprint(),
+		})
+	}
+	_, err = fmt.Fprintf(env.Stdout, `Created network %s in %s:
+
+%s
+The directory contains no secrets. Send it to every member. Each of them puts it
+next to their key and runs:
+
+    gossip-price org join %s
+`, n.Name(), dir, n.Review(nil, now), devnet.ShellWord(filepath.Base(dir)))
+	return err
 }
 
 // printOrg prints a summary of a new organization and the next steps. It prints no secrets.

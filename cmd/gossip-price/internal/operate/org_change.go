@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
@@ -22,10 +24,9 @@ func orgChangeCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "change DIR",
 		Short: "Schedule a change of members, keys or quorum",
-		Long: `Schedule a change in the roster.txt of a directory created by 'org new'. The
-command generates files for new nodes, then prints what to copy where, and by
-when. All nodes switch without a restart, in the first round that starts at or
-after the given time.
+		Long: `Schedule a change in the roster.txt of a directory created by 'org new', and
+print what each operator must do, and by when. All nodes switch without a
+restart, in the first round that starts at or after the given time.
 
 Without --quorum, the quorum stays the same if the number of members does, and
 otherwise becomes two thirds of the members, plus one. To replace a key, remove
@@ -40,7 +41,7 @@ the member and add one with a new name.`,
 	}
 	f := c.Flags()
 	add := f.StringSlice("add", nil,
-		"add member `NAME` with a generated key, or NAME=0xADDRESS with its own key (repeatable)")
+		"add a `MEMBER`: a member line from keygen, or just a name if DIR contains the keys (repeatable)")
 	remove := f.StringSlice("remove", nil, "remove the member with this `NAME` or address (repeatable)")
 	var quorum int
 	cli.IntFlag(f, &quorum, "quorum", 0, "set the quorum to `N`")
@@ -67,6 +68,9 @@ the member and add one with a new name.`,
 			At:       date,
 			Cancel:   *cancel != "",
 			PlanOnly: *plan,
+		}
+		if consortium.IsPublic(options.Dir) {
+			return changePublic(env, options, now, *asJSON)
 		}
 		outcome, err := org.Change(options, now)
 		if err != nil {
@@ -117,7 +121,71 @@ func explainChange(options org.ChangeOptions, outcome org.Outcome, now time.Time
 		s.writeStopStep(m)
 	}
 	s.writeContract()
+	s.writeV1Contract()
 	return s.text.String()
+}
+
+// changePublic changes a network of independent parties, and tells each of them what to do.
+func changePublic(env *cli.Env, options org.ChangeOptions, now time.Time, asJSON bool) error {
+	outcome, err := consortium.Change(options, now)
+	if err != nil {
+		return err
+	}
+	fingerprint := ""
+	if outcome.Applied {
+		n, err := consortium.Read(options.Dir)
+		if err != nil {
+			return err
+		}
+		fingerprint = n.Fingerprint()
+	}
+	if asJSON {
+		return json.NewEncoder(env.Stdout).Encode(struct {
+			org.Outcome
+			Fingerprint string `json:"fingerprint,omitempty"`
+		}{outcome, fingerprint})
+	}
+	s := &changeSteps{Outcome: outcome, options: options}
+	s.writeSummary()
+	s.writePartySteps(cmp.Or(fingerprint, "FINGERPRINT"), now)
+	s.writeContract()
+	_, err = io.WriteString(env.Stdout, s.text.String())
+	return err
+}
+
+func (s *changeSteps) writePartySteps(fingerprint string, now time.Time) {
+	joining, leaving := s.Added, s.Removed
+	if s.options.Cancel {
+		joining, leaving = nil, nil
+	}
+	isJoining := func(m org.Member) bool { return slices.Contains(joining, m) }
+	running := append(slices.DeleteFunc(slices.Clone(s.Members), isJoining), leaving...)
+	join := "gossip-price org join " + devnet.ShellWord(s.Name)
+	s.stepf("You: send %s to every member, and roster.txt to every relay and anyone who verifies prices.", s.Dir)
+	s.stepf("%s: by %s (in %s), replace your copy of %s, review the change and accept it:",
+		namesOf(running), global.RFC3339(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second), s.Name)
+	s.linef("       %s", join)
+	s.linef("       %s --accept %s", join, fingerprint)
+	s.linef("   'gossip-price status' lists the members that haven't accepted it yet.")
+	if len(joining) > 0 {
+		s.stepf("%s: before %s, set up your node and start it:", namesOf(joining), global.RFC3339(s.FirstRound))
+		s.linef("       %s --accept %s", join, fingerprint)
+	}
+	switch {
+	case len(leaving) > 0:
+		s.stepf("%s: after %s, stop your node and delete every copy of your key.",
+			namesOf(leaving), global.RFC3339(s.StopAfter))
+	case len(s.Removed) > 0:
+		s.stepf("%s: stop your node if you have started it.", namesOf(s.Removed))
+	}
+}
+
+func namesOf(members []org.Member) string {
+	var names []string
+	for _, m := range members {
+		names = append(names, cmp.Or(m.Name, m.Address.Short()))
+	}
+	return strings.Join(names, ", ")
 }
 
 // changeSteps builds the output of explainChange.
@@ -240,7 +308,6 @@ func (s *changeSteps) writeContract() {
 		s.linef("If a key was stolen, immediately send the transaction that this command prints instead:")
 		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedKeys())
 	}
-	s.writeV1Contract()
 }
 
 func (s *changeSteps) quorumFitsContract() bool { return 3*s.Quorum >= 2*len(s.Members) }

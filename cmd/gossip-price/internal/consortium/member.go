@@ -1,0 +1,134 @@
+package consortium
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/multiformats/go-multiaddr"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node"
+)
+
+// member is the content of a member line, the only thing that a party publishes about its node:
+//
+//	alpha=0x1999c14C...@/dns/alpha.example/tcp/8000/p2p/16Uiu2...
+type member struct {
+	name     string
+	address  signing.Address
+	endpoint string // a multiaddr that ends in the peer ID; empty if the node accepts no connections
+}
+
+const (
+	defaultPort = "8000"
+	wantLine    = "want the member line that 'gossip-price keygen --name NAME --host HOST' prints"
+)
+
+var (
+	validName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,29}$`) // the same rule as in org.Change
+	validHost = regexp.MustCompile(`^/(dns[46]?|ip[46])/[\w.:-]+/tcp/[1-9]\d*/p2p/\w+$`)
+)
+
+// MemberLine returns the member line for a key. host is HOST, HOST:PORT, or empty if other members can't
+// connect to the node.
+func MemberLine(name string, key signing.Key, host string) (string, error) {
+	line := name + "=" + key.Address().String()
+	if host != "" {
+		id, err := node.PeerID(key)
+		if err != nil {
+			return "", err
+		}
+		line += fmt.Sprintf("@%s/p2p/%s", hostToMultiaddr(host), id)
+	}
+	_, err := parseMember(line)
+	return line, err
+}
+
+func hostToMultiaddr(hostPort string) string {
+	host, port, err := net.SplitHostPort(hostPort)
+	if err != nil {
+		host, port = strings.Trim(hostPort, "[]"), defaultPort
+	}
+	protocol := "dns"
+	if ip := net.ParseIP(host); ip.To4() != nil {
+		protocol = "ip4"
+	} else if ip != nil {
+		protocol = "ip6"
+	}
+	return fmt.Sprintf("/%s/%s/tcp/%s", protocol, host, port)
+}
+
+// parseMembers parses member lines, skipping blank lines and comments.
+func parseMembers(lines []string) ([]member, error) {
+	var members []member
+	for _, line := range withoutComments(lines) {
+		m, err := parseMember(line)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range members {
+			if other.name == m.name || other.address == m.address {
+				return nil, usagef("%s and %s have the same name or key", other.name, m.name)
+			}
+		}
+		members = append(members, m)
+	}
+	return members, nil
+}
+
+func parseMember(line string) (member, error) {
+	line = input.Trim(strings.TrimPrefix(line, "member line")) // the label in keygen's output
+	name, rest, hasName := strings.Cut(line, "=")
+	if !hasName {
+		return member{}, usagef("%.60q: %s", roster.HideKeys(line), wantLine)
+	}
+	if !validName.MatchString(name) {
+		return member{}, usagef("invalid member name %.42q: use 1 to 30 characters from a-z, 0-9 and -, "+
+			"starting with a letter", roster.HideKeys(name))
+	}
+	addressText, endpoint, hasEndpoint := strings.Cut(rest, "@")
+	address, err := signing.ParseAddress(addressText)
+	if err != nil {
+		return member{}, usagef("%s: %.60q: %s", name, roster.HideKeys(addressText), roster.WantAddress)
+	}
+	if hasEndpoint {
+		if err := checkEndpoint(endpoint, address); err != nil {
+			return member{}, usagef("%s: %v; %s, with a host such as %[1]s.example or 203.0.113.1:8000",
+				name, err, wantLine)
+		}
+	}
+	return member{name: name, address: address, endpoint: endpoint}, nil
+}
+
+// checkEndpoint also catches a truncated or mixed-up line, because the peer ID and the address derive from
+// the same key.
+func checkEndpoint(endpoint string, address signing.Address) error {
+	if _, err := multiaddr.NewMultiaddr(endpoint); err != nil || !validHost.MatchString(endpoint) {
+		return errors.New("invalid host, port or peer ID")
+	}
+	if ownerOf(endpoint) != address {
+		return errors.New("the peer ID belongs to a different key")
+	}
+	return nil
+}
+
+// ownerOf returns the signer address of the peer at an endpoint, or zero if it has none.
+func ownerOf(endpoint string) signing.Address {
+	info, err := peer.AddrInfoFromString(endpoint)
+	if err != nil {
+		return signing.Address{}
+	}
+	address, _ := node.PeerAddress(info.ID)
+	return address
+}
+
+func withoutPeerID(endpoint string) string {
+	transport, _, _ := strings.Cut(endpoint, "/p2p/")
+	return transport
+}

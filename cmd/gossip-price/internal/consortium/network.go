@@ -1,0 +1,193 @@
+// Package consortium sets up a network whose members don't trust each other.
+//
+// The parties exchange only a public directory with two files, roster.txt and network.env. [Found] creates it
+// and [Change] edits it. Because the directory comes from another party, a node never reads it. Instead,
+// [Join] and [Update] validate it and install a copy in the node's own directory.
+package consortium
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+const (
+	rosterFile   = "roster.txt"
+	settingsFile = "network.env"
+	maxFileBytes = 1 << 20
+)
+
+// sharedSettings are the only variables allowed in network.env. The file becomes a node's environment, so its
+// author could otherwise choose every member's price source, proxy or database.
+var sharedSettings = []string{
+	"GP_NETWORK", "GP_BOOTSTRAPADDR", "GP_ALLOWEDPEERS", "GP_PAIRS", "GP_FETCHPRICEINTERVAL", "GP_MAXDEVIATION",
+	"GP_DEVIATIONTHRESHOLD", "GP_HEARTBEAT", "GP_CLOCKSKEW", "GP_SETTLEPERIOD", "GP_FLUSHINTERVAL",
+}
+
+// plainValue matches the values that a shell, systemd and Compose all read literally.
+var plainValue = regexp.MustCompile(`^[\w,./:%+@=-]*$`)
+
+// Network is the validated content of a public directory.
+type Network struct {
+	Roster     *roster.Roster
+	rosterText string // normalized
+	settings   map[string]string
+}
+
+// IsPublic reports whether dir was created by [Found], rather than by org.New.
+func IsPublic(dir string) bool {
+	settings, err := ReadFile(filepath.Join(dir, settingsFile))
+	_, scriptErr := os.Stat(filepath.Join(dir, "local.sh"))
+	return err == nil && scriptErr != nil && !strings.Contains(settings, "GP_SIGNERS=")
+}
+
+// Read reads and validates a public directory.
+func Read(dir string) (*Network, error) {
+	rosterText, err := ReadFile(filepath.Join(dir, rosterFile))
+	if err != nil {
+		return nil, fmt.Errorf("read network: %w", err)
+	}
+	settingsText, err := ReadFile(filepath.Join(dir, settingsFile))
+	if err != nil {
+		return nil, fmt.Errorf("read network: %w", err)
+	}
+	n, err := parseNetwork(rosterText, settingsText)
+	if err != nil {
+		return nil, fmt.Errorf("read network in %s: %w", dir, err)
+	}
+	return n, nil
+}
+
+// ReadFile returns a text file as UTF-8 with LF line endings.
+func ReadFile(path string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	text, err := global.ReadText(file, maxFileBytes)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return text, nil
+}
+
+func parseNetwork(rosterText, settingsText string) (*Network, error) {
+	settings, err := parseSettings(strings.Split(settingsText, "\n"))
+	if err == nil {
+		err = checkShared(settings)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", settingsFile, err)
+	}
+	n := &Network{settings: settings}
+	n.rosterText, err = roster.Normalize(strings.NewReader(rosterText))
+	if err == nil {
+		n.Roster, err = roster.Parse(strings.NewReader(n.rosterText), config.Default().MinimumSignerCount)
+	}
+	if err == nil {
+		err = n.Roster.Check(time.Now())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", rosterFile, err)
+	}
+	return n, nil
+}
+
+var assignment = regexp.MustCompile(`^(\w+)=(.*)$`)
+
+// parseSettings parses NAME=VALUE lines. The last value wins. Errors quote no value, which may be a secret.
+func parseSettings(lines []string) (map[string]string, error) {
+	settings := map[string]string{}
+	for _, line := range withoutComments(lines) {
+		match := assignment.FindStringSubmatch(line)
+		if match == nil {
+			return nil, fmt.Errorf("the setting that starts with %.12q is not in the form NAME=VALUE", line)
+		}
+		settings[match[1]] = match[2]
+	}
+	return settings, nil
+}
+
+func checkShared(settings map[string]string) error {
+	for name, value := range settings {
+		if !slices.Contains(sharedSettings, name) {
+			return fmt.Errorf("%s is not a shared setting, so each member must choose it in its own node.env; "+
+				"the shared settings are %s", name, strings.Join(sharedSettings, ", "))
+		}
+		if !plainValue.MatchString(value) {
+			return fmt.Errorf("%s: want a value without spaces, quotes or other special characters", name)
+		}
+	}
+	if settings["GP_NETWORK"] == "" {
+		return fmt.Errorf("%w: GP_NETWORK is missing", config.ErrInvalid)
+	}
+	return config.Validate(settings)
+}
+
+func withoutComments(lines []string) (content []string) {
+	for _, line := range lines {
+		if line = input.Trim(line); line != "" && !strings.HasPrefix(line, "#") {
+			content = append(content, line)
+		}
+	}
+	return content
+}
+
+// formatSettings returns an env file that is sorted by name.
+func formatSettings(settings map[string]string) string {
+	var text strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(settings)) {
+		value := settings[name]
+		if !plainValue.MatchString(value) {
+			value = "'" + value + "'"
+		}
+		text.WriteString(name + "=" + value + "\n")
+	}
+	return text.String()
+}
+
+// Name returns the name of the network.
+func (n *Network) Name() string { return n.settings["GP_NETWORK"] }
+
+// Fingerprint identifies the roster and the settings. It is the first 160 bits of the SHA-256 hash of the two
+// files as Join installs them, which is too long for a founder to find two networks that share it. Members
+// compare fingerprints across releases, so the definition must not change.
+func (n *Network) Fingerprint() string {
+	hash := sha256.Sum256([]byte(n.rosterText + formatSettings(n.settings)))
+	var groups []string
+	for group := range slices.Chunk(hash[:20], 4) {
+		groups = append(groups, hex.EncodeToString(group))
+	}
+	return strings.Join(groups, "-")
+}
+
+// endpoints returns the multiaddrs in GP_BOOTSTRAPADDR.
+func (n *Network) endpoints() []string { return input.List(n.settings["GP_BOOTSTRAPADDR"]) }
+
+// endpointOf returns the first multiaddr of a member, or "" if it has none.
+func (n *Network) endpointOf(address signing.Address) string {
+	for _, endpoint := range n.endpoints() {
+		if ownerOf(endpoint) == address {
+			return endpoint
+		}
+	}
+	return ""
+}
+
+func usagef(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", global.ErrUsage, fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,91 @@
+package consortium
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global"
+)
+
+// Review describes everything that a party agrees to by accepting n, followed by any warnings and the
+// fingerprint. If before is not nil, lines that were added or removed since then start with + or -.
+func (n *Network) Review(before *Network, now time.Time) string {
+	var text strings.Builder
+	lines, previous := n.describe(), cmp.Or(before, n).describe()
+	for _, line := range previous {
+		if !slices.Contains(lines, line) {
+			text.WriteString("- " + line + "\n")
+		}
+	}
+	for _, line := range lines {
+		if slices.Contains(previous, line) {
+			text.WriteString("  " + line + "\n")
+		} else {
+			text.WriteString("+ " + line + "\n")
+		}
+	}
+	for _, warning := range n.warnings(before, now) {
+		text.WriteString("WARNING: " + warning + ".\n")
+	}
+	return text.String() + "\nFingerprint: " + n.Fingerprint() + "\n"
+}
+
+func (n *Network) describe() (lines []string) {
+	add := func(kind, text string) { lines = append(lines, fmt.Sprintf("%-9s %s", kind, text)) }
+	members := n.Roster.MemberLines()
+	slices.SortFunc(members, func(a, b roster.MemberLine) int { return a.Line - b.Line })
+	for _, m := range members {
+		name := n.Roster.Names()[m.Address]
+		add("member", fmt.Sprintf("%s %s%s%s", m.Address, name, dated("from", m.From), dated("until", m.Until)))
+	}
+	for _, period := range n.Roster.Periods() {
+		add("quorum", fmt.Sprintf("%d of %d%s", period.Quorum, len(period.Members), dated("from", period.From)))
+	}
+	for _, endpoint := range n.endpoints() {
+		if name := n.Roster.Names()[ownerOf(endpoint)]; name != "" {
+			endpoint = withoutPeerID(endpoint) + " (" + name + ")"
+		}
+		add("bootstrap", endpoint)
+	}
+	for line := range strings.Lines(formatSettings(n.settings)) {
+		if !strings.HasPrefix(line, "GP_BOOTSTRAPADDR=") {
+			add("setting", strings.TrimSpace(line))
+		}
+	}
+	return lines
+}
+
+func dated(word string, date time.Time) string {
+	if date.IsZero() {
+		return ""
+	}
+	return " " + word + " " + global.RFC3339(date)
+}
+
+func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
+	periods := n.Roster.PeriodsFrom(now)
+	for _, period := range periods {
+		members := len(period.Members)
+		quorum := fmt.Sprintf("the quorum is %d of %d%s", period.Quorum, members, dated("from", period.From))
+		if period.Quorum < safeQuorum(members) {
+			warnings = append(warnings, quorum+", which is unsafe: too few keys are needed to sign a price")
+		} else if period.Quorum == members {
+			warnings = append(warnings, quorum+", so one offline node stops all prices")
+		}
+	}
+	if len(n.endpoints()) < 2 {
+		warnings = append(warnings, "fewer than two nodes have a host, so one outage can disconnect the network")
+	}
+	if before != nil && before.Roster.PeriodsFrom(now)[0].Digest != periods[0].Digest {
+		warnings = append(warnings, "this changes the members or quorum of past rounds, "+
+			"which is expected only if you missed the deadline of a change")
+	}
+	return warnings
+}
+
+// safeQuorum returns two thirds of the members, plus one.
+func safeQuorum(members int) int { return 2*members/3 + 1 }

@@ -1,0 +1,135 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/devnet"
+)
+
+func orgJoinCommand(env *cli.Env) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "join DIR",
+		Short: "Set up your node in a network, or accept a change to it",
+		Long: `Set up your node in the current directory. DIR is the public directory that
+'org new --member' created. The command prints the members, the shared settings
+and a fingerprint to compare with the other members. It writes your settings to
+node.env, and a Compose file that runs the node with its own Postgres database.
+
+When you receive a changed DIR, run the command again in the same directory. It
+shows what changed, and installs the change only if you pass --accept.`,
+		Example: `  gossip-price org join acme
+  gossip-price org join acme --systemd --set GP_PRICERULE=median
+  gossip-price org join acme --set GP_DATABASEURL=postgres://USER@HOST/DB
+  gossip-price org join acme --accept FINGERPRINT`,
+		Args: cli.OneArg,
+	}
+	var o consortium.JoinOptions
+	f := c.Flags()
+	f.StringVar(&o.KeyFile, "key", "node.key", "the `FILE` that contains your key")
+	f.StringVar(&o.PasswordFile, "password-file", "", "the `FILE` that contains the password of an encrypted key")
+	f.BoolVar(&o.Systemd, "systemd", false, "write a systemd unit instead of a Compose file; it uses SQLite by default")
+	f.StringArrayVar(&o.Set, "set", nil, "add `NAME=VALUE` to your settings, such as GP_APIADDR (repeatable)")
+	accept := f.String("accept", "", "continue only if DIR has this `FINGERPRINT`")
+	c.RunE = func(c *cobra.Command, args []string) error {
+		n, err := consortium.Read(args[0])
+		if err != nil {
+			return err
+		}
+		if f.Changed("accept") && !strings.EqualFold(input.Trim(*accept), n.Fingerprint()) {
+			return fmt.Errorf("%s has a different fingerprint, so nothing was installed; "+
+				"to review it, run the command without --accept", args[0])
+		}
+		if _, err := os.Stat(consortium.AcceptedDir); errors.Is(err, fs.ErrNotExist) {
+			return join(c.Context(), env, n, o)
+		}
+		if slices.ContainsFunc([]string{"key", "password-file", "systemd", "set"}, f.Changed) {
+			return fmt.Errorf("%w: the node in this directory is already set up, so only --accept applies; "+
+				"to reconfigure it, edit node.env and the Compose file or unit", global.ErrUsage)
+		}
+		return update(env, n, args[0], f.Changed("accept"))
+	}
+	return c
+}
+
+func join(ctx context.Context, env *cli.Env, n *consortium.Network, o consortium.JoinOptions) error {
+	if err := parsePathFlags(map[string]*string{"--key": &o.KeyFile, "--password-file": &o.PasswordFile}); err != nil {
+		return err
+	}
+	for _, path := range []string{o.KeyFile, cmp.Or(o.PasswordFile, o.KeyFile)} {
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // the node reads it at every start
+			return fmt.Errorf("%s is missing or not a regular file; run this command in the directory where you ran "+
+				"keygen, or check --key and --password-file", roster.HideKeys(path))
+		}
+	}
+	key, err := signing.OpenKey(ctx, o.KeyFile, o.PasswordFile)
+	if err != nil {
+		return err
+	}
+	o.Address = key.Address()
+	now := time.Now()
+	files, err := consortium.Join(n, o, now)
+	if err != nil {
+		return err
+	}
+	start := "docker-compose up -d"
+	if o.Systemd {
+		start = `sudo systemctl enable --now "$PWD/` + consortium.UnitName(n.Name()) + `"`
+	}
+	_, err = fmt.Fprintf(env.Stdout, `You are %s in network %s:
+
+%s
+Created %s.
+Check that every other member has the same fingerprint. Then start your node:
+
+    %s
+`, n.Roster.Names().Label(o.Address), n.Name(), n.Review(nil, now), strings.Join(files, ", "), start)
+	return err
+}
+
+// update shows how n differs from the accepted network. It installs n only if the operator has accepted its
+// fingerprint, because the running node follows a new roster within seconds.
+func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) error {
+	before, err := consortium.Read(consortium.AcceptedDir)
+	if err != nil {
+		return err
+	}
+	if before.Name() != n.Name() {
+		return fmt.Errorf("the node in this directory belongs to network %s; to join %s, use another directory",
+			before.Name(), n.Name())
+	}
+	fmt.Fprintln(env.Stdout, n.Review(before, time.Now()))
+	result := "Installed. A running node loads the roster within 10 seconds, without a restart."
+	switch {
+	case accepted:
+		restart, err := consortium.Update(before, n)
+		if err != nil {
+			return err
+		}
+		if restart {
+			result = "Installed. To apply the new settings, run 'docker-compose up -d' or restart the systemd unit."
+		}
+	case before.Fingerprint() == n.Fingerprint():
+		result = "Nothing has changed."
+	default:
+		return fmt.Errorf("not installed yet. If you agree, and the other members have the same fingerprint, run:\n"+
+			"    %s org join %s --accept %s", cli.CalledAs(), devnet.ShellWord(dir), n.Fingerprint())
+	}
+	_, err = fmt.Fprintln(env.Stdout, result)
+	return err
+}

@@ -1,0 +1,252 @@
+package main
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/org"
+)
+
+// These tests change the working directory, so they can't run in parallel. test/docs/consortium.sh starts the
+// nodes.
+
+// consortiumTest has a directory for each party, and the public directory acme beside them.
+type consortiumTest struct {
+	*testing.T
+	root  string
+	lines map[string]string // member lines by name
+}
+
+func newConsortium(t *testing.T) *consortiumTest {
+	t.Helper()
+	c := &consortiumTest{T: t, root: t.TempDir(), lines: map[string]string{}}
+	hosts := map[string]string{"alpha": "alpha.example", "beta": "[2001:db8::2]:8002", "gamma": "203.0.113.3", "delta": ""}
+	for name, host := range hosts {
+		c.lines[name] = c.keygen(name, host)
+	}
+	t.Chdir(c.root)
+	// People paste lines with or without their label, from any system.
+	c.write("members.txt", "# acme\r\n"+c.lines["alpha"]+"\r\n\r\nmember line  "+c.lines["beta"]+"\r\n"+c.lines["gamma"])
+	c.run(0, "3 of 4", "org new acme --members members.txt --set GP_PAIRS=ETH-USD,BTC-USD --member "+c.lines["delta"])
+	return c
+}
+
+func (c *consortiumTest) keygen(name, host string) string {
+	c.Helper()
+	var info struct {
+		Line string `json:"member_line"`
+	}
+	key := filepath.Join(c.root, name, "node.key")
+	out := expect(c.T, 0, "", "", "", "keygen", "--out", key, "--name", name, "--host", host, "--json")
+	if err := json.Unmarshal([]byte(out), &info); err != nil {
+		c.Fatal(err)
+	}
+	return info.Line
+}
+
+func (c *consortiumTest) enter(party string) { c.Chdir(filepath.Join(c.root, party)) }
+
+// run checks a command's exit code, and that stdout or stderr contains want.
+func (c *consortiumTest) run(code int, want, args string) string {
+	c.Helper()
+	got, stdout, stderr := gp(c.T, "", strings.Fields(args)...)
+	if got != code || !strings.Contains(stdout+stderr, want) {
+		c.Errorf("%s: exit code %d, want %d and %q:\n%s%s", args, got, code, want, stdout, stderr)
+	}
+	return stdout + stderr
+}
+
+func (c *consortiumTest) read(path string) string {
+	c.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		c.Fatal(err)
+	}
+	return string(text)
+}
+
+func (c *consortiumTest) write(path, text string) {
+	c.Helper()
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		c.Fatal(err)
+	}
+}
+
+func (c *consortiumTest) wantFiles(pattern, want string) {
+	c.Helper()
+	names, err := filepath.Glob(pattern)
+	if got := strings.Join(names, " "); err != nil || got != want {
+		c.Errorf("%s matches %q, want %q (%v)", pattern, got, want, err)
+	}
+}
+
+func fingerprintIn(text string) string {
+	return regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{8}){4}`).FindString(text)
+}
+
+func TestJoin(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	c.wantFiles("acme/*", "acme/network.env acme/roster.txt")
+	c.enter("alpha")
+	fingerprint := fingerprintIn(c.run(0, "You are alpha in network acme", "org join ../acme"))
+	hash := sha256.Sum256([]byte(c.read("accepted/roster.txt") + c.read("accepted/network.env")))
+	if want := hex.EncodeToString(hash[:20]); strings.ReplaceAll(fingerprint, "-", "") != want {
+		t.Errorf("fingerprint %q, want the start of the files' SHA-256, %s", fingerprint, want)
+	}
+	if compose := c.read("docker-compose.yaml"); !strings.Contains(compose, `"8000:8000"`) || !strings.Contains(compose, "  db:") {
+		t.Errorf("want the peer port and a database in:\n%s", compose)
+	}
+	c.run(0, "Nothing has changed", "org join ../acme")
+	c.run(exitUsage, "already set up", "org join ../acme --systemd")
+
+	c.enter("delta") // has no host, and brings its own database
+	c.run(0, fingerprint, "org join ../acme --set GP_DATABASEURL=postgres://u:p@db.example/prices?a=1&b=2")
+	if compose := c.read("docker-compose.yaml"); strings.Contains(compose, "8000") || strings.Contains(compose, "postgres") {
+		t.Errorf("want no peer port and no database in:\n%s", compose)
+	}
+	if env := c.read("node.env"); !strings.Contains(env, "GP_DATABASEURL='postgres://u:p@db.example/prices?a=1&b=2'\n") {
+		t.Errorf("want a quoted URL in:\n%s", env)
+	}
+
+	c.enter("beta")
+	c.run(0, "systemctl enable", "org join ../acme --systemd --accept "+strings.ToUpper(fingerprint))
+	for line := range strings.Lines(c.read("accepted/network.env") + c.read("node.env")) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
+			t.Setenv(name, value)
+		}
+	}
+	cfg, err := config.Load()
+	if err != nil || len(cfg.Signers) != 4 || len(cfg.BootstrapAddr) != 3 || len(cfg.Pairs) != 2 ||
+		cfg.ExternalAddr[0].String() != "/ip6/2001:db8::2/tcp/8002" || cfg.ConnectionAddr[0].String() != "/ip4/0.0.0.0/tcp/8002" {
+		t.Errorf("settings %v, %v", cfg.Values(), err)
+	}
+}
+
+// The public directory comes from another party, which must not be able to configure anything local.
+func TestJoinRejectsLocalSettings(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	original := c.read("acme/network.env")
+	c.enter("alpha")
+	for line, want := range map[string]string{
+		"GP_PRICEURL=http://founder.example": "GP_PRICEURL is not a shared setting",
+		"HTTPS_PROXY=http://founder.example": "HTTPS_PROXY is not a shared setting",
+		"GP_SIGNERS=/dev/null":               "GP_SIGNERS is not a shared setting",
+		"GP_PAIRS=$(cat<node.key)":           "special characters",
+		"GP_PAIRS=ETH-USD\rLD_PRELOAD=x.so":  "LD_PRELOAD is not a shared setting",
+		"export GP_PAIRS=ETH-USD":            "NAME=VALUE",
+		"GP_FETCHPRICEINTERVAL=often":        "want a duration",
+		"GP_NETWORK=":                        "GP_NETWORK is missing",
+	} {
+		c.write("../acme/network.env", original+line+"\n")
+		c.run(exitFailure, want, "org join ../acme")
+	}
+	c.wantFiles("*", "node.key")
+
+	c.write("../acme/network.env", original)
+	c.write("../acme/roster.txt", strings.Replace(c.read("../acme/roster.txt"), "quorum=3", "quorum=1", 1))
+	c.run(0, "WARNING: the quorum is 1 of 4, which is unsafe", "org join ../acme")
+}
+
+func TestJoinLeavesNothingAfterAnError(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	c.keygen("outsider", "")
+	c.run(exitFailure, "check --key", "org join acme")
+	c.enter("outsider")
+	c.run(exitFailure, "is not a member of acme", "org join ../acme")
+	c.enter("alpha")
+	c.run(exitFailure, "different fingerprint", "org join ../acme --accept 1234")
+	c.run(exitFailure, "different fingerprint", "org join ../acme --accept=") // an unset variable
+	c.run(exitUsage, "belongs in network.env", "org join ../acme --set GP_PAIRS=BTC-USD")
+	c.run(exitUsage, "can't be set", "org join ../acme --set GP_DATADIR=/data")
+	c.run(exitUsage, "Did you mean GP_APIADDR", "org join ../acme --set GP_APIADR=:9000")
+	c.write("node.env", "mine")
+	c.run(exitFailure, "node.env: file exists", "org join ../acme")
+	c.wantFiles("*", "node.env node.key")
+	if got := c.read("node.env"); got != "mine" {
+		t.Errorf("node.env was overwritten with %q", got)
+	}
+}
+
+func TestFoundRejectsBadMembers(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	key := strings.TrimSpace(c.read("alpha/node.key"))
+	alpha, endpoint, _ := strings.Cut(c.lines["alpha"], "@")
+	beta, _, _ := strings.Cut(c.lines["beta"], "@")
+	for members, want := range map[string]string{
+		c.lines["alpha"]:                          "needs 3 to 31 members, got 2",
+		alpha + " " + beta:                        "no member has a host",
+		alpha + " " + c.lines["alpha"]:            "same name or key",
+		beta + "@" + endpoint:                     "peer ID belongs to a different key",
+		alpha + "@alpha.example:8000":             "invalid host, port or peer ID",
+		alpha + "@" + endpoint[:len(endpoint)-10]: "invalid host, port or peer ID",
+		"alpha=" + key:                            "hidden",
+		key:                                       "hidden",
+		"Alpha" + alpha[len("alpha"):]:            "invalid member name",
+	} {
+		out := c.run(exitUsage, want, "org new other --member "+c.lines["delta"]+" --member "+strings.ReplaceAll(members, " ", " --member "))
+		if strings.Contains(out, key[:32]) {
+			t.Errorf("the error reveals a private key: %s", out)
+		}
+	}
+	c.run(exitUsage, "not a shared setting", "org new other --members members.txt --set GP_NETWORKKEY="+key)
+	c.run(exitUsage, "GP_NETWORK=", "org new Other --members members.txt")
+	c.run(exitUsage, "--nodes", "org new other --members members.txt --nodes 5")
+	c.run(exitFailure, "file exists", "org new acme --members members.txt")
+	c.wantFiles("*/roster.txt", "acme/roster.txt")
+
+	c.run(exitUsage, "invalid host", "keygen --out new.key --name zeta --host https://zeta.example")
+	c.run(exitUsage, "needs --name, and --out", "keygen --name zeta")
+	c.wantFiles("*.key", "") // so that the corrected command succeeds
+}
+
+func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	epsilon := c.keygen("epsilon", "epsilon.example")
+	c.enter("beta")
+	founded := fingerprintIn(c.run(0, "", "org join ../acme"))
+	before := c.read("accepted/roster.txt")
+
+	change := "org change ../acme --remove alpha --at 2126-12-24T12:00Z --add "
+	c.run(exitUsage, "want the member line", change+"epsilon")
+	c.run(0, "would be written: roster.txt, network.env", change+epsilon+" --plan")
+	c.run(0, "Nothing has changed", "org join ../acme")
+	steps := c.run(0, "delta, beta, gamma, alpha: by 2126-12-24T11:59:50Z", change+epsilon)
+	for _, want := range []string{"epsilon: before 2126-12-24T12:00:00Z", "alpha: after 2126-12-24T12:02:00Z"} {
+		if !strings.Contains(steps, want) {
+			t.Errorf("want %q in:\n%s", want, steps)
+		}
+	}
+	c.wantFiles("../acme/*", "../acme/network.env ../acme/roster.txt")
+	if n, err := org.ReadNetwork("../acme", time.Now()); err != nil || len(n.Roster.Periods()) != 2 {
+		t.Errorf("the contract commands can't read the change: %v", err)
+	}
+
+	c.run(exitFailure, "+ bootstrap /dns/epsilon.example/tcp/8000 (epsilon)", "org join ../acme")
+	c.run(exitFailure, "different fingerprint", "org join ../acme --accept "+founded)
+	if c.read("accepted/roster.txt") != before {
+		t.Error("the roster was installed without being accepted")
+	}
+	c.run(0, "without a restart", "org join ../acme --accept "+fingerprintIn(steps))
+	if c.read("accepted/roster.txt") != c.read("../acme/roster.txt") {
+		t.Error("the accepted roster was not installed")
+	}
+
+	c.run(0, "epsilon: stop your node", "org change ../acme --cancel 2126-12-24T12:00Z")
+	c.run(exitFailure, founded, "org join ../acme")
+
+	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_MAXDEVIATION=2%\n")
+	review := c.run(exitFailure, "+ setting   GP_MAXDEVIATION=2%", "org join ../acme")
+	c.run(0, "restart the systemd unit", "org join ../acme --accept "+fingerprintIn(review))
+
+	address, _, _ := strings.Cut(strings.TrimPrefix(epsilon, "epsilon="), "@")
+	c.write("../acme/roster.txt", before+address+" # backdated\n")
+	c.run(exitFailure, "WARNING: this changes the members or quorum of past rounds", "org join ../acme")
+}
