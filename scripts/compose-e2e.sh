@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
 # and verify, the nodes can't modify them, prices survive a node failure, and a fifth node joins. Then it
-# replaces a member of a network created by `org new`, without a restart.
+# replaces a member of a network created by `org new`, without a restart, while test/docs/consortium.sh founds
+# and changes a network of independent parties.
 # usage: [OFFLINE=1] scripts/compose-e2e.sh
 #
 # It uses recorded prices. Without an image registry, or with OFFLINE=1, scripts/offline-images.sh builds the
@@ -22,6 +23,7 @@ export DB_PORT=0 NODE1_PORT=0 NODE2_PORT=0 NODE3_PORT=0 NODE4_PORT=0 NODE5_PORT=
 engine=  # PID of the Docker daemon, if this script started it
 started= # set once there may be containers to remove
 workdir= # a copy of the project, with its own .env
+consortium= # PID of test/docs/consortium.sh
 
 # follow runs a code block in a pseudo-terminal and prints its output: follow FILE TEXT
 follow() {
@@ -126,10 +128,6 @@ starts() { docker-compose ps -q "$@" | xargs docker inspect -f '{{.Id}} {{.State
 # change_members starts a network from `org new` instead of the cluster, and replaces node1 with node5.
 change_members() {
   local before since
-  mkdir -p bin
-  docker cp "$(docker-compose ps -a -q bootstrap):/gossip-price" bin/
-  PATH=$PWD/bin:$PATH
-  docker-compose down -v >&2
   gossip-price org new acme >&2
   grep '^POSTGRES_IMAGE=' .env >>acme/.env || true
   cd acme
@@ -154,6 +152,7 @@ change_members() {
 clean_up() {
   local status=$?
   trap - EXIT
+  [ -z "$consortium" ] || wait "$consortium" 2>/dev/null || true # it needs Docker to clean up
   if [ -n "$started" ]; then
     [ "$status" = 0 ] || docker-compose logs --no-color --tail=40 >&2 || true
     docker-compose down -v --remove-orphans --timeout 10 >/dev/null 2>&1 || say "docker-compose down failed"
@@ -215,7 +214,14 @@ main() {
   for service in node1 node2 node3 node4 node5 bootstrap; do
     [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not shut down cleanly"
   done
+  mkdir -p bin
+  docker cp "$(docker-compose ps -a -q bootstrap):/gossip-price" bin/
+  PATH=$PWD/bin:$PATH
+  docker-compose down -v >&2
+  POSTGRES_IMAGE=${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env)} test/docs/consortium.sh & # both mostly wait
+  consortium=$!
   change_members
+  wait "$consortium"
   say "passed in $SECONDS s"
 }
 
