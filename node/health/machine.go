@@ -60,7 +60,7 @@ func checkKeyFile(s *Snapshot) result {
 			"The node is using the key it loaded at startup, but it won't restart without the file.",
 			"Restore the key file before you restart the node.")
 	case s.Machine.KeyFile == "":
-		return ok("the key comes from GP_PRIVATEKEY")
+		return ok("the key was supplied by GP_PRIVATEKEY or through a pipe")
 	}
 	return ok("%s has safe permissions", s.Machine.KeyFile)
 }
