@@ -59,8 +59,8 @@ func readKey(ctx context.Context, path, passwordPath string) (Key, error) {
 		return Key{}, fmt.Errorf("%w: a password is set, but the key is not encrypted; remove the password, or run "+
 			"'gossip-price keygen --from FILE --out NEW_FILE --password-file FILE'", global.ErrMalformed)
 	case passwordPath == "":
-		return Key{}, fmt.Errorf("%w: the key is encrypted; set GP_KEYPASSWORD_FILE, or --password-file if the "+
-			"key is given by a flag", global.ErrMalformed)
+		return Key{}, fmt.Errorf("%w: the key is encrypted; give its password with "+
+			"GP_KEYPASSWORD_FILE (node), GP_RELAYKEYPASSWORD_FILE (relay) or --password-file", global.ErrMalformed)
 	}
 	password, err := readPassword(ctx, passwordPath)
 	if err != nil {

@@ -50,7 +50,7 @@ func TestKeystoreErrors(t *testing.T) {
 	edit := func(old, replacement string) string { return strings.Replace(good, old, replacement, 1) }
 	password := write(t, ethersPassword)
 	for name, c := range map[string]struct{ content, passwordPath, want string }{
-		"no password":      {good, "", "set GP_KEYPASSWORD_FILE"},
+		"no password":      {good, "", "with GP_KEYPASSWORD_FILE"},
 		"trimmed password": {good, write(t, "pass word"), "wrong password"},
 		"empty password":   {good, write(t, "\n"+ethersPassword), "first line is empty"},
 		"missing password": {good, password + ".none", "read password file"},

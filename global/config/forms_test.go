@@ -63,6 +63,8 @@ func examples(t *testing.T) map[string]string {
 	maps.Copy(env, leastRelay())
 	env["GP_KEYFILE"] = "/run/secrets/key"
 	env["GP_KEYPASSWORD_FILE"] = "/run/secrets/password"
+	env["GP_RELAYKEYFILE"] = "/run/secrets/relay-key"
+	env["GP_RELAYKEYPASSWORD_FILE"] = "/run/secrets/relay-password"
 	env["GP_ROSTERFILE"] = "roster.txt"
 	env["GP_RELAYOTHERS"] = anvil2
 	for _, s := range append(config.Settings(), config.RelaySettings()...) {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
@@ -34,7 +35,7 @@ type Relay struct {
 	MetricsAddr string
 	DataDir     string
 
-	KeyFile         string // see KeyPath
+	KeyFile         string // if empty, relay.key in DataDir is used
 	KeyPasswordFile string // if set, the file at KeyPath is a V3 keystore
 
 	// SignersFile is the roster file named by GP_SIGNERS or GP_ROSTERFILE, if any. If it is set, the relay
@@ -46,21 +47,12 @@ type Relay struct {
 	values []Setting // the effective settings, for LogAttr
 }
 
-// KeyPath returns the path of the key file for the account that pays for gas. That is relay.key in DataDir,
-// unless KeyFile is set and relay.key doesn't exist. An existing relay.key takes precedence because it holds
-// the funds, and KeyFile may be meant for a node that shares the relay's environment.
-func (r *Relay) KeyPath() string {
-	own := filepath.Join(r.DataDir, "relay.key")
-	if _, err := os.Lstat(own); err != nil && r.KeyFile != "" {
-		return r.KeyFile
-	}
-	return own
-}
+// KeyPath returns the path of the key file for the account that pays for gas.
+func (r *Relay) KeyPath() string { return cmp.Or(r.KeyFile, filepath.Join(r.DataDir, "relay.key")) }
 
 // LoadRelay loads both the node settings and the relay settings. Of the node settings, a relay uses GP_PAIRS,
-// GP_APIADDR, GP_METRICSADDR, GP_KEYFILE, GP_KEYPASSWORD_FILE, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus
-// the roster file and GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way
-// as Load.
+// GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
+// GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.
 func LoadRelay() (Config, Relay, error) {
 	c, err := load((*parser).readRoster)
 	if err != nil {
@@ -97,8 +89,8 @@ func (p *parser) relay(r *rawRelay, node *Config) Relay {
 		APIAddr:            node.APIAddr,
 		MetricsAddr:        node.MetricsAddr,
 		DataDir:            node.DataDir,
-		KeyFile:            node.KeyFile,
-		KeyPasswordFile:    node.KeyPasswordFile,
+		KeyFile:            p.parseUntrimmed(&r.RelayKeyFile, input.Path),
+		KeyPasswordFile:    p.parseUntrimmed(&r.RelayKeyPassword_File, input.Path),
 		SignersFile:        node.SignersFile,
 		MinimumSignerCount: node.MinimumSignerCount,
 	}

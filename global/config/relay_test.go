@@ -54,3 +54,22 @@ func TestRelay(t *testing.T) {
 		}
 	}
 }
+
+// A relay often shares a node's environment, and must not spend from the node's key.
+func TestRelayKeyIsSeparate(t *testing.T) {
+	t.Setenv("HOME", home)
+	mustLoad(t, map[string]string{
+		"GP_RELAYRPC": "https://rpc.example", "GP_RELAYCONTRACT": anvil,
+		"GP_KEYFILE": "/node.key", "GP_KEYPASSWORD_FILE": "/node.password",
+	})
+	_, r, err := config.LoadRelay()
+	if err != nil || r.KeyPath() != filepath.Join(home, ".gossip-price", "relay.key") || r.KeyPasswordFile != "" {
+		t.Errorf("key %s, password %q, %v", r.KeyPath(), r.KeyPasswordFile, err)
+	}
+	t.Setenv("GP_RELAYKEYFILE", "/gas.key")
+	t.Setenv("GP_RELAYKEYPASSWORD_FILE", "/gas.password")
+	_, r, err = config.LoadRelay()
+	if err != nil || r.KeyPath() != "/gas.key" || r.KeyPasswordFile != "/gas.password" {
+		t.Errorf("key %s, password %q, %v", r.KeyPath(), r.KeyPasswordFile, err)
+	}
+}

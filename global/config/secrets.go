@@ -260,8 +260,8 @@ func shorten(value string) string {
 }
 
 var nodeSettingsUsedByRelay = []string{
-	"GP_SIGNERS", "GP_ROSTERFILE", "GP_MINIMUMSIGNERCOUNT", "GP_KEYFILE", "GP_KEYPASSWORD_FILE",
-	"GP_DATADIR", "GP_PAIRS", "GP_APIADDR", "GP_METRICSADDR", "GP_LOGLEVEL", "GP_LOGFORMAT",
+	"GP_SIGNERS", "GP_ROSTERFILE", "GP_MINIMUMSIGNERCOUNT", "GP_DATADIR", "GP_PAIRS",
+	"GP_APIADDR", "GP_METRICSADDR", "GP_LOGLEVEL", "GP_LOGFORMAT",
 }
 
 // usedByRelay filters a node's settings down to those that a relay uses.

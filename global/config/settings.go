@@ -57,14 +57,16 @@ type raw struct {
 
 // rawRelay holds the variables that only a relay reads.
 type rawRelay struct {
-	RelayNodes     variable `defaultValue:"http://127.0.0.1:9000" secret:"url" desc:"Comma-separated API URLs of the nodes that the relay reads prices from."`
-	RelayRPC       variable `secret:"url" desc:"HTTP or HTTPS URL of the chain's JSON-RPC endpoint. Required."`
-	RelayContract  variable `desc:"Address of the GossipPrice contract. Required."`
-	RelayThreshold variable `defaultValue:"0.5%" desc:"Push a price when it differs from the contract's price by at least this percentage."`
-	RelayHeartbeat variable `defaultValue:"1h" desc:"Push a price, even if it has not moved, when its round is at least this much newer than the contract's."`
-	RelayOthers    variable `desc:"Comma-separated account addresses of the contract's other relays. Relays that list each other take turns."`
-	RelayMaxFee    variable `defaultValue:"50" desc:"Maximum fee per unit of gas, in gwei. The relay pushes nothing while gas costs more."`
-	RelayMaxSpend  variable `defaultValue:"0.05" desc:"Maximum gas spend per UTC day, in the chain's native token (such as ETH)."`
+	RelayNodes            variable `defaultValue:"http://127.0.0.1:9000" secret:"url" desc:"Comma-separated API URLs of the nodes that the relay reads prices from."`
+	RelayRPC              variable `secret:"url" desc:"HTTP or HTTPS URL of the chain's JSON-RPC endpoint. Required."`
+	RelayContract         variable `desc:"Address of the GossipPrice contract. Required."`
+	RelayKeyFile          variable `desc:"Path of a file or pipe containing the key of the account that pays for gas. By default, the relay uses relay.key in GP_DATADIR, generating it on first start."`
+	RelayKeyPassword_File variable `desc:"Like GP_KEYPASSWORD_FILE, for the relay's key."` //nolint:staticcheck // the field's name is the variable's name
+	RelayThreshold        variable `defaultValue:"0.5%" desc:"Push a price when it differs from the contract's price by at least this percentage."`
+	RelayHeartbeat        variable `defaultValue:"1h" desc:"Push a price, even if it has not moved, when its round is at least this much newer than the contract's."`
+	RelayOthers           variable `desc:"Comma-separated account addresses of the contract's other relays. Relays that list each other take turns."`
+	RelayMaxFee           variable `defaultValue:"50" desc:"Maximum fee per unit of gas, in gwei. The relay pushes nothing while gas costs more."`
+	RelayMaxSpend         variable `defaultValue:"0.05" desc:"Maximum gas spend per UTC day, in the chain's native token (such as ETH)."`
 }
 
 // Setting describes one environment variable.

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -15,11 +14,10 @@ import (
 
 func TestRelayChoosesItsKey(t *testing.T) {
 	t.Parallel()
-	var logged strings.Builder
 	dir, keyFile := filepath.Join(t.TempDir(), "new"), filepath.Join(t.TempDir(), "key")
 	load := func(keyFile, passwordFile string) (signing.Key, error) {
 		settings := config.Relay{DataDir: dir, KeyFile: keyFile, KeyPasswordFile: passwordFile}
-		return loadKey(t.Context(), &settings, slog.New(slog.NewTextHandler(&logged, nil)))
+		return loadKey(t.Context(), &settings, slog.New(slog.DiscardHandler))
 	}
 	for _, paths := range [][2]string{{keyFile, ""}, {"", "password.txt"}} {
 		_, err := load(paths[0], paths[1])
@@ -29,14 +27,12 @@ func TestRelayChoosesItsKey(t *testing.T) {
 	}
 	supplied, _, _ := signing.LoadOrCreateKey(keyFile)
 	if k, err := load(keyFile, ""); err != nil || k.Address() != supplied.Address() {
-		t.Errorf("got %s, %v; want the key in GP_KEYFILE", k, err)
+		t.Errorf("got %s, %v; want the key in GP_RELAYKEYFILE", k, err)
 	}
 	if _, err := os.Stat(dir); err != nil {
 		t.Errorf("no directory for the spending file: %v", err)
 	}
-	own, _ := load("", "")
-	k, err := load(keyFile, "")
-	if err != nil || k.Address() != own.Address() || !strings.Contains(logged.String(), "GP_KEYFILE is ignored") {
-		t.Errorf("got %s, %v; want the existing relay.key and a warning in:\n%s", k, err, &logged)
+	if own, err := load("", ""); err != nil || own.Address() == supplied.Address() {
+		t.Errorf("got %s, %v; want a generated key", own, err)
 	}
 }

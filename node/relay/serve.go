@@ -69,11 +69,7 @@ func Serve(ctx context.Context, settings config.Relay, log *slog.Logger, version
 // loadKey returns the relay's key. It generates one only if neither a key file nor a password is set.
 func loadKey(ctx context.Context, settings *config.Relay, log *slog.Logger) (signing.Key, error) {
 	path := settings.KeyPath()
-	if settings.KeyFile != "" && path != settings.KeyFile {
-		log.Warn("GP_KEYFILE is ignored because the relay has its own key; move that file away to use GP_KEYFILE",
-			"file", path)
-	}
-	if path == settings.KeyFile || settings.KeyPasswordFile != "" {
+	if settings.KeyFile != "" || settings.KeyPasswordFile != "" {
 		if err := os.MkdirAll(settings.DataDir, 0o700); err != nil { // for the spending file
 			return signing.Key{}, fmt.Errorf("create GP_DATADIR: %w", err)
 		}

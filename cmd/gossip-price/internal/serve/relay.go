@@ -19,7 +19,7 @@ func RelayCommand(env *cli.Env) *cobra.Command {
 		Long: `Push signed prices to a GossipPrice contract on an EVM chain, whenever a price
 moves or the contract's price gets too old.
 
-The relay pays for gas from its own account. Unless GP_KEYFILE is set, it
+The relay pays for gas from its own account. Unless GP_RELAYKEYFILE is set, it
 generates the key on first start, as relay.key in GP_DATADIR. If GP_SIGNERS is
 a roster file, the relay watches it and warns you before the contract's signers
 or quorum need updating.
