@@ -21,11 +21,11 @@ func ownerOf(info fs.FileInfo) (user int, known bool) {
 
 var descriptorPath = regexp.MustCompile(`^/dev/stdin$|^/(?:dev|proc/self)/fd/(\d{1,9})$`)
 
-// openSecret opens a file for reading. It duplicates an inherited descriptor instead, because Linux can't
+// openSecret opens a file for reading. It duplicates an inherited pipe or socket instead, because Linux can't
 // reopen a socket or another user's pipe.
 func openSecret(path string) (*os.File, error) {
 	match := descriptorPath.FindStringSubmatch(path)
-	if match == nil {
+	if info, err := os.Stat(path); match == nil || err != nil || info.Mode().IsRegular() {
 		return os.Open(path)
 	}
 	inherited, _ := strconv.Atoi(match[1]) // 0 for /dev/stdin

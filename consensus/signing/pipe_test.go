@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -102,5 +103,25 @@ func TestWaitForPipeIsCanceled(t *testing.T) {
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want a cancellation", err)
+	}
+}
+
+// 'doctor && gossip-price' may inherit the same open file.
+func TestFileOnDescriptorIsReadTwice(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS != "linux" {
+		t.Skip("other systems always share the offset")
+	}
+	path := filepath.Join(t.TempDir(), "node.key")
+	want, _, _ := signing.LoadOrCreateKey(path)
+	file, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = file.Close() })
+	for range 2 {
+		if got, err := signing.LoadKey(fmt.Sprintf("/dev/fd/%d", file.Fd())); err != nil || got.Address() != want.Address() {
+			t.Fatalf("got %s, %v", got, err)
+		}
 	}
 }

@@ -192,13 +192,11 @@ func (c *change) edits() []edit {
 		{name: localScript, text: pointScriptToRoster(d.files[localScript])},
 		{name: networkFile, text: pointSettingsToRoster(d.files[networkFile])},
 		{name: rosterFile, text: c.roster.text},
+		{name: mountedRoster, text: c.roster.text},
 	} {
 		if e.text != d.files[e.name] {
 			edits = append(edits, e)
 		}
-	}
-	if mounted := d.files[mountedRoster]; mounted != c.roster.text && (mounted != "" || compose != "") {
-		edits = append(edits, edit{name: mountedRoster, text: c.roster.text})
 	}
 	return edits
 }
