@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -96,14 +97,16 @@ func TestJoin(t *testing.T) { //nolint:paralleltest // changes the working direc
 	c := newConsortium(t)
 	c.wantFiles("acme/*", "acme/network.env acme/roster.txt")
 	c.enter("alpha")
-	fingerprint := fingerprintIn(c.run(0, "You are alpha in network acme", "org join ../acme"))
+	fingerprint := fingerprintIn(c.run(0, "You are alpha in network acme", "org join ../acme --set GP_APIADDR="))
 	hash := sha256.Sum256([]byte(c.read("accepted/roster.txt") + c.read("accepted/network.env")))
 	if want := hex.EncodeToString(hash[:20]); strings.ReplaceAll(fingerprint, "-", "") != want {
 		t.Errorf("fingerprint %q, want the start of the files' SHA-256, %s", fingerprint, want)
 	}
-	if compose := c.read("docker-compose.yaml"); !strings.Contains(compose, `"8000:8000"`) || !strings.Contains(compose, "  db:") {
-		t.Errorf("want the peer port and a database in:\n%s", compose)
+	if compose := c.read("docker-compose.yaml"); !strings.Contains(compose, `"8000:8000"`) || !strings.Contains(compose, "  db:") ||
+		!strings.Contains(compose, `"127.0.0.1:9000:9000"`) {
+		t.Errorf("want the peer port, the API on loopback and a database in:\n%s", compose)
 	}
+	c.write("../acme/roster.txt", "# pasted\r\n\r\n"+strings.ReplaceAll(c.read("../acme/roster.txt"), "\n", " \r\n"))
 	c.run(0, "Nothing has changed", "org join ../acme")
 	c.run(exitUsage, "already set up", "org join ../acme --systemd")
 
@@ -161,6 +164,9 @@ func TestJoinLeavesNothingAfterAnError(t *testing.T) { //nolint:paralleltest // 
 	c.run(exitFailure, "check --key", "org join acme")
 	c.enter("outsider")
 	c.run(exitFailure, "is not a member of acme", "org join ../acme")
+	c.enter("acme")
+	c.run(exitFailure, "is public", "org join . --key ../alpha/node.key")
+	c.wantFiles("*", "network.env roster.txt")
 	c.enter("alpha")
 	c.run(exitFailure, "different fingerprint", "org join ../acme --accept 1234")
 	c.run(exitFailure, "different fingerprint", "org join ../acme --accept=") // an unset variable
@@ -198,6 +204,7 @@ func TestFoundRejectsBadMembers(t *testing.T) { //nolint:paralleltest // changes
 	}
 	c.run(exitUsage, "not a shared setting", "org new other --members members.txt --set GP_NETWORKKEY="+key)
 	c.run(exitUsage, "GP_NETWORK=", "org new Other --members members.txt")
+	c.run(exitUsage, "NAME argument", "org new other --members members.txt --set GP_NETWORK=third")
 	c.run(exitUsage, "--nodes", "org new other --members members.txt --nodes 5")
 	c.run(exitFailure, "file exists", "org new acme --members members.txt")
 	c.wantFiles("*/roster.txt", "acme/roster.txt")
@@ -216,9 +223,9 @@ func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes 
 
 	change := "org change ../acme --remove alpha --at 2126-12-24T12:00Z --add "
 	c.run(exitUsage, "want the member line", change+"epsilon")
-	c.run(0, "would be written: roster.txt, network.env", change+epsilon+" --plan")
+	c.run(0, "would be written: network.env, roster.txt", change+epsilon+" --plan")
 	c.run(0, "Nothing has changed", "org join ../acme")
-	steps := c.run(0, "delta, beta, gamma, alpha: by 2126-12-24T11:59:50Z", change+epsilon)
+	steps := c.run(0, "alpha, beta, delta, gamma: by 2126-12-24T11:59:50Z", change+epsilon)
 	for _, want := range []string{"epsilon: before 2126-12-24T12:00:00Z", "alpha: after 2126-12-24T12:02:00Z"} {
 		if !strings.Contains(steps, want) {
 			t.Errorf("want %q in:\n%s", want, steps)
@@ -235,7 +242,7 @@ func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes 
 		t.Error("the roster was installed without being accepted")
 	}
 	c.run(0, "without a restart", "org join ../acme --accept "+fingerprintIn(steps))
-	if c.read("accepted/roster.txt") != c.read("../acme/roster.txt") {
+	if _, entries, _ := strings.Cut(c.read("../acme/roster.txt"), "\n"); c.read("accepted/roster.txt") != entries {
 		t.Error("the accepted roster was not installed")
 	}
 
@@ -249,4 +256,59 @@ func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes 
 	address, _, _ := strings.Cut(strings.TrimPrefix(epsilon, "epsilon="), "@")
 	c.write("../acme/roster.txt", before+address+" # backdated\n")
 	c.run(exitFailure, "WARNING: this changes the members or quorum of past rounds", "org join ../acme")
+}
+
+// Whatever else a received directory contains, 'org change' must neither touch the node's files nor generate a key.
+func TestChangeIgnoresOtherFiles(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	c.enter("beta")
+	c.run(0, "", "org join ../acme")
+	accepted, settings := c.read("accepted/roster.txt"), c.read("../acme/network.env")
+	if err := os.Symlink("../beta/accepted", "../acme/.roster"); err != nil {
+		t.Skip(err)
+	}
+	for _, name := range []string{"local.sh", "alpha.env", "docker-compose.yaml"} {
+		c.write("../acme/"+name, "# unexpected\n")
+	}
+	c.write("../acme/network.env", settings+"GP_SIGNERS=roster.txt\n")
+	c.run(exitFailure, "not a shared setting", "org change ../acme --quorum 4 --at +1h")
+	c.enter("gamma")
+	c.write("../acme/network.env", settings+"# each member sets GP_SIGNERS=FILE\n")
+	c.run(exitUsage, "want the member line", "org change ../acme --add epsilon --at +1h")
+	c.run(0, "--accept", "org change ../acme --quorum 4 --at +1h")
+	if c.read("../beta/accepted/roster.txt") != accepted {
+		t.Error("the change reached the node without being accepted")
+	}
+
+	if err := errors.Join(os.Remove("../acme/network.env"), os.Symlink("../gamma/node.key", "../acme/network.env")); err != nil {
+		t.Fatal(err)
+	}
+	c.run(exitFailure, "not a regular file", "org join ../acme")
+}
+
+func TestSeveralPendingChanges(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	const first, second, third = " 2126-01-01", " 2126-02-01", " 2126-03-01"
+	epsilon := c.keygen("epsilon", "")
+	c.run(exitUsage, "needs a new name", "org change acme --remove beta --add beta"+epsilon[len("epsilon"):]+" --at"+first)
+	c.run(0, "epsilon: before", "org change acme --add "+epsilon+" --quorum 3 --at"+second)
+	c.run(0, "alpha, beta, delta, epsilon, gamma: by", "org change acme --remove alpha --at"+first)
+	c.run(0, "alpha, beta, delta, epsilon, gamma: by", "org change acme --add "+c.lines["alpha"]+" --at"+third)
+	if steps := c.run(0, "cancels", "org change acme --cancel"+third); strings.Contains(steps, "stop your node") {
+		t.Errorf("alpha is a member until the first change:\n%s", steps)
+	}
+	if !strings.Contains(c.read("acme/network.env"), "alpha.example") {
+		t.Error("alpha stopped being a bootstrap node before it left")
+	}
+	c.run(0, "WARNING: fewer than two members will be reachable", "org change acme --remove beta --at"+third)
+}
+
+// The review abbreviates a member's address only if that hides nothing.
+func TestReviewShowsUnusualAddress(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	_, betaID, _ := strings.Cut(c.lines["beta"], "/p2p/")
+	detour := "/dns/alpha.example/tcp/8000/p2p/" + betaID + "/p2p-circuit"
+	c.write("acme/network.env", strings.Replace(c.read("acme/network.env"), "/dns/alpha.example/tcp/8000", detour, 1))
+	c.enter("beta")
+	c.run(0, detour, "org join ../acme")
 }

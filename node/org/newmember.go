@@ -49,6 +49,7 @@ func (d *orgDir) prepareNewMember(request string) (newMember, error) {
 		return newMember{}, err
 	}
 	if keepsOwnKey {
+		addressText, _, _ = strings.Cut(addressText, "@") // a member line's host isn't needed here
 		address, err := signing.ParseAddress(input.Trim(addressText))
 		if err != nil {
 			return newMember{}, usagef("%s: %.80q: %s", name, roster.HideKeys(addressText), roster.WantAddress)

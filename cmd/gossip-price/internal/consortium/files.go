@@ -3,6 +3,7 @@ package consortium
 import (
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -54,12 +55,28 @@ func (f file) create(dir string) error {
 	return nil
 }
 
-// replaceFile replaces a file atomically, so that a running node never reads part of it.
-func replaceFile(dir string, f file) error {
-	target := filepath.Join(dir, f.name)
-	f.name += "." + rand.Text()
-	if err := f.create(dir); err != nil {
-		return err
+// replaceFiles replaces each file atomically, so that a running node never reads part of one.
+func replaceFiles(dir string, files []file) error {
+	for _, f := range files {
+		target := filepath.Join(dir, f.name)
+		f.name += "." + rand.Text()
+		if err := f.create(dir); err != nil {
+			return fmt.Errorf("replace %s: %w", target, err)
+		}
+		temporary := filepath.Join(dir, f.name)
+		if err := os.Rename(temporary, target); err != nil {
+			return errors.Join(err, os.Remove(temporary))
+		}
 	}
-	return os.Rename(filepath.Join(dir, f.name), target)
+	return nil
+}
+
+func namesOf(files []file) (names []string) {
+	for _, f := range files {
+		if f.mode.IsDir() {
+			f.name += "/"
+		}
+		names = append(names, f.name)
+	}
+	return names
 }

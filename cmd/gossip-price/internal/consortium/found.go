@@ -2,10 +2,14 @@ package consortium
 
 import (
 	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/org"
 )
@@ -30,6 +34,9 @@ func Found(dir, name string, memberLines, set []string) (*Network, error) {
 	}, set...))
 	if err != nil {
 		return nil, usagef("--set: %v", err)
+	}
+	if settings["GP_NETWORK"] != name {
+		return nil, usagef("--set can't change GP_NETWORK, which is the NAME argument")
 	}
 	rosterText := fmt.Sprintf(rosterHeader, name, safeQuorum(len(members)))
 	for _, m := range members {
@@ -63,44 +70,71 @@ func addEndpoints(endpoints []string, members []member) string {
 	return strings.Join(endpoints, ",")
 }
 
+// Changed is the result of [Change].
+type Changed struct {
+	org.Outcome
+	Fingerprint   string   `json:"fingerprint"`
+	Before, After *Network `json:"-"`
+}
+
 // Change is like org.Change for a public directory, where o.Add contains member lines. It also updates the
 // bootstrap nodes. A departing member remains one until the first change after it has left.
-func Change(o org.ChangeOptions, now time.Time) (org.Outcome, error) {
+func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
 	before, err := Read(o.Dir)
 	if err != nil {
-		return org.Outcome{}, err
+		return Changed{}, err
 	}
 	added, err := parseMembers(o.Add)
 	if err != nil {
-		return org.Outcome{}, err
+		return Changed{}, err
 	}
-	o.Add = nil
+	outcome, after, err := before.changeRoster(o, added, now)
+	if err != nil {
+		return Changed{}, err
+	}
+	isGone := func(endpoint string) bool {
+		owner := ownerOf(endpoint)
+		return before.lists(owner) && !slices.Contains(after.Active(now), owner)
+	}
+	after.settings["GP_BOOTSTRAPADDR"] = addEndpoints(slices.DeleteFunc(before.endpoints(), isGone), added)
+	files := []file{public(rosterFile, after.rosterText)}
+	if !maps.Equal(before.settings, after.settings) { // first, so that an interrupted change can be repeated
+		files = slices.Insert(files, 0, public(settingsFile, settingsHeader+formatSettings(after.settings)))
+	}
+	outcome.Dir, outcome.Applied, outcome.Files = filepath.Clean(o.Dir), !o.PlanOnly, namesOf(files)
+	outcome.RestartMachines = false // the nodes always follow a roster file
+	outcome.Warnings = append(outcome.Warnings, after.hostWarnings()...)
+	if outcome.Applied {
+		err = replaceFiles(o.Dir, files)
+	}
+	return Changed{Outcome: outcome, Fingerprint: after.Fingerprint(), Before: before, After: after}, err
+}
+
+// changeRoster runs org.Change on a temporary copy of n. In the directory itself, org.Change would act on any
+// other files and links that its sender put there.
+func (n *Network) changeRoster(o org.ChangeOptions, added []member, now time.Time) (org.Outcome, *Network, error) {
+	o.Add, o.PlanOnly = nil, false
 	for _, m := range added {
+		hasName := func(other roster.MemberLine) bool { return other.Name() == m.name && other.Address != m.address }
+		if slices.ContainsFunc(n.Roster.MemberLines(), hasName) {
+			return org.Outcome{}, nil, usagef("the roster already has a member named %s; a new key needs a new name, "+
+				"such as %[1]s2", m.name)
+		}
 		o.Add = append(o.Add, m.name+"="+m.address.String())
+	}
+	var err error
+	if o.Dir, err = os.MkdirTemp("", "gossip-price-"); err != nil {
+		return org.Outcome{}, nil, fmt.Errorf("copy network: %w", err)
+	}
+	defer func() { _ = os.RemoveAll(o.Dir) }()
+	err = createFiles(o.Dir, []file{public(rosterFile, n.rosterText), public(settingsFile, formatSettings(n.settings))})
+	if err != nil {
+		return org.Outcome{}, nil, fmt.Errorf("copy network: %w", err)
 	}
 	outcome, err := org.Change(o, now)
 	if err != nil {
-		return org.Outcome{}, err
+		return org.Outcome{}, nil, err
 	}
-	outcome.RestartMachines = false // the nodes always follow a roster file
-	isGone := func(endpoint string) bool {
-		owner := ownerOf(endpoint)
-		isOwner := func(m org.Member) bool { return m.Address == owner }
-		hasLeft := before.Roster.NameOf(owner) != "" &&
-			!slices.Contains(before.Roster.PeriodsFrom(now)[0].PresentAndComing, owner)
-		return hasLeft || o.Cancel && slices.ContainsFunc(outcome.Removed, isOwner)
-	}
-	endpoints := addEndpoints(slices.DeleteFunc(before.endpoints(), isGone), added)
-	if endpoints == before.settings["GP_BOOTSTRAPADDR"] {
-		return outcome, nil
-	}
-	outcome.Files = append(outcome.Files, settingsFile)
-	if o.PlanOnly {
-		return outcome, nil
-	}
-	before.settings["GP_BOOTSTRAPADDR"] = endpoints
-	if err := replaceFile(o.Dir, public(settingsFile, settingsHeader+formatSettings(before.settings))); err != nil {
-		return org.Outcome{}, fmt.Errorf("%s was updated, but GP_BOOTSTRAPADDR was not: %w", rosterFile, err)
-	}
-	return outcome, nil
+	changed, err := Read(o.Dir)
+	return outcome, changed, err
 }

@@ -1,6 +1,7 @@
 package consortium
 
 import (
+	"cmp"
 	"crypto/rand"
 	"embed"
 	"fmt"
@@ -21,6 +22,14 @@ import (
 // in the current directory.
 const AcceptedDir = "accepted"
 
+const fingerprintFile = AcceptedDir + "/fingerprint.txt"
+
+// HasJoined reports whether Join has set up a node in the current directory.
+func HasJoined() bool {
+	_, err := os.Stat(fingerprintFile)
+	return err == nil
+}
+
 // JoinOptions describes a party's node.
 type JoinOptions struct {
 	Address      signing.Address
@@ -33,9 +42,9 @@ type JoinOptions struct {
 // Join writes everything that a member's node needs into the current directory, and returns the names of the
 // new files. It refers to the key without copying it, and never overwrites a file.
 func Join(n *Network, o JoinOptions, now time.Time) ([]string, error) {
-	if !slices.Contains(n.Roster.PeriodsFrom(now)[0].PresentAndComing, o.Address) {
-		return nil, fmt.Errorf("the key in %s (%s) is not a member of %s: send your member line to the party that "+
-			"maintains the roster, and get a new copy", o.KeyFile, o.Address, n.Name())
+	if !slices.Contains(n.Active(now), o.Address) {
+		return nil, fmt.Errorf("the key in %s (%s) is not a member of %s: send your member line to the founder or "+
+			"to any member, and ask for a new copy of the public directory", o.KeyFile, o.Address, n.Name())
 	}
 	s, err := newService(n, o)
 	if err != nil {
@@ -56,31 +65,26 @@ func Join(n *Network, o JoinOptions, now time.Time) ([]string, error) {
 		return nil, fmt.Errorf("write the node's files: %w; use a directory that contains only the key and the "+
 			"public directory", err)
 	}
-	var names []string
-	for _, f := range files {
-		names = append(names, f.name)
-	}
-	return names, nil
+	return namesOf(files), nil
 }
 
 // Update replaces the accepted copy, before, with n. The node reloads the roster by itself. restart reports
 // whether other settings changed. New bootstrap nodes don't count, because new members dial the existing ones.
 func Update(before, n *Network) (restart bool, err error) {
-	for _, f := range n.acceptedFiles() {
-		if err := replaceFile(".", f); err != nil {
-			return false, fmt.Errorf("install the change: %w", err)
-		}
+	if err := replaceFiles(".", n.acceptedFiles()); err != nil {
+		return false, fmt.Errorf("install the change: %w", err)
 	}
 	differs := func(name string) bool { return name != "GP_BOOTSTRAPADDR" && before.settings[name] != n.settings[name] }
 	return slices.ContainsFunc(sharedSettings, differs), nil
 }
 
-// acceptedFiles drops the comments in network.env, because env file parsers disagree on where one ends.
+// acceptedFiles drops the comment lines, because env file parsers disagree on where one ends. The settings come
+// last, so that repeating an interrupted update still asks for a restart.
 func (n *Network) acceptedFiles() []file {
 	return []file{
+		public(filepath.Join(AcceptedDir, rosterFile), n.plainRoster()),
+		public(fingerprintFile, n.Fingerprint()+"\n"),
 		public(filepath.Join(AcceptedDir, settingsFile), formatSettings(n.settings)),
-		public(filepath.Join(AcceptedDir, rosterFile), n.rosterText),
-		public(filepath.Join(AcceptedDir, "fingerprint.txt"), n.Fingerprint()+"\n"),
 	}
 }
 
@@ -101,7 +105,7 @@ var tcpPort = regexp.MustCompile(`/tcp/(\d+)`)
 
 func newService(n *Network, o JoinOptions) (*service, error) {
 	s := &service{JoinOptions: o, Network: n.Name(), UID: os.Getuid(), GID: os.Getgid()}
-	defaults := []string{"GP_APIADDR=" + config.Default().APIAddr}
+	var defaults []string
 	endpoint := withoutPeerID(n.endpointOf(o.Address))
 	if port := tcpPort.FindStringSubmatch(endpoint); port != nil {
 		s.Port = port[1]
@@ -129,7 +133,8 @@ func checkLocal(settings map[string]string) error {
 		case slices.Contains(sharedSettings, name):
 			return fmt.Errorf("%s must be the same for all members, so it belongs in %s", name, settingsFile)
 		case slices.Contains(managed, name):
-			return fmt.Errorf("%s can't be set, because 'org join' configures the roster, key and data directory", name)
+			return fmt.Errorf("%s can't be set, because 'org join' configures the roster, data directory and key "+
+				"(see --key and --password-file)", name)
 		case strings.Contains(value, "'"):
 			return fmt.Errorf("%s: want a value without single quotes (in a URL, write %%27)", name)
 		}
@@ -138,11 +143,12 @@ func checkLocal(settings map[string]string) error {
 }
 
 func (s *service) composeFiles() ([]file, error) {
-	s.API = strings.TrimPrefix(s.settings["GP_APIADDR"], ":")
-	delete(s.settings, "GP_APIADDR") // the Compose file publishes the container's port at this address
+	s.API = cmp.Or(s.settings["GP_APIADDR"], config.Default().APIAddr)
+	s.API = strings.TrimPrefix(strings.Replace(s.API, "localhost:", "127.0.0.1:", 1), ":") // as Docker writes it
+	delete(s.settings, "GP_APIADDR")                                                       // the Compose file publishes the container's port at this address
 	// The address keeps Compose from reusing the database volume of an earlier network with the same name.
 	env := map[string]string{"COMPOSE_PROJECT_NAME": s.Network + "-" + strings.ToLower(s.Address.Short()[2:])}
-	if s.Postgres = s.settings["GP_DATABASEURL"] == ""; s.Postgres {
+	if s.Postgres = s.settings["GP_DATABASEURL"]+s.settings["GP_DATABASEURL_FILE"] == ""; s.Postgres {
 		env["DB_OWNER_PASSWORD"] = rand.Text()
 		env["DB_NODE_PASSWORD"] = rand.Text()
 	}

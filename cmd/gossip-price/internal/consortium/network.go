@@ -47,24 +47,30 @@ type Network struct {
 	settings   map[string]string
 }
 
-// IsPublic reports whether dir was created by [Found], rather than by org.New.
+var setsSigners = regexp.MustCompile(`(?m)^\s*(export\s+)?GP_SIGNERS\s*=`)
+
+// IsPublic reports whether to treat dir as a public directory, rather than as one created by org.New. In a
+// node's directory it always does, so that another party can't avoid validation by imitating org.New.
 func IsPublic(dir string) bool {
 	settings, err := ReadFile(filepath.Join(dir, settingsFile))
-	_, scriptErr := os.Stat(filepath.Join(dir, "local.sh"))
-	return err == nil && scriptErr != nil && !strings.Contains(settings, "GP_SIGNERS=")
+	return HasJoined() || err == nil && !setsSigners.MatchString(settings)
 }
 
 // Read reads and validates a public directory.
 func Read(dir string) (*Network, error) {
-	rosterText, err := ReadFile(filepath.Join(dir, rosterFile))
-	if err != nil {
-		return nil, fmt.Errorf("read network: %w", err)
+	texts := map[string]string{}
+	for _, name := range []string{rosterFile, settingsFile} {
+		path := filepath.Join(dir, name)
+		info, err := os.Lstat(path)
+		if err != nil || !info.Mode().IsRegular() { // a link could point to one of this party's own files
+			return nil, fmt.Errorf("%s is missing or not a regular file; want the public directory that "+
+				"'org new --members' created", path)
+		}
+		if texts[name], err = ReadFile(path); err != nil {
+			return nil, fmt.Errorf("read network: %w", err)
+		}
 	}
-	settingsText, err := ReadFile(filepath.Join(dir, settingsFile))
-	if err != nil {
-		return nil, fmt.Errorf("read network: %w", err)
-	}
-	n, err := parseNetwork(rosterText, settingsText)
+	n, err := parseNetwork(texts[rosterFile], texts[settingsFile])
 	if err != nil {
 		return nil, fmt.Errorf("read network in %s: %w", dir, err)
 	}
@@ -167,12 +173,27 @@ func (n *Network) Name() string { return n.settings["GP_NETWORK"] }
 // files as Join installs them, which is too long for a founder to find two networks that share it. Members
 // compare fingerprints across releases, so the definition must not change.
 func (n *Network) Fingerprint() string {
-	hash := sha256.Sum256([]byte(n.rosterText + formatSettings(n.settings)))
+	hash := sha256.Sum256([]byte(n.plainRoster() + formatSettings(n.settings)))
 	var groups []string
 	for group := range slices.Chunk(hash[:20], 4) {
 		groups = append(groups, hex.EncodeToString(group))
 	}
 	return strings.Join(groups, "-")
+}
+
+// plainRoster returns the roster without blank lines or comment lines, which copying by hand may change.
+func (n *Network) plainRoster() string {
+	return strings.Join(withoutComments(strings.Split(n.rosterText, "\n")), "\n") + "\n"
+}
+
+// Active returns the current and future members.
+func (n *Network) Active(now time.Time) []signing.Address {
+	return n.Roster.PeriodsFrom(now)[0].PresentAndComing
+}
+
+// lists reports whether an address is a past, current or future member.
+func (n *Network) lists(address signing.Address) bool {
+	return slices.ContainsFunc(n.Roster.MemberLines(), func(m roster.MemberLine) bool { return m.Address == address })
 }
 
 // endpoints returns the multiaddrs in GP_BOOTSTRAPADDR.
@@ -181,7 +202,7 @@ func (n *Network) endpoints() []string { return input.List(n.settings["GP_BOOTST
 // endpointOf returns the first multiaddr of a member, or "" if it has none.
 func (n *Network) endpointOf(address signing.Address) string {
 	for _, endpoint := range n.endpoints() {
-		if ownerOf(endpoint) == address {
+		if ownerOf(endpoint) == address && validHost.MatchString(endpoint) {
 			return endpoint
 		}
 	}

@@ -46,7 +46,7 @@ func (n *Network) describe() (lines []string) {
 		add("quorum", fmt.Sprintf("%d of %d%s", period.Quorum, len(period.Members), dated("from", period.From)))
 	}
 	for _, endpoint := range n.endpoints() {
-		if name := n.Roster.Names()[ownerOf(endpoint)]; name != "" {
+		if name := n.Roster.Names()[ownerOf(endpoint)]; name != "" && validHost.MatchString(endpoint) {
 			endpoint = withoutPeerID(endpoint) + " (" + name + ")"
 		}
 		add("bootstrap", endpoint)
@@ -77,14 +77,25 @@ func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
 			warnings = append(warnings, quorum+", so one offline node stops all prices")
 		}
 	}
-	if len(n.endpoints()) < 2 {
-		warnings = append(warnings, "fewer than two nodes have a host, so one outage can disconnect the network")
-	}
+	warnings = append(warnings, n.hostWarnings()...)
 	if before != nil && before.Roster.PeriodsFrom(now)[0].Digest != periods[0].Digest {
 		warnings = append(warnings, "this changes the members or quorum of past rounds, "+
 			"which is expected only if you missed the deadline of a change")
 	}
 	return warnings
+}
+
+// hostWarnings counts the bootstrap nodes that remain after all scheduled changes.
+func (n *Network) hostWarnings() []string {
+	periods := n.Roster.Periods()
+	leaves := func(endpoint string) bool {
+		owner := ownerOf(endpoint)
+		return n.lists(owner) && !periods[len(periods)-1].Has(owner)
+	}
+	if len(slices.DeleteFunc(n.endpoints(), leaves)) >= 2 {
+		return nil
+	}
+	return []string{"fewer than two members will be reachable (see 'keygen --host'), so the network may disconnect"}
 }
 
 // safeQuorum returns two thirds of the members, plus one.

@@ -106,7 +106,7 @@ func found(env *cli.Env, name, dir string, members []string, membersFile string,
 			"name": n.Name(), "dir": dir, "quorum": term.Quorum, "signers": term.Members, "fingerprint": n.Fingerprint(),
 		})
 	}
-	_, err = fmt.Fprintf(env.Stdout, `Created network %s in %s:
+	_, err = fmt.Fprintf(env.Stdout, `Created network %s in the directory %s:
 
 %s
 The directory contains no secrets. Send it to every member. Each of them puts it

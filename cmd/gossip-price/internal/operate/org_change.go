@@ -33,6 +33,7 @@ otherwise becomes two thirds of the members, plus one. To replace a key, remove
 the member and add one with a new name.`,
 		Example: `  gossip-price org change acme --add node5 --remove node1 --at 2026-12-24T12:00Z
   gossip-price org change acme --add partner=0x... --quorum 4 --at +48h --plan
+  gossip-price org change acme --add "$MEMBER_LINE" --remove alpha --at +48h
   gossip-price org change acme --cancel 2026-12-24T12:00Z
 
   # Replace a stolen key
@@ -127,65 +128,55 @@ func explainChange(options org.ChangeOptions, outcome org.Outcome, now time.Time
 
 // changePublic changes a network of independent parties, and tells each of them what to do.
 func changePublic(env *cli.Env, options org.ChangeOptions, now time.Time, asJSON bool) error {
-	outcome, err := consortium.Change(options, now)
+	changed, err := consortium.Change(options, now)
 	if err != nil {
 		return err
 	}
-	fingerprint := ""
-	if outcome.Applied {
-		n, err := consortium.Read(options.Dir)
-		if err != nil {
-			return err
-		}
-		fingerprint = n.Fingerprint()
-	}
 	if asJSON {
-		return json.NewEncoder(env.Stdout).Encode(struct {
-			org.Outcome
-			Fingerprint string `json:"fingerprint,omitempty"`
-		}{outcome, fingerprint})
+		return json.NewEncoder(env.Stdout).Encode(changed)
 	}
-	s := &changeSteps{Outcome: outcome, options: options}
+	s := &changeSteps{Outcome: changed.Outcome, options: options}
 	s.writeSummary()
-	s.writePartySteps(cmp.Or(fingerprint, "FINGERPRINT"), now)
+	s.writeOperatorSteps(changed, now)
 	s.writeContract()
 	_, err = io.WriteString(env.Stdout, s.text.String())
 	return err
 }
 
-func (s *changeSteps) writePartySteps(fingerprint string, now time.Time) {
-	joining, leaving := s.Added, s.Removed
-	if s.options.Cancel {
-		joining, leaving = nil, nil
+// writeOperatorSteps addresses all current and future members, including those of other pending changes.
+func (s *changeSteps) writeOperatorSteps(c consortium.Changed, now time.Time) {
+	var accepting, joining, leaving, dropped []string
+	before, after := c.Before.Active(now), c.After.Active(now)
+	for _, a := range after {
+		name := c.After.Roster.Names().Label(a)
+		if !slices.Contains(before, a) {
+			joining = append(joining, name)
+			continue
+		}
+		accepting = append(accepting, name)
+		if !s.options.Cancel && slices.ContainsFunc(s.Removed, func(m org.Member) bool { return m.Address == a }) {
+			leaving = append(leaving, name)
+		}
 	}
-	isJoining := func(m org.Member) bool { return slices.Contains(joining, m) }
-	running := append(slices.DeleteFunc(slices.Clone(s.Members), isJoining), leaving...)
-	join := "gossip-price org join " + devnet.ShellWord(s.Name)
+	for _, a := range before {
+		if !slices.Contains(after, a) {
+			dropped = append(dropped, c.Before.Roster.Names().Label(a))
+		}
+	}
+	step := func(names []string, format string, args ...any) {
+		if slices.Sort(names); len(names) > 0 {
+			s.stepf("%s: %s", strings.Join(names, ", "), fmt.Sprintf(format, args...))
+		}
+	}
+	join := "\n       gossip-price org join " + s.Name
+	accept := join + " --accept " + c.Fingerprint
 	s.stepf("You: send %s to every member, and roster.txt to every relay and anyone who verifies prices.", s.Dir)
-	s.stepf("%s: by %s (in %s), replace your copy of %s, review the change and accept it:",
-		namesOf(running), global.RFC3339(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second), s.Name)
-	s.linef("       %s", join)
-	s.linef("       %s --accept %s", join, fingerprint)
+	step(accepting, "by %s (in %s), replace your copy of %s, review the change and accept it:%s%s",
+		global.RFC3339(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second), s.Name, join, accept)
 	s.linef("   'gossip-price status' lists the members that haven't accepted it yet.")
-	if len(joining) > 0 {
-		s.stepf("%s: before %s, set up your node and start it:", namesOf(joining), global.RFC3339(s.FirstRound))
-		s.linef("       %s --accept %s", join, fingerprint)
-	}
-	switch {
-	case len(leaving) > 0:
-		s.stepf("%s: after %s, stop your node and delete every copy of your key.",
-			namesOf(leaving), global.RFC3339(s.StopAfter))
-	case len(s.Removed) > 0:
-		s.stepf("%s: stop your node if you have started it.", namesOf(s.Removed))
-	}
-}
-
-func namesOf(members []org.Member) string {
-	var names []string
-	for _, m := range members {
-		names = append(names, cmp.Or(m.Name, m.Address.Short()))
-	}
-	return strings.Join(names, ", ")
+	step(joining, "before %s, run this next to your new key, and start your node:%s", global.RFC3339(s.FirstRound), accept)
+	step(leaving, "after %s, stop your node and delete every copy of your key.", global.RFC3339(s.StopAfter))
+	step(dropped, "stop your node if you have started it.")
 }
 
 // changeSteps builds the output of explainChange.

@@ -3,10 +3,9 @@ package operate
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -55,8 +54,8 @@ shows what changed, and installs the change only if you pass --accept.`,
 			return fmt.Errorf("%s has a different fingerprint, so nothing was installed; "+
 				"to review it, run the command without --accept", args[0])
 		}
-		if _, err := os.Stat(consortium.AcceptedDir); errors.Is(err, fs.ErrNotExist) {
-			return join(c.Context(), env, n, o)
+		if !consortium.HasJoined() {
+			return join(c.Context(), env, n, args[0], o)
 		}
 		if slices.ContainsFunc([]string{"key", "password-file", "systemd", "set"}, f.Changed) {
 			return fmt.Errorf("%w: the node in this directory is already set up, so only --accept applies; "+
@@ -67,7 +66,7 @@ shows what changed, and installs the change only if you pass --accept.`,
 	return c
 }
 
-func join(ctx context.Context, env *cli.Env, n *consortium.Network, o consortium.JoinOptions) error {
+func join(ctx context.Context, env *cli.Env, n *consortium.Network, dir string, o consortium.JoinOptions) error {
 	if err := parsePathFlags(map[string]*string{"--key": &o.KeyFile, "--password-file": &o.PasswordFile}); err != nil {
 		return err
 	}
@@ -75,6 +74,10 @@ func join(ctx context.Context, env *cli.Env, n *consortium.Network, o consortium
 		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // the node reads it at every start
 			return fmt.Errorf("%s is missing or not a regular file; run this command in the directory where you ran "+
 				"keygen, or check --key and --password-file", roster.HideKeys(path))
+		}
+		if isInside(dir, path) || isInside(dir, ".") {
+			return fmt.Errorf("%s is public, so it must not contain your key or your node's files; "+
+				"run this command in your key's directory, with the public files in a subdirectory", dir)
 		}
 	}
 	key, err := signing.OpenKey(ctx, o.KeyFile, o.PasswordFile)
@@ -102,6 +105,13 @@ Check that every other member has the same fingerprint. Then start your node:
 	return err
 }
 
+func isInside(dir, path string) bool {
+	dir, _ = filepath.Abs(dir) // fails only without a working directory, and then nothing can be written
+	path, _ = filepath.Abs(path)
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
 // update shows how n differs from the accepted network. It installs n only if the operator has accepted its
 // fingerprint, because the running node follows a new roster within seconds.
 func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) error {
@@ -127,7 +137,8 @@ func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) erro
 	case before.Fingerprint() == n.Fingerprint():
 		result = "Nothing has changed."
 	default:
-		return fmt.Errorf("not installed yet. If you agree, and the other members have the same fingerprint, run:\n"+
+		return fmt.Errorf("this change has not been accepted yet. If you agree, and the other members see the "+
+			"same fingerprint, run:\n"+
 			"    %s org join %s --accept %s", cli.CalledAs(), devnet.ShellWord(dir), n.Fingerprint())
 	}
 	_, err = fmt.Fprintln(env.Stdout, result)
