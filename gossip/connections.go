@@ -51,8 +51,8 @@ func (n *Network) Run(ctx context.Context) error {
 		return fmt.Errorf("watch peer records: %w", err)
 	}
 	defer identified.Close()
-	tasks.Go(func() { n.watchRecords(identified) })
-	tasks.Go(func() { n.forwardRecords(ctx) })
+	tasks.Go(func() { n.saveRecords(identified) })
+	tasks.Go(func() { n.locateMissing(ctx) })
 	onDisconnect := &network.NotifyBundle{
 		DisconnectedF: func(network.Network, network.Conn) { global.Notify(n.changed) },
 	}
@@ -72,7 +72,6 @@ func (n *Network) Run(ctx context.Context) error {
 			pause = minTick
 			lookups.restart(now)
 			n.host.rescanUntil.Store(now.Add(rescanTime).Unix())
-			n.repeatRecords()
 		}
 		n.updateForeign(now)
 

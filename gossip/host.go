@@ -238,10 +238,16 @@ func newResourceManager(metrics bool) (network.ResourceManager, error) {
 // Connect ensures that the host is connected to a peer. If the peer has announced its own addresses, they are
 // used instead of info.Addrs. The DHT also dials through this method.
 func (h *Host) Connect(ctx context.Context, info peer.AddrInfo) error {
-	announced := h.peers.announced(info.ID)
-	if announced != nil && h.Network().Connectedness(info.ID) != network.Connected {
+	if announced := h.peers.announced(info.ID); announced != nil {
+		return h.connectOnly(ctx, peer.AddrInfo{ID: info.ID, Addrs: announced})
+	}
+	return h.Host.Connect(ctx, info)
+}
+
+// connectOnly dials no addresses but those in info.
+func (h *Host) connectOnly(ctx context.Context, info peer.AddrInfo) error {
+	if h.Network().Connectedness(info.ID) != network.Connected {
 		h.Peerstore().ClearAddrs(info.ID)
-		info.Addrs = announced
 	}
 	return h.Host.Connect(ctx, info)
 }

@@ -2,103 +2,147 @@ package gossip
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/event"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/core/record"
+	"github.com/multiformats/go-multiaddr"
 
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// A peer that changes its address can't tell the nodes behind NAT, because it can't dial them. The nodes that
-// it does reach forward its peer record: the signed list of its addresses that libp2p sends when connecting.
-//
-// Records travel as requests. Gossipsub would keep using the dead connection to a peer that has just moved.
+// A peer that changes its address can't tell the nodes behind NAT, because it can't dial them. So while a known
+// peer is missing, a node asks its other peers for that peer's record: the signed list of addresses that libp2p
+// sends when it connects. Nothing is stored until a dial succeeds, so a replayed record does no harm.
 const (
-	movesSuffix = "/moves"
+	locateSuffix = "/locate"
+	// locatePause is the interval between queries. It is a multiple of maxTick, so the two share a wakeup.
+	locatePause = 2 * maxTick
+	// Each query asks up to maxAsked random peers about up to maxWanted random missing peers.
+	maxAsked  = 4
+	maxWanted = 32
+	// These timeouts limit how long an unresponsive peer can delay the next query.
+	askTimeout       = 2 * time.Second
+	movedDialTimeout = 3 * time.Second
 	// maxRecordBytes is the size to which libp2p limits its own peer record.
 	maxRecordBytes = 8 << 10
-	// forwardPause is the minimum interval between forwarded records, in case a faulty peer keeps moving.
-	forwardPause = time.Second
-	// forwardTimeout limits how long an unresponsive peer can delay the next record.
-	forwardTimeout = 3 * time.Second
 )
 
-// movesService returns the protocol on which peers forward records.
-func (n *Network) movesService() ServeConfig {
-	handle := func(_ context.Context, _ peer.ID, envelope []byte) ([]byte, error) {
-		return nil, n.acceptRecord(envelope)
+// locateService responds to a JSON array of peer IDs with the records of those that are connected.
+func (n *Network) locateService() ServeConfig {
+	handle := func(_ context.Context, _ peer.ID, request []byte) ([]byte, error) {
+		var wanted []peer.ID
+		if err := json.Unmarshal(request, &wanted); err != nil || len(wanted) > maxWanted {
+			return nil, fmt.Errorf("%w list of peers", ErrInvalid)
+		}
+		records := [][]byte{}
+		for _, id := range wanted {
+			if signed, ok := n.records.Peek(id); ok && n.host.Network().Connectedness(id) == network.Connected {
+				records = append(records, signed)
+			}
+		}
+		return json.Marshal(records)
 	}
-	return ServeConfig{Protocol: n.movesProtocol, MaxRequest: maxRecordBytes, Handler: handle, Independent: true}
+	return ServeConfig{
+		Protocol:    n.locateProtocol,
+		MaxRequest:  128 * maxWanted,
+		MaxResponse: 2 * maxRecordBytes * maxWanted, // base64 adds a third
+		Handler:     handle,
+		Independent: true,
+	}
 }
 
-// watchRecords accepts the records that connected peers send about themselves, until identified is closed.
-func (n *Network) watchRecords(identified event.Subscription) {
+// saveRecords keeps the record that each peer last sent about itself, until identified is closed.
+func (n *Network) saveRecords(identified event.Subscription) {
 	for e := range identified.Out() {
 		if e, ok := e.(event.EvtPeerIdentificationCompleted); ok && e.SignedPeerRecord != nil {
-			envelope, _ := e.SignedPeerRecord.Marshal()
-			_ = n.acceptRecord(envelope) // a peer without a valid record can still be found through the DHT
-		}
-	}
-}
-
-// acceptRecord verifies a signed peer record. If the peer has moved, it schedules a dial and forwarding.
-func (n *Network) acceptRecord(envelope []byte) error {
-	var r peer.PeerRecord
-	signed, err := record.ConsumeTypedEnvelope(envelope, &r)
-	if err != nil {
-		return fmt.Errorf("%w peer record: %w", ErrInvalid, err)
-	}
-	if len(envelope) > maxRecordBytes || !r.PeerID.MatchesPublicKey(signed.PublicKey) {
-		return fmt.Errorf("%w peer record: too large, or not signed by %s", ErrInvalid, r.PeerID)
-	}
-	if n.host.peers.setRecord(r, envelope, time.Now()) {
-		n.log.Info("peer has a new address", "peer", r.PeerID, "addrs", mergeAddrs(r.Addrs))
-		global.Notify(n.moved)
-	}
-	return nil
-}
-
-// forwardRecords sends the records of peers that moved to all connected peers, until ctx is canceled.
-func (n *Network) forwardRecords(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-n.moved:
-		}
-		for _, envelope := range n.host.peers.takeUnsent() {
-			n.forward(ctx, envelope)
-			if !global.Wait(ctx, forwardPause) {
-				return
+			if signed, err := e.SignedPeerRecord.Marshal(); err == nil && len(signed) <= maxRecordBytes {
+				n.records.Add(e.Peer, signed)
 			}
 		}
 	}
 }
 
-func (n *Network) forward(ctx context.Context, envelope []byte) {
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
-	defer cancel()
-	var requests sync.WaitGroup
-	for _, id := range n.host.Network().Peers() {
-		if !speaks(n.host, id, protocol.ID(n.movesProtocol)) {
-			continue // an older release
+// locateMissing dials missing peers at any new addresses in their records, until ctx is canceled.
+func (n *Network) locateMissing(ctx context.Context) {
+	for global.Wait(ctx, global.UntilTick(locatePause)) {
+		missing := n.host.peers.missing()
+		wanted := slices.DeleteFunc(slices.Collect(maps.Keys(missing)), func(id peer.ID) bool {
+			return !n.host.gate.InterceptPeerDial(id)
+		})
+		if len(wanted) == 0 {
+			continue
 		}
+		moved := map[peer.ID][]multiaddr.Multiaddr{}
+		for _, r := range n.askForRecords(ctx, sample(wanted, maxWanted)) {
+			known, isMissing := missing[r.PeerID]
+			for _, addr := range mergeAddrs(r.Addrs) {
+				if isMissing && !multiaddr.Contains(known, addr) {
+					moved[r.PeerID] = append(moved[r.PeerID], addr)
+				}
+			}
+		}
+		var dials sync.WaitGroup
+		for id, addrs := range moved {
+			dials.Go(func() { n.dialMoved(ctx, peer.AddrInfo{ID: id, Addrs: addrs}) })
+		}
+		dials.Wait()
+	}
+}
+
+// askForRecords returns the valid records that connected peers respond with. Older releases aren't asked.
+func (n *Network) askForRecords(ctx context.Context, wanted []peer.ID) []peer.PeerRecord {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	request, _ := json.Marshal(wanted) // never fails for peer IDs
+	asked := sample(slices.DeleteFunc(n.host.Network().Peers(), func(id peer.ID) bool {
+		return !speaks(n.host, id, protocol.ID(n.locateProtocol))
+	}), maxAsked)
+	responses := make([][][]byte, len(asked))
+	var requests sync.WaitGroup
+	for i, id := range asked {
 		requests.Go(func() {
-			if _, err := n.Request(ctx, id, n.movesProtocol, envelope); err != nil {
-				n.repeatRecords()
+			response, err := n.Request(ctx, id, n.locateProtocol, request)
+			if err != nil || json.Unmarshal(response, &responses[i]) != nil || len(responses[i]) > len(wanted) {
+				responses[i] = nil
 			}
 		})
 	}
 	requests.Wait()
+	var records []peer.PeerRecord
+	for _, signed := range slices.Concat(responses...) {
+		var r peer.PeerRecord
+		if envelope, err := record.ConsumeTypedEnvelope(signed, &r); err == nil && r.PeerID.MatchesPublicKey(envelope.PublicKey) {
+			records = append(records, r)
+		}
+	}
+	return records
 }
 
-// repeatRecords forwards the records of recent moves again. Call it when a peer may have missed them.
-func (n *Network) repeatRecords() {
-	n.host.peers.markUnsent(time.Now())
-	global.Notify(n.moved)
+// dialMoved doesn't wait for the peer's redial, which may be backing off or stuck on the old address.
+func (n *Network) dialMoved(ctx context.Context, info peer.AddrInfo) {
+	ctx, cancel := context.WithTimeout(network.WithForceDirectDial(ctx, "moved"), movedDialTimeout)
+	defer cancel()
+	err := n.host.connectOnly(ctx, info)
+	if err != nil || n.host.Network().Connectedness(info.ID) != network.Connected {
+		n.log.DebugContext(ctx, "peer unreachable at its new address", "peer", info.ID, "err", err)
+		return
+	}
+	n.log.InfoContext(ctx, "peer found at a new address", "peer", info.ID, "addrs", mergeAddrs(info.Addrs))
+	global.Notify(n.changed)
+}
+
+// sample shuffles ids and returns up to count of them.
+func sample(ids []peer.ID, count int) []peer.ID {
+	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	return ids[:min(count, len(ids))]
 }

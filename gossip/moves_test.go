@@ -1,6 +1,8 @@
 package gossip_test
 
 import (
+	"encoding/json"
+	"io"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -8,26 +10,30 @@ import (
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/core/record"
+	"github.com/libp2p/go-msgio"
 
 	"github.com/gossip-price/gossip-price/gossip"
 )
 
-const movesID = "/gossip-price/2/test/moves"
+const locateID = "/gossip-price/2/test/locate"
 
 // trio is three nodes. The mover and the witness are public, and are the bootstrap nodes. Nobody can dial the
 // hidden node, as if it were behind NAT. sim.cut separates the hidden node from the witness.
 type trio struct {
 	sim                    *simNetwork
 	key                    crypto.PrivKey // the mover's
+	witnessHost            gossip.HostConfig
 	cfg                    gossip.Config
 	mover, witness, hidden *testNode
 }
 
 func newTrio(sim *simNetwork) *trio {
-	c := &trio{sim: sim, key: newKey(sim.t)}
-	c.witness = start(sim.t, sim.host(2), gossip.Config{})
+	c := &trio{sim: sim, key: newKey(sim.t), witnessHost: sim.host(2)}
+	c.witnessHost.Key = newKey(sim.t)
+	c.witness = start(sim.t, c.witnessHost, gossip.Config{})
 	c.cfg = c.witness.via()
 	c.startMover(4)
 	c.cfg.Bootstrap = append(c.cfg.Bootstrap, c.mover.info())
@@ -58,6 +64,7 @@ func (c *trio) awaitFound(limit time.Duration) {
 	}
 	t.Logf("found after %v", time.Since(began))
 	exchange(t, []*testNode{c.mover, c.hidden}, "found")
+	pass(5 * time.Second)
 	if !knows(c.hidden, c.mover.info()) {
 		t.Errorf("the new address would not be saved: %v", c.hidden.Known())
 	}
@@ -69,11 +76,10 @@ func knows(n *testNode, want peer.AddrInfo) bool {
 	})
 }
 
-// sendRecord sends the hidden node a peer record from the witness. The record is signed with key.
-func (c *trio) sendRecord(key crypto.PrivKey, info peer.AddrInfo, seq uint64) error {
-	t := c.sim.t
+// seal returns a peer record that is signed with key.
+func seal(t *testing.T, key crypto.PrivKey, info peer.AddrInfo) []byte {
 	t.Helper()
-	envelope, err := record.Seal(&peer.PeerRecord{PeerID: info.ID, Addrs: info.Addrs, Seq: seq}, key)
+	envelope, err := record.Seal(peer.PeerRecordFromAddrInfo(info), key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,8 +87,17 @@ func (c *trio) sendRecord(key crypto.PrivKey, info peer.AddrInfo, seq uint64) er
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = c.witness.Request(t.Context(), c.hidden.host.ID(), movesID, data)
-	return err
+	return data
+}
+
+// respondWith makes a node respond to every query with one record.
+func respondWith(n *testNode, signed []byte) {
+	n.host.SetStreamHandler(locateID, func(s network.Stream) {
+		_, _ = io.ReadAll(s)
+		response, _ := json.Marshal([][]byte{signed})
+		_ = msgio.NewVarintWriter(s).WriteMsg(response)
+		_ = s.Close()
+	})
 }
 
 func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
@@ -96,8 +111,37 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 			c.mover.stop()
 			pass(5 * time.Minute) // the redial backoff reaches its limit
 			c.startMover(6)
-			pass(2 * time.Second)
+			c.awaitFound(15 * time.Second)
 			c.witness.stop()
+			exchange(c.sim.t, []*testNode{c.mover, c.hidden}, "direct")
+		},
+		"the witness already lists the new address": func(c *trio) {
+			c.mover.stop()
+			c.witness.stop()
+			planned := peer.AddrInfo{ID: c.mover.host.ID(), Addrs: c.sim.host(6).Listen}
+			c.witness = start(c.sim.t, c.witnessHost, gossip.Config{Bootstrap: []peer.AddrInfo{planned}})
+			pass(time.Minute)
+			c.startMover(6)
+			c.awaitFound(15 * time.Second)
+		},
+		"the witness restarts and forgets the move": func(c *trio) {
+			c.sim.cut.Store(true)
+			c.mover.stop()
+			c.startMover(6)
+			pass(time.Minute)
+			c.witness.stop()
+			c.witness = start(c.sim.t, c.witnessHost, gossip.Config{})
+			c.sim.cut.Store(false)
+			c.awaitFound(time.Minute)
+		},
+		"one peer hangs and another replays an old record": func(c *trio) {
+			hanging, replaying := start(c.sim.t, c.sim.host(3), c.cfg), start(c.sim.t, c.sim.host(5), c.cfg)
+			hanging.host.SetStreamHandler(locateID, func(network.Stream) {})
+			respondWith(replaying, seal(c.sim.t, c.key, peer.AddrInfo{ID: c.mover.host.ID(), Addrs: c.sim.host(50).Listen}))
+			pass(time.Minute)
+			c.mover.stop()
+			pass(time.Minute)
+			c.startMover(6)
 			c.awaitFound(15 * time.Second)
 		},
 		"during a partition": func(c *trio) {
@@ -131,60 +175,38 @@ func TestSimulatedMove(t *testing.T) { //nolint:paralleltest // see simulate
 	}
 }
 
-// A faulty peer can neither forge a record, nor displace an address by replaying an old one.
-func TestSimulatedFalseMoves(t *testing.T) { //nolint:paralleltest // see simulate
+// A node must not dial an address that the peer didn't sign, even if the peer happens to be there.
+func TestSimulatedForgedRecord(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t, c := sim.t, newTrio(sim)
 		announced := c.mover.info()
+		moved := peer.AddrInfo{ID: announced.ID, Addrs: sim.host(6).Listen}
+		respondWith(c.witness, seal(t, newKey(t), moved))
 		c.mover.stop()
-		wrong := peer.AddrInfo{ID: c.mover.host.ID(), Addrs: sim.host(50).Listen}
-		right := peer.AddrInfo{ID: c.mover.host.ID(), Addrs: sim.host(6).Listen}
-		seq := peer.TimestampSeq()
-		if err := c.sendRecord(newKey(t), wrong, seq+1); err == nil {
-			t.Error("a record signed with another key was accepted")
+		c.startMover(6)
+		pass(2 * time.Minute)
+		if knows(c.hidden, moved) || !knows(c.hidden, announced) {
+			t.Errorf("knows %v, want only the announced address", c.hidden.Known())
 		}
-		if err := c.sendRecord(c.key, right, seq); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.sendRecord(c.key, wrong, seq-1); err != nil {
-			t.Fatal(err)
-		}
-		if knows(c.hidden, wrong) || !knows(c.hidden, right) || !knows(c.hidden, announced) {
-			t.Errorf("knows %v, want the announced address and that of the newest record", c.hidden.Known())
-		}
+		respondWith(c.witness, seal(t, c.key, moved))
+		c.awaitFound(15 * time.Second)
 	})
 }
 
-// Records are sent only after a move, and a peer that keeps moving can't make its neighbors flood the network.
-func TestSimulatedMoveTraffic(t *testing.T) { //nolint:paralleltest // see simulate
+func TestSimulatedLocateTraffic(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, func(sim *simNetwork) {
 		t, c := sim.t, newTrio(sim)
-		c.mover.stop()
-		c.startMover(4)
-		pass(20 * time.Minute)
-		sent := func() uint64 { return c.witness.Counts().RequestsAnswered } // by the hidden node
-		if got := sent() + c.hidden.Counts().RequestsAnswered; got > 0 {
-			t.Errorf("%d records sent without a move", got)
+		queriesIn := func(d time.Duration) uint64 {
+			before := c.witness.Counts().RequestsAnswered
+			pass(d)
+			return c.witness.Counts().RequestsAnswered - before
+		}
+		if got := queriesIn(20 * time.Minute); got > 0 {
+			t.Errorf("%d queries while nobody is missing", got)
 		}
 		c.mover.stop()
-		began := time.Now()
-		for i := range 100 {
-			info := peer.AddrInfo{ID: c.mover.host.ID(), Addrs: sim.host(100 + i).Listen}
-			if err := c.sendRecord(c.key, info, peer.TimestampSeq()); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if took := time.Since(began); sent() == 0 || sent() > uint64(took/time.Second)+1 {
-			t.Errorf("%d records forwarded in %v", sent(), took)
-		}
-
-		pass(11 * time.Minute)
-		before := sent()
-		start(t, sim.host(3), c.hidden.via())
-		start(t, sim.host(5), c.witness.via())
-		pass(time.Minute)
-		if sent() != before {
-			t.Error("an old move is still being repeated")
+		if got := queriesIn(10 * time.Minute); got < 90 || got > 101 || c.witness.Counts().RequestsRefused > 0 {
+			t.Errorf("%d queries in 10 minutes, want one every 6 s and no rejections: %+v", got, c.witness.Counts())
 		}
 	})
 }

@@ -24,6 +24,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	dht "github.com/libp2p/go-libp2p-kad-dht"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -68,7 +69,7 @@ type Network struct {
 	log            *slog.Logger
 	dhtProtocol    protocol.ID
 	gossipProtocol protocol.ID
-	movesProtocol  string
+	locateProtocol string
 	dht            *dht.IpfsDHT           // nil if discovery is disabled
 	topics         map[string]*Topic      // by name
 	services       map[string]ServeConfig // by protocol
@@ -78,10 +79,10 @@ type Network struct {
 	limiter *limiter
 	stats   *stats
 	foreign *foreignPeers
+	records *lru.Cache[peer.ID, []byte] // signed peer records; see moves.go
 
 	serving     chan struct{} // semaphore for requests being served; capacity maxServing
 	changed     chan struct{} // wakes Run after a dial, a disconnect or a ban; capacity 1
-	moved       chan struct{} // wakes forwardRecords; capacity 1
 	mustSearch  atomic.Bool   // Search was called since Run's last iteration
 	lastPublish atomic.Int64  // Unix nanoseconds
 
@@ -99,13 +100,14 @@ type Network struct {
 func New(h *Host, cfg Config) (*Network, error) {
 	prefix := protocol.ID(global.DHTPrefix(cfg.Network))
 	ctx, cancel := context.WithCancel(context.Background())
+	records, _ := lru.New[peer.ID, []byte](maxEntries) // fails only for a size below 1
 	n := &Network{
 		name:           cfg.Network,
 		host:           h,
 		log:            cmp.Or(cfg.Log, slog.New(slog.DiscardHandler)),
 		dhtProtocol:    prefix + dhtSuffix,
 		gossipProtocol: prefix + gossipSuffix,
-		movesProtocol:  string(prefix) + movesSuffix,
+		locateProtocol: string(prefix) + locateSuffix,
 		services:       byProtocol(cfg.Serve),
 		cancel:         cancel,
 		limiter:        newLimiter(cfg.Topics),
@@ -113,9 +115,9 @@ func New(h *Host, cfg Config) (*Network, error) {
 		foreign:        newForeignPeers(),
 		serving:        make(chan struct{}, maxServing),
 		changed:        make(chan struct{}, 1),
-		moved:          make(chan struct{}, 1),
+		records:        records,
 	}
-	n.services[n.movesProtocol] = n.movesService()
+	n.services[n.locateProtocol] = n.locateService()
 
 	// The DHT and gossipsub call back into n, so they can only start once it exists.
 	var dhtErr, topicsErr error
@@ -163,7 +165,7 @@ func speaks(h host.Host, id peer.ID, protocols ...protocol.ID) bool {
 
 // Known returns the peers to pass as Config.Known on the next run, sorted by ID. It includes disconnected
 // peers that are still being redialed, so a node that stops during a partition does not lose them. It returns
-// at most 1024 peers, with up to 64 addresses each.
+// at most 1024 peers, with up to 32 addresses each.
 func (n *Network) Known() []peer.AddrInfo { return n.host.peers.known() }
 
 // Close leaves the topics and the DHT, but does not close the host. Stop Network.Run first. Because gossipsub

@@ -9,7 +9,6 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
-	manet "github.com/multiformats/go-multiaddr/net"
 )
 
 const (
@@ -31,8 +30,7 @@ const (
 	// connection manager's limit, so that new connections are not trimmed right away.
 	enoughMembers = defaultMaxPeers * 3 / 4
 
-	// outdatedAfter is how long a peer must be unreachable before addresses from the DHT are tried. Until
-	// then, a node depends on forwarded peer records, so a record is repeated for that long after a move.
+	// outdatedAfter is how long a peer must be unreachable before addresses from the DHT are tried.
 	outdatedAfter = 10 * time.Minute
 	// forgetAfter is how long a peer must be unreachable before it is forgotten.
 	forgetAfter = 30 * 24 * time.Hour
@@ -52,14 +50,6 @@ type entry struct {
 	addrs      []multiaddr.Multiaddr // configured and announced addresses
 	announced  bool                  // the peer announced addrs during this run, and they are not stale
 
-	// The newest signed peer record. Its addresses are dialed in addition to addrs, so a replayed record
-	// can't displace a good address.
-	seq      uint64
-	signed   []multiaddr.Multiaddr
-	envelope []byte    // the record as it is forwarded
-	moved    time.Time // when a record last had a new address
-	unsent   bool      // the record is waiting to be forwarded
-
 	connectedSince time.Time // zero while disconnected
 	seen           time.Time // time of the last update that found it connected
 
@@ -73,12 +63,7 @@ func (e *entry) connected() bool { return !e.connectedSince.IsZero() }
 
 func (e *entry) unreachable() bool { return !e.unreachableSince.IsZero() }
 
-func (e *entry) info() peer.AddrInfo {
-	added := slices.DeleteFunc(slices.Clone(e.signed), func(a multiaddr.Multiaddr) bool {
-		return multiaddr.Contains(e.addrs, a)
-	})
-	return peer.AddrInfo{ID: e.id, Addrs: slices.Concat(added, e.addrs)}
-}
+func (e *entry) info() peer.AddrInfo { return peer.AddrInfo{ID: e.id, Addrs: slices.Clone(e.addrs)} }
 
 func newPeerStore() *peerStore { return &peerStore{entries: make(map[peer.ID]*entry)} }
 
@@ -97,51 +82,6 @@ func (s *peerStore) add(info peer.AddrInfo, bootstrap bool) {
 	if !e.announced {
 		e.addrs = mergeAddrs(e.configured, e.addrs, info.Addrs)
 	}
-}
-
-// setRecord stores a known peer's verified record if it is the newest, and reports whether it has a new
-// address.
-func (s *peerStore) setRecord(r peer.PeerRecord, envelope []byte, now time.Time) (moved bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e, exists := s.entries[r.PeerID]
-	if !exists || r.Seq <= e.seq {
-		return false
-	}
-	known := e.info().Addrs
-	// Like libp2p, ignore the private addresses of a peer on the internet.
-	if len(multiaddr.FilterAddrs(known, manet.IsPublicAddr)) == len(known) {
-		r.Addrs = multiaddr.FilterAddrs(r.Addrs, manet.IsPublicAddr)
-	}
-	e.seq, e.signed, e.envelope = r.Seq, mergeAddrs(r.Addrs), envelope
-	moved = slices.ContainsFunc(e.signed, func(a multiaddr.Multiaddr) bool { return !multiaddr.Contains(known, a) })
-	if moved {
-		e.moved, e.unsent = now, true
-		e.failures, e.nextDial = 0, now.Add(minRetryDelay)
-	}
-	return moved
-}
-
-// markUnsent queues the records of recent moves for forwarding again.
-func (s *peerStore) markUnsent(now time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, e := range s.entries {
-		e.unsent = now.Sub(e.moved) < outdatedAfter
-	}
-}
-
-// takeUnsent returns the records that are waiting to be forwarded, and marks them as sent.
-func (s *peerStore) takeUnsent() (envelopes [][]byte) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, e := range s.entries {
-		if e.unsent {
-			e.unsent = false
-			envelopes = append(envelopes, e.envelope)
-		}
-	}
-	return envelopes
 }
 
 // change records that a member connected or disconnected.
@@ -298,15 +238,28 @@ func (e *entry) backOff(now time.Time) {
 	e.failures++
 }
 
-// announced returns the addresses that a peer announced directly or signed, which are then the only ones
-// dialed. It returns nil if the peer has not announced any to this node during this run, or if they are stale.
+// announced returns the addresses that a peer announced directly to this node, which are then the only ones
+// dialed. It returns nil if the peer has not announced any during this run, or if they are stale.
 func (s *peerStore) announced(id peer.ID) []multiaddr.Multiaddr {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e, ok := s.entries[id]; ok && e.announced {
-		return e.info().Addrs
+		return slices.Clone(e.addrs)
 	}
 	return nil
+}
+
+// missing returns the addresses of the known peers that are not connected.
+func (s *peerStore) missing() map[peer.ID][]multiaddr.Multiaddr {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	missing := map[peer.ID][]multiaddr.Multiaddr{}
+	for id, e := range s.entries {
+		if !e.connected() {
+			missing[id] = e.addrs // never modified in place
+		}
+	}
+	return missing
 }
 
 // known returns all peers that have an address, sorted by ID.
@@ -314,8 +267,8 @@ func (s *peerStore) known() (infos []peer.AddrInfo) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.entries {
-		if info := e.info(); len(info.Addrs) > 0 {
-			infos = append(infos, info)
+		if len(e.addrs) > 0 {
+			infos = append(infos, e.info())
 		}
 	}
 	slices.SortFunc(infos, func(a, b peer.AddrInfo) int { return cmp.Compare(a.ID, b.ID) })

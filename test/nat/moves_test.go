@@ -42,15 +42,15 @@ func TestMovedMember(t *testing.T) {
 	running.Wait()
 }
 
-// restartElsewhere loses p1's machine, and p2 fails before anyone has noticed that p1's old connections are dead.
+// restartElsewhere loses p1's machine, and then p2's, so that the quorum depends on p1's new address.
 func restartElsewhere(n *network) {
 	n.moveP1()
 	moved := time.Now()
 	n.stop("p1", syscall.SIGKILL)
 	n.start("p1")
-	<-time.After(10 * time.Second)
-	n.stop("p2", syscall.SIGKILL)
 	n.awaitMoved(moved)
+	n.stop("p2", syscall.SIGKILL)
+	n.awaitPrice()
 
 	// Both of n3's bootstrap addresses are dead now, so it depends on the address that it saved.
 	n.stop("n3", syscall.SIGTERM)
