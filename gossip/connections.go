@@ -121,9 +121,9 @@ func (n *Network) logChanges(ctx context.Context, changes []change) {
 // have a zero deadline. previous is the result of the last call.
 //
 // Idle peers are disconnected because reconnecting fixes two problems. First, libp2p tries to learn a peer's
-// protocols only once per connection. Second, when gossipsub's stream to a peer breaks, it forgets the peer's
-// subscriptions, and the peer does not announce them again. That happens after a move, when the
-// dead connection times out after its replacement has opened.
+// protocols only once per connection, and a probe with the same key overwrites them. Second, when gossipsub's
+// stream to a peer breaks, it forgets the peer's subscriptions, and the peer does not announce them again. That
+// happens after a move, when the dead connection times out after its replacement has opened.
 func (n *Network) idlePeers(previous map[peer.ID]time.Time, now time.Time) map[peer.ID]time.Time {
 	subscribed := make(map[peer.ID]bool)
 	for _, t := range n.topics {
@@ -133,7 +133,7 @@ func (n *Network) idlePeers(previous map[peer.ID]time.Time, now time.Time) map[p
 	}
 	deadlines := make(map[peer.ID]time.Time)
 	for _, id := range n.host.Network().Peers() {
-		if subscribed[id] {
+		if subscribed[id] && n.inNetwork(id) {
 			deadlines[id] = time.Time{}
 			continue
 		}

@@ -2,6 +2,7 @@ package gossip_test
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -227,5 +228,27 @@ func TestSimulatedDisallowedBootstrap(t *testing.T) { //nolint:paralleltest // s
 		allowed.Store(true)
 		pass(time.Minute)
 		eventually(t, "connection once it is allowed", meshed(boot, n))
+	})
+}
+
+// 'doctor' connects with the node's key but none of its protocols, and libp2p remembers only the latest list.
+func TestSimulatedProbeBesideRunningNode(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, func(sim *simNetwork) {
+		t, c := sim.t, newTrio(sim)
+		cfg := sim.host(8)
+		cfg.Key = c.key
+		doctor, err := gossip.NewHost(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = gossip.Probe(t.Context(), doctor, c.witness.info(), "test")
+		pass(time.Second)
+		if err = errors.Join(err, doctor.Close()); err != nil {
+			t.Fatal(err)
+		}
+		pass(30 * time.Second)
+		if peers := c.witness.Peers(); len(peers) != 2 {
+			t.Errorf("the probed node's peers are %v, want both other nodes", peers)
+		}
 	})
 }
