@@ -41,7 +41,7 @@ const maxShownName = 20
 
 var (
 	plainName   = regexp.MustCompile(`^[A-Za-z0-9][\w.-]*$`) // can't imitate another name with look-alike letters
-	addressLike = regexp.MustCompile(`(?i)[0o]x[0-9a-f]{4}|[0-9a-f]{8}`)
+	addressLike = regexp.MustCompile(`(?i)\b[0o]x[0-9a-f]{4}|^[0-9a-f]{8}`)
 )
 
 func displayNames(names map[signing.Address]string) Names {

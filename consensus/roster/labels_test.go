@@ -26,6 +26,8 @@ func TestLabels(t *testing.T) {
 		{"# 1999c14C", "HEX"},
 		{"# bravo/0x05000000", "HEX"},
 		{"# 0xSplits", "0xSplits"},
+		{"# box1234", "box1234"},
+		{"# acme-20261201", "acme-20261201"},
 	}
 	address := func(i int) signing.Address { return signing.Address{byte(i + 1)} }
 	text := fmt.Sprintln(address(0), "until=2020-01-01T00:00:00Z") // several lines for one key are not a clash
