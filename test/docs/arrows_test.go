@@ -44,7 +44,7 @@ func arrows() map[string][]string {
 		},
 		"node/health/examine": {
 			"consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
-			"node/history", "node/members",
+			"consensus/roster", "node/history", "node/members",
 		},
 		"node/internal/faultlog": {},
 		"node/api": {

@@ -1,6 +1,7 @@
 package examine
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/health"
@@ -37,7 +39,8 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 	ports, own := e.checkPorts(ctx, identity)
 	// Members may serve as each other's bootstrap nodes, with one list for all.
 	isSelf := func(info peer.AddrInfo) bool { return info.ID.MatchesPrivateKey(identity) }
-	others := slices.DeleteFunc(node.BootstrapNodes(e.cfg.BootstrapAddr, node.Policy(e.cfg), e.now()), isSelf)
+	policy := node.Policy(e.cfg)
+	others := slices.DeleteFunc(node.BootstrapNodes(e.cfg.BootstrapAddr, policy, e.now()), isSelf)
 	if e.cfg.Bootstrap || len(e.cfg.BootstrapAddr) == 0 {
 		return append(ports, checkAnnounced(own, nil)...)
 	}
@@ -50,7 +53,7 @@ func (e *examination) checkNetwork(ctx context.Context) []health.Check {
 	}
 	defer func() { _ = h.Close() }()
 	probes := probeBootstrapNodes(ctx, h, others, e.cfg.Network)
-	return slices.Concat(ports, checkBootstrap(probes, e.keyErr == nil), checkAnnounced(own, probes))
+	return slices.Concat(ports, checkBootstrap(probes, e.keyErr == nil, policy.Members().Names()), checkAnnounced(own, probes))
 }
 
 // probe is the result of connecting to one bootstrap node.
@@ -76,13 +79,14 @@ func probeBootstrapNodes(ctx context.Context, h host.Host, nodes []peer.AddrInfo
 
 // checkBootstrap fails if no bootstrap node accepts this node, and warns if only some do. If the probes used
 // a temporary key, being rejected as a non-member is expected.
-func checkBootstrap(probes []probe, ownKey bool) []health.Check {
+func checkBootstrap(probes []probe, ownKey bool, names roster.Names) []health.Check {
 	var failures, remedies []string
 	for _, p := range probes {
 		isExpected := !ownKey && errors.Is(p.err, gossip.ErrDropped)
 		if p.err != nil && !isExpected {
-			reason, remedy := explainFailure(p.err)
-			failures = append(failures, fmt.Sprintf("%s: %s", p.id, reason))
+			address, _ := node.PeerAddress(p.id) // zero if it has none
+			reason, remedy := explainFailure(p.err, names.Label(address))
+			failures = append(failures, fmt.Sprintf("%s: %s", cmp.Or(names[address], p.id.String()), reason))
 			if !slices.Contains(remedies, remedy) {
 				remedies = append(remedies, remedy)
 			}
@@ -107,15 +111,15 @@ func checkBootstrap(probes []probe, ownKey bool) []health.Check {
 }
 
 // explainFailure returns a one-line reason for a failed probe, and the remedy.
-func explainFailure(err error) (reason, remedy string) {
+func explainFailure(err error, label string) (reason, remedy string) {
 	if foreign, ok := errors.AsType[*gossip.ForeignError](err); ok {
-		address, _ := node.PeerAddress(foreign.Peer) // the handshake already validated the key
 		if foreign.OtherNetwork() {
-			return foreign.About(address.Short()), "Use the same GP_NETWORK on this node and the bootstrap node."
+			return foreign.About(label), "Use the same GP_NETWORK on this node and the bootstrap node."
 		}
-		return foreign.About(address.Short()), "Upgrade all nodes to the same version."
+		return foreign.About(label), "Upgrade all nodes to the same version."
 	}
-	reason = strings.Join(strings.Fields(err.Error()), " ") // libp2p puts each address on its own line
+	_, reason, _ = strings.Cut(err.Error(), "all dials failed") // after the peer ID, one line per address
+	reason = strings.Join(strings.Fields(cmp.Or(reason, err.Error())), " ")
 	if errors.Is(err, gossip.ErrDropped) {
 		return reason, "Add this node's address to GP_SIGNERS on the bootstrap node. " +
 			"If you just did, wait 10 seconds and retry."
