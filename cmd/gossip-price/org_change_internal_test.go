@@ -102,3 +102,12 @@ func newOrgFolder(t *testing.T) string {
 func orgChangeArgs(dir, flags string) []string {
 	return append([]string{"org", "change", dir}, strings.Fields(flags)...)
 }
+
+// The summary and 'status' show a change's first round, which differs from the date in the roster.
+func TestOrgChangeCancelByRound(t *testing.T) {
+	t.Parallel()
+	dir := newOrgFolder(t)
+	expect(t, 0, "round 2126-12-24T12:10:00Z", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24T12:01Z")...)
+	expect(t, exitUsage, "", "no change is scheduled", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:20Z")...)
+	expect(t, 0, "cancels the change scheduled for 2126-12-24T12:01:00Z", "", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:10Z")...)
+}

@@ -126,6 +126,9 @@ func chooseDate(d *orgDir, o ChangeOptions, now time.Time) (time.Time, error) {
 		return d.firstRoundFrom(now.Add(copyTime + reloadTime)), nil
 	}
 	date := o.At.Add(time.Second - 1).Truncate(time.Second).UTC() // round up, as the roster parser does
+	if o.Cancel {
+		date = d.dateToCancel(date)
+	}
 	tooSoon := d.firstRoundFrom(date).Before(now.Add(reloadTime))
 	switch {
 	case o.Cancel && tooSoon:
@@ -139,6 +142,15 @@ func chooseDate(d *orgDir, o ChangeOptions, now time.Time) (time.Time, error) {
 			"use a later time, or --at now", global.RFC3339(date), reloadTime)
 	}
 	return date, nil
+}
+
+// dateToCancel accepts a change's first round in place of its date, because that is what commands print.
+func (d *orgDir) dateToCancel(date time.Time) time.Time {
+	latest := d.roster.PeriodsFrom(date)[0].From
+	if !latest.IsZero() && d.firstRoundFrom(latest).Equal(date) {
+		return latest
+	}
+	return date
 }
 
 func editRoster(old rosterText, o ChangeOptions, newMembers []newMember, date time.Time) (rosterText, error) {
