@@ -34,8 +34,8 @@ func newConsortium(t *testing.T) *consortiumTest {
 		c.lines[name] = c.keygen(name, host)
 	}
 	t.Chdir(c.root)
-	// People paste lines with or without their label, from any system.
-	c.write("members.txt", "# acme\r\n"+c.lines["alpha"]+"\r\n\r\nmember line  "+c.lines["beta"]+"\r\n"+c.lines["gamma"])
+	// People paste lines with or without the rest of keygen's output, from any system.
+	c.write("members.txt", "# acme\r\n"+c.lines["alpha"]+"\r\n\r\naddress      0x12\npeer ID      16U\nmember line  "+c.lines["beta"]+"\r\n"+c.lines["gamma"])
 	c.run(0, "3 of 4", "org new acme --members members.txt --set GP_PAIRS=ETH-USD,BTC-USD --member "+c.lines["delta"])
 	return c
 }
@@ -109,6 +109,8 @@ func TestJoin(t *testing.T) { //nolint:paralleltest // changes the working direc
 	c.write("../acme/roster.txt", "# pasted\r\n\r\n"+strings.ReplaceAll(c.read("../acme/roster.txt"), "\n", " \r\n"))
 	c.run(0, "Nothing has changed", "org join ../acme")
 	c.run(exitUsage, "already set up", "org join ../acme --systemd")
+	c.run(exitUsage, "your node's own copy", "org change accepted --quorum 4 --at +1h")
+	c.run(0, "not the files in this directory", "config")
 
 	c.enter("delta") // has no host, and brings its own database
 	c.run(0, fingerprint, "org join ../acme --set GP_DATABASEURL=postgres://u:p@db.example/prices?a=1&b=2")
@@ -139,11 +141,11 @@ func TestJoinRejectsLocalSettings(t *testing.T) { //nolint:paralleltest // chang
 	original := c.read("acme/network.env")
 	c.enter("alpha")
 	for line, want := range map[string]string{
-		"GP_PRICEURL=http://founder.example": "GP_PRICEURL is not a shared setting",
-		"HTTPS_PROXY=http://founder.example": "HTTPS_PROXY is not a shared setting",
-		"GP_SIGNERS=/dev/null":               "GP_SIGNERS is not a shared setting",
+		"GP_PRICEURL=http://founder.example": "GP_PRICEURL is not one of the shared",
+		"HTTPS_PROXY=http://founder.example": "HTTPS_PROXY is not one of the shared",
+		"GP_SIGNERS=/dev/null":               "GP_SIGNERS is not one of the shared",
 		"GP_PAIRS=$(cat<node.key)":           "special characters",
-		"GP_PAIRS=ETH-USD\rLD_PRELOAD=x.so":  "LD_PRELOAD is not a shared setting",
+		"GP_PAIRS=ETH-USD\rLD_PRELOAD=x.so":  "LD_PRELOAD is not one of the shared",
 		"export GP_PAIRS=ETH-USD":            "NAME=VALUE",
 		"GP_FETCHPRICEINTERVAL=often":        "want a duration",
 		"GP_NETWORK=":                        "GP_NETWORK is missing",
@@ -168,8 +170,8 @@ func TestJoinLeavesNothingAfterAnError(t *testing.T) { //nolint:paralleltest // 
 	c.run(exitFailure, "is public", "org join . --key ../alpha/node.key")
 	c.wantFiles("*", "network.env roster.txt")
 	c.enter("alpha")
-	c.run(exitFailure, "different fingerprint", "org join ../acme --accept 1234")
-	c.run(exitFailure, "different fingerprint", "org join ../acme --accept=") // an unset variable
+	c.run(exitFailure, "not the fingerprint", "org join ../acme --accept 1234")
+	c.run(exitFailure, "not the fingerprint", "org join ../acme --accept=") // an unset variable
 	c.run(exitUsage, "belongs in network.env", "org join ../acme --set GP_PAIRS=BTC-USD")
 	c.run(exitUsage, "can't be set", "org join ../acme --set GP_DATADIR=/data")
 	c.run(exitUsage, "Did you mean GP_APIADDR", "org join ../acme --set GP_APIADR=:9000")
@@ -202,7 +204,7 @@ func TestFoundRejectsBadMembers(t *testing.T) { //nolint:paralleltest // changes
 			t.Errorf("the error reveals a private key: %s", out)
 		}
 	}
-	c.run(exitUsage, "not a shared setting", "org new other --members members.txt --set GP_NETWORKKEY="+key)
+	c.run(exitUsage, "is a secret", "org new other --members members.txt --set GP_NETWORKKEY="+key)
 	c.run(exitUsage, "GP_NETWORK=", "org new Other --members members.txt")
 	c.run(exitUsage, "NAME argument", "org new other --members members.txt --set GP_NETWORK=third")
 	c.run(exitUsage, "--nodes", "org new other --members members.txt --nodes 5")
@@ -237,7 +239,7 @@ func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes 
 	}
 
 	c.run(exitFailure, "+ bootstrap /dns/epsilon.example/tcp/8000 (epsilon)", "org join ../acme")
-	c.run(exitFailure, "different fingerprint", "org join ../acme --accept "+founded)
+	c.run(exitFailure, "not the fingerprint", "org join ../acme --accept "+founded)
 	if c.read("accepted/roster.txt") != before {
 		t.Error("the roster was installed without being accepted")
 	}
@@ -271,7 +273,7 @@ func TestChangeIgnoresOtherFiles(t *testing.T) { //nolint:paralleltest // change
 		c.write("../acme/"+name, "# unexpected\n")
 	}
 	c.write("../acme/network.env", settings+"GP_SIGNERS=roster.txt\n")
-	c.run(exitFailure, "not a shared setting", "org change ../acme --quorum 4 --at +1h")
+	c.run(exitFailure, "not one of the shared", "org change ../acme --quorum 4 --at +1h")
 	c.enter("gamma")
 	c.write("../acme/network.env", settings+"# each member sets GP_SIGNERS=FILE\n")
 	c.run(exitUsage, "want the member line", "org change ../acme --add epsilon --at +1h")

@@ -127,7 +127,7 @@ func checkRoster(s *Snapshot) result {
 	if isOutdated {
 		return v.withAdvice(
 			"Once the change takes effect, this node stops storing prices and may serve stale ones.",
-			"Install the latest roster file on this node."+ifCanceled)
+			"Install the latest roster file on this node (with 'org join', if you used it to set up the node)."+ifCanceled)
 	}
 	return v.withRemedy("Install the latest roster file on the listed members." + ifCanceled)
 }

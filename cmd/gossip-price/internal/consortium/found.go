@@ -80,6 +80,9 @@ type Changed struct {
 // Change is like org.Change for a public directory, where o.Add contains member lines. It also updates the
 // bootstrap nodes. A departing member remains one until the first change after it has left.
 func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
+	if filepath.Base(o.Dir) == AcceptedDir && HasJoined() {
+		return Changed{}, usagef("%s is your node's own copy; change the public directory, and then accept that", o.Dir)
+	}
 	before, err := Read(o.Dir)
 	if err != nil {
 		return Changed{}, err

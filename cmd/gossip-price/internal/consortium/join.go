@@ -30,6 +30,18 @@ func HasJoined() bool {
 	return err == nil
 }
 
+// NotLoaded returns a warning for commands that read the settings, if they run in a node's directory without
+// its env files. Otherwise it returns "".
+func NotLoaded() string {
+	if !HasJoined() || os.Getenv("GP_NETWORK") != "" {
+		return ""
+	}
+	return `warning: this command reads environment variables, not the files in this directory.
+With Compose, use: docker-compose exec node /gossip-price COMMAND
+With systemd, first run: set -a; . accepted/network.env; . ./node.env
+`
+}
+
 // JoinOptions describes a party's node.
 type JoinOptions struct {
 	Address      signing.Address

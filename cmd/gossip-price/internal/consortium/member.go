@@ -68,13 +68,16 @@ func hostToMultiaddr(hostPort string) string {
 func parseMembers(lines []string) ([]member, error) {
 	var members []member
 	for _, line := range withoutComments(lines) {
+		if strings.HasPrefix(line, "address ") || strings.HasPrefix(line, "peer ID ") { // the rest of keygen's output
+			continue
+		}
 		m, err := parseMember(line)
 		if err != nil {
 			return nil, err
 		}
 		for _, other := range members {
 			if other.name == m.name || other.address == m.address {
-				return nil, usagef("%s and %s have the same name or key", other.name, m.name)
+				return nil, usagef("%s is listed twice: another line has the same name or key", m.name)
 			}
 		}
 		members = append(members, m)

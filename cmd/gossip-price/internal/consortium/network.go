@@ -8,6 +8,7 @@ package consortium
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -130,11 +131,14 @@ func parseSettings(lines []string) (map[string]string, error) {
 
 func checkShared(settings map[string]string) error {
 	for name, value := range settings {
-		if !slices.Contains(sharedSettings, name) {
-			return fmt.Errorf("%s is not a shared setting, so each member must choose it in its own node.env; "+
-				"the shared settings are %s", name, strings.Join(sharedSettings, ", "))
-		}
-		if !plainValue.MatchString(value) {
+		switch {
+		case name == "GP_NETWORKKEY":
+			return errors.New("GP_NETWORKKEY is a secret, so it belongs in each member's node.env; " +
+				"if it has been published, generate a new one")
+		case !slices.Contains(sharedSettings, name):
+			return fmt.Errorf("%s is not one of the shared settings (%s); a node's own settings belong in its node.env",
+				name, strings.Join(sharedSettings, ", "))
+		case !plainValue.MatchString(value):
 			return fmt.Errorf("%s: want a value without spaces, quotes or other special characters", name)
 		}
 	}

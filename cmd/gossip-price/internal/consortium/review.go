@@ -79,8 +79,8 @@ func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
 	}
 	warnings = append(warnings, n.hostWarnings()...)
 	if before != nil && before.Roster.PeriodsFrom(now)[0].Digest != periods[0].Digest {
-		warnings = append(warnings, "this changes the members or quorum of past rounds, "+
-			"which is expected only if you missed the deadline of a change")
+		warnings = append(warnings, "this changes the members or quorum of past rounds. "+
+			"Unless you missed the deadline of a change, this copy is outdated or wrong")
 	}
 	return warnings
 }

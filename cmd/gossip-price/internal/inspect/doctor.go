@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/gossip"
@@ -36,6 +37,7 @@ Exits with code 1 if any check is failing. Warnings don't affect the exit code.`
 	asJSON := c.Flags().Bool("json", false, "print one JSON object per check, in the format of /v1/checks")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		gossip.RouteLogs(slog.DiscardHandler) // libp2p logs an error when doctor closes its listener
+		fmt.Fprint(env.Stderr, consortium.NotLoaded())
 		var checks []health.Check
 		if cfg, err := config.Load(); err != nil {
 			checks = []health.Check{examine.Invalid(err)}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/consortium"
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
@@ -26,6 +27,7 @@ settings are invalid, list the errors and exit with code 1.`,
 	asJSON := c.Flags().Bool("json", false, "print as a JSON object")
 	explain := c.Flags().Bool("explain", false, "include a description of each setting")
 	c.RunE = func(*cobra.Command, []string) error {
+		fmt.Fprint(env.Stderr, consortium.NotLoaded())
 		cfg, err := config.Load()
 		if err != nil {
 			return err

@@ -76,6 +76,10 @@ encrypt an existing plaintext key, use --from, --out and --password-file.`,
 			secret := key.Secret()
 			info.PrivateKey = hex.EncodeToString(secret[:])
 		}
+		if *name != "" && *host == "" {
+			fmt.Fprintln(env.Stderr, "Without --host, other members can't connect to your node, which is fine behind NAT.\n"+
+				"To add a host, run keygen again with --from instead of --out.")
+		}
 		if *asJSON {
 			return json.NewEncoder(env.Stdout).Encode(info)
 		}

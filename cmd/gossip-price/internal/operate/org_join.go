@@ -51,8 +51,8 @@ shows what changed, and installs the change only if you pass --accept.`,
 			return err
 		}
 		if f.Changed("accept") && !strings.EqualFold(input.Trim(*accept), n.Fingerprint()) {
-			return fmt.Errorf("%s has a different fingerprint, so nothing was installed; "+
-				"to review it, run the command without --accept", args[0])
+			return fmt.Errorf("--accept %.50q is not the fingerprint of %s, so nothing was installed; check that you "+
+				"copied all of it, or review the directory without --accept", *accept, args[0])
 		}
 		if !consortium.HasJoined() {
 			return join(c.Context(), env, n, args[0], o)
