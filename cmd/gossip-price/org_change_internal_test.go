@@ -74,7 +74,7 @@ func TestOrgChangesInARow(t *testing.T) {
 		{"--add a --at 2126-02-01", "former members and quorums"},
 		{"--remove a --add " + partner + " --at 2126-01-01", "quorum was chosen automatically"},
 		{"--remove partner --at 2126-03-01", "stop partner"},
-		{"--add " + partner + " --at 2126-04-01", "Start partner"},
+		{"--add " + partner + "@partner.example --at 2126-04-01", "Start partner"}, // a member line
 		{"--cancel 2126-04-01", "Stop partner if it is running, unless it is still a member"},
 		{"--cancel 2126-03-01", "the owner must cancel it before 2126-03-01"},
 	} {

@@ -9,6 +9,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/multiformats/go-multiaddr"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/node"
@@ -106,4 +107,30 @@ func TestNonMemberNeedsNoSource(t *testing.T) {
 	cfg.Signers = cfg.Signers[1:]
 	cfg.PriceURL = "http://" + closedAddress(t)
 	wantCheck(t, run(t, cfg)["price"], health.OK, "needs no price source")
+}
+
+// An unreachable member is named. Once it has left the roster, it is not expected to respond.
+func TestMemberAsBootstrapNode(t *testing.T) {
+	t.Parallel()
+	key := newKey(t)
+	id, err := node.PeerID(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cfg := settings(t)
+	own, err := node.PeerID(cfg.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	closed := []multiaddr.Multiaddr{tcp(closedAddress(t))}
+	cfg.BootstrapAddr = append(cfg.BootstrapAddr, peer.AddrInfo{ID: own, Addrs: closed}, peer.AddrInfo{ID: id, Addrs: closed})
+	check := func(until string) health.Check {
+		text := cfg.PrivateKey.Address().String() + " # alpha\n" + key.Address().String() + " until=" + until + " # beta"
+		if cfg.Roster, err = roster.Parse(strings.NewReader(text), 1); err != nil {
+			t.Fatal(err)
+		}
+		return run(t, cfg)["bootstrap"]
+	}
+	wantCheck(t, check("2126-01-01T00:00Z"), warning, "beta: ")
+	wantCheck(t, check("2000-01-01T00:00Z"), health.OK, "1 of 1 bootstrap nodes accepted this node")
 }
