@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -44,14 +43,8 @@ var (
 // Run discovers the network's peers, keeps them connected, and disconnects banned and idle peers. It returns
 // nil when ctx is canceled. Call it only once.
 func (n *Network) Run(ctx context.Context) error {
-	var tasks sync.WaitGroup // dials, lookups, disconnects and peer records
+	var tasks sync.WaitGroup // dials, lookups and disconnects
 	defer tasks.Wait()
-	identified, err := n.host.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted))
-	if err != nil {
-		return fmt.Errorf("watch peer records: %w", err)
-	}
-	defer identified.Close()
-	tasks.Go(func() { n.saveRecords(identified) })
 	tasks.Go(func() { n.locateMissing(ctx) })
 	onDisconnect := &network.NotifyBundle{
 		DisconnectedF: func(network.Network, network.Conn) { global.Notify(n.changed) },

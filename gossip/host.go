@@ -11,8 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/crypto"
+	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -100,6 +102,10 @@ type Host struct {
 	peers *peerStore
 
 	rescanUntil *atomic.Int64 // Unix seconds; see listenAddrs
+
+	// See watchRecords.
+	records    *lru.Cache[peer.ID, []byte]
+	identified event.Subscription
 }
 
 // NewHost starts a libp2p host that uses TCP with Noise and yamux, plus QUIC if there is no network key.
@@ -135,11 +141,17 @@ func NewHost(cfg HostConfig) (*Host, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start host: %w", err), conns.Close(), resources.Close())
 	}
+	if err := h.watchRecords(); err != nil {
+		return nil, errors.Join(err, h.Host.Close())
+	}
 	if err := listen(h, cfg.Listen); err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
 	return h, nil
 }
+
+// Close closes the host and its connections.
+func (h *Host) Close() error { return errors.Join(h.identified.Close(), h.Host.Close()) }
 
 // listenAddrs returns the listen addresses with wildcards expanded, given libp2p's cached list. For a while
 // after a peer connects or disconnects, it reads the interfaces instead, because the cause may be that this

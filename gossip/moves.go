@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -46,7 +47,7 @@ func (n *Network) locateService() ServeConfig {
 		}
 		records := [][]byte{}
 		for _, id := range wanted {
-			if signed, ok := n.records.Peek(id); ok && n.host.Network().Connectedness(id) == network.Connected {
+			if signed, ok := n.host.records.Peek(id); ok && n.host.Network().Connectedness(id) == network.Connected {
 				records = append(records, signed)
 			}
 		}
@@ -61,15 +62,23 @@ func (n *Network) locateService() ServeConfig {
 	}
 }
 
-// saveRecords keeps the record that each peer last sent about itself, until identified is closed.
-func (n *Network) saveRecords(identified event.Subscription) {
-	for e := range identified.Out() {
-		if e, ok := e.(event.EvtPeerIdentificationCompleted); ok && e.SignedPeerRecord != nil {
-			if signed, err := e.SignedPeerRecord.Marshal(); err == nil && len(signed) <= maxRecordBytes {
-				n.records.Add(e.Peer, signed)
+// watchRecords keeps the record that each peer last sent about itself, until the host is closed. It must be
+// called before the host listens, because a peer sends its record when it connects.
+func (h *Host) watchRecords() (err error) {
+	h.records, _ = lru.New[peer.ID, []byte](maxEntries) // fails only for a size below 1
+	if h.identified, err = h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted)); err != nil {
+		return fmt.Errorf("start host: watch peer records: %w", err)
+	}
+	go func() {
+		for e := range h.identified.Out() {
+			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok && e.SignedPeerRecord != nil {
+				if signed, err := e.SignedPeerRecord.Marshal(); err == nil && len(signed) <= maxRecordBytes {
+					h.records.Add(e.Peer, signed)
+				}
 			}
 		}
-	}
+	}()
+	return nil
 }
 
 // locateMissing dials missing peers at any new addresses in their records, until ctx is canceled.

@@ -1,6 +1,7 @@
 package gossip_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"io"
@@ -250,5 +251,36 @@ func TestSimulatedProbeBesideRunningNode(t *testing.T) { //nolint:paralleltest /
 		if peers := c.witness.Peers(); len(peers) != 2 {
 			t.Errorf("the probed node's peers are %v, want both other nodes", peers)
 		}
+	})
+}
+
+// A host accepts connections before its network runs.
+func TestSimulatedMoveWhileWitnessStarts(t *testing.T) { //nolint:paralleltest // see simulate
+	simulate(t, func(sim *simNetwork) {
+		t, c := sim.t, newTrio(sim)
+		c.mover.stop()
+		c.witness.stop()
+		pass(2 * time.Second)
+		host, err := gossip.NewHost(c.witnessHost)
+		if err != nil {
+			t.Fatal(err)
+		}
+		topic := gossip.TopicConfig{Name: reports, MaxBytes: 1024, Validate: func([]byte) error { return nil }}
+		witness, err := gossip.New(host, gossip.Config{Network: "test", Topics: []gossip.TopicConfig{topic}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.startMover(6)
+		pass(time.Second)
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- witness.Run(ctx) }()
+		defer func() {
+			cancel()
+			if err := errors.Join(<-done, witness.Close(), host.Close()); err != nil {
+				t.Error(err)
+			}
+		}()
+		c.awaitFound(time.Minute)
 	})
 }

@@ -24,7 +24,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
 	dht "github.com/libp2p/go-libp2p-kad-dht"
 	"github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -79,7 +78,6 @@ type Network struct {
 	limiter *limiter
 	stats   *stats
 	foreign *foreignPeers
-	records *lru.Cache[peer.ID, []byte] // signed peer records; see moves.go
 
 	serving     chan struct{} // semaphore for requests being served; capacity maxServing
 	changed     chan struct{} // wakes Run after a dial, a disconnect or a ban; capacity 1
@@ -100,7 +98,6 @@ type Network struct {
 func New(h *Host, cfg Config) (*Network, error) {
 	prefix := protocol.ID(global.DHTPrefix(cfg.Network))
 	ctx, cancel := context.WithCancel(context.Background())
-	records, _ := lru.New[peer.ID, []byte](maxEntries) // fails only for a size below 1
 	n := &Network{
 		name:           cfg.Network,
 		host:           h,
@@ -115,7 +112,6 @@ func New(h *Host, cfg Config) (*Network, error) {
 		foreign:        newForeignPeers(),
 		serving:        make(chan struct{}, maxServing),
 		changed:        make(chan struct{}, 1),
-		records:        records,
 	}
 	n.services[n.locateProtocol] = n.locateService()
 
