@@ -110,4 +110,7 @@ func TestOrgChangeCancelByRound(t *testing.T) {
 	expect(t, 0, "round 2126-12-24T12:10:00Z", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24T12:01Z")...)
 	expect(t, exitUsage, "", "no change is scheduled", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:20Z")...)
 	expect(t, 0, "cancels the change scheduled for 2126-12-24T12:01:00Z", "", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:10Z")...)
+	expect(t, 0, "", "", "", orgChangeArgs(dir, "--add b --at 2126-12-24T12:03Z")...)
+	expect(t, 0, "", "", "", orgChangeArgs(dir, "--remove node1 --at 2126-12-24T12:07Z")...)
+	expect(t, exitUsage, "", "12:03:00Z and 2126-12-24T12:07:00Z", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:10Z")...)
 }

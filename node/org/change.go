@@ -127,7 +127,10 @@ func chooseDate(d *orgDir, o ChangeOptions, now time.Time) (time.Time, error) {
 	}
 	date := o.At.Add(time.Second - 1).Truncate(time.Second).UTC() // round up, as the roster parser does
 	if o.Cancel {
-		date = d.dateToCancel(date)
+		var err error
+		if date, err = d.dateToCancel(date); err != nil {
+			return time.Time{}, err
+		}
 	}
 	tooSoon := d.firstRoundFrom(date).Before(now.Add(reloadTime))
 	switch {
@@ -145,12 +148,21 @@ func chooseDate(d *orgDir, o ChangeOptions, now time.Time) (time.Time, error) {
 }
 
 // dateToCancel accepts a change's first round in place of its date, because that is what commands print.
-func (d *orgDir) dateToCancel(date time.Time) time.Time {
-	latest := d.roster.PeriodsFrom(date)[0].From
-	if !latest.IsZero() && d.firstRoundFrom(latest).Equal(date) {
-		return latest
+func (d *orgDir) dateToCancel(date time.Time) (time.Time, error) {
+	var dates []time.Time
+	for _, period := range d.roster.Periods() {
+		if !period.From.IsZero() && d.firstRoundFrom(period.From).Equal(date) {
+			dates = append(dates, period.From)
+		}
 	}
-	return date
+	switch {
+	case len(dates) == 0 || slices.ContainsFunc(dates, date.Equal):
+		return date, nil
+	case len(dates) > 1:
+		return time.Time{}, usagef("several changes start in that round, including those at %s and %s; "+
+			"cancel each by its own time", global.RFC3339(dates[0]), global.RFC3339(dates[1]))
+	}
+	return dates[0], nil
 }
 
 func editRoster(old rosterText, o ChangeOptions, newMembers []newMember, date time.Time) (rosterText, error) {
