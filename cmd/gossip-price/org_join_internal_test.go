@@ -34,8 +34,8 @@ func newConsortium(t *testing.T) *consortiumTest {
 		c.lines[name] = c.keygen(name, host)
 	}
 	t.Chdir(c.root)
-	// People paste lines with or without the rest of keygen's output, from any system.
-	c.write("members.txt", "# acme\r\n"+c.lines["alpha"]+"\r\n\r\naddress      0x12\npeer ID      16U\nmember line  "+c.lines["beta"]+"\r\n"+c.lines["gamma"])
+	// People paste lines with or without their label, from any system.
+	c.write("members.txt", "# acme\r\n"+c.lines["alpha"]+"\r\n\r\nmember line  "+c.lines["beta"]+"\r\n"+c.lines["gamma"])
 	c.run(0, "3 of 4", "org new acme --members members.txt --set GP_PAIRS=ETH-USD,BTC-USD --member "+c.lines["delta"])
 	return c
 }
@@ -109,7 +109,7 @@ func TestJoin(t *testing.T) { //nolint:paralleltest // changes the working direc
 	c.write("../acme/roster.txt", "# pasted\r\n\r\n"+strings.ReplaceAll(c.read("../acme/roster.txt"), "\n", " \r\n"))
 	c.run(0, "Nothing has changed", "org join ../acme")
 	c.run(exitUsage, "already set up", "org join ../acme --systemd")
-	c.run(exitUsage, "your node's own copy", "org change accepted --quorum 4 --at +1h")
+	c.run(exitUsage, "node's own copy", "org change accepted --quorum 4 --at +1h")
 	c.run(0, "not the files in this directory", "config")
 
 	c.enter("delta") // has no host, and brings its own database
@@ -313,4 +313,28 @@ func TestReviewShowsUnusualAddress(t *testing.T) { //nolint:paralleltest // chan
 	c.write("acme/network.env", strings.Replace(c.read("acme/network.env"), "/dns/alpha.example/tcp/8000", detour, 1))
 	c.enter("beta")
 	c.run(0, detour, "org join ../acme")
+}
+
+// A party must never be left out silently, least of all while another one is removed.
+func TestNoMemberLineIsDropped(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	c.write("unnamed.txt", c.read("members.txt")+"\naddress      0x12\npeer ID      16U\n")
+	c.run(exitUsage, "want the member line", "org new other --members unnamed.txt")
+	c.run(exitUsage, "want the member line", "org new other --members members.txt --member=")
+	c.run(exitUsage, "want the member line", "org change acme --remove alpha --at +1h --add=")
+	for _, separator := range []string{",", "\n"} {
+		c.root = t.TempDir()
+		lines := c.keygen("epsilon", "") + separator + c.keygen("zeta", "")
+		expect(t, 0, "6 members", "", "", "org", "change", "acme", "--add", lines, "--at", "+1h", "--plan")
+	}
+}
+
+func TestChangeGuardsItsDirectory(t *testing.T) { //nolint:paralleltest // changes the working directory
+	c := newConsortium(t)
+	c.enter("alpha")
+	c.run(0, "", "org join ../acme")
+	c.Chdir(c.root)
+	c.run(exitUsage, "node's own copy", "org change alpha/accepted --quorum 4 --at +1h")
+	c.write("acme/.change.lock", "")
+	c.run(exitFailure, "delete "+filepath.Join("acme", ".change.lock"), "org change acme --quorum 4 --at +1h")
 }

@@ -1,7 +1,9 @@
 package consortium
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -17,6 +19,7 @@ import (
 const (
 	rosterHeader   = "# Members of network %s. Public: anyone who verifies prices needs this file.\nquorum=%d\n"
 	settingsHeader = "# Settings that all members share. Public. To run a node, use 'gossip-price org join'.\n"
+	lockFile       = ".change.lock"
 )
 
 // Found creates the public directory of a new network from its member lines. set overrides the default
@@ -80,8 +83,18 @@ type Changed struct {
 // Change is like org.Change for a public directory, where o.Add contains member lines. It also updates the
 // bootstrap nodes. A departing member remains one until the first change after it has left.
 func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
-	if filepath.Base(o.Dir) == AcceptedDir && HasJoined() {
-		return Changed{}, usagef("%s is your node's own copy; change the public directory, and then accept that", o.Dir)
+	if _, err := os.Stat(filepath.Join(o.Dir, filepath.Base(fingerprintFile))); err == nil {
+		return Changed{}, usagef("%s is a node's own copy, because it has a %s; change the public directory, "+
+			"and then accept that", o.Dir, filepath.Base(fingerprintFile))
+	}
+	if !o.PlanOnly { // two changes that start from the same roster would lose one
+		lock := filepath.Join(o.Dir, lockFile)
+		if err := secret(lockFile, "").create(o.Dir); errors.Is(err, fs.ErrExist) {
+			return Changed{}, fmt.Errorf("another change is in progress; if not, delete %s", lock)
+		} else if err != nil {
+			return Changed{}, fmt.Errorf("lock the public directory: %w", err)
+		}
+		defer func() { _ = os.Remove(lock) }()
 	}
 	before, err := Read(o.Dir)
 	if err != nil {

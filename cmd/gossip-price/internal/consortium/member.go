@@ -64,13 +64,19 @@ func hostToMultiaddr(hostPort string) string {
 	return fmt.Sprintf("/%s/%s/tcp/%s", protocol, host, port)
 }
 
-// parseMembers parses member lines, skipping blank lines and comments.
-func parseMembers(lines []string) ([]member, error) {
-	var members []member
-	for _, line := range withoutComments(lines) {
-		if strings.HasPrefix(line, "address ") || strings.HasPrefix(line, "peer ID ") { // the rest of keygen's output
-			continue
+// parseMembers parses files or flag values. Each has one or more member lines, separated by newlines or commas.
+// Only blank lines and comments are skipped, so that no party is left out by mistake.
+func parseMembers(texts []string) ([]member, error) {
+	var lines []string
+	for _, text := range texts {
+		items := input.List(strings.Join(withoutComments(strings.Split(text, "\n")), ","))
+		if len(items) == 0 {
+			return nil, usagef("got an empty value or file; %s", wantLine)
 		}
+		lines = append(lines, items...)
+	}
+	var members []member
+	for _, line := range lines {
 		m, err := parseMember(line)
 		if err != nil {
 			return nil, err

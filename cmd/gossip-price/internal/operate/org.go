@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -93,7 +92,7 @@ func found(env *cli.Env, name, dir string, members []string, membersFile string,
 		if err != nil {
 			return fmt.Errorf("read member lines: %w", err)
 		}
-		members = append(members, strings.Split(text, "\n")...)
+		members = append(members, text)
 	}
 	n, err := consortium.Found(dir, name, members, set)
 	if err != nil {

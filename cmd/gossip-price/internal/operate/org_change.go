@@ -41,7 +41,7 @@ the member and add one with a new name.`,
 		Args: cli.OneArg,
 	}
 	f := c.Flags()
-	add := f.StringSlice("add", nil,
+	add := f.StringArray("add", nil, // StringSlice would ignore all but the first line of a value
 		"add a `MEMBER`: a member line from keygen, or just a name if DIR contains the keys (repeatable)")
 	remove := f.StringSlice("remove", nil, "remove the member with this `NAME` or address (repeatable)")
 	var quorum int
@@ -73,6 +73,7 @@ the member and add one with a new name.`,
 		if consortium.IsPublic(options.Dir) {
 			return changePublic(env, options, now, *asJSON)
 		}
+		options.Add = strings.FieldsFunc(strings.Join(*add, ","), func(r rune) bool { return strings.ContainsRune(",\"\r\n", r) })
 		outcome, err := org.Change(options, now)
 		if err != nil {
 			return err
