@@ -23,7 +23,12 @@ type statusExchange struct {
 	forward chan []byte // received heartbeats for the heartbeater to publish
 }
 
-const exchangeTimeout = 2 * time.Second
+const (
+	exchangeTimeout = 2 * time.Second
+	// exchangeRetry is the pause before an undelivered heartbeat is sent again. Two nodes with the same key keep
+	// disconnecting each other, so a single attempt often finds no peer.
+	exchangeRetry = time.Second
+)
 
 func newStatusExchange(self identity, heard *members.Members) *statusExchange {
 	return &statusExchange{identity: self, members: heard, forward: make(chan []byte, consensus.MaxSigners)}
@@ -55,9 +60,9 @@ func (e *statusExchange) serve(_ context.Context, _ peer.ID, heartbeat []byte) (
 	return e.members.Duplicate(e.now(), heartbeat), nil
 }
 
-// send delivers this node's heartbeat to a random peer. Bootstrap nodes and older releases don't support the
-// protocol, so requests to them fail without any traffic.
-func (e *statusExchange) send(ctx context.Context, l *link, heartbeat []byte) {
+// send delivers this node's heartbeat to a random peer, and reports whether it succeeded. Bootstrap nodes and
+// older releases don't support the protocol, so requests to them fail without any traffic.
+func (e *statusExchange) send(ctx context.Context, l *link, heartbeat []byte) bool {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	peers := l.host.Network().Peers()
@@ -67,7 +72,8 @@ func (e *statusExchange) send(ctx context.Context, l *link, heartbeat []byte) {
 			_ = e.members.Receive(e.now(), other) // it verifies the heartbeat, and always reports it as ignored
 		}
 		if err == nil || ctx.Err() != nil {
-			return
+			return err == nil
 		}
 	}
+	return false
 }

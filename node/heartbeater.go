@@ -28,6 +28,9 @@ type heartbeater struct {
 	writer   *writer.Writer
 	exchange *statusExchange
 	wake     chan struct{} // capacity 1; triggers an immediate heartbeat after a roster change
+
+	latest []byte           // this node's latest heartbeat
+	retry  <-chan time.Time // nil unless latest still has to be delivered to a peer
 }
 
 // secondHeartbeat is the delay before the second status heartbeat. It is short because the first may have
@@ -83,6 +86,9 @@ func (h *heartbeater) Run(ctx context.Context) {
 		case heartbeat := <-h.exchange.forward:
 			h.link.publish(ctx, heartbeatMessage, heartbeat)
 			continue
+		case <-h.retry:
+			h.deliver(ctx)
+			continue
 		case <-h.wake:
 			due.Reset(h.members.Interval())
 		case <-due.C:
@@ -127,6 +133,15 @@ func (h *heartbeater) send(ctx context.Context) {
 	}
 	if h.policy.Admits(h.Address(), h.now()) { // peers ignore heartbeats from non-members
 		h.link.publish(ctx, heartbeatMessage, signed)
-		h.exchange.send(ctx, h.link, signed)
+		h.latest = signed
+		h.deliver(ctx)
+	}
+}
+
+// deliver sends the latest heartbeat directly to a peer, or schedules a retry.
+func (h *heartbeater) deliver(ctx context.Context) {
+	h.retry = nil
+	if !h.exchange.send(ctx, h.link, h.latest) && h.policy.Admits(h.Address(), h.now()) {
+		h.retry = time.After(exchangeRetry)
 	}
 }
