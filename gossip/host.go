@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -106,6 +107,7 @@ type Host struct {
 	// See watchRecords.
 	records    *lru.Cache[peer.ID, []byte]
 	identified event.Subscription
+	watching   *sync.WaitGroup
 }
 
 // NewHost starts a libp2p host that uses TCP with Noise and yamux, plus QUIC if there is no network key.
@@ -151,7 +153,10 @@ func NewHost(cfg HostConfig) (*Host, error) {
 }
 
 // Close closes the host and its connections.
-func (h *Host) Close() error { return errors.Join(h.identified.Close(), h.Host.Close()) }
+func (h *Host) Close() error {
+	defer h.watching.Wait()
+	return errors.Join(h.identified.Close(), h.Host.Close())
+}
 
 // listenAddrs returns the listen addresses with wildcards expanded, given libp2p's cached list. For a while
 // after a peer connects or disconnects, it reads the interfaces instead, because the cause may be that this

@@ -69,7 +69,8 @@ func (h *Host) watchRecords() (err error) {
 	if h.identified, err = h.EventBus().Subscribe(new(event.EvtPeerIdentificationCompleted)); err != nil {
 		return fmt.Errorf("start host: watch peer records: %w", err)
 	}
-	go func() {
+	h.watching = new(sync.WaitGroup)
+	h.watching.Go(func() {
 		for e := range h.identified.Out() {
 			if e, ok := e.(event.EvtPeerIdentificationCompleted); ok && e.SignedPeerRecord != nil {
 				if signed, err := e.SignedPeerRecord.Marshal(); err == nil && len(signed) <= maxRecordBytes {
@@ -77,7 +78,7 @@ func (h *Host) watchRecords() (err error) {
 				}
 			}
 		}
-	}()
+	})
 	return nil
 }
 
