@@ -333,6 +333,7 @@ func TestChangeGuardsItsDirectory(t *testing.T) { //nolint:paralleltest // chang
 	c := newConsortium(t)
 	c.enter("alpha")
 	c.run(0, "", "org join ../acme")
+	c.run(exitFailure, "want the public directory", "org change ../amce --quorum 4 --at +1h")
 	c.Chdir(c.root)
 	c.run(exitUsage, "node's own copy", "org change alpha/accepted --quorum 4 --at +1h")
 	c.write("acme/.change.lock", "")

@@ -91,7 +91,7 @@ func Change(o org.ChangeOptions, now time.Time) (Changed, error) {
 		lock := filepath.Join(o.Dir, lockFile)
 		if err := secret(lockFile, "").create(o.Dir); errors.Is(err, fs.ErrExist) {
 			return Changed{}, fmt.Errorf("another change is in progress; if not, delete %s", lock)
-		} else if err != nil {
+		} else if err != nil && !errors.Is(err, fs.ErrNotExist) { // Read reports a missing directory
 			return Changed{}, fmt.Errorf("lock the public directory: %w", err)
 		}
 		defer func() { _ = os.Remove(lock) }()

@@ -73,6 +73,7 @@ the member and add one with a new name.`,
 		if consortium.IsPublic(options.Dir) {
 			return changePublic(env, options, now, *asJSON)
 		}
+		// Quotes separate too, because released versions accept a CSV list here.
 		options.Add = strings.FieldsFunc(strings.Join(*add, ","), func(r rune) bool { return strings.ContainsRune(",\"\r\n", r) })
 		outcome, err := org.Change(options, now)
 		if err != nil {
