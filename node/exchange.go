@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/libp2p/go-libp2p/core/protocol"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
@@ -60,12 +62,19 @@ func (e *statusExchange) serve(_ context.Context, _ peer.ID, heartbeat []byte) (
 	return e.members.Duplicate(e.now(), heartbeat), nil
 }
 
-// send delivers this node's heartbeat to a random peer, and reports whether it succeeded. Bootstrap nodes and
-// older releases don't support the protocol, so requests to them fail without any traffic.
+// peers returns the connected peers that support the protocol. Bootstrap nodes and older releases don't.
+func (e *statusExchange) peers(l *link) []peer.ID {
+	return slices.DeleteFunc(l.host.Network().Peers(), func(id peer.ID) bool {
+		supported, _ := l.host.Peerstore().SupportsProtocols(id, protocol.ID(e.service().Protocol))
+		return len(supported) == 0
+	})
+}
+
+// send delivers this node's heartbeat to a random peer, and reports whether it succeeded.
 func (e *statusExchange) send(ctx context.Context, l *link, heartbeat []byte) bool {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
-	peers := l.host.Network().Peers()
+	peers := e.peers(l)
 	for _, i := range rand.Perm(len(peers)) {
 		other, err := l.network.Request(ctx, peers[i], e.service().Protocol, heartbeat)
 		if len(other) > 0 {

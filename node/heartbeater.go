@@ -29,8 +29,7 @@ type heartbeater struct {
 	exchange *statusExchange
 	wake     chan struct{} // capacity 1; triggers an immediate heartbeat after a roster change
 
-	latest []byte           // this node's latest heartbeat
-	retry  <-chan time.Time // nil unless latest still has to be delivered to a peer
+	retry <-chan time.Time // nil once a peer has received a heartbeat directly in this interval
 }
 
 // secondHeartbeat is the delay before the second status heartbeat. It is short because the first may have
@@ -87,7 +86,7 @@ func (h *heartbeater) Run(ctx context.Context) {
 			h.link.publish(ctx, heartbeatMessage, heartbeat)
 			continue
 		case <-h.retry:
-			h.deliver(ctx)
+			h.resend(ctx)
 			continue
 		case <-h.wake:
 			due.Reset(h.members.Interval())
@@ -113,6 +112,32 @@ func heartbeatPause(policy *consensus.Policy, interval time.Duration) time.Durat
 }
 
 func (h *heartbeater) send(ctx context.Context) {
+	if signed := h.sign(); signed != nil {
+		h.link.publish(ctx, heartbeatMessage, signed)
+		h.deliver(ctx, signed)
+	}
+}
+
+// resend retries the direct delivery. It signs a new heartbeat, because receivers would mistake the age of the
+// old one for a clock offset.
+func (h *heartbeater) resend(ctx context.Context) {
+	if len(h.exchange.peers(h.link)) == 0 {
+		h.retry = time.After(exchangeRetry)
+	} else if signed := h.sign(); signed != nil {
+		h.deliver(ctx, signed)
+	}
+}
+
+// deliver sends a heartbeat directly to a peer, or schedules a retry.
+func (h *heartbeater) deliver(ctx context.Context, signed []byte) {
+	h.retry = nil
+	if !h.exchange.send(ctx, h.link, signed) {
+		h.retry = time.After(exchangeRetry)
+	}
+}
+
+// sign updates this node's own status and returns it as a heartbeat, or nil if there is nothing to send.
+func (h *heartbeater) sign() []byte {
 	writing := h.writer.State()
 	rounds, received := h.history.Received()
 	signed, err := h.members.Heartbeat(h.now(), h.key, &members.Own{
@@ -129,19 +154,10 @@ func (h *heartbeater) send(ctx context.Context) {
 	})
 	if err != nil {
 		h.log.Error("failed to create status heartbeat", "err", err)
-		return
+		return nil
 	}
-	if h.policy.Admits(h.Address(), h.now()) { // peers ignore heartbeats from non-members
-		h.link.publish(ctx, heartbeatMessage, signed)
-		h.latest = signed
-		h.deliver(ctx)
+	if !h.policy.Admits(h.Address(), h.now()) { // peers ignore heartbeats from non-members
+		return nil
 	}
-}
-
-// deliver sends the latest heartbeat directly to a peer, or schedules a retry.
-func (h *heartbeater) deliver(ctx context.Context) {
-	h.retry = nil
-	if !h.exchange.send(ctx, h.link, h.latest) && h.policy.Admits(h.Address(), h.now()) {
-		h.retry = time.After(exchangeRetry)
-	}
+	return signed
 }

@@ -190,6 +190,34 @@ func TestKeyOnTwoMachines(t *testing.T) { //nolint:paralleltest // see simulatio
 	}
 }
 
+// A node that signed its heartbeat while it had no peers must not appear to have a slow clock when one connects.
+func TestClockOffsetOfLateConnection(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		n.Links.Near()
+		first := n.Nodes[0]
+		first.Start()
+		simulation.Pass(10 * time.Second)
+		n.StartAll()
+		var offset *int64
+		for range 20 {
+			simulation.Pass(time.Second)
+			for _, peer := range n.Nodes[1:] {
+				for _, member := range peer.Network().Members {
+					if member.Address != first.Signer() || member.ClockOffset == nil {
+						continue
+					}
+					if offset = member.ClockOffset; *offset < -1000 {
+						n.T.Fatalf("the clock offset is %d ms, want about 0", *offset)
+					}
+				}
+			}
+		}
+		if offset == nil {
+			n.T.Error("no heartbeat arrived")
+		}
+	})
+}
+
 // Each of these setups works, so no check may even warn.
 func TestNoFalseAlarms(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	for name, setup := range map[string]func(*simulation.Network){ //nolint:paralleltest // as above
