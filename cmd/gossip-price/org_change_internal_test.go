@@ -31,10 +31,17 @@ func TestOrgChange(t *testing.T) {
 		"--add a --at 0001-01-01":                     {exitUsage, "", "is in the past"},
 		"--add a --at 2020-01-01":                     {exitUsage, "", "is in the past"},
 		"--add a --at now --quorum 0":                 {exitUsage, "", "at least 1"},
+		"--add a, --at now":                           {exitUsage, "", "name"},
 		"--cancel 2126-12-24 --at now":                {exitUsage, "", "cancel"},
 	} {
 		expect(t, want.code, want.stdout, want.stderr, "", orgChangeArgs(newOrgFolder(t), flags)...)
 	}
+}
+
+func TestOrgChangeReadsEveryLine(t *testing.T) {
+	t.Parallel()
+	args := append(orgChangeArgs(newOrgFolder(t), "--at +1h"), "--add", "a,b\r\nc", "--remove", "node1\nnode2")
+	expect(t, 0, "5 members", "", "", args...)
 }
 
 // The commands that it prints for a contract work, and end with the same signers.

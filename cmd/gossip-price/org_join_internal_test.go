@@ -322,6 +322,7 @@ func TestNoMemberLineIsDropped(t *testing.T) { //nolint:paralleltest // changes 
 	c.run(exitUsage, "want the member line", "org new other --members unnamed.txt")
 	c.run(exitUsage, "want the member line", "org new other --members members.txt --member=")
 	c.run(exitUsage, "want the member line", "org change acme --remove alpha --at +1h --add=")
+	c.run(exitUsage, "--remove is empty", "org change acme --quorum 4 --at +1h --remove=")
 	for _, separator := range []string{",", "\n"} {
 		c.root = t.TempDir()
 		lines := c.keygen("epsilon", "") + separator + c.keygen("zeta", "")

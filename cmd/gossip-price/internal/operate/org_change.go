@@ -2,6 +2,7 @@ package operate
 
 import (
 	"cmp"
+	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -41,9 +42,9 @@ the member and add one with a new name.`,
 		Args: cli.OneArg,
 	}
 	f := c.Flags()
-	add := f.StringArray("add", nil, // StringSlice would ignore all but the first line of a value
+	add := f.StringArray("add", nil,
 		"add a `MEMBER`: a member line from keygen, or just a name if DIR contains the keys (repeatable)")
-	remove := f.StringSlice("remove", nil, "remove the member with this `NAME` or address (repeatable)")
+	remove := f.StringArray("remove", nil, "remove the member with this `NAME` or address (repeatable)")
 	var quorum int
 	cli.IntFlag(f, &quorum, "quorum", 0, "set the quorum to `N`")
 	at := f.String("at", "",
@@ -64,17 +65,23 @@ the member and add one with a new name.`,
 		options := org.ChangeOptions{
 			Dir:      args[0],
 			Add:      *add,
-			Remove:   *remove,
 			Quorum:   quorum,
 			At:       date,
 			Cancel:   *cancel != "",
 			PlanOnly: *plan,
 		}
+		if options.Remove, err = splitLists("--remove", *remove); err != nil {
+			return err
+		}
 		if consortium.IsPublic(options.Dir) {
+			if slices.ContainsFunc(*remove, func(value string) bool { return input.Trim(value) == "" }) {
+				return fmt.Errorf("%w: --remove is empty; want a member's name or address", global.ErrUsage)
+			}
 			return changePublic(env, options, now, *asJSON)
 		}
-		// Quotes separate too, because released versions accept a CSV list here.
-		options.Add = strings.FieldsFunc(strings.Join(*add, ","), func(r rune) bool { return strings.ContainsRune(",\"\r\n", r) })
+		if options.Add, err = splitLists("--add", *add); err != nil {
+			return err
+		}
 		outcome, err := org.Change(options, now)
 		if err != nil {
 			return err
@@ -86,6 +93,21 @@ the member and add one with a new name.`,
 		return err
 	}
 	return c
+}
+
+// splitLists parses each value of a flag as CSV. Unlike pflag's StringSlice, it reads every line.
+func splitLists(flag string, values []string) ([]string, error) {
+	var items []string
+	for _, value := range values {
+		reader := csv.NewReader(strings.NewReader(value))
+		reader.FieldsPerRecord = -1
+		lines, err := reader.ReadAll()
+		if err != nil {
+			return nil, fmt.Errorf("%w: read %s: %w", global.ErrUsage, flag, err)
+		}
+		items = append(items, slices.Concat(lines...)...)
+	}
+	return items, nil
 }
 
 // parseChangeDate parses --at or --cancel. It returns the zero time for "now", as org.ChangeOptions expects.
