@@ -62,6 +62,7 @@ func signalCases() []signalCase {
 		{"doctor", asking, exitFailure},
 		{"migrate --database postgres://u@$SERVER/d", asking, exitFailure},
 		{"org new other", writing, exitFailure},
+		{"org join public --key alpha.key", writing, exitFailure},
 		{"org change acme --add node5 --at +48h", writing, exitFailure},
 		{"contract deploy acme --owner $ADDRESS", writing, exitFailure},
 		{"contract feed $ADDRESS --pair ETH-USD", asking, exitFailure},
@@ -170,6 +171,13 @@ func (p *stuckProcess) makeFiles(t *testing.T) {
 	p.Dir = t.TempDir()
 	in := func(name string) string { return filepath.Join(p.Dir, name) }
 	expect(t, 0, "", "", "", "org", "new", "acme", "--dir", in("acme"))
+	found := []string{"org", "new", "acme", "--dir", in("public")}
+	for _, name := range []string{"alpha", "beta", "gamma"} {
+		out := expect(t, 0, "", "", "", "keygen", "--out", in(name+".key"), "--name", name, "--host", name+".example")
+		_, line, _ := strings.Cut(out, "member line")
+		found = append(found, "--member", strings.Fields(line)[0])
+	}
+	expect(t, 0, "", "", "", found...)
 	mustSetUp(t, os.WriteFile(in("prices.csv"), []byte("time,close\n2026-01-01T00:00:00Z,3000\n"), 0o600))
 	prices, err := store.Open(t.Context(), "sqlite:"+in("prices.db"))
 	mustSetUp(t, err)
