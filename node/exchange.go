@@ -27,7 +27,7 @@ type statusExchange struct {
 
 const (
 	exchangeTimeout = 2 * time.Second
-	// exchangeRetry is the pause before an undelivered heartbeat is sent again. Two nodes with the same key keep
+	// exchangeRetry is the pause after a heartbeat fails to reach a peer. Two nodes with the same key keep
 	// disconnecting each other, so a single attempt often finds no peer.
 	exchangeRetry = time.Second
 )

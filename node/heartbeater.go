@@ -29,7 +29,7 @@ type heartbeater struct {
 	exchange *statusExchange
 	wake     chan struct{} // capacity 1; triggers an immediate heartbeat after a roster change
 
-	retry <-chan time.Time // nil once a peer has received a heartbeat directly in this interval
+	retry <-chan time.Time // fires when a failed direct delivery is due for another attempt
 }
 
 // secondHeartbeat is the delay before the second status heartbeat. It is short because the first may have
