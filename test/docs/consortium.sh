@@ -210,6 +210,7 @@ main() {
   need jq jq
   need curl curl
   need pgrep procps
+  need ip iproute2
   ! can_install || need systemctl systemd
   work=$(mktemp -d)
   trap clean_up EXIT
@@ -222,7 +223,8 @@ main() {
     [ "$(id -u)" != 0 ] || chown $((42000 + INDEX[$party])):42000 "$work/$party"
   done
   boot_systemd || say "NOT RUN: systemd can't be started here, so delta uses Compose"
-  host=$(docker network inspect bridge -f '{{(index .IPAM.Config 0).Gateway}}')
+  # `docker network inspect bridge` has no gateway until Docker has been restarted once.
+  host=$(ip -json -4 address show docker0 | jq -er '.[0].addr_info[0].local')
   gossip-price replay-prices --addr "$host:$PORTS" 2>/dev/null &
   replay=$!
   found
