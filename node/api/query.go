@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,11 +84,15 @@ func rawParameters(r *http.Request, names []string) (map[string]string, error) {
 		}
 		delete(values, name)
 	}
+	maps.DeleteFunc(values, func(name string, _ []string) bool { return addedByOthers.MatchString(name) })
 	if len(values) > 0 { // the known ones were deleted above
 		return nil, unknownParameter(slices.Sorted(maps.Keys(values))[0], names)
 	}
 	return raw, nil
 }
+
+// addedByOthers matches the parameters that HTTP libraries add to defeat caches, and that sites add to track links.
+var addedByOthers = regexp.MustCompile(`^(_|utm_.*|.*clid)$`)
 
 func unknownParameter(name string, known []string) error {
 	hint := "this route accepts " + strings.Join(known, ", ")

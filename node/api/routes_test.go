@@ -157,6 +157,19 @@ func TestUnknownParameters(t *testing.T) {
 	}
 }
 
+func TestCacheBustersAreIgnored(t *testing.T) {
+	t.Parallel()
+	_, get := serve(t, nil)
+	for query, want := range map[string]int{
+		"_=1798047600123": 200, "_=1&_=2": 200, "utm_source=chat&utm_medium=link": 200, "fbclid=x&gclid=y": 200,
+		"_=1&limt=2": 400, "_pair=ETH-USD": 400,
+	} {
+		if got := get("/healthz?" + query); got.Code != want {
+			t.Errorf("%s: %d %s, want %d", query, got.Code, got.Body, want)
+		}
+	}
+}
+
 func TestOrigins(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
