@@ -32,7 +32,10 @@ func Open(ctx context.Context, path string, kind Kind, pragmas ...string) (*sql.
 		return nil, err
 	}
 	createIfMissing(path)
-	pragmas = append(pragmas, "temp_store(MEMORY)") // containers may have no temporary directory
+	pragmas = append(pragmas,
+		"temp_store(MEMORY)", // containers may have no temporary directory
+		"fullfsync(1)",       // on macOS, a plain fsync leaves the data in the drive's cache
+	)
 	if kind.hasReaders {
 		// The WAL file persists after the node exits and must be empty by then. Stale pages would corrupt a
 		// restored backup.
