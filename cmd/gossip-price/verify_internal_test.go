@@ -104,6 +104,10 @@ func TestComplete(t *testing.T) {
 		{without(3, 4, 7), "18:30", "18:40", "1m --heartbeat 121s", 0, []string{"gaps or duplicates: 0 (pairs checked: BTC-USD, ETH-USD)"}},
 		{without(3, 4, 7), "18:30", "18:40", "1m --heartbeat 2m", 1, []string{"18:33:00Z to 2026-11-27 18:34:00Z, rounds without a price: 2\n"}},
 		{without() + jsonOf(t, rows[5]), "18:30", "18:40", "1m", 1, []string{"DOUBLE  ETH-USD  2026-11-27 18:32:00Z"}},
+		{without(), "18:30", "18:35", "1m --pairs eth/usd,BTC-USD,ETH-USD", 0, []string{"(pairs checked: BTC-USD, ETH-USD)"}},
+		{without(), "18:30", "18:35", "1m --pairs ETH-USD,SOL-USD", 1, []string{
+			"GAP     SOL-USD  2026-11-27 18:30:00Z to 2026-11-27 18:34:00Z, rounds without a price: 5\n",
+		}},
 		{without(), "19:30", "19:40", "1m", 1, []string{"GAP     ETH-USD  2026-11-27 19:30:00Z to 2026-11-27 19:39:00Z, rounds without a price: 10\n"}},
 	} {
 		arguments := []string{
@@ -125,10 +129,13 @@ func TestComplete(t *testing.T) {
 		}
 	}
 	for arguments, want := range map[string]string{
-		"--interval 1m":                "require --complete",
-		"--complete":                   "--complete requires --from",
-		"--complete --from 2026-11-27": "--complete requires --to",
-		"--complete --from 2026-11-27 --to 2026-11-28":                "an --interval of at least 1s",
+		"--pairs ETH-USD":                              "--pairs requires --complete",
+		"--complete --pairs=":                          "at least one pair",
+		"--complete --pairs ether":                     "want a pair",
+		"--interval 1m":                                "require --complete",
+		"--complete":                                   "--complete requires --from",
+		"--complete --from 2026-11-27":                 "--complete requires --to",
+		"--complete --from 2026-11-27 --to 2026-11-28": "an --interval of at least 1s",
 		"--complete --from 2026-11-27 --to 2026-11-28 --interval 1ms": "an --interval of at least 1s",
 	} {
 		expect(t, exitUsage, "", want, "", append([]string{"verify", "--signers", signer.String()}, strings.Fields(arguments)...)...)

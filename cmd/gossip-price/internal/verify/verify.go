@@ -47,7 +47,8 @@ A roster file lists one address per line, and can date changes to both:
   0x... from=2026-12-24T12:00:00Z
 
 With --complete, verify also reports missing rounds (GAP) and duplicate prices
-(DOUBLE) in a time range, for each pair in the input.
+(DOUBLE) in a time range. Name the expected pairs with --pairs. Otherwise it
+checks the pairs in the input, and can't notice that one is missing entirely.
 
 Exits with code 1 if the input is empty, if any row is invalid or unreadable, or
 if --complete finds a gap or duplicate.`
@@ -60,7 +61,8 @@ type verifyFlags struct {
 	complete bool
 	from     string
 	to       string
-	expected roundRange // zero without --complete
+	pairs    []price.Pair // sorted; empty means the pairs in the input
+	expected roundRange   // zero without --complete
 }
 
 // Command returns the verify command.
@@ -75,7 +77,7 @@ func Command(env *cli.Env) *cobra.Command {
 
   # Also check that no round in November is missing
   gossip-price verify --signers roster.txt --complete --interval 10m \
-    --from 2026-11-01 --to 2026-12-01 november.csv`,
+    --pairs ETH-USD,BTC-USD --from 2026-11-01 --to 2026-12-01 november.csv`,
 		Args: cli.OptionalArg,
 		RunE: func(c *cobra.Command, args []string) error { return runVerify(env, c, &flags, args) },
 	}
@@ -94,6 +96,7 @@ func (v *verifyFlags) register(c *cobra.Command) {
 		"accept only rows from network `NAME`; required if the input mixes networks")
 	f.BoolVar(&v.json, "json", false, "print one JSON object per row, then a summary object")
 	f.BoolVar(&v.complete, "complete", false, "also report missing rounds and duplicate prices")
+	f.Func("pairs", "with --complete, the comma-separated `PAIRS` that must have prices", v.addPairs)
 	cli.StartFlag(f, &v.from, "from", "with --complete, check rounds starting at or after `TIME`")
 	cli.TimeFlag(f, &v.to, "to",
 		"with --complete, check rounds starting before `TIME`; the same date as --from selects that whole day")
@@ -101,6 +104,19 @@ func (v *verifyFlags) register(c *cobra.Command) {
 		"with --complete, the `DURATION` of a round (the network's GP_FETCHPRICEINTERVAL)")
 	cli.DurationFlag(f, &v.expected.heartbeat, "heartbeat", 0,
 		"with --complete, the maximum `DURATION` between updates (GP_HEARTBEAT), if the network skips unchanged prices")
+}
+
+func (v *verifyFlags) addPairs(list string) error {
+	for _, name := range input.List(list) {
+		pair, err := input.Pair(name)
+		if err != nil {
+			return err
+		}
+		v.pairs = append(v.pairs, pair)
+	}
+	slices.Sort(v.pairs)
+	v.pairs = slices.Compact(v.pairs)
+	return nil
 }
 
 func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string) error {
@@ -135,6 +151,8 @@ func (v *verifyFlags) validate(given *pflag.FlagSet) error {
 	switch {
 	case hasRangeFlag && !v.complete:
 		return errors.New("--from, --to and --interval require --complete")
+	case given.Changed("pairs") && (!v.complete || len(v.pairs) == 0):
+		return errors.New("--pairs requires --complete and at least one pair")
 	case v.complete && v.from == "":
 		return errors.New("--complete requires --from")
 	case v.complete && v.to == "":
@@ -283,8 +301,11 @@ func (c *rowChecker) recordVerdict(row *consensus.Row, rowErr error) {
 	c.rounds[row.Pair] = rounds // store even if empty, so the whole range is reported as a gap
 }
 
-// pairs returns the sorted pairs that have at least one valid row. The result is never nil.
+// pairs returns the expected pairs, or else those with at least one valid row. The result is sorted and never nil.
 func (c *rowChecker) pairs() []price.Pair {
+	if len(c.flags.pairs) > 0 {
+		return c.flags.pairs
+	}
 	pairs := slices.AppendSeq([]price.Pair{}, maps.Keys(c.rounds))
 	slices.Sort(pairs)
 	return pairs
