@@ -80,7 +80,11 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 		}
 		changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
 	}
-	return m.withoutViews(ctx, func() error {
+	views, err := m.priceViews(ctx)
+	if err != nil {
+		return err
+	}
+	return m.withoutViews(ctx, views, func() error {
 		return m.rewrite(ctx, "ALTER TABLE prices "+strings.Join(changes, ", "))
 	})
 }

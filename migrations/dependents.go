@@ -7,17 +7,18 @@ import (
 )
 
 // dependents finds the objects that depend on the columns $1 of prices and its partitions, directly or
-// through views. It excludes objects that Postgres updates itself when a column type changes: constraints,
-// indexes, statistics, and the defaults of these columns.
+// through views. An empty $1 stands for the whole table. It excludes objects that Postgres updates itself when a
+// column type changes: constraints, indexes, statistics, and the defaults of these columns.
 const dependents = `WITH RECURSIVE family (relation) AS (
 	SELECT 'prices'::regclass::oid
 	UNION
 	SELECT inhrelid FROM family JOIN pg_inherits ON inhparent = relation
 ), found (class, object, part, depth) AS (
 	SELECT classid, objid, objsubid, 1
-	FROM family JOIN pg_attribute ON attrelid = relation AND attname = ANY(string_to_array($1, ' '))
-		JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = relation AND refobjsubid = attnum
-	WHERE classid NOT IN ('pg_constraint'::regclass, 'pg_statistic_ext'::regclass)
+	FROM family JOIN pg_depend ON refclassid = 'pg_class'::regclass AND refobjid = relation
+		LEFT JOIN pg_attribute ON attrelid = relation AND attnum = refobjsubid
+	WHERE ($1 = '' OR attname = ANY(string_to_array($1, ' ')))
+		AND classid NOT IN ('pg_constraint'::regclass, 'pg_statistic_ext'::regclass)
 		AND NOT (classid = 'pg_class'::regclass AND objid IN (SELECT indexrelid FROM pg_index))
 		AND NOT (classid = 'pg_attrdef'::regclass AND objid IN (SELECT oid FROM pg_attrdef WHERE adnum = attnum))
 	UNION

@@ -2,7 +2,7 @@
 // creates the database role for nodes (see package grants).
 //
 // Migrations are additive. A change that would drop or alter an existing object is rejected, except for the
-// conversion that Options.Decimals requests. Tables, columns, indexes and check constraints that the user has
+// conversions that Options requests. Tables, columns, indexes and check constraints that the user has
 // added are left untouched.
 package migrations
 
@@ -44,7 +44,10 @@ type Options struct {
 	// 3192.430000000000000000, as release 64e38eb does. The values are equal either way. Changing the format
 	// rewrites the whole table. If Decimals is empty, the table keeps its format.
 	Decimals string
-	PlanOnly bool // report the statements without applying them
+	// Partition converts the prices table to monthly partitions, which rewrites it. A table that is already
+	// partitioned stays that way regardless.
+	Partition bool
+	PlanOnly  bool // report the statements without applying them
 	// Progress, if not nil, is called periodically during a long statement with the elapsed time.
 	Progress func(statement string, running time.Duration)
 
@@ -116,6 +119,11 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	}
 	if err := m.setDecimals(ctx, o.Decimals, digits); err != nil {
 		return nil, err
+	}
+	if o.Partition {
+		if err := m.partition(ctx); err != nil {
+			return nil, err
+		}
 	}
 	if o.NodeURL != "" {
 		ran, err := nodes.Apply(ctx, tx)

@@ -34,6 +34,16 @@ func (m *migration) run(ctx context.Context, statement string) error {
 	return nil
 }
 
+// runAll runs statements until one fails.
+func (m *migration) runAll(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if err := m.run(ctx, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // The causes of a lock timeout.
 const (
 	migrationRunning = "another migration is running on this database"

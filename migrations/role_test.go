@@ -268,7 +268,7 @@ func roleSlowLogin(t *testing.T, owner, node string) {
 	migrate(t, owner, u.String())
 }
 
-// roleRowSecurity has a host that turns it on for all tables: "run: gossip-price migrate" alone would not help.
+// roleRowSecurity has a provider that enables it on all tables. The error must name that cause.
 func roleRowSecurity(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
 	do(t, owner, "ALTER TABLE price_store ENABLE ROW LEVEL SECURITY")

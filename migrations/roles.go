@@ -7,13 +7,16 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// nodeGrants generates the GRANT statements that node roles are missing for the current schema. $1 lists the
+// nodeGrants generates the privileges and policies that node roles are missing in the current schema. $1 lists the
 // columns that nodes write.
 //
 // Each node may have its own role. A role is considered a node role if it was granted INSERT on the id column
 // and can read prices, as every node must. Privileges inherited from a group are not granted again. Database
 // and schema privileges are never granted here: they don't change between versions, so a role without them
 // was locked out deliberately.
+//
+// Row-level security denies everything by default, and some providers enable it on every new table. A node role
+// therefore gets a policy for each statement that no policy permits yet.
 const nodeGrants = `WITH nodes AS (
 	SELECT DISTINCT role.oid, rolname
 	FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid,
@@ -29,8 +32,18 @@ const nodeGrants = `WITH nodes AS (
 	SELECT oid, rolname, 'price_store', 'SELECT' FROM nodes
 	WHERE NOT has_table_privilege(oid, 'price_store', 'SELECT')
 )
-SELECT format('GRANT %s ON TABLE %I.%I TO %I', rights, current_schema(), relation, rolname)
-FROM lacking ORDER BY rolname, relation, rights`
+(SELECT format('GRANT %s ON TABLE %I.%I TO %I', rights, current_schema(), relation, rolname)
+FROM lacking ORDER BY rolname, relation, rights)
+UNION ALL
+(SELECT format('CREATE POLICY %I ON %I.%I FOR %s TO %I %s (true)',
+	lower(command) || '_' || rolname, current_schema(), relation, command, rolname, clause)
+FROM nodes, (VALUES
+	('prices', 'SELECT', 'r', 'USING'), ('prices', 'INSERT', 'a', 'WITH CHECK'), ('price_store', 'SELECT', 'r', 'USING')
+) needed (relation, command, code, clause) JOIN pg_class ON pg_class.oid = relation::regclass
+WHERE relrowsecurity AND NOT EXISTS (SELECT FROM pg_policy, unnest(polroles) target
+	WHERE polrelid = pg_class.oid AND polpermissive AND polcmd::text IN ('*', code)
+		AND (target = 0 OR pg_has_role(nodes.oid, target, 'USAGE')))
+ORDER BY 1)`
 
 // grantToNodes grants every node role the table privileges that this version needs. It never revokes any.
 func (m *migration) grantToNodes(ctx context.Context) error {
@@ -38,10 +51,5 @@ func (m *migration) grantToNodes(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read privileges of node roles: %w", err)
 	}
-	for _, statement := range statements {
-		if err := m.run(ctx, statement); err != nil {
-			return err
-		}
-	}
-	return nil
+	return m.runAll(ctx, statements...)
 }

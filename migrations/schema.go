@@ -140,19 +140,24 @@ func additions(ctx context.Context, driver migrate.Driver, wanted *schema.Schema
 	return added, nil
 }
 
-// keepPartitions preserves partitioning that the user has set up. It also keeps the current primary key,
-// which Postgres requires to include the partition key.
+// keepPartitions preserves the table's partitioning and its primary key, as long as that contains id. Postgres and
+// TimescaleDB both require the key to include the partitioning column.
 func keepPartitions(current, wanted *schema.Table) {
-	isPartition := func(a schema.Attr) bool {
-		_, is := a.(*postgres.Partition)
-		return is
-	}
-	i := slices.IndexFunc(current.Attrs, isPartition)
-	if i < 0 || current.PrimaryKey == nil {
+	if current.PrimaryKey == nil {
 		return
 	}
-	wanted.Attrs = append(wanted.Attrs, current.Attrs[i])
-	wanted.PrimaryKey = current.PrimaryKey
+	keepKey := slices.ContainsFunc(current.PrimaryKey.Parts, func(part *schema.IndexPart) bool {
+		return part.C != nil && part.C.Name == "id"
+	})
+	for _, attribute := range current.Attrs {
+		if _, is := attribute.(*postgres.Partition); is {
+			wanted.Attrs = append(wanted.Attrs, attribute)
+			keepKey = true
+		}
+	}
+	if keepKey {
+		wanted.PrimaryKey = current.PrimaryKey
+	}
 }
 
 // keepExpressions excludes the expressions of generated columns from the diff, because Postgres normalizes

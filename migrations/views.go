@@ -9,13 +9,9 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
-// withoutViews drops the views that depend on the price columns, calls change, and recreates the views.
-// Postgres can't change the type of a column while a view uses it.
-func (m *migration) withoutViews(ctx context.Context, change func() error) error {
-	views, err := m.priceViews(ctx)
-	if err != nil {
-		return err
-	}
+// withoutViews drops views, which are listed with dependencies first, calls change, and recreates them. Postgres
+// can't replace a table or change the type of a column while a view uses it.
+func (m *migration) withoutViews(ctx context.Context, views []string, change func() error) (err error) {
 	for _, name := range slices.Backward(views) { // lock in the same order as readers, to avoid deadlocks
 		if err := m.lockView(ctx, name); err != nil {
 			return err
@@ -69,7 +65,7 @@ func (m *migration) lockView(ctx context.Context, name string) error {
 	return nil
 }
 
-// checkGrantors rejects a view with privileges granted by a role other than its owner. Such a grant is
+// checkGrantors rejects a view or table with privileges granted by a role other than its owner. Such a grant is
 // revoked together with the grantor's own, and only the grantor could recreate it that way.
 func (m *migration) checkGrantors(ctx context.Context, name string) error {
 	const query = `SELECT DISTINCT pg_get_userbyid(grantor) AS role
@@ -77,10 +73,10 @@ func (m *migration) checkGrantors(ctx context.Context, name string) error {
 		WHERE pg_class.oid = $1::regclass AND grantor <> relowner ORDER BY role`
 	roles, err := m.queryStrings(ctx, query, name)
 	if err != nil {
-		return fmt.Errorf("read grantors of view %s: %w", name, err)
+		return fmt.Errorf("read grantors of %s: %w", name, err)
 	}
 	if len(roles) > 0 {
-		return fmt.Errorf("view %s has privileges granted by %s rather than by its owner; "+
+		return fmt.Errorf("%s has privileges granted by %s rather than by its owner; "+
 			"revoke them, run migrate again, then grant them again",
 			name, strings.Join(roles, ", "))
 	}
@@ -125,12 +121,12 @@ func (m *migration) readView(ctx context.Context, name string) (view, error) {
 	if err != nil {
 		return v, fmt.Errorf("read owner and comments of view %s: %w", name, err)
 	}
-	v.privileges, err = m.viewPrivileges(ctx, name)
+	v.privileges, err = m.privileges(ctx, name)
 	return v, err
 }
 
-// viewPrivileges returns the privileges on a view and its columns, sorted.
-func (m *migration) viewPrivileges(ctx context.Context, name string) (privileges []privilege, err error) {
+// privileges returns the privileges on a view or table and its columns, sorted.
+func (m *migration) privileges(ctx context.Context, name string) (privileges []privilege, err error) {
 	const query = `SELECT privilege_type || coalesce(' (' || quote_ident(attname) || ')', '') AS what,
 			CASE grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(grantee)) END AS role,
 			bool_or(is_grantable)
@@ -139,17 +135,18 @@ func (m *migration) viewPrivileges(ctx context.Context, name string) (privileges
 			FROM pg_class, aclexplode(coalesce(relacl, acldefault('r', relowner))) given
 			WHERE oid = $1::regclass
 			UNION ALL
-			SELECT attname, given.* FROM pg_attribute, aclexplode(attacl) given WHERE attrelid = $1::regclass
+			SELECT attname, given.* FROM pg_attribute, aclexplode(attacl) given
+			WHERE attrelid = $1::regclass AND NOT attisdropped
 		) all_given GROUP BY what, role ORDER BY what, role`
 	rows, err := m.tx.QueryContext(ctx, query, name)
 	if err != nil {
-		return nil, fmt.Errorf("read privileges on view %s: %w", name, err)
+		return nil, fmt.Errorf("read privileges on %s: %w", name, err)
 	}
 	defer func() { _ = rows.Close() }()
 	for rows.Next() {
 		var r privilege
 		if err := rows.Scan(&r.what, &r.role, &r.grantable); err != nil {
-			return nil, fmt.Errorf("read privileges on view %s: %w", name, err)
+			return nil, fmt.Errorf("read privileges on %s: %w", name, err)
 		}
 		privileges = append(privileges, r)
 	}
@@ -158,10 +155,8 @@ func (m *migration) viewPrivileges(ctx context.Context, name string) (privileges
 
 // restoreView recreates a view and verifies that it matches the original.
 func (m *migration) restoreView(ctx context.Context, v view) error {
-	for _, statement := range append([]string{v.definition}, v.properties...) {
-		if err := m.run(ctx, statement); err != nil {
-			return err
-		}
+	if err := m.runAll(ctx, append([]string{v.definition}, v.properties...)...); err != nil {
+		return err
 	}
 	if err := m.restorePrivileges(ctx, v); err != nil {
 		return err
@@ -178,10 +173,10 @@ func (m *migration) restoreView(ctx context.Context, v view) error {
 	return nil
 }
 
-// restorePrivileges restores a view's original privileges, and revokes any extra ones that the new view
-// received by default.
+// restorePrivileges restores the original privileges of a view or table, and revokes any extra ones that the new
+// one received by default.
 func (m *migration) restorePrivileges(ctx context.Context, v view) error {
-	byDefault, err := m.viewPrivileges(ctx, v.name)
+	byDefault, err := m.privileges(ctx, v.name)
 	if err != nil {
 		return err
 	}

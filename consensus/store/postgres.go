@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -32,8 +34,9 @@ const (
 // statements. No statement relies on startup parameters, because a connection pooler may drop them.
 type postgres struct {
 	pool          *pgxpool.Pool
-	searchPath    string // from the URL; if empty, the session default applies
-	hasNoPassword bool   // neither the URL nor a passfile supplied a password at startup
+	searchPath    string       // from the URL; if empty, the session default applies
+	hasNoPassword bool         // neither the URL nor a passfile supplied a password at startup
+	partitioned   atomic.Value // the day and the months of the last call to addPartitions
 }
 
 func openPostgres(ctx context.Context, databaseURL string) (database, error) {
@@ -129,6 +132,32 @@ func (p *postgres) insertStatement(rows []consensus.Row, returned *columns.Set) 
 	text := fmt.Sprintf(insertSQL,
 		written, strings.Join(casts, ", "), strings.Join(arrays, ", "), selectList(p, returned))
 	return statement{text: text, arguments: arguments, writes: true}
+}
+
+// addPartitionsSQL calls the function that 'migrate --partition' creates. Another role's function with that name
+// must not run with the writer's privileges.
+const addPartitionsSQL = `DO $$ BEGIN
+	IF EXISTS (SELECT FROM pg_proc JOIN pg_class ON (pronamespace, proowner) = (relnamespace, relowner)
+		WHERE proname = 'prices_add_partitions' AND pg_class.oid = to_regclass('prices'))
+	THEN PERFORM prices_add_partitions('{%s}'::timestamptz[]); END IF;
+END $$`
+
+// addPartitions makes sure that a partitioned table has partitions for these rows and for the next two months. For
+// a node, that is one statement a day. A failure is harmless, because the table has a default partition.
+func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) {
+	months := make([]string, len(rows))
+	for i := range rows {
+		months[i] = rows[i].RoundTime.UTC().Format("2006-01") + "-01T00:00Z"
+	}
+	slices.Sort(months)
+	list := strings.Join(slices.Compact(months), ",")
+	key := time.Now().UTC().Format(time.DateOnly) + list
+	if len(rows) == 0 || p.partitioned.Swap(key) == key {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout/4)
+	defer cancel()
+	_ = p.send(ctx, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)
 }
 
 // timeAsText avoids a cast to text, whose output depends on DateStyle and TimeZone. It falls back to to_json

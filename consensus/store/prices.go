@@ -215,8 +215,8 @@ func (p *prices) readStoreID(ctx context.Context) (id string, err error) {
 		return nil
 	})
 	if err == nil && id == "" {
-		return "", fmt.Errorf("%w: table price_store returned no row; disable row-level security on it if "+
-			"that is enabled, otherwise run: gossip-price migrate", global.ErrSchema)
+		return "", fmt.Errorf("%w: table price_store has no row, or row-level security hides it; "+
+			"run: gossip-price migrate", global.ErrSchema)
 	}
 	return id, err
 }
@@ -260,6 +260,9 @@ func clampedRange[T any](list []T, from, to int) []T {
 }
 
 func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
+	if db, isPostgres := p.database.(*postgres); isPostgres {
+		db.addPartitions(ctx, rows)
+	}
 	done := Inserted{Refused: map[signing.Digest]string{}}
 	err := p.inserts.split(len(rows), func(from, to int) error {
 		rejectionLimit := maxRejected

@@ -57,7 +57,8 @@ func (p *prices) Price(ctx context.Context, id signing.Digest) (*consensus.Row, 
 	selected := columns.All()
 	text := fmt.Sprintf("SELECT %s FROM prices WHERE id = $1", selectList(p, selected))
 	var row *consensus.Row
-	err := p.run(ctx, statement{text: text, arguments: []any{id.String()}}, func(values [][]byte) (err error) {
+	byID := statement{text: text, arguments: []any{id.String()}}
+	err := p.read(ctx, Query{}, byID, func(values [][]byte) (err error) {
 		row, err = selected.Decode(values)
 		return err
 	})
@@ -100,7 +101,7 @@ func (p *prices) extendPage(ctx context.Context, page *Page, q Query, entries in
 		selectList(p, selected), strings.Join(where.texts, " AND "), entries)
 	page.Next = ""
 	visited := 0
-	return p.run(ctx, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
+	return p.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
 		if len(page.Rows) == q.Limit {
 			return nil // this row belongs to the next page
 		}

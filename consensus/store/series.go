@@ -143,7 +143,7 @@ func (s *Series) visitRowsWithoutProofs(
 	text := fmt.Sprintf("SELECT %s FROM prices WHERE %s ORDER BY round_time DESC, created_time, id LIMIT %d",
 		selectList(s.db, selected), strings.Join(where.texts, " AND "), q.Limit)
 	entries := 0
-	err = s.db.run(ctx, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
+	err = s.db.read(ctx, q, statement{text: text, arguments: where.arguments}, func(values [][]byte) error {
 		entries++
 		if row, err := selected.Decode(values); err == nil { // skip unreadable rows; List reports them
 			visit(row)
@@ -158,7 +158,7 @@ const maxNames = 5000
 
 // Networks returns the networks that have rows, in the database's sort order.
 func (s *Series) Networks(ctx context.Context) ([]string, error) {
-	networks, err := s.distinct(ctx, "network", "true")
+	networks, err := s.distinct(ctx, "network", "")
 	if err != nil {
 		return nil, fmt.Errorf("list networks: %w", err)
 	}
@@ -167,7 +167,7 @@ func (s *Series) Networks(ctx context.Context) ([]string, error) {
 
 // Pairs returns the pairs that have rows in this network, in the database's sort order.
 func (s *Series) Pairs(ctx context.Context) ([]price.Pair, error) {
-	names, err := s.distinct(ctx, "pair", "network = $1", s.network)
+	names, err := s.distinct(ctx, "pair", s.network)
 	if err != nil {
 		return nil, fmt.Errorf("list pairs: %w", err)
 	}
@@ -180,11 +180,15 @@ func (s *Series) Pairs(ctx context.Context) ([]price.Pair, error) {
 	return pairs, nil
 }
 
-// distinct returns the distinct values of a column. It emulates an index skip scan, because SELECT DISTINCT
-// would read every row.
-func (s *Series) distinct(ctx context.Context, column, where string, arguments ...any) ([]string, error) {
+// distinct returns the distinct values of a column, in one network unless column is network itself. It emulates an
+// index skip scan, because SELECT DISTINCT would read every row.
+func (s *Series) distinct(ctx context.Context, column, network string) ([]string, error) {
 	if s.db == nil {
 		return nil, nil
+	}
+	where, arguments := "network = $1", []any{network}
+	if column == "network" {
+		where, arguments = "true", nil
 	}
 	text := fmt.Sprintf(`WITH RECURSIVE found (name) AS (
 			SELECT min(%[1]s) FROM prices WHERE %[2]s
@@ -194,7 +198,8 @@ func (s *Series) distinct(ctx context.Context, column, where string, arguments .
 		) SELECT name FROM found WHERE name IS NOT NULL LIMIT %[3]d`,
 		column, where, maxNames)
 	var names []string
-	err := s.db.run(ctx, statement{text: text, arguments: arguments}, func(values [][]byte) error {
+	st := statement{text: text, arguments: arguments}
+	err := s.db.read(ctx, Query{Network: network}, st, func(values [][]byte) error {
 		names = append(names, string(values[0]))
 		return nil
 	})
@@ -227,6 +232,11 @@ func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Tim
 	found, err := s.lookUp(ctx, pairs, lookups)
 	if err != nil {
 		return nil, fmt.Errorf("read price changes: %w", err)
+	}
+	if s.db != nil && slices.ContainsFunc(found, func(points []Point) bool { return points[newest].Price.IsZero() }) {
+		if err := s.db.explainEmpty(ctx, Query{Network: s.network}); err != nil {
+			return nil, fmt.Errorf("read price changes: %w", err)
+		}
 	}
 	tickers := make([]Ticker, len(pairs))
 	for i, points := range found {

@@ -164,6 +164,11 @@ func examineRules() []Rule {
 		Meaning: "The node can't start without a writable data directory.",
 		Remedy:  "Set GP_DATADIR to a directory that the node's user owns.",
 	}, {
+		Name:    "database_access",
+		Worst:   Warning,
+		Meaning: "Another database role could alter prices, or a role can't see all of them.",
+		Remedy:  "Review the SQL in the message, and run it as the database owner.",
+	}, {
 		Name:    "ports",
 		Worst:   Failing,
 		Meaning: "The node can't start unless it can listen on its ports.",

@@ -43,7 +43,7 @@ func arrows() map[string][]string {
 			"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members",
 		},
 		"node/health/examine": {
-			"consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
+			"migrations/grants", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
 			"consensus/roster", "node/history", "node/members",
 		},
 		"node/internal/faultlog": {},

@@ -101,6 +101,7 @@ func (e *examination) untried(checks []health.Check) (missing []health.Check) {
 	}
 	if _, embedded := config.EmbeddedStore(e.cfg.StoreURL()); !embedded {
 		add("database_role", "can't read the database user's privileges")
+		add("database_access", "can't read the privileges of other database roles")
 	}
 	return missing
 }

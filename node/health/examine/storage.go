@@ -5,10 +5,12 @@ import (
 	"errors"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/migrations/grants"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
@@ -35,7 +37,7 @@ func checkDataDir(dataDir string) []health.Check {
 	return append(passed("data_folder", "%s is writable", dir), disk)
 }
 
-// checkStore connects to the database and checks the user's privileges.
+// checkStore connects to the database and checks the privileges of its roles.
 func (e *examination) checkStore(ctx context.Context) []health.Check {
 	url := e.cfg.StoreURL()
 	if file, embedded := config.EmbeddedStore(url); embedded {
@@ -54,9 +56,16 @@ func (e *examination) checkStore(ctx context.Context) []health.Check {
 	if err != nil { // the store check already reports the cause
 		return checks
 	}
-	return append(checks, health.Judge("database_role", health.Snapshot{
+	checks = append(checks, health.Judge("database_role", health.Snapshot{
 		Machine: health.Machine{Excess: excess, Missing: missing},
 	}))
+	switch findings, err := grants.Audit(ctx, url); {
+	case err != nil:
+		return checks
+	case len(findings) > 0:
+		return append(checks, health.New("database_access", health.Warning, strings.Join(findings, ";\n")))
+	}
+	return append(checks, passed("database_access", "no other role can alter prices, and no policy hides them")...)
 }
 
 // storeFailed describes a database error the way a running node would.

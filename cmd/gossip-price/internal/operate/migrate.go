@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/migrations"
+	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
 // MigrateCommand returns the migrate command.
@@ -32,9 +33,13 @@ large table for a while, so review the SQL with --plan first.
 
 New tables store prices as signed (3192.43). Tables created by release 64e38eb
 store 18 decimals (3192.430000000000000000). --decimals converts between the two
-formats. It rewrites the table under an exclusive lock; nodes keep their prices
-and store them afterward. Don't start pg_dump during the conversion, or the dump
-will contain an empty table.`,
+formats. --partition splits the table into monthly partitions, and from then on
+nodes and mirrors add new ones as needed. Both conversions rewrite the table
+under an exclusive lock; nodes keep their prices and store them afterward. Don't
+start pg_dump during a conversion, or the dump will contain an empty table.
+
+Finally, migrate warns about other roles that could alter prices, and about
+row-level security that hides rows.`,
 		Example: `  # Create the schema and a role for the nodes
   export GP_DATABASEURL=postgres://postgres:OWNER_PW@localhost/gossip_price
   export GP_NODEDATABASEURL=postgres://nodes:NODE_PW@localhost/gossip_price
@@ -42,12 +47,14 @@ will contain an empty table.`,
 
   # Review the SQL without applying it
   gossip-price migrate --plan
-  gossip-price migrate --decimals signed --plan`,
+  gossip-price migrate --decimals signed --plan
+  gossip-price migrate --partition --plan`,
 		Args: cobra.NoArgs,
 	}
 	database := c.Flags().String("database", "",
 		"database `URL` with the owner's credentials (default: GP_DATABASEURL)")
 	decimals := c.Flags().String("decimals", "", "convert stored prices to `FORMAT`: signed or 18")
+	partition := c.Flags().Bool("partition", false, "partition the prices table by month")
 	plan := c.Flags().Bool("plan", false, "print the SQL without applying it")
 	asJSON := c.Flags().Bool("json", false, "print the database, the SQL and whether it was applied, as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -60,9 +67,15 @@ will contain an empty table.`,
 			return err
 		}
 		cfg.DatabaseURL = cmp.Or(flagURL, cfg.DatabaseURL)
-		statements, err := migrate(c.Context(), env, cfg, input.Trim(*decimals), *plan)
+		statements, err := migrate(c.Context(), env, migrations.Options{
+			DatabaseURL: cfg.StoreURL(), NodeURL: cfg.NodeDatabaseURL,
+			Decimals: input.Trim(*decimals), Partition: *partition, PlanOnly: *plan,
+		})
 		if err != nil {
 			return err
+		}
+		if !*plan {
+			defer warnAboutAccess(c.Context(), env, cfg.StoreURL()) // after the SQL, where it will be seen
 		}
 		noteDottedRole(env, statements)
 		redacted := config.RedactURL(cfg.StoreURL())
@@ -99,21 +112,27 @@ func noteDottedRole(env *cli.Env, statements []string) {
 
 // migrate applies or plans the migration and returns its statements, never nil. It reports long-running
 // statements on stderr.
-func migrate(
-	ctx context.Context, env *cli.Env, cfg config.Config, decimals string, plan bool,
-) ([]string, error) {
-	if _, embedded := config.EmbeddedStore(cfg.StoreURL()); embedded {
+func migrate(ctx context.Context, env *cli.Env, o migrations.Options) ([]string, error) {
+	if _, embedded := config.EmbeddedStore(o.DatabaseURL); embedded {
 		return nil, errors.New("SQLite needs no migration; to migrate Postgres, " +
 			"set GP_DATABASEURL to the owner's URL, postgres://USER:PASSWORD@HOST/DATABASE")
 	}
-	statements, err := migrations.Run(ctx, migrations.Options{
-		DatabaseURL: cfg.StoreURL(),
-		NodeURL:     cfg.NodeDatabaseURL,
-		Decimals:    decimals,
-		PlanOnly:    plan,
-		Progress: func(statement string, running time.Duration) {
-			fmt.Fprintf(env.Stderr, "running for %s: %.80s...\n", running.Round(time.Second), statement)
-		},
-	})
+	o.Progress = func(statement string, running time.Duration) {
+		fmt.Fprintf(env.Stderr, "running for %s: %.80s...\n", running.Round(time.Second), statement)
+	}
+	statements, err := migrations.Run(ctx, o)
 	return append([]string{}, statements...), err
+}
+
+// warnAboutAccess prints the findings of an audit. The migration has been committed, so a failure is only a warning.
+func warnAboutAccess(ctx context.Context, env *cli.Env, url string) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	findings, err := grants.Audit(ctx, url)
+	if err != nil {
+		findings = []string{err.Error()}
+	}
+	for _, finding := range findings {
+		fmt.Fprintln(env.Stderr, "warning:", finding)
+	}
 }

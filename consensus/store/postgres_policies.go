@@ -1,0 +1,63 @@
+package store
+
+import (
+	"context"
+	"fmt"
+)
+
+// Row-level security hides rows without an error, so an empty result doesn't prove that there are no prices.
+
+// restrictedSQL returns a row if a policy, or the lack of one, may hide prices from the current user.
+const restrictedSQL = `SELECT quote_ident(current_user) WHERE row_security_active('prices') AND (
+	SELECT bool_or(polpermissive AND always) AND bool_and(polpermissive OR always)
+	FROM pg_policy, LATERAL (SELECT pg_get_expr(polqual, polrelid) = 'true') rule (always)
+	WHERE polrelid = 'prices'::regclass AND polcmd IN ('*', 'r')
+		AND EXISTS (SELECT FROM unnest(polroles) target WHERE target = 0 OR pg_has_role(target, 'USAGE'))
+) IS NOT TRUE`
+
+// Restriction describes the row-level security that may hide prices from the current user. It returns "" if there
+// is none.
+func (p *prices) Restriction(ctx context.Context) (description string, err error) {
+	if _, isPostgres := p.database.(*postgres); !isPostgres {
+		return "", nil
+	}
+	err = p.run(ctx, statement{text: restrictedSQL}, func(values [][]byte) error {
+		description = fmt.Sprintf("row-level security may hide prices from database user %s; to show them all, have "+
+			"the table's owner add a policy and drop any restrictive one: "+
+			"CREATE POLICY read_prices ON prices FOR SELECT TO %[1]s USING (true)", values[0])
+		return nil
+	})
+	return description, err
+}
+
+// explainEmpty is called when a query found nothing. It returns an error if a policy may be hiding every row of the
+// query's network and pair. If some are visible, the policy is taken to be deliberate.
+func (p *prices) explainEmpty(ctx context.Context, q Query) error {
+	restriction, err := p.Restriction(ctx)
+	if restriction == "" {
+		return err
+	}
+	visible := false
+	const anyRow = "SELECT 1 FROM prices WHERE $1 IN ('', network) AND $2 IN ('', pair) LIMIT 1"
+	err = p.run(ctx, statement{text: anyRow, arguments: []any{q.Network, string(q.Pair)}}, func([][]byte) error {
+		visible = true
+		return nil
+	})
+	if err != nil || visible {
+		return err
+	}
+	return fmt.Errorf("no matching rows are visible: %s", restriction)
+}
+
+// read is like run, for a statement that selects rows that match q.
+func (p *prices) read(ctx context.Context, q Query, st statement, visit visitor) error {
+	empty := true
+	err := p.run(ctx, st, func(values [][]byte) error {
+		empty = false
+		return visit(values)
+	})
+	if err == nil && empty {
+		return p.explainEmpty(ctx, q)
+	}
+	return err
+}

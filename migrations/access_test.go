@@ -1,0 +1,114 @@
+//go:build slow
+
+package migrations_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/migrations/grants"
+	"github.com/gossip-price/gossip-price/test/postgrestest"
+)
+
+func audit(t *testing.T, address string) []string {
+	t.Helper()
+	findings, err := grants.Audit(t.Context(), address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return findings
+}
+
+// TestAudit applies a provider's settings, and checks that the SQL in each finding removes it. OTHER is another role.
+func TestAudit(t *testing.T) {
+	t.Parallel()
+	const hide = "ALTER TABLE prices ENABLE ROW LEVEL SECURITY; "
+	for name, c := range map[string]struct{ setup, want string }{
+		"reader":             {"GRANT SELECT ON prices TO OTHER", ""},
+		"read-only view":     {"CREATE VIEW n AS SELECT count(*) FROM prices; GRANT ALL ON n TO OTHER", ""},
+		"open policy":        {hide + "CREATE POLICY open ON prices USING (true); GRANT SELECT ON prices TO OTHER", ""},
+		"all privileges":     {"GRANT ALL ON prices, price_store TO OTHER", "has DELETE, INSERT, TRIGGER, TRUNCATE, UPDATE on price_store, prices"},
+		"one column":         {"GRANT UPDATE (price) ON prices TO OTHER", "has UPDATE on prices"},
+		"backdating":         {"GRANT INSERT (created_time) ON prices TO OTHER", "has INSERT on prices"},
+		"public":             {"GRANT TRUNCATE ON prices TO PUBLIC", "role PUBLIC has TRUNCATE"},
+		"updatable view":     {"CREATE VIEW eth AS SELECT * FROM prices; GRANT DELETE ON eth TO OTHER", "has DELETE on eth"},
+		"predefined role":    {"GRANT pg_write_all_data TO OTHER", "as a member of pg_write_all_data"},
+		"CREATE on public":   {"GRANT CREATE ON SCHEMA public TO PUBLIC", "every role can create objects"},
+		"no policy":          {hide + "GRANT SELECT ON prices TO OTHER", "limits SELECT on prices for role"},
+		"hidden ID":          {"ALTER TABLE price_store ENABLE ROW LEVEL SECURITY", "limits SELECT on price_store"},
+		"conditional policy": {hide + "CREATE POLICY a ON prices USING (network = 'a')", "limits INSERT on prices"},
+		"restrictive policy": {
+			hide + "CREATE POLICY open ON prices USING (true); CREATE POLICY a ON prices AS RESTRICTIVE FOR SELECT USING (false)",
+			"DROP POLICY a ON prices",
+		},
+	} {
+		t.Run(name, func(t *testing.T) { // roles belong to the server, so the cases can't share one
+			t.Parallel()
+			owner, node := postgrestest.Start(t).NodeDatabase(t)
+			do(t, owner, "CREATE ROLE other; REVOKE CREATE ON SCHEMA public FROM PUBLIC")
+			migrate(t, owner, node)
+			do(t, owner, c.setup)
+			findings := audit(t, node)
+			if all := strings.Join(findings, "\n"); !strings.Contains(all, c.want) || c.want == "" && all != "" {
+				t.Fatalf("findings: %q, want %q", findings, c.want)
+			}
+			for _, finding := range findings {
+				_, fix, _ := strings.Cut(finding, "run: ")
+				do(t, owner, fix)
+			}
+			if findings := audit(t, owner); len(findings) > 0 {
+				t.Errorf("after the fixes: %q", findings)
+			}
+			storeRound(t, owner, node, time.Now().Truncate(time.Second))
+		})
+	}
+}
+
+func TestHiddenRowsAreReported(t *testing.T) {
+	t.Parallel()
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	migrate(t, owner, node)
+	storeRound(t, owner, node, time.Now().Add(-time.Hour).Truncate(time.Second))
+	prices, err := store.Open(t.Context(), node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = prices.Close() }()
+	expectHidden := func(want bool) {
+		t.Helper()
+		ctx, errs := t.Context(), map[string]error{}
+		series := store.NewSeries(prices, "acme", store.Pace{Interval: time.Minute}, time.Now)
+		_, errs["List"] = prices.List(ctx, store.Query{Network: "acme"})
+		_, errs["List of an empty range"] = prices.List(ctx, store.Query{Network: "acme", Since: time.Now()})
+		_, errs["Price"] = prices.Price(ctx, signing.Digest{})
+		_, errs["Networks"] = series.Networks(ctx)
+		_, errs["Pairs"] = series.Pairs(ctx)
+		_, errs["Tickers"] = series.Tickers(ctx, []price.Pair{"ETH-USD"}, time.Now())
+		_, errs["Candles"] = series.Candles(ctx, store.CandleQuery{Pair: "ETH-USD", Every: time.Hour})
+		for name, err := range errs {
+			if (err != nil) != want || want && !strings.Contains(err.Error(), "CREATE POLICY") {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+	do(t, owner, "ALTER TABLE prices ENABLE ROW LEVEL SECURITY; ALTER TABLE price_store ENABLE ROW LEVEL SECURITY")
+	expectHidden(true)
+	do(t, owner, "CREATE POLICY tenant ON prices FOR SELECT USING (network = 'other')")
+	expectHidden(true)
+	do(t, owner, "ALTER POLICY tenant ON prices USING (network = 'acme')")
+	expectHidden(false)
+
+	do(t, owner, "DROP POLICY tenant ON prices")
+	migrate(t, owner, "") // adds the policies of every node role
+	upToDate(t, owner, node)
+	storeRound(t, owner, node, time.Now().Truncate(time.Second))
+	if _, err := prices.Check(t.Context()); err != nil {
+		t.Error(err)
+	}
+	do(t, owner, "DELETE FROM prices") // an empty table is not an error
+	expectHidden(false)
+}

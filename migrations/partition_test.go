@@ -1,0 +1,258 @@
+//go:build slow
+
+package migrations_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/migrations"
+	"github.com/gossip-price/gossip-price/test/postgrestest"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+func TestPartition(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for name, test := range map[string]func(t *testing.T, owner, node string){
+		"new table":           partitionNewTable,
+		"released table":      partitionReleasedTable,
+		"under live writes":   partitionBesideNodes,
+		"user's objects":      partitionKeepsObjects,
+		"blocking objects":    partitionRejectsObjects,
+		"partitioned by hand": partitionByHand,
+		"default privileges":  partitionDefaultPrivileges,
+		"limits of a node":    partitionFunctionLimits,
+		"time series key":     timeSeriesKey,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			owner, node := server.NodeDatabase(t)
+			test(t, owner, node)
+		})
+	}
+}
+
+// partitionByMonth converts the table, and checks that the plan matches and that a second run does nothing.
+func partitionByMonth(t *testing.T, owner, node string) {
+	t.Helper()
+	o := migrations.Options{DatabaseURL: owner, NodeURL: node, Partition: true, PlanOnly: true}
+	plan, err := migrations.Run(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	o.PlanOnly = false
+	if ran, err := migrations.Run(t.Context(), o); err != nil || !slices.Equal(plan, ran) {
+		t.Fatalf("planned %q, ran %q: %v", plan, ran, err)
+	}
+	if again, err := migrations.Run(t.Context(), o); err != nil || len(again) > 0 {
+		t.Errorf("then ran %q, %v", again, err)
+	}
+	upToDate(t, owner, node)
+}
+
+func partitionNames(t *testing.T, owner string) string {
+	t.Helper()
+	return ask(t, owner, `SELECT string_agg(inhrelid::regclass::text, ' ' ORDER BY inhrelid::regclass::text)
+		FROM pg_inherits WHERE inhparent = 'prices'::regclass`)
+}
+
+// monthName returns the name of the partition that is some months ahead.
+func monthName(ahead int) string {
+	now := time.Now().UTC()
+	return time.Date(now.Year(), now.Month()+time.Month(ahead), 1, 0, 0, 0, 0, time.UTC).Format("prices_2006_01")
+}
+
+// storeRound inserts a row the way a node does, and returns the partition that received it.
+func storeRound(t *testing.T, owner, node string, round time.Time) string {
+	t.Helper()
+	prices, err := store.Open(t.Context(), node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = prices.Close() }()
+	row := storetest.Unsigned(t, "acme", "ETH-USD", round, "3192.43")
+	for _, want := range []int{1, 0} { // the second insert is a duplicate
+		if done, err := prices.Insert(t.Context(), []consensus.Row{row}); err != nil || len(done.New) != want {
+			t.Fatalf("inserted %+v, %v", done, err)
+		}
+	}
+	return ask(t, owner, "SELECT tableoid::regclass FROM prices WHERE id = '"+row.ID.String()+"'")
+}
+
+func partitionNewTable(t *testing.T, admin, node string) {
+	owner := ordinaryOwner(t, admin, node)
+	do(t, admin, "ALTER ROLE "+user(t, owner)+" CREATEROLE; ALTER ROLE "+user(t, owner)+" SET timezone = 'Asia/Tokyo'")
+	partitionByMonth(t, owner, node)
+	want := strings.Join([]string{monthName(0), monthName(1), monthName(2), "prices_default"}, " ")
+	if got := partitionNames(t, owner); got != want {
+		t.Errorf("partitions: %s, want %s", got, want)
+	}
+	// Three months later, these partitions would be in the past.
+	do(t, owner, fmt.Sprintf("DROP TABLE %s, %s, %s", monthName(0), monthName(1), monthName(2)))
+	if got := storeRound(t, owner, node, time.Now().Truncate(time.Second)); got != monthName(0) {
+		t.Errorf("the current round is in %s", got)
+	}
+	if got := partitionNames(t, owner); got != want {
+		t.Errorf("partitions after an insert: %s, want %s", got, want)
+	}
+	if got := storeRound(t, owner, node, time.Date(2024, 2, 29, 23, 59, 59, 0, time.UTC)); got != "prices_2024_02" {
+		t.Errorf("an old round is in %s", got)
+	}
+}
+
+func partitionReleasedTable(t *testing.T, owner, node string) {
+	released(t, owner)
+	insertPrice(t, owner)
+	do(t, owner, `INSERT INTO prices SELECT (jsonb_populate_record(p, jsonb_build_object('id', at, 'round_time', at))).*
+		FROM prices p, unnest(ARRAY['2025-01-31 23:59:59+00', '2025-02-01 00:00+00', '1970-01-01 00:00+00', '-infinity']) at`)
+	const rows = "SELECT string_agg(p::text, E'\n' ORDER BY id) FROM prices p"
+	before := ask(t, owner, rows)
+	partitionByMonth(t, owner, node)
+	if after := ask(t, owner, rows); after != before {
+		t.Errorf("the rows changed from\n%s\nto\n%s", before, after)
+	}
+	const placed = "SELECT string_agg(tableoid::regclass::text, ' ' ORDER BY round_time) FROM prices WHERE id <> '1'"
+	if got := ask(t, owner, placed); got != "prices_default prices_default prices_2025_01 prices_2025_02" {
+		t.Errorf("the rows are in %s", got)
+	}
+	show(t, owner, "signed")
+}
+
+func partitionBesideNodes(t *testing.T, owner, node string) {
+	apply(t, owner)
+	do(t, owner, "CREATE VIEW total AS SELECT count(*) FROM prices")
+	count := besideNodes(t, owner, func() { partitionByMonth(t, owner, node) })
+	if got := ask(t, owner, "TABLE total"); got != fmt.Sprint(count) {
+		t.Errorf("%s rows, want %d", got, count)
+	}
+}
+
+func partitionKeepsObjects(t *testing.T, admin, node string) {
+	owner := ordinaryOwner(t, admin, node)
+	apply(t, owner)
+	migrate(t, admin, node)
+	insertPrice(t, owner)
+	do(t, owner, `ALTER TABLE prices ADD COLUMN gone int, ADD COLUMN note text DEFAULT 'none',
+			ADD COLUMN twice numeric GENERATED ALWAYS AS (2 * price) STORED, ADD CHECK (observers < 100);
+		GRANT UPDATE (note, gone) ON prices TO pg_monitor;
+		ALTER TABLE prices DROP COLUMN gone;
+		COMMENT ON TABLE prices IS 'signed prices';
+		CREATE INDEX by_price ON prices (price) WHERE price > 1;
+		CREATE TABLE seen (id text);
+		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+			AS 'BEGIN INSERT INTO seen VALUES (NEW.id); RETURN NEW; END';
+		CREATE TRIGGER note AFTER INSERT ON prices FOR EACH ROW EXECUTE FUNCTION note();
+		CREATE TRIGGER off AFTER INSERT ON prices FOR EACH ROW EXECUTE FUNCTION note();
+		ALTER TABLE prices DISABLE TRIGGER off, ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+		CREATE POLICY tenant ON prices USING (network = 'acme') WITH CHECK (price > 0)`)
+	const describe = `SELECT concat_ws(E'\n', relowner::regrole, relrowsecurity, relforcerowsecurity, obj_description(oid),
+			(SELECT array_agg(item::text ORDER BY item::text) FROM unnest(relacl) item),
+			(SELECT array_agg(attname || coalesce(attacl::text, '') ORDER BY attnum) FROM pg_attribute
+				WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped),
+			(SELECT array_agg(indexname ORDER BY indexname) FROM pg_indexes WHERE tablename = relname),
+			(SELECT array_agg(conname ORDER BY conname) FROM pg_constraint WHERE conrelid = c.oid),
+			(SELECT array_agg(p::text) FROM pg_policies p), (SELECT array_agg(p::text) FROM prices p))
+		FROM pg_class c WHERE oid = 'prices'::regclass`
+	before := ask(t, admin, describe)
+	partitionByMonth(t, admin, node)
+	if after := ask(t, admin, describe); after != before {
+		t.Errorf("the table changed from\n%s\nto\n%s", before, after)
+	}
+	storeRound(t, admin, node, time.Now().Truncate(time.Second))
+	if got := ask(t, admin, "SELECT count(*) FROM seen"); got != "1" {
+		t.Errorf("the triggers fired %s times, want once for the new row", got)
+	}
+	if got := ask(t, admin, "SELECT count(DISTINCT tableowner) FROM pg_tables WHERE tablename LIKE 'prices%'"); got != "1" {
+		t.Errorf("the table and its partitions have %s owners", got)
+	}
+}
+
+func partitionRejectsObjects(t *testing.T, owner, _ string) {
+	apply(t, owner)
+	insertPrice(t, owner)
+	for _, c := range []struct{ create, drop, want string }{
+		{"CREATE MATERIALIZED VIEW daily AS TABLE prices", "DROP MATERIALIZED VIEW daily", "materialized view daily"},
+		{"CREATE TABLE used (id text REFERENCES prices)", "DROP TABLE used", "used_id_fkey"},
+		{"CREATE TABLE chunk () INHERITS (prices)", "DROP TABLE chunk", "table chunk"},
+		{"CREATE PUBLICATION feed FOR TABLE prices", "DROP PUBLICATION feed", "feed"},
+		{"ALTER TABLE prices ADD n int GENERATED ALWAYS AS IDENTITY", "ALTER TABLE prices DROP n", "sequence prices_n_seq"},
+		{"CREATE RULE keep AS ON DELETE TO prices DO INSTEAD NOTHING", "DROP RULE keep ON prices", "rule keep"},
+	} {
+		do(t, owner, c.create)
+		before := everything(t, owner)
+		_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
+		if err == nil || !strings.Contains(err.Error(), c.want) || everything(t, owner) != before {
+			t.Errorf("after %s: %v", c.create, err)
+		}
+		do(t, owner, c.drop)
+	}
+}
+
+func partitionByHand(t *testing.T, owner, node string) {
+	partition(t, owner)
+	do(t, owner, "DROP TABLE prices_2026; "+
+		"CREATE TABLE prices_2026 PARTITION OF prices FOR VALUES FROM ('2026-01-01Z') TO ('2027-01-01Z')")
+	partitionByMonth(t, owner, node)
+	for round, want := range map[time.Time]string{
+		time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC): "prices_2026",
+		time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC): "prices_2025_03",
+	} {
+		if got := storeRound(t, owner, node, round); got != want {
+			t.Errorf("%s is in %s, want %s", round, got, want)
+		}
+	}
+}
+
+func partitionDefaultPrivileges(t *testing.T, owner, node string) {
+	migrate(t, owner, node)
+	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC")
+	partitionByMonth(t, owner, node)
+	storeRound(t, owner, node, time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC))
+	if findings := audit(t, node); len(findings) > 0 {
+		t.Errorf("findings: %q", findings)
+	}
+	do(t, node, "TABLE prices_2025_03") // pg_dump reads the partitions directly
+	do(t, owner, "ALTER TABLE prices ENABLE ROW LEVEL SECURITY")
+	migrate(t, owner, node)
+	storeRound(t, owner, node, time.Date(2025, 4, 1, 0, 0, 0, 0, time.UTC))
+	if _, err := try(t, node, "TABLE prices_2025_04"); err == nil {
+		t.Error("a new partition bypasses row-level security")
+	}
+}
+
+func partitionFunctionLimits(t *testing.T, owner, node string) {
+	partitionByMonth(t, owner, node)
+	// A node of an earlier release doesn't call the function, so its row goes to the default partition.
+	do(t, node, strings.Replace(newRow("'old'"), "now()", "'2025-05-05'", 1))
+	before := partitionNames(t, owner)
+	do(t, node, "SELECT prices_add_partitions('{1999-01-01, 2025-05-05, 2999-01-01, infinity}')")
+	if after := partitionNames(t, owner); after != before {
+		t.Errorf("the partitions changed from %s to %s", before, after)
+	}
+	if got := storeRound(t, owner, node, time.Date(2025, 5, 6, 0, 0, 0, 0, time.UTC)); got != "prices_default" {
+		t.Errorf("the row is in %s", got)
+	}
+	do(t, owner, "REVOKE INSERT ON prices FROM "+user(t, node))
+	if _, err := try(t, node, "SELECT prices_add_partitions('{2025-06-01}')"); err == nil {
+		t.Error("a reader can add partitions")
+	}
+}
+
+// timeSeriesKey uses the primary key that TimescaleDB requires.
+func timeSeriesKey(t *testing.T, owner, node string) {
+	apply(t, owner)
+	do(t, owner, "ALTER TABLE prices DROP CONSTRAINT prices_pkey, ADD PRIMARY KEY (round_time, id)")
+	migrate(t, owner, node)
+	upToDate(t, owner, node)
+	storeRound(t, owner, node, time.Now().Truncate(time.Second))
+	do(t, owner, "ALTER TABLE prices DROP CONSTRAINT prices_pkey, ADD PRIMARY KEY (round_time, pair)")
+	if _, err := migrations.Apply(t.Context(), owner, ""); err == nil {
+		t.Error("a key without id was accepted")
+	}
+}
