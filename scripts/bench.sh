@@ -8,6 +8,8 @@
 #          Memory and CPU of idle nodes, compared with a bare libp2p host.
 #        scripts/bench.sh table [ROWS]
 #          Query times on a large table. The default of 10 million rows needs 40 GB in /tmp.
+#        scripts/bench.sh mirror [ROWS]
+#          Time and memory of mirror, compared with verify. The default of a million rows needs 8 GB in /tmp.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
@@ -95,10 +97,14 @@ case ${1:-} in
     need_postgres
     TEST_ROWS=${2:-10000000} measure '^TestLarge' ./consensus/store
     ;;
+  mirror)
+    need_postgres
+    TEST_ROWS=${2:-1000000} measure '^TestLargeMirror$' ./cmd/gossip-price
+    ;;
   input)
     say "this takes about three minutes"
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|load|idle|table|input|start [ARGUMENT...]" ;;
+  *) die "usage: scripts/bench.sh cost|load|idle|table|mirror|input|start [ARGUMENT...]" ;;
 esac

@@ -20,7 +20,9 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/contract"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/inspect"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/mirror"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/operate"
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/prune"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/read"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/serve"
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/verify"
@@ -120,7 +122,8 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 	root.SetErr(p.Stderr)
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand(root))
-	addGroup(root, "run", "Run:", serve.DevnetCommand(env), serve.RelayCommand(env), serve.ReplayCommand(env))
+	addGroup(root, "run", "Run:",
+		serve.DevnetCommand(env), serve.RelayCommand(env), mirror.Command(env), serve.ReplayCommand(env))
 	addGroup(root, "read", "Read:",
 		read.PricesCommand(env), read.CandlesCommand(env), read.PairsCommand(env),
 		inspect.StatusCommand(env), inspect.WhyCommand(env), contract.CalldataCommand(env))
@@ -128,7 +131,7 @@ Exit codes: 0 success, 1 failure, 2 usage error.`,
 		verify.Command(env), inspect.DoctorCommand(env), inspect.HealthcheckCommand(), p.versionCommand())
 	addGroup(root, "operate", "Operate:",
 		operate.OrgCommand(env), contract.Command(env), operate.KeygenCommand(env),
-		operate.ConfigCommand(env), operate.MigrateCommand(env))
+		operate.ConfigCommand(env), operate.MigrateCommand(env), prune.Command(env))
 	root.SetHelpCommandGroupID("operate")
 	root.SetCompletionCommandGroupID("operate")
 	root.InitDefaultCompletionCmd()

@@ -47,7 +47,7 @@ type raw struct {
 	SettlePeriod       variable `defaultValue:"30s" desc:"How long to wait after a price's last signature before writing it to the database."`
 	FlushInterval      variable `defaultValue:"30s" desc:"Interval between database writes. Each write stores the prices whose settle period has ended."`
 	ClockSkew          variable `defaultValue:"5s" desc:"Tolerated clock difference between nodes. Peers ignore messages that arrive more than this before or after their attempt, and observations whose timestamp is off by more than this plus 5 s."`
-	Archive            variable `defaultValue:"48h" desc:"Retention period for certificates and their observations in the journal, at least 24h. Pending prices are kept until they are stored, and database rows are never deleted."`
+	Archive            variable `defaultValue:"48h" desc:"Retention period for certificates and their observations in the journal, at least 24h. Pending prices are kept until they are stored, and database rows are kept until you prune them."`
 	APIAddr            variable `defaultValue:"127.0.0.1:9000" desc:"HOST:PORT of the HTTP server, which serves the status page, the /v1 API, /healthz, /readyz and /metrics."`
 	APIOrigins         variable `desc:"Comma-separated origins that may call the API from a browser (CORS), such as https://example.com, or * for any. By default, none may."`
 	MetricsAddr        variable `desc:"HOST:PORT of an additional listener that serves only /metrics, so that a remote Prometheus can scrape the node without access to the API."`

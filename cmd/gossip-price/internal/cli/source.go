@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
@@ -44,9 +43,7 @@ type SourceFlags struct {
 	node     string
 	database string
 	network  string
-
-	timing      store.Pace
-	timingFlags *pflag.FlagSet // nil unless RegisterTiming was called
+	timing   TimingFlags
 }
 
 // Register adds --url, --database and --network to a command.
@@ -60,14 +57,9 @@ func (s *SourceFlags) Register(c *cobra.Command) {
 	c.MarkFlagsMutuallyExclusive("url", "network")
 }
 
-// RegisterTiming adds --interval and --heartbeat, and must be called after Register. Pairs and Series depend
-// on how often the network signs a price, which a node knows but a database doesn't record.
+// RegisterTiming adds the TimingFlags, which Pairs and Series depend on. It must be called after Register.
 func (s *SourceFlags) RegisterTiming(c *cobra.Command) {
-	s.timingFlags = c.Flags()
-	DurationFlag(c.Flags(), &s.timing.Interval, "interval", 0,
-		"`DURATION` of a round (default: GP_FETCHPRICEINTERVAL, or inferred from recent rows)")
-	DurationFlag(c.Flags(), &s.timing.Heartbeat, "heartbeat", 0,
-		"maximum `DURATION` between updates (default: GP_HEARTBEAT if GP_DEVIATIONTHRESHOLD is set)")
+	s.timing.Register(c.Flags())
 	c.MarkFlagsMutuallyExclusive("url", "interval")
 	c.MarkFlagsMutuallyExclusive("url", "heartbeat")
 }
@@ -82,7 +74,7 @@ func (s *SourceFlags) Read(ctx context.Context, notes io.Writer, use func(Source
 		}
 		return use(nodeSource{Client: node, notes: notes})
 	}
-	timing, err := s.resolveTiming()
+	timing, err := s.timing.Resolve()
 	if err != nil {
 		return err
 	}
@@ -114,37 +106,6 @@ func (s *SourceFlags) resolveDatabase() (url, network string, err error) {
 		return "", "", err
 	}
 	return cmp.Or(url, cfg.StoreURL()), cmp.Or(s.network, cfg.Network), nil
-}
-
-// resolveTiming returns the timing from the flags, falling back to the settings. Interval is zero if neither
-// sets it.
-func (s *SourceFlags) resolveTiming() (store.Pace, error) {
-	const day = 24 * time.Hour
-	timing, given := s.timing, s.timingFlags
-	if given == nil {
-		return timing, nil
-	}
-	if given.Changed("interval") && (timing.Interval < time.Second || timing.Interval > day) {
-		return timing, fmt.Errorf("%w: --interval must be between 1s and 1d, got %s",
-			global.ErrUsage, timing.Interval)
-	}
-	if timing.Heartbeat < 0 || timing.Heartbeat > 366*day {
-		return timing, fmt.Errorf("%w: --heartbeat must be between 0 and 366d, got %s",
-			global.ErrUsage, timing.Heartbeat)
-	}
-	intervalIsSetting := !given.Changed("interval") && isSet("GP_FETCHPRICEINTERVAL")
-	heartbeatIsSetting := !given.Changed("heartbeat") && isSet("GP_DEVIATIONTHRESHOLD")
-	if !intervalIsSetting && !heartbeatIsSetting {
-		return timing, nil
-	}
-	cfg, err := config.LoadWithoutRoster()
-	if intervalIsSetting {
-		timing.Interval = cfg.FetchPriceInterval
-	}
-	if heartbeatIsSetting && cfg.DeviationThreshold > 0 {
-		timing.Heartbeat = cfg.Heartbeat
-	}
-	return timing, err
 }
 
 // isSet reports whether an environment variable has a non-empty value.
@@ -215,11 +176,23 @@ func openPrices(ctx context.Context, url string) (store.Prices, error) {
 	return store.OpenReader(ctx, url)
 }
 
+// restricted is implemented by the databases of package store.
+type restricted interface {
+	Restriction(ctx context.Context) (string, error)
+}
+
 // chooseNetwork handles a database that doesn't contain the requested network. If the database has exactly
 // one network and the user named none, it switches to that network. Otherwise it lists the available ones. It
 // never overrides an explicit choice, so a script can't get another network's prices.
 func (d *databaseSource) chooseNetwork(ctx context.Context, notes io.Writer, explicit bool) error {
 	networks, err := d.series(d.timing).Networks(ctx)
+	var restriction string
+	if db, ok := d.prices.(restricted); ok && err == nil {
+		restriction, err = db.Restriction(ctx)
+	}
+	if restriction != "" {
+		fmt.Fprintln(notes, "warning:", restriction)
+	}
 	switch {
 	case err != nil:
 		return err
@@ -229,7 +202,7 @@ func (d *databaseSource) chooseNetwork(ctx context.Context, notes io.Writer, exp
 	case len(networks) == 1 && !explicit:
 		d.network = networks[0]
 		fmt.Fprintf(notes, "showing network %.64s, the only one in this database\n", d.network)
-	default:
+	case restriction == "": // otherwise the network may only be hidden
 		const note = "this database has no prices for network %s; use --network to select one of: %s\n"
 		fmt.Fprintf(notes, note, d.network, listNames(networks))
 	}
@@ -242,7 +215,7 @@ func (d *databaseSource) List(ctx context.Context, q store.Query) (store.Page, e
 }
 
 func (d *databaseSource) Pairs(ctx context.Context) ([]api.Pair, error) {
-	timing, err := d.inferTiming(ctx, "")
+	timing, err := InferTiming(ctx, d.timing, d.prices, store.Query{Network: d.network})
 	if err != nil {
 		return nil, err
 	}
@@ -278,34 +251,12 @@ func (d *databaseSource) Series(ctx context.Context, pair price.Pair) (CandleSer
 	if err != nil {
 		return CandleSeries{}, err
 	}
-	timing, err := d.inferTiming(ctx, pair)
+	timing, err := InferTiming(ctx, d.timing, d.prices, store.Query{Network: d.network, Pair: pair})
 	return CandleSeries{Pair: pair, Pace: timing, Candles: d.series(timing).Candles}, err
 }
 
 func (d *databaseSource) series(timing store.Pace) *store.Series {
 	return store.NewSeries(d.prices, d.network, timing, time.Now)
-}
-
-// inferTiming fills in a missing interval with the shortest gap between recent rounds of pair, or of all
-// pairs if pair is empty. With fewer than two rounds, it uses the default interval.
-func (d *databaseSource) inferTiming(ctx context.Context, pair price.Pair) (store.Pace, error) {
-	timing := d.timing
-	if timing.Interval > 0 {
-		return timing, nil
-	}
-	const sample = 100
-	page, err := d.List(ctx, store.Query{Pair: pair, Limit: sample})
-	var gaps []time.Duration
-	for i := 1; i < len(page.Rows); i++ {
-		if gap := page.Rows[i-1].RoundTime.Sub(page.Rows[i].RoundTime.Time); gap > 0 {
-			gaps = append(gaps, gap)
-		}
-	}
-	timing.Interval = config.Default().FetchPriceInterval
-	if len(gaps) > 0 {
-		timing.Interval = slices.Min(gaps)
-	}
-	return timing, err
 }
 
 // choosePair returns the named pair, or the network's only pair if none is named.

@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+// TimingFlags says how often the network signs a price, which a node knows but a database doesn't record.
+type TimingFlags struct {
+	timing store.Pace
+	given  *pflag.FlagSet // nil unless Register was called
+}
+
+// Register adds --interval and --heartbeat.
+func (t *TimingFlags) Register(f *pflag.FlagSet) {
+	t.given = f
+	DurationFlag(f, &t.timing.Interval, "interval", 0,
+		"`DURATION` of a round (default: GP_FETCHPRICEINTERVAL, or inferred from recent rows)")
+	DurationFlag(f, &t.timing.Heartbeat, "heartbeat", 0,
+		"maximum `DURATION` between updates (default: GP_HEARTBEAT if GP_DEVIATIONTHRESHOLD is set)")
+}
+
+// Resolve returns the timing from the flags, falling back to the settings. Interval is zero if neither
+// sets it.
+func (t *TimingFlags) Resolve() (store.Pace, error) {
+	const day = 24 * time.Hour
+	timing, given := t.timing, t.given
+	if given == nil {
+		return timing, nil
+	}
+	if given.Changed("interval") && (timing.Interval < time.Second || timing.Interval > day) {
+		return timing, fmt.Errorf("%w: --interval must be between 1s and 1d, got %s",
+			global.ErrUsage, timing.Interval)
+	}
+	if timing.Heartbeat < 0 || timing.Heartbeat > 366*day {
+		return timing, fmt.Errorf("%w: --heartbeat must be between 0 and 366d, got %s",
+			global.ErrUsage, timing.Heartbeat)
+	}
+	intervalIsSetting := !given.Changed("interval") && isSet("GP_FETCHPRICEINTERVAL")
+	heartbeatIsSetting := !given.Changed("heartbeat") && isSet("GP_DEVIATIONTHRESHOLD")
+	if !intervalIsSetting && !heartbeatIsSetting {
+		return timing, nil
+	}
+	cfg, err := config.LoadWithoutRoster()
+	if intervalIsSetting {
+		timing.Interval = cfg.FetchPriceInterval
+	}
+	if heartbeatIsSetting && cfg.DeviationThreshold > 0 {
+		timing.Heartbeat = cfg.Heartbeat
+	}
+	return timing, err
+}
+
+// InferTiming fills in a missing interval with the shortest gap between the recent rounds that match q. With
+// fewer than two rounds, it uses the default interval.
+func InferTiming(ctx context.Context, timing store.Pace, prices store.Lister, q store.Query) (store.Pace, error) {
+	if timing.Interval > 0 {
+		return timing, nil
+	}
+	q.Limit = 100
+	page, err := prices.List(ctx, q)
+	var gaps []time.Duration
+	for i := 1; i < len(page.Rows); i++ {
+		if gap := page.Rows[i-1].RoundTime.Sub(page.Rows[i].RoundTime.Time); gap > 0 {
+			gaps = append(gaps, gap)
+		}
+	}
+	timing.Interval = config.Default().FetchPriceInterval
+	if len(gaps) > 0 {
+		timing.Interval = slices.Min(gaps)
+	}
+	return timing, err
+}

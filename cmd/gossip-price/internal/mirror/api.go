@@ -1,0 +1,208 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/members"
+)
+
+var _ api.SeriesNode = (*service)(nil)
+
+// service serves a mirror's database through the API of a node. It is the observer of a following mirror.
+type service struct {
+	*status
+	mirror *mirror
+	cfg    *config.Config
+	given  store.Pace // from the flags; the interval may be missing
+	feed   *api.Feed
+
+	mu     sync.Mutex                   // guards the fields below
+	latest map[price.Pair]consensus.Row // the newest valid row of each pair
+	timing store.Pace
+	series *store.Series
+}
+
+func newService(m *mirror, status *status, cfg *config.Config, timing store.Pace) *service {
+	s := &service{status: status, mirror: m, cfg: cfg, given: timing, latest: map[price.Pair]consensus.Row{}}
+	s.feed = api.NewFeed(time.Now(), s.Recorded)
+	return s
+}
+
+// load reads the newest price of each pair, so that the API works even if no source does.
+func (s *service) load(ctx context.Context) error {
+	pairs, err := store.NewSeries(s.mirror.prices, s.mirror.policy.Network, s.given, time.Now).Pairs(ctx)
+	if err != nil {
+		return err
+	}
+	for _, pair := range pairs {
+		row, err := s.PriceAt(ctx, pair, time.Now())
+		if err == nil {
+			s.advance(&row)
+		} else if !errors.Is(err, api.ErrNotFound) {
+			return err
+		}
+	}
+	return s.inferTiming(ctx)
+}
+
+// inferTiming derives the length of a round from the stored rows, unless a flag sets it.
+func (s *service) inferTiming(ctx context.Context) error {
+	m := s.mirror
+	timing, err := cli.InferTiming(ctx, s.given, m.prices, store.Query{Network: m.policy.Network, Pair: s.Pairs()[0]})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil && timing != s.timing {
+		s.timing, s.series = timing, store.NewSeries(m.prices, m.policy.Network, timing, time.Now)
+	}
+	return err
+}
+
+func (s *service) counted(src *source, r result, row *consensus.Row) {
+	s.rows.WithLabelValues(src.name, r.String()).Inc()
+	if row != nil {
+		s.advance(row)
+	}
+}
+
+// advance publishes a stored row if it is the newest of its pair.
+func (s *service) advance(row *consensus.Row) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if row.RoundTime.After(s.latest[row.Pair].RoundTime.Time) {
+		s.latest[row.Pair] = *row
+		s.latestRound.WithLabelValues(string(row.Pair)).Set(float64(row.RoundTime.Unix()))
+		s.feed.Stored(*row, signing.Address{})
+	}
+}
+
+func (s *service) Policy() consensus.Policy {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	policy := s.mirror.policy
+	policy.Interval, policy.Heartbeat = s.timing.Interval, s.timing.Heartbeat
+	if s.timing.Holds() {
+		policy.DeviationThreshold = 1 // any threshold makes the heartbeat count
+	}
+	policy.ClockSkew = s.cfg.ClockSkew + s.cfg.SettlePeriod + s.cfg.FlushInterval // a mirror sees only stored rows
+	return policy
+}
+
+// Pairs returns the pairs that have a price: those in GP_PAIRS first, then the others by name. The first one is
+// the API's default, so the list is never empty.
+func (s *service) Pairs() []price.Pair {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	preferred := s.cfg.PairOrder()
+	if len(s.latest) == 0 {
+		return preferred
+	}
+	rank := func(pair price.Pair) uint { return uint(slices.Index(preferred, pair)) } // -1 sorts last
+	return slices.SortedFunc(maps.Keys(s.latest), func(a, b price.Pair) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a, b))
+	})
+}
+
+func (s *service) Latest(pair price.Pair) (history.Latest, error) {
+	policy := s.Policy()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	row, found := s.latest[pair]
+	if !found {
+		return history.Latest{}, fmt.Errorf("%w: this mirror has no price for %s yet", api.ErrNotFound, pair)
+	}
+	latest := history.LatestOf(&policy, row, time.Now())
+	latest.Stored = true
+	return latest, nil
+}
+
+// PriceAt verifies the row that it returns, because others may write to the table too.
+func (s *service) PriceAt(ctx context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
+	verifier := s.mirror.policy.Verifier()
+	q := store.Query{Pair: pair, Until: at.Truncate(time.Second).Add(time.Second)}
+	for _, q.Limit = range []int{1, store.MaxRows} {
+		page, err := s.StoredPrices(ctx, q)
+		if err != nil {
+			return consensus.Row{}, err
+		}
+		if i := slices.IndexFunc(page.Rows, func(row consensus.Row) bool { return verifier.Verify(&row) == nil }); i >= 0 {
+			return page.Rows[i], nil
+		}
+	}
+	return consensus.Row{}, fmt.Errorf("%w: no valid %s price at or before that time", api.ErrNotFound, pair)
+}
+
+func (s *service) StoredPrices(ctx context.Context, q store.Query) (store.Page, error) {
+	q.Network = s.mirror.policy.Network
+	return s.mirror.prices.List(ctx, q)
+}
+
+func (s *service) Price(ctx context.Context, id signing.Digest) (consensus.Row, bool, error) {
+	row, err := s.mirror.prices.Price(ctx, id)
+	if row == nil {
+		return consensus.Row{}, false, cmp.Or(err, fmt.Errorf("%w: this mirror has no price %s", api.ErrNotFound, id))
+	}
+	return *row, true, nil
+}
+
+func (s *service) Series() *store.Series {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.series
+}
+
+// Rounds finds nothing, because only members see the observations.
+func (s *service) Rounds(context.Context, history.Query) ([]history.Round, error) { return nil, nil }
+
+// Network lists no members, because a mirror is not connected to any.
+func (s *service) Network() members.Network {
+	return members.Network{
+		Time: consensus.Time{Time: time.Now()}, Name: s.mirror.policy.Network,
+		Members: []members.Member{}, Problems: []members.Problem{},
+	}
+}
+
+func (s *service) Recorded() bool {
+	return slices.ContainsFunc(s.mirror.sources, func(src *source) bool { return src.replay.Load() })
+}
+
+func (s *service) MadeUp(price.Pair) bool { return false }
+
+func (s *service) Feed() *api.Feed { return s.feed }
+
+func (s *service) Page() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Location", "v1/checks") // relative, so that it works behind a proxy
+		w.WriteHeader(http.StatusFound)
+	})
+}
+
+func (s *service) Checks() []health.Check {
+	var newest history.Latest
+	for _, pair := range s.Pairs() {
+		if latest, err := s.Latest(pair); err == nil && latest.RoundTime.After(newest.RoundTime.Time) {
+			newest = latest
+		}
+	}
+	return s.checks(s.mirror.sources, &newest)
+}
+
+func (s *service) Ready() []health.Check {
+	return slices.DeleteFunc(s.Checks(), func(c health.Check) bool { return c.State != health.Failing })
+}

@@ -1,0 +1,199 @@
+// Package mirror implements the mirror command, which copies prices from untrusted sources into a database.
+//
+// A mirror keeps no state outside the prices table. Each scan reads a time range from a source (source.go),
+// verifies the rows (scan.go), and inserts those whose pair and round have no valid row yet (table.go). Scans
+// can therefore overlap, repeat or be killed at any point. With --follow, they repeat on a schedule
+// (follow.go), and the copy is served over HTTP (api.go, status.go).
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+const help = `Copy prices into Postgres or SQLite, verifying every row against a roster. A
+source is the URL of a node or another mirror, or a file in any format that
+'gossip-price verify' accepts. A mirror needs no key and trusts no source. Name
+several sources, so that none of them can withhold a price.
+
+The mirror stores one row per pair and round, and skips those that the database
+already has, so it is safe to interrupt and to run again. For Postgres, create
+the tables with 'gossip-price migrate' first.
+
+Invalid rows are reported and skipped. Without --follow, the exit code is 1 if a
+row was skipped or a source failed.
+
+With --follow, the mirror keeps copying new and late rows, and serves the price
+API, health checks and metrics.`
+
+// maxSources limits the number of concurrent scans, and therefore the memory use.
+const maxSources = 32
+
+type flags struct {
+	from     []string
+	signers  string
+	quorum   int
+	network  string
+	database string
+	since    string
+	follow   bool
+	addr     string
+	timing   cli.TimingFlags
+}
+
+// Command returns the mirror command.
+func Command(env *cli.Env) *cobra.Command {
+	var f flags
+	c := &cobra.Command{
+		Use:   "mirror --from URL|FILE --signers FILE --network NAME",
+		Short: "Copy verified prices into your own database",
+		Long:  help,
+		Example: `  # Keep a copy up to date, and serve it on port 9000
+  gossip-price mirror --from https://alpha.example --from https://beta.example \
+    --signers roster.txt --network acme --database sqlite:prices.db --follow
+
+  # Load an export
+  gossip-price mirror --from prices.csv --signers roster.txt --network acme \
+    --database postgres://USER:PASSWORD@localhost/gossip_price`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return run(c.Context(), env, &f) },
+	}
+	set := c.Flags()
+	set.StringArrayVar(&f.from, "from", nil, "copy from this `URL|FILE`, or - for stdin (repeatable)")
+	set.StringVar(&f.signers, "signers", "", "trusted signers (`LIST|FILE`): comma-separated addresses or a roster file")
+	cli.IntFlag(set, &f.quorum, "quorum", 3, "require `N` trusted signatures; ignored if the roster has a quorum= line")
+	cli.TextFlag(set, &f.network, "network", "accept only rows from network `NAME`")
+	set.StringVar(&f.database, "database", "",
+		"database `URL` to copy into, postgres://... or sqlite:FILE (default: GP_DATABASEURL)")
+	cli.StartFlag(set, &f.since, "since", "copy only the rounds since `TIME`, such as 2026-11-01 or 90d")
+	set.BoolVar(&f.follow, "follow", false, "keep copying, and serve the API")
+	cli.HostPortFlag(set, &f.addr, "addr", "", "with --follow, serve the API on `HOST:PORT` (default: GP_APIADDR)")
+	f.timing.Register(set)
+	return c
+}
+
+func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
+	cfg, err := config.LoadWithoutRoster()
+	if err != nil {
+		return err
+	}
+	m, url, err := f.parse(env, &cfg)
+	if err != nil {
+		return fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	timing, err := f.timing.Resolve()
+	if err != nil {
+		return err
+	}
+	m.prices, err = store.Open(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, m.prices.Close()) }()
+	if _, err := m.prices.Check(ctx); err != nil {
+		return err
+	}
+	if f.follow {
+		cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
+		return m.follow(ctx, env, &cfg, timing)
+	}
+	m.observer = printer{env.Stderr}
+	return m.copyOnce(ctx, env.Stdout)
+}
+
+// parse validates the flags. It returns a mirror without a database, and the URL of the database.
+func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, err error) {
+	url, err = cli.ParseDatabase("--database", f.database)
+	url = cmp.Or(url, cfg.DatabaseURL)
+	switch {
+	case err != nil:
+		return nil, "", err
+	case len(f.from) == 0:
+		return nil, "", errors.New("--from is required: pass the URL of a node, or an exported file")
+	case len(f.from) > maxSources:
+		return nil, "", fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
+	case f.signers == "":
+		return nil, "", errors.New("--signers is required: pass a roster file or the addresses you trust")
+	case f.quorum < 1:
+		return nil, "", fmt.Errorf("--quorum must be at least 1, got %d", f.quorum)
+	case !config.ValidNetwork(f.network):
+		return nil, "", fmt.Errorf("--network is required, and must be %s", config.NetworkRule)
+	case url == "":
+		return nil, "", errors.New("--database is required: pass postgres://... or sqlite:FILE")
+	case f.addr != "" && !f.follow:
+		return nil, "", errors.New("--addr requires --follow")
+	}
+	m = &mirror{policy: consensus.Policy{Network: f.network}, since: f.since}
+	if m.policy.Dated, err = f.openRoster(); err != nil {
+		return nil, "", fmt.Errorf("--signers: %w", err)
+	}
+	for _, name := range f.from {
+		src, err := newSource(name, env.Stdin)
+		if err != nil {
+			return nil, "", fmt.Errorf("--from: %w", err)
+		}
+		m.sources = append(m.sources, src)
+	}
+	return m, url, nil
+}
+
+// openRoster returns a roster that can be reloaded if the mirror follows and --signers names a regular file.
+func (f *flags) openRoster() (roster.Source, error) {
+	if info, err := os.Stat(f.signers); err == nil && info.Mode().IsRegular() && f.follow {
+		return roster.Open(f.signers, f.quorum, time.Now())
+	}
+	return cli.ReadSigners(f.signers, f.quorum)
+}
+
+// copyOnce copies all sources concurrently, so that a slow one can't delay the others, and prints a summary.
+func (m *mirror) copyOnce(ctx context.Context, out io.Writer) error {
+	results := make([]tally, len(m.sources))
+	failures := make([]error, len(m.sources))
+	var all sync.WaitGroup
+	for i, src := range m.sources {
+		all.Go(func() { results[i], failures[i] = m.copyAll(ctx, src) })
+	}
+	all.Wait()
+	skipped := 0
+	for i, src := range m.sources {
+		if _, err := fmt.Fprintf(out, "%s: %s\n", src.name, &results[i]); err != nil {
+			return fmt.Errorf("write summary: %w", err)
+		}
+		skipped += results[i].rows[invalid] + results[i].rows[rejected]
+	}
+	if skipped > 0 {
+		return errors.Join(errors.Join(failures...), fmt.Errorf("rows skipped: %d", skipped))
+	}
+	return errors.Join(failures...)
+}
+
+// printer is the observer of a mirror that doesn't follow.
+type printer struct{ io.Writer }
+
+func (printer) counted(*source, result, *consensus.Row) {}
+
+func (printer) wrote(error) {}
+
+func (p printer) skipped(src *source, what string, err error) {
+	fmt.Fprintf(p, "SKIP  %s  %s  %v\n", src.name, what, err)
+}
+
+func (p printer) progress(src *source, t *tally) {
+	fmt.Fprintf(p, "%s: %s, now at %s\n", src.name, t, input.FormatTime(t.last))
+}

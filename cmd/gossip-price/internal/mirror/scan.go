@@ -1,0 +1,228 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+const (
+	// batchDelay is how long a row waits for its batch to fill up.
+	batchDelay = 500 * time.Millisecond
+	// progressInterval is the time between progress reports during a long scan.
+	progressInterval = 5 * time.Second
+)
+
+// mirror copies prices from its sources into one database. It is safe for concurrent use.
+type mirror struct {
+	policy   consensus.Policy // only the network and the roster are set
+	sources  []*source
+	since    string // --since, which may be relative to the current time
+	prices   store.Prices
+	observer observer
+	writing  sync.Mutex // keeps two scans from inserting different rows for one pair and round
+}
+
+// observer is told what the scans do. Its methods are called concurrently.
+type observer interface {
+	// counted is called for every row. If the result is stored or duplicate, row is the one in the database.
+	counted(src *source, r result, row *consensus.Row)
+	skipped(src *source, what string, err error)
+	progress(src *source, t *tally)
+	wrote(err error) // called for every batch
+}
+
+// result is what happened to a row from a source.
+type result int
+
+const (
+	stored    result = iota
+	duplicate        // the database already has a valid row for the pair and round
+	invalid
+	rejected // valid, but the database didn't accept it
+	results
+)
+
+func (r result) String() string { return [...]string{"stored", "duplicate", "invalid", "rejected"}[r] }
+
+// tally counts the rows of a scan.
+type tally struct {
+	rows   [results]int
+	last   time.Time // the round of the valid row that was processed last
+	newest time.Time // the newest valid round
+}
+
+func (t *tally) total() int {
+	return t.rows[stored] + t.rows[duplicate] + t.rows[invalid] + t.rows[rejected]
+}
+
+func (t *tally) String() string {
+	text := fmt.Sprintf("%d read, %d stored, %d already present, %d invalid",
+		t.total(), t.rows[stored], t.rows[duplicate], t.rows[invalid])
+	if t.rows[rejected] > 0 {
+		text += fmt.Sprintf(", %d rejected by the database", t.rows[rejected])
+	}
+	return text
+}
+
+// scan is one pass over a source. One goroutine reads and verifies rows while another stores them.
+type scan struct {
+	*mirror
+	src *source
+
+	// Only the reading goroutine uses these.
+	since, until time.Time // a zero bound is open
+	oldest       time.Time // the oldest valid round so far
+	verifier     *consensus.Verifier
+	valid        chan consensus.Row
+
+	mu    sync.Mutex // guards tally
+	tally tally
+}
+
+// copyAll copies a source's whole history. Nodes list the newest rows first, so an interrupted copy is missing
+// the rows before its oldest one. Those are copied first, which lets even short runs make progress.
+func (m *mirror) copyAll(ctx context.Context, src *source) (tally, error) {
+	if src.client == nil {
+		return m.scan(ctx, src, time.Time{}, time.Time{})
+	}
+	oldest, err := m.oldestRound(ctx)
+	if err != nil {
+		return tally{}, err
+	}
+	return m.scan(ctx, src, time.Time{}, oldest)
+}
+
+// scan copies the rounds since the given time, or since --since if that is later. If resumeAt is in that range,
+// it starts with the rounds before it.
+func (m *mirror) scan(ctx context.Context, src *source, since, resumeAt time.Time) (tally, error) {
+	if limit, err := input.Start(m.since, time.Now()); err == nil && limit.After(since) {
+		since = limit
+	}
+	ranges := [][2]time.Time{{since, {}}}
+	if resumeAt.After(since) {
+		ranges = [][2]time.Time{{since, resumeAt}, {resumeAt, {}}}
+	}
+	s := &scan{mirror: m, src: src, verifier: m.policy.Verifier(), valid: make(chan consensus.Row, store.MaxInsert)}
+	var readErr error // kept apart, so that the rows read before a failure are still stored
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return s.storeBatches(ctx) })
+	for i := 0; i < len(ranges) && readErr == nil; i++ {
+		s.since, s.until, s.oldest = ranges[i][0], ranges[i][1], time.Time{}
+		if src.client == nil {
+			readErr = src.readFile(ctx, s)
+		} else {
+			readErr = src.readPages(ctx, s)
+		}
+	}
+	close(s.valid)
+	if err := group.Wait(); err != nil {
+		return s.tally, databaseError{err}
+	}
+	if readErr != nil {
+		return s.tally, fmt.Errorf("read %s: %w", src.name, readErr)
+	}
+	return s.tally, nil
+}
+
+// databaseError marks a failure of the mirror's own database, as opposed to a source.
+type databaseError struct{ error }
+
+func (e databaseError) Unwrap() error { return e.error }
+
+// offer queues a row for storage, or returns the reason why it is invalid. It ignores rows before s.since.
+func (s *scan) offer(ctx context.Context, row *consensus.Row) error {
+	round := row.RoundTime.Time
+	switch {
+	case !round.IsZero() && round.Before(s.since):
+		return nil
+	case row.Network != s.policy.Network:
+		return fmt.Errorf("wrong network %.40q, expected %s", row.Network, s.policy.Network)
+	}
+	if err := s.verifier.Verify(row); errors.Is(err, global.ErrQuorum) {
+		return fmt.Errorf("%w in round %s; your roster may be out of date", err, input.FormatTime(round))
+	} else if err != nil {
+		return err
+	}
+	if s.oldest.IsZero() || round.Before(s.oldest) {
+		s.oldest = round
+	}
+	select {
+	case s.valid <- withPlausibleColumns(*row):
+	case <-ctx.Done():
+	}
+	return nil
+}
+
+// storeBatches stores the valid rows until their channel is closed.
+func (s *scan) storeBatches(ctx context.Context) error {
+	verifier := s.policy.Verifier()
+	progress := time.NewTicker(progressInterval)
+	defer progress.Stop()
+	var batch []consensus.Row
+	var due <-chan time.Time
+	for open := true; open; {
+		var row consensus.Row
+		select {
+		case row, open = <-s.valid:
+			if open {
+				batch = append(batch, row)
+			}
+			if len(batch) == 1 {
+				due = time.After(batchDelay)
+			}
+			if open && len(batch) < store.MaxInsert {
+				continue
+			}
+		case <-due:
+		case <-progress.C:
+			s.mu.Lock()
+			s.observer.progress(s.src, &s.tally)
+			s.mu.Unlock()
+			continue
+		}
+		if len(batch) == 0 {
+			continue
+		}
+		err := s.store(ctx, verifier, batch)
+		if ctx.Err() == nil {
+			s.observer.wrote(err)
+		}
+		if err != nil {
+			return err
+		}
+		batch, due = batch[:0], nil
+	}
+	return nil
+}
+
+// count records the result for a row, which is nil if the row was skipped.
+func (s *scan) count(r result, row *consensus.Row) {
+	s.observer.counted(s.src, r, row)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.tally.rows[r]++
+	if row != nil {
+		s.tally.last = row.RoundTime.Time
+		if s.tally.last.After(s.tally.newest) {
+			s.tally.newest = s.tally.last
+		}
+	}
+}
+
+// skip counts and reports a row that wasn't stored.
+func (s *scan) skip(r result, what string, err error) {
+	s.count(r, nil)
+	if s.src.shouldReport(what) {
+		s.observer.skipped(s.src, what, fmt.Errorf("%.500s", err.Error()))
+	}
+}

@@ -1,0 +1,171 @@
+package mirror
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/rows"
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/api"
+)
+
+const (
+	pageSize = 500 // the API's maximum
+	// maxIdlePages is how many consecutive pages may fail to reach an older valid row. Without a limit, a source
+	// could keep a scan running forever.
+	maxIdlePages = 200
+	// maxRetries limits the retries of a page, which follow after 1, 2, 4, 8 and 16 s.
+	maxRetries = 5
+	// maxReports limits the skipped rows that are reported per source and hour. The rest are only counted.
+	maxReports = 100
+)
+
+// source is a node, a mirror or a file. It is safe for concurrent use.
+type source struct {
+	name   string      // without a password
+	client *api.Client // nil for a file
+	stdin  io.Reader   // set if the file is "-"
+	replay atomic.Bool // the node says that its prices are recorded
+
+	mu         sync.Mutex // guards the fields below
+	reported   map[string]bool
+	reportedAt time.Time // when reported was last cleared
+}
+
+func newSource(name string, stdin io.Reader) (*source, error) {
+	if name == "-" {
+		return &source{name: "stdin", stdin: stdin}, nil
+	}
+	if !strings.Contains(name, "://") {
+		if _, err := os.Stat(name); err != nil {
+			return nil, fmt.Errorf("%w; a URL must start with http:// or https://", err)
+		}
+		return &source{name: name}, nil
+	}
+	base, err := input.HTTPURL(name)
+	if err != nil {
+		return nil, err
+	}
+	client := api.NewClient(base)
+	return &source{name: client.URL(), client: client}, nil
+}
+
+// shouldReport reports whether a skipped row is new, and within maxReports. Repeated scans see the same rows.
+func (s *source) shouldReport(what string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.reportedAt) > time.Hour {
+		s.reported, s.reportedAt = map[string]bool{}, time.Now()
+	}
+	if s.reported[what] || len(s.reported) == maxReports {
+		return false
+	}
+	s.reported[what] = true
+	return true
+}
+
+// readFile passes every row of the file to the scan.
+func (s *source) readFile(ctx context.Context, to *scan) error {
+	in := s.stdin
+	if in == nil {
+		file, err := os.Open(s.name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = file.Close() }()
+		in = file
+	}
+	empty := true
+	err := rows.Read(in, func(entry *rows.Entry) error {
+		empty = false
+		fault := entry.Fault
+		if fault == nil {
+			fault = entry.Explain(to.offer(ctx, &entry.Row))
+		}
+		if fault != nil {
+			to.skip(invalid, fmt.Sprint("line ", entry.Line), fault)
+		}
+		return ctx.Err()
+	})
+	if err == nil && empty {
+		return errors.New("no rows in the input")
+	}
+	return err
+}
+
+// page is a response from /v1/prices. The rows are decoded one by one, so that a bad row can't hide the others.
+type page struct {
+	Source string
+	Prices []json.RawMessage
+	Junk   int
+	Next   string
+}
+
+var errUnreadable = errors.New("the source can't read them; run 'gossip-price status' on it")
+
+// readPages passes the rows in the scan's time range to the scan, newest first.
+func (s *source) readPages(ctx context.Context, to *scan) error {
+	query := url.Values{"limit": {fmt.Sprint(pageSize)}}
+	for name, bound := range map[string]time.Time{"since": to.since, "until": to.until} {
+		if bound.Unix() > 0 {
+			query.Set(name, global.RFC3339(bound))
+		}
+	}
+	for idle := 1; idle <= maxIdlePages; idle++ {
+		p, err := s.getPage(ctx, query)
+		if err != nil {
+			return err
+		}
+		s.replay.Store(p.Source != "")
+		oldest := to.oldest
+		for _, text := range p.Prices {
+			var row consensus.Row
+			if err := json.Unmarshal(text, &row); err != nil {
+				to.skip(invalid, fmt.Sprintf("%.80s", text), err)
+			} else if err := to.offer(ctx, &row); err != nil {
+				to.skip(invalid, row.ID.String(), err)
+			}
+		}
+		if p.Junk > 0 {
+			to.skip(invalid, fmt.Sprintf("%d rows near %s", p.Junk, input.FormatTime(to.oldest)), errUnreadable)
+		}
+		if p.Next == "" {
+			return ctx.Err()
+		}
+		if !to.oldest.Equal(oldest) {
+			idle = 0
+		}
+		query.Set("cursor", p.Next)
+	}
+	return fmt.Errorf("gave up after %d pages without an older valid row", maxIdlePages)
+}
+
+// getPage requests a page. It retries all but the first page of a scan, to outlast a restart or a rate limit.
+func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
+	for retries := 0; ; retries++ {
+		var p page
+		err := s.client.Get(ctx, "/v1/prices", query, &p)
+		switch {
+		case ctx.Err() != nil:
+			return p, ctx.Err()
+		case err == nil && p.Prices == nil:
+			return p, errors.New("the response has no prices field; check that --from is the URL of a node")
+		case err == nil:
+			return p, nil
+		case retries == maxRetries || !query.Has("cursor") || !global.Wait(ctx, time.Second<<retries):
+			// The text may come from the source, and the client's advice names the flag of other commands.
+			return p, fmt.Errorf("%.300s", strings.ReplaceAll(err.Error(), "--url", "--from"))
+		}
+	}
+}

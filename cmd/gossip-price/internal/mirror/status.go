@@ -1,0 +1,133 @@
+package mirror
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/history"
+)
+
+// status turns the events of a following mirror into logs, metrics and health checks.
+type status struct {
+	log         *slog.Logger
+	rows        *prometheus.CounterVec
+	sourceUp    *prometheus.GaugeVec
+	latestRound *prometheus.GaugeVec
+
+	mu        sync.Mutex       // guards the fields below
+	failures  map[string]error // the result of the last attempt, by source name, readTask or writeTask
+	lastSkip  string
+	skippedAt time.Time
+}
+
+const (
+	readTask  = "database reads"
+	writeTask = "database writes"
+)
+
+func newStatus(log *slog.Logger, registry prometheus.Registerer) *status {
+	metrics := promauto.With(registry)
+	return &status{
+		log:      log,
+		failures: map[string]error{},
+		rows: metrics.NewCounterVec(prometheus.CounterOpts{
+			Name: "gossip_price_mirror_rows_total",
+			Help: "Rows read from a source, by result: stored, duplicate, invalid, or rejected by the database.",
+		}, []string{"source", "result"}),
+		sourceUp: metrics.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "gossip_price_mirror_source_up",
+			Help: "1 if the last poll of a source succeeded.",
+		}, []string{"source"}),
+		latestRound: metrics.NewGaugeVec(prometheus.GaugeOpts{
+			Name: "gossip_price_mirror_latest_round_seconds",
+			Help: "Start of the newest stored round of a pair, in Unix seconds.",
+		}, []string{"pair"}),
+	}
+}
+
+// record stores the result of a task, and logs when the task starts or stops failing.
+func (s *status) record(task string, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if failed := s.failures[task] != nil; err != nil && !failed {
+		s.log.Warn("failing; will retry", "task", task, "err", err)
+	} else if err == nil && failed {
+		s.log.Info("recovered", "task", task)
+	}
+	s.failures[task] = err
+}
+
+func (s *status) polled(src *source, err error) {
+	up := 0.0
+	if err == nil {
+		up = 1
+	}
+	s.sourceUp.WithLabelValues(src.name).Set(up)
+	s.record(src.name, err)
+}
+
+func (s *status) wrote(err error) { s.record(writeTask, err) }
+
+func (s *status) skipped(src *source, what string, err error) {
+	s.log.Warn("row skipped", "source", src.name, "row", what, "err", err)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lastSkip, s.skippedAt = fmt.Sprintf("skipped %s from %s: %v", what, src.name, err), time.Now()
+}
+
+func (s *status) progress(src *source, t *tally) {
+	s.log.Info("copying", "source", src.name, "rows", t.String(), "round", input.FormatTime(t.last))
+}
+
+// checks returns the health checks. newest is the newest price of any pair, or the zero value.
+func (s *status) checks(sources []*source, newest *history.Latest) []health.Check {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var down []string
+	for _, src := range sources {
+		if err := s.failures[src.name]; err != nil {
+			down = append(down, err.Error())
+		}
+	}
+	checks := []health.Check{
+		{Name: "sources", State: health.OK, Detail: "all sources are readable"},
+		{Name: "store", State: health.OK, Detail: "the database is reachable"},
+		{Name: "rows", State: health.OK, Detail: "no row was skipped in the last hour"},
+		{Name: "price", State: health.OK, Detail: "the newest price is from " + input.FormatTime(newest.RoundTime.Time)},
+	}
+	report := func(i int, state health.State, detail, meaning, remedy string) {
+		checks[i] = health.Check{Name: checks[i].Name, State: state, Detail: detail, Meaning: meaning, Remedy: remedy}
+	}
+	if len(down) > 0 {
+		state := health.Warning
+		if len(down) == len(sources) {
+			state = health.Failing
+		}
+		report(0, state, strings.Join(down, "; "),
+			"Prices that no other source has are not copied.", "Check the source, or add another with --from.")
+	}
+	if err := cmp.Or(s.failures[writeTask], s.failures[readTask]); err != nil {
+		report(1, health.Failing, err.Error(), "New prices are not stored.", "Fix the database. The mirror will catch up.")
+	}
+	if time.Since(s.skippedAt) < time.Hour {
+		report(2, health.Warning, s.lastSkip, "Some prices may be missing from this mirror.",
+			"If the members have changed, update the --signers file. Otherwise tell the source's operator.")
+	}
+	if newest.Pair == "" {
+		checks[3].Detail = "there is no price yet"
+	}
+	if newest.Pair == "" || newest.Stale {
+		report(3, health.Warning, checks[3].Detail, "The network has stopped, or the sources are withholding prices.",
+			"Check --network and the sources. If the network skips unchanged prices, pass --heartbeat.")
+	}
+	return checks
+}

@@ -1,0 +1,140 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+// slot identifies a pair in a round. The mirror stores one row per slot.
+type slot struct {
+	round consensus.Round
+	pair  price.Pair
+}
+
+func slotOf(row *consensus.Row) slot { return slot{row.Round(), row.Pair} }
+
+const blockedReason = "an invalid row with this ID is in the database; delete that row and copy again"
+
+// store inserts the verified rows whose slots have no valid row yet, and counts the results.
+func (s *scan) store(ctx context.Context, verifier *consensus.Verifier, batch []consensus.Row) error {
+	// The sort is stable, so the source's first row for a slot wins, as it does for the source's readers.
+	slices.SortStableFunc(batch, func(a, b consensus.Row) int { return cmp.Compare(a.Round(), b.Round()) })
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	filled, err := s.validRows(ctx, verifier, batch)
+	if err != nil {
+		return err
+	}
+	missing := firstPerSlot(batch, filled)
+	done, err := s.prices.Insert(ctx, missing)
+	if err != nil {
+		return err
+	}
+	added := make(map[signing.Digest]bool, len(done.New))
+	for _, id := range done.New {
+		added[id] = true
+	}
+	if len(added) < len(missing) { // another writer may have been faster
+		if filled, err = s.validRows(ctx, verifier, batch); err != nil {
+			return err
+		}
+	}
+	for _, row := range batch {
+		switch {
+		case added[row.ID]:
+			delete(added, row.ID)
+			row.CreatedTime.Time = done.Created
+			filled[slotOf(&row)] = &row
+			s.count(stored, &row)
+		case filled[slotOf(&row)] != nil:
+			s.count(duplicate, filled[slotOf(&row)])
+		default:
+			s.skip(rejected, row.ID.String(), errors.New(cmp.Or(done.Refused[row.ID], blockedReason)))
+		}
+	}
+	return nil
+}
+
+// firstPerSlot returns the first row for each slot that isn't filled.
+func firstPerSlot(rows []consensus.Row, filled map[slot]*consensus.Row) (first []consensus.Row) {
+	seen := make(map[slot]bool, len(rows))
+	for _, row := range rows {
+		if at := slotOf(&row); filled[at] == nil && !seen[at] {
+			seen[at] = true
+			first = append(first, row)
+		}
+	}
+	return first
+}
+
+// validRows returns the database's first valid row for each of the batch's slots. Stored rows are verified too,
+// because any node that shares the table can insert an invalid one.
+func (m *mirror) validRows(
+	ctx context.Context, verifier *consensus.Verifier, batch []consensus.Row,
+) (map[slot]*consensus.Row, error) {
+	own := firstPerSlot(batch, nil)
+	found, err := m.prices.Read(ctx, own, nil)
+	if err != nil {
+		return nil, err
+	}
+	verified := make(map[signing.Digest]*consensus.Row, len(own))
+	for i := range own {
+		verified[own[i].ID] = &own[i]
+	}
+	filled := make(map[slot]*consensus.Row, len(own))
+	for _, entry := range found {
+		row := entry.Row
+		if row != nil && filled[slotOf(row)] == nil && (isCopy(row, verified[row.ID]) || verifier.Verify(row) == nil) {
+			filled[slotOf(row)] = row
+		}
+	}
+	return filled, nil
+}
+
+// isCopy reports whether a row has the same signed content and signatures as the verified row with its ID.
+func isCopy(row, verified *consensus.Row) bool {
+	return verified != nil && slices.Equal(row.SignData, verified.SignData) &&
+		slices.Equal(row.Proof, verified.Proof) && row.VerifyID() == nil
+}
+
+// maxSigningTime is far longer than signing takes, even with skewed clocks.
+const maxSigningTime = time.Hour
+
+// withPlausibleColumns replaces the unsigned columns of a valid row if they contradict the signed ones.
+// created_time needs no check, because only the database can set it.
+func withPlausibleColumns(row consensus.Row) consensus.Row {
+	if row.Lowest.IsZero() || row.Lowest.Compare(row.Price) > 0 || row.Highest.Compare(row.Price) < 0 {
+		row.Lowest, row.Highest = row.Price, row.Price
+	}
+	if row.Observers < 1 || row.Observers > consensus.MaxSigners {
+		row.Observers = len(row.SignData)
+	}
+	if row.LastSignedTime.Sub(row.ObservedTime.Time).Abs() > maxSigningTime {
+		row.LastSignedTime = row.ObservedTime
+	}
+	return row
+}
+
+// oldestRound returns the time of the oldest row in the database, or the zero time if there is none.
+func (m *mirror) oldestRound(ctx context.Context) (oldest time.Time, err error) {
+	series := store.NewSeries(m.prices, m.policy.Network, store.Pace{}, time.Now)
+	pairs, err := series.Pairs(ctx)
+	if err != nil {
+		return oldest, databaseError{err}
+	}
+	tickers, _ := series.Tickers(ctx, pairs, time.Time{}) // without a result, the scan starts with the newest rows
+	for _, ticker := range tickers {
+		if oldest.IsZero() || ticker.Open.Time.Before(oldest) {
+			oldest = ticker.Open.Time
+		}
+	}
+	return oldest, nil
+}

@@ -1,0 +1,136 @@
+// Package prune implements the prune command, which deletes old prices beside running nodes.
+package prune
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+const help = `Delete the prices of old rounds. Without --yes, prune only shows what it would
+delete. For Postgres, run it as the owner of the table.
+
+Nodes can keep running: prune drops whole partitions where it can, and deletes
+the other rows in small batches. It is safe to interrupt and to run again.
+
+With --export, each row is written to a CSV file before it is deleted.
+'gossip-price verify' checks that file, and 'gossip-price mirror' restores it.
+
+Nodes rewrite missing rows for as long as their journals keep them, so the
+cutoff must be older than GP_ARCHIVE. Set it to the longest that any node uses.
+A following mirror also copies pruned rows again, unless it runs with --since.`
+
+type flags struct {
+	olderThan, database, network, export string
+	yes                                  bool
+}
+
+// Command returns the prune command.
+func Command(env *cli.Env) *cobra.Command {
+	var f flags
+	c := &cobra.Command{
+		Use:   "prune --older-than AGE --database URL",
+		Short: "Delete old prices, optionally exporting them first",
+		Long:  help,
+		Example: `  gossip-price prune --older-than 90d --database sqlite:prices.db
+  gossip-price prune --older-than 2026-01-01 --export 2025.csv --yes \
+    --database postgres://postgres:OWNER_PW@localhost/gossip_price`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return run(c.Context(), env, &f) },
+	}
+	set := c.Flags()
+	cli.StartFlag(set, &f.olderThan, "older-than", "delete the rounds older than `AGE`, such as 90d or 2026-01-01")
+	set.StringVar(&f.database, "database", "", "database `URL` with the owner's credentials (default: GP_DATABASEURL)")
+	cli.TextFlag(set, &f.network, "network", "delete only the prices of network `NAME` (default: all networks)")
+	set.StringVar(&f.export, "export", "", "first write the rows to `FILE`, a new CSV file")
+	set.BoolVar(&f.yes, "yes", false, "delete the rows instead of only showing them")
+	return c
+}
+
+// parse validates the flags, and returns the database URL and the cutoff.
+func (f *flags) parse(cfg *config.Config, now time.Time) (url string, cutoff time.Time, err error) {
+	if url, err = cli.ParseDatabase("--database", f.database); err != nil {
+		return "", cutoff, err
+	}
+	url = cmp.Or(url, cfg.DatabaseURL)
+	cutoff, err = input.Start(f.olderThan, now)
+	switch {
+	case f.olderThan == "" || err != nil:
+		err = errors.New("--older-than is required: pass an age such as 90d, or a date")
+	case url == "":
+		err = errors.New("--database is required: pass the owner's postgres://... or sqlite:FILE")
+	case now.Sub(cutoff) < cfg.Archive+journalSlack:
+		err = fmt.Errorf("nodes would write these rows again, because their journals keep %gh (GP_ARCHIVE); "+
+			"pass --older-than %gh or more", cfg.Archive.Hours(), (cfg.Archive + journalSlack).Hours())
+	}
+	return url, cutoff.UTC().Truncate(time.Second), err
+}
+
+// journalSlack allows for a journal that is a little late in deleting expired certificates.
+const journalSlack = time.Hour
+
+func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
+	cfg, err := config.LoadWithoutRoster()
+	if err != nil {
+		return err
+	}
+	url, cutoff, err := f.parse(&cfg, time.Now())
+	if err != nil {
+		return fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	t, err := openTable(ctx, url)
+	if err != nil {
+		return fmt.Errorf("open database: %w", err)
+	}
+	defer func() { err = errors.Join(err, t.db.Close()) }()
+	fmt.Fprintf(env.Stderr, "counting the rows before %s\n", input.FormatTime(cutoff))
+	p, err := t.plan(ctx, cutoff, f.network)
+	if err != nil {
+		return fmt.Errorf("count rows: %w", err)
+	}
+	if _, err := io.WriteString(env.Stdout, p.String()); err != nil {
+		return fmt.Errorf("write plan: %w", err)
+	}
+	if p.rows == 0 && len(p.partitions) == 0 {
+		return nil
+	}
+	if !f.yes {
+		fmt.Fprintln(env.Stderr, "nothing was deleted; add --yes to delete")
+		return nil
+	}
+	d := deletion{table: t, plan: p, progress: env.Stderr, reported: time.Now()}
+	if f.export != "" {
+		if d.export, err = createExport(f.export); err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, d.export.file.Close()) }()
+	}
+	err = d.run(ctx)
+	_, writeErr := fmt.Fprintf(env.Stdout, "deleted %s\n", global.Plural(d.deleted, "row"))
+	return errors.Join(err, writeErr)
+}
+
+func (p *plan) String() string {
+	if p.rows == 0 && len(p.partitions) == 0 {
+		return "nothing to delete\n"
+	}
+	var text strings.Builder
+	for _, n := range p.networks {
+		fmt.Fprintf(&text, "network %.64s: %s, from %s to %s\n", n.name, global.Plural(n.rows, "row"), n.first, n.last)
+	}
+	if len(p.partitions) > 0 {
+		fmt.Fprintf(&text, "partitions to drop: %s\n", strings.Join(p.partitions, ", "))
+	}
+	return text.String()
+}

@@ -1,0 +1,181 @@
+package prune
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"time"
+
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/migrations/pgurl"
+)
+
+// table is the prices table in Postgres or SQLite. Except for partitions, the same SQL works on both.
+type table struct {
+	db         *sql.DB
+	postgres   bool
+	searchPath string
+}
+
+func openTable(ctx context.Context, databaseURL string) (*table, error) {
+	path, embedded := config.EmbeddedStore(databaseURL)
+	if !embedded {
+		cfg, err := pgurl.Parse(databaseURL)
+		if err != nil {
+			return nil, err
+		}
+		db := stdlib.OpenDB(*cfg.ConnConfig)
+		return &table{db: db, postgres: true, searchPath: cfg.ConnConfig.RuntimeParams["search_path"]}, nil
+	}
+	if _, err := os.Stat(path); err != nil {
+		return nil, err
+	}
+	if err := store.CheckPriceFile(ctx, path); err != nil {
+		return nil, err
+	}
+	db, err := sql.Open("sqlite", "file:"+url.PathEscape(path)+"?mode=rw&_pragma=busy_timeout(15000)")
+	return &table{db: db}, err
+}
+
+// settings applies to each transaction, because a pooler may use another session every time. With row_security
+// off, Postgres fails instead of hiding rows.
+const settings = `SELECT set_config('row_security', 'off', true), set_config('statement_timeout', '1h', true),
+	set_config('lock_timeout', '1min', true), set_config('idle_in_transaction_session_timeout', '10min', true),
+	set_config('search_path', coalesce(nullif($1, ''), current_setting('search_path')), true)`
+
+// transact runs work in a transaction, and commits unless it fails.
+func (t *table) transact(ctx context.Context, work func(*sql.Tx) error) error {
+	tx, err := t.db.BeginTx(ctx, nil)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // no-op after a commit
+	if t.postgres {
+		if _, err := tx.ExecContext(ctx, settings, t.searchPath); err != nil {
+			return err
+		}
+	}
+	if err := work(tx); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+// eachRow runs a query and passes each result row to visit as text, along with the column names.
+func eachRow(ctx context.Context, tx *sql.Tx, visit func(names, values []string), query string, arguments ...any) error {
+	rows, err := tx.QueryContext(ctx, query, arguments...)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }()
+	names, err := rows.Columns()
+	if err != nil {
+		return err
+	}
+	values := make([]string, len(names))
+	targets := make([]any, len(names))
+	for i := range values {
+		targets[i] = (*textValue)(&values[i])
+	}
+	for rows.Next() {
+		if err := rows.Scan(targets...); err != nil {
+			return err
+		}
+		visit(names, values)
+	}
+	return rows.Err()
+}
+
+// textValue scans any value without interpreting it, so that even an unreadable row can be exported.
+type textValue string
+
+func (v *textValue) Scan(value any) error {
+	if t, isTime := value.(time.Time); isTime {
+		value = t.UTC().Format(consensus.TimeFormat)
+	}
+	var text sql.NullString
+	err := text.Scan(value)
+	*v = textValue(text.String)
+	return err
+}
+
+// plan lists what is to be deleted.
+type plan struct {
+	cutoff     string // in the format of SQLite's round_time, which is compared as text
+	only       string // the network to prune; empty for all
+	rows       int
+	networks   []network
+	partitions []string // quoted names
+}
+
+type network struct {
+	name, first, last string
+	rows              int
+}
+
+const (
+	countRows = `SELECT network, min(round_time), max(round_time), count(*) FROM prices
+		WHERE round_time < $1 AND $2 IN ('', network) GROUP BY network ORDER BY network LIMIT 5000`
+	// oldPartitions lists the partitions whose upper bound is at or before $1.
+	oldPartitions = `SELECT oid::regclass::text FROM pg_inherits JOIN pg_class ON oid = inhrelid
+		WHERE inhparent = 'prices'::regclass AND pg_get_partkeydef(inhparent) = 'RANGE (round_time)'
+			AND substring(pg_get_expr(relpartbound, oid) FROM 'TO \(''(.*)''\)')::timestamptz <= $1
+		ORDER BY 1`
+)
+
+// plan counts the rows before the cutoff, in all networks unless one is named.
+func (t *table) plan(ctx context.Context, cutoff time.Time, only string) (*plan, error) {
+	p := &plan{cutoff: cutoff.Format(consensus.TimeFormat), only: only}
+	return p, t.transact(ctx, func(tx *sql.Tx) error {
+		if t.postgres {
+			if err := p.findPartitions(ctx, tx); err != nil {
+				return err
+			}
+		}
+		return eachRow(ctx, tx, func(_, values []string) {
+			n := network{name: values[0], first: values[1], last: values[2]}
+			_, _ = fmt.Sscan(values[3], &n.rows)
+			p.networks, p.rows = append(p.networks, n), p.rows+n.rows
+		}, countRows, p.cutoff, only)
+	})
+}
+
+// findPartitions lists the partitions that contain nothing but rows to delete.
+func (p *plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
+	var allowed bool
+	if err := tx.QueryRowContext(ctx, "SELECT has_table_privilege('prices', 'DELETE')").Scan(&allowed); err != nil {
+		return err
+	}
+	if !allowed {
+		return errors.New("this database user can't delete prices; pass the URL of the table's owner in --database")
+	}
+	var old []string
+	err := eachRow(ctx, tx, func(_, values []string) { old = append(old, values[0]) }, oldPartitions, p.cutoff)
+	if err != nil {
+		return err
+	}
+	for _, name := range old {
+		if shared, err := p.isShared(ctx, tx, name); err != nil {
+			return err
+		} else if !shared {
+			p.partitions = append(p.partitions, name)
+		}
+	}
+	return nil
+}
+
+// isShared reports whether a partition has rows of a network that is to be kept.
+func (p *plan) isShared(ctx context.Context, tx *sql.Tx, partition string) (shared bool, err error) {
+	if p.only != "" {
+		query := fmt.Sprintf("SELECT EXISTS (SELECT FROM %s WHERE network <> $1)", partition)
+		err = tx.QueryRowContext(ctx, query, p.only).Scan(&shared)
+	}
+	return shared, err
+}

@@ -1,0 +1,322 @@
+//go:build slow && unix
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/test/postgrestest"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// startProgram runs the program as a process, and kills it at the end of the test.
+func startProgram(t *testing.T, args ...string) *exec.Cmd {
+	t.Helper()
+	c := exec.CommandContext(t.Context(), os.Args[0], args...)
+	c.Env = []string{asProgram + "=1", "HOME=" + t.TempDir()}
+	c.Stderr = t.Output()
+	if err := c.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = c.Wait() })
+	return c
+}
+
+func waitUntil(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	for !done() {
+		if !global.Wait(ctx, 100*time.Millisecond) {
+			t.Fatal("timed out waiting until " + what)
+		}
+	}
+}
+
+func unusedAddr(t *testing.T) string {
+	t.Helper()
+	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = listener.Close() }()
+	return listener.Addr().String()
+}
+
+// httpGet returns the status and the body, or 0 if the request fails.
+func httpGet(t *testing.T, url string) (status int, body string) {
+	t.Helper()
+	request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url, http.NoBody)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return 0, ""
+	}
+	defer func() { _ = response.Body.Close() }()
+	text, _ := io.ReadAll(response.Body)
+	return response.StatusCode, string(text)
+}
+
+// runSQL runs statements and returns the first value of the last result.
+func runSQL(t *testing.T, url, statements string) string {
+	t.Helper()
+	conn, err := pgx.Connect(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = conn.Close(t.Context()) }()
+	results, err := conn.PgConn().Exec(t.Context(), statements).ReadAll()
+	if err != nil {
+		t.Fatalf("%s: %v", statements, err)
+	}
+	if rows := results[len(results)-1].Rows; len(rows) > 0 {
+		return string(rows[0][0])
+	}
+	return ""
+}
+
+func migrateWithRole(t *testing.T, owner, node string, flags ...string) {
+	t.Helper()
+	c := exec.CommandContext(t.Context(), os.Args[0], append([]string{"migrate"}, flags...)...)
+	c.Env = []string{asProgram + "=1", "HOME=" + t.TempDir(), "GP_DATABASEURL=" + owner, "GP_NODEDATABASEURL=" + node}
+	if out, err := c.CombinedOutput(); err != nil {
+		t.Fatalf("migrate: %v\n%s", err, out)
+	}
+}
+
+// pastRows signs 50 pairs in each of some rounds, oldest first.
+func pastRows(t *testing.T, network *storetest.Network, from time.Time, step time.Duration, rounds int) (rows []consensus.Row) {
+	t.Helper()
+	network.Pairs = storetest.Pairs(50)
+	for i := range rounds {
+		round := consensus.Round(from.Add(time.Duration(i) * step).Unix())
+		rows = append(rows, storetest.Rows(network.Certify(t, round, 3000+i), "acme")...)
+	}
+	return rows
+}
+
+func TestMirrorSurvivesKills(t *testing.T) {
+	t.Parallel()
+	rows := pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), first().AddDate(0, -6, 0), 8*time.Hour, 400)
+	original := storeOf(t, rows)
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	migrateWithRole(t, owner, node, "--partition")
+	for name, target := range map[string]string{"SQLite": newSQLite(t), "Postgres": node} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(42, 42))
+			args := mirrorArgs(rows[0].FirstSigner, target, sourceOf(t, original, 500, nil), sourceOf(t, original, 333, nil))
+			copied, stored, interrupted := openStore(t, target), 0, 0
+			for stored < len(rows) {
+				// Wait for progress first, so that the kills land inside the copy on any machine.
+				mirror, before := startProgram(t, args...), stored
+				waitUntil(t, "more rows are stored", func() bool { return len(rowsIn(t, copied)) > before })
+				global.Wait(t.Context(), time.Duration(random.IntN(100))*time.Millisecond)
+				_, _ = mirror.Process.Kill(), mirror.Wait()
+				// The server may still be finishing a statement of the killed process.
+				global.Wait(t.Context(), 200*time.Millisecond)
+				if stored = len(rowsIn(t, copied)); stored < len(rows) {
+					interrupted++
+				}
+				if stored > len(rows)-3*store.MaxInsert {
+					break
+				}
+			}
+			t.Logf("killed %d times before the copy was complete", interrupted)
+			if interrupted < 2 {
+				t.Errorf("only %d kills interrupted the copy", interrupted)
+			}
+			expect(t, 0, fmt.Sprint(len(rows), " read"), "", "", args...)
+			expectRows(t, target, rows)
+		})
+	}
+}
+
+func TestMirrorFollows(t *testing.T) {
+	t.Parallel()
+	network, now := storetest.NewNetwork(t, "acme", 1, 1), time.Now().Truncate(time.Minute)
+	rows := pastRows(t, network, now.Add(-5*time.Minute), time.Minute, 6)
+	ancient := pastRows(t, network, now.AddDate(-1, 0, 0), time.Minute, 1)
+	early, late, newest := slices.Concat(rows[:50], rows[100:250]), rows[50:100], rows[250:]
+	original, target, addr := storeOf(t, early), newSQLite(t), unusedAddr(t)
+	faulty := sourceOf(t, original, 500, func(page []consensus.Row) []consensus.Row {
+		for i := range page {
+			page[i].Price = ancient[49].Price
+		}
+		return page[:min(1, len(page))]
+	})
+	args := mirrorArgs(rows[0].FirstSigner, target, sourceOf(t, original, 500, nil), faulty, "http://127.0.0.1:1")
+	mirror := startProgram(t, append(args, "--follow", "--addr", addr)...)
+	served := func(path string, status int, want ...string) {
+		t.Helper()
+		waitUntil(t, fmt.Sprintf("%s returns %d and %q", path, status, want), func() bool {
+			got, body := httpGet(t, "http://"+addr+path)
+			return got == status && !slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(body, text) })
+		})
+	}
+	served("/v1/prices/latest", 200, rows[200].ID.String())
+	if _, err := openStore(t, original).Insert(t.Context(), slices.Concat(late, newest, ancient)); err != nil {
+		t.Fatal(err)
+	}
+	served("/v1/prices/latest?verify=1", 200, newest[0].ID.String(), `"ok":true`)
+	served("/v1/prices/"+late[7].ID.String(), 200, `"stored":true`)
+	served(fmt.Sprint("/v1/prices/latest?at=", now.Add(-time.Hour).Unix()), 200, ancient[0].ID.String())
+	served("/v1/prices/latest?pair=NO-PAIR", 404)
+	served("/v1/pairs", 200, string(rows[49].Pair))
+	served("/v1/candles?every=1m", 200, `"twap"`)
+	served("/v1/rounds", 200, `"rounds":[]`)
+	served("/readyz", 200)
+	served("/", 200, `"name":"sources","state":"warning"`, `"name":"rows","state":"warning"`, `"name":"store","state":"ok"`)
+	served("/metrics", 200, `gossip_price_mirror_source_up{source="http://127.0.0.1:1"} 0`, `result="invalid"`,
+		"gossip_price_mirror_latest_round_seconds")
+	expect(t, 0, "sources", "", "", "status", "--url", "http://"+addr)
+
+	// A mirror can be the source of another.
+	second := newSQLite(t)
+	expect(t, 0, "350 stored", "", "", mirrorArgs(rows[0].FirstSigner, second, "http://"+addr)...)
+	expectRows(t, second, slices.Concat(rows, ancient))
+	if err := mirror.Process.Signal(syscall.SIGTERM); err != nil || mirror.Wait() != nil {
+		t.Errorf("the mirror ended with %s, %v", mirror.ProcessState, err)
+	}
+
+	// Without a source, it still serves what it has, but isn't ready.
+	startProgram(t, append(mirrorArgs(rows[0].FirstSigner, target, "http://127.0.0.1:1"), "--follow", "--addr", addr)...)
+	served("/v1/prices/latest", 200, newest[0].ID.String())
+	served("/readyz", 503, "cannot reach")
+}
+
+// liveNetwork is a devnet with one-second rounds.
+type liveNetwork struct {
+	url, roster string
+	*exec.Cmd
+}
+
+func startDevnet(t *testing.T, dir, database string) liveNetwork {
+	t.Helper()
+	addr := unusedAddr(t)
+	n := liveNetwork{url: "http://" + addr, roster: filepath.Join(dir, "roster.txt")}
+	n.Cmd = startProgram(t, "devnet", "--nodes", "3", "--interval", "1s", "--settle", "1s", "--flush", "1s", "--data", dir,
+		"--database", database, "--api", addr, "--prices", "../../global/source/eth-usd-coinbase-1m.csv")
+	n.awaitRows(t, 3)
+	return n
+}
+
+// awaitRows waits until the devnet has stored some more rounds.
+func (n liveNetwork) awaitRows(t *testing.T, rounds int) {
+	t.Helper()
+	path := fmt.Sprint(n.url, "/v1/prices?since=", time.Now().Unix())
+	waitUntil(t, "the devnet stores prices", func() bool {
+		var page struct{ Prices []json.RawMessage }
+		_, body := httpGet(t, path)
+		return json.Unmarshal([]byte(body), &page) == nil && len(page.Prices) >= rounds
+	})
+}
+
+// TestRestoreFromPeer loses a database whose rows are older than any journal, and restores it from a node.
+func TestRestoreFromPeer(t *testing.T) {
+	t.Parallel()
+	founders := storetest.NewNetwork(t, "devnet", 3, 3)
+	var old []consensus.Row
+	for day := range 400 {
+		round := consensus.Round(time.Now().AddDate(0, 0, -3-day).Unix())
+		old = append(old, storetest.Rows(founders.Certify(t, round, 3000+day), "devnet")...)
+	}
+	dir, peerDatabase := t.TempDir(), storeOf(t, old)
+	peer := startDevnet(t, dir, peerDatabase)
+	signers := strings.Fields(readFile(t, peer.roster))
+	for _, member := range founders.Roster {
+		signers = append(signers, member.String())
+	}
+	signers = slices.DeleteFunc(signers, func(word string) bool { return !strings.HasPrefix(word, "0x") })
+
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	migrateWithRole(t, owner, node) // the replacement for the lost database
+	mirror := []string{"mirror", "--from", peer.url, "--signers", strings.Join(signers, ","), "--network", "devnet"}
+	expect(t, 0, " 0 invalid", "", "", append(mirror, "--database", node)...)
+	yesterday := time.Now().AddDate(0, 0, -1).Format(time.DateOnly)
+	export := func(database string) string {
+		return expect(t, 0, "", "", "", "prices", "--database", database, "--network", "devnet", "--from", "2020-01-01", "--to", yesterday)
+	}
+	if got := export(node); got != export(peerDatabase) || strings.Count(got, "\n") != len(old)+1 {
+		t.Errorf("the restored rows differ from the peer's:\n%.500s", got)
+	}
+
+	// Nodes accept the restored rows as their own, and add no second row for any round.
+	_, _ = peer.Process.Signal(syscall.SIGTERM), peer.Wait()
+	restored := startDevnet(t, dir, node)
+	if _, checks := httpGet(t, restored.url+"/v1/checks"); !strings.Contains(checks, `"name":"store","state":"ok"`) {
+		t.Errorf("checks: %s", checks)
+	}
+	if got := runSQL(t, owner, "SELECT count(*) - count(DISTINCT (pair, round_time)) FROM prices"); got != "0" {
+		t.Errorf("%s duplicates", got)
+	}
+}
+
+// TestPartitionAndPruneBesideNodes converts and prunes a table while a network writes to it.
+func TestPartitionAndPruneBesideNodes(t *testing.T) {
+	t.Parallel()
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	migrateWithRole(t, owner, node)
+	// From July 1 to September 8. The cutoff leaves more than one batch to delete from August.
+	rows := pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), time.Date(2026, 7, 1, 0, 0, 0, 0, time.UTC), 4*time.Hour, 420)
+	const cutoff, pruned = "2026-08-25", 55 * 6 * 50
+	signer := rows[0].FirstSigner
+	expect(t, 0, "", "", jsonLines(t, rows...), mirrorArgs(signer, node, "-")...)
+	network := startDevnet(t, t.TempDir(), node)
+
+	migrateWithRole(t, owner, node, "--partition")
+	network.awaitRows(t, 2)
+	export := filepath.Join(t.TempDir(), "old.csv")
+	prune := []string{"prune", "--older-than", cutoff, "--network", "acme", "--export", export, "--database"}
+	expect(t, exitFailure, "", "the table's owner", "", append(prune, node)...)
+	expect(t, 0, "partitions to drop: prices_2026_07\n", "", "", append(prune, owner)...)
+
+	// A long query delays the drop, but not the nodes.
+	var reader sync.WaitGroup
+	reader.Go(func() { runSQL(t, owner, "BEGIN; SELECT count(*) FROM prices; SELECT pg_sleep(4); COMMIT") })
+	expect(t, 0, fmt.Sprintf("deleted %d rows", pruned), "", "", append(prune, owner, "--yes")...)
+	reader.Wait()
+	network.awaitRows(t, 2)
+
+	if got := runSQL(t, owner, "SELECT to_regclass('prices_2026_07')"); got != "" {
+		t.Errorf("%s still exists", got)
+	}
+	expectRows(t, node, rows[pruned:])
+	expect(t, 0, fmt.Sprint(pruned, " ok"), "", "", "verify", "--signers", signer.String(), "--quorum", "1", export)
+	expect(t, 0, fmt.Sprint(pruned, " stored"), "", "", mirrorArgs(signer, node, export)...)
+	expectRows(t, node, rows)
+
+	// Every round that the network signed in the meantime is stored exactly once.
+	var signed struct {
+		Rounds []struct{ Prices []struct{ ID string } }
+	}
+	_, body := httpGet(t, network.url+"/v1/rounds?limit=500")
+	if err := json.Unmarshal([]byte(body), &signed); err != nil || len(signed.Rounds) < 7 {
+		t.Fatalf("%v: %s", err, body)
+	}
+	network.awaitRows(t, 2)
+	for _, round := range signed.Rounds {
+		if id := round.Prices[0].ID; id != "" && runSQL(t, owner, "SELECT count(*) FROM prices WHERE id = '"+id+"'") != "1" {
+			t.Errorf("price %s was lost", id)
+		}
+	}
+}
