@@ -101,6 +101,30 @@ check_limits() {
     die "the database container has too many privileges: $status"
 }
 
+# check_postgres18_layout starts a new database from an image with the directories of Postgres 18 and later, and
+# then opens the same volume with the default image.
+check_postgres18_layout() {
+  local base layout=gossip-price/postgres18-layout:local
+  base=$(docker-compose config | sed -nE 's/^ *image: *(.*postgres.*)$/\1/p' | sort -u)
+  docker build -q -t "$layout" - >&2 <<DOCKERFILE
+FROM $base AS base
+FROM scratch
+COPY --from=base / /
+RUN rmdir /var/lib/postgresql/data
+ENV PATH=$(docker run --rm --entrypoint printenv "$base" PATH) PGDATA=/var/lib/postgresql/18/docker
+VOLUME /var/lib/postgresql
+ENTRYPOINT $(docker inspect -f '{{json .Config.Entrypoint}}' "$base")
+CMD $(docker inspect -f '{{if .Config.Cmd}}{{json .Config.Cmd}}{{else}}[]{{end}}' "$base")
+DOCKERFILE
+  POSTGRES_IMAGE=$layout docker-compose up -d db >&2
+  wait_for 60 "the database starts with the layout of Postgres 18" healthy db
+  sql 'CREATE TABLE kept AS SELECT 1' >&2
+  docker-compose up -d db >&2
+  wait_for 60 "the database starts with the default image" healthy db
+  [ "$(sql 'TABLE kept')" = 1 ] || die "the data was not in the db volume"
+  docker-compose down -v >&2
+}
+
 # check_feeds checks that the guide's override file gives a node a feeds file and its secret.
 check_feeds() {
   block docs/guides/feeds.md '# docker-compose.override.yaml' >feeds.override.yaml
@@ -218,6 +242,7 @@ main() {
   docker cp "$(docker-compose ps -a -q bootstrap):/gossip-price" bin/
   PATH=$PWD/bin:$PATH
   docker-compose down -v >&2
+  check_postgres18_layout
   POSTGRES_IMAGE=${POSTGRES_IMAGE:-$(sed -n 's/^POSTGRES_IMAGE=//p' .env)} test/docs/consortium.sh & # both mostly wait
   consortium=$!
   change_members

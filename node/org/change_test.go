@@ -307,7 +307,8 @@ func TestReleasedFolder(t *testing.T) {
 		t.Error("a new folder needs a restart")
 	}
 	// A change of members leaves limits and the database's rights alone: new ones would restart containers.
-	const limits = `(?m)^ +mem_limit:.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n`
+	const limits = `(?m)^ +mem_limit:.*\n|^    (?:user|read_only|cap_drop|security_opt|tmpfs):.*\n` +
+		`|^    environment: \{PGDATA.*\n|^    depends_on:\n      db-volume:.*\n\n  db-volume:.*\n(?:    .*\n)+`
 	incidental := regexp.MustCompile(limits + `|^#.*\n|#.*|image:.*|/p2p/\w+|:\?[^}]*`)
 	for _, name := range []string{"docker-compose.yaml", "local.sh"} {
 		got := incidental.ReplaceAllString(read(t, released)[name], "")

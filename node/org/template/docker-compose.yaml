@@ -22,16 +22,17 @@ x-node: &node
 
 services:
   db:
-    image: ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
+    image: &postgres ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
     restart: unless-stopped
     stop_signal: SIGINT # fast shutdown: don't wait for clients to disconnect
-    user: postgres # owns the data directory in the image, so it needs neither root nor capabilities
+    user: postgres # owns the data directory, so it needs neither root nor capabilities
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     tmpfs: ["/var/run/postgresql:uid=999,gid=999,mode=3777", /tmp]
     mem_limit: ${DB_MEMORY:-1g}
     env_file: [db.env]
+    environment: {PGDATA: /var/lib/postgresql/data} # the default differs between image versions
     volumes: ["db:/var/lib/postgresql/data"]
     logging: *logging
     healthcheck: # uses TCP, because the server listens only on its Unix socket during initialization
@@ -39,6 +40,16 @@ services:
       interval: 2s
       timeout: 3s
       retries: 30
+    depends_on:
+      db-volume: {condition: service_completed_successfully}
+
+  db-volume: # with Postgres 18 and later images, a new volume belongs to root
+    <<: *app
+    image: *postgres
+    entrypoint: [chown, "postgres:postgres", /var/lib/postgresql/data]
+    cap_add: [CHOWN]
+    network_mode: none
+    volumes: ["db:/var/lib/postgresql/data"]
 
   bootstrap:
     <<: *app

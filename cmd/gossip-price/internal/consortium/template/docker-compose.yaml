@@ -56,19 +56,32 @@ services:
 
   db:
     <<: *app
-    image: ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
+    image: &postgres ${POSTGRES_IMAGE:-postgres:17.11@sha256:2d2b8998d31037bf721cfdf764d76ba74171b4fab3431b7f72c27c56ddbdf9e3}
     restart: unless-stopped
     stop_signal: SIGINT # fast shutdown: don't wait for clients to disconnect
     user: postgres
     tmpfs: ["/var/run/postgresql:uid=999,gid=999,mode=3777", /tmp]
     mem_limit: ${DB_MEMORY:-1g}
-    environment: {POSTGRES_DB: gossip_price, POSTGRES_PASSWORD: "${DB_OWNER_PASSWORD}"}
+    environment:
+      PGDATA: /var/lib/postgresql/data # the default differs between image versions
+      POSTGRES_DB: gossip_price
+      POSTGRES_PASSWORD: "${DB_OWNER_PASSWORD}"
     volumes: ["db:/var/lib/postgresql/data"]
     healthcheck: # uses TCP, because the server listens only on its Unix socket during initialization
       test: ["CMD", "pg_isready", "-h", "127.0.0.1", "-U", "postgres", "-d", "gossip_price"]
       interval: 2s
       timeout: 3s
       retries: 30
+    depends_on:
+      db-volume: {condition: service_completed_successfully}
+
+  db-volume: # with Postgres 18 and later images, a new volume belongs to root
+    <<: *app
+    image: *postgres
+    entrypoint: [chown, "postgres:postgres", /var/lib/postgresql/data]
+    cap_add: [CHOWN]
+    network_mode: none
+    volumes: ["db:/var/lib/postgresql/data"]
 
 volumes:
   db:
