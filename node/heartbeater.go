@@ -121,7 +121,7 @@ func (h *heartbeater) send(ctx context.Context) {
 // resend retries the direct delivery. It signs a new heartbeat, because receivers would mistake the age of the
 // old one for a clock offset.
 func (h *heartbeater) resend(ctx context.Context) {
-	if len(h.exchange.peers(h.link)) == 0 {
+	if len(h.exchange.peers(h.link)) == 0 && h.policy.Admits(h.Address(), h.now()) {
 		h.retry = time.After(exchangeRetry)
 	} else if signed := h.sign(); signed != nil {
 		h.deliver(ctx, signed)
