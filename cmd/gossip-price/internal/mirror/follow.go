@@ -55,7 +55,7 @@ func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, t
 	}
 	server.Attach(served)
 	start(func() {
-		for global.Wait(ctx, pollInterval) {
+		for global.Wait(ctx, minPause) {
 			if err := served.inferTiming(ctx); ctx.Err() == nil {
 				status.record(readTask, err)
 			}
@@ -115,7 +115,7 @@ func (m *mirror) rescanAll(ctx context.Context, src *source, status *status) {
 			complete = true
 			status.log.Info("history copied", "source", src.name, "rows", t.String())
 		}
-		if src.client == nil && !errors.As(err, new(databaseError)) {
+		if src.stdin != nil || src.client == nil && !errors.As(err, new(databaseError)) {
 			status.polled(src, err)
 			return
 		}
