@@ -195,8 +195,13 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 	}
 	start, some, next := newest.Round.Start(), w.Pairs[5], 1
 	past := start.Add(-time.Duration(rounds/2) * 3 * time.Second)
+	halfway, err := prices.List(t.Context(), store.Query{Network: w.Network, Until: past, Limit: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
 	calls := append(seriesCalls(t, prices, &w.Policy, start), []call{
 		{"the newest prices", list(20, store.Query{Limit: 20})},
+		{"a page halfway through the table", list(20, store.Query{Below: halfway.Next, Limit: 20})},
 		{"of a pair", list(20, store.Query{Pair: some, Limit: 20})},
 		{"of a pair that has no new ones", list(10, store.Query{Pair: last, Until: start, Limit: 20})},
 		{"of a pair that has none", list(0, store.Query{Pair: "NO-USD", Limit: 20})},

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -55,13 +56,23 @@ type Cursor string
 
 func (p *prices) Price(ctx context.Context, id signing.Digest) (*consensus.Row, error) {
 	selected := columns.All()
-	text := fmt.Sprintf("SELECT %s FROM prices WHERE id = $1", selectList(p, selected))
+	// If the primary key includes round_time, a faulty node can reuse an ID for a row that doesn't hash to it.
+	text := fmt.Sprintf("SELECT %s FROM prices WHERE id = $1 ORDER BY created_time LIMIT %d",
+		selectList(p, selected), MaxRows)
 	var row *consensus.Row
-	byID := statement{text: text, arguments: []any{id.String()}}
-	err := p.read(ctx, Query{}, byID, func(values [][]byte) (err error) {
-		row, err = selected.Decode(values)
-		return err
+	var unreadable error
+	err := p.read(ctx, Query{}, statement{text: text, arguments: []any{id.String()}}, func(values [][]byte) error {
+		found, err := selected.Decode(values)
+		if err != nil {
+			unreadable = err
+		} else if row == nil || found.VerifyID() == nil {
+			row = found
+		}
+		return nil
 	})
+	if row == nil {
+		err = cmp.Or(err, unreadable)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read price: %w", err)
 	}
@@ -134,11 +145,7 @@ func (q *Query) conditions() (whereClause, error) {
 		where.add("pair = #", string(q.Pair))
 	}
 	since, until := boundRange(q.Since, q.Until)
-	where.add("round_time >= # AND round_time < #", timeText(since), timeText(until))
-	if q.Step > 0 {
-		where.add("round_time IN (" + stepTimes(since, until, q.Step) + ")")
-	}
-	if q.Below != "" {
+	if q.Below != "" { // must come first: SQLite starts its index scan at the first upper bound
 		last, err := q.Below.sortKey()
 		if err != nil {
 			return whereClause{}, fmt.Errorf("read cursor: %w: %w", global.ErrMalformed, err)
@@ -146,6 +153,10 @@ func (q *Query) conditions() (whereClause, error) {
 		where.add("round_time <= #", last.round)
 		where.add("(round_time < # OR pair > # OR (pair = # AND (created_time, id) > (#, #)))",
 			last.round, last.pair, last.pair, last.created, last.id)
+	}
+	where.add("round_time >= # AND round_time < #", timeText(since), timeText(until))
+	if q.Step > 0 {
+		where.add("round_time IN (" + stepTimes(since, until, q.Step) + ")")
 	}
 	return where, nil
 }
