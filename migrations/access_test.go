@@ -34,10 +34,11 @@ func TestAudit(t *testing.T) {
 		"all privileges":     {"GRANT ALL ON prices, price_store TO OTHER", "has DELETE, INSERT, TRIGGER, TRUNCATE, UPDATE on price_store, prices"},
 		"one column":         {"GRANT UPDATE (price) ON prices TO OTHER", "has UPDATE on prices"},
 		"backdating":         {"GRANT INSERT (created_time) ON prices TO OTHER", "has INSERT on prices"},
+		"possible node":      {"ALTER ROLE OTHER LOGIN; GRANT INSERT ON prices TO OTHER", "run migrate with its URL in GP_NODEDATABASEURL"},
 		"public":             {"GRANT TRUNCATE ON prices TO PUBLIC", "role PUBLIC has TRUNCATE"},
 		"updatable view":     {"CREATE VIEW eth AS SELECT * FROM prices; GRANT DELETE ON eth TO OTHER", "has DELETE on eth"},
 		"predefined role":    {"GRANT pg_write_all_data TO OTHER", "as a member of pg_write_all_data"},
-		"CREATE on public":   {"GRANT CREATE ON SCHEMA public TO PUBLIC", "every role can create objects"},
+		"CREATE on public":   {"GRANT CREATE ON SCHEMA public TO PUBLIC", "GRANT CREATE ON SCHEMA public TO postgres; REVOKE"},
 		"no policy":          {hide + "GRANT SELECT ON prices TO OTHER", "limits SELECT on prices for role"},
 		"hidden ID":          {"ALTER TABLE price_store ENABLE ROW LEVEL SECURITY", "limits SELECT on price_store"},
 		"conditional policy": {hide + "CREATE POLICY a ON prices USING (network = 'a')", "limits INSERT on prices"},
@@ -101,6 +102,9 @@ func TestHiddenRowsAreReported(t *testing.T) {
 	expectHidden(true)
 	do(t, owner, "ALTER POLICY tenant ON prices USING (network = 'acme')")
 	expectHidden(false)
+	if ran := strings.Join(migrate(t, owner, node), "\n"); strings.Contains(ran, "public.prices") {
+		t.Errorf("migrate overrode the owner's policy: %s", ran)
+	}
 
 	do(t, owner, "DROP POLICY tenant ON prices")
 	migrate(t, owner, "") // adds the policies of every node role

@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// addPartitions defines the function that creates the monthly partitions for the given rounds, and for the next
-// two months. Writers call it before they insert, so no scheduler is needed. It runs as the owner, so it limits
+// addPartitions defines the function that creates the monthly partitions for the given months and the next
+// two. Writers call it before they insert, so no scheduler is needed. It runs as the owner, so it limits
 // who may call it and how many partitions it can create. %[1]s is the quoted schema, and %[2]s is the same as a
 // string literal.
-const addPartitions = `CREATE OR REPLACE FUNCTION %[1]s.prices_add_partitions(rounds timestamptz[]) RETURNS void
+const addPartitions = `CREATE OR REPLACE FUNCTION %[1]s.prices_add_partitions(months timestamptz[]) RETURNS void
 LANGUAGE plpgsql SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = ISO SET lock_timeout = '1s' AS $add$
 DECLARE
@@ -25,9 +25,9 @@ BEGIN
   IF NOT has_column_privilege(session_user, parent, 'id', 'INSERT') THEN
     RAISE insufficient_privilege;
   END IF;
-  FOR month IN SELECT DISTINCT date_trunc('month', round)
-    FROM unnest(rounds || ARRAY[now(), now() + '1 month', now() + '2 months']) round
-    WHERE round BETWEEN '2020-01-01' AND now() + '2 months' ORDER BY 1
+  FOR month IN SELECT DISTINCT date_trunc('month', day)
+    FROM unnest(months || ARRAY[now(), now() + '1 month', now() + '2 months']) AS wanted (day)
+    WHERE day BETWEEN '2020-01-01' AND now() + '2 months' ORDER BY 1
   LOOP
     child := %[2]s || '.prices_' || to_char(month, 'YYYY_MM');
     CONTINUE WHEN to_regclass(child) IS NOT NULL;
@@ -36,6 +36,9 @@ BEGIN
         child, parent, month, month + '1 month');
     EXCEPTION WHEN duplicate_table OR invalid_object_definition OR check_violation THEN
       CONTINUE; -- another partition covers this month, or the default partition has rows for it
+    WHEN lock_not_available THEN
+      CONTINUE WHEN month <> ALL (months); -- not needed yet, and the next call tries again
+      RAISE;
     END;
     -- Default privileges would let a role bypass the privileges and policies of the parent.
     FOR grantee_name IN SELECT DISTINCT coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC')
@@ -80,6 +83,8 @@ const droppedSilently = `SELECT DISTINCT pg_describe_object(classid, objid, 0) F
 	WHERE refclassid = 'pg_class'::regclass AND refobjid = 'prices'::regclass AND deptype IN ('a', 'i')
 		AND (classid IN ('pg_rewrite'::regclass, 'pg_publication_rel'::regclass)
 			OR classid = 'pg_class'::regclass AND objid IN (SELECT seqrelid FROM pg_sequence))
+	UNION SELECT 'publication ' || pubname FROM pg_publication_tables JOIN pg_publication USING (pubname)
+		WHERE (schemaname, tablename) = (current_schema(), 'prices') AND NOT pubviaroot -- would publish the partitions
 	UNION SELECT 'the subscription that replicates it' FROM pg_subscription_rel WHERE srrelid = 'prices'::regclass`
 
 // pricesTable describes the prices table. Names are quoted.

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/migrations"
@@ -28,6 +30,8 @@ func TestPartition(t *testing.T) {
 		"partitioned by hand": partitionByHand,
 		"default privileges":  partitionDefaultPrivileges,
 		"limits of a node":    partitionFunctionLimits,
+		"during a dump":       partitionDuringDump,
+		"reused ID":           partitionReusedID,
 		"time series key":     timeSeriesKey,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -181,6 +185,7 @@ func partitionRejectsObjects(t *testing.T, owner, _ string) {
 		{"CREATE TABLE used (id text REFERENCES prices)", "DROP TABLE used", "used_id_fkey"},
 		{"CREATE TABLE chunk () INHERITS (prices)", "DROP TABLE chunk", "table chunk"},
 		{"CREATE PUBLICATION feed FOR TABLE prices", "DROP PUBLICATION feed", "feed"},
+		{"CREATE PUBLICATION whole FOR ALL TABLES", "DROP PUBLICATION whole", "publication whole"},
 		{"ALTER TABLE prices ADD n int GENERATED ALWAYS AS IDENTITY", "ALTER TABLE prices DROP n", "sequence prices_n_seq"},
 		{"CREATE RULE keep AS ON DELETE TO prices DO INSTEAD NOTHING", "DROP RULE keep ON prices", "rule keep"},
 	} {
@@ -241,6 +246,55 @@ func partitionFunctionLimits(t *testing.T, owner, node string) {
 	do(t, owner, "REVOKE INSERT ON prices FROM "+user(t, node))
 	if _, err := try(t, node, "SELECT prices_add_partitions('{2025-06-01}')"); err == nil {
 		t.Error("a reader can add partitions")
+	}
+}
+
+// A row waits for its partition. Once in the default partition, it would keep its month from ever getting one.
+func partitionDuringDump(t *testing.T, owner, node string) {
+	partitionByMonth(t, owner, node)
+	do(t, owner, "DROP TABLE "+monthName(2))
+	dump, err := pgx.Connect(t.Context(), owner)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = dump.Close(t.Context()) }()
+	if _, err := dump.Exec(t.Context(), "BEGIN; LOCK prices IN ACCESS SHARE MODE"); err != nil {
+		t.Fatal(err)
+	}
+	storeRound(t, owner, node, time.Now().Truncate(time.Second)) // a missing future partition delays nothing
+	prices, err := store.Open(t.Context(), node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = prices.Close() }()
+	old := []consensus.Row{storetest.Unsigned(t, "acme", "ETH-USD", time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC), "1")}
+	if _, err := prices.Insert(t.Context(), old); err == nil || !strings.Contains(err.Error(), "pg_dump") {
+		t.Errorf("during the dump: %v", err)
+	}
+	_ = dump.Close(t.Context())
+	if _, err := prices.Insert(t.Context(), old); err != nil || ask(t, owner, "SELECT count(*) FROM prices_2025_03") != "1" {
+		t.Errorf("after the dump: %v", err)
+	}
+}
+
+func partitionReusedID(t *testing.T, owner, node string) {
+	partitionByMonth(t, owner, node)
+	prices, err := store.Open(t.Context(), node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = prices.Close() }()
+	round := consensus.Round(time.Now().Unix())
+	valid := storetest.Rows(storetest.NewNetwork(t, "acme", 1, 1).Certify(t, round, 3000), "acme")[0]
+	for _, shift := range []time.Duration{-time.Second, 0, time.Second} {
+		row := valid
+		row.RoundTime.Time = row.RoundTime.Add(shift)
+		if done, err := prices.Insert(t.Context(), []consensus.Row{row}); err != nil || len(done.New) != 1 {
+			t.Fatalf("inserted %+v, %v", done, err)
+		}
+	}
+	if row, err := prices.Price(t.Context(), valid.ID); err != nil || row.Round() != round {
+		t.Errorf("Price = %+v, %v", row, err)
 	}
 }
 

@@ -16,7 +16,8 @@ import (
 // was locked out deliberately.
 //
 // Row-level security denies everything by default, and some providers enable it on every new table. A node role
-// therefore gets a policy for each statement that no policy permits yet.
+// therefore gets a policy for each statement that no policy permits yet, unless the table has a conditional policy:
+// then the owner is separating tenants.
 const nodeGrants = `WITH nodes AS (
 	SELECT DISTINCT role.oid, rolname
 	FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid,
@@ -40,7 +41,9 @@ UNION ALL
 FROM nodes, (VALUES
 	('prices', 'SELECT', 'r', 'USING'), ('prices', 'INSERT', 'a', 'WITH CHECK'), ('price_store', 'SELECT', 'r', 'USING')
 ) needed (relation, command, code, clause) JOIN pg_class ON pg_class.oid = relation::regclass
-WHERE relrowsecurity AND NOT EXISTS (SELECT FROM pg_policy, unnest(polroles) target
+WHERE relrowsecurity AND NOT EXISTS (SELECT FROM pg_policy WHERE polrelid = pg_class.oid
+	AND 'true' <> ANY (ARRAY[pg_get_expr(polqual, polrelid), pg_get_expr(polwithcheck, polrelid)])
+) AND NOT EXISTS (SELECT FROM pg_policy, unnest(polroles) target
 	WHERE polrelid = pg_class.oid AND polpermissive AND polcmd::text IN ('*', code)
 		AND (target = 0 OR pg_has_role(nodes.oid, target, 'USAGE')))
 ORDER BY 1)`

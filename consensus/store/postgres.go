@@ -143,8 +143,9 @@ const addPartitionsSQL = `DO $$ BEGIN
 END $$`
 
 // addPartitions makes sure that a partitioned table has partitions for these rows and for the next two months. For
-// a node, that is one statement a day. A failure is harmless, because the table has a default partition.
-func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) {
+// a node, that is one statement a day. It fails only if the rows have to wait for a lock. After any other
+// failure, they go to the default partition.
+func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) error {
 	months := make([]string, len(rows))
 	for i := range rows {
 		months[i] = rows[i].RoundTime.UTC().Format("2006-01") + "-01T00:00Z"
@@ -152,12 +153,17 @@ func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) {
 	slices.Sort(months)
 	list := strings.Join(slices.Compact(months), ",")
 	key := time.Now().UTC().Format(time.DateOnly) + list
-	if len(rows) == 0 || p.partitioned.Swap(key) == key {
-		return
+	if len(rows) == 0 || p.partitioned.Load() == key {
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout/4)
 	defer cancel()
-	_ = p.send(ctx, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)
+	err := p.send(ctx, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)
+	if sqlState(err) == "55P03" { // lock_not_available
+		return fmt.Errorf("add a partition: %w; another session, such as pg_dump, is using the table; try again later", err)
+	}
+	p.partitioned.Store(key)
+	return nil
 }
 
 // timeAsText avoids a cast to text, whose output depends on DateStyle and TimeZone. It falls back to to_json

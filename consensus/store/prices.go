@@ -260,10 +260,12 @@ func clampedRange[T any](list []T, from, to int) []T {
 }
 
 func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, error) {
-	if db, isPostgres := p.database.(*postgres); isPostgres {
-		db.addPartitions(ctx, rows)
-	}
 	done := Inserted{Refused: map[signing.Digest]string{}}
+	if db, isPostgres := p.database.(*postgres); isPostgres {
+		if err := db.addPartitions(ctx, rows); err != nil {
+			return done, fmt.Errorf("insert prices: %w", err)
+		}
+	}
 	err := p.inserts.split(len(rows), func(from, to int) error {
 		rejectionLimit := maxRejected
 		if to-from < min(len(rows), MaxInsert) {

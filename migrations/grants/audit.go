@@ -54,8 +54,10 @@ const auditQuery = `WITH RECURSIVE main AS (
 			AND NOT coalesce(reloptions && '{security_invoker=true, security_invoker=on}', false)
 	) children (child)
 ), writers AS (
-	SELECT coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC') AS role,
-		string_agg(DISTINCT privilege_type, ', ') AS privileges, array_agg(DISTINCT oid::regclass::text) AS tables
+	SELECT coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC') AS role, oid::regclass::text AS relation,
+		string_agg(DISTINCT privilege_type, ', ') AS privileges,
+		oid = 'prices'::regclass AND bool_or(privilege_type = 'INSERT')
+			AND grantee IN (SELECT oid FROM pg_roles WHERE rolcanlogin) AS may_be_node
 	FROM relations JOIN pg_class USING (oid), LATERAL (
 		SELECT grantee, privilege_type FROM aclexplode(relacl)
 		UNION ALL
@@ -64,7 +66,7 @@ const auditQuery = `WITH RECURSIVE main AS (
 	) granted
 	WHERE grantee <> relowner AND privilege_type IN ('INSERT', 'UPDATE', 'DELETE', 'TRUNCATE', 'TRIGGER')
 		AND CASE WHEN relkind = 'v' THEN pg_relation_is_updatable(oid, false) > 0 ELSE true END
-	GROUP BY grantee
+	GROUP BY grantee, oid
 ), access AS (
 	SELECT role.oid AS role, main.oid AS relation, command, code
 	FROM pg_roles role, main, (VALUES ('SELECT', 'r'), ('INSERT', 'a')) commands (command, code)
@@ -75,9 +77,10 @@ const auditQuery = `WITH RECURSIVE main AS (
 		AND ((relname, command) = ('prices', 'SELECT') OR rolcanlogin
 			AND has_any_column_privilege(role.oid, 'prices', 'INSERT')) -- a node or a mirror
 )
-SELECT format('role %s has %s on %s and could alter stored prices; run: REVOKE %2$s ON %3$s FROM %1$s',
-	role, privileges, array_to_string(tables, ', '))
-FROM writers
+SELECT format('role %s has %s on %s and could alter stored prices; %srun: REVOKE %2$s ON %3$s FROM %1$s',
+	role, privileges, string_agg(relation, ', ' ORDER BY relation COLLATE "C"), CASE WHEN bool_or(may_be_node)
+		THEN 'if a node or mirror uses this role, run migrate with its URL in GP_NODEDATABASEURL; otherwise ' END)
+FROM writers GROUP BY role, privileges
 UNION ALL
 SELECT DISTINCT format('role %s could alter stored prices as a member of %s; run: REVOKE %2$s FROM %1$s',
 	member::regrole, roleid::regrole)
@@ -102,6 +105,7 @@ FROM access, LATERAL (
 ) policies WHERE permitted IS NOT TRUE OR restrictive IS NOT NULL
 UNION ALL
 SELECT DISTINCT format('every role can create objects in schema %s, which could intercept the queries of other '
-	'roles; run: REVOKE CREATE ON SCHEMA %1$s FROM PUBLIC', relnamespace::regnamespace)
+	'roles; run: GRANT CREATE ON SCHEMA %1$s TO %2$s; REVOKE CREATE ON SCHEMA %1$s FROM PUBLIC',
+	relnamespace::regnamespace, relowner::regrole)
 FROM main WHERE has_schema_privilege('public', relnamespace, 'CREATE')
 ORDER BY 1 LIMIT 100`
