@@ -161,6 +161,32 @@ func TestMirrorLeavesEndlessSource(t *testing.T) {
 	expect(t, exitFailure, "2 stored", "gave up after 200 pages", "", mirrorArgs(signer, newSQLite(t), endless.URL)...)
 }
 
+func TestMirrorGetsPastInvalidHistory(t *testing.T) {
+	t.Parallel()
+	rows, signer := signedRows(t, "acme", 105)
+	earlierMembers, _ := signedRows(t, "acme", 101)
+	target := storeOf(t, rows[202:206])
+	source := sourceOf(t, storeOf(t, slices.Concat(earlierMembers, rows[202:])), 1, nil)
+	expect(t, exitFailure, "4 stored", "add the earlier members", "", mirrorArgs(signer, target, source)...)
+	expectRows(t, target, rows[202:])
+}
+
+func TestMirrorLimitsResponses(t *testing.T) {
+	t.Parallel()
+	_, signer := signedRows(t, "acme", 1)
+	for want, list := range map[string]string{
+		"more than the 500 rows": strings.Repeat("0,", 500) + "0",
+		"longer than 65536":      `{"sign_data":[` + strings.Repeat("{},", 30_000) + "{}]}",
+	} {
+		source := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write([]byte(`{"prices":[` + list + "]}"))
+		}))
+		expect(t, exitFailure, "0 stored", want, "", mirrorArgs(signer, newSQLite(t), source.URL)...)
+		source.Close()
+	}
+}
+
 func TestMirrorKeepsOneValidRowPerRound(t *testing.T) {
 	t.Parallel()
 	network := storetest.NewNetwork(t, "acme", 1, 1)
@@ -204,6 +230,7 @@ func TestMirrorUsage(t *testing.T) {
 	expect(t, exitUsage, "", "must start with http://", "", mirrorArgs(signer, target, "node:9000")...)
 	expect(t, exitUsage, "", "--signers is required", "", "mirror", "--from", "-")
 	expect(t, exitUsage, "", "--addr requires --follow", "", append(mirrorArgs(signer, target, "-"), "--addr", ":1")...)
+	expect(t, exitUsage, "", "--follow can't read stdin", "", append(mirrorArgs(signer, target, "-"), "--follow")...)
 	expect(t, exitFailure, "", "no rows in the input", "", mirrorArgs(signer, target, "-")...)
 	expect(t, exitFailure, "2 stored", "SKIP  stdin  line 2", jsonLines(t, rows[0])+"{}\n"+jsonLines(t, rows[1]),
 		mirrorArgs(signer, target, "-")...)

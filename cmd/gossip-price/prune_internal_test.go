@@ -16,6 +16,9 @@ func TestPrune(t *testing.T) {
 	const plan = "network acme: 8 rows, from 2026-11-27T18:30:00.000Z to 2026-11-27T18:33:00.000Z\nnetwork other: 8 rows"
 	expect(t, 0, plan, "add --yes", "", append(prune, "--export", export)...)
 	expect(t, exitFailure, "", "create export", "", append(prune, "--yes", "--export", filepath.Join(export, "x"))...)
+	for _, flag := range []string{"--export", "--network", "--database"} {
+		expect(t, exitUsage, "", flag+" is empty", "", append(prune, "--yes", flag, "")...)
+	}
 	expectRows(t, url, rows)
 
 	expect(t, 0, "deleted 8 rows", "", "", append(prune, "--yes", "--network", "acme", "--export", export)...)

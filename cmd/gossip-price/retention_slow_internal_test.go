@@ -204,6 +204,62 @@ func TestMirrorFollows(t *testing.T) {
 	served("/readyz", 503, "cannot reach")
 }
 
+// TestMirrorReportsFailedInserts also starts from a table in which a tenant policy shows no rows yet.
+func TestMirrorReportsFailedInserts(t *testing.T) {
+	t.Parallel()
+	rows := pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), time.Now().Add(-2*time.Minute), time.Minute, 2)
+	owner, node := postgrestest.Start(t).NodeDatabase(t)
+	migrateWithRole(t, owner, node)
+	runSQL(t, owner, "ALTER TABLE prices ENABLE ROW LEVEL SECURITY; CREATE POLICY tenant ON prices USING (network = 'acme')")
+	current, addr := storeOf(t, rows[:50]), unusedAddr(t)
+	args := mirrorArgs(rows[0].FirstSigner, node, sourceOf(t, current, 500, nil), sourceOf(t, storeOf(t, rows[:50]), 500, nil))
+	startProgram(t, append(args, "--follow", "--addr", addr)...)
+	responds := func(path string, want int) func() bool {
+		return func() bool { status, _ := httpGet(t, "http://"+addr+path); return status == want }
+	}
+	waitUntil(t, "the first round is copied", responds("/v1/prices/latest", http.StatusOK))
+	runSQL(t, owner, `CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+		CREATE TRIGGER fail BEFORE INSERT ON prices FOR EACH ROW EXECUTE FUNCTION fail()`)
+	if _, err := openStore(t, current).Insert(t.Context(), rows); err != nil {
+		t.Fatal(err)
+	}
+	waitUntil(t, "the mirror isn't ready", responds("/readyz", http.StatusServiceUnavailable))
+	for range 50 { // the other source has only duplicates, which succeed
+		if global.Wait(t.Context(), 100*time.Millisecond); responds("/readyz", http.StatusOK)() {
+			t.Fatal("the mirror is ready while its inserts fail")
+		}
+	}
+	runSQL(t, owner, "DROP TRIGGER fail ON prices")
+	waitUntil(t, "the second round is copied", responds("/v1/prices/"+rows[99].ID.String(), http.StatusOK))
+}
+
+// TestPruneExportsLateRow commits a row while prune waits to lock its partition.
+func TestPruneExportsLateRow(t *testing.T) {
+	t.Parallel()
+	owner, node := postgrestest.Start(t, "-c", "default_transaction_isolation=serializable").NodeDatabase(t)
+	migrateWithRole(t, owner, node, "--partition")
+	rows, signer := signedRows(t, "acme", 1)
+	expect(t, 0, "2 stored", "", jsonLines(t, rows...), mirrorArgs(signer, node, "-")...)
+	writer, err := pgx.Connect(t.Context(), owner)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = writer.Close(t.Context()) }()
+	const insert = `BEGIN; INSERT INTO prices SELECT (jsonb_populate_record(p, '{"id": "late"}')).* FROM prices p LIMIT 1`
+	if _, err := writer.Exec(t.Context(), insert); err != nil {
+		t.Fatal(err)
+	}
+	export := filepath.Join(t.TempDir(), "old.csv")
+	prune := startProgram(t, "prune", "--older-than", "2026-12-01", "--export", export, "--database", owner, "--yes")
+	waitUntil(t, "prune waits", func() bool { return runSQL(t, owner, "SELECT 1 FROM pg_locks WHERE NOT granted") != "" })
+	if _, err := writer.Exec(t.Context(), "COMMIT"); err != nil || prune.Wait() != nil {
+		t.Fatalf("prune ended with %s, %v", prune.ProcessState, err)
+	}
+	if text := readFile(t, export); !strings.Contains(text, "\nlate,") {
+		t.Errorf("the late row is not in the export:\n%s", text)
+	}
+}
+
 // liveNetwork is a devnet with one-second rounds.
 type liveNetwork struct {
 	url, roster string

@@ -59,19 +59,21 @@ func (s *service) load(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.inferTiming(ctx)
+	return nil
 }
 
-// inferTiming derives the length of a round from the stored rows, unless a flag sets it.
-func (s *service) inferTiming(ctx context.Context) error {
+// refresh checks the database, and infers the length of a round from its rows unless a flag sets it.
+func (s *service) refresh(ctx context.Context) {
 	m := s.mirror
+	if _, err := m.prices.Check(ctx); ctx.Err() == nil {
+		s.record(databaseTask, err)
+	}
 	timing, err := cli.InferTiming(ctx, s.given, m.prices, store.Query{Network: m.policy.Network, Pair: s.Pairs()[0]})
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err == nil && timing != s.timing {
+	if s.series == nil || err == nil && timing != s.timing {
 		s.timing, s.series = timing, store.NewSeries(m.prices, m.policy.Network, timing, time.Now)
 	}
-	return err
 }
 
 func (s *service) counted(src *source, r result, row *consensus.Row) {

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -136,6 +137,8 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 		return nil, "", fmt.Errorf("--network is required, and must be %s", config.NetworkRule)
 	case url == "":
 		return nil, "", errors.New("--database is required: pass postgres://... or sqlite:FILE")
+	case f.follow && slices.Contains(f.from, "-"):
+		return nil, "", errors.New("--follow can't read stdin; save the input to a file")
 	case f.addr != "" && !f.follow:
 		return nil, "", errors.New("--addr requires --follow")
 	}
@@ -188,7 +191,7 @@ type printer struct{ io.Writer }
 
 func (printer) counted(*source, result, *consensus.Row) {}
 
-func (printer) wrote(error) {}
+func (printer) storeFailed(error) {}
 
 func (p printer) skipped(src *source, what string, err error) {
 	fmt.Fprintf(p, "SKIP  %s  %s  %v\n", src.name, what, err)

@@ -27,7 +27,7 @@ const (
 	pollInterval = 2 * time.Second
 	pausePerRow  = 100 * time.Millisecond
 	minPause     = 10 * time.Second
-	retryPause   = time.Minute // the longest pause after a failed rescan
+	retryPause   = time.Minute // after a failed rescan
 )
 
 // follow copies the sources and serves the API until ctx is canceled.
@@ -44,21 +44,17 @@ func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, t
 	status := newStatus(log, server.Metrics())
 	served := newService(m, status, cfg, timing)
 	m.observer = served
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
 	group, ctx := errgroup.WithContext(ctx)
 	start := func(run func()) { group.Go(func() error { run(); return nil }) }
 	group.Go(func() error { return server.Run(ctx) })
-	if err := served.load(ctx); err != nil {
-		stop()
-		return errors.Join(err, group.Wait())
+	if err := served.load(ctx); err != nil { // the scans find the newest prices too
+		log.Warn("cannot load the stored prices", "err", err)
 	}
+	served.refresh(ctx)
 	server.Attach(served)
 	start(func() {
 		for global.Wait(ctx, minPause) {
-			if err := served.inferTiming(ctx); ctx.Err() == nil {
-				status.record(readTask, err)
-			}
+			served.refresh(ctx)
 		}
 	})
 	if file, ok := m.policy.Dated.(*roster.File); ok {
@@ -106,18 +102,19 @@ func (m *mirror) rescan(ctx context.Context, src *source, window time.Duration) 
 func (m *mirror) rescanAll(ctx context.Context, src *source, status *status) {
 	for complete := false; ; {
 		t, err := m.copyAll(ctx, src)
-		switch {
-		case ctx.Err() != nil:
+		if ctx.Err() != nil {
 			return
-		case err != nil:
-			status.log.Warn("cannot copy the history", "source", src.name, "err", err)
-		case !complete:
+		}
+		if err == nil && !complete {
 			complete = true
 			status.log.Info("history copied", "source", src.name, "rows", t.String())
 		}
-		if src.stdin != nil || src.client == nil && !errors.As(err, new(databaseError)) {
-			status.polled(src, err)
-			return
+		if !errors.As(err, new(databaseError)) {
+			if src.client == nil {
+				status.polled(src, err)
+				return
+			}
+			status.record(historyOf(src), err)
 		}
 		if !global.Wait(ctx, pauseAfter(t, err)) {
 			return
@@ -127,7 +124,7 @@ func (m *mirror) rescanAll(ctx context.Context, src *source, status *status) {
 
 func pauseAfter(t tally, err error) time.Duration {
 	if err != nil {
-		return retryPause
+		return max(retryPause, time.Duration(t.rows[invalid])*pausePerRow)
 	}
 	return max(minPause, time.Duration(t.total())*pausePerRow)
 }

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,7 @@ type observer interface {
 	counted(src *source, r result, row *consensus.Row)
 	skipped(src *source, what string, err error)
 	progress(src *source, t *tally)
-	wrote(err error) // called for every batch
+	storeFailed(err error)
 }
 
 // result is what happened to a row from a source.
@@ -95,11 +96,7 @@ func (m *mirror) copyAll(ctx context.Context, src *source) (tally, error) {
 	if src.client == nil {
 		return m.scan(ctx, src, time.Time{}, time.Time{})
 	}
-	oldest, err := m.oldestRound(ctx)
-	if err != nil {
-		return tally{}, err
-	}
-	return m.scan(ctx, src, time.Time{}, oldest)
+	return m.scan(ctx, src, time.Time{}, m.oldestRound(ctx))
 }
 
 // scan copies the rounds since the given time, or since --since if that is later. If resumeAt is in that range,
@@ -116,13 +113,13 @@ func (m *mirror) scan(ctx context.Context, src *source, since, resumeAt time.Tim
 	var readErr error // kept apart, so that the rows read before a failure are still stored
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { return s.storeBatches(ctx) })
-	for i := 0; i < len(ranges) && readErr == nil; i++ {
-		s.since, s.until, s.oldest = ranges[i][0], ranges[i][1], time.Time{}
-		if src.client == nil {
-			readErr = src.readFile(ctx, s)
-		} else {
-			readErr = src.readPages(ctx, s)
-		}
+	read := src.readPages
+	if src.client == nil {
+		read = src.readFile
+	}
+	for _, r := range ranges { // a failure in the old rounds must not keep out the new ones
+		s.since, s.until, s.oldest = r[0], r[1], time.Time{}
+		readErr = cmp.Or(readErr, read(ctx, s))
 	}
 	close(s.valid)
 	if err := group.Wait(); err != nil {
@@ -193,11 +190,10 @@ func (s *scan) storeBatches(ctx context.Context) error {
 		if len(batch) == 0 {
 			continue
 		}
-		err := s.store(ctx, verifier, batch)
-		if ctx.Err() == nil {
-			s.observer.wrote(err)
-		}
-		if err != nil {
+		if err := s.store(ctx, verifier, batch); err != nil {
+			if ctx.Err() == nil {
+				s.observer.storeFailed(err)
+			}
 			return err
 		}
 		batch, due = batch[:0], nil

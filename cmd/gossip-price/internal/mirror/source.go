@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	pageSize = 500 // the API's maximum
+	pageSize    = 500 // the API's maximum
+	maxRowBytes = 64 << 10
 	// maxIdlePages is how many consecutive pages may fail to reach an older valid row. Without a limit, a source
 	// could keep a scan running forever.
 	maxIdlePages = 200
@@ -107,12 +108,15 @@ func (s *source) readFile(ctx context.Context, to *scan) error {
 // page is a response from /v1/prices. The rows are decoded one by one, so that a bad row can't hide the others.
 type page struct {
 	Source string
-	Prices []json.RawMessage
+	Prices *[pageSize + 1]json.RawMessage // an array, so that a huge list of tiny values can't exhaust memory
 	Junk   int
 	Next   string
 }
 
-var errUnreadable = errors.New("the source can't read them; run 'gossip-price status' on it")
+var (
+	errUnreadable = errors.New("the source can't read them; run 'gossip-price status' on it")
+	errTooLong    = fmt.Errorf("the row is longer than %d bytes", maxRowBytes)
+)
 
 // readPages passes the rows in the scan's time range to the scan, newest first.
 func (s *source) readPages(ctx context.Context, to *scan) error {
@@ -122,33 +126,49 @@ func (s *source) readPages(ctx context.Context, to *scan) error {
 			query.Set(name, global.RFC3339(bound))
 		}
 	}
-	for idle := 1; idle <= maxIdlePages; idle++ {
-		p, err := s.getPage(ctx, query)
-		if err != nil {
-			return err
+	next, err := s.getPage(ctx, query)
+	for idle := 1; err == nil; idle++ {
+		p, oldest := next, to.oldest
+		var prefetch sync.WaitGroup
+		if p.Next != "" {
+			query.Set("cursor", p.Next)
+			prefetch.Go(func() { next, err = s.getPage(ctx, query) })
 		}
-		s.replay.Store(p.Source != "")
-		oldest := to.oldest
-		for _, text := range p.Prices {
-			var row consensus.Row
-			if err := json.Unmarshal(text, &row); err != nil {
-				to.skip(invalid, fmt.Sprintf("%.80s", text), err)
-			} else if err := to.offer(ctx, &row); err != nil {
-				to.skip(invalid, row.ID.String(), err)
-			}
-		}
-		if p.Junk > 0 {
-			to.skip(invalid, fmt.Sprintf("%d rows near %s", p.Junk, input.FormatTime(to.oldest)), errUnreadable)
-		}
-		if p.Next == "" {
+		s.offerPage(ctx, to, &p)
+		prefetch.Wait()
+		switch {
+		case p.Next == "":
 			return ctx.Err()
-		}
-		if !to.oldest.Equal(oldest) {
+		case !to.oldest.Equal(oldest):
 			idle = 0
+		case idle == maxIdlePages:
+			return fmt.Errorf("gave up after %d pages without an older valid row; "+
+				"add the earlier members to the roster, or skip those rounds with --since", maxIdlePages)
 		}
-		query.Set("cursor", p.Next)
 	}
-	return fmt.Errorf("gave up after %d pages without an older valid row", maxIdlePages)
+	return err
+}
+
+func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
+	s.replay.Store(p.Source != "")
+	for _, text := range p.Prices {
+		if text == nil {
+			break
+		}
+		var row consensus.Row
+		err := errTooLong
+		if len(text) <= maxRowBytes {
+			err = json.Unmarshal(text, &row)
+		}
+		if err != nil {
+			to.skip(invalid, fmt.Sprintf("%.80s", text), err)
+		} else if err := to.offer(ctx, &row); err != nil {
+			to.skip(invalid, row.ID.String(), err)
+		}
+	}
+	if p.Junk > 0 {
+		to.skip(invalid, fmt.Sprintf("%d rows near %s", p.Junk, input.FormatTime(to.oldest)), errUnreadable)
+	}
 }
 
 // getPage requests a page. It retries all but the first page of a scan, to outlast a restart or a rate limit.
@@ -161,6 +181,8 @@ func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
 			return p, ctx.Err()
 		case err == nil && p.Prices == nil:
 			return p, errors.New("the response has no prices field; check that --from is the URL of a node")
+		case err == nil && p.Prices[pageSize] != nil:
+			return p, fmt.Errorf("the response has more than the %d rows requested", pageSize)
 		case err == nil:
 			return p, nil
 		case retries == maxRetries || !query.Has("cursor") || !global.Wait(ctx, time.Second<<retries):

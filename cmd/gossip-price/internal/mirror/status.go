@@ -24,15 +24,20 @@ type status struct {
 	latestRound *prometheus.GaugeVec
 
 	mu        sync.Mutex       // guards the fields below
-	failures  map[string]error // the result of the last attempt, by source name, readTask or writeTask
+	failures  map[string]error // the result of the last attempt, by source name, historyOf or databaseTask
 	lastSkip  string
 	skippedAt time.Time
+	// A store failure expires instead of being cleared, because other scans succeed if they have nothing to insert.
+	storeErr      error
+	storeFailedAt time.Time
 }
 
 const (
-	readTask  = "database reads"
-	writeTask = "database writes"
+	databaseTask  = "database"
+	storeErrorAge = 30 * time.Second
 )
+
+func historyOf(src *source) string { return "history of " + src.name }
 
 func newStatus(log *slog.Logger, registry prometheus.Registerer) *status {
 	metrics := promauto.With(registry)
@@ -75,7 +80,14 @@ func (s *status) polled(src *source, err error) {
 	s.record(src.name, err)
 }
 
-func (s *status) wrote(err error) { s.record(writeTask, err) }
+func (s *status) storeFailed(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.storeFailedAt) > storeErrorAge {
+		s.log.Warn("cannot store prices; will retry", "err", err)
+	}
+	s.storeErr, s.storeFailedAt = err, time.Now()
+}
 
 func (s *status) skipped(src *source, what string, err error) {
 	s.log.Warn("row skipped", "source", src.name, "row", what, "err", err)
@@ -92,11 +104,19 @@ func (s *status) progress(src *source, t *tally) {
 func (s *status) checks(sources []*source, newest *history.Latest) []health.Check {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var down []string
+	var problems []string
+	sourcesState := health.Failing
 	for _, src := range sources {
-		if err := s.failures[src.name]; err != nil {
-			down = append(down, err.Error())
+		if s.failures[src.name] == nil {
+			sourcesState = health.Warning
 		}
+		if err := cmp.Or(s.failures[src.name], s.failures[historyOf(src)]); err != nil {
+			problems = append(problems, err.Error())
+		}
+	}
+	storeErr := s.failures[databaseTask]
+	if time.Since(s.storeFailedAt) < storeErrorAge {
+		storeErr = s.storeErr
 	}
 	checks := []health.Check{
 		{Name: "sources", State: health.OK, Detail: "all sources are readable"},
@@ -107,16 +127,13 @@ func (s *status) checks(sources []*source, newest *history.Latest) []health.Chec
 	report := func(i int, state health.State, detail, meaning, remedy string) {
 		checks[i] = health.Check{Name: checks[i].Name, State: state, Detail: detail, Meaning: meaning, Remedy: remedy}
 	}
-	if len(down) > 0 {
-		state := health.Warning
-		if len(down) == len(sources) {
-			state = health.Failing
-		}
-		report(0, state, strings.Join(down, "; "),
+	if len(problems) > 0 {
+		report(0, sourcesState, strings.Join(problems, "; "),
 			"Prices that no other source has are not copied.", "Check the source, or add another with --from.")
 	}
-	if err := cmp.Or(s.failures[writeTask], s.failures[readTask]); err != nil {
-		report(1, health.Failing, err.Error(), "New prices are not stored.", "Fix the database. The mirror will catch up.")
+	if storeErr != nil {
+		report(1, health.Failing, storeErr.Error(),
+			"New prices are not stored.", "Fix the database. The mirror will catch up.")
 	}
 	if time.Since(s.skippedAt) < time.Hour {
 		report(2, health.Warning, s.lastSkip, "Some prices may be missing from this mirror.",

@@ -123,18 +123,16 @@ func withPlausibleColumns(row consensus.Row) consensus.Row {
 	return row
 }
 
-// oldestRound returns the time of the oldest row in the database, or the zero time if there is none.
-func (m *mirror) oldestRound(ctx context.Context) (oldest time.Time, err error) {
+// oldestRound returns the time of the oldest row in the database, or the zero time if it finds none. It only
+// affects the order of a scan, so it ignores errors.
+func (m *mirror) oldestRound(ctx context.Context) (oldest time.Time) {
 	series := store.NewSeries(m.prices, m.policy.Network, store.Pace{}, time.Now)
-	pairs, err := series.Pairs(ctx)
-	if err != nil {
-		return oldest, databaseError{err}
-	}
-	tickers, _ := series.Tickers(ctx, pairs, time.Time{}) // without a result, the scan starts with the newest rows
+	pairs, _ := series.Pairs(ctx)
+	tickers, _ := series.Tickers(ctx, pairs, time.Time{})
 	for _, ticker := range tickers {
 		if oldest.IsZero() || ticker.Open.Time.Before(oldest) {
 			oldest = ticker.Open.Time
 		}
 	}
-	return oldest, nil
+	return oldest
 }

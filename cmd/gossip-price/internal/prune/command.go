@@ -47,7 +47,15 @@ func Command(env *cli.Env) *cobra.Command {
   gossip-price prune --older-than 2026-01-01 --export 2025.csv --yes \
     --database postgres://postgres:OWNER_PW@localhost/gossip_price`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return run(c.Context(), env, &f) },
+		RunE: func(c *cobra.Command, _ []string) error {
+			// An unset shell variable must not skip the export, or widen what is deleted.
+			for name, value := range map[string]string{"database": f.database, "network": f.network, "export": f.export} {
+				if c.Flags().Changed(name) && input.Trim(value) == "" {
+					return fmt.Errorf("%w: --%s is empty", global.ErrUsage, name)
+				}
+			}
+			return run(c.Context(), env, &f)
+		},
 	}
 	set := c.Flags()
 	cli.StartFlag(set, &f.olderThan, "older-than", "delete the rounds older than `AGE`, such as 90d or 2026-01-01")
@@ -93,7 +101,7 @@ func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
 	if err != nil {
 		return fmt.Errorf("open database: %w", err)
 	}
-	defer func() { err = errors.Join(err, t.db.Close()) }()
+	defer func() { err = errors.Join(err, t.close()) }()
 	fmt.Fprintf(env.Stderr, "counting the rows before %s\n", input.FormatTime(cutoff))
 	p, err := t.plan(ctx, cutoff, f.network)
 	if err != nil {

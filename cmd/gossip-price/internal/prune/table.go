@@ -22,6 +22,7 @@ type table struct {
 	db         *sql.DB
 	postgres   bool
 	searchPath string
+	file       store.Prices // checks a SQLite file and, closed last, leaves its WAL as a node would
 }
 
 func openTable(ctx context.Context, databaseURL string) (*table, error) {
@@ -37,11 +38,23 @@ func openTable(ctx context.Context, databaseURL string) (*table, error) {
 	if _, err := os.Stat(path); err != nil {
 		return nil, err
 	}
-	if err := store.CheckPriceFile(ctx, path); err != nil {
+	file, err := store.Open(ctx, databaseURL)
+	if err != nil {
 		return nil, err
 	}
 	db, err := sql.Open("sqlite", "file:"+url.PathEscape(path)+"?mode=rw&_pragma=busy_timeout(15000)")
-	return &table{db: db}, err
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &table{db: db, file: file}, nil
+}
+
+func (t *table) close() error {
+	err := t.db.Close()
+	if t.file != nil {
+		err = errors.Join(err, t.file.Close())
+	}
+	return err
 }
 
 // settings applies to each transaction, because a pooler may use another session every time. With row_security
@@ -52,7 +65,11 @@ const settings = `SELECT set_config('row_security', 'off', true), set_config('st
 
 // transact runs work in a transaction, and commits unless it fails.
 func (t *table) transact(ctx context.Context, work func(*sql.Tx) error) error {
-	tx, err := t.db.BeginTx(ctx, nil)
+	var options sql.TxOptions
+	if t.postgres { // an earlier snapshot would miss the rows that were added while waiting for a lock
+		options.Isolation = sql.LevelReadCommitted
+	}
+	tx, err := t.db.BeginTx(ctx, &options)
 	if err != nil {
 		return err
 	}
