@@ -83,6 +83,7 @@ server() {
 # node runs a node the way the systemd unit does, on its own IP address: node SETTINGS ADDRESS API_PORT
 node() {
   (
+    unset GP_DATABASEURL # the owner's URL, which a node must not inherit
     set -a
     # shellcheck disable=SC1090,SC1091,SC2034
     . /etc/gossip-price/network.env && . "$1"
@@ -199,6 +200,7 @@ main() {
   follow docs/guides/deploy.md '(set -a; . /etc/gossip-price/network.env'
   for n in 1 2 3 4; do node "acme/node$n.env" "2001:db8::$n" "$((8999 + n))"; done
   wait_for 60 "the nodes are ready" gossip-price healthcheck --ready
+  wait_for 30 "node2 runs with its secrets in files" gossip-price healthcheck --url http://127.0.0.1:9001
   wait_for 60 "there are prices" has_prices
   follow docs/guides/monitoring.md 'gossip-price status'
   follow docs/guides/monitoring.md '(set -a; . /etc/gossip-price/network.env'
