@@ -30,11 +30,13 @@ enter() {
 }
 
 # prepare writes a code block to /tmp/block: prepare FILE TEXT
-# It replaces the manual's example dates with times around now, for which the test network has prices.
+# It replaces the manual's example dates with times around now, for which the test network has prices, and the
+# example members and round length with the test network's.
 prepare() {
   say "$1: $2"
   block "$1" "$2" | sed -E "s/2026-11-27([T ])18:34/$(date -u +%F)\\1$(date -u -d '1 minute' +%H:%M)/; s/2026-11-(01|27)/$(date -u -d yesterday +%F)/
-    s/--at [+]2h/--at +30s/
+    s/--at [+]2h/--at +30s/; s/--interval 10m/--interval 10s/
+    s|https://alpha.example|http://127.0.0.1:9001|; s|https://beta.example|http://127.0.0.1:${BETA_PORT:-9002}|
     s/2026-(12-01|11-28)/$(date -u -d tomorrow +%F)/" >/tmp/block
 }
 
@@ -56,6 +58,12 @@ follow_for() {
   prepare "$3" "$4"
   timeout --signal INT --kill-after 20 "$1" bash -e /tmp/block >/tmp/output 2>&1 || true
   grep -q "$2" /tmp/output || die "the output does not contain $2: $(cat /tmp/output)"
+}
+
+# follow_in_background starts a block that is a single command, whose process ID is then in $!.
+follow_in_background() {
+  prepare "$1" "$2"
+  bash -c "exec $(cat /tmp/block)" &
 }
 
 # server starts PostgreSQL at db.example, with TLS: server DIRECTORY PORT
@@ -126,6 +134,96 @@ change_members() {
   wait_for 120 "node5 signs" has_signed "$(awk '/# node5/ { print $1 }' roster.txt)"
   gossip-price prices --url http://127.0.0.1:9004 >/dev/null
   gossip-price prices --all --json | gossip-price verify --signers roster.txt >/dev/null
+}
+
+# expect prints /tmp/output, and checks that a line of it matches each pattern: expect PATTERN...
+expect() {
+  local pattern
+  cat /tmp/output
+  for pattern; do grep -q -- "$pattern" /tmp/output || die "the output does not contain $pattern"; done
+}
+
+# has_rows reports whether at least COUNT rows meet an SQL condition: has_rows COUNT [CONDITION]
+has_rows() { [ "$(psql -Atc "SELECT count(*) FROM prices WHERE ${2:-true}")" -ge "$1" ]; }
+
+serves_since() { gossip-price prices --url "$1" --from "$2" 2>/dev/null | grep ETH-USD >/dev/null; }
+
+# mirrors follows the guide to mirrors.
+mirrors() {
+  local pid
+  follow docs/guides/mirror.md 'gossip-price mirror --from' >/tmp/output
+  expect ' [1-9][0-9]* stored, 0 already present, 0 invalid'
+  createdb mirror
+  (follow docs/guides/mirror.md 'export GP_DATABASEURL=') >/tmp/output
+  PGDATABASE=mirror has_rows "$(grep -c ETH-USD month.csv)" || die "the export was not loaded: $(cat /tmp/output)"
+
+  follow_in_background docs/guides/mirror.md 'gossip-price mirror --follow' >/tmp/mirror.log 2>&1
+  pid=$!
+  wait_for 60 "the mirror serves a new price" serves_since http://127.0.0.1:9100 "$(date +%s)"
+  follow docs/guides/mirror.md 'gossip-price healthcheck' >/tmp/output
+  expect '^ok  sources' '^ok  store' '^ok  rows' '^ok  price'
+  diff <(curl -s http://127.0.0.1:9100/metrics | grep -o '^gossip_price_mirror_\w*' | sort -u) \
+    <(grep -o 'gossip_price_mirror_\w*' docs/reference/metrics.md | sort -u)
+  kill "$pid"
+  wait "$pid"
+  grep -q 'history copied' /tmp/mirror.log
+}
+
+# restore_and_compare restores a database from a peer, deletes a row from it, and finds that row in an audit.
+restore_and_compare() {
+  local url=postgres://postgres:OWNER_PASSWORD@db.example/restored pid round
+  createdb restored
+  GP_NODEDATABASEURL=postgres://restored:NODE_PASSWORD@db.example/restored gossip-price migrate --database "$url" >/dev/null
+  url=postgres://restored:NODE_PASSWORD@db.example/restored
+  GP_DATABASEURL=$url follow docs/guides/database.md 'gossip-price mirror' >/tmp/output
+  PGDATABASE=restored has_rows 3 || die "the rows were not restored: $(cat /tmp/output)"
+
+  # Beta is a mirror that serves this database. With --since, it doesn't copy the deleted row again.
+  round=$(psql -d restored -Atc "DELETE FROM prices WHERE id = (SELECT id FROM prices ORDER BY round_time OFFSET 1 LIMIT 1)
+    RETURNING to_char(round_time AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SSZ')" --quiet)
+  gossip-price mirror --follow --from http://127.0.0.1:9002 --signers roster.txt --network acme --database "$url" \
+    --since "$(($(date -d "$round" +%s) + 1))" --addr 127.0.0.1:9100 >/tmp/mirror.log 2>&1 &
+  pid=$!
+  wait_for 60 "beta serves a new price" serves_since http://127.0.0.1:9100 "$(date +%s)"
+  BETA_PORT=9100 follow_for 20 "^> GAP .* $round to $round" docs/guides/prices.md 'gossip-price prices --url'
+  expect "$round, rounds without a price: 1$"
+  ! grep -F "$(head -n 1 alpha.txt)" /tmp/output || die "the gap that both parties have is in the diff"
+  kill "$pid"
+  wait "$pid"
+}
+
+# hosted applies a provider's defaults, and then the remedies.
+hosted() {
+  local reader=postgres://reader:READER_PASSWORD@db.example/gossip_price
+  psql --quiet -c 'CREATE ROLE anon; GRANT ALL ON prices TO anon; ALTER TABLE prices ENABLE ROW LEVEL SECURITY'
+  gossip-price migrate >/tmp/output 2>&1
+  expect 'CREATE POLICY .* TO acme_node2' 'warning: role anon has' 'warning: row-level security .* role reader'
+  grep -o 'REVOKE .* FROM anon' /tmp/output | psql --quiet --set ON_ERROR_STOP=1
+  ! gossip-price prices --database "$reader" >/tmp/output 2>&1 || die "hidden rows were not reported"
+  expect 'row-level security may hide'
+  follow docs/guides/database.md 'CREATE POLICY'
+  GP_DATABASEURL=$reader has_prices
+  psql --quiet -c 'ALTER TABLE prices DISABLE ROW LEVEL SECURITY'
+}
+
+# retention partitions and prunes the table while the nodes write to it. The old rows are unsigned stand-ins.
+retention() {
+  local old="round_time < now() - interval '90 days'" count
+  psql --quiet -c "INSERT INTO prices SELECT (jsonb_populate_record(p, jsonb_build_object('id', at, 'round_time', at))).*
+    FROM prices p, date_trunc('day', now(), 'UTC') today,
+      generate_series(today - interval '150 days', today - interval '91 days', '10 minutes') at
+    WHERE p.id = (SELECT min(id) FROM prices)"
+  count=$(psql -Atc "SELECT count(*) FROM prices WHERE $old")
+  follow docs/guides/database.md 'gossip-price migrate --partition' >/dev/null
+  wait_for 60 "the nodes write to a partition" has_rows 1 "round_time > to_timestamp($(date +%s))"
+  follow docs/guides/database.md 'SELECT count(*) FROM prices_default' >/tmp/output
+  expect '^ *0$'
+  follow docs/guides/database.md 'gossip-price prune --older-than 90d' >/tmp/output 2>&1
+  expect "network acme: $count rows" 'partitions to drop: prices_' 'nothing was deleted'
+  follow docs/guides/database.md 'gossip-price prune --export' >/tmp/output
+  expect "deleted $count rows"
+  [ "$(cat pruned-*.csv | wc -l)" = $((count + 1)) ] || die "the export is incomplete"
+  gossip-price prices --all --json | gossip-price verify --signers roster.txt >/dev/null # no stand-in is left
 }
 
 # run_printed runs the commands that a devnet printed on exit.
@@ -222,6 +320,7 @@ main() {
   grep -q ETH-USD candles.csv
   gossip-price verify --signers roster.txt day.csv
   follow_for 10 gap docs/guides/prices.md 'gossip-price verify --signers roster.txt --complete'
+  expect '^GAP  *BTC-USD' # the network doesn't sign this pair
   follow docs/guides/prices.md 'CREATE ROLE reader'
   GP_DATABASEURL="postgres://reader:READER_PASSWORD@db.example/gossip_price?sslmode=verify-full&sslrootcert=ca.pem" has_prices
   follow_for 15 'event: certificate' docs/guides/prices.md "curl -s 'http://127.0.0.1:9000/v1/prices/latest?pair=ETH-USD'"
@@ -230,7 +329,11 @@ main() {
   grep -q '1 ok, 0 failed' /tmp/output
   block docs/guides/members.md quorum=3 | sed "s/=2026/=$(date -d '1 year' +%Y)/" >>roster.txt
   gossip-price prices --json | gossip-price verify --signers roster.txt >/dev/null
+  mirrors
+  restore_and_compare
   change_members
+  hosted
+  retention
 
   pkill -u gossip-price # the sandbox has its own PID namespace
   pkill gossip-price
