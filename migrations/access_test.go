@@ -40,6 +40,7 @@ func TestAudit(t *testing.T) {
 		"predefined role":    {"GRANT pg_write_all_data TO OTHER", "as a member of pg_write_all_data"},
 		"CREATE on public":   {"GRANT CREATE ON SCHEMA public TO PUBLIC", "GRANT CREATE ON SCHEMA public TO postgres; REVOKE"},
 		"no policy":          {hide + "GRANT SELECT ON prices TO OTHER", "limits SELECT on prices for role"},
+		"provider defaults":  {hide + "ALTER ROLE OTHER LOGIN; GRANT ALL ON prices TO OTHER", "role other has DELETE"},
 		"hidden ID":          {"ALTER TABLE price_store ENABLE ROW LEVEL SECURITY", "limits SELECT on price_store"},
 		"conditional policy": {hide + "CREATE POLICY a ON prices USING (network = 'a')", "limits INSERT on prices"},
 		"restrictive policy": {
@@ -58,6 +59,9 @@ func TestAudit(t *testing.T) {
 				t.Fatalf("findings: %q, want %q", findings, c.want)
 			}
 			for _, finding := range findings {
+				if strings.Contains(finding, "FOR INSERT TO other") {
+					t.Errorf("this advice would let another role write: %s", finding)
+				}
 				_, fix, _ := strings.Cut(finding, "run: ")
 				do(t, owner, fix)
 			}

@@ -184,11 +184,12 @@ func TestMirrorFollows(t *testing.T) {
 	served("/v1/pairs", 200, string(rows[49].Pair))
 	served("/v1/candles?every=1m", 200, `"twap"`)
 	served("/v1/rounds", 200, `"rounds":[]`)
+	served("/v1/rounds?id=0x1234abcd", 404, "query a node instead")
 	served("/readyz", 200)
 	served("/", 200, `"name":"sources","state":"warning"`, `"name":"rows","state":"warning"`, `"name":"store","state":"ok"`)
 	served("/metrics", 200, `gossip_price_mirror_source_up{source="http://127.0.0.1:1"} 0`, `result="invalid"`,
 		"gossip_price_mirror_latest_round_seconds")
-	expect(t, 0, "sources", "", "", "status", "--url", "http://"+addr)
+	expect(t, 0, "Mirror of network acme", "", "", "status", "--url", "http://"+addr)
 
 	// A mirror can be the source of another.
 	second := newSQLite(t)
@@ -202,6 +203,11 @@ func TestMirrorFollows(t *testing.T) {
 	startProgram(t, append(mirrorArgs(rows[0].FirstSigner, target, "http://127.0.0.1:1"), "--follow", "--addr", addr)...)
 	served("/v1/prices/latest", 200, newest[0].ID.String())
 	served("/readyz", 503, "cannot reach")
+
+	// Nor is a mirror that has no valid row.
+	addr = unusedAddr(t)
+	startProgram(t, append(mirrorArgs(rows[0].FirstSigner, newSQLite(t), faulty), "--follow", "--addr", addr)...)
+	served("/readyz", 503, "there is no price yet")
 }
 
 // TestMirrorReportsFailedInserts also starts from a table in which a tenant policy shows no rows yet.

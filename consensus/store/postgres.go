@@ -191,6 +191,10 @@ func (p *postgres) query(ctx context.Context, st statement, visit visitor) error
 			return fmt.Errorf("%w; no password was found at startup: add one to the URL, or check that the "+
 				"passfile is readable and has an entry for the first host", err)
 		}
+	case "42501": // insufficient privilege, including a missing row-level security policy
+		if st.writes {
+			return fmt.Errorf("%w; run gossip-price migrate as the database owner, and read its warnings", err)
+		}
 	case "25006": // read-only transaction
 		p.pool.Reset() // new connections may reach the primary
 		return fmt.Errorf("the database is read-only (if the URL lists several hosts, add "+

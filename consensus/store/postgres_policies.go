@@ -8,7 +8,8 @@ import (
 // Row-level security hides rows without an error, so an empty result doesn't prove that there are no prices.
 
 // restrictedSQL returns a row if a policy, or the lack of one, may hide prices from the current user.
-const restrictedSQL = `SELECT quote_ident(current_user) WHERE row_security_active('prices') AND (
+const restrictedSQL = `SELECT quote_ident(current_user), quote_ident('select_' || current_user)
+WHERE row_security_active('prices') AND (
 	SELECT bool_or(polpermissive AND always) AND bool_and(polpermissive OR always)
 	FROM pg_policy, LATERAL (SELECT pg_get_expr(polqual, polrelid) = 'true') rule (always)
 	WHERE polrelid = 'prices'::regclass AND polcmd IN ('*', 'r')
@@ -24,7 +25,7 @@ func (p *prices) Restriction(ctx context.Context) (description string, err error
 	err = p.run(ctx, statement{text: restrictedSQL}, func(values [][]byte) error {
 		description = fmt.Sprintf("row-level security may hide prices from database user %s; to show them all, have "+
 			"the table's owner add a policy and drop any restrictive one: "+
-			"CREATE POLICY read_prices ON prices FOR SELECT TO %[1]s USING (true)", values[0])
+			"CREATE POLICY %[2]s ON prices FOR SELECT TO %[1]s USING (true)", values[0], values[1])
 		return nil
 	})
 	return description, err

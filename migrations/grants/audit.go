@@ -74,8 +74,8 @@ const auditQuery = `WITH RECURSIVE main AS (
 		AND (relforcerowsecurity OR NOT pg_has_role(role.oid, relowner, 'USAGE'))
 		AND has_any_column_privilege(role.oid, main.oid, command)
 		AND (relname, command) <> ('price_store', 'INSERT')
-		AND ((relname, command) = ('prices', 'SELECT') OR rolcanlogin
-			AND has_any_column_privilege(role.oid, 'prices', 'INSERT')) -- a node or a mirror
+		AND ((relname, command) = ('prices', 'SELECT') OR has_any_column_privilege(role.oid, 'prices', 'INSERT')
+			AND NOT has_table_privilege(role.oid, 'prices', 'INSERT')) -- a node or a mirror
 )
 SELECT format('role %s has %s on %s and could alter stored prices; %srun: REVOKE %2$s ON %3$s FROM %1$s',
 	role, privileges, string_agg(relation, ', ' ORDER BY relation COLLATE "C"), CASE WHEN bool_or(may_be_node)

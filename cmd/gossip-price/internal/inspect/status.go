@@ -16,6 +16,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/api"
@@ -151,6 +152,8 @@ func (s *status) String() string {
 	}
 	fmt.Fprintf(&b, "%s  %s  %s\n", state, s.URL, s.Version)
 	switch {
+	case s.isMirror():
+		fmt.Fprintf(&b, "Mirror of network %s\n", s.Network.Name)
 	case s.Network != nil:
 		now := input.FormatTime(s.Network.Time.Time)
 		self := s.Network.Self.String()
@@ -171,7 +174,7 @@ func (s *status) String() string {
 		fmt.Fprintf(&b, "\nRound %s\n", input.FormatTime(s.Round.RoundTime.Time))
 		writePrices(&b, s.Round.Prices, s.Network.Names)
 	}
-	if s.Network != nil {
+	if s.Network != nil && !s.isMirror() {
 		if margin := s.Network.Margin; margin != nil {
 			fmt.Fprintf(&b, "\nSafety margin: %s\n", margin.Text)
 		}
@@ -179,6 +182,11 @@ func (s *status) String() string {
 		s.writeMembers(&b)
 	}
 	return b.String()
+}
+
+// isMirror reports whether the server is a mirror, which has no key and knows no members.
+func (s *status) isMirror() bool {
+	return s.Network != nil && s.Network.Self == signing.Address{} && len(s.Network.Members) == 0
 }
 
 // writeHealth lists the checks that are not ok, each with its remedy.

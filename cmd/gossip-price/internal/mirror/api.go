@@ -170,7 +170,12 @@ func (s *service) Series() *store.Series {
 }
 
 // Rounds finds nothing, because only members see the observations.
-func (s *service) Rounds(context.Context, history.Query) ([]history.Round, error) { return nil, nil }
+func (s *service) Rounds(_ context.Context, q history.Query) ([]history.Round, error) {
+	if q.Round == nil && len(q.ID) == 0 {
+		return nil, nil
+	}
+	return nil, fmt.Errorf("%w: a mirror has prices but no rounds; query a node instead", api.ErrNotFound)
+}
 
 // Network lists no members, because a mirror is not connected to any.
 func (s *service) Network() members.Network {

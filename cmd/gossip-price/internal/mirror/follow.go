@@ -61,7 +61,7 @@ func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, t
 		start(func() { file.Watch(ctx, time.Now, log, func() {}) })
 	}
 	for _, src := range m.sources {
-		start(func() { m.rescanAll(ctx, src, status) })
+		start(func() { m.rescanAll(ctx, src, served) })
 		if src.client == nil {
 			continue
 		}
@@ -99,7 +99,7 @@ func (m *mirror) rescan(ctx context.Context, src *source, window time.Duration) 
 }
 
 // rescanAll repeatedly copies a node's whole history, or copies a file once.
-func (m *mirror) rescanAll(ctx context.Context, src *source, status *status) {
+func (m *mirror) rescanAll(ctx context.Context, src *source, served *service) {
 	for complete := false; ; {
 		t, err := m.copyAll(ctx, src)
 		if ctx.Err() != nil {
@@ -107,14 +107,15 @@ func (m *mirror) rescanAll(ctx context.Context, src *source, status *status) {
 		}
 		if err == nil && !complete {
 			complete = true
-			status.log.Info("history copied", "source", src.name, "rows", t.String())
+			served.refresh(ctx)
+			served.log.Info("history copied", "source", src.name, "rows", t.String())
 		}
 		if !errors.As(err, new(databaseError)) {
 			if src.client == nil {
-				status.polled(src, err)
+				served.polled(src, err)
 				return
 			}
-			status.record(historyOf(src), err)
+			served.record(historyOf(src.name), err)
 		}
 		if !global.Wait(ctx, pauseAfter(t, err)) {
 			return

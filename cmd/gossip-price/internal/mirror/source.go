@@ -187,7 +187,7 @@ func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
 			return p, nil
 		case retries == maxRetries || !query.Has("cursor") || !global.Wait(ctx, time.Second<<retries):
 			// The text may come from the source, and the client's advice names the flag of other commands.
-			return p, fmt.Errorf("%.300s", strings.ReplaceAll(err.Error(), "--url", "--from"))
+			return p, fmt.Errorf("%.300s", strings.NewReplacer("set --url", "check --from", "--url", "--from").Replace(err.Error()))
 		}
 	}
 }

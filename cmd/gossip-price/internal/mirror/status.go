@@ -37,7 +37,7 @@ const (
 	storeErrorAge = 30 * time.Second
 )
 
-func historyOf(src *source) string { return "history of " + src.name }
+func historyOf(source string) string { return "history of " + source }
 
 func newStatus(log *slog.Logger, registry prometheus.Registerer) *status {
 	metrics := promauto.With(registry)
@@ -67,6 +67,10 @@ func (s *status) record(task string, err error) {
 		s.log.Warn("failing; will retry", "task", task, "err", err)
 	} else if err == nil && failed {
 		s.log.Info("recovered", "task", task)
+		delete(s.failures, historyOf(task)) // the same outage probably caused these errors
+		if task == databaseTask {
+			s.storeFailedAt = time.Time{}
+		}
 	}
 	s.failures[task] = err
 }
@@ -110,7 +114,7 @@ func (s *status) checks(sources []*source, newest *history.Latest) []health.Chec
 		if s.failures[src.name] == nil {
 			sourcesState = health.Warning
 		}
-		if err := cmp.Or(s.failures[src.name], s.failures[historyOf(src)]); err != nil {
+		if err := cmp.Or(s.failures[src.name], s.failures[historyOf(src.name)]); err != nil {
 			problems = append(problems, err.Error())
 		}
 	}
@@ -137,14 +141,14 @@ func (s *status) checks(sources []*source, newest *history.Latest) []health.Chec
 	}
 	if time.Since(s.skippedAt) < time.Hour {
 		report(2, health.Warning, s.lastSkip, "Some prices may be missing from this mirror.",
-			"If the members have changed, update the --signers file. Otherwise tell the source's operator.")
+			"Check --network, and that --signers is up to date. If both are right, tell the source's operator.")
 	}
 	if newest.Pair == "" {
-		checks[3].Detail = "there is no price yet"
-	}
-	if newest.Pair == "" || newest.Stale {
+		report(3, health.Failing, "there is no price yet", "This mirror has nothing to serve.",
+			"Check --network, --signers and the sources.")
+	} else if newest.Stale {
 		report(3, health.Warning, checks[3].Detail, "The network has stopped, or the sources are withholding prices.",
-			"Check --network and the sources. If the network skips unchanged prices, pass --heartbeat.")
+			"Check the sources. If the network skips unchanged prices, pass --heartbeat.")
 	}
 	return checks
 }

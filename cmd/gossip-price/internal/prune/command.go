@@ -16,6 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
 const help = `Delete the prices of old rounds. Without --yes, prune only shows what it would
@@ -104,6 +105,9 @@ func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
 	defer func() { err = errors.Join(err, t.close()) }()
 	fmt.Fprintf(env.Stderr, "counting the rows before %s\n", input.FormatTime(cutoff))
 	p, err := t.plan(ctx, cutoff, f.network)
+	if grants.Denied(err) {
+		err = fmt.Errorf("%w; the owner must see every row: ALTER TABLE prices NO FORCE ROW LEVEL SECURITY", err)
+	}
 	if err != nil {
 		return fmt.Errorf("count rows: %w", err)
 	}
