@@ -165,7 +165,7 @@ func (m *migration) copyToPartitions(ctx context.Context, t *pricesTable) error 
 	if err := m.checkReplaceable(ctx); err != nil {
 		return err
 	}
-	if err := m.checkGrantors(ctx, "prices"); err != nil {
+	if err := m.checkGrantors(ctx, "table", "prices"); err != nil {
 		return err
 	}
 	extras, err := m.queryStrings(ctx, tableExtras)

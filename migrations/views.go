@@ -19,7 +19,7 @@ func (m *migration) withoutViews(ctx context.Context, views []string, change fun
 	}
 	saved := make([]view, len(views))
 	for i, name := range views {
-		if err := m.checkGrantors(ctx, name); err != nil {
+		if err := m.checkGrantors(ctx, "view", name); err != nil {
 			return err
 		}
 		saved[i], err = m.readView(ctx, name)
@@ -67,7 +67,7 @@ func (m *migration) lockView(ctx context.Context, name string) error {
 
 // checkGrantors rejects a view or table with privileges granted by a role other than its owner. Such a grant is
 // revoked together with the grantor's own, and only the grantor could recreate it that way.
-func (m *migration) checkGrantors(ctx context.Context, name string) error {
+func (m *migration) checkGrantors(ctx context.Context, kind, name string) error {
 	const query = `SELECT DISTINCT pg_get_userbyid(grantor) AS role
 		FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid, aclexplode(nullif(relacl || attacl, '{}'))
 		WHERE pg_class.oid = $1::regclass AND grantor <> relowner ORDER BY role`
@@ -76,9 +76,9 @@ func (m *migration) checkGrantors(ctx context.Context, name string) error {
 		return fmt.Errorf("read grantors of %s: %w", name, err)
 	}
 	if len(roles) > 0 {
-		return fmt.Errorf("%s has privileges granted by %s rather than by its owner; "+
+		return fmt.Errorf("%s %s has privileges granted by %s rather than by its owner; "+
 			"revoke them, run migrate again, then grant them again",
-			name, strings.Join(roles, ", "))
+			kind, name, strings.Join(roles, ", "))
 	}
 	return nil
 }

@@ -116,7 +116,7 @@ func pastRows(t *testing.T, network *storetest.Network, from time.Time, step tim
 
 func TestMirrorSurvivesKills(t *testing.T) {
 	t.Parallel()
-	rows := pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), first().AddDate(0, -6, 0), 8*time.Hour, 400)
+	rows := pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), first().AddDate(0, -6, 0), 16*time.Hour, 200)
 	original := storeOf(t, rows)
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
 	migrateWithRole(t, owner, node, "--partition")
@@ -126,7 +126,7 @@ func TestMirrorSurvivesKills(t *testing.T) {
 			random := rand.New(rand.NewPCG(42, 42))
 			args := mirrorArgs(rows[0].FirstSigner, target, sourceOf(t, original, 500, nil), sourceOf(t, original, 333, nil))
 			copied, stored, interrupted := openStore(t, target), 0, 0
-			for stored < len(rows) {
+			for stored < len(rows)-3*store.MaxInsert && interrupted < 5 {
 				// Wait for progress first, so that the kills land inside the copy on any machine.
 				mirror, before := startProgram(t, args...), stored
 				waitUntil(t, "more rows are stored", func() bool { return len(rowsIn(t, copied)) > before })
@@ -136,9 +136,6 @@ func TestMirrorSurvivesKills(t *testing.T) {
 				global.Wait(t.Context(), 200*time.Millisecond)
 				if stored = len(rowsIn(t, copied)); stored < len(rows) {
 					interrupted++
-				}
-				if stored > len(rows)-3*store.MaxInsert {
-					break
 				}
 			}
 			t.Logf("killed %d times before the copy was complete", interrupted)

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"slices"
 	"sync"
@@ -114,7 +115,7 @@ func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
 		cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
 		return m.follow(ctx, env, &cfg, timing)
 	}
-	m.observer = printer{env.Stderr}
+	m.observer = printer{log.New(env.Stderr, "", 0)}
 	return m.copyOnce(ctx, env.Stdout)
 }
 
@@ -186,17 +187,17 @@ func (m *mirror) copyOnce(ctx context.Context, out io.Writer) error {
 	return errors.Join(failures...)
 }
 
-// printer is the observer of a mirror that doesn't follow.
-type printer struct{ io.Writer }
+// printer is the observer of a mirror that doesn't follow. The logger serializes the output of its scans.
+type printer struct{ *log.Logger }
 
 func (printer) counted(*source, result, *consensus.Row) {}
 
 func (printer) storeFailed(error) {}
 
 func (p printer) skipped(src *source, what string, err error) {
-	fmt.Fprintf(p, "SKIP  %s  %s  %v\n", src.name, what, err)
+	p.Printf("SKIP  %s  %s  %v", src.name, what, err)
 }
 
 func (p printer) progress(src *source, t *tally) {
-	fmt.Fprintf(p, "%s: %s, now at %s\n", src.name, t, input.FormatTime(t.last))
+	p.Printf("%s: %s, now at %s", src.name, t, input.FormatTime(t.last))
 }
