@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log"
 	"os"
 	"slices"
 	"sync"
@@ -115,7 +114,7 @@ func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
 		cfg.APIAddr = cmp.Or(f.addr, cfg.APIAddr)
 		return m.follow(ctx, env, &cfg, timing)
 	}
-	m.observer = printer{log.New(env.Stderr, "", 0)}
+	m.observer = &printer{out: env.Stderr}
 	return m.copyOnce(ctx, env.Stdout)
 }
 
@@ -187,17 +186,26 @@ func (m *mirror) copyOnce(ctx context.Context, out io.Writer) error {
 	return errors.Join(failures...)
 }
 
-// printer is the observer of a mirror that doesn't follow. The logger serializes the output of its scans.
-type printer struct{ *log.Logger }
-
-func (printer) counted(*source, result, *consensus.Row) {}
-
-func (printer) storeFailed(error) {}
-
-func (p printer) skipped(src *source, what string, err error) {
-	p.Printf("SKIP  %s  %s  %v", src.name, what, err)
+// printer is the observer of a mirror that doesn't follow.
+type printer struct {
+	mu  sync.Mutex // the scans run concurrently
+	out io.Writer
 }
 
-func (p printer) progress(src *source, t *tally) {
-	p.Printf("%s: %s, now at %s", src.name, t, input.FormatTime(t.last))
+func (p *printer) printf(format string, args ...any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	fmt.Fprintf(p.out, format+"\n", args...)
+}
+
+func (*printer) counted(*source, result, *consensus.Row) {}
+
+func (*printer) storeFailed(error) {}
+
+func (p *printer) skipped(src *source, what string, err error) {
+	p.printf("SKIP  %s  %s  %v", src.name, what, err)
+}
+
+func (p *printer) progress(src *source, t *tally) {
+	p.printf("%s: %s, now at %s", src.name, t, input.FormatTime(t.last))
 }
