@@ -7,7 +7,7 @@ import (
 )
 
 // dependents finds the objects that depend on the columns $1 of prices and its partitions, directly or
-// through views. An empty $1 stands for the whole table. It excludes objects that Postgres updates itself when a
+// through views. An empty $1 selects the whole table. It excludes objects that Postgres updates itself when a
 // column type changes: constraints, indexes, statistics, and the defaults of these columns.
 const dependents = `WITH RECURSIVE family (relation) AS (
 	SELECT 'prices'::regclass::oid

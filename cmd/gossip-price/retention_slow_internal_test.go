@@ -103,7 +103,7 @@ func migrateWithRole(t *testing.T, owner, node string, flags ...string) {
 	}
 }
 
-// pastRows signs 50 pairs in each of some rounds, oldest first.
+// pastRows returns signed rows for the given number of rounds, 50 pairs each, oldest first.
 func pastRows(t *testing.T, network *storetest.Network, from time.Time, step time.Duration, rounds int) (rows []consensus.Row) {
 	t.Helper()
 	network.Pairs = storetest.Pairs(50)
@@ -279,7 +279,7 @@ func startDevnet(t *testing.T, dir, database string) liveNetwork {
 	return n
 }
 
-// awaitRows waits until the devnet has stored some more rounds.
+// awaitRows waits until the devnet has stored the given number of new rounds.
 func (n liveNetwork) awaitRows(t *testing.T, rounds int) {
 	t.Helper()
 	path := fmt.Sprint(n.url, "/v1/prices?since=", time.Now().Unix())

@@ -7,7 +7,8 @@ import (
 
 // Row-level security hides rows without an error, so an empty result doesn't prove that there are no prices.
 
-// restrictedSQL returns a row if a policy, or the lack of one, may hide prices from the current user.
+// restrictedSQL returns a row if row-level security may hide prices from the current user. With no policy, it hides
+// all of them.
 const restrictedSQL = `SELECT quote_ident(current_user), quote_ident('select_' || current_user)
 WHERE row_security_active('prices') AND (
 	SELECT bool_or(polpermissive AND always) AND bool_and(polpermissive OR always)
