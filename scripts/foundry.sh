@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# Lints and tests MockGossipPrice.sol and the Foundry example in docs/examples/foundry.
+# usage: scripts/foundry.sh
+#
+# It installs the pinned forge and solc from npm into a temporary directory. As root on Debian, it also installs
+# missing dependencies.
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+# shellcheck source=scripts/lib.sh
+. scripts/lib.sh
+
+tmp=$(mktemp -d)
+trap 'rm -rf "$tmp"' EXIT
+
+# npm_install installs the locked dependencies of a package into $tmp/DIRECTORY: npm_install DIRECTORY
+npm_install() {
+  mkdir -p "$tmp/$1"
+  cp "$1"/package{,-lock}.json "$tmp/$1"
+  (cd "$tmp/$1" && npm ci --ignore-scripts --loglevel error --no-audit --no-fund >&2)
+}
+
+# need_forge puts forge on PATH, and makes it compile with solc-js instead of downloading a compiler.
+need_forge() {
+  local forge
+  npm_install test/onchain
+  npm_install deploy/contracts
+  forge=$(compgen -G "$tmp/test/onchain/node_modules/@foundry-rs/forge-*/bin") || die "npm has no forge for this platform"
+  PATH=$forge:$tmp/deploy/contracts/node_modules/.bin:$PATH
+  # solcjs formats its version differently, prints notes before its JSON, and is unreliable with pipes.
+  cat >"$tmp/solc" <<'END'
+#!/bin/sh -e
+[ "$1" != --version ] || exec echo "Version: $(solcjs --version | cut -d. -f1-4)"
+file=$(mktemp "$0.XXXXXX")
+cat >"$file"
+solcjs --standard-json <"$file" >"$file.json"
+sed '/^>>>/d' "$file.json"
+END
+  chmod +x "$tmp/solc"
+  export FOUNDRY_SOLC=$tmp/solc FOUNDRY_OFFLINE=true FOUNDRY_OUT=$tmp/out FOUNDRY_CACHE_PATH=$tmp/cache
+}
+
+main() {
+  local commands files=(src test "$PWD/deploy/contracts/MockGossipPrice.sol")
+  need node nodejs
+  need npm npm
+  need_forge
+  commands=$(block docs/guides/solidity.md 'cd docs/examples/foundry')
+  say "forge test"
+  FOUNDRY_DENY=warnings bash -ec "$commands"
+  cd docs/examples/foundry
+  say "forge fmt"
+  forge fmt --check "${files[@]}"
+  say "forge lint"
+  forge lint --deny warnings "${files[@]}"
+  say "passed in $SECONDS s"
+}
+
+main
