@@ -94,7 +94,7 @@ func (o *observer) requestCertificates(ctx context.Context, attempt consensus.At
 }
 
 // observe fetches the open pairs and publishes their prices. It returns nil if there was nothing to fetch, or
-// if shutdown interrupted the fetch.
+// if shutdown or a late start cut the fetch short.
 func (o *observer) observe(
 	ctx context.Context, attempt consensus.Attempt, deadline time.Time, justStarted bool,
 ) *fetchResult {
@@ -113,6 +113,10 @@ func (o *observer) observe(
 
 	fetch := fetchPrices(ctx, o.source, order, deadline)
 	if ctx.Err() != nil && len(fetch.quotes) == 0 { // shutting down, so don't blame the source
+		return nil
+	}
+	// A node that starts just before an attempt ends can run out of time through no fault of the source.
+	if justStarted && fetch.err != nil && deadline.Sub(began) < time.Second && !time.Now().Before(deadline) {
 		return nil
 	}
 	defer o.gauge.AddSince(time.Now())

@@ -1,8 +1,16 @@
 package node_test
 
 import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node"
 )
 
 // TestLateSources: what a node knows when it gives up a hanging source is still signed in the same attempt, however short
@@ -37,5 +45,39 @@ func TestLateSources(t *testing.T) { //nolint:paralleltest // see simulate
 				}
 			})
 		})
+	}
+}
+
+// hangingSource never returns a price. It reports each fetch that has ended.
+type hangingSource chan struct{}
+
+func (s hangingSource) Fetch(ctx context.Context, _ []price.Pair, _ func(price.Quote)) error {
+	<-ctx.Done()
+	global.Notify(s)
+	return ctx.Err()
+}
+
+// A node that starts just before a round ends doesn't blame the source for the time that it didn't have. It does
+// report the failure of the next round's fetch.
+func TestStartAtEndOfRound(t *testing.T) {
+	t.Parallel()
+	cfg := process(t.TempDir())
+	cfg.MinimumSignerCount, cfg.FetchPriceInterval = 1, 2*time.Second
+	end := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
+	var clock atomic.Pointer[time.Time]
+	clock.Store(new(end.Add(-100 * time.Millisecond)))
+	var log lines
+	source := make(hangingSource, 1)
+	n, err := node.New(t.Context(), cfg, node.Parts{
+		Log: slog.New(slog.NewTextHandler(&log, nil)), Now: func() time.Time { return *clock.Load() }, Source: source,
+	})
+	check(t, err)
+	stopped := make(chan error, 1)
+	go func() { stopped <- n.Run(t.Context()) }()
+	t.Cleanup(func() { check(t, <-stopped) })
+	<-source
+	clock.Store(&end)
+	if round := log.wait(t, `msg="prices missing".* round_time=(\S+)`); !strings.HasPrefix(round, "2026-01-02T12:00:00") {
+		t.Errorf("the first warning is about round %s", round)
 	}
 }
