@@ -4,7 +4,6 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
-	"hash/fnv"
 	"io"
 	"net/http"
 	"strconv"
@@ -47,7 +46,7 @@ type Fault struct {
 }
 
 // NewReplay returns a Replay that serves the recording as the first pair's prices. The other pairs get
-// synthetic prices that are derived from those. The recording is CSV with a time column and a price
+// synthetic prices at plausible levels. The recording is CSV with a time column and a price
 // column (see docs/reference/input.md), and the times determine only the order. Each price is served for one
 // step, which must be at least a millisecond, and the recording loops after the last price.
 func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func() time.Time) (*Replay, error) {
@@ -68,33 +67,27 @@ func NewReplay(csv io.Reader, pairs []price.Pair, step time.Duration, now func()
 
 // Price returns a pair's price at the given time, without any injected fault.
 func (r *Replay) Price(pair price.Pair, at time.Time) price.Price {
-	steps := uint64(at.UnixNano() / int64(r.step))
-	p := r.rows[steps%uint64(len(r.rows))]
+	row := int64(uint64(at.UnixNano()/int64(r.step)) % uint64(len(r.rows)))
 	if pair.Quote() == r.pairs[0].Quote() {
-		return r.value(pair.Base(), p)
+		return r.value(pair.Base(), row)
 	}
 	// Derive the other pairs from the same values, so that converted prices agree with direct ones.
-	return r.value(pair.Base(), p).Div(r.value(pair.Quote(), p), inverseDigits)
+	return r.value(pair.Base(), row).Div(r.value(pair.Quote(), row), inverseDigits)
 }
 
-// value returns an asset's price in the recording's quote currency, given the recorded price.
-func (r *Replay) value(symbol string, recorded price.Price) price.Price {
-	const parts = 1000
-	one, _ := price.Parse("1") // never fails
-	quote := r.pairs[0].Quote()
+// value returns an asset's price in the recording's quote currency, at a row of the recording. A synthetic price
+// follows half of the recording's movement, as coins follow the market, and adds a movement of its own.
+func (r *Replay) value(symbol string, row int64) price.Price {
+	base, quote := r.pairs[0].Base(), r.pairs[0].Quote()
+	level := dollarLevel(symbol).Div(dollarLevel(quote), syntheticDigits)
 	switch {
-	case symbol == r.pairs[0].Base():
-		return recorded
-	case symbol == quote || (strings.HasPrefix(symbol, "USD") && strings.HasPrefix(quote, "USD")):
-		return one
-	case symbol == "EUR" && quote == "USD": // roughly the rates at the time of the built-in recording
-		return one.Times(115, 100)
-	case symbol == "GBP" && quote == "USD":
-		return one.Times(130, 100)
+	case symbol == base:
+		return r.rows[row]
+	case symbol == quote || isCurrency(symbol):
+		return level
 	}
-	name := fnv.New32a()
-	_, _ = name.Write([]byte(symbol + "-" + quote)) // never fails
-	return recorded.Times(uint64(name.Sum32()%parts+1), parts)
+	market := r.rows[row].Middle(r.rows[0]).Div(r.rows[0], inverseDigits)
+	return level.Times(uint64(million+drift(symbol, row)), million).Mul(market, syntheticDigits)
 }
 
 // ServeHTTP responds in the format of the exchange that the request is meant for.

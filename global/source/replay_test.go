@@ -1,6 +1,7 @@
 package source_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -82,5 +83,35 @@ func TestNewReplayRefuses(t *testing.T) {
 	}
 	if _, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, 0, time.Now); err == nil {
 		t.Error("a step of 0 is taken")
+	}
+}
+
+// Synthetic prices are near the asset's real level, and each asset moves differently.
+func TestSyntheticPrices(t *testing.T) {
+	t.Parallel()
+	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, time.Second, time.Now)
+	if err != nil {
+		t.Fatal(err)
+	}
+	moves := map[string]price.Pair{}
+	for pair, text := range map[price.Pair]string{
+		"ETH-USD": "3270", "BTC-USD": "101500", "DOGE-USD": "0.163", "SOL-USD": "155", "ETH-BTC": "0.0322",
+		"BTC-EUR": "88000", "SHIB-USD": "0.0000089", "USDT-USD": "1", "TEST001-USD": "", "TEST002-USD": "",
+	} {
+		level, _ := price.Parse(text)
+		level = cmp.Or(level, replay.Price(pair, time.Unix(0, 0)))
+		var directions []int
+		for row := range int64(300) {
+			p := replay.Price(pair, time.Unix(row, 0))
+			if p.IsZero() || !level.Within(p, 120_000) {
+				t.Fatalf("%s is %s at row %d, want about %s", pair, p, row, level)
+			}
+			directions = append(directions, p.Compare(replay.Price(pair, time.Unix(row+1, 0))))
+		}
+		key := fmt.Sprint(directions[:30])
+		if other, exists := moves[key]; exists && pair.Base() != other.Base() {
+			t.Errorf("%s and %s move in step", pair, other)
+		}
+		moves[key] = pair
 	}
 }

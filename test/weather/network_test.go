@@ -5,6 +5,7 @@ package weather_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -84,7 +85,8 @@ func writeRisingPrices(t *testing.T) string {
 	csv.WriteString("time,close\n")
 	for i := range 1000 {
 		at := time.Date(2025, time.November, 4, 0, i, 0, 0, time.UTC)
-		fmt.Fprintf(&csv, "%s,%d\n", at.Format(time.RFC3339), 3000+5*i)
+		// 2% is more than a synthetic pair's own movement can cancel.
+		fmt.Fprintf(&csv, "%s,%.2f\n", at.Format(time.RFC3339), 300*math.Pow(1.02, float64(i)))
 	}
 	file := filepath.Join(t.TempDir(), "prices.csv")
 	must(t, os.WriteFile(file, []byte(csv.String()), 0o600))
