@@ -21,18 +21,20 @@ const (
 )
 
 // chart is the SVG price chart. Each candle is plotted at its last round: the line shows that round's price,
-// and the band shows the range of its observations. A vertical bar shows the candle's low and high.
+// and the band shows the range of its observations, without outliers. A vertical bar shows the candle's low and
+// high.
 type chart struct {
-	Line   string   // SVG path data, one subpath per run of points
-	Band   string   // SVG path data; empty if no point has any spread
-	Bars   string   // SVG path data for the low-high bars; empty if every candle is flat
-	Dots   string   // SVG path data for isolated points and the last point
-	Grid   []int    // y coordinates of the grid lines
-	Levels []string // grid line labels, highest first
-	Times  []timeLabel
-	Hits   []hit
-	Newest hit
-	Every  time.Duration // candle length
+	Line     string   // SVG path data, one subpath per run of points
+	Band     string   // SVG path data; empty if no point has any spread
+	Bars     string   // SVG path data for the low-high bars; empty if every candle is flat
+	Outliers string   // SVG path data for the marks at the top and bottom edges; empty if there are no outliers
+	Dots     string   // SVG path data for isolated points and the last point
+	Grid     []int    // y coordinates of the grid lines
+	Levels   []string // grid line labels, highest first
+	Times    []timeLabel
+	Hits     []hit
+	Newest   hit
+	Every    time.Duration // candle length
 }
 
 // hit is the hover target for one point. Coordinates are percentages of the chart's size.
@@ -60,27 +62,46 @@ func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format pri
 	if !r.since.IsZero() { // the in-memory chart has points for quiet rounds
 		gap += updates.Heartbeat
 	}
+	trimmed := withoutOutliers(points, policy.MaxDeviation)
 	p := plot{
 		// Extend the axis almost to the present, so that missing prices show as empty space.
 		timeAxis:  newTimeAxis(points, r.since, now.Add(-2*policy.Interval)),
-		priceAxis: newPriceAxis(points),
+		priceAxis: newPriceAxis(trimmed),
 		points:    points,
-		runs:      splitAtGaps(points, gap, updates.Holds()),
+		runs:      splitAtGaps(trimmed, gap, updates.Holds()),
 	}
 	grid, levels := p.levels()
 	hits := p.hits(format)
 	return &chart{
-		Line:   p.line(),
-		Band:   p.band(),
-		Bars:   p.bars(),
-		Dots:   p.dots(),
-		Grid:   grid,
-		Levels: levels,
-		Times:  p.timeLabels(),
-		Hits:   hits,
-		Newest: hits[len(hits)-1],
-		Every:  r.every,
+		Line:     p.line(),
+		Band:     p.band(),
+		Bars:     p.bars(),
+		Outliers: p.outliers(trimmed),
+		Dots:     p.dots(),
+		Grid:     grid,
+		Levels:   levels,
+		Times:    p.timeLabels(),
+		Hits:     hits,
+		Newest:   hits[len(hits)-1],
+		Every:    r.every,
 	}
+}
+
+// withoutOutliers returns a copy of points in which no observation is further than limit from the signed price.
+// Otherwise one faulty node would stretch the axis until the price looks flat. A row records only its extremes, so
+// the band ends at the signed price on an outlier's side.
+func withoutOutliers(points []store.Candle, limit uint64) []store.Candle {
+	trimmed := slices.Clone(points)
+	for i := range trimmed {
+		c := &trimmed[i]
+		if !c.Close.Within(c.SeenLow, limit) {
+			c.SeenLow = c.Close
+		}
+		if !c.Close.Within(c.SeenHigh, limit) {
+			c.SeenHigh = c.Close
+		}
+	}
+	return trimmed
 }
 
 // splitAtGaps splits points into runs wherever they are more than gap apart. If stepped is set, each point is
@@ -108,7 +129,7 @@ type plot struct {
 	timeAxis
 	priceAxis
 	points []store.Candle
-	runs   [][]store.Candle // the same points, split where prices are missing
+	runs   [][]store.Candle // the points without outliers, split where prices are missing
 }
 
 func (p *plot) line() string {
@@ -125,7 +146,7 @@ func (p *plot) line() string {
 
 // band outlines each run: forward along the highest observations, then back along the lowest.
 func (p *plot) band() string {
-	if !slices.ContainsFunc(p.points, func(at store.Candle) bool { return at.SeenLow != at.SeenHigh }) {
+	if !slices.ContainsFunc(slices.Concat(p.runs...), func(at store.Candle) bool { return at.SeenLow != at.SeenHigh }) {
 		return ""
 	}
 	var svg strings.Builder
@@ -148,6 +169,20 @@ func (p *plot) bars() string {
 	for _, at := range p.points {
 		if at.Low != at.High {
 			fmt.Fprintf(&svg, "M%d %dV%d", p.x(at.CloseRound), p.y(at.Low), p.y(at.High))
+		}
+	}
+	return svg.String()
+}
+
+// outliers marks each point that lost an observation to trimming, at the edge beyond which the observation lies.
+func (p *plot) outliers(trimmed []store.Candle) string {
+	var svg strings.Builder
+	for i, at := range p.points {
+		if at.SeenHigh != trimmed[i].SeenHigh {
+			fmt.Fprintf(&svg, "M%d 0h0", p.x(at.CloseRound))
+		}
+		if at.SeenLow != trimmed[i].SeenLow {
+			fmt.Fprintf(&svg, "M%d %dh0", p.x(at.CloseRound), chartHeight)
 		}
 	}
 	return svg.String()

@@ -24,6 +24,7 @@ func openChart(t *testing.T) (b *browser, place func(share float64) (x, y float6
 	server := httptest.NewServer(dashboard.New(healthy(t, 4, 1), "v2.0.0"))
 	t.Cleanup(server.Close)
 	b.look(t, server.URL+"/?chart=hour", 390, "light")
+	b.run(t, chromedp.EmulateViewport(390, 1400)) // tall enough that the chart needs no scrolling
 	box := evaluate[[]float64](t, b, `(r => [r.x, r.y, r.width])(document.querySelector('.hits').getBoundingClientRect())`)
 	return b, func(share float64) (x, y float64) { return box[0] + share*box[2], box[1] + 20 }
 }

@@ -196,6 +196,24 @@ func TestLooksOfNetworks(t *testing.T) {
 	b.calm(t)
 }
 
+// A faulty member and a price's page are readable too.
+func TestLooksOfOperators(t *testing.T) {
+	t.Parallel()
+	b := browse(t)
+	liar := httptest.NewServer(dashboard.New(withLiar(t, 4), "v2.0.0"))
+	t.Cleanup(liar.Close)
+	n := newSignedNode(t)
+	proof := httptest.NewServer(dashboard.New(n, "v2.0.0"))
+	t.Cleanup(proof.Close)
+	for _, scheme := range []string{"light", "dark"} {
+		for _, width := range []int64{390, 1280} {
+			b.inspect(t, "liar", liar.URL, width, scheme)
+			b.inspect(t, "proof", proof.URL+"/?price="+n.row.ID.String(), width, scheme)
+		}
+	}
+	b.calm(t)
+}
+
 const priceIsFarDown = `document.querySelector('.amount')?.getBoundingClientRect().bottom > 300`
 
 // A price that is broken in two lines reads as another price.
@@ -222,6 +240,10 @@ func TestLongPrices(t *testing.T) {
 const isWrapped = `[...document.querySelectorAll('.round .when, b.what, .amount, .figure')]
 	.some(e => e.clientHeight > 2 * parseFloat(getComputedStyle(e).fontSize))`
 
+// The pair list has two columns on a wide screen, and one otherwise.
+const isMisaligned = `new Set([...document.querySelectorAll('.pairs .figure')]
+	.map(e => Math.round(e.getBoundingClientRect().right))).size > (innerWidth >= 1024 ? 2 : 1)`
+
 // inspect looks at one page, folded and unfolded.
 func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme string) {
 	t.Helper()
@@ -237,6 +259,9 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	}
 	if evaluate[bool](t, b, isWrapped) {
 		t.Errorf("%s: a price, or the time of a round, takes two lines", name)
+	}
+	if evaluate[bool](t, b, isMisaligned) {
+		t.Errorf("%s: the prices in the pair list are not aligned", name)
 	}
 	b.run(t, chromedp.Evaluate(`scrollTo(0, 1e6)`, nil))
 	if strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, barred) {

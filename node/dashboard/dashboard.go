@@ -6,6 +6,7 @@
 // received from other nodes is always escaped.
 //
 // page.go builds the data for the templates in pages/. ranges.go loads chart data, and chart.go draws it.
+// proof.go serves the page about a single price.
 package dashboard
 
 import (
@@ -22,18 +23,21 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-// New returns a handler that serves a gossip node's status page at /, the API reference at /api, and static
-// files under /assets/. The pair list shows 24-hour changes only if n is an api.SeriesNode.
+// New returns a handler that serves a gossip node's status page at /, a price's page at /?price=ID, the API
+// reference at /api, and static files under /assets/. The pair list shows 24-hour changes only if n is an
+// api.SeriesNode.
 func New(n api.Node, version string) http.Handler {
 	s := &nodeSite{
-		node:  api.AsSeriesNode(n),
-		pages: newCache[content](pageWait, 0),
+		node:   api.AsSeriesNode(n),
+		pages:  newCache[content](pageWait, 0),
+		proofs: newCache[content](proofTimeout, 0),
 		ranges: storeQuery[priceRange]{
 			name:    "chart",
 			timeout: chartTimeout,
@@ -54,12 +58,16 @@ func New(n api.Node, version string) http.Handler {
 type nodeSite struct {
 	node   api.SeriesNode
 	pages  *cache[content]
+	proofs *cache[content] // separate from pages, because loading one queries the database
 	ranges storeQuery[priceRange]
 	pairs  storeQuery[storedPairs]
 }
 
 func (s *nodeSite) page(r *http.Request, f *files) (content, error) {
 	ctx := r.Context()
+	if r.URL.Query().Has("price") {
+		return s.proof(ctx, r.URL.Query().Get("price"), f)
+	}
 	pairs := s.node.Pairs()
 	v, found := parseView(r.URL.Query(), pairs)
 	if !found {
@@ -93,7 +101,8 @@ func NewBootstrap(n api.Checker, version string, text func() []string) http.Hand
 // view identifies a variant of the status page. It comes from the URL and serves as the cache key.
 type view struct {
 	pair   price.Pair
-	period string // period.Key; empty for the in-memory rounds
+	period string         // period.Key; empty for the in-memory rounds
+	id     signing.Digest // set only for a price's page
 }
 
 // parseView parses the page's query parameters. A missing pair defaults to the first pair, and an unknown

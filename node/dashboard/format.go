@@ -132,6 +132,9 @@ func (f priceFormat) Exact(p price.Price) string {
 	return p.String()
 }
 
+// IsLong reports whether p is too wide to share a line on a phone screen.
+func (f priceFormat) IsLong(p price.Price) bool { return len(f.Price(p)) > len("1,234,567.00") }
+
 // fit widens the format, if necessary, to show p without rounding.
 func (f priceFormat) fit(p price.Price) priceFormat { return max(f, priceFormat(p.Places())) }
 

@@ -16,15 +16,18 @@ const (
 	maxMatrix = 48
 	// largeMatrix is the network size at which cells become too small for numbers and show only a color.
 	largeMatrix = 11
+	// mostShare is the lowest percentage of observations that a restart or a short hiccup can explain.
+	mostShare = 75
 )
 
 // matrix shows observation delivery between every two nodes. Columns are senders and rows are receivers. Each
 // percentage is relative to the sender's median receiver.
 type matrix struct {
-	Nodes  []node
-	Rows   []matrixRow
-	Large  bool
-	Rounds int // longest window reported by any member, in rounds; 0 if none has reported yet
+	Nodes   []node
+	Rows    []matrixRow
+	Large   bool
+	HasLoss bool // some receiver gets clearly fewer observations than the others
+	Rounds  int  // longest window reported by any member, in rounds; 0 if none has reported yet
 }
 
 type matrixRow struct {
@@ -43,6 +46,7 @@ func newMatrix(n *members.Network) matrix {
 	nodes := make([]node, len(n.Members))
 	rows := make([]matrixRow, len(n.Members))
 	rounds := 0
+	hasLoss := false
 	for i := range n.Members {
 		m := &n.Members[i]
 		nodes[i] = nodeOf(n, m.Address)
@@ -61,12 +65,13 @@ func newMatrix(n *members.Network) matrix {
 			case known && best > 0:
 				share := min(100, int(math.Round(100*rate/best)))
 				rows[to].Cells[from] = newCell(sender.Label, receiver.Label, share)
+				hasLoss = hasLoss || share < mostShare
 			default:
 				rows[to].Cells[from] = cell{Level: "unknown"}
 			}
 		}
 	}
-	return matrix{Nodes: nodes, Rows: rows, Large: len(nodes) >= largeMatrix, Rounds: rounds}
+	return matrix{Nodes: nodes, Rows: rows, Large: len(nodes) >= largeMatrix, HasLoss: hasLoss, Rounds: rounds}
 }
 
 // newCell returns the cell for a receiver that got share percent of a sender's observations.
@@ -83,7 +88,7 @@ func level(share int) string {
 	switch {
 	case share >= 95:
 		return "full"
-	case share >= 75:
+	case share >= mostShare:
 		return "most"
 	case share >= 40:
 		return "half"

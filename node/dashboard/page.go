@@ -62,6 +62,7 @@ type nodePage struct {
 	Recorded      bool
 	Health        checks
 	Price         priceView
+	Operators     *operators
 	Pairs         *pairList // nil if the node has only one pair
 	Periods       []period
 	Period        string      // Key of the selected period
@@ -100,6 +101,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 	shown := shownRange(v, stored.prices, rounds)
 	format := formatOfPage(&latest, listed, shown)
 	current := newPriceView(latest, n.MadeUp(v.pair), format, &policy, now)
+	tables := roundTables{v.pair, format, &network}
 
 	f.Title = title(&current, network.Name, recorded, status.State)
 	f.Time = now
@@ -110,13 +112,14 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 		Recorded:      recorded,
 		Health:        status,
 		Price:         current,
+		Operators:     tables.operators(rounds, &policy),
 		Pairs:         newPairList(n, stored.pairs, v.pair, format, now),
 		Periods:       periods,
 		Period:        v.period,
 		Stats:         newRangeStats(shown, v.pair, &policy, format),
 		Chart:         newChart(shown, &policy, now, format),
 		DBUnavailable: v.period != "" && stored.prices == nil,
-		Rounds:        roundTables{v.pair, format, &network}.list(listed),
+		Rounds:        tables.list(listed),
 		RoundsFailed:  !hasRounds,
 		Matrix:        newMatrix(&network),
 		Ring:          newRing(&network),
@@ -166,6 +169,18 @@ func countOnline(n *members.Network) int {
 
 // Node returns the data for the "name" and "node" templates.
 func (p *nodePage) Node(a signing.Address) node { return nodeOf(&p.Network, a) }
+
+// Members returns the members in the same order as the operator table.
+func (p *nodePage) Members() []members.Member {
+	return slices.SortedFunc(slices.Values(p.Network.Members), func(a, b members.Member) int {
+		return compareNodes(p.Node(a.Address), p.Node(b.Address))
+	})
+}
+
+// HasNetworkFault reports whether the connection diagrams have something to show.
+func (p *nodePage) HasNetworkFault() bool {
+	return p.Online < len(p.Network.Members) || p.Ring.Missing != "" || p.Matrix.HasLoss
+}
 
 // node identifies a node on the page.
 type node struct {

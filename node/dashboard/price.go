@@ -37,12 +37,6 @@ func newPriceView(
 	}
 }
 
-// IsLong reports whether the formatted price is too wide to share a line on a phone screen.
-func (p *priceView) IsLong() bool {
-	const usual = len("1,234,567.00")
-	return len(p.Format.Price(p.Price)) > usual
-}
-
 func positionInBand(latest *history.Latest) int {
 	lowest := toFloat(latest.Lowest)
 	width := toFloat(latest.Highest) - lowest

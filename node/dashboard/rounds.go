@@ -40,12 +40,16 @@ type observer struct {
 	Exact     string // full precision, if Price is rounded
 	Deviation string // from the round's median, in percent
 	Far       bool   // the deviation exceeds GP_MAXDEVIATION
+	Absent    bool   // the node should have sent a price, but didn't
 	Proposed  bool
 	Signed    bool
 	After     *int64 // signature arrival, in milliseconds since the attempt started; nil if unknown
 }
 
-// roundTables builds the "Recent rounds" list for one pair.
+// IsFaulty reports whether the node failed to support the round's price.
+func (o observer) IsFaulty() bool { return o.Far || o.Absent || o.Node.OfflineStatus != "" }
+
+// roundTables builds the tables of observations for one pair.
 type roundTables struct {
 	pair    price.Pair
 	format  priceFormat
@@ -100,7 +104,7 @@ func (t roundTables) attempt(a *history.Attempt, median *price.Price) attempt {
 				row.Price = t.format.Price(p.Price)
 				row.Exact = t.format.Exact(p.Price)
 				row.Far = p.Far
-				row.Deviation = formatDeviation(p.Price, median)
+				row.Deviation = formatDeviation(p.Price, median, 4)
 			}
 		}
 	}
@@ -129,7 +133,7 @@ func (t roundTables) attempt(a *history.Attempt, median *price.Price) attempt {
 }
 
 // rank is the sort key for an attempt's table: the proposer, then signers in order of arrival, then the rest.
-func (o *observer) rank() int64 {
+func (o observer) rank() int64 {
 	switch {
 	case o.Proposed:
 		return -1
@@ -143,14 +147,14 @@ func (o *observer) rank() int64 {
 
 // formatDeviation formats the signed percentage by which observed differs from median. It returns "" if
 // median is nil.
-func formatDeviation(observed price.Price, median *price.Price) string {
+func formatDeviation(observed price.Price, median *price.Price, decimals int) string {
 	switch {
 	case median == nil:
 		return ""
 	case observed == *median:
 		return "0%"
 	case observed.Compare(*median) < 0:
-		return "−" + global.Percent(median.Parts(observed, *median), 4)
+		return "−" + global.Percent(median.Parts(observed, *median), decimals)
 	}
-	return "+" + global.Percent(median.Parts(*median, observed), 4)
+	return "+" + global.Percent(median.Parts(*median, observed), decimals)
 }

@@ -1,0 +1,179 @@
+package dashboard_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/dashboard"
+	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/storetest"
+)
+
+// withLiar returns a node whose members are named op1, op2 and so on. In every round, the last member observes
+// 105,000 and the others 100,000.
+func withLiar(tb testing.TB, nodes int) *fake {
+	tb.Helper()
+	f := healthy(tb, nodes, 1)
+	honest, lie := parse(tb, "100000"), parse(tb, "105000")
+	f.network.Names = map[signing.Address]string{}
+	for i := range f.network.Members {
+		m := &f.network.Members[i]
+		f.network.Names[m.Address] = fmt.Sprint("op", i+1)
+		m.Participation = &members.Participation{Rounds: 16, Observed: 16 - i%4}
+	}
+	for k := range f.rounds {
+		p := &f.rounds[k].Prices[0]
+		p.Price, p.Lowest, p.Highest = &honest, &honest, &lie
+		for i, o := range f.rounds[k].Attempts[0].Observations {
+			o.Prices[0].Price = honest
+			if i == nodes-1 {
+				o.Prices[0].Price, o.Prices[0].Far = lie, true
+			}
+		}
+	}
+	return f
+}
+
+func TestOperators(t *testing.T) {
+	t.Parallel()
+	absent := withLiar(t, 4)
+	attempt := &absent.rounds[0].Attempts[0]
+	attempt.Observations = attempt.Observations[1:]
+	offline := withLiar(t, 5)
+	offline.network.Members[0].Alive = false
+	unsigned := withLiar(t, 4) // outliers show even if the round has no price to compare with
+	unsigned.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Quiet}
+	unsigned.rounds[0].Attempts[0].Observations[3].Prices[0].Far = false
+	otherPair := healthy(t, 4, 1)
+	otherPair.network.Margin = &members.Margin{Failures: -1, Text: "only 2 agree on ETH-USD"}
+	retried := withLiar(t, 4) // a node that missed the certificate observes again
+	retried.rounds[0].Attempts = append(retried.rounds[0].Attempts,
+		history.Attempt{Number: 1, Observations: retried.rounds[1].Attempts[0].Observations[:1]})
+	for name, test := range map[string]struct {
+		node *fake
+		want string
+	}{
+		"healthy":    {healthy(t, 4, 1), "Safety margin: 1 4 of 4 operators agree, and the quorum is 3. 1 more can fail."},
+		"sources":    {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
+		"rows":       {withLiar(t, 4), "op3 100,000.00 0% 14 of 16 op4 outlier 105,000.00 +5.00% 13 of 16"},
+		"margin":     {withLiar(t, 4), "Safety margin: 0 3 of 4 operators agree, and the quorum is 3. One more failure"},
+		"absent":     {absent, "op1 no price – – 16 of 16"},
+		"no quorum":  {absent, "No quorum 2 of 4 operators agree"},
+		"offline":    {offline, "No quorum 3 of 5 operators agree"},
+		"unsigned":   {unsigned, "op4 outlier 105,000.00 +5.00%"},
+		"other pair": {otherPair, "Across all pairs, only 2 agree on ETH-USD."},
+		"retried":    {retried, "3 of 4 operators agree"},
+		"long":       {withLiar(t, 12), "Participation op12 outlier 105,000.00 +5.00% 13 of 16 op1 100,000.00 0% 16 of 16 op2 "},
+	} {
+		got := words(between(page(t, test.node, "/"), `id="operators">`, `<div class="over">`))
+		if !strings.Contains(got, test.want) {
+			t.Errorf("%s: want %q in\n%s", name, test.want, got)
+		}
+	}
+}
+
+func TestOutlierDoesNotFlattenChart(t *testing.T) {
+	t.Parallel()
+	html := page(t, withLiar(t, 4), "/")
+	levels := words(strings.ReplaceAll(between(html, `<ol aria-hidden="true">`, "</ol>"), "</li>", " "))
+	if levels != "100,020 100,000" {
+		t.Errorf("levels %q", levels)
+	}
+	if marks := between(html, `class="outliers" d="`, `"`); strings.Count(marks, " 0h0") != 60 {
+		t.Errorf("want a mark at the top for each round: %s", marks)
+	}
+	if !strings.Contains(html, "Observed 100,000.00 to 105,000.00.") {
+		t.Error("the readout hides the outlier")
+	}
+}
+
+func TestConnectionsOpenOnFault(t *testing.T) {
+	t.Parallel()
+	offline, lossy, cut := healthy(t, 4, 1), healthy(t, 4, 1), sick(t, 4)
+	offline.network.Members[3].Alive = false
+	lossy.network.Members[0].Received[2] = 5
+	cut.network.Members[3].Alive, cut.network.Members[0].Received[2] = true, 16
+	for name, f := range map[string]*fake{"healthy": healthy(t, 4, 1), "offline": offline, "lossy": lossy, "cut": cut} {
+		if isOpen := strings.Contains(page(t, f, "/"), `id="network" open>`); isOpen != (name != "healthy") {
+			t.Errorf("%s: open is %t", name, isOpen)
+		}
+	}
+}
+
+// signedNode is a node that has one price with real signatures.
+type signedNode struct {
+	*fake
+	row consensus.Row
+	err error
+}
+
+func newSignedNode(t *testing.T) *signedNode {
+	t.Helper()
+	network := storetest.NewNetwork(t, "main", 4, 3)
+	c := network.Certify(t, 0, 3000)
+	n := &signedNode{fake: healthy(t, 4, 1), row: storetest.Rows(c, "main")[0]}
+	n.policy = network.Policy
+	n.rounds = history.FromCertificates(n.policy, []*consensus.Certificate{c}, nil, n.network.Time.Time)
+	n.network.Names = map[signing.Address]string{}
+	for i, a := range n.policy.Roster {
+		n.network.Names[a] = fmt.Sprint("op", i+1)
+	}
+	return n
+}
+
+func (n *signedNode) Price(_ context.Context, id signing.Digest) (consensus.Row, bool, error) {
+	if id != n.row.ID {
+		return consensus.Row{}, false, api.ErrNotFound
+	}
+	return n.row, true, n.err
+}
+
+func (n *signedNode) Rounds(context.Context, history.Query) ([]history.Round, error) {
+	return n.rounds, nil
+}
+
+func TestPricePage(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		change func(*signedNode)
+		id     string
+		status int
+		want   string // a regular expression
+	}{
+		"valid": {nil, "", http.StatusOK, `Signatures verified.* found 3 valid signatures, and the quorum is 3.*` +
+			`(op\d.* 3,00\d\.\d+ \S*\d% yes.*){3}verify --signers roster.txt --network main --quorum 3 price.json`},
+		"tampered": {
+			func(n *signedNode) { n.row.Price = parse(t, "9999") }, "", http.StatusOK,
+			`9,999.00 .*Verification failed.*id does not match.* claimed`,
+		},
+		"outsiders": {
+			func(n *signedNode) { n.policy.Roster = healthy(t, 4, 1).policy.Roster }, "", http.StatusOK,
+			`Verification failed.*0 of the signers are members`,
+		},
+		"old":           {func(n *signedNode) { n.rounds = nil }, "", http.StatusOK, `(– – yes.*){3}doesn't have the individual`},
+		"other network": {func(n *signedNode) { n.policy.Network = "other" }, "", http.StatusNotFound, "Price not found"},
+		"unknown":       {nil, signing.Digest{1}.String(), http.StatusNotFound, "Price not found"},
+		"malformed":     {nil, "0x12", http.StatusBadRequest, "64 hex digits"},
+		"database down": {func(n *signedNode) { n.err = errors.New("secret host") }, "", http.StatusServiceUnavailable, "Database unavailable"},
+	} {
+		n := newSignedNode(t)
+		if test.change != nil {
+			test.change(n)
+		}
+		w := get(t, dashboard.New(n, "v2.0.0"), "/?price="+cmp.Or(test.id, n.row.ID.String()))
+		text := words(w.Body.String())
+		if w.Code != test.status || !regexp.MustCompile(test.want).MatchString(text) || strings.Contains(text, "secret") {
+			t.Errorf("%s: status %d:\n%s", name, w.Code, text)
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package dashboard
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/faultlog"
+)
+
+// proofTimeout limits both the wait for other lookups of a price and the lookup itself.
+const proofTimeout = 3 * time.Second
+
+// proofPage is the data for proof.html, the page about one signed price.
+type proofPage struct {
+	frame
+	Row      consensus.Row
+	Format   priceFormat
+	Network  string
+	Stored   bool
+	Recorded bool
+	MadeUp   bool
+	Quorum   int
+	Open     bool   // the network has no roster
+	Fault    string // why the row is invalid; empty if it is valid
+	Nodes    []observer
+	Observed bool // the node still has the observations
+}
+
+// proof serves the page of the price whose ID is text.
+func (s *nodeSite) proof(ctx context.Context, text string, f *files) (content, error) {
+	var id signing.Digest
+	if err := id.UnmarshalText([]byte(input.Trim(text))); err != nil {
+		return renderNotice(f, http.StatusBadRequest, "Invalid price ID", "A price ID is 0x followed by 64 hex digits.")
+	}
+	page, err := s.proofs.get(view{id: id}, func() (content, time.Duration, error) {
+		// The page is shared through the cache, so finish it even if this client disconnects.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), proofTimeout)
+		defer cancel()
+		page, err := renderProof(ctx, s.node, id, f)
+		return page, minPageAge, err
+	})
+	if errors.Is(err, errUnavailable) {
+		return renderNotice(f, http.StatusServiceUnavailable, "Node busy", "Too many lookups are waiting. Try again.")
+	}
+	return page, err
+}
+
+func renderProof(ctx context.Context, n api.SeriesNode, id signing.Digest, f *files) (content, error) {
+	policy := n.Policy()
+	row, stored, err := n.Price(ctx, id)
+	switch {
+	case errors.Is(err, api.ErrNotFound), err == nil && row.Network != policy.Network: // networks can share a table
+		return renderNotice(f, http.StatusNotFound, "Price not found",
+			"This node has no price with that ID. It may have been pruned, or belong to another network.")
+	case err != nil:
+		faultlog.Record(ctx, "status page: load price", err)
+		return renderNotice(f, http.StatusServiceUnavailable, "Database unavailable",
+			"Can't load the price. Try again later, or see the node's log for details.")
+	}
+	page := proofPage{
+		frame:    f.frame,
+		Row:      row,
+		Format:   minDecimals.fit(row.Price),
+		Network:  policy.Network,
+		Stored:   stored,
+		Recorded: n.Recorded(),
+		MadeUp:   n.MadeUp(row.Pair),
+		Quorum:   policy.In(row.Round()).Quorum,
+		Open:     policy.Open(),
+	}
+	page.Title = string(row.Pair) + " at " + input.FormatTime(row.RoundTime.Time) + " · " + policy.Network
+	if err := policy.Verifier().Verify(&row); err != nil {
+		page.Fault = err.Error()
+	}
+	page.addNodes(ctx, n, &policy)
+	return f.render("proof.html", &page)
+}
+
+// addNodes lists the round's members, and any other node that observed or signed the price.
+func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.Policy) {
+	network := n.Network()
+	tables := roundTables{p.Row.Pair, p.Format, &network}
+	rounds, err := n.Rounds(ctx, history.Query{Pair: p.Row.Pair, Round: new(p.Row.Round())})
+	if err != nil {
+		faultlog.Record(ctx, "status page: load round", err)
+	}
+	round := &history.Round{}
+	if len(rounds) > 0 { // its observations may be those behind another valid price for the same round
+		if id := priceOf(&rounds[0], p.Row.Pair).ID; id != nil && *id == p.Row.ID {
+			round = &rounds[0]
+		}
+	}
+	observed := tables.observed(round, &p.Row.Price)
+	p.Observed = len(observed) > 0
+
+	var signers []signing.Address
+	for _, a := range p.Row.SignData {
+		signers = append(signers, a.Signer)
+	}
+	addresses := slices.Concat(policy.In(p.Row.Round()).Members, signers, slices.Collect(maps.Keys(observed)))
+	slices.SortFunc(addresses, signing.Address.Compare)
+	for _, a := range slices.Compact(addresses) {
+		row := tables.compare(node{Address: a, Label: network.Names.Label(a)}, observed[a], p.Row.Price, policy)
+		row.Signed, row.Proposed = slices.Contains(signers, a), a == p.Row.FirstSigner
+		p.Nodes = append(p.Nodes, row)
+	}
+	slices.SortFunc(p.Nodes, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
+}
+
+// renderNotice renders an error page.
+func renderNotice(f *files, status int, title, text string) (content, error) {
+	data := struct {
+		frame
+		Text string
+	}{f.frame, text}
+	data.Title = title
+	page, err := f.render("notice.html", &data)
+	page.status = status
+	return page, err
+}
