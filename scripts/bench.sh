@@ -51,7 +51,7 @@ first_price() {
   local begin=$SECONDS line started='' priced=''
   while read -r line; do
     started=${started:-$((SECONDS - begin))}
-    if [[ $line == *'signed by'* ]]; then priced=${priced:-$((SECONDS - begin))}; fi
+    if [[ $line == *'Z  ETH-USD '* ]]; then priced=${priced:-$((SECONDS - begin))}; fi
   done < <(env -u GP_DATABASEURL go run -v -debug-actiongraph="$2.json" ./cmd/gossip-price devnet --data "$2" \
     --prices global/source/eth-usd-coinbase-1m.csv --api 127.0.0.1:0 --duration 20s "${@:3}" 2>"$2.log")
   [ -n "$priced" ] || die "the devnet signed no price: $(tail -n 20 "$2.log")"

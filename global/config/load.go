@@ -178,6 +178,12 @@ func (p *parser) requireTCP(v *variable, addrs []multiaddr.Multiaddr) {
 // Validate checks the names and values of some node settings, without reading the environment or any file.
 // Its error has the same form as Load's.
 func Validate(settings map[string]string) error {
+	_, err := Parse(settings)
+	return err
+}
+
+// Parse is like Validate, but also returns the defaults overridden by the given settings.
+func Parse(settings map[string]string) (Config, error) {
 	var r raw
 	var p parser
 	for _, v := range nameVariables(&r) {
@@ -189,5 +195,5 @@ func Validate(settings map[string]string) error {
 	r.fillDefaults()
 	c := p.parseConfig(&r)
 	p.checkRelations(&r, &c)
-	return p.err()
+	return c, p.err()
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/api"
 )
@@ -51,6 +52,14 @@ type Options struct {
 	Version  string
 	Out      io.Writer
 	Log      *slog.Logger
+
+	// Settings has GP_ variables by name. Those that choose sources or allow browser origins apply to the
+	// nodes, and Run prints the names of the rest.
+	Settings map[string]string
+	// Faults has the faults to inject, by the name of a node (such as node4) or an exchange. A silent node is
+	// stopped. Fault.Status applies only to exchanges.
+	Faults      map[string]source.Fault
+	FaultsAfter time.Duration // how long the network runs before the faults begin
 }
 
 // Limits on Options.
@@ -80,7 +89,27 @@ func (o *Options) check() error {
 	if o.Duration < 0 {
 		return fmt.Errorf("%w: --duration must not be negative, got %s", global.ErrUsage, o.Duration)
 	}
+	if o.FaultsAfter < 0 {
+		return fmt.Errorf("%w: --faults-after must not be negative, got %s", global.ErrUsage, o.FaultsAfter)
+	}
 	return nil
+}
+
+// appliedSettings lists the GP_ variables that a devnet passes on to its nodes.
+var appliedSettings = []string{"GP_SOURCES", "GP_PRICERULE", "GP_MINIMUMSOURCES", "GP_MAXDEVIATION", "GP_APIORIGINS"}
+
+// parseSettings returns the nodes' shared settings, and the names in o.Settings that have no effect.
+func (o *Options) parseSettings() (c config.Config, ignored []string, err error) {
+	applied := map[string]string{"GP_FEEDS": o.Feeds} // GP_SOURCES may name the file's sources
+	for _, name := range slices.Sorted(maps.Keys(o.Settings)) {
+		if slices.Contains(appliedSettings, name) {
+			applied[name] = o.Settings[name]
+		} else {
+			ignored = append(ignored, name)
+		}
+	}
+	c, err = config.Parse(applied)
+	return c, ignored, err
 }
 
 func checkSeconds(flag string, d time.Duration) error {
@@ -147,19 +176,27 @@ type devnet struct {
 	pairs     []price.Pair
 	sourceURL string                     // URL of the replay server; empty for live prices
 	names     map[signing.Address]string // the members
+	faultsAt  time.Time                  // when the faults begin
 	progress  *progress                  // nil until the network has started
 }
 
-// Run runs a network until ctx is canceled or o.Duration elapses. It writes a line to o.Out for each round
-// and each database write. Errors wrap global.ErrUsage for invalid options, global.ErrInUse if another devnet
-// is using the data directory, or the error of a failed node.
+// Run runs a network until ctx is canceled or o.Duration elapses. It writes a line to o.Out for each round.
+// Errors wrap global.ErrUsage for invalid options, config.ErrInvalid for invalid settings, global.ErrInUse if
+// another devnet is using the data directory, or the error of a failed node.
 func Run(ctx context.Context, o Options) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	d := &devnet{Options: o, settings: config.Default()}
+	settings, ignored, err := o.parseSettings()
+	if err != nil {
+		return err
+	}
+	d := &devnet{Options: o, settings: settings, faultsAt: time.Now().Add(o.FaultsAfter)}
 	synthetic, err := d.choosePairs()
 	if err != nil {
+		return err
+	}
+	if err := d.checkFaults(); err != nil {
 		return err
 	}
 	if o.Duration > 0 {
@@ -167,17 +204,22 @@ func Run(ctx context.Context, o Options) error {
 		ctx, cancel = context.WithTimeout(ctx, o.Duration)
 		defer cancel()
 	}
-	server, err := api.Listen(ctx, api.Options{Addr: o.API, Version: o.Version, Log: o.Log})
+	server, err := api.Listen(ctx, api.Options{Addr: o.API, Version: o.Version, Log: o.Log, Origins: settings.APIOrigins})
 	if err != nil {
 		return fmt.Errorf("%w; choose another address with --api", err)
 	}
 	fmt.Fprintf(o.Out, "Status page: http://%s/ (press Ctrl-C to stop)\n", server.Addr())
+	if len(ignored) > 0 {
+		fmt.Fprintf(o.Out, "A devnet ignores %s. See '%s devnet --help' for its options.\n",
+			strings.Join(ignored, ", "), o.Program)
+	}
 	g, running := errgroup.WithContext(ctx)
 	g.Go(func() error { return server.Run(running) })
 	g.Go(func() error {
 		if err := d.openSource(running, g, synthetic); err != nil {
 			return err
 		}
+		d.announceFaults()
 		return d.start(running, g, server)
 	})
 	err = g.Wait()
@@ -232,7 +274,8 @@ func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Serve
 		return err
 	}
 	g.Go(func() error { return bootstrap.Run(ctx) })
-	progress := &progress{out: d.Out, started: time.Now(), recorded: d.sourceURL != ""}
+	progress := &progress{started: time.Now()}
+	var first *node.Node
 	for i := range d.Nodes {
 		cfg := d.config(d.nodeDir(i))
 		cfg.BootstrapAddr = []peer.AddrInfo{{ID: bootstrap.Host().ID(), Addrs: bootstrap.Host().Addrs()}}
@@ -241,16 +284,20 @@ func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Serve
 		if i == 0 {
 			parts.Metrics = server.Metrics()
 		}
-		n, err := node.New(ctx, cfg, parts)
+		n, err := d.startNode(ctx, g, cfg, parts, d.Faults[nodeName(i)])
 		if err != nil {
 			return err
 		}
-		g.Go(func() error { return n.Run(ctx) })
 		if i == 0 {
+			first = n
 			server.Attach(n)
 		}
 	}
 	d.progress = progress
+	g.Go(func() error {
+		d.printRounds(ctx, first)
+		return nil
+	})
 	return d.writeRoster() // only once the journals are locked: another devnet may be using the directory
 }
 

@@ -3,6 +3,7 @@ package devnet_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,9 +22,12 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/global/source"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/devnet"
 	"github.com/gossip-price/gossip-price/node/members"
+	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
 // output is what a devnet has written so far.
@@ -58,6 +63,33 @@ func (o *output) wait(t *testing.T, text string) {
 	}
 }
 
+// client returns a client for the devnet's API.
+func (o *output) client() *api.Client {
+	return api.NewClient(regexp.MustCompile(`http://\S+:\d+`).FindString(o.String()))
+}
+
+// waitStored returns once the devnet has stored a price of the pair.
+func (o *output) waitStored(t *testing.T, pair price.Pair) {
+	t.Helper()
+	o.wait(t, "nodes agree")
+	cluster.Eventually(t, 30*time.Second, "a price is stored", func() bool {
+		page, err := o.client().List(t.Context(), store.Query{Pair: pair})
+		return err == nil && len(page.Rows) > 0
+	})
+}
+
+// start runs a devnet until the test ends.
+func start(t *testing.T, o devnet.Options) {
+	t.Helper()
+	ended := make(chan error, 1)
+	go func() { ended <- devnet.Run(t.Context(), o) }()
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // options returns those of a quick devnet on one recorded price.
 func options(t *testing.T) (devnet.Options, *output) {
 	t.Helper()
@@ -81,10 +113,9 @@ func TestRun(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- devnet.Run(ctx, o) }()
-	out.wait(t, " price stored\n")
+	out.waitStored(t, "BTC-USD")
 	var network members.Network
-	client := api.NewClient(regexp.MustCompile(`http://\S+:\d+`).FindString(out.String()))
-	if err := client.Get(ctx, "/v1/network", nil, &network); err != nil || network.Names[network.Self] != "node1" {
+	if err := out.client().Get(ctx, "/v1/network", nil, &network); err != nil || network.Names[network.Self] != "node1" {
 		t.Errorf("names %v: %v", network.Names, err)
 	}
 	// Another one on the same folder is refused, and harms nothing.
@@ -100,7 +131,7 @@ func TestRun(t *testing.T) {
 	}
 	want := regexp.MustCompile(`^Status page: http://127\.0\.0\.1:\d+/ \(press Ctrl-C to stop\)
 Demo mode: replaying recorded prices from .*\.
-(\d\d:\d\d:\d\dZ  (BTC-USD 2500\.25  observed by [23], signed by 3  \(recorded, not live\)|\d+ prices? stored)
+(\d\d:\d\d:\d\dZ  (BTC-USD 2500\.25 \(not live\)  (3 of 3 nodes agree, safety margin 0|nodes are starting)|no price .*)
 )+
 Signed \d+ prices?: \d+ stored, \d+ pending until the next run\.
 See them:     gp prices --network devnet --database sqlite:.*
@@ -143,19 +174,25 @@ func TestRunEnds(t *testing.T) {
 		change func(o *devnet.Options)
 		err    string
 	}{
-		"too few nodes":      {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes must be between 3 and 32, got 2"},
-		"too many nodes":     {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes must be between 3 and 32, got 33"},
-		"half a second":      {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush must be whole seconds between 1s and 1h, got 1.5s"},
-		"no interval":        {func(o *devnet.Options) { o.Interval = 0 }, "--interval must be whole seconds between 1s and 1h, got 0s"},
-		"too long":           {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle must be whole seconds between 1s and 1h, got 2h0m0s"},
-		"negative duration":  {func(o *devnet.Options) { o.Duration = -1 }, "--duration must not be negative, got -1ns"},
-		"no pair":            {func(o *devnet.Options) { o.Pairs = "ETH-USD,," }, "--pairs"},
-		"too many pairs":     {func(o *devnet.Options) { o.Pairs = "1001" }, "between 1 and 1000 pairs, got \"1001\""},
-		"live made-up pairs": {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic pairs have no live prices"},
-		"no recording":       {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
-		"address":            {func(o *devnet.Options) { o.API = "nowhere" }, "choose another address with --api"},
-		"database":           {func(o *devnet.Options) { o.Database = "mysql://x" }, "open database"},
-		"stopped at once":    {func(o *devnet.Options) { o.Duration = 1 }, ""},
+		"too few nodes":        {func(o *devnet.Options) { o.Nodes = 2 }, "--nodes must be between 3 and 32, got 2"},
+		"too many nodes":       {func(o *devnet.Options) { o.Nodes = 33 }, "--nodes must be between 3 and 32, got 33"},
+		"half a second":        {func(o *devnet.Options) { o.Flush = 1500 * time.Millisecond }, "--flush must be whole seconds between 1s and 1h, got 1.5s"},
+		"no interval":          {func(o *devnet.Options) { o.Interval = 0 }, "--interval must be whole seconds between 1s and 1h, got 0s"},
+		"too long":             {func(o *devnet.Options) { o.Settle = 2 * time.Hour }, "--settle must be whole seconds between 1s and 1h, got 2h0m0s"},
+		"negative duration":    {func(o *devnet.Options) { o.Duration = -1 }, "--duration must not be negative, got -1ns"},
+		"no pair":              {func(o *devnet.Options) { o.Pairs = "ETH-USD,," }, "--pairs"},
+		"too many pairs":       {func(o *devnet.Options) { o.Pairs = "1001" }, "between 1 and 1000 pairs, got \"1001\""},
+		"live made-up pairs":   {func(o *devnet.Options) { o.Pairs, o.Prices = "2", "live" }, "synthetic pairs have no live prices"},
+		"no recording":         {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
+		"address":              {func(o *devnet.Options) { o.API = "nowhere" }, "choose another address with --api"},
+		"database":             {func(o *devnet.Options) { o.Database = "mysql://x" }, "open database"},
+		"negative delay":       {func(o *devnet.Options) { o.FaultsAfter = -1 }, "--faults-after must not be negative"},
+		"unknown culprit":      {func(o *devnet.Options) { o.Faults = faults{"node4": {Lie: 1}} }, "choose from: node1, node2, node3, coinbase,"},
+		"unused exchange":      {func(o *devnet.Options) { o.Faults = faults{"binance": {Lie: 1}} }, `no node or exchange named "binance"`},
+		"first node offline":   {func(o *devnet.Options) { o.Faults = faults{"node1": {Silent: true}} }, "node1 serves the status page"},
+		"live faulty exchange": {func(o *devnet.Options) { o.Faults, o.Prices = faults{"kraken": {Lie: 1}}, "live" }, "needs recorded prices"},
+		"unknown source":       {func(o *devnet.Options) { o.Settings = map[string]string{"GP_SOURCES": "nasdaq"} }, "GP_SOURCES"},
+		"stopped at once":      {func(o *devnet.Options) { o.Duration = 1 }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -188,18 +225,11 @@ func TestMadeUpPairs(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
 	o.Pairs = "SOL-USD,ETH-USD,BTC-USD"
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- devnet.Run(ctx, o) }()
-	defer func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	}()
+	ctx := t.Context()
+	start(t, o)
 	out.wait(t, "Only ETH-USD is recorded. Prices for other pairs are synthetic.\n")
-	out.wait(t, " prices stored\n")
-	node := api.NewClient(regexp.MustCompile(`http://\S+:\d+`).FindString(out.String()))
+	out.waitStored(t, "ETH-USD")
+	node := out.client()
 	var answer api.Pairs
 	if err := node.Get(ctx, "/v1/pairs", nil, &answer); err != nil {
 		t.Fatal(err)
@@ -238,15 +268,63 @@ func TestFeeds(t *testing.T) {
 		t.Errorf("with a missing conversion: %v", err)
 	}
 	write("rate:ETH")
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- devnet.Run(ctx, o) }()
-	defer func() {
-		cancel()
-		if err := <-ended; err != nil {
-			t.Error(err)
-		}
-	}()
+	start(t, o)
 	out.wait(t, "ignores the thresholds")
-	out.wait(t, "VETH-USD 3000.3  observed by")
+	out.wait(t, "VETH-USD 3000.3 ")
+}
+
+type faults = map[string]source.Fault
+
+// The other nodes find the culprit, and never sign its price.
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	const signed = "ETH-USD 2500.25 (not live)  "
+	for name, test := range map[string]struct {
+		faults faults
+		rule   string
+		want   string
+	}{
+		"lying node":     {faults{"node4": {Lie: 50_000}}, "", signed + "3 of 4 nodes agree, safety margin 0  node4 is 5.00% too high\n"},
+		"offline node":   {faults{"node2": {Silent: true}}, "", signed + "3 of 4 nodes agree, safety margin 0  node2 sent no price\n"},
+		"lying exchange": {faults{"kraken": {Lie: -30_000}}, "", signed + "4 of 4 nodes agree, safety margin 1  kraken is 3.00% too low\n"},
+		"lying primary":  {faults{"coinbase": {Lie: 30_000}}, "", "no price  0 of 4 nodes agree, 3 required  coinbase is 3.00% too high\n"},
+		"median rule":    {faults{"coinbase": {Lie: 30_000}}, "median", signed + "4 of 4 nodes agree, safety margin 1  coinbase is 3.00% too high\n"},
+		"two faults": {
+			faults{"node3": {Silent: true}, "node4": {Lie: 50_000}},
+			"",
+			"no price  2 of 4 nodes agree, 3 required  node3 sent no price, node4 is 5.00% too high\n",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			o, out := options(t)
+			o.Nodes, o.Faults, o.FaultsAfter = 4, test.faults, time.Second
+			o.Settings = map[string]string{"GP_PRICERULE": test.rule}
+			start(t, o)
+			out.wait(t, test.want)
+			text := out.String()
+			if strings.Count(text, "ETH-USD") != strings.Count(text, signed) {
+				t.Errorf("a wrong price was signed:\n%s", text)
+			}
+			rounds := regexp.MustCompile(`(?m)^\d\d:\d\d:\d\dZ`).FindAllString(text, -1)
+			if len(slices.Compact(slices.Clone(rounds))) != len(rounds) {
+				t.Errorf("a round has two lines:\n%s", text)
+			}
+		})
+	}
+}
+
+// Settings either apply or are reported as ignored.
+func TestSettings(t *testing.T) {
+	t.Parallel()
+	o, out := options(t)
+	o.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
+	start(t, o)
+	out.wait(t, "A devnet ignores GP_NETWORK, GP_PRIVATEKEY. See 'gp devnet --help'")
+	out.wait(t, "3 of 3 nodes agree")
+	var response json.RawMessage
+	err := out.client().Get(t.Context(), "/v1/rounds", nil, &response)
+	if text := string(response); err != nil || !strings.Contains(text, `"gemini"`) || strings.Contains(text, "coinbase") {
+		t.Errorf("rounds: %v\n%s", err, text)
+	}
 }

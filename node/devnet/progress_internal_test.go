@@ -1,7 +1,6 @@
 package devnet
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -9,12 +8,11 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// What an earlier run has left is saved too, but this run has not signed it: it is neither told nor counted.
+// Prices left over from an earlier run are stored too, but don't count toward this run's totals.
 func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	started := time.Unix(1_795_804_200, 0)
-	var out strings.Builder
-	b := &progress{out: &out, started: started}
+	b := &progress{started: started}
 	for _, observed := range []time.Time{started.Add(-time.Second), started.Add(time.Second)} {
 		b.observe(node.Event{Kind: node.Certified, Certificate: &consensus.Certificate{Report: &consensus.Report{
 			Attempt: consensus.Attempt{Round: consensus.Round(observed.Unix())}, ObservedAt: observed,
@@ -24,7 +22,7 @@ func TestLeftovers(t *testing.T) {
 			{Pair: "ETH-USD", RoundTime: consensus.Time{Time: observed}, ObservedTime: consensus.Time{Time: observed}},
 		}})
 	}
-	if b.signed.total != 1 || b.stored.total != 1 || strings.Count(out.String(), "\n") != 2 {
-		t.Errorf("%d signed, %d stored:\n%s", b.signed.total, b.stored.total, out.String())
+	if b.signed.total != 1 || b.stored.total != 1 {
+		t.Errorf("%d signed, %d stored", b.signed.total, b.stored.total)
 	}
 }

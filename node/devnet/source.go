@@ -19,13 +19,13 @@ import (
 const probeTimeout = 4 * time.Second // how long to wait for Coinbase before using recorded prices
 
 // openSource selects the price source. For recorded prices, it starts a replay server and prints a notice.
-// Synthetic pairs always use recorded prices, and custom sources never do.
+// Synthetic pairs and faulty exchanges always use recorded prices, and custom sources never do.
 func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, synthetic bool) error {
 	notice := "Demo mode: replaying recorded prices from November 2025."
 	switch {
 	case d.Prices == "live" || len(d.markets()) == 0:
 		return nil
-	case d.Prices == "auto" && !synthetic:
+	case d.Prices == "auto" && !synthetic && !d.hasFaultyExchange():
 		err := d.probe(ctx)
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
@@ -38,6 +38,7 @@ func (d *devnet) openSource(ctx context.Context, g *errgroup.Group, synthetic bo
 	if err != nil {
 		return err
 	}
+	replay.Fault = d.activeFault
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("start replay server: %w", err)

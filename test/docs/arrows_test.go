@@ -61,7 +61,7 @@ func arrows() map[string][]string {
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",
-			"consensus/roster",
+			"consensus/roster", "node/history",
 		},
 		"node/org":         {"consensus", "consensus/roster", "consensus/signing", "global/config", "node"},
 		"deploy/contracts": {"consensus", "consensus/roster", "consensus/signing"},

@@ -19,7 +19,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/devnet"
+	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
 // lies are what somebody between a node and its reader makes of a row's price: one that nobody has signed, alone or
@@ -144,12 +147,16 @@ func network(t *testing.T, folder string) (url, members string) {
 		if found := regexp.MustCompile(`http://\S+:\d+`).FindString(lines.Text()); found != "" {
 			url = found
 		}
-		if strings.Contains(lines.Text(), "stored") && url != "" {
+		if strings.Contains(lines.Text(), "nodes agree") && url != "" {
 			go func() { _, _ = io.Copy(io.Discard, reader) }() // until the devnet ends
+			cluster.Eventually(t, time.Minute, "the devnet stores a price", func() bool {
+				page, err := api.NewClient(url).List(ctx, store.Query{})
+				return err == nil && len(page.Rows) > 0
+			})
 			return url, filepath.Join(data, "roster.txt")
 		}
 	}
-	t.Fatal("the devnet stored no price")
+	t.Fatal("the devnet printed no round")
 	return "", ""
 }
 

@@ -355,7 +355,10 @@ main() {
   follow_for 60 'See them:' README.md 'go run -v ./cmd/gossip-price devnet'
   wait $!
   run_printed
-  follow_for 20 'BTC-USD.*signed by' docs/guides/sources.md 'gossip-price devnet --pairs'
+  follow_for 20 'BTC-USD.*nodes agree' docs/guides/sources.md 'gossip-price devnet --pairs'
+  follow_for 25 'safety margin 0  node4 is 5.00% too high' docs/guides/devnet.md 'gossip-price devnet --lie node4'
+  follow_for 30 'no price  2 of 4 nodes agree' docs/guides/devnet.md 'gossip-price devnet --offline'
+  follow_for 25 'safety margin 1  kraken is 3.00% too low' docs/guides/devnet.md 'gossip-price devnet --lie kraken'
   go build -o /dev/null ./deploy/contracts/demo # as above
   follow_for 60 'contract has a price' docs/guides/relay.md 'go run ./deploy/contracts/demo'
   say "passed in $SECONDS s"

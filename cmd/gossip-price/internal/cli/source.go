@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -52,7 +53,8 @@ func (s *SourceFlags) Register(c *cobra.Command) {
 	TextFlag(f, &s.network, "network", "network `NAME` (default: GP_NETWORK, or the only network in the database)")
 	TextFlag(f, &s.node, "url", "read from the node at this `URL` instead of the database")
 	f.StringVar(&s.database, "database", "",
-		"database `URL`, postgres://... or sqlite:FILE (default: GP_DATABASEURL, or prices.db in GP_DATADIR)")
+		"database `URL`, postgres://... or sqlite:FILE (default: GP_DATABASEURL, prices.db in GP_DATADIR, "+
+			"or the devnet's)")
 	c.MarkFlagsMutuallyExclusive("url", "database")
 	c.MarkFlagsMutuallyExclusive("url", "network")
 }
@@ -78,7 +80,7 @@ func (s *SourceFlags) Read(ctx context.Context, notes io.Writer, use func(Source
 	if err != nil {
 		return err
 	}
-	url, network, err := s.resolveDatabase()
+	url, network, err := s.resolveDatabase(notes)
 	if err != nil {
 		return err
 	}
@@ -95,8 +97,9 @@ func (s *SourceFlags) Read(ctx context.Context, notes io.Writer, use func(Source
 	return errors.Join(err, prices.Close())
 }
 
-// resolveDatabase returns the database URL and network from the flags, falling back to the settings.
-func (s *SourceFlags) resolveDatabase() (url, network string, err error) {
+// resolveDatabase returns the database URL and network from the flags, falling back to the settings. If nothing
+// selects a database or network and the default database doesn't exist, it uses the devnet's.
+func (s *SourceFlags) resolveDatabase(notes io.Writer) (url, network string, err error) {
 	url, err = ParseDatabase("--database", s.database)
 	if err != nil || (url != "" && s.network != "") {
 		return url, s.network, err
@@ -105,7 +108,29 @@ func (s *SourceFlags) resolveDatabase() (url, network string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	return cmp.Or(url, cfg.StoreURL()), cmp.Or(s.network, cfg.Network), nil
+	network = cmp.Or(s.network, cfg.Network)
+	isDefault := url == "" && cfg.DatabaseURL == "" && !isSet("GP_DATADIR")
+	wantsDevnet := network == "devnet" || s.network == "" && !isSet("GP_NETWORK")
+	own, _ := config.EmbeddedStore(cfg.StoreURL())
+	if file := filepath.Join(DevnetDir(), "prices.db"); isDefault && wantsDevnet && !exists(own) && exists(file) {
+		fmt.Fprintf(notes, "reading the devnet's database, %s\n", file)
+		return "sqlite:" + file, "devnet", nil
+	}
+	return cmp.Or(url, cfg.StoreURL()), network, nil
+}
+
+// DevnetDir returns the devnet's default data directory, or "" if the user has no home directory.
+func DevnetDir() string {
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(home, ".gossip-price", "devnet")
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // isSet reports whether an environment variable has a non-empty value.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -30,10 +29,18 @@ database and the status page. No setup is required.
 Prices come from Coinbase. If Coinbase is unreachable, the devnet runs in demo
 mode and replays recorded prices.
 
-To try your own sources, pass a feeds file (see docs/guides/feeds.md). The
-devnet then signs every pair in the file, unless you select some with --pairs.`,
+To see what a faulty node or exchange does to the price, use --lie or --offline.
+The nodes are named node1, node2 and so on. Each round's line names the culprit
+and shows the safety margin, which is how many more nodes can fail.
+
+GP_SOURCES, GP_PRICERULE, GP_MINIMUMSOURCES, GP_MAXDEVIATION and GP_APIORIGINS
+apply as they do on a node. To try your own sources, pass a feeds file (see
+docs/guides/feeds.md). The devnet then signs every pair in the file, unless you
+select some with --pairs.`,
 		Args: cobra.NoArgs,
 		Example: `  gossip-price devnet
+  gossip-price devnet --lie node4=+5%
+  gossip-price devnet --offline node3 --lie kraken=-3%
   gossip-price devnet --nodes 8 --interval 10s --duration 2m
   gossip-price devnet --pairs ETH-USD,BTC-USD,SOL-USD
   gossip-price devnet --feeds feeds.yaml
@@ -51,12 +58,16 @@ devnet then signs every pair in the file, unless you select some with --pairs.`,
 	f.StringVar(&o.Data, "data", "",
 		"keep keys, journals, prices and roster.txt in `DIR` (default: ~/.gossip-price/devnet)")
 	f.StringVar(&o.Database, "database", "", "database `URL` (default: GP_DATABASEURL, or a SQLite file in --data)")
-	f.StringVar(&o.Pairs, "pairs", "ETH-USD", "comma-separated `LIST` of pairs, or a number of synthetic pairs")
+	f.StringVar(&o.Pairs, "pairs", "",
+		"comma-separated `LIST` of pairs, or a number of synthetic pairs (default: GP_PAIRS, or ETH-USD)")
 	f.StringVar(&o.Prices, "prices", "auto",
 		"price `SOURCE`: live (Coinbase), auto (Coinbase, or recorded prices if it is unreachable), "+
 			"or the path of a CSV file with time and close columns")
 	f.StringVar(&o.Feeds, "feeds", "", "YAML `FILE` with sources and rules per pair (default: GP_FEEDS)")
 	cli.HostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "serve the status page and API on `HOST:PORT`")
+	lie := f.StringSlice("lie", nil, "skew the prices of a node or exchange; `NAME=PERCENT`, such as node4=+5%")
+	offline := f.StringSlice("offline", nil, "take the node or exchange `NAME` offline")
+	cli.DurationFlag(f, &o.FaultsAfter, "faults-after", 15*time.Second, "start --lie and --offline after `DURATION`")
 	level := f.String("log", "warn", "node log `LEVEL`: debug, info, warn or error")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		minLevel, err := input.LogLevel(*level)
@@ -66,9 +77,14 @@ devnet then signs every pair in the file, unless you select some with --pairs.`,
 		if err := resolveDevnetPaths(&o); err != nil {
 			return err
 		}
-		o.Feeds = cmp.Or(o.Feeds, input.Trim(os.Getenv("GP_FEEDS")))
-		if o.Feeds != "" && !f.Changed("pairs") {
-			o.Pairs = ""
+		faults := sourceFaults{}
+		err = cmp.Or(faults.add("--lie", *lie, nil, setLie), faults.add("--offline", *offline, nil, setSilent))
+		if err != nil {
+			return err
+		}
+		o.Faults = faults
+		if err := applyEnvironment(&o, f.Changed("pairs")); err != nil {
+			return err
 		}
 		out := cli.NewQueue(env.Stdout) // pausing the terminal with Ctrl-S must not block the nodes
 		defer out.Close()
@@ -82,6 +98,30 @@ devnet then signs every pair in the file, unless you select some with --pairs.`,
 		return err
 	}
 	return c
+}
+
+// applyEnvironment applies the GP_ variables that are defaults for flags, and leaves the rest to the devnet.
+func applyEnvironment(o *devnet.Options, hasPairs bool) error {
+	o.Settings = map[string]string{}
+	for _, setting := range config.Settings() {
+		if value := input.Trim(os.Getenv(setting.Name)); value != "" {
+			o.Settings[setting.Name] = value
+		}
+	}
+	o.Feeds = cmp.Or(o.Feeds, o.Settings["GP_FEEDS"])
+	if !hasPairs {
+		o.Pairs = o.Settings["GP_PAIRS"]
+		if err := config.Validate(map[string]string{"GP_PAIRS": o.Pairs}); err != nil {
+			return err
+		}
+		if o.Pairs == "" && o.Feeds == "" {
+			o.Pairs = "ETH-USD"
+		}
+	}
+	for _, name := range []string{"GP_FEEDS", "GP_PAIRS", "GP_DATABASEURL"} {
+		delete(o.Settings, name)
+	}
+	return nil
 }
 
 // resolveDevnetPaths resolves the devnet's database URL and data directory.
@@ -114,10 +154,10 @@ func devnetDir(flagValue string) (string, error) {
 	if flagValue != "" {
 		return flagValue, nil
 	}
-	home, err := os.UserHomeDir()
-	if err != nil {
+	dir := cli.DevnetDir()
+	if dir == "" {
 		return "", fmt.Errorf("%w: this user has no home directory; choose a data directory with --data",
 			global.ErrUsage)
 	}
-	return filepath.Join(home, ".gossip-price", "devnet"), nil
+	return dir, nil
 }

@@ -132,19 +132,19 @@ type sourceFaults map[string]source.Fault
 func (o *replayOptions) faults() (sourceFaults, error) {
 	faults := sourceFaults{}
 	return faults, cmp.Or(
-		faults.add("--lie", o.lie, setLie),
-		faults.add("--silent", o.silent, setSilent),
-		faults.add("--error", o.status, setStatus),
+		faults.add("--lie", o.lie, source.Names(), setLie),
+		faults.add("--silent", o.silent, source.Names(), setSilent),
+		faults.add("--error", o.status, source.Names(), setStatus),
 	)
 }
 
-// add parses the values of one flag, each of the form NAME or NAME=VALUE.
-func (s sourceFaults) add(flag string, items []string, set func(*source.Fault, string) error) error {
+// add parses the values of one flag, each of the form NAME or NAME=VALUE. If valid is nil, any name is accepted.
+func (s sourceFaults) add(flag string, items, valid []string, set func(*source.Fault, string) error) error {
 	for _, item := range items {
 		name, value, _ := strings.Cut(item, "=")
 		name = strings.ToLower(input.Trim(name))
-		if !slices.Contains(source.Names(), name) {
-			names := strings.Join(source.Names(), ", ")
+		if valid != nil && !slices.Contains(valid, name) {
+			names := strings.Join(valid, ", ")
 			return fmt.Errorf("%w: %s %q: unknown source; valid sources: %s", global.ErrUsage, flag, item, names)
 		}
 		fault := s[name]
@@ -159,6 +159,9 @@ func (s sourceFaults) add(flag string, items []string, set func(*source.Fault, s
 // setLie parses a price offset. The percent sign is optional: kraken=3 means 3%.
 func setLie(fault *source.Fault, value string) error {
 	const percent = 10_000 // in ppm
+	if value == "" {
+		return errors.New("add a percentage, as in NAME=+5%")
+	}
 	ppm, err := input.Percent(strings.TrimSuffix(value, "%") + "%")
 	if err != nil {
 		return err
@@ -172,7 +175,7 @@ func setLie(fault *source.Fault, value string) error {
 
 func setSilent(fault *source.Fault, value string) error {
 	if value != "" {
-		return errors.New("expected a source name without a value")
+		return errors.New("expected a name without a value")
 	}
 	fault.Silent = true
 	return nil
