@@ -63,10 +63,10 @@ func TestOperators(t *testing.T) {
 		node *fake
 		want string
 	}{
-		"healthy":    {healthy(t, 4, 1), "Safety margin: 1 4 of 4 operators agree, and the quorum is 3. 1 more can fail."},
+		"healthy":    {healthy(t, 4, 1), "Safety margin: 1 4 of 4 operators agree and the quorum is 3, so 1 more can fail."},
 		"sources":    {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
 		"rows":       {withLiar(t, 4), "op3 100,000.00 0% 14 of 16 op4 outlier 105,000.00 +5.00% 13 of 16"},
-		"margin":     {withLiar(t, 4), "Safety margin: 0 3 of 4 operators agree, and the quorum is 3. One more failure"},
+		"margin":     {withLiar(t, 4), "Safety margin: 0 3 of 4 operators agree and the quorum is 3, so one more failure"},
 		"absent":     {absent, "op1 no price – – 16 of 16"},
 		"no quorum":  {absent, "No quorum 2 of 4 operators agree"},
 		"offline":    {offline, "No quorum 3 of 5 operators agree"},
