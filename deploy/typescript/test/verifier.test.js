@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict'
+import { mock, test } from 'node:test'
+import { GossipPriceError, Verifier } from '../dist/index.js'
+import { cases, network, now, roster, vectors } from './cases.js'
+
+mock.method(Date, 'now', () => now)
+const fresh = { maxAgeMs: 60_000 }
+
+test('rows and rosters', () => {
+  for (const { name, roster, row, want } of cases) {
+    const verify = () => new Verifier({ network, roster }).verify(row, 'ETH-USD', fresh)
+    if (want === 'ok') assert.doesNotThrow(verify, name)
+    else assert.throws(verify, (error) => error instanceof GossipPriceError && error.code === want, name)
+  }
+})
+
+test('the vectors yield exact prices and only signed fields', () => {
+  const prices = vectors.rows.map((row) => new Verifier({ network, roster }).verify(row, row.pair, fresh))
+  assert.deepEqual(prices.map(({ price }) => price), vectors.rows.map(({ price }) => price))
+  assert.deepEqual(prices[1], {
+    id: vectors.rows[1].id, network, pair: 'ETH-USD', price: '3280.000000000000000001', priceE18: 3280_000000000000000001n,
+    roundTime: new Date(vectors.round * 1000), observedTime: new Date(vectors.observedAt),
+  })
+})
+
+test('a row cannot be relabeled for another network or pair', () => {
+  const row = vectors.rows[1]
+  const other = new Verifier({ network: 'other', roster })
+  assert.throws(() => other.verify({ ...row, network: 'other' }, row.pair, fresh), { code: 'malformed' })
+  const verifier = new Verifier({ network, roster })
+  assert.throws(() => verifier.verify({ ...row, pair: 'BTC-USD' }, 'BTC-USD', fresh), { code: 'malformed' })
+})
+
+test('the quorum option applies only without a quorum line', () => {
+  const verify = (roster) => new Verifier({ network, roster, quorum: 4 }).verify(vectors.rows[1], 'ETH-USD', fresh)
+  assert.throws(() => verify(roster), { code: 'quorum' })
+  verify(`quorum=3\n${roster}`)
+})
+
+test('ambiguous dates in a roster are rejected', () => {
+  const [address, date] = [vectors.proposer, '2027-01-01T00:00:00Z']
+  for (const roster of [`${address} # until=${date}`, `${address} until=${date} until=${date}`, `${address} from=2027-01-01`]) {
+    assert.throws(() => new Verifier({ network, roster }), { code: 'roster', message: /^roster line 1: / })
+  }
+})
+
+test('a missing or invalid option never disables a check', () => {
+  for (const options of [{ network: undefined }, { roster: undefined }, { quorum: 0 }, { quorum: NaN }, { clockSkewMs: NaN }]) {
+    assert.throws(() => new Verifier({ network, roster, ...options }), { code: 'usage' })
+  }
+  const verifier = new Verifier({ network, roster })
+  for (const options of [undefined, {}, { maxAgeMs: NaN }, { maxAgeMs: '60' }, { maxAgeMs: 0 }]) {
+    assert.throws(() => verifier.verify(vectors.rows[1], 'ETH-USD', options), { code: 'usage' })
+  }
+  assert.throws(() => verifier.verify(vectors.rows[1], undefined, fresh), { code: 'usage' })
+})
