@@ -1,0 +1,199 @@
+"""Tests for gossip_price.py. scripts/clients.sh runs them, and provides the devnet and the shared cases.
+
+The cases come from deploy/typescript/test/cases.js, so both clients are held to the same results as the Go verifier.
+"""
+
+import json
+import os
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from contextlib import closing, suppress
+from decimal import Decimal
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from itertools import islice
+from pathlib import Path
+from unittest import mock
+
+import gossip_price
+from gossip_price import Client, GossipPriceError, Verifier
+
+ROOT = Path(__file__).resolve().parents[3]
+VECTORS = json.loads((ROOT / "consensus/testdata/vectors.json").read_text())
+SHARED = json.loads(subprocess.check_output(["node", ROOT / "deploy/typescript/test/cases.js"], timeout=60))
+NETWORK, ROSTER, ROUNDS, STALE = SHARED["network"], SHARED["roster"], SHARED["rounds"], SHARED["staleRow"]
+MODIFIED = {**ROUNDS[0], "price": "9999"}
+
+
+class OfflineTest(unittest.TestCase):
+    def setUp(self):
+        self.enterContext(mock.patch("time.time", return_value=SHARED["now"] / 1000))
+
+    def assertFails(self, code, call, *args, **kwargs):
+        with self.assertRaises(GossipPriceError) as caught:
+            call(*args, **kwargs)
+        self.assertEqual(caught.exception.code, code, caught.exception)
+        return caught.exception
+
+
+class VerifierTest(OfflineTest):
+    def test_rows_and_rosters(self):
+        def verify(case):
+            return Verifier(NETWORK, case["roster"]).verify(case["row"], "ETH-USD", max_age=60)
+
+        for case in SHARED["cases"]:
+            with self.subTest(case["name"]):
+                if case["want"] == "ok":
+                    self.assertEqual(f"{verify(case).price:f}", json.loads(case["row"])["price"])
+                else:
+                    self.assertFails(case["want"], verify, case)
+
+    def test_vectors(self):
+        prices = [Verifier(NETWORK, ROSTER).verify(row, row["pair"], max_age=60) for row in VECTORS["rows"]]
+        self.assertEqual([p.price for p in prices], [Decimal(row["price"]) for row in VECTORS["rows"]])
+        self.assertEqual(prices[1].price_e18, 3280_000000000000000001)
+        self.assertEqual(prices[1].round_time.timestamp(), VECTORS["round"])
+
+    def test_relabeled_row(self):
+        self.assertFails("malformed", Verifier("other", ROSTER).verify, {**ROUNDS[0], "network": "other"}, "ETH-USD", max_age=60)
+        self.assertFails("malformed", Verifier(NETWORK, ROSTER).verify, {**ROUNDS[0], "pair": "BTC-USD"}, "BTC-USD", max_age=60)
+
+    def test_quorum_option(self):
+        self.assertFails("quorum", Verifier(NETWORK, ROSTER, quorum=4).verify, ROUNDS[0], "ETH-USD", max_age=60)
+        Verifier(NETWORK, "quorum=3\n" + ROSTER, quorum=4).verify(ROUNDS[0], "ETH-USD", max_age=60)
+
+    def test_date_in_a_comment(self):
+        self.assertFails("roster", Verifier, NETWORK, VECTORS["proposer"] + " # until=2027-01-01T00:00:00Z")
+
+    def test_invalid_options(self):
+        verifier = Verifier(NETWORK, ROSTER)
+        self.assertFails("usage", Verifier, NETWORK, ROSTER, quorum=0)
+        self.assertFails("usage", Verifier, NETWORK, ROSTER, clock_skew=float("nan"))
+        self.assertFails("usage", verifier.verify, ROUNDS[0], "ETH-USD", max_age=float("nan"))
+        self.assertFails("usage", verifier.verify, ROUNDS[0], "eth-usd", max_age=60)
+        self.assertNotIn("secret", str(self.assertFails("usage", Client, "http://user:secret@127.0.0.1", verifier)))
+
+
+def event(event_id, kind, data):
+    return f"id: {event_id}\nevent: {kind}\ndata: {json.dumps(data)}\n\n"
+
+
+def reply(body="", status=200, then=None):
+    """Return a raw response, and the text to keep sending after it. None closes the connection instead."""
+    return f"HTTP/1.0 {status} Status\r\n\r\n{body}", then
+
+
+def latest(row):
+    return reply(json.dumps({"price": "9999", "proof": row}))
+
+
+def take(client, count, max_age=60, retry=0.01, **options):
+    with closing(client.stream("ETH-USD", max_age=max_age, retry=retry, **options)) as prices:
+        return [str(price.price) for price in islice(prices, count)]
+
+
+class ClientTest(OfflineTest):
+    def serve(self, latest=(reply('{"detail":"no price yet"}', 404),), stream=(), **options):
+        """Start a mock node under a path prefix. Each request takes its route's next reply, and the last one repeats."""
+        routes = {"/api/v1/prices/latest?pair=ETH-USD": list(latest), "/api/v1/stream?pair=ETH-USD": list(stream)}
+        event_ids, done = [], threading.Event()
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_GET(self):
+                if "stream" in self.path:
+                    event_ids.append(self.headers["Last-Event-ID"])
+                replies = routes[self.path]
+                text, then = replies.pop(0) if len(replies) > 1 else replies[0]
+                with suppress(OSError):
+                    self.wfile.write(text.encode())
+                    while then is not None and not done.wait(0.02):
+                        self.wfile.write(then.encode())
+
+        server = self.enterContext(ThreadingHTTPServer(("127.0.0.1", 0), Handler))
+        threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+        self.addCleanup(server.shutdown)
+        self.addCleanup(done.set)
+        return Client(f"http://127.0.0.1:{server.server_port}/api/", Verifier(NETWORK, ROSTER), **options), event_ids
+
+    def test_latest_returns_the_signed_price(self):
+        client, _ = self.serve([latest(ROUNDS[1])])
+        self.assertEqual(client.latest("ETH-USD", max_age=60).price, Decimal("1.5"))
+
+    def test_latest_errors(self):
+        for name, code, response in [
+            ("modified row", "malformed", latest(MODIFIED)),
+            ("old row", "stale", latest(STALE)),
+            ("HTML", "malformed", reply("<html>")),
+            ("deep nesting", "malformed", reply("[" * 50_000)),
+            ("endless body", "malformed", reply(then="x" * 30_000)),
+            ("error status", "http", reply(status=503)),
+            ("no response", "connection", ("", "")),
+            ("slow headers", "connection", ("HTTP/1.0 200 OK\r\nServer: ", "x")),
+            ("slow body", "connection", reply(then=" ")),
+            ("dropped connection", "connection", ("", None)),
+        ]:
+            with self.subTest(name):
+                client, _ = self.serve([response], timeout=0.3 if code == "connection" else 10)
+                self.assertFails(code, client.latest, "ETH-USD", max_age=60)
+
+    def test_stream_yields_each_round_once_and_in_order(self):
+        text = "".join(event(i, "certificate", row) for i, row in enumerate([STALE, ROUNDS[1], ROUNDS[1], ROUNDS[0]]))
+        text += ": comment\n\n" + event(4, "unknown", {}) + event(5, "stored", ROUNDS[2]).replace("\n", "\r\n")
+        client, _ = self.serve(stream=[reply(text, then="")])
+        self.assertEqual(take(client, 2), ["1.5", "2.5"])
+
+    def test_stream_resumes_after_the_last_complete_event(self):
+        client, event_ids = self.serve(stream=[
+            reply(event("a-1", "certificate", ROUNDS[0]) + event("a-2", "certificate", ROUNDS[1])[:-1]),
+            reply(status=502),
+            reply(": full\nretry: 2000"),
+            reply("id: a-3\n\n", then=""),
+            reply(event("a-4", "certificate", ROUNDS[2])),
+        ])
+        self.assertEqual(take(client, 2, idle_timeout=1), ["0.5", "2.5"])
+        self.assertEqual(event_ids, [None, "a-1", "a-1", "a-1", "a-3"])
+
+    def test_stream_fetches_the_latest_price_at_the_start_and_after_missed_events(self):
+        text = "id: 0\n\n" + event(1, "missed", {}) + event(2, "stored", ROUNDS[1]) + event(3, "stored", ROUNDS[4])
+        client, _ = self.serve([latest(ROUNDS[0]), reply(status=503), latest(ROUNDS[3])], [reply(text)])
+        self.assertEqual(take(client, 3), ["0.5", "3.5", "4.5"])
+
+    def test_stream_backs_off_and_gives_up(self):
+        client, event_ids = self.serve(stream=[reply(status=503)])
+        self.assertIn("503", str(self.assertFails("stale", take, client, 1, max_age=1, retry=0.05)))
+        self.assertIn(len(event_ids), range(2, 8))
+
+    def test_stream_errors(self):
+        for name, code, response in [
+            ("modified row", "malformed", reply(event(1, "certificate", MODIFIED))),
+            ("endless event", "malformed", reply(then="x" * 30_000)),
+            ("permanent error", "http", reply(status=404)),
+            ("keepalives without prices", "stale", reply(then="id: 1\n\n")),
+        ]:
+            with self.subTest(name):
+                client, _ = self.serve(stream=[response])
+                self.assertFails(code, take, client, 1, max_age=0.5 if code == "stale" else 60)
+
+
+@unittest.skipUnless("TEST_URL" in os.environ, "run scripts/clients.sh")
+class DevnetTest(unittest.TestCase):
+    def test_latest_and_stream(self):
+        client = Client(os.environ["TEST_URL"], Verifier("devnet", Path(os.environ["TEST_ROSTER"]).read_text()))
+        first = client.latest("BTC-USD", max_age=60)
+        self.assertLess(time.time() - first.observed_time.timestamp(), 60)
+        with closing(client.stream("BTC-USD", max_age=60)) as prices:
+            a, b, c = (price.round_time for price in islice(prices, 3))
+        self.assertTrue(first.round_time <= a < b < c)
+
+    def test_script(self):
+        def run(network):
+            flags = ["--url", os.environ["TEST_URL"], "--roster", os.environ["TEST_ROSTER"], "--network", network]
+            command = [sys.executable, gossip_price.__file__, *flags, "--max-age", "60", "ETH-USD"]
+            return subprocess.run(command, capture_output=True, text=True, timeout=30)
+
+        self.assertRegex(run("devnet").stdout, r"^\S+Z ETH-USD [\d.]+\n$")
+        failed = run("other")
+        self.assertEqual((failed.returncode, failed.stdout), (1, ""))
+        self.assertIn("check the network name", failed.stderr)
