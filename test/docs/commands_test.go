@@ -30,7 +30,9 @@ func TestCommandsAreRun(t *testing.T) {
 	t.Parallel()
 	run := regexp.MustCompile(`(?m)^[^#\n]*(?:follow|block).* (\S+\.md) ("[^"]+"|'[^']+'|\S+)`)
 	var calls [][]string
-	for _, script := range []string{"test/docs/follow.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh", "test/docs/consortium.sh"} {
+	for _, script := range []string{
+		"test/docs/follow.sh", "test/docs/consortium.sh", "scripts/clients.sh", "scripts/compose-e2e.sh", "scripts/kubernetes.sh",
+	} {
 		calls = append(calls, run.FindAllStringSubmatch(read(t, script), -1)...)
 	}
 	files, reasons, seen := documents(t), elsewhere(), map[string]bool{}
