@@ -24,7 +24,7 @@ type raw struct {
 	ExternalAddr       variable `desc:"Comma-separated multiaddrs to announce to peers instead of the listen addresses. Set it behind NAT or in a container."`
 	Network            variable `defaultValue:"gossip-price" desc:"Network name, which is part of every signature. Nodes only work with nodes that use the same name."`
 	NetworkKey         variable `secret:"true" desc:"Pre-shared key (64 hex digits) that makes the network private. Peers without it cannot connect."`
-	Signers            variable `desc:"The roster: the path of a roster file, which is reloaded every 5 s, or comma-separated member addresses. If no roster is set, the network is open and anyone can sign."`
+	Signers            variable `desc:"The roster: the path of a roster file, which is checked for changes every 5 s, or comma-separated member addresses. If no roster is set, the network is open and anyone can sign."`
 	RosterFile         variable `desc:"Path of the roster file, set by the Compose file and local.sh that 'org new' generates. It overrides GP_SIGNERS, unless GP_SIGNERS lists addresses that match no period in the file."`
 	AllowedPeers       variable `desc:"Comma-separated peer IDs that may connect in addition to members and bootstrap nodes."`
 	MinimumSignerCount variable `defaultValue:"3" desc:"The quorum: how many members must sign a price, at most 31. Ignored if the roster file sets a quorum."`

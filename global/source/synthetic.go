@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/global/price"
@@ -23,7 +24,8 @@ var dollarLevels = map[string]string{
 
 // isCurrency reports whether a symbol is a fiat currency or a stablecoin, which stays at its level.
 func isCurrency(symbol string) bool {
-	return strings.HasPrefix(symbol, "USD") || strings.Contains(" EUR GBP CHF JPY DAI PYUSD ", " "+symbol+" ")
+	return strings.HasPrefix(symbol, "USD") ||
+		slices.Contains([]string{"EUR", "GBP", "CHF", "JPY", "DAI", "PYUSD"}, symbol)
 }
 
 // dollarLevel returns the US dollar price around which an asset's synthetic prices move. An unknown asset gets

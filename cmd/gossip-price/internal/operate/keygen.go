@@ -24,7 +24,7 @@ func KeygenCommand(env *cli.Env) *cobra.Command {
 printed, unless you save it to a file with --out.
 
 With --name, keygen also prints your member line. It is public: send it to the
-party that runs 'org new' or 'org change'.
+operator who runs 'org new' or 'org change'.
 
 With --password-file, the key file is an encrypted Ethereum V3 keystore. To
 encrypt an existing plaintext key, use --from, --out and --password-file.`,

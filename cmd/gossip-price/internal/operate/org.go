@@ -37,15 +37,15 @@ func orgNewCommand(env *cli.Env) *cobra.Command {
 		Use:   "new NAME",
 		Short: "Create a network",
 		Long: `Create a directory for a network called NAME. The quorum is two thirds of the
-members, plus one.
+members, rounded down, plus one.
 
-With --member or --members, the members are independent parties. Each one sends
-you the member line that 'keygen --name' prints. The directory contains no
-secrets: send it to the members, who set up their nodes with 'org join'.
+With --member or --members, the members are independent operators. Each one
+sends you the member line that 'keygen --name' prints. The directory contains no
+secrets: send it to the operators, who set up their nodes with 'org join'.
 
 Otherwise you operate every node. The directory contains all of their keys and
 a Docker Compose file. See its README.txt for the next steps.`,
-		Example: `  # Independent parties
+		Example: `  # Independent operators
   gossip-price org new acme --members members.txt --set GP_PAIRS=ETH-USD,BTC-USD
   gossip-price org new acme --member LINE1 --member LINE2 --member LINE3
 
@@ -54,9 +54,9 @@ a Docker Compose file. See its README.txt for the next steps.`,
 		Args: cli.OneArg,
 	}
 	f := c.Flags()
-	members := f.StringArray("member", nil, "add the party with this member `LINE` (repeatable)")
+	members := f.StringArray("member", nil, "add the operator with this member `LINE` (repeatable)")
 	membersFile := f.String("members", "", "read member lines from `FILE`")
-	set := f.StringArray("set", nil, "with independent parties, share the setting `NAME=VALUE` (repeatable)")
+	set := f.StringArray("set", nil, "with independent operators, share the setting `NAME=VALUE` (repeatable)")
 	var nodes int
 	cli.IntFlag(f, &nodes, "nodes", 4,
 		fmt.Sprintf("generate keys for `N` nodes, from %d to %d", org.MinNodes, org.MaxNodes))

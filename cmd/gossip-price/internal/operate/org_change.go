@@ -30,8 +30,8 @@ print what each operator must do, and by when. All nodes switch without a
 restart, in the first round that starts at or after the given time.
 
 Without --quorum, the quorum stays the same if the number of members does, and
-otherwise becomes two thirds of the members, plus one. To replace a key, remove
-the member and add one with a new name.`,
+otherwise becomes two thirds of the members, rounded down, plus one. To replace
+a key, remove the member and add one with a new name.`,
 		Example: `  gossip-price org change acme --add node5 --remove node1 --at 2026-12-24T12:00Z
   gossip-price org change acme --add partner=0x... --quorum 4 --at +48h --plan
   gossip-price org change acme --add "$MEMBER_LINE" --remove alpha --at +48h

@@ -23,11 +23,11 @@ func DevnetCommand(env *cli.Env) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "devnet",
 		Short: "Run a complete local network in one process",
-		Long: `Run a complete network in one process: a bootstrap node, gossip nodes, a SQLite
+		Long: `Run a complete network in one process: a bootstrap node, member nodes, a SQLite
 database and the status page. No setup is required.
 
-Prices come from Coinbase. If Coinbase is unreachable, the devnet runs in demo
-mode and replays recorded prices.
+Prices come from the exchanges. If Coinbase is unreachable, the devnet runs in
+demo mode and replays recorded prices.
 
 To see what a faulty node or exchange does to the price, use --lie or --offline.
 The nodes are named node1, node2 and so on. Each round's line names the culprit
@@ -49,7 +49,7 @@ select some with --pairs.`,
 	o := devnet.Options{Version: env.Version, Program: cli.CalledAs()}
 	f := c.Flags()
 	cli.IntFlag(f, &o.Nodes, "nodes", 4,
-		fmt.Sprintf("run `N` gossip nodes, from %d to %d", devnet.MinNodes, devnet.MaxNodes))
+		fmt.Sprintf("run `N` member nodes, from %d to %d", devnet.MinNodes, devnet.MaxNodes))
 	cli.DurationFlag(f, &o.Interval, "interval", 5*time.Second, "`DURATION` of a round")
 	cli.DurationFlag(f, &o.Settle, "settle", 2*time.Second,
 		"`DURATION` to wait after a price's last signature before storing it")
@@ -61,7 +61,7 @@ select some with --pairs.`,
 	f.StringVar(&o.Pairs, "pairs", "",
 		"comma-separated `LIST` of pairs, or a number of synthetic pairs (default: GP_PAIRS, or ETH-USD)")
 	f.StringVar(&o.Prices, "prices", "auto",
-		"price `SOURCE`: live (Coinbase), auto (Coinbase, or recorded prices if it is unreachable), "+
+		"price `SOURCE`: live, auto (live, or recorded if Coinbase is unreachable), "+
 			"or the path of a CSV file with time and close columns")
 	f.StringVar(&o.Feeds, "feeds", "", "YAML `FILE` with sources and rules per pair (default: GP_FEEDS)")
 	cli.HostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "serve the status page and API on `HOST:PORT`")
