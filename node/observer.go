@@ -115,7 +115,8 @@ func (o *observer) observe(
 	if ctx.Err() != nil && len(fetch.quotes) == 0 { // shutting down, so don't blame the source
 		return nil
 	}
-	// A node that starts just before an attempt ends can run out of time through no fault of the source.
+	// A node that starts just before an attempt ends can run out of time through no fault of the source. The next
+	// attempt is about to begin, so any prices that did arrive are dropped too.
 	if justStarted && fetch.err != nil && deadline.Sub(began) < time.Second && !time.Now().Before(deadline) {
 		return nil
 	}

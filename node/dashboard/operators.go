@@ -2,15 +2,15 @@ package dashboard
 
 import (
 	"cmp"
-	"maps"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -19,22 +19,16 @@ const visibleOperators = 7
 
 // operators is the table beside the price: what each member observed in the latest round.
 type operators struct {
-	Round            time.Time // zero if no round has a result yet
-	Rows             []operator
-	Sources          []observer // this node's sources; of Node, only Label is set
-	Agreeing, Quorum int        // online members that support the round's median, and how many must
-	// Overall is the node's own estimate of the safety margin, if it is lower than the table's. It covers all
-	// pairs, but lags by up to one attempt.
-	Overall *members.Margin
+	Round   time.Time // zero if no round has a result yet
+	Rows    []operator
+	Sources []observer      // this node's sources; of Node, only Label is set
+	Margin  *members.Margin // nil if unknown
 }
 
 type operator struct {
 	observer
 	Participation *members.Participation
 }
-
-// Margin returns how many more members can fail before the pair's prices stop.
-func (o *operators) Margin() int { return o.Agreeing - o.Quorum }
 
 // Scrolls reports whether the table is too long to show in full.
 func (o *operators) Scrolls() bool { return len(o.Rows) > visibleOperators }
@@ -45,25 +39,28 @@ func (t roundTables) operators(rounds []history.Round, policy *consensus.Policy)
 	if i := slices.IndexFunc(rounds, func(r history.Round) bool { return t.hasResult(&r, policy) }); i >= 0 {
 		r = &rounds[i]
 	}
-	result := priceOf(r, t.pair)
-	observed := t.observed(r, result.Price)
-	median := lowerMedian(observed)
-	if result.Price != nil {
-		median = *result.Price
-	}
-	expected := policy.Observers(consensus.Attempt{Round: r.Round})
-	table := &operators{Round: r.RoundTime.Time, Quorum: policy.At(t.network.Time.Time).Quorum}
+	observed := agreement.InRound(r, policy, t.network.Time.Time)[t.pair]
+	table := &operators{Round: r.RoundTime.Time, Sources: t.sources(r, policy), Margin: t.network.Margin}
+	agreeing := 0
+	isComplete := !observed.Median.IsZero()
 	for i := range t.network.Members {
 		m := &t.network.Members[i]
-		row := t.compare(nodeOf(t.network, m.Address), observed[m.Address], median, policy)
-		row.Absent = row.Price == "" && !table.Round.IsZero() && slices.Contains(expected, m.Address)
-		table.Rows = append(table.Rows, operator{row, m.Participation})
-		if row.Price != "" && !row.IsFaulty() {
-			table.Agreeing++
+		row := t.compare(nodeOf(t.network, m.Address), observed.Prices[m.Address], observed.Median, policy)
+		if row.Price == "" && slices.Contains(policy.Observers(observed.Attempt), m.Address) {
+			// The observation may still arrive, or this node may have missed it while starting. Participation
+			// allows for both, so blame the member only if it confirms the absence.
+			row.Absent = len(observed.Prices) > 0 && m.Participation != nil && m.Participation.Deviation == nil
+			isComplete = isComplete && row.IsFaulty()
 		}
+		if row.Price != "" && !row.IsFaulty() {
+			agreeing++
+		}
+		table.Rows = append(table.Rows, operator{row, m.Participation})
 	}
-	if m := t.network.Margin; m != nil && m.Failures < table.Margin() {
-		table.Overall = m
+	// The node's own margin covers all pairs, but lags by an attempt, so it would contradict a new outlier.
+	margin := marginOf(agreeing, len(table.Rows), policy.At(t.network.Time.Time).Quorum)
+	if isComplete && (table.Margin == nil || margin.Failures <= table.Margin.Failures) {
+		table.Margin = &margin
 	}
 	slices.SortFunc(table.Rows, func(a, b operator) int {
 		if table.Scrolls() && a.IsFaulty() != b.IsFaulty() { // keep the faults in view
@@ -74,8 +71,18 @@ func (t roundTables) operators(rounds []history.Round, policy *consensus.Policy)
 		}
 		return compareNodes(a.Node, b.Node)
 	})
-	table.Sources = t.sources(r, policy)
 	return table
+}
+
+func marginOf(agreeing, total, quorum int) members.Margin {
+	text := fmt.Sprintf("%d of %d operators agree and the quorum is %d", agreeing, total, quorum)
+	switch {
+	case agreeing == quorum:
+		text += ", so one more failure would stop this price"
+	case agreeing > quorum:
+		text += fmt.Sprintf(", so %d more can fail", agreeing-quorum)
+	}
+	return members.Margin{Failures: agreeing - quorum, Text: text}
 }
 
 // hasResult reports whether a round has a price, needs none, or has had a whole attempt to get one.
@@ -84,66 +91,35 @@ func (t roundTables) hasResult(r *history.Round, policy *consensus.Policy) bool 
 	return priceOf(r, t.pair).State != history.Open || !t.network.Time.Before(end)
 }
 
-// observed returns each node's price in the attempt that produced the signed price. If signed is nil or no attempt
-// matches, it uses the last attempt that has any prices.
-func (t roundTables) observed(r *history.Round, signed *price.Price) (prices map[signing.Address]price.Price) {
-	for _, a := range r.Attempts {
-		found := map[signing.Address]price.Price{}
-		hasSigned := false
-		for _, o := range a.Observations {
-			for _, p := range o.Prices {
-				if p.Pair == t.pair {
-					found[o.Observer] = p.Price
-					hasSigned = hasSigned || signed != nil && p.Price == *signed
-				}
-			}
-		}
-		if hasSigned && slices.ContainsFunc(a.Proposals, func(p history.Proposal) bool { return p.Certified }) {
-			return found
-		}
-		if len(found) > 0 {
-			prices = found
-		}
-	}
-	return prices
-}
-
 // sources compares this node's sources with each other.
 func (t roundTables) sources(r *history.Round, policy *consensus.Policy) (rows []observer) {
 	i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair })
 	if i < 0 {
 		return nil
 	}
-	prices := map[string]price.Price{}
+	median := agreement.OfSources(&r.Sources[i], policy.MaxDeviation)
 	for _, a := range r.Sources[i].Answers {
+		row := observer{Node: node{Label: a.Label()}, Absent: true}
 		if a.Price != nil {
-			prices[a.Label()] = *a.Price
+			row = t.compare(row.Node, *a.Price, median, policy)
+			row.Far = a.Far
 		}
-	}
-	for _, a := range r.Sources[i].Answers {
-		row := t.compare(node{Label: a.Label()}, prices[a.Label()], lowerMedian(prices), policy)
-		row.Far, row.Absent = a.Far, a.Price == nil
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-// compare returns the row for a node that observed p, which is zero if it sent no price.
+// compare returns the row for a node that observed p. Either price is zero if it is missing.
 func (t roundTables) compare(n node, p, median price.Price, policy *consensus.Policy) observer {
+	row := observer{Node: n, Far: agreement.IsOutlier(p, median, policy.MaxDeviation)}
 	if p.IsZero() {
-		return observer{Node: n}
+		return row
 	}
-	return observer{
-		Node:      n,
-		Price:     t.format.Price(p),
-		Exact:     t.format.Exact(p),
-		Deviation: formatDeviation(p, &median, 2),
-		Far:       !median.Within(p, policy.MaxDeviation),
+	row.Price, row.Exact = t.format.Price(p), t.format.Exact(p)
+	if !median.IsZero() {
+		row.Deviation = formatDeviation(p, &median, 2)
 	}
-}
-
-func lowerMedian[K comparable](prices map[K]price.Price) price.Price {
-	return price.LowerMedian(slices.Collect(maps.Values(prices)))
+	return row
 }
 
 // compareNodes orders nodes by label, with node9 before node10.

@@ -29,7 +29,7 @@ func withLiar(tb testing.TB, nodes int) *fake {
 	for i := range f.network.Members {
 		m := &f.network.Members[i]
 		f.network.Names[m.Address] = fmt.Sprint("op", i+1)
-		m.Participation = &members.Participation{Rounds: 16, Observed: 16 - i%4}
+		m.Participation = &members.Participation{Rounds: 16, Observed: 16 - i%4, Deviation: new(int64(0))}
 	}
 	for k := range f.rounds {
 		p := &f.rounds[k].Prices[0]
@@ -49,6 +49,17 @@ func TestOperators(t *testing.T) {
 	absent := withLiar(t, 4)
 	attempt := &absent.rounds[0].Attempts[0]
 	attempt.Observations = attempt.Observations[1:]
+	absent.network.Members[0].Participation.Deviation = nil
+	late := withLiar(t, 4) // an observation is on its way, or was sent before this node started
+	late.rounds[0].Attempts[0].Observations = attempt.Observations
+	late.network.Margin = &members.Margin{Failures: 1, Text: "as of the last round"}
+	tie := withLiar(t, 4)
+	tie.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Missing}
+	tie.rounds[0].Attempts[0].Observations[2].Prices[0].Price = parse(t, "105000")
+	second := withLiar(t, 4) // the first attempt's certificate was for another pair
+	second.rounds[0].Attempts = append(second.rounds[0].Attempts, second.rounds[0].Attempts[0])
+	second.rounds[0].Attempts[0].Observations = attempt.Observations[:2]
+	second.rounds[0].Attempts[1].Number = 1
 	offline := withLiar(t, 5)
 	offline.network.Members[0].Alive = false
 	unsigned := withLiar(t, 4) // outliers show even if the round has no price to compare with
@@ -63,17 +74,21 @@ func TestOperators(t *testing.T) {
 		node *fake
 		want string
 	}{
-		"healthy":    {healthy(t, 4, 1), "Safety margin: 1 4 of 4 operators agree and the quorum is 3, so 1 more can fail."},
-		"sources":    {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
-		"rows":       {withLiar(t, 4), "op3 100,000.00 0% 14 of 16 op4 outlier 105,000.00 +5.00% 13 of 16"},
-		"margin":     {withLiar(t, 4), "Safety margin: 0 3 of 4 operators agree and the quorum is 3, so one more failure"},
-		"absent":     {absent, "op1 no price – – 16 of 16"},
-		"no quorum":  {absent, "No quorum 2 of 4 operators agree"},
-		"offline":    {offline, "No quorum 3 of 5 operators agree"},
-		"unsigned":   {unsigned, "op4 outlier 105,000.00 +5.00%"},
-		"other pair": {otherPair, "Across all pairs, only 2 agree on ETH-USD."},
-		"retried":    {retried, "3 of 4 operators agree"},
-		"long":       {withLiar(t, 12), "Participation op12 outlier 105,000.00 +5.00% 13 of 16 op1 100,000.00 0% 16 of 16 op2 "},
+		"healthy":        {healthy(t, 4, 1), "Safety margin: 1 4 of 4 operators agree and the quorum is 3, so 1 more can fail."},
+		"sources":        {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
+		"rows":           {withLiar(t, 4), "op3 100,000.00 0% 14 of 16 op4 outlier 105,000.00 +5.00% 13 of 16"},
+		"margin":         {withLiar(t, 4), "Safety margin: 0 3 of 4 operators agree and the quorum is 3, so one more failure"},
+		"absent":         {absent, "op1 no price – – 16 of 16"},
+		"no quorum":      {absent, "No quorum 2 of 4 operators agree"},
+		"offline":        {offline, "No quorum 3 of 5 operators agree"},
+		"unsigned":       {unsigned, "op4 outlier 105,000.00 +5.00%"},
+		"other pair":     {otherPair, "No quorum only 2 agree on ETH-USD."},
+		"late":           {late, "op1 – – 16 of 16"},
+		"late margin":    {late, "Safety margin: 1 as of the last round."},
+		"tie":            {tie, "op2 100,000.00 – 15 of 16 op3 105,000.00 – 14 of 16"},
+		"second attempt": {second, "op1 100,000.00 0% 16 of 16"},
+		"retried":        {retried, "3 of 4 operators agree"},
+		"long":           {withLiar(t, 12), "Participation op12 outlier 105,000.00 +5.00% 13 of 16 op1 100,000.00 0% 16 of 16 op2 "},
 	} {
 		got := words(between(page(t, test.node, "/"), `id="operators">`, `<div class="over">`))
 		if !strings.Contains(got, test.want) {
@@ -150,7 +165,7 @@ func TestPricePage(t *testing.T) {
 		status int
 		want   string // a regular expression
 	}{
-		"valid": {nil, "", http.StatusOK, `Signatures verified.* found 3 valid signatures, and the quorum is 3.*` +
+		"valid": {nil, "", http.StatusOK, `Signatures verified.* found 3 valid signatures from members, and the quorum is 3.*` +
 			`(op\d.* 3,00\d\.\d+ \S*\d% yes.*){3}verify --signers roster.txt --network main --quorum 3 price.json`},
 		"tampered": {
 			func(n *signedNode) { n.row.Price = parse(t, "9999") }, "", http.StatusOK,
@@ -158,7 +173,7 @@ func TestPricePage(t *testing.T) {
 		},
 		"outsiders": {
 			func(n *signedNode) { n.policy.Roster = healthy(t, 4, 1).policy.Roster }, "", http.StatusOK,
-			`Verification failed.*0 of the signers are members`,
+			`Not signed by a quorum of this node's roster. It has 0 signatures from members.* not a member `,
 		},
 		"old":           {func(n *signedNode) { n.rounds = nil }, "", http.StatusOK, `(– – yes.*){3}doesn't have the individual`},
 		"other network": {func(n *signedNode) { n.policy.Network = "other" }, "", http.StatusNotFound, "Price not found"},

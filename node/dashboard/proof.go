@@ -10,9 +10,11 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
@@ -22,17 +24,25 @@ const proofTimeout = 3 * time.Second
 // proofPage is the data for proof.html, the page about one signed price.
 type proofPage struct {
 	frame
-	Row      consensus.Row
-	Format   priceFormat
-	Network  string
-	Stored   bool
-	Recorded bool
-	MadeUp   bool
-	Quorum   int
-	Open     bool   // the network has no roster
-	Fault    string // why the row is invalid; empty if it is valid
-	Nodes    []observer
-	Observed bool // the node still has the observations
+	Row        consensus.Row
+	Format     priceFormat
+	Network    string
+	Stored     bool
+	IsDemo     bool // the price may not be live; a row doesn't record that
+	MadeUp     bool
+	Quorum     int
+	Open       bool   // the network has no roster
+	Fault      string // why the row is invalid; empty if it is valid
+	NoQuorum   bool   // the signatures are valid, but too few are from members
+	Signatures int    // from members
+	Nodes      []signer
+	Observed   bool // the node still has the observations
+}
+
+// signer is a row of the page's table.
+type signer struct {
+	observer
+	IsMember bool
 }
 
 // proof serves the page of the price whose ID is text.
@@ -67,19 +77,19 @@ func renderProof(ctx context.Context, n api.SeriesNode, id signing.Digest, f *fi
 			"Can't load the price. Try again later, or see the node's log for details.")
 	}
 	page := proofPage{
-		frame:    f.frame,
-		Row:      row,
-		Format:   minDecimals.fit(row.Price),
-		Network:  policy.Network,
-		Stored:   stored,
-		Recorded: n.Recorded(),
-		MadeUp:   n.MadeUp(row.Pair),
-		Quorum:   policy.In(row.Round()).Quorum,
-		Open:     policy.Open(),
+		frame:   f.frame,
+		Row:     row,
+		Format:  minDecimals.fit(row.Price),
+		Network: policy.Network,
+		Stored:  stored,
+		IsDemo:  n.Recorded() || policy.Network == "devnet",
+		MadeUp:  n.MadeUp(row.Pair),
+		Quorum:  policy.In(row.Round()).Quorum,
+		Open:    policy.Open(),
 	}
 	page.Title = string(row.Pair) + " at " + input.FormatTime(row.RoundTime.Time) + " · " + policy.Network
 	if err := policy.Verifier().Verify(&row); err != nil {
-		page.Fault = err.Error()
+		page.Fault, page.NoQuorum = err.Error(), errors.Is(err, global.ErrQuorum)
 	}
 	page.addNodes(ctx, n, &policy)
 	return f.render("proof.html", &page)
@@ -99,21 +109,25 @@ func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.
 			round = &rounds[0]
 		}
 	}
-	observed := tables.observed(round, &p.Row.Price)
+	observed := agreement.InRound(round, policy, network.Time.Time)[p.Row.Pair].Prices
 	p.Observed = len(observed) > 0
 
 	var signers []signing.Address
 	for _, a := range p.Row.SignData {
 		signers = append(signers, a.Signer)
 	}
-	addresses := slices.Concat(policy.In(p.Row.Round()).Members, signers, slices.Collect(maps.Keys(observed)))
+	term := policy.In(p.Row.Round())
+	addresses := slices.Concat(term.Members, signers, slices.Collect(maps.Keys(observed)))
 	slices.SortFunc(addresses, signing.Address.Compare)
 	for _, a := range slices.Compact(addresses) {
 		row := tables.compare(node{Address: a, Label: network.Names.Label(a)}, observed[a], p.Row.Price, policy)
 		row.Signed, row.Proposed = slices.Contains(signers, a), a == p.Row.FirstSigner
-		p.Nodes = append(p.Nodes, row)
+		if row.Signed && term.Has(a) {
+			p.Signatures++
+		}
+		p.Nodes = append(p.Nodes, signer{row, term.Has(a)})
 	}
-	slices.SortFunc(p.Nodes, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
+	slices.SortFunc(p.Nodes, func(a, b signer) int { return compareNodes(a.Node, b.Node) })
 }
 
 // renderNotice renders an error page.

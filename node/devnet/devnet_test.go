@@ -289,6 +289,7 @@ func TestFaults(t *testing.T) {
 		"lying exchange": {faults{"kraken": {Lie: -30_000}}, "", signed + "4 of 4 nodes agree, safety margin 1  kraken is 3.00% too low\n"},
 		"lying primary":  {faults{"coinbase": {Lie: 30_000}}, "", "no price  0 of 4 nodes agree, 3 required  coinbase is 3.00% too high\n"},
 		"median rule":    {faults{"coinbase": {Lie: 30_000}}, "median", signed + "4 of 4 nodes agree, safety margin 1  coinbase is 3.00% too high\n"},
+		"tie":            {faults{"node1": {Lie: -50_000}, "node2": {Lie: -50_000}}, "", "no price  2 of 4 nodes agree, 3 required\n"},
 		"two faults": {
 			faults{"node3": {Silent: true}, "node4": {Lie: 50_000}},
 			"",
@@ -327,4 +328,13 @@ func TestSettings(t *testing.T) {
 	if text := string(response); err != nil || !strings.Contains(text, `"gemini"`) || strings.Contains(text, "coinbase") {
 		t.Errorf("rounds: %v\n%s", err, text)
 	}
+}
+
+// With two sources, neither can be shown to be the wrong one.
+func TestTwoSourcesDisagree(t *testing.T) {
+	t.Parallel()
+	o, out := options(t)
+	o.Settings, o.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
+	start(t, o)
+	out.wait(t, "coinbase disagrees, kraken disagrees\n")
 }

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
 const (
@@ -26,120 +26,108 @@ const (
 )
 
 // printRounds prints a line for each round until ctx is canceled. It uses only what the node n received, not the
-// list of injected faults, so the line shows what any member would find out.
+// list of injected faults, so the line shows what any member would find out. A long round with several attempts is
+// reported as it stands after the first.
 func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 	policy := n.Policy()
 	started := time.Now()
-	for round := policy.RoundAt(started); ; {
-		end := round.Start().Add(policy.Interval)
-		o := d.awaitRound(ctx, n, round, end)
-		if ctx.Err() != nil {
-			return
-		}
+	for ctx.Err() == nil {
+		attempt := policy.AttemptAt(time.Now())
+		start, end, _ := policy.Times(attempt)
+		o := d.awaitRound(ctx, n, attempt.Round, end)
 		// Nodes that are still connecting to each other are not at fault.
-		isStarting := round.Start().Before(started.Add(time.Second)) && !o.isComplete
-		if !isStarting || len(o.prices) > 0 {
-			fmt.Fprintln(d.Out, input.FormatClock(round.Start())+"  "+o.line(n.Recorded(), isStarting))
+		isStarting := start.Before(started.Add(time.Second)) && !o.isComplete
+		if ctx.Err() != nil || isStarting && len(o.prices) == 0 {
+			continue
 		}
-		global.Wait(ctx, time.Until(end))
-		round = max(policy.RoundAt(end), policy.RoundAt(time.Now())) // the machine may have been asleep
+		fmt.Fprintln(d.Out, input.FormatClock(attempt.Round.Start())+"  "+o.line(n.Recorded(), isStarting))
+		for ctx.Err() == nil && policy.RoundAt(time.Now()) == attempt.Round {
+			global.Wait(ctx, pollInterval)
+		}
 	}
 }
 
-// awaitRound returns a round's outcome as soon as it is known, and at the latest when the round ends.
-func (d *devnet) awaitRound(ctx context.Context, n *node.Node, round consensus.Round, end time.Time) (o outcome) {
+// awaitRound returns a round's outcome as soon as it is known, and at the latest at the deadline.
+func (d *devnet) awaitRound(ctx context.Context, n *node.Node, round consensus.Round, deadline time.Time) outcome {
 	policy := n.Policy()
-	for !o.isComplete && time.Now().Before(end) && global.Wait(ctx, min(pollInterval, time.Until(end))) {
-		var r history.Round
+	for {
+		global.Wait(ctx, min(pollInterval, time.Until(deadline)))
+		r := history.Round{Round: round}
 		if rounds, _ := n.Rounds(ctx, history.Query{Round: &round}); len(rounds) > 0 { // an error means no data
 			r = rounds[0]
 		}
-		o = d.outcomeOf(&r, &policy)
-		if soon := time.Now().Add(lateness); len(o.prices) == len(d.pairs) && soon.Before(end) {
-			end = soon
+		o := d.outcomeOf(&r, &policy)
+		if o.isComplete || ctx.Err() != nil || !time.Now().Before(deadline) {
+			return o
+		}
+		if soon := time.Now().Add(lateness); len(o.prices) == len(d.pairs) && soon.Before(deadline) {
+			deadline = soon
 		}
 	}
-	return o
 }
 
 // outcome summarizes a round.
 type outcome struct {
 	prices     []string          // the signed prices, such as "ETH-USD 3172.9"
 	nodes      int               // nodes that should have observed
-	agreeing   int               // nodes that agree with the median, for the pair with the fewest
+	agreeing   int               // nodes that agree with the median, for the observed pair with the fewest
 	quorum     int               // nodes that must agree
 	culprits   map[string]string // what is wrong, by the name of the node or exchange
 	isComplete bool              // every pair is signed, and every node has observed every pair
 }
 
 func (d *devnet) outcomeOf(r *history.Round, policy *consensus.Policy) outcome {
-	observers := policy.Observers(consensus.Attempt{Round: r.Round})
-	o := outcome{
-		nodes: len(observers), agreeing: len(observers), quorum: policy.Quorum, culprits: map[string]string{},
-		isComplete: true,
-	}
-	signed := map[price.Pair]*price.Price{}
-	for _, p := range r.Prices {
-		signed[p.Pair] = p.Price
-	}
-	observed := observedPrices(r)
+	pairs := agreement.InRound(r, policy, time.Now())
+	o := outcome{nodes: min(d.Nodes, consensus.MaxSigners), quorum: policy.Quorum, culprits: map[string]string{}}
+	var agreeing []int
+	complete := 0
 	for _, pair := range d.pairs {
-		if p := signed[pair]; p != nil {
-			o.prices = append(o.prices, fmt.Sprintf("%s %s", pair, p))
+		p, isObserved := pairs[pair]
+		if !isObserved {
+			continue
 		}
-		byName := map[string]price.Price{}
-		for _, observer := range observers {
-			byName[d.names[observer]] = observed[pair][observer]
-		}
-		o.agreeing = min(o.agreeing, o.compare(byName, policy.MaxDeviation))
-		o.isComplete = o.isComplete && signed[pair] != nil && len(observed[pair]) >= len(observers)
-	}
-	for _, sources := range r.Sources {
-		byName := map[string]price.Price{}
-		for _, a := range sources.Answers {
-			if a.Price != nil {
-				byName[a.Label()] = *a.Price
-			} else if a.Error != price.ErrNotAsked.Error() && a.Error != price.ErrNoSuchPair.Error() {
-				byName[a.Label()] = price.Price{}
+		agreeing = append(agreeing, p.Agreeing)
+		if !p.Signed.IsZero() {
+			o.prices = append(o.prices, fmt.Sprintf("%s %s", pair, p.Signed))
+			if len(p.Prices) == o.nodes {
+				complete++
 			}
 		}
-		o.compare(byName, policy.MaxDeviation)
+		for _, member := range policy.Observers(p.Attempt) {
+			if observed, has := p.Prices[member]; !has {
+				o.culprits[d.names[member]] = "sent no price"
+			} else if agreement.IsOutlier(observed, p.Median, policy.MaxDeviation) {
+				o.culprits[d.names[member]] = describeOutlier(observed, p.Median)
+			}
+		}
+	}
+	if len(agreeing) > 0 {
+		o.agreeing = slices.Min(agreeing)
+	}
+	o.isComplete = complete == len(d.pairs)
+	for i := range r.Sources {
+		o.addSources(&r.Sources[i], policy.MaxDeviation)
 	}
 	return o
 }
 
-// observedPrices returns each node's last observation of each pair in a round.
-func observedPrices(r *history.Round) map[price.Pair]map[signing.Address]price.Price {
-	observed := map[price.Pair]map[signing.Address]price.Price{}
-	for _, attempt := range r.Attempts {
-		for _, o := range attempt.Observations {
-			for _, p := range o.Prices {
-				if observed[p.Pair] == nil {
-					observed[p.Pair] = map[signing.Address]price.Price{}
-				}
-				observed[p.Pair][o.Observer] = p.Price
-			}
+// addSources records the sources that failed, or that the node found to be outliers.
+func (o *outcome) addSources(sources *history.PairSources, limit uint64) {
+	median := agreement.OfSources(sources, limit)
+	for _, a := range sources.Answers {
+		switch {
+		case a.Price == nil && a.Error != price.ErrNotAsked.Error() && a.Error != price.ErrNoSuchPair.Error():
+			o.culprits[a.Label()] = "sent no price"
+		case a.Far && agreement.IsOutlier(*a.Price, median, limit):
+			o.culprits[a.Label()] = describeOutlier(*a.Price, median)
+		case a.Far:
+			o.culprits[a.Label()] = "disagrees"
 		}
 	}
-	return observed
 }
 
-// compare returns how many of the named prices are within limit of their median, and records the others as
-// culprits. A zero price is a missing one.
-func (o *outcome) compare(prices map[string]price.Price, limit uint64) (agreeing int) {
-	median := price.LowerMedian(slices.DeleteFunc(slices.Collect(maps.Values(prices)), price.Price.IsZero))
-	for name, p := range prices {
-		switch {
-		case median.IsZero(): // nobody has a price, so nobody stands out
-		case p.IsZero():
-			o.culprits[name] = "sent no price"
-		case median.Within(p, limit):
-			agreeing++
-		default:
-			o.culprits[name] = "is " + describeSkew(median.Parts(median, p)-median.Parts(p, median))
-		}
-	}
-	return agreeing
+func describeOutlier(p, median price.Price) string {
+	return "is " + describeSkew(median.Parts(median, p)-median.Parts(p, median))
 }
 
 // line formats the outcome, as in "ETH-USD 3172.9  3 of 4 nodes agree, safety margin 0  node4 is 5.00% too high".

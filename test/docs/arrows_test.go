@@ -46,13 +46,14 @@ func arrows() map[string][]string {
 			"migrations/grants", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api", "node/health",
 			"consensus/roster", "node/history", "node/members",
 		},
-		"node/internal/faultlog": {},
+		"node/internal/faultlog":  {},
+		"node/internal/agreement": {"consensus", "consensus/signing", "node/history"},
 		"node/api": {
 			"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members",
 			"consensus/roster", "node/internal/faultlog",
 		},
 		"node/dashboard": {
-			"node/internal/faultlog",
+			"node/internal/agreement", "node/internal/faultlog",
 			"consensus", "consensus/signing", "consensus/store", "node/api", "node/health", "node/history", "node/members",
 		},
 		"node": {
@@ -61,7 +62,7 @@ func arrows() map[string][]string {
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",
-			"consensus/roster", "node/history",
+			"consensus/roster", "node/history", "node/internal/agreement",
 		},
 		"node/org":         {"consensus", "consensus/roster", "consensus/signing", "global/config", "node"},
 		"deploy/contracts": {"consensus", "consensus/roster", "consensus/signing"},
