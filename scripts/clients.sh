@@ -107,7 +107,7 @@ check_typescript() {
   say "TypeScript: eslint, tests (Node.js $(node --version))"
   cd "$ROOT/deploy/typescript"
   npm run --silent lint # npm pack has run tsc
-  node --test --test-reporter=spec test/*.test.js
+  timeout 300 node --test --test-reporter=spec test/*.test.js
 
   say "TypeScript: the guide, with the installed package"
   cd "$tmp/price-demo"

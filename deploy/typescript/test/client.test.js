@@ -31,7 +31,10 @@ async function serve(t, { latest = [send('{"detail":"no price yet"}', 404)], str
     handle(response)
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.after(() => server.close().closeAllConnections())
+  t.after(() => {
+    server.close()
+    server.closeAllConnections()
+  })
   return { client: new Client({ url: `http://127.0.0.1:${server.address().port}/api`, network, roster, timeoutMs }), streams }
 }
 

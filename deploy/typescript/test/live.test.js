@@ -77,7 +77,8 @@ test('a browser reads the devnet from another origin', live, async (t) => {
   const closed = once(browser, 'close') // waits for the child processes too, because they inherit stdout
   browser.stdout.resume()
   t.after(async () => {
-    server.close().closeAllConnections()
+    server.close()
+    server.closeAllConnections()
     browser.kill()
     await closed
     rmSync(profile, { recursive: true, maxRetries: 5 })
