@@ -99,7 +99,7 @@ func TestEachCheck(t *testing.T) {
 	)
 	root := workshop(t, fast.Replace(text(t, "build.js")))
 	original := sources(t)
-	delete(original, "MockGossipPrice.sol") // scripts/foundry.sh tests it
+	delete(original, "MockGossipPrice.sol")                                  // scripts/foundry.sh tests it
 	folders := map[string]string{"nothing": filepath.Join(root, "original")} // by what is taken out
 	writeFiles(t, folders["nothing"], original)
 	for i, m := range findMutants(t, original) {
