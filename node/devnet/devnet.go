@@ -52,7 +52,11 @@ type Options struct {
 	Version  string
 	Out      io.Writer
 	Log      *slog.Logger
+	Scenario *Scenario // optional; a pointer so that Options stays comparable
+}
 
+// Scenario has the settings and faults to try on a devnet.
+type Scenario struct {
 	// Settings has GP_ variables by name. Those that choose sources or allow browser origins apply to the
 	// nodes, and Run prints the names of the rest.
 	Settings map[string]string
@@ -89,8 +93,8 @@ func (o *Options) check() error {
 	if o.Duration < 0 {
 		return fmt.Errorf("%w: --duration must not be negative, got %s", global.ErrUsage, o.Duration)
 	}
-	if o.FaultsAfter < 0 {
-		return fmt.Errorf("%w: --faults-after must not be negative, got %s", global.ErrUsage, o.FaultsAfter)
+	if s := o.Scenario; s != nil && s.FaultsAfter < 0 {
+		return fmt.Errorf("%w: --faults-after must not be negative, got %s", global.ErrUsage, s.FaultsAfter)
 	}
 	return nil
 }
@@ -98,18 +102,18 @@ func (o *Options) check() error {
 // appliedSettings lists the GP_ variables that a devnet passes on to its nodes.
 var appliedSettings = []string{"GP_SOURCES", "GP_PRICERULE", "GP_MINIMUMSOURCES", "GP_MAXDEVIATION", "GP_APIORIGINS"}
 
-// parseSettings returns the nodes' shared settings, and the names in o.Settings that have no effect.
-func (o *Options) parseSettings() (c config.Config, ignored []string, err error) {
-	applied := map[string]string{"GP_FEEDS": o.Feeds} // GP_SOURCES may name the file's sources
-	for _, name := range slices.Sorted(maps.Keys(o.Settings)) {
+// parseSettings sets the nodes' shared settings, and returns the names in d.Settings that have no effect.
+func (d *devnet) parseSettings() (ignored []string, err error) {
+	applied := map[string]string{"GP_FEEDS": d.Feeds} // GP_SOURCES may name the file's sources
+	for _, name := range slices.Sorted(maps.Keys(d.Settings)) {
 		if slices.Contains(appliedSettings, name) {
-			applied[name] = o.Settings[name]
+			applied[name] = d.Settings[name]
 		} else {
 			ignored = append(ignored, name)
 		}
 	}
-	c, err = config.Parse(applied)
-	return c, ignored, err
+	d.settings, err = config.Parse(applied)
+	return ignored, err
 }
 
 func checkSeconds(flag string, d time.Duration) error {
@@ -172,6 +176,7 @@ func parsePairNames(list string) ([]price.Pair, error) {
 // devnet is a running network.
 type devnet struct {
 	Options
+	Scenario
 	settings  config.Config // shared by all nodes
 	pairs     []price.Pair
 	sourceURL string                     // URL of the replay server; empty for live prices
@@ -187,11 +192,12 @@ func Run(ctx context.Context, o Options) error {
 	if err := o.check(); err != nil {
 		return err
 	}
-	settings, ignored, err := o.parseSettings()
+	d := &devnet{Options: o, Scenario: *cmp.Or(o.Scenario, &Scenario{})}
+	d.faultsAt = time.Now().Add(d.FaultsAfter)
+	ignored, err := d.parseSettings()
 	if err != nil {
 		return err
 	}
-	d := &devnet{Options: o, settings: settings, faultsAt: time.Now().Add(o.FaultsAfter)}
 	synthetic, err := d.choosePairs()
 	if err != nil {
 		return err
@@ -204,7 +210,8 @@ func Run(ctx context.Context, o Options) error {
 		ctx, cancel = context.WithTimeout(ctx, o.Duration)
 		defer cancel()
 	}
-	server, err := api.Listen(ctx, api.Options{Addr: o.API, Version: o.Version, Log: o.Log, Origins: settings.APIOrigins})
+	server, err := api.Listen(ctx,
+		api.Options{Addr: o.API, Version: o.Version, Log: o.Log, Origins: d.settings.APIOrigins})
 	if err != nil {
 		return fmt.Errorf("%w; choose another address with --api", err)
 	}

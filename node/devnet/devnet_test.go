@@ -99,7 +99,8 @@ func options(t *testing.T) (devnet.Options, *output) {
 		t.Fatal(err)
 	}
 	return devnet.Options{
-		Nodes: devnet.MinNodes, Interval: time.Second, Settle: time.Second, Flush: time.Second,
+		Scenario: &devnet.Scenario{},
+		Nodes:    devnet.MinNodes, Interval: time.Second, Settle: time.Second, Flush: time.Second,
 		Data: filepath.Join(folder, "net"), Pairs: "ETH-USD", Prices: file, API: "127.0.0.1:0", Program: "gp", Version: "v1",
 		Out: out, Log: slog.New(slog.DiscardHandler),
 	}, out
@@ -108,6 +109,7 @@ func options(t *testing.T) (devnet.Options, *output) {
 func TestRun(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
+	o.Scenario = nil
 	o.Pairs = "btc/usd" // the only pair gets the prices of the file as they are
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -186,12 +188,12 @@ func TestRunEnds(t *testing.T) {
 		"no recording":         {func(o *devnet.Options) { o.Prices = "nowhere.csv" }, "--prices must be auto, live or"},
 		"address":              {func(o *devnet.Options) { o.API = "nowhere" }, "choose another address with --api"},
 		"database":             {func(o *devnet.Options) { o.Database = "mysql://x" }, "open database"},
-		"negative delay":       {func(o *devnet.Options) { o.FaultsAfter = -1 }, "--faults-after must not be negative"},
-		"unknown culprit":      {func(o *devnet.Options) { o.Faults = faults{"node4": {Lie: 1}} }, "choose from: node1, node2, node3, coinbase,"},
-		"unused exchange":      {func(o *devnet.Options) { o.Faults = faults{"binance": {Lie: 1}} }, `no node or exchange named "binance"`},
-		"first node offline":   {func(o *devnet.Options) { o.Faults = faults{"node1": {Silent: true}} }, "node1 serves the status page"},
-		"live faulty exchange": {func(o *devnet.Options) { o.Faults, o.Prices = faults{"kraken": {Lie: 1}}, "live" }, "needs recorded prices"},
-		"unknown source":       {func(o *devnet.Options) { o.Settings = map[string]string{"GP_SOURCES": "nasdaq"} }, "GP_SOURCES"},
+		"negative delay":       {func(o *devnet.Options) { o.Scenario.FaultsAfter = -1 }, "--faults-after must not be negative"},
+		"unknown culprit":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"node4": {Lie: 1}} }, "choose from: node1, node2, node3, coinbase,"},
+		"unused exchange":      {func(o *devnet.Options) { o.Scenario.Faults = faults{"binance": {Lie: 1}} }, `no node or exchange named "binance"`},
+		"first node offline":   {func(o *devnet.Options) { o.Scenario.Faults = faults{"node1": {Silent: true}} }, "node1 serves the status page"},
+		"live faulty exchange": {func(o *devnet.Options) { o.Scenario.Faults, o.Prices = faults{"kraken": {Lie: 1}}, "live" }, "needs recorded prices"},
+		"unknown source":       {func(o *devnet.Options) { o.Scenario.Settings = map[string]string{"GP_SOURCES": "nasdaq"} }, "GP_SOURCES"},
 		"stopped at once":      {func(o *devnet.Options) { o.Duration = 1 }, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -299,8 +301,8 @@ func TestFaults(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			o, out := options(t)
-			o.Nodes, o.Faults, o.FaultsAfter = 4, test.faults, time.Second
-			o.Settings = map[string]string{"GP_PRICERULE": test.rule}
+			o.Nodes, o.Scenario.Faults, o.Scenario.FaultsAfter = 4, test.faults, time.Second
+			o.Scenario.Settings = map[string]string{"GP_PRICERULE": test.rule}
 			start(t, o)
 			out.wait(t, test.want)
 			text := out.String()
@@ -319,7 +321,7 @@ func TestFaults(t *testing.T) {
 func TestSettings(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
-	o.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
+	o.Scenario.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
 	start(t, o)
 	out.wait(t, "A devnet ignores GP_NETWORK, GP_PRIVATEKEY. See 'gp devnet --help'")
 	out.wait(t, "3 of 3 nodes agree")
@@ -334,7 +336,7 @@ func TestSettings(t *testing.T) {
 func TestTwoSourcesDisagree(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
-	o.Settings, o.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
+	o.Scenario.Settings, o.Scenario.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}
 	start(t, o)
 	out.wait(t, "coinbase disagrees, kraken disagrees\n")
 }

@@ -46,7 +46,7 @@ select some with --pairs.`,
   gossip-price devnet --feeds feeds.yaml
   gossip-price devnet --pairs 100 --data ./net`,
 	}
-	o := devnet.Options{Version: env.Version, Program: cli.CalledAs()}
+	o := devnet.Options{Version: env.Version, Program: cli.CalledAs(), Scenario: &devnet.Scenario{}}
 	f := c.Flags()
 	cli.IntFlag(f, &o.Nodes, "nodes", 4,
 		fmt.Sprintf("run `N` member nodes, from %d to %d", devnet.MinNodes, devnet.MaxNodes))
@@ -67,7 +67,8 @@ select some with --pairs.`,
 	cli.HostPortFlag(f, &o.API, "api", "127.0.0.1:9000", "serve the status page and API on `HOST:PORT`")
 	lie := f.StringSlice("lie", nil, "skew the prices of a node or exchange; `NAME=PERCENT`, such as node4=+5%")
 	offline := f.StringSlice("offline", nil, "take the node or exchange `NAME` offline")
-	cli.DurationFlag(f, &o.FaultsAfter, "faults-after", 15*time.Second, "start --lie and --offline after `DURATION`")
+	cli.DurationFlag(f, &o.Scenario.FaultsAfter, "faults-after", 15*time.Second,
+		"start --lie and --offline after `DURATION`")
 	level := f.String("log", "warn", "node log `LEVEL`: debug, info, warn or error")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		minLevel, err := input.LogLevel(*level)
@@ -82,7 +83,7 @@ select some with --pairs.`,
 		if err != nil {
 			return err
 		}
-		o.Faults = faults
+		o.Scenario.Faults = faults
 		if err := applyEnvironment(&o, f.Changed("pairs")); err != nil {
 			return err
 		}
@@ -102,15 +103,15 @@ select some with --pairs.`,
 
 // applyEnvironment applies the GP_ variables that are defaults for flags, and leaves the rest to the devnet.
 func applyEnvironment(o *devnet.Options, hasPairs bool) error {
-	o.Settings = map[string]string{}
+	o.Scenario.Settings = map[string]string{}
 	for _, setting := range config.Settings() {
 		if value := input.Trim(os.Getenv(setting.Name)); value != "" {
-			o.Settings[setting.Name] = value
+			o.Scenario.Settings[setting.Name] = value
 		}
 	}
-	o.Feeds = cmp.Or(o.Feeds, o.Settings["GP_FEEDS"])
+	o.Feeds = cmp.Or(o.Feeds, o.Scenario.Settings["GP_FEEDS"])
 	if !hasPairs {
-		o.Pairs = o.Settings["GP_PAIRS"]
+		o.Pairs = o.Scenario.Settings["GP_PAIRS"]
 		if err := config.Validate(map[string]string{"GP_PAIRS": o.Pairs}); err != nil {
 			return err
 		}
@@ -119,7 +120,7 @@ func applyEnvironment(o *devnet.Options, hasPairs bool) error {
 		}
 	}
 	for _, name := range []string{"GP_FEEDS", "GP_PAIRS", "GP_DATABASEURL"} {
-		delete(o.Settings, name)
+		delete(o.Scenario.Settings, name)
 	}
 	return nil
 }
