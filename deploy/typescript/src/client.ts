@@ -65,7 +65,7 @@ export class Client {
     let problem: GossipPriceError | undefined // the first failure since the last price
 
     // Old rows are normal after a reconnect, and a node returns 404 until it has a price for the pair.
-    const skip = (error: unknown): void => {
+    const skip = (error: unknown): undefined => {
       if (!(error instanceof GossipPriceError) || (error.code !== 'stale' && error.status !== 404)) throw error
       problem ??= error
     }
@@ -75,26 +75,24 @@ export class Client {
       try {
         for await (const event of events(get(url, headers, () => Math.min(idleTimeoutMs, remaining()), signal))) {
           const [id, kind] = [event.get('id'), event.get('event')]
-          const prices: VerifiedPrice[] = []
-          try {
-            if (kind === 'certificate' || kind === 'stored') prices.push(this.#verifier.verify(event.get('data'), pair, options))
-          } catch (error) {
-            skip(error)
-          }
+          const reads: (() => VerifiedPrice | Promise<VerifiedPrice>)[] = []
           behind ||= kind === 'missed'
-          if (behind) await this.latest(pair, options).then((price) => prices.push(price), skip)
-          behind = false
-          if (matches(id, /^[!-~]{1,128}$/)) headers.set('Last-Event-ID', id)
+          if (behind) reads.push(() => this.latest(pair, options))
+          if (kind === 'certificate' || kind === 'stored') reads.push(() => this.#verifier.verify(event.get('data'), pair, options))
 
-          for (const price of prices) {
+          // Each price is verified just before it is yielded, so that it can't expire in between.
+          for (const read of reads) {
+            const price = await Promise.resolve().then(read).catch(skip)
             signal?.throwIfAborted()
-            if (price.roundTime.getTime() <= lastRound) continue
+            if (!price || price.roundTime.getTime() <= lastRound) continue
             lastRound = price.roundTime.getTime()
             yield price
             deadline = performance.now() + maxAgeMs
             delay = retryMs
             problem = undefined
           }
+          behind = false
+          if (matches(id, /^[!-~]{1,128}$/)) headers.set('Last-Event-ID', id)
         }
       } catch (error) {
         if (!(error instanceof GossipPriceError) || (error.code !== 'connection' && !isTemporary(error.status))) throw error

@@ -98,6 +98,15 @@ test('stream fetches the latest price at the start and after missed events', lim
   assert.deepEqual(await take(client, 3), ['0.5', '3.5', '4.5'])
 })
 
+test('stream skips a row that expires while it fetches the latest price', limit, async (t) => {
+  const slow = (response) => {
+    t.mock.method(Date, 'now', () => now + 51_000)
+    send('', 404)(response)
+  }
+  const { client } = await serve(t, { latest: [slow], stream: [hold(event(1, 'stored', rounds[0]) + event(2, 'stored', rounds[4]))] })
+  assert.deepEqual(await take(client, 1), ['4.5'])
+})
+
 test('stream backs off, and gives up after maxAgeMs', limit, async (t) => {
   const { client, streams } = await serve(t, { stream: [send('', 503)] })
   await assert.rejects(take(client, 1, { maxAgeMs: 1000, retryMs: 50 }), { code: 'stale', message: /503/ })

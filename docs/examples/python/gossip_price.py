@@ -31,6 +31,7 @@ from contextlib import closing, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
+from itertools import chain
 from pathlib import Path
 from typing import Any, Literal, TypeGuard, cast
 from urllib.parse import urlsplit
@@ -194,16 +195,16 @@ class Client:
         def remaining() -> float:
             return deadline - time.monotonic()
 
-        def attempt(read: Callable[..., VerifiedPrice], *args: object) -> list[VerifiedPrice]:
+        def attempt(read: Callable[..., VerifiedPrice], *args: object) -> Iterator[VerifiedPrice]:
+            """Read lazily, so that a price can't expire between being verified and being yielded."""
             nonlocal problem
             try:
-                return [read(*args, max_age=max_age)]
+                yield read(*args, max_age=max_age)
             except GossipPriceError as error:
                 # Old rows are normal after a reconnect, and a node returns 404 until it has a price for the pair.
                 if error.code != "stale" and error.status != 404:
                     raise
                 problem = problem or error
-                return []
 
         while remaining() > 0:
             connected = time.monotonic()
@@ -211,18 +212,18 @@ class Client:
             try:
                 for event in _events(chunks):
                     kind = event.get("event")
-                    prices = attempt(self._verifier.verify, event.get("data"), pair) if kind in ("certificate", "stored") else []
                     behind = behind or kind == "missed"
-                    if behind:
-                        prices += attempt(self.latest, pair)
-                    behind = False
-                    if _matches(event.get("id"), r"[!-~]{1,128}"):
-                        headers["Last-Event-ID"] = event["id"]
-                    for price in prices:
+                    reads = [attempt(self.latest, pair)] if behind else []
+                    if kind in ("certificate", "stored"):
+                        reads.append(attempt(self._verifier.verify, event.get("data"), pair))
+                    for price in chain(*reads):
                         if price.round_time > last_round:
                             last_round = price.round_time
                             yield price
                             deadline, delay, problem = time.monotonic() + max_age, retry, None
+                    behind = False
+                    if _matches(event.get("id"), r"[!-~]{1,128}"):
+                        headers["Last-Event-ID"] = event["id"]
             except GossipPriceError as error:
                 if error.code != "connection" and not _is_temporary(error.status):
                     raise

@@ -160,6 +160,15 @@ class ClientTest(OfflineTest):
         client, _ = self.serve([latest(ROUNDS[0]), reply(status=503), latest(ROUNDS[3])], [reply(text)])
         self.assertEqual(take(client, 3), ["0.5", "3.5", "4.5"])
 
+    def test_stream_skips_a_row_that_expires_while_it_fetches_the_latest_price(self):
+        def slow(*args, **kwargs):
+            time.time.return_value += 51
+            raise GossipPriceError("http", "no price yet", 404)
+
+        client, _ = self.serve(stream=[reply(event(1, "stored", ROUNDS[0]) + event(2, "stored", ROUNDS[4]))])
+        client.latest = slow
+        self.assertEqual(take(client, 1), ["4.5"])
+
     def test_stream_backs_off_and_gives_up(self):
         client, event_ids = self.serve(stream=[reply(status=503)])
         self.assertIn("503", str(self.assertFails("stale", take, client, 1, max_age=1, retry=0.05)))
