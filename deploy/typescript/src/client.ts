@@ -1,6 +1,6 @@
 import { GossipPriceError, fail } from './errors.js'
 import { events, get, isTemporary, readAll, sleep } from './http.js'
-import { isObject, matches, parseJSON } from './parse.js'
+import { isObject, matches, parseJSON, parseTime } from './parse.js'
 import { type AgeOptions, type VerifiedPrice, Verifier, type VerifierOptions, checkRequest } from './verifier.js'
 
 export interface ClientOptions extends VerifierOptions {
@@ -74,11 +74,13 @@ export class Client {
       const connected = performance.now()
       try {
         for await (const event of events(get(url, headers, () => Math.min(idleTimeoutMs, remaining()), signal))) {
-          const [id, kind] = [event.get('id'), event.get('event')]
+          const [id, kind, data = ''] = [event.get('id'), event.get('event'), event.get('data')]
           const reads: (() => VerifiedPrice | Promise<VerifiedPrice>)[] = []
           behind ||= kind === 'missed'
           if (behind) reads.push(() => this.latest(pair, options))
-          if (kind === 'certificate' || kind === 'stored') reads.push(() => this.#verifier.verify(event.get('data'), pair, options))
+          if ((kind === 'certificate' || kind === 'stored') && !isPast(data, lastRound)) {
+            reads.push(() => this.#verifier.verify(data, pair, options))
+          }
 
           // Each price is verified just before it is yielded, so that it can't expire in between.
           for (const read of reads) {
@@ -105,6 +107,12 @@ export class Client {
     }
     fail('stale', `no new ${pair} price for ${maxAgeMs} ms: ${problem?.message ?? 'check the node or raise maxAgeMs'}`)
   }
+}
+
+/** Reports whether an unverified row can be discarded. Verifying the thousands that a node replays would stall the stream. */
+function isPast(data: string, lastRound: number): boolean {
+  const row = parseJSON(data)
+  return isObject(row) && parseTime(row.round_time) <= lastRound
 }
 
 function parseURL(text: string): URL {

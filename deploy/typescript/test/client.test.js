@@ -107,6 +107,14 @@ test('stream skips a row that expires while it fetches the latest price', limit,
   assert.deepEqual(await take(client, 1), ['4.5'])
 })
 
+test('stream skips past rounds without verifying them', limit, async (t) => {
+  const rows = [{ ...rounds[0], sign_data: [] }, { ...rounds[1], sign_data: [] }, rounds[2], { ...rounds[0], round_time: 'old' }]
+  const text = event(0, 'missed', {}) + rows.map((row, i) => event(i + 1, 'stored', row)).join('')
+  const { client } = await serve(t, { latest: [latest(rounds[1])], stream: [hold(text)] })
+  assert.deepEqual(await take(client, 2), ['1.5', '2.5'])
+  await assert.rejects(take(client, 3), { code: 'malformed', message: /round_time/ })
+})
+
 test('stream backs off, and gives up after maxAgeMs', limit, async (t) => {
   const { client, streams } = await serve(t, { stream: [send('', 503)] })
   await assert.rejects(take(client, 1, { maxAgeMs: 1000, retryMs: 50 }), { code: 'stale', message: /503/ })

@@ -211,11 +211,11 @@ class Client:
             chunks = _get(f"{self._url}/v1/stream?pair={pair}", headers, lambda: min(idle_timeout, remaining()))
             try:
                 for event in _events(chunks):
-                    kind = event.get("event")
+                    kind, data = event.get("event"), event.get("data", "")
                     behind = behind or kind == "missed"
                     reads = [attempt(self.latest, pair)] if behind else []
-                    if kind in ("certificate", "stored"):
-                        reads.append(attempt(self._verifier.verify, event.get("data"), pair))
+                    if kind in ("certificate", "stored") and not _is_past(data, last_round):
+                        reads.append(attempt(self._verifier.verify, data, pair))
                     for price in chain(*reads):
                         if price.round_time > last_round:
                             last_round = price.round_time
@@ -437,6 +437,13 @@ def _get(url: str, headers: dict[str, str], timeout: Callable[[], float]) -> Gen
     except (OSError, ValueError, OverflowError, http.client.HTTPException) as error:
         message = f"the request to {url} failed ({error!r:.200}): check the URL and the node"
         raise GossipPriceError("connection", message) from error
+
+
+def _is_past(data: str, last_round: datetime) -> bool:
+    """Report whether an unverified row can be discarded. Verifying the thousands that a node replays would stall the stream."""
+    row = _parse_json(data)
+    start = _parse_time(row.get("round_time")) if isinstance(row, dict) else None
+    return start is not None and start <= last_round
 
 
 def _is_temporary(status: int) -> bool:

@@ -169,6 +169,13 @@ class ClientTest(OfflineTest):
         client.latest = slow
         self.assertEqual(take(client, 1), ["4.5"])
 
+    def test_stream_skips_past_rounds_without_verifying_them(self):
+        rows = [{**ROUNDS[0], "sign_data": []}, {**ROUNDS[1], "sign_data": []}, ROUNDS[2], {**ROUNDS[0], "round_time": "old"}]
+        text = event(0, "missed", {}) + "".join(event(i, "stored", row) for i, row in enumerate(rows, 1))
+        client, _ = self.serve([latest(ROUNDS[1])], [reply(text)])
+        self.assertEqual(take(client, 2), ["1.5", "2.5"])
+        self.assertIn("round_time", str(self.assertFails("malformed", take, client, 3)))
+
     def test_stream_backs_off_and_gives_up(self):
         client, event_ids = self.serve(stream=[reply(status=503)])
         self.assertIn("503", str(self.assertFails("stale", take, client, 1, max_age=1, retry=0.05)))
