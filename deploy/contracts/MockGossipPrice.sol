@@ -32,16 +32,20 @@ contract MockGossipPrice is IGossipPrice {
         setPrice(pair, price, uint64(block.timestamp), uint64(block.timestamp * 1000));
     }
 
-    /// @notice Sets the latest price. Reverts if it is 0, or if a timestamp is later than the block.
+    /// @notice Sets the latest price. Reverts if it is 0, if the pair's name is invalid, if a timestamp is later than
+    /// the block, or if `observedAt` appears to be in seconds.
     /// @param pair The pair's name, such as "ETH-USD".
     /// @param price The price, with 18 decimals.
     /// @param round The round's start time, in Unix seconds. It is also the feed's round ID.
     /// @param observedAt When the price was observed, in Unix milliseconds.
     function setPrice(string calldata pair, uint128 price, uint64 round, uint64 observedAt) public {
+        require(_isPair(bytes(pair)), "MockGossipPrice: write the pair like ETH-USD");
         require(round > 0, "MockGossipPrice: round is 0");
         if (price == 0) revert ZeroPrice();
         // forge-lint: disable-next-line(block-timestamp)
         if (round > block.timestamp || observedAt / 1000 > block.timestamp) revert OfTheFuture();
+        // The margin lets tests backdate the observation without the round.
+        require(observedAt / 100 >= round, "MockGossipPrice: pass observedAt in milliseconds");
         Ring storage ring = _rings[pair];
         for (; ring.end > ring.first; ring.end--) {
             Entry storage last = ring.entries[ring.end - 1];
@@ -115,5 +119,16 @@ contract MockGossipPrice is IGossipPrice {
 
     function terms() external pure override returns (Term[] memory) {
         return new Term[](0);
+    }
+
+    /// @dev A pair is two symbols of 1 to 12 uppercase letters or digits, joined by a dash, as in PriceFeed.
+    function _isPair(bytes calldata pair) private pure returns (bool) {
+        (uint256 dashes, uint256 length) = (0, 0);
+        for (uint256 i = 0; i < pair.length; i++) {
+            bytes1 c = pair[i];
+            if (c == "-" && length > 0) (dashes, length) = (dashes + 1, 0);
+            else if (++length > 12 || !((c >= "A" && c <= "Z") || (c >= "0" && c <= "9"))) return false;
+        }
+        return dashes == 1 && length > 0;
     }
 }

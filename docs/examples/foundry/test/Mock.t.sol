@@ -76,6 +76,23 @@ contract MockTest is Test {
         mock.setPrice(PAIR, 1, round, (round + 1) * 1000);
     }
 
+    function testSetPriceRejectsInvalidPairs() public {
+        string[9] memory pairs = ["ETH/USD", "eth-usd", "", "ETH", "-USD", "ETH-", "A-B-C", "A--B", "A-1234567890123"];
+        for (uint256 i = 0; i < pairs.length; i++) {
+            vm.expectRevert("MockGossipPrice: write the pair like ETH-USD");
+            mock.setPrice(pairs[i], 1);
+        }
+        mock.setPrice("ABCDEFGHIJKZ-012345678909", 1);
+    }
+
+    function testSetPriceRejectsSeconds() public {
+        vm.expectRevert("MockGossipPrice: pass observedAt in milliseconds");
+        mock.setPrice(PAIR, 1, round, round);
+        vm.expectRevert("MockGossipPrice: pass observedAt in milliseconds");
+        mock.setPrice(PAIR, 1, 1, 1); // Foundry's clock starts at 1
+        mock.setPrice(PAIR, 1, round, (round - 1 days) * 1000);
+    }
+
     function compareReads() private view {
         string[] memory pairs = new string[](2);
         (pairs[0], pairs[1]) = ("BTC-USD", PAIR);
