@@ -434,6 +434,8 @@ def _get(url: str, headers: dict[str, str], timeout: Callable[[], float]) -> Gen
                     fix = "retry or use another node" if _is_temporary(response.status) else "check the URL and the pair"
                     raise GossipPriceError("http", f"{url} returned {response.status} {detail!r:.200}: {fix}", response.status)
                 yield from chunks
+                if response.length:  # read1 doesn't report a truncated body
+                    raise http.client.IncompleteRead(b"", response.length)
     except (OSError, ValueError, OverflowError, http.client.HTTPException) as error:
         message = f"the request to {url} failed ({error!r:.200}): check the URL and the node"
         raise GossipPriceError("connection", message) from error

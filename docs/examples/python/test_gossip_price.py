@@ -132,6 +132,7 @@ class ClientTest(OfflineTest):
             ("no response", "connection", ("", "")),
             ("slow headers", "connection", ("HTTP/1.0 200 OK\r\nServer: ", "x")),
             ("slow body", "connection", reply(then=" ")),
+            ("truncated body", "connection", ("HTTP/1.0 200 OK\r\nContent-Length: 9\r\n\r\n{", None)),
             ("dropped connection", "connection", ("", None)),
         ]:
             with self.subTest(name):
