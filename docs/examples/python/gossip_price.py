@@ -57,6 +57,9 @@ class GossipPriceError(Exception):
         self.code = code
         self.status = status
 
+    def __reduce__(self) -> tuple[Any, ...]:  # by default, pickle passes only the message to __init__
+        return type(self), (self.code, str(self)), self.__dict__
+
 
 @dataclass(frozen=True)
 class VerifiedPrice:

@@ -5,6 +5,7 @@ The cases come from deploy/typescript/test/cases.js, so both clients are held to
 
 import json
 import os
+import pickle
 import subprocess
 import sys
 import threading
@@ -66,6 +67,10 @@ class VerifierTest(OfflineTest):
 
     def test_date_in_a_comment(self):
         self.assertFails("roster", Verifier, NETWORK, VECTORS["proposer"] + " # until=2027-01-01T00:00:00Z")
+
+    def test_errors_can_be_pickled(self):
+        error = pickle.loads(pickle.dumps(GossipPriceError("http", "no price yet", 404)))
+        self.assertEqual((error.code, str(error), error.status), ("http", "no price yet", 404))
 
     def test_invalid_options(self):
         verifier = Verifier(NETWORK, ROSTER)
