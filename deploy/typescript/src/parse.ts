@@ -50,9 +50,10 @@ export type Roster = (round: number) => { members: Set<string>; quorum: number }
 export function parseRoster(text: string, defaultQuorum: number): Roster {
   const members: { address: string; from: number; until: number }[] = []
   const quorums = new Map<number, number>() // by start time
+  const hint = text.includes('\n') ? '' : " (pass the file's contents, not its path)"
   for (const [index, line] of text.replace(/^\uFEFF/, '').split(/\r\n?|\n/).entries()) {
     // Errors don't quote the line, in case the file is a private key.
-    const reject: (fix: string) => never = (fix) => fail('roster', `roster line ${index + 1}: ${fix}`)
+    const reject: (fix: string) => never = (fix) => fail('roster', `roster line ${index + 1}: ${fix}${hint}`)
     if (/[\v\f\x85\u2028\u2029]/.test(line)) reject('replace the unusual line break with LF')
     const words: string[] = line.split('#', 1)[0]?.match(/[^ \t,]+/g) ?? []
     if (words.length === 0) continue

@@ -44,6 +44,10 @@ test('ambiguous dates in a roster are rejected', () => {
   }
 })
 
+test('a path as the roster is explained without being quoted', () => {
+  assert.throws(() => new Verifier({ network, roster: 'secret.txt' }), { message: /^(?!.*secret).*contents, not its path/ })
+})
+
 test('a missing or invalid option never disables a check', () => {
   for (const options of [{ network: undefined }, { roster: undefined }, { quorum: 0 }, { quorum: NaN }, { clockSkewMs: NaN }]) {
     assert.throws(() => new Verifier({ network, roster, ...options }), { code: 'usage' })

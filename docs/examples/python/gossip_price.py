@@ -252,7 +252,8 @@ class _Roster:
             try:
                 self._add(line)
             except (ValueError, OverflowError) as error:  # don't quote the line, in case the file is a private key
-                raise GossipPriceError("roster", f"roster line {number}: {error}") from None
+                hint = "" if "\n" in text else " (pass the file's contents, not its path)"
+                raise GossipPriceError("roster", f"roster line {number}: {error}{hint}") from None
         if not self._members:
             raise GossipPriceError("roster", "the roster has no addresses: pass the contents of the network's roster.txt")
         if self._quorums and EPOCH not in self._quorums:

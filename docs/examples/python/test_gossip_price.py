@@ -68,6 +68,9 @@ class VerifierTest(OfflineTest):
     def test_date_in_a_comment(self):
         self.assertFails("roster", Verifier, NETWORK, VECTORS["proposer"] + " # until=2027-01-01T00:00:00Z")
 
+    def test_path_as_the_roster(self):
+        self.assertRegex(str(self.assertFails("roster", Verifier, NETWORK, "secret.txt")), "^(?!.*secret).*contents, not its path")
+
     def test_errors_can_be_pickled(self):
         error = pickle.loads(pickle.dumps(GossipPriceError("http", "no price yet", 404)))
         self.assertEqual((error.code, str(error), error.status), ("http", "no price yet", 404))
