@@ -40,7 +40,10 @@ const DECIMAL = /^(0|[1-9]\d{0,19})(\.\d{0,17}[1-9])?$/ // rule 2.2
 const MAX_PROOF = 20
 const HALF_ORDER = 0x7fffffffffffffffffffffffffffffff5d576e7357a4501ddfe92f46681b20a0n // of secp256k1
 
-/** Verifies rows offline, according to rule 8.1 in docs/internals/protocol.md. */
+/**
+ * Verifies a row's signed fields offline, by the four conditions of rule 8.1 in docs/internals/protocol.md.
+ * It doesn't validate the values of other fields, and never returns them.
+ */
 export class Verifier {
   readonly #network: string
   readonly #roster: Roster

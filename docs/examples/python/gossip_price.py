@@ -75,7 +75,9 @@ class VerifiedPrice:
 
 
 class Verifier:
-    """Verifies rows offline, according to rule 8.1 in docs/internals/protocol.md.
+    """Verifies a row's signed fields offline, by the four conditions of rule 8.1 in docs/internals/protocol.md.
+
+    It doesn't validate the values of other fields, and never returns them.
 
     roster is the contents of roster.txt. Get it from the operators, never from the node that you are checking.
     quorum applies if the roster has no quorum= line. A price may be up to clock_skew ahead of this machine's clock.
