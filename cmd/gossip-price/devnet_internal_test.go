@@ -21,6 +21,9 @@ func TestDevnetFromEnvironment(t *testing.T) {
 	expect(t, exitFailure, "", "GP_PAIRS", "", devnet...)
 	t.Setenv("GP_PAIRS", "SOL-USD,ETH-USD")
 	expect(t, 0, "node4 is 5.00% too high", "", "", devnet...)
+	t.Setenv("GP_SOURCE", "kraken")
+	expect(t, 0, "A devnet ignores GP_SOURCE.", "", "", append(devnet, "--duration", "1s")...)
+	t.Setenv("GP_SOURCE", "")
 
 	// With no other database in sight, the commands read the devnet's.
 	expect(t, 0, "SOL-USD", "reading the devnet's database", "", "prices")

@@ -2,6 +2,7 @@ package devnet_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -246,6 +247,44 @@ func TestMadeUpPairs(t *testing.T) {
 	page, err := node.Candles(ctx, store.CandleQuery{Pair: "ETH-USD", Every: time.Hour})
 	if err != nil || len(page.Candles) == 0 || page.Candles[0].TWAP.String() != "2500.25" {
 		t.Errorf("candles %v, %v", page, err)
+	}
+}
+
+// A file has the prices of the only pair, unless its name says that they are ETH-USD.
+func TestPairOfRecording(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ file, want string }{
+		{"", `BTC-USD 2500\.25 `},
+		{"../../global/source/eth-usd-coinbase-1m.csv", `(?s)other pairs are synthetic.*BTC-USD (9|10)\d{4}\b`},
+	} {
+		t.Run(test.want, func(t *testing.T) {
+			t.Parallel()
+			o, out := options(t)
+			o.Pairs, o.Prices = "BTC-USD", cmp.Or(test.file, o.Prices)
+			start(t, o)
+			out.wait(t, "(not live)")
+			if !regexp.MustCompile(test.want).MatchString(out.String()) {
+				t.Errorf("output doesn't match %s:\n%s", test.want, out)
+			}
+		})
+	}
+}
+
+// After a restart, the first line repeats the current round's price before any node has fetched one.
+func TestRestartWithinRound(t *testing.T) {
+	t.Parallel()
+	o, _ := options(t)
+	o.Interval = 10 * time.Second
+	for range 2 {
+		out := new(output)
+		o.Out = out
+		t.Run("run", func(t *testing.T) {
+			start(t, o)
+			out.wait(t, "ETH-USD 2500.25")
+			if !strings.Contains(out.String(), "ETH-USD 2500.25 (not live)") {
+				t.Errorf("a recorded price is not marked:\n%s", out)
+			}
+		})
 	}
 }
 

@@ -40,7 +40,8 @@ func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 		if ctx.Err() != nil || isStarting && len(o.prices) == 0 {
 			continue
 		}
-		fmt.Fprintln(d.Out, input.FormatClock(attempt.Round.Start())+"  "+o.line(n.Recorded(), isStarting))
+		isRecorded := d.sourceURL != "" || n.Recorded() // after a restart, n may have a price before its first fetch
+		fmt.Fprintln(d.Out, input.FormatClock(attempt.Round.Start())+"  "+o.line(isRecorded, isStarting))
 		for ctx.Err() == nil && policy.RoundAt(time.Now()) == attempt.Round {
 			global.Wait(ctx, pollInterval)
 		}

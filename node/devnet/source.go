@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -97,9 +99,11 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 	return replay, nil
 }
 
-// recordedPair returns the pair that gets the recorded prices. Other pairs get synthetic prices.
+// recordedPair returns the pair that gets the recorded prices. Other pairs get synthetic prices. A CSV file
+// doesn't name its pair, so it is used for the only pair unless it is named like the bundled recording.
 func (d *devnet) recordedPair() price.Pair {
-	if markets := d.markets(); d.Prices != "auto" && len(markets) == 1 {
+	isETH := d.Prices == "auto" || strings.HasPrefix(filepath.Base(d.Prices), "eth-usd-")
+	if markets := d.markets(); !isETH && len(markets) == 1 {
 		return markets[0]
 	}
 	return "ETH-USD"

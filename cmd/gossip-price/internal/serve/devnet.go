@@ -104,9 +104,9 @@ select some with --pairs.`,
 // applyEnvironment applies the GP_ variables that are defaults for flags, and leaves the rest to the devnet.
 func applyEnvironment(o *devnet.Options, hasPairs bool) error {
 	o.Scenario.Settings = map[string]string{}
-	for _, setting := range config.Settings() {
-		if value := input.Trim(os.Getenv(setting.Name)); value != "" {
-			o.Scenario.Settings[setting.Name] = value
+	for _, entry := range os.Environ() {
+		if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "GP_") && input.Trim(value) != "" {
+			o.Scenario.Settings[name] = input.Trim(value)
 		}
 	}
 	o.Feeds = cmp.Or(o.Feeds, o.Scenario.Settings["GP_FEEDS"])
@@ -119,7 +119,7 @@ func applyEnvironment(o *devnet.Options, hasPairs bool) error {
 			o.Pairs = "ETH-USD"
 		}
 	}
-	for _, name := range []string{"GP_FEEDS", "GP_PAIRS", "GP_DATABASEURL"} {
+	for _, name := range []string{"GP_FEEDS", "GP_PAIRS", "GP_DATABASEURL", "GP_DATABASEURL" + config.FileSuffix} {
 		delete(o.Scenario.Settings, name)
 	}
 	return nil
