@@ -49,7 +49,8 @@ type signer struct {
 func (s *nodeSite) proof(ctx context.Context, text string, f *files) (content, error) {
 	var id signing.Digest
 	if err := id.UnmarshalText([]byte(input.Trim(text))); err != nil {
-		return renderNotice(f, http.StatusBadRequest, "Invalid price ID", "A price ID is 0x followed by 64 hex digits.")
+		return renderNotice(f, http.StatusBadRequest, "Invalid price ID",
+			"A price ID is 0x followed by 64 hex digits. 'gossip-price prices --json' prints IDs in full.")
 	}
 	page, err := s.proofs.get(view{id: id}, func() (content, time.Duration, error) {
 		// The page is shared through the cache, so finish it even if this client disconnects.
