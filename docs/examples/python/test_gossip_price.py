@@ -69,7 +69,8 @@ class VerifierTest(OfflineTest):
         self.assertFails("roster", Verifier, NETWORK, VECTORS["proposer"] + " # until=2027-01-01T00:00:00Z")
 
     def test_path_as_the_roster(self):
-        self.assertRegex(str(self.assertFails("roster", Verifier, NETWORK, "secret.txt")), "^(?!.*secret).*contents, not its path")
+        error = self.assertFails("roster", Verifier, NETWORK, "secret.txt")
+        self.assertRegex(str(error), "^(?!.*secret).*contents, not its path")
 
     def test_errors_can_be_pickled(self):
         error = pickle.loads(pickle.dumps(GossipPriceError("http", "no price yet", 404)))
