@@ -278,13 +278,14 @@ func TestRestartWithinRound(t *testing.T) {
 	for range 2 {
 		out := new(output)
 		o.Out = out
-		t.Run("run", func(t *testing.T) {
-			start(t, o)
-			out.wait(t, "ETH-USD 2500.25")
-			if !strings.Contains(out.String(), "ETH-USD 2500.25 (not live)") {
-				t.Errorf("a recorded price is not marked:\n%s", out)
-			}
-		})
+		ctx, stop := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- devnet.Run(ctx, o) }()
+		out.wait(t, "ETH-USD 2500.25")
+		stop()
+		if err := <-ended; err != nil || !strings.Contains(out.String(), "ETH-USD 2500.25 (not live)") {
+			t.Fatalf("want a price marked as not live, got error %v and:\n%s", err, out)
+		}
 	}
 }
 
