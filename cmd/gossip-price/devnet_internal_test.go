@@ -24,6 +24,11 @@ func TestDevnetFromEnvironment(t *testing.T) {
 	t.Setenv("GP_SOURCE", "kraken")
 	expect(t, 0, "A devnet ignores GP_SOURCE.", "", "", append(devnet, "--duration", "1s")...)
 	t.Setenv("GP_SOURCE", "")
+	feeds := filepath.Join(t.TempDir(), "feeds.yaml")
+	if err := os.WriteFile(feeds, []byte("pairs:\n  BTC-USD:\n    sources: [coinbase]\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, 0, "A devnet ignores GP_PAIRS.", "", "", append(devnet, "--duration", "1s", "--feeds", feeds)...)
 
 	// With no other database in sight, the commands read the devnet's.
 	expect(t, 0, "SOL-USD", "reading the devnet's database", "", "prices")

@@ -103,24 +103,26 @@ select some with --pairs.`,
 
 // applyEnvironment applies the GP_ variables that are defaults for flags, and leaves the rest to the devnet.
 func applyEnvironment(o *devnet.Options, hasPairs bool) error {
-	o.Scenario.Settings = map[string]string{}
+	settings := map[string]string{}
+	o.Scenario.Settings = settings
 	for _, entry := range os.Environ() {
 		if name, value, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "GP_") && input.Trim(value) != "" {
-			o.Scenario.Settings[name] = input.Trim(value)
+			settings[name] = input.Trim(value)
 		}
 	}
-	o.Feeds = cmp.Or(o.Feeds, o.Scenario.Settings["GP_FEEDS"])
-	if !hasPairs {
-		o.Pairs = o.Scenario.Settings["GP_PAIRS"]
+	if !hasPairs && o.Feeds == "" { // either flag selects the pairs, and the devnet reports GP_PAIRS as ignored
+		o.Pairs = settings["GP_PAIRS"]
+		delete(settings, "GP_PAIRS")
 		if err := config.Validate(map[string]string{"GP_PAIRS": o.Pairs}); err != nil {
 			return err
 		}
-		if o.Pairs == "" && o.Feeds == "" {
-			o.Pairs = "ETH-USD"
-		}
 	}
-	for _, name := range []string{"GP_FEEDS", "GP_PAIRS", "GP_DATABASEURL", "GP_DATABASEURL" + config.FileSuffix} {
-		delete(o.Scenario.Settings, name)
+	o.Feeds = cmp.Or(o.Feeds, settings["GP_FEEDS"])
+	if !hasPairs && o.Pairs == "" && o.Feeds == "" {
+		o.Pairs = "ETH-USD"
+	}
+	for _, name := range []string{"GP_FEEDS", "GP_DATABASEURL", "GP_DATABASEURL" + config.FileSuffix} {
+		delete(settings, name)
 	}
 	return nil
 }
