@@ -44,7 +44,7 @@ contract MockGossipPrice is IGossipPrice {
         if (price == 0) revert ZeroPrice();
         // forge-lint: disable-next-line(block-timestamp)
         if (round > block.timestamp || observedAt / 1000 > block.timestamp) revert OfTheFuture();
-        // The margin lets tests backdate the observation without the round.
+        // Dividing by 100 rather than 1000 catches seconds, but still allows an observation older than its round.
         require(observedAt / 100 >= round, "MockGossipPrice: pass observedAt in milliseconds");
         Ring storage ring = _rings[pair];
         for (; ring.end > ring.first; ring.end--) {

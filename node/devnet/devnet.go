@@ -93,9 +93,6 @@ func (o *Options) check() error {
 	if o.Duration < 0 {
 		return fmt.Errorf("%w: --duration must not be negative, got %s", global.ErrUsage, o.Duration)
 	}
-	if s := o.Scenario; s != nil && s.FaultsAfter < 0 {
-		return fmt.Errorf("%w: --faults-after must not be negative, got %s", global.ErrUsage, s.FaultsAfter)
-	}
 	return nil
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// checkFaults rejects faults that would have no effect, or that would take the status page down.
+// checkFaults rejects faults that are invalid, would have no effect, or would take the status page down.
 func (d *devnet) checkFaults() error {
 	var valid []string
 	for i := range d.Nodes {
@@ -32,6 +32,8 @@ func (d *devnet) checkFaults() error {
 		}
 	}
 	switch {
+	case d.FaultsAfter < 0:
+		return fmt.Errorf("%w: --faults-after must not be negative, got %s", global.ErrUsage, d.FaultsAfter)
 	case d.Faults[nodeName(0)].Silent:
 		return fmt.Errorf("%w: node1 serves the status page; take another node offline", global.ErrUsage)
 	case d.Prices == "live" && d.hasFaultyExchange():

@@ -100,7 +100,8 @@ func (d *devnet) readReplay() (*source.Replay, error) {
 }
 
 // recordedPair returns the pair that gets the recorded prices. Other pairs get synthetic prices. A CSV file
-// doesn't name its pair, so it is used for the only pair unless it is named like the bundled recording.
+// doesn't name its pair. If a single pair is selected, the file is assumed to be for that pair, unless the
+// file's name says ETH-USD.
 func (d *devnet) recordedPair() price.Pair {
 	isETH := d.Prices == "auto" || strings.HasPrefix(filepath.Base(d.Prices), "eth-usd-")
 	if markets := d.markets(); !isETH && len(markets) == 1 {

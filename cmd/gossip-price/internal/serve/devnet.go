@@ -110,7 +110,8 @@ func applyEnvironment(o *devnet.Options, hasPairs bool) error {
 			settings[name] = input.Trim(value)
 		}
 	}
-	if !hasPairs && o.Feeds == "" { // either flag selects the pairs, and the devnet reports GP_PAIRS as ignored
+	// --pairs and --feeds override GP_PAIRS. It then stays in settings, so the devnet reports it as ignored.
+	if !hasPairs && o.Feeds == "" {
 		o.Pairs = settings["GP_PAIRS"]
 		delete(settings, "GP_PAIRS")
 		if err := config.Validate(map[string]string{"GP_PAIRS": o.Pairs}); err != nil {
