@@ -96,14 +96,13 @@ func (r *recorder) outputs() {
 // commands keeps the help of each command, which has its flags, and the settings.
 func (r *recorder) commands() {
 	listed := regexp.MustCompile(`(?m)^  ([a-z-]+) +[A-Z]`)
+	examples := regexp.MustCompile(`(?m)^Examples:\n(?:(?: .*)?\n)*`) // their lines can look like subcommands
 	var visit func(path []string)
 	visit = func(path []string) {
 		help := r.run(nil, append(path, "--help")...)
 		r.write(filepath.Join("help", strings.Join(append([]string{"gossip-price"}, path...), "_")+".txt"), help)
-		for _, m := range listed.FindAllSubmatch(help, -1) {
-			if name := string(m[1]); name != "gossip-price" { // an example
-				visit(append(slices.Clone(path), name))
-			}
+		for _, m := range listed.FindAllSubmatch(examples.ReplaceAll(help, nil), -1) {
+			visit(append(slices.Clone(path), string(m[1])))
 		}
 	}
 	visit(nil)
