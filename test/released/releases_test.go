@@ -26,6 +26,7 @@ type release struct {
 var releases = []release{
 	{commit: "64e38eb", decimals: "18", ipv4Only: true},
 	{commit: "2ebcaa2", decimals: "signed", datedRoster: true, candles: true},
+	{commit: "294d75b", decimals: "signed", datedRoster: true, candles: true},
 }
 
 // forEachRelease runs a subtest for each release.
