@@ -3,13 +3,18 @@
 package released_test
 
 import (
+	"bytes"
+	"context"
+	"encoding/json"
 	"net/url"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/migrations"
 	"github.com/gossip-price/gossip-price/test/cluster"
@@ -20,22 +25,76 @@ import (
 // code uses it with the roles that the release created, and the release can still read it afterwards.
 func TestDatabase(t *testing.T) {
 	t.Parallel()
-	forEachRelease(t, restoreDatabase)
+	forEachRelease(t, func(t *testing.T, r release) {
+		owner, connection := r.restoreDatabase(t, "postgres.sql")
+		useDatabase(t, r, owner, connection)
+	})
 }
 
-func restoreDatabase(t *testing.T, r release) {
+// TestPartitionedTableStaysUsable restores a table that the release partitioned by month. Today's migration has
+// nothing to do, the rows keep their values, and a node role can insert into a month that has no partition yet.
+func TestPartitionedTableStaysUsable(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
+		owner, connection := r.restoreDatabase(t, "partitioned/postgres.sql")
+		if statements, err := migrations.Apply(t.Context(), owner, ""); err != nil || len(statements) > 0 {
+			t.Errorf("the migration ran %q (error: %v), want no statements", statements, err)
+		}
+		login := strings.Replace(owner, "postgres@", "released_node1:password@", 1)
+		list := []string{"prices", "--all", "--json", "--network", cluster.Network, "--database", login}
+		recorded := r.read(t, "partitioned/prices.jsonl")
+		checkFields(t, recorded, []byte(mustRun(t, todaysProgram(t), "", nil, list...)))
+		useDatabase(t, r, owner, connection) // adds a row to the newest month
+
+		prices, err := store.Open(t.Context(), login)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = prices.Close() }()
+		var row consensus.Row
+		if err := json.NewDecoder(bytes.NewReader(recorded)).Decode(&row); err != nil {
+			t.Fatal(err)
+		}
+		row.ID[1]++
+		row.RoundTime.Time = time.Date(2024, time.June, 1, 0, 0, 0, 0, time.UTC)
+		if done, err := prices.Insert(t.Context(), []consensus.Row{row}); err != nil || len(done.New) != 1 {
+			t.Errorf("Insert = %+v, %v, want one new row", done, err)
+		}
+		const (
+			query = `SELECT string_agg(name || '=' || n, ' ' ORDER BY name)
+				FROM (SELECT tableoid::regclass::text, count(*) FROM public.prices GROUP BY 1) counts (name, n)`
+			want = "public.prices_2024_06=1 public.prices_2025_01=2 public.prices_2025_02=2 public.prices_2025_03=3"
+		)
+		var got string
+		if err := connection.QueryRow(t.Context(), query).Scan(&got); err != nil || got != want {
+			t.Errorf("rows per partition: got %q (error: %v), want %q", got, err, want)
+		}
+		if out := mustRun(t, r.program(t), "", nil, list...); !strings.Contains(out, row.ID.String()) {
+			t.Errorf("the release lists:\n%s\nwant it to include row %s from the new partition", out, row.ID)
+		}
+	})
+}
+
+// restoreDatabase loads a recorded dump into a new server. It returns the owner's URL and connection.
+func (r release) restoreDatabase(t *testing.T, file string) (string, *pgx.Conn) {
+	t.Helper()
 	owner := postgrestest.Start(t).Database(t)
 	connection, err := pgx.Connect(t.Context(), owner)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = connection.Close(t.Context()) }()
+	t.Cleanup(func() { _ = connection.Close(context.WithoutCancel(t.Context())) })
 	const roles = "CREATE ROLE released_node1 LOGIN PASSWORD 'password';" +
 		"CREATE ROLE released_node2 LOGIN PASSWORD 'password';"
-	dump := string(r.read(t, "postgres.sql"))
+	dump := string(r.read(t, file))
 	if _, err := connection.PgConn().Exec(t.Context(), roles+dump).ReadAll(); err != nil {
 		t.Fatal(err)
 	}
+	return owner, connection
+}
+
+// useDatabase migrates a restored database, verifies its rows, inserts one as a node, and reads them with the release.
+func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 	shownPrices := func() (text string) {
 		const query = "SELECT string_agg(price::text, ' ' ORDER BY id) FROM public.prices"
 		if err := connection.QueryRow(t.Context(), query).Scan(&text); err != nil {

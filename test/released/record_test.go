@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"os/exec"
@@ -38,8 +39,8 @@ import (
 //	go test -tags record -run TestRecord/COMMIT ./test/released
 //
 // It adds the files that testdata/COMMIT does not have yet, and never changes a recorded file. The files of
-// the step "network" belong together, so record them in one run. Steps can be run alone:
-// -run TestRecord/COMMIT/commands.
+// a step belong together, so delete them all before you repeat a step that failed. Steps can be run alone:
+// -run TestRecord/COMMIT/commands. The steps "outputs" and "partitioned" need the files of "network".
 func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of some seconds
 	for _, release := range releases { //nolint:paralleltest // as above
 		t.Run(release.commit, func(t *testing.T) {
@@ -51,6 +52,9 @@ func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of 
 			step("contracts", (*recorder).contracts)
 			step("network", (*recorder).network)
 			step("outputs", (*recorder).outputs)
+			if release.since(thirdRelease) {
+				step("partitioned", (*recorder).partitioned)
+			}
 		})
 	}
 }
@@ -78,6 +82,31 @@ func (r *recorder) write(name string, data []byte) {
 	if err := os.WriteFile(path, data, 0o644); err != nil {
 		r.Fatal(err)
 	}
+}
+
+// must ends the step if there is an error.
+func (r *recorder) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+// create writes an input file for the program.
+func (r *recorder) create(dir, name, content string) {
+	r.Helper()
+	r.must(os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+}
+
+// copyTree records every file under dir. Hidden files get the prefix "dot", so that git doesn't act on them.
+func (r *recorder) copyTree(name, dir string) {
+	r.Helper()
+	r.must(fs.WalkDir(os.DirFS(dir), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			r.copy(name+strings.ReplaceAll("/"+path, "/.", "/dot."), filepath.Join(dir, path))
+		}
+		return err
+	}))
 }
 
 // run runs the program with these settings alone.
@@ -112,12 +141,18 @@ func (r *recorder) commands() {
 // contracts keeps the compiled contracts.
 func (r *recorder) contracts() {
 	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
-		compiled, err := exec.CommandContext(r.Context(), "git", "show", r.release.commit+":deploy/contracts/"+name).Output()
-		if err != nil {
-			r.Fatal(err)
-		}
-		r.write(filepath.Join("contracts", name), compiled)
+		r.write(filepath.Join("contracts", name), []byte(r.source("deploy/contracts/"+name)))
 	}
+}
+
+// source returns a file of the released commit.
+func (r *recorder) source(path string) string {
+	r.Helper()
+	content, err := exec.CommandContext(r.Context(), "git", "show", r.release.commit+":"+path).Output()
+	if err != nil {
+		r.Fatalf("read %s of the release: %v", path, err)
+	}
+	return string(content)
 }
 
 // organisation keeps a folder of "org new", with the settings that its files stand for.
@@ -253,14 +288,20 @@ func (r *recorder) stop(c *cluster.Cluster) {
 	}
 }
 
+// database creates the release's tables and roles for two nodes. It returns the URLs of the owner and of a node.
+func (r *recorder) database() (owner, login string) {
+	owner = postgrestest.Start(r).Database(r)
+	for _, name := range []string{"released_node1", "released_node2"} {
+		login = strings.Replace(owner, "postgres@", name+":password@", 1)
+		r.run([]string{"GP_DATABASEURL=" + owner, "GP_NODEDATABASEURL=" + login}, "migrate")
+	}
+	return owner, login
+}
+
 // postgres keeps a dump of a database with some rows, and roles for two nodes.
 func (r *recorder) postgres(c *cluster.Cluster, use func(string)) {
-	address := postgrestest.Start(r).Database(r)
-	for _, name := range []string{"released_node1", "released_node2"} {
-		login := strings.Replace(address, "postgres@", name+":password@", 1)
-		r.run([]string{"GP_DATABASEURL=" + address, "GP_NODEDATABASEURL=" + login}, "migrate")
-	}
-	use(strings.Replace(address, "postgres@", "released_node1:password@", 1))
+	address, login := r.database()
+	use(login)
 	c.StartAll()
 	cluster.Eventually(r, time.Minute, "there are rows", func() bool {
 		return strings.Count(string(r.run(c.Settings, "prices", "--json")), "\n") >= 4
@@ -275,13 +316,17 @@ func (r *recorder) postgres(c *cluster.Cluster, use func(string)) {
 	}
 	r.write("rows/psql.csv", psql(`\copy prices TO STDOUT CSV HEADER`))
 	r.write("rows/row_to_json.jsonl", psql("SELECT row_to_json(p) FROM prices p"))
-	dump := exec.CommandContext(r.Context(), "pg_dump", "-d", address, "--inserts", "--no-owner")
-	out, err := dump.Output()
+	r.write("postgres.sql", r.dump(address))
+}
+
+// dump returns a database as SQL.
+func (r *recorder) dump(address string) []byte {
+	out, err := exec.CommandContext(r.Context(), "pg_dump", "-d", address, "--inserts", "--no-owner").Output()
 	if err != nil {
 		r.Fatal(err)
 	}
 	// Lines for psql alone, so that any client can run the rest.
-	r.write("postgres.sql", regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(out, nil))
+	return regexp.MustCompile(`(?m)^\\.*\n`).ReplaceAll(out, nil)
 }
 
 // answers keeps what the API answers.

@@ -1,12 +1,14 @@
 package released_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -32,12 +34,29 @@ var releases = []release{
 // forEachRelease runs a subtest for each release.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
 	t.Helper()
+	forEachReleaseSince(t, releases[0].commit, test)
+}
+
+// forEachReleaseSince runs a subtest for the given release and each later one.
+func forEachReleaseSince(t *testing.T, commit string, test func(*testing.T, release)) {
+	t.Helper()
 	// Most slow tests wait for rounds. With t.Parallel, only as many would wait at once as there are CPUs.
 	var running sync.WaitGroup
 	for _, r := range releases {
-		running.Go(func() { t.Run(r.commit, func(t *testing.T) { test(t, r) }) })
+		if r.since(commit) {
+			running.Go(func() { t.Run(r.commit, func(t *testing.T) { test(t, r) }) })
+		}
 	}
 	running.Wait()
+}
+
+// thirdRelease added partitioned tables, consortium directories, keystores, feeds files, "mirror" and "prune".
+const thirdRelease = "294d75b"
+
+// since reports whether r is the given release or a later one.
+func (r release) since(commit string) bool {
+	first := slices.IndexFunc(releases, func(other release) bool { return other.commit == commit })
+	return slices.Contains(releases[first:], r)
 }
 
 // path returns the path of a recorded file or directory.
@@ -51,6 +70,30 @@ func (r release) read(t *testing.T, name string) []byte {
 		t.Fatal(err)
 	}
 	return data
+}
+
+// readFile returns the content of a file in a directory.
+func readFile(t *testing.T, dir, name string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(dir, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
+}
+
+// checkFields compares today's output with a release's. Both have one JSON value per line. Fields may be added.
+func checkFields(t *testing.T, released, today []byte) {
+	t.Helper()
+	want, got := slices.Collect(bytes.Lines(released)), slices.Collect(bytes.Lines(today))
+	if len(got) != len(want) || len(want) == 0 {
+		t.Fatalf("got %d lines:\n%s\nwant %d:\n%s", len(got), today, len(want), released)
+	}
+	for i := range want {
+		if lost := missing("", parse(t, want[i]), parse(t, got[i])); len(lost) > 0 {
+			t.Errorf("line %d differs from the release (field: want, got):\n%s", i+1, strings.Join(lost, "\n"))
+		}
+	}
 }
 
 // copyOf copies a recorded directory to one that the test may change.
