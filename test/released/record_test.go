@@ -54,6 +54,8 @@ func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of 
 			step("outputs", (*recorder).outputs)
 			if release.since(thirdRelease) {
 				step("partitioned", (*recorder).partitioned)
+				step("consortium", (*recorder).consortium)
+				step("keystore", (*recorder).keystore)
 			}
 		})
 	}

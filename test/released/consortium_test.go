@@ -1,0 +1,119 @@
+package released_test
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// restoreConsortium copies the recorded consortium. It returns the member's directory, which is next to the
+// public directory "acme", and the fingerprint that the release computed.
+func (r release) restoreConsortium(t *testing.T) (member, fingerprint string) {
+	t.Helper()
+	member = filepath.Join(r.copyOf(t, "consortium"), "member")
+	// Git stores neither file modes nor empty directories.
+	for _, err := range []error{
+		os.Rename(filepath.Join(member, "dot.env"), filepath.Join(member, ".env")),
+		os.Chmod(filepath.Join(member, "node.key"), 0o600),
+		os.Mkdir(filepath.Join(member, "data"), 0o700),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return member, fingerprintIn(t, r.read(t, "consortium/new.json"))
+}
+
+// fingerprintIn returns the fingerprint in the JSON output of "org new" or "org change".
+func fingerprintIn(t *testing.T, output []byte) string {
+	t.Helper()
+	var summary struct{ Fingerprint string }
+	if err := json.Unmarshal(output, &summary); err != nil || summary.Fingerprint == "" {
+		t.Fatalf("got %s (error: %v), want JSON with a fingerprint", output, err)
+	}
+	return summary.Fingerprint
+}
+
+// memberSettings returns what "config --json" prints in a member's directory. As in the member's Compose file,
+// the roster and the key are set outside the env files.
+func memberSettings(t *testing.T, program, member string) []byte {
+	t.Helper()
+	settings := append(environment(t, member, "accepted/network.env", "node.env"),
+		"GP_SIGNERS=accepted/roster.txt", "GP_KEYFILE=node.key")
+	return []byte(mustRun(t, program, member, settings, "config", "--json"))
+}
+
+// checkAccepted checks that a member's "accepted" directory has a fingerprint, both as stored and by the
+// formula in docs/reference/compatibility.md.
+func checkAccepted(t *testing.T, member, want string) {
+	t.Helper()
+	accepted := filepath.Join(member, "accepted")
+	sum := sha256.Sum256([]byte(readFile(t, accepted, "roster.txt") + readFile(t, accepted, "network.env")))
+	computed := fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:8], sum[8:12], sum[12:16], sum[16:20])
+	if stored := strings.TrimSpace(readFile(t, accepted, "fingerprint.txt")); stored != want || computed != want {
+		t.Errorf("accepted/ stores fingerprint %s and its files hash to %s, want %s", stored, computed, want)
+	}
+}
+
+// TestConsortiumKeepsItsFingerprint joins the release's public directory, as the existing member and from scratch.
+func TestConsortiumKeepsItsFingerprint(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
+		member, fingerprint := r.restoreConsortium(t)
+		for dir, flags := range map[string][]string{member: nil, t.TempDir(): {"--key", filepath.Join(member, "node.key")}} {
+			out := mustRun(t, todaysProgram(t), dir, nil,
+				append([]string{"org", "join", filepath.Join(member, "..", "acme")}, flags...)...)
+			if !strings.Contains(out, fingerprint) {
+				t.Errorf("org join printed:\n%s\nwant fingerprint %s", out, fingerprint)
+			}
+			checkAccepted(t, dir, fingerprint)
+		}
+	})
+}
+
+func TestConsortiumMemberKeepsItsSettings(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
+		member, _ := r.restoreConsortium(t)
+		checkFields(t, r.read(t, "consortium/settings.json"), memberSettings(t, todaysProgram(t), member))
+	})
+}
+
+// TestConsortiumAcceptsChange replaces a member. The change takes effect only once it is accepted, and leaves the
+// operator's own files alone.
+func TestConsortiumAcceptsChange(t *testing.T) {
+	t.Parallel()
+	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
+		program := todaysProgram(t)
+		member, original := r.restoreConsortium(t)
+		newcomer := string(r.read(t, "consortium/newcomer.txt"))
+		proposed := fingerprintIn(t, []byte(mustRun(t, program, member, nil,
+			"org", "change", "../acme", "--add", newcomer, "--remove", "delta", "--at", "+48h", "--json")))
+
+		if out, code := run(t, program, member, nil, "org", "join", "../acme"); code != 1 {
+			t.Errorf("org join without --accept exited with %d, want 1:\n%s", code, out)
+		}
+		checkAccepted(t, member, original)
+
+		mustRun(t, program, member, nil, "org", "join", "../acme", "--accept", proposed)
+		checkAccepted(t, member, proposed)
+		roster := readFile(t, member, "accepted/roster.txt")
+		for _, want := range []string{`from=\S+ +# epsilon`, `until=\S+ +# delta`} {
+			if !regexp.MustCompile(want).MatchString(roster) {
+				t.Errorf("the accepted roster is:\n%s\nwant a match for %q", roster, want)
+			}
+		}
+		for name, recorded := range map[string]string{
+			".env": "dot.env", "node.env": "node.env", "node.key": "node.key", "docker-compose.yaml": "docker-compose.yaml",
+		} {
+			if got, want := readFile(t, member, name), string(r.read(t, "consortium/member/"+recorded)); got != want {
+				t.Errorf("%s is now:\n%s\nwant it unchanged:\n%s", name, got, want)
+			}
+		}
+	})
+}
