@@ -56,6 +56,7 @@ func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of 
 				step("partitioned", (*recorder).partitioned)
 				step("consortium", (*recorder).consortium)
 				step("keystore", (*recorder).keystore)
+				step("feeds", (*recorder).feeds)
 			}
 		})
 	}
