@@ -57,6 +57,7 @@ func TestRecord(t *testing.T) { //nolint:paralleltest // it counts on rounds of 
 				step("consortium", (*recorder).consortium)
 				step("keystore", (*recorder).keystore)
 				step("feeds", (*recorder).feeds)
+				step("monitoring", (*recorder).monitoring)
 			}
 		})
 	}
@@ -146,6 +147,11 @@ func (r *recorder) contracts() {
 	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
 		r.write(filepath.Join("contracts", name), []byte(r.source("deploy/contracts/"+name)))
 	}
+}
+
+// monitoring records the names of the metrics, health checks and alerts.
+func (r *recorder) monitoring() {
+	r.write("monitoring.txt", []byte(strings.Join(monitoringNames(r.source), "\n")+"\n"))
 }
 
 // source returns a file of the released commit.
