@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/text/currency"
+
 	"github.com/gossip-price/gossip-price/global/internal/feeds"
 	"github.com/gossip-price/gossip-price/global/price"
 )
@@ -33,8 +35,8 @@ type Exchange struct {
 
 	// renamed is for assets that the exchange lists under another symbol, even in {Base} and {Quote}.
 	renamed map[string]string
-	// currencies are the keys of Names that mean a national currency when they are a pair's quote.
-	currencies []string
+	// hasAllCurrencies is true if the exchange lists every national currency under its ISO code.
+	hasAllCurrencies bool
 }
 
 // Call describes an API request and the format of its response.
@@ -68,8 +70,8 @@ func Exchanges() []Exchange { //nolint:funlen // a table
 			Names: map[string]string{ // its MNT and RON are national currencies, and JUP and LIT are other coins
 				"MNT": "MANTLE", "RON": "RONIN", "JUP": "JUPITER", "LIT": "LIGHTER", "CELO": "CGLD",
 			},
-			currencies: []string{"MNT", "RON"},
-			Unknown:    `invalid|"currency":"{BASE}"`,
+			hasAllCurrencies: true,
+			Unknown:          `invalid|"currency":"{BASE}"`,
 			One: Call{
 				Get:    "/v2/exchange-rates?currency={BASE}",
 				Answer: `{"data":{"currency":"{BASE}","rates":{"{QUOTE}":"{BID}"}}}`,
@@ -275,6 +277,13 @@ func (e *Exchange) trades(pair price.Pair) bool {
 	return e.Quotes == "" || slices.Contains(strings.Fields(e.Quotes), pair.Quote())
 }
 
+// isMinorCurrency reports whether a symbol is the ISO code of a currency that order books don't list as a base.
+// If they list the symbol, it is a coin.
+func isMinorCurrency(symbol string) bool {
+	_, err := currency.ParseISO(symbol)
+	return err == nil && !slices.Contains([]string{"USD", "EUR", "GBP", "AUD", "CAD", "CHF", "JPY"}, symbol)
+}
+
 // ticker holds the symbols that a source uses for a pair.
 type ticker struct {
 	base, quote       string // {Base} and {Quote}
@@ -285,7 +294,7 @@ type ticker struct {
 func (e *Exchange) ticker(pair price.Pair, ref feeds.Ref) ticker {
 	base := cmp.Or(ref.Base, e.renamed[pair.Base()], pair.Base())
 	quote := cmp.Or(ref.Quote, e.renamed[pair.Quote()], pair.Quote())
-	if ref.Via == "" && slices.Contains(e.currencies, quote) {
+	if ref.Via == "" && e.hasAllCurrencies && isMinorCurrency(quote) {
 		ref.Quote = quote
 	}
 	return ticker{base, quote, cmp.Or(ref.Base, e.Names[base], base), cmp.Or(ref.Quote, e.Names[quote], quote)}

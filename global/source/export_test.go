@@ -29,13 +29,13 @@ func (r Rule) Decide(prices []price.Price, minimum int, ppm uint64) price.Price 
 	for i, p := range prices {
 		results[i].Price = p
 	}
-	combined, _ := r.combine(results, minimum, ppm, false)
+	combined, _ := r.combine(results, minimum, ppm, nil)
 	return combined
 }
 
 // Combine applies the rule to results that agree if they are within 1%.
 func (r Rule) Combine(results []price.SourcePrice) price.Price {
-	combined, _ := r.combine(results, 0, 10_000, false)
+	combined, _ := r.combine(results, 0, 10_000, nil)
 	return combined
 }
 

@@ -19,7 +19,7 @@ type feed struct {
 	feeds.Feed
 	routes       []route     // parallel to Feed.Sources
 	usesExchange bool        // directly or through a leg
-	disputed     bool        // see Rule.combine
+	objectors    []string    // see Rule.combine
 	confirmed    price.Price // the last price that a second source confirmed
 	lastFetch    int         // the value of Market.fetches when the feed was last wanted
 }
@@ -58,20 +58,31 @@ func (m *Market) feed(pair price.Pair) *feed {
 // leg returns the feed that converts between two currencies, creating it on first use.
 func (m *Market) leg(from, to string) *feed {
 	key := [2]string{from, to}
-	if m.legs[key] != nil {
-		return m.legs[key]
+	if m.legs[key] == nil {
+		m.legs[key] = m.newLeg(m.Feeds.Leg(from, to, m.defaults), to)
 	}
-	settings := m.Feeds.Leg(from, to, m.defaults)
-	// On Coinbase, RON is the leu in ETH-RON but Ronin in RON-USD. If RON-USD is the leg for ETH-RON, it must
-	// be the leu too.
-	isInverted := settings.Pair.Base() == to && !slices.Contains(m.Feeds.Pairs(), settings.Pair)
-	for i, ref := range settings.Sources {
-		if isInverted && slices.Contains(m.source(ref.Name).currencies, to) {
-			settings.Sources[i].Base = to
-		}
-	}
-	m.legs[key] = m.newFeed(settings)
 	return m.legs[key]
+}
+
+// newLeg returns the feed of a leg that converts to a quote currency. RON is the leu in ETH-RON, but Ronin in
+// RON-USD. So if RON-USD is the leg for ETH-RON, it uses only the sources that know it as the leu.
+func (m *Market) newLeg(settings feeds.Feed, quote string) *feed {
+	if settings.Pair.Base() != quote || !isMinorCurrency(quote) {
+		return m.newFeed(settings)
+	}
+	var refs []feeds.Ref
+	for _, ref := range settings.Sources {
+		switch s := m.source(ref.Name); {
+		case ref.Base != "" || s.custom != nil: // the operator has said what it means
+		case s.hasAllCurrencies:
+			ref.Base = quote
+		default:
+			continue
+		}
+		refs = append(refs, ref)
+	}
+	settings.Sources = refs
+	return m.newFeed(settings)
 }
 
 func (m *Market) source(name string) *source {
@@ -142,10 +153,10 @@ func listingsBySource(wanted []*feed) map[*source][]*listing {
 // of the feed's sources: the node's own network may have been down, or a source may have dropped the pair only
 // briefly.
 func (fd *feed) recordOutcome(q *price.Quote, ppm uint64) {
-	if isConfirmed(q, ppm) {
+	if isConfirmed(q.Sources, q.Price, ppm) {
 		fd.confirmed = q.Price
 	}
-	fd.disputed = q.Price.IsZero() && (fd.disputed || isDispute(q.Err))
+	fd.objectors = objectorsAfter(q, fd.objectors, ppm)
 	if !q.Price.IsZero() {
 		return
 	}
@@ -214,7 +225,7 @@ func convert(result *price.SourcePrice, market price.Pair, leg *price.Quote) {
 
 // decide applies the feed's rule and bounds to its sources' results.
 func (fd *feed) decide(results []price.SourcePrice, ppm uint64) (price.Price, error) {
-	p, err := Rule(fd.Rule).combine(results, fd.Minimum, ppm, fd.disputed)
+	p, err := Rule(fd.Rule).combine(results, fd.Minimum, ppm, fd.objectors)
 	if err == nil {
 		err = fd.Bounds.Check(p)
 	}

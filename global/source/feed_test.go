@@ -413,3 +413,34 @@ func TestSuggest(t *testing.T) {
 		})
 	}
 }
+
+// As a quote, a symbol such as RON means the national currency, although order books list a coin of that name.
+func TestConvertedQuoteIsNotTheCoin(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ quote, sources, leg, want string }{
+		"the default leg":             {"RON", "coinbase,kraken,bitstamp", "", "12000"},
+		"a code that isn't remapped":  {"GEL", "coinbase,kraken,bitstamp", "", "12000"},
+		"an entry for the coin":       {"RON", "coinbase", "RON-USD: {sources: [kraken, bitstamp, coinbase]}", "12000"},
+		"only order books":            {"RON", "kraken,bitstamp", "", "no RON-USD price to convert with (no source lists it"},
+		"the operator selects a coin": {"RON", "coinbase", "RON-USD: {sources: [kraken], symbols: {kraken: RON}}", "50000"},
+		"a currency that books trade": {"AUD", "kraken,bitstamp", "", "50000"},
+		"a quote that is only a coin": {"SOL", "kraken,bitstamp", "", "50000"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				config := withFeeds(t, source.Config{Sources: strings.Split(c.sources, ",")},
+					"pairs:\n  ETH-"+c.quote+": {sources: [kraken:USD, bitstamp:USD], rule: median}\n  "+c.leg)
+				b := newBooks("kraken bitstamp: ETH-USD=3000 " + c.quote + "-USD=0.06")
+				w := newWorld(t, config, func(w http.ResponseWriter, r *http.Request) {
+					if r.RequestURI == "/coinbase/v2/exchange-rates?currency="+c.quote {
+						fmt.Fprintf(w, `{"data":{"currency":%q,"rates":{"USD":"0.25"}}}`, c.quote)
+						return
+					}
+					b.ServeHTTP(w, r)
+				})
+				w.expect(t, price.Pair("ETH-"+c.quote), c.want)
+			})
+		})
+	}
+}

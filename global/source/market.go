@@ -288,7 +288,7 @@ func (f *fetch) isWaiting(fd *feed) bool {
 		return false
 	}
 	quote := f.quote(fd)
-	return !isConfirmed(&quote, f.MaxDeviation) && isGross(quote.Price, fd.confirmed, f.MaxDeviation)
+	return !isConfirmed(quote.Sources, quote.Price, f.MaxDeviation) && isGross(quote.Price, fd.confirmed, f.MaxDeviation)
 }
 
 // wants reports whether a feed is one of f.wanted.

@@ -24,6 +24,7 @@ const grossFactor = 10
 
 var (
 	errSourceFailed = errors.New("a required source has no price") // that source's own error says why
+	errNoSource     = errors.New("no source lists it; for a national currency, add coinbase")
 	errDisagree     = errors.New("the sources disagree")
 	errDisputed     = errors.New("the primary source was contradicted earlier, and no source has confirmed it since")
 )
@@ -38,16 +39,9 @@ func (e tooFewError) Error() string {
 	return fmt.Sprintf("only %d sources have a price, and %d are required", e.priced, e.minimum)
 }
 
-// contradictionError reports that a source is far away from a primary source that nobody confirms.
-type contradictionError struct{ primary, other string }
-
-func (e contradictionError) Error() string {
-	return fmt.Sprintf("%s contradicts %s, and no source confirms %s", e.other, e.primary, e.primary)
-}
-
-// combine applies the rule to the sources' results for a pair. Prices agree if they are within ppm. disputed
-// says whether the primary source has been contradicted since the pair last had a price.
-func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, disputed bool) (price.Price, error) {
+// combine applies the rule to the sources' results for a pair. Prices agree if they are within ppm. objectors
+// are the sources that have contradicted the primary source since the pair last had a price.
+func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, objectors []string) (price.Price, error) {
 	if r == Median && minimum == 0 {
 		minimum = min(2, len(results)) // a median of one would let the last remaining source set the price
 	}
@@ -58,62 +52,95 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, disp
 	case all.priced < minimum:
 		return price.Price{}, tooFewError{all.priced, minimum}
 	}
-	p, err := r.vote(results, ppm, disputed)
-	if !outvotesDirectSources(results, p, ppm) {
+	p, err := r.vote(results, ppm, objectors)
+	if len(doubtfulLegs(results, ppm)) == 0 || !isOpposedByDirect(results, p, ppm) {
 		return p, err
 	}
-	// Vote again with one vote per leg. Accept the result only if two direct sources support it, because
-	// merging votes can also remove the sources that rejected an outlier.
-	p, _ = r.vote(r.oneVotePerLeg(results), ppm, disputed)
-	if countNear(directOnly(results), p, ppm) >= 2 && !outvotesDirectSources(results, p, ppm) {
+	// A wrong leg may have decided the vote, so repeat it among independent sources. Accept the result only if
+	// two direct sources support it, because merging votes can also remove the sources that rejected an outlier.
+	p, _ = r.vote(r.independent(results, ppm), ppm, objectors)
+	if countNear(directOnly(results), p, ppm) >= 2 && !isOpposedByDirect(results, p, ppm) {
 		return p, nil
 	}
 	return price.Price{}, cmp.Or(err, errDisagree)
 }
 
-func (r Rule) vote(results []price.SourcePrice, ppm uint64, disputed bool) (price.Price, error) {
+func (r Rule) vote(results []price.SourcePrice, ppm uint64, objectors []string) (price.Price, error) {
 	if r == Median {
 		return medianOf(results, ppm)
 	}
-	return primaryOf(results, ppm, disputed)
+	return primaryOf(results, ppm, objectors)
 }
 
-// outvotesDirectSources reports whether converted sources may have overruled the direct ones. That is the case
-// if more direct sources agree on another price than on the outcome. It takes at least two of them, unless a
-// leg has only one source (see hasWeakLeg). The outcome is zero if there is no price.
-func outvotesDirectSources(results []price.SourcePrice, outcome price.Price, ppm uint64) bool {
-	if !slices.ContainsFunc(results, isConverted) {
-		return false
+// independent returns one result per independent source. A wrong leg makes all of its sources wrong in the same
+// way, so those that share a doubtful leg count as one: the one with their median price, or the primary source.
+func (r Rule) independent(results []price.SourcePrice, ppm uint64) []price.SourcePrice {
+	for _, leg := range doubtfulLegs(results, ppm) {
+		usesLeg := func(s price.SourcePrice) bool { return legOf(s) == leg }
+		group := filter(results, func(s price.SourcePrice) bool { return usesLeg(s) && !isUnlisted(s) })
+		median := agreementOf(group, 0).median
+		kept := slices.IndexFunc(group, func(s price.SourcePrice) bool { return s.Price == median })
+		if r != Median && usesLeg(results[0]) {
+			kept = 0
+		}
+		first := slices.IndexFunc(results, usesLeg)
+		results = slices.Insert(slices.DeleteFunc(slices.Clone(results), usesLeg), first, group[kept])
 	}
+	return results
+}
+
+// doubtfulLegs returns the legs whose price may be wrong. A leg is trusted only if it is confirmed, and
+// never against two direct sources that agree, because a leg can lag behind them in a depeg.
+func doubtfulLegs(results []price.SourcePrice, ppm uint64) (legs []*price.Quote) {
+	for _, result := range results {
+		leg := legOf(result)
+		if leg == nil || leg.Price.IsZero() || isUnlisted(result) || slices.Contains(legs, leg) {
+			continue
+		}
+		if !isConfirmed(leg.Sources, leg.Price, ppm) || mostAgreeing(directOnly(results), ppm) >= 2 {
+			legs = append(legs, leg)
+		}
+	}
+	return legs
+}
+
+// isConfirmed reports whether two independent sources agree with p.
+func isConfirmed(results []price.SourcePrice, p price.Price, ppm uint64) bool {
+	agreeing := filter(results, func(s price.SourcePrice) bool { return s.Price.Within(p, ppm) })
+	return len(Median.independent(agreeing, ppm)) >= 2
+}
+
+// isOpposedByDirect reports whether more direct sources agree on another price than on p, which may be zero.
+func isOpposedByDirect(results []price.SourcePrice, p price.Price, ppm uint64) bool {
 	direct := directOnly(results)
-	needed := countNear(direct, outcome, ppm) + 1
-	if !hasWeakLeg(results, ppm) {
-		needed = max(needed, 2)
-	}
-	opposed := slices.DeleteFunc(direct, func(r price.SourcePrice) bool { return r.Price.Within(outcome, ppm) })
-	return slices.ContainsFunc(opposed, func(r price.SourcePrice) bool { return countNear(opposed, r.Price, ppm) >= needed })
+	opposed := filter(direct, func(s price.SourcePrice) bool { return !s.Price.Within(p, ppm) })
+	return mostAgreeing(opposed, ppm) > countNear(direct, p, ppm)
 }
 
-func isConverted(r price.SourcePrice) bool { return r.Conversion != nil }
+// legOf returns the leg that a result was converted with, or nil if it is direct.
+func legOf(s price.SourcePrice) *price.Quote {
+	if s.Conversion == nil {
+		return nil
+	}
+	return s.Conversion.Leg
+}
+
+func isUnlisted(s price.SourcePrice) bool { return errors.Is(s.Err, price.ErrNoSuchPair) }
 
 func directOnly(results []price.SourcePrice) []price.SourcePrice {
-	return slices.DeleteFunc(slices.Clone(results), isConverted)
+	return filter(results, func(s price.SourcePrice) bool { return s.Conversion == nil })
 }
 
-// hasWeakLeg reports whether a conversion uses a leg whose price rests on one source.
-func hasWeakLeg(results []price.SourcePrice, ppm uint64) bool {
-	return slices.ContainsFunc(results, func(r price.SourcePrice) bool {
-		return isConverted(r) && countNear(r.Conversion.Leg.Sources, r.Conversion.Leg.Price, ppm) == 1
-	})
+func filter(results []price.SourcePrice, keep func(price.SourcePrice) bool) []price.SourcePrice {
+	return slices.DeleteFunc(slices.Clone(results), func(s price.SourcePrice) bool { return !keep(s) })
 }
 
-// isConfirmed reports whether two independent sources agree with a quote's price.
-func isConfirmed(q *price.Quote, ppm uint64) bool {
-	votes := q.Sources
-	if hasWeakLeg(votes, ppm) {
-		votes = Median.oneVotePerLeg(votes)
+// mostAgreeing returns the largest number of results that agree with one of them.
+func mostAgreeing(results []price.SourcePrice, ppm uint64) (most int) {
+	for i := range results {
+		most = max(most, countNear(results, results[i].Price, ppm))
 	}
-	return countNear(votes, q.Price, ppm) >= 2
+	return most
 }
 
 // isGross reports whether two prices are more than grossFactor times ppm apart, or one of them is zero.
@@ -131,28 +158,6 @@ func countNear(results []price.SourcePrice, p price.Price, ppm uint64) (count in
 	return count
 }
 
-// oneVotePerLeg replaces the sources that share a leg with one of them, because a wrong leg makes them all
-// wrong in the same way. It keeps the one with their median price, or the primary source.
-func (r Rule) oneVotePerLeg(results []price.SourcePrice) (votes []price.SourcePrice) {
-	for i, result := range results {
-		sharesLeg := func(other price.SourcePrice) bool {
-			return result.Conversion != nil && other.Conversion != nil && other.Conversion.Leg == result.Conversion.Leg
-		}
-		if slices.ContainsFunc(results[:i], sharesLeg) {
-			continue
-		}
-		group := slices.DeleteFunc(slices.Clone(results[i:]), func(other price.SourcePrice) bool {
-			return !sharesLeg(other) || errors.Is(other.Err, price.ErrNoSuchPair)
-		})
-		if len(group) > 0 && (i > 0 || r == Median) {
-			median := agreementOf(group, 0).median
-			result = group[slices.IndexFunc(group, func(other price.SourcePrice) bool { return other.Price == median })]
-		}
-		votes = append(votes, result)
-	}
-	return votes
-}
-
 // medianOf returns the median if a majority of the sources agree with it. Failed sources count as well.
 // Otherwise, two bad sources out of four could set the price while a third is down.
 func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
@@ -163,7 +168,7 @@ func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
 		isExcused := all.near == all.priced && errors.Is(result.Err, price.ErrNotAsked)
 		// A leg is most likely to be lost in a depeg, when the direct sources' price matters most.
 		hasNoLeg := result.Conversion != nil && result.Conversion.Leg.Price.IsZero()
-		if !isExcused && !hasNoLeg && !errors.Is(result.Err, price.ErrNoSuchPair) {
+		if !isExcused && !hasNoLeg && !isUnlisted(result) {
 			voters++
 		}
 	}
@@ -177,29 +182,45 @@ func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
 }
 
 // primaryOf returns the first source's price, unless the other sources show that it is wrong.
-func primaryOf(results []price.SourcePrice, ppm uint64, disputed bool) (price.Price, error) {
+func primaryOf(results []price.SourcePrice, ppm uint64, objectors []string) (price.Price, error) {
 	primary, others := results[0], results[1:]
 	if rest := agreementOf(others, ppm); rest.near >= 2 && !primary.Price.Within(rest.median, ppm) {
 		return price.Price{}, errDisagree
 	}
-	if countNear(others, primary.Price, ppm) > 0 {
-		return primary.Price, nil
-	}
+	var err error
 	for _, other := range others {
-		if !other.Price.IsZero() && isGross(primary.Price, other.Price, ppm) {
-			return price.Price{}, contradictionError{primary.Source, other.Source}
+		contradicts := !other.Price.IsZero() && isGross(primary.Price, other.Price, ppm)
+		switch {
+		case !contradicts && !slices.Contains(objectors, other.Source): // an objector may only be slow or down now
+		case isConfirmed(results, primary.Price, ppm):
+		case legOf(other) == legOf(primary) && countNear(others, primary.Price, ppm) > 0:
+			// A leg can't be the cause of a disagreement between its own sources, so any of them can settle it.
+		case contradicts:
+			return price.Price{}, fmt.Errorf("%w: %s contradicts %s, and no independent source confirms %[3]s",
+				errDisagree, other.Source, primary.Source)
+		default:
+			err = errDisputed
 		}
 	}
-	if disputed { // the source that objected may only be slow or down this time
-		return price.Price{}, errDisputed
+	if err != nil {
+		return price.Price{}, err
 	}
 	return primary.Price, nil
 }
 
-// isDispute reports whether an error from combine means that the primary source was contradicted.
-func isDispute(err error) bool {
-	_, contradicted := errors.AsType[contradictionError](err)
-	return contradicted || errors.Is(err, errDisagree)
+// objectorsAfter returns the objectors for a feed's next fetch. A price ends the dispute.
+func objectorsAfter(q *price.Quote, objectors []string, ppm uint64) []string {
+	if !q.Price.IsZero() {
+		return nil
+	}
+	if errors.Is(q.Err, errDisagree) {
+		for _, s := range q.Sources {
+			if !s.Price.IsZero() && !q.Sources[0].Price.Within(s.Price, ppm) && !slices.Contains(objectors, s.Source) {
+				objectors = append(objectors, s.Source)
+			}
+		}
+	}
+	return objectors
 }
 
 // agreement summarizes how well a set of sources agree.
@@ -222,11 +243,11 @@ func agreementOf(results []price.SourcePrice, ppm uint64) agreement {
 
 // explainNoPrice returns the main reason that a quote has no price.
 func explainNoPrice(q *price.Quote) error {
-	hasFailed := func(r price.SourcePrice) bool { return r.Err != nil && !errors.Is(r.Err, price.ErrNoSuchPair) }
+	hasFailed := func(r price.SourcePrice) bool { return r.Err != nil && !isUnlisted(r) }
 	i := slices.IndexFunc(q.Sources, hasFailed)
 	switch {
 	case len(q.Sources) == 0:
-		return errSourceFailed
+		return errNoSource
 	case q.Err != nil && i < 0:
 		return q.Err
 	case q.Err != nil:

@@ -140,3 +140,40 @@ func TestCachedResponses(t *testing.T) {
 		})
 	}
 }
+
+// A veto lasts until an independent source confirms the primary. A source that shares the primary's unconfirmed
+// leg isn't one, unless the veto came from a source with that leg too.
+func TestSharedLegDoesNotLiftVeto(t *testing.T) {
+	t.Parallel()
+	for name, steps := range map[string][][3]string{ // an exchange, its new markets, and the wanted outcome
+		"a direct source objects to the leg": {
+			{"gemini", "USDT-USD=1000", "disagree"},
+			{"kraken", "down", "contradicted earlier"},
+			{"kraken", "", "contradicted earlier"},
+			{"gemini", "USDT-USD=1", "contradicted earlier"},
+			{"kraken", "BNB-USD=600", "600"},
+			{"kraken", "down", "600"},
+		},
+		"a source with the same leg objects to the primary": {
+			{"kraken", "", "600"},
+			{"binance", "BNB-USDT=6", "okx contradicts binance"},
+			{"okx", "down", "contradicted earlier"},
+			{"binance", "BNB-USDT=600", "contradicted earlier"},
+			{"okx", "BNB-USDT=600", "600"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				c := withFeeds(t, source.Config{Sources: []string{"binance:USDT", "okx:USDT", "kraken"}},
+					"pairs: {USDT-USD: {sources: [gemini]}}")
+				b := newBooks("gemini: USDT-USD=1; binance okx: BNB-USDT=600; kraken: BNB-USD=600")
+				w := newWorld(t, c, b.ServeHTTP)
+				for _, step := range steps {
+					b.set(step[0], step[1])
+					w.expect(t, "BNB-USD", step[2])
+				}
+			})
+		})
+	}
+}

@@ -66,7 +66,7 @@ func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pa
 // mayConvert reports whether an exchange said that it doesn't list a pair, as opposed to being unreachable.
 func (m *Market) mayConvert(q *price.Quote) bool {
 	return slices.ContainsFunc(q.Sources, func(r price.SourcePrice) bool {
-		return errors.Is(r.Err, price.ErrNoSuchPair) && m.Feeds.Source(r.Source) == nil
+		return isUnlisted(r) && m.Feeds.Source(r.Source) == nil
 	})
 }
 
@@ -90,7 +90,7 @@ func (m *Market) withConversion(settings feeds.Feed, results []price.SourcePrice
 	if len(usable) < 2 && !slices.Contains(m.Feeds.Pairs(), leg.Pair) {
 		replacement := feeds.Defaults([]string{"coinbase-exchange", "kraken", "bitstamp"}, string(Median), 0)
 		replacement.Pair = leg.Pair
-		m.legs[[2]string{via, settings.Pair.Quote()}] = m.newFeed(replacement)
+		m.legs[[2]string{via, settings.Pair.Quote()}] = m.newLeg(replacement, settings.Pair.Quote())
 	}
 	settings.Sources, settings.Minimum = refs, 0
 	return m.newFeed(settings)
