@@ -16,8 +16,8 @@ import (
 )
 
 // Source provides a node's prices. Fetch calls found once per pair, never concurrently, with a quote that has
-// either a price or the reason why there is none. It retries until ctx is done, and returns an error if any
-// pair has no price.
+// either a price or the reason why there is none. It returns when ctx is done at the latest, with an error
+// if any pair has no price.
 type Source interface {
 	Fetch(ctx context.Context, pairs []price.Pair, found func(price.Quote)) error
 }

@@ -42,6 +42,10 @@ func (f *fetch) queryAPI(ctx context.Context, s *source, r request) ([]price.Sou
 		p, err := readPrice(s.custom, document{root, &l.ticker}, response.header, f.Now())
 		results[i] = customResult(s.custom, p, err)
 	}
+	if agreementOf(results, 0).priced == 0 && isRateLimited(response.status, response.body) {
+		failure = newRequestError(CauseMalformed, "%w; the response mentions a rate limit", results[0].Err)
+		return nil, response.annotate(failure, f.Now())
+	}
 	return results, nil
 }
 
@@ -74,14 +78,11 @@ func (f *fetch) requestJSON(ctx context.Context, s *source, address, body string
 	case response.status != http.StatusOK:
 		failure = statusError(response.status)
 	case root == nil:
-		failure = newRequestError(CauseMalformed, "the response is not JSON")
+		failure = newServerFault("the response is not JSON")
 	default:
 		failure = checkCacheAge(response.header, f.Now(), cmp.Or(s.custom.MaxAge, maxAge))
 	}
-	if failure != nil {
-		failure.retryAfter = retryAfter(response.header, f.Now())
-	}
-	return root, response, failure
+	return root, response, response.annotate(failure, f.Now())
 }
 
 // withoutSecrets reduces a transport error to its kind. Its text may quote the host name or the response.

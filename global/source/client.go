@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,7 +42,7 @@ const (
 
 // send sends one request and returns a result for each of its listings.
 func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourcePrice, *requestError) {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
 	query := f.queryAPI
 	switch {
@@ -51,7 +52,11 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 		query = f.queryContract
 	}
 	results, failure := query(ctx, s, r)
-	if failure != nil && (failure.cause == CauseStatus || failure.cause == CauseMalformed) {
+	switch {
+	case failure == nil:
+	case failure.rateLimited:
+		failure.remedy = "The API is rate limiting this node. Get a higher limit, or increase GP_FETCHPRICEINTERVAL."
+	case failure.cause == CauseStatus || failure.cause == CauseMalformed:
 		failure.remedy = checkDefinition
 	}
 	return results, failure
@@ -62,10 +67,8 @@ func (f *fetch) queryExchange(ctx context.Context, s *source, r request) ([]pric
 	if failure != nil {
 		return nil, failure
 	}
-	isReplay := response.header.Get(sourceHeader) == replaySource
-	if isReplay {
+	if response.header.Get(sourceHeader) == replaySource {
 		f.recorded.Store(true)
-		f.isReplay.Store(true)
 	}
 	if pair := response.header.Get(recordingHeader); pair != "" {
 		f.recording.Store(new(price.Pair(pair)))
@@ -74,11 +77,7 @@ func (f *fetch) queryExchange(ctx context.Context, s *source, r request) ([]pric
 	if failure == nil {
 		failure = checkCacheAge(response.header, f.Now(), maxAge)
 	}
-	if failure != nil {
-		failure.retryAfter = retryAfter(response.header, f.Now())
-		failure.rateLimited = !isReplay && isRateLimited(response.status, response.body)
-	}
-	return results, failure
+	return results, response.annotate(failure, f.Now())
 }
 
 // response is a complete HTTP response.
@@ -86,6 +85,16 @@ type response struct {
 	status int
 	header http.Header
 	body   []byte
+}
+
+// annotate adds to a failure, if there is one, what the response says about trying again.
+func (r response) annotate(failure *requestError, now time.Time) *requestError {
+	if failure != nil {
+		failure.status = r.status
+		failure.retryAfter = retryAfter(r.header, now)
+		failure.rateLimited = isRateLimited(r.status, r.body)
+	}
+	return failure
 }
 
 // do sends a GET request, or a POST request if there is a JSON body.
@@ -247,9 +256,25 @@ func CauseOf(err error) Cause {
 type requestError struct {
 	error
 	cause       Cause
-	retryAfter  time.Duration // from the Retry-After header, or 0
 	remedy      string        // for a custom source that responded; see Remedy
+	status      int           // of the response, or 0 if there is none
+	retryAfter  time.Duration // from the Retry-After header, or 0
 	rateLimited bool          // the source reported that its rate limit was exceeded
+	serverFault bool          // the body reports an error or is garbled, whatever the status
+}
+
+// isRejection reports whether the source refuses to serve this node. Binance responds with 418 to a banned one.
+func (e *requestError) isRejection() bool {
+	return e.rateLimited || slices.Contains([]int{
+		http.StatusUnauthorized, http.StatusPaymentRequired, http.StatusForbidden, http.StatusTeapot,
+		http.StatusUnavailableForLegalReasons,
+	}, e.status)
+}
+
+// isTransient reports whether the same request may succeed a moment later.
+func (e *requestError) isTransient() bool {
+	return e.cause == CauseUnreachable || e.cause == CauseTimeout || e.serverFault ||
+		e.status == http.StatusRequestTimeout || e.status >= http.StatusInternalServerError
 }
 
 func (e *requestError) Unwrap() error { return e.error }
@@ -260,4 +285,8 @@ func (e *requestError) Remedy() string { return e.remedy }
 
 func newRequestError(cause Cause, format string, a ...any) *requestError {
 	return &requestError{error: fmt.Errorf(format, a...), cause: cause}
+}
+
+func newServerFault(format string, a ...any) *requestError {
+	return &requestError{error: fmt.Errorf(format, a...), cause: CauseMalformed, serverFault: true}
 }

@@ -32,7 +32,7 @@ func (f *fetch) queryContract(ctx context.Context, s *source, r request) ([]pric
 		return nil, failure
 	}
 	if err := checkAge("the latest block's time", time.Unix(int64(head.Timestamp), 0), f.Now(), s.custom); err != nil {
-		return nil, newRequestError(CauseMalformed, "%w", err)
+		return nil, newServerFault("%w", err)
 	}
 	// Name the block, because a load balancer may send the call to a server that is further behind.
 	var output hexutil.Bytes
@@ -64,9 +64,9 @@ func (f *fetch) callRPC(ctx context.Context, s *source, result any, method strin
 	case err == nil && reply.Error != nil && strings.Contains(strings.ToLower(reply.Error.Message), "revert"):
 		return newRequestError(CauseMalformed, "the call reverted: check contract, call and args")
 	case err == nil && reply.Error != nil:
-		return newRequestError(CauseMalformed, "%s failed with JSON-RPC error %d", method, reply.Error.Code)
+		return response.annotate(newServerFault("%s failed with JSON-RPC error %d", method, reply.Error.Code), f.Now())
 	case err != nil || string(reply.Result) == "null" || json.Unmarshal(reply.Result, result) != nil:
-		return newRequestError(CauseMalformed, "the response to %s is not a valid JSON-RPC result", method)
+		return newServerFault("the response to %s is not a valid JSON-RPC result", method)
 	}
 	return nil
 }

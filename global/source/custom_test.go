@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/global/source"
@@ -115,17 +114,17 @@ func TestAPISourceFailures(t *testing.T) {
 		_ = conn.Close()
 	}
 	for want, c := range map[string]struct {
-		handler     http.HandlerFunc
-		least, most int // requests in 30 s
+		handler  http.HandlerFunc
+		requests int
 	}{
-		"status 401":                 {answering(401, token), 5, 9},
-		"fund: status 404":           {answering(404, token), 5, 9},
-		"redirects aren't followed":  {withHeader("Location", "/elsewhere?"+token, 307), 5, 9},
-		"status 429":                 {withHeader("Retry-After", "60", 429), 1, 1},
-		"cached for 1h0m0s":          {withHeader("Age", "3600", 200), 5, 9},
-		"Last-Modified time is 1999": {withHeader("Last-Modified", "Fri, 31 Dec 1999 00:00:00 GMT", 200), 1, 1},
-		"timed out":                  {hang, 5, 9},
-		"not valid HTTP":             {notHTTP, 5, 9},
+		"status 401":                 {answering(401, token), 1},
+		"fund: status 404":           {answering(404, token), 1},
+		"redirects aren't followed":  {withHeader("Location", "/elsewhere?"+token, 307), 1},
+		"status 429":                 {withHeader("Retry-After", "60", 429), 1},
+		"cached for 1h0m0s":          {withHeader("Age", "3600", 200), 1},
+		"Last-Modified time is 1999": {withHeader("Last-Modified", "Fri, 31 Dec 1999 00:00:00 GMT", 200), 1},
+		"timed out":                  {hang, 2},
+		"not valid HTTP":             {notHTTP, 3},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
@@ -133,8 +132,8 @@ func TestAPISourceFailures(t *testing.T) {
 				w := apiWorld(t, "price: $.nav", c.handler)
 				w.expect(t, "ACME-USD", want)
 				w.checkNoSecret(t)
-				if n := len(w.requests); n < c.least || n > c.most || strings.Contains(fmt.Sprint(w.requests), "elsewhere") {
-					t.Errorf("requests: %q", w.requests)
+				if n := len(w.requests); n != c.requests || strings.Contains(fmt.Sprint(w.requests), "elsewhere") {
+					t.Errorf("got the requests %q, want %d", w.requests, c.requests)
 				}
 			})
 		})
@@ -242,29 +241,7 @@ pairs:
 	}
 }
 
-// A pair without a price resets only its own sources' circuit breakers.
-func TestBreakerOfAnotherPair(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		b := newBooks("coinbase kraken: ETH-USD=3000; gemini: down")
-		w := apiWorld(t, "price: $.nav", func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/nav/") {
-				w.WriteHeader(http.StatusBadGateway)
-				return
-			}
-			b.ServeHTTP(w, r)
-		})
-		for range 10 {
-			_, _ = w.fetch(t, "ETH-USD", "ACME-USD")
-			<-time.After(10 * time.Second)
-		}
-		if w.asked("gemini") != 0 || w.asked("nav") == 0 {
-			t.Errorf("the last fetch requested %q", w.requests)
-		}
-	})
-}
-
-// An API's error response must not pass for a delisting, which would remove its vote for an hour.
+// An API's error response must not pass for a delisting, which would remove its vote.
 func TestAPIErrorIsNotADelisting(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -17,11 +17,9 @@ const convertedDigits = 17
 // feed connects a pair, or the leg of a conversion, to its sources.
 type feed struct {
 	feeds.Feed
-	routes       []route     // parallel to Feed.Sources
-	usesExchange bool        // directly or through a leg
-	objectors    []string    // see Rule.combine
-	confirmed    price.Price // the last price that a second source confirmed
-	lastFetch    int         // the value of Market.fetches when the feed was last wanted
+	routes       []route  // parallel to Feed.Sources
+	usesExchange bool     // directly or through a leg
+	objectors    []string // see Rule.combine
 }
 
 // route is how a feed gets a price from one source.
@@ -34,12 +32,7 @@ type route struct {
 // listing is a market at one source. The feeds that use it share one request.
 type listing struct {
 	listingKey
-	isTraded bool    // false if the source can't have this market, so that no request is needed
-	feeds    []*feed // the feeds that depend on it, directly or through a leg
-
-	// fetch.mu guards these fields while requests to the source are in flight.
-	inFlight     bool
-	unknownUntil time.Time // the source said that it doesn't list this market
+	isTraded bool // false if the source can't have this market, so that no request is needed
 }
 
 type listingKey struct {
@@ -101,9 +94,6 @@ func (m *Market) newFeed(settings feeds.Feed) *feed {
 	}
 	for r := range fd.allRoutes {
 		fd.usesExchange = fd.usesExchange || r.source.custom == nil
-		if users := r.listing.feeds; len(users) == 0 || users[len(users)-1] != fd {
-			r.listing.feeds = append(r.listing.feeds, fd)
-		}
 	}
 	return fd
 }
@@ -129,45 +119,18 @@ func (fd *feed) allRoutes(yield func(route) bool) {
 	}
 }
 
-// listingsBySource returns the listings that the feeds need, possibly with duplicates. Those of legs come
-// first, so that a source's request limit never drops them.
-func listingsBySource(wanted []*feed) map[*source][]*listing {
-	var legs []*feed
-	for _, fd := range wanted {
-		for _, r := range fd.routes {
-			if r.leg != nil && !slices.Contains(legs, r.leg) {
-				legs = append(legs, r.leg)
-			}
-		}
+// quote returns a feed's quote from the current results.
+func (f *fetch) quote(fd *feed) *price.Quote {
+	if f.quotes == nil {
+		f.quotes = make(map[*feed]*price.Quote, len(f.wanted))
 	}
-	listings := map[*source][]*listing{}
-	for _, fd := range append(legs, wanted...) {
-		for _, r := range fd.routes {
-			listings[r.source] = append(listings[r.source], r.listing)
-		}
+	if f.quotes[fd] == nil {
+		f.quotes[fd] = new(f.newQuote(fd))
 	}
-	return listings
+	return f.quotes[fd]
 }
 
-// recordOutcome prepares the feed for the next fetch. After a fetch without a price, the next one queries all
-// of the feed's sources: the node's own network may have been down, or a source may have dropped the pair only
-// briefly.
-func (fd *feed) recordOutcome(q *price.Quote, ppm uint64) {
-	if isConfirmed(q.Sources, q.Price, ppm) {
-		fd.confirmed = q.Price
-	}
-	fd.objectors = objectorsAfter(q, fd.objectors, ppm)
-	if !q.Price.IsZero() {
-		return
-	}
-	for _, r := range fd.routes {
-		r.source.breakerOpenUntil = time.Time{}
-		r.listing.unknownUntil = time.Time{}
-	}
-}
-
-// quote combines the current results for a feed. The caller must hold f.mu while requests are in flight.
-func (f *fetch) quote(fd *feed) price.Quote {
+func (f *fetch) newQuote(fd *feed) price.Quote {
 	recording := f.recording.Load()
 	q := price.Quote{
 		Pair:     fd.Pair,
@@ -177,9 +140,13 @@ func (f *fetch) quote(fd *feed) price.Quote {
 		MadeUp:   fd.usesExchange && recording != nil && *recording != fd.Pair,
 	}
 	for i, r := range fd.routes {
-		q.Sources[i] = f.results[r.source][r.listing]
+		q.Sources[i] = f.results[r.listing]
+		q.Sources[i].Source = r.source.Name
+		if !r.listing.isTraded {
+			q.Sources[i].Err = price.ErrNoSuchPair
+		}
 		if r.leg != nil {
-			convert(&q.Sources[i], r.listing.pair, f.legQuote(r.leg))
+			convert(&q.Sources[i], r.listing.pair, f.quote(r.leg))
 		}
 	}
 	q.Price, q.Err = fd.decide(q.Sources, f.MaxDeviation)
@@ -197,13 +164,6 @@ func (f *fetch) quote(fd *feed) price.Quote {
 		q.At = chosen.Conversion.Leg.At
 	}
 	return q
-}
-
-func (f *fetch) legQuote(leg *feed) *price.Quote {
-	if f.legQuotes[leg] == nil {
-		f.legQuotes[leg] = new(f.quote(leg))
-	}
-	return f.legQuotes[leg]
 }
 
 // convert turns a source's result for a market into a result in the leg's other currency.

@@ -338,7 +338,7 @@ func TestLegsComeFirst(t *testing.T) {
 // for long.
 func TestSlowSourceOfOnePair(t *testing.T) {
 	t.Parallel()
-	for delay, want := range map[time.Duration]string{2 * time.Second: "2s 600", time.Hour: "3s 0"} {
+	for delay, want := range map[time.Duration]string{2 * time.Second: "2s 600", time.Hour: "5s 0"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBooks("coinbase: ETH-USD=3000; binance: BNB-USDT=600")
 			c := withFeeds(t, source.Config{Sources: []string{"coinbase"}}, "pairs: {BNB-USDT: {sources: [binance]}}")
@@ -356,13 +356,13 @@ func TestSlowSourceOfOnePair(t *testing.T) {
 	}
 }
 
-// A fetch waits for a slow source if the price is new or has jumped, and nothing independent confirms it.
+// A fetch waits for a slow source if nothing independent confirms the price.
 func TestSlowSourceCanContradict(t *testing.T) {
 	t.Parallel()
 	slowKraken := func(b *books) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasPrefix(r.URL.Path, "/kraken/") {
-				global.Wait(r.Context(), 2*time.Second)
+				global.Wait(r.Context(), 4*time.Second)
 			}
 			b.ServeHTTP(w, r)
 		}

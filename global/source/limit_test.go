@@ -31,10 +31,10 @@ func live(s *sources) http.HandlerFunc {
 	}
 }
 
-// newStandIn returns a market with the default GP_CLOCKSKEW whose GP_PRICEURL is a handler.
+// newStandIn returns a market whose GP_PRICEURL is a handler.
 func newStandIn(t *testing.T, names []string, handler http.HandlerFunc) *world {
 	t.Helper()
-	return newWorld(t, source.Config{Sources: names, ClockSkew: 5 * time.Second}, handler)
+	return newWorld(t, source.Config{Sources: names}, handler)
 }
 
 // newExchanges returns a market that takes a handler for the exchanges themselves.
@@ -141,7 +141,7 @@ func TestSharedAddress(t *testing.T) {
 
 func TestSpreading(t *testing.T) {
 	t.Parallel()
-	const s, ms = time.Second, time.Millisecond
+	const s = time.Second
 	for name, c := range map[string]struct {
 		pairs       int
 		round, skew time.Duration
@@ -151,14 +151,14 @@ func TestSpreading(t *testing.T) {
 	}{
 		"one pair":                 {1, 30 * s, 5 * s, source.Fault{}, 0, 1},
 		"one pair in short rounds": {1, s, 5 * s, source.Fault{}, 0, 1},
-		"one pair, silent":         {1, 30 * s, 5 * s, source.Fault{Silent: true}, 500 * ms, 0},
+		"one pair, silent":         {1, 30 * s, 5 * s, source.Fault{Silent: true}, 2 * s, 0},
 		"two pairs":                {2, 30 * s, 5 * s, source.Fault{}, 2 * s, 2},
 		"more than fit":            {6, 30 * s, 5 * s, source.Fault{}, 6 * s, 4},
 		"a short round":            {4, 10 * s, 5 * s, source.Fault{}, 4 * s, 3},
 		"peers want fresh prices":  {4, 30 * s, s, source.Fault{}, 2 * s, 2},
-		"very many":                {100, 30 * s, 5 * s, source.Fault{}, 500 * ms, 1},
+		"very many":                {100, 30 * s, 5 * s, source.Fault{}, 0, 1},
 		"four pairs, silent":       {4, 30 * s, 5 * s, source.Fault{Silent: true}, 2 * s, 0},
-		"four pairs, errors":       {4, 30 * s, 5 * s, source.Fault{Status: 502}, 500 * ms, 0},
+		"four pairs, errors":       {4, 30 * s, 5 * s, source.Fault{Status: 502}, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -215,7 +215,7 @@ func TestUrgentPairFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pairs := somePairs(20)
-		all, fewer := newSources(t, pairs...), newSources(t, slices.Delete(slices.Clone(pairs), 7, 8)...)
+		all, fewer := newSources(t, pairs...), newSources(t, slices.Delete(slices.Clone(pairs), 17, 18)...)
 		w := newExchanges(t, defaults, func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasPrefix(r.URL.Path, "/kraken/") {
 				live(fewer)(w, r)
@@ -230,28 +230,99 @@ func TestUrgentPairFirst(t *testing.T) {
 	})
 }
 
-// Rounds that are shorter than the gap get one request each, until the source refuses one.
-func TestStrictAfterRefusal(t *testing.T) {
+// Rounds that are shorter than the gap get one request each, but a rate-limit error is followed by the full gap.
+func TestRateLimitErrorEnforcesGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		well := live(newSources(t, "ETH-USD"))
-		handler := well
-		w := newStandIn(t, []string{"kraken"}, func(w http.ResponseWriter, r *http.Request) { handler(w, r) })
-		requests := func(rounds int) (n int) {
-			for range rounds {
+		healthy := live(newSources(t, "ETH-USD"))
+		var handler http.HandlerFunc
+		w := newExchanges(t, []string{"kraken"}, func(w http.ResponseWriter, r *http.Request) { handler(w, r) })
+		var requests [3]int
+		for i, phase := range []http.HandlerFunc{healthy, answering(200, `{"error":["EGeneral:Too many requests"]}`), healthy} {
+			handler = phase
+			for range 20 {
 				_, _ = w.round(t, time.Second, "ETH-USD")
-				n += len(w.requests)
+				requests[i] += len(w.requests)
 			}
-			return n
 		}
-		before := requests(20)
-		handler = answering(200, `{"error":["EGeneral:Too many requests"]}`)
-		refused := requests(4)
-		handler = well
-		after := requests(20)
-		<-time.After(time.Hour)
-		if got := fmt.Sprint(before, refused, after, requests(20)); got != "20 1 5 20" {
-			t.Errorf("requests before, during and after the refusal, and an hour later: %s", got)
+		if want := [3]int{20, 5, 20}; requests != want {
+			t.Errorf("requests in 20 s before, during and after the errors: got %d, want %d", requests, want)
+		}
+	})
+}
+
+// A server at GP_PRICEURL gets requests that don't fit in a round at once, until it shows that it has a limit.
+func TestProxyIsPacedAfterRateLimitError(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		pairs := somePairs(8)
+		limit := &gemini{next: live(newSources(t, pairs...))}
+		w := newStandIn(t, defaults, limit.ServeHTTP)
+		for range 5 {
+			_, _ = w.round(t, 15*time.Second, pairs...)
+		}
+		if limit.refused != 2 || len(w.answered(3)) != 4 {
+			t.Errorf("%d requests were rejected and the last round has %s; want 2, and four pairs", limit.refused, w.answered(3))
+		}
+	})
+}
+
+// A pair without a price is fetched in each of a round's 20 attempts. A source that keeps rejecting requests must
+// not get more of them than a healthy one, or the node would lock itself out of a metered API.
+func TestRejectingSourceIsBackedOff(t *testing.T) {
+	t.Parallel()
+	const attempt, attempts = 30 * time.Second, 20
+	for name, rejection := range map[string]http.HandlerFunc{
+		"401":                   answering(401, ""),
+		"403":                   answering(403, ""),
+		"429":                   answering(429, ""),
+		"a limit in status 200": answering(200, `{"note": "Our standard API rate limit is 25 requests per day."}`),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				handler := rejection
+				w := apiWorld(t, "price: $.nav", func(w http.ResponseWriter, r *http.Request) { handler(w, r) })
+				w.Interval = attempts * attempt
+				var requests [3]int
+				for i := range len(requests) * attempts {
+					_, _ = w.round(t, attempt, "ACME-USD")
+					requests[i/attempts] += len(w.requests)
+				}
+				if want := [3]int{6, 1, 1}; requests != want {
+					t.Errorf("requests per round: got %d, want %d", requests, want)
+				}
+				handler = answering(200, `{"nav": 7}`)
+				w.expect(t, "ACME-USD", "7")
+
+				// After a recovery, a single rejection costs one attempt and not the round.
+				handler = rejection
+				_, _ = w.round(t, attempt, "ACME-USD")
+				handler = answering(200, `{"nav": 8}`)
+				w.expect(t, "ACME-USD", "8")
+			})
+		})
+	}
+}
+
+// An API plan that excludes one pair doesn't cost the others their requests.
+func TestRejectedPairDoesNotPauseSource(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := withFeeds(t, source.Config{Sources: []string{"api"}, Interval: time.Minute},
+			`sources: {api: {url: "http://api.test/{BASE}", price: $.nav}}`)
+		w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/A0" {
+				w.WriteHeader(http.StatusForbidden)
+			}
+			fmt.Fprint(w, `{"nav": 7}`)
+		})
+		for round := range 5 {
+			_, err := w.round(t, 30*time.Second, "A0-USD", "A1-USD")
+			if got := w.quotes["A1-USD"].Price.String(); got != "7" {
+				t.Errorf("round %d: A1-USD is %s (%v), want 7", round, got, err)
+			}
+			_, _ = w.round(t, 30*time.Second, "A0-USD")
 		}
 	})
 }
@@ -309,8 +380,7 @@ func TestUnknownPairInOneCall(t *testing.T) {
 	})
 }
 
-// A source is left alone for as long as it demands, up to a day, and counts as an error in each round. Then
-// it gets one request, and the others only if it answers that one.
+// A source is left alone for as long as it demands, up to a day, and counts as an error in each round.
 func TestRetryAfter(t *testing.T) {
 	t.Parallel()
 	const round, day = 20 * time.Minute, 24 * time.Hour
@@ -343,11 +413,6 @@ func TestRetryAfter(t *testing.T) {
 						t.Fatalf("asked %q for %s: %v, %v", w.requests, took, err, w.errs)
 					}
 				}
-				s.header = http.Header{"Retry-After": {"1200"}}
-				_, _ = w.round(t, round, pairs...)
-				if len(w.requests) != 1 {
-					t.Errorf("after the wait it is asked %q", w.requests)
-				}
 				clear(s.faults)
 				if _, err := w.round(t, round, pairs...); err != nil {
 					t.Errorf("when it answers again: %v", err)
@@ -374,7 +439,7 @@ func TestRetryAfterWithoutWait(t *testing.T) {
 	}
 }
 
-// A source that is down is an error in each round, also while it rests.
+// A source that is down is an error in each round.
 func TestErrorInEachRound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -389,8 +454,8 @@ func TestErrorInEachRound(t *testing.T) {
 				t.Errorf("round %d: %v", i, w.errs)
 			}
 		}
-		if asked != 5 {
-			t.Errorf("asked %d times", asked)
+		if asked != 20 {
+			t.Errorf("got %d requests in 20 rounds, want 20", asked)
 		}
 	})
 }
@@ -411,7 +476,7 @@ func TestLateStart(t *testing.T) {
 // Where prices depend on a source with a limit, a failed or slow request does not cost the other pairs.
 func TestSpreadingOutlastsFaults(t *testing.T) {
 	t.Parallel()
-	const always, slow = 100, 2500 * time.Millisecond
+	const always, slow = 100, 2400 * time.Millisecond
 	for name, c := range map[string]struct {
 		open     func(*testing.T, []string, http.HandlerFunc) *world
 		source   string
@@ -423,7 +488,7 @@ func TestSpreadingOutlastsFaults(t *testing.T) {
 		"a broken pair":             {newExchanges, "gemini", "a1", always, 0, 3},
 		"a lost request":            {newExchanges, "coinbase-exchange", "a1", 1, 0, 4},
 		"a lost last request":       {newExchanges, "coinbase-exchange", "a3", 1, 0, 4},
-		"slow answers":              {newExchanges, "gemini", "", 0, slow, 3},
+		"slow answers":              {newExchanges, "gemini", "", 0, slow, 4},
 		"a stand-in's broken pair":  {newStandIn, "gemini", "a1", always, 0, 3},
 		"a stand-in's lost request": {newStandIn, "gemini", "a1", 1, 0, 4},
 		"a slow stand-in":           {newStandIn, "gemini", "", 0, slow, 4},

@@ -76,6 +76,7 @@ func newWorld(t *testing.T, c source.Config, handler http.HandlerFunc) *world {
 	}
 	go func() { _ = server.Serve(l) }() // ends with Close
 	c.URL, c.MaxDeviation = "http://127.0.0.1/", 10_000
+	c.ClockSkew = 5 * time.Second
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -131,27 +132,28 @@ func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
 const usd = `{"data":{"currency":"ETH","rates":{"USD":"3280.25"}}}`
 
-// TestBrokenAnswers has what can be wrong with any server. It is asked again and again, but ever more seldom.
+// TestBrokenAnswers covers what can be wrong with any server. Only what may be transient is retried.
 func TestBrokenAnswers(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		handler http.HandlerFunc
 		cause   source.Cause
 		want    string
+		tries   int
 	}{
-		"500":              {answering(500, "oops"), source.CauseStatus, "status 500 Internal Server Error"},
-		"204":              {answering(204, ""), source.CauseStatus, "status 204 No Content"},
-		"a redirect":       {http.RedirectHandler("/good", http.StatusFound).ServeHTTP, source.CauseStatus, "status 302 Found"},
-		"a hang":           {hang, source.CauseTimeout, "timed out"},
-		"a hang half-way":  {hangHalfway, source.CauseTimeout, "timed out"},
-		"a cut connection": {cut, source.CauseUnreachable, "coinbase: EOF"},
-		"a short answer":   {short, source.CauseUnreachable, "read response: unexpected EOF"},
-		"a large body":     {answering(200, strings.Repeat(" ", source.MaxBody+1)), source.CauseMalformed, "larger than 4194304 bytes"},
-		"a large header":   {largeHeader, source.CauseUnreachable, "header"},
-		"HTML":             {answering(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in response "<!DOCTYPE`},
-		"half of it":       {answering(200, usd[:30]), source.CauseMalformed, "no prices"},
-		"more than it":     {answering(200, usd+"x"), source.CauseMalformed, "no prices"},
-		"null":             {answering(200, "null"), source.CauseMalformed, "no prices"},
+		"500":              {answering(500, "oops"), source.CauseStatus, "status 500 Internal Server Error", 3},
+		"204":              {answering(204, ""), source.CauseStatus, "status 204 No Content", 1},
+		"a redirect":       {http.RedirectHandler("/good", http.StatusFound).ServeHTTP, source.CauseStatus, "status 302 Found", 1},
+		"a hang":           {hang, source.CauseTimeout, "timed out", 2},
+		"a hang half-way":  {hangHalfway, source.CauseTimeout, "timed out", 2},
+		"a cut connection": {cut, source.CauseUnreachable, "coinbase: EOF", 3},
+		"a short answer":   {short, source.CauseUnreachable, "read response: unexpected EOF", 3},
+		"a large body":     {answering(200, strings.Repeat(" ", source.MaxBody+1)), source.CauseMalformed, "larger than 4194304 bytes", 1},
+		"a large header":   {largeHeader, source.CauseUnreachable, "header", 3},
+		"HTML":             {answering(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in response "<!DOCTYPE`, 3},
+		"half of it":       {answering(200, usd[:30]), source.CauseMalformed, "no prices", 3},
+		"more than it":     {answering(200, usd+"x"), source.CauseMalformed, "no prices", 3},
+		"null":             {answering(200, "null"), source.CauseMalformed, "no prices", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -161,8 +163,8 @@ func TestBrokenAnswers(t *testing.T) {
 				if !errors.Is(err, source.ErrSource) || source.CauseOf(err) != c.cause || !strings.Contains(err.Error(), c.want) {
 					t.Errorf("Fetch = %v (%s); want %q (%s)", err, source.CauseOf(err), c.want, c.cause)
 				}
-				if n := len(w.requests); n < 5 || n > 9 || len(w.errs) < n-1 || source.CauseOf(w.errs[0]) != c.cause {
-					t.Errorf("%d requests, failures %v", len(w.requests), w.errs)
+				if n := len(w.requests); n != c.tries || len(w.errs) < n-1 || source.CauseOf(w.errs[0]) != c.cause {
+					t.Errorf("got %d requests with the failures %v, want %d", n, w.errs, c.tries)
 				}
 			})
 		})

@@ -55,7 +55,7 @@ func (e *Exchange) parseResponse(
 	case status != http.StatusOK:
 		return nil, statusError(status)
 	}
-	return nil, newRequestError(CauseMalformed, "no prices in response %.100q", body)
+	return nil, newServerFault("no prices in response %.100q", body)
 }
 
 // isUnknownPair reports whether a response means that the exchange does not list the pair. The status alone

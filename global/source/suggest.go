@@ -54,7 +54,7 @@ func (m *Market) Suggest(ctx context.Context, quotes []price.Quote) map[price.Pa
 	}
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
-	f := trial.queryAll(ctx, candidates)
+	f := trial.collect(ctx, candidates)
 	for _, fd := range candidates {
 		if advice[fd.Pair] == "" {
 			advice[fd.Pair] = f.describeConversion(fd)

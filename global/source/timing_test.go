@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -55,8 +54,8 @@ func (w *world) asked(name string) (n int) {
 	return n
 }
 
-// TestWaits: a dead or slow source delays no price by more than half a second.
-func TestWaits(t *testing.T) {
+// A hanging source delays a confirmed price by two seconds, and an unconfirmed one by five.
+func TestHowLongFetchWaits(t *testing.T) {
 	t.Parallel()
 	const ms, never = time.Millisecond, time.Hour
 	for name, c := range map[string]struct {
@@ -65,12 +64,14 @@ func TestWaits(t *testing.T) {
 		took   time.Duration // of the fetch; never: there is no price
 	}{
 		"first, all answer":        {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
-		"first, one is slow":       {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 900 * ms}, 600 * ms},
+		"first, one is slow":       {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 900 * ms}, 900 * ms},
+		"first, one is silent":     {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, never}, 2000 * ms},
+		"first, confirmed late":    {source.First, [4]time.Duration{100 * ms, 3000 * ms, never, never}, 3000 * ms},
 		"first, the first is slow": {source.First, [4]time.Duration{900 * ms, 100 * ms, 100 * ms, 100 * ms}, 900 * ms},
-		"first, it is alone":       {source.First, [4]time.Duration{100 * ms, never, never, never}, 600 * ms},
+		"first, it is alone":       {source.First, [4]time.Duration{100 * ms, never, never, never}, 5000 * ms},
 		"first, it is silent":      {source.First, [4]time.Duration{never, 100 * ms, 100 * ms, 100 * ms}, never},
 		"median, all answer":       {source.Median, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
-		"median, one is silent":    {source.Median, [4]time.Duration{never, 800 * ms, 100 * ms, 100 * ms}, 1300 * ms},
+		"median, one is silent":    {source.Median, [4]time.Duration{never, 800 * ms, 100 * ms, 100 * ms}, 2000 * ms},
 		"median, two are silent":   {source.Median, [4]time.Duration{never, never, 100 * ms, 100 * ms}, never},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -78,13 +79,12 @@ func TestWaits(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := newSources(t, "ETH-USD")
 				w := newWorld(t, source.Config{Sources: defaults, Rule: c.rule}, s.ServeHTTP)
-				_, _ = w.fetch(t, "ETH-USD") // until the sources have agreed once, a fetch waits longer
 				for i, name := range defaults {
 					s.delays[name] = c.delays[i]
 				}
 				took, err := w.fetch(t, "ETH-USD")
 				if c.took == never && err == nil || c.took != never && (took != c.took || err != nil) {
-					t.Errorf("it took %s: %v", took, err)
+					t.Errorf("took %s with the error %v, want %s", took, err, c.took)
 				}
 				if at := w.quotes["ETH-USD"].At; err == nil && (at.After(time.Now()) || at.Before(time.Now().Add(-took))) {
 					t.Errorf("the price is of %s, now it is %s", at, time.Now())
@@ -115,10 +115,10 @@ func TestReason(t *testing.T) {
 	})
 }
 
-// TestLostRequest: one lost request costs no price, however short the attempt is.
+// One lost request costs no price if the attempt has time for a retry after the timeout.
 func TestLostRequest(t *testing.T) {
 	t.Parallel()
-	for _, left := range []time.Duration{750 * time.Millisecond, 4 * time.Second, 11 * time.Second, 22 * time.Second} {
+	for _, left := range []time.Duration{11 * time.Second, 22 * time.Second} {
 		t.Run(left.String(), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -143,50 +143,54 @@ func TestLostRequest(t *testing.T) {
 	}
 }
 
-// TestOutage: a price that lacks a source at first still comes in the same attempt, perhaps the only one of its round. It
-// is then no older than its peers take it, though the other source answered long ago.
-func TestOutage(t *testing.T) {
+// A transient error of the only other source doesn't keep it from vetoing, even if its limit delays the retry.
+func TestRetryCanVeto(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s, began := newSources(t, "ETH-USD"), time.Now()
-		w := newWorld(t, source.Config{Sources: defaults[:2], Minimum: 2}, func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/kraken/") && time.Since(began) < 8*time.Second {
-				w.WriteHeader(http.StatusBadGateway)
-				return
-			}
-			s.ServeHTTP(w, r)
-		})
-		for range 2 { // it needs no rest then
-			_, err := w.fetch(t, "ETH-USD")
-			if age := time.Since(w.quotes["ETH-USD"].At); err != nil || age > 5*time.Second || len(w.requests) > 11 {
-				t.Errorf("after %d requests, %s old: %v", len(w.requests), age, err)
-			}
-		}
+		b := newBooks("coinbase: ETH-USD=3000000; kraken: down")
+		time.AfterFunc(time.Second, func() { b.set("kraken", "ETH-USD=3000") })
+		newExchanges(t, defaults[:2], b.ServeHTTP).expect(t, "ETH-USD", "kraken contradicts coinbase")
 	})
 }
 
-// TestShortAttempt: a source comes when too little time is left to ask all again. An old price is better than none.
-func TestShortAttempt(t *testing.T) {
+// The other exchanges are healthy, but respond later than Coinbase in round after round. Then Coinbase jumps.
+func TestJumpIsCheckedAfterSlowRounds(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s, asked := newSources(t, "ETH-USD"), 0
-		w := newWorld(t, source.Config{Sources: defaults[:2], Minimum: 2}, func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/kraken/") {
-				asked++
-				if asked != 2 {
-					w.Header().Set("Retry-After", "7")
-					w.WriteHeader(http.StatusServiceUnavailable)
-					return
+	for _, delay := range []time.Duration{800 * time.Millisecond, 4 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBooks("coinbase kraken bitstamp gemini: ETH-USD=3000")
+			w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+				if !strings.HasPrefix(r.URL.Path, "/coinbase/") {
+					global.Wait(r.Context(), delay)
 				}
+				b.ServeHTTP(w, r)
+			})
+			for range 20 {
+				w.expect(t, "ETH-USD", "3000")
+				<-time.After(15 * time.Second)
 			}
-			s.ServeHTTP(w, r)
+			b.set("coinbase", "ETH-USD=3000000")
+			w.expect(t, "ETH-USD", "disagree")
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), 7500*time.Millisecond) // of an attempt of 10 s
-		defer cancel()
-		if err := w.Fetch(ctx, []price.Pair{"ETH-USD"}, func(price.Quote) {}); err != nil || asked != 2 {
-			t.Errorf("kraken was asked %d times: %v", asked, err)
-		}
-	})
+	}
+}
+
+// The other exchange was down or didn't list the pair for some rounds, and has recovered when the primary jumps.
+func TestJumpIsCheckedAfterShortOutage(t *testing.T) {
+	t.Parallel()
+	for _, outage := range []string{"down", ""} {
+		synctest.Test(t, func(t *testing.T) {
+			b := newBooks("coinbase: ETH-USD=3000; kraken:" + outage)
+			w := newWorld(t, source.Config{Sources: defaults[:2]}, b.ServeHTTP)
+			for range 10 {
+				w.expect(t, "ETH-USD", "3000")
+				<-time.After(15 * time.Second)
+			}
+			b.set("kraken", "ETH-USD=3000")
+			b.set("coinbase", "ETH-USD=3000000")
+			w.expect(t, "ETH-USD", "kraken contradicts coinbase")
+		})
+	}
 }
 
 // TestManyPairsWithLiars: two of four sources lie together. Gemini is asked for eight of the pairs only, but the liars
@@ -223,55 +227,6 @@ func TestManyPairsWithLiars(t *testing.T) {
 	})
 }
 
-// TestRest: "a source that failed five times rests for five minutes", but not if there is no price without it.
-func TestRest(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		s := newSources(t, "ETH-USD")
-		retryAfter := "0"
-		w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
-			w.Header().Set("Retry-After", retryAfter)
-			s.ServeHTTP(w, r)
-		})
-		s.faults["gemini"] = source.Fault{Status: http.StatusInternalServerError}
-		asked := 0
-		for range 20 {
-			_, _ = w.fetch(t, "ETH-USD")
-			asked += w.asked("gemini")
-			<-time.After(10 * time.Second)
-		}
-		took, err := w.fetch(t, "ETH-USD")
-		text := fmt.Sprint(w.quotes["ETH-USD"].Sources[3].Err)
-		if asked < 5 || asked > 7 || took != 0 || err != nil || !strings.Contains(text, "circuit breaker is open") || !strings.Contains(text, "status 500") {
-			t.Errorf("asked %d times, then it took %s: %v, %s", asked, took, err, text)
-		}
-		retryAfter = "1" // otherwise chance decides how often the next fetch fails
-		<-time.After(5 * time.Minute)
-		if _, err := w.fetch(t, "ETH-USD"); err != nil || w.asked("gemini") == 0 { // one more failure is no reason for another rest
-			t.Errorf("after its rest: %v, asked %q", err, w.requests)
-		}
-		retryAfter = "0"
-		<-time.After(time.Second)
-		s.faults["gemini"] = source.Fault{}
-		if _, err := w.fetch(t, "ETH-USD"); err != nil || w.quotes["ETH-USD"].Sources[3].Err != nil {
-			t.Errorf("after its rest: %v", w.quotes["ETH-USD"])
-		}
-		for _, name := range defaults { // the network is away for an hour
-			s.faults[name] = source.Fault{Status: http.StatusBadGateway}
-		}
-		for range 120 {
-			if _, err := w.fetch(t, "ETH-USD"); err == nil || w.asked("coinbase") == 0 {
-				t.Fatalf("%v, asked %q", err, w.requests)
-			}
-			<-time.After(20 * time.Second)
-		}
-		clear(s.faults)
-		if _, err := w.fetch(t, "ETH-USD"); err != nil || slices.ContainsFunc(defaults, func(name string) bool { return w.asked(name) == 0 }) {
-			t.Errorf("when it is back: %v, asked %q", err, w.requests)
-		}
-	})
-}
-
 // TestPartlyBroken: what a source refuses for one pair costs the others nothing.
 func TestPartlyBroken(t *testing.T) {
 	t.Parallel()
@@ -286,56 +241,14 @@ func TestPartlyBroken(t *testing.T) {
 		})
 		for range 20 {
 			took, err := w.fetch(t, "BTC-USD", "ETH-USD")
-			if w.quotes["ETH-USD"].Price.IsZero() || took > 500*time.Millisecond || !strings.Contains(err.Error(), "BTC-USD: coinbase: status 500") {
+			if w.quotes["ETH-USD"].Price.IsZero() || took > 2*time.Second || !strings.Contains(err.Error(), "BTC-USD: coinbase: status 500") {
 				t.Fatalf("after %s: %v", took, err)
 			}
 		}
 	})
 }
 
-// TestUnknownPairs: a pair that a source does not have is not asked for again for an hour.
-func TestUnknownPairs(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		few, all := newSources(t, "ETH-USD"), newSources(t, "ETH-USD", "BTC-USD")
-		w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/gemini/") {
-				few.ServeHTTP(w, r)
-			} else {
-				all.ServeHTTP(w, r)
-			}
-		})
-		for began := time.Now(); time.Since(began) < 61*time.Minute; <-time.After(time.Minute) {
-			want := 1
-			if passed := time.Since(began); passed == 0 || passed >= time.Hour {
-				want = 2
-			}
-			took, err := w.fetch(t, "ETH-USD", "BTC-USD")
-			if w.asked("gemini") != want || took != 0 || err != nil {
-				t.Errorf("after %s: asked %q, %v", time.Since(began), w.requests, err)
-			}
-		}
-	})
-}
-
-// TestPairMissingOnce: a pair that its only source forgets once is asked for again at once, though others have a price.
-func TestPairMissingOnce(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		few, all := newSources(t, "ETH-USD"), newSources(t, "ETH-USD", "BTC-USD")
-		now := few
-		w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
-			now.ServeHTTP(w, r)
-		})
-		for _, now = range []*sources{few, all} {
-			if _, err := w.fetch(t, "ETH-USD", "BTC-USD"); (err != nil) != (now == few) {
-				t.Error(err)
-			}
-		}
-	})
-}
-
-// TestManyPairs: 100 pairs take no 100 requests, and no longer than one.
+// TestManyPairs: 100 pairs take a dozen requests, and about as long as one pair.
 func TestManyPairs(t *testing.T) {
 	t.Parallel()
 	for _, rule := range []source.Rule{source.First, source.Median} {
@@ -354,7 +267,7 @@ func TestManyPairs(t *testing.T) {
 					s.faults[silent] = source.Fault{Silent: true}
 					w := newWorld(t, source.Config{Sources: defaults, Rule: rule}, s.ServeHTTP)
 					took, err := w.fetch(t, pairs...)
-					if took > 1500*time.Millisecond || len(w.requests) > 12 || err != nil {
+					if took > 2300*time.Millisecond || len(w.requests) > 12 || err != nil {
 						t.Errorf("it took %s and %d requests: %v", took, len(w.requests), err)
 					}
 				})

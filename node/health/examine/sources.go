@@ -17,14 +17,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-const (
-	// sourceTimeout limits the fetch, which would otherwise keep retrying.
-	sourceTimeout = 6 * time.Second
-	// spreadTimeout applies instead when there are several pairs, because rate limits may spread out the
-	// requests. It also gives a slow custom source as much time as a node does.
-	spreadTimeout = 11 * time.Second
-)
-
 // checkSources fetches all pairs once, and lists each source's response.
 func (e *examination) checkSources(ctx context.Context) []health.Check {
 	policy := node.Policy(e.cfg)
@@ -34,14 +26,8 @@ func (e *examination) checkSources(ctx context.Context) []health.Check {
 	}
 	market := node.Market(e.cfg, e.now, nil)
 	defer market.Close()
-	timeout := sourceTimeout
-	if len(e.cfg.Pairs) > 1 || e.cfg.Feeds != nil {
-		timeout = spreadTimeout
-	}
-	fetching, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	var quotes []price.Quote
-	err := market.Fetch(fetching, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
+	err := market.Fetch(ctx, e.cfg.Pairs, func(q price.Quote) { quotes = append(quotes, q) })
 	snapshot := health.Snapshot{Source: health.SourceOf(&policy, e.now(), e.cfg.Pairs, quotes, err)}
 	check := health.Judge("price", snapshot)
 	if missing := snapshot.Source.Missing; len(missing) > 0 {

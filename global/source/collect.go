@@ -1,0 +1,338 @@
+package source
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/price"
+)
+
+const (
+	// grace is how long a fetch waits for a response that only confirmed prices depend on. Gemini queues the
+	// requests of four nodes for about that long.
+	grace = 2 * time.Second
+	// maxWindow is the longest time over which a fetch sends requests. It is enough for four requests to Gemini.
+	maxWindow = 6500 * time.Millisecond
+	// maxRequests is the maximum number of requests to one source per fetch, excluding retries.
+	maxRequests = 8
+)
+
+// retryDelays are the pauses before a request's retries.
+var retryDelays = []time.Duration{250 * time.Millisecond, time.Second}
+
+// fetch collects the responses of one attempt. Only the atomic fields are shared with the requests' goroutines.
+type fetch struct {
+	*Market
+	wanted []*feed
+	began  time.Time
+	window time.Duration // how long after began a request may still be sent
+	queues []*queue
+
+	results   map[*listing]price.SourcePrice
+	responses int                        // requests that have returned or failed
+	recorded  atomic.Bool                // a source reported that its prices are recorded
+	recording atomic.Pointer[price.Pair] // the pair that a source has recorded; all others are synthetic
+
+	// These fields are computed from results on demand, and are nil after a change.
+	quotes map[*feed]*price.Quote
+	needed map[*listing]bool // the listings that a missing or unconfirmed price depends on
+}
+
+// queue holds a fetch's requests to one source.
+type queue struct {
+	*source
+	unsent    []*try
+	inFlight  []*try
+	sent      int // requests so far, excluding retries
+	lastSent  time.Time
+	notBefore time.Time // after a failure
+	fits      bool      // paced requests would all fit in a whole round, and none has failed
+	onDemand  bool      // only needed requests are sent, because the source has failed or can't serve them all
+	skipped   error     // the result of a request that is never sent
+	succeeded bool      // a request has succeeded
+	rejection error     // the error with which the source rejected a request
+}
+
+// try is one sending of a request, and its outcome.
+type try struct {
+	request
+	queue   *queue
+	retries int
+	sentAt  time.Time
+	results []price.SourcePrice
+	err     *requestError
+}
+
+// windowFor returns for how long a fetch may send requests, given the time that it has.
+func windowFor(left time.Duration) time.Duration { return min(maxWindow, left*3/5) }
+
+// maxAging returns for how long a fetch may send requests once a price has arrived. Peers ignore a price older than
+// GP_CLOCKSKEW + 5 s, and this leaves 1.5 s after the deadline to publish it.
+func (m *Market) maxAging() time.Duration { return m.ClockSkew + 1500*time.Millisecond }
+
+// deadline gives the last request in the window its grace period.
+func (f *fetch) deadline() time.Time { return f.began.Add(f.window + grace) }
+
+// collect sends the planned requests. It returns at the deadline, or as soon as no request is needed or within its
+// grace period.
+func (m *Market) collect(ctx context.Context, wanted []*feed) *fetch {
+	f := &fetch{Market: m, wanted: wanted, began: time.Now(), window: maxWindow, results: map[*listing]price.SourcePrice{}}
+	if end, bounded := ctx.Deadline(); bounded {
+		f.window = windowFor(end.Sub(f.began))
+	}
+	for s, requests := range plan(wanted) {
+		f.queues = append(f.queues, f.newQueue(s, requests))
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	done := make(chan *try)
+	for now := f.began; ctx.Err() == nil && now.Before(f.deadline()); now = time.Now() {
+		for _, q := range f.queues {
+			f.sendDue(ctx, q, now, done)
+		}
+		if !f.isWaiting(now) {
+			break
+		}
+		select {
+		case t := <-done:
+			f.record(t)
+		case <-time.After(time.Until(f.nextEvent(now))):
+		case <-ctx.Done():
+		}
+	}
+	cancel()
+	for slices.ContainsFunc(f.queues, func(q *queue) bool { return len(q.inFlight) > 0 }) {
+		f.record(<-done)
+	}
+	for _, q := range f.queues {
+		f.finish(q)
+	}
+	return f
+}
+
+// newQueue queues a source's requests. Until a pair has a response, it counts as failed at that source.
+func (f *fetch) newQueue(s *source, requests []request) *queue {
+	pacing := time.Duration(min(len(requests), maxRequests)-1) * s.Limit.Gap()
+	fits := pacing <= min(f.maxAging(), max(f.window, windowFor(f.Interval*3/4)))
+	q := &queue{
+		source:   s,
+		fits:     fits,
+		onDemand: len(requests) > maxRequests,
+		skipped:  errTimeout,
+	}
+	if s.retryAt.After(f.began) {
+		q.onDemand, q.skipped = true, s.reason
+	}
+	f.enqueue(q, requests)
+	return q
+}
+
+func (f *fetch) enqueue(q *queue, requests []request) {
+	for _, r := range requests {
+		q.unsent = append(q.unsent, &try{request: r, queue: q})
+		f.setError(r, errTimeout)
+	}
+}
+
+// gap returns the interval to keep between a queue's requests. The server at Config.URL may be a proxy for the
+// exchange or a mock without limits, so until it returns a rate-limit error, it is paced only if that costs no price.
+func (f *fetch) gap(q *queue) time.Duration {
+	if f.URL != "" && (f.recorded.Load() || (!q.fits && !q.hasLimit)) {
+		return 0
+	}
+	return q.Limit.Gap()
+}
+
+// turn returns when a source may get its next request.
+func (f *fetch) turn(q *queue) time.Time {
+	return slices.MaxFunc([]time.Time{q.lastSent.Add(f.gap(q)), q.notBefore, q.retryAt}, time.Time.Compare)
+}
+
+// sendDue sends the requests whose turn has come.
+func (f *fetch) sendDue(ctx context.Context, q *queue, now time.Time, done chan<- *try) {
+	for !f.turn(q).After(now) {
+		i := f.pick(q)
+		if i < 0 {
+			return
+		}
+		t := q.unsent[i]
+		q.unsent, q.inFlight = slices.Delete(q.unsent, i, i+1), append(q.inFlight, t)
+		t.sentAt, q.lastSent = now, now
+		go func() {
+			t.results, t.err = f.send(ctx, q.source, t.request)
+			done <- t
+		}()
+		if t.retries == 0 {
+			q.sent++
+		}
+		if q.sent == maxRequests {
+			f.skip(q, price.ErrNotAsked)
+		}
+	}
+}
+
+// pick returns the index of the unsent request to send next, or -1 if there is none. Needed requests come first. A
+// paced source gets the others only while it keeps up.
+func (f *fetch) pick(q *queue) int {
+	if len(q.unsent) == 0 || q.rejection != nil || f.turn(q).Sub(f.began) > f.window {
+		return -1
+	}
+	i := slices.IndexFunc(q.unsent, f.isNeeded)
+	if i < 0 && !q.onDemand && (f.gap(q) == 0 || len(q.inFlight) == 0) {
+		return 0
+	}
+	return i
+}
+
+// isNeeded reports whether a missing or unconfirmed price depends on a request.
+func (f *fetch) isNeeded(t *try) bool {
+	if f.responses == 0 {
+		return true
+	}
+	if f.needed == nil {
+		f.needed = map[*listing]bool{}
+		for _, fd := range f.wanted {
+			if q := f.quote(fd); !isConfirmed(q.Sources, q.Price, f.MaxDeviation) {
+				for r := range fd.allRoutes {
+					f.needed[r.listing] = true
+				}
+			}
+		}
+	}
+	return slices.ContainsFunc(t.listings, func(l *listing) bool { return f.needed[l] })
+}
+
+func (f *fetch) graceEnd(t *try) time.Time { return t.sentAt.Add(min(grace, f.window)) }
+
+// isWaiting reports whether any response is still worth waiting for.
+func (f *fetch) isWaiting(now time.Time) bool {
+	isInGrace := func(t *try) bool { return f.graceEnd(t).After(now) }
+	hasRecent := func(q *queue) bool { return slices.ContainsFunc(q.inFlight, isInGrace) }
+	hasWork := func(q *queue) bool { return slices.ContainsFunc(q.inFlight, f.isNeeded) || f.pick(q) >= 0 }
+	return slices.ContainsFunc(f.queues, hasRecent) || slices.ContainsFunc(f.queues, hasWork)
+}
+
+// nextEvent returns the first time after now at which a turn comes, or a grace period or the fetch ends.
+func (f *fetch) nextEvent(now time.Time) time.Time {
+	events := []time.Time{f.deadline()}
+	for _, q := range f.queues {
+		events = append(events, f.turn(q))
+		for _, t := range q.inFlight {
+			events = append(events, f.graceEnd(t))
+		}
+	}
+	return slices.MinFunc(slices.DeleteFunc(events, func(at time.Time) bool { return !at.After(now) }), time.Time.Compare)
+}
+
+// record stores the outcome of a try, and queues the requests that follow from it.
+func (f *fetch) record(t *try) {
+	f.responses++
+	q := t.queue
+	q.inFlight = slices.DeleteFunc(q.inFlight, func(other *try) bool { return other == t })
+	singles := f.replacementsFor(t)
+	switch {
+	case len(singles) == len(t.listings): // the server doesn't know the bulk call, which isn't a failure
+	case t.err == nil:
+		q.succeeded, q.skipped = true, price.ErrNotAsked
+		f.setResults(t)
+	case t.err.cause == CauseTimeout && t.retries > 0: // the earlier error says more
+	default:
+		t.results = slices.Repeat([]price.SourcePrice{{Err: t.err}}, len(t.listings))
+		f.setResults(t)
+		f.handleFailure(t)
+	}
+	if len(singles) > 0 {
+		q.fits, q.onDemand = false, q.hasLimit
+		f.enqueue(q, singles)
+	}
+}
+
+// replacementsFor returns single requests for the pairs that a mock left out of its response to a bulk request.
+// Mocks written for release 64e38eb know only the single calls.
+func (f *fetch) replacementsFor(t *try) []request {
+	isDown := t.err != nil && (t.err.isRejection() || t.err.cause == CauseTimeout || t.err.status > http.StatusNotImplemented)
+	if !t.replaceable || f.URL == "" || f.recorded.Load() || isDown {
+		return nil
+	}
+	var missing []*listing
+	for i, l := range t.listings {
+		if t.err != nil || isUnlisted(t.results[i]) {
+			missing = append(missing, l)
+		}
+	}
+	return t.queue.groupByPath(t.queue.One, missing)
+}
+
+// handleFailure slows down if the source demands it, and queues a retry if that can help.
+func (f *fetch) handleFailure(t *try) {
+	q := t.queue
+	q.fits, q.onDemand, q.skipped = false, true, t.err
+	f.obey(q.source, t.err)
+	hasPrice := func(fd *feed) bool { return !f.quote(fd).Price.IsZero() }
+	switch {
+	case t.err.isRejection():
+		q.rejection = t.err
+	case !t.err.isTransient() || t.retries == len(retryDelays):
+	case t.err.cause == CauseTimeout && slices.ContainsFunc(f.wanted, hasPrice): // they have waited long enough
+	default:
+		q.notBefore = time.Now().Add(retryDelays[t.retries])
+		q.unsent = append(q.unsent, &try{request: t.request, queue: q, retries: t.retries + 1})
+	}
+}
+
+// finish settles a queue when the fetch is over.
+func (f *fetch) finish(q *queue) {
+	f.skip(q, q.skipped)
+	switch {
+	case q.succeeded:
+		q.rejectedSince = time.Time{}
+	case q.rejection != nil:
+		f.backOff(q.source, q.rejection)
+	case q.sent == 0 && q.retryAt.After(f.began) && f.Asked != nil:
+		f.Asked(q.Name, 0, q.reason) // the source is presumably still failing
+	}
+}
+
+// skip gives up on a queue's unsent requests, except for retries, which already have a result.
+func (f *fetch) skip(q *queue, err error) {
+	q.unsent = slices.DeleteFunc(q.unsent, func(t *try) bool {
+		if t.retries == 0 {
+			f.setError(t.request, err)
+		}
+		return t.retries == 0
+	})
+}
+
+func (f *fetch) setError(r request, err error) {
+	for _, l := range r.listings {
+		f.results[l] = price.SourcePrice{Err: err}
+	}
+	f.quotes, f.needed = nil, nil
+}
+
+// setResults stores the result for each pair of a request, and reports them to Config.Asked.
+func (f *fetch) setResults(t *try) {
+	var prices int
+	var failure error
+	for i, result := range t.results {
+		if result.Err == nil {
+			prices++
+		} else if !isUnlisted(result) {
+			failure = result.Err
+		}
+		result.Took = time.Since(f.began)
+		f.results[t.listings[i]] = result
+	}
+	f.quotes, f.needed = nil, nil
+	if prices > 0 {
+		f.window = min(f.window, time.Since(f.began)+f.maxAging())
+	} else if CauseOf(failure) == CauseMalformed { // the server may be a retired one
+		t.queue.client.CloseIdleConnections()
+	}
+	if f.Asked != nil {
+		f.Asked(t.queue.Name, prices, failure)
+	}
+}

@@ -1,0 +1,92 @@
+package source
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/gossip-price/gossip-price/global/input"
+)
+
+const (
+	// nodesPerAddress is how many nodes can share an IP address without exceeding an exchange's rate limit.
+	nodesPerAddress = 4
+	// maxRetryAfter caps the wait that a source can request with Retry-After.
+	maxRetryAfter = 24 * time.Hour
+)
+
+// Limit is an exchange's rate limit per IP address. The zero value means no limit.
+type Limit struct {
+	Requests int
+	Per      time.Duration
+}
+
+// Gap returns the minimum interval between a node's requests, assuming that four nodes share an IP address.
+func (l Limit) Gap() time.Duration {
+	if l.Requests == 0 {
+		return 0
+	}
+	return l.Per * nodesPerAddress / time.Duration(l.Requests)
+}
+
+// backoff is how a source has told the node to slow down. It is all that a Market remembers about a source.
+type backoff struct {
+	retryAt       time.Time // the source gets no request before then
+	reason        error     // why it doesn't
+	rejectedSince time.Time // since when it has rejected every request; zero if it hasn't
+	hasLimit      bool      // it has returned a rate-limit error, so it is not a mock without limits
+}
+
+// pause leaves a source alone for some time after an error.
+func (m *Market) pause(s *source, wait time.Duration, err error, why string) {
+	if until := time.Now().Add(wait); wait > 0 && until.After(s.retryAt) {
+		s.retryAt = until
+		s.reason = fmt.Errorf("%w; waiting until %s %s", err, input.FormatTime(m.Now().Add(wait)), why)
+	}
+}
+
+// obey pauses a source for as long as an error asks for.
+func (m *Market) obey(s *source, err *requestError) {
+	m.pause(s, err.retryAfter, err, "as requested by Retry-After")
+	if err.rateLimited {
+		s.hasLimit = true
+		m.pause(s, s.Limit.Gap(), err, "to keep its rate limit")
+	}
+}
+
+// backOff handles a fetch in which a source only rejected requests. The pause lasts as long as the rejections
+// have, so it doubles, but it ends just before the next round. A source that keeps rejecting requests therefore
+// gets as many as a healthy one, and one that recovers is back in the next round.
+func (m *Market) backOff(s *source, rejection error) {
+	if s.rejectedSince.IsZero() {
+		s.rejectedSince = time.Now()
+	}
+	if m.Interval > 0 {
+		untilNextRound := m.Interval - time.Duration(m.Now().UnixNano())%m.Interval
+		m.pause(s, min(time.Since(s.rejectedSince), untilNextRound-time.Second), rejection, "to back off")
+	}
+}
+
+var rateLimitText = regexp.MustCompile(`(?i)too many requests|rate limit|too frequent`)
+
+// isRateLimited reports whether a response without prices is a rate-limit error. Kraken and some APIs send those
+// with status 200.
+func isRateLimited(status int, body []byte) bool {
+	return status == http.StatusTooManyRequests || rateLimitText.Match(body)
+}
+
+// retryAfter returns the wait requested by the Retry-After header, capped at maxRetryAfter. A date is
+// measured from the response's Date header if there is one, because the two clocks may differ.
+func retryAfter(header http.Header, now time.Time) time.Duration {
+	text := strings.TrimSpace(header.Get("Retry-After"))
+	until, err := http.ParseTime(text)
+	if err != nil {
+		return min(parseSeconds(text), maxRetryAfter)
+	}
+	if date, err := http.ParseTime(header.Get("Date")); err == nil {
+		now = date
+	}
+	return min(max(until.Sub(now), 0), maxRetryAfter)
+}
