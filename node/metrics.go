@@ -184,7 +184,7 @@ func newCounters(r prometheus.Registerer, name, help, label string, values []str
 func newSourceErrors(r prometheus.Registerer, sources []string) *prometheus.CounterVec {
 	options := prometheus.CounterOpts{
 		Name: metricPrefix + "source_errors_total",
-		Help: "Failed requests to each source, plus one for each fetch skipped because the source told the node to wait.",
+		Help: "Failed requests to each source, plus one for each fetch that skips it because of Retry-After or backoff.",
 	}
 	counters := promauto.With(r).NewCounterVec(options, []string{"source", "cause"})
 	for _, name := range sources {

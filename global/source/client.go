@@ -47,13 +47,17 @@ func (f *fetch) send(ctx context.Context, s *source, r request) ([]price.SourceP
 	query := f.queryAPI
 	switch {
 	case s.custom == nil:
-		return f.queryExchange(ctx, s, r)
+		query = f.queryExchange
 	case s.custom.Contract != nil:
 		query = f.queryContract
 	}
+	began := time.Now()
 	results, failure := query(ctx, s, r)
 	switch {
 	case failure == nil:
+	case failure.cause == CauseTimeout: // how long the fetch waited depends on the round and the other sources
+		failure.error = fmt.Errorf("%w after %s", errTimeout, time.Since(began).Round(100*time.Millisecond))
+	case s.custom == nil:
 	case failure.rateLimited:
 		failure.remedy = "The API is rate limiting this node. Get a higher limit, or increase GP_FETCHPRICEINTERVAL."
 	case failure.cause == CauseStatus || failure.cause == CauseMalformed:

@@ -1,8 +1,8 @@
 package source
 
 import (
+	"cmp"
 	"context"
-	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// grace is how long a fetch waits for a response that only confirmed prices depend on. Gemini queues the
-	// requests of four nodes for about that long.
+	// grace is how long a fetch whose prices are all confirmed waits for the remaining responses, after the last
+	// request or response. Gemini queues the requests of four nodes for about that long.
 	grace = 2 * time.Second
 	// maxWindow is the longest time over which a fetch sends requests. It is enough for four requests to Gemini.
 	maxWindow = 6500 * time.Millisecond
@@ -21,25 +21,34 @@ const (
 )
 
 // retryDelays are the pauses before a request's retries.
-var retryDelays = []time.Duration{250 * time.Millisecond, time.Second}
+var retryDelays = []time.Duration{250 * time.Millisecond, time.Second, 2 * time.Second}
 
 // fetch collects the responses of one attempt. Only the atomic fields are shared with the requests' goroutines.
 type fetch struct {
 	*Market
-	wanted []*feed
-	began  time.Time
-	window time.Duration // how long after began a request may still be sent
-	queues []*queue
+	wanted   []*feed
+	began    time.Time
+	window   time.Duration // how long after began a request may still be sent
+	graceEnd time.Time
+	queues   []*queue
 
-	results   map[*listing]price.SourcePrice
-	responses int                        // requests that have returned or failed
-	recorded  atomic.Bool                // a source reported that its prices are recorded
-	recording atomic.Pointer[price.Pair] // the pair that a source has recorded; all others are synthetic
+	results   map[*listing]price.SourcePrice // a listing without a result counts as timed out
+	recorded  atomic.Bool                    // a source reported that its prices are recorded
+	recording atomic.Pointer[price.Pair]     // the pair that a source has recorded; all others are synthetic
 
 	// These fields are computed from results on demand, and are nil after a change.
 	quotes map[*feed]*price.Quote
-	needed map[*listing]bool // the listings that a missing or unconfirmed price depends on
+	needs  map[*listing]need
 }
+
+// need says how much a fetch depends on a response.
+type need int
+
+const (
+	optional need = iota // every price that uses it is confirmed
+	toConfirm
+	toPrice
+)
 
 // queue holds a fetch's requests to one source.
 type queue struct {
@@ -61,7 +70,6 @@ type try struct {
 	request
 	queue   *queue
 	retries int
-	sentAt  time.Time
 	results []price.SourcePrice
 	err     *requestError
 }
@@ -76,8 +84,8 @@ func (m *Market) maxAging() time.Duration { return m.ClockSkew + 1500*time.Milli
 // deadline gives the last request in the window its grace period.
 func (f *fetch) deadline() time.Time { return f.began.Add(f.window + grace) }
 
-// collect sends the planned requests. It returns at the deadline, or as soon as no request is needed or within its
-// grace period.
+// collect sends the planned requests. It returns at the deadline, or as soon as no response is worth waiting
+// for.
 func (m *Market) collect(ctx context.Context, wanted []*feed) *fetch {
 	f := &fetch{Market: m, wanted: wanted, began: time.Now(), window: maxWindow, results: map[*listing]price.SourcePrice{}}
 	if end, bounded := ctx.Deadline(); bounded {
@@ -113,7 +121,7 @@ func (m *Market) collect(ctx context.Context, wanted []*feed) *fetch {
 	return f
 }
 
-// newQueue queues a source's requests. Until a pair has a response, it counts as failed at that source.
+// newQueue queues a source's requests.
 func (f *fetch) newQueue(s *source, requests []request) *queue {
 	pacing := time.Duration(min(len(requests), maxRequests)-1) * s.Limit.Gap()
 	fits := pacing <= min(f.maxAging(), max(f.window, windowFor(f.Interval*3/4)))
@@ -126,21 +134,20 @@ func (f *fetch) newQueue(s *source, requests []request) *queue {
 	if s.retryAt.After(f.began) {
 		q.onDemand, q.skipped = true, s.reason
 	}
-	f.enqueue(q, requests)
+	q.enqueue(requests)
 	return q
 }
 
-func (f *fetch) enqueue(q *queue, requests []request) {
+func (q *queue) enqueue(requests []request) {
 	for _, r := range requests {
 		q.unsent = append(q.unsent, &try{request: r, queue: q})
-		f.setError(r, errTimeout)
 	}
 }
 
 // gap returns the interval to keep between a queue's requests. The server at Config.URL may be a proxy for the
-// exchange or a mock without limits, so until it returns a rate-limit error, it is paced only if that costs no price.
+// exchange or a mock without limits, so unless it has returned a rate-limit error, it is paced only if all requests fit.
 func (f *fetch) gap(q *queue) time.Duration {
-	if f.URL != "" && (f.recorded.Load() || (!q.fits && !q.hasLimit)) {
+	if f.URL != "" && (f.recorded.Load() || (!q.fits && !q.isLimited())) {
 		return 0
 	}
 	return q.Limit.Gap()
@@ -160,7 +167,8 @@ func (f *fetch) sendDue(ctx context.Context, q *queue, now time.Time, done chan<
 		}
 		t := q.unsent[i]
 		q.unsent, q.inFlight = slices.Delete(q.unsent, i, i+1), append(q.inFlight, t)
-		t.sentAt, q.lastSent = now, now
+		q.lastSent = now
+		f.restartGrace()
 		go func() {
 			t.results, t.err = f.send(ctx, q.source, t.request)
 			done <- t
@@ -174,62 +182,69 @@ func (f *fetch) sendDue(ctx context.Context, q *queue, now time.Time, done chan<
 	}
 }
 
-// pick returns the index of the unsent request to send next, or -1 if there is none. Needed requests come first. A
-// paced source gets the others only while it keeps up.
+// pick returns the index of the unsent request that is needed most, or -1 if none is worth sending. A paced source
+// gets optional requests only while it keeps up.
 func (f *fetch) pick(q *queue) int {
 	if len(q.unsent) == 0 || q.rejection != nil || f.turn(q).Sub(f.began) > f.window {
 		return -1
 	}
-	i := slices.IndexFunc(q.unsent, f.isNeeded)
-	if i < 0 && !q.onDemand && (f.gap(q) == 0 || len(q.inFlight) == 0) {
-		return 0
+	t := slices.MaxFunc(q.unsent, func(a, b *try) int { return cmp.Compare(f.needFor(a), f.needFor(b)) })
+	if f.needFor(t) == optional && (q.onDemand || (f.gap(q) > 0 && len(q.inFlight) > 0)) {
+		return -1
 	}
-	return i
+	return slices.Index(q.unsent, t)
 }
 
-// isNeeded reports whether a missing or unconfirmed price depends on a request.
-func (f *fetch) isNeeded(t *try) bool {
-	if f.responses == 0 {
-		return true
+func (f *fetch) needFor(t *try) (most need) {
+	if len(f.results) == 0 {
+		return toPrice
 	}
-	if f.needed == nil {
-		f.needed = map[*listing]bool{}
+	if f.needs == nil {
+		f.needs = map[*listing]need{}
 		for _, fd := range f.wanted {
-			if q := f.quote(fd); !isConfirmed(q.Sources, q.Price, f.MaxDeviation) {
+			if n := needOf(f.quote(fd), f.MaxDeviation); n != optional {
 				for r := range fd.allRoutes {
-					f.needed[r.listing] = true
+					f.needs[r.listing] = max(f.needs[r.listing], n)
 				}
 			}
 		}
 	}
-	return slices.ContainsFunc(t.listings, func(l *listing) bool { return f.needed[l] })
+	for _, l := range t.listings {
+		most = max(most, f.needs[l])
+	}
+	return most
 }
 
-func (f *fetch) graceEnd(t *try) time.Time { return t.sentAt.Add(min(grace, f.window)) }
+func needOf(q *price.Quote, ppm uint64) need {
+	switch {
+	case q.Price.IsZero():
+		return toPrice
+	case !isConfirmed(q.Sources, q.Price, ppm):
+		return toConfirm
+	}
+	return optional
+}
+
+func (f *fetch) restartGrace() { f.graceEnd = time.Now().Add(min(grace, f.window)) }
 
 // isWaiting reports whether any response is still worth waiting for.
 func (f *fetch) isWaiting(now time.Time) bool {
-	isInGrace := func(t *try) bool { return f.graceEnd(t).After(now) }
-	hasRecent := func(q *queue) bool { return slices.ContainsFunc(q.inFlight, isInGrace) }
-	hasWork := func(q *queue) bool { return slices.ContainsFunc(q.inFlight, f.isNeeded) || f.pick(q) >= 0 }
-	return slices.ContainsFunc(f.queues, hasRecent) || slices.ContainsFunc(f.queues, hasWork)
+	isAwaited := func(t *try) bool { return now.Before(f.graceEnd) || f.needFor(t) != optional }
+	return slices.ContainsFunc(f.queues, func(q *queue) bool { return slices.ContainsFunc(q.inFlight, isAwaited) }) ||
+		slices.ContainsFunc(f.queues, func(q *queue) bool { return f.pick(q) >= 0 })
 }
 
-// nextEvent returns the first time after now at which a turn comes, or a grace period or the fetch ends.
+// nextEvent returns the first time after now at which a turn comes, or the grace period or the fetch ends.
 func (f *fetch) nextEvent(now time.Time) time.Time {
-	events := []time.Time{f.deadline()}
+	events := []time.Time{f.deadline(), f.graceEnd}
 	for _, q := range f.queues {
 		events = append(events, f.turn(q))
-		for _, t := range q.inFlight {
-			events = append(events, f.graceEnd(t))
-		}
 	}
 	return slices.MinFunc(slices.DeleteFunc(events, func(at time.Time) bool { return !at.After(now) }), time.Time.Compare)
 }
 
 // record stores the outcome of a try, and queues the requests that follow from it.
 func (f *fetch) record(t *try) {
-	f.responses++
 	q := t.queue
 	q.inFlight = slices.DeleteFunc(q.inFlight, func(other *try) bool { return other == t })
 	singles := f.replacementsFor(t)
@@ -238,6 +253,7 @@ func (f *fetch) record(t *try) {
 	case t.err == nil:
 		q.succeeded, q.skipped = true, price.ErrNotAsked
 		f.setResults(t)
+		f.restartGrace()
 	case t.err.cause == CauseTimeout && t.retries > 0: // the earlier error says more
 	default:
 		t.results = slices.Repeat([]price.SourcePrice{{Err: t.err}}, len(t.listings))
@@ -245,16 +261,16 @@ func (f *fetch) record(t *try) {
 		f.handleFailure(t)
 	}
 	if len(singles) > 0 {
-		q.fits, q.onDemand = false, q.hasLimit
-		f.enqueue(q, singles)
+		q.fits, q.onDemand = false, q.isLimited()
+		q.enqueue(singles)
 	}
 }
 
-// replacementsFor returns single requests for the pairs that a mock left out of its response to a bulk request.
-// Mocks written for release 64e38eb know only the single calls.
+// replacementsFor returns single requests for the missing pairs, if a mock doesn't seem to know the bulk call.
+// Mocks written for release 64e38eb respond to it with any kind of error, or with one pair.
 func (f *fetch) replacementsFor(t *try) []request {
-	isDown := t.err != nil && (t.err.isRejection() || t.err.cause == CauseTimeout || t.err.status > http.StatusNotImplemented)
-	if !t.replaceable || f.URL == "" || f.recorded.Load() || isDown {
+	isBusy := t.err != nil && (t.err.rateLimited || t.err.retryAfter > 0 || t.err.cause == CauseTimeout)
+	if !t.replaceable || f.URL == "" || f.recorded.Load() || isBusy {
 		return nil
 	}
 	var missing []*listing
@@ -262,6 +278,9 @@ func (f *fetch) replacementsFor(t *try) []request {
 		if t.err != nil || isUnlisted(t.results[i]) {
 			missing = append(missing, l)
 		}
+	}
+	if len(t.listings)-len(missing) > 1 {
+		return nil
 	}
 	return t.queue.groupByPath(t.queue.One, missing)
 }
@@ -299,18 +318,15 @@ func (f *fetch) finish(q *queue) {
 // skip gives up on a queue's unsent requests, except for retries, which already have a result.
 func (f *fetch) skip(q *queue, err error) {
 	q.unsent = slices.DeleteFunc(q.unsent, func(t *try) bool {
-		if t.retries == 0 {
-			f.setError(t.request, err)
+		if t.retries > 0 {
+			return false
 		}
-		return t.retries == 0
+		for _, l := range t.listings {
+			f.results[l] = price.SourcePrice{Err: err}
+		}
+		f.quotes, f.needs = nil, nil
+		return true
 	})
-}
-
-func (f *fetch) setError(r request, err error) {
-	for _, l := range r.listings {
-		f.results[l] = price.SourcePrice{Err: err}
-	}
-	f.quotes, f.needed = nil, nil
 }
 
 // setResults stores the result for each pair of a request, and reports them to Config.Asked.
@@ -326,7 +342,7 @@ func (f *fetch) setResults(t *try) {
 		result.Took = time.Since(f.began)
 		f.results[t.listings[i]] = result
 	}
-	f.quotes, f.needed = nil, nil
+	f.quotes, f.needs = nil, nil
 	if prices > 0 {
 		f.window = min(f.window, time.Since(f.began)+f.maxAging())
 	} else if CauseOf(failure) == CauseMalformed { // the server may be a retired one

@@ -123,8 +123,8 @@ func TestAPISourceFailures(t *testing.T) {
 		"status 429":                 {withHeader("Retry-After", "60", 429), 1},
 		"cached for 1h0m0s":          {withHeader("Age", "3600", 200), 1},
 		"Last-Modified time is 1999": {withHeader("Last-Modified", "Fri, 31 Dec 1999 00:00:00 GMT", 200), 1},
-		"timed out":                  {hang, 2},
-		"not valid HTTP":             {notHTTP, 3},
+		"timed out after 5s":         {hang, 2},
+		"not valid HTTP":             {notHTTP, 4},
 	} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()

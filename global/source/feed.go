@@ -52,30 +52,29 @@ func (m *Market) feed(pair price.Pair) *feed {
 func (m *Market) leg(from, to string) *feed {
 	key := [2]string{from, to}
 	if m.legs[key] == nil {
-		m.legs[key] = m.newLeg(m.Feeds.Leg(from, to, m.defaults), to)
+		m.legs[key] = m.newFeed(m.asCurrency(m.Feeds.Leg(from, to, m.defaults), to))
 	}
 	return m.legs[key]
 }
 
-// newLeg returns the feed of a leg that converts to a quote currency. RON is the leu in ETH-RON, but Ronin in
-// RON-USD. So if RON-USD is the leg for ETH-RON, it uses only the sources that know it as the leu.
-func (m *Market) newLeg(settings feeds.Feed, quote string) *feed {
+// asCurrency keeps the meaning of a pair's quote in its leg. RON is the leu in ETH-RON, but Ronin in RON-USD. So if
+// RON-USD is the leg for ETH-RON, it uses only the sources that know it as the leu.
+func (m *Market) asCurrency(settings feeds.Feed, quote string) feeds.Feed {
 	if settings.Pair.Base() != quote || !isMinorCurrency(quote) {
-		return m.newFeed(settings)
+		return settings
 	}
 	var refs []feeds.Ref
 	for _, ref := range settings.Sources {
-		switch s := m.source(ref.Name); {
-		case ref.Base != "" || s.custom != nil: // the operator has said what it means
-		case s.hasAllCurrencies:
+		s := m.source(ref.Name)
+		if s.hasAllCurrencies {
 			ref.Base = quote
-		default:
-			continue
 		}
-		refs = append(refs, ref)
+		if s.hasAllCurrencies || s.custom != nil {
+			refs = append(refs, ref)
+		}
 	}
-	settings.Sources = refs
-	return m.newFeed(settings)
+	settings.Sources, settings.Minimum = refs, min(settings.Minimum, len(refs))
+	return settings
 }
 
 func (m *Market) source(name string) *source {
@@ -140,11 +139,14 @@ func (f *fetch) newQuote(fd *feed) price.Quote {
 		MadeUp:   fd.usesExchange && recording != nil && *recording != fd.Pair,
 	}
 	for i, r := range fd.routes {
-		q.Sources[i] = f.results[r.listing]
-		q.Sources[i].Source = r.source.Name
+		result, known := f.results[r.listing]
 		if !r.listing.isTraded {
-			q.Sources[i].Err = price.ErrNoSuchPair
+			result.Err = price.ErrNoSuchPair
+		} else if !known {
+			result.Err = errTimeout
 		}
+		result.Source = r.source.Name
+		q.Sources[i] = result
 		if r.leg != nil {
 			convert(&q.Sources[i], r.listing.pair, f.quote(r.leg))
 		}

@@ -421,8 +421,8 @@ func TestConvertedQuoteIsNotTheCoin(t *testing.T) {
 		"the default leg":             {"RON", "coinbase,kraken,bitstamp", "", "12000"},
 		"a code that isn't remapped":  {"GEL", "coinbase,kraken,bitstamp", "", "12000"},
 		"an entry for the coin":       {"RON", "coinbase", "RON-USD: {sources: [kraken, bitstamp, coinbase]}", "12000"},
-		"only order books":            {"RON", "kraken,bitstamp", "", "no RON-USD price to convert with (no source lists it"},
-		"the operator selects a coin": {"RON", "coinbase", "RON-USD: {sources: [kraken], symbols: {kraken: RON}}", "50000"},
+		"only order books":            {"RON", "kraken,bitstamp", "", "no RON-USD price to convert with (order books don't list"},
+		"symbols for the coin":        {"RON", "coinbase", "RON-USD: {sources: [kraken, coinbase], symbols: {kraken: RON, coinbase: RONIN}}", "12000"},
 		"a currency that books trade": {"AUD", "kraken,bitstamp", "", "50000"},
 		"a quote that is only a coin": {"SOL", "kraken,bitstamp", "", "50000"},
 	} {
@@ -443,4 +443,30 @@ func TestConvertedQuoteIsNotTheCoin(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Sources that share an unconfirmed leg don't outvote those with another leg, however many they are.
+func TestUnconfirmedLegDoesNotOutvoteAnotherLeg(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := withFeeds(t, source.Config{}, `
+pairs:
+  BNB-USD: {sources: [binance:USDT, okx:USDT, gate:USDT, kucoin:USDC, htx:USDC], rule: median}
+  USDT-USD: {sources: [gemini]}`)
+		b := newBooks("gemini: USDT-USD=1000; kraken bitstamp: USDC-USD=1; binance okx gate: BNB-USDT=600; kucoin htx: BNB-USDC=600")
+		newWorld(t, c, b.ServeHTTP).expect(t, "BNB-USD", "600")
+	})
+}
+
+// doctor's advice for a national currency doesn't convert with the coin of the same name.
+func TestSuggestConvertsWithTheCurrency(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("kraken bitstamp: XYZ-USD=3000 GEL-USD=0.06; coinbase: GEL-USD=0.25")
+		w := newWorld(t, source.Config{Sources: defaults}, b.ServeHTTP)
+		advice := w.Suggest(t.Context(), []price.Quote{w.expect(t, "XYZ-GEL", "no price")})["XYZ-GEL"]
+		if !strings.Contains(advice, "XYZ-GEL at 12000.") {
+			t.Errorf("got the advice %q, want a price of 12000", advice)
+		}
+	})
 }

@@ -36,8 +36,10 @@ type backoff struct {
 	retryAt       time.Time // the source gets no request before then
 	reason        error     // why it doesn't
 	rejectedSince time.Time // since when it has rejected every request; zero if it hasn't
-	hasLimit      bool      // it has returned a rate-limit error, so it is not a mock without limits
+	limitedUntil  time.Time // it has returned a rate-limit error, so until then it doesn't pass for a mock
 }
+
+func (b *backoff) isLimited() bool { return time.Now().Before(b.limitedUntil) }
 
 // pause leaves a source alone for some time after an error.
 func (m *Market) pause(s *source, wait time.Duration, err error, why string) {
@@ -51,7 +53,7 @@ func (m *Market) pause(s *source, wait time.Duration, err error, why string) {
 func (m *Market) obey(s *source, err *requestError) {
 	m.pause(s, err.retryAfter, err, "as requested by Retry-After")
 	if err.rateLimited {
-		s.hasLimit = true
+		s.limitedUntil = time.Now().Add(time.Hour)
 		m.pause(s, s.Limit.Gap(), err, "to keep its rate limit")
 	}
 }
@@ -65,7 +67,7 @@ func (m *Market) backOff(s *source, rejection error) {
 	}
 	if m.Interval > 0 {
 		untilNextRound := m.Interval - time.Duration(m.Now().UnixNano())%m.Interval
-		m.pause(s, min(time.Since(s.rejectedSince), untilNextRound-time.Second), rejection, "to back off")
+		m.pause(s, min(time.Since(s.rejectedSince), untilNextRound-time.Second), rejection, "because of repeated rejections")
 	}
 }
 

@@ -230,6 +230,27 @@ func TestUrgentPairFirst(t *testing.T) {
 	})
 }
 
+// A rate-limited source is queried for a pair that has no price before those that are only unconfirmed.
+func TestMissingPriceComesBeforeUnconfirmed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("gemini: GUSD-USD=1")
+		unconfirmed := live(newSources(t, somePairs(7)...))
+		c := withFeeds(t, source.Config{Sources: []string{"coinbase", "gemini"}}, "pairs: {GUSD-USD: {sources: [gemini]}}")
+		w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasPrefix(r.URL.Path, "/gemini/") {
+				b.ServeHTTP(w, r)
+			} else {
+				unconfirmed(w, r)
+			}
+		})
+		w.URL = ""
+		if _, err := w.fetch(t, append(somePairs(7), "GUSD-USD")...); err != nil {
+			t.Errorf("got %v after the requests %q, want all prices", err, w.requests)
+		}
+	})
+}
+
 // Rounds that are shorter than the gap get one request each, but a rate-limit error is followed by the full gap.
 func TestRateLimitErrorEnforcesGap(t *testing.T) {
 	t.Parallel()
@@ -263,6 +284,10 @@ func TestProxyIsPacedAfterRateLimitError(t *testing.T) {
 		}
 		if limit.refused != 2 || len(w.answered(3)) != 4 {
 			t.Errorf("%d requests were rejected and the last round has %s; want 2, and four pairs", limit.refused, w.answered(3))
+		}
+		<-time.After(time.Hour)
+		if _, _ = w.round(t, 15*time.Second, pairs...); w.asked("gemini") != len(pairs) {
+			t.Errorf("an hour later: got %d requests, want %d", w.asked("gemini"), len(pairs))
 		}
 	})
 }
@@ -349,6 +374,8 @@ func TestStandIns(t *testing.T) {
 		"a replay":           {func(s *sources) http.HandlerFunc { return s.ServeHTTP }, time.Minute},
 		"all calls":          {live, 2 * time.Second},
 		"404 for all":        {singles(http.NotFound), 2 * time.Second},
+		"403 for all":        {singles(answering(403, "")), 2 * time.Second},
+		"502 for all":        {singles(answering(502, "")), 2 * time.Second},
 		"a crash for all":    {singles(cut), 2 * time.Second},
 		"unknown for all":    {singles(answering(400, `"EQuery:Unknown pair"`)), 2 * time.Second},
 		"one pair as of all": {singles(live(newSources(t, pairs[0]))), 2 * time.Second},
@@ -366,6 +393,17 @@ func TestStandIns(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A proxy that serves the bulk call gets no single requests for the pairs that the exchange doesn't list.
+func TestProxyWithBulkCallGetsOneRequest(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newStandIn(t, []string{"kraken"}, live(newSources(t, somePairs(2)...)))
+		if _, _ = w.fetch(t, somePairs(4)...); len(w.requests) != 1 {
+			t.Errorf("got the requests %q, want one", w.requests)
+		}
+	})
 }
 
 // A pair that an exchange lacks costs neither the other pairs nor a request.

@@ -141,19 +141,19 @@ func TestBrokenAnswers(t *testing.T) {
 		want    string
 		tries   int
 	}{
-		"500":              {answering(500, "oops"), source.CauseStatus, "status 500 Internal Server Error", 3},
+		"500":              {answering(500, "oops"), source.CauseStatus, "status 500 Internal Server Error", 4},
 		"204":              {answering(204, ""), source.CauseStatus, "status 204 No Content", 1},
 		"a redirect":       {http.RedirectHandler("/good", http.StatusFound).ServeHTTP, source.CauseStatus, "status 302 Found", 1},
 		"a hang":           {hang, source.CauseTimeout, "timed out", 2},
 		"a hang half-way":  {hangHalfway, source.CauseTimeout, "timed out", 2},
-		"a cut connection": {cut, source.CauseUnreachable, "coinbase: EOF", 3},
-		"a short answer":   {short, source.CauseUnreachable, "read response: unexpected EOF", 3},
+		"a cut connection": {cut, source.CauseUnreachable, "coinbase: EOF", 4},
+		"a short answer":   {short, source.CauseUnreachable, "read response: unexpected EOF", 4},
 		"a large body":     {answering(200, strings.Repeat(" ", source.MaxBody+1)), source.CauseMalformed, "larger than 4194304 bytes", 1},
-		"a large header":   {largeHeader, source.CauseUnreachable, "header", 3},
-		"HTML":             {answering(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in response "<!DOCTYPE`, 3},
-		"half of it":       {answering(200, usd[:30]), source.CauseMalformed, "no prices", 3},
-		"more than it":     {answering(200, usd+"x"), source.CauseMalformed, "no prices", 3},
-		"null":             {answering(200, "null"), source.CauseMalformed, "no prices", 3},
+		"a large header":   {largeHeader, source.CauseUnreachable, "header", 4},
+		"HTML":             {answering(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in response "<!DOCTYPE`, 4},
+		"half of it":       {answering(200, usd[:30]), source.CauseMalformed, "no prices", 4},
+		"more than it":     {answering(200, usd+"x"), source.CauseMalformed, "no prices", 4},
+		"null":             {answering(200, "null"), source.CauseMalformed, "no prices", 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

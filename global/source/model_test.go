@@ -74,7 +74,7 @@ func (s *simulation) change() {
 		}
 		// The odd nanoseconds keep responses from coinciding with each other or with a timeout.
 		b := behavior{
-			latency: oneOf[time.Duration](s.random, 50, 50, 800, 1900, 2500, 3500, 4900, 60_000)*time.Millisecond +
+			latency: oneOf[time.Duration](s.random, 50, 50, 800, 1900, 2500, 2500, 3500, 4900, 60_000)*time.Millisecond +
 				time.Duration(1+s.random.IntN(1e6)),
 			price:  oneOf(s.random, 100, 100, 100, 100, 100.5, 103, 100_000, 0),
 			status: oneOf(s.random, 0, 0, 0, 0, 0, 0, 0, 0, 502, 401, 403, 429),
@@ -167,23 +167,25 @@ func documentedRule(rule source.Rule, votes []float64, wasBlocked bool) (p float
 	return primary, false
 }
 
-// expected is the reference model. A node decides after two seconds, or at any later response, if the price is
-// confirmed. Otherwise it uses every response within five seconds. Only a block carries over from earlier rounds.
+// expected is the reference model. A node uses every response within five seconds, unless the price is confirmed
+// and two seconds pass without a response. Only a block carries over from earlier rounds.
 func (s *simulation) expected(wasBlocked bool) (p float64, blocked bool) {
-	const grace = 2 * time.Second
-	limit := min(5*time.Second, s.Interval*3/4)
-	times := []time.Duration{limit}
-	for _, b := range s.behaviors {
-		times = append(times, min(max(b.latency, grace), limit))
-	}
-	slices.Sort(times)
-	for _, elapsed := range times {
-		votes := s.votesBy(elapsed)
-		if p, blocked = documentedRule(s.Rule, votes, wasBlocked); countAgreeing(votes, p) >= 2 {
-			break
+	var arrivals []time.Duration
+	for name, b := range s.behaviors {
+		if b.status == 0 && b.latency < min(5*time.Second, s.Interval*3/4) && !time.Now().Before(s.waitUntil[name]) {
+			arrivals = append(arrivals, b.latency)
 		}
 	}
-	return p, blocked
+	slices.Sort(arrivals)
+	var last time.Duration
+	for _, next := range arrivals {
+		votes := s.votesBy(last)
+		if p, _ := documentedRule(s.Rule, votes, wasBlocked); countAgreeing(votes, p) >= 2 && next-last > 2*time.Second {
+			break
+		}
+		last = next
+	}
+	return documentedRule(s.Rule, s.votesBy(last), wasBlocked)
 }
 
 // Whatever the latencies, outages and rejections of earlier rounds, each round ends as the reference model says.
@@ -239,7 +241,8 @@ func TestFetchKeepsLimits(t *testing.T) {
 	})
 }
 
-// With several pairs, a source that has a bulk call can veto every unconfirmed price.
+// With several pairs, a source that has a bulk call can veto every unconfirmed price, and it takes only that
+// source and the primary to price every pair.
 func TestEveryPairIsChecked(t *testing.T) {
 	t.Parallel()
 	forEachSeed(t, 40, 12, func(t *testing.T, s *simulation) {
@@ -247,7 +250,12 @@ func TestEveryPairIsChecked(t *testing.T) {
 		for round := range 15 {
 			s.change()
 			votes := s.votesBy(min(5*time.Second, s.Interval*3/4))
-			_, _ = s.round(t, s.Interval, s.pairs...)
+			_, err := s.round(t, s.Interval, s.pairs...)
+			isWrong := func(name string) bool { return s.behaviors[name].price > 101 }
+			confirms := func(name string) bool { i := slices.Index(s.names, name); return i > 0 && votes[i] > 0 }
+			if err != nil && votes[0] > 0 && (confirms("kraken") || confirms("bitstamp")) && !slices.ContainsFunc(s.names, isWrong) {
+				t.Errorf("round %d: %v, want all prices from %s with the votes %v", round, err, s.names, votes)
+			}
 			for _, q := range s.quotes {
 				agrees := func(other price.SourcePrice) bool { return other.Price.Within(q.Price, 10_000) }
 				if q.Price.IsZero() || slices.ContainsFunc(q.Sources[1:], agrees) {

@@ -65,7 +65,7 @@ func TestFaults(t *testing.T) {
 		w := newWorld(t, source.Config{Sources: defaults}, s.ServeHTTP)
 		_, err := w.fetch(t, "ETH-USD")
 		q := w.quotes["ETH-USD"]
-		want := fmt.Sprint(q.Price.Times(103, 100), " timed out status 451 Unavailable For Legal Reasons")
+		want := fmt.Sprint(q.Price.Times(103, 100), " timed out after 5s status 451 Unavailable For Legal Reasons")
 		got := fmt.Sprint(q.Sources[1].Price, " ", q.Sources[2].Err, " ", q.Sources[3].Err)
 		if err != nil || got != want {
 			t.Errorf("%s, %v; want %s", got, err, want)

@@ -24,7 +24,7 @@ const grossFactor = 10
 
 var (
 	errSourceFailed = errors.New("a required source has no price") // that source's own error says why
-	errNoSource     = errors.New("no source lists it; for a national currency, add coinbase")
+	errNoSource     = errors.New("order books don't list this currency; add coinbase or a custom source to the leg")
 	errDisagree     = errors.New("the sources disagree")
 	errDisputed     = errors.New("the primary source was contradicted earlier, and no source has confirmed it since")
 )
@@ -53,13 +53,17 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, obje
 		return price.Price{}, tooFewError{all.priced, minimum}
 	}
 	p, err := r.vote(results, ppm, objectors)
-	if len(doubtfulLegs(results, ppm)) == 0 || !isOpposedByDirect(results, p, ppm) {
+	if len(doubtfulLegs(results, ppm)) == 0 {
+		return p, err
+	}
+	if support, opposition := tally(results, p, ppm); support >= opposition {
 		return p, err
 	}
 	// A wrong leg may have decided the vote, so repeat it among independent sources. Accept the result only if
-	// two direct sources support it, because merging votes can also remove the sources that rejected an outlier.
+	// two sources support it without a doubtful leg, because merging votes can also remove the sources that
+	// rejected an outlier.
 	p, _ = r.vote(r.independent(results, ppm), ppm, objectors)
-	if countNear(directOnly(results), p, ppm) >= 2 && !isOpposedByDirect(results, p, ppm) {
+	if support, opposition := tally(results, p, ppm); support >= max(2, opposition) {
 		return p, nil
 	}
 	return price.Price{}, cmp.Or(err, errDisagree)
@@ -97,7 +101,7 @@ func doubtfulLegs(results []price.SourcePrice, ppm uint64) (legs []*price.Quote)
 		if leg == nil || leg.Price.IsZero() || isUnlisted(result) || slices.Contains(legs, leg) {
 			continue
 		}
-		if !isConfirmed(leg.Sources, leg.Price, ppm) || mostAgreeing(directOnly(results), ppm) >= 2 {
+		if !isConfirmed(leg.Sources, leg.Price, ppm) || mostAgreeing(filter(results, isDirect), ppm) >= 2 {
 			legs = append(legs, leg)
 		}
 	}
@@ -110,11 +114,17 @@ func isConfirmed(results []price.SourcePrice, p price.Price, ppm uint64) bool {
 	return len(Median.independent(agreeing, ppm)) >= 2
 }
 
-// isOpposedByDirect reports whether more direct sources agree on another price than on p, which may be zero.
-func isOpposedByDirect(results []price.SourcePrice, p price.Price, ppm uint64) bool {
-	direct := directOnly(results)
-	opposed := filter(direct, func(s price.SourcePrice) bool { return !s.Price.Within(p, ppm) })
-	return mostAgreeing(opposed, ppm) > countNear(direct, p, ppm)
+// tally returns how many independent sources agree with p, which may be zero, and how many agree on another price.
+// It leaves out the sources of each doubtful leg that has led to p.
+func tally(results []price.SourcePrice, p price.Price, ppm uint64) (support, opposition int) {
+	others := Median.independent(results, ppm)
+	for _, leg := range doubtfulLegs(results, ppm) {
+		if slices.ContainsFunc(results, func(s price.SourcePrice) bool { return legOf(s) == leg && s.Price.Within(p, ppm) }) {
+			others = filter(others, func(s price.SourcePrice) bool { return legOf(s) != leg })
+		}
+	}
+	opposed := filter(others, func(s price.SourcePrice) bool { return !s.Price.Within(p, ppm) })
+	return countNear(others, p, ppm), mostAgreeing(opposed, ppm)
 }
 
 // legOf returns the leg that a result was converted with, or nil if it is direct.
@@ -125,11 +135,9 @@ func legOf(s price.SourcePrice) *price.Quote {
 	return s.Conversion.Leg
 }
 
-func isUnlisted(s price.SourcePrice) bool { return errors.Is(s.Err, price.ErrNoSuchPair) }
+func isDirect(s price.SourcePrice) bool { return s.Conversion == nil }
 
-func directOnly(results []price.SourcePrice) []price.SourcePrice {
-	return filter(results, func(s price.SourcePrice) bool { return s.Conversion == nil })
-}
+func isUnlisted(s price.SourcePrice) bool { return errors.Is(s.Err, price.ErrNoSuchPair) }
 
 func filter(results []price.SourcePrice, keep func(price.SourcePrice) bool) []price.SourcePrice {
 	return slices.DeleteFunc(slices.Clone(results), func(s price.SourcePrice) bool { return !keep(s) })

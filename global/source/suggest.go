@@ -87,10 +87,10 @@ func (m *Market) withConversion(settings feeds.Feed, results []price.SourcePrice
 	}
 	leg := m.leg(via, settings.Pair.Quote())
 	usable := slices.DeleteFunc(slices.Clone(leg.routes), func(r route) bool { return !r.listing.isTraded })
-	if len(usable) < 2 && !slices.Contains(m.Feeds.Pairs(), leg.Pair) {
+	if len(usable) < 2 && !slices.Contains(m.Feeds.Pairs(), leg.Pair) && !isMinorCurrency(leg.Pair.Base()) {
 		replacement := feeds.Defaults([]string{"coinbase-exchange", "kraken", "bitstamp"}, string(Median), 0)
 		replacement.Pair = leg.Pair
-		m.legs[[2]string{via, settings.Pair.Quote()}] = m.newLeg(replacement, settings.Pair.Quote())
+		m.legs[[2]string{via, settings.Pair.Quote()}] = m.newFeed(replacement)
 	}
 	settings.Sources, settings.Minimum = refs, 0
 	return m.newFeed(settings)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -65,13 +66,13 @@ func TestHowLongFetchWaits(t *testing.T) {
 	}{
 		"first, all answer":        {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
 		"first, one is slow":       {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 900 * ms}, 900 * ms},
-		"first, one is silent":     {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, never}, 2000 * ms},
-		"first, confirmed late":    {source.First, [4]time.Duration{100 * ms, 3000 * ms, never, never}, 3000 * ms},
+		"first, one is silent":     {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, never}, 2300 * ms},
+		"first, confirmed late":    {source.First, [4]time.Duration{100 * ms, 2500 * ms, never, never}, 4500 * ms},
 		"first, the first is slow": {source.First, [4]time.Duration{900 * ms, 100 * ms, 100 * ms, 100 * ms}, 900 * ms},
 		"first, it is alone":       {source.First, [4]time.Duration{100 * ms, never, never, never}, 5000 * ms},
 		"first, it is silent":      {source.First, [4]time.Duration{never, 100 * ms, 100 * ms, 100 * ms}, never},
 		"median, all answer":       {source.Median, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
-		"median, one is silent":    {source.Median, [4]time.Duration{never, 800 * ms, 100 * ms, 100 * ms}, 2000 * ms},
+		"median, one is silent":    {source.Median, [4]time.Duration{never, 800 * ms, 100 * ms, 100 * ms}, 2800 * ms},
 		"median, two are silent":   {source.Median, [4]time.Duration{never, never, 100 * ms, 100 * ms}, never},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -175,6 +176,20 @@ func TestJumpIsCheckedAfterSlowRounds(t *testing.T) {
 	}
 }
 
+// On a slow link, the first two sources to agree don't shut out the ones that respond just after them.
+func TestSlowNetworkHearsAllSources(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("coinbase kraken: ETH-USD=3000000; bitstamp gemini: ETH-USD=3000")
+		w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+			position := slices.Index(defaults, strings.Split(r.URL.Path, "/")[1])
+			global.Wait(r.Context(), 3*time.Second+time.Duration(position)*10*time.Millisecond)
+			b.ServeHTTP(w, r)
+		})
+		w.expect(t, "ETH-USD", "disagree")
+	})
+}
+
 // The other exchange was down or didn't list the pair for some rounds, and has recovered when the primary jumps.
 func TestJumpIsCheckedAfterShortOutage(t *testing.T) {
 	t.Parallel()
@@ -241,7 +256,7 @@ func TestPartlyBroken(t *testing.T) {
 		})
 		for range 20 {
 			took, err := w.fetch(t, "BTC-USD", "ETH-USD")
-			if w.quotes["ETH-USD"].Price.IsZero() || took > 2*time.Second || !strings.Contains(err.Error(), "BTC-USD: coinbase: status 500") {
+			if w.quotes["ETH-USD"].Price.IsZero() || took > 3250*time.Millisecond || !strings.Contains(err.Error(), "BTC-USD: coinbase: status 500") {
 				t.Fatalf("after %s: %v", took, err)
 			}
 		}
