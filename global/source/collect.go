@@ -12,7 +12,7 @@ import (
 
 const (
 	// grace is how long a fetch whose prices are all confirmed waits for the remaining responses, after the last
-	// request or response. Gemini queues the requests of four nodes for about that long.
+	// request or successful response. Gemini queues the requests of four nodes for about that long.
 	grace = 2 * time.Second
 	// maxWindow is the longest time over which a fetch sends requests. It is enough for four requests to Gemini.
 	maxWindow = 6500 * time.Millisecond
@@ -45,7 +45,7 @@ type fetch struct {
 type need int
 
 const (
-	optional need = iota // every price that uses it is confirmed
+	optional need = iota // it can neither give a pair a price nor confirm one
 	toConfirm
 	toPrice
 )
@@ -202,7 +202,7 @@ func (f *fetch) needFor(t *try) (most need) {
 	if f.needs == nil {
 		f.needs = map[*listing]need{}
 		for _, fd := range f.wanted {
-			if n := needOf(f.quote(fd), f.MaxDeviation); n != optional {
+			if n := f.needOf(fd); n != optional {
 				for r := range fd.allRoutes {
 					f.needs[r.listing] = max(f.needs[r.listing], n)
 				}
@@ -215,11 +215,13 @@ func (f *fetch) needFor(t *try) (most need) {
 	return most
 }
 
-func needOf(q *price.Quote, ppm uint64) need {
-	switch {
+func (f *fetch) needOf(fd *feed) need {
+	switch q := f.quote(fd); {
+	case Rule(fd.Rule) != Median && len(q.Sources) > 0 && isUnlisted(q.Sources[0]): // no response can price it
+		return optional
 	case q.Price.IsZero():
 		return toPrice
-	case !isConfirmed(q.Sources, q.Price, ppm):
+	case !isConfirmed(q.Sources, q.Price, f.MaxDeviation):
 		return toConfirm
 	}
 	return optional

@@ -454,7 +454,7 @@ pairs:
   BNB-USD: {sources: [binance:USDT, okx:USDT, gate:USDT, kucoin:USDC, htx:USDC], rule: median}
   USDT-USD: {sources: [gemini]}`)
 		b := newBooks("gemini: USDT-USD=1000; kraken bitstamp: USDC-USD=1; binance okx gate: BNB-USDT=600; kucoin htx: BNB-USDC=600")
-		newWorld(t, c, b.ServeHTTP).expect(t, "BNB-USD", "600")
+		newWorld(t, c, b.ServeHTTP).expect(t, "BNB-USD", "disagree")
 	})
 }
 

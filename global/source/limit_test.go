@@ -251,6 +251,19 @@ func TestMissingPriceComesBeforeUnconfirmed(t *testing.T) {
 	})
 }
 
+// Pairs that the primary source doesn't list can't get a price, so they don't use up the requests that could veto one.
+func TestUnpriceablePairsLeaveRequestsForOthers(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		b := newBooks("coinbase: XYZ-USD=5000; gemini: XYZ-USD=5")
+		w := newExchanges(t, []string{"coinbase", "gemini"}, b.ServeHTTP)
+		_, _ = w.fetch(t, append(somePairs(3), "B-EUR", "XYZ-USD")...)
+		if q := w.quotes["XYZ-USD"]; !strings.Contains(fmt.Sprint(q.Err), "gemini contradicts") {
+			t.Errorf("XYZ-USD is %s (%v) after the requests %q, want a veto", q.Price, q.Err, w.requests)
+		}
+	})
+}
+
 // Rounds that are shorter than the gap get one request each, but a rate-limit error is followed by the full gap.
 func TestRateLimitErrorEnforcesGap(t *testing.T) {
 	t.Parallel()

@@ -113,10 +113,11 @@ func (m *Market) Close() {
 }
 
 // Fetch queries all sources concurrently, and retries requests that fail for a transient reason. It waits up to
-// five seconds for a response that a missing or unconfirmed price depends on, and two more seconds once all are confirmed.
-// Requests that would exceed a source's Limit are paced. Pairs that don't fit get price.ErrNotAsked from that
-// source, so callers should vary the order of the pairs. Fetch stops waiting when ctx is done, and after at most
-// 8.5 seconds. That limit is lower if Config.ClockSkew is below 5 seconds, so that peers still accept the prices.
+// five seconds for a response that a missing or unconfirmed price depends on, and for any other until two seconds
+// after the last successful one. Requests that would exceed a source's Limit are paced. Pairs that don't fit get
+// price.ErrNotAsked from that source, so callers should vary the order of the pairs. Fetch stops waiting when ctx is
+// done, and after at most 8.5 seconds. That limit is lower if Config.ClockSkew is below 5 seconds, so that peers
+// still accept the prices.
 //
 // Fetch then calls found once per pair, in order. Each quote includes the results of its sources, and its
 // price is zero if the rule yields none.

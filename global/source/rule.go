@@ -53,17 +53,13 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, obje
 		return price.Price{}, tooFewError{all.priced, minimum}
 	}
 	p, err := r.vote(results, ppm, objectors)
-	if len(doubtfulLegs(results, ppm)) == 0 {
-		return p, err
-	}
-	if support, opposition := tally(results, p, ppm); support >= opposition {
+	if len(doubtfulLegs(results, ppm)) == 0 || !isOpposedByDirect(results, p, ppm) {
 		return p, err
 	}
 	// A wrong leg may have decided the vote, so repeat it among independent sources. Accept the result only if
-	// two sources support it without a doubtful leg, because merging votes can also remove the sources that
-	// rejected an outlier.
+	// two direct sources support it, because merging votes can also remove the sources that rejected an outlier.
 	p, _ = r.vote(r.independent(results, ppm), ppm, objectors)
-	if support, opposition := tally(results, p, ppm); support >= max(2, opposition) {
+	if countNear(filter(results, isDirect), p, ppm) >= 2 && !isOpposedByDirect(results, p, ppm) {
 		return p, nil
 	}
 	return price.Price{}, cmp.Or(err, errDisagree)
@@ -114,17 +110,11 @@ func isConfirmed(results []price.SourcePrice, p price.Price, ppm uint64) bool {
 	return len(Median.independent(agreeing, ppm)) >= 2
 }
 
-// tally returns how many independent sources agree with p, which may be zero, and how many agree on another price.
-// It leaves out the sources of each doubtful leg that has led to p.
-func tally(results []price.SourcePrice, p price.Price, ppm uint64) (support, opposition int) {
-	others := Median.independent(results, ppm)
-	for _, leg := range doubtfulLegs(results, ppm) {
-		if slices.ContainsFunc(results, func(s price.SourcePrice) bool { return legOf(s) == leg && s.Price.Within(p, ppm) }) {
-			others = filter(others, func(s price.SourcePrice) bool { return legOf(s) != leg })
-		}
-	}
-	opposed := filter(others, func(s price.SourcePrice) bool { return !s.Price.Within(p, ppm) })
-	return countNear(others, p, ppm), mostAgreeing(opposed, ppm)
+// isOpposedByDirect reports whether more direct sources agree on another price than on p, which may be zero.
+func isOpposedByDirect(results []price.SourcePrice, p price.Price, ppm uint64) bool {
+	direct := filter(results, isDirect)
+	opposed := filter(direct, func(s price.SourcePrice) bool { return !s.Price.Within(p, ppm) })
+	return mostAgreeing(opposed, ppm) > countNear(direct, p, ppm)
 }
 
 // legOf returns the leg that a result was converted with, or nil if it is direct.
@@ -181,12 +171,18 @@ func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
 		}
 	}
 	switch {
-	case 2*all.near > voters:
-		return all.median, nil
-	case all.near == all.priced:
+	case all.near == all.priced && 2*all.near <= voters:
 		return price.Price{}, tooFewError{all.priced, voters/2 + 1}
+	case all.near == all.priced:
+		return all.median, nil
 	}
-	return price.Price{}, errDisagree
+	// A majority that counts as one source can outvote only the other sources of its own leg.
+	chosen := results[slices.IndexFunc(results, func(s price.SourcePrice) bool { return s.Price == all.median })]
+	isOutsider := func(s price.SourcePrice) bool { return !s.Price.IsZero() && legOf(s) != legOf(chosen) }
+	if 2*all.near <= voters || (slices.ContainsFunc(results, isOutsider) && !isConfirmed(results, all.median, ppm)) {
+		return price.Price{}, errDisagree
+	}
+	return all.median, nil
 }
 
 // primaryOf returns the first source's price, unless the other sources show that it is wrong.
