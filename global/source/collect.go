@@ -265,6 +265,12 @@ func (f *fetch) record(t *try) {
 	if len(singles) > 0 {
 		q.fits, q.onDemand = false, q.isLimited()
 		q.enqueue(singles)
+		for _, single := range singles {
+			for _, l := range single.listings {
+				delete(f.results, l) // it isn't known to be unlisted yet
+			}
+		}
+		f.quotes, f.needs = nil, nil
 	}
 }
 

@@ -448,14 +448,16 @@ func TestConvertedQuoteIsNotTheCoin(t *testing.T) {
 // Sources that share an unconfirmed leg don't outvote those with another leg, however many they are.
 func TestUnconfirmedLegDoesNotOutvoteAnotherLeg(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		c := withFeeds(t, source.Config{}, `
+	for _, rule := range []string{"first", "median"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := withFeeds(t, source.Config{}, `
 pairs:
-  BNB-USD: {sources: [binance:USDT, okx:USDT, gate:USDT, kucoin:USDC, htx:USDC], rule: median}
+  BNB-USD: {sources: [binance:USDT, okx:USDT, gate:USDT, kucoin:USDC, htx:USDC], rule: `+rule+`}
   USDT-USD: {sources: [gemini]}`)
-		b := newBooks("gemini: USDT-USD=1000; kraken bitstamp: USDC-USD=1; binance okx gate: BNB-USDT=600; kucoin htx: BNB-USDC=600")
-		newWorld(t, c, b.ServeHTTP).expect(t, "BNB-USD", "disagree")
-	})
+			b := newBooks("gemini: USDT-USD=0.95; kraken bitstamp: USDC-USD=1; binance okx gate: BNB-USDT=600; kucoin htx: BNB-USDC=600")
+			newWorld(t, c, b.ServeHTTP).expect(t, "BNB-USD", "disagree")
+		})
+	}
 }
 
 // doctor's advice for a national currency doesn't convert with the coin of the same name.

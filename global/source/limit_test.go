@@ -408,6 +408,25 @@ func TestStandIns(t *testing.T) {
 	}
 }
 
+// A mock that responds to the bulk call with one pair is awaited for the others, although it seems not to list them.
+func TestReplacementOfBulkCallIsAwaited(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		one, all := newBooks("kraken: A0-USD=1"), newBooks("kraken: A0-USD=1 A1-USD=2")
+		w := newStandIn(t, []string{"kraken", "gemini"}, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("pair") {
+				global.Wait(r.Context(), 4500*time.Millisecond)
+				all.ServeHTTP(w, r)
+			} else {
+				one.ServeHTTP(w, r)
+			}
+		})
+		if _, err := w.fetch(t, somePairs(2)...); err != nil {
+			t.Errorf("got %v, want both prices", err)
+		}
+	})
+}
+
 // A proxy that serves the bulk call gets no single requests for the pairs that the exchange doesn't list.
 func TestProxyWithBulkCallGetsOneRequest(t *testing.T) {
 	t.Parallel()

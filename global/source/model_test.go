@@ -75,8 +75,8 @@ func (s *simulation) change() {
 		// The odd nanoseconds keep responses from coinciding with each other or with a timeout.
 		b := behavior{
 			latency: time.Duration(oneOf(s.random, 50, 50, 800, 1900, 2500, 2500, 3500, 4900, 60_000)*1e6 + 1 + s.random.IntN(1e6)),
-			price:  oneOf(s.random, 100, 100, 100, 100, 100.5, 103, 100_000, 0),
-			status: oneOf(s.random, 0, 0, 0, 0, 0, 0, 0, 0, 502, 401, 403, 429),
+			price:   oneOf(s.random, 100, 100, 100, 100, 100.5, 103, 100_000, 0),
+			status:  oneOf(s.random, 0, 0, 0, 0, 0, 0, 0, 0, 502, 401, 403, 429),
 		}
 		if b.status != 0 && s.random.IntN(3) == 0 {
 			b.retryAfter = (1+s.random.IntN(3))*int(s.Interval.Seconds()) - 1

@@ -65,11 +65,23 @@ func (r Rule) combine(results []price.SourcePrice, minimum int, ppm uint64, obje
 	return price.Price{}, cmp.Or(err, errDisagree)
 }
 
-func (r Rule) vote(results []price.SourcePrice, ppm uint64, objectors []string) (price.Price, error) {
+// vote gives each result one vote. Sources that count as one can outvote only the other sources of their own leg.
+func (r Rule) vote(results []price.SourcePrice, ppm uint64, objectors []string) (p price.Price, err error) {
 	if r == Median {
-		return medianOf(results, ppm)
+		p, err = medianOf(results, ppm)
+	} else {
+		p, err = primaryOf(results, ppm, objectors)
 	}
-	return primaryOf(results, ppm, objectors)
+	if err != nil {
+		return p, err
+	}
+	leg := legOf(results[slices.IndexFunc(results, func(s price.SourcePrice) bool { return s.Price == p })])
+	isOutsider := func(s price.SourcePrice) bool { return !s.Price.IsZero() && legOf(s) != leg }
+	if slices.Contains(doubtfulLegs(results, ppm), leg) && slices.ContainsFunc(results, isOutsider) &&
+		!isConfirmed(results, p, ppm) {
+		return price.Price{}, errDisagree
+	}
+	return p, nil
 }
 
 // independent returns one result per independent source. A wrong leg makes all of its sources wrong in the same
@@ -171,18 +183,12 @@ func medianOf(results []price.SourcePrice, ppm uint64) (price.Price, error) {
 		}
 	}
 	switch {
-	case all.near == all.priced && 2*all.near <= voters:
-		return price.Price{}, tooFewError{all.priced, voters/2 + 1}
-	case all.near == all.priced:
+	case 2*all.near > voters:
 		return all.median, nil
+	case all.near == all.priced:
+		return price.Price{}, tooFewError{all.priced, voters/2 + 1}
 	}
-	// A majority that counts as one source can outvote only the other sources of its own leg.
-	chosen := results[slices.IndexFunc(results, func(s price.SourcePrice) bool { return s.Price == all.median })]
-	isOutsider := func(s price.SourcePrice) bool { return !s.Price.IsZero() && legOf(s) != legOf(chosen) }
-	if 2*all.near <= voters || (slices.ContainsFunc(results, isOutsider) && !isConfirmed(results, all.median, ppm)) {
-		return price.Price{}, errDisagree
-	}
-	return all.median, nil
+	return price.Price{}, errDisagree
 }
 
 // primaryOf returns the first source's price, unless the other sources show that it is wrong.
