@@ -59,13 +59,13 @@ type queue struct {
 	lastSent  time.Time
 	notBefore time.Time // after a failure
 	fits      bool      // paced requests would all fit in a whole round, and none has failed
-	onDemand  bool      // only needed requests are sent, because the source has failed or can't serve them all
+	onDemand  bool      // skip optional requests, because the source has failed or has too many
 	skipped   error     // the result of a request that is never sent
 	succeeded bool      // a request has succeeded
 	rejection error     // the error with which the source rejected a request
 }
 
-// try is one sending of a request, and its outcome.
+// try is a request or one of its retries, together with the outcome.
 type try struct {
 	request
 	queue   *queue
@@ -81,7 +81,7 @@ func windowFor(left time.Duration) time.Duration { return min(maxWindow, left*3/
 // GP_CLOCKSKEW + 5 s, and this leaves 1.5 s after the deadline to publish it.
 func (m *Market) maxAging() time.Duration { return m.ClockSkew + 1500*time.Millisecond }
 
-// deadline gives the last request in the window its grace period.
+// deadline is when the fetch ends at the latest. It leaves the grace period for the last request in the window.
 func (f *fetch) deadline() time.Time { return f.began.Add(f.window + grace) }
 
 // collect sends the planned requests. It returns at the deadline, or as soon as no response is worth waiting
@@ -124,10 +124,10 @@ func (m *Market) collect(ctx context.Context, wanted []*feed) *fetch {
 // newQueue queues a source's requests.
 func (f *fetch) newQueue(s *source, requests []request) *queue {
 	pacing := time.Duration(min(len(requests), maxRequests)-1) * s.Limit.Gap()
-	fits := pacing <= min(f.maxAging(), max(f.window, windowFor(f.Interval*3/4)))
+	usualWindow := max(f.window, windowFor(f.Interval*3/4)) // f.window is shorter if the node started late in a round
 	q := &queue{
 		source:   s,
-		fits:     fits,
+		fits:     pacing <= min(usualWindow, f.maxAging()),
 		onDemand: len(requests) > maxRequests,
 		skipped:  errTimeout,
 	}
@@ -183,7 +183,7 @@ func (f *fetch) sendDue(ctx context.Context, q *queue, now time.Time, done chan<
 }
 
 // pick returns the index of the unsent request that is needed most, or -1 if none is worth sending. A paced source
-// gets optional requests only while it keeps up.
+// gets an optional request only after it has responded to the previous one.
 func (f *fetch) pick(q *queue) int {
 	if len(q.unsent) == 0 || q.rejection != nil || f.turn(q).Sub(f.began) > f.window {
 		return -1
@@ -195,8 +195,9 @@ func (f *fetch) pick(q *queue) int {
 	return slices.Index(q.unsent, t)
 }
 
+// needFor returns the highest need among the pairs that depend on a request.
 func (f *fetch) needFor(t *try) (most need) {
-	if len(f.results) == 0 {
+	if len(f.results) == 0 { // no pair has a price yet, so skip the computation
 		return toPrice
 	}
 	if f.needs == nil {
@@ -217,7 +218,7 @@ func (f *fetch) needFor(t *try) (most need) {
 
 func (f *fetch) needOf(fd *feed) need {
 	switch q := f.quote(fd); {
-	case Rule(fd.Rule) != Median && len(q.Sources) > 0 && isUnlisted(q.Sources[0]): // no response can price it
+	case Rule(fd.Rule) != Median && len(q.Sources) > 0 && isUnlisted(q.Sources[0]): // the primary doesn't list it
 		return optional
 	case q.Price.IsZero():
 		return toPrice
@@ -249,48 +250,41 @@ func (f *fetch) nextEvent(now time.Time) time.Time {
 func (f *fetch) record(t *try) {
 	q := t.queue
 	q.inFlight = slices.DeleteFunc(q.inFlight, func(other *try) bool { return other == t })
-	singles := f.replacementsFor(t)
+	f.replaceBulkCall(t)
 	switch {
-	case len(singles) == len(t.listings): // the server doesn't know the bulk call, which isn't a failure
+	case len(t.listings) == 0: // single requests have taken over all of its pairs
 	case t.err == nil:
 		q.succeeded, q.skipped = true, price.ErrNotAsked
 		f.setResults(t)
 		f.restartGrace()
-	case t.err.cause == CauseTimeout && t.retries > 0: // the earlier error says more
+	case t.err.cause == CauseTimeout && t.retries > 0: // keep the earlier, more specific error
 	default:
 		t.results = slices.Repeat([]price.SourcePrice{{Err: t.err}}, len(t.listings))
 		f.setResults(t)
 		f.handleFailure(t)
 	}
-	if len(singles) > 0 {
-		q.fits, q.onDemand = false, q.isLimited()
-		q.enqueue(singles)
-		for _, single := range singles {
-			for _, l := range single.listings {
-				delete(f.results, l) // it isn't known to be unlisted yet
-			}
-		}
-		f.quotes, f.needs = nil, nil
-	}
 }
 
-// replacementsFor returns single requests for the missing pairs, if a mock doesn't seem to know the bulk call.
-// Mocks written for release 64e38eb respond to it with any kind of error, or with one pair.
-func (f *fetch) replacementsFor(t *try) []request {
+// replaceBulkCall moves a bulk request's missing pairs to single requests if the server seems to be a mock that
+// knows only those. Mocks written for release 64e38eb respond to the bulk call with any error, or with one pair.
+func (f *fetch) replaceBulkCall(t *try) {
 	isBusy := t.err != nil && (t.err.rateLimited || t.err.retryAfter > 0 || t.err.cause == CauseTimeout)
 	if !t.replaceable || f.URL == "" || f.recorded.Load() || isBusy {
-		return nil
+		return
 	}
-	var missing []*listing
+	var listed, missing []*listing
 	for i, l := range t.listings {
-		if t.err != nil || isUnlisted(t.results[i]) {
+		if t.err == nil && !isUnlisted(t.results[i]) {
+			listed = append(listed, l)
+		} else {
 			missing = append(missing, l)
 		}
 	}
-	if len(t.listings)-len(missing) > 1 {
-		return nil
+	if q := t.queue; len(listed) <= 1 {
+		t.listings, t.results = listed, slices.DeleteFunc(t.results, isUnlisted)
+		q.fits, q.onDemand = false, q.isLimited()
+		q.enqueue(q.groupByPath(q.One, missing))
 	}
-	return t.queue.groupByPath(t.queue.One, missing)
 }
 
 // handleFailure slows down if the source demands it, and queues a retry if that can help.
@@ -303,14 +297,14 @@ func (f *fetch) handleFailure(t *try) {
 	case t.err.isRejection():
 		q.rejection = t.err
 	case !t.err.isTransient() || t.retries == len(retryDelays):
-	case t.err.cause == CauseTimeout && slices.ContainsFunc(f.wanted, hasPrice): // they have waited long enough
+	case t.err.cause == CauseTimeout && slices.ContainsFunc(f.wanted, hasPrice): // a retry would delay the other pairs
 	default:
 		q.notBefore = time.Now().Add(retryDelays[t.retries])
 		q.unsent = append(q.unsent, &try{request: t.request, queue: q, retries: t.retries + 1})
 	}
 }
 
-// finish settles a queue when the fetch is over.
+// finish records why a queue's remaining requests weren't sent, and updates the source's backoff.
 func (f *fetch) finish(q *queue) {
 	f.skip(q, q.skipped)
 	switch {

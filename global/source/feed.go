@@ -57,8 +57,8 @@ func (m *Market) leg(from, to string) *feed {
 	return m.legs[key]
 }
 
-// asCurrency keeps the meaning of a pair's quote in its leg. RON is the leu in ETH-RON, but Ronin in RON-USD. So if
-// RON-USD is the leg for ETH-RON, it uses only the sources that know it as the leu.
+// asCurrency restricts a leg to the sources that list the pair's quote as a national currency. For example, the leg
+// for ETH-RON is RON-USD and must mean the Romanian leu, but on order books RON is the coin Ronin.
 func (m *Market) asCurrency(settings feeds.Feed, quote string) feeds.Feed {
 	if settings.Pair.Base() != quote || !isMinorCurrency(quote) {
 		return settings

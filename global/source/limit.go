@@ -36,7 +36,7 @@ type backoff struct {
 	retryAt       time.Time // the source gets no request before then
 	reason        error     // why it doesn't
 	rejectedSince time.Time // since when it has rejected every request; zero if it hasn't
-	limitedUntil  time.Time // it has returned a rate-limit error, so until then it doesn't pass for a mock
+	limitedUntil  time.Time // after a rate-limit error, even a server at Config.URL is paced until then
 }
 
 func (b *backoff) isLimited() bool { return time.Now().Before(b.limitedUntil) }
@@ -54,13 +54,13 @@ func (m *Market) obey(s *source, err *requestError) {
 	m.pause(s, err.retryAfter, err, "as requested by Retry-After")
 	if err.rateLimited {
 		s.limitedUntil = time.Now().Add(time.Hour)
-		m.pause(s, s.Limit.Gap(), err, "to keep its rate limit")
+		m.pause(s, s.Limit.Gap(), err, "to stay within its rate limit")
 	}
 }
 
-// backOff handles a fetch in which a source only rejected requests. The pause lasts as long as the rejections
-// have, so it doubles, but it ends just before the next round. A source that keeps rejecting requests therefore
-// gets as many as a healthy one, and one that recovers is back in the next round.
+// backOff pauses a source that rejected a request and served none. The pause equals the time since the first
+// rejection, so it doubles, but it ends just before the next round. A source that keeps rejecting requests is
+// therefore queried once per round, like a healthy one.
 func (m *Market) backOff(s *source, rejection error) {
 	if s.rejectedSince.IsZero() {
 		s.rejectedSince = time.Now()
