@@ -127,19 +127,6 @@ func (h *History) recordQuiet(state consensus.AttemptState) {
 	}
 }
 
-// NextCertified returns the first round after the given one that has a certificate, or 0.
-func (h *History) NextCertified(after consensus.Round) consensus.Round {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	from, _ := slices.BinarySearchFunc(h.attempts, consensus.Attempt{Round: after + 1}, compareAttempt)
-	for _, a := range h.attempts[from:] {
-		if len(a.certificates) > 0 {
-			return a.Round
-		}
-	}
-	return 0
-}
-
 // ensureAttempt returns the record of an attempt, and creates it if necessary.
 func (h *History) ensureAttempt(wanted consensus.Attempt) *attempt {
 	i, found := slices.BinarySearchFunc(h.attempts, wanted, compareAttempt)
