@@ -134,7 +134,7 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, result 
 			return problem
 		}
 	}
-	return fmt.Errorf("%s is not a gossip-price node (HTTP %s); check --url", c.URL(), resp.Status)
+	return fmt.Errorf("%s is not a gossip-price node (HTTP %s); check the URL", c.URL(), resp.Status)
 }
 
 // sendRequest sends a GET request for target, a path with an optional query. The caller must close the body.
@@ -160,14 +160,14 @@ func (c *Client) explainFailure(ctx context.Context, err error) error {
 		return fmt.Errorf("cannot reach a node at %s: %w; the URL has no port (nodes use 9000 by default)",
 			c.URL(), errors.Unwrap(err))
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return fmt.Errorf("cannot reach a node at %s: connection refused; start the node or set --url", c.URL())
+		return fmt.Errorf("cannot reach a node at %s: connection refused; start the node or check the URL", c.URL())
 	case errors.As(err, &network) && network.Timeout():
 		return fmt.Errorf("the node at %s did not respond within %s; check its log", c.URL(), clientTimeout)
 	}
 	if wrapper := new(url.Error); errors.As(err, &wrapper) {
 		err = wrapper.Err // the message already includes the URL
 	}
-	return fmt.Errorf("cannot reach a node at %s: %w; start the node or set --url", c.URL(), err)
+	return fmt.Errorf("cannot reach a node at %s: %w; start the node or check the URL", c.URL(), err)
 }
 
 // missingPort reports whether the URL implicitly uses port 80, which is correct only behind a proxy.

@@ -86,11 +86,11 @@ func TestClientErrors(t *testing.T) {
 	defer other.Close()
 	free := "http://" + closedAddress(t)
 	for base, want := range map[string]string{
-		free:                     "cannot reach a node at " + free + ": connection refused; start the node or set --url",
-		other.URL:                other.URL + " is not a gossip-price node (HTTP 404 Not Found); check --url",
+		free:                     "cannot reach a node at " + free + ": connection refused; start the node or check the URL",
+		other.URL:                other.URL + " is not a gossip-price node (HTTP 404 Not Found); check the URL",
 		"http://a b":             `invalid node URL "http://a b": expected a URL such as http://127.0.0.1:9000`,
-		"ftp://u:hunter2@x.test": `cannot reach a node at ftp://u:xxxxx@x.test: unsupported protocol scheme "ftp"; start the node or set --url`,
-		"ftp://x.test":           `cannot reach a node at ftp://x.test: unsupported protocol scheme "ftp"; start the node or set --url`,
+		"ftp://u:hunter2@x.test": `cannot reach a node at ftp://u:xxxxx@x.test: unsupported protocol scheme "ftp"; start the node or check the URL`,
+		"ftp://x.test":           `cannot reach a node at ftp://x.test: unsupported protocol scheme "ftp"; start the node or check the URL`,
 	} {
 		if err := api.NewClient(base).Get(t.Context(), "/v1/checks", nil, nil); err == nil || err.Error() != want {
 			t.Errorf("%s: %v, want %s", base, err, want)

@@ -186,8 +186,7 @@ func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
 		case err == nil:
 			return p, nil
 		case retries == maxRetries || !query.Has("cursor") || !global.Wait(ctx, time.Second<<retries):
-			// The source controls part of this text, so truncate it. The API client's advice refers to --url.
-			return p, fmt.Errorf("%.300s", strings.NewReplacer("set --url", "check --from", "--url", "--from").Replace(err.Error()))
+			return p, fmt.Errorf("%.300s", err.Error()) // truncated, because the source controls part of the text
 		}
 	}
 }
