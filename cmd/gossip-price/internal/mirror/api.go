@@ -201,13 +201,18 @@ func (s *service) Page() http.Handler {
 }
 
 func (s *service) Checks() []health.Check {
-	var newest history.Latest
+	var newest time.Time
+	var stale []string
 	for _, pair := range s.Pairs() {
-		if latest, err := s.Latest(pair); err == nil && latest.RoundTime.After(newest.RoundTime.Time) {
-			newest = latest
+		latest, _ := s.Latest(pair) // zero if there is no price yet
+		if latest.RoundTime.After(newest) {
+			newest = latest.RoundTime.Time
+		}
+		if latest.Stale {
+			stale = append(stale, string(pair))
 		}
 	}
-	return s.checks(s.mirror.sources, &newest)
+	return s.checks(s.mirror.sources, newest, stale)
 }
 
 func (s *service) Ready() []health.Check {

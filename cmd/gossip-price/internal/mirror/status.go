@@ -13,7 +13,6 @@ import (
 
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/node/health"
-	"github.com/gossip-price/gossip-price/node/history"
 )
 
 // status turns the events of a following mirror into logs, metrics and health checks.
@@ -104,8 +103,8 @@ func (s *status) progress(src *source, t *tally) {
 	s.log.Info("copying", "source", src.name, "rows", t.String(), "round", input.FormatTime(t.last))
 }
 
-// checks returns the health checks. newest is the newest price of any pair, or the zero value.
-func (s *status) checks(sources []*source, newest *history.Latest) []health.Check {
+// checks returns the health checks. newest is the newest round of any pair, and stale lists the stale pairs.
+func (s *status) checks(sources []*source, newest time.Time, stale []string) []health.Check {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var problems []string
@@ -126,7 +125,7 @@ func (s *status) checks(sources []*source, newest *history.Latest) []health.Chec
 		{Name: "sources", State: health.OK, Detail: "all sources are readable"},
 		{Name: "store", State: health.OK, Detail: "the database is reachable"},
 		{Name: "rows", State: health.OK, Detail: "no row was skipped in the last hour"},
-		{Name: "price", State: health.OK, Detail: "the newest price is from " + input.FormatTime(newest.RoundTime.Time)},
+		{Name: "price", State: health.OK, Detail: "the newest price is from " + input.FormatTime(newest)},
 	}
 	report := func(i int, state health.State, detail, meaning, remedy string) {
 		checks[i] = health.Check{Name: checks[i].Name, State: state, Detail: detail, Meaning: meaning, Remedy: remedy}
@@ -143,12 +142,14 @@ func (s *status) checks(sources []*source, newest *history.Latest) []health.Chec
 		report(2, health.Warning, s.lastSkip, "Some prices may be missing from this mirror.",
 			"Check --network, and that --signers is up to date. If both are right, tell the source's operator.")
 	}
-	if newest.Pair == "" {
+	if newest.IsZero() {
 		report(3, health.Failing, "there is no price yet", "This mirror has nothing to serve.",
 			"Check --network, --signers and the sources.")
-	} else if newest.Stale {
-		report(3, health.Warning, checks[3].Detail, "The network has stopped, or the sources are withholding prices.",
-			"Check the sources. If the network skips unchanged prices, pass --heartbeat.")
+	} else if len(stale) > 0 {
+		report(3, health.Warning, "the price is stale for "+strings.Join(stale, ", "),
+			"The network has stopped signing these prices, or the sources are withholding them.",
+			"Check the sources. If the network skips unchanged prices, pass --heartbeat. "+
+				"If it has retired a pair, see docs/guides/mirror.md.")
 	}
 	return checks
 }

@@ -1,0 +1,53 @@
+package mirror
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/health"
+)
+
+func TestPriceCheckNamesThePairsThatTheAPIMarksStale(t *testing.T) {
+	t.Parallel()
+	const year = 365 * 24 * time.Hour
+	for name, test := range map[string]struct {
+		ages map[price.Pair]time.Duration
+		want health.State
+	}{
+		"no price":      {nil, health.Failing},
+		"all current":   {map[price.Pair]time.Duration{"ETH-USD": 0, "BTC-USD": time.Minute}, health.OK},
+		"one stale":     {map[price.Pair]time.Duration{"ETH-USD": 0, "BTC-USD": time.Hour}, health.Warning},
+		"several stale": {map[price.Pair]time.Duration{"ETH-USD": time.Hour, "BTC-USD": 0, "OLD-USD": year}, health.Warning},
+		"all stale":     {map[price.Pair]time.Duration{"ETH-USD": time.Hour, "BTC-USD": time.Hour}, health.Warning},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			status := newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+			s := newService(new(mirror), status, new(config.Config), store.Pace{})
+			s.timing.Interval = time.Minute
+			for pair, age := range test.ages {
+				s.advance(&consensus.Row{Pair: pair, RoundTime: consensus.Time{Time: time.Now().Add(-age)}})
+			}
+			checks := s.Checks()
+			check := checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == "price" })]
+			if check.State != test.want {
+				t.Errorf("got state %s (%s), want %s", check.State, check.Detail, test.want)
+			}
+			for pair := range test.ages {
+				latest, err := s.Latest(pair)
+				if named := strings.Contains(check.Detail, string(pair)); err != nil || named != latest.Stale {
+					t.Errorf("%q names %s: got %t, want %t (error: %v)", check.Detail, pair, named, latest.Stale, err)
+				}
+			}
+		})
+	}
+}
