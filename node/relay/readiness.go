@@ -31,10 +31,7 @@ type assessment struct {
 func (r *Relay) assessContract() assessment {
 	s := r.snapshot()
 	now := time.Now()
-	v := assessment{err: s.readErr}
-	if v.err == nil {
-		v.err = s.pushErr
-	}
+	v := assessment{err: cmp.Or(s.readErr, s.pushErr)}
 	_, mismatch := errors.AsType[mismatchError](s.readErr)
 	switch {
 	case mismatch, s.seen == nil && s.readErr != nil:
@@ -67,23 +64,17 @@ func (s *status) whyUnread() string {
 // findProblem describes the first pair that is out of date, and counts the others. It returns "" if all pairs
 // are up to date.
 func (r *Relay) findProblem(s *status, now time.Time) string {
-	first := ""
-	count := 0
+	var found []string
 	for i, pair := range r.Pairs {
 		prices, everValid := r.cache.Of(pair)
 		due := r.duePrices(prices, s.seen[i].Stored)
 		if everValid && r.isUpToDate(s, s.seen[i], due, now) && !r.isDisputed(s.seen[i], prices) {
 			continue
 		}
-		count++
-		if count == 1 {
-			first = describe(pair, s.seen[i], prices, s.clock(now)) + ": " + r.explain(s, s.seen[i], prices, now)
-		}
+		why := r.explain(s, pair, s.seen[i], prices, now)
+		found = append(found, describe(pair, s.seen[i], prices, s.clock(now))+": "+why)
 	}
-	if count > 1 {
-		return fmt.Sprintf("%d of %d pairs are out of date; for example, %s", count, len(r.Pairs), first)
-	}
-	return first
+	return r.summarize(found, "are out of date")
 }
 
 func (r *Relay) isUpToDate(s *status, seen seenPrice, due []cache.Price, now time.Time) bool {
@@ -169,12 +160,14 @@ func describe(pair price.Pair, seen seenPrice, prices []cache.Price, now time.Ti
 }
 
 // explain returns the reason that a pair is out of date.
-func (r *Relay) explain(s *status, seen seenPrice, prices []cache.Price, now time.Time) string {
+func (r *Relay) explain(s *status, pair price.Pair, seen seenPrice, prices []cache.Price, now time.Time) string {
 	due := r.duePrices(prices, seen.Stored)
 	switch {
 	case r.isDisputed(seen, prices):
 		return "the contract has received a price that differs from the nodes'; " +
 			"check for stolen keys, or for stuck nodes in GP_RELAYNODES"
+	case len(due) == 0 && r.cache.Rejections(pair) != nil:
+		return "the nodes' prices are being rejected"
 	case len(prices) == 0 && s.nodeErr != nil:
 		return "cannot get the price from any node: " + s.nodeErr.Error()
 	case len(due) == 0 && seen.owed != nil:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -52,24 +53,43 @@ func (r *Relay) checkNodes() health.Check {
 }
 
 func (r *Relay) checkChain() health.Check {
-	v := r.assessContract()
+	check := health.Check{Name: "chain", State: health.OK, Detail: "the contract is up to date"}
+	v, rejections := r.assessContract(), r.describeRejections()
 	switch {
 	case v.problem != "":
-		return health.Check{
-			Name:    "chain",
-			State:   health.Failing,
-			Detail:  v.problem,
-			Meaning: "Consumers of the contract may get a stale or inaccurate price, or none at all.",
-		}
+		check.State, check.Detail = health.Failing, v.problem
+		check.Meaning = "Consumers of the contract may get a stale or inaccurate price, or none at all."
 	case v.err != nil:
-		return health.Check{
-			Name:    "chain",
-			State:   health.Warning,
-			Detail:  "the contract is up to date, but this relay's last attempt failed: " + v.err.Error(),
-			Meaning: "If this persists, the contract depends on other relays for updates.",
+		check.State, check.Meaning = health.Warning, "If this persists, the contract depends on other relays for updates."
+		check.Detail += ", but this relay's last attempt failed: " + v.err.Error()
+	case rejections != "":
+		check.State, check.Meaning = health.Warning, "This relay can't push the rejected prices, so updates may be late."
+	}
+	if rejections != "" {
+		check.Detail += "; " + rejections
+		check.Remedy = "Run `gossip-price contract check` with the network's current roster, and give the relay " +
+			"that roster if it has GP_SIGNERS. If both are up to date, check the nodes in GP_RELAYNODES."
+	}
+	return check
+}
+
+// describeRejections describes the first pair whose rounds are mostly rejected, and counts the others.
+func (r *Relay) describeRejections() string {
+	var found []string
+	for _, pair := range r.Pairs {
+		if err := r.cache.Rejections(pair); err != nil {
+			found = append(found, err.Error())
 		}
 	}
-	return health.Check{Name: "chain", State: health.OK, Detail: "the contract is up to date"}
+	return r.summarize(found, "are mostly rejected")
+}
+
+// summarize shortens a list of problems, one per affected pair, to their count and the first of them.
+func (r *Relay) summarize(problems []string, what string) string {
+	if len(problems) > 1 {
+		return fmt.Sprintf("%d of %d pairs %s; for example, %s", len(problems), len(r.Pairs), what, problems[0])
+	}
+	return strings.Join(problems, "")
 }
 
 // reportEvery is how often the reporter checks for state changes to log.

@@ -18,8 +18,16 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// maxPerPair limits the number of cached prices per pair.
-const maxPerPair = 32
+const (
+	maxPerPair   = 32 // cached prices per pair
+	recentRounds = 8  // outcomes per pair
+)
+
+// outcome is the result of verifying a pair's rows of one round. err is nil if any node's row was valid.
+type outcome struct {
+	round consensus.Round
+	err   error
+}
 
 // Price is a row that is valid under the current rules.
 type Price struct {
@@ -48,11 +56,12 @@ type Prices struct {
 	mu           sync.Mutex
 	rules        Rules
 	verifier     *consensus.Verifier
-	byPair       map[price.Pair][]Price // oldest round first; slices are replaced, never modified
-	everValid    map[price.Pair]bool    // whether the pair has ever had a valid price
-	block        time.Time              // timestamp of the latest block
-	roundGCD     consensus.Round        // greatest common divisor of all valid rounds
-	deliveryTime time.Duration          // from a price's arrival to its deadline
+	byPair       map[price.Pair][]Price   // oldest round first; slices are replaced, never modified
+	outcomes     map[price.Pair][]outcome // in order of arrival, since the rules last changed
+	everValid    map[price.Pair]bool      // whether the pair has ever had a valid price
+	block        time.Time                // timestamp of the latest block
+	roundGCD     consensus.Round          // greatest common divisor of all valid rounds
+	deliveryTime time.Duration            // from a price's arrival to its deadline
 }
 
 // New returns an empty cache for the given pairs. It rejects every row until SetRules is called. deliveryTime
@@ -61,6 +70,7 @@ func New(pairs []price.Pair, deliveryTime time.Duration) *Prices {
 	p := &Prices{
 		verifier:     newVerifier(),
 		byPair:       map[price.Pair][]Price{},
+		outcomes:     map[price.Pair][]outcome{},
 		everValid:    map[price.Pair]bool{},
 		deliveryTime: deliveryTime,
 	}
@@ -94,6 +104,11 @@ func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
 		return false, nil
 	}
 	verified, err := p.rules.apply(row, p.verifier)
+	if row.Network == p.rules.Network { // another network has other rounds
+		// A valid row supersedes the rest of its round, so only a rejection is ever replaced.
+		others := slices.DeleteFunc(p.outcomes[row.Pair], func(o outcome) bool { return o.round == row.Round() })
+		p.outcomes[row.Pair] = append(others[max(0, len(others)+1-recentRounds):], outcome{row.Round(), err})
+	}
 	if err != nil {
 		return false, err
 	}
@@ -109,6 +124,19 @@ func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
 		p.roundGCD, rest = rest, p.roundGCD%rest
 	}
 	return true, nil
+}
+
+// Rejections returns an error if most of a pair's recent rounds had only invalid rows. One such round is not
+// enough, because another node's valid row may be on its way.
+func (p *Prices) Rejections(pair price.Pair) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	recent := p.outcomes[pair]
+	rejected := slices.DeleteFunc(slices.Clone(recent), func(o outcome) bool { return o.err == nil })
+	if n := len(rejected); n > max(1, len(recent)/2) {
+		return fmt.Errorf("%d of the last %d %s rounds were rejected: %w", n, len(recent), pair, rejected[n-1].err)
+	}
+	return nil
 }
 
 // RoundLength estimates the network's round length, up to limit. Rounds start at multiples of their length, so
@@ -166,6 +194,7 @@ func (p *Prices) SetRules(rules Rules) []Dropped {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.rules = rules
+	clear(p.outcomes)
 	var dropped []Dropped
 	for pair, prices := range p.byPair {
 		var kept []Price
