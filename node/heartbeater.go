@@ -111,10 +111,15 @@ func heartbeatPause(policy *consensus.Policy, interval time.Duration) time.Durat
 	return pause
 }
 
+// send gossips a new heartbeat, and delivers it directly to a peer or schedules a retry. Retries are gossiped too,
+// so that no peer gets a heartbeat that it could hold back from the others (rule 8.9).
 func (h *heartbeater) send(ctx context.Context) {
+	h.retry = nil
 	if signed := h.sign(); signed != nil {
 		h.link.publish(ctx, heartbeatMessage, signed)
-		h.deliver(ctx, signed)
+		if !h.exchange.send(ctx, h.link, signed) {
+			h.retry = time.After(exchangeRetry)
+		}
 	}
 }
 
@@ -123,16 +128,8 @@ func (h *heartbeater) send(ctx context.Context) {
 func (h *heartbeater) resend(ctx context.Context) {
 	if len(h.exchange.peers(h.link)) == 0 && h.policy.Admits(h.Address(), h.now()) {
 		h.retry = time.After(exchangeRetry)
-	} else if signed := h.sign(); signed != nil {
-		h.deliver(ctx, signed)
-	}
-}
-
-// deliver sends a heartbeat directly to a peer, or schedules a retry.
-func (h *heartbeater) deliver(ctx context.Context, signed []byte) {
-	h.retry = nil
-	if !h.exchange.send(ctx, h.link, signed) {
-		h.retry = time.After(exchangeRetry)
+	} else {
+		h.send(ctx)
 	}
 }
 

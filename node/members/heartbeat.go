@@ -180,7 +180,7 @@ func (m *Members) wants(now time.Time, h *heartbeat) bool {
 // has been silent longest.
 func (m *Members) record(now time.Time, h *heartbeat) {
 	if last := m.heard[h.Signer]; last != nil {
-		h.forwarded = last.forwarded
+		h.forwarded, h.readings, h.connectedSince = last.forwarded, last.readings, last.connectedSince
 		if !last.started().Equal(h.started()) {
 			m.otherRuns[h.Signer] = last
 		}
@@ -189,6 +189,7 @@ func (m *Members) record(now time.Time, h *heartbeat) {
 		delete(m.heard, evicted)
 		delete(m.otherRuns, evicted)
 	}
+	h.readings = m.addReading(h.readings, h)
 	m.heard[h.Signer] = h
 }
 

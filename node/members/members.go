@@ -2,8 +2,8 @@
 // clock: callers pass in the time. Rule numbers refer to docs/internals/protocol.md.
 //
 // heartbeat.go creates and receives heartbeats. The other files derive state from each member's latest
-// heartbeat: whose turn it is to write to the database (store.go), member status (network.go), roster
-// agreement (rosters.go), keys that are in use twice (duplicates.go) and network problems (problems.go).
+// heartbeat: whose turn it is to write to the database (store.go), member status (network.go), clocks (clock.go),
+// roster agreement (rosters.go), keys that are in use twice (duplicates.go) and network problems (problems.go).
 package members
 
 import (
@@ -51,6 +51,10 @@ type heartbeat struct {
 	arrived      time.Time
 	firstArrived time.Time    // when the first heartbeat with the same start time arrived
 	forwarded    [2]time.Time // when the member's last two heartbeats were forwarded, oldest first
+
+	// For the member's clock; see clock.go.
+	readings       []reading // oldest first, which is also nearest to zero first
+	connectedSince time.Time // zero if the member isn't connected to this node
 }
 
 // started returns when the process that sent the heartbeat started, by its own clock.

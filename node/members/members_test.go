@@ -389,7 +389,7 @@ func TestSilentMembersAndWrongClocks(t *testing.T) {
 		if i < 3 {
 			n.want(n.heartbeat(5, 0, nil), nil)
 		}
-		problems = n.Network(n.now, nil).Problems
+		problems = n.Network(n.now, []signing.Address{n.address(4)}).Problems
 		if i < 1 && len(problems) > 0 {
 			t.Errorf("problems at once: %+v", problems)
 		}

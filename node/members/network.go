@@ -112,7 +112,7 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 		Self:    m.self,
 		Members: list,
 		Roster:  m.describeRoster(now, rosters),
-		Clock:   m.compareClocks(now),
+		Clock:   m.compareClocks(now, connected),
 		Names:   names,
 	}
 	found := m.findProblems(&n, rosters)
@@ -252,12 +252,18 @@ func printable(s string) string {
 	}, s)
 }
 
-// compareClocks compares this node's clock with the median of the other members' clocks.
-func (m *Members) compareClocks(now time.Time) Clock {
+// compareClocks compares this node's clock with the median of the other members' clocks. It also notes since
+// when each member has been connected.
+func (m *Members) compareClocks(now time.Time, connected []signing.Address) Clock {
 	var offsets []time.Duration
 	for _, h := range m.heard {
-		if m.arrivedRecently(now, h) {
-			offsets = append(offsets, h.clockOffset())
+		if !slices.Contains(connected, h.Signer) {
+			h.connectedSince = time.Time{}
+		} else if h.connectedSince.IsZero() {
+			h.connectedSince = now
+		}
+		if offset, ok := m.trustedOffset(now, h); ok && m.arrivedRecently(now, h) {
+			offsets = append(offsets, offset)
 		}
 	}
 	if len(offsets) < max(2, m.policy.At(now).Quorum-1) {

@@ -18,8 +18,6 @@ const (
 	maxProblems = 256
 	// fullMesh is the largest roster in which all members are expected to connect to each other.
 	fullMesh = 192
-	// minSkew is the floor for GP_CLOCKSKEW when comparing clocks, to allow for heartbeat latency.
-	minSkew = 2 * time.Second
 	// minMissing is how many observations a member must miss before it is reported.
 	minMissing = 4
 	// lateStore is how long a price may be overdue in another member's database before that is reported.
@@ -137,17 +135,18 @@ func (m *Members) checkMember(found findings, n *Network, member *Member) {
 		}
 		return // its last heartbeat may be stale
 	}
-	m.checkClock(found, h, n.Clock)
+	m.checkClock(found, n, h)
 	m.checkSetup(found, member)
 	m.checkStore(found, n, member)
 }
 
-// checkClock compares a heartbeat's timestamp with the median of the members' clocks.
-func (m *Members) checkClock(found findings, h *heartbeat, own Clock) {
-	if own.Offset == nil {
+// checkClock compares a member's clock with the median of the members' clocks.
+func (m *Members) checkClock(found findings, n *Network, h *heartbeat) {
+	offset, ok := m.trustedOffset(n.Time.Time, h)
+	if !ok || n.Clock.Offset == nil {
 		return
 	}
-	offset := h.clockOffset() + time.Duration(*own.Offset)*time.Millisecond
+	offset += time.Duration(*n.Clock.Offset) * time.Millisecond
 	if offset.Abs() <= max(m.policy.ClockSkew, minSkew) {
 		return
 	}

@@ -1,0 +1,44 @@
+package members
+
+import (
+	"slices"
+	"time"
+)
+
+// A heartbeat's timestamp minus its arrival time is a reading of its signer's clock. A faulty member can add wrong
+// readings by passing heartbeats on at the wrong time, but it can't remove the right ones (rule 8.9).
+
+const (
+	// minSkew is the floor for GP_CLOCKSKEW when comparing clocks, to allow for heartbeat latency.
+	minSkew = 2 * time.Second
+	// maxReadings limits the readings kept per member.
+	maxReadings = 16
+)
+
+// reading is how far a member's clock seemed to be ahead of this node's when a heartbeat arrived.
+type reading struct {
+	offset  time.Duration
+	arrived time.Time
+}
+
+// inWindow reports whether t is so recent that an honest member's next heartbeat may not have arrived yet.
+func (m *Members) inWindow(now, t time.Time) bool { return now.Sub(t).Abs() < m.interval()+minSkew }
+
+// addReading appends the reading of h to those of the earlier readings that are recent and nearer to zero.
+func (m *Members) addReading(earlier []reading, h *heartbeat) []reading {
+	kept := slices.DeleteFunc(earlier, func(r reading) bool {
+		return !m.inWindow(h.arrived, r.arrived) || r.offset.Abs() >= h.clockOffset().Abs()
+	})
+	return append(kept[:min(len(kept), maxReadings-1)], reading{h.clockOffset(), h.arrived})
+}
+
+// trustedOffset returns how far a member's clock is ahead of this node's, by the recent reading nearest to zero.
+// ok is false if the clock seems behind, but another member could have delayed all of those heartbeats.
+func (m *Members) trustedOffset(now time.Time, h *heartbeat) (offset time.Duration, ok bool) {
+	offset = h.clockOffset()
+	if i := slices.IndexFunc(h.readings, func(r reading) bool { return m.inWindow(now, r.arrived) }); i >= 0 {
+		offset = h.readings[i].offset
+	}
+	heardDirectly := !h.connectedSince.IsZero() && !m.inWindow(now, h.connectedSince)
+	return offset, heardDirectly || offset >= -minSkew/2
+}
