@@ -24,17 +24,17 @@ const (
 // and the band shows the range of its observations, without outliers. A vertical bar shows the candle's low and
 // high.
 type chart struct {
-	Line     string   // SVG path data, one subpath per run of points
-	Band     string   // SVG path data; empty if no point has any spread
-	Bars     string   // SVG path data for the low-high bars; empty if every candle is flat
-	Outliers string   // SVG path data for the marks at the top and bottom edges; empty if there are no outliers
-	Dots     string   // SVG path data for isolated points and the last point
-	Grid     []int    // y coordinates of the grid lines
-	Levels   []string // grid line labels, highest first
-	Times    []timeLabel
-	Hits     []hit
-	Newest   hit
-	Every    time.Duration // candle length
+	Line         string    // SVG path data, one subpath per run of points
+	Band         string    // SVG path data; empty if no point has any spread
+	Bars         string    // SVG path data for the low-high bars; empty if every candle is flat
+	Above, Below []float64 // x positions, in percent, of the points with an outlier beyond the scale
+	Dots         string    // SVG path data for isolated points and the last point
+	Grid         []int     // y coordinates of the grid lines
+	Levels       []string  // grid line labels, highest first
+	Times        []timeLabel
+	Hits         []hit
+	Newest       hit
+	Every        time.Duration // candle length
 }
 
 // hit is the hover target for one point. Coordinates are percentages of the chart's size.
@@ -72,18 +72,20 @@ func newChart(r *priceRange, policy *consensus.Policy, now time.Time, format pri
 	}
 	grid, levels := p.levels()
 	hits := p.hits(format)
+	above, below := p.outliers(trimmed)
 	return &chart{
-		Line:     p.line(),
-		Band:     p.band(),
-		Bars:     p.bars(),
-		Outliers: p.outliers(trimmed),
-		Dots:     p.dots(),
-		Grid:     grid,
-		Levels:   levels,
-		Times:    p.timeLabels(),
-		Hits:     hits,
-		Newest:   hits[len(hits)-1],
-		Every:    r.every,
+		Line:   p.line(),
+		Band:   p.band(),
+		Bars:   p.bars(),
+		Above:  above,
+		Below:  below,
+		Dots:   p.dots(),
+		Grid:   grid,
+		Levels: levels,
+		Times:  p.timeLabels(),
+		Hits:   hits,
+		Newest: hits[len(hits)-1],
+		Every:  r.every,
 	}
 }
 
@@ -174,18 +176,18 @@ func (p *plot) bars() string {
 	return svg.String()
 }
 
-// outliers marks each point that lost an observation to trimming, at the edge beyond which the observation lies.
-func (p *plot) outliers(trimmed []store.Candle) string {
-	var svg strings.Builder
+// outliers returns the x positions of the points that lost their highest or lowest observation to trimming.
+func (p *plot) outliers(trimmed []store.Candle) (above, below []float64) {
 	for i, at := range p.points {
+		x := percentOf(p.x(at.CloseRound), chartWidth)
 		if at.SeenHigh != trimmed[i].SeenHigh {
-			fmt.Fprintf(&svg, "M%d 0h0", p.x(at.CloseRound))
+			above = append(above, x)
 		}
 		if at.SeenLow != trimmed[i].SeenLow {
-			fmt.Fprintf(&svg, "M%d %dh0", p.x(at.CloseRound), chartHeight)
+			below = append(below, x)
 		}
 	}
-	return svg.String()
+	return above, below
 }
 
 // dots draws zero-length lines, which round line caps render as dots.
@@ -231,7 +233,7 @@ func describePoint(c *store.Candle, format priceFormat) string {
 	case c.Count == 0:
 		return "Unchanged since the last signed price."
 	case c.SeenLow == c.SeenHigh:
-		text = "All nodes observed the same price."
+		text = "All members observed the same price."
 	}
 	if c.OpenRound.Equal(c.CloseRound) {
 		return text

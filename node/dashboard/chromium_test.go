@@ -197,7 +197,7 @@ func TestLooksOfNetworks(t *testing.T) {
 }
 
 // A faulty member and a price's page are readable too.
-func TestLooksOfOperators(t *testing.T) {
+func TestLooksOfOutlierAndProof(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
 	liar := httptest.NewServer(dashboard.New(withLiar(t, 4), "v2.0.0"))
@@ -253,7 +253,7 @@ func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme st
 	if evaluate[bool](t, b, priceIsFarDown) {
 		t.Errorf("%s: the price is not the first thing on the page", name)
 	}
-	b.run(t, chromedp.Evaluate(`document.querySelectorAll('details').forEach(d => d.open = true)`, nil))
+	b.run(t, chromedp.Evaluate(`document.querySelectorAll('details, input').forEach(e => e.open = e.checked = true)`, nil))
 	if wide := evaluate[int64](t, b, `document.documentElement.scrollWidth`); wide > width {
 		t.Errorf("%s: the page is %d wide", name, wide)
 	}
@@ -313,7 +313,11 @@ func TestUpdate(t *testing.T) {
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	b.look(t, server.URL+"/gp/", 390, "light")
-	b.run(t, chromedp.Evaluate(`window.round = document.querySelectorAll('.round')[1];
+	if got := evaluate[string](t, b, `document.getElementById('members').innerText`); strings.Contains(got, "clock") {
+		t.Errorf("got %q, want no routine details", got)
+	}
+	b.run(t, chromedp.Evaluate(`window.round = document.querySelector('.round');
+		document.getElementById('member-details').click();
 		round.querySelector('summary').click();
 		window.link = document.querySelector('.periods a'); link.focus()`, nil))
 
@@ -321,23 +325,32 @@ func TestUpdate(t *testing.T) {
 	next.recorded = true
 	newest := next.rounds[0]
 	newest.Round += 600
+	newest.RoundTime.Time = newest.Round.Start()
 	next.rounds = append([]history.Round{newest}, next.rounds...)
 	next.network.Members[3].Version = `<b id="x">v9</b>`
 	s.to(dashboard.New(next, "v2.0.0"))
 	b.run(t, until(`document.querySelector('.failing') !== null`))
 	for what, expression := range map[string]string{
-		"the page is the same":        `window.round !== undefined`,
-		"the title follows":           `document.title.startsWith('(!) Recorded: BTC-USD 93,516.31')`,
-		"recorded prices are marked":  `document.querySelector('.recorded') !== null`,
-		"the round is unfolded":       `round.isConnected && round.open`,
-		"another round came above it": `document.querySelectorAll('.round')[2] === round`,
-		"the others are folded":       `document.querySelectorAll('.round[open]').length === 1`,
-		"the link has the focus":      `document.activeElement === link`,
-		"what nodes say is text":      `document.body.textContent.includes('<b id="x">v9') && !document.getElementById('x')`,
+		"the page is the same":             `window.round !== undefined`,
+		"the title follows":                `document.title.startsWith('(!) Recorded: BTC-USD 93,516.31')`,
+		"recorded prices are marked":       `document.querySelector('.recorded') !== null`,
+		"the round is unfolded":            `round.isConnected && round.open`,
+		"another round came above it":      `document.querySelectorAll('.round')[1] === round`,
+		"the round stays visible in a run": `round.matches('.repeat') && round.checkVisibility()`,
+		"the rest of the run is hidden":    `!document.querySelectorAll('.round')[2].checkVisibility()`,
+		"member details stay visible":      `document.querySelector('.detail span:not(.notable)').checkVisibility()`,
+		"the examples use the page's URL":  `document.querySelector('#use pre').textContent.includes(location.href + 'v1/')`,
+		"the others are folded":            `document.querySelectorAll('.round[open]').length === 1`,
+		"the link has the focus":           `document.activeElement === link`,
+		"what nodes say is text":           `document.body.textContent.includes('<b id="x">v9') && !document.getElementById('x')`,
 	} {
 		if !evaluate[bool](t, b, expression) {
 			t.Errorf("%s: not so", what)
 		}
+	}
+	b.run(t, chromedp.Click(".run"))
+	if got := evaluate[int](t, b, `[...document.querySelectorAll('.round')].filter(r => r.checkVisibility()).length`); got != 10 {
+		t.Errorf("got %d visible rounds after expanding a run, want 10", got)
 	}
 	b.calm(t)
 

@@ -203,11 +203,11 @@ func describeConnections(n *members.Network) string {
 	possible := online * (online - 1) / 2
 	switch {
 	case possible == 0:
-		return "No other nodes are online."
+		return "No other members are online."
 	case connections == possible:
-		return fmt.Sprintf("All %d online nodes are connected to each other.", online)
+		return fmt.Sprintf("All %d online members are connected to each other.", online)
 	}
-	return fmt.Sprintf("%d of %d possible connections between online nodes are up.", connections, possible)
+	return fmt.Sprintf("%d of %d possible connections between online members are up.", connections, possible)
 }
 
 // connected reports whether two members are both online and at least one reports a connection to the other.

@@ -62,7 +62,7 @@ type nodePage struct {
 	Recorded      bool
 	Health        checks
 	Price         priceView
-	Operators     *operators
+	Members       *memberTable
 	Pairs         *pairList // nil if the node has only one pair
 	Periods       []period
 	Period        string      // Key of the selected period
@@ -112,7 +112,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 		Recorded:      recorded,
 		Health:        status,
 		Price:         current,
-		Operators:     tables.operators(rounds, &policy),
+		Members:       tables.memberTable(rounds, &policy),
 		Pairs:         newPairList(n, stored.pairs, v.pair, format, now),
 		Periods:       periods,
 		Period:        v.period,
@@ -167,15 +167,8 @@ func countOnline(n *members.Network) int {
 	return online
 }
 
-// Node returns the data for the "name" and "node" templates.
+// Node returns the data for the "name" template.
 func (p *nodePage) Node(a signing.Address) node { return nodeOf(&p.Network, a) }
-
-// Members returns the members in the same order as the operator table.
-func (p *nodePage) Members() []members.Member {
-	return slices.SortedFunc(slices.Values(p.Network.Members), func(a, b members.Member) int {
-		return compareNodes(p.Node(a.Address), p.Node(b.Address))
-	})
-}
 
 // HasNetworkFault reports whether the connection diagrams have something to show.
 func (p *nodePage) HasNetworkFault() bool {
@@ -248,7 +241,7 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 
 // withPrice rewrites the headline to say whether prices are being produced, which is what visitors want to
 // know first. Health checks fail only after a grace period, so withPrice also compares the number of online
-// nodes with the quorum.
+// members with the quorum.
 func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
 	storeFailing := slices.ContainsFunc(c.Problems, func(w health.Check) bool {
 		return w.Name == "store" && w.State == health.Failing
@@ -262,7 +255,7 @@ func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
 	case latest.Stale:
 		c.Headline = "No new price for " + formatDuration(time.Duration(latest.Age)*time.Millisecond)
 	case online < quorum:
-		c.Headline = fmt.Sprintf("No quorum: %d nodes required", quorum)
+		c.Headline = fmt.Sprintf("No quorum: %d members required", quorum)
 	case storeFailing:
 		c.Headline = "Prices are being signed but not stored"
 	case c.State != health.OK:

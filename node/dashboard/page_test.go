@@ -85,15 +85,15 @@ func TestPage(t *testing.T) {
 		has, lacks []string
 	}{
 		"healthy": {healthy(t, 4, 1), "/", []string{
-			"Healthy. 4 of 4 nodes online.", "93,420.57", "93,415.00 to 93,436.26 · 4 nodes", "in 6 min · every 10 min, quorum 3 of 4",
+			"Healthy. 4 of 4 members online.", "93,420.57", "93,415.00 to 93,436.26 · 4 members", "in 6 min · every 10 min, quorum 3 of 4",
 			"Updated 3 min ago, at 12:00:02Z", "3 signatures, stored", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 outlier", "no answer within 500 ms", "Percent of observations delivered from sender (column) to receiver (row)",
-			"All 4 online nodes are connected to each other.", "9 health checks passed",
+			"All 4 online members are connected to each other.", "9 health checks passed",
 		}, []string{"Recorded", "Demo mode", "missing", "pairs"}},
 		"sick": {sick(t, 4), "/", []string{
-			"No new price for 43 min. 3 of 4 nodes online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
-			"for 47 min", "Stale. Updated 43 min ago", "2 of 4 observations agree, 3 are needed", "– outlier",
-			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "offline for 47 min",
-			"GP_FLUSHINTERVAL is 1m0s, here 30s", "−41.0 s", "5 (oldest 41 min)",
+			"No new price for 43 min. 3 of 4 members online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
+			"for 47 min", "Stale. Updated 43 min ago", "2 of 4 observations agree, 3 are needed", "outlier",
+			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "last seen 47 min ago",
+			"GP_FLUSHINTERVAL is 1m0s, here 30s", "−41.0 s", "5 pending (oldest 41 min)",
 		}, []string{"Healthy"}},
 		"new":    {fresh(t), "/", []string{"No price yet.", "no price yet", "No rounds yet", "never seen"}, nil},
 		"replay": {replayed, "/", []string{"Demo mode: recorded prices.", "Healthy"}, []string{"live_prices"}},
@@ -103,16 +103,16 @@ func TestPage(t *testing.T) {
 		}, []string{"missing", "no price"}},
 		"unsaved":  {unsaved, "/", []string{"Prices are being signed but not stored. 4 of 4"}, nil},
 		"late":     {late, "/", []string{"Unhealthy, but prices are still being signed. 4 of 4"}, nil},
-		"protocol": {protocol, "/", []string{"never seen – – – – protocol 3"}, nil},
+		"protocol": {protocol, "/", []string{"never seen", "incompatible protocol 3"}, nil},
 		"open":     {open, "/", []string{"every 10 min, quorum of 3"}, nil},
 		"many":     {healthy(t, 31, 100), "/?pair=C07-USD", []string{"100 pairs", "Recent rounds C07-USD"}, nil},
 		"typed":    {healthy(t, 4, 2), "/?pair=+c01/usd", []string{"Recent rounds C01-USD"}, nil},
 		"no pair":  {healthy(t, 4, 2), "/?pair=&chart=century", []string{"Recent rounds BTC-USD"}, nil},
-		"few":      {few, "/", []string{"No quorum: 3 nodes required. 2 of 4"}, []string{"Healthy"}},
+		"few":      {few, "/", []string{"No quorum: 3 members required. 2 of 4"}, []string{"Healthy"}},
 		"manual": {healthy(t, 4, 1), "/api", []string{
 			"GET /v1/candles ", "Example: /v1/candles?pair=BTC-USD&amp;every=1h", "Candle interval", "candles[].twap",
 		}, nil},
-		"too many": {healthy(t, 49, 1), "/", []string{"Too many nodes to display"}, nil},
+		"too many": {healthy(t, 49, 1), "/", []string{"Too many members to display"}, nil},
 	} {
 		html := page(t, test.node, test.target)
 		for _, text := range test.has {
@@ -134,6 +134,38 @@ func TestPage(t *testing.T) {
 		ids := regexp.MustCompile(` id="[^"]*"`).FindAllString(html, -1)
 		if unique := slices.Compact(slices.Sorted(slices.Values(ids))); len(ids) != len(unique) {
 			t.Errorf("%s: an id is there twice: %q", name, ids)
+		}
+	}
+}
+
+func TestProblemsComeBeforeChart(t *testing.T) {
+	t.Parallel()
+	html := page(t, sick(t, 4), "/")
+	if problems, chart := strings.Index(html, `id="problems"`), strings.Index(html, `id="chart"`); problems < 0 || problems > chart {
+		t.Errorf("got the problems at byte %d, want them before the chart at %d", problems, chart)
+	}
+}
+
+func TestOnlyStalePriceIsGrey(t *testing.T) {
+	t.Parallel()
+	for want, f := range map[string]*fake{"": healthy(t, 4, 1), "stale": sick(t, 4)} {
+		if got := strings.TrimSpace(between(page(t, f, "/"), `class="amount`, `"`)); got != want {
+			t.Errorf("got extra class %q, want %q", got, want)
+		}
+	}
+}
+
+// The page is shared between clients, so the examples must not depend on the request's Host header.
+func TestExamplesUseSelectedPairButNotHost(t *testing.T) {
+	t.Parallel()
+	got := words(between(page(t, healthy(t, 7, 2), "http://other.example/?pair=C01-USD"), `id="use">`, "</details>"))
+	for _, want := range []string{
+		"curl 'http://127.0.0.1:9000/v1/prices/latest?pair=C01-USD'",
+		"url: 'http://127.0.0.1:9000/', network: 'main', roster, quorum: 5 }",
+		"client.latest('C01-USD', { maxAgeMs: 1200000 })",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("got %q, want it to contain %q", got, want)
 		}
 	}
 }

@@ -21,6 +21,8 @@ type priceView struct {
 	Position       int    // position of the price between Lowest and Highest, 0 to 1000
 	Next           string // when the next update is due, such as "in 6 min"
 	Rule           string // such as "every 10 min, quorum 3 of 4"
+	Quorum         int
+	MaxAgeMs       int64 // for the TypeScript example: an age that a current price never reaches
 }
 
 func newPriceView(
@@ -34,6 +36,8 @@ func newPriceView(
 		Position: positionInBand(&latest),
 		Next:     describeNext(policy, latest.Pair, now),
 		Rule:     describeRule(policy, now),
+		Quorum:   policy.At(now).Quorum,
+		MaxAgeMs: max(time.Minute, policy.LongestPause()+policy.Interval+policy.ClockSkew).Milliseconds(),
 	}
 }
 

@@ -2,7 +2,8 @@ package dashboard
 
 import (
 	"cmp"
-	"math"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -24,6 +25,12 @@ type round struct {
 	Start    time.Time
 	Attempts []attempt
 	Sources  *history.PairSources // responses from this node's sources; nil if unknown
+	Flagged  []observer           // the members that have a Flag in any attempt
+
+	// A run of identical rounds is collapsed into its newest one.
+	IsRepeat bool      // the round is in a run, but isn't its newest
+	Repeats  int       // of a run's newest round: how many others the run has
+	Since    time.Time // of a run's newest round: the start of the oldest
 }
 
 // attempt is the table of observations and signatures for one attempt.
@@ -31,6 +38,7 @@ type attempt struct {
 	Number    uint64
 	Start     time.Time
 	Observers []observer
+	Certified bool // a quorum signed, and the pair has a price
 }
 
 // observer is one node's row in an attempt's table.
@@ -46,8 +54,19 @@ type observer struct {
 	After     *int64 // signature arrival, in milliseconds since the attempt started; nil if unknown
 }
 
+// Flag returns a short word for what is wrong with the observation, or "" if nothing is.
+func (o observer) Flag() string {
+	switch {
+	case o.Far:
+		return "outlier"
+	case o.Absent:
+		return "no price"
+	}
+	return ""
+}
+
 // IsFaulty reports whether the node failed to support the round's price.
-func (o observer) IsFaulty() bool { return o.Far || o.Absent || o.Node.OfflineStatus != "" }
+func (o observer) IsFaulty() bool { return o.Flag() != "" || o.Node.OfflineStatus != "" }
 
 // roundTables builds the tables of observations for one pair.
 type roundTables struct {
@@ -56,25 +75,57 @@ type roundTables struct {
 	network *members.Network
 }
 
+// list builds the rounds, newest first, and marks the runs among them.
 func (t roundTables) list(rounds []history.Round) []round {
 	shown := make([]round, len(rounds))
+	var newest *round
 	for i := range shown {
-		shown[i] = t.round(&rounds[i])
+		r := &shown[i]
+		*r = t.round(&rounds[i])
+		if newest == nil || !maps.Equal(t.traits(newest), t.traits(r)) {
+			newest = r
+			continue
+		}
+		r.IsRepeat = true
+		newest.Repeats, newest.Since = newest.Repeats+1, r.Start
 	}
 	return shown
+}
+
+// traits returns what the rounds of a run have in common: the outcome, the participants and their faults. Who
+// signed isn't among them, because that differs between any two healthy rounds.
+func (t roundTables) traits(r *round) map[string]bool {
+	// Only a signed price has observers, and it doesn't matter whether it is stored yet.
+	traits := map[string]bool{fmt.Sprint(r.State == history.Open, r.Reason, r.Observers): true}
+	takeTurns := len(t.network.Members) > consensus.MaxSigners
+	for _, a := range r.Attempts {
+		for _, o := range a.Observers {
+			if o.Flag() != "" || o.Price != "" && !takeTurns {
+				traits[o.Node.Address.String()+o.Flag()] = true
+			}
+		}
+	}
+	return traits
 }
 
 func (t roundTables) round(r *history.Round) round {
 	result := priceOf(r, t.pair)
 	attempts := make([]attempt, len(r.Attempts))
+	var flagged []observer
 	for i := range r.Attempts {
 		attempts[i] = t.attempt(&r.Attempts[i], result.Price)
+		flagged = append(flagged, attempts[i].Observers...)
 	}
+	flagged = slices.DeleteFunc(flagged, func(o observer) bool { return o.Flag() == "" })
+	slices.SortStableFunc(flagged, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
+	flagged = slices.CompactFunc(flagged, func(a, b observer) bool { return a.Node == b.Node })
 	var sources *history.PairSources
 	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
 		sources = &r.Sources[i]
 	}
-	return round{Price: result, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Sources: sources}
+	return round{
+		Price: result, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Sources: sources, Flagged: flagged,
+	}
 }
 
 // priceOf returns a round's result for a pair, or an open result if the round does not list the pair.
@@ -87,13 +138,10 @@ func priceOf(r *history.Round, pair price.Pair) history.Price {
 
 func (t roundTables) attempt(a *history.Attempt, median *price.Price) attempt {
 	var rows []observer
-	index := map[signing.Address]int{}
 	ensureRow := func(address signing.Address) *observer {
-		i, known := index[address]
-		if !known {
-			i = len(rows)
-			index[address] = i
-			rows = append(rows, observer{Node: nodeOf(t.network, address)})
+		i := slices.IndexFunc(rows, func(o observer) bool { return o.Node.Address == address })
+		if i < 0 {
+			i, rows = len(rows), append(rows, observer{Node: nodeOf(t.network, address)})
 		}
 		return &rows[i]
 	}
@@ -128,21 +176,9 @@ func (t roundTables) attempt(a *history.Attempt, median *price.Price) attempt {
 			}
 		}
 	}
-	slices.SortStableFunc(rows, func(a, b observer) int { return cmp.Compare(a.rank(), b.rank()) })
-	return attempt{Number: a.Number, Start: a.Start.Time, Observers: rows}
-}
-
-// rank is the sort key for an attempt's table: the proposer, then signers in order of arrival, then the rest.
-func (o observer) rank() int64 {
-	switch {
-	case o.Proposed:
-		return -1
-	case o.Signed && o.After != nil:
-		return *o.After
-	case o.Signed:
-		return math.MaxInt64 - 1
-	}
-	return math.MaxInt64
+	slices.SortFunc(rows, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
+	certified := median != nil && slices.ContainsFunc(a.Proposals, func(p history.Proposal) bool { return p.Certified })
+	return attempt{Number: a.Number, Start: a.Start.Time, Observers: rows, Certified: certified}
 }
 
 // formatDeviation formats the signed percentage by which observed differs from median. It returns "" if

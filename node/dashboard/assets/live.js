@@ -62,6 +62,13 @@
     while (at) at = drop(at)
   }
 
+  // The node shares a page between clients, so the examples get their URL here. They put it in single quotes.
+  const fillURLs = page => {
+    const url = new URL('.', location.origin + location.pathname).href.replaceAll("'", '%27')
+    for (const element of page.querySelectorAll('.url')) element.textContent = url
+  }
+  fillURLs(document)
+
   const update = async () => {
     const answer = await fetch(location.href, { cache: 'no-store', signal: AbortSignal.timeout(timeout) })
     if (!answer.ok) throw new Error(answer.statusText)
@@ -69,6 +76,7 @@
     const script = page => page.querySelector('script').getAttribute('src')
     if (script(fresh) !== script(document)) return location.reload() // the node runs another version
     document.title = fresh.title
+    fillURLs(fresh)
     patch(document.body, fresh.body)
     heard = new Date()
     document.dispatchEvent(new Event('updated'))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,7 +45,39 @@ func withLiar(tb testing.TB, nodes int) *fake {
 	return f
 }
 
-func TestOperators(t *testing.T) {
+// memberTable returns the text of the member table, without the details that are hidden at first.
+func memberTable(t *testing.T, f *fake) string {
+	t.Helper()
+	html := between(page(t, f, "/"), `id="members">`, "</section>")
+	return words(regexp.MustCompile(`<span>[^<]*`).ReplaceAllString(html, ""))
+}
+
+func TestMemberTableShowsOnlyNotableDetails(t *testing.T) {
+	t.Parallel()
+	for detail, test := range map[string]struct {
+		change    func(*members.Member)
+		isNotable bool
+	}{
+		"clock +999 ms":            {func(m *members.Member) { m.ClockOffset = new(int64(999)) }, false},
+		"clock −1.0 s":             {func(m *members.Member) { m.ClockOffset = new(int64(-1000)) }, true},
+		"2 pending (oldest 30 s)":  {func(m *members.Member) { m.Waiting, m.WaitingFor = 2, 30_000 }, false},
+		"2 pending (oldest 2 min)": {func(m *members.Member) { m.Waiting, m.WaitingFor = 2, 120_000 }, true},
+		"version v2.0.0":           {func(*members.Member) {}, false},
+		"version v1.9.0":           {func(m *members.Member) { m.Version = "v1.9.0" }, true},
+		"GP_PAIRS differs":         {func(m *members.Member) { m.Differs = []string{"GP_PAIRS differs"} }, true},
+	} {
+		f := healthy(t, 4, 1)
+		test.change(&f.network.Members[0])
+		if got := words(page(t, f, "/")); !strings.Contains(got, detail) {
+			t.Errorf("got %q, want it to contain %q", got, detail)
+		}
+		if got := strings.Contains(memberTable(t, f), detail); got != test.isNotable {
+			t.Errorf("%s: got visible %t, want %t", detail, got, test.isNotable)
+		}
+	}
+}
+
+func TestMemberTableShowsLatestRound(t *testing.T) {
 	t.Parallel()
 	absent := withLiar(t, 4)
 	attempt := &absent.rounds[0].Attempts[0]
@@ -74,23 +107,23 @@ func TestOperators(t *testing.T) {
 		node *fake
 		want string
 	}{
-		"healthy":        {healthy(t, 4, 1), "Safety margin: 1 4 of 4 operators agree and the quorum is 3, so 1 more can fail."},
+		"healthy":        {healthy(t, 4, 1), "Safety margin: 1 4 of 4 members agree and the quorum is 3, so 1 more can fail."},
 		"sources":        {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
 		"rows":           {withLiar(t, 4), "op3 100,000.00 0% 14 of 16 op4 outlier 105,000.00 +5.00% 13 of 16"},
-		"margin":         {withLiar(t, 4), "Safety margin: 0 3 of 4 operators agree and the quorum is 3, so one more failure"},
+		"margin":         {withLiar(t, 4), "Safety margin: 0 3 of 4 members agree and the quorum is 3, so one more failure"},
 		"absent":         {absent, "op1 no price – – 16 of 16"},
-		"no quorum":      {absent, "No quorum 2 of 4 operators agree"},
-		"offline":        {offline, "No quorum 3 of 5 operators agree"},
+		"no quorum":      {absent, "No quorum 2 of 4 members agree"},
+		"offline":        {offline, "No quorum 3 of 5 members agree"},
 		"unsigned":       {unsigned, "op4 outlier 105,000.00 +5.00%"},
 		"other pair":     {otherPair, "No quorum only 2 agree on ETH-USD."},
 		"late":           {late, "op1 – – 16 of 16"},
 		"late margin":    {late, "Safety margin: 1 as of the last round."},
 		"tie":            {tie, "op2 100,000.00 – 15 of 16 op3 105,000.00 – 14 of 16"},
 		"second attempt": {second, "op1 100,000.00 0% 16 of 16"},
-		"retried":        {retried, "3 of 4 operators agree"},
+		"retried":        {retried, "3 of 4 members agree"},
 		"long":           {withLiar(t, 12), "Participation op12 outlier 105,000.00 +5.00% 13 of 16 op1 100,000.00 0% 16 of 16 op2 "},
 	} {
-		got := words(between(page(t, test.node, "/"), `id="operators">`, `<div class="over">`))
+		got := memberTable(t, test.node)
 		if !strings.Contains(got, test.want) {
 			t.Errorf("%s: want %q in\n%s", name, test.want, got)
 		}
@@ -104,8 +137,8 @@ func TestOutlierDoesNotFlattenChart(t *testing.T) {
 	if levels != "100,020 100,000" {
 		t.Errorf("levels %q", levels)
 	}
-	if marks := between(html, `class="outliers" d="`, `"`); strings.Count(marks, " 0h0") != 60 {
-		t.Errorf("want a mark at the top for each round: %s", marks)
+	if got := strings.Count(between(html, `class="outliers">`, "</g>"), `dy="-8">▲`); got != 60 {
+		t.Errorf("got %d arrows above the top grid line, want 60", got)
 	}
 	if !strings.Contains(html, "Observed 100,000.00 to 105,000.00.") {
 		t.Error("the readout hides the outlier")
@@ -155,6 +188,35 @@ func (n *signedNode) Price(_ context.Context, id signing.Digest) (consensus.Row,
 
 func (n *signedNode) Rounds(context.Context, history.Query) ([]history.Round, error) {
 	return n.rounds, nil
+}
+
+func TestPricePageExcusesOnlyHonestNonSigners(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		observed string // by the member that didn't sign; empty if it sent nothing
+		tampered bool
+		want     int
+	}{"honest": {"3001", false, 1}, "outlier": {"4000", false, 0}, "silent": {"", false, 0}, "invalid": {"3001", true, 0}} {
+		n := newSignedNode(t)
+		a := &n.rounds[0].Attempts[0]
+		for _, member := range n.policy.Roster {
+			if slices.ContainsFunc(a.Proposals[0].Signatures, func(s history.Signature) bool { return s.Signer == member }) {
+				continue
+			}
+			a.Observations = slices.DeleteFunc(a.Observations, func(o history.Observation) bool { return o.Observer == member })
+			if test.observed != "" {
+				prices := []history.ObservedPrice{{Pair: n.row.Pair, Price: parse(t, test.observed)}}
+				a.Observations = append(a.Observations, history.Observation{Observer: member, Prices: prices})
+			}
+		}
+		if test.tampered {
+			n.row.Price = parse(t, "3000.5")
+		}
+		text := words(get(t, dashboard.New(n, "v2.0.0"), "/?price="+n.row.ID.String()).Body.String())
+		if got := strings.Count(text, "not needed"); got != test.want {
+			t.Errorf(`%s: got "not needed" %d times, want %d, in %s`, name, got, test.want, text)
+		}
+	}
 }
 
 func TestPricePage(t *testing.T) {

@@ -14,33 +14,33 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// visibleOperators is how many rows of the operator table fit without scrolling.
-const visibleOperators = 7
+// visibleMembers is how many rows of the member table fit without scrolling.
+const visibleMembers = 7
 
-// operators is the table beside the price: what each member observed in the latest round.
-type operators struct {
+// memberTable is the table beside the price: each member's status, and what it observed in the latest round.
+type memberTable struct {
 	Round   time.Time // zero if no round has a result yet
-	Rows    []operator
+	Rows    []memberRow
 	Sources []observer      // this node's sources; of Node, only Label is set
 	Margin  *members.Margin // nil if unknown
 }
 
-type operator struct {
+type memberRow struct {
 	observer
-	Participation *members.Participation
+	Status *members.Member
 }
 
 // Scrolls reports whether the table is too long to show in full.
-func (o *operators) Scrolls() bool { return len(o.Rows) > visibleOperators }
+func (t *memberTable) Scrolls() bool { return len(t.Rows) > visibleMembers }
 
-// operators builds the table from the first of rounds that has a result.
-func (t roundTables) operators(rounds []history.Round, policy *consensus.Policy) *operators {
+// memberTable builds the table from the first of rounds that has a result.
+func (t roundTables) memberTable(rounds []history.Round, policy *consensus.Policy) *memberTable {
 	r := &history.Round{}
 	if i := slices.IndexFunc(rounds, func(r history.Round) bool { return t.hasResult(&r, policy) }); i >= 0 {
 		r = &rounds[i]
 	}
 	observed := agreement.InRound(r, policy, t.network.Time.Time)[t.pair]
-	table := &operators{Round: r.RoundTime.Time, Sources: t.sources(r, policy), Margin: t.network.Margin}
+	table := &memberTable{Round: r.RoundTime.Time, Sources: t.sources(r, policy), Margin: t.network.Margin}
 	agreeing := 0
 	isComplete := !observed.Median.IsZero()
 	for i := range t.network.Members {
@@ -55,14 +55,14 @@ func (t roundTables) operators(rounds []history.Round, policy *consensus.Policy)
 		if row.Price != "" && !row.IsFaulty() {
 			agreeing++
 		}
-		table.Rows = append(table.Rows, operator{row, m.Participation})
+		table.Rows = append(table.Rows, memberRow{row, m})
 	}
 	// The node's own margin covers all pairs, but lags by an attempt, so it would contradict a new outlier.
 	margin := marginOf(agreeing, len(table.Rows), policy.At(t.network.Time.Time).Quorum)
 	if isComplete && (table.Margin == nil || margin.Failures <= table.Margin.Failures) {
 		table.Margin = &margin
 	}
-	slices.SortFunc(table.Rows, func(a, b operator) int {
+	slices.SortFunc(table.Rows, func(a, b memberRow) int {
 		if table.Scrolls() && a.IsFaulty() != b.IsFaulty() { // keep the faults in view
 			if a.IsFaulty() {
 				return -1
@@ -75,7 +75,7 @@ func (t roundTables) operators(rounds []history.Round, policy *consensus.Policy)
 }
 
 func marginOf(agreeing, total, quorum int) members.Margin {
-	text := fmt.Sprintf("%d of %d operators agree and the quorum is %d", agreeing, total, quorum)
+	text := fmt.Sprintf("%d of %d members agree and the quorum is %d", agreeing, total, quorum)
 	switch {
 	case agreeing == quorum:
 		text += ", so one more failure would stop this price"
