@@ -64,20 +64,6 @@ func (p *Policy) NewWantByCertificates(
 	})
 }
 
-// NewWant is a slower variant of NewWantByCertificates. have reports whether the node has a certificate for a
-// round and pair, and is called in ascending round order.
-func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) ([]byte, error) {
-	certified := func(yield func(Round, []price.Pair) bool) {
-		for round := from; round <= until; round += p.roundLength() {
-			missing := func(pair price.Pair) bool { return !have(round, pair) }
-			if !yield(round, slices.DeleteFunc(slices.Clone(p.Pairs), missing)) {
-				return
-			}
-		}
-	}
-	return p.NewWantByCertificates(from, until, certified)
-}
-
 // Want is a peer's request for the certificates it is missing.
 type Want struct {
 	Interval    time.Duration // the requester's round length; the response is empty if it differs (rule 7.1)
@@ -137,9 +123,6 @@ func (w *Want) LacksAny(r Round, pairs []price.Pair) bool {
 	}
 	return false
 }
-
-// Lacks is LacksAny for a single pair.
-func (w *Want) Lacks(r Round, pair price.Pair) bool { return w.LacksAny(r, []price.Pair{pair}) }
 
 // ReceiveCertificate verifies a certificate that a peer sent in response to a Want. It does not modify the
 // engine, because only the journal knows which pairs are still open in past rounds. The caller writes the

@@ -108,9 +108,6 @@ func (a Attempt) sortInTurnOrder(addresses []signing.Address) {
 // several requests, this order ensures that no pair is always last (rule 4.1).
 func (a Attempt) FetchOrder(pairs []price.Pair) []int { return orderByHash(a, pairs, appendPair) }
 
-// SortPairs sorts pairs into their [Attempt.FetchOrder].
-func (a Attempt) SortPairs(pairs []price.Pair) { sortByHash(a, pairs, appendPair) }
-
 func appendPair(b []byte, pair price.Pair) []byte { return append(b, pair...) }
 
 func sortByHash[T any](a Attempt, items []T, appendItem func([]byte, T) []byte) {

@@ -54,29 +54,20 @@ type Options struct {
 	schema []byte // overrides schema.hcl in tests
 }
 
-// Apply migrates the database at databaseURL, which must connect as the owner of the tables. If nodeURL is
-// not empty, Apply also creates or repairs the role it names (see package grants). Any other node roles are
+// Run migrates the database at o.DatabaseURL, which must connect as the owner of the tables. If o.NodeURL is
+// not empty, Run also creates or repairs the role it names (see package grants). Any other node roles are
 // granted the table and column privileges they are missing.
 //
-// Apply runs in a single transaction and returns the SQL statements it executed, with passwords redacted. It
+// Run uses a single transaction and returns the SQL statements it executed, with passwords redacted. It
 // returns none if the database is up to date. Concurrent migrations are safe: one runs while the others wait
 // for up to a minute.
 //
-// Errors wrap ErrDestructive (and include the rejected SQL), grants.ErrUnfit for an unsuitable nodeURL or
-// role, or global.ErrMalformed for an invalid URL. Other errors come from the server.
-func Apply(ctx context.Context, databaseURL, nodeURL string) ([]string, error) {
-	return Run(ctx, Options{DatabaseURL: databaseURL, NodeURL: nodeURL})
-}
-
-// Plan returns the SQL statements that Apply would execute. It runs them in a transaction and rolls back, so
-// it needs the same privileges, takes the same locks and fails in the same ways as Apply. Statements that
-// rewrite a whole table are listed but not run.
-func Plan(ctx context.Context, databaseURL, nodeURL string) ([]string, error) {
-	return Run(ctx, Options{DatabaseURL: databaseURL, NodeURL: nodeURL, PlanOnly: true})
-}
-
-// Run is Apply or Plan with more options. An invalid Options.Decimals returns an error that wraps
-// global.ErrUsage.
+// With o.PlanOnly, Run rolls the transaction back, so it needs the same privileges, takes the same locks and
+// fails in the same ways. Statements that rewrite a whole table are then listed but not run.
+//
+// Errors wrap ErrDestructive (and include the rejected SQL), grants.ErrUnfit for an unsuitable o.NodeURL or
+// role, global.ErrMalformed for an invalid URL, or global.ErrUsage for an invalid o.Decimals. Other errors come
+// from the server.
 func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if !slices.Contains([]string{"", signedDecimals, allDecimals}, o.Decimals) {
 		return nil, fmt.Errorf("%w: invalid decimals %q: must be %s or %s",

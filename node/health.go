@@ -23,17 +23,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// WriterState describes the prices that are waiting to be stored.
-//
-// Deprecated: no function returns it. Use [Node.Checks].
-type WriterState struct {
-	Store      string
-	Backlog    store.Backlog
-	Err        error
-	False      []string
-	Unreadable []string
-}
-
 // newBoard creates a node's health checks and logs any warnings about its settings. registerer may be nil.
 func newBoard(
 	self identity, snapshot func() health.Snapshot, registerer prometheus.Registerer,

@@ -27,7 +27,7 @@ func TestFetchOrder(t *testing.T) {
 	attempt := consensus.Attempt{Round: 600, Number: 1}
 	pairs := storetest.Pairs(50)
 	inOrder := slices.Clone(pairs)
-	attempt.SortPairs(inOrder)
+	attempt.SortPairs(inOrder) //nolint:staticcheck // the deprecated form is shorter
 	for name, answered := range map[string][]price.Pair{
 		"as asked": inOrder,
 		"sorted":   pairs,

@@ -23,7 +23,7 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 	certificate := network.Certify(t, writeRound, 1)
 	newcomer := storetest.NewNetwork(t, "write", 1, 1).Roster[0]
 	more := slices.SortedFunc(slices.Values(append([]signing.Address{newcomer}, network.Roster...)), signing.Address.Compare)
-	want, err := network.NewWant(writeRound, writeRound, func(consensus.Round, price.Pair) bool { return false })
+	want, err := network.NewWant(writeRound, writeRound, func(consensus.Round, price.Pair) bool { return false }) //nolint:staticcheck // the deprecated form is shorter
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,7 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = journal.Keep(t.Context(), test.then, []*consensus.Certificate{certificate})
+		_, err = journal.Keep(t.Context(), test.then, []*consensus.Certificate{certificate}) //nolint:staticcheck // the deprecated form is shorter
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -48,7 +48,7 @@ type Journal struct {
 	encoder    *zstd.Encoder
 	decoder    *zstd.Decoder
 	compressed []byte                   // reusable buffer for compressing reports
-	unreturned []*consensus.Certificate // committed, but not yet returned by Keep; see maxUnreturned
+	unreturned []*consensus.Certificate // committed, but not yet returned by KeepByRound; see maxUnreturned
 	usedScopes int                      // the number of scopes left after the last deleteUnusedScopes
 
 	// Caches, also owned by the running job. Each comment gives the key and the size limit.
@@ -242,7 +242,7 @@ func (j *Journal) transact(ctx context.Context, body txFunc) error {
 // hotStatements run in every round. SQLite takes longer to parse them than to run them, so they are prepared
 // when the file is opened.
 var hotStatements = []string{
-	selectRoundSQL, insertRecordSQL, insertReportSQL, // Keep
+	selectRoundSQL, insertRecordSQL, insertReportSQL, // KeepByRound
 	selectDueSQL,                    // DuePrices
 	selectPendingSQL, firstMarksSQL, // Mark
 	backlogSQL,                 // Backlog

@@ -39,25 +39,16 @@ type Kept struct {
 	Waiting []price.Pair                  // pending pairs, except those rejected in the last hour
 }
 
-// maxUnreturned limits how many certificates from abandoned Keep calls are held for a later call. Beyond
+// maxUnreturned limits how many certificates from abandoned KeepByRound calls are held for a later call. Beyond
 // that, the oldest remain in the file but are never returned.
 const maxUnreturned = 4096
 
-// Keep adds certificates in one transaction. It returns those that contain new pairs, with Pairs reduced to
-// the new ones.
+// KeepByRound adds certificates in one transaction. It returns those that contain new pairs, with Pairs reduced
+// to the new ones. termOf may be called after KeepByRound has given up and returned.
 //
-// If Keep gives up but its transaction commits later, the next successful Keep returns those certificates,
+// If a call gives up but its transaction commits later, the next successful call returns those certificates,
 // once, ahead of its own. Retry a failed call with the same list or an empty one. The retry needs no further
 // sync, so it succeeds even on a disk where every sync exceeds the timeout.
-func (j *Journal) Keep(
-	ctx context.Context, term Term, list []*consensus.Certificate,
-) (kept []*consensus.Certificate, err error) {
-	term.Roster = slices.Clone(term.Roster) // the job may outlive this call
-	return j.KeepByRound(ctx, func(consensus.Round) Term { return term }, list)
-}
-
-// KeepByRound is like Keep, for certificates from several terms. termOf may be called after KeepByRound has
-// given up and returned.
 func (j *Journal) KeepByRound(
 	ctx context.Context, termOf func(consensus.Round) Term, list []*consensus.Certificate,
 ) (kept []*consensus.Certificate, err error) {
@@ -193,14 +184,6 @@ func (j *Journal) DuePrices(
 	ctx context.Context, before time.Time, below consensus.Round, limit int,
 ) (list []Kept, err error) {
 	return j.selectDue(ctx, before, below, limit, pricesOnly)
-}
-
-// Due is like DuePrices but also loads each certificate's Rows. These can be megabytes, so the writer uses
-// DuePrices.
-func (j *Journal) Due(
-	ctx context.Context, before time.Time, below consensus.Round, limit int,
-) (list []Kept, err error) {
-	return j.selectDue(ctx, before, below, limit, everything)
 }
 
 const selectDueSQL = recordsWhere + `waiting > 0 AND round < ?1 AND (

@@ -155,7 +155,7 @@ func (j *Journal) quarantine(corruption error) error {
 			return fmt.Errorf("rename corrupt file: %w", err)
 		}
 	}
-	j.unreturned = nil // lost with the file; Keep returns them if they are added again
+	j.unreturned = nil // lost with the file; KeepByRound returns them if they are added again
 	j.log.Warn("journal is corrupt, rebuilding it from peers; check the disk",
 		"err", corruption, "damaged", newPath)
 	return nil

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// These limit how much one Prune transaction deletes, because it blocks Keep.
+// These limit how much one Prune transaction deletes, because it blocks KeepByRound.
 const (
 	pruneCertificates = 500
 	pruneMarkBytes    = 16 << 20 // marks are large if they include rows from other certificates
@@ -94,7 +94,7 @@ func (j *Journal) deleteUnusedScopes(ctx context.Context, tx *sql.Tx) error {
 // shelfPage is the maximum number of certificates that one call to Shelved returns.
 const shelfPage = 32
 
-// Shelve moves certificates to the shelf in one transaction. Their prices stop being pending, and Keep
+// Shelve moves certificates to the shelf in one transaction. Their prices stop being pending, and KeepByRound
 // accepts other certificates for the same pairs and rounds. Prune treats them as belonging to the round now.
 func (j *Journal) Shelve(ctx context.Context, now consensus.Round, roots []signing.Digest) error {
 	const copyToShelf = `INSERT OR REPLACE INTO shelf (root, since, completed, report)

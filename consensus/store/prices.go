@@ -491,20 +491,3 @@ func jsonText(value any) string {
 
 // timeText formats a time in the table's format. The format matters because SQLite compares times as text.
 func timeText(t time.Time) string { return t.UTC().Format(consensus.TimeFormat) }
-
-// ReadBack calls from.Read with the rows of the Waiting prices of the due certificates. It confirms no
-// certificate, so confirmed is always nil and found holds every matching entry.
-//
-// Deprecated: Use [Prices.Read].
-func ReadBack(
-	ctx context.Context, from Prices, network string, due []Kept, also []string,
-) (confirmed map[int]*consensus.Row, found []Found, err error) {
-	var own []consensus.Row
-	for _, kept := range due {
-		for _, pair := range kept.Waiting {
-			own = append(own, kept.Row(network, pair))
-		}
-	}
-	found, err = from.Read(ctx, own, also)
-	return nil, found, err
-}

@@ -50,11 +50,6 @@ func Judge(name string, s Snapshot) Check {
 	return r.describe(r.evaluate(&s))
 }
 
-// FromSettings calls FromSettingsAt with the current time.
-func FromSettings(policy consensus.Policy, self signing.Address, bootstrap bool) []Check {
-	return FromSettingsAt(time.Now(), policy, self, bootstrap)
-}
-
 // FromSettingsAt evaluates the checks that depend only on the settings and the time. A node logs any that are
 // not ok at startup.
 func FromSettingsAt(now time.Time, policy consensus.Policy, self signing.Address, bootstrap bool) []Check {

@@ -235,11 +235,8 @@ type Change struct {
 	Unheard []signing.Address `json:"unheard"` // current or joining members that are offline
 }
 
-// Sentences returns a human-readable description of the next change, and a notice if this node has left the
-// network. It returns nil if neither applies. It identifies members by address; see [Network.RosterSentences].
-func (r RosterStatus) Sentences() []string { return r.sentences(nil) }
-
-// RosterSentences is like [RosterStatus.Sentences], but identifies members by name.
+// RosterSentences returns a human-readable description of the next change, and a notice if this node has left
+// the network. It returns nil if neither applies.
 func (n *Network) RosterSentences() []string { return n.Roster.sentences(n.Names) }
 
 func (r RosterStatus) sentences(names roster.Names) (list []string) {

@@ -2,14 +2,12 @@ package members
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
@@ -96,29 +94,4 @@ func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.D
 func writerHash(now time.Time, window time.Duration, writer signing.Address) []byte {
 	number := uint64(now.Unix()) / uint64(window/time.Second)
 	return crypto.Keccak256(binary.BigEndian.AppendUint64(nil, number), writer[:])
-}
-
-// StoredUntil returns the latest round up to which enough other members report having seen all rows in the
-// given database. voices is the number of members required, and must be positive. by is the member among them
-// with the lowest claim. The round is 0 if too few members use that database.
-//
-// Deprecated: nodes look up rows themselves instead of relying on what other members report.
-func (m *Members) StoredUntil(store string, voices int) (until consensus.Round, by signing.Address) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var claims []*heartbeat
-	for _, h := range m.heard {
-		if h.Status.GetStore() == store && m.term.Has(h.Signer) {
-			claims = append(claims, h)
-		}
-	}
-	if len(claims) < voices {
-		return 0, signing.Address{}
-	}
-	slices.SortFunc(claims, func(a, b *heartbeat) int {
-		highestFirst := cmp.Compare(b.Status.GetStored(), a.Status.GetStored())
-		return cmp.Or(highestFirst, a.Signer.Compare(b.Signer))
-	})
-	least := claims[voices-1]
-	return consensus.Round(least.Status.GetStored()), least.Signer
 }

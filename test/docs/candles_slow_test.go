@@ -23,7 +23,7 @@ import (
 func TestCandlesBySQL(t *testing.T) {
 	t.Parallel()
 	address := postgrestest.Start(t).Database(t)
-	if _, err := migrations.Apply(t.Context(), address, ""); err != nil {
+	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address}); err != nil {
 		t.Fatal(err)
 	}
 	prices, err := store.Open(t.Context(), address)

@@ -133,7 +133,7 @@ func TestLoad(t *testing.T) { //nolint:paralleltest // it measures
 	cfg.Signers, cfg.MinimumSignerCount = forge.Addresses(keys[1:]), quorum
 	anyPort := multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")
 	cfg.ConnectionAddr, cfg.Pairs = []multiaddr.Multiaddr{anyPort}, storetest.Pairs(*pairs)
-	_, err := migrations.Apply(t.Context(), cfg.DatabaseURL, "")
+	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: cfg.DatabaseURL})
 	check(t, err)
 	over, end := context.WithCancel(t.Context())
 	n := &network{pairs: cfg.Pairs, over: over, certified: prices{}}

@@ -37,7 +37,7 @@ func TestPartitionedTableStaysUsable(t *testing.T) {
 	t.Parallel()
 	forEachReleaseSince(t, thirdRelease, func(t *testing.T, r release) {
 		owner, connection := r.restoreDatabase(t, "partitioned/postgres.sql")
-		if statements, err := migrations.Apply(t.Context(), owner, ""); err != nil || len(statements) > 0 {
+		if statements, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner}); err != nil || len(statements) > 0 {
 			t.Errorf("the migration ran %q (error: %v), want no statements", statements, err)
 		}
 		login := strings.Replace(owner, "postgres@", "released_node1:password@", 1)
@@ -103,10 +103,10 @@ func useDatabase(t *testing.T, r release, owner string, connection *pgx.Conn) {
 		return text
 	}
 	before := shownPrices()
-	if _, err := migrations.Apply(t.Context(), owner, ""); err != nil {
+	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner}); err != nil {
 		t.Fatal(err)
 	}
-	statements, err := migrations.Apply(t.Context(), owner, "")
+	statements, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner})
 	if err != nil || len(statements) > 0 {
 		t.Errorf("a second migration ran %q, %v", statements, err)
 	}

@@ -443,7 +443,7 @@ func (r *recorder) found(
 	policy := consensus.Policy{Interval: recordedInterval, Pairs: []price.Pair{recordedPair}}
 	until := policy.RoundAt(time.Now())
 	hasNone := func(consensus.Round, price.Pair) bool { return false }
-	want, err := policy.NewWant(until-consensus.Round(4*recordedInterval/time.Second), until, hasNone)
+	want, err := policy.NewWant(until-consensus.Round(4*recordedInterval/time.Second), until, hasNone) //nolint:staticcheck // the deprecated form is shorter
 	if err != nil {
 		r.Fatal(err)
 	}

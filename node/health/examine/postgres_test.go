@@ -25,7 +25,7 @@ func TestPostgres(t *testing.T) {
 	if c := store(owner)["store"]; c.State != failing || !strings.Contains(c.Detail, "migrate") {
 		t.Errorf("without tables: %+v", c)
 	}
-	if _, err := migrations.Apply(t.Context(), owner, node); err != nil {
+	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, NodeURL: node}); err != nil {
 		t.Fatal(err)
 	}
 	for url, want := range map[string]health.State{node: health.OK, owner: warning} {

@@ -25,7 +25,7 @@ import (
 func BenchmarkReadBack(b *testing.B) {
 	b.Run("postgres", func(b *testing.B) {
 		owner, node := postgrestest.Start(b).NodeDatabase(b)
-		if _, err := migrations.Apply(b.Context(), owner, node); err != nil {
+		if _, err := migrations.Run(b.Context(), migrations.Options{DatabaseURL: owner, NodeURL: node}); err != nil {
 			b.Fatal(err)
 		}
 		measureTurns(b, node, serverClock(b, owner))
@@ -52,7 +52,7 @@ func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Durat
 			window = append(window, network.Certify(b, round, 3000, storetest.Pairs(pairs)...))
 		}
 		for i, w := range writers {
-			if _, err := w.Journal.Keep(b.Context(), network.Term(), window); err != nil {
+			if _, err := w.Journal.Keep(b.Context(), network.Term(), window); err != nil { //nolint:staticcheck // the deprecated form is shorter
 				b.Fatal(err)
 			}
 			costs[i].server -= serverTime()

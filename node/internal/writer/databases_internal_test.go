@@ -37,7 +37,7 @@ func newDatabase(t *testing.T, server *postgrestest.Server) *database {
 
 func (d *database) migrate() {
 	d.t.Helper()
-	if _, err := migrations.Apply(d.t.Context(), d.owner, d.node); err != nil {
+	if _, err := migrations.Run(d.t.Context(), migrations.Options{DatabaseURL: d.owner, NodeURL: d.node}); err != nil {
 		d.t.Fatal(err)
 	}
 }

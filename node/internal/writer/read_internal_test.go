@@ -33,7 +33,7 @@ type readCase struct {
 func newReadCase(t *testing.T, server *postgrestest.Server, setUp string) *readCase {
 	t.Helper()
 	address := server.Database(t)
-	if _, err := migrations.Apply(t.Context(), address, ""); err != nil {
+	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address}); err != nil {
 		t.Fatal(err)
 	}
 	c := &readCase{network: storetest.FixedNetwork(t, "write", 4, 4)}

@@ -163,7 +163,7 @@ func (w *testWriter) announceStored(found, written []store.Outcome) {
 
 func (w *testWriter) keep(t *testing.T, list ...*consensus.Certificate) {
 	t.Helper()
-	if _, err := w.Journal.Keep(t.Context(), w.network.Term(), list); err != nil {
+	if _, err := w.Journal.Keep(t.Context(), w.network.Term(), list); err != nil { //nolint:staticcheck // the deprecated form is shorter
 		t.Fatal(err)
 	}
 }
