@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
-	"strconv"
+	"reflect"
 	"strings"
 	"time"
 
@@ -57,19 +57,15 @@ func newHeartbeater(
 // values as strings, so their format must not change. With a roster file, Members.Heartbeat substitutes the
 // current round's members and quorum.
 func sharedSettings(cfg config.Config) map[string]string {
-	list := func(items any) string { return strings.Trim(fmt.Sprint(items), "[]") }
-	return map[string]string{
-		"GP_SIGNERS":            list(cfg.Signers),
-		"GP_PAIRS":              list(cfg.Pairs),
-		"GP_MINIMUMSIGNERCOUNT": strconv.Itoa(cfg.MinimumSignerCount),
-		"GP_MAXDEVIATION":       strconv.FormatUint(cfg.MaxDeviation, 10) + " ppm",
-		"GP_DEVIATIONTHRESHOLD": strconv.FormatUint(cfg.DeviationThreshold, 10) + " ppm",
-		"GP_HEARTBEAT":          cfg.Heartbeat.String(),
-		"GP_FETCHPRICEINTERVAL": cfg.FetchPriceInterval.String(),
-		"GP_CLOCKSKEW":          cfg.ClockSkew.String(),
-		"GP_SETTLEPERIOD":       cfg.SettlePeriod.String(),
-		"GP_FLUSHINTERVAL":      cfg.FlushInterval.String(),
+	settings := map[string]string{}
+	for _, name := range config.Tagged("compared") {
+		field := reflect.ValueOf(cfg).FieldByNameFunc(func(f string) bool { return "GP_"+strings.ToUpper(f) == name })
+		settings[name] = strings.Trim(fmt.Sprint(field), "[]")
+		if field.Kind() == reflect.Uint64 {
+			settings[name] += " ppm"
+		}
 	}
+	return settings
 }
 
 // Run sends status heartbeats until ctx is canceled.

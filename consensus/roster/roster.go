@@ -106,6 +106,10 @@ type Roster struct {
 	periods func() []Period       // computed on first use
 }
 
+// SafeQuorum returns two thirds of members, plus one. Any two such quorums share an honest member, provided
+// that fewer than a third of the members are faulty.
+func SafeQuorum(members int) int { return 2*members/3 + 1 }
+
 // Plain returns the roster for a list of addresses without dates. It has a single period with no digest, and
 // no lines. An empty list means an open network. members must be sorted and unique, and is not copied.
 func Plain(members []signing.Address, quorum int) *Roster {

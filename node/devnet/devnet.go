@@ -75,9 +75,6 @@ const (
 
 const network = "devnet" // GP_NETWORK
 
-// quorumOf returns the quorum for a number of nodes: two thirds plus one.
-func quorumOf(nodes int) int { return 2*nodes/3 + 1 }
-
 func (o *Options) check() error {
 	if o.Nodes < MinNodes || o.Nodes > MaxNodes {
 		return fmt.Errorf("%w: --nodes must be between %d and %d, got %d", global.ErrUsage, MinNodes, MaxNodes, o.Nodes)
@@ -96,14 +93,11 @@ func (o *Options) check() error {
 	return nil
 }
 
-// appliedSettings lists the GP_ variables that a devnet passes on to its nodes.
-var appliedSettings = []string{"GP_SOURCES", "GP_PRICERULE", "GP_MINIMUMSOURCES", "GP_MAXDEVIATION", "GP_APIORIGINS"}
-
 // parseSettings sets the nodes' shared settings, and returns the names in d.Settings that have no effect.
 func (d *devnet) parseSettings() (ignored []string, err error) {
 	applied := map[string]string{"GP_FEEDS": d.Feeds} // GP_SOURCES may name the file's sources
 	for _, name := range slices.Sorted(maps.Keys(d.Settings)) {
-		if slices.Contains(appliedSettings, name) {
+		if slices.Contains(config.Tagged("devnet"), name) {
 			applied[name] = d.Settings[name]
 		} else {
 			ignored = append(ignored, name)
@@ -327,7 +321,7 @@ func (d *devnet) config(dataDir string) config.Config {
 	c.ConnectionAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
 	c.Network = network
 	c.Signers = slices.SortedFunc(maps.Keys(d.names), signing.Address.Compare)
-	c.MinimumSignerCount = quorumOf(d.Nodes)
+	c.MinimumSignerCount = roster.SafeQuorum(d.Nodes)
 	// A roster file would also apply to the prices of earlier runs, which may have had other members.
 	c.Roster = roster.Plain(c.Signers, c.MinimumSignerCount).WithNames(d.names)
 	c.DataDir = dataDir
@@ -381,7 +375,7 @@ func (d *devnet) printSummary() {
 		fmt.Fprintln(d.Out, "First set GP_DATABASEURL to the URL you passed to --database. "+
 			"It is not shown here because it contains a password.")
 	}
-	quorum := quorumOf(MinNodes) // earlier runs may have had fewer nodes
+	quorum := roster.SafeQuorum(MinNodes) // earlier runs may have had fewer nodes
 	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", d.Program, ShellWord(d.rosterFile()), quorum)
 	fmt.Fprintf(d.Out, "See them:     %s\n", show)
 	fmt.Fprintf(d.Out, "Verify them:  %s --all --json | %s\n", show, verify)

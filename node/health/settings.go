@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 )
@@ -96,7 +97,7 @@ func checkMembership(s *Snapshot) result {
 
 func checkQuorumSize(s *Snapshot) result {
 	observers := min(len(s.term().Members), consensus.MaxSigners)
-	safe := 2*observers/3 + 1
+	safe := roster.SafeQuorum(observers)
 	quorum := s.term().Quorum
 	if !s.Policy.Open() && quorum < safe {
 		remedy := fmt.Sprintf("Set GP_MINIMUMSIGNERCOUNT=%d on every node.", safe)

@@ -185,7 +185,7 @@ func editRoster(old rosterText, o ChangeOptions, newMembers []newMember, date ti
 	case members == len(before.Members):
 		return edited.withQuorum(before.Quorum, date)
 	default:
-		return edited.withQuorum(min(safeQuorum(members), consensus.MaxSigners), date)
+		return edited.withQuorum(min(roster.SafeQuorum(members), consensus.MaxSigners), date)
 	}
 }
 
@@ -342,9 +342,9 @@ func (c *change) quorumWarnings() []string {
 		if period.Quorum == members {
 			warnings = append(warnings, fact+", so one offline or slow node stops all prices")
 		}
-		if period.Quorum < max(safeQuorum(members), MinNodes) {
+		if period.Quorum < max(roster.SafeQuorum(members), MinNodes) {
 			warnings = append(warnings, fmt.Sprintf("%s, which is unsafe: too few keys are needed to sign a price; "+
-				"use at least %d", fact, max(safeQuorum(members), MinNodes)))
+				"use at least %d", fact, max(roster.SafeQuorum(members), MinNodes)))
 		}
 	}
 	return warnings

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"text/template"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/config"
@@ -56,7 +57,7 @@ func New(o Options) (Organisation, error) {
 	if err := o.check(); err != nil {
 		return Organisation{}, err
 	}
-	created := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: safeQuorum(o.Nodes)}
+	created := Organisation{Name: o.Name, Dir: filepath.Clean(o.Dir), Quorum: roster.SafeQuorum(o.Nodes)}
 	files, err := created.generateFiles(o.Nodes)
 	if err == nil {
 		err = writeDir(created.Dir, files)
@@ -66,10 +67,6 @@ func New(o Options) (Organisation, error) {
 	}
 	return created, nil
 }
-
-// safeQuorum returns two thirds of members, plus one. Any two such quorums share an honest member, provided
-// that fewer than a third of the members are faulty.
-func safeQuorum(members int) int { return 2*members/3 + 1 }
 
 func (o Options) check() error {
 	switch {

@@ -71,7 +71,7 @@ func arrows() map[string][]string {
 			"global/transport", "node/api", "node/health", "node/internal/faultlog",
 		},
 		"deploy/contracts/demo": {
-			"consensus/signing", "deploy/contracts", "global/config", "node/api", "node/devnet", "node/relay",
+			"consensus/roster", "consensus/signing", "deploy/contracts", "global/config", "node/api", "node/devnet", "node/relay",
 		},
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
@@ -156,7 +157,7 @@ func Run(t *testing.T, nodes int, f func(n *Network)) {
 		n.net.Start()
 		defer n.net.Close()
 		n.Settings.Network, n.Settings.DatabaseURL = "sim", "sqlite:"+filepath.Join(dir, "prices.db")
-		n.Settings.MinimumSignerCount = nodes*2/3 + 1
+		n.Settings.MinimumSignerCount = roster.SafeQuorum(nodes)
 		for i, key := range forge.Keys(t, nodes) {
 			n.Nodes = append(n.Nodes, &Node{Number: i, network: n, key: key})
 			n.Settings.Signers = append(n.Settings.Signers, key.Address())

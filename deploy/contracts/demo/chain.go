@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
 
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
@@ -51,10 +52,7 @@ func mine(ctx context.Context, chain *simulated.Backend) {
 	}
 }
 
-const (
-	quorum = uint8(2*nodes/3 + 1)
-	maxAge = uint32((roundTime + time.Minute) / time.Second)
-)
+const maxAge = uint32((roundTime + time.Minute) / time.Second)
 
 // owner returns the account that deploys the contract. Its key is public and has no value outside the demo.
 func owner() *bind.TransactOpts {
@@ -94,7 +92,7 @@ func deploy(ctx context.Context, chain simulated.Client, n network) error {
 	if err != nil {
 		return err
 	}
-	arguments, err := compiled.ABI.Pack("", n.Name, signers, quorum, maxAge, owner().From)
+	arguments, err := compiled.ABI.Pack("", n.Name, signers, uint8(roster.SafeQuorum(nodes)), maxAge, owner().From)
 	if err != nil {
 		return fmt.Errorf("encode constructor arguments: %w", err)
 	}

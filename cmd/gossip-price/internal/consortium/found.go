@@ -41,7 +41,7 @@ func Found(dir, name string, memberLines, set []string) (*Network, error) {
 	if settings["GP_NETWORK"] != name {
 		return nil, usagef("--set can't change GP_NETWORK, which is the NAME argument")
 	}
-	rosterText := fmt.Sprintf(rosterHeader, name, safeQuorum(len(members)))
+	rosterText := fmt.Sprintf(rosterHeader, name, roster.SafeQuorum(len(members)))
 	for _, m := range members {
 		rosterText += fmt.Sprintf("%s # %s\n", m.address, m.name)
 	}

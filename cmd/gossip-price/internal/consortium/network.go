@@ -33,10 +33,7 @@ const (
 
 // sharedSettings are the only variables allowed in network.env. The file becomes a node's environment, so its
 // author could otherwise choose every member's price source, proxy or database.
-var sharedSettings = []string{
-	"GP_NETWORK", "GP_BOOTSTRAPADDR", "GP_ALLOWEDPEERS", "GP_PAIRS", "GP_FETCHPRICEINTERVAL", "GP_MAXDEVIATION",
-	"GP_DEVIATIONTHRESHOLD", "GP_HEARTBEAT", "GP_CLOCKSKEW", "GP_SETTLEPERIOD", "GP_FLUSHINTERVAL",
-}
+var sharedSettings = config.Tagged("public")
 
 // plainValue matches the values that a shell, systemd and Compose all read literally.
 var plainValue = regexp.MustCompile(`^[\w,./:%+@=-]*$`)

@@ -71,7 +71,7 @@ func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
 	for _, period := range periods {
 		members := len(period.Members)
 		quorum := fmt.Sprintf("the quorum is %d of %d%s", period.Quorum, members, dated("from", period.From))
-		if period.Quorum < safeQuorum(members) {
+		if period.Quorum < roster.SafeQuorum(members) {
 			warnings = append(warnings, quorum+", which is unsafe: too few keys are needed to sign a price")
 		} else if period.Quorum == members {
 			warnings = append(warnings, quorum+", so one offline node stops all prices")
@@ -97,6 +97,3 @@ func (n *Network) hostWarnings() []string {
 	}
 	return []string{"fewer than two members will be reachable (see 'keygen --host'), so the network may disconnect"}
 }
-
-// safeQuorum returns two thirds of the members, plus one.
-func safeQuorum(members int) int { return 2*members/3 + 1 }

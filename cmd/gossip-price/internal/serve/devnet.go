@@ -33,7 +33,7 @@ To see what a faulty node or exchange does to the price, use --lie or --offline.
 The nodes are named node1, node2 and so on. Each round's line names the culprit
 and shows the safety margin, which is how many more nodes can fail.
 
-GP_SOURCES, GP_PRICERULE, GP_MINIMUMSOURCES, GP_MAXDEVIATION and GP_APIORIGINS
+` + strings.Join(config.Tagged("devnet"), ", ") + `
 apply as they do on a node. To try your own sources, pass a feeds file (see
 docs/guides/feeds.md). The devnet then signs every pair in the file, unless you
 select some with --pairs.`,
