@@ -2,17 +2,9 @@ package consensus
 
 import (
 	"slices"
-	"time"
 
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
 )
-
-// Member reports whether an address is currently a member, according to the system clock. The engine never
-// calls it. To check a signature, use [Policy.In] with the round that was signed.
-//
-// Deprecated: Use [Policy.At] or [Policy.In], which take the time from the caller.
-func (p *Policy) Member(a signing.Address) bool { return p.At(time.Now()).Has(a) }
 
 // NewWant is a slower variant of NewWantByCertificates. have reports whether the node has a certificate for a
 // round and pair, and is called in ascending round order.

@@ -71,6 +71,10 @@ func (p *Policy) LeaveRound(a signing.Address, now time.Time) Round {
 // Open reports whether the network has no roster, in which case everyone is a member.
 func (p *Policy) Open() bool { return p.Dated == nil && len(p.Roster) == 0 }
 
+// Member reports whether an address is currently a member, according to the system clock. The engine never
+// calls it. To check a signature, use [Policy.In] with the round that was signed.
+func (p *Policy) Member(a signing.Address) bool { return p.At(time.Now()).Has(a) }
+
 // MostObservers returns the maximum number of observers per attempt across all rounds.
 func (p *Policy) MostObservers() int {
 	most := 0

@@ -22,7 +22,7 @@ func TestPoolers(t *testing.T) {
 	fresh := func(t *testing.T) string {
 		t.Helper()
 		address := pooler.Database(t)
-		if _, err := migrations.Apply(t.Context(), address, ""); err != nil {
+		if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address}); err != nil {
 			t.Fatal(err)
 		}
 		return address
@@ -37,7 +37,7 @@ func TestPoolers(t *testing.T) {
 		public := fresh(t)
 		run(t, public, "CREATE SCHEMA apart")
 		apart := public + "&search_path=apart"
-		if _, err := migrations.Apply(t.Context(), apart, ""); err != nil {
+		if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: apart}); err != nil {
 			t.Fatal(err)
 		}
 		run(t, public, "UPDATE apart.price_store SET id = 'apart'; DROP TABLE public.prices")

@@ -23,7 +23,7 @@ import (
 func TestRowsAmongNeighbours(t *testing.T) {
 	t.Parallel()
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
-	if _, err := migrations.Apply(t.Context(), owner, node); err != nil {
+	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, NodeURL: node}); err != nil {
 		t.Fatal(err)
 	}
 	prices, err := store.Open(t.Context(), node)
@@ -124,7 +124,7 @@ func TestReadThroughPoolers(t *testing.T) {
 			owner, node = inDatabase(t, owner, name), inDatabase(t, node, name)
 			run(t, owner, "CREATE SCHEMA apart")
 			owner, node = owner+"&search_path=apart", node+"&search_path=apart"
-			if _, err := migrations.Apply(t.Context(), owner, node); err != nil {
+			if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, NodeURL: node}); err != nil {
 				t.Fatal(err)
 			}
 			prices := openPrices(t, server.Bouncer(t, node).Pooler(t).Through(t, node))

@@ -127,7 +127,7 @@ func TestLargeFile(t *testing.T) { //nolint:paralleltest // it measures
 func migrated(t *testing.T, server *postgrestest.Server) string {
 	t.Helper()
 	address := server.Database(t)
-	if _, err := migrations.Apply(t.Context(), address, ""); err != nil {
+	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address}); err != nil {
 		t.Fatal(err)
 	}
 	run(t, address, `DO $$ BEGIN
