@@ -23,7 +23,6 @@ const (
 // matrix shows observation delivery between every two nodes. Columns are senders and rows are receivers. Each
 // percentage is relative to the sender's median receiver.
 type matrix struct {
-	Nodes   []node
 	Rows    []matrixRow
 	Large   bool
 	HasLoss bool // some receiver gets clearly fewer observations than the others
@@ -43,19 +42,18 @@ func newMatrix(n *members.Network) matrix {
 	if len(n.Members) > maxMatrix {
 		return matrix{}
 	}
-	nodes := make([]node, len(n.Members))
 	rows := make([]matrixRow, len(n.Members))
 	rounds := 0
 	hasLoss := false
 	for i := range n.Members {
 		m := &n.Members[i]
-		nodes[i] = nodeOf(n, m.Address)
-		rows[i] = matrixRow{Node: nodes[i], Cells: make([]cell, len(n.Members))}
+		rows[i] = matrixRow{Node: nodeOf(n, m.Address), Cells: make([]cell, len(n.Members))}
 		rounds = max(rounds, m.Rounds)
 	}
-	for from, sender := range nodes {
+	for from := range rows {
 		rates, best := n.Reception(from)
-		for to, receiver := range nodes {
+		for to := range rows {
+			sender, receiver := rows[from].Node, rows[to].Node
 			rate, known := rates[to]
 			switch {
 			case to == from:
@@ -71,7 +69,7 @@ func newMatrix(n *members.Network) matrix {
 			}
 		}
 	}
-	return matrix{Nodes: nodes, Rows: rows, Large: len(nodes) >= largeMatrix, HasLoss: hasLoss, Rounds: rounds}
+	return matrix{Rows: rows, Large: len(rows) >= largeMatrix, HasLoss: hasLoss, Rounds: rounds}
 }
 
 // newCell returns the cell for a receiver that got share percent of a sender's observations.
@@ -122,8 +120,9 @@ type ringNode struct {
 }
 
 func newRing(n *members.Network) ring {
+	r := ring{Box: fmt.Sprintf("0 0 %d %d", ringSize, ringSize), Summary: describeConnections(n)}
 	if len(n.Members) > maxMatrix {
-		return ring{Summary: describeConnections(n)}
+		return r
 	}
 	nodes := make([]ringNode, len(n.Members))
 	var lines, missing strings.Builder
@@ -139,17 +138,11 @@ func newRing(n *members.Network) ring {
 			}
 		}
 	}
-	box := fmt.Sprintf("0 0 %d %d", ringSize, ringSize)
 	if len(nodes) <= fewNodes {
-		box = "20 50 360 300" // crop the margin that rotated labels would need
+		r.Box = "20 50 360 300" // crop the margin that rotated labels would need
 	}
-	return ring{
-		Box:     box,
-		Nodes:   nodes,
-		Lines:   lines.String(),
-		Missing: missing.String(),
-		Summary: describeConnections(n),
-	}
+	r.Nodes, r.Lines, r.Missing = nodes, lines.String(), missing.String()
+	return r
 }
 
 // newRingNode positions member i on the circle. Members are laid out clockwise from the top.
@@ -159,35 +152,22 @@ func newRingNode(n *members.Network, i int) ringNode {
 	place := func(radius float64) (x, y int) {
 		return ringSize/2 + int(math.Round(radius*sin)), ringSize/2 - int(math.Round(radius*cos))
 	}
-	x, y := place(ringRadius)
-	nameX, nameY := place(nameRadius)
+	r := ringNode{Node: nodeOf(n, n.Members[i].Address), Anchor: "middle"}
+	r.X, r.Y = place(ringRadius)
+	r.NameX, r.NameY = place(nameRadius)
 	degrees := int(math.Round(angle * 180 / math.Pi))
-	anchor := "middle"
-	rotation := 0
 	few := len(n.Members) <= fewNodes
 	switch {
 	case few && cos > 0.01: // upper half
-		nameX = x
-		nameY = y - 20
+		r.NameX, r.NameY = r.X, r.Y-20
 	case few:
-		nameX = x
-		nameY = y + 20
+		r.NameX, r.NameY = r.X, r.Y+20
 	case sin >= 0: // right half
-		anchor = "start"
-		rotation = degrees - 90
+		r.Anchor, r.Rotation = "start", degrees-90
 	default:
-		anchor = "end"
-		rotation = degrees - 270
+		r.Anchor, r.Rotation = "end", degrees-270
 	}
-	return ringNode{
-		Node:     nodeOf(n, n.Members[i].Address),
-		X:        x,
-		Y:        y,
-		NameX:    nameX,
-		NameY:    nameY,
-		Rotation: rotation,
-		Anchor:   anchor,
-	}
+	return r
 }
 
 func describeConnections(n *members.Network) string {

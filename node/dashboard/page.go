@@ -208,7 +208,8 @@ type checks struct {
 
 // newChecks groups the checks by their state.
 func newChecks(list []health.Check, recorded bool, now time.Time) checks {
-	var failing, warnings, passing []health.Check
+	summary := checks{Time: now, State: health.OK, Headline: "Healthy"}
+	var failing, warnings []health.Check
 	for _, c := range list {
 		switch {
 		case recorded && c.Name == "live_prices": // already shown as the demo mode banner
@@ -217,26 +218,17 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 		case c.State == health.Warning:
 			warnings = append(warnings, c)
 		default:
-			passing = append(passing, c)
+			summary.Passing = append(summary.Passing, c)
 		}
 	}
-	state := health.OK
-	headline := "Healthy"
 	switch {
 	case len(failing) > 0:
-		state = health.Failing
-		headline = "Unhealthy"
+		summary.State, summary.Headline = health.Failing, "Unhealthy"
 	case len(warnings) > 0:
-		state = health.Warning
-		headline = "Degraded"
+		summary.State, summary.Headline = health.Warning, "Degraded"
 	}
-	return checks{
-		Time:     now,
-		State:    state,
-		Headline: headline,
-		Problems: slices.Concat(failing, warnings),
-		Passing:  passing,
-	}
+	summary.Problems = slices.Concat(failing, warnings)
+	return summary
 }
 
 // withPrice rewrites the headline to say whether prices are being produced, which is what visitors want to

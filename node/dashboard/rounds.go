@@ -119,13 +119,11 @@ func (t roundTables) round(r *history.Round) round {
 	flagged = slices.DeleteFunc(flagged, func(o observer) bool { return o.Flag() == "" })
 	slices.SortStableFunc(flagged, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
 	flagged = slices.CompactFunc(flagged, func(a, b observer) bool { return a.Node == b.Node })
-	var sources *history.PairSources
+	shown := round{Price: result, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Flagged: flagged}
 	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
-		sources = &r.Sources[i]
+		shown.Sources = &r.Sources[i]
 	}
-	return round{
-		Price: result, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Sources: sources, Flagged: flagged,
-	}
+	return shown
 }
 
 // priceOf returns a round's result for a pair, or an open result if the round does not list the pair.
