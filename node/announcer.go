@@ -76,7 +76,6 @@ func (a *announcer) announceEnded(attempts []consensus.AttemptState) {
 			a.metrics.countObservation(observation.Observer)
 		}
 		a.recordQuietPairs(attempt)
-		a.margin.Ended(attempt)
 	}
 }
 

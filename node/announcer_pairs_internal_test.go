@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/history"
-	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
@@ -50,7 +49,6 @@ func newAnnouncedRounds(tb testing.TB, sources int) *announcedRounds {
 		lastFetch: &fetchStatus{log: self.log, synthetic: map[price.Pair]bool{}},
 		feed:      api.NewFeed(self.now(), func() bool { return false }),
 		metrics:   newMetrics(self, nil),
-		margin:    margin.New(w.Policy, time.Time{}, nil),
 	}, nil)
 	for odd := range r.quotes {
 		for _, pair := range r.pairs {

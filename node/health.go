@@ -19,6 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/internal/writer"
 	"github.com/gossip-price/gossip-price/node/members"
 )
@@ -52,6 +53,8 @@ func (n *Node) snapshot() health.Snapshot {
 		storeErr = writing.Err
 	}
 	network := n.link.survey()
+	own := n.history.Own()
+	own.Far = margin.OwnOutliers(&network)
 	n.excused.Store(min(n.excused.Load(), uint64(n.currentRound()))) // the clock may have been set back
 	return health.Snapshot{
 		Now:        n.now(),
@@ -61,9 +64,9 @@ func (n *Node) snapshot() health.Snapshot {
 		Peers:      len(n.link.topicPeers()),
 		Network:    network,
 		Excused:    consensus.Round(n.excused.Load()),
-		Explain:    func(pair price.Pair) string { return n.margin.Explain(&network, pair) },
+		Explain:    func(pair price.Pair) string { return margin.Explain(&network, pair) },
 		LastRounds: n.history.LastRounds(),
-		Own:        n.history.Own(),
+		Own:        own,
 		Source:     n.lastFetch.result(),
 		Sources:    n.history.Sources(),
 		RosterErr:  n.rosterErr(),

@@ -15,6 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/gossip"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/members"
 )
@@ -27,7 +28,8 @@ type link struct {
 	host      *gossip.Host
 	network   *gossip.Network
 	members   *members.Members
-	margin    *margin.Tracker // nil on a bootstrap node
+	verdicts  func(now time.Time) [][]agreement.Verdict // nil on a bootstrap node
+	faults    margin.Tracker
 	addresses addressCache
 }
 
@@ -165,8 +167,10 @@ func (l *link) connected() (list []signing.Address) {
 func (l *link) survey() members.Network {
 	l.members.SetForeign(l.foreignPeers())
 	network := l.members.Network(l.now(), l.connected())
-	if l.margin != nil {
-		l.margin.Describe(&network)
+	if l.verdicts != nil {
+		network.Verdicts = l.verdicts(network.Time.Time)
+		margin.Summarize(&network)
+		l.faults.AddProblems(&network)
 	}
 	return network
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/dashboard"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/writer"
 )
 
@@ -146,7 +147,9 @@ func assemble(ctx context.Context, cfg config.Config, parts Parts, opened *close
 	if err != nil {
 		return nil, err
 	}
-	link.margin = memory.margin
+	link.verdicts = func(now time.Time) [][]agreement.Verdict {
+		return memory.history.Verdicts(memory.engine.Attempts(), now)
+	}
 	syncer := newSyncer(self, memory, link, stores.journal, keeper)
 	source := openSource(self, memory, parts.Source, opened)
 	return &Node{

@@ -168,7 +168,7 @@ func (n *Node) readOutbox(s scrape) {
 
 func (n *Node) readSources(s scrape) {
 	s.counter("disagreements_total", float64(n.history.Own().Disagreements),
-		"Prices observed by this node that were more than GP_MAXDEVIATION from the median.")
+		"Prices observed by this node that were more than GP_MAXDEVIATION from a median that a quorum agreed on.")
 	states := map[string]history.SourceState{}
 	for _, state := range n.history.Sources() {
 		states[state.Source] = state
@@ -236,12 +236,12 @@ func (n *Node) readMembers(s scrape) {
 // readParticipation exports NaN for values that aren't known.
 func readParticipation(s scrape, p *members.Participation) {
 	s.gauge("member_participation_ratio", float64(p.Observed)/float64(p.Rounds),
-		"Share of the last 16 rounds with a quorum in which this node received a member's observation.")
+		"Share of the last 16 rounds in which this node received a price from a member.")
 	deviation := math.NaN()
 	if p.Deviation != nil {
 		deviation = float64(*p.Deviation) / 1e6 // from ppm
 	}
 	s.gauge("member_deviation_ratio", deviation,
 		"Relative distance of a member's price from the median in the last round, for its worst pair. "+
-			"NaN if it had no price.")
+			"NaN if it had no price, or if no price had a majority.")
 }

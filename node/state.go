@@ -14,7 +14,6 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/copies"
 	"github.com/gossip-price/gossip-price/node/internal/load"
-	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/internal/past"
 	"github.com/gossip-price/gossip-price/node/members"
 )
@@ -35,7 +34,6 @@ type memory struct {
 	copies        *copies.Gate
 	members       *members.Members
 	history       *history.History
-	margin        *margin.Tracker
 	lastFetch     *fetchStatus
 	feed          *api.Feed
 	metrics       *metrics
@@ -91,7 +89,6 @@ func restoreMemory(
 		feed:          api.NewFeed(self.now(), lastFetch.isReplay),
 		metrics:       newMetrics(self, registerer),
 	}
-	m.margin = margin.New(self.policy, self.now(), m.history.LastRounds)
 	for _, kept := range last {
 		if !past.StillCounts(&self.policy, kept.Certificate) {
 			continue

@@ -134,7 +134,7 @@ func TestWhy(t *testing.T) {
 	} {
 		out := expect(t, 0, "Round 1795804200, 2026-11-27 18:30:00Z\n", "", "", "why", "--url", url, what)
 		for _, text := range []string{
-			"1 of 2 observations agree", "observed ETH-USD 3280.25 (too far from the median)", "proposed after 315 ms quorum reached",
+			"1 of 2 observations agree", "observed ETH-USD 3280.25 (outlier)", "proposed after 315 ms quorum reached",
 			"0x02000000 observed no price",
 			"This node's sources for ETH-USD coinbase 3280.25 in 42 ms " +
 				"kraken 3280.25 in 7 ms (outlier) gemini: status 503",

@@ -1,6 +1,7 @@
 package dashboard_test
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -17,6 +18,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
+	"github.com/gossip-price/gossip-price/node/internal/margin"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -24,16 +27,17 @@ import (
 type fake struct {
 	api.Node // nil: the page asks for nothing else
 
-	policy   consensus.Policy
-	network  members.Network
-	checks   []health.Check
-	latest   map[price.Pair]history.Latest
-	rounds   []history.Round
-	rows     []consensus.Row // the newest first
-	recorded bool
-	err      error // of rounds and rows
-	listed   int   // how often rows were asked for
-	hangs    bool  // the price store does not answer
+	policy      consensus.Policy
+	network     members.Network
+	checks      []health.Check
+	latest      map[price.Pair]history.Latest
+	rounds      []history.Round
+	rows        []consensus.Row // the newest first
+	recorded    bool
+	isListening bool  // observations may still arrive for the newest round
+	err         error // of rounds and rows
+	listed      int   // how often rows were asked for
+	hangs       bool  // the price store does not answer
 
 	delay        time.Duration // of each answer of the price store
 	quickAnswers int           // how many of the first answers have no delay
@@ -42,7 +46,49 @@ type fake struct {
 func (f *fake) Checks() []health.Check   { return f.checks }
 func (f *fake) Policy() consensus.Policy { return f.policy }
 func (f *fake) Recorded() bool           { return f.recorded }
-func (f *fake) Network() members.Network { return f.network }
+
+func (f *fake) Network() members.Network {
+	n := f.network
+	n.Members, n.Roster.Quorum = slices.Clone(n.Members), f.policy.Quorum
+	for _, r := range slices.Backward(f.judged(16)) {
+		n.Verdicts = append(n.Verdicts, []agreement.Verdict{*r.Prices[0].Verdict})
+	}
+	margin.Summarize(&n)
+	n.Margin = cmp.Or(f.network.Margin, n.Margin)
+	return n
+}
+
+// judged returns the newest rounds with the verdicts that their observations amount to.
+func (f *fake) judged(limit int) []history.Round {
+	rounds := slices.Clone(f.rounds[:min(limit, len(f.rounds))])
+	for k := range rounds {
+		r := &rounds[k]
+		r.Prices, r.Attempts = slices.Clone(r.Prices), slices.Clone(r.Attempts)
+		result := &r.Prices[0]
+		pairs := []price.Pair{result.Pair}
+		for i := range r.Attempts {
+			e := agreement.Evidence{Complete: !f.isListening || k > 0}
+			e.Round = r.Round
+			for _, o := range r.Attempts[i].Observations {
+				observation := &consensus.Observation{Observer: o.Observer}
+				for _, p := range o.Prices {
+					observation.Pairs, observation.Prices = pairs, []price.Price{p.Price}
+				}
+				e.Observations = append(e.Observations, observation)
+			}
+			if result.Price != nil && len(r.Attempts[i].Proposals) > 0 {
+				report := &consensus.Report{Answers: []consensus.Answer{{Pair: result.Pair, Price: *result.Price}}}
+				e.Certificates = []*consensus.Certificate{{Report: report, Pairs: pairs}}
+			}
+			if result.State == history.Quiet {
+				e.Quiet = []consensus.Quiet{{Pair: result.Pair}}
+			}
+			r.Attempts[i].Verdicts = agreement.Judge(&f.policy, &e, pairs)
+			result.Verdict = &r.Attempts[i].Verdicts[0]
+		}
+	}
+	return rounds
+}
 
 func (f *fake) Latest(pair price.Pair) (history.Latest, error) {
 	if l, ok := f.latest[pair]; ok {
@@ -77,7 +123,7 @@ func (f *fake) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 }
 
 func (f *fake) Rounds(_ context.Context, q history.Query) ([]history.Round, error) {
-	return f.rounds[:min(q.Limit, len(f.rounds))], f.err
+	return f.judged(q.Limit), f.err
 }
 
 // world makes the parts of a network.
@@ -191,7 +237,7 @@ func (w *world) round(tb testing.TB, before, cents int) history.Round {
 	r.Sources = []history.PairSources{{Pair: w.policy.Pairs[0], Answers: []history.SourceAnswer{
 		{Source: "coinbase", Price: &prices[0], Ms: 84},
 		{Source: "kraken", Price: &prices[1], Ms: 131},
-		{Source: "bitstamp", Price: new(parse(tb, "98000.5")), Ms: 212, Far: true},
+		{Source: "bitstamp", Price: new(parse(tb, "98000.5")), Ms: 212, Far: true, Deviation: 49_000},
 		{Source: "gemini", Ms: 500, Error: "no answer within 500 ms"},
 	}}}
 	return r
@@ -241,7 +287,7 @@ func sick(tb testing.TB, nodes int) *fake {
 			r.Attempts = append(r.Attempts, r.Attempts[0])
 			r.Attempts[1].Number, r.Attempts[1].Start = 1, consensus.Time{Time: r.RoundTime.Add(30 * time.Second)}
 			r.Attempts[0].Proposals = nil
-			r.Attempts[0].Observations[0].Prices[0].Far = true
+			r.Attempts[0].Observations[0].Prices[0].Price = parse(tb, "99000")
 		}
 	}
 	f.checks[1] = health.Check{

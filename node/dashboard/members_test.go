@@ -30,7 +30,6 @@ func withLiar(tb testing.TB, nodes int) *fake {
 	for i := range f.network.Members {
 		m := &f.network.Members[i]
 		f.network.Names[m.Address] = fmt.Sprint("op", i+1)
-		m.Participation = &members.Participation{Rounds: 16, Observed: 16 - i%4, Deviation: new(int64(0))}
 	}
 	for k := range f.rounds {
 		p := &f.rounds[k].Prices[0]
@@ -77,55 +76,61 @@ func TestMemberTableShowsOnlyNotableDetails(t *testing.T) {
 	}
 }
 
-func TestMemberTableShowsLatestRound(t *testing.T) {
+func TestMemberTableShowsCurrentVerdict(t *testing.T) {
 	t.Parallel()
 	absent := withLiar(t, 4)
 	attempt := &absent.rounds[0].Attempts[0]
 	attempt.Observations = attempt.Observations[1:]
-	absent.network.Members[0].Participation.Deviation = nil
-	late := withLiar(t, 4) // an observation is on its way, or was sent before this node started
-	late.rounds[0].Attempts[0].Observations = attempt.Observations
-	late.network.Margin = &members.Margin{Failures: 1, Text: "as of the last round"}
+	late := withLiar(t, 4) // an observation is on its way, so the previous round still counts
+	late.rounds[0].Attempts[0].Observations, late.isListening = attempt.Observations, true
 	tie := withLiar(t, 4)
 	tie.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Missing}
 	tie.rounds[0].Attempts[0].Observations[2].Prices[0].Price = parse(t, "105000")
-	second := withLiar(t, 4) // the first attempt's certificate was for another pair
-	second.rounds[0].Attempts = append(second.rounds[0].Attempts, second.rounds[0].Attempts[0])
-	second.rounds[0].Attempts[0].Observations = attempt.Observations[:2]
-	second.rounds[0].Attempts[1].Number = 1
 	offline := withLiar(t, 5)
-	offline.network.Members[0].Alive = false
+	offline.network.Members[0].Alive, offline.network.Members[0].Connected = false, false
+	connected := withLiar(t, 5) // but its status heartbeats don't arrive
+	connected.network.Members[0].Alive = false
 	unsigned := withLiar(t, 4) // outliers show even if the round has no price to compare with
 	unsigned.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Quiet}
-	unsigned.rounds[0].Attempts[0].Observations[3].Prices[0].Far = false
 	otherPair := healthy(t, 4, 1)
-	otherPair.network.Margin = &members.Margin{Failures: -1, Text: "only 2 agree on ETH-USD"}
-	retried := withLiar(t, 4) // a node that missed the certificate observes again
-	retried.rounds[0].Attempts = append(retried.rounds[0].Attempts,
-		history.Attempt{Number: 1, Observations: retried.rounds[1].Attempts[0].Observations[:1]})
+	otherPair.network.Margin = &members.Margin{Failures: -1, Pair: "ETH-USD", Text: "only 2 agree on ETH-USD"}
 	for name, test := range map[string]struct {
 		node *fake
 		want string
 	}{
-		"healthy":        {healthy(t, 4, 1), "Safety margin: 1 4 of 4 members agree and the quorum is 3, so 1 more can fail."},
-		"sources":        {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
-		"rows":           {withLiar(t, 4), "op3 100,000.00 0% 14 of 16 op4 outlier 105,000.00 +5.00% 13 of 16"},
-		"margin":         {withLiar(t, 4), "Safety margin: 0 3 of 4 members agree and the quorum is 3, so one more failure"},
-		"absent":         {absent, "op1 no price – – 16 of 16"},
-		"no quorum":      {absent, "No quorum 2 of 4 members agree"},
-		"offline":        {offline, "No quorum 3 of 5 members agree"},
-		"unsigned":       {unsigned, "op4 outlier 105,000.00 +5.00%"},
-		"other pair":     {otherPair, "No quorum only 2 agree on ETH-USD."},
-		"late":           {late, "op1 – – 16 of 16"},
-		"late margin":    {late, "Safety margin: 1 as of the last round."},
-		"tie":            {tie, "op2 100,000.00 – 15 of 16 op3 105,000.00 – 14 of 16"},
-		"second attempt": {second, "op1 100,000.00 0% 16 of 16"},
-		"retried":        {retried, "3 of 4 members agree"},
-		"long":           {withLiar(t, 12), "Participation op12 outlier 105,000.00 +5.00% 13 of 16 op1 100,000.00 0% 16 of 16 op2 "},
+		"healthy":    {healthy(t, 4, 1), "Safety margin: 1 the network can tolerate 1 more failure (4 agree on BTC-USD"},
+		"sources":    {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
+		"rows":       {withLiar(t, 4), "op3 100,000.00 0% 16 of 16 op4 outlier 105,000.00 +5.00% 16 of 16"},
+		"margin":     {withLiar(t, 4), "Safety margin: 0"},
+		"absent":     {absent, "op1 no price – – 15 of 16"},
+		"no quorum":  {absent, "No quorum only 2 of the required 3 members agree"},
+		"offline":    {offline, "No quorum only 3 of the required 4 members agree on BTC-USD (op1 is offline"},
+		"connected":  {connected, "Safety margin: 0"},
+		"unsigned":   {unsigned, "op4 outlier 105,000.00 +5.00%"},
+		"other pair": {otherPair, "Safety margin: 1"},
+		"late":       {late, "op1 100,000.00 0% 15 of 15"},
+		"tie":        {tie, "op2 disputed 100,000.00 – 16 of 16 op3 disputed 105,000.00 – 16 of 16"},
+		"long":       {withLiar(t, 12), "Participation op12 outlier 105,000.00 +5.00% 16 of 16 op1 100,000.00 0% 16 of 16 op2 "},
 	} {
 		got := memberTable(t, test.node)
 		if !strings.Contains(got, test.want) {
 			t.Errorf("%s: want %q in\n%s", name, test.want, got)
+		}
+	}
+}
+
+// The checks wait for a fault to persist, but the headline must not contradict the margin below it.
+func TestHeadlineFollowsWeakestPair(t *testing.T) {
+	t.Parallel()
+	otherPair := healthy(t, 4, 1)
+	otherPair.network.Margin = &members.Margin{Failures: -1, Pair: "ETH-USD", Excluded: 2}
+	for want, f := range map[string]*fake{
+		"Healthy.": healthy(t, 4, 1),
+		"Degraded, but prices are still being signed.": withLiar(t, 4),
+		"No quorum for ETH-USD.":                       otherPair,
+	} {
+		if got := words(between(page(t, f, "/"), `role="status">`, "</b>")); got != want {
+			t.Errorf("got the headline %q, want %q", got, want)
 		}
 	}
 }
@@ -148,7 +153,7 @@ func TestOutlierDoesNotFlattenChart(t *testing.T) {
 func TestConnectionsOpenOnFault(t *testing.T) {
 	t.Parallel()
 	offline, lossy, cut := healthy(t, 4, 1), healthy(t, 4, 1), sick(t, 4)
-	offline.network.Members[3].Alive = false
+	offline.network.Members[3].Alive, offline.network.Members[3].Connected = false, false
 	lossy.network.Members[0].Received[2] = 5
 	cut.network.Members[3].Alive, cut.network.Members[0].Received[2] = true, 16
 	for name, f := range map[string]*fake{"healthy": healthy(t, 4, 1), "offline": offline, "lossy": lossy, "cut": cut} {
@@ -187,7 +192,7 @@ func (n *signedNode) Price(_ context.Context, id signing.Digest) (consensus.Row,
 }
 
 func (n *signedNode) Rounds(context.Context, history.Query) ([]history.Round, error) {
-	return n.rounds, nil
+	return n.judged(1), nil
 }
 
 func TestPricePageExcusesOnlyHonestNonSigners(t *testing.T) {

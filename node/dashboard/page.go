@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -90,7 +91,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 	now := network.Time.Time
 	online := countOnline(&network)
 	latest := latestOf(n, v.pair)
-	status := newChecks(n.Checks(), recorded, now).withPrice(&latest, online, policy.At(now).Quorum)
+	status := newChecks(n.Checks(), recorded, now).withPrice(&latest, cmp.Or(network.Margin, new(members.Margin)))
 
 	limit := chartRounds
 	if stored.prices != nil {
@@ -112,7 +113,7 @@ func newNodePage(ctx context.Context, n api.SeriesNode, v view, stored storedDat
 		Recorded:      recorded,
 		Health:        status,
 		Price:         current,
-		Members:       tables.memberTable(rounds, &policy),
+		Members:       tables.memberTable(rounds),
 		Pairs:         newPairList(n, stored.pairs, v.pair, format, now),
 		Periods:       periods,
 		Period:        v.period,
@@ -160,7 +161,7 @@ func title(p *priceView, network string, recorded bool, state health.State) stri
 func countOnline(n *members.Network) int {
 	online := 0
 	for i := range n.Members {
-		if n.Members[i].Alive {
+		if n.Members[i].Online() {
 			online++
 		}
 	}
@@ -188,7 +189,7 @@ func nodeOf(n *members.Network, a signing.Address) node {
 	label := node{Address: a, Label: n.Names.Label(a), Self: a == n.Self}
 	i := slices.IndexFunc(n.Members, func(m members.Member) bool { return m.Address == a })
 	switch {
-	case i < 0 || n.Members[i].Alive:
+	case i < 0 || n.Members[i].Online():
 	case n.Members[i].LastHeard.IsZero():
 		label.OfflineStatus = "never seen"
 	default:
@@ -232,22 +233,21 @@ func newChecks(list []health.Check, recorded bool, now time.Time) checks {
 }
 
 // withPrice rewrites the headline to say whether prices are being produced, which is what visitors want to
-// know first. Health checks fail only after a grace period, so withPrice also compares the number of online
-// members with the quorum.
-func (c checks) withPrice(latest *history.Latest, online, quorum int) checks {
+// know first. Health checks wait for a fault to persist, so withPrice also looks at the weakest pair's margin.
+func (c checks) withPrice(latest *history.Latest, weakest *members.Margin) checks {
 	storeFailing := slices.ContainsFunc(c.Problems, func(w health.Check) bool {
 		return w.Name == "store" && w.State == health.Failing
 	})
-	if c.State == health.OK && (latest.Stale || latest.Price.IsZero() || online < quorum) {
-		c.State = health.Warning
+	if c.State == health.OK && (latest.Stale || latest.Price.IsZero() || weakest.Excluded > 0 || weakest.Failures < 0) {
+		c.State, c.Headline = health.Warning, "Degraded"
 	}
 	switch {
 	case latest.Price.IsZero():
 		c.Headline = "No price yet"
 	case latest.Stale:
 		c.Headline = "No new price for " + formatDuration(time.Duration(latest.Age)*time.Millisecond)
-	case online < quorum:
-		c.Headline = fmt.Sprintf("No quorum: %d members required", quorum)
+	case weakest.Failures < 0:
+		c.Headline = "No quorum for " + string(weakest.Pair)
 	case storeFailing:
 		c.Headline = "Prices are being signed but not stored"
 	case c.State != health.OK:

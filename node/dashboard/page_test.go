@@ -74,6 +74,7 @@ func TestPage(t *testing.T) {
 	unsaved.checks[5].State = health.Failing
 	few := healthy(t, 4, 1) // the checks have not noticed it yet
 	few.network.Members[2].Alive, few.network.Members[3].Alive = false, false
+	few.network.Members[2].Connected, few.network.Members[3].Connected = false, false
 	open := healthy(t, 4, 1)
 	open.policy.Roster = nil
 	protocol := healthy(t, 4, 1)
@@ -108,7 +109,7 @@ func TestPage(t *testing.T) {
 		"many":     {healthy(t, 31, 100), "/?pair=C07-USD", []string{"100 pairs", "Recent rounds C07-USD"}, nil},
 		"typed":    {healthy(t, 4, 2), "/?pair=+c01/usd", []string{"Recent rounds C01-USD"}, nil},
 		"no pair":  {healthy(t, 4, 2), "/?pair=&chart=century", []string{"Recent rounds BTC-USD"}, nil},
-		"few":      {few, "/", []string{"No quorum: 3 members required. 2 of 4"}, []string{"Healthy"}},
+		"few":      {few, "/", []string{"No quorum for BTC-USD. 2 of 4"}, []string{"Healthy"}},
 		"manual": {healthy(t, 4, 1), "/api", []string{
 			"GET /v1/candles ", "Example: /v1/candles?pair=BTC-USD&amp;every=1h", "Candle interval", "candles[].twap",
 		}, nil},

@@ -3,7 +3,6 @@ package dashboard
 import (
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"time"
@@ -104,24 +103,27 @@ func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.
 	if err != nil {
 		faultlog.Record(ctx, "status page: load round", err)
 	}
-	round := &history.Round{}
+	v := &agreement.Verdict{}
 	if len(rounds) > 0 { // its observations may be those behind another valid price for the same round
-		if id := priceOf(&rounds[0], p.Row.Pair).ID; id != nil && *id == p.Row.ID {
-			round = &rounds[0]
+		if result := priceOf(&rounds[0], p.Row.Pair); result.Verdict != nil && result.ID != nil && *result.ID == p.Row.ID {
+			v = result.Verdict
 		}
 	}
-	observed := agreement.InRound(round, policy, network.Time.Time)[p.Row.Pair].Prices
-	p.Observed = len(observed) > 0
+	p.Observed = v.Priced > 0
 
 	var signers []signing.Address
 	for _, a := range p.Row.SignData {
 		signers = append(signers, a.Signer)
 	}
 	term := policy.In(p.Row.Round())
-	addresses := slices.Concat(term.Members, signers, slices.Collect(maps.Keys(observed)))
+	addresses := slices.Concat(term.Members, signers)
+	for _, vote := range v.Votes {
+		addresses = append(addresses, vote.Member)
+	}
 	slices.SortFunc(addresses, signing.Address.Compare)
 	for _, a := range slices.Compact(addresses) {
-		row := tables.compare(node{Address: a, Label: network.Names.Label(a)}, observed[a], p.Row.Price, policy)
+		row := tables.observer(v, a, 2)
+		row.Node = node{Address: a, Label: row.Node.Label} // who is online now is irrelevant
 		row.Signed, row.Proposed = slices.Contains(signers, a), a == p.Row.FirstSigner
 		if row.Signed && term.Has(a) {
 			p.Signatures++

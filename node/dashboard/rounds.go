@@ -1,7 +1,6 @@
 package dashboard
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/history"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
@@ -46,27 +46,37 @@ type observer struct {
 	Node      node
 	Price     string // empty if no observation of the pair was received from the node
 	Exact     string // full precision, if Price is rounded
-	Deviation string // from the round's median, in percent
+	Deviation string // from the median, in percent
 	Far       bool   // the deviation exceeds GP_MAXDEVIATION
-	Absent    bool   // the node should have sent a price, but didn't
+	Flag      string // a short word for what is wrong with the observation, if anything
 	Proposed  bool
 	Signed    bool
 	After     *int64 // signature arrival, in milliseconds since the attempt started; nil if unknown
 }
 
-// Flag returns a short word for what is wrong with the observation, or "" if nothing is.
-func (o observer) Flag() string {
-	switch {
-	case o.Far:
-		return "outlier"
-	case o.Absent:
-		return "no price"
+// observer formats a member's vote, with the given number of decimals for its deviation.
+func (t roundTables) observer(v *agreement.Verdict, member signing.Address, decimals int) observer {
+	vote := v.Of(member)
+	row := observer{Node: nodeOf(t.network, member), Far: vote.Stance == agreement.Outlier}
+	if !vote.Price.IsZero() {
+		row.Price, row.Exact = t.format.Price(vote.Price), t.format.Exact(vote.Price)
 	}
-	return ""
+	if ppm := v.Deviation(vote); ppm != nil {
+		row.Deviation = formatDeviation(*ppm, decimals)
+	}
+	switch {
+	case row.Far:
+		row.Flag = "outlier"
+	case vote.Stance == agreement.Absent, vote.Stance == agreement.NoPrice:
+		row.Flag = "no price"
+	case vote.Stance == agreement.Disputed && v.IsTie():
+		row.Flag = "disputed"
+	}
+	return row
 }
 
 // IsFaulty reports whether the node failed to support the round's price.
-func (o observer) IsFaulty() bool { return o.Flag() != "" || o.Node.OfflineStatus != "" }
+func (o observer) IsFaulty() bool { return o.Flag != "" || o.Node.OfflineStatus != "" }
 
 // roundTables builds the tables of observations for one pair.
 type roundTables struct {
@@ -100,8 +110,8 @@ func (t roundTables) traits(r *round) map[string]bool {
 	takeTurns := len(t.network.Members) > consensus.MaxSigners
 	for _, a := range r.Attempts {
 		for _, o := range a.Observers {
-			if o.Flag() != "" || o.Price != "" && !takeTurns {
-				traits[o.Node.Address.String()+o.Flag()] = true
+			if o.Flag != "" || o.Price != "" && !takeTurns {
+				traits[o.Node.Address.String()+o.Flag] = true
 			}
 		}
 	}
@@ -113,17 +123,22 @@ func (t roundTables) round(r *history.Round) round {
 	attempts := make([]attempt, len(r.Attempts))
 	var flagged []observer
 	for i := range r.Attempts {
-		attempts[i] = t.attempt(&r.Attempts[i], result.Price)
+		attempts[i] = t.attempt(&r.Attempts[i])
 		flagged = append(flagged, attempts[i].Observers...)
 	}
-	flagged = slices.DeleteFunc(flagged, func(o observer) bool { return o.Flag() == "" })
+	flagged = slices.DeleteFunc(flagged, func(o observer) bool { return o.Flag == "" })
 	slices.SortStableFunc(flagged, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
 	flagged = slices.CompactFunc(flagged, func(a, b observer) bool { return a.Node == b.Node })
-	shown := round{Price: result, Format: t.format, Start: r.RoundTime.Time, Attempts: attempts, Flagged: flagged}
-	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
-		shown.Sources = &r.Sources[i]
-	}
+	shown := round{Price: result, Format: t.format, Start: r.RoundTime.Time, Sources: t.sources(r), Attempts: attempts, Flagged: flagged}
 	return shown
+}
+
+// sources returns the responses from this node's sources in a round, or nil.
+func (t roundTables) sources(r *history.Round) *history.PairSources {
+	if i := slices.IndexFunc(r.Sources, func(s history.PairSources) bool { return s.Pair == t.pair }); i >= 0 {
+		return &r.Sources[i]
+	}
+	return nil
 }
 
 // priceOf returns a round's result for a pair, or an open result if the round does not list the pair.
@@ -134,61 +149,37 @@ func priceOf(r *history.Round, pair price.Pair) history.Price {
 	return history.Price{State: history.Open}
 }
 
-func (t roundTables) attempt(a *history.Attempt, median *price.Price) attempt {
-	var rows []observer
-	ensureRow := func(address signing.Address) *observer {
-		i := slices.IndexFunc(rows, func(o observer) bool { return o.Node.Address == address })
-		if i < 0 {
-			i, rows = len(rows), append(rows, observer{Node: nodeOf(t.network, address)})
-		}
-		return &rows[i]
-	}
-	for _, o := range a.Observations {
-		row := ensureRow(o.Observer)
-		for _, p := range o.Prices {
-			if p.Pair == t.pair {
-				row.Price = t.format.Price(p.Price)
-				row.Exact = t.format.Exact(p.Price)
-				row.Far = p.Far
-				row.Deviation = formatDeviation(p.Price, median, 4)
-			}
-		}
+func (t roundTables) attempt(a *history.Attempt) attempt {
+	v := &agreement.Verdict{}
+	if i := slices.IndexFunc(a.Verdicts, func(v agreement.Verdict) bool { return v.Pair == t.pair }); i >= 0 {
+		v = &a.Verdicts[i]
 	}
 	// Show the proposal with the most signatures. If the attempt has a certificate, that is the one.
-	if len(a.Proposals) > 0 {
-		p := slices.MaxFunc(a.Proposals, func(a, b history.Proposal) int {
-			return cmp.Compare(len(a.Signatures), len(b.Signatures))
-		})
-		proposer := ensureRow(p.Proposer)
-		proposer.Proposed = true
-		for _, s := range p.Signatures {
-			row := ensureRow(s.Signer)
-			row.Signed = true
-			row.After = s.After
+	var best history.Proposal
+	for _, p := range a.Proposals {
+		if len(p.Signatures) > len(best.Signatures) {
+			best = p
 		}
 	}
-	if len(t.network.Members) <= consensus.MaxSigners { // in larger networks, only some members observe
-		for i := range t.network.Members {
-			if m := &t.network.Members[i]; !m.Alive {
-				ensureRow(m.Address)
-			}
+	rows := make([]observer, len(v.Votes))
+	for i, vote := range v.Votes {
+		rows[i] = t.observer(v, vote.Member, 4)
+		rows[i].Proposed = vote.Member == best.Proposer
+		if k := slices.IndexFunc(best.Signatures, func(s history.Signature) bool { return s.Signer == vote.Member }); k >= 0 {
+			rows[i].Signed, rows[i].After = true, best.Signatures[k].After
 		}
 	}
 	slices.SortFunc(rows, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
-	certified := median != nil && slices.ContainsFunc(a.Proposals, func(p history.Proposal) bool { return p.Certified })
-	return attempt{Number: a.Number, Start: a.Start.Time, Observers: rows, Certified: certified}
+	return attempt{Number: a.Number, Start: a.Start.Time, Observers: rows, Certified: v.Signed}
 }
 
-// formatDeviation formats the signed percentage by which observed differs from median. It returns "" if
-// median is nil.
-func formatDeviation(observed price.Price, median *price.Price, decimals int) string {
+// formatDeviation formats a deviation in ppm as a signed percentage.
+func formatDeviation(ppm int64, decimals int) string {
 	switch {
-	case median == nil:
-		return ""
-	case observed == *median:
+	case ppm == 0:
 		return "0%"
-	case observed.Compare(*median) < 0:
-		return "−" + global.Percent(median.Parts(observed, *median), decimals)
+	case ppm < 0:
+		return "−" + global.Percent(-ppm, decimals)
 	}
-	return "+" + global.Percent(median.Parts(*median, observed), decimals)
+	return "+" + global.Percent(ppm, decimals)
 }

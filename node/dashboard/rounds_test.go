@@ -13,7 +13,7 @@ func TestIdenticalRoundsCollapse(t *testing.T) {
 	t.Parallel()
 	pending, outlier, absent, reasons := healthy(t, 4, 1), healthy(t, 4, 1), healthy(t, 4, 1), sick(t, 4)
 	pending.rounds[0].Prices[0].State = history.Certified
-	outlier.rounds[4].Attempts[0].Observations[0].Prices[0].Far = true
+	outlier.rounds[4].Attempts[0].Observations[0].Prices[0].Price = parse(t, "99000")
 	absent.rounds[0].Attempts[0].Observations[0].Prices = nil
 	absent.rounds[1].Attempts[0].Observations[1].Prices = nil
 	reasons.rounds[0].Prices[0].Reason = "another reason"
@@ -59,9 +59,9 @@ func TestRoundExcusesOnlyHonestNonSigners(t *testing.T) {
 	t.Parallel()
 	outliers, failed := healthy(t, 4, 1), healthy(t, 4, 1)
 	for _, o := range outliers.rounds[0].Attempts[0].Observations {
-		o.Prices[0].Far = true
+		o.Prices[0].Price = parse(t, "99000")
 	}
-	failed.rounds[0].Attempts[0].Proposals[0].Certified = false
+	failed.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Missing}
 	for name, test := range map[string]struct {
 		node *fake
 		want int

@@ -349,7 +349,7 @@ func TestGoneInEachTable(t *testing.T) {
 	html := page(t, f, "/")
 	for table, want := range map[string]string{
 		between(html, `<details class="round"`, "</table>"): " offline – – –",
-		between(html, `id="members"`, "</table>"):           " offline – – – last seen 3 min ago",
+		between(html, `id="members"`, "</table>"):           " offline – – 15 of 16 last seen 3 min ago",
 		between(html, `id="matrix"`, "</table>"):            " offline–––",
 		between(html, `id="ring"`, "</svg>"):                " offline",
 	} {

@@ -331,7 +331,7 @@ func TestFaults(t *testing.T) {
 		"lying exchange": {faults{"kraken": {Lie: -30_000}}, "", signed + "4 of 4 nodes agree, safety margin 1  kraken is 3.00% too low\n"},
 		"lying primary":  {faults{"coinbase": {Lie: 30_000}}, "", "no price  0 of 4 nodes agree, 3 required  coinbase is 3.00% too high\n"},
 		"median rule":    {faults{"coinbase": {Lie: 30_000}}, "median", signed + "4 of 4 nodes agree, safety margin 1  coinbase is 3.00% too high\n"},
-		"tie":            {faults{"node1": {Lie: -50_000}, "node2": {Lie: -50_000}}, "", "no price  2 of 4 nodes agree, 3 required\n"},
+		"tie":            {faults{"node1": {Lie: -50_000}, "node2": {Lie: -50_000}}, "", "no price  2 of 4 nodes agree, 3 required  no majority: 2375.2375 from node1 and node2 versus 2500.25 from node3 and node4\n"},
 		"two faults": {
 			faults{"node3": {Silent: true}, "node4": {Lie: 50_000}},
 			"",

@@ -1,6 +1,7 @@
 package devnet
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,12 +16,14 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 	"github.com/gossip-price/gossip-price/node/history"
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
+	"github.com/gossip-price/gossip-price/node/internal/margin"
+	"github.com/gossip-price/gossip-price/node/members"
 )
 
 const (
 	pollInterval = 200 * time.Millisecond
-	// lateness is how long after a round's prices are signed its line waits for the remaining nodes.
-	lateness = 2 * time.Second
+	// startTime is how long the nodes need to start and connect to each other.
+	startTime = 4 * time.Second
 	// maxPerLine limits how many prices, and how many culprits, are listed on one line.
 	maxPerLine = 3
 )
@@ -31,107 +34,56 @@ const (
 func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 	policy := n.Policy()
 	started := time.Now()
-	for ctx.Err() == nil {
-		attempt := policy.AttemptAt(time.Now())
-		start, end, _ := policy.Times(attempt)
-		o := d.awaitRound(ctx, n, attempt.Round, end)
-		// Nodes that are still connecting to each other are not at fault.
-		isStarting := start.Before(started.Add(time.Second)) && !o.isComplete
-		if ctx.Err() != nil || isStarting && len(o.prices) == 0 {
+	for round := policy.RoundAt(started); global.Wait(ctx, pollInterval); {
+		rounds, _ := n.Rounds(ctx, history.Query{Round: &round}) // an error means no data
+		o := outcome{Network: n.Network(), pairs: d.pairs}
+		isKnown := o.read(round, rounds)
+		// A node can't judge the members that start along with it, so don't wait for that.
+		isStarting := round.Start().Before(started.Add(startTime)) && !isKnown
+		isOver := time.Now().After(round.Start().Add(policy.Interval))
+		if isKnown || isStarting && len(o.prices) > 0 && time.Since(started) > startTime {
+			isRecorded := d.sourceURL != "" || n.Recorded() // after a restart, n may have a price before its first fetch
+			fmt.Fprintln(d.Out, input.FormatClock(round.Start())+"  "+o.line(isRecorded, isStarting))
+		} else if !isOver || len(o.verdicts) > 0 && (!isStarting || len(o.prices) > 0) {
 			continue
 		}
-		isRecorded := d.sourceURL != "" || n.Recorded() // after a restart, n may have a price before its first fetch
-		fmt.Fprintln(d.Out, input.FormatClock(attempt.Round.Start())+"  "+o.line(isRecorded, isStarting))
-		for ctx.Err() == nil && policy.RoundAt(time.Now()) == attempt.Round {
-			global.Wait(ctx, pollInterval)
-		}
-	}
-}
-
-// awaitRound returns a round's outcome as soon as it is known, and at the latest at the deadline.
-func (d *devnet) awaitRound(ctx context.Context, n *node.Node, round consensus.Round, deadline time.Time) outcome {
-	policy := n.Policy()
-	for {
-		global.Wait(ctx, min(pollInterval, time.Until(deadline)))
-		r := history.Round{Round: round}
-		if rounds, _ := n.Rounds(ctx, history.Query{Round: &round}); len(rounds) > 0 { // an error means no data
-			r = rounds[0]
-		}
-		o := d.outcomeOf(&r, &policy)
-		if o.isComplete || ctx.Err() != nil || !time.Now().Before(deadline) {
-			return o
-		}
-		if soon := time.Now().Add(lateness); len(o.prices) == len(d.pairs) && soon.Before(deadline) {
-			deadline = soon
-		}
+		round = policy.RoundAt(round.Start().Add(policy.Interval))
+		global.Wait(ctx, time.Until(round.Start()))
 	}
 }
 
 // outcome summarizes a round.
 type outcome struct {
-	prices     []string          // the signed prices, such as "ETH-USD 3172.9"
-	nodes      int               // nodes that should have observed
-	agreeing   int               // nodes that agree with the median, for the observed pair with the fewest
-	quorum     int               // nodes that must agree
-	culprits   map[string]string // what is wrong, by the name of the node or exchange
-	isComplete bool              // every pair is signed, and every node has observed every pair
+	members.Network
+	pairs    []price.Pair         // in the order of --pairs
+	verdicts []*agreement.Verdict // parallel to pairs
+	prices   []string             // the signed prices, such as "ETH-USD 3172.9"
+	sources  []history.PairSources
 }
 
-func (d *devnet) outcomeOf(r *history.Round, policy *consensus.Policy) outcome {
-	pairs := agreement.InRound(r, policy, time.Now())
-	o := outcome{nodes: min(d.Nodes, consensus.MaxSigners), quorum: policy.Quorum, culprits: map[string]string{}}
-	var agreeing []int
-	complete := 0
-	for _, pair := range d.pairs {
-		p, isObserved := pairs[pair]
-		if !isObserved {
-			continue
-		}
-		agreeing = append(agreeing, p.Agreeing)
-		if !p.Signed.IsZero() {
-			o.prices = append(o.prices, fmt.Sprintf("%s %s", pair, p.Signed))
-			if len(p.Prices) == o.nodes {
-				complete++
-			}
-		}
-		for _, member := range policy.Observers(p.Attempt) {
-			if observed, has := p.Prices[member]; !has {
-				o.culprits[d.names[member]] = "sent no price"
-			} else if agreement.IsOutlier(observed, p.Median, policy.MaxDeviation) {
-				o.culprits[d.names[member]] = describeOutlier(observed, p.Median)
-			}
+// read collects a round's verdicts, and reports whether all of them are conclusive.
+func (o *outcome) read(round consensus.Round, rounds []history.Round) bool {
+	i := slices.IndexFunc(o.Verdicts, func(list []agreement.Verdict) bool { return list[0].Round == round })
+	if i < 0 {
+		return false
+	}
+	for _, pair := range o.pairs {
+		k, _ := slices.BinarySearchFunc(o.Verdicts[i], pair, func(v agreement.Verdict, pair price.Pair) int {
+			return cmp.Compare(v.Pair, pair)
+		})
+		v := &o.Verdicts[i][k]
+		if o.verdicts = append(o.verdicts, v); v.Signed {
+			o.prices = append(o.prices, fmt.Sprintf("%s %s", pair, v.Median))
 		}
 	}
-	if len(agreeing) > 0 {
-		o.agreeing = slices.Min(agreeing)
+	if len(rounds) > 0 {
+		o.sources = rounds[0].Sources
 	}
-	o.isComplete = complete == len(d.pairs)
-	for i := range r.Sources {
-		o.addSources(&r.Sources[i], policy.MaxDeviation)
-	}
-	return o
-}
-
-// addSources records the sources that failed, or that the node found to be outliers.
-func (o *outcome) addSources(sources *history.PairSources, limit uint64) {
-	median := agreement.OfSources(sources, limit)
-	for _, a := range sources.Answers {
-		switch {
-		case a.Price == nil && a.Error != price.ErrNotAsked.Error() && a.Error != price.ErrNoSuchPair.Error():
-			o.culprits[a.Label()] = "sent no price"
-		case a.Far && agreement.IsOutlier(*a.Price, median, limit):
-			o.culprits[a.Label()] = describeOutlier(*a.Price, median)
-		case a.Far:
-			o.culprits[a.Label()] = "disagrees"
-		}
-	}
-}
-
-func describeOutlier(p, median price.Price) string {
-	return "is " + describeSkew(median.Parts(median, p)-median.Parts(p, median))
+	return !slices.ContainsFunc(o.verdicts, func(v *agreement.Verdict) bool { return !margin.IsConclusive(&o.Network, v) })
 }
 
 // line formats the outcome, as in "ETH-USD 3172.9  3 of 4 nodes agree, safety margin 0  node4 is 5.00% too high".
+// With several pairs, everything after the prices is about the weakest one.
 func (o *outcome) line(recorded, isStarting bool) string {
 	text := "no price"
 	if len(o.prices) > 0 {
@@ -143,17 +95,52 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	if isStarting {
 		return text + "  nodes are starting"
 	}
-	text += fmt.Sprintf("  %d of %d nodes agree, ", o.agreeing, o.nodes)
-	if o.agreeing < o.quorum {
-		text += fmt.Sprintf("%d required", o.quorum)
+	weakest := margin.Weakest(&o.Network, o.verdicts)
+	agreeing := o.Roster.Quorum + weakest.Failures
+	text += fmt.Sprintf("  %d of %d nodes agree", agreeing, agreeing+weakest.Excluded)
+	if len(o.pairs) > 1 && weakest.Excluded > 0 {
+		text += " on " + string(weakest.Pair)
+	}
+	if weakest.Failures < 0 {
+		text += fmt.Sprintf(", %d required", o.Roster.Quorum)
 	} else {
-		text += fmt.Sprintf("safety margin %d", o.agreeing-o.quorum)
+		text += fmt.Sprintf(", safety margin %d", weakest.Failures)
 	}
-	var culprits []string
-	for _, name := range slices.Sorted(maps.Keys(o.culprits)) {
-		culprits = append(culprits, name+" "+o.culprits[name])
-	}
+	culprits := slices.Concat(o.faultyNodes(o.verdicts[slices.Index(o.pairs, weakest.Pair)]), o.faultySources())
+	slices.Sort(culprits)
 	return strings.TrimSpace(text + "  " + joinFirst(culprits, ", "))
+}
+
+func (o *outcome) faultyNodes(v *agreement.Verdict) (faults []string) {
+	for _, vote := range v.Votes {
+		if name := o.Names.Label(vote.Member); vote.Price.IsZero() && v.Priced > 0 {
+			faults = append(faults, name+" sent no price")
+		} else if vote.Stance == agreement.Outlier {
+			faults = append(faults, name+" is "+describeSkew(*v.Deviation(vote)))
+		}
+	}
+	if v.IsTie() {
+		faults = append(faults, v.DescribeTie(o.Names))
+	}
+	return faults
+}
+
+// faultySources describes each source that failed, or that the node found to be an outlier, once.
+func (o *outcome) faultySources() []string {
+	faults := map[string]string{}
+	for _, pair := range o.sources {
+		for _, a := range pair.Answers {
+			switch {
+			case a.Failed && (a.Conversion == nil || a.Conversion.Price == nil): // otherwise the leg failed
+				faults[a.Source] = a.Source + " sent no price"
+			case a.Deviation != 0:
+				faults[a.Source] = a.Label() + " is " + describeSkew(a.Deviation)
+			case a.Far:
+				faults[a.Source] = a.Label() + " disagrees"
+			}
+		}
+	}
+	return slices.Collect(maps.Values(faults))
 }
 
 // joinFirst joins the first maxPerLine items, and counts the rest.

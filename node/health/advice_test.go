@@ -75,7 +75,7 @@ func TestAdviceMatchesCause(t *testing.T) {
 			"sources disagree":          responses(coinbase, quoted("kraken", "4000")),
 		},
 		"sources": {
-			"fewer sources":    source(history.SourceState{Rounds: 9, Distance: 30_000, Problem: "no price for BTC-USD"}),
+			"fewer sources":    source(history.SourceState{Rounds: 9, Distance: 30_000, Problem: "no price for BTC-USD", Missing: true}),
 			"sources disagree": source(history.SourceState{Rounds: 3, Distance: 30_000, Problem: "ETH-USD is 3% away"}),
 			"stale":            source(history.SourceState{Frozen: "unchanged"}),
 		},

@@ -64,7 +64,7 @@ type Snapshot struct {
 	LastRounds map[price.Pair]consensus.Round // History.LastRounds
 	Excused    consensus.Round                // the node's first start since it last saw a quorum
 	Explain    func(price.Pair) string        // why a pair got no price in the last attempt; may be nil
-	Own        history.Own                    // History.Own
+	Own        history.Own                    // History.Own, but Far is by the rule of safety_margin
 	Source     Source
 	Sources    []history.SourceState // History.Sources
 

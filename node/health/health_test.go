@@ -83,7 +83,7 @@ func ills() []ill {
 		{"own_prices", warning, "left out of 9 of the last 16 rounds", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Missing = 16, 9
 		}},
-		{"own_prices", warning, "more than " + global.Percent(int64(10_000), -1) + " from the median in most of the last 16 rounds for ETH-USD", func(s *health.Snapshot) {
+		{"own_prices", warning, "more than " + global.Percent(int64(10_000), -1) + " from the median for ETH-USD", func(s *health.Snapshot) {
 			s.Own.Rounds, s.Own.Far = 16, []price.Pair{"ETH-USD"}
 		}},
 		{"speed", warning, "too slow for 1m0s rounds: processing took 55s", func(s *health.Snapshot) {
@@ -184,7 +184,7 @@ func ills() []ill {
 		{"roster", warning, "can't apply the roster file: line 3", func(s *health.Snapshot) {
 			s.RosterErr = errors.New("line 3")
 		}},
-		{"safety_margin", warning, "outlier of a member; no margin left", func(s *health.Snapshot) {
+		{"safety_margin", warning, "outlier of a member; the safety margin is 0", func(s *health.Snapshot) {
 			s.Network.Margin = &members.Margin{Text: "no margin left (causes)"}
 			problem(members.Outlier, 0, 1)(s)
 		}},

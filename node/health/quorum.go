@@ -107,7 +107,7 @@ func checkPeers(s *Snapshot) result {
 func checkQuorumPossible(s *Snapshot) result {
 	var offline []string
 	for i := range s.Network.Members {
-		if m := &s.Network.Members[i]; !m.Alive && !m.Connected {
+		if m := &s.Network.Members[i]; !m.Online() {
 			offline = append(offline, s.Network.Names.Label(m.Address))
 		}
 	}
@@ -136,39 +136,39 @@ func blameKnownCause(s *Snapshot, v result) result {
 	return v
 }
 
-// checkQuorumReached fails if every pair has missed its quorum for missedRounds rounds. It warns if only some
-// pairs have, or if fewer rounds were missed. It counts from the last signed price, which is in the journal, so
-// neither a restart nor another fault resets the count.
+// checkQuorumReached warns about each pair that has missed its quorum, and fails once all of them have for
+// missedRounds rounds. It counts from the last signed price, which is in the journal, so neither a restart nor
+// another fault resets the count.
 func checkQuorumReached(s *Snapshot) result {
 	// Allow for signatures that are still in flight when a round ends.
 	running := s.Policy.RoundAt(s.Now.Add(-s.Policy.ClockSkew - minSkew))
 	var newest consensus.Round
 	var behind []price.Pair
 	for _, pair := range s.Policy.Pairs {
-		last := s.LastRounds[pair]
-		newest = max(newest, last)
-		if s.firstMissed(last)+missedRounds*roundLength(&s.Policy) <= running {
+		newest = max(newest, s.LastRounds[pair])
+		if s.firstMissed(s.LastRounds[pair]) < running {
 			behind = append(behind, pair)
 		}
-	}
-	if len(behind) == 0 && running <= s.firstMissed(newest) {
-		return ok("last quorum in round %s", input.FormatClock(newest.Start()))
 	}
 	missed := global.Plural(int((running-newest)/roundLength(&s.Policy))-1, "round")
 	var v result
 	switch {
 	case len(behind) == 0:
-		v, behind = warning("no price signed for %s", missed), s.Policy.Pairs
+		return ok("last quorum in round %s", input.FormatClock(newest.Start()))
 	case len(behind) < len(s.Policy.Pairs):
 		v = warning("no quorum for %d of %d pairs (%s)", len(behind), len(s.Policy.Pairs), Named(behind, ", ")).
 			withAdvice("The listed pairs aren't getting new prices. Other pairs are unaffected.", "")
+	case running < s.firstMissed(newest)+missedRounds*roundLength(&s.Policy):
+		v = warning("no price signed for %s", missed)
 	case newest == 0:
 		v = failing("no signed price yet")
 	default:
 		v = failing("no price signed for %s", missed)
 	}
 	if s.Explain != nil {
-		v.detail = strings.TrimSuffix(v.detail+": "+s.Explain(behind[0]), ": ")
+		if cause := s.Explain(behind[0]); cause != "" {
+			v.detail += ": " + cause
+		}
 	}
 	return blameKnownCause(s, v)
 }
@@ -188,12 +188,10 @@ func checkMargin(s *Snapshot) result {
 	v := checkProblems(members.Outlier, members.Absent)(s)
 	switch margin := s.Network.Margin; {
 	case margin == nil:
-	case v.state == OK && margin.Failures < 0: // quorum_reached reports that
 	case v.state == OK:
 		v.detail = margin.Text
 	default:
-		summary, _, _ := strings.Cut(margin.Text, " (")
-		v.detail += "; " + summary
+		v.detail += fmt.Sprintf("; the safety margin is %d", margin.Failures)
 	}
 	return v
 }
@@ -206,6 +204,11 @@ func roundLength(policy *consensus.Policy) consensus.Round {
 func checkOwnPrices(s *Snapshot) result {
 	own := &s.Own
 	switch {
+	case len(own.Far) > 0:
+		return warning("this node's prices are outliers: repeatedly more than %s from the median for %s",
+			global.Percent(s.Policy.MaxDeviation, -1), Named(own.Far, ", ")).withAdvice(
+			"This node disagrees with the network, so it doesn't help these pairs reach a quorum.",
+			"Compare GP_SOURCES with the other nodes. 'gossip-price why latest' shows each source's price.")
 	case own.Rounds < minCompared:
 		return ok("too early to compare: %s so far", global.Plural(own.Rounds, "round"))
 	case 2*own.Missing > own.Rounds:
@@ -214,13 +217,8 @@ func checkOwnPrices(s *Snapshot) result {
 			"Prices are being signed without this node's observations, usually because they arrive too late.",
 			"Check this node's clock, and the latency to its sources and peers. "+
 				"'gossip-price why latest' shows each source's response time.")
-	case len(own.Far) > 0:
-		return warning("this node's prices are outliers: more than %s from the median in most of the last %d "+
-			"rounds for %s", global.Percent(s.Policy.MaxDeviation, -1), own.Rounds, Named(own.Far, ", ")).withAdvice(
-			"This node disagrees with the network, so it doesn't help these pairs reach a quorum.",
-			"Compare GP_SOURCES with the other nodes. 'gossip-price why latest' shows each source's price.")
 	}
-	return ok("this node's prices agreed with the median in the last %d rounds", own.Rounds)
+	return ok("no persistent problems with this node's prices")
 }
 
 func checkClock(s *Snapshot) result {
@@ -295,7 +293,7 @@ func checkSources(s *Snapshot) result {
 	for _, source := range s.Sources {
 		problem := fmt.Sprintf("for %d rounds: %s", source.Rounds, source.Problem)
 		// Distance is the maximum over all pairs, while Problem may be about another pair that has no price.
-		outlier := source.Distance > int64(s.Policy.MaxDeviation) && !strings.HasPrefix(source.Problem, "no price")
+		outlier := source.Distance > int64(s.Policy.MaxDeviation) && !source.Missing
 		switch {
 		case source.Rounds >= missedRounds && outlier:
 			report(source.Source, "has been an outlier "+problem,

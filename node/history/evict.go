@@ -103,6 +103,7 @@ func (h *History) removeCertificate(c *consensus.Certificate) {
 	for _, pair := range c.Pairs {
 		delete(a.stored, pair)
 	}
+	h.rejudge(c.Round)
 	h.trimMemory(a)
 }
 
@@ -132,7 +133,9 @@ func (h *History) lastStarted() consensus.Round {
 // quorum confirms the clock, because the clock may have been correct before and be slow now.
 func (h *History) forgetFutureAttempts() {
 	lastStarted := h.lastStarted()
-	h.began = min(h.began, lastStarted)
+	if h.began > lastStarted {
+		h.began, h.started = lastStarted, lastStarted.Start()
+	}
 	for i := len(h.attempts) - 1; i >= 0 && h.attempts[i].Round > lastStarted; i-- {
 		if len(h.attempts[i].certificates) == 0 {
 			h.release(h.attempts[i])

@@ -36,8 +36,9 @@ type History struct {
 	evictedRows map[price.Pair]priceRow // a pair's latest row, kept after its attempt is evicted
 	began       consensus.Round         // the node's first round; earlier ones may have been quiet
 
-	tallies       []*tally // the most recent finished rounds; at most maxTallies
-	disagreements uint64   // this node's outlier prices since startup
+	started       time.Time // when the node started; zero without a clock
+	tallies       []*tally  // the most recent finished rounds; at most maxTallies
+	disagreements uint64    // this node's outlier prices since startup
 
 	sources sourceTrackers
 }
@@ -45,22 +46,18 @@ type History struct {
 // NewWithClock returns an empty History. now is the node's wall clock, and must not call back into the
 // History. If the clock is set back, rounds that end up in the future are discarded in favor of current ones.
 func NewWithClock(policy consensus.Policy, self signing.Address, now func() time.Time) *History {
-	return newHistory(policy, self, policy.RoundAt(now()), now)
+	h := New(policy, self, 0)
+	h.now, h.started = now, now()
+	h.began = policy.RoundAt(h.started)
+	return h
 }
 
 // New returns an empty History for a node whose first round is began. It has no clock, so it always treats
 // the highest round as the latest. A running node should use NewWithClock.
 func New(policy consensus.Policy, self signing.Address, began consensus.Round) *History {
-	return newHistory(policy, self, began, nil)
-}
-
-func newHistory(
-	policy consensus.Policy, self signing.Address, began consensus.Round, now func() time.Time,
-) *History {
 	return &History{
 		policy:      policy,
 		self:        self,
-		now:         now,
 		began:       began,
 		newest:      make([]newestRounds, len(policy.Pairs)),
 		evictedRows: map[price.Pair]priceRow{},
@@ -86,6 +83,7 @@ func (h *History) Certified(list []*consensus.Certificate) {
 		for _, newest := range h.newestOfAll(c.Pairs) {
 			newest.certified = max(newest.certified, c.Round)
 		}
+		h.rejudge(c.Round)
 		h.trimMemory(a)
 	}
 }
@@ -103,7 +101,7 @@ func (h *History) Ended(list []consensus.AttemptState) {
 	h.forgetFutureAttempts()
 	for _, state := range list {
 		a := h.ensureAttempt(state.Attempt)
-		a.state = state
+		a.state, a.ended = state, true
 		h.recordQuiet(state)
 		h.addToTally(a)
 		h.trimMemory(a)
@@ -140,7 +138,8 @@ func (h *History) ensureAttempt(wanted consensus.Attempt) *attempt {
 // journal.
 type attempt struct {
 	consensus.Attempt
-	state        consensus.AttemptState     // zero until the attempt has ended
+	state        consensus.AttemptState // zero until the attempt has ended
+	ended        bool
 	certificates []*consensus.Certificate   // in arrival order
 	stored       map[price.Pair]StoredPrice // only for certified pairs
 	fetched      fetched                    // responses from this node's sources

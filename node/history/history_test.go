@@ -94,7 +94,7 @@ func TestReasons(t *testing.T) {
 	}{
 		"two have it":      {see("3000", "3001", "-", "-"), 0, "received only 2 of 3 required observations"},
 		"two are away":     {see("3000", "3001", "", ""), 0, "received only 2 of 3 required observations"},
-		"two markets":      {see("3000", "3001", "4000", "4001"), 0, "only 2 of 4 observations agree (quorum is 3)"},
+		"two markets":      {see("3000", "3001", "4000", "4001"), 0, "only 2 of 4 observations agree (quorum is 3), and no price has a majority"},
 		"nobody has it":    {see("-", "-", "-", "-"), 0, "this node has no observations of this pair"},
 		"nobody is there":  {see("", "", "", ""), 0, "this node has no observations of this pair"},
 		"two don't sign":   {see("3000", "3001", "3002", "3003"), 2, "received only 2 of 3 required signatures"},

@@ -11,6 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
 // Latest is a pair's current price, taken from the most recent round with a certificate.
@@ -161,6 +162,8 @@ type Price struct {
 	// they appear only as part of Reason.
 	Held      price.Price     `json:"-"`
 	HeldRound consensus.Round `json:"-"`
+
+	Verdict *agreement.Verdict `json:"-"` // of the attempt that decided the result
 }
 
 // State is the status of a pair's price in a round.
@@ -176,24 +179,26 @@ const (
 )
 
 // describePrice returns a pair's result in the attempts' round: either its price or the reason it has none.
-func (h *History) describePrice(attempts []*attempt, pair price.Pair, running bool) Price {
+func (h *History) describePrice(attempts []*attempt, v *agreement.Verdict, running bool) Price {
+	pair := v.Pair
 	if a := firstCertified(attempts, pair); a != nil {
-		return h.describeCertified(a, pair)
+		return h.describeCertified(a, v)
 	}
 	if q := lastQuiet(attempts, pair); q != nil {
 		threshold := global.Percent(h.policy.Threshold(pair), -1)
 		signedAt := input.FormatClock(q.Last.Round.Start())
 		reason := fmt.Sprintf("within %s of the last signed price (%s at %s)", threshold, q.Last.Price, signedAt)
-		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price, HeldRound: q.Last.Round}
+		return Price{Pair: pair, State: Quiet, Reason: reason, Held: q.Last.Price, HeldRound: q.Last.Round, Verdict: v}
 	}
 	state := Missing
 	if running {
 		state = Open
 	}
-	return Price{Pair: pair, State: state, Reason: h.whyMissing(attempts, pair)}
+	return Price{Pair: pair, State: state, Reason: h.whyMissing(v), Verdict: v}
 }
 
-func (h *History) describeCertified(a *attempt, pair price.Pair) Price {
+func (h *History) describeCertified(a *attempt, v *agreement.Verdict) Price {
+	pair := v.Pair
 	result := a.priceRow(h.policy.Network, pair)
 	state := Certified
 	if result.stored {
@@ -214,6 +219,7 @@ func (h *History) describeCertified(a *attempt, pair price.Pair) Price {
 		Signers:   len(row.SignData),
 		State:     state,
 		StoredBy:  storedBy,
+		Verdict:   v,
 	}
 }
 
@@ -229,48 +235,23 @@ func lastQuiet(attempts []*attempt, pair price.Pair) *consensus.Quiet {
 	return nil
 }
 
-// whyMissing explains why a pair has no certificate, based on the last attempt in which it was observed.
-func (h *History) whyMissing(attempts []*attempt, pair price.Pair) string {
-	for _, a := range slices.Backward(attempts) {
-		var observed []price.Price
-		for _, o := range a.state.Observations {
-			if p, has := o.Price(pair); has {
-				observed = append(observed, p)
-			}
-		}
-		if len(observed) > 0 {
-			return h.whyFailed(a, pair, observed)
-		}
-	}
-	return "this node has no observations of this pair"
-}
-
-// whyFailed describes the first step at which an attempt failed for a pair. observed holds the observed
-// prices.
-func (h *History) whyFailed(a *attempt, pair price.Pair, observed []price.Price) string {
-	quorum := h.policy.In(a.Round).Quorum
-	median := price.LowerMedian(observed)
-	agree := 0
-	for _, p := range observed {
-		if median.Within(p, h.policy.MaxDeviation) {
-			agree++
-		}
-	}
-	signed := 0
-	for _, p := range a.state.Proposals {
-		if p.Answer(pair) != nil {
-			signed = max(signed, len(p.Signed))
-		}
-	}
+// whyMissing describes the first step at which an attempt failed for a pair.
+func (h *History) whyMissing(v *agreement.Verdict) string {
 	switch {
-	case len(observed) < quorum:
-		return fmt.Sprintf("received only %d of %d required observations", len(observed), quorum)
-	case agree < quorum:
-		return fmt.Sprintf("only %d of %d observations agree (quorum is %d)", agree, len(observed), quorum)
-	case signed == 0:
-		return fmt.Sprintf("%d of %d observations agree, but no node proposed a report", agree, len(observed))
-	case signed >= quorum:
+	case v.Priced == 0:
+		return "this node has no observations of this pair"
+	case v.Priced < v.Quorum:
+		return fmt.Sprintf("received only %d of %d required observations", v.Priced, v.Quorum)
+	case v.Agreeing < v.Quorum:
+		text := fmt.Sprintf("only %d of %d observations agree (quorum is %d)", v.Agreeing, v.Priced, v.Quorum)
+		if v.IsTie() {
+			text += ", and no price has a majority"
+		}
+		return text
+	case len(v.Signers) == 0:
+		return fmt.Sprintf("%d of %d observations agree, but no node proposed a report", v.Agreeing, v.Priced)
+	case len(v.Signers) >= v.Quorum:
 		return "signed by a quorum, but not written to this node's journal"
 	}
-	return fmt.Sprintf("received only %d of %d required signatures", signed, quorum)
+	return fmt.Sprintf("received only %d of %d required signatures", len(v.Signers), v.Quorum)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
 // Query filters rounds. The zero value matches every round in memory.
@@ -34,6 +35,8 @@ type Attempt struct {
 	Start        consensus.Time `json:"start"`
 	Observations []Observation  `json:"observations"` // sorted by observer
 	Proposals    []Proposal     `json:"proposals"`    // in arrival order
+
+	Verdicts []agreement.Verdict `json:"-"` // parallel to Round.Prices
 }
 
 // Observation holds the prices that one node observed.
@@ -87,7 +90,7 @@ func (h *History) Rounds(live []consensus.AttemptState, q Query, now time.Time) 
 	defer h.mu.Unlock()
 	rounds := []Round{}
 	observed := 0
-	remaining := h.attemptsWith(live)
+	remaining := h.attemptsWith(live, 0)
 	for len(remaining) > 0 && observed < maxObserved {
 		if q.Limit != 0 && len(rounds) >= q.Limit {
 			break
@@ -105,9 +108,10 @@ func (h *History) Rounds(live []consensus.AttemptState, q Query, now time.Time) 
 	return rounds
 }
 
-// attemptsWith returns the recorded attempts merged with live, without modifying the History.
-func (h *History) attemptsWith(live []consensus.AttemptState) []*attempt {
-	all := slices.Clone(h.attempts)
+// attemptsWith returns the recorded attempts from a round on, merged with live. It doesn't modify the History.
+func (h *History) attemptsWith(live []consensus.AttemptState, from consensus.Round) []*attempt {
+	first, _ := slices.BinarySearchFunc(h.attempts, consensus.Attempt{Round: from}, compareAttempt)
+	all := slices.Clone(h.attempts[first:])
 	for _, state := range live {
 		i, found := slices.BinarySearchFunc(all, state.Attempt, compareAttempt)
 		if !found {
@@ -148,21 +152,19 @@ func (h *History) describeRound(attempts []*attempt, only price.Pair, now time.T
 	round := attempts[0].Round
 	running := now.Before(round.Start().Add(h.policy.Interval))
 
-	prices := []Price{}
-	medians := map[price.Pair]price.Price{}
-	for _, pair := range h.pairsOf(attempts) {
-		if only != "" && pair != only {
-			continue
-		}
-		p := h.describePrice(attempts, pair, running)
-		prices = append(prices, p)
-		if p.Price != nil {
-			medians[pair] = *p.Price
-		}
+	pairs := h.pairsOf(attempts)
+	if only != "" {
+		pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool { return pair != only })
 	}
 	var described []Attempt
-	for _, a := range attempts {
-		described = append(described, h.describeAttempt(a, only, medians))
+	best := make([]agreement.Verdict, len(pairs))
+	for i, a := range attempts {
+		described = append(described, h.describeAttempt(a, only, h.judge(a, pairs, now)))
+		keepBest(best, described[i].Verdicts)
+	}
+	prices := make([]Price, len(pairs))
+	for i := range prices {
+		prices[i] = h.describePrice(attempts, &best[i], running)
 	}
 	return Round{
 		Round:     round,
@@ -187,15 +189,18 @@ func (h *History) pairsOf(attempts []*attempt) []price.Pair {
 	return slices.Compact(pairs)
 }
 
-// describeAttempt builds an Attempt. medians holds the round's certified prices.
-func (h *History) describeAttempt(a *attempt, only price.Pair, medians map[price.Pair]price.Price) Attempt {
+// describeAttempt builds an Attempt. If only is set, it omits other pairs' prices and proposals.
+func (h *History) describeAttempt(a *attempt, only price.Pair, verdicts []agreement.Verdict) Attempt {
 	start, _, _ := h.policy.Times(a.Attempt)
 	observations := []Observation{}
 	for _, o := range a.observations() {
-		observations = append(observations, h.describeObservation(o, only, medians))
+		observations = append(observations, describeObservation(o, only, verdicts))
 	}
 	proposals := []Proposal{}
 	for _, p := range a.proposals() {
+		if only != "" && p.Answer(only) == nil {
+			continue
+		}
 		proposals = append(proposals, Proposal{
 			Proposer:   p.Proposer,
 			Pairs:      len(p.Answers),
@@ -208,19 +213,20 @@ func (h *History) describeAttempt(a *attempt, only price.Pair, medians map[price
 		Start:        consensus.Time{Time: start},
 		Observations: observations,
 		Proposals:    proposals,
+		Verdicts:     verdicts,
 	}
 }
 
-func (h *History) describeObservation(
-	o *consensus.Observation, only price.Pair, medians map[price.Pair]price.Price,
-) Observation {
+func describeObservation(o *consensus.Observation, only price.Pair, verdicts []agreement.Verdict) Observation {
 	prices := []ObservedPrice{}
 	for i, pair := range o.Pairs {
 		if only != "" && pair != only {
 			continue
 		}
-		median, has := medians[pair]
-		far := has && !median.Within(o.Prices[i], h.policy.MaxDeviation)
+		for len(verdicts) > 0 && verdicts[0].Pair < pair { // both are sorted
+			verdicts = verdicts[1:]
+		}
+		far := len(verdicts) > 0 && verdicts[0].Pair == pair && verdicts[0].Of(o.Observer).Stance == agreement.Outlier
 		prices = append(prices, ObservedPrice{Pair: pair, Price: o.Prices[i], Far: far})
 	}
 	return Observation{Observer: o.Observer, ObservedTime: consensus.Time{Time: o.ObservedAt}, Prices: prices}

@@ -186,7 +186,7 @@ func (s *sourceTracker) countEmptyRound(round consensus.Round, fetchedAll bool) 
 	}
 	if failure != nil {
 		s.emptyRounds++
-		s.Problem = fmt.Sprintf("no price: %v", failure)
+		s.Problem, s.Missing = fmt.Sprintf("no price: %v", failure), true
 	}
 }
 
@@ -209,7 +209,7 @@ func (s *sourceTracker) findProblem(round consensus.Round, maxDeviation uint64) 
 		}
 	}
 	if worst != nil {
-		s.Problem = worst.problem()
+		s.Problem, s.Missing = worst.problem(), worst.missing
 	}
 }
 

@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
 // PairSources holds the responses from this node's sources to its last fetch of a pair in a round.
@@ -26,6 +28,9 @@ type SourceAnswer struct {
 	Ms     int64        `json:"ms"`              // milliseconds from the start of the fetch to the response
 	Error  string       `json:"error,omitempty"` // why there is no price
 	Far    bool         `json:"far,omitempty"`   // beyond GP_MAXDEVIATION from the other sources' median
+	// Deviation is a Far price minus the median, in ppm. It is 0 if every price is Far.
+	Deviation int64 `json:"-"`
+	Failed    bool  `json:"-"` // there is no price, although the source was queried and may list the pair
 	// Conversion is set if the source quotes in another currency. Price is then the converted price.
 	Conversion *Conversion `json:"conversion,omitempty"`
 }
@@ -67,7 +72,9 @@ func (p PairSources) Join(separator string) string {
 		if a.Price != nil && a.Conversion != nil {
 			text += fmt.Sprintf(" (%s)", a.Conversion)
 		}
-		if a.Far {
+		if a.Far && p.isSplit() {
+			text += " (disagrees)"
+		} else if a.Far {
 			text += " (outlier)"
 		}
 		texts = append(texts, text)
@@ -78,12 +85,18 @@ func (p PairSources) Join(separator string) string {
 	return strings.Join(texts, separator)
 }
 
+// isSplit reports whether every price is far from the others, so that none can be blamed.
+func (p PairSources) isSplit() bool {
+	return !slices.ContainsFunc(p.Answers, func(a SourceAnswer) bool { return a.Price != nil && !a.Far })
+}
+
 // SourceState is a price source's health as of the last round.
 type SourceState struct {
 	Source   string
 	Distance int64  // largest deviation of any pair from the other sources' median, in ppm
 	Rounds   int    // consecutive rounds with the longest-running problem; 0 if there is none
 	Problem  string // description of that problem
+	Missing  bool   // that problem is a missing price, not an outlier
 	Frozen   string // describes a price unchanged for at least an hour and six rounds; empty if none
 	NotAsked int    // pairs skipped because of the source's rate limit
 	// Unconfirmed lists the pairs that have several sources but persistently get a price only from this one.
@@ -170,11 +183,17 @@ func SourcesOf(q price.Quote, maxDeviation uint64) PairSources {
 		a := SourceAnswer{Source: s.Source, Price: nilIfZero(s.Price), Ms: s.Took.Milliseconds(), Far: far}
 		if a.Price == nil && s.Err != nil {
 			a.Error = s.Err.Error()
+			a.Failed = !errors.Is(s.Err, price.ErrNotAsked) && !errors.Is(s.Err, price.ErrNoSuchPair)
 		}
 		if c := s.Conversion; c != nil {
 			a.Conversion = &Conversion{c.Pair, nilIfZero(c.Price), c.Leg.Pair, nilIfZero(c.Leg.Price)}
 		}
 		p.Answers = append(p.Answers, a)
+	}
+	for i, a := range p.Answers {
+		if a.Far && !p.isSplit() {
+			p.Answers[i].Deviation = agreement.Deviation(*a.Price, all.lower)
+		}
 	}
 	return p
 }

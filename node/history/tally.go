@@ -7,6 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
 const (
@@ -15,20 +16,22 @@ const (
 	minOutlierRounds = 3    // minimum outlier rounds for a pair that is not observed every round
 )
 
-// tally records whose observations arrived in a round, and how this node's own compared with the result.
+// tally records a round's verdicts, whose observations arrived, and whether this node's own was used.
 type tally struct {
 	round     consensus.Round
 	term      roster.Term              // the roster term known at the time
+	verdicts  []agreement.Verdict      // parallel to GP_PAIRS; replaced, never modified
 	observers map[signing.Address]bool // at most maxObservers
 	compared  bool                     // an attempt that this node observed in produced a result
 	included  bool                     // that result included this node's observation
 	observed  [][]price.Pair           // the sorted pairs of each of this node's observations
-	outliers  []price.Pair             // pairs for which this node's price was an outlier
+	outliers  []price.Pair             // settled pairs for which this node's price was an outlier
 }
 
 // addToTally adds a finished attempt to its round's tally.
 func (h *History) addToTally(a *attempt) {
 	t := h.ensureTally(a.Round)
+	h.rejudge(a.Round)
 	for _, o := range a.state.Observations {
 		if len(t.observers) < maxObservers {
 			t.observers[o.Observer] = true
@@ -46,19 +49,15 @@ func (h *History) addToTally(a *attempt) {
 		if mayBeOmitted || h.ownObservation(c.Observations) != nil {
 			t.included = true
 		}
-		h.countOutliers(t, own, c)
 	}
-	observed := cursor{pairs: own.Pairs}
-	for _, q := range a.state.Quiet {
-		if !q.Quorum {
-			continue
-		}
-		if !t.compared { // without a certificate, the observation can't have been left out
-			t.compared = true
-			t.included = true
-		}
-		if position, has := observed.find(q.Pair); has {
-			h.countIfOutlier(t, q.Pair, q.Price, own.Prices[position])
+	hasQuorum := func(q consensus.Quiet) bool { return q.Quorum }
+	if !t.compared && slices.ContainsFunc(a.state.Quiet, hasQuorum) { // no certificate can have left it out
+		t.compared, t.included = true, true
+	}
+	for i := range t.verdicts {
+		if v := &t.verdicts[i]; v.Attempt == a.Attempt && v.Settled() && v.Of(h.self).Stance == agreement.Outlier {
+			t.outliers = append(t.outliers, v.Pair)
+			h.disagreements++
 		}
 	}
 }
@@ -70,12 +69,20 @@ func (h *History) isNewMember(round consensus.Round) bool {
 	return !h.policy.At(round.Start().Add(-tallied)).Has(h.self)
 }
 
-// ensureTally returns the tally of a round, and creates it if necessary.
-func (h *History) ensureTally(round consensus.Round) *tally {
+// tallyOf returns the tally of a round, or nil.
+func (h *History) tallyOf(round consensus.Round) *tally {
 	for _, t := range h.tallies {
 		if t.round == round {
 			return t
 		}
+	}
+	return nil
+}
+
+// ensureTally returns the tally of a round, and creates it if necessary.
+func (h *History) ensureTally(round consensus.Round) *tally {
+	if t := h.tallyOf(round); t != nil {
+		return t
 	}
 	if len(h.tallies) == maxTallies {
 		h.tallies = slices.Delete(h.tallies, 0, 1)
@@ -93,28 +100,6 @@ func (h *History) ownObservation(list []*consensus.Observation) *consensus.Obser
 		}
 	}
 	return nil
-}
-
-// countOutliers compares this node's prices with the medians of the pairs that c covers.
-func (h *History) countOutliers(t *tally, own *consensus.Observation, c *consensus.Certificate) {
-	certified := cursor{pairs: c.Pairs}
-	observed := cursor{pairs: own.Pairs}
-	for i := range c.Answers {
-		median := &c.Answers[i]
-		_, counts := certified.find(median.Pair)
-		position, has := observed.find(median.Pair)
-		if counts && has {
-			h.countIfOutlier(t, median.Pair, median.Price, own.Prices[position])
-		}
-	}
-}
-
-// countIfOutlier records a disagreement if observed is more than GP_MAXDEVIATION from the median.
-func (h *History) countIfOutlier(t *tally, pair price.Pair, median, observed price.Price) {
-	if !median.Within(observed, h.policy.MaxDeviation) {
-		t.outliers = append(t.outliers, pair)
-		h.disagreements++
-	}
 }
 
 // Received returns the delivery statistics for a status heartbeat. rounds is the number of rounds covered, at

@@ -13,6 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/wire"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
 // maxProtocols limits the protocol versions shown for a member.
@@ -30,23 +31,27 @@ type Network struct {
 	Margin   *Margin         `json:"margin,omitempty"` // nil from releases that don't report it
 	// Names has the display name of every named address in the roster, including former and future members.
 	Names roster.Names `json:"names,omitempty"`
+	// Verdicts is what Margin, Participation and the problems about prices derive from. See History.Verdicts.
+	Verdicts [][]agreement.Verdict `json:"-"`
 }
 
 // Margin is the safety margin of the weakest pair. A member counts toward it if it is online and its price
-// agreed with the median in the latest finished round.
+// agreed with the median in the pair's latest decided round.
 type Margin struct {
 	// Failures is how many more members can fail before prices stop. It is negative if they have stopped.
-	Failures int    `json:"failures"`
-	Text     string `json:"text"` // names the members that don't count, and why
+	Failures int        `json:"failures"`
+	Text     string     `json:"text"` // names the members that don't count, and why
+	Pair     price.Pair `json:"pair,omitempty"`
+	Excluded int        `json:"excluded,omitempty"` // how many members don't count
 }
 
 // Participation summarizes the observations that this node received from a member in recent rounds.
 type Participation struct {
-	Rounds   int `json:"rounds"`   // at most 16; only rounds in which a quorum agreed count
-	Observed int `json:"observed"` // how many of them had an observation from the member
+	Rounds   int `json:"rounds"`   // at most 16, with or without a signed price
+	Observed int `json:"observed"` // how many of them had a price from the member
 	Outliers int `json:"outliers"` // how many had a price that was more than GP_MAXDEVIATION from the median
-	// Deviation is the member's price minus the median in the latest of those rounds, in ppm, and nil if it had
-	// no price. Pair is its pair that was furthest from the median.
+	// Deviation is the member's price minus the median in ppm, for the Pair that was furthest from it in that
+	// pair's latest decided round. It is nil if the member had no price, or if there was no median.
 	Deviation *int64     `json:"deviation"`
 	Pair      price.Pair `json:"pair,omitempty"`
 }
@@ -86,9 +91,12 @@ type Member struct {
 	Rounds      int   `json:"rounds"`       // how many of the last 16 rounds the member ran
 	Received    []int `json:"received"`     // observations received in those rounds, per Network.Members
 
-	// Participation is what this node saw for itself. It is nil until a full round has finished.
+	// Participation is what this node saw for itself. It is nil until the member's first round.
 	Participation *Participation `json:"participation,omitempty"`
 }
+
+// Online reports whether the member's status heartbeats are arriving, or it is connected to this node.
+func (m *Member) Online() bool { return m.Alive || m.Connected }
 
 // Network returns the members' status and the network's problems. connected lists the members connected to
 // this node.

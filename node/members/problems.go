@@ -122,16 +122,19 @@ func (m *Members) checkMember(found findings, n *Network, member *Member) {
 		return // already explains its silence, and its last heartbeat may be stale
 	}
 	h := m.lastHeartbeat(a)
+	silent := m.label(a) + " is offline"
+	if member.Online() {
+		silent = m.label(a) + " is connected, but its status heartbeats aren't arriving"
+	}
 	if h == nil {
 		if a != m.self {
-			found.add(Silent, a, "%s is offline (not seen since this node started)", m.label(a))
+			found.add(Silent, a, "%s (not seen since this node started)", silent)
 		}
 		return
 	}
 	if a != m.self && !m.arrivedRecently(n.Time.Time, h) {
 		if !m.policy.Open() { // members of an open network are free to leave
-			lastHeard := input.FormatClock(h.arrived)
-			found.add(Silent, a, "%s is offline (last seen at %s)", m.label(a), lastHeard)
+			found.add(Silent, a, "%s (last seen at %s)", silent, input.FormatClock(h.arrived))
 		}
 		return // its last heartbeat may be stale
 	}

@@ -37,8 +37,8 @@ func arrows() map[string][]string {
 		"migrations/grants":  {"migrations/columns", "migrations/pgurl"},
 		"migrations":         {"migrations/columns", "migrations/grants", "migrations/pgurl"},
 		"gossip":             {},
-		"node/members":       {"consensus", "consensus/roster", "consensus/signing", "consensus/wire"},
-		"node/history":       {"consensus", "consensus/roster", "consensus/signing"},
+		"node/members":       {"consensus", "consensus/roster", "consensus/signing", "consensus/wire", "node/internal/agreement"},
+		"node/history":       {"consensus", "consensus/roster", "consensus/signing", "node/internal/agreement"},
 		"node/health": {
 			"consensus", "consensus/roster", "consensus/signing", "node/history", "node/members",
 		},
@@ -47,22 +47,26 @@ func arrows() map[string][]string {
 			"consensus/roster", "node/history", "node/members",
 		},
 		"node/internal/faultlog":  {},
-		"node/internal/agreement": {"consensus", "consensus/signing", "node/history"},
+		"node/internal/agreement": {"consensus", "consensus/roster", "consensus/signing"},
+		"node/internal/margin": {
+			"consensus", "consensus/signing", "node/health", "node/internal/agreement", "node/members",
+		},
 		"node/api": {
 			"consensus", "consensus/signing", "consensus/store", "node/health", "node/history", "node/members",
 			"consensus/roster", "node/internal/faultlog",
 		},
 		"node/dashboard": {
-			"node/internal/agreement", "node/internal/faultlog",
+			"node/internal/agreement", "node/internal/faultlog", "node/internal/margin",
 			"consensus", "consensus/signing", "consensus/store", "node/api", "node/health", "node/history", "node/members",
 		},
 		"node": {
 			"consensus", "consensus/signing", "consensus/store", "consensus/wire", "global/config", "global/source", "gossip",
 			"consensus/roster", "node/api", "node/dashboard", "node/health", "node/history", "node/members",
+			"node/internal/agreement", "node/internal/margin",
 		},
 		"node/devnet": {
 			"consensus", "consensus/signing", "consensus/store", "global/config", "global/source", "gossip", "node", "node/api",
-			"consensus/roster", "node/history", "node/internal/agreement",
+			"consensus/roster", "node/history", "node/internal/agreement", "node/internal/margin", "node/members",
 		},
 		"node/org":         {"consensus", "consensus/roster", "consensus/signing", "global/config", "node"},
 		"deploy/contracts": {"consensus", "consensus/roster", "consensus/signing"},

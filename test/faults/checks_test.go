@@ -85,7 +85,7 @@ func TestSafetyMargin(t *testing.T) { //nolint:paralleltest // see simulation.Ru
 		wantMargin(n, 0, "can tolerate 0 more failures", fourth+" is 3.00% above the median")
 		wantCheck(n, self, "safety_margin", health.OK) // not persistent yet
 		simulation.Pass(45 * time.Second)
-		wantCheck(n, self, "safety_margin", health.Warning, fourth+" is an outlier", "ETH-USD 3.00% above")
+		wantCheck(n, self, "safety_margin", health.Warning, fourth+" is an outlier", "ETH-USD is 3.00% above")
 		if got := gauge(n, self, "member_deviation_ratio", fourth); got != 0.03 {
 			t.Errorf("deviation %v, want 0.03", got)
 		}
@@ -312,5 +312,59 @@ func TestStartInFutureIsNoExcuse(t *testing.T) { //nolint:paralleltest // see si
 		n.Nodes[3].Stop()
 		simulation.Pass(signingBound)
 		wantCheck(n, n.Nodes[0], "quorum_reached", health.Failing)
+	})
+}
+
+// Node 3 is 5% off for one of two pairs, which costs that pair its quorum because node 2 is down.
+func TestOutlierIsFirstToKnow(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		q := newQuotes(n)
+		n.Nodes[2].Behaviour = simulation.Dead
+		n.StartAll()
+		simulation.Pass(5 * time.Minute)
+		n.NextRound()
+		simulation.Pass(5 * time.Second)
+		q[3][1].Store(3150)
+		peer, outlier, name := n.Nodes[0], n.Nodes[3], n.Nodes[3].Signer().Short()
+		simulation.Pass(3*healthRound + checkDelay) // an attempt waits for node 2 until it ends
+		wantCheck(n, outlier, "own_prices", health.Warning, "outliers", "ETH-USD")
+		wantCheck(n, peer, "safety_margin", health.OK)
+		simulation.Pass(healthRound)
+		wantCheck(n, peer, "safety_margin", health.Warning, name+" is an outlier (ETH-USD is 5.00% above")
+		wantCheck(n, peer, "quorum_reached", health.Warning, "1 of 2 pairs (ETH-USD)")
+		if got := gauge(n, peer, "member_deviation_ratio", name); got != 0.05 {
+			t.Errorf("got a deviation of %v, want 0.05", got)
+		}
+	})
+}
+
+func TestTieBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		q := newQuotes(n)
+		q[2][1].Store(2850)
+		q[3][1].Store(2850)
+		n.StartAll()
+		simulation.Pass(3 * time.Minute)
+		texts := []string{"only 2 of the required 3 members agree on ETH-USD", "no majority: 2850 from", "versus 3000 from"}
+		wantMargin(n, -1, texts...)
+		for _, member := range n.Nodes {
+			wantCheck(n, member, "quorum_reached", health.Warning, append(texts, member.Signer().Short())...)
+			wantCheck(n, member, "safety_margin", health.OK)
+			wantCheck(n, member, "own_prices", health.OK)
+		}
+	})
+}
+
+func TestParticipationCountsRoundsWithoutAPrice(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		n.StartAll()
+		simulation.Pass(time.Minute + 5*time.Second)
+		n.Nodes[2].Stop()
+		n.Nodes[3].Stop()
+		simulation.Pass(14 * healthRound)
+		if got := gauge(n, n.Nodes[0], "member_participation_ratio", n.Nodes[3].Signer().Short()); got != 2.0/16 {
+			t.Errorf("got a participation of %v after 14 missed rounds, want 2/16", got)
+		}
 	})
 }

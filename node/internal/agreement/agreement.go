@@ -1,105 +1,237 @@
-// Package agreement compares the prices that members observed in a round, for display. It singles out a member
-// only if there is a price to compare with: one that was signed, or that most observations agree on.
+// Package agreement decides which members agreed on a pair in an attempt. Checks, metrics, the API, commands and
+// the status page all format its Verdict, so they can't contradict each other. It has no state and no clock.
 package agreement
 
 import (
-	"maps"
+	"cmp"
 	"slices"
-	"time"
+	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
-	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// Pair holds the observations of one pair in one attempt.
-type Pair struct {
-	Attempt  consensus.Attempt
-	Prices   map[signing.Address]price.Price
-	Signed   price.Price // zero if the round has no price for the pair
-	Median   price.Price // Signed, or else the result of Majority
-	Agreeing int         // how many prices are within GP_MAXDEVIATION of the median
+// Stance is a member's part in a verdict.
+type Stance uint8
+
+// The possible values of Stance.
+const (
+	NotAsked Stance = iota // it was not one of the attempt's observers
+	Pending                // its observation may still arrive
+	Absent                 // its observation didn't arrive
+	NoPrice                // its observation has no price for the pair
+	Disputed               // no price has a majority, so nobody can tell whether this one is right
+	Outlier                // its price is more than GP_MAXDEVIATION from the median
+	Agrees
+)
+
+// Vote is what one member observed.
+type Vote struct {
+	Price  price.Price // zero if there is none
+	Member signing.Address
+	Stance Stance
 }
 
-// InRound returns each observed pair in a round. It uses the attempt that produced the pair's price. Without a
-// price, it prefers the latest attempt that had ended by now, because one in progress is incomplete.
-func InRound(r *history.Round, policy *consensus.Policy, now time.Time) map[price.Pair]Pair {
-	signed := map[price.Pair]price.Price{}
-	for _, p := range r.Prices {
-		if p.Price != nil {
-			signed[p.Pair] = *p.Price
+// Verdict is the outcome of one attempt for one pair. It is immutable.
+type Verdict struct {
+	consensus.Attempt
+	Pair  price.Pair
+	Votes []Vote // sorted by member
+	// Median is the signed price, or else the median if a quorum or a majority agrees on it. Otherwise it is zero.
+	Median   price.Price
+	Agreeing int // prices that agree with Median, or else the size of the largest group
+	Priced   int // votes that have a price
+	Quorum   int
+	Groups   [][]Vote           // if there is no median: the votes with similar prices, lowest first
+	Signers  []consensus.Signed // of the pair's best supported report, unless Signed
+	Signed   bool               // the attempt has a certificate for the pair
+	Quiet    bool               // the price was not due (GP_DEVIATIONTHRESHOLD)
+	Final    bool               // no further message can change the verdict
+	Open     bool               // anyone may observe, so Votes lists only those who did
+}
+
+// Evidence is what a node knows about an attempt.
+type Evidence struct {
+	consensus.AttemptState
+	Certificates []*consensus.Certificate
+	Complete     bool // the attempt is over, and the node was listening throughout
+}
+
+// Judge returns the verdict for each of the pairs, which must be sorted.
+func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict {
+	members := slices.Clone(policy.Observers(e.Attempt))
+	for _, o := range e.Observations {
+		members = append(members, o.Observer)
+	}
+	slices.SortFunc(members, signing.Address.Compare)
+	members = slices.Compact(members)
+
+	observations := make([]*consensus.Observation, len(members))
+	for _, o := range e.Observations {
+		i, _ := slices.BinarySearchFunc(members, o.Observer, signing.Address.Compare)
+		observations[i] = o
+	}
+	hasAll := !policy.Open() && len(e.Observations) == len(members)
+	quorum := policy.In(e.Round).Quorum
+
+	verdicts := make([]Verdict, len(pairs))
+	next := make([]int, len(members)) // for each observation, an index into its pairs
+	for k, pair := range pairs {
+		v := &verdicts[k]
+		*v = Verdict{Attempt: e.Attempt, Pair: pair, Quorum: quorum, Open: policy.Open(), Votes: make([]Vote, len(members))}
+		for i, o := range observations {
+			v.Votes[i] = e.vote(members[i], o, &next[i], pair)
+		}
+		e.addOutcome(v)
+		v.decide(policy.MaxDeviation)
+		v.Final = e.Complete || hasAll && (v.Signed || v.Agreeing < quorum)
+	}
+	return verdicts
+}
+
+// vote reads a member's price from its observation o, which may be nil. It advances next to the pair.
+func (e *Evidence) vote(member signing.Address, o *consensus.Observation, next *int, pair price.Pair) Vote {
+	switch {
+	case o == nil && e.Complete:
+		return Vote{Member: member, Stance: Absent}
+	case o == nil:
+		return Vote{Member: member, Stance: Pending}
+	}
+	for ; *next < len(o.Pairs) && o.Pairs[*next] <= pair; *next++ {
+		if o.Pairs[*next] == pair {
+			return Vote{Member: member, Stance: Disputed, Price: o.Prices[*next]} // until decide finds a median
 		}
 	}
-	pairs := map[price.Pair]Pair{}
-	isFinal := map[price.Pair]bool{}
-	for i := range r.Attempts {
-		a := &r.Attempts[i]
-		attempt := consensus.Attempt{Round: r.Round, Number: a.Number}
-		_, end, _ := policy.Times(attempt)
-		isCertified := slices.ContainsFunc(a.Proposals, func(p history.Proposal) bool { return p.Certified })
-		for pair, prices := range pricesByPair(a) {
-			p := Pair{Attempt: attempt, Prices: prices, Signed: signed[pair]}
-			p.Median, p.Agreeing = Majority(prices, policy.MaxDeviation)
-			if !p.Signed.IsZero() {
-				p.Median, p.Agreeing = p.Signed, countWithin(prices, p.Signed, policy.MaxDeviation)
-			}
-			// The certificate may be for other pairs, so this pair needs a quorum of its own.
-			producedPrice := isCertified && !p.Signed.IsZero() && p.Agreeing >= r.Quorum
-			if _, known := pairs[pair]; !isFinal[pair] && (producedPrice || !known || !now.Before(end)) {
-				pairs[pair], isFinal[pair] = p, producedPrice
-			}
+	return Vote{Member: member, Stance: NoPrice}
+}
+
+// addOutcome records whether the pair was signed or needed no price, and otherwise who tried to sign it.
+func (e *Evidence) addOutcome(v *Verdict) {
+	for _, c := range e.Certificates {
+		if _, v.Signed = slices.BinarySearch(c.Pairs, v.Pair); v.Signed {
+			v.Median = c.Answer(v.Pair).Price
+			return
 		}
 	}
-	return pairs
-}
-
-func pricesByPair(a *history.Attempt) map[price.Pair]map[signing.Address]price.Price {
-	byPair := map[price.Pair]map[signing.Address]price.Price{}
-	for _, o := range a.Observations {
-		for _, p := range o.Prices {
-			if byPair[p.Pair] == nil {
-				byPair[p.Pair] = map[signing.Address]price.Price{}
-			}
-			byPair[p.Pair][o.Observer] = p.Price
+	_, v.Quiet = slices.BinarySearchFunc(e.Quiet, v.Pair, func(q consensus.Quiet, pair price.Pair) int {
+		return cmp.Compare(q.Pair, pair)
+	})
+	for _, p := range e.Proposals {
+		if len(p.Signed) > len(v.Signers) && p.Answer(v.Pair) != nil {
+			v.Signers = p.Signed
 		}
 	}
-	return byPair
 }
 
-// Majority returns the median of prices, and how many are within limit (in ppm) of it. The median is zero unless
-// that is more than half of them, because in a tie nobody can tell which side is wrong.
-func Majority[K comparable](prices map[K]price.Price, limit uint64) (median price.Price, agreeing int) {
-	median = price.LowerMedian(slices.Collect(maps.Values(prices)))
-	agreeing = countWithin(prices, median, limit)
-	if 2*agreeing <= len(prices) {
-		return price.Price{}, agreeing
-	}
-	return median, agreeing
-}
-
-func countWithin[K comparable](prices map[K]price.Price, median price.Price, limit uint64) (count int) {
-	for _, p := range prices {
-		if median.Within(p, limit) {
-			count++
+// decide compares the prices. limit is GP_MAXDEVIATION in ppm.
+func (v *Verdict) decide(limit uint64) {
+	prices := make([]price.Price, 0, consensus.MaxSigners)
+	pending := 0
+	for _, vote := range v.Votes {
+		if !vote.Price.IsZero() {
+			prices = append(prices, vote.Price)
+		} else if vote.Stance == Pending {
+			pending++
 		}
 	}
-	return count
-}
-
-// OfSources returns the price that most of a node's sources agree on, or zero.
-func OfSources(sources *history.PairSources, limit uint64) price.Price {
-	prices := map[int]price.Price{}
-	for i, a := range sources.Answers {
-		if a.Price != nil {
-			prices[i] = *a.Price
+	v.Priced = len(prices)
+	if !v.Signed {
+		v.Median = price.LowerMedian(prices)
+	}
+	for i := range v.Votes {
+		if vote := &v.Votes[i]; v.Median.Within(vote.Price, limit) {
+			vote.Stance = Agrees
+			v.Agreeing++
+		} else if vote.Stance == Disputed {
+			vote.Stance = Outlier
 		}
 	}
-	median, _ := Majority(prices, limit)
-	return median
+	// Pending members count against the majority, because faulty ones may simply have been faster.
+	if !v.Signed && v.Agreeing < v.Quorum && 2*v.Agreeing <= v.Priced+pending {
+		v.dispute(limit)
+	}
 }
 
-// IsOutlier reports whether p is further than limit from median. It is false if either of them is missing.
-func IsOutlier(p, median price.Price, limit uint64) bool {
-	return !p.IsZero() && !median.IsZero() && !median.Within(p, limit)
+// dispute withdraws the median, and groups the prices instead.
+func (v *Verdict) dispute(limit uint64) {
+	var priced []Vote
+	for i := range v.Votes {
+		if vote := &v.Votes[i]; !vote.Price.IsZero() {
+			vote.Stance = Disputed
+			priced = append(priced, *vote)
+		}
+	}
+	slices.SortStableFunc(priced, func(a, b Vote) int { return a.Price.Compare(b.Price) })
+	v.Median = price.Price{}
+	for start, end := 0, 0; start < len(priced); start = end {
+		for end < len(priced) && priced[start].Price.Within(priced[end].Price, limit) {
+			end++
+		}
+		v.Groups = append(v.Groups, priced[start:end])
+		v.Agreeing = max(v.Agreeing, min(end-start, v.Quorum-1)) // only the median can get a quorum (rule 4.5)
+	}
+}
+
+// Settled reports whether a quorum signed the price, or agreed that none was due.
+func (v *Verdict) Settled() bool { return v.Signed || v.Quiet && v.Agreeing >= v.Quorum }
+
+// Of returns a member's vote.
+func (v *Verdict) Of(member signing.Address) Vote {
+	i, found := slices.BinarySearchFunc(v.Votes, member, func(vote Vote, a signing.Address) int {
+		return vote.Member.Compare(a)
+	})
+	switch {
+	case found:
+		return v.Votes[i]
+	case v.Open && !v.Final:
+		return Vote{Member: member, Stance: Pending}
+	}
+	return Vote{Member: member, Stance: NotAsked}
+}
+
+// Deviation returns a vote's price minus the median, in ppm of the median, or nil if either is missing.
+func (v *Verdict) Deviation(vote Vote) *int64 {
+	if v.Median.IsZero() || vote.Price.IsZero() {
+		return nil
+	}
+	return new(Deviation(vote.Price, v.Median))
+}
+
+// Deviation returns p minus median, in ppm of the median. It is 0 if there is no median.
+func Deviation(p, median price.Price) int64 { return median.Parts(median, p) - median.Parts(p, median) }
+
+// Fault describes why a vote doesn't support the median, as in "is 3.00% above the median". It returns "" for a
+// disputed vote, and if nothing is known against the member.
+func (v *Verdict) Fault(vote Vote) string {
+	switch {
+	case vote.Stance == Absent:
+		return "sent no observation"
+	case vote.Stance == NoPrice:
+		return "has no price for it"
+	case vote.Stance != Outlier:
+		return ""
+	case vote.Price.Compare(v.Median) < 0:
+		return "is " + global.Percent(-*v.Deviation(vote), 2) + " below the median"
+	}
+	return "is " + global.Percent(*v.Deviation(vote), 2) + " above the median"
+}
+
+// IsTie reports whether the prices are split without a majority, and no further observation can change that.
+func (v *Verdict) IsTie() bool { return v.Final && len(v.Groups) > 1 }
+
+// DescribeTie names the groups, as in "no majority: 2850 from a and b versus 3000 from c and d".
+func (v *Verdict) DescribeTie(names roster.Names) string {
+	var groups []string
+	for _, group := range v.Groups {
+		var labels []string
+		for _, vote := range group {
+			labels = append(labels, names.Label(vote.Member))
+		}
+		slices.Sort(labels)
+		groups = append(groups, group[0].Price.String()+" from "+strings.Join(labels, " and "))
+	}
+	return "no majority: " + strings.Join(groups, " versus ")
 }

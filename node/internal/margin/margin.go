@@ -1,190 +1,137 @@
-// Package margin judges each member by the observations that this node received from it, and derives the
-// safety margin: how many more members can fail before prices stop being signed.
+// Package margin combines the recent verdicts with who is online now. The results are the safety margin, which is
+// how many more members can fail before prices stop being signed, and each member's record.
 package margin
 
 import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
-	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-const (
-	maxRounds = 16 // the window for members.Participation
-	// A fault is persistent if it shows in persistentRounds of the last recentRounds. They need not be
-	// consecutive, so an intermittent fault is reported too.
-	persistentRounds = 3
-	recentRounds     = 6
-	// connectTime is how long a node needs to connect to its peers after it starts.
-	connectTime = 3 * time.Second
-)
-
-// Tracker records the outcome of recent rounds. It is safe for concurrent use.
-type Tracker struct {
-	policy consensus.Policy
-	signed func() map[price.Pair]consensus.Round
-
-	mu      sync.Mutex                    // guards the fields below
-	began   time.Time                     // when the node started
-	offline map[signing.Address]time.Time // when each current member was last seen to be offline
-	last    *attempt                      // the latest attempt that ended, or nil
-	agreed  *attempt                      // the attempt behind the last entry of rounds, or nil
-	rounds  []round                       // the latest rounds in which a quorum agreed, oldest first; at most maxRounds
-}
-
-// New returns a Tracker for a node that started at began. signed returns each pair's latest round that
-// got a price or needed none.
-func New(policy consensus.Policy, began time.Time, signed func() map[price.Pair]consensus.Round) *Tracker {
-	return &Tracker{policy: policy, began: began, signed: signed}
-}
-
-// Ended records a finished attempt. Each round is judged by its first attempt in which a quorum agreed.
-func (t *Tracker) Ended(state consensus.AttemptState) {
-	a := judge(&t.policy, state)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	start, end, _ := t.policy.Times(a.Attempt)
-	if end.Before(t.began) { // the clock was set back
-		t.began = start
-	}
-	// Observations that the node may have missed at startup say nothing about their senders. Members that have
-	// finished its first round don't observe again.
-	isFinished := a.Round <= t.policy.RoundAt(t.began) && (a.hasQuorum || len(a.Quiet) > 0)
-	if isFinished || start.Before(t.began.Add(connectTime)) {
-		return
-	}
-	t.last = a
-	if a.hasQuorum && (t.agreed == nil || t.agreed.Round != a.Round) {
-		t.agreed = a
-		t.rounds = append(t.rounds[max(0, len(t.rounds)-maxRounds+1):], round{a.Round, a.results})
-	}
-}
-
-// Describe adds the safety margin, each member's participation and any persistent faults to n.
-func (t *Tracker) Describe(n *members.Network) {
-	lastRounds := t.signed()
-	var signed consensus.Round
-	for _, round := range lastRounds {
-		signed = max(signed, round)
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	offline := make(map[signing.Address]time.Time, len(n.Members))
-	for i := range n.Members {
-		m := &n.Members[i]
-		m.Participation = t.participation(m.Address)
-		if last := t.offline[m.Address]; !last.After(n.Time.Time) { // the clock may have been set back
-			offline[m.Address] = last
-		}
-		if !isOnline(m) { // members_heard reports that
-			offline[m.Address] = n.Time.Time
-		} else if m.Address != n.Self { // own_prices covers this node
-			n.Problems = append(n.Problems, t.findProblems(m, n.Names.Label(m.Address))...)
+// ForPair returns a copy of n whose verdicts, margin and participation cover only one pair.
+func ForPair(n *members.Network, pair price.Pair) *members.Network {
+	only := *n
+	only.Members, only.Verdicts = slices.Clone(n.Members), nil
+	for _, round := range n.Verdicts {
+		if i := slices.IndexFunc(round, func(v agreement.Verdict) bool { return v.Pair == pair }); i >= 0 {
+			only.Verdicts = append(only.Verdicts, round[i:i+1])
 		}
 	}
-	t.offline = offline
-	slices.SortStableFunc(n.Problems, func(a, b members.Problem) int { return a.Since.Compare(b.Since.Time) })
-
-	a, missed := t.agreed, t.lastFinished(n) > signed
-	if missed || t.last != nil && t.last.Round > signed {
-		a = t.latest(n)
-	}
-	if a == nil {
-		n.Margin = new(t.assess(n, nil, "", false))
-		return
-	}
-	pairs := slices.Clone(a.pairs)
-	hasStopped := func(pair price.Pair) bool { return lastRounds[pair] < a.Round }
-	if i := slices.IndexFunc(t.policy.Pairs, hasStopped); i >= 0 {
-		pairs = append(pairs, t.policy.Pairs[i])
-	}
-	for _, pair := range pairs {
-		if margin := t.assess(n, a, pair, missed); n.Margin == nil || margin.Failures < n.Margin.Failures {
-			n.Margin = &margin
-		}
-	}
+	Summarize(&only)
+	return &only
 }
 
-// Explain describes why a pair got no price in the latest attempt, or returns "" if that isn't known yet.
-func (t *Tracker) Explain(n *members.Network, pair price.Pair) string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if margin := t.assess(n, t.latest(n), pair, true); margin.Failures < 0 {
+// Explain describes why a pair is getting no price, or returns "" if that isn't known.
+func Explain(n *members.Network, pair price.Pair) string {
+	if margin := ForPair(n, pair).Margin; margin.Failures < 0 {
 		return margin.Text
 	}
 	return ""
 }
 
-// lastFinished returns the latest round whose attempts have all been passed to Ended, or 0 if the node hasn't
-// seen a whole round yet.
-func (t *Tracker) lastFinished(n *members.Network) consensus.Round {
-	round := t.policy.RoundAt(n.Time.Add(-t.policy.Interval - t.policy.ClockSkew - health.Period))
-	if round.Start().Before(t.began.Add(connectTime)) {
-		return 0
-	}
-	return round
+// Summarize derives n.Margin and each member's participation from n.Verdicts.
+func Summarize(n *members.Network) {
+	current := Current(n)
+	n.Margin = Weakest(n, current)
+	addParticipation(n, current)
 }
 
-// latest returns the latest attempt, or nil if none has ended yet. The engine doesn't report an attempt in
-// which nobody observed, so latest returns an empty one if a whole round has passed since.
-func (t *Tracker) latest(n *members.Network) *attempt {
-	finished := t.lastFinished(n)
-	if finished != 0 && (t.last == nil || t.last.Round < finished) {
-		return judge(&t.policy, consensus.AttemptState{Attempt: consensus.Attempt{Round: finished}})
+// Current returns each pair's latest conclusive verdict. Until there is one, it prefers one that has a median.
+func Current(n *members.Network) (current []*agreement.Verdict) {
+	if len(n.Verdicts) == 0 {
+		return nil
 	}
-	return t.last
+	for pair := range n.Verdicts[0] {
+		var best *agreement.Verdict
+		for _, round := range slices.Backward(n.Verdicts) {
+			v := &round[pair]
+			if IsConclusive(n, v) {
+				best = v
+				break
+			}
+			if best == nil || best.Median.IsZero() && !v.Median.IsZero() {
+				best = v
+			}
+		}
+		current = append(current, best)
+	}
+	return current
 }
 
-func isOnline(m *members.Member) bool { return m.Alive || m.Connected }
+// IsConclusive reports whether a verdict is final, or is settled and waits only for members that are offline.
+func IsConclusive(n *members.Network, v *agreement.Verdict) bool {
+	return v.Final || v.Settled() && !slices.ContainsFunc(n.Members, func(m members.Member) bool {
+		return m.Online() && v.Of(m.Address).Stance == agreement.Pending
+	})
+}
 
-// assess returns the safety margin of one pair, based on who is online now and on the observations in a,
-// which may be nil. If missed is set and enough members agreed, it counts their signatures instead.
-func (t *Tracker) assess(n *members.Network, a *attempt, pair price.Pair, missed bool) members.Margin {
-	var counted []signing.Address
-	var causes []string
-	for i := range n.Members {
-		m := &n.Members[i]
-		switch {
-		case a != nil && !a.expects(m.Address) && (t.policy.Open() || len(n.Members) > consensus.MaxSigners):
-		case !isOnline(m):
-			causes = append(causes, n.Names.Label(m.Address)+" is offline")
-		default:
-			counted = append(counted, m.Address)
+// Weakest returns the lowest safety margin of the verdicts, or nil if there are none.
+func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *members.Margin) {
+	for i, v := range verdicts {
+		if i > 0 && isAlike(v, verdicts[i-1]) {
+			continue
+		}
+		if margin := assess(n, v); weakest == nil || margin.Failures < weakest.Failures {
+			weakest = &margin
 		}
 	}
-	exclude := func(faultOf func(signing.Address) string) {
-		counted = slices.DeleteFunc(counted, func(member signing.Address) bool {
-			fault := faultOf(member)
-			if fault != "" {
-				causes = append(causes, n.Names.Label(member)+" "+fault)
-			}
-			return fault != ""
-		})
-	}
-	verb, basis := "are online", "prices not compared yet"
-	if a != nil {
-		verb, basis = "agree on "+string(pair), "as of round "+input.FormatClock(a.Round.Start())
-		median := price.LowerMedian(a.prices(pair))
-		exclude(func(member signing.Address) string { return a.priceFault(member, pair, median, t.policy.MaxDeviation) })
-	}
-	if a != nil && missed && len(counted) >= n.Roster.Quorum {
-		verb = "signed " + string(pair)
-		exclude(func(member signing.Address) string { return a.signatureFault(member, pair) })
-	}
-	return newMargin(min(len(counted), consensus.MaxSigners), n.Roster.Quorum, verb, basis, causes)
+	return weakest
 }
 
-func newMargin(count, quorum int, verb, basis string, causes []string) members.Margin {
+// isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
+func isAlike(a, b *agreement.Verdict) bool {
+	return a.Attempt == b.Attempt && a.Settled() && b.Settled() &&
+		slices.EqualFunc(a.Votes, b.Votes, func(x, y agreement.Vote) bool { return x.Stance == y.Stance })
+}
+
+// assess returns one pair's safety margin. A member counts if it is online and v has nothing against it.
+func assess(n *members.Network, v *agreement.Verdict) members.Margin {
+	quorum := n.Roster.Quorum
+	isConclusive := IsConclusive(n, v)
+	verb, basis := "agree on "+string(v.Pair), "as of round "+input.FormatClock(v.Round.Start())
+	missesSignatures := v.Final && !v.Settled() && v.Agreeing >= v.Quorum && len(v.Signers) < v.Quorum
+	if !isConclusive {
+		verb, basis = "are available", "not all prices compared yet"
+	} else if missesSignatures {
+		verb = "signed " + string(v.Pair)
+	}
+
+	var causes []string
+	count, total := 0, 0
+	for i := range n.Members {
+		m := &n.Members[i]
+		vote := v.Of(m.Address)
+		// In a small roster, a member that wasn't asked has joined since, and will observe from now on.
+		if vote.Stance == agreement.NotAsked && isConclusive && (v.Open || len(n.Members) > consensus.MaxSigners) {
+			continue
+		}
+		total++
+		hasSigned := func(s consensus.Signed) bool { return s.Signer == m.Address }
+		switch label, fault := n.Names.Label(m.Address), v.Fault(vote); {
+		case !m.Online():
+			causes = append(causes, label+" is offline")
+		case fault != "":
+			causes = append(causes, label+" "+fault)
+		case missesSignatures && !slices.ContainsFunc(v.Signers, hasSigned):
+			causes = append(causes, label+" sent no signature")
+		default:
+			count++
+		}
+	}
+	count, total = min(count, consensus.MaxSigners), min(total, consensus.MaxSigners)
+
 	var details []string
+	if v.IsTie() {
+		count, details = min(count, v.Agreeing), []string{v.DescribeTie(n.Names)}
+	}
 	text := fmt.Sprintf("only %d of the required %d members %s", count, quorum, verb)
 	if count >= quorum {
 		text = "the network can tolerate " + global.Plural(count-quorum, "more failure")
@@ -196,56 +143,5 @@ func newMargin(count, quorum int, verb, basis string, causes []string) members.M
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, "; ") + ")"
 	}
-	return members.Margin{Failures: count - quorum, Text: text}
-}
-
-func (t *Tracker) participation(member signing.Address) *members.Participation {
-	var p members.Participation
-	for _, round := range t.rounds {
-		r, isJudged := round.results[member]
-		if !isJudged {
-			continue
-		}
-		p.Rounds++
-		p.Deviation, p.Pair = nil, r.pair
-		if r.pair != "" {
-			p.Observed++
-			p.Deviation = &r.deviation
-		}
-		if r.isOutlier {
-			p.Outliers++
-		}
-	}
-	if p.Rounds == 0 {
-		return nil
-	}
-	return &p
-}
-
-// findProblems reports a member that is online, but persistently disagrees or sends no price.
-func (t *Tracker) findProblems(m *members.Member, label string) (problems []members.Problem) {
-	recent := t.rounds[max(0, len(t.rounds)-recentRounds):]
-	report := func(kind members.Kind, isBad func(round) bool, describe func(result) string) {
-		bad := slices.DeleteFunc(slices.Clone(recent), func(r round) bool { return !isBad(r) })
-		if len(bad) >= persistentRounds {
-			text := describe(bad[len(bad)-1].results[m.Address])
-			problems = append(problems, members.Problem{
-				Kind:    kind,
-				Members: []signing.Address{m.Address},
-				Text:    fmt.Sprintf("%s %s in %d of the last %d rounds", label, text, len(bad), len(recent)),
-				Since:   consensus.Time{Time: bad[0].number.Start()},
-			})
-		}
-	}
-	isOutlier := func(r round) bool { return r.results[m.Address].isOutlier }
-	report(members.Outlier, isOutlier, func(r result) string {
-		return fmt.Sprintf("is an outlier (%s %s)", r.pair, describeDeviation(r.deviation))
-	})
-	isAbsent := func(r round) bool {
-		return r.results[m.Address].missing != "" && r.number.Start().After(t.offline[m.Address])
-	}
-	report(members.Absent, isAbsent, func(r result) string {
-		return fmt.Sprintf("is online, but this node received no %s price from it", r.missing)
-	})
-	return problems
+	return members.Margin{Failures: count - quorum, Text: text, Pair: v.Pair, Excluded: total - count}
 }

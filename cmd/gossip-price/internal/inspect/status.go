@@ -201,8 +201,13 @@ func (s *status) writeHealth(b *strings.Builder) {
 			}
 		}
 	}
-	if healthy {
-		fmt.Fprintf(b, "\nHealthy: %s ok\n", global.Plural(len(s.Checks), "check"))
+	checks := global.Plural(len(s.Checks), "check")
+	switch {
+	case !healthy:
+	case s.Network != nil && s.Network.Margin != nil && s.Network.Margin.Excluded > 0: // checks wait for it to persist
+		fmt.Fprintf(b, "\nDegraded: %s ok, but the safety margin is reduced\n", checks)
+	default:
+		fmt.Fprintf(b, "\nHealthy: %s ok\n", checks)
 	}
 }
 
@@ -254,9 +259,11 @@ func (s *status) writeMembers(b *strings.Builder) {
 		switch {
 		case m.Address == n.Self:
 			lastSeen = "this node"
+		case m.Connected && !m.Alive:
+			lastSeen = "connected"
 		case !m.LastHeard.IsZero():
 			lastSeen = n.Time.Sub(m.LastHeard.Time).Round(time.Second).String() + " ago"
-			if !m.Alive {
+			if !m.Online() {
 				lastSeen += " (offline)"
 			}
 		}
@@ -273,7 +280,7 @@ func (s *status) writeMembers(b *strings.Builder) {
 		if len(m.ConnectedTo)+len(m.Received) == 0 || !m.Alive {
 			connections = "-"
 		}
-		rounds, deviation := participation(m)
+		rounds, deviation := s.participation(m)
 		lines = append(lines, []string{
 			n.Names.Label(m.Address), lastSeen, rounds, deviation, clock, version, pending(m), connections, m.Address.String(),
 		})
@@ -284,17 +291,21 @@ func (s *status) writeMembers(b *strings.Builder) {
 	}
 }
 
-// participation formats the rounds in which a member observed, and its latest deviation from the median.
-func participation(m *members.Member) (rounds, deviation string) {
+// participation formats the rounds in which a member observed, and its largest current deviation.
+func (s *status) participation(m *members.Member) (rounds, deviation string) {
 	p := m.Participation
 	if p == nil {
 		return "-", "-"
 	}
 	rounds = fmt.Sprintf("%d/%d", p.Observed, p.Rounds)
-	if p.Deviation == nil || !m.Alive {
+	if p.Deviation == nil || !m.Online() {
 		return rounds, "-"
 	}
-	return rounds, fmt.Sprintf("%+.2f%%", float64(*p.Deviation)/1e4)
+	deviation = fmt.Sprintf("%+.2f%%", float64(*p.Deviation)/1e4)
+	if s.Round != nil && len(s.Round.Prices) > 1 {
+		deviation += " " + string(p.Pair)
+	}
+	return rounds, deviation
 }
 
 // pending describes a member's backlog of signed prices that are not yet stored.

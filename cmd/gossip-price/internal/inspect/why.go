@@ -32,8 +32,7 @@ a running node. The output shows each member's observation, the proposer, the
 signatures, and the responses from this node's sources.
 
 Select a round by its start time, or a price by a prefix of its ID. The default
-is the latest round in which every pair has an outcome. With --pair, the output
-still lists all signatures in the round, including those for other pairs.`,
+is the latest round in which every pair has an outcome.`,
 		Example: `  gossip-price why latest
 
   # A round, by date and time, Unix timestamp or time of day (18:34:00Z)
@@ -160,7 +159,7 @@ func explainAttempt(b *strings.Builder, r *history.Round, a *history.Attempt, na
 			for _, p := range o.Prices {
 				text := fmt.Sprintf("%s %s", p.Pair, p.Price)
 				if p.Far {
-					text += " (too far from the median)"
+					text += " (outlier)"
 				}
 				observed = append(observed, text)
 			}
