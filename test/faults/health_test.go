@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -26,7 +27,7 @@ const (
 )
 
 // TestHealthMatchesOutcome injects random faults that overlap, flap and repeat. It compares each node's checks
-// with what was really signed and stored, in both directions.
+// with what was really signed and stored, in both directions, and its views of two pairs with each other.
 func TestHealthMatchesOutcome(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	seeds, episodes := healthEpisodes()
 	var total verdicts
@@ -35,6 +36,8 @@ func TestHealthMatchesOutcome(t *testing.T) { //nolint:paralleltest // see simul
 			simulation.Run(t, 4, func(n *simulation.Network) {
 				w := newWatcher(n, &total, seed%2 == 1)
 				random := rand.New(rand.NewPCG(seed, 40))
+				w.watch(time.Minute, w.steady("colluding for one pair", 2, 3)) // a tie
+				w.watch(storingBound+2*healthRound, w.steady("database down", 3))
 				for range episodes {
 					w.runEpisode(random)
 				}
@@ -43,13 +46,13 @@ func TestHealthMatchesOutcome(t *testing.T) { //nolint:paralleltest // see simul
 		})
 	}
 	t.Logf("%+v", total)
-	if min(total.notSigned, total.named, total.notStored, total.working, total.workingUnderFault) == 0 {
+	if min(total.notSigned, total.named, total.notStored, total.working, total.workingUnderFault, total.outliers, total.ties) == 0 {
 		t.Errorf("some rule was never put to the test: %+v", total)
 	}
 }
 
 // verdicts counts the samples to which each rule applied.
-type verdicts struct{ notSigned, named, notStored, working, workingUnderFault int }
+type verdicts struct{ notSigned, named, notStored, working, workingUnderFault, outliers, ties int }
 
 // watcher injects faults, and samples every node's checks once a second.
 type watcher struct {
@@ -66,6 +69,8 @@ type watcher struct {
 	// When the node first had a round's certificate, and when its database first had the row.
 	held, stored [4]map[consensus.Round]time.Time
 	lastSigned   consensus.Round
+	lies         sync.Map                    // the set of lies that the nodes' sources have told
+	unheard      [4]map[consensus.Round]bool // the rounds in which a fault may have kept the node's price from others
 	samples      []sample
 }
 
@@ -80,6 +85,14 @@ type sample struct {
 func newWatcher(n *simulation.Network, total *verdicts, withThreshold bool) *watcher {
 	w := &watcher{Network: n, quotes: newQuotes(n), total: total}
 	n.Settings.SettlePeriod, n.Settings.FlushInterval = 5*time.Second, 5*time.Second
+	quoted := n.Feed
+	n.Feed = func(node int, round consensus.Round, pair price.Pair) string {
+		quote := quoted(node, round, pair)
+		if quote != "3000" {
+			w.lies.Store(lie{node, round, pair}, true)
+		}
+		return quote
+	}
 	if withThreshold { // the price rises by more than the threshold in every round
 		feed, began := n.Feed, time.Now()
 		n.Settings.DeviationThreshold = 100
@@ -94,6 +107,7 @@ func newWatcher(n *simulation.Network, total *verdicts, withThreshold bool) *wat
 		member.CopyRoster(change{members: 4, quorum: 3}.roster(n, time.Time{}))
 		w.held[i] = map[consensus.Round]time.Time{}
 		w.stored[i] = map[consensus.Round]time.Time{}
+		w.unheard[i] = map[consensus.Round]bool{}
 		w.started[i] = time.Now()
 	}
 	n.StartAll()
@@ -105,20 +119,22 @@ func newWatcher(n *simulation.Network, total *verdicts, withThreshold bool) *wat
 type healthFault struct {
 	name   string
 	blinds bool // the node can't see valid rows, so it can't know that they exist
+	mutes  bool // the node's observations may not arrive
 	set    func(member *simulation.Node, on bool)
 }
 
 func (w *watcher) faults() []healthFault {
 	choose := func(on bool, faulty, normal int64) int64 { return map[bool]int64{true: faulty, false: normal}[on] }
-	quote := func(faulty int64) func(*simulation.Node, bool) {
+	// quote gives each faulty node a different price for the pairs, unless step is 0.
+	quote := func(base, step int64, pairs ...int) func(*simulation.Node, bool) {
 		return func(member *simulation.Node, on bool) {
-			for pair := range 2 {
-				w.quotes[member.Number][pair].Store(choose(on, faulty*int64(100+3*member.Number), 3000))
+			for _, pair := range pairs {
+				w.quotes[member.Number][pair].Store(choose(on, base+step*int64(member.Number), 3000))
 			}
 		}
 	}
 	return []healthFault{
-		{name: "stopped", set: func(member *simulation.Node, on bool) {
+		{name: "stopped", mutes: true, set: func(member *simulation.Node, on bool) {
 			if member.Stop(); !on {
 				member.Start()
 				w.started[member.Number] = time.Now()
@@ -127,11 +143,14 @@ func (w *watcher) faults() []healthFault {
 				}
 			}
 		}},
-		{name: "outlier", set: quote(31)},
-		{name: "no source", set: quote(0)},
-		{name: "cut off", set: func(member *simulation.Node, on bool) { w.setCut(member.Number, on, 0, 1, 2, 3) }},
-		{name: "behind NAT", set: func(member *simulation.Node, on bool) { w.setCut(member.Number, on, 1, 2, 3) }},
-		{name: "clock ahead", set: func(member *simulation.Node, on bool) {
+		{name: "outlier", set: quote(3100, 93, 0, 1)},
+		{name: "outlier for one pair", set: quote(3100, 93, 0)},
+		{name: "colluding for one pair", set: quote(2850, 0, 1)},
+		{name: "no source", set: quote(0, 0, 0, 1)},
+		{name: "no source for one pair", set: quote(0, 0, 1)},
+		{name: "cut off", mutes: true, set: func(member *simulation.Node, on bool) { w.setCut(member.Number, on, 0, 1, 2, 3) }},
+		{name: "behind NAT", mutes: true, set: func(member *simulation.Node, on bool) { w.setCut(member.Number, on, 1, 2, 3) }},
+		{name: "clock ahead", mutes: true, set: func(member *simulation.Node, on bool) {
 			member.Ahead.Store(choose(on, int64(6*time.Second), 0))
 		}},
 		{name: "database down", blinds: true, set: func(member *simulation.Node, on bool) {
@@ -140,7 +159,7 @@ func (w *watcher) faults() []healthFault {
 		{name: "database discards", blinds: true, set: func(member *simulation.Node, on bool) {
 			member.DatabaseDiscards.Store(on)
 		}},
-		{name: "other roster", blinds: true, set: func(member *simulation.Node, on bool) {
+		{name: "other roster", mutes: true, blinds: true, set: func(member *simulation.Node, on bool) {
 			member.CopyRoster(change{members: 4, quorum: int(choose(on, 4, 3))}.roster(w.Network, time.Time{}))
 		}},
 	}
@@ -163,6 +182,16 @@ type activeFault struct {
 	on         bool
 }
 
+// steady returns the named fault for each of the given nodes.
+func (w *watcher) steady(name string, numbers ...int) (active []*activeFault) {
+	faults := w.faults()
+	fault := faults[slices.IndexFunc(faults, func(f healthFault) bool { return f.name == name })]
+	for _, number := range numbers {
+		active = append(active, &activeFault{healthFault: fault, member: w.Nodes[number]})
+	}
+	return active
+}
+
 // runEpisode applies one or two kinds of fault for up to four minutes, and then lets the network recover.
 func (w *watcher) runEpisode(random *rand.Rand) {
 	var active []*activeFault
@@ -180,11 +209,6 @@ func (w *watcher) runEpisode(random *rand.Rand) {
 		}
 	}
 	w.watch(time.Duration(100+random.IntN(140))*time.Second, active)
-	for _, f := range active {
-		if f.on {
-			f.set(f.member, false)
-		}
-	}
 	w.watch(time.Duration(random.IntN(120))*time.Second, nil)
 }
 
@@ -196,12 +220,21 @@ func (w *watcher) watch(length time.Duration, active []*activeFault) {
 				f.set(f.member, on)
 			}
 			w.disturbed[f.member.Number] = time.Now()
+			if policy := w.Policy(); f.mutes { // reconnecting may take another round
+				w.unheard[f.member.Number][policy.RoundAt(time.Now())] = true
+				w.unheard[f.member.Number][policy.RoundAt(time.Now().Add(healthRound))] = true
+			}
 			if f.blinds {
 				w.blinded[f.member.Number] = time.Now()
 			}
 		}
 		simulation.Pass(time.Second)
 		w.sample(len(active) > 0)
+	}
+	for _, f := range active {
+		if f.on {
+			f.set(f.member, false)
+		}
 	}
 }
 
@@ -222,6 +255,9 @@ func (w *watcher) sample(underFault bool) {
 	for i, member := range w.Nodes {
 		if !member.Running() {
 			continue
+		}
+		if time.Now().Unix()%7 == int64(i) { // 7 s visits every phase of a round
+			w.wantOneVerdict(member)
 		}
 		failing := member.Ready()
 		w.samples = append(w.samples, sample{time.Now(), i, failing, latest(w.blinded[i], w.started[i]), underFault})
