@@ -35,7 +35,7 @@ func TestCustomChainGetsOneCallAtATime(t *testing.T) {
 		// A price without a quorum makes a follower read the contract's settings, also during polls.
 		invalid := signedBy(w.t, w.rows(4000, r.Pairs)[0], "abe")
 		for began := time.Now(); time.Since(began) < 2*settle; {
-			if r.receive(w.t.Context(), invalid) == nil {
+			if r.receive(w.t.Context(), "node", invalid) == nil {
 				w.t.Fatal("a price without a quorum was accepted")
 			}
 			w.wait(200 * time.Millisecond)

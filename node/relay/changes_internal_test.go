@@ -38,7 +38,7 @@ func (r *running) countLost(term string) (lost int) {
 	for _, signers := range subsets(term[1:], parseTerm(w.t, term).Quorum) {
 		usd := strconv.FormatInt(3000+time.Now().Unix()%86400, 10)
 		row := w.rowAt(time.Now(), usd, signers)
-		refused := r.receive(w.t.Context(), row)
+		refused := r.receive(w.t.Context(), "node", row)
 		w.wait(2 * busyInterval)
 		if w.latest("ETH-USD") != usd+".00" {
 			lost++

@@ -58,7 +58,7 @@ func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func())
 	}()
 	catchUp := func() error {
 		rows, err := r.fetchLatest(ctx, node) // the next streamed price could be an hour away
-		if err = errors.Join(err, r.receive(ctx, rows...)); err != nil {
+		if err = errors.Join(err, r.receive(ctx, node.URL(), rows...)); err != nil {
 			return err
 		}
 		open = true
@@ -66,7 +66,7 @@ func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func())
 		opened()
 		return nil
 	}
-	return node.Follow(ctx, catchUp, func(row consensus.Row) error { return r.receive(ctx, row) })
+	return node.Follow(ctx, catchUp, func(row consensus.Row) error { return r.receive(ctx, node.URL(), row) })
 }
 
 // fetchLatest fetches a node's latest row for each pair. Rows that could not be fetched are left zero.
@@ -88,9 +88,9 @@ func (r *Relay) fetchLatest(ctx context.Context, node *api.Client) ([]consensus.
 	return rows, fetches.Wait()
 }
 
-// receive verifies and caches rows. It returns an error if any row is invalid.
-func (r *Relay) receive(ctx context.Context, rows ...consensus.Row) error {
-	err := r.cacheRows(rows)
+// receive verifies and caches a node's rows. It returns an error if any row is invalid.
+func (r *Relay) receive(ctx context.Context, node string, rows ...consensus.Row) error {
+	err := r.cacheRows(node, rows)
 	if !errors.Is(err, global.ErrQuorum) {
 		return err
 	}
@@ -100,14 +100,14 @@ func (r *Relay) receive(ctx context.Context, rows ...consensus.Row) error {
 	if r.readSettings(ctx) != nil {
 		return err // the next poll reports the RPC error
 	}
-	return r.cacheRows(rows)
+	return r.cacheRows(node, rows)
 }
 
 // cacheRows caches the valid rows and returns the error for the first invalid one.
-func (r *Relay) cacheRows(rows []consensus.Row) error {
+func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 	var first error
 	for _, row := range rows {
-		added, err := r.cache.Add(row, time.Now())
+		added, err := r.cache.Add(node, row, time.Now())
 		if added {
 			global.Notify(r.wake)
 		}

@@ -166,7 +166,7 @@ func (r *Relay) explain(s *status, pair price.Pair, seen seenPrice, prices []cac
 	case r.isDisputed(seen, prices):
 		return "the contract has received a price that differs from the nodes'; " +
 			"check for stolen keys, or for stuck nodes in GP_RELAYNODES"
-	case len(due) == 0 && r.cache.Rejections(pair) != nil:
+	case len(due) == 0 && r.cache.Rejections(pair, now) != nil:
 		return "the nodes' prices are being rejected"
 	case len(prices) == 0 && s.nodeErr != nil:
 		return "cannot get the price from any node: " + s.nodeErr.Error()

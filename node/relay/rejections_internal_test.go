@@ -11,11 +11,16 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// offer passes rows to the relay one by one, whether or not they are valid, and waits for the next round.
-func (r *running) offer(rows ...consensus.Row) {
+// offerFrom passes a node's rows to the relay one by one, whether or not they are valid.
+func (r *running) offerFrom(node string, rows ...consensus.Row) {
 	for _, row := range rows {
-		_ = r.receive(r.world.t.Context(), row)
+		_ = r.receive(r.world.t.Context(), node, row)
 	}
+}
+
+// offer passes rows from the usual node, and waits for the next round.
+func (r *running) offer(rows ...consensus.Row) {
+	r.offerFrom("node", rows...)
 	r.world.wait(time.Second)
 }
 
@@ -36,7 +41,7 @@ func TestWarnsWhileMostRoundsAreRejected(t *testing.T) {
 		for range 5 {
 			for _, signers := range []string{"bce", "cde", "bde", "bcd"} {
 				row := w.rowAt(time.Now(), "3000", signers)
-				r.offer(row, row) // from two nodes
+				r.offer(row, row) // the relay fetches it again when it reconnects
 			}
 		}
 		r.expectChain(health.Warning, "6 of the last 8 ETH-USD rounds", "the contract's signers",
@@ -81,28 +86,60 @@ func TestOutdatedContractIsBlamedOnRejectedRounds(t *testing.T) {
 			w.skip(10 * time.Minute)
 			r.offer(w.rowAt(time.Now(), "3000", "bce"))
 		}
-		r.expectChain(health.Failing, "7 of the last 8 ETH-USD rounds", "gossip-price contract check")
+		r.expectChain(health.Failing, "ETH-USD rounds were rejected", "gossip-price contract check")
 		if got := r.checkChain().Detail; strings.Contains(got, "not sending") {
 			w.t.Errorf("got %q, want no claim that the nodes are silent", got)
 		}
 	})
 }
 
-func TestOneFaultyNodeCausesNoRejectedRounds(t *testing.T) {
+// With GP_DEVIATIONTHRESHOLD, an hour can pass between rounds.
+func TestRareRoundsAreJudgedWithoutDelay(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
 		r := w.startReady()
-		for range 10 {
-			valid, invalid := w.row("3000"), w.rowAt(time.Now(), "3000", "bce")
-			_ = r.receive(w.t.Context(), invalid) // the faulty node is the fastest
-			r.expectChain(health.OK)
-			r.offer(valid, invalid)
+		for range 8 {
+			row := w.row("3000")
+			r.offerFrom("shut down later", row)
+			r.offer(row)
 		}
-		for range 10 { // a node of another network, with shorter rounds
-			foreign := w.row("3000")
-			foreign.Network = "other"
-			r.offer(foreign)
+		w.skip(time.Hour)
+		for range 5 {
+			w.skip(time.Hour)
+			r.offer(w.rowAt(time.Now(), "3000", "bce"))
+			r.expectChain(health.Failing, "prices are being rejected", "only 2 of the required 3")
 		}
+		w.skip(time.Hour)
+		w.deliver("3000", r)
 		r.expectChain(health.OK)
 	})
+}
+
+func TestOneFaultyNodeCausesNoRejectedRounds(t *testing.T) {
+	t.Parallel()
+	for name, invalid := range map[string]func(w *world) consensus.Row{
+		"current rounds": func(w *world) consensus.Row { return w.rowAt(time.Now(), "3000", "bce") },
+		"future rounds":  func(w *world) consensus.Row { return w.rowAt(time.Now().Add(1000*time.Hour), "3000", "e") },
+		"another network": func(w *world) consensus.Row {
+			row := w.row("3000")
+			row.Network = "other"
+			return row
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startReady()
+				for _, signers := range []string{"3abcd", "3abc"} {
+					r.offer(w.row("3000"))
+					w.configure(signers)
+					for range 6 {
+						w.skip(10 * time.Second)
+						r.offerFrom("faulty", invalid(w))
+						r.expectChain(health.OK)
+					}
+				}
+			})
+		})
+	}
 }

@@ -73,15 +73,15 @@ func (r *Relay) checkChain() health.Check {
 	return check
 }
 
-// describeRejections describes the first pair whose rounds are mostly rejected, and counts the others.
+// describeRejections describes the first pair whose prices are being rejected, and counts the others.
 func (r *Relay) describeRejections() string {
 	var found []string
 	for _, pair := range r.Pairs {
-		if err := r.cache.Rejections(pair); err != nil {
+		if err := r.cache.Rejections(pair, time.Now()); err != nil {
 			found = append(found, err.Error())
 		}
 	}
-	return r.summarize(found, "are mostly rejected")
+	return r.summarize(found, "have rejected prices")
 }
 
 // summarize shortens a list of problems, one per affected pair, to their count and the first of them.

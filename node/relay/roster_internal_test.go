@@ -56,7 +56,7 @@ func TestPriceOfEndedTerm(t *testing.T) {
 		r.give(w.rowAt(date.Add(-time.Second), "3000", "abce"))
 		w.wait(settle)
 		w.expect("after the date", "3000.00", 1)
-		if err := r.receive(w.t.Context(), w.rowAt(date, "4000", "abc")); !errors.Is(err, global.ErrQuorum) {
+		if err := r.receive(w.t.Context(), "node", w.rowAt(date, "4000", "abc")); !errors.Is(err, global.ErrQuorum) {
 			w.t.Errorf("a later round of the former members: %v", err)
 		}
 	})
@@ -111,7 +111,7 @@ func TestUnfitSigners(t *testing.T) {
 		r := w.startReady()
 		w.configure("4abcd")
 		w.skip(idleInterval)
-		if err := r.receive(w.t.Context(), w.row("3000")); !errors.Is(err, global.ErrQuorum) {
+		if err := r.receive(w.t.Context(), "node", w.row("3000")); !errors.Is(err, global.ErrQuorum) {
 			w.t.Errorf("with a greater quorum: %v", err)
 		}
 		w.configure("3abcg") // g is the first payer
@@ -139,7 +139,7 @@ func TestStolenKey(t *testing.T) {
 		}
 		w.skip(time.Hour)
 		for signers, want := range map[string]string{"abc": "the roster in", "abce": "the contract's signers"} {
-			err := r.receive(w.t.Context(), w.rowAt(time.Now(), "9000", signers))
+			err := r.receive(w.t.Context(), "node", w.rowAt(time.Now(), "9000", signers))
 			if !errors.Is(err, global.ErrQuorum) || !strings.Contains(err.Error(), want) {
 				w.t.Errorf("signed by %s: %v", signers, err)
 			}

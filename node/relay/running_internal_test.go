@@ -86,7 +86,7 @@ func withoutReceipts(o *Options) { o.Chain = struct{ Chain }{o.Chain} }
 
 func (r *running) give(rows ...consensus.Row) {
 	r.world.t.Helper()
-	r.world.check(r.receive(r.world.t.Context(), rows...))
+	r.world.check(r.receive(r.world.t.Context(), "node", rows...))
 }
 
 // expectReady wants the checks, the metric and the log to say that the contract has all it should.

@@ -6,6 +6,7 @@ package cache
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -19,15 +20,19 @@ import (
 )
 
 const (
-	maxPerPair   = 32 // cached prices per pair
-	recentRounds = 8  // outcomes per pair
+	maxPerPair   = 32        // cached prices per pair
+	recentRounds = 8         // outcomes per pair and node
+	recentTime   = time.Hour // older outcomes don't count, in case rounds are rare
 )
 
-// outcome is the result of verifying a pair's rows of one round. err is nil if any node's row was valid.
+// outcome is the result of adding a node's row. err is nil if the row was valid or superseded.
 type outcome struct {
-	round consensus.Round
-	err   error
+	round    consensus.Round
+	received time.Time
+	err      error
 }
+
+func isAccepted(o outcome) bool { return o.err == nil }
 
 // Price is a row that is valid under the current rules.
 type Price struct {
@@ -56,12 +61,12 @@ type Prices struct {
 	mu           sync.Mutex
 	rules        Rules
 	verifier     *consensus.Verifier
-	byPair       map[price.Pair][]Price   // oldest round first; slices are replaced, never modified
-	outcomes     map[price.Pair][]outcome // in order of arrival, since the rules last changed
-	everValid    map[price.Pair]bool      // whether the pair has ever had a valid price
-	block        time.Time                // timestamp of the latest block
-	roundGCD     consensus.Round          // greatest common divisor of all valid rounds
-	deliveryTime time.Duration            // from a price's arrival to its deadline
+	byPair       map[price.Pair][]Price              // oldest round first; slices are replaced, never modified
+	outcomes     map[price.Pair]map[string][]outcome // by node, in order of arrival
+	everValid    map[price.Pair]bool                 // whether the pair has ever had a valid price
+	block        time.Time                           // timestamp of the latest block
+	roundGCD     consensus.Round                     // greatest common divisor of all valid rounds
+	deliveryTime time.Duration                       // from a price's arrival to its deadline
 }
 
 // New returns an empty cache for the given pairs. It rejects every row until SetRules is called. deliveryTime
@@ -70,12 +75,12 @@ func New(pairs []price.Pair, deliveryTime time.Duration) *Prices {
 	p := &Prices{
 		verifier:     newVerifier(),
 		byPair:       map[price.Pair][]Price{},
-		outcomes:     map[price.Pair][]outcome{},
+		outcomes:     map[price.Pair]map[string][]outcome{},
 		everValid:    map[price.Pair]bool{},
 		deliveryTime: deliveryTime,
 	}
 	for _, pair := range pairs {
-		p.byPair[pair] = nil
+		p.byPair[pair], p.outcomes[pair] = nil, map[string][]outcome{}
 	}
 	return p
 }
@@ -88,27 +93,31 @@ func (p *Prices) Of(pair price.Pair) (prices []Price, everValid bool) {
 	return p.byPair[pair], p.everValid[pair]
 }
 
-// Add verifies and caches a row, and reports whether it was added. It ignores unknown pairs and superseded
+// Add verifies and caches a node's row, and reports whether it was added. It ignores unknown pairs and superseded
 // rows. It returns an error for an invalid row, wrapping global.ErrQuorum if different rules could make the
 // row valid.
-func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
+func (p *Prices) Add(node string, row consensus.Row, now time.Time) (_ bool, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	prices, wanted := p.byPair[row.Pair]
+	if !wanted {
+		return false, nil
+	}
+	// A row replaces its round's outcome, because the relay fetches a rejected row again whenever it reconnects.
+	kept := slices.DeleteFunc(p.outcomes[row.Pair][node], func(o outcome) bool {
+		return o.round == row.Round() || now.Sub(o.received) > recentTime
+	})
+	kept = kept[max(0, len(kept)+1-recentRounds):]
+	defer func() { p.outcomes[row.Pair][node] = append(kept, outcome{row.Round(), now, err}) }()
 	// A future round doesn't supersede earlier ones. Otherwise one forged row could shut out all valid rows.
 	supersedes := func(cached Price) bool {
 		isFuture := cached.RoundTime.After(now) && cached.RoundTime.After(p.block)
 		return cached.Round() == row.Round() || cached.Round() > row.Round() && !isFuture
 	}
-	if !wanted || slices.ContainsFunc(prices, supersedes) {
+	if slices.ContainsFunc(prices, supersedes) {
 		return false, nil
 	}
 	verified, err := p.rules.apply(row, p.verifier)
-	if row.Network == p.rules.Network { // another network has other rounds
-		// A valid row supersedes the rest of its round, so only a rejection is ever replaced.
-		others := slices.DeleteFunc(p.outcomes[row.Pair], func(o outcome) bool { return o.round == row.Round() })
-		p.outcomes[row.Pair] = append(others[max(0, len(others)+1-recentRounds):], outcome{row.Round(), err})
-	}
 	if err != nil {
 		return false, err
 	}
@@ -126,17 +135,24 @@ func (p *Prices) Add(row consensus.Row, now time.Time) (bool, error) {
 	return true, nil
 }
 
-// Rejections returns an error if most of a pair's recent rounds had only invalid rows. One such round is not
-// enough, because another node's valid row may be on its way.
-func (p *Prices) Rejections(pair price.Pair) error {
+// Rejections returns an error if, for every node, the pair's latest row or most of its recent rows were rejected.
+// It ignores nodes that have been silent for the contract's maxAge, which exceeds the gap between two prices.
+func (p *Prices) Rejections(pair price.Pair, now time.Time) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	recent := p.outcomes[pair]
-	rejected := slices.DeleteFunc(slices.Clone(recent), func(o outcome) bool { return o.err == nil })
-	if n := len(rejected); n > max(1, len(recent)/2) {
-		return fmt.Errorf("%d of the last %d %s rounds were rejected: %w", n, len(recent), pair, rejected[n-1].err)
+	for _, node := range slices.Sorted(maps.Keys(p.outcomes[pair])) {
+		recent := p.outcomes[pair][node]
+		if len(recent) == 0 || now.Sub(recent[len(recent)-1].received) > p.rules.Contract.MaxAge {
+			continue
+		}
+		rejected := slices.DeleteFunc(slices.Clone(recent), isAccepted)
+		n := len(rejected)
+		if n <= len(recent)/2 && isAccepted(recent[len(recent)-1]) {
+			return nil
+		}
+		err = fmt.Errorf("%d of the last %d %s rounds were rejected: %w", n, len(recent), pair, rejected[n-1].err)
 	}
-	return nil
+	return err
 }
 
 // RoundLength estimates the network's round length, up to limit. Rounds start at multiples of their length, so
@@ -194,9 +210,11 @@ func (p *Prices) SetRules(rules Rules) []Dropped {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.rules = rules
-	clear(p.outcomes)
 	var dropped []Dropped
 	for pair, prices := range p.byPair {
+		for node, recent := range p.outcomes[pair] { // the new rules may accept what the old ones rejected
+			p.outcomes[pair][node] = slices.DeleteFunc(recent, func(o outcome) bool { return !isAccepted(o) })
+		}
 		var kept []Price
 		for _, cached := range prices {
 			cached.SignData = cached.signatures

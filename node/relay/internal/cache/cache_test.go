@@ -39,7 +39,7 @@ func (f fixture) row(round int) consensus.Row {
 
 func (f fixture) add(round, now int) bool {
 	f.t.Helper()
-	added, err := f.Add(f.row(round), at(now))
+	added, err := f.Add("node", f.row(round), at(now))
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func TestRowsThatDoNotHold(t *testing.T) {
 	} {
 		row := f.row(100)
 		change(&row)
-		_, err := f.Add(row, at(100))
+		_, err := f.Add("node", row, at(100))
 		if _, heard := f.Of("ETH-USD"); heard || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
