@@ -566,3 +566,14 @@ func TestLimitedSource(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 }
+
+// A node whose clock is ahead can compare it only with the members that it is connected to.
+func TestClockCheckDoesNotCallOnlineMembersOffline(t *testing.T) {
+	t.Parallel()
+	s := well()
+	s.Network.Clock = members.Clock{Compared: 1}
+	const want = "too few members are directly connected to compare clocks"
+	if got := health.Judge("clock", s).Detail; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -224,7 +224,7 @@ func checkOwnPrices(s *Snapshot) result {
 func checkClock(s *Snapshot) result {
 	clock := s.Network.Clock
 	if clock.Offset == nil {
-		return ok("too few members online to compare clocks")
+		return ok("too few members are directly connected to compare clocks")
 	}
 	offset := (time.Duration(*clock.Offset) * time.Millisecond).Abs()
 	side := "ahead of"

@@ -6,7 +6,7 @@ import (
 )
 
 // A heartbeat's timestamp minus its arrival time is a reading of its signer's clock. A faulty member can add wrong
-// readings by passing heartbeats on at the wrong time, but it can't remove the right ones (rule 8.9).
+// readings by passing heartbeats on at the wrong time, so the one nearest to zero counts (rule 8.9).
 
 const (
 	// minSkew is the floor for GP_CLOCKSKEW when comparing clocks, to allow for heartbeat latency.
@@ -32,13 +32,16 @@ func (m *Members) addReading(earlier []reading, h *heartbeat) []reading {
 	return append(kept[:min(len(kept), maxReadings-1)], reading{h.clockOffset(), h.arrived})
 }
 
-// trustedOffset returns how far a member's clock is ahead of this node's, by the recent reading nearest to zero.
-// ok is false if the clock seems behind, but another member could have delayed all of those heartbeats.
-func (m *Members) trustedOffset(now time.Time, h *heartbeat) (offset time.Duration, ok bool) {
-	offset = h.clockOffset()
+// trustedOffset returns how many milliseconds a member's clock is ahead of this node's, by the recent reading nearest
+// to zero. It returns nil if the clock seems behind, but another member could have delayed all of those heartbeats.
+func (m *Members) trustedOffset(now time.Time, h *heartbeat) *int64 {
+	offset := h.clockOffset()
 	if i := slices.IndexFunc(h.readings, func(r reading) bool { return m.inWindow(now, r.arrived) }); i >= 0 {
 		offset = h.readings[i].offset
 	}
 	heardDirectly := !h.connectedSince.IsZero() && !m.inWindow(now, h.connectedSince)
-	return offset, heardDirectly || offset >= -minSkew/2
+	if !heardDirectly && offset < -minSkew/2 {
+		return nil
+	}
+	return new(offset.Milliseconds())
 }

@@ -87,3 +87,23 @@ func TestWrongClockAndItsCorrectionShowPromptly(t *testing.T) {
 		}
 	}
 }
+
+// Member 3 passes on member 1's heartbeats six seconds late.
+func TestDelayedHeartbeatsDoNotShowAsAClockOffset(t *testing.T) {
+	t.Parallel()
+	for name, connected := range map[string][]int{"connected": {1, 2, 3}, "not connected": {2, 3}} {
+		n := newNetwork(t, 4, false)
+		for second := range 60 {
+			sent := map[int]time.Duration{1: -6 * time.Second}
+			if second%15 == 0 {
+				for _, i := range connected {
+					sent[i] = 0
+				}
+			}
+			if got := n.tick(sent, connected...).Members[1].ClockOffset; got != nil && *got != 0 {
+				t.Errorf("%s, second %d: got an offset of %d ms for member 1, want 0 or none", name, second, *got)
+				break
+			}
+		}
+	}
+}

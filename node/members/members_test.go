@@ -128,15 +128,12 @@ func TestHeartbeatReplacesLast(t *testing.T) {
 	n.want(first, consensus.ErrIgnored)  // replayed
 	n.want(second, consensus.ErrIgnored) // not later
 	n.want(far, consensus.ErrIgnored)    // taken, but not passed on: it is not alive
-	if off := n.clockOf(1); off != 1000*time.Hour {
-		t.Errorf("clock off by %s after a heartbeat with a later clock", off)
-	}
 	if n.Network(n.now, nil).Members[1].Alive {
 		t.Error("alive with a clock that is 1000 h ahead")
 	}
 	n.want(first, nil) // alive, and the last one is not
-	if off := n.clockOf(1); off != 0 {
-		t.Errorf("clock off by %s after the clock was set right", off)
+	if !n.Network(n.now, nil).Members[1].Alive {
+		t.Error("after the clock was corrected: got a member that isn't alive, want it alive")
 	}
 	n.now = n.now.Add(45*time.Second + time.Millisecond)
 	if n.Network(n.now, nil).Members[1].Alive {

@@ -59,7 +59,7 @@ type Participation struct {
 // Clock compares this node's clock with the other members' clocks.
 type Clock struct {
 	// Offset is this node's clock minus the median of the other members' clocks. It is nil if too few members
-	// have sent a recent status heartbeat.
+	// are online or, if this node's clock is ahead, directly connected (rule 8.9).
 	Offset *int64 `json:"offset"`
 	// Compared is the number of other clocks.
 	Compared int `json:"compared"`
@@ -72,7 +72,7 @@ type Member struct {
 	Alive       bool            `json:"alive"`
 	Connected   bool            `json:"connected"`    // to this node
 	LastHeard   consensus.Time  `json:"last_heard"`   // by this node's clock; zero if never
-	ClockOffset *int64          `json:"clock_offset"` // the member's clock minus this node's, at LastHeard
+	ClockOffset *int64          `json:"clock_offset"` // the member's clock minus this node's; nil if unknown (rule 8.9)
 
 	Started consensus.Time `json:"started,omitzero"`
 	Version string         `json:"version,omitempty"`
@@ -108,6 +108,7 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 	defer m.mu.Unlock()
 	rosters := m.countVotes(now)
 	names := m.policy.Members().Names()
+	clock := m.compareClocks(now, connected) // first, because describeMember needs connectedSince
 	var list []Member
 	for _, a := range m.addresses(rosters.term) {
 		member := m.describeMember(now, rosters, a, slices.Contains(connected, a))
@@ -120,7 +121,7 @@ func (m *Members) Network(now time.Time, connected []signing.Address) Network {
 		Self:    m.self,
 		Members: list,
 		Roster:  m.describeRoster(now, rosters),
-		Clock:   m.compareClocks(now, connected),
+		Clock:   clock,
 		Names:   names,
 	}
 	found := m.findProblems(&n, rosters)
@@ -168,7 +169,7 @@ func (m *Members) describeMember(now time.Time, rosters *vote, a signing.Address
 		Alive:       a == m.self || m.alive(now, h),
 		Connected:   connected,
 		LastHeard:   consensus.Time{Time: h.arrived},
-		ClockOffset: new(h.clockOffset().Milliseconds()),
+		ClockOffset: m.trustedOffset(now, h),
 		Started:     consensus.Time{Time: h.started()},
 		Version:     printable(status.GetVersion()),
 		Protocols:   m.protocols(a, h),
@@ -263,15 +264,15 @@ func printable(s string) string {
 // compareClocks compares this node's clock with the median of the other members' clocks. It also notes since
 // when each member has been connected.
 func (m *Members) compareClocks(now time.Time, connected []signing.Address) Clock {
-	var offsets []time.Duration
+	var offsets []int64
 	for _, h := range m.heard {
 		if !slices.Contains(connected, h.Signer) {
 			h.connectedSince = time.Time{}
 		} else if h.connectedSince.IsZero() {
 			h.connectedSince = now
 		}
-		if offset, ok := m.trustedOffset(now, h); ok && m.arrivedRecently(now, h) {
-			offsets = append(offsets, offset)
+		if offset := m.trustedOffset(now, h); offset != nil && m.arrivedRecently(now, h) {
+			offsets = append(offsets, *offset)
 		}
 	}
 	if len(offsets) < max(2, m.policy.At(now).Quorum-1) {
@@ -282,7 +283,7 @@ func (m *Members) compareClocks(now time.Time, connected []signing.Address) Cloc
 	upper := offsets[len(offsets)/2]
 	// Any value between the two is a median. The one nearest to zero avoids blaming this node in a tie.
 	median := max(lower, min(upper, 0))
-	return Clock{Offset: new((-median).Milliseconds()), Compared: len(offsets)}
+	return Clock{Offset: new(-median), Compared: len(offsets)}
 }
 
 // Reception reports how well the observations of Members[from] reach the other members. rates maps each

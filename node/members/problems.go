@@ -138,18 +138,17 @@ func (m *Members) checkMember(found findings, n *Network, member *Member) {
 		}
 		return // its last heartbeat may be stale
 	}
-	m.checkClock(found, n, h)
+	m.checkClock(found, member, n.Clock)
 	m.checkSetup(found, member)
 	m.checkStore(found, n, member)
 }
 
 // checkClock compares a member's clock with the median of the members' clocks.
-func (m *Members) checkClock(found findings, n *Network, h *heartbeat) {
-	offset, ok := m.trustedOffset(n.Time.Time, h)
-	if !ok || n.Clock.Offset == nil {
+func (m *Members) checkClock(found findings, member *Member, own Clock) {
+	if member.ClockOffset == nil || own.Offset == nil {
 		return
 	}
-	offset += time.Duration(*n.Clock.Offset) * time.Millisecond
+	offset := time.Duration(*member.ClockOffset+*own.Offset) * time.Millisecond
 	if offset.Abs() <= max(m.policy.ClockSkew, minSkew) {
 		return
 	}
@@ -157,8 +156,8 @@ func (m *Members) checkClock(found findings, n *Network, h *heartbeat) {
 	if offset > 0 {
 		direction = "ahead of"
 	}
-	found.add(WrongClock, h.Signer, "%s's clock is %s %s the other members",
-		m.label(h.Signer), offset.Abs().Round(100*time.Millisecond), direction)
+	found.add(WrongClock, member.Address, "%s's clock is %s %s the other members",
+		m.label(member.Address), offset.Abs().Round(100*time.Millisecond), direction)
 }
 
 // checkSetup checks a member's settings and version.
