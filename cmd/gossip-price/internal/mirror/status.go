@@ -146,7 +146,7 @@ func (s *status) checks(sources []*source, newest time.Time, stale []string) []h
 		report(3, health.Failing, "there is no price yet", "This mirror has nothing to serve.",
 			"Check --network, --signers and the sources.")
 	} else if len(stale) > 0 {
-		report(3, health.Warning, "the price is stale for "+strings.Join(stale, ", "),
+		report(3, health.Warning, "the price is stale for "+health.Named(stale, ", "),
 			"The network has stopped signing these prices, or the sources are withholding them.",
 			"Check the sources. If the network skips unchanged prices, pass --heartbeat. "+
 				"If it has retired a pair, see docs/guides/mirror.md.")

@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -49,5 +50,18 @@ func TestPriceCheckNamesThePairsThatTheAPIMarksStale(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestPriceCheckShortensALongListOfStalePairs(t *testing.T) {
+	t.Parallel()
+	var stale []string
+	for i := range 10 {
+		stale = append(stale, fmt.Sprintf("C%d-USD", i))
+	}
+	checks := newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()).checks(nil, time.Now(), stale)
+	const want = "the price is stale for C0-USD, C1-USD, C2-USD, and 7 more"
+	if got := checks[len(checks)-1].Detail; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
