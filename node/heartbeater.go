@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"strings"
 	"time"
 
@@ -57,13 +56,22 @@ func newHeartbeater(
 // values as strings, so their format must not change. With a roster file, Members.Heartbeat substitutes the
 // current round's members and quorum.
 func sharedSettings(cfg config.Config) map[string]string {
+	list := func(items any) string { return strings.Trim(fmt.Sprint(items), "[]") }
+	values := map[string]any{
+		"GP_SIGNERS":            list(cfg.Signers),
+		"GP_PAIRS":              list(cfg.Pairs),
+		"GP_MINIMUMSIGNERCOUNT": cfg.MinimumSignerCount,
+		"GP_MAXDEVIATION":       fmt.Sprintf("%d ppm", cfg.MaxDeviation),
+		"GP_DEVIATIONTHRESHOLD": fmt.Sprintf("%d ppm", cfg.DeviationThreshold),
+		"GP_HEARTBEAT":          cfg.Heartbeat,
+		"GP_FETCHPRICEINTERVAL": cfg.FetchPriceInterval,
+		"GP_CLOCKSKEW":          cfg.ClockSkew,
+		"GP_SETTLEPERIOD":       cfg.SettlePeriod,
+		"GP_FLUSHINTERVAL":      cfg.FlushInterval,
+	}
 	settings := map[string]string{}
 	for _, name := range config.Tagged("compared") {
-		field := reflect.ValueOf(cfg).FieldByNameFunc(func(f string) bool { return "GP_"+strings.ToUpper(f) == name })
-		settings[name] = strings.Trim(fmt.Sprint(field), "[]")
-		if field.Kind() == reflect.Uint64 {
-			settings[name] += " ppm"
-		}
+		settings[name] = fmt.Sprint(values[name])
 	}
 	return settings
 }
