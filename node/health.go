@@ -238,3 +238,14 @@ func inspectDisk(cfg config.Config) (m health.Machine) {
 	}
 	return m
 }
+
+// WriterState describes the prices that are waiting to be stored.
+//
+// Deprecated: no function returns it. Use [Node.Checks].
+type WriterState struct {
+	Store      string
+	Backlog    store.Backlog
+	Err        error
+	False      []string
+	Unreadable []string
+}

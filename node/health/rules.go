@@ -185,3 +185,10 @@ func examineRules() []Rule {
 		Remedy:  "Make the node's user the file's owner, and set mode 400. In a single-user container, ignore this.",
 	}}
 }
+
+// FromSettings calls FromSettingsAt with the current time.
+//
+// Deprecated: Use [FromSettingsAt].
+func FromSettings(policy consensus.Policy, self signing.Address, bootstrap bool) []Check {
+	return FromSettingsAt(time.Now(), policy, self, bootstrap)
+}
