@@ -213,6 +213,9 @@ type Ticker struct {
 	Newest Point // the latest price, which may predate the range
 }
 
+// Now returns the time on the clock that the Series was given.
+func (s *Series) Now() time.Time { return s.now() }
+
 // Tickers returns a ticker for each pair, for the range from since until now. It reads only two or three rows
 // per pair, regardless of the table size. An earlier price that is still current at since is used as Open.
 func (s *Series) Tickers(ctx context.Context, pairs []price.Pair, since time.Time) ([]Ticker, error) {

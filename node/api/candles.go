@@ -43,7 +43,7 @@ func listCandles(ctx context.Context, node Node, r *request) (Candles, error) {
 		next = new(global.RFC3339(page.Next))
 	}
 	return Candles{
-		Time:    n.Network().Time,
+		Time:    consensus.Time{Time: n.Series().Now()},
 		Source:  sourceLabel(n.Recorded()),
 		MadeUp:  n.MadeUp(q.Pair),
 		Candles: nonNil(page.Candles),

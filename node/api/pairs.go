@@ -61,7 +61,7 @@ func listPairs(ctx context.Context, node Node, r *request) (Pairs, error) {
 		return Pairs{}, err
 	}
 	policy := n.Policy()
-	now := n.Network().Time
+	now := consensus.Time{Time: n.Series().Now()}
 	tickers, err := n.Series().Tickers(ctx, n.Pairs(), now.Add(-ChangeRange))
 	if err != nil {
 		return Pairs{}, err

@@ -104,7 +104,7 @@ func listPrices(ctx context.Context, n Node, r *request) (Prices, error) {
 		next = &page.Next
 	}
 	return Prices{
-		Time:   n.Network().Time,
+		Time:   consensus.Time{Time: AsSeriesNode(n).Series().Now()},
 		Source: sourceLabel(n.Recorded()),
 		Prices: prices,
 		Junk:   page.Junk,

@@ -48,8 +48,8 @@ func newMarket(t *testing.T) *market {
 	if _, err := prices.Insert(t.Context(), rows); err != nil {
 		t.Fatal(err)
 	}
-	series := store.NewSeries(prices, "test", store.Pace{Interval: time.Minute}, time.Now)
-	m := &market{fake: newFake(t), prices: prices, series: series}
+	m := &market{fake: newFake(t), prices: prices}
+	m.series = store.NewSeries(prices, "test", store.Pace{Interval: time.Minute}, func() time.Time { return m.Network().Time.Time })
 	m.pagesLeft.Store(1000)
 	return m
 }

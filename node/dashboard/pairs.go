@@ -38,7 +38,7 @@ type storedPairs struct {
 func readPairs(ctx context.Context, n api.SeriesNode, _ view) (*storedPairs, time.Duration, error) {
 	policy := n.Policy()
 	pairs := n.Pairs()
-	now := n.Network().Time.Time
+	now := n.Series().Now()
 	since := now.Add(-api.ChangeRange)
 	tickers, err := n.Series().Tickers(ctx, pairs, since)
 	if err != nil {

@@ -50,7 +50,7 @@ func periodIndex(key string) int {
 func readRange(ctx context.Context, n api.SeriesNode, v view) (*priceRange, time.Duration, error) {
 	policy := n.Policy()
 	series := n.Series()
-	now := n.Network().Time.Time
+	now := series.Now()
 	since := now.Add(-periods[periodIndex(v.period)].length)
 	held, err := series.HeldAt(ctx, v.pair, since)
 	if err != nil {
