@@ -201,7 +201,7 @@ func (n *Node) readMembers(s scrape) {
 		offset = float64(*network.Clock.Offset) / 1000 // from milliseconds
 	}
 	s.gauge("clock_offset_seconds", offset,
-		"This node's clock minus the median of the other members' clocks, or 0 if too few are online.")
+		"This node's clock minus the median of the other members' clocks, or 0 if too few are directly connected.")
 
 	s.gauge("safety_margin", float64(network.Margin.Failures),
 		"How many more members can fail before prices stop being signed. Negative if they have stopped.")

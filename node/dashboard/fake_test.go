@@ -67,7 +67,7 @@ func (f *fake) judged(limit int) []history.Round {
 		result := &r.Prices[0]
 		pairs := []price.Pair{result.Pair}
 		for i := range r.Attempts {
-			e := agreement.Evidence{Complete: !f.isListening || k > 0}
+			e := agreement.Evidence{Running: f.isListening && k == 0, Complete: !f.isListening || k > 0}
 			e.Round = r.Round
 			for _, o := range r.Attempts[i].Observations {
 				observation := &consensus.Observation{Observer: o.Observer}

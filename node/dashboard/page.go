@@ -245,7 +245,7 @@ func (c checks) withPrice(latest *history.Latest, weakest *members.Margin) check
 	case latest.Price.IsZero():
 		c.Headline = "No price yet"
 	case latest.Stale:
-		c.Headline = "No new price for " + formatDuration(time.Duration(latest.Age)*time.Millisecond)
+		c.Headline = "No new " + string(latest.Pair) + " price for " + formatDuration(time.Duration(latest.Age)*time.Millisecond)
 	case weakest.Failures < 0:
 		c.Headline = "No quorum for " + string(weakest.Pair)
 	case storeFailing:

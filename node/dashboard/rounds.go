@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -54,6 +55,9 @@ type observer struct {
 	After     *int64 // signature arrival, in milliseconds since the attempt started; nil if unknown
 }
 
+// disputed flags every member in a tie, so a round's summary doesn't list them.
+const disputed = "disputed"
+
 // observer formats a member's vote, with the given number of decimals for its deviation.
 func (t roundTables) observer(v *agreement.Verdict, member signing.Address, decimals int) observer {
 	vote := v.Of(member)
@@ -67,10 +71,10 @@ func (t roundTables) observer(v *agreement.Verdict, member signing.Address, deci
 	switch {
 	case row.Far:
 		row.Flag = "outlier"
-	case vote.Stance == agreement.Absent, vote.Stance == agreement.NoPrice:
+	case vote.IsMissing():
 		row.Flag = "no price"
 	case vote.Stance == agreement.Disputed && v.IsTie():
-		row.Flag = "disputed"
+		row.Flag = disputed
 	}
 	return row
 }
@@ -126,7 +130,7 @@ func (t roundTables) round(r *history.Round) round {
 		attempts[i] = t.attempt(&r.Attempts[i])
 		flagged = append(flagged, attempts[i].Observers...)
 	}
-	flagged = slices.DeleteFunc(flagged, func(o observer) bool { return o.Flag == "" })
+	flagged = slices.DeleteFunc(flagged, func(o observer) bool { return o.Flag == "" || o.Flag == disputed })
 	slices.SortStableFunc(flagged, func(a, b observer) int { return compareNodes(a.Node, b.Node) })
 	flagged = slices.CompactFunc(flagged, func(a, b observer) bool { return a.Node == b.Node })
 	shown := round{Price: result, Format: t.format, Start: r.RoundTime.Time, Sources: t.sources(r), Attempts: attempts, Flagged: flagged}
@@ -150,10 +154,7 @@ func priceOf(r *history.Round, pair price.Pair) history.Price {
 }
 
 func (t roundTables) attempt(a *history.Attempt) attempt {
-	v := &agreement.Verdict{}
-	if i := slices.IndexFunc(a.Verdicts, func(v agreement.Verdict) bool { return v.Pair == t.pair }); i >= 0 {
-		v = &a.Verdicts[i]
-	}
+	v := cmp.Or(agreement.Find(a.Verdicts, t.pair), &agreement.Verdict{})
 	// Show the proposal with the most signatures. If the attempt has a certificate, that is the one.
 	var best history.Proposal
 	for _, p := range a.Proposals {

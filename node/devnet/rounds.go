@@ -1,7 +1,6 @@
 package devnet
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -24,6 +23,8 @@ const (
 	pollInterval = 200 * time.Millisecond
 	// startTime is how long the nodes need to start and connect to each other.
 	startTime = 4 * time.Second
+	// maxLag is how long a line may be overdue before its round is skipped.
+	maxLag = 10 * time.Second
 	// maxPerLine limits how many prices, and how many culprits, are listed on one line.
 	maxPerLine = 3
 )
@@ -35,6 +36,11 @@ func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 	policy := n.Policy()
 	started := time.Now()
 	for round := policy.RoundAt(started); global.Wait(ctx, pollInterval); {
+		if age := time.Since(round.Start()); age < -policy.Interval || age > policy.Interval+policy.ClockSkew+maxLag {
+			round = policy.RoundAt(time.Now()) // the machine was suspended, or its clock has changed
+		} else if age < 0 {
+			continue
+		}
 		rounds, _ := n.Rounds(ctx, history.Query{Round: &round}) // an error means no data
 		o := outcome{Network: n.Network(), pairs: d.pairs}
 		isKnown := o.read(round, rounds)
@@ -48,7 +54,6 @@ func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 			continue
 		}
 		round = policy.RoundAt(round.Start().Add(policy.Interval))
-		global.Wait(ctx, time.Until(round.Start()))
 	}
 }
 
@@ -56,7 +61,7 @@ func (d *devnet) printRounds(ctx context.Context, n *node.Node) {
 type outcome struct {
 	members.Network
 	pairs    []price.Pair         // in the order of --pairs
-	verdicts []*agreement.Verdict // parallel to pairs
+	verdicts []*agreement.Verdict // sorted by pair
 	prices   []string             // the signed prices, such as "ETH-USD 3172.9"
 	sources  []history.PairSources
 }
@@ -67,12 +72,9 @@ func (o *outcome) read(round consensus.Round, rounds []history.Round) bool {
 	if i < 0 {
 		return false
 	}
-	for _, pair := range o.pairs {
-		k, _ := slices.BinarySearchFunc(o.Verdicts[i], pair, func(v agreement.Verdict, pair price.Pair) int {
-			return cmp.Compare(v.Pair, pair)
-		})
-		v := &o.Verdicts[i][k]
-		if o.verdicts = append(o.verdicts, v); v.Signed {
+	for k, pair := range o.pairs {
+		o.verdicts = append(o.verdicts, &o.Verdicts[i][k])
+		if v := agreement.Find(o.Verdicts[i], pair); v.Signed {
 			o.prices = append(o.prices, fmt.Sprintf("%s %s", pair, v.Median))
 		}
 	}
@@ -83,7 +85,7 @@ func (o *outcome) read(round consensus.Round, rounds []history.Round) bool {
 }
 
 // line formats the outcome, as in "ETH-USD 3172.9  3 of 4 nodes agree, safety margin 0  node4 is 5.00% too high".
-// With several pairs, everything after the prices is about the weakest one.
+// Everything after the prices is about the weakest pair, which is named if others did better.
 func (o *outcome) line(recorded, isStarting bool) string {
 	text := "no price"
 	if len(o.prices) > 0 {
@@ -98,7 +100,8 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	weakest := margin.Weakest(&o.Network, o.verdicts)
 	agreeing := o.Roster.Quorum + weakest.Failures
 	text += fmt.Sprintf("  %d of %d nodes agree", agreeing, agreeing+weakest.Excluded)
-	if len(o.pairs) > 1 && weakest.Excluded > 0 {
+	v := o.verdicts[slices.IndexFunc(o.verdicts, func(v *agreement.Verdict) bool { return v.Pair == weakest.Pair })]
+	if slices.ContainsFunc(o.verdicts, func(other *agreement.Verdict) bool { return other.Agreeing != v.Agreeing }) {
 		text += " on " + string(weakest.Pair)
 	}
 	if weakest.Failures < 0 {
@@ -106,7 +109,7 @@ func (o *outcome) line(recorded, isStarting bool) string {
 	} else {
 		text += fmt.Sprintf(", safety margin %d", weakest.Failures)
 	}
-	culprits := slices.Concat(o.faultyNodes(o.verdicts[slices.Index(o.pairs, weakest.Pair)]), o.faultySources())
+	culprits := slices.Concat(o.faultyNodes(v), o.faultySources())
 	slices.Sort(culprits)
 	return strings.TrimSpace(text + "  " + joinFirst(culprits, ", "))
 }

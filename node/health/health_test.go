@@ -409,7 +409,7 @@ func TestQuorumReached(t *testing.T) {
 					t.Errorf("%s, after %d minutes: %+v", name, minute+1, c)
 				}
 			}
-			want := "no price signed for 3 rounds: the cause for BTC-USD"
+			want := "no price signed for 3 rounds: for example, the cause for BTC-USD"
 			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != want {
 				t.Errorf("%s: %+v", name, c)
 			}

@@ -166,7 +166,9 @@ func checkQuorumReached(s *Snapshot) result {
 		v = failing("no price signed for %s", missed)
 	}
 	if s.Explain != nil {
-		if cause := s.Explain(behind[0]); cause != "" {
+		if cause := s.Explain(behind[0]); cause != "" && len(behind) > 1 {
+			v.detail += ": for example, " + cause
+		} else if cause != "" {
 			v.detail += ": " + cause
 		}
 	}
@@ -187,7 +189,7 @@ func (s *Snapshot) firstMissed(last consensus.Round) consensus.Round {
 func checkMargin(s *Snapshot) result {
 	v := checkProblems(members.Outlier, members.Absent)(s)
 	switch margin := s.Network.Margin; {
-	case margin == nil:
+	case margin == nil || margin.Failures < 0: // quorum_reached reports that
 	case v.state == OK:
 		v.detail = margin.Text
 	default:

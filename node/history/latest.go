@@ -184,7 +184,7 @@ func (h *History) describePrice(attempts []*attempt, v *agreement.Verdict, runni
 	if a := firstCertified(attempts, pair); a != nil {
 		return h.describeCertified(a, v)
 	}
-	if q := lastQuiet(attempts, pair); q != nil {
+	if q := v.Quiet; q != nil {
 		threshold := global.Percent(h.policy.Threshold(pair), -1)
 		signedAt := input.FormatClock(q.Last.Round.Start())
 		reason := fmt.Sprintf("within %s of the last signed price (%s at %s)", threshold, q.Last.Price, signedAt)
@@ -221,18 +221,6 @@ func (h *History) describeCertified(a *attempt, v *agreement.Verdict) Price {
 		StoredBy:  storedBy,
 		Verdict:   v,
 	}
-}
-
-// lastQuiet returns the pair's entry from the last attempt that found no update necessary, or nil.
-func lastQuiet(attempts []*attempt, pair price.Pair) *consensus.Quiet {
-	for _, a := range slices.Backward(attempts) {
-		for i := range a.state.Quiet {
-			if a.state.Quiet[i].Pair == pair {
-				return &a.state.Quiet[i]
-			}
-		}
-	}
-	return nil
 }
 
 // whyMissing describes the first step at which an attempt failed for a pair.

@@ -36,7 +36,7 @@ type Attempt struct {
 	Observations []Observation  `json:"observations"` // sorted by observer
 	Proposals    []Proposal     `json:"proposals"`    // in arrival order
 
-	Verdicts []agreement.Verdict `json:"-"` // parallel to Round.Prices
+	Verdicts []agreement.Verdict `json:"-"` // of the pairs that were still open, sorted
 }
 
 // Observation holds the prices that one node observed.
@@ -157,10 +157,11 @@ func (h *History) describeRound(attempts []*attempt, only price.Pair, now time.T
 		pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool { return pair != only })
 	}
 	var described []Attempt
-	best := make([]agreement.Verdict, len(pairs))
+	best, each := h.judgeRound(attempts, pairs, now)
 	for i, a := range attempts {
-		described = append(described, h.describeAttempt(a, only, h.judge(a, pairs, now)))
-		keepBest(best, described[i].Verdicts)
+		if i == 0 || only == "" || len(each[i]) > 0 { // otherwise the attempt was for other pairs
+			described = append(described, h.describeAttempt(a, only, each[i]))
+		}
 	}
 	prices := make([]Price, len(pairs))
 	for i := range prices {
@@ -223,10 +224,8 @@ func describeObservation(o *consensus.Observation, only price.Pair, verdicts []a
 		if only != "" && pair != only {
 			continue
 		}
-		for len(verdicts) > 0 && verdicts[0].Pair < pair { // both are sorted
-			verdicts = verdicts[1:]
-		}
-		far := len(verdicts) > 0 && verdicts[0].Pair == pair && verdicts[0].Of(o.Observer).Stance == agreement.Outlier
+		v := agreement.Find(verdicts, pair)
+		far := v != nil && v.Of(o.Observer).Stance == agreement.Outlier
 		prices = append(prices, ObservedPrice{Pair: pair, Price: o.Prices[i], Far: far})
 	}
 	return Observation{Observer: o.Observer, ObservedTime: consensus.Time{Time: o.ObservedAt}, Prices: prices}

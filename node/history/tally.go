@@ -24,8 +24,6 @@ type tally struct {
 	observers map[signing.Address]bool // at most maxObservers
 	compared  bool                     // an attempt that this node observed in produced a result
 	included  bool                     // that result included this node's observation
-	observed  [][]price.Pair           // the sorted pairs of each of this node's observations
-	outliers  []price.Pair             // settled pairs for which this node's price was an outlier
 }
 
 // addToTally adds a finished attempt to its round's tally.
@@ -37,11 +35,9 @@ func (h *History) addToTally(a *attempt) {
 			t.observers[o.Observer] = true
 		}
 	}
-	own := h.ownObservation(a.state.Observations)
-	if own == nil {
+	if h.ownObservation(a.state.Observations) == nil {
 		return
 	}
-	t.observed = append(t.observed, own.Pairs)
 	for _, c := range a.certificates {
 		t.compared = true
 		// In an open network, a report may not have room for every observation.
@@ -55,11 +51,15 @@ func (h *History) addToTally(a *attempt) {
 		t.compared, t.included = true, true
 	}
 	for i := range t.verdicts {
-		if v := &t.verdicts[i]; v.Attempt == a.Attempt && v.Settled() && v.Of(h.self).Stance == agreement.Outlier {
-			t.outliers = append(t.outliers, v.Pair)
+		if v := &t.verdicts[i]; v.Attempt == a.Attempt && h.isOutvoted(v) {
 			h.disagreements++
 		}
 	}
+}
+
+// isOutvoted reports whether a quorum settled a pair while this node was an outlier.
+func (h *History) isOutvoted(v *agreement.Verdict) bool {
+	return v.Agreeing < v.Priced && v.Settled() && v.Of(h.self).Stance == agreement.Outlier
 }
 
 // isNewMember reports whether this node joined within the tally window. A proposer that received the new
@@ -146,7 +146,7 @@ func (h *History) Own() Own {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	own := Own{Disagreements: h.disagreements}
-	outliers := map[price.Pair]int{}
+	outliers := make([]int, len(h.policy.Pairs))
 	for _, t := range h.tallies {
 		own.Included = t.included
 		if !t.compared {
@@ -156,29 +156,25 @@ func (h *History) Own() Own {
 		if !t.included {
 			own.Missing++
 		}
-		for _, pair := range t.outliers {
-			outliers[pair]++
+		for i := range t.verdicts {
+			if h.isOutvoted(&t.verdicts[i]) {
+				outliers[i]++
+			}
 		}
 	}
-	for pair, rounds := range outliers {
-		if 2*rounds > own.Rounds || (rounds >= minOutlierRounds && 2*rounds > h.comparedRounds(pair)) {
-			own.Far = append(own.Far, pair)
+	for i, rounds := range outliers {
+		if 2*rounds > own.Rounds || (rounds >= minOutlierRounds && 2*rounds > h.comparedRounds(i)) {
+			own.Far = append(own.Far, h.policy.Pairs[i])
 		}
 	}
-	slices.Sort(own.Far)
 	return own
 }
 
-// comparedRounds returns the number of tallied rounds with a result in which this node observed pair. That
-// can be fewer than all, because an overloaded node rotates through its pairs.
-func (h *History) comparedRounds(pair price.Pair) int {
-	hasPair := func(pairs []price.Pair) bool {
-		_, found := slices.BinarySearch(pairs, pair)
-		return found
-	}
-	rounds := 0
+// comparedRounds returns the number of tallied rounds with a result in which this node observed the pair at a
+// position in GP_PAIRS. That can be fewer than all, because an overloaded node rotates through its pairs.
+func (h *History) comparedRounds(position int) (rounds int) {
 	for _, t := range h.tallies {
-		if t.compared && slices.ContainsFunc(t.observed, hasPair) {
+		if t.compared && !t.verdicts[position].Of(h.self).Price.IsZero() {
 			rounds++
 		}
 	}

@@ -28,43 +28,64 @@ func (h *History) Verdicts(live []consensus.AttemptState, now time.Time) (window
 	for age := maxTallies; age >= 0; age-- {
 		round := h.policy.RoundAt(now.Add(-time.Duration(age) * h.policy.Interval))
 		isLive := slices.ContainsFunc(live, func(s consensus.AttemptState) bool { return s.Round == round })
-		switch t, attempts := h.tallyOf(round), inRound(recent, round); {
+		switch t := h.tallyOf(round); {
 		case round < h.began && age > 0:
 		case t != nil && !isLive:
 			window = append(window, t.verdicts)
 		default:
-			window = append(window, h.judgeRound(round, attempts, now))
+			window = append(window, h.judgeAllPairs(round, recent, now))
 		}
 	}
 	return window
 }
 
-// judgeRound returns a round's verdict for each pair in GP_PAIRS.
-func (h *History) judgeRound(round consensus.Round, attempts []*attempt, now time.Time) []agreement.Verdict {
-	if len(attempts) == 0 {
+// judgeAllPairs returns a round's verdicts for GP_PAIRS, even if none of the attempts belongs to it.
+func (h *History) judgeAllPairs(round consensus.Round, attempts []*attempt, now time.Time) []agreement.Verdict {
+	if attempts = inRound(attempts, round); len(attempts) == 0 {
 		attempts = []*attempt{{Attempt: consensus.Attempt{Round: round}}}
 	}
-	best := h.judge(attempts[0], h.policy.Pairs, now)
-	for _, a := range attempts[1:] {
-		keepBest(best, h.judge(a, h.policy.Pairs, now))
-	}
+	best, _ := h.judgeRound(attempts, h.policy.Pairs, now)
 	return best
 }
 
-// keepBest replaces each verdict in best with that of a later attempt, unless that says less about the pair.
-func keepBest(best, later []agreement.Verdict) {
-	for i := range best {
-		if !best[i].Signed && weight(&later[i]) >= weight(&best[i]) {
-			best[i] = later[i]
-		}
+// judgeRound returns a round's verdict for each of the sorted pairs: that of the attempt that signed the pair or
+// found it not due, or else of the latest one that says most about it. It also returns each attempt's own verdicts,
+// which cover the pairs that were still open.
+func (h *History) judgeRound(
+	attempts []*attempt, pairs []price.Pair, now time.Time,
+) (best []agreement.Verdict, each [][]agreement.Verdict) {
+	// A first round that was settled before the other members had started says nothing about them.
+	hasResult := func(a *attempt) bool { return len(a.certificates) > 0 || len(a.state.Quiet) > 0 }
+	isFirst := attempts[0].Round == h.began && slices.ContainsFunc(attempts, hasResult)
+
+	each = append(each, agreement.Judge(&h.policy, h.evidence(attempts[0], isFirst, now), pairs))
+	if len(attempts) == 1 {
+		return each[0], each
 	}
+	best = slices.Clone(each[0])
+	for _, a := range attempts[1:] {
+		var open []price.Pair
+		for i := range best {
+			if v := &best[i]; !v.Signed && (v.Quiet == nil || a.certificate(v.Pair) != nil) {
+				open = append(open, v.Pair)
+			}
+		}
+		later := agreement.Judge(&h.policy, h.evidence(a, isFirst, now), open)
+		for i := range later {
+			if earlier := agreement.Find(best, later[i].Pair); weight(&later[i]) >= weight(earlier) {
+				*earlier = later[i]
+			}
+		}
+		each = append(each, later)
+	}
+	return best, each
 }
 
 func weight(v *agreement.Verdict) int {
 	switch {
 	case v.Signed:
 		return 5
-	case v.Quiet: // this node doesn't observe the pair again
+	case v.Quiet != nil:
 		return 4
 	case v.Final:
 		return 2 + min(v.Priced, 1)
@@ -72,17 +93,20 @@ func weight(v *agreement.Verdict) int {
 	return min(v.Priced, 1)
 }
 
-// judge returns an attempt's verdict for each of the sorted pairs.
-func (h *History) judge(a *attempt, pairs []price.Pair, now time.Time) []agreement.Verdict {
-	e := agreement.Evidence{AttemptState: a.state, Certificates: a.certificates}
+// evidence returns what the node knows about an attempt. What it may have missed at startup is not held against
+// anyone, and neither is what is missing from the certificates that a History without a clock is given.
+func (h *History) evidence(a *attempt, isFirst bool, now time.Time) *agreement.Evidence {
+	e := &agreement.Evidence{AttemptState: a.state, Certificates: a.certificates}
 	e.Attempt, e.Observations = a.Attempt, a.observations()
+	if h.now == nil {
+		e.Complete = a.ended
+		return e
+	}
 	start, end, _ := h.policy.Times(a.Attempt)
-	// Observations that the node may have missed at startup say nothing about their senders. Neither does a first
-	// round that was settled before the other members had started.
-	isFirst := a.Round == h.began && (len(a.certificates) > 0 || len(a.state.Quiet) > 0)
-	isStarting := h.now != nil && (isFirst || start.Before(h.started.Add(connectTime)))
-	e.Complete = !isStarting && (a.ended || h.now != nil && now.After(end.Add(h.policy.ClockSkew+endDelay)))
-	return agreement.Judge(&h.policy, &e, pairs)
+	isStarting := isFirst || start.Before(h.started.Add(connectTime))
+	e.Running = isStarting || !a.ended && now.Before(end)
+	e.Complete = !isStarting && (a.ended || now.After(end.Add(h.policy.ClockSkew+endDelay)))
+	return e
 }
 
 // rejudge updates a round's tally, if it has one, after one of its attempts has changed.
@@ -95,5 +119,5 @@ func (h *History) rejudge(round consensus.Round) {
 	if h.now != nil {
 		now = h.now()
 	}
-	t.verdicts = h.judgeRound(round, inRound(h.attempts, round), now)
+	t.verdicts = h.judgeAllPairs(round, h.attempts, now)
 }

@@ -203,11 +203,11 @@ func TestClockOffsetOfLateConnection(t *testing.T) { //nolint:paralleltest // se
 			simulation.Pass(time.Second)
 			for _, peer := range n.Nodes[1:] {
 				for _, member := range peer.Network().Members {
-					if member.Address != first.Signer() || member.ClockOffset == nil {
+					if member.Address != first.Signer() || member.LastHeard.IsZero() {
 						continue
 					}
-					if offset = member.ClockOffset; *offset < -1000 {
-						n.T.Fatalf("the clock offset is %d ms, want about 0", *offset)
+					if offset = member.ClockOffset; offset == nil || *offset < -1000 {
+						n.T.Fatalf("got %+v, want a clock offset of about 0", member)
 					}
 				}
 			}
@@ -362,9 +362,76 @@ func TestParticipationCountsRoundsWithoutAPrice(t *testing.T) { //nolint:paralle
 		simulation.Pass(time.Minute + 5*time.Second)
 		n.Nodes[2].Stop()
 		n.Nodes[3].Stop()
-		simulation.Pass(14 * healthRound)
+		simulation.Pass(15*healthRound + 5*time.Second) // the last round is still open
 		if got := gauge(n, n.Nodes[0], "member_participation_ratio", n.Nodes[3].Signer().Short()); got != 2.0/16 {
 			t.Errorf("got a participation of %v after 14 missed rounds, want 2/16", got)
 		}
+	})
+}
+
+// An overloaded node observes a pair only in some rounds.
+func TestOutlierOfRotatingPairIsTold(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		honest := n.Feed
+		n.Feed = func(node int, round consensus.Round, pair price.Pair) string {
+			if node != 3 || pair != "ETH-USD" {
+				return honest(node, round, pair)
+			}
+			return map[bool]string{true: "3150"}[round/15%6 == 0]
+		}
+		n.StartAll()
+		simulation.Pass(4 * time.Minute)
+		wantCheck(n, n.Nodes[3], "own_prices", health.Warning, "outliers", "ETH-USD")
+	})
+}
+
+// Node 2 restores the quorum. Node 3 follows during the same attempt, too late to observe.
+func TestReturningMemberDoesNotLowerMargin(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		newQuotes(n)
+		n.Settings.FetchPriceInterval = 3 * time.Minute
+		n.StartAll()
+		simulation.Pass(100 * time.Second)
+		n.Nodes[2].Stop()
+		n.Nodes[3].Stop()
+		simulation.Pass(5*time.Minute + 22*time.Second)
+		wantMargin(n, -1)
+		n.Nodes[2].Start()
+		simulation.Pass(12 * time.Second)
+		n.Nodes[3].Start()
+		for range 50 {
+			simulation.Pass(time.Second)
+			if margin := n.Nodes[0].Network().Margin; margin.Failures < 0 {
+				t.Fatalf("got %+v although the price is signed, want at least 0", margin)
+			}
+		}
+	})
+}
+
+// The others have found that no price is due, so the restarted node observes alone.
+func TestRestartInQuietRoundBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		q := newQuotes(n)
+		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 3*time.Minute, 5_000
+		n.StartAll()
+		simulation.Pass(3*time.Minute + 40*time.Second)
+		q[0][1].Store(3150)
+		n.Nodes[0].Stop()
+		n.Nodes[0].Start()
+		simulation.Pass(100 * time.Second)
+		wantMargin(n, 1)
+	})
+}
+
+func TestFaultOnSeveralPairsIsNotPinnedOnOne(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		q := newQuotes(n)
+		q[3][0].Store(3150)
+		q[3][1].Store(3150)
+		n.StartAll()
+		simulation.Pass(100 * time.Second)
+		wantMargin(n, 0, "BTC-USD", "likewise for 1 other pair")
+		wantCheck(n, n.Nodes[0], "safety_margin", health.Warning, "BTC-USD", "likewise for 1 other pair")
 	})
 }

@@ -5,6 +5,7 @@ package agreement
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -35,6 +36,9 @@ type Vote struct {
 	Stance Stance
 }
 
+// IsMissing reports whether the member should have sent a price, but didn't.
+func (v Vote) IsMissing() bool { return v.Stance == Absent || v.Stance == NoPrice }
+
 // Verdict is the outcome of one attempt for one pair. It is immutable.
 type Verdict struct {
 	consensus.Attempt
@@ -47,8 +51,8 @@ type Verdict struct {
 	Quorum   int
 	Groups   [][]Vote           // if there is no median: the votes with similar prices, lowest first
 	Signers  []consensus.Signed // of the pair's best supported report, unless Signed
+	Quiet    *consensus.Quiet   // set if the price was not due (GP_DEVIATIONTHRESHOLD)
 	Signed   bool               // the attempt has a certificate for the pair
-	Quiet    bool               // the price was not due (GP_DEVIATIONTHRESHOLD)
 	Final    bool               // no further message can change the verdict
 	Open     bool               // anyone may observe, so Votes lists only those who did
 }
@@ -57,7 +61,8 @@ type Verdict struct {
 type Evidence struct {
 	consensus.AttemptState
 	Certificates []*consensus.Certificate
-	Complete     bool // the attempt is over, and the node was listening throughout
+	Running      bool // observations are still expected
+	Complete     bool // the node listened for as long as observations were accepted
 }
 
 // Judge returns the verdict for each of the pairs, which must be sorted.
@@ -86,7 +91,7 @@ func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict 
 			v.Votes[i] = e.vote(members[i], o, &next[i], pair)
 		}
 		e.addOutcome(v)
-		v.decide(policy.MaxDeviation)
+		v.decide(policy.MaxDeviation, e.Running && !hasAll)
 		v.Final = e.Complete || hasAll && (v.Signed || v.Agreeing < quorum)
 	}
 	return verdicts
@@ -116,9 +121,10 @@ func (e *Evidence) addOutcome(v *Verdict) {
 			return
 		}
 	}
-	_, v.Quiet = slices.BinarySearchFunc(e.Quiet, v.Pair, func(q consensus.Quiet, pair price.Pair) int {
-		return cmp.Compare(q.Pair, pair)
-	})
+	byPair := func(q consensus.Quiet, pair price.Pair) int { return cmp.Compare(q.Pair, pair) }
+	if i, found := slices.BinarySearchFunc(e.Quiet, v.Pair, byPair); found {
+		v.Quiet = &e.Quiet[i]
+	}
 	for _, p := range e.Proposals {
 		if len(p.Signed) > len(v.Signers) && p.Answer(v.Pair) != nil {
 			v.Signers = p.Signed
@@ -126,15 +132,12 @@ func (e *Evidence) addOutcome(v *Verdict) {
 	}
 }
 
-// decide compares the prices. limit is GP_MAXDEVIATION in ppm.
-func (v *Verdict) decide(limit uint64) {
+// decide compares the prices. limit is GP_MAXDEVIATION in ppm, and mayChange is set if more prices are expected.
+func (v *Verdict) decide(limit uint64, mayChange bool) {
 	prices := make([]price.Price, 0, consensus.MaxSigners)
-	pending := 0
 	for _, vote := range v.Votes {
 		if !vote.Price.IsZero() {
 			prices = append(prices, vote.Price)
-		} else if vote.Stance == Pending {
-			pending++
 		}
 	}
 	v.Priced = len(prices)
@@ -149,8 +152,10 @@ func (v *Verdict) decide(limit uint64) {
 			vote.Stance = Outlier
 		}
 	}
-	// Pending members count against the majority, because faulty ones may simply have been faster.
-	if !v.Signed && v.Agreeing < v.Quorum && 2*v.Agreeing <= v.Priced+pending {
+	// Short of a quorum, a median needs more than half of the members, so that faulty ones can't set it just by being
+	// the fastest or the best connected. Half will do if fewer disagree and the rest have stayed silent.
+	hasMajority := 2*v.Agreeing > len(v.Votes) || 2*v.Agreeing == len(v.Votes) && v.Priced < len(v.Votes) && !mayChange
+	if !v.Signed && v.Agreeing < v.Quorum && !hasMajority {
 		v.dispute(limit)
 	}
 }
@@ -175,8 +180,17 @@ func (v *Verdict) dispute(limit uint64) {
 	}
 }
 
+// Find returns a pair's verdict from a list that is sorted by pair, or nil.
+func Find(verdicts []Verdict, pair price.Pair) *Verdict {
+	i := sort.Search(len(verdicts), func(i int) bool { return verdicts[i].Pair >= pair })
+	if i == len(verdicts) || verdicts[i].Pair != pair {
+		return nil
+	}
+	return &verdicts[i]
+}
+
 // Settled reports whether a quorum signed the price, or agreed that none was due.
-func (v *Verdict) Settled() bool { return v.Signed || v.Quiet && v.Agreeing >= v.Quorum }
+func (v *Verdict) Settled() bool { return v.Signed || v.Quiet != nil && v.Agreeing >= v.Quorum }
 
 // Of returns a member's vote.
 func (v *Verdict) Of(member signing.Address) Vote {

@@ -18,7 +18,7 @@ import (
 func judge(t *testing.T, quorum int, complete bool, prices ...string) *agreement.Verdict {
 	t.Helper()
 	policy := consensus.Policy{Interval: time.Minute, Quorum: quorum, MaxDeviation: 10_000}
-	e := agreement.Evidence{Complete: complete}
+	e := agreement.Evidence{Running: !complete, Complete: complete}
 	for i, text := range prices {
 		o := &consensus.Observation{Observer: signing.Address{byte(i + 1)}, Pairs: []price.Pair{"BTC-USD", "ETH-USD"}}
 		policy.Roster = append(policy.Roster, o.Observer)
@@ -52,7 +52,8 @@ func TestJudgeNamesOutliersOnlyAgainstAMajority(t *testing.T) {
 		{"100 100 95 95", false, "???? 2 agree on 0, final, tie"},
 		{"100 100 105 105", true, "???? 2 agree on 0, final, tie"},
 		{"90 95 100 100", true, "???? 2 agree on 0, final, tie"},
-		{"100 - 95 95", false, "?p?? 2 agree on 0"}, // the faulty members were faster
+		{"100 - 95 95", false, "?p?? 2 agree on 0"},                     // the faulty members were faster
+		{"- - - - 100 95 95", true, "----??? 2 agree on 0, final, tie"}, // cut off together with the faulty members
 		{"- - - -", true, "---- 0 agree on 0, final"},
 	} {
 		v := judge(t, 3, test.complete, strings.Fields(test.prices)...)
@@ -81,7 +82,7 @@ func TestTieNamesBothGroups(t *testing.T) {
 	}
 }
 
-// Faulty members send any price or nothing. While the attempt lasts, honest observations may be on their way.
+// Faulty members send any price or nothing. Honest observations may be on their way, or lost.
 func TestHonestMemberIsNoOutlierWithoutAFaultyMajority(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(55, 1))
@@ -92,7 +93,7 @@ func TestHonestMemberIsNoOutlierWithoutAFaultyMajority(t *testing.T) {
 			switch {
 			case i < faulty:
 				prices[i] = []string{"-", "0", "90", "90", "98", "102", "110", "110"}[random.IntN(8)]
-			case !complete && random.IntN(4) == 0:
+			case (!complete || 2*faulty < len(prices)) && random.IntN(4) == 0:
 				prices[i] = "-"
 			default:
 				prices[i] = fmt.Sprint("100.", random.IntN(5))

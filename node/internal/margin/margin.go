@@ -21,8 +21,8 @@ func ForPair(n *members.Network, pair price.Pair) *members.Network {
 	only := *n
 	only.Members, only.Verdicts = slices.Clone(n.Members), nil
 	for _, round := range n.Verdicts {
-		if i := slices.IndexFunc(round, func(v agreement.Verdict) bool { return v.Pair == pair }); i >= 0 {
-			only.Verdicts = append(only.Verdicts, round[i:i+1])
+		if v := agreement.Find(round, pair); v != nil {
+			only.Verdicts = append(only.Verdicts, []agreement.Verdict{*v})
 		}
 	}
 	Summarize(&only)
@@ -44,7 +44,8 @@ func Summarize(n *members.Network) {
 	addParticipation(n, current)
 }
 
-// Current returns each pair's latest conclusive verdict. Until there is one, it prefers one that has a median.
+// Current returns each pair's latest conclusive verdict, unless that is missing or failed and the pair has been
+// settled since.
 func Current(n *members.Network) (current []*agreement.Verdict) {
 	if len(n.Verdicts) == 0 {
 		return nil
@@ -53,12 +54,12 @@ func Current(n *members.Network) (current []*agreement.Verdict) {
 		var best *agreement.Verdict
 		for _, round := range slices.Backward(n.Verdicts) {
 			v := &round[pair]
-			if IsConclusive(n, v) {
+			isConclusive := IsConclusive(n, v)
+			if best == nil || isConclusive && v.Settled() || !best.Settled() && (isConclusive || v.Settled()) {
 				best = v
-				break
 			}
-			if best == nil || best.Median.IsZero() && !v.Median.IsZero() {
-				best = v
+			if isConclusive {
+				break
 			}
 		}
 		current = append(current, best)
@@ -75,15 +76,30 @@ func IsConclusive(n *members.Network, v *agreement.Verdict) bool {
 
 // Weakest returns the lowest safety margin of the verdicts, or nil if there are none.
 func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *members.Margin) {
+	var margin members.Margin
+	others := 0 // further pairs with the same margin
 	for i, v := range verdicts {
-		if i > 0 && isAlike(v, verdicts[i-1]) {
-			continue
+		if i == 0 || !isAlike(v, verdicts[i-1]) {
+			margin = assess(n, v)
 		}
-		if margin := assess(n, v); weakest == nil || margin.Failures < weakest.Failures {
-			weakest = &margin
+		if weakest == nil || margin.Failures < weakest.Failures {
+			weakest, others = new(margin), 0
+		} else if margin.Failures == weakest.Failures {
+			others++
 		}
 	}
+	if weakest != nil && weakest.Excluded > 0 {
+		weakest.Text += likewise(others)
+	}
 	return weakest
+}
+
+// likewise returns the ending for a sentence about one pair that is true of others too.
+func likewise(others int) string {
+	if others == 0 {
+		return ""
+	}
+	return ", and likewise for " + global.Plural(others, "other pair")
 }
 
 // isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
@@ -139,6 +155,9 @@ func assess(n *members.Network, v *agreement.Verdict) members.Margin {
 	}
 	if len(causes) > 0 {
 		details = append(details, health.Named(causes, ", "))
+	}
+	if count < quorum && isConclusive {
+		details = append(details, basis)
 	}
 	if len(details) > 0 {
 		text += " (" + strings.Join(details, "; ") + ")"

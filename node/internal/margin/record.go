@@ -14,32 +14,28 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-const participationRounds = 16
-
-// A fault is persistent if it shows in persistentRounds of the last recentRounds in which a pair had a median.
-// They need not be consecutive, so an intermittent fault is reported too.
 const (
+	participationRounds = 16
+	// A fault is persistent if it shows in persistentRounds of the last recentRounds that could have shown it.
+	// They need not be consecutive, so an intermittent fault is reported too.
 	persistentRounds = 3
 	recentRounds     = 6
 )
 
 // addParticipation counts the rounds in which each member had a price, and finds its largest current deviation.
 func addParticipation(n *members.Network, current []*agreement.Verdict) {
-	var distinct [][]*agreement.Verdict
-	for _, round := range n.Verdicts {
-		var verdicts []*agreement.Verdict
+	distinct := make([][]*agreement.Verdict, len(n.Verdicts))
+	for k, round := range n.Verdicts {
 		for i := range round {
-			if i == 0 || !isAlike(&round[i], &round[i-1]) {
-				verdicts = append(verdicts, &round[i])
+			if (i == 0 || !isAlike(&round[i], &round[i-1])) && IsConclusive(n, &round[i]) {
+				distinct[k] = append(distinct[k], &round[i])
 			}
 		}
-		distinct = append(distinct, verdicts)
 	}
 	for i := range n.Members {
-		m := &n.Members[i]
-		var p members.Participation
+		m, p := &n.Members[i], new(members.Participation)
 		for k := len(distinct) - 1; k >= 0 && p.Rounds < participationRounds; k-- {
-			countRound(&p, m, distinct[k])
+			countRound(p, m.Address, distinct[k])
 		}
 		for _, v := range current {
 			d := v.Deviation(v.Of(m.Address))
@@ -47,128 +43,127 @@ func addParticipation(n *members.Network, current []*agreement.Verdict) {
 				p.Deviation, p.Pair = d, v.Pair
 			}
 		}
-		if m.Participation = &p; p.Rounds == 0 {
-			m.Participation = nil
+		if m.Participation = nil; p.Rounds > 0 {
+			m.Participation = p
 		}
 	}
 }
 
-func countRound(p *members.Participation, m *members.Member, verdicts []*agreement.Verdict) {
-	var asked, observed, outlier int // each 0 or 1
-	for _, v := range verdicts {
-		switch vote := v.Of(m.Address); {
-		case vote.Stance == agreement.NotAsked, vote.Stance == agreement.Pending && m.Online():
-		case vote.Price.IsZero():
-			asked = 1
-		case vote.Stance == agreement.Outlier:
-			asked, observed, outlier = 1, 1, 1
-		default:
-			asked, observed = 1, 1
+func countRound(p *members.Participation, member signing.Address, verdicts []*agreement.Verdict) {
+	count := func(matches func(agreement.Vote) bool) int {
+		if slices.ContainsFunc(verdicts, func(v *agreement.Verdict) bool { return matches(v.Of(member)) }) {
+			return 1
 		}
+		return 0
 	}
-	p.Rounds += asked
-	p.Observed += observed
-	p.Outliers += outlier
+	p.Rounds += count(func(vote agreement.Vote) bool { return vote.Stance != agreement.NotAsked })
+	p.Observed += count(func(vote agreement.Vote) bool { return !vote.Price.IsZero() })
+	p.Outliers += count(func(vote agreement.Vote) bool { return vote.Stance == agreement.Outlier })
 }
 
-// Tracker reports members that are online, but persistently disagree or send no price. The zero value is ready
-// to use, and is safe for concurrent use.
+// Tracker reports other members that are online, but persistently disagree or send no price. The zero value is
+// ready to use, and is safe for concurrent use.
 type Tracker struct {
 	mu      sync.Mutex
 	offline map[signing.Address]time.Time // when each current member was last seen to be offline
 }
 
-// AddProblems adds the persistent faults in n.Verdicts to n.Problems, each for the member's worst pair.
+// AddProblems adds the persistent faults in n.Verdicts to n.Problems.
 func (t *Tracker) AddProblems(n *members.Network) {
-	offline := t.lastOffline(n)
-	worst := map[faultKey]fault{}
-	for pair := range n.Verdicts[0] {
-		for key, f := range recentFaults(n, pair, offline) {
-			if f.rounds > worst[key].rounds {
-				worst[key] = f
-			}
-		}
-	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	offline := make(map[signing.Address]time.Time, len(n.Members))
+	suspects := suspectPairs(n)
 	for _, m := range n.Members {
+		if last := t.offline[m.Address]; !last.After(n.Time.Time) { // the clock may have been set back
+			offline[m.Address] = last
+		}
+		if !m.Online() { // members_heard reports that
+			offline[m.Address] = n.Time.Time
+			continue
+		}
 		for _, kind := range []members.Kind{members.Outlier, members.Absent} {
-			f := worst[faultKey{m.Address, kind}]
-			if f.rounds < persistentRounds || !m.Online() || m.Address == n.Self { // own_prices covers this node
-				continue
+			faults := findFaults(suspects, m.Address, kind, persistentRounds, offline[m.Address])
+			if len(faults) > 0 && m.Address != n.Self { // own_prices and price cover this node
+				n.Problems = append(n.Problems, newProblem(n, m.Address, kind, faults))
 			}
-			text := fmt.Sprintf("is online, but this node received no %s price from it", f.last.Pair)
-			if kind == members.Outlier {
-				text = fmt.Sprintf("is an outlier (%s %s)", f.last.Pair, f.last.Fault(f.last.Of(m.Address)))
-			}
-			n.Problems = append(n.Problems, members.Problem{
-				Kind:    kind,
-				Members: []signing.Address{m.Address},
-				Text:    fmt.Sprintf("%s %s in %d of the last %d rounds", n.Names.Label(m.Address), text, f.rounds, f.of),
-				Since:   consensus.Time{Time: f.first.Start()},
-			})
 		}
 	}
+	t.offline = offline
 	slices.SortStableFunc(n.Problems, func(a, b members.Problem) int { return a.Since.Compare(b.Since.Time) })
 }
 
 // OwnOutliers returns the pairs for which this node is repeatedly an outlier. It finds out a round before the other
 // members report it.
 func OwnOutliers(n *members.Network) (pairs []price.Pair) {
-	for pair := range n.Verdicts[0] {
-		if f := recentFaults(n, pair, nil)[faultKey{n.Self, members.Outlier}]; f.rounds >= persistentRounds-1 {
-			pairs = append(pairs, f.last.Pair)
-		}
+	for _, f := range findFaults(suspectPairs(n), n.Self, members.Outlier, persistentRounds-1, time.Time{}) {
+		pairs = append(pairs, f.last.Pair)
 	}
 	return pairs
 }
 
-func (t *Tracker) lastOffline(n *members.Network) map[signing.Address]time.Time {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	offline := make(map[signing.Address]time.Time, len(n.Members))
-	for _, m := range n.Members {
-		if last := t.offline[m.Address]; !m.Online() {
-			offline[m.Address] = n.Time.Time
-		} else if !last.After(n.Time.Time) { // the clock may have been set back
-			offline[m.Address] = last
+// suspectPairs returns, for each pair that wasn't always unanimous, its verdicts that have a median, newest first.
+func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
+	var verdicts []*agreement.Verdict
+	for pair := range n.Verdicts[0] {
+		verdicts = verdicts[:0]
+		for _, round := range slices.Backward(n.Verdicts) {
+			if !round[pair].Median.IsZero() {
+				verdicts = append(verdicts, &round[pair])
+			}
+		}
+		if slices.ContainsFunc(verdicts, func(v *agreement.Verdict) bool { return v.Agreeing < len(v.Votes) }) {
+			suspects = append(suspects, slices.Clone(verdicts))
 		}
 	}
-	t.offline = offline
-	return offline
+	return suspects
 }
 
-type faultKey struct {
-	member signing.Address
-	kind   members.Kind
-}
-
-// fault describes how often a member failed in one way, for one pair.
+// fault describes how often a member failed for one pair.
 type fault struct {
-	rounds, of int
-	first      consensus.Round
-	last       *agreement.Verdict
+	rounds, of  int
+	first, last *agreement.Verdict
 }
 
-func recentFaults(n *members.Network, pair int, offline map[signing.Address]time.Time) map[faultKey]fault {
-	recent := make([]*agreement.Verdict, 0, recentRounds)
-	for _, round := range slices.Backward(n.Verdicts) {
-		if v := &round[pair]; !v.Median.IsZero() && len(recent) < recentRounds {
-			recent = append(recent, v)
-		}
-	}
-	faults := map[faultKey]fault{}
-	for _, v := range recent {
-		// If most members seem to have no price, the cause is more likely the pair or this node.
-		isAvailable := v.Settled() || 2*v.Priced > len(v.Votes)
-		for _, vote := range v.Votes {
-			key := faultKey{vote.Member, members.Outlier}
-			isMissing := vote.Stance == agreement.Absent || vote.Stance == agreement.NoPrice
-			if isMissing && isAvailable && v.Round.Start().After(offline[vote.Member]) {
-				key.kind = members.Absent
-			} else if vote.Stance != agreement.Outlier {
+// findFaults returns the pairs for which a member failed in at least minRounds recent rounds. Absence counts only
+// since it was last offline.
+func findFaults(
+	suspects [][]*agreement.Verdict, member signing.Address, kind members.Kind, minRounds int, offline time.Time,
+) (faults []fault) {
+	for _, verdicts := range suspects {
+		var f fault
+		for i := 0; i < len(verdicts) && f.of < recentRounds; i++ {
+			v := verdicts[i]
+			vote := v.Of(member)
+			failed := vote.Stance == agreement.Outlier
+			if kind == members.Absent {
+				failed = vote.IsMissing() && v.Round.Start().After(offline)
+			} else if vote.Price.IsZero() { // an overloaded node rotates through its pairs
 				continue
 			}
-			faults[key] = fault{faults[key].rounds + 1, len(recent), v.Round, cmp.Or(faults[key].last, v)}
+			if f.of++; failed {
+				f.rounds, f.first, f.last = f.rounds+1, v, cmp.Or(f.last, v)
+			}
+		}
+		if f.rounds >= minRounds {
+			faults = append(faults, f)
 		}
 	}
 	return faults
+}
+
+// newProblem describes the most frequent of a member's faults, and counts the others.
+func newProblem(n *members.Network, member signing.Address, kind members.Kind, faults []fault) members.Problem {
+	f := slices.MaxFunc(faults, func(a, b fault) int { return a.rounds - b.rounds })
+	text := fmt.Sprintf("is online, but this node received no %s price from it", f.last.Pair)
+	if kind == members.Outlier {
+		text = fmt.Sprintf("is an outlier (%s %s)", f.last.Pair, f.last.Fault(f.last.Of(member)))
+	}
+	return members.Problem{
+		Kind:    kind,
+		Members: []signing.Address{member},
+		Text: fmt.Sprintf("%s %s in %d of the last %d rounds%s",
+			n.Names.Label(member), text, f.rounds, f.of, likewise(len(faults)-1)),
+		Since: consensus.Time{Time: f.first.Round.Start()},
+	}
 }

@@ -205,7 +205,7 @@ func (s *status) writeHealth(b *strings.Builder) {
 	switch {
 	case !healthy:
 	case s.Network != nil && s.Network.Margin != nil && s.Network.Margin.Excluded > 0: // checks wait for it to persist
-		fmt.Fprintf(b, "\nDegraded: %s ok, but the safety margin is reduced\n", checks)
+		fmt.Fprintf(b, "\nDegraded: %s ok so far, but see the safety margin below\n", checks)
 	default:
 		fmt.Fprintf(b, "\nHealthy: %s ok\n", checks)
 	}
