@@ -189,7 +189,7 @@ func (s *Snapshot) firstMissed(last consensus.Round) consensus.Round {
 func checkMargin(s *Snapshot) result {
 	v := checkProblems(members.Outlier, members.Absent)(s)
 	switch margin := s.Network.Margin; {
-	case margin == nil || margin.Failures < 0: // quorum_reached reports that
+	case margin == nil:
 	case v.state == OK:
 		v.detail = margin.Text
 	default:

@@ -49,7 +49,7 @@ func (h *History) judgeAllPairs(round consensus.Round, attempts []*attempt, now 
 }
 
 // judgeRound returns a round's verdict for each of the sorted pairs: that of the attempt that signed the pair or
-// found it not due, or else of the latest one that says most about it. It also returns each attempt's own verdicts,
+// found it not due, or else of the latest one with the most prices. It also returns each attempt's own verdicts,
 // which cover the pairs that were still open.
 func (h *History) judgeRound(
 	attempts []*attempt, pairs []price.Pair, now time.Time,
@@ -72,7 +72,7 @@ func (h *History) judgeRound(
 		}
 		later := agreement.Judge(&h.policy, h.evidence(a, isFirst, now), open)
 		for i := range later {
-			if earlier := agreement.Find(best, later[i].Pair); weight(&later[i]) >= weight(earlier) {
+			if earlier := agreement.Find(best, later[i].Pair); supersedes(&later[i], earlier) {
 				*earlier = later[i]
 			}
 		}
@@ -81,16 +81,16 @@ func (h *History) judgeRound(
 	return best, each
 }
 
-func weight(v *agreement.Verdict) int {
+// supersedes reports whether a later attempt says at least as much about an open pair. It may not, because
+// members that found the price not due don't observe again.
+func supersedes(later, earlier *agreement.Verdict) bool {
 	switch {
-	case v.Signed:
-		return 5
-	case v.Quiet != nil:
-		return 4
-	case v.Final:
-		return 2 + min(v.Priced, 1)
+	case later.Signed || later.Quiet != nil:
+		return true
+	case later.Final != earlier.Final:
+		return later.Final
 	}
-	return min(v.Priced, 1)
+	return later.Priced >= earlier.Priced
 }
 
 // evidence returns what the node knows about an attempt. What it may have missed at startup is not held against

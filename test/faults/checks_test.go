@@ -431,7 +431,39 @@ func TestFaultOnSeveralPairsIsNotPinnedOnOne(t *testing.T) { //nolint:parallelte
 		q[3][1].Store(3150)
 		n.StartAll()
 		simulation.Pass(100 * time.Second)
-		wantMargin(n, 0, "BTC-USD", "likewise for 1 other pair")
+		wantMargin(n, 0, "BTC-USD", "the same for 1 other pair")
 		wantCheck(n, n.Nodes[0], "safety_margin", health.Warning, "BTC-USD", "likewise for 1 other pair")
+	})
+}
+
+// Nodes 0 and 1 find that no price is due, so only nodes 2 and 3 observe in a round's later attempts.
+func TestTieInQuietMarketBlamesNobody(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		q := newQuotes(n)
+		n.Settings.FetchPriceInterval, n.Settings.DeviationThreshold = 2*time.Minute, 5_000
+		n.StartAll()
+		simulation.Pass(3 * time.Minute)
+		q[2][1].Store(3150)
+		q[3][1].Store(3150)
+		simulation.Pass(8*time.Minute + 30*time.Second)
+		for _, member := range n.Nodes {
+			wantCheck(n, member, "safety_margin", health.OK, "no majority")
+		}
+	})
+}
+
+// While node 1 is down, the two faulty nodes outnumber node 0.
+func TestTieClearsEarlierOutlier(t *testing.T) { //nolint:paralleltest // see simulation.Run
+	simulation.Run(t, 4, func(n *simulation.Network) {
+		q := newQuotes(n)
+		n.StartAll()
+		simulation.Pass(65 * time.Second)
+		q[2][1].Store(3150)
+		q[3][1].Store(3150)
+		n.Nodes[1].Stop()
+		simulation.Pass(50 * time.Second)
+		n.Nodes[1].Start()
+		simulation.Pass(7 * healthRound)
+		wantCheck(n, n.Nodes[0], "own_prices", health.OK)
 	})
 }

@@ -88,18 +88,10 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 			others++
 		}
 	}
-	if weakest != nil && weakest.Excluded > 0 {
-		weakest.Text += likewise(others)
+	if others > 0 && weakest.Excluded > 0 {
+		weakest.Text += ", and the margin is the same for " + global.Plural(others, "other pair")
 	}
 	return weakest
-}
-
-// likewise returns the ending for a sentence about one pair that is true of others too.
-func likewise(others int) string {
-	if others == 0 {
-		return ""
-	}
-	return ", and likewise for " + global.Plural(others, "other pair")
 }
 
 // isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/members"
@@ -102,14 +103,14 @@ func OwnOutliers(n *members.Network) (pairs []price.Pair) {
 	return pairs
 }
 
-// suspectPairs returns, for each pair that wasn't always unanimous, its verdicts that have a median, newest first.
+// suspectPairs returns, for each pair that wasn't always unanimous, its verdicts with a median or a tie, newest first.
 func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
 	var verdicts []*agreement.Verdict
 	for pair := range n.Verdicts[0] {
 		verdicts = verdicts[:0]
 		for _, round := range slices.Backward(n.Verdicts) {
-			if !round[pair].Median.IsZero() {
-				verdicts = append(verdicts, &round[pair])
+			if v := &round[pair]; !v.Median.IsZero() || v.IsTie() {
+				verdicts = append(verdicts, v)
 			}
 		}
 		if slices.ContainsFunc(verdicts, func(v *agreement.Verdict) bool { return v.Agreeing < len(v.Votes) }) {
@@ -159,11 +160,10 @@ func newProblem(n *members.Network, member signing.Address, kind members.Kind, f
 	if kind == members.Outlier {
 		text = fmt.Sprintf("is an outlier (%s %s)", f.last.Pair, f.last.Fault(f.last.Of(member)))
 	}
-	return members.Problem{
-		Kind:    kind,
-		Members: []signing.Address{member},
-		Text: fmt.Sprintf("%s %s in %d of the last %d rounds%s",
-			n.Names.Label(member), text, f.rounds, f.of, likewise(len(faults)-1)),
-		Since: consensus.Time{Time: f.first.Round.Start()},
+	text = fmt.Sprintf("%s %s in %d of the last %d rounds", n.Names.Label(member), text, f.rounds, f.of)
+	if len(faults) > 1 {
+		text += ", and likewise for " + global.Plural(len(faults)-1, "other pair")
 	}
+	since := consensus.Time{Time: f.first.Round.Start()}
+	return members.Problem{Kind: kind, Members: []signing.Address{member}, Text: text, Since: since}
 }
