@@ -72,8 +72,10 @@ func (o *outcome) read(round consensus.Round, rounds []history.Round) bool {
 	if i < 0 {
 		return false
 	}
-	for k, pair := range o.pairs {
+	for k := range o.Verdicts[i] {
 		o.verdicts = append(o.verdicts, &o.Verdicts[i][k])
+	}
+	for _, pair := range o.pairs {
 		if v := agreement.Find(o.Verdicts[i], pair); v.Signed {
 			o.prices = append(o.prices, fmt.Sprintf("%s %s", pair, v.Median))
 		}

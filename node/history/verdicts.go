@@ -18,8 +18,8 @@ const (
 )
 
 // Verdicts returns the verdicts of the current round and up to 16 before it, oldest first, each with all of
-// GP_PAIRS. It includes rounds in which nobody observed, but none from before the node started. live holds the attempts in
-// progress, as returned by Engine.Attempts. The caller must not modify the result.
+// GP_PAIRS. It includes rounds in which nobody observed, but none from before the node started. live holds the
+// attempts in progress, as returned by Engine.Attempts. The caller must not modify the result.
 func (h *History) Verdicts(live []consensus.AttemptState, now time.Time) (window [][]agreement.Verdict) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
