@@ -103,6 +103,7 @@ func (h *History) removeCertificate(c *consensus.Certificate) {
 	for _, pair := range c.Pairs {
 		delete(a.stored, pair)
 	}
+	delete(h.decided, c.Round)
 	h.rejudge(c.Round)
 	h.trimMemory(a)
 }

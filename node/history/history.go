@@ -17,6 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global/price"
+	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
 // History is a node's record of recent rounds. It is safe for concurrent use.
@@ -39,6 +40,9 @@ type History struct {
 	started       time.Time // when the node started; zero without a clock
 	tallies       []*tally  // the most recent finished rounds; at most maxTallies
 	disagreements uint64    // this node's outlier prices since startup
+
+	// decided holds the verdicts that can't change of rounds that are still live, so that they are judged only once.
+	decided map[consensus.Round][]agreement.Verdict
 
 	sources sourceTrackers
 }

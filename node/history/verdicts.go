@@ -25,6 +25,7 @@ func (h *History) Verdicts(live []consensus.AttemptState, now time.Time) (window
 	defer h.mu.Unlock()
 	h.forgetFutureAttempts()
 	recent := h.attemptsWith(live, h.policy.RoundAt(now.Add(-maxTallies*h.policy.Interval)))
+	decided := map[consensus.Round][]agreement.Verdict{}
 	for age := maxTallies; age >= 0; age-- {
 		round := h.policy.RoundAt(now.Add(-time.Duration(age) * h.policy.Interval))
 		isLive := slices.ContainsFunc(live, func(s consensus.AttemptState) bool { return s.Round == round })
@@ -33,14 +34,22 @@ func (h *History) Verdicts(live []consensus.AttemptState, now time.Time) (window
 		case t != nil && !isLive:
 			window = append(window, t.verdicts)
 		default:
-			window = append(window, h.judgeAllPairs(round, recent, now))
+			verdicts := h.judgeAllPairs(round, recent, now)
+			if !slices.ContainsFunc(verdicts, func(v agreement.Verdict) bool { return !v.Signed || !v.Final }) {
+				decided[round] = verdicts
+			}
+			window = append(window, verdicts)
 		}
 	}
+	h.decided = decided
 	return window
 }
 
 // judgeAllPairs returns a round's verdicts for GP_PAIRS, even if none of the attempts belongs to it.
 func (h *History) judgeAllPairs(round consensus.Round, attempts []*attempt, now time.Time) []agreement.Verdict {
+	if verdicts, isDecided := h.decided[round]; isDecided {
+		return verdicts
+	}
 	if attempts = inRound(attempts, round); len(attempts) == 0 {
 		attempts = []*attempt{{Attempt: consensus.Attempt{Round: round}}}
 	}

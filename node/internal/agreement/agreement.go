@@ -83,21 +83,23 @@ func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict 
 	quorum := policy.In(e.Round).Quorum
 
 	verdicts := make([]Verdict, len(pairs))
+	votes := make([]Vote, len(pairs)*len(members))
 	next := make([]int, len(members)) // for each observation, an index into its pairs
+	nextSigned := make([]int, len(e.Certificates))
 	for k, pair := range pairs {
 		v := &verdicts[k]
-		*v = Verdict{Attempt: e.Attempt, Pair: pair, Quorum: quorum, Open: policy.Open(), Votes: make([]Vote, len(members))}
+		*v = Verdict{Attempt: e.Attempt, Pair: pair, Quorum: quorum, Open: policy.Open(), Votes: votes[k*len(members):][:len(members)]}
 		for i, o := range observations {
 			v.Votes[i] = e.vote(members[i], o, &next[i], pair)
 		}
-		e.addOutcome(v)
+		e.addOutcome(v, nextSigned)
 		v.decide(policy.MaxDeviation, e.Running && !hasAll)
 		v.Final = e.Complete || hasAll && (v.Signed || v.Agreeing < quorum)
 	}
 	return verdicts
 }
 
-// vote reads a member's price from its observation o, which may be nil. It advances next to the pair.
+// vote reads a member's price from its observation o, which may be nil. next is its position for seek.
 func (e *Evidence) vote(member signing.Address, o *consensus.Observation, next *int, pair price.Pair) Vote {
 	switch {
 	case o == nil && e.Complete:
@@ -105,19 +107,35 @@ func (e *Evidence) vote(member signing.Address, o *consensus.Observation, next *
 	case o == nil:
 		return Vote{Member: member, Stance: Pending}
 	}
-	for ; *next < len(o.Pairs) && o.Pairs[*next] <= pair; *next++ {
-		if o.Pairs[*next] == pair {
-			return Vote{Member: member, Stance: Disputed, Price: o.Prices[*next]} // until decide finds a median
-		}
+	if seek(o.Pairs, next, pair) {
+		return Vote{Member: member, Stance: Disputed, Price: o.Prices[*next-1]} // until decide finds a median
 	}
 	return Vote{Member: member, Stance: NoPrice}
 }
 
+// seek reports whether a sorted list has the pair, and advances next past it. Looking up pairs in order this way
+// is several times faster than searching for each.
+func seek(list []price.Pair, next *int, pair price.Pair) bool {
+	for ; *next < len(list); *next++ {
+		if list[*next] == pair {
+			*next++
+			return true
+		} else if list[*next] > pair {
+			break
+		}
+	}
+	return false
+}
+
 // addOutcome records whether the pair was signed or needed no price, and otherwise who tried to sign it.
-func (e *Evidence) addOutcome(v *Verdict) {
-	for _, c := range e.Certificates {
-		if _, v.Signed = slices.BinarySearch(c.Pairs, v.Pair); v.Signed {
-			v.Median = c.Answer(v.Pair).Price
+func (e *Evidence) addOutcome(v *Verdict, next []int) {
+	for i, c := range e.Certificates {
+		if v.Signed = seek(c.Pairs, &next[i], v.Pair); v.Signed {
+			answer := &c.Answers[next[i]-1]
+			if len(c.Pairs) < len(c.Answers) { // an earlier certificate covered some of the report's pairs
+				answer = c.Answer(v.Pair)
+			}
+			v.Median = answer.Price
 			return
 		}
 	}

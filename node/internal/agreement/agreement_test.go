@@ -106,3 +106,28 @@ func TestHonestMemberIsNoOutlierWithoutAFaultyMajority(t *testing.T) {
 		}
 	}
 }
+
+// The second certificate's report also has a pair that the first one had already closed.
+func TestJudgeUsesEachPairsSignedPrice(t *testing.T) {
+	t.Parallel()
+	certificate := func(first int, reported []price.Pair, closed ...price.Pair) *consensus.Certificate {
+		c := &consensus.Certificate{Report: &consensus.Report{}, Pairs: closed}
+		for i, pair := range reported {
+			p, _ := price.Parse(fmt.Sprint(first + i))
+			c.Answers = append(c.Answers, consensus.Answer{Pair: pair, Price: p})
+		}
+		return c
+	}
+	e := agreement.Evidence{Certificates: []*consensus.Certificate{
+		certificate(10, []price.Pair{"A-USD", "C-USD"}, "A-USD", "C-USD"),
+		certificate(20, []price.Pair{"A-USD", "B-USD", "E-USD"}, "B-USD", "E-USD"),
+	}}
+	var got []string
+	policy := consensus.Policy{Interval: time.Minute, Quorum: 1}
+	for _, v := range agreement.Judge(&policy, &e, []price.Pair{"B-USD", "C-USD", "D-USD", "E-USD"}) {
+		got = append(got, v.Median.String())
+	}
+	if want := "21 11 0 22"; strings.Join(got, " ") != want {
+		t.Errorf("got the medians %v, want %s", got, want)
+	}
+}

@@ -103,17 +103,20 @@ func OwnOutliers(n *members.Network) (pairs []price.Pair) {
 	return pairs
 }
 
-// suspectPairs returns, for each pair that wasn't always unanimous, its verdicts with a median or a tie, newest first.
+// suspectPairs returns, for each pair that repeatedly wasn't unanimous, its verdicts with a median or a tie,
+// newest first.
 func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
 	var verdicts []*agreement.Verdict
 	for pair := range n.Verdicts[0] {
 		verdicts = verdicts[:0]
+		divided := 0
 		for _, round := range slices.Backward(n.Verdicts) {
 			if v := &round[pair]; !v.Median.IsZero() || v.IsTie() {
 				verdicts = append(verdicts, v)
+				divided += min(1, len(v.Votes)-v.Agreeing)
 			}
 		}
-		if slices.ContainsFunc(verdicts, func(v *agreement.Verdict) bool { return v.Agreeing < len(v.Votes) }) {
+		if divided > 1 {
 			suspects = append(suspects, slices.Clone(verdicts))
 		}
 	}
