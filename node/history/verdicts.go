@@ -35,7 +35,7 @@ func (h *History) Verdicts(live []consensus.AttemptState, now time.Time) (window
 			window = append(window, t.verdicts)
 		default:
 			verdicts := h.judgeAllPairs(round, recent, now)
-			if !slices.ContainsFunc(verdicts, func(v agreement.Verdict) bool { return !v.Signed || !v.Final }) {
+			if !slices.ContainsFunc(verdicts, mayChange) {
 				decided[round] = verdicts
 			}
 			window = append(window, verdicts)
@@ -43,6 +43,11 @@ func (h *History) Verdicts(live []consensus.AttemptState, now time.Time) (window
 	}
 	h.decided = decided
 	return window
+}
+
+// mayChange reports whether a certificate or a late observation could still alter a verdict.
+func mayChange(v agreement.Verdict) bool {
+	return !v.Signed || !v.Final || v.Open || v.Priced < len(v.Votes)
 }
 
 // judgeAllPairs returns a round's verdicts for GP_PAIRS, even if none of the attempts belongs to it.
