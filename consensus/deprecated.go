@@ -22,7 +22,7 @@ func (p *Policy) NewWant(from, until Round, have func(Round, price.Pair) bool) (
 	return p.NewWantByCertificates(from, until, certified)
 }
 
-// Lacks is LacksAny for a single pair.
+// Lacks calls LacksAny with a single pair.
 //
 // Deprecated: Use [Want.LacksAny].
 func (w *Want) Lacks(r Round, pair price.Pair) bool { return w.LacksAny(r, []price.Pair{pair}) }

@@ -23,7 +23,7 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 	certificate := network.Certify(t, writeRound, 1)
 	newcomer := storetest.NewNetwork(t, "write", 1, 1).Roster[0]
 	more := slices.SortedFunc(slices.Values(append([]signing.Address{newcomer}, network.Roster...)), signing.Address.Compare)
-	want, err := network.NewWant(writeRound, writeRound, func(consensus.Round, price.Pair) bool { return false }) //nolint:staticcheck // the deprecated form is shorter
+	want, err := network.NewWantByCertificates(writeRound, writeRound, func(func(consensus.Round, []price.Pair) bool) {})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,7 +43,8 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, err = journal.Keep(t.Context(), test.then, []*consensus.Certificate{certificate}) //nolint:staticcheck // the deprecated form is shorter
+		termOf := func(consensus.Round) store.Term { return test.then }
+		_, err = journal.KeepByRound(t.Context(), termOf, []*consensus.Certificate{certificate})
 		if err != nil {
 			t.Fatal(err)
 		}

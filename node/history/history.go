@@ -41,7 +41,7 @@ type History struct {
 	tallies       []*tally  // the most recent finished rounds; at most maxTallies
 	disagreements uint64    // this node's outlier prices since startup
 
-	// decided holds the verdicts that can't change of rounds that are still live, so that they are judged only once.
+	// decided caches the verdicts of live rounds that can no longer change, so that each is judged only once.
 	decided map[consensus.Round][]agreement.Verdict
 
 	sources sourceTrackers

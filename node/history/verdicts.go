@@ -107,8 +107,8 @@ func supersedes(later, earlier *agreement.Verdict) bool {
 	return later.Priced >= earlier.Priced
 }
 
-// evidence returns what the node knows about an attempt. What it may have missed at startup is not held against
-// anyone, and neither is what is missing from the certificates that a History without a clock is given.
+// evidence returns what the node knows about an attempt. It is never complete for an attempt during startup, or for
+// one that is known only from a stored certificate, because the node may have missed observations.
 func (h *History) evidence(a *attempt, isFirst bool, now time.Time) *agreement.Evidence {
 	e := &agreement.Evidence{AttemptState: a.state, Certificates: a.certificates}
 	e.Attempt, e.Observations = a.Attempt, a.observations()

@@ -31,7 +31,7 @@ type pageView struct {
 	round    string // its time of day
 	outliers []string
 	online   []string
-	margin   int // -1 stands for any negative margin
+	margin   int // any negative margin is read as -1
 	isTie    bool
 }
 

@@ -170,8 +170,9 @@ func (v *Verdict) decide(limit uint64, mayChange bool) {
 			vote.Stance = Outlier
 		}
 	}
-	// Short of a quorum, a median needs more than half of the members, so that faulty ones can't set it just by being
-	// the fastest or the best connected. Half will do if fewer disagree and the rest have stayed silent.
+	// Without a quorum, more than half of all members must agree on the median. Counting only the prices that
+	// arrived would let a few faulty members make an honest one an outlier. Exactly half is enough if some member
+	// has no price and none is still expected, as with two that agree, one outlier and one offline.
 	hasMajority := 2*v.Agreeing > len(v.Votes) || 2*v.Agreeing == len(v.Votes) && v.Priced < len(v.Votes) && !mayChange
 	if !v.Signed && v.Agreeing < v.Quorum && !hasMajority {
 		v.dispute(limit)

@@ -44,8 +44,8 @@ func Summarize(n *members.Network) {
 	addParticipation(n, current)
 }
 
-// Current returns each pair's latest conclusive verdict, unless that is missing or failed and the pair has been
-// settled since.
+// Current returns each pair's latest conclusive verdict. If that one has no quorum, or there is none, a newer
+// settled verdict is used instead, so that waiting for one member's observation doesn't look like an outage.
 func Current(n *members.Network) (current []*agreement.Verdict) {
 	if len(n.Verdicts) == 0 {
 		return nil

@@ -52,7 +52,8 @@ func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Durat
 			window = append(window, network.Certify(b, round, 3000, storetest.Pairs(pairs)...))
 		}
 		for i, w := range writers {
-			if _, err := w.Journal.Keep(b.Context(), network.Term(), window); err != nil { //nolint:staticcheck // the deprecated form is shorter
+			termOf := func(consensus.Round) store.Term { return network.Term() }
+			if _, err := w.Journal.KeepByRound(b.Context(), termOf, window); err != nil {
 				b.Fatal(err)
 			}
 			costs[i].server -= serverTime()

@@ -163,7 +163,8 @@ func (w *testWriter) announceStored(found, written []store.Outcome) {
 
 func (w *testWriter) keep(t *testing.T, list ...*consensus.Certificate) {
 	t.Helper()
-	if _, err := w.Journal.Keep(t.Context(), w.network.Term(), list); err != nil { //nolint:staticcheck // the deprecated form is shorter
+	termOf := func(consensus.Round) store.Term { return w.network.Term() }
+	if _, err := w.Journal.KeepByRound(t.Context(), termOf, list); err != nil {
 		t.Fatal(err)
 	}
 }
