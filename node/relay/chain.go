@@ -108,7 +108,7 @@ func (c *sharedChain) TransactionByHash(ctx context.Context, hash common.Hash) (
 
 // Receipt returns errors.ErrUnsupported if the Chain has no TransactionReceipt method.
 func (c *sharedChain) Receipt(ctx context.Context, hash common.Hash) (*sender.Receipt, error) {
-	if client, ok := c.chain.(*ethclient.Client); ok { // its TransactionReceipt would drop the data fee
+	if client, ok := c.chain.(*ethclient.Client); ok { // its TransactionReceipt would drop the rollup fees
 		var receipt *sender.Receipt
 		err := client.Client().CallContext(ctx, &receipt, "eth_getTransactionReceipt", hash)
 		return receipt, err

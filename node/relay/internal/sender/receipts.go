@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,19 +30,32 @@ const (
 	maxRevertPause   = 5 * time.Minute
 )
 
-// Receipt is a transaction's receipt, including the data fee that OP Stack rollups charge on top of gas.
+// Receipt is a transaction's receipt, including the fees that OP Stack rollups charge on top of gas.
 type Receipt struct {
 	types.Receipt
-	DataFee hexutil.Big // in wei
+	rollupFee big.Int // data fee plus operator fee, in wei
 }
 
 // UnmarshalJSON decodes the response to eth_getTransactionReceipt.
 func (r *Receipt) UnmarshalJSON(data []byte) error {
-	rollup := struct {
-		L1Fee *hexutil.Big `json:"l1Fee"`
-	}{&r.DataFee}
-	_ = json.Unmarshal(data, &rollup) // the receipt is usable without it
-	return r.Receipt.UnmarshalJSON(data)
+	var fields map[string]any
+	if err := errors.Join(r.Receipt.UnmarshalJSON(data), json.Unmarshal(data, &fields)); err != nil {
+		return err
+	}
+	quantity := func(name string) *big.Int { // zero if missing or invalid: the receipt is usable without it
+		text, _ := fields[name].(string)
+		value, _ := hexutil.DecodeBig(text)
+		return cmp.Or(value, new(big.Int))
+	}
+	fee := r.rollupFee.Mul(new(big.Int).SetUint64(r.GasUsed), quantity("operatorFeeScalar"))
+	// The Jovian upgrade changed the scalar's unit. It also added this field, which identifies its receipts.
+	if fields["daFootprintGasScalar"] != nil {
+		fee.Mul(fee, big.NewInt(100))
+	} else {
+		fee.Div(fee, big.NewInt(1_000_000))
+	}
+	fee.Add(fee, quantity("operatorFeeConstant")).Add(fee, quantity("l1Fee"))
+	return nil
 }
 
 // sentTx is a transaction that may have reached the mempool.
@@ -144,12 +158,12 @@ func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *Re
 }
 
 // costOf returns a transaction's cost in wei. So that one bad receipt can't use up the daily limit, gas counts
-// at most at what the transaction offered, and a data fee at most at a tenth of the limit.
+// at most at what the transaction offered, and rollup fees together at most at a tenth of the limit.
 func (s *Sender) costOf(tx *types.Transaction, r *Receipt) *big.Int {
 	gasPrice := r.EffectiveGasPrice
 	if gasPrice == nil {
 		gasPrice = tx.GasFeeCap()
 	}
 	gas := smaller(new(big.Int).Mul(gasPrice, new(big.Int).SetUint64(r.GasUsed)), tx.Cost())
-	return new(big.Int).Add(gas, smaller(r.DataFee.ToInt(), new(big.Int).Div(s.MaxSpend, big.NewInt(10))))
+	return new(big.Int).Add(gas, smaller(&r.rollupFee, new(big.Int).Div(s.MaxSpend, big.NewInt(10))))
 }
