@@ -5,6 +5,9 @@ import (
 	"maps"
 	"math"
 	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
 )
 
 // withReceiptFields adds fields to every receipt.
@@ -50,6 +53,60 @@ func TestSpendingIncludesOperatorFee(t *testing.T) {
 				w.deliver("3000", r)
 				if got := math.Round(r.gauge("spent") * 1e18); got != test.want {
 					w.t.Errorf("receipt with %v: got %.0f wei, want %.0f", test.fields, got, test.want)
+				}
+			})
+		})
+	}
+}
+
+// chargingGasLimit imitates Monad, whose receipts report the whole gas limit as used.
+func chargingGasLimit(other weather) weather {
+	return func(c *call) answer {
+		if c.Method != "eth_getTransactionReceipt" {
+			return other(c)
+		}
+		lookup := *c
+		lookup.Method = "eth_getTransactionByHash"
+		var tx struct{ Gas string }
+		_ = json.Unmarshal(lookup.pass().Result, &tx)
+		return withReceiptFields(map[string]any{"gasUsed": tx.Gas})(c)
+	}
+}
+
+// Another relay's transaction is mined between this relay's estimate and its transaction.
+func TestLostRaceIsNotOutOfGasWhenGasLimitIsCharged(t *testing.T) {
+	t.Parallel()
+	withEachContract(t, func(w *world) {
+		late := w.startIn(chargingGasLimit(on(sendMethod, slow(2*time.Second))))
+		w.deliver("3000", late, w.start(w.secondPayer))
+		w.expect("after both", "3000.00", 2)
+		if got := late.log.count(`reason="rejected by the contract: NothingNew"`); got != 1 {
+			w.t.Errorf("got %d reverts with NothingNew, want 1:\n%s", got, late.log)
+		}
+	})
+}
+
+func TestOutOfGasRaisesMargin(t *testing.T) {
+	t.Parallel()
+	withoutReplay := func(c *call) answer {
+		var message struct{ From common.Address }
+		if c.Method == "eth_call" && json.Unmarshal(c.Params[0], &message) == nil && message.From != (common.Address{}) {
+			return refuse("header not found")(c)
+		}
+		return estimateTimes(70)(c)
+	}
+	for name, rpc := range map[string]weather{
+		"gas limit is charged": chargingGasLimit(estimateTimes(70)),
+		"replay fails":         withoutReplay,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			with(t, newContract, func(w *world) {
+				r := w.startIn(rpc)
+				w.deliver("3000", r)
+				w.expect("with a low estimate", "3000.00", 2)
+				if got := r.log.count(`reason="out of gas"`); got != 1 {
+					w.t.Errorf("got %d out-of-gas reverts, want 1:\n%s", got, r.log)
 				}
 			})
 		})

@@ -144,15 +144,16 @@ func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *Re
 var errOutOfGas = errors.New("out of gas")
 
 // explainRevert replays the call at the transaction's block, because receipts don't include a revert reason.
+// The replay takes precedence over GasUsed, which some chains, such as Monad, always set to the gas limit.
 func (s *Sender) explainRevert(ctx context.Context, tx *types.Transaction, r *Receipt) error {
-	// When an inner call runs out of gas, 1/64 of the gas is left over (EIP-150).
-	if r.GasUsed >= tx.Gas()-tx.Gas()/64 {
-		return errOutOfGas
-	}
 	call := ethereum.CallMsg{From: s.payer(), To: tx.To(), Data: tx.Data()}
 	_, err := s.Chain.CallContract(ctx, call, r.BlockNumber)
 	if refusal, reverted := errors.AsType[contracts.Refusal](contracts.PlainError(err, s.RPC)); reverted {
 		return contracts.PlainError(refusal, s.RPC)
+	}
+	// When an inner call runs out of gas, 1/64 of the gas is left over (EIP-150).
+	if r.GasUsed >= tx.Gas()-tx.Gas()/64 {
+		return errOutOfGas
 	}
 	return errors.New("the RPC gave no reason")
 }
