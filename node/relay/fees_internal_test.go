@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"math"
+	"strconv"
 	"testing"
 	"time"
 
@@ -111,4 +112,37 @@ func TestOutOfGasRaisesMargin(t *testing.T) {
 			})
 		})
 	}
+}
+
+// One low estimate doubles the margin to 50%. All later estimates are 200,000 gas, which is enough.
+func TestGasMarginReturnsToInitialValue(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startIn(chargingGasLimit(estimateTimes(70)))
+		w.deliver("3000", r)
+		w.expect("with a low estimate", "3000.00", 2)
+		r.rpc.set(chargingGasLimit(on("eth_estimateGas", returning("0x30d40"))))
+		for i := range 30 {
+			w.deliver(strconv.Itoa(3100+100*i), r)
+		}
+		w.expect("with good estimates", "6000.00", 32)
+		sent := r.rpc.sent()
+		if got, want := sent[len(sent)-1].Gas(), uint64(250_000); got != want {
+			w.t.Errorf("got a gas limit of %d after 30 successes, want %d", got, want)
+		}
+	})
+}
+
+// If the margin fell as fast as it rises, every other transaction would run out of gas.
+func TestPersistentlyLowEstimatesRarelyRevert(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startIn(estimateTimes(70))
+		for i := range 30 {
+			w.deliver(strconv.Itoa(3000+100*i), r)
+		}
+		if got := r.log.count("transaction reverted"); got > 2 || w.latest("ETH-USD") != "5900.00" {
+			w.t.Errorf("got %d reverts and price %s, want at most 2 and 5900.00", got, w.latest("ETH-USD"))
+		}
+	})
 }

@@ -125,6 +125,7 @@ func (s *Sender) recordReceipt(ctx context.Context, tx *types.Transaction, r *Re
 	if r.Status == types.ReceiptStatusSuccessful {
 		s.lastRevert = ""
 		s.revertPause = 0
+		s.gasMargin = max(s.gasMargin-1, initialGasMargin)
 		return
 	}
 	reason := s.explainRevert(ctx, tx, r)

@@ -18,7 +18,8 @@ import (
 )
 
 // The gas limit exceeds the estimate by this percentage, because the state may change before the transaction
-// is mined. The margin doubles each time a transaction runs out of gas. Unused gas costs nothing.
+// is mined. The margin doubles each time a transaction runs out of gas. Some chains charge for unused gas,
+// so each success takes one point off again. A faster decrease would cause frequent reverts if estimates stay low.
 const (
 	initialGasMargin = 25
 	maxGasMargin     = 200
