@@ -333,6 +333,7 @@ func TestContractRefusesInput(t *testing.T) {
 		"deploy KEY FLAGS":                       {exitUsage, "(hidden"},
 		"deploy THREE FLAGS":                     {exitUsage, "pass --quorum"},
 		"deploy THREE,quorum=2 FLAGS --quorum 3": {exitUsage, "omit --quorum"},
+		"deploy THREE,quorum=2 FLAGS --quorum 2": {0, "quorum 2"},
 		"deploy THREE FLAGS --quorum 4":          {exitUsage, "lower the quorum"},
 		"deploy THREE FLAGS --quorum 1":          {exitFailure, "raise it to 2"},
 		"deploy THREE,ZERO FLAGS --quorum 3":     {exitFailure, "zero address"},

@@ -56,7 +56,7 @@ type contractNetwork struct {
 func (n *networkFlags) register(f *pflag.FlagSet) {
 	n.set = f
 	cli.TextFlag(f, &n.name, "network", "network `NAME` (the nodes' GP_NETWORK)")
-	cli.IntFlag(f, &n.quorum, "quorum", 0, "require `N` signatures; only for a roster with no quorum= line")
+	cli.IntFlag(f, &n.quorum, "quorum", 0, "require `N` signatures; only needed if the roster has no quorum= line")
 	cli.DurationFlag(f, &n.round, "interval", 0, "`DURATION` of a round (the nodes' GP_FETCHPRICEINTERVAL)")
 	cli.DurationFlag(f, &n.heartbeat, "heartbeat", 0,
 		"longest `DURATION` between updates (the nodes' GP_HEARTBEAT); only if they set GP_DEVIATIONTHRESHOLD")
@@ -95,8 +95,8 @@ func (n *networkFlags) readSource(source string, now time.Time) (org.Network, er
 	}
 	hasQuorum := len(members.QuorumLines()) > 0
 	switch {
-	case hasQuorum && n.quorum != 0:
-		return org.Network{}, errors.New("the roster already sets the quorum; omit --quorum")
+	case hasQuorum && n.quorum != 0 && n.quorum != members.At(now).Quorum:
+		return org.Network{}, fmt.Errorf("the roster sets a quorum of %d; omit --quorum", members.At(now).Quorum)
 	case !hasQuorum && n.quorum == 0:
 		return org.Network{}, errors.New(
 			"the roster does not set a quorum; pass --quorum with the nodes' GP_MINIMUMSIGNERCOUNT")
