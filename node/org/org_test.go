@@ -66,6 +66,17 @@ func TestQuorum(t *testing.T) {
 	}
 }
 
+// Readers assume a quorum of 3, and release 64e38eb can't read a quorum line.
+func TestRosterStatesQuorumUnlessItIsThree(t *testing.T) {
+	t.Parallel()
+	for nodes, want := range map[int][]string{3: nil, 4: nil, 5: {"quorum=4"}, 7: {"quorum=5"}} {
+		text := read(t, newOrg(t, nodes).Dir)["roster.txt"]
+		if got := regexp.MustCompile(`(?m)^quorum=.*`).FindAllString(text, -1); !slices.Equal(got, want) {
+			t.Errorf("%d nodes: got quorum lines %q, want %q", nodes, got, want)
+		}
+	}
+}
+
 // Nothing of two organisations of one name is the same: no secret, and no name of compose, by which volumes are found.
 func TestNothingShared(t *testing.T) {
 	t.Parallel()
