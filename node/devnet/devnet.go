@@ -4,6 +4,7 @@
 package devnet
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -24,6 +25,7 @@ import (
 	"github.com/multiformats/go-multiaddr"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/global"
@@ -296,7 +298,7 @@ func (d *devnet) start(ctx context.Context, g *errgroup.Group, server *api.Serve
 		d.printRounds(ctx, first)
 		return nil
 	})
-	return d.writeRoster() // only once the journals are locked: another devnet may be using the directory
+	return d.writeRoster(progress.started) // only once the journals are locked: another devnet may be using the directory
 }
 
 func nodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
@@ -340,8 +342,9 @@ func (d *devnet) parts() node.Parts {
 
 // writeRoster writes roster.txt for use with verify. It includes nodes from earlier runs, whose signatures
 // may still be in the database.
-func (d *devnet) writeRoster() error {
+func (d *devnet) writeRoster(started time.Time) error {
 	var b strings.Builder
+	b.WriteString(d.quorumLines(started))
 	for i := range MaxNodes {
 		key, err := signing.LoadKey(d.keyFile(i))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -357,6 +360,40 @@ func (d *devnet) writeRoster() error {
 		return fmt.Errorf("write roster: %w", err)
 	}
 	return nil
+}
+
+// quorumLines returns the roster's quorum lines for a run that began at started. Earlier rounds keep the quorum
+// from the previous roster. Either run may have signed the round in progress, so it gets the lower quorum.
+func (d *devnet) quorumLines(started time.Time) string {
+	const readersDefault = 3
+	quorum := roster.SafeQuorum(d.Nodes)
+	text, _ := os.ReadFile(d.rosterFile()) // a missing or invalid roster is replaced
+	earlier, err := roster.Parse(bytes.NewReader(text), readersDefault)
+	if err != nil {
+		earlier = roster.Plain(nil, quorum)
+	}
+	round := (&consensus.Policy{Interval: d.Interval}).RoundAt(started).Start()
+	dates := []time.Time{round, started.Truncate(time.Second).Add(time.Second)}
+	for _, period := range earlier.Periods()[1:] {
+		dates = append(dates, period.From)
+	}
+	slices.SortFunc(dates, time.Time.Compare)
+	last := earlier.At(time.Time{}).Quorum
+	lines := fmt.Sprintf("quorum=%d\n", last)
+	for _, date := range dates {
+		next := earlier.At(date).Quorum
+		if date.After(started) || (!date.Before(round) && quorum < next) {
+			next = quorum
+		}
+		if next != last {
+			lines += fmt.Sprintf("quorum=%d from=%s\n", next, global.RFC3339(date))
+		}
+		last = next
+	}
+	if lines == fmt.Sprintf("quorum=%d\n", readersDefault) { // release 64e38eb can't read a quorum line
+		return ""
+	}
+	return lines
 }
 
 // printSummary prints the totals, and the commands to list and verify the prices.
@@ -375,8 +412,7 @@ func (d *devnet) printSummary() {
 		fmt.Fprintln(d.Out, "First set GP_DATABASEURL to the URL you passed to --database. "+
 			"It is not shown here because it contains a password.")
 	}
-	quorum := roster.SafeQuorum(MinNodes) // earlier runs may have had fewer nodes
-	verify := fmt.Sprintf("%s verify --signers %s --quorum %d", d.Program, ShellWord(d.rosterFile()), quorum)
+	verify := fmt.Sprintf("%s verify --signers %s", d.Program, ShellWord(d.rosterFile()))
 	fmt.Fprintf(d.Out, "See them:     %s\n", show)
 	fmt.Fprintf(d.Out, "Verify them:  %s --all --json | %s\n", show, verify)
 }

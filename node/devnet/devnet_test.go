@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
@@ -138,7 +139,7 @@ Demo mode: replaying recorded prices from .*\.
 )+
 Signed \d+ prices?: \d+ stored, \d+ pending until the next run\.
 See them:     gp prices --network devnet --database sqlite:.*
-Verify them:  gp prices --network devnet .* --all --json \| gp verify --signers .*/roster\.txt --quorum 3
+Verify them:  gp prices --network devnet .* --all --json \| gp verify --signers .*/roster\.txt
 $`)
 	if !want.MatchString(out.String()) {
 		t.Errorf("it says\n%s", out)
@@ -167,6 +168,36 @@ func checkRows(t *testing.T, o devnet.Options) {
 	for i := range page.Rows {
 		if err := verifier.Verify(&page.Rows[i]); err != nil {
 			t.Errorf("row %s: %v", page.Rows[i].ID, err)
+		}
+	}
+}
+
+// After each restart, the roster must require the new quorum and still accept the prices of earlier runs.
+func TestRosterFollowsQuorumAcrossRestarts(t *testing.T) {
+	t.Parallel()
+	o, _ := options(t)
+	for _, nodes := range []int{5, 3, 5} {
+		out := new(output)
+		o.Nodes, o.Out = nodes, out
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- devnet.Run(ctx, o) }()
+		out.waitStored(t, "ETH-USD")
+		page, listErr := out.client().List(ctx, store.Query{})
+		cancel()
+		text, readErr := os.ReadFile(filepath.Join(o.Data, "roster.txt"))
+		listed, parseErr := roster.Parse(bytes.NewReader(text), 3)
+		if err := errors.Join(<-ended, listErr, readErr, parseErr); err != nil {
+			t.Fatal(err)
+		}
+		if got, want := listed.At(time.Now().Add(time.Second)).Quorum, roster.SafeQuorum(nodes); got != want {
+			t.Errorf("%d nodes: got quorum %d, want %d, in\n%s", nodes, got, want, text)
+		}
+		for _, row := range page.Rows {
+			term := listed.At(row.Round().Start())
+			if err := consensus.NewVerifier(term.Has, term.Quorum).Verify(&row); err != nil {
+				t.Errorf("%d nodes: got %v for round %d, want a valid row under\n%s", nodes, err, row.Round(), text)
+			}
 		}
 	}
 }
