@@ -18,9 +18,12 @@ const (
 	byteOrderMark = "\ufeff"
 )
 
-// Text returns a reader that normalizes a text file. It decompresses gzip, converts UTF-16 to UTF-8, drops a
-// byte order mark, and converts CRLF, CRCRLF and CR to LF. For a binary file, the error wraps ErrMalformed,
-// names the format and explains how to convert it.
+// Text returns a reader that normalizes a text file. It decompresses gzip, converts UTF-16 to UTF-8, drops
+// leading byte order marks, and converts CRLF, CRCRLF and CR to LF. For a binary file, the error wraps
+// ErrMalformed, names the format and explains how to convert it.
+//
+// Text is idempotent: it rejects a file whose decoded text it would decode again. Otherwise a roster could list
+// different members for commands that decode it a different number of times.
 //
 // Text blocks only until the first line is available, so it works on a pipe. The caller must limit how much
 // it reads, because a small gzip file can expand to a huge size.
@@ -33,16 +36,17 @@ func Text(r io.Reader) (*bufio.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	order, isUTF16 := utf16Order(head)
-	switch {
-	case isUTF16:
+	if order, isUTF16 := utf16Order(head); isUTF16 {
 		text = bufio.NewReader(unicode.UTF16(order, unicode.UseBOM).NewDecoder().Reader(text))
-	case bytes.HasPrefix(head, []byte(byteOrderMark)):
-		_, _ = text.Discard(len(byteOrderMark)) // buffered
-	default:
-		if err := rejectBinary(head); err != nil {
-			return nil, err
-		}
+	}
+	if head, err = skipByteOrderMarks(text); err != nil {
+		return nil, err
+	}
+	if _, isUTF16 := utf16Order(head); isUTF16 || bytes.HasPrefix(head, []byte(byteOrderMark)) {
+		return nil, fmt.Errorf("%w: file is encoded twice: save it as plain UTF-8", ErrMalformed)
+	}
+	if err := rejectBinary(head); err != nil {
+		return nil, err
 	}
 	return bufio.NewReader(&lineEndReader{text: text}), nil
 }
@@ -72,6 +76,16 @@ func peekLine(text *bufio.Reader, limit int) ([]byte, error) {
 			return head, err
 		}
 	}
+}
+
+// skipByteOrderMarks drops up to maxHead bytes of UTF-8 byte order marks, and peeks at the line that follows.
+func skipByteOrderMarks(text *bufio.Reader) ([]byte, error) {
+	head, err := peekLine(text, maxHead)
+	if err != nil {
+		return nil, err
+	}
+	_, _ = text.Discard(len(head) - len(bytes.TrimLeft(head, byteOrderMark))) // buffered
+	return peekLine(text, maxHead)
 }
 
 // decompress returns a reader of the decompressed content if file is gzip, and file itself otherwise.

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -49,6 +50,8 @@ func TestText(t *testing.T) {
 		"PAR1 0x12":                   "PAR1 0x12",
 		"a\rb\r\nc\r\r\nd\n\re\r\r":   "a\nb\nc\nd\n\ne\n\n",
 		gzipped("a\n") + gzipped("b"): "a\nb",
+		"\ufeff\ufeff\ufeffa":         "a",
+		"\xff\xfe\xff\xfea\x00":       "a",
 	} {
 		if got, err := readText(strings.NewReader(file)); err != nil || got != want {
 			t.Errorf("%q: %q, %v", file, got, err)
@@ -101,6 +104,52 @@ func TestTextRefuses(t *testing.T) {
 		_, err := readText(strings.NewReader(file))
 		if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", file, err, want)
+		}
+	}
+}
+
+func TestTextRejectsNestedEncodings(t *testing.T) {
+	t.Parallel()
+	for file, want := range map[string]string{
+		"\ufeff\xfe\xffab":                            "encoded twice",
+		"\ufeff\ufeff\xff\xfeab":                      "encoded twice",
+		"\ufeffa\x00b\x00":                            "encoded twice",
+		inUTF16("\ufeffa\x00b\x00", binary.BigEndian): "encoded twice",
+		strings.Repeat("\ufeff", 1000):                "encoded twice",
+		"\ufeff" + gzipped("a"):                       "gzip",
+	} {
+		got, err := readText(strings.NewReader(file))
+		if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%.40q: got %.40q and error %v, want an error with %q", file, got, err, want)
+		}
+	}
+}
+
+// Commands decode a roster a different number of times, and must all get the same text.
+func TestTextIsIdempotent(t *testing.T) {
+	t.Parallel()
+	pieces := []string{"a", "#", "\n", "\r", "\x00", "\x01", "ü", "\ufeff", "\xff\xfe", "\xfe\xff", "%PDF-"}
+	layers := []func(string) string{
+		gzipped,
+		func(text string) string { return "\ufeff" + text },
+		func(text string) string { return inUTF16(text, binary.LittleEndian) },
+		func(text string) string { return inUTF16(text, binary.BigEndian) },
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 2000 {
+		file := ""
+		for range random.IntN(6) {
+			file += pieces[random.IntN(len(pieces))]
+		}
+		for range random.IntN(4) {
+			file = layers[random.IntN(len(layers))](file)
+		}
+		once, err := readText(strings.NewReader(file))
+		if err != nil {
+			continue
+		}
+		if twice, err := readText(strings.NewReader(once)); err != nil || twice != once {
+			t.Fatalf("%q decoded twice: got %q and error %v, want %q", file, twice, err, once)
 		}
 	}
 }

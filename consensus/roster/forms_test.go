@@ -4,6 +4,7 @@ import (
 	"compress/gzip"
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
 	"strconv"
 	"strings"
@@ -44,6 +45,48 @@ func TestNormalize(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Normalize drops a header, and 'org join' also drops comments and blank lines. The line that becomes the first
+// must not change how the file is decoded. It may get the file rejected, which misleads nobody.
+func TestRewritingKeepsMembersAndQuorum(t *testing.T) {
+	t.Parallel()
+	contents := []string{
+		"", "", " ", "\ufeff", "\v", "[", "sep=;", "address,name", ",address", "<1>", "\t<2>", "0,<3>", "<1>;<4>",
+		"<2> a", "<3> until=(2)", "<4> from=(3) from=2000-01-02", "quorum=2", "Quorum = 3", "quorum=4 from=(2)",
+	}
+	comments := []string{
+		"", "", "", "# a", "# <4>", "#\u2028", "# quorum=1", "#\x01", "#\x00a\x00", "#\xff\xfe",
+		inUTF16(expand("#\n<4>\n#"))[len("\xff\xfe"):],
+	}
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 5000 {
+		text := ""
+		for range 1 + random.IntN(4) {
+			text += expand(contents[random.IntN(len(contents))]) + comments[random.IntN(len(comments))] + "\n"
+		}
+		want, parseErr := roster.Parse(strings.NewReader(text), 1)
+		normalized, err := roster.Normalize(strings.NewReader(text))
+		if fmt.Sprint(err) != fmt.Sprint(parseErr) {
+			t.Fatalf("%q: got error %v from Normalize, want %v as from Parse", text, err, parseErr)
+		}
+		for _, rewritten := range []string{normalized, withoutCommentLines(normalized)} {
+			got, err := roster.Parse(strings.NewReader(rewritten), 1)
+			if err == nil && !reflect.DeepEqual(got.Periods(), want.Periods()) {
+				t.Fatalf("%q rewritten as %q: got\n%swant\n%s", text, rewritten, describe(got), describe(want))
+			}
+		}
+	}
+}
+
+// withoutCommentLines returns a normalized roster as 'org join' installs it.
+func withoutCommentLines(text string) (plain string) {
+	for line := range strings.Lines(text) {
+		if line = input.Trim(line); line != "" && !strings.HasPrefix(line, "#") {
+			plain += line + "\n"
+		}
+	}
+	return plain
 }
 
 // Each spelling gives the members, dates and names of the plain form, and is printed as that form.
