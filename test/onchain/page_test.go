@@ -35,6 +35,7 @@ func TestOperatorsPage(t *testing.T) {
 	o.deploy()
 	o.bringFirstPrice()
 	o.readFromSolidity()
+	o.ownTogether()
 	o.changeRoster()
 	o.revoke()
 }
@@ -98,6 +99,48 @@ func (o *operator) readFromSolidity() {
 	example := o.read("../../docs/examples/foundry/test/Shop.t.sol")
 	o.expect(regexp.MustCompile(`(?m)^ +`).ReplaceAllString(example, ""), guide.next("new MockGossipPrice"))
 	guide.next("forge test")
+}
+
+// ownTogether hands the contract to a Safe of three in four, which schedules a change and cancels it. The Safe
+// then returns the contract, because the later sections send their calls with the deployer's key.
+func (o *operator) ownTogether() {
+	const members, quorum = 4, 3
+	multisig := o.deploySafe(members, quorum)
+	approve := func(data string) {
+		o.t.Helper()
+		output, _ := multisig.send("$CONTRACT", data, quorum-1)
+		o.expect(output, "GS020") // too few signatures
+		if output, succeeded := multisig.send("$CONTRACT", data, quorum); !succeeded {
+			o.t.Fatalf("%s with %d approvals: got a failure, want success:\n%s", data, quorum, output)
+		}
+	}
+	accept := regexp.MustCompile(`0x\w{8}\n$`).FindString(
+		o.run(o.page.next("transferOwnership", "0xYOURSAFE", multisig.address)))
+	review := o.page.next("contract check accepted")
+	o.run("cp -Rp acme accepted")
+	o.expect(o.mustFail(review), "must call acceptOwnership")
+	approve(accept)
+	o.expect(o.run(review), "The contract matches the roster.")
+
+	o.run("gossip-price org change accepted --add node9 --remove node1 --at +48h")
+	schedule := o.mustFail(strings.TrimSpace(review) + " 2>/dev/null")
+	o.expect(o.mustFail("cast send $CONTRACT --private-key $KEY "+schedule),
+		strings.TrimSpace(o.run("cast sig 'OwnableUnauthorizedAccount(address)'")))
+	approve(schedule)
+	o.expect(o.run(review), "The contract matches the roster.")
+
+	approve(o.mustFail("gossip-price contract check acme --data 2>/dev/null"))
+	approve(o.run("cast calldata 'transferOwnership(address)' $OWNER"))
+	o.run("cast send $CONTRACT 'acceptOwnership()' --private-key $KEY; gossip-price contract check acme --owner $OWNER")
+}
+
+func (o *operator) mustFail(script string) string {
+	o.t.Helper()
+	output, succeeded := o.try(script)
+	if succeeded {
+		o.t.Fatalf("%s\ngot success, want a failure:\n%s", script, output)
+	}
+	return output
 }
 
 // changeRoster replaces one member of four at a single date. Then the newcomer's signature must count.

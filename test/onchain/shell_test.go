@@ -24,6 +24,7 @@ const patience = 3 * time.Minute
 type shell struct {
 	t         *testing.T
 	dir       string
+	modules   string // node_modules for the package.json of these tests
 	variables []string
 }
 
@@ -31,11 +32,11 @@ type shell struct {
 func newShell(t *testing.T) *shell {
 	t.Helper()
 	s := &shell{t: t, dir: t.TempDir()}
-	tools := s.npmInstall(".")
+	s.modules = s.npmInstall(".")
 	path := []string{filepath.Dir(cluster.Build(t)), filepath.Join(s.npmInstall("../../deploy/contracts"), ".bin")}
 	for _, tool := range []string{"anvil", "cast"} { // without their wrappers, which a kill would not pass
 		platform := strings.Join([]string{tool, runtime.GOOS, runtime.GOARCH}, "-")
-		path = append(path, filepath.Join(tools, "@foundry-rs", platform, "bin"))
+		path = append(path, filepath.Join(s.modules, "@foundry-rs", platform, "bin"))
 	}
 	s.variables = []string{"HOME=" + s.dir, "PATH=" + strings.Join(append(path, os.Getenv("PATH")), ":")}
 	return s
