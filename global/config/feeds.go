@@ -66,6 +66,18 @@ func (c *Config) ReadFeeds(path string) error {
 	return p.err()
 }
 
+// FeedsHosts validates the text of a feeds file under c's settings, without reading any secret. It returns the
+// hosts of the file's custom sources, each with the names of the secrets that it receives. name is used in errors.
+func (c *Config) FeedsHosts(name, text string) (map[string][]string, error) {
+	settings := c.feedSettings(c.DeviationThreshold > 0)
+	settings.Secret = nil
+	file, problems := feeds.Parse(text, settings)
+	if file == nil {
+		return nil, (&parser{feedProblems: formatProblems(name, problems)}).err()
+	}
+	return file.Hosts(), nil
+}
+
 func (c *Config) feedSettings(hasThreshold bool) feeds.Settings {
 	exchanges := map[string][]string{}
 	for _, e := range source.Exchanges() {

@@ -38,12 +38,12 @@ const (
 //
 // The error wraps ErrInvalid and lists every problem on its own line, with the variable's name, its value (or
 // only the length of a secret) and the expected form.
-func Load() (Config, error) { return load((*parser).readRoster, (*parser).readFeeds) }
+func Load() (Config, error) { return load(nil, (*parser).readRoster, (*parser).readFeeds) }
 
 // LoadWithoutRoster is like Load but reads neither the roster file nor the feeds file, so that commands that
 // only query a node or its database keep working while one of them is broken. The returned Config has no data
 // from those files.
-func LoadWithoutRoster() (Config, error) { return load() }
+func LoadWithoutRoster() (Config, error) { return load(nil) }
 
 // Default returns the settings that a node uses when no GP_ variable is set.
 func Default() Config {
@@ -52,7 +52,7 @@ func Default() Config {
 	return new(parser).parseConfig(&r)
 }
 
-func load(readers ...func(*parser, *raw, *Config)) (Config, error) {
+func load(defaults map[string]string, readers ...func(*parser, *raw, *Config)) (Config, error) {
 	var r raw
 	if err := envconfig.Process(prefix, &r); err != nil {
 		return Config{}, fmt.Errorf("read environment: %w", err)
@@ -60,6 +60,7 @@ func load(readers ...func(*parser, *raw, *Config)) (Config, error) {
 	p := parser{problems: nameProblems(os.Environ())}
 	p.readSecretFiles(&r)
 	p.aliasKeyFile(&r)
+	setDefaults(&r, defaults)
 	r.fillDefaults()
 	c := p.parseConfig(&r)
 	p.checkMissing(&r)
@@ -78,6 +79,9 @@ func load(readers ...func(*parser, *raw, *Config)) (Config, error) {
 func (r *raw) fillDefaults() {
 	if r.PriceURL.text != "" {
 		r.Sources.setDefault("coinbase")
+	}
+	if shared, _ := input.Bool(r.SharedFeeds.text); shared { // parseConfig reports an invalid value
+		r.Feeds.setDefault(filepath.Join(filepath.Dir(cmp.Or(r.RosterFile.text, r.Signers.text)), "feeds.yaml"))
 	}
 	if home, err := os.UserHomeDir(); err == nil {
 		r.DataDir.setDefault(filepath.Join(home, ".gossip-price"))
@@ -109,6 +113,7 @@ func (p *parser) parseConfig(r *raw) Config {
 		PriceRule:          parseOne(p, &r.PriceRule, oneOf(source.First, source.Median)),
 		MinimumSources:     parseOne(p, &r.MinimumSources, countUpTo(feeds.MaxRefs)),
 		FeedsFile:          p.parseUntrimmed(&r.Feeds, input.Path),
+		SharedFeeds:        parseOne(p, &r.SharedFeeds, input.Bool),
 		PriceURL:           parseOne(p, &r.PriceURL, parsePriceURL),
 		FetchPriceInterval: parseOne(p, &r.FetchPriceInterval, secondsUpTo(maxInterval)),
 		MaxDeviation:       parseOne(p, &r.MaxDeviation, parsePPM),
@@ -186,9 +191,7 @@ func Validate(settings map[string]string) error {
 func Parse(settings map[string]string) (Config, error) {
 	var r raw
 	var p parser
-	for _, v := range nameVariables(&r) {
-		_ = v.Decode(settings[v.name]) // never fails
-	}
+	setDefaults(&r, settings)
 	for name, value := range settings {
 		p.problems = append(p.problems, nameProblems([]string{name + "=" + value})...)
 	}

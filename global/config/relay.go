@@ -44,6 +44,10 @@ type Relay struct {
 	// MinimumSignerCount is the quorum for that roster, unless the file sets one.
 	MinimumSignerCount int
 
+	// AllPairs makes the relay warn if the nodes sign a pair that is not in Pairs. LoadRelay sets it unless the
+	// operator has chosen the pairs with GP_PAIRS.
+	AllPairs bool
+
 	values []Setting // the effective settings, for LogAttr
 }
 
@@ -53,8 +57,11 @@ func (r *Relay) KeyPath() string { return cmp.Or(r.KeyFile, filepath.Join(r.Data
 // LoadRelay loads both the node settings and the relay settings. Of the node settings, a relay uses GP_PAIRS,
 // GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
 // GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.
-func LoadRelay() (Config, Relay, error) {
-	c, err := load((*parser).readRoster)
+func LoadRelay() (Config, Relay, error) { return LoadRelayWith(nil) }
+
+// LoadRelayWith is like LoadRelay, but takes unset variables from defaults, such as a network's shared settings.
+func LoadRelayWith(defaults map[string]string) (Config, Relay, error) {
+	c, err := load(defaults, (*parser).readRoster)
 	if err != nil {
 		return Config{}, Relay{}, err
 	}
@@ -64,11 +71,13 @@ func LoadRelay() (Config, Relay, error) {
 	}
 	var p parser
 	p.readSecretFiles(&r)
+	setDefaults(&r, defaults)
 	applyTags(&r)
 	relay := p.relay(&r, &c)
 	if err := p.err(); err != nil {
 		return Config{}, Relay{}, err
 	}
+	relay.AllPairs = input.Trim(os.Getenv("GP_PAIRS")) == ""
 	relay.values = append(settingsOf(&r), usedByRelay(c.values)...)
 	return c, relay, nil
 }

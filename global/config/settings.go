@@ -39,6 +39,7 @@ type raw struct {
 	PriceRule          variable `defaultValue:"first" tags:"devnet" desc:"How a node combines its sources. 'first' uses the primary source, and gives no price if it is down or the others show that it is wrong; 'median' uses the median if a majority of sources agree with it."`
 	MinimumSources     variable `tags:"devnet" desc:"Minimum number of sources that must return a price for a pair. By default, 'first' needs one, and 'median' needs two unless only one is configured."`
 	Feeds              variable `desc:"Path of a YAML file that defines custom sources, and sets the sources, rule, bounds and threshold per pair (see docs/guides/feeds.md). It is read at startup."`
+	SharedFeeds        variable `defaultValue:"false" tags:"public" desc:"Unless GP_FEEDS is set, read feeds.yaml in the roster file's directory. In a consortium's network.env, it makes that file part of the public directory and its fingerprint."`
 	PriceURL           variable `secret:"url" desc:"Base URL of a mock or proxy to use instead of the exchanges. With several exchanges, requests go to URL/EXCHANGE. Custom sources ignore it."`
 	FetchPriceInterval variable `defaultValue:"10m" tags:"compared,public" desc:"Length of a round, which is how often prices are fetched. A number without a unit means seconds."`
 	MaxDeviation       variable `defaultValue:"1%" tags:"compared,public,devnet" desc:"A price is signed only if a quorum of observations lies within this distance of it. GP_PRICERULE uses the same tolerance to decide whether a node's sources agree."`
@@ -139,6 +140,15 @@ func nameVariables(table any) []*variable {
 		variables = append(variables, v)
 	}
 	return variables
+}
+
+// setDefaults gives each unset variable of a table its value in values.
+func setDefaults(table any, values map[string]string) {
+	for _, v := range nameVariables(table) {
+		if value, ok := values[v.name]; ok && v.text == "" {
+			_ = v.Decode(value) // never fails
+		}
+	}
 }
 
 // applyTags prepares a table for parsing by setting each variable's name and default.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Follows docs/guides/consortium.md as four parties, each with its own directory, key and database. They
-# exchange only the files in one public directory. Then a fifth party replaces the first.
+# exchange only the files in one public directory, including a feeds file. Then a fifth party replaces the first.
 # usage: test/docs/consortium.sh
 #
 # scripts/compose-e2e.sh runs it. To run it alone, you need a Docker engine, the image $GOSSIP_PRICE_IMAGE, and
@@ -95,7 +95,8 @@ join_and_start() {
   flags="$(key_flags "$1") --set GP_APIADDR=$(api "$1") --set GP_PRICEURL=http://$host:$PORTS"
   ! uses_systemd "$1" || flags+=" --systemd"
   receive "$1"
-  [ "$(follow "$1" docs/guides/consortium.md 'gossip-price org join acme' "$flags" | fingerprint)" = "$2" ] ||
+  as "$1" "umask 077; echo token-of-$1 >token.txt"
+  [ "$(follow "$1" docs/guides/consortium.md 'gossip-price org join acme --set' "$flags" | fingerprint)" = "$2" ] ||
     die "$1 has a different fingerprint"
   grep -q '^GP_PRICEURL=' "$work/$1/node.env" || die "$1 would query the real exchanges"
   if uses_systemd "$1"; then
@@ -125,7 +126,18 @@ found() {
   local party expected
   for party in alpha beta gamma delta; do generate_key "$party" >>"$work/post/members.txt"; done
   as alpha 'cat >members.txt' <"$work/post/members.txt"
-  expected=$(follow alpha docs/guides/consortium.md 'gossip-price org new' \
+  # The fund's NAV is the price of ETH. A node starts only if it can read both this file and its token.
+  as alpha 'cat >feeds.yaml' >/dev/null <<END
+sources:
+  fund:
+    url: http://$host:$PORTS/v2/exchange-rates?currency=ETH
+    headers: {Authorization: "\${FUND_TOKEN}"}
+    price: \$.data.rates.USD
+    pair: ACME-USD
+pairs:
+  ACME-USD: {sources: [fund]}
+END
+  expected=$(follow alpha docs/guides/consortium.md 'gossip-price org new acme --members members.txt --set' \
     "--set GP_FETCHPRICEINTERVAL=${ROUND}s --set GP_SETTLEPERIOD=2s --set GP_FLUSHINTERVAL=2s" | fingerprint)
   send alpha
   for party in alpha beta gamma delta; do join_and_start "$party" "$expected"; done
@@ -161,8 +173,8 @@ replace_alpha() {
   last=$(utc "$(next_round) + $((3 * ROUND)) seconds")
   for party in beta delta epsilon; do
     wait_for 60 "$party has stored round $last" has_round "$party" "$last"
-    rows "$party" | gossip-price verify --signers "$work/$party/accepted/roster.txt" --network acme \
-      --complete --interval "${ROUND}s" --from "$first" --to "$last" | tail -n 2 >&2
+    rows "$party" | gossip-price verify --signers "$work/$party/accepted" --complete \
+      --from "$first" --to "$last" | tail -n 2 >&2
   done
   [ "$(docker inspect -f '{{.Id}} {{.State.StartedAt}}' "$(as beta 'docker-compose ps -q node')")" = "$starts" ] ||
     die "the change restarted a node"

@@ -28,7 +28,8 @@ type Settings struct {
 	Pairs        []price.Pair        // GP_PAIRS
 	Defaults     Feed                // from Defaults
 	HasThreshold bool                // whether GP_DEVIATIONTHRESHOLD is set
-	// Secret returns the current value of a ${NAME}. Its errors must not contain the value. Source.Request calls it too.
+	// Secret returns the current value of a ${NAME}. Its errors must not contain the value. Source.Request calls it
+	// too. If it is nil, the file is only validated, and its sources can't be queried.
 	Secret func(name string) (string, error)
 }
 

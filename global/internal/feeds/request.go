@@ -3,7 +3,10 @@ package feeds
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -33,6 +36,28 @@ func (s *Source) Request() (Request, error) {
 	return r, cmp.Or(urlErr, err)
 }
 
+// origin matches the part of a URL before its path.
+var origin = regexp.MustCompile(`^([^/?#]*//)?[^/?#]*`)
+
+// Hosts returns the URL of every custom source as the file spells it, up to the path, each with the sorted names of
+// the variables in its requests. Those are all the hosts that a secret can reach, because redirects aren't followed.
+func (f *File) Hosts() map[string][]string {
+	hosts := map[string][]string{}
+	for _, s := range f.sources {
+		host := origin.FindString(s.template.URL)
+		texts := slices.Concat(slices.Collect(maps.Values(s.template.Header))...)
+		names := hosts[host]
+		for _, text := range append(texts, s.template.URL, s.template.Body) {
+			for _, match := range secret.FindAllStringSubmatch(text, -1) {
+				names = append(names, match[1])
+			}
+		}
+		slices.Sort(names)
+		hosts[host] = slices.Compact(names)
+	}
+	return hosts
+}
+
 // parseRequest validates a request with the current values of its variables, and returns it unexpanded.
 func (p *parser) parseRequest(address, headers, body value) Request {
 	e := &expansion{secrets: p.secrets}
@@ -57,6 +82,9 @@ func (p *parser) parseRequest(address, headers, body value) Request {
 func (e *expansion) url(text string) (string, error) {
 	if strings.ContainsAny(placeholder.ReplaceAllString(secret.ReplaceAllString(text, ""), ""), "{}") {
 		return "", errors.New("unknown placeholder: want {BASE}, {QUOTE}, {base}, {quote} or ${VARIABLE}")
+	}
+	if e.lookUp == nil && strings.HasPrefix(text, "${") {
+		text = "https://" + text
 	}
 	text, err := e.expand(text, true)
 	if err == nil {

@@ -30,6 +30,9 @@ type secrets struct {
 }
 
 func (s *secrets) get(name string) (string, error) {
+	if s.lookUp == nil {
+		return "0", nil // valid in a header and in every part of a URL but the scheme
+	}
 	value, err := s.lookUp(name)
 	if err == nil {
 		s.last.Store(name, value)

@@ -23,8 +23,8 @@ const (
 )
 
 // Found creates the public directory of a new network from its member lines. set overrides the default
-// settings with NAME=VALUE items. The directory must not exist.
-func Found(dir, name string, memberLines, set []string) (*Network, error) {
+// settings with NAME=VALUE items, and feedsPath names a feeds file to share, if any. The directory must not exist.
+func Found(dir, name string, memberLines, set []string, feedsPath string) (*Network, error) {
 	members, err := parseMembers(memberLines)
 	if err != nil {
 		return nil, err
@@ -49,13 +49,22 @@ func Found(dir, name string, memberLines, set []string) (*Network, error) {
 	if settings["GP_BOOTSTRAPADDR"] == "" {
 		return nil, usagef("no member has a host, so the nodes could not find each other; %s", wantLine)
 	}
-	if err := checkShared(settings); err != nil {
+	if feedsPath != "" {
+		settings["GP_SHAREDFEEDS"] = "true"
+	}
+	c, err := checkShared(settings)
+	if err != nil {
 		return nil, usagef("%v", err)
 	}
-	settingsText := settingsHeader + formatSettings(settings)
-	n, err := parseNetwork(rosterText, settingsText)
+	texts := map[string]string{rosterFile: rosterText, settingsFile: formatSettings(settings)}
+	if c.SharedFeeds {
+		if texts[feedsFile], err = ReadFile(feedsPath); err != nil {
+			return nil, usagef("--feeds: %v", err)
+		}
+	}
+	n, err := parseNetwork(func(name string) (string, error) { return texts[name], nil })
 	if err == nil {
-		err = createFiles(dir, []file{{mode: publicDir}, public(rosterFile, rosterText), public(settingsFile, settingsText)})
+		err = createFiles(dir, append([]file{{mode: publicDir}}, n.files()...))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("create network: %w", err)
@@ -143,8 +152,7 @@ func (n *Network) changeRoster(o org.ChangeOptions, added []member, now time.Tim
 		return org.Outcome{}, nil, fmt.Errorf("copy network: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(o.Dir) }()
-	err = createFiles(o.Dir, []file{public(rosterFile, n.rosterText), public(settingsFile, formatSettings(n.settings))})
-	if err != nil {
+	if err := createFiles(o.Dir, n.files()); err != nil {
 		return org.Outcome{}, nil, fmt.Errorf("copy network: %w", err)
 	}
 	outcome, err := org.Change(o, now)

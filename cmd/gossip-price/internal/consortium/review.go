@@ -1,11 +1,16 @@
 package consortium
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
@@ -28,6 +33,7 @@ func (n *Network) Review(before *Network, now time.Time) string {
 			text.WriteString("+ " + line + "\n")
 		}
 	}
+	text.WriteString(n.describeFeeds(before))
 	for _, warning := range n.warnings(before, now) {
 		text.WriteString("WARNING: " + warning + ".\n")
 	}
@@ -56,7 +62,21 @@ func (n *Network) describe() (lines []string) {
 			add("setting", strings.TrimSpace(line))
 		}
 	}
+	for _, host := range slices.Sorted(maps.Keys(n.hosts)) {
+		add("host", host+" receives "+cmp.Or(strings.Join(n.hosts[host], ", "), "no secret"))
+	}
 	return lines
+}
+
+// describeFeeds returns the whole feeds file, or how it has changed. The order of its lines matters, so this is a
+// real diff.
+func (n *Network) describeFeeds(before *Network) string {
+	if before == nil && n.feedsText != "" {
+		return "\n" + feedsFile + ":\n" + strings.TrimSuffix("  "+strings.ReplaceAll(n.feedsText, "\n", "\n  "), "  ")
+	}
+	old := cmp.Or(before, n).feedsText
+	changes := diff.Diff(AcceptedDir+"/"+feedsFile, []byte(old), feedsFile, []byte(n.feedsText))
+	return string(changes[max(0, bytes.IndexByte(changes, '\n')):]) // without the command line
 }
 
 func dated(word string, date time.Time) string {
@@ -78,11 +98,55 @@ func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
 		}
 	}
 	warnings = append(warnings, n.hostWarnings()...)
-	if before != nil && before.Roster.PeriodsFrom(now)[0].Digest != periods[0].Digest {
+	if n.ignoresFeeds {
+		warnings = append(warnings, "the fingerprint doesn't cover the directory's "+feedsFile+"; "+howToShareFeeds)
+	}
+	if before != nil {
+		warnings = append(warnings, n.changeWarnings(before, now)...)
+	}
+	return warnings
+}
+
+func (n *Network) changeWarnings(before *Network, now time.Time) (warnings []string) {
+	if before.Roster.PeriodsFrom(now)[0].Digest != n.Roster.PeriodsFrom(now)[0].Digest {
 		warnings = append(warnings, "this changes the members or quorum of past rounds. "+
 			"Unless you missed the deadline of a change, this copy is outdated or wrong")
 	}
+	periods := before.Roster.Periods()
+	for i, period := range periods[1:] {
+		for _, a := range periods[i].Without(period.Term) {
+			if !slices.Contains(period.PresentAndComing, a) && slices.Contains(n.Active(period.From), a) {
+				warnings = append(warnings, fmt.Sprintf("this undoes the removal of %s at %s, so that key stays valid. "+
+					"Unless all members intend that, this copy is outdated or wrong",
+					before.Roster.Names().Label(a), global.RFC3339(period.From)))
+			}
+		}
+	}
+	if before.config.FetchPriceInterval != n.config.FetchPriceInterval {
+		warnings = append(warnings, "nodes with different intervals can't sign together, so don't restart them one "+
+			"at a time. Agree on a time just after a round, and all accept and restart then. Also restart the relays "+
+			"and mirrors with this directory, and run 'gossip-price contract check', because maxAge changes")
+	}
 	return warnings
+}
+
+// LocalWarnings returns a line for each way in which the node in the current directory won't follow n's feeds.
+func (n *Network) LocalWarnings() string {
+	local, _ := ReadFile(localFile) // without it, the node can't start, and says why
+	sets := func(name string) bool {
+		return regexp.MustCompile(`(?m)^\s*(export\s+)?` + name + `=\S`).MatchString(local)
+	}
+	if sets("GP_FEEDS") {
+		return "WARNING: your node reads only the feeds file in GP_FEEDS (see node.env), which the fingerprint " +
+			"doesn't cover.\n"
+	}
+	missing := slices.Concat(slices.Collect(maps.Values(n.hosts))...)
+	missing = slices.DeleteFunc(missing, func(name string) bool { return sets(name + "(_FILE)?") })
+	if slices.Sort(missing); len(missing) > 0 {
+		return fmt.Sprintf("WARNING: your node won't start without %s. Add NAME=VALUE to node.env first.\n",
+			strings.Join(slices.Compact(missing), ", "))
+	}
+	return ""
 }
 
 // hostWarnings counts the bootstrap nodes that remain after all scheduled changes.

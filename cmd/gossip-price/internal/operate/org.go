@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -47,6 +48,7 @@ Otherwise you operate every node. The directory contains all of their keys and
 a Docker Compose file. See its README.txt for the next steps.`,
 		Example: `  # Independent operators
   gossip-price org new acme --members members.txt --set GP_PAIRS=ETH-USD,BTC-USD
+  gossip-price org new acme --members members.txt --feeds feeds.yaml
   gossip-price org new acme --member LINE1 --member LINE2 --member LINE3
 
   # One operator
@@ -54,24 +56,27 @@ a Docker Compose file. See its README.txt for the next steps.`,
 		Args: cli.OneArg,
 	}
 	f := c.Flags()
-	members := f.StringArray("member", nil, "add the operator with this member `LINE` (repeatable)")
-	membersFile := f.String("members", "", "read member lines from `FILE`")
-	set := f.StringArray("set", nil, "with independent operators, share the setting `NAME=VALUE` (repeatable)")
+	var shared foundFlags
+	f.StringArrayVar(&shared.members, "member", nil, "add the operator with this member `LINE` (repeatable)")
+	f.StringVar(&shared.membersFile, "members", "", "read member lines from `FILE`")
+	f.StringArrayVar(&shared.set, "set", nil, "with independent operators, share the setting `NAME=VALUE` (repeatable)")
+	cli.TextFlag(f, &shared.feeds, "feeds", "with independent operators, share this feeds `FILE`")
 	var nodes int
 	cli.IntFlag(f, &nodes, "nodes", 4,
 		fmt.Sprintf("generate keys for `N` nodes, from %d to %d", org.MinNodes, org.MaxNodes))
 	dirFlag := f.String("dir", "", "write the files to `DIR`, which must not exist (default: ./NAME)")
 	asJSON := f.Bool("json", false, "print a JSON summary, without secrets")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		if err := parsePathFlags(map[string]*string{"--dir": dirFlag, "--members": membersFile}); err != nil {
+		paths := map[string]*string{"--dir": dirFlag, "--members": &shared.membersFile, "--feeds": &shared.feeds}
+		if err := parsePathFlags(paths); err != nil {
 			return err
 		}
 		name, dir := args[0], cmp.Or(*dirFlag, args[0])
-		if f.Changed("member") || f.Changed("members") || f.Changed("set") {
+		if slices.ContainsFunc([]string{"member", "members", "set", "feeds"}, f.Changed) {
 			if f.Changed("nodes") {
-				return fmt.Errorf("%w: --nodes can't be combined with --member, --members or --set", global.ErrUsage)
+				return fmt.Errorf("%w: --nodes can't be combined with --member, --members, --set or --feeds", global.ErrUsage)
 			}
-			return found(env, name, dir, *members, *membersFile, *set, *asJSON)
+			return found(env, name, dir, shared, *asJSON)
 		}
 		created, err := org.New(org.Options{Name: name, Nodes: nodes, Dir: dir})
 		if err != nil {
@@ -85,16 +90,22 @@ a Docker Compose file. See its README.txt for the next steps.`,
 	return c
 }
 
+// foundFlags holds the flags for a network of independent parties.
+type foundFlags struct {
+	members, set       []string
+	membersFile, feeds string
+}
+
 // found creates a network of independent parties.
-func found(env *cli.Env, name, dir string, members []string, membersFile string, set []string, asJSON bool) error {
-	if membersFile != "" {
-		text, err := consortium.ReadFile(membersFile)
+func found(env *cli.Env, name, dir string, f foundFlags, asJSON bool) error {
+	if f.membersFile != "" {
+		text, err := consortium.ReadFile(f.membersFile)
 		if err != nil {
 			return fmt.Errorf("read member lines: %w", err)
 		}
-		members = append(members, text)
+		f.members = append(f.members, text)
 	}
-	n, err := consortium.Found(dir, name, members, set)
+	n, err := consortium.Found(dir, name, f.members, f.set, f.feeds)
 	if err != nil {
 		return err
 	}

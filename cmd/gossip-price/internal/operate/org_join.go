@@ -26,15 +26,17 @@ func orgJoinCommand(env *cli.Env) *cobra.Command {
 		Use:   "join DIR",
 		Short: "Set up your node in a network, or accept a change to it",
 		Long: `Set up your node in the current directory. DIR is the public directory that
-'org new --member' created. The command prints the members, the shared settings
-and a fingerprint to compare with the other members. It writes your settings to
-node.env, and a Compose file that runs the node with its own Postgres database.
+'org new --member' created. The command prints the members, the shared settings,
+any feeds file with the hosts that it sends your secrets to, and a fingerprint
+to compare with the other members. It writes your settings to node.env, and a
+Compose file that runs the node with its own Postgres database.
 
 When you receive a changed DIR, run the command again in the same directory. It
 shows what changed, and installs the change only if you pass --accept.`,
 		Example: `  gossip-price org join acme
   gossip-price org join acme --systemd --set GP_PRICERULE=median
   gossip-price org join acme --set GP_DATABASEURL=postgres://USER@HOST/DB
+  gossip-price org join acme --set FUND_TOKEN_FILE=token.txt
   gossip-price org join acme --accept FINGERPRINT`,
 		Args: cli.OneArg,
 	}
@@ -96,12 +98,12 @@ func join(ctx context.Context, env *cli.Env, n *consortium.Network, dir string, 
 	}
 	_, err = fmt.Fprintf(env.Stdout, `You are %s in network %s:
 
-%s
+%s%s
 Created %s.
 Check that every other member has the same fingerprint. Then start your node:
 
     %s
-`, n.Roster.Names().Label(o.Address), n.Name(), n.Review(nil, now), strings.Join(files, ", "), start)
+`, n.Roster.Names().Label(o.Address), n.Name(), n.Review(nil, now), n.LocalWarnings(), strings.Join(files, ", "), start)
 	return err
 }
 
@@ -123,7 +125,7 @@ func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) erro
 		return fmt.Errorf("the node in this directory belongs to network %s; to join %s, use another directory",
 			before.Name(), n.Name())
 	}
-	fmt.Fprintln(env.Stdout, n.Review(before, time.Now()))
+	fmt.Fprintln(env.Stdout, n.Review(before, time.Now())+n.LocalWarnings())
 	result := "Installed. A running node loads the roster within 10 seconds, without a restart."
 	switch {
 	case accepted:
@@ -132,7 +134,7 @@ func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) erro
 			return err
 		}
 		if restart {
-			result = "Installed. To apply the new settings, run 'docker-compose up -d' or restart the systemd unit."
+			result = "Installed. To apply it, run 'docker-compose up -d --force-recreate node' or restart the systemd unit."
 		}
 	case before.Fingerprint() == n.Fingerprint():
 		result = "Nothing has changed."

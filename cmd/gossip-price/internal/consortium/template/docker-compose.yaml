@@ -19,11 +19,14 @@ services:
     user: "{{.UID}}:{{.GID}}" # the owner of the key and of ./data; with rootless Docker, use "0:0"
     env_file: [accepted/network.env, node.env]
     environment:
-      GP_APIADDR: "0.0.0.0:9000"
+      GP_APIADDR: "0.0.0.0:{{.APIPort}}"
       GP_SIGNERS: /accepted/roster.txt
       GP_KEYFILE: /secrets/node.key
 {{- if .PasswordFile}}
       GP_KEYPASSWORD_FILE: /secrets/password
+{{- end}}
+{{- range $name, $_ := .Files}}
+      {{$name}}: /local/{{$name}}
 {{- end}}
 {{- if .Postgres}}
       GP_DATABASEURL: &node-url postgres://gossip_price_node:${DB_NODE_PASSWORD}@db:5432/gossip_price?sslmode=disable
@@ -35,8 +38,11 @@ services:
 {{- if .PasswordFile}}
       - {{.PasswordFile}}:/secrets/password:ro
 {{- end}}
+{{- range $name, $path := .Files}}
+      - {{$path}}:/local/{{$name}}:ro
+{{- end}}
     ports:
-      - "{{.API}}:9000" # status page and API
+      - "{{.API}}:{{.APIPort}}" # status page and API
 {{- if .Port}}
       - "{{.Port}}:{{.Port}}" # other members
 {{- end}}

@@ -1,0 +1,194 @@
+package consortium
+
+import (
+	"cmp"
+	"crypto/rand"
+	"embed"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"text/template"
+
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+// service is the input to the templates.
+type service struct {
+	JoinOptions
+	Network     string
+	UID, GID    int    // the node runs as the user who owns the key
+	Port        string // for peers; empty if the member has no host
+	API         string // Compose only: the API's address on the host
+	APIPort     string // Compose only: the API's port in the container
+	Postgres    bool   // Compose only: run a database beside the node
+	Dir, Binary string // systemd only
+	// Files has the operator's other files, such as secrets, by the name of their setting.
+	Files map[string]string
+
+	settings map[string]string // the content of node.env
+}
+
+var tcpPort = regexp.MustCompile(`/tcp/(\d+)`)
+
+func newService(n *Network, o JoinOptions) (*service, error) {
+	s := &service{JoinOptions: o, Network: n.Name(), UID: os.Getuid(), GID: os.Getgid()}
+	var defaults []string
+	endpoint := withoutPeerID(n.endpointOf(o.Address))
+	if port := tcpPort.FindStringSubmatch(endpoint); port != nil {
+		s.Port = port[1]
+		defaults = append(defaults, "GP_EXTERNALADDR="+endpoint,
+			fmt.Sprintf("GP_CONNECTIONADDR=/ip4/0.0.0.0/tcp/%s,/ip6/::/tcp/%[1]s", s.Port))
+	}
+	var err error
+	s.settings, err = parseSettings(append(defaults, o.Set...))
+	if err == nil {
+		err = checkLocal(s.settings, n.settings)
+	}
+	if err == nil {
+		err = s.findFiles()
+	}
+	if err != nil {
+		return nil, usagef("--set: %v", err)
+	}
+	s.API = cmp.Or(s.settings["GP_APIADDR"], config.Default().APIAddr)
+	if s.isPeerPort(portOf(s.API)) {
+		return nil, usagef("the API and the other members can't both use port %s; move the API, "+
+			"for example with --set GP_APIADDR=127.0.0.1:9100", portOf(s.API))
+	}
+	return s, nil
+}
+
+func portOf(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
+
+func (s *service) isPeerPort(port string) bool {
+	listens := tcpPort.FindAllString(s.settings["GP_CONNECTIONADDR"], -1)
+	return port != "0" && slices.Contains(listens, "/tcp/"+port) || port == s.Port && !s.Systemd
+}
+
+// findFiles sets s.Files. It skips an absolute path that doesn't exist here, which may be meant for the container.
+func (s *service) findFiles() error {
+	s.Files = map[string]string{}
+	for name, path := range s.settings {
+		if path == "" || name != "GP_FEEDS" && !strings.HasSuffix(name, config.FileSuffix) {
+			continue
+		}
+		if _, err := os.Stat(path); err == nil {
+			s.Files[name] = path
+		} else if !filepath.IsAbs(path) {
+			return fmt.Errorf("%s: no such file; create it first", name) // the value could be the secret itself
+		}
+	}
+	return nil
+}
+
+func checkLocal(settings, shared map[string]string) error {
+	managed := []string{
+		"GP_SIGNERS", "GP_ROSTERFILE", "GP_MINIMUMSIGNERCOUNT", "GP_PRIVATEKEY", "GP_PRIVATEKEY_FILE",
+		"GP_KEYFILE", "GP_KEYPASSWORD_FILE", "GP_DATADIR",
+	}
+	for name, value := range settings {
+		switch {
+		case slices.Contains(sharedSettings, name):
+			return fmt.Errorf("%s must be the same for all members, so it belongs in %s", name, settingsFile)
+		case slices.Contains(managed, name):
+			return fmt.Errorf("%s can't be set, because 'org join' configures the roster, data directory and key "+
+				"(see --key and --password-file)", name)
+		case strings.Contains(value, "'"):
+			return fmt.Errorf("%s: want a value without single quotes (in a URL, write %%27)", name)
+		}
+	}
+	all := maps.Clone(shared)
+	maps.Copy(all, settings)
+	return config.Validate(all)
+}
+
+func (s *service) composeFiles() ([]file, error) {
+	if s.APIPort = "9000"; s.isPeerPort(s.APIPort) {
+		s.APIPort = portOf(s.API)
+	}
+	s.API = strings.TrimPrefix(strings.Replace(s.API, "localhost:", "127.0.0.1:", 1), ":") // as Docker writes it
+	delete(s.settings, "GP_APIADDR")                                                       // the Compose file publishes the container's port at this address
+	// The address keeps Compose from reusing the database volume of an earlier network with the same name.
+	env := map[string]string{"COMPOSE_PROJECT_NAME": s.Network + "-" + strings.ToLower(s.Address.Short()[2:])}
+	if s.Postgres = s.settings["GP_DATABASEURL"]+s.settings["GP_DATABASEURL_FILE"] == ""; s.Postgres {
+		env["DB_OWNER_PASSWORD"] = rand.Text()
+		env["DB_NODE_PASSWORD"] = rand.Text()
+	}
+	relative := func(path string) (string, error) {
+		if filepath.IsAbs(path) {
+			return path, nil
+		}
+		return "./" + filepath.Clean(path), nil // otherwise Compose takes it for the name of a volume
+	}
+	if err := s.rewritePaths(relative); err != nil {
+		return nil, err
+	}
+	text, err := s.render("docker-compose.yaml")
+	return []file{
+		public("docker-compose.yaml", text), secret(".env", "# SECRET. Read by Docker Compose.\n"+formatSettings(env)),
+	}, err
+}
+
+func (s *service) systemdFiles() ([]file, error) {
+	var err error
+	if s.Binary, err = os.Executable(); err != nil {
+		return nil, fmt.Errorf("locate this program: %w", err)
+	}
+	s.Dir = "."
+	if err := s.rewritePaths(filepath.Abs); err != nil {
+		return nil, err
+	}
+	maps.Copy(s.settings, map[string]string{
+		"GP_SIGNERS": filepath.Join(s.Dir, AcceptedDir, rosterFile),
+		"GP_KEYFILE": s.KeyFile,
+		"GP_DATADIR": filepath.Join(s.Dir, "data"),
+	})
+	if s.PasswordFile != "" {
+		s.settings["GP_KEYPASSWORD_FILE"] = s.PasswordFile
+	}
+	text, err := s.render("gossip-price.service")
+	return []file{public(UnitName(s.Network), text)}, err
+}
+
+// UnitName returns the file name of a network's systemd unit.
+func UnitName(network string) string { return "gossip-price-" + network + ".service" }
+
+// plainPath matches the paths that need no escaping in a unit or a Compose file.
+var plainPath = regexp.MustCompile(`^[\pL\w./+@-]+$`)
+
+// rewritePaths applies rewrite to each path that the templates use, and checks the results.
+func (s *service) rewritePaths(rewrite func(string) (string, error)) (failure error) {
+	apply := func(path string) string {
+		if path == "" {
+			return ""
+		}
+		path, err := rewrite(path)
+		if err != nil {
+			failure = fmt.Errorf("resolve path: %w", err)
+		} else if !plainPath.MatchString(path) {
+			failure = fmt.Errorf("%q: use a path without spaces or special characters", path)
+		}
+		return path
+	}
+	s.Dir, s.Binary, s.KeyFile, s.PasswordFile = apply(s.Dir), apply(s.Binary), apply(s.KeyFile), apply(s.PasswordFile)
+	for name, path := range s.Files {
+		s.Files[name] = apply(path)
+	}
+	return failure
+}
+
+//go:embed template
+var templates embed.FS
+
+func (s *service) render(name string) (string, error) {
+	var text strings.Builder
+	parsed, err := template.ParseFS(templates, "template/"+name)
+	if err == nil {
+		err = parsed.Execute(&text, s)
+	}
+	return text.String(), err
+}

@@ -1,0 +1,201 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+const navFeeds = `sources:
+  fund:
+    url: https://api.example.com/nav/{base}?key=${FUND_KEY}
+    headers: {Authorization: "Bearer ${FUND_TOKEN}"}
+    price: $.data.nav
+  backup:
+    url: http://backup.example:8080/{base}
+    price: $.data.bid_nav
+  vault:
+    rpc: ${ETH_RPC}
+    chain_id: 1
+    contract: "0xae78736Cd615f374D3085123A210448E74Fc6393"
+    call: getExchangeRate()
+    decimals: 18
+    pair: ACME-USD
+pairs:
+  ACME-USD: {sources: [fund]}
+`
+
+const navSecrets = " --set FUND_KEY=k --set FUND_TOKEN=t --set ETH_RPC=http://rpc.example"
+
+// newFund founds the network "fund", which shares navFeeds, and enters alpha's directory.
+func newFund(t *testing.T) *consortiumTest {
+	t.Helper()
+	c := newConsortium(t)
+	c.write("nav.yaml", strings.ReplaceAll(navFeeds, "\n", "\r\n"))
+	c.run(0, "Fingerprint", "org new fund --members members.txt --feeds nav.yaml --set GP_PAIRS=ACME-USD --member "+c.lines["delta"])
+	c.enter("alpha")
+	return c
+}
+
+// loadSettings loads the settings of a node that runs under systemd.
+func (c *consortiumTest) loadSettings() config.Config {
+	c.Helper()
+	for line := range strings.Lines(c.read("accepted/network.env") + c.read("node.env")) {
+		if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok {
+			c.Setenv(name, value)
+		}
+	}
+	cfg, err := config.Load()
+	if err != nil {
+		c.Fatal(err)
+	}
+	return cfg
+}
+
+func (c *consortiumTest) wantText(text string, parts ...string) {
+	c.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			c.Errorf("want %q in:\n%s", part, text)
+		}
+	}
+}
+
+// These scenarios change the working directory, so they run one after the other.
+func TestSharedFeedsFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for name, test := range map[string]func(*consortiumTest){
+		"is reviewed and installed":            feedsAreReviewedAndInstalled,
+		"changes only when accepted":           feedsChangeOnlyWhenAccepted,
+		"can be replaced by an operator's own": feedsCanBeReplacedLocally,
+		"can be added to a running network":    feedsCanBeAddedLater,
+		"can't hide where secrets go":          feedsCannotHideHosts,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("GP_FEEDS", "")
+			test(newFund(t))
+		})
+	}
+}
+
+func feedsAreReviewedAndInstalled(c *consortiumTest) {
+	c.wantText(c.run(0, "", "org join ../fund --systemd --set GP_SOURCES=fund --set FUND_KEY=k"),
+		"host      https://api.example.com receives FUND_KEY, FUND_TOKEN\n",
+		"host      http://backup.example:8080 receives no secret\n",
+		"host      ${ETH_RPC} receives ETH_RPC\n",
+		"      price: $.data.nav\n",
+		"won't start without ETH_RPC, FUND_TOKEN.")
+	c.write("node.env", c.read("node.env")+"FUND_TOKEN=t\nETH_RPC=http://rpc.example\n")
+	if out := c.run(0, "Nothing has changed", "org join ../fund"); strings.Contains(out, "WARNING") {
+		c.Errorf("want no warning in:\n%s", out)
+	}
+	if cfg := c.loadSettings(); !strings.HasSuffix(cfg.FeedsFile, "/alpha/accepted/feeds.yaml") || c.read(cfg.FeedsFile) != navFeeds {
+		c.Errorf("the node reads %s, want the shared file in accepted", cfg.FeedsFile)
+	}
+}
+
+func feedsChangeOnlyWhenAccepted(c *consortiumTest) {
+	before := fingerprintIn(c.run(0, "", "org join ../fund"+navSecrets))
+	// Two lines trade places, so a diff that ignores their order would be empty.
+	swapped := strings.NewReplacer("$.data.nav", "$.data.bid_nav", "$.data.bid_nav", "$.data.nav").Replace(navFeeds)
+	c.write("../fund/feeds.yaml", swapped)
+	review := c.run(exitFailure, "not been accepted", "org join ../fund")
+	c.wantText(review, "\n-    price: $.data.nav\n", "\n+    price: $.data.nav\n")
+	c.run(exitFailure, "is not the fingerprint", "org join ../fund --accept "+before)
+	if got := c.read("accepted/feeds.yaml"); got != navFeeds {
+		c.Errorf("before accepting, got:\n%s\nwant the original file", got)
+	}
+	c.run(0, "--force-recreate", "org join ../fund --accept "+fingerprintIn(review))
+	if got := c.read("accepted/feeds.yaml"); got != swapped {
+		c.Errorf("after accepting, got:\n%s\nwant:\n%s", got, swapped)
+	}
+	changed := fingerprintIn(c.run(0, "", "org change ../fund --quorum 4 --at +1h"))
+	c.run(0, "without a restart", "org join ../fund --accept "+changed)
+}
+
+func feedsCanBeReplacedLocally(c *consortiumTest) {
+	c.write("own.yaml", "pairs:\n  ACME-USD: {sources: [kraken]}\n")
+	c.run(0, "reads only the feeds file in GP_FEEDS", "org join ../fund --systemd --set GP_FEEDS=own.yaml")
+	if got := c.loadSettings().FeedsFile; got != "own.yaml" {
+		c.Errorf("the node reads %s, want own.yaml", got)
+	}
+}
+
+func feedsCanBeAddedLater(c *consortiumTest) {
+	before := fingerprintIn(c.run(0, "", "org join ../acme --systemd"+navSecrets))
+	c.write("../acme/feeds.yaml", navFeeds)
+	c.wantText(c.run(0, "Nothing has changed", "org join ../acme"), before, "doesn't cover", "GP_SHAREDFEEDS=true")
+	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_SHAREDFEEDS=true\n")
+	review := c.run(exitFailure, "+ host      https://api.example.com receives FUND_KEY", "org join ../acme")
+	c.run(0, "restart", "org join ../acme --accept "+fingerprintIn(review))
+	if got := c.loadSettings().Feeds.Pairs(); len(got) != 1 {
+		c.Errorf("the node's feeds file has the pairs %v, want ACME-USD", got)
+	}
+}
+
+func feedsCannotHideHosts(c *consortiumTest) {
+	for replacement, want := range map[string]string{
+		"https://other.example${PATH}@api.example.com": "must see which host",
+		"https://api.example.com{base}":                "must see which host",
+		"https://api.ex\u0430mple.com":                 "must see which host",
+		"https://a.example/{base} #\u2028    body: x":  "line 3: remove the invisible character",
+		"https://api.example.com/${GP_PRIVATEKEY}":     "feeds.yaml:3: sources.fund.url: GP_PRIVATEKEY is reserved",
+	} {
+		c.write("../fund/feeds.yaml", strings.Replace(navFeeds, "https://api.example.com", replacement, 1))
+		c.run(exitFailure, want, "org join ../fund")
+	}
+	if err := os.Remove("../fund/feeds.yaml"); err != nil {
+		c.Fatal(err)
+	}
+	c.run(exitFailure, "feeds.yaml is missing", "org join ../fund")
+	c.wantFiles("*", "node.key")
+}
+
+func TestJoinGivesTheNodeItsLocalFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c := newConsortium(t)
+	const set = " --set FUND_TOKEN_FILE=../token.txt --set GP_FEEDS=/only/in/the/container.yaml"
+	c.enter("alpha")
+	c.run(exitUsage, "FUND_TOKEN_FILE: no such file", "org join ../acme"+set)
+	c.write("../token.txt", "secret\n")
+	c.run(0, "", "org join ../acme"+set)
+	compose := c.read("docker-compose.yaml")
+	c.wantText(compose, "FUND_TOKEN_FILE: /local/FUND_TOKEN_FILE\n", "- ./../token.txt:/local/FUND_TOKEN_FILE:ro\n")
+	if strings.Contains(compose, "GP_FEEDS") {
+		t.Errorf("want no mount for a file that doesn't exist on the host:\n%s", compose)
+	}
+	c.enter("beta")
+	c.run(0, "", "org join ../acme --systemd"+set)
+	c.wantText(c.read("gossip-price-acme.service"), "\nWorkingDirectory="+c.root+"/beta\n", "\nBindReadOnlyPaths="+c.root+"/token.txt\n")
+}
+
+func TestJoinKeepsTheAPIOffThePeerPort(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c := newConsortium(t)
+	c.run(0, "", "org new other --members members.txt --member "+c.keygen("zeta", "zeta.example:9000"))
+	c.enter("zeta")
+	c.run(exitUsage, "can't both use port 9000", "org join ../other")
+	c.run(exitUsage, "can't both use port 9000", "org join ../other --systemd")
+	c.run(0, "", "org join ../other --set GP_APIADDR=127.0.0.1:9001")
+	c.wantText(c.read("docker-compose.yaml"), `GP_APIADDR: "0.0.0.0:9001"`, `"127.0.0.1:9001:9001"`, `"9000:9000" # other members`)
+}
+
+func TestReviewWarnsOfAnUndoneRemovalAndANewInterval(t *testing.T) {
+	t.Chdir(t.TempDir())
+	c := newConsortium(t)
+	outdated := c.read("acme/roster.txt")
+	c.run(0, "", "org change acme --remove beta --at +1h --add "+c.keygen("zeta", "zeta.example"))
+	c.enter("alpha")
+	c.run(0, "", "org join ../acme")
+	c.run(0, "", "org change ../acme --remove gamma --at +2h")
+	if out := c.run(exitFailure, "", "org join ../acme"); strings.Contains(out, "undoes") {
+		t.Errorf("a further removal undoes nothing, but got:\n%s", out)
+	}
+	c.write("../acme/roster.txt", outdated)
+	c.run(0, "", "org change ../acme --remove beta --at +3h")
+	c.run(exitFailure, "WARNING: this undoes the removal of beta at ", "org join ../acme")
+	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_FETCHPRICEINTERVAL=5m\n")
+	c.run(exitFailure, "don't restart them one at a time", "org join ../acme")
+}
