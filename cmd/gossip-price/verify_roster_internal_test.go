@@ -151,3 +151,44 @@ func TestCommandsWithBrokenRoster(t *testing.T) {
 	expect(t, exitFailure, fault, "", "", "doctor")
 	expect(t, exitFailure, "", fault, "", "relay")
 }
+
+func TestVerifyAndMirrorTakeTheirSettingsFromADirectory(t *testing.T) {
+	t.Parallel()
+	rows, members := rowsWithQuorums(t, 3, 3, 3)
+	dir := filepath.Dir(writeRosterText(t, members))
+	export := filepath.Join(t.TempDir(), "rows.json")
+	if err := os.WriteFile(export, []byte(jsonOf(t, rows)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	verify := "verify " + export + " --signers " + dir
+	complete := verify + " --complete --from " + first().Format(time.RFC3339) + " --to " + first().Add(3*time.Minute).Format(time.RFC3339)
+	mirror := "mirror --from " + export + " --signers " + dir + " --database sqlite:" + filepath.Join(t.TempDir(), "m.db")
+	for _, test := range []struct {
+		setting, args string
+		code          int
+		want          string
+	}{
+		{"", complete, 0, "gaps or duplicates: 0 (pairs checked: ETH-USD)"},
+		{"GP_PAIRS=ETH-USD,ACME-USD", complete, exitFailure, "GAP     ACME-USD"},
+		{"GP_PAIRS=ETH-USD,ACME-USD", complete + " --pairs ETH-USD", 0, "gaps or duplicates: 0"},
+		{"GP_FETCHPRICEINTERVAL=30s", complete, exitFailure, "GAP     ETH-USD"},
+		{"GP_FETCHPRICEINTERVAL=30s\nGP_DEVIATIONTHRESHOLD=1%", complete, 0, "gaps or duplicates: 0"},
+		{"GP_MINIMUMSIGNERCOUNT=4", verify, exitFailure, "3 failed (quorum 4)"},
+		{"GP_NETWORK=other", verify, exitFailure, "network other: 3 checked, 0 ok"},
+		{"GP_NETWORK=other", verify + " --network acme", 0, "3 ok"},
+		{"GP_NETWORK=other", mirror, exitFailure, "3 invalid"},
+		{"GP_MINIMUMSIGNERCOUNT=4", mirror, exitFailure, "3 invalid"},
+		{"", mirror, 0, "3 stored"},
+	} {
+		settings := "GP_NETWORK=acme\nGP_FETCHPRICEINTERVAL=1m\n" + test.setting + "\n"
+		if err := os.WriteFile(filepath.Join(dir, "network.env"), []byte(settings), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		code, stdout, stderr := gp(t, "", strings.Fields(test.args)...)
+		if code != test.code || !strings.Contains(stdout, test.want) {
+			t.Errorf("%s with %q: got exit code %d, want %d and %q:\n%s%s", test.args, test.setting, code, test.code, test.want, stdout, stderr)
+		}
+	}
+	expect(t, exitUsage, "", "not a directory created by 'org new'", "", "verify", "--signers", t.TempDir())
+	expect(t, exitUsage, "", "not a directory created by 'org new'", "", "relay", t.TempDir())
+}

@@ -91,6 +91,11 @@ func (s *Server) priceRoutes() []route {
 			summary:  "List the pairs that have no new price because of a halt, such as a closed market.",
 			endpoint: jsonEndpoint(s, listHalts),
 		},
+		{
+			path:     "/v1/roster",
+			summary:  "List hashes of the current and scheduled members and quorum, to detect an outdated roster.",
+			endpoint: jsonEndpoint(s, getRoster),
+		},
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -107,6 +108,7 @@ func (r *Relay) receive(ctx context.Context, node string, rows ...consensus.Row)
 func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 	var first error
 	for _, row := range rows {
+		r.noteUnpushed(row)
 		added, err := r.cache.Add(node, row, time.Now())
 		if added {
 			global.Notify(r.wake)
@@ -117,3 +119,15 @@ func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 	}
 	return first
 }
+
+// noteUnpushed warns once if the relay is meant to push every pair, but doesn't know the pair of a valid row.
+func (r *Relay) noteUnpushed(row consensus.Row) {
+	if !r.AllPairs || slices.Contains(r.Pairs, row.Pair) || r.snapshot().unpushed != "" || !r.cache.IsValid(row) {
+		return
+	}
+	r.update(func(s *status) { s.unpushed = row.Pair })
+	r.Log.Warn("the nodes sign a pair that this relay doesn't push", "pair", row.Pair, "remedy", unpushedRemedy)
+}
+
+const unpushedRemedy = "Restart the relay with the network's current directory (`gossip-price relay DIR`), " +
+	"or choose its pairs with GP_PAIRS."

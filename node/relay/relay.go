@@ -9,7 +9,7 @@
 //   - The reporter compares the contract with the cached prices (readiness.go) and logs the result
 //     (report.go). It never waits for the chain, so it keeps logging while the RPC hangs.
 //   - The halt watcher asks the nodes whether an overdue pair is halted (halts.go).
-//   - The roster watcher reloads the roster file, if there is one (roster.go).
+//   - The roster watchers reload the roster file, if there is one, and compare it with the nodes' (roster.go).
 package relay
 
 import (
@@ -32,6 +32,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/node/relay/internal/cache"
 	"github.com/gossip-price/gossip-price/node/relay/internal/sender"
 	"github.com/gossip-price/gossip-price/node/relay/internal/spending"
@@ -119,6 +120,7 @@ func (r *Relay) Run(ctx context.Context) {
 		workers.Go(func() { r.follow(ctx, node) })
 	}
 	workers.Go(func() { r.watchHalts(ctx, nodes) })
+	workers.Go(func() { r.compareRosters(ctx, nodes) })
 	r.pollLoop(ctx)
 }
 
@@ -202,6 +204,9 @@ type status struct {
 	progress    string    // state of the last transaction; empty if it succeeded
 	waitReason  string    // why the last poll sent nothing, if the reason was not an error
 	nodeErr     error     // why the last stream ended; cleared when a stream opens
+
+	rosterCheck health.Check
+	unpushed    price.Pair // a pair that the nodes sign and the relay should push, but that is not in Pairs
 
 	haltedAt map[price.Pair]time.Time // when the nodes last reported each pair as halted
 }

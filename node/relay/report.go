@@ -68,10 +68,17 @@ func (r *Relay) checkChain() health.Check {
 	case rejections != "":
 		check.State, check.Meaning = health.Warning, "This relay can't push the rejected prices, so updates may be late."
 	}
+	if pair := r.snapshot().unpushed; pair != "" {
+		check.Detail += fmt.Sprintf("; the nodes also sign %s, which this relay doesn't push", pair)
+		check.Remedy = unpushedRemedy
+		if check.State == health.OK {
+			check.State, check.Meaning = health.Warning, "Consumers of that pair may get a stale price, or none at all."
+		}
+	}
 	if rejections != "" {
 		check.Detail += "; " + rejections
 		check.Remedy = "Run `gossip-price contract check` with the network's current roster, and give the relay " +
-			"that roster if it has GP_SIGNERS. If both are up to date, check the nodes in GP_RELAYNODES."
+			"that roster if it has one. If both are up to date, check the nodes in GP_RELAYNODES."
 	}
 	return check
 }

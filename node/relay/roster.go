@@ -10,6 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/api"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
@@ -23,7 +24,8 @@ func (r *Relay) openRoster() error {
 	if err != nil {
 		return err
 	}
-	r.update(func(s *status) { s.roster = file })
+	loaded := health.Check{Name: "roster", State: health.OK, Detail: "the roster file is loaded"}
+	r.update(func(s *status) { s.roster, s.rosterCheck = file, loaded })
 	return nil
 }
 
@@ -43,6 +45,21 @@ func (r *Relay) watchRoster(ctx context.Context) {
 	})
 }
 
+// compareInterval is the pause between comparisons of the roster with the nodes'.
+const compareInterval = 10 * time.Second
+
+// compareRosters updates the "roster" check until ctx is canceled.
+func (r *Relay) compareRosters(ctx context.Context, nodes []*api.Client) {
+	file := r.snapshot().roster
+	for pause := time.Duration(0); file != nil && global.Wait(ctx, pause); pause = compareInterval {
+		check := api.CheckRoster(ctx, nodes, file)
+		if check != r.snapshot().rosterCheck && check.State != health.OK {
+			r.Log.Warn("check the roster", "reason", check.Detail, "remedy", check.Remedy)
+		}
+		r.update(func(s *status) { s.rosterCheck = check })
+	}
+}
+
 // rosterChecks returns the "roster" and "contract" checks. It returns nil if there is no roster, or if the
 // contract has not been read yet.
 func (r *Relay) rosterChecks() []health.Check {
@@ -51,21 +68,7 @@ func (r *Relay) rosterChecks() []health.Check {
 		return nil
 	}
 	round := r.cache.RoundLength(s.settings.MaxAge) // maxAge should exceed one round
-	return []health.Check{checkFile(s.roster), s.checkContract(round, time.Now())}
-}
-
-func checkFile(file *roster.File) health.Check {
-	err := file.Err()
-	if err == nil {
-		return health.Check{Name: "roster", State: health.OK, Detail: "the roster file is loaded"}
-	}
-	return health.Check{
-		Name:    "roster",
-		State:   health.Warning,
-		Detail:  err.Error(),
-		Meaning: "The relay keeps using the last valid roster, but it would fail to start with this file.",
-		Remedy:  "Restore a valid roster file at the path in GP_SIGNERS.",
-	}
+	return []health.Check{s.rosterCheck, s.checkContract(round, time.Now())}
 }
 
 // checkContract compares the contract's signers with the roster, both now and at each upcoming change.

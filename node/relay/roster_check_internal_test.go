@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
@@ -50,7 +51,7 @@ func TestWarningsLeaveRelayReady(t *testing.T) {
 	with(t, firstRelease, func(w *world) {
 		r := w.startReady(w.withRoster(time.Hour, "3abcd", "2abc"))
 		w.check(os.Remove(r.SignersFile))
-		r.stayReady(11 * time.Second)
+		r.stayReady(11*time.Second + compareInterval)
 		expectWords(w.t, fmt.Sprint(r.Checks()), "roster warning read roster", "contract warning from")
 		if checks := w.start(w.secondPayer).Checks(); len(checks) != 2 {
 			w.t.Errorf("without a roster: %v", checks)
@@ -117,4 +118,21 @@ func TestAdviceDependsOnRoundLength(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRelayWarnsAboutAPairThatItWasNotToldOf(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		chosen := w.startReady()
+		all := w.start(w.secondPayer, func(o *Options) { o.AllPairs = true })
+		w.deliver("3000", chosen, all)
+		row := w.rows(3000, []price.Pair{"ACME-USD"})[0]
+		all.give(signedBy(w.t, row, "ae"))
+		expectWords(w.t, fmt.Sprint(all.Checks()), "chain ok")
+		chosen.give(row)
+		all.give(row)
+		expectWords(w.t, fmt.Sprint(chosen.Checks()), "chain ok")
+		expectWords(w.t, fmt.Sprint(all.Checks()), "chain warning", "also sign ACME-USD", "relay DIR")
+		all.expectReady("with an unknown pair")
+	})
 }

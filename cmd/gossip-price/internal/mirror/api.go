@@ -36,12 +36,14 @@ type service struct {
 	mu     sync.Mutex                   // guards the fields below
 	latest map[price.Pair]consensus.Row // the newest valid row of each pair
 	halted map[price.Pair]bool          // according to the sources
+	roster health.Check
 	timing store.Pace
 	series *store.Series
 }
 
 func newService(m *mirror, status *status, cfg *config.Config, timing store.Pace) *service {
 	s := &service{status: status, mirror: m, cfg: cfg, given: timing, latest: map[price.Pair]consensus.Row{}}
+	s.roster = health.Check{Name: "roster", State: health.OK, Detail: "not compared with the sources' yet"}
 	s.feed = api.NewFeed(time.Now(), s.Recorded)
 	return s
 }
@@ -77,18 +79,21 @@ func (s *service) refresh(ctx context.Context) {
 	}
 }
 
-// refreshHalts asks the sources which pairs are halted. The mirror's checks and its API use the result.
-func (s *service) refreshHalts(ctx context.Context) {
+// querySources asks the sources which pairs are halted, and compares their rosters with the mirror's.
+func (s *service) querySources(ctx context.Context) {
 	var nodes []*api.Client
 	for _, src := range s.mirror.sources {
 		if src.client != nil {
 			nodes = append(nodes, src.client)
 		}
 	}
-	halted := api.HaltedPairs(ctx, nodes)
+	halted, roster := api.HaltedPairs(ctx, nodes), api.CheckRoster(ctx, nodes, s.mirror.policy.Dated)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.halted = halted
+	if roster != s.roster && roster.State != health.OK {
+		s.log.Warn("check the roster", "reason", roster.Detail, "remedy", roster.Remedy)
+	}
+	s.halted, s.roster = halted, roster
 }
 
 func (s *service) counted(src *source, r result, row *consensus.Row) {
@@ -227,7 +232,15 @@ func (s *service) Checks() []health.Check {
 			stale = append(stale, string(pair))
 		}
 	}
-	return s.checks(s.mirror.sources, newest, stale)
+	s.mu.Lock()
+	roster := s.roster
+	for _, pair := range s.mirror.expected {
+		if _, found := s.latest[pair]; !found && !s.halted[pair] {
+			stale = append(stale, string(pair)+" (no price yet)")
+		}
+	}
+	s.mu.Unlock()
+	return append(s.checks(s.mirror.sources, newest, stale), roster)
 }
 
 func (s *service) Ready() []health.Check {

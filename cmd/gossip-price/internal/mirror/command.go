@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus"
@@ -32,6 +33,9 @@ const help = `Copy prices into Postgres or SQLite, verifying every row against a
 source is the URL of a node or another mirror, or a file in any format that
 'gossip-price verify' accepts. A mirror needs no key and trusts no source. Name
 several sources, so that none of them can withhold a price.
+
+Pass the directory that 'org new' created as --signers, and its settings become
+the defaults for --network, --quorum, --interval and --heartbeat.
 
 The mirror stores one row per pair and round, and skips those that the database
 already has, so it is safe to interrupt and to run again. For Postgres, create
@@ -62,22 +66,23 @@ type flags struct {
 func Command(env *cli.Env) *cobra.Command {
 	var f flags
 	c := &cobra.Command{
-		Use:   "mirror --from URL|FILE --signers FILE --network NAME",
+		Use:   "mirror --from URL|FILE --signers DIR|FILE",
 		Short: "Copy verified prices into your own database",
 		Long:  help,
 		Example: `  # Keep a copy up to date, and serve it on port 9000
   gossip-price mirror --from https://alpha.example --from https://beta.example \
-    --signers roster.txt --network acme --database sqlite:prices.db --follow
+    --signers acme --database sqlite:prices.db --follow
 
   # Load an export
   gossip-price mirror --from prices.csv --signers roster.txt --network acme \
     --database postgres://USER:PASSWORD@localhost/gossip_price`,
 		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error { return run(c.Context(), env, &f) },
+		RunE: func(c *cobra.Command, _ []string) error { return run(c.Context(), env, &f, c.Flags()) },
 	}
 	set := c.Flags()
 	set.StringArrayVar(&f.from, "from", nil, "copy from this `URL|FILE`, or - for stdin (repeatable)")
-	set.StringVar(&f.signers, "signers", "", "trusted signers (`LIST|FILE`): comma-separated addresses or a roster file")
+	set.StringVar(&f.signers, "signers", "",
+		"trusted signers (`DIR|FILE|LIST`): the network's directory, a roster file or comma-separated addresses")
 	cli.IntFlag(set, &f.quorum, "quorum", 3, "require `N` trusted signatures; ignored if the roster has a quorum= line")
 	cli.TextFlag(set, &f.network, "network", "accept only rows from network `NAME`")
 	set.StringVar(&f.database, "database", "",
@@ -89,8 +94,12 @@ func Command(env *cli.Env) *cobra.Command {
 	return c
 }
 
-func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
+func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err error) {
 	cfg, err := config.LoadWithoutRoster()
+	if err != nil {
+		return err
+	}
+	dir, err := cli.ExpandSigners(set)
 	if err != nil {
 		return err
 	}
@@ -98,6 +107,9 @@ func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
+	m.expected = dir.Pairs
+	// A price reaches the sources' databases this long after its round.
+	cfg.SettlePeriod, cfg.FlushInterval = cmp.Or(dir.SettlePeriod, cfg.SettlePeriod), cmp.Or(dir.FlushInterval, cfg.FlushInterval)
 	timing, err := f.timing.Resolve()
 	if err != nil {
 		return err
@@ -130,7 +142,7 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 	case len(f.from) > maxSources:
 		return nil, "", fmt.Errorf("--from appears %d times; the limit is %d", len(f.from), maxSources)
 	case f.signers == "":
-		return nil, "", errors.New("--signers is required: pass a roster file or the addresses you trust")
+		return nil, "", errors.New("--signers is required: pass the network's directory or roster file")
 	case f.quorum < 1:
 		return nil, "", fmt.Errorf("--quorum must be at least 1, got %d", f.quorum)
 	case !config.ValidNetwork(f.network):

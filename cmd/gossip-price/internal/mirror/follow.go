@@ -59,7 +59,7 @@ func (m *mirror) follow(ctx context.Context, env *cli.Env, cfg *config.Config, t
 	})
 	start(func() {
 		for pause := time.Duration(0); global.Wait(ctx, pause); pause = minPause {
-			served.refreshHalts(ctx)
+			served.querySources(ctx)
 		}
 	})
 	if file, ok := m.policy.Dated.(*roster.File); ok {

@@ -14,6 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/input"
+	"github.com/gossip-price/gossip-price/global/price"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 
 // mirror copies prices from its sources into one database. It is safe for concurrent use.
 type mirror struct {
+	expected []price.Pair     // the network's pairs, if --signers is a directory
 	policy   consensus.Policy // only the network and the roster are set
 	sources  []*source
 	since    string // --since, which may be relative to the current time

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gossip-price/gossip-price/consensus"
+	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/consensus/store"
 	"github.com/gossip-price/gossip-price/global/config"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -77,10 +78,11 @@ func TestMirrorPassesOnItsSourcesHalts(t *testing.T) {
 	}))
 	defer node.Close()
 	m := &mirror{sources: []*source{{name: "file"}, {name: "node", client: api.NewClient(node.URL)}}}
+	m.policy.Dated, m.expected = roster.Plain(nil, 3), []price.Pair{"EUR-USD"}
 	s := newService(m, newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()), new(config.Config), store.Pace{})
 	s.timing.Interval = time.Minute
 	s.advance(&consensus.Row{Pair: "EUR-USD", RoundTime: consensus.Time{Time: time.Now().Add(-48 * time.Hour)}})
-	s.refreshHalts(t.Context())
+	s.querySources(t.Context())
 	if latest, err := s.Latest("EUR-USD"); err != nil || !latest.Halted || !latest.Stale {
 		t.Errorf("got halted %t, stale %t and the error %v, want a halted and stale price", latest.Halted, latest.Stale, err)
 	}
@@ -88,5 +90,17 @@ func TestMirrorPassesOnItsSourcesHalts(t *testing.T) {
 		if check.State != health.OK {
 			t.Errorf("got %+v, want every check to be ok", check)
 		}
+	}
+}
+
+func TestPriceCheckNamesAPairOfTheDirectoryThatHasNoPrice(t *testing.T) {
+	t.Parallel()
+	m := &mirror{expected: []price.Pair{"ACME-USD", "ETH-USD"}}
+	s := newService(m, newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()), new(config.Config), store.Pace{})
+	s.timing.Interval = time.Minute
+	s.advance(&consensus.Row{Pair: "ETH-USD", RoundTime: consensus.Time{Time: time.Now()}})
+	const want = "price warning the price is stale for ACME-USD (no price yet) "
+	if got := fmt.Sprint(s.Checks()); !strings.Contains(got, want) {
+		t.Errorf("got %s, want it to contain %q", got, want)
 	}
 }

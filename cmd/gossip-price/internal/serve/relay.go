@@ -3,6 +3,7 @@ package serve
 import (
 	"os/signal"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -14,23 +15,25 @@ import (
 // RelayCommand returns the relay command.
 func RelayCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:   "relay",
+		Use:   "relay [DIR]",
 		Short: "Push signed prices to a contract on an EVM chain",
 		Long: `Push signed prices to a GossipPrice contract on an EVM chain, whenever a price
 moves or the contract's price gets too old.
 
+DIR is the directory that 'org new' created. The relay pushes its pairs, and
+watches its roster to warn you before the contract or DIR needs updating.
+Variables such as GP_PAIRS and GP_SIGNERS override it.
+
 The relay pays for gas from its own account. Unless GP_RELAYKEYFILE is set, it
-generates the key on first start, as relay.key in GP_DATADIR. If GP_SIGNERS is
-a roster file, the relay watches it and warns you before the contract's signers
-or quorum need updating.
+generates the key on first start, as relay.key in GP_DATADIR.
 
 See docs/guides/relay.md for the settings.`,
 		Example: `  GP_RELAYRPC=https://RPC GP_RELAYCONTRACT=0x... \
-    GP_RELAYNODES=http://10.0.0.7:9000 gossip-price relay`,
-		Args: cobra.NoArgs,
-		RunE: func(c *cobra.Command, _ []string) error {
+    GP_RELAYNODES=http://10.0.0.7:9000 gossip-price relay acme`,
+		Args: cli.OptionalArg,
+		RunE: func(c *cobra.Command, args []string) error {
 			signal.Ignore(syscall.SIGPIPE) // keep running if the log consumer exits
-			cfg, settings, err := config.LoadRelay()
+			cfg, settings, err := loadRelay(args)
 			if err != nil {
 				return err
 			}
@@ -41,4 +44,19 @@ See docs/guides/relay.md for the settings.`,
 			return relay.Serve(c.Context(), settings, log, env.Version)
 		},
 	}
+}
+
+// loadRelay loads the settings, with defaults from the directory in args, if there is one.
+func loadRelay(args []string) (config.Config, config.Relay, error) {
+	if len(args) == 0 {
+		return config.LoadRelay()
+	}
+	dir, err := cli.ReadDirectory(args[0])
+	if err != nil {
+		return config.Config{}, config.Relay{}, err
+	}
+	if dir.DeviationThreshold > 0 && dir.Heartbeat > time.Hour { // otherwise a quiet market makes the relay unready
+		dir.Settings["GP_RELAYHEARTBEAT"] = dir.Heartbeat.String()
+	}
+	return config.LoadRelayWith(dir.Settings)
 }

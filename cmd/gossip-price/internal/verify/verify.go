@@ -38,6 +38,9 @@ The input is JSON or CSV, read from FILE or stdin. Any of these will work:
   psql -Atc 'select row_to_json(p) from prices p'  # or json_agg(p)
   psql -c '\copy prices to stdout csv header'
 
+Pass the directory that 'org new' created as --signers, and its settings become
+the defaults for --network, --quorum, --pairs, --interval and --heartbeat.
+
 Each row is verified against the members and quorum in effect for its round.
 A roster file lists one address per line, and can date changes to both:
 
@@ -69,10 +72,11 @@ type verifyFlags struct {
 func Command(env *cli.Env) *cobra.Command {
 	var flags verifyFlags
 	c := &cobra.Command{
-		Use:   "verify --signers LIST|FILE [FILE]",
+		Use:   "verify --signers DIR|FILE|LIST [FILE]",
 		Short: "Verify the signatures on exported prices, offline",
 		Long:  verifyHelp,
 		Example: `  gossip-price prices --all --json | gossip-price verify --signers roster.txt
+  gossip-price verify --signers acme --complete --from 7d --to now rows.jsonl
   gossip-price verify --signers 0x...,0x...,0x... --quorum 3 rows.jsonl
 
   # Also check that no round in November is missing
@@ -88,7 +92,7 @@ func Command(env *cli.Env) *cobra.Command {
 func (v *verifyFlags) register(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&v.signers, "signers", "",
-		"trusted signers (`LIST|FILE`): comma-separated addresses or a roster file; "+
+		"trusted signers (`DIR|FILE|LIST`): the network's directory, a roster file or comma-separated addresses; "+
 			"follow an address with from=TIME or until=TIME to limit when it is trusted")
 	cli.IntFlag(f, &v.quorum, "quorum", 3,
 		"require `N` trusted signatures; ignored if the roster has a quorum= line")
@@ -120,6 +124,13 @@ func (v *verifyFlags) addPairs(list string) error {
 }
 
 func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string) error {
+	dir, err := cli.ExpandSigners(c.Flags())
+	if err != nil {
+		return err
+	}
+	if flags.complete && !c.Flags().Changed("pairs") {
+		flags.pairs = dir.Pairs
+	}
 	if err := flags.validate(c.Flags()); err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
@@ -132,7 +143,8 @@ func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string
 	if err != nil {
 		return fmt.Errorf("%w: --signers: %w", global.ErrUsage, err)
 	}
-	if c.Flags().Changed("quorum") && len(signers.QuorumLines()) > 0 {
+	differs := func(q roster.QuorumLine) bool { return q.Count != flags.quorum }
+	if c.Flags().Changed("quorum") && slices.ContainsFunc(signers.QuorumLines(), differs) {
 		fmt.Fprintf(env.Stderr, "ignoring --quorum %d: the roster sets the quorum for each round\n", flags.quorum)
 	}
 	checker := newRowChecker(flags, signers, env.Stdout)
@@ -160,7 +172,7 @@ func (v *verifyFlags) validate(given *pflag.FlagSet) error {
 	case v.complete && v.expected.interval < time.Second:
 		return errors.New("--complete requires an --interval of at least 1s")
 	case v.signers == "":
-		return errors.New("--signers is required: pass a roster file or the addresses you trust")
+		return errors.New("--signers is required: pass the network's directory, a roster file or the addresses you trust")
 	case v.quorum < 1:
 		return fmt.Errorf("--quorum must be at least 1, got %d", v.quorum)
 	default:

@@ -135,6 +135,14 @@ func (p *Prices) Add(node string, row consensus.Row, now time.Time) (_ bool, err
 	return true, nil
 }
 
+// IsValid reports whether a row of any pair satisfies the rules.
+func (p *Prices) IsValid(row consensus.Row) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	_, err := p.rules.apply(row, p.verifier)
+	return err == nil
+}
+
 // Rejections returns an error if, for every node, the pair's latest row or most of its recent rows were rejected.
 // It ignores nodes that have been silent for the contract's maxAge, which exceeds the gap between two prices.
 func (p *Prices) Rejections(pair price.Pair, now time.Time) (err error) {

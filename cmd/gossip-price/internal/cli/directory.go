@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/config"
+	"github.com/gossip-price/gossip-price/node/org"
+)
+
+// Directory holds the settings in a directory that 'org new' created.
+type Directory struct {
+	config.Config
+	Settings map[string]string // as text, by variable name
+}
+
+// ReadDirectory reads the settings that a reader of the network's prices needs.
+func ReadDirectory(path string) (*Directory, error) {
+	var d Directory
+	var err error
+	if d.Settings, err = org.ReadSettings(path, time.Now()); err == nil {
+		d.Config, err = config.Parse(d.Settings)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", global.ErrUsage, err)
+	}
+	return &d, nil
+}
+
+// ExpandSigners replaces a directory in --signers with its roster, and makes its settings the defaults of --network,
+// --quorum, --interval and --heartbeat. The result is empty if --signers is not a directory.
+func ExpandSigners(f *pflag.FlagSet) (*Directory, error) {
+	signers := f.Lookup("signers").Value
+	if info, err := os.Stat(signers.String()); err != nil || !info.IsDir() {
+		return &Directory{}, nil
+	}
+	d, err := ReadDirectory(signers.String())
+	if err != nil {
+		return nil, err
+	}
+	defaults := map[string]any{"network": d.Network, "quorum": d.MinimumSignerCount, "interval": d.FetchPriceInterval}
+	if d.DeviationThreshold > 0 {
+		defaults["heartbeat"] = d.Heartbeat
+	}
+	for name, value := range defaults {
+		if !f.Changed(name) {
+			err = errors.Join(err, f.Lookup(name).Value.Set(fmt.Sprint(value)))
+		}
+	}
+	return d, errors.Join(err, signers.Set(d.SignersFile))
+}
