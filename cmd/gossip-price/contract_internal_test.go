@@ -72,12 +72,14 @@ func TestContractDataHoldsBack(t *testing.T) {
 		dir := newOrgFolder(t)
 		address := chain.deploy(dir)
 		changeOrg(t, dir, "--add a --remove node1 "+change)
+		want := "Call 1 and later calls are not printed"
 		if revoke {
-			data := expect(t, 0, "", "remove it sooner", "", "contract", "revoke", dir, "--stolen", "node1")
+			data := expect(t, 0, "", "stop the nodes", "", "contract", "revoke", dir, "--stolen", "node1")
 			chain.send(address, data)
+			want = "no call includes it"
 		}
 		args := chain.checkArgs(dir, address, "--data")
-		if data := expect(t, exitFailure, "", "Call 1 and later calls are not printed", "", args...); data != "" {
+		if data := expect(t, exitFailure, "", want, "", args...); data != "" {
 			t.Errorf("%s: %s", change, data)
 		}
 	}
@@ -215,12 +217,12 @@ func TestContractRevoke(t *testing.T) {
 	address := chain.deploy(dir)
 	changeOrg(t, dir, "--add later --at +48h")
 	revoke := []string{"contract", "revoke", dir, "--stolen", "node1,node2,node3"}
-	expect(t, exitFailure, "", "first remove each stolen key", "", revoke...)
+	expect(t, exitFailure, "", "first replace each stolen key", "", revoke...)
 	changeOrg(t, dir, "--remove node1,node2,node3 --add a,b,c --at now")
 	expect(t, exitFailure, "", "may be forged", "", append(revoke, "--keep-prices")...)
 	expect(t, 0, `"function":"revoke"`, "", "", append(revoke, "--json")...)
 	one := []string{"contract", "revoke", dir, "--stolen", "0x" + hexOfMember(t, dir, "node1")}
-	expect(t, 0, "", "--keep-prices is enough", "", one...)
+	expect(t, 0, "", "or add --keep-prices", "", one...)
 
 	data := expect(t, 0, "0x", "Send this configure call immediately", "", append(one, "--keep-prices")...)
 	chain.send(chain.deployFirstRelease(dir), data)

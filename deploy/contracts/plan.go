@@ -67,8 +67,8 @@ const (
 )
 
 // Plan compares the settings with a goal and plans the calls that reconcile them. s must have at least one
-// term; for a v1 contract, use PlanFirstRelease. No planned call restores a key that has left the roster or
-// leaves with the next round, because that key may have been stolen.
+// term; for a v1 contract, use PlanFirstRelease. No planned call restores a key that has left the roster,
+// leaves with the next round or was revoked ahead of its removal, because that key may have been stolen.
 func (s Settings) Plan(goal Goal, now time.Time) Plan {
 	p := newPlanner(s, goal, now)
 	p.planCurrent()
@@ -115,13 +115,21 @@ func (p *planner) planCurrent() {
 	}
 }
 
-// skipLeavingKeys targets the next round's members early if a key is removed with that round.
+// skipLeavingKeys targets later members early if a key is removed with the next round, or if the owner has already
+// removed it, as `contract revoke` does.
 func (p *planner) skipLeavingKeys() {
 	remaining := p.goal.Periods(p.now)
+	actual := p.actual.At(p.now)
+	isAhead := func(period roster.Period) bool {
+		return period.Equal(actual) && len(p.periods[0].Without(roster.Term{Members: period.PresentAndComing})) > 0
+	}
+	if i := slices.IndexFunc(remaining, isAhead); i > 0 {
+		remaining = remaining[i:]
+	}
 	if len(remaining) < len(p.periods) {
 		p.periods = remaining
-		p.addDifference("a key that is removed at %s may be stolen, so no call includes it; "+
-			"prices from earlier rounds may be rejected", global.RFC3339(remaining[0].From))
+		p.addDifference("a key that is removed at %s may be stolen, so no call includes it; keep its node stopped, "+
+			"because the contract rejects prices that need its signature", global.RFC3339(remaining[0].From))
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/big"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -141,11 +142,20 @@ func TestPlanWords(t *testing.T) {
 			contract: "3bcde", network: "3abcd 1m:3bcde",
 			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
 				"a key that is removed at 12:01 may be stolen, so no call includes it; " +
-				"prices from earlier rounds may be rejected",
+				"keep its node stopped, because the contract rejects prices that need its signature",
 		},
-		"a key is out too early": {
-			contract: "3bcde", network: "3abcd 1h:3bcde",
+		"a key is revoked long before its removal": {
+			contract: "3bcde", network: "3abcd 1h:3bcde 2h:3cdef",
 			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
+				"a key that is removed at 13:00 may be stolen, so no call includes it; " +
+				"keep its node stopped, because the contract rejects prices that need its signature | " +
+				"from 14:00, the contract is missing signer f; it has extra signer b | " +
+				"schedule([c,d,e,f], 3, 1798812000) before 14:00",
+		},
+		"a leaving key is missing for another reason": {
+			contract: "3bcdf", network: "3abcd 1h:3bcde",
+			want: "for the current round, the contract is missing signer a; it has extra signer f | " +
+				"from 13:00, the contract is missing signer e; it has extra signer f | " +
 				"configure([a,b,c,d], 3, 120) at once " +
 				"this call adds signer a, which the roster later removes; never send it for a stolen key | " +
 				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
@@ -195,7 +205,7 @@ func TestPlanFirstRelease(t *testing.T) {
 		{"3abcd", "3abcd 1h:3bcde", "split the change into two steps (see docs/guides/contracts.md)"},
 		{"3abcd", "3abcd 1m:3bcde", "If a key was stolen, send it immediately"},
 		{"3abcd", "3abcd 1m:4abcde", "12:01 or later"},
-		{"3bcde", "3abcd 1m:3bcde", "so no call includes it; prices from earlier rounds may be rejected"},
+		{"3bcde", "3abcd 1m:3bcde", "the contract rejects prices that need its signature"},
 	} {
 		settings := contracts.Settings{Terms: planTerms(t, keys, c.contract), MaxAge: maxAge}
 		goal := contracts.Goal{Roster: planRoster(t, keys, c.network), Round: planRound}
@@ -341,8 +351,10 @@ func TestPlanEndsDifferences(t *testing.T) {
 
 func followPlan(e owned, keys []signing.Key, goal contracts.Goal, plan contracts.Plan) {
 	first := planNoon()
-	if strings.Contains(planText(keys, plan), "may be stolen") {
-		first = first.Add(planRound)
+	if date := regexp.MustCompile(`(\S+) may be stolen`).FindStringSubmatch(strings.Join(plan.Differences, " ")); date != nil {
+		var err error
+		first, err = time.Parse(time.RFC3339, date[1]) // earlier rounds may need the stolen key
+		e.check(err)
 	}
 	rounds := []time.Time{first}
 	for _, period := range goal.Roster.PeriodsFrom(first)[1:] {

@@ -22,6 +22,10 @@ func elsewhere() map[string]string {
 		"cp deploy/nginx/":                   "changes the system's nginx; test/public runs its own with this file",
 		"nginx -t":                           "needs systemd as PID 1; test/public starts nginx directly",
 		"gossip-price prices --url https://": "needs a public host; test/public runs it through nginx",
+
+		"gossip-price org new acme --members members.txt\n": "consortium.sh runs it with a feeds file",
+		"gossip-price org join acme\n":                      "consortium.sh runs it with a secret",
+		"gossip-price org change acme --remove beta":        "TestConsortiumLife runs it",
 	}
 }
 

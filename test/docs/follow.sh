@@ -125,7 +125,7 @@ has_signed() { gossip-price prices --json | grep -i "$1" >/dev/null; }
 
 # change_members replaces node1 with node5 while the other nodes keep running.
 change_members() {
-  follow docs/guides/members.md 'gossip-price org change' >/tmp/output
+  follow docs/guides/members.md 'gossip-price org change acme --add' >/tmp/output
   cp acme/roster.txt .
   follow docs/guides/members.md 'install -m 0644 roster.txt'
   grep 'GP_NODEDATABASEURL=' /tmp/output | bash -e
@@ -161,7 +161,7 @@ mirrors() {
   pid=$!
   wait_for 60 "the mirror serves a new price" serves_since http://127.0.0.1:9100 "$(date +%s)"
   follow docs/guides/mirror.md 'gossip-price healthcheck' >/tmp/output
-  expect '^ok  sources' '^ok  store' '^ok  rows' '^ok  price'
+  expect '^ok  sources' '^ok  store' '^ok  rows' '^ok  price' '^ok  roster'
   diff <(curl -s http://127.0.0.1:9100/metrics | grep -o '^gossip_price_mirror_\w*' | sort -u) \
     <(grep -o 'gossip_price_mirror_\w*' docs/reference/metrics.md | sort -u)
   kill "$pid"

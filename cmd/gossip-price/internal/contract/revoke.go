@@ -40,11 +40,12 @@ func revokeCommand(env *cli.Env) *cobra.Command {
 		Short: "Print the call that revokes stolen keys and clears stored prices",
 		Long: `Print the calldata for revoke, which immediately removes stolen keys from the
 contract for all rounds and clears all stored prices and scheduled changes.
-Remove the keys from the roster first, with 'org change --at now'.
+First stop the nodes that use those keys, and replace them with 'org change'.
 
-If fewer than a quorum of keys were stolen, they cannot have forged a price. In
-that case, pass --keep-prices to print a configure call instead, which keeps the
-stored prices.` + networkHelp,
+Fewer than a quorum of keys can't forge a price. If you are sure that no more
+were stolen, the call from 'contract check' is enough, and interrupts nothing.
+To remove the keys sooner, pass --keep-prices, which prints a configure call and
+keeps the stored prices. See docs/guides/members.md for the whole procedure.` + networkHelp,
 		Example: `  data=$(gossip-price contract revoke acme --stolen node1,node2,node3) &&
     cast send CONTRACT $data --ledger
   gossip-price contract revoke acme --stolen node1 --keep-prices --json`,
@@ -145,8 +146,8 @@ func newRevocation(
 	warnings := append([]string{}, network.keyWarnings(signing.Address{}, now)...)
 	warnings = append(warnings, network.periodWarnings(periods, now)...)
 	if len(periods) < len(all) {
-		warnings = append(warnings, "the network accepts a stolen key until "+global.RFC3339(periods[0].From)+
-			"; remove it sooner with 'org change --at now'")
+		warnings = append(warnings, "stop the nodes that use the stolen keys first, or they keep signing until "+
+			global.RFC3339(periods[0].From)+", and the contract rejects those prices")
 	}
 	return revocation{printedCall: calls[0], Stolen: stolen, QuorumIsStolen: isQuorum, Warnings: warnings}, nil
 }
@@ -160,8 +161,8 @@ func periodsWithout(stolen []signing.Address, periods []roster.Period) ([]roster
 			return periods[i:], nil
 		}
 	}
-	return nil, fmt.Errorf("%s is still in the roster; first remove each stolen key with "+
-		"'gossip-price org change DIR --remove NAME --add NEW --at now'", remaining[0])
+	return nil, fmt.Errorf("%s is still in the roster; first replace each stolen key with "+
+		"'gossip-price org change', at the earliest time that all operators can meet", remaining[0])
 }
 
 // wasEverQuorum reports whether keys form a quorum in any period. Past periods matter too, because the
@@ -186,7 +187,8 @@ func (r *revocation) explain(members *roster.Roster) *explanation {
 		text.linef("A v1 contract has no revoke function; see docs/guides/contracts.md.")
 	}
 	if r.Function == "revoke" && !r.QuorumIsStolen {
-		text.linef("These keys do not form a quorum. If no other key was stolen, --keep-prices is enough.")
+		text.linef("These keys do not form a quorum. If no other key was stolen, send the call that " +
+			"'gossip-price contract check' prints instead, or add --keep-prices.")
 	}
 	text.linef("The call cancels all scheduled changes. Run 'gossip-price contract check' to reschedule them.")
 	text.writeWarnings(r.Warnings)

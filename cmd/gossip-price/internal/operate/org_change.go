@@ -37,7 +37,7 @@ a key, remove the member and add one with a new name.`,
   gossip-price org change acme --add "$MEMBER_LINE" --remove alpha --at +48h
   gossip-price org change acme --cancel 2026-12-24T12:00Z
 
-  # Replace a stolen key
+  # Replace a stolen key, if you operate every node
   gossip-price org change acme --remove node2 --add node2b --at now`,
 		Args: cli.OneArg,
 	}
@@ -194,7 +194,7 @@ func (s *changeSteps) writeOperatorSteps(c consortium.Changed, now time.Time) {
 	}
 	join := "\n       gossip-price org join " + s.Name
 	accept := join + " --accept " + c.Fingerprint
-	s.stepf("You: send %s to every member, and roster.txt to every relay and anyone who verifies prices.", s.Dir)
+	s.stepf("You: send %s to every member, every relay and mirror, and anyone who verifies prices.", s.Dir)
 	step(accepting, "by %s (in %s), replace your copy of %s, review the change and accept it:%s%s",
 		global.RFC3339(s.CopyBy), s.CopyBy.Sub(now).Truncate(time.Second), s.Name, join, accept)
 	s.linef("   'gossip-price status' lists the members that haven't accepted it yet.")
@@ -320,7 +320,7 @@ func (s *changeSteps) writeContract() {
 	}
 	s.linef("    gossip-price contract check %s     # prints the transactions to send", s.shellDir())
 	if s.mayBeKeyTheft() {
-		s.linef("If a key was stolen, immediately send the transaction that this command prints instead:")
+		s.linef("If a quorum of keys may be stolen, immediately send the transaction that this command prints instead:")
 		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedKeys())
 	}
 }
