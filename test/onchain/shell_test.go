@@ -141,16 +141,20 @@ type page struct {
 	blocks []string
 }
 
-// openPage collects a document's fenced blocks, except sample output (language "text"). The test fails if it
-// ends without running all of them.
-func openPage(t *testing.T, text string) *page {
-	t.Helper()
-	p := &page{t: t}
+// blocksOf returns a document's fenced blocks, except sample output (language "text").
+func blocksOf(text string) (blocks []string) {
 	for _, m := range regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?\n) *```$").FindAllStringSubmatch(text, -1) {
 		if language, body := m[1], m[2]; language != "text" {
-			p.blocks = append(p.blocks, body)
+			blocks = append(blocks, body)
 		}
 	}
+	return blocks
+}
+
+// openPage collects a document's blocks. The test fails if it ends without running all of them.
+func openPage(t *testing.T, text string) *page {
+	t.Helper()
+	p := &page{t: t, blocks: blocksOf(text)}
 	t.Cleanup(func() {
 		if !t.Failed() && len(p.blocks) > 0 {
 			t.Errorf("nothing runs this block:\n%s", p.blocks[0])
