@@ -16,7 +16,8 @@ import (
 // the node is missing, and the node verifies each one.
 
 const (
-	maxWantAge = 24 * time.Hour
+	maxWantAge  = 24 * time.Hour
+	maxInterval = 24 * time.Hour // the limit of GP_FETCHPRICEINTERVAL
 
 	wantOverhead = 64 // upper bound on the size of a Want, excluding its pairs and bitmap
 	pairOverhead = 2  // bytes of tag and length before each pair
@@ -66,7 +67,7 @@ func (p *Policy) NewWantByCertificates(
 
 // Want is a peer's request for the certificates it is missing.
 type Want struct {
-	Interval    time.Duration // the requester's round length; the response is empty if it differs (rule 7.1)
+	Interval    time.Duration // the distance between the rounds in the bitmap, 1 s to 24 h
 	From, Until Round         // inclusive range
 	message     *wire.Want
 }
@@ -96,7 +97,7 @@ func ReadWant(data []byte) (*Want, error) {
 
 func hasValidRounds(m *wire.Want) bool {
 	interval := m.GetInterval()
-	if interval == 0 || interval > maxRound {
+	if interval == 0 || interval > uint64(maxInterval/time.Second) {
 		return false
 	}
 	if m.GetFrom() > m.GetUntil() || m.GetUntil() > maxRound {
@@ -107,17 +108,17 @@ func hasValidRounds(m *wire.Want) bool {
 }
 
 // LacksAny reports whether the requester is missing a certificate in round r for any of the given pairs,
-// which must be sorted.
+// which must be sorted. A round that begins during a requested round has no bits, so it counts as missing.
 func (w *Want) LacksAny(r Round, pairs []price.Pair) bool {
 	interval := Round(w.message.GetInterval())
-	if r < w.From || r > w.Until || r%interval != 0 {
+	if r < w.From || r >= w.Until+interval {
 		return false
 	}
 	requested := w.message.GetPairs()
 	first := int((r-w.From)/interval) * len(requested)
 	for i := range commonIndexes(requested, pairs) {
 		bit := first + i
-		if w.message.GetHave()[bit/8]&(1<<(bit%8)) == 0 {
+		if r%interval != 0 || w.message.GetHave()[bit/8]&(1<<(bit%8)) == 0 {
 			return true
 		}
 	}
@@ -136,9 +137,8 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	if err != nil {
 		return nil, err
 	}
-	// Rule 7.2: the attempt must be valid for this node's interval, and its round must have started.
-	_, end, exists := e.policy.Times(r.Attempt)
-	if !exists || now.Before(r.Round.Start()) {
+	// Rule 7.2: the round must have started. The signers checked the attempt against the interval of that time.
+	if r.Number >= uint64(maxInterval/AttemptLength) || now.Before(r.Round.Start()) {
 		return nil, ignored("certificate is for an invalid or future attempt")
 	}
 	// Rule 7.2: discard attestations from non-members. The rest must still form a quorum.
@@ -165,6 +165,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 	}
 	// Rule 7.3: the completion time is the arrival time, capped at the last moment at which an honest node can
 	// have signed. A busy node co-signs after the attempt has ended, and its clock may be behind.
+	_, end, _ := e.policy.Times(r.Attempt)
 	completed := end.Add(e.policy.grace() + e.policy.ClockSkew)
 	if now.Before(completed) {
 		completed = now

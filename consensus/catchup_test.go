@@ -178,3 +178,44 @@ func TestRepeatedAttestation(t *testing.T) {
 		t.Errorf("%s, want rejected", verdict(err))
 	}
 }
+
+// The signers checked the round and the attempt against the interval of their day. This node's is one minute.
+func TestCertificateOfAnotherIntervalNeedsOnlyAQuorum(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	for _, c := range []struct {
+		attempt consensus.Attempt
+		signers int
+		want    string
+	}{
+		{consensus.Attempt{Round: round + 7}, 3, "taken"},
+		{consensus.Attempt{Round: round + 7}, 2, "ignored"},
+		{consensus.Attempt{Round: round, Number: 2879}, 3, "taken"}, // the last one of a 24-hour round
+		{consensus.Attempt{Round: round, Number: 2880}, 3, "ignored"},
+	} {
+		var list []*wire.Observation
+		for _, key := range g.keys {
+			list = append(list, g.Observation(key, c.attempt, start(), usual))
+		}
+		report := g.Report([]string{"ETH-USD"}, list, g.keys[:c.signers]...)
+		got, err := g.engine(0).ReceiveCertificate(start().Add(48*time.Hour), report)
+		if verdict(err) != c.want {
+			t.Errorf("%+v with %d signers: got %s, want %s", c.attempt, c.signers, verdict(err), c.want)
+		}
+		want := c.attempt.Round.Start().Add(time.Duration(c.attempt.Number+2)*consensus.AttemptLength + 2*skew)
+		if err == nil && !got.Completed.Equal(want) {
+			t.Errorf("%+v: got signing time %v, want %v", c.attempt, got.Completed, want)
+		}
+	}
+}
+
+func TestWantIntervalIsAtMostADay(t *testing.T) {
+	t.Parallel()
+	g := newGroup(t, 4, 3)
+	for interval, want := range map[uint64]string{0: "rejected", 86_400: "taken", 86_401: "rejected", 1 << 40: "rejected"} {
+		data := g.Encode(&wire.Want{Interval: interval, Pairs: []string{"BTC-USD"}, Have: []byte{0}})
+		if _, err := consensus.ReadWant(data); verdict(err) != want {
+			t.Errorf("interval %d s: got %s, want %s", interval, verdict(err), want)
+		}
+	}
+}

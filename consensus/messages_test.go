@@ -53,8 +53,11 @@ func TestWant(t *testing.T) {
 		for r := from - interval; r <= until+interval; r += interval {
 			for _, pair := range all {
 				known, asked := has[r][pair]
-				if w.Lacks(r, pair) != (asked && !known) || w.Lacks(r+1, pair) {
-					t.Fatalf("%d, %s: lacks it: %t", r, pair, w.Lacks(r, pair))
+				if got, want := w.Lacks(r, pair), asked && !known; got != want {
+					t.Fatalf("Lacks(%d, %s) = %t, want %t", r, pair, got, want)
+				}
+				if got := w.Lacks(r+1, pair); got != asked { // a round of another interval has no bit
+					t.Fatalf("Lacks(%d, %s) = %t, want %t", r+1, pair, got, asked)
 				}
 			}
 		}

@@ -15,7 +15,7 @@ import (
 // This file contains the schedule that every node derives from the clock alone: rounds, attempts, and the
 // turn order within an attempt.
 
-// Round identifies a round by its start time in Unix seconds, which is a multiple of the interval.
+// Round identifies a round by its start time in Unix seconds, which is a multiple of the interval at that time.
 type Round uint64
 
 // maxRound is the largest valid round, in the year 36812. It keeps time arithmetic from overflowing.
@@ -57,12 +57,12 @@ func (p *Policy) AttemptAt(now time.Time) Attempt {
 func (p *Policy) lastAttempt() uint64 { return max(1, uint64(p.Interval/AttemptLength)) - 1 }
 
 // Times returns the start and end of an attempt. exists is false if the attempt is not valid for this node's
-// interval.
+// interval. It may have been valid for an earlier one, so end is then the latest that any interval allows.
 func (p *Policy) Times(a Attempt) (start, end time.Time, exists bool) {
-	if a.Round > maxRound || a.Round%p.roundLength() != 0 || a.Number > p.lastAttempt() {
-		return time.Time{}, time.Time{}, false
-	}
 	start = a.Round.Start().Add(time.Duration(a.Number) * AttemptLength)
+	if a.Round > maxRound || a.Round%p.roundLength() != 0 || a.Number > p.lastAttempt() {
+		return start, start.Add(2 * AttemptLength), false
+	}
 	if a.Number == p.lastAttempt() {
 		return start, a.Round.Start().Add(p.Interval), true
 	}

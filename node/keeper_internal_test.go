@@ -69,7 +69,7 @@ func TestDiskHangs(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
 		began := time.Now()
-		_, err := s.buildWant(ctx, writeRound, writeRound)
+		_, err := s.buildWant(ctx, &s.policy, writeRound, writeRound)
 		if took := time.Since(began); err == nil || took > 100*time.Millisecond {
 			t.Errorf("a question that may take 100 ms took %v (%v)", took, err)
 		}

@@ -133,12 +133,24 @@ func (s *syncer) syncCandidates() []peer.ID {
 	return append(members, others...)
 }
 
-// catchUp requests all missing certificates from a peer, and repeats until it gets nothing new (rule 7.1).
+// catchUp requests all missing certificates from a peer (rule 7.1). If the peer has a round of another interval,
+// it continues from there with a step that divides both. A smaller step may need several requests for the range.
 func (s *syncer) catchUp(ctx context.Context, id peer.ID) {
+	grid, until := s.policy, s.currentRound()
+	oldest := grid.WantFrom(until)
 	for ctx.Err() == nil {
-		until := s.currentRound()
-		fetched := s.syncWithPeer(ctx, id, s.policy.WantFrom(until), until)
-		if fetched == 0 {
+		from := max(oldest, grid.WantFrom(until))
+		fetched, last, ok := s.syncWithPeer(ctx, id, &grid, from, until)
+		switch step := consensus.Round(grid.Interval / time.Second); {
+		case fetched > 0: // the response may have been truncated
+		case last%step != 0:
+			for r := last; r%step != 0; { // Euclid's algorithm
+				r, step = step, r%step
+			}
+			grid.Interval, until = time.Duration(step)*time.Second, last
+		case ok && from > oldest:
+			until = from - step
+		default:
 			return
 		}
 	}
@@ -149,57 +161,64 @@ func (s *syncer) fetchRound(ctx context.Context, round consensus.Round, count in
 	var requests sync.WaitGroup
 	peers := s.syncCandidates()
 	for _, id := range peers[:min(count, len(peers))] {
-		requests.Go(func() { s.syncWithPeer(ctx, id, round, round) })
+		requests.Go(func() { s.syncWithPeer(ctx, id, &s.policy, round, round) })
 	}
 	requests.Wait()
 }
 
 // syncWithPeer fetches certificates from a peer, unless a request to it is already in flight. It logs and counts
-// the result, and returns the number of new certificates.
-func (s *syncer) syncWithPeer(ctx context.Context, id peer.ID, from, until consensus.Round) int {
+// the result. It returns the results of fetchCertificates, and whether the exchange succeeded.
+func (s *syncer) syncWithPeer(
+	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
+) (fetched int, last consensus.Round, ok bool) {
 	_, busy := s.busy.LoadOrStore(id, true)
 	if busy {
-		return 0
+		return 0, 0, false
 	}
 	defer s.busy.Delete(id)
-	fetched, err := s.fetchCertificates(ctx, id, from, until)
+	fetched, last, err := s.fetchCertificates(ctx, id, grid, from, until)
 	s.metrics.countSync(fetched, err)
 	if err != nil {
 		s.log.Debug("certificate sync failed", "peer", id, "err", err)
 	}
-	return fetched
+	return fetched, last, err == nil
 }
 
 // fetchCertificates performs one exchange with a peer: it sends a Want, verifies the Found, and writes new
-// certificates to the journal.
+// certificates to the journal. It returns their number, and the round of the last valid certificate, new or not.
 func (s *syncer) fetchCertificates(
-	ctx context.Context, id peer.ID, from, until consensus.Round,
-) (int, error) {
-	want, err := s.buildWant(ctx, from, until)
+	ctx context.Context, id peer.ID, grid *consensus.Policy, from, until consensus.Round,
+) (int, consensus.Round, error) {
+	want, err := s.buildWant(ctx, grid, from, until)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	found, err := s.link.network.Request(ctx, id, syncProtocol(s.policy.Network), want)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	certificates, err := s.verifyFound(found, from, until)
+	certificates, err := s.verifyFound(found, from, lastSecond(until, grid.Interval))
 	if errors.Is(err, consensus.ErrRejected) {
 		s.link.network.Penalize(id)
 	}
 	if err != nil || len(certificates) == 0 {
-		return 0, err
+		return 0, 0, err
 	}
 	fetched, err := s.keeper.keepFetched(ctx, certificates)
 	if fetched > 0 {
 		log := logWithRounds(s.log, certificates, roundOfCertificate)
 		log.Info("missed certificates fetched", "certificates", fetched, "peer", id)
 	}
-	return fetched, err
+	return fetched, certificates[len(certificates)-1].Round, err
 }
 
-// buildWant builds a request that lists the pairs the journal already has for a range of rounds.
-func (s *syncer) buildWant(ctx context.Context, from, until consensus.Round) ([]byte, error) {
+// lastSecond returns the last second of a round. A round of another interval can begin as late as that.
+func lastSecond(round consensus.Round, interval time.Duration) consensus.Round {
+	return round + consensus.Round(interval/time.Second) - 1
+}
+
+// buildWant builds a request that lists the pairs the journal already has for a range of grid's rounds.
+func (s *syncer) buildWant(ctx context.Context, grid *consensus.Policy, from, until consensus.Round) ([]byte, error) {
 	entries, err := s.journal.Index(ctx, from, until)
 	if err != nil {
 		return nil, err
@@ -211,7 +230,7 @@ func (s *syncer) buildWant(ctx context.Context, from, until consensus.Round) ([]
 			}
 		}
 	}
-	return s.policy.NewWantByCertificates(from, until, certified)
+	return grid.NewWantByCertificates(from, until, certified)
 }
 
 // verifyFound returns the certificates in a peer's response that have a quorum and are in the requested
@@ -261,28 +280,30 @@ func syncService(policy consensus.Policy, journal *store.Journal) gossip.ServeCo
 }
 
 // serveWant returns a Found with the certificates that the requester is missing, oldest first (rule 7.1).
+// The requester can't say which rounds between its own it has, so it gets only the newest of those, at the end.
 func (s *syncServer) serveWant(ctx context.Context, _ peer.ID, request []byte) ([]byte, error) {
 	want, err := consensus.ReadWant(request)
 	if err != nil {
 		return nil, blameSender(err)
 	}
-	if want.Interval != s.policy.Interval { // a different round interval gets an empty Found (rule 7.1)
-		return nil, nil
-	}
-	entries, err := s.journal.Index(ctx, want.From, want.Until)
+	entries, err := s.journal.Index(ctx, want.From, lastSecond(want.Until, want.Interval))
 	if err != nil {
 		return nil, err
 	}
-	var roots []signing.Digest
+	var roots, between []signing.Digest
 	for _, entry := range entries {
-		if want.LacksAny(entry.Round, entry.Pairs) && s.stillCounts(entry) {
+		switch {
+		case !want.LacksAny(entry.Round, entry.Pairs) || !s.stillCounts(entry):
+		case entry.Round%consensus.Round(want.Interval/time.Second) == 0:
 			roots = append(roots, entry.Root)
+		default:
+			between = append(between[:0], entry.Root)
 		}
 		if len(roots) == maxRoots {
 			break
 		}
 	}
-	reports, err := s.journal.Reports(ctx, roots, consensus.MaxFound)
+	reports, err := s.journal.Reports(ctx, append(roots, between...), consensus.MaxFound)
 	if err != nil {
 		return nil, err
 	}

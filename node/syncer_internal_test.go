@@ -86,3 +86,38 @@ func TestClockAheadAtBoot(t *testing.T) {
 		t.Errorf("%d certificates are due, want 1; %v", len(due), err)
 	}
 }
+
+// A requester can't list the rounds between its own, and released nodes ignore them. Sending them all would repeat
+// them every minute, and could crowd out the rounds that it requested.
+func TestFoundEndsWithOneRoundOfAnotherInterval(t *testing.T) {
+	t.Parallel()
+	network := writeNetwork(t)
+	k := newTestKeeper(t, network)
+	requester := network.Policy
+	requester.Interval = time.Minute
+	first := requester.RoundAt(writeRound.Start())
+	for _, offset := range []consensus.Round{0, 20, 40, 60, 80, 100, 120, 140} {
+		if _, err := k.keepFetched(t.Context(), []*consensus.Certificate{network.Certify(t, first+offset, 1)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	request, err := requester.NewWantByCertificates(first, first+60, func(func(consensus.Round, []price.Pair) bool) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	response, err := (&syncServer{policy: network.Policy, journal: k.journal}).serveWant(t.Context(), "", request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := new(wire.Found)
+	if err := consensus.Decode(response, found, consensus.MaxFound); err != nil {
+		t.Fatal(err)
+	}
+	var got []uint64
+	for _, report := range found.GetReports() {
+		got = append(got, report.GetObservations()[0].GetRound()-uint64(first))
+	}
+	if want := []uint64{0, 60, 100}; !slices.Equal(got, want) {
+		t.Errorf("got rounds at %v s, want %v", got, want)
+	}
+}
