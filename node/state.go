@@ -104,7 +104,7 @@ func restoreMemory(
 // lastCertificates returns the newest certificates, followed by the latest certificate of each pair. Each
 // group is ordered oldest first.
 func lastCertificates(ctx context.Context, self identity, journal *store.Journal) ([]store.Kept, error) {
-	list, err := journal.Certificates(ctx, 0, self.currentRound(), maxRestored)
+	list, err := journal.Certificates(ctx, 0, lastSecond(self.currentRound(), self.policy.Interval), maxRestored)
 	if err != nil {
 		return nil, err
 	}
@@ -134,7 +134,8 @@ func lastRoundsOfPairs(ctx context.Context, self identity, journal *store.Journa
 	}
 	last := map[price.Pair]consensus.Round{}
 	for age := time.Duration(0); age <= maxAge && len(last) < len(self.policy.Pairs); age += step {
-		entries, err := journal.Index(ctx, self.roundAgo(min(age+step, maxAge)), self.roundAgo(age))
+		until := lastSecond(self.roundAgo(age), self.policy.Interval)
+		entries, err := journal.Index(ctx, self.roundAgo(min(age+step, maxAge)), until)
 		if err != nil {
 			return nil, err
 		}

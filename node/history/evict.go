@@ -122,12 +122,12 @@ func (h *History) lastCertified(pair price.Pair) consensus.Round {
 // future and would hide current rounds until the clock caught up. The functions below discard them.
 
 // lastStarted returns the latest round that can have started, allowing for GP_CLOCKSKEW. Any later round is
-// in the future. Without a clock, no round is.
+// in the future. Without a clock, no round is. The result isn't rounded down, because the interval may have changed.
 func (h *History) lastStarted() consensus.Round {
 	if h.now == nil {
 		return math.MaxInt64
 	}
-	return h.policy.RoundAt(h.now().Add(h.policy.ClockSkew))
+	return consensus.Round(h.now().Add(h.policy.ClockSkew).Unix())
 }
 
 // forgetFutureAttempts discards future attempts that have no certificate. Certified ones are kept until a
@@ -135,7 +135,8 @@ func (h *History) lastStarted() consensus.Round {
 func (h *History) forgetFutureAttempts() {
 	lastStarted := h.lastStarted()
 	if h.began > lastStarted {
-		h.began, h.started = lastStarted, lastStarted.Start()
+		h.began = h.policy.RoundAt(lastStarted.Start())
+		h.started = h.began.Start()
 	}
 	for i := len(h.attempts) - 1; i >= 0 && h.attempts[i].Round > lastStarted; i-- {
 		if len(h.attempts[i].certificates) == 0 {
