@@ -101,7 +101,7 @@ func (c *consortium) generateKey(name string) (*party, string) {
 	p.run("echo token-of-" + name + " >token.txt")
 	host := fmt.Sprintf("--name %s --host 127.0.0.1:%d", name, cluster.FreePort(c.t))
 	output := p.run(c.guide("consortium", "gossip-price keygen", "--name alpha --host alpha.example", host))
-	return p, p.find(`member line +(\S+)`, output)
+	return p, c.find(`member line +(\S+)`, output)
 }
 
 // send gives the other parties a copy of p's public directory.

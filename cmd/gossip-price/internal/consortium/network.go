@@ -137,7 +137,7 @@ var (
 	// invisible matches the characters that could make a reviewer see different lines than the parser does.
 	invisible = regexp.MustCompile(`[^\t\n\pL\pM\pN\pP\pS\p{Zs}]`)
 	// disguised matches a user name, a placeholder or a lookalike letter, which could hide a URL's real host.
-	disguised = regexp.MustCompile(`@|[^$]\{|[^!-~]`)
+	disguised = regexp.MustCompile(`@|[^$]\{|[^[:graph:]]`)
 )
 
 func (n *Network) parseFeeds(text string) (err error) {
