@@ -117,7 +117,13 @@ func TestCatchUpInSeveralRequests(t *testing.T) { //nolint:paralleltest // see s
 func TestPendingPricesSurviveLongerInterval(t *testing.T) { //nolint:paralleltest // see simulation.Run
 	simulation.Run(t, 4, func(n *simulation.Network) {
 		n.Log = slog.LevelError
+		var roster string
 		for _, member := range n.Nodes {
+			roster += member.Signer().String() + "\n"
+		}
+		n.SetRoster(roster)
+		for _, member := range n.Nodes {
+			member.CopyRoster(roster) // with a roster file, a node doesn't write future rounds
 			member.DatabaseDown.Store(true)
 		}
 		restartWithInterval(n, 20*time.Second, n.Nodes...)

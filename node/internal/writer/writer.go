@@ -146,7 +146,7 @@ func (w *Writer) runTurn(ctx context.Context, mode turnMode, dueBy time.Time) er
 	// it may be outvoted in that round.
 	var below consensus.Round
 	if w.Policy.Members().Dated() {
-		below = w.currentRound() + 1
+		below = consensus.Round(w.Now().Unix()) + 1
 	}
 	canary, err := w.loadCanary(ctx)
 	if err != nil {
@@ -382,8 +382,6 @@ func (w *Writer) connect(ctx context.Context) error {
 }
 
 func (w *Writer) isWriter() bool { return w.Schedule.Writes(w.Now(), w.State().Store, w.FlushInterval) }
-
-func (w *Writer) currentRound() consensus.Round { return w.Policy.RoundAt(w.Now()) }
 
 // currentWindow returns the index of the current flush window. Windows are a whole number of seconds long and
 // are counted from the Unix epoch.
