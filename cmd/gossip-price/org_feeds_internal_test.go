@@ -15,6 +15,7 @@ const navFeeds = `sources:
     price: $.data.nav
   backup:
     url: http://backup.example:8080/{base}
+    headers: {Host: tenant.example}
     price: $.data.bid_nav
   vault:
     rpc: ${ETH_RPC}
@@ -71,6 +72,7 @@ func TestSharedFeedsFile(t *testing.T) {
 		"changes only when accepted":           feedsChangeOnlyWhenAccepted,
 		"can be replaced by an operator's own": feedsCanBeReplacedLocally,
 		"can be added to a running network":    feedsCanBeAddedLater,
+		"is checked against the settings":      feedsAreCheckedAgainstSettings,
 		"can't hide where secrets go":          feedsCannotHideHosts,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -84,6 +86,7 @@ func feedsAreReviewedAndInstalled(c *consortiumTest) {
 	c.wantText(c.run(0, "", "org join ../fund --systemd --set GP_SOURCES=fund --set FUND_KEY=k"),
 		"host      https://api.example.com receives FUND_KEY, FUND_TOKEN\n",
 		"host      http://backup.example:8080 receives no secret\n",
+		"host      tenant.example receives no secret\n",
 		"host      ${ETH_RPC} receives ETH_RPC\n",
 		"      price: $.data.nav\n",
 		"won't start without ETH_RPC, FUND_TOKEN.")
@@ -135,12 +138,24 @@ func feedsCanBeAddedLater(c *consortiumTest) {
 	}
 }
 
+func feedsAreCheckedAgainstSettings(c *consortiumTest) {
+	c.run(0, "", "org join ../fund --set GP_SOURCES=backup"+navSecrets)
+	c.write("../fund/feeds.yaml", strings.Replace(navFeeds, "backup:", "spare:", 1)+"  NEW-USD: {sources: [kraken]}\n")
+	c.wantText(c.run(exitFailure, "", "org join ../fund"), "unknown source backup", "WARNING: feeds.yaml: NEW-USD is unused")
+
+	// An update was interrupted after this file, which needs a setting that hasn't been installed.
+	c.write("accepted/feeds.yaml", navFeeds+"  NEW-USD: {sources: [kraken], threshold: 1%}\n")
+	c.write("../fund/network.env", strings.Replace(c.read("../fund/network.env"), "GP_SHAREDFEEDS=true\n", "", 1))
+	c.run(0, "Installed", "org join ../fund --accept "+fingerprintIn(c.run(exitFailure, "", "org join ../fund")))
+	c.wantFiles("accepted/*", "accepted/fingerprint.txt accepted/network.env accepted/roster.txt")
+}
+
 func feedsCannotHideHosts(c *consortiumTest) {
 	for replacement, want := range map[string]string{
 		"https://other.example${PATH}@api.example.com": "must see which host",
 		"https://api.example.com{base}":                "must see which host",
 		"https://api.ex\u0430mple.com":                 "must see which host",
-		"https://a.example/{base} #\u2028    body: x":  "line 3: remove the invisible character",
+		"https://a.example/{base} #\u2028    body: x":  "feeds.yaml:3: remove the invisible character",
 		"https://api.example.com/${GP_PRIVATEKEY}":     "feeds.yaml:3: sources.fund.url: GP_PRIVATEKEY is reserved",
 	} {
 		c.write("../fund/feeds.yaml", strings.Replace(navFeeds, "https://api.example.com", replacement, 1))
@@ -158,16 +173,16 @@ func TestJoinGivesTheNodeItsLocalFiles(t *testing.T) {
 	c := newConsortium(t)
 	const set = " --set FUND_TOKEN_FILE=../token.txt --set GP_FEEDS=/only/in/the/container.yaml"
 	c.enter("alpha")
-	c.run(exitUsage, "FUND_TOKEN_FILE: no such file", "org join ../acme"+set)
+	c.run(exitUsage, "FUND_TOKEN_FILE: want an existing file", "org join ../acme"+set)
 	c.write("../token.txt", "secret\n")
 	c.run(0, "", "org join ../acme"+set)
 	compose := c.read("docker-compose.yaml")
-	c.wantText(compose, "FUND_TOKEN_FILE: /local/FUND_TOKEN_FILE\n", "- ./../token.txt:/local/FUND_TOKEN_FILE:ro\n")
-	if strings.Contains(compose, "GP_FEEDS") {
+	c.wantText(compose, "working_dir: / ", "- ./../token.txt:/token.txt:ro ")
+	if strings.Contains(compose, "container.yaml") {
 		t.Errorf("want no mount for a file that doesn't exist on the host:\n%s", compose)
 	}
 	c.enter("beta")
-	c.run(0, "", "org join ../acme --systemd"+set)
+	c.run(0, "", "org join ../acme --systemd --set GP_NETWORKKEY_FILE=later.txt"+set)
 	c.wantText(c.read("gossip-price-acme.service"), "\nWorkingDirectory="+c.root+"/beta\n", "\nBindReadOnlyPaths="+c.root+"/token.txt\n")
 }
 

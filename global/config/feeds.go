@@ -38,17 +38,17 @@ func (p *parser) readFeeds(r *raw, c *Config) {
 		var problems []feeds.Problem
 		c.Feeds, problems = feeds.Parse(text, c.feedSettings(r.DeviationThreshold.text != ""))
 		p.feedProblems = formatProblems(c.FeedsFile, problems)
-		p.warnOfUnusedEntries(c)
+		p.warnOfUnusedEntries("GP_FEEDS", c.Feeds, c)
 	}
 }
 
 // warnOfUnusedEntries catches a pair that is misspelled in the file, and so would be priced by the defaults.
-func (p *parser) warnOfUnusedEntries(c *Config) {
-	needed := c.Feeds.Needed(c.Pairs, c.feedSettings(false).Defaults)
-	for _, pair := range c.Feeds.Pairs() {
+func (p *parser) warnOfUnusedEntries(name string, file *feeds.File, c *Config) {
+	needed := file.Needed(c.Pairs, c.feedSettings(false).Defaults)
+	for _, pair := range file.Pairs() {
 		if !slices.ContainsFunc(needed, func(f feeds.Feed) bool { return f.Pair == pair }) {
-			p.warnf("GP_FEEDS: %s is unused, because it is not in GP_PAIRS and no conversion needs it. "+
-				"Add it to GP_PAIRS to sign it", pair)
+			p.warnf("%s: %s is unused, because it is not in GP_PAIRS and no conversion needs it. "+
+				"Add it to GP_PAIRS to sign it", name, pair)
 		}
 	}
 }
@@ -66,16 +66,18 @@ func (c *Config) ReadFeeds(path string) error {
 	return p.err()
 }
 
-// FeedsHosts validates the text of a feeds file under c's settings, without reading any secret. It returns the
+// CheckFeeds validates the text of a feeds file under c's settings, without reading any secret. It returns the
 // hosts of the file's custom sources, each with the names of the secrets that it receives. name is used in errors.
-func (c *Config) FeedsHosts(name, text string) (map[string][]string, error) {
+func (c *Config) CheckFeeds(name, text string) (hosts map[string][]string, warnings []string, _ error) {
 	settings := c.feedSettings(c.DeviationThreshold > 0)
 	settings.Secret = nil
 	file, problems := feeds.Parse(text, settings)
+	p := parser{feedProblems: formatProblems(name, problems)}
 	if file == nil {
-		return nil, (&parser{feedProblems: formatProblems(name, problems)}).err()
+		return nil, nil, p.err()
 	}
-	return file.Hosts(), nil
+	p.warnOfUnusedEntries(name, file, c)
+	return file.Hosts(), p.warnings, nil
 }
 
 func (c *Config) feedSettings(hasThreshold bool) feeds.Settings {

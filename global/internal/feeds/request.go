@@ -44,16 +44,17 @@ var origin = regexp.MustCompile(`^([^/?#]*//)?[^/?#]*`)
 func (f *File) Hosts() map[string][]string {
 	hosts := map[string][]string{}
 	for _, s := range f.sources {
-		host := origin.FindString(s.template.URL)
+		var names []string
 		texts := slices.Concat(slices.Collect(maps.Values(s.template.Header))...)
-		names := hosts[host]
 		for _, text := range append(texts, s.template.URL, s.template.Body) {
 			for _, match := range secret.FindAllStringSubmatch(text, -1) {
 				names = append(names, match[1])
 			}
 		}
-		slices.Sort(names)
-		hosts[host] = slices.Compact(names)
+		// A CDN passes the request on to the host in the Host header.
+		for _, host := range append([]string{origin.FindString(s.template.URL)}, s.template.Header.Values("Host")...) {
+			hosts[host] = slices.Compact(slices.Sorted(slices.Values(append(hosts[host], names...))))
+		}
 	}
 	return hosts
 }

@@ -49,20 +49,21 @@ func Found(dir, name string, memberLines, set []string, feedsPath string) (*Netw
 	if settings["GP_BOOTSTRAPADDR"] == "" {
 		return nil, usagef("no member has a host, so the nodes could not find each other; %s", wantLine)
 	}
-	if feedsPath != "" {
+	if _, isSet := settings["GP_SHAREDFEEDS"]; isSet {
+		return nil, usagef("--set can't change GP_SHAREDFEEDS; use --feeds")
+	} else if feedsPath != "" {
 		settings["GP_SHAREDFEEDS"] = "true"
 	}
-	c, err := checkShared(settings)
-	if err != nil {
+	if _, err := checkShared(settings); err != nil {
 		return nil, usagef("%v", err)
 	}
-	texts := map[string]string{rosterFile: rosterText, settingsFile: formatSettings(settings)}
-	if c.SharedFeeds {
-		if texts[feedsFile], err = ReadFile(feedsPath); err != nil {
-			return nil, usagef("--feeds: %v", err)
-		}
+	n, err := parseNetwork(rosterText, formatSettings(settings))
+	if err == nil && feedsPath != "" {
+		n.feedsText, err = ReadFile(feedsPath)
 	}
-	n, err := parseNetwork(func(name string) (string, error) { return texts[name], nil })
+	if err == nil {
+		err = n.checkFeeds()
+	}
 	if err == nil {
 		err = createFiles(dir, append([]file{{mode: publicDir}}, n.files()...))
 	}

@@ -10,12 +10,12 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// AcceptedDir contains the copy of the public directory that the node reads. Like all of a node's files, it is
+// acceptedDir contains the copy of the public directory that the node reads. Like all of a node's files, it is
 // in the current directory.
-const AcceptedDir = "accepted"
+const acceptedDir = "accepted"
 
 const (
-	fingerprintFile = AcceptedDir + "/fingerprint.txt"
+	fingerprintFile = acceptedDir + "/fingerprint.txt"
 	localFile       = "node.env"
 )
 
@@ -67,7 +67,7 @@ func Join(n *Network, o JoinOptions, now time.Time) ([]string, error) {
 	}
 	const header = "# SECRET. Settings for this node only. See docs/reference/settings.md.\n"
 	files = append(files, secret(localFile, header+formatSettings(s.settings)),
-		file{name: "data", mode: secretDir}, file{name: AcceptedDir, mode: publicDir})
+		file{name: "data", mode: secretDir}, file{name: acceptedDir, mode: publicDir})
 	if err := createFiles(".", slices.Concat(files, n.acceptedFiles())); err != nil {
 		return nil, fmt.Errorf("write the node's files: %w; use a directory that contains only the key and the "+
 			"public directory", err)
@@ -81,17 +81,20 @@ func Update(before, n *Network) (restart bool, err error) {
 	if err := replaceFiles(".", n.acceptedFiles()); err != nil {
 		return false, fmt.Errorf("install the change: %w", err)
 	}
+	if !n.config.SharedFeeds {
+		_ = os.Remove(filepath.Join(acceptedDir, feedsFile)) // the node no longer reads it
+	}
 	differs := func(name string) bool { return name != "GP_BOOTSTRAPADDR" && before.settings[name] != n.settings[name] }
 	return before.feedsText != n.feedsText || slices.ContainsFunc(sharedSettings, differs), nil
 }
 
-// acceptedFiles drops the comment lines, because env file parsers disagree on where one ends. The files that need
-// a restart come last, so that repeating an interrupted update still asks for one.
+// acceptedFiles drops the comment lines, because env file parsers disagree on where one ends. The settings come
+// last, because they may refer to the feeds file.
 func (n *Network) acceptedFiles() []file {
 	files := []file{
-		public(filepath.Join(AcceptedDir, rosterFile), n.plainRoster()),
+		public(filepath.Join(acceptedDir, rosterFile), n.plainRoster()),
 		public(fingerprintFile, n.Fingerprint()+"\n"),
 	}
-	files = append(files, n.feedsFiles(AcceptedDir)...)
-	return append(files, public(filepath.Join(AcceptedDir, settingsFile), formatSettings(n.settings)))
+	files = append(files, n.feedsFiles(acceptedDir)...)
+	return append(files, public(filepath.Join(acceptedDir, settingsFile), formatSettings(n.settings)))
 }

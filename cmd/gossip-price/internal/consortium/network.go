@@ -6,6 +6,7 @@
 package consortium
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -28,7 +29,6 @@ import (
 const (
 	rosterFile   = "roster.txt"
 	settingsFile = "network.env"
-	feedsFile    = "feeds.yaml"
 	maxFileBytes = 1 << 20
 )
 
@@ -48,6 +48,7 @@ type Network struct {
 
 	feedsText    string              // empty unless the settings share a feeds file
 	hosts        map[string][]string // the hosts in the feeds file, and the secrets that each receives
+	feedsNotes   []string            // warnings about the feeds file
 	ignoresFeeds bool                // the directory has a feeds file that the settings don't share
 }
 
@@ -62,7 +63,28 @@ func IsPublic(dir string) bool {
 
 // Read reads and validates a public directory.
 func Read(dir string) (*Network, error) {
-	n, err := parseNetwork(func(name string) (string, error) {
+	n, err := readDir(dir)
+	if err == nil {
+		err = n.checkFeeds()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read network in %s: %w", dir, err)
+	}
+	return n, nil
+}
+
+// ReadAccepted reads the copy that the node in the current directory uses.
+func ReadAccepted() (*Network, error) {
+	n, err := readDir(acceptedDir)
+	if err != nil {
+		return nil, fmt.Errorf("read network in %s: %w", acceptedDir, err)
+	}
+	_ = n.checkFeeds() // after an interrupted update, it may not fit the settings, and only an update can fix that
+	return n, nil
+}
+
+func readDir(dir string) (*Network, error) {
+	read := func(name string) (string, error) {
 		path := filepath.Join(dir, name)
 		info, err := os.Lstat(path)
 		if err != nil || !info.Mode().IsRegular() { // a link could point to one of this party's own files
@@ -70,12 +92,23 @@ func Read(dir string) (*Network, error) {
 				"'org new --members' created", path)
 		}
 		return ReadFile(path)
-	})
+	}
+	rosterText, rosterErr := read(rosterFile)
+	settingsText, err := read(settingsFile)
+	if err := cmp.Or(rosterErr, err); err != nil {
+		return nil, err
+	}
+	n, err := parseNetwork(rosterText, settingsText)
 	if err != nil {
-		return nil, fmt.Errorf("read network in %s: %w", dir, err)
+		return nil, err
+	}
+	// The feeds file counts only if a setting says so. Releases that can't install it reject that setting.
+	if n.config.SharedFeeds {
+		n.feedsText, err = read(feedsFile)
+		return n, err
 	}
 	_, err = os.Lstat(filepath.Join(dir, feedsFile))
-	n.ignoresFeeds = err == nil && !n.config.SharedFeeds
+	n.ignoresFeeds = err == nil
 	return n, nil
 }
 
@@ -93,67 +126,25 @@ func ReadFile(path string) (string, error) {
 	return text, nil
 }
 
-// parseNetwork parses the files that read returns by name.
-func parseNetwork(read func(name string) (string, error)) (*Network, error) {
-	n := &Network{}
-	for _, part := range []struct {
-		name  string
-		parse func(text string) error
-	}{{rosterFile, n.parseRoster}, {settingsFile, n.parseShared}, {feedsFile, n.parseFeeds}} {
-		// The file counts only if a setting says so. Releases that can't install it reject that setting.
-		if part.name == feedsFile && !n.config.SharedFeeds {
-			break
-		}
-		text, err := read(part.name)
-		if err != nil {
-			return nil, err
-		}
-		if err := part.parse(text); err != nil {
-			return nil, fmt.Errorf("%s: %w", part.name, err)
-		}
+func parseNetwork(rosterText, settingsText string) (n *Network, err error) {
+	n = &Network{}
+	if n.settings, err = parseSettings(strings.Split(settingsText, "\n")); err == nil {
+		n.config, err = checkShared(n.settings)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", settingsFile, err)
+	}
+	n.rosterText, err = roster.Normalize(strings.NewReader(rosterText))
+	if err == nil {
+		n.Roster, err = roster.Parse(strings.NewReader(n.rosterText), config.Default().MinimumSignerCount)
+	}
+	if err == nil {
+		err = n.Roster.Check(time.Now())
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", rosterFile, err)
 	}
 	return n, nil
-}
-
-func (n *Network) parseRoster(text string) (err error) {
-	if n.rosterText, err = roster.Normalize(strings.NewReader(text)); err != nil {
-		return err
-	}
-	if n.Roster, err = roster.Parse(strings.NewReader(n.rosterText), config.Default().MinimumSignerCount); err != nil {
-		return err
-	}
-	return n.Roster.Check(time.Now())
-}
-
-func (n *Network) parseShared(text string) (err error) {
-	if n.settings, err = parseSettings(strings.Split(text, "\n")); err != nil {
-		return err
-	}
-	n.config, err = checkShared(n.settings)
-	return err
-}
-
-var (
-	// invisible matches the characters that could make a reviewer see different lines than the parser does.
-	invisible = regexp.MustCompile(`[^\t\n\pL\pM\pN\pP\pS\p{Zs}]`)
-	// disguised matches a user name, a placeholder or a lookalike letter, which could hide a URL's real host.
-	disguised = regexp.MustCompile(`@|[^$]\{|[^[:graph:]]`)
-)
-
-func (n *Network) parseFeeds(text string) (err error) {
-	if at := invisible.FindStringIndex(text); at != nil {
-		return fmt.Errorf("line %d: remove the invisible character %+q", 1+strings.Count(text[:at[0]], "\n"),
-			text[at[0]:at[1]])
-	}
-	n.feedsText = strings.TrimRight(text, "\n") + "\n"
-	n.hosts, err = n.config.FeedsHosts(feedsFile, n.feedsText)
-	for host := range n.hosts {
-		if disguised.MatchString(host) {
-			return fmt.Errorf("%+.80q: members must see which host gets their secrets, so write it in ASCII, "+
-				"and put credentials in a header and placeholders in the path", host)
-		}
-	}
-	return err
 }
 
 var assignment = regexp.MustCompile(`^(\w+)=(.*)$`)
@@ -191,9 +182,6 @@ func checkShared(settings map[string]string) (c config.Config, _ error) {
 	}
 	return config.Parse(settings)
 }
-
-const howToShareFeeds = "to share a feeds file, use 'org new --feeds', or put feeds.yaml in the public directory " +
-	"and add GP_SHAREDFEEDS=true to network.env"
 
 func withoutComments(lines []string) (content []string) {
 	for _, line := range lines {
@@ -236,14 +224,6 @@ func (n *Network) Fingerprint() string {
 func (n *Network) files() []file {
 	return append(n.feedsFiles(""),
 		public(rosterFile, n.rosterText), public(settingsFile, settingsHeader+formatSettings(n.settings)))
-}
-
-// feedsFiles returns the feeds file in dir, if there is one.
-func (n *Network) feedsFiles(dir string) []file {
-	if !n.config.SharedFeeds {
-		return nil
-	}
-	return []file{public(filepath.Join(dir, feedsFile), n.feedsText)}
 }
 
 // plainRoster returns the roster without blank lines or comment lines, which copying by hand may change.

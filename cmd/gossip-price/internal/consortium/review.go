@@ -1,16 +1,12 @@
 package consortium
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/gossip-price/gossip-price/consensus/roster"
 	"github.com/gossip-price/gossip-price/global"
@@ -68,17 +64,6 @@ func (n *Network) describe() (lines []string) {
 	return lines
 }
 
-// describeFeeds returns the whole feeds file, or how it has changed. The order of its lines matters, so this is a
-// real diff.
-func (n *Network) describeFeeds(before *Network) string {
-	if before == nil && n.feedsText != "" {
-		return "\n" + feedsFile + ":\n" + strings.TrimSuffix("  "+strings.ReplaceAll(n.feedsText, "\n", "\n  "), "  ")
-	}
-	old := cmp.Or(before, n).feedsText
-	changes := diff.Diff(AcceptedDir+"/"+feedsFile, []byte(old), feedsFile, []byte(n.feedsText))
-	return string(changes[max(0, bytes.IndexByte(changes, '\n')):]) // without the command line
-}
-
 func dated(word string, date time.Time) string {
 	if date.IsZero() {
 		return ""
@@ -98,6 +83,7 @@ func (n *Network) warnings(before *Network, now time.Time) (warnings []string) {
 		}
 	}
 	warnings = append(warnings, n.hostWarnings()...)
+	warnings = append(warnings, n.feedsNotes...)
 	if n.ignoresFeeds {
 		warnings = append(warnings, "the fingerprint doesn't cover the directory's "+feedsFile+"; "+howToShareFeeds)
 	}
@@ -128,25 +114,6 @@ func (n *Network) changeWarnings(before *Network, now time.Time) (warnings []str
 			"and mirrors with this directory, and run 'gossip-price contract check', because maxAge changes")
 	}
 	return warnings
-}
-
-// LocalWarnings returns a line for each way in which the node in the current directory won't follow n's feeds.
-func (n *Network) LocalWarnings() string {
-	local, _ := ReadFile(localFile) // without it, the node can't start, and says why
-	sets := func(name string) bool {
-		return regexp.MustCompile(`(?m)^\s*(export\s+)?` + name + `=\S`).MatchString(local)
-	}
-	if sets("GP_FEEDS") {
-		return "WARNING: your node reads only the feeds file in GP_FEEDS (see node.env), which the fingerprint " +
-			"doesn't cover.\n"
-	}
-	missing := slices.Concat(slices.Collect(maps.Values(n.hosts))...)
-	missing = slices.DeleteFunc(missing, func(name string) bool { return sets(name + "(_FILE)?") })
-	if slices.Sort(missing); len(missing) > 0 {
-		return fmt.Sprintf("WARNING: your node won't start without %s. Add NAME=VALUE to node.env first.\n",
-			strings.Join(slices.Compact(missing), ", "))
-	}
-	return ""
 }
 
 // hostWarnings counts the bootstrap nodes that remain after all scheduled changes.

@@ -26,7 +26,7 @@ type service struct {
 	APIPort     string // Compose only: the API's port in the container
 	Postgres    bool   // Compose only: run a database beside the node
 	Dir, Binary string // systemd only
-	// Files has the operator's other files, such as secrets, by the name of their setting.
+	// Files maps the path at which the node opens each of the operator's other files to its path on the host.
 	Files map[string]string
 
 	settings map[string]string // the content of node.env
@@ -69,17 +69,18 @@ func (s *service) isPeerPort(port string) bool {
 	return port != "0" && slices.Contains(listens, "/tcp/"+port) || port == s.Port && !s.Systemd
 }
 
-// findFiles sets s.Files. It skips an absolute path that doesn't exist here, which may be meant for the container.
+// findFiles sets s.Files, so that the paths in node.env mean the same to the node as in the current directory. It
+// skips an absolute path that can't be mounted, which may be meant for the container.
 func (s *service) findFiles() error {
 	s.Files = map[string]string{}
 	for name, path := range s.settings {
 		if path == "" || name != "GP_FEEDS" && !strings.HasSuffix(name, config.FileSuffix) {
 			continue
 		}
-		if _, err := os.Stat(path); err == nil {
-			s.Files[name] = path
-		} else if !filepath.IsAbs(path) {
-			return fmt.Errorf("%s: no such file; create it first", name) // the value could be the secret itself
+		if _, err := os.Stat(path); err == nil && plainPath.MatchString(path) {
+			s.Files[filepath.Join("/", path)] = path
+		} else if !filepath.IsAbs(path) && !s.Systemd { // the value is not quoted, because it could be the secret itself
+			return fmt.Errorf("%s: want an existing file, without spaces or special characters in its path", name)
 		}
 	}
 	return nil
@@ -143,7 +144,7 @@ func (s *service) systemdFiles() ([]file, error) {
 		return nil, err
 	}
 	maps.Copy(s.settings, map[string]string{
-		"GP_SIGNERS": filepath.Join(s.Dir, AcceptedDir, rosterFile),
+		"GP_SIGNERS": filepath.Join(s.Dir, acceptedDir, rosterFile),
 		"GP_KEYFILE": s.KeyFile,
 		"GP_DATADIR": filepath.Join(s.Dir, "data"),
 	})

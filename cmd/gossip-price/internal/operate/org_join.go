@@ -103,7 +103,7 @@ Created %s.
 Check that every other member has the same fingerprint. Then start your node:
 
     %s
-`, n.Roster.Names().Label(o.Address), n.Name(), n.Review(nil, now), n.LocalWarnings(), strings.Join(files, ", "), start)
+`, n.Roster.Names().Label(o.Address), n.Name(), n.Review(nil, now), n.LocalWarning(), strings.Join(files, ", "), start)
 	return err
 }
 
@@ -117,7 +117,7 @@ func isInside(dir, path string) bool {
 // update shows how n differs from the accepted network. It installs n only if the operator has accepted its
 // fingerprint, because the running node follows a new roster within seconds.
 func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) error {
-	before, err := consortium.Read(consortium.AcceptedDir)
+	before, err := consortium.ReadAccepted()
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) erro
 		return fmt.Errorf("the node in this directory belongs to network %s; to join %s, use another directory",
 			before.Name(), n.Name())
 	}
-	fmt.Fprintln(env.Stdout, n.Review(before, time.Now())+n.LocalWarnings())
+	fmt.Fprintln(env.Stdout, n.Review(before, time.Now())+n.LocalWarning())
 	result := "Installed. A running node loads the roster within 10 seconds, without a restart."
 	switch {
 	case accepted:
@@ -135,6 +135,8 @@ func update(env *cli.Env, n *consortium.Network, dir string, accepted bool) erro
 		}
 		if restart {
 			result = "Installed. To apply it, run 'docker-compose up -d --force-recreate node' or restart the systemd unit."
+		} else if before.Fingerprint() == n.Fingerprint() {
+			result = "Already installed. If the settings or the feeds file changed since your node started, restart it."
 		}
 	case before.Fingerprint() == n.Fingerprint():
 		result = "Nothing has changed."

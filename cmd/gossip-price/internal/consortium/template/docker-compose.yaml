@@ -25,12 +25,10 @@ services:
 {{- if .PasswordFile}}
       GP_KEYPASSWORD_FILE: /secrets/password
 {{- end}}
-{{- range $name, $_ := .Files}}
-      {{$name}}: /local/{{$name}}
-{{- end}}
 {{- if .Postgres}}
       GP_DATABASEURL: &node-url postgres://gossip_price_node:${DB_NODE_PASSWORD}@db:5432/gossip_price?sslmode=disable
 {{- end}}
+    working_dir: / # so a file in node.env, such as token.txt, needs the volume ./token.txt:/token.txt:ro
     volumes:
       - ./accepted:/accepted:ro
       - ./data:/data
@@ -38,8 +36,8 @@ services:
 {{- if .PasswordFile}}
       - {{.PasswordFile}}:/secrets/password:ro
 {{- end}}
-{{- range $name, $path := .Files}}
-      - {{$path}}:/local/{{$name}}:ro
+{{- range $inside, $outside := .Files}}
+      - {{$outside}}:{{$inside}}:ro # if you replace this file, restart the node
 {{- end}}
     ports:
       - "{{.API}}:{{.APIPort}}" # status page and API

@@ -1,0 +1,100 @@
+package consortium
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/diff"
+
+	"github.com/gossip-price/gossip-price/global/config"
+)
+
+const (
+	feedsFile       = "feeds.yaml"
+	howToShareFeeds = "to share a feeds file, use 'org new --feeds', or put feeds.yaml in the public directory " +
+		"and add GP_SHAREDFEEDS=true to network.env"
+)
+
+var (
+	// invisible matches the characters that could make a reviewer see different lines than the parser does.
+	invisible = regexp.MustCompile(`[^\t\n\pL\pM\pN\pP\pS\p{Zs}]`)
+	// disguised matches a user name, a placeholder or a lookalike letter, which could hide a URL's real host.
+	disguised = regexp.MustCompile(`@|[^$]\{|[^[:graph:]]`)
+)
+
+// checkFeeds normalizes and validates the shared feeds file, if there is one, and finds its hosts.
+func (n *Network) checkFeeds() (err error) {
+	if !n.config.SharedFeeds {
+		return nil
+	}
+	n.feedsText = strings.TrimRight(n.feedsText, "\n") + "\n"
+	if at := invisible.FindStringIndex(n.feedsText); at != nil {
+		return fmt.Errorf("%s:%d: remove the invisible character %+q",
+			feedsFile, 1+strings.Count(n.feedsText[:at[0]], "\n"), n.feedsText[at[0]:at[1]])
+	}
+	n.hosts, n.feedsNotes, err = n.config.CheckFeeds(feedsFile, n.feedsText)
+	for host := range n.hosts {
+		if disguised.MatchString(host) {
+			return fmt.Errorf("%s: %+.80q: members must see which host gets their secrets, so write it in ASCII, "+
+				"and put credentials in a header and placeholders in the path", feedsFile, host)
+		}
+	}
+	return err
+}
+
+// feedsFiles returns the feeds file in dir, if there is one.
+func (n *Network) feedsFiles(dir string) []file {
+	if !n.config.SharedFeeds {
+		return nil
+	}
+	return []file{public(filepath.Join(dir, feedsFile), n.feedsText)}
+}
+
+// describeFeeds returns the whole feeds file, or how it has changed. The order of its lines matters, so this is a
+// real diff.
+func (n *Network) describeFeeds(before *Network) string {
+	if before == nil && n.feedsText != "" {
+		return "\n" + feedsFile + ":\n" + strings.TrimSuffix("  "+strings.ReplaceAll(n.feedsText, "\n", "\n  "), "  ")
+	}
+	old := cmp.Or(before, n).feedsText
+	changes := diff.Diff(acceptedDir+"/"+feedsFile, []byte(old), feedsFile, []byte(n.feedsText))
+	return string(changes[max(0, bytes.IndexByte(changes, '\n')):]) // without the command line
+}
+
+// localAssignment tolerates whatever else the operator has written in node.env.
+var localAssignment = regexp.MustCompile(`(?m)^\s*(?:export\s+)?(\w+)=['"]?([^'"\n]*)`)
+
+// LocalWarning returns a line that says why the node in the current directory won't follow n's feeds, or "".
+func (n *Network) LocalWarning() string {
+	text, _ := ReadFile(localFile) // without it, the node can't start, and says why
+	local := map[string]string{}
+	for _, match := range localAssignment.FindAllStringSubmatch(text, -1) {
+		local[match[1]] = match[2]
+	}
+	if local["GP_FEEDS"] != "" {
+		return "WARNING: your node reads only the feeds file in GP_FEEDS (see node.env), which the fingerprint " +
+			"doesn't cover.\n"
+	}
+	settings := maps.Clone(n.settings)
+	settings["GP_SOURCES"] = local["GP_SOURCES"]
+	c, err := config.Parse(settings)
+	if err == nil && c.SharedFeeds {
+		_, _, err = c.CheckFeeds(feedsFile, n.feedsText)
+	}
+	if err != nil {
+		return fmt.Sprintf("WARNING: your node won't start until you edit node.env: %v\n", err)
+	}
+	missing := slices.Concat(slices.Collect(maps.Values(n.hosts))...)
+	missing = slices.DeleteFunc(missing, func(name string) bool { return local[name]+local[name+config.FileSuffix] != "" })
+	if slices.Sort(missing); len(missing) > 0 {
+		return fmt.Sprintf("WARNING: your node won't start without %s. Add NAME=VALUE to node.env first.\n",
+			strings.Join(slices.Compact(missing), ", "))
+	}
+	return ""
+}
