@@ -82,7 +82,6 @@ func ReadWant(data []byte) (*Want, error) {
 	if !hasValidRounds(m) || len(pairs) == 0 || !strictlyAscending(pairs) {
 		return nil, rejected("malformed certificate request")
 	}
-	// Requiring a bit for every round and pair bounds the work that a request can cause.
 	rounds := (m.GetUntil()-m.GetFrom())/m.GetInterval() + 1
 	if rounds*uint64(len(pairs)) > 8*uint64(len(m.GetHave())) {
 		return nil, rejected("bitmap in certificate request is too short")

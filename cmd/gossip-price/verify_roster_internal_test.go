@@ -174,6 +174,7 @@ func TestVerifyAndMirrorTakeTheirSettingsFromADirectory(t *testing.T) {
 		{"GP_FETCHPRICEINTERVAL=30s", complete, exitFailure, "GAP     ETH-USD"},
 		{"GP_FETCHPRICEINTERVAL=30s\nGP_DEVIATIONTHRESHOLD=1%", complete, 0, "gaps or duplicates: 0"},
 		{"GP_MINIMUMSIGNERCOUNT=4", verify, exitFailure, "3 failed (quorum 4)"},
+		{"GP_SIGNERS=0x" + strings.Repeat("1", 40), verify, 0, "3 ok"}, // only the roster is copied after a change
 		{"GP_NETWORK=other", verify, exitFailure, "network other: 3 checked, 0 ok"},
 		{"GP_NETWORK=other", verify + " --network acme", 0, "3 ok"},
 		{"GP_NETWORK=other", mirror, exitFailure, "3 invalid"},

@@ -532,7 +532,7 @@ func (x *RosterSummary) GetLastRound() uint64 {
 // Want is a catch-up request for missing certificates.
 type Want struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Interval      uint64                 `protobuf:"varint,1,opt,name=interval,proto3" json:"interval,omitempty"` // round length, seconds
+	Interval      uint64                 `protobuf:"varint,1,opt,name=interval,proto3" json:"interval,omitempty"` // between the rounds in the bitmap, seconds
 	From          uint64                 `protobuf:"varint,2,opt,name=from,proto3" json:"from,omitempty"`         // first round, Unix seconds
 	Until         uint64                 `protobuf:"varint,3,opt,name=until,proto3" json:"until,omitempty"`       // last round (inclusive), Unix seconds
 	Pairs         []string               `protobuf:"bytes,4,rep,name=pairs,proto3" json:"pairs,omitempty"`        // sorted
@@ -606,7 +606,7 @@ func (x *Want) GetHave() []byte {
 	return nil
 }
 
-// Found is the response to a Want. It lists certificates, oldest first.
+// Found is the response to a Want. It lists certificates in the order of rule 7.1.
 type Found struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Reports       []*Report              `protobuf:"bytes,1,rep,name=reports,proto3" json:"reports,omitempty"`

@@ -67,8 +67,9 @@ const (
 )
 
 // Plan compares the settings with a goal and plans the calls that reconcile them. s must have at least one
-// term; for a v1 contract, use PlanFirstRelease. No planned call restores a key that has left the roster,
-// leaves with the next round or was revoked ahead of its removal, because that key may have been stolen.
+// term; for a v1 contract, use PlanFirstRelease. No planned call restores a key that has left the roster or
+// leaves with the next round, because that key may have been stolen. A contract that already has the members after
+// a later removal keeps them too.
 func (s Settings) Plan(goal Goal, now time.Time) Plan {
 	p := newPlanner(s, goal, now)
 	p.planCurrent()

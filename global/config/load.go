@@ -45,6 +45,12 @@ func Load() (Config, error) { return load(nil, (*parser).readRoster, (*parser).r
 // from those files.
 func LoadWithoutRoster() (Config, error) { return load(nil) }
 
+// Defaults has values for unset variables by name, such as a network's shared settings.
+type Defaults map[string]string
+
+// LoadWithoutRoster is like the function [LoadWithoutRoster], but takes unset variables from d.
+func (d Defaults) LoadWithoutRoster() (Config, error) { return load(d) }
+
 // Default returns the settings that a node uses when no GP_ variable is set.
 func Default() Config {
 	var r raw
@@ -52,7 +58,7 @@ func Default() Config {
 	return new(parser).parseConfig(&r)
 }
 
-func load(defaults map[string]string, readers ...func(*parser, *raw, *Config)) (Config, error) {
+func load(defaults Defaults, readers ...func(*parser, *raw, *Config)) (Config, error) {
 	var r raw
 	if err := envconfig.Process(prefix, &r); err != nil {
 		return Config{}, fmt.Errorf("read environment: %w", err)

@@ -57,11 +57,11 @@ func (r *Relay) KeyPath() string { return cmp.Or(r.KeyFile, filepath.Join(r.Data
 // LoadRelay loads both the node settings and the relay settings. Of the node settings, a relay uses GP_PAIRS,
 // GP_APIADDR, GP_METRICSADDR, GP_DATADIR, GP_LOGLEVEL and GP_LOGFORMAT, plus the roster file and
 // GP_MINIMUMSIGNERCOUNT if a roster file is configured. It reports errors in the same way as Load.
-func LoadRelay() (Config, Relay, error) { return LoadRelayWith(nil) }
+func LoadRelay() (Config, Relay, error) { return Defaults{}.LoadRelay() }
 
-// LoadRelayWith is like LoadRelay, but takes unset variables from defaults, such as a network's shared settings.
-func LoadRelayWith(defaults map[string]string) (Config, Relay, error) {
-	c, err := load(defaults, (*parser).readRoster)
+// LoadRelay is like the function [LoadRelay], but takes unset variables from d.
+func (d Defaults) LoadRelay() (Config, Relay, error) {
+	c, err := load(d, (*parser).readRoster)
 	if err != nil {
 		return Config{}, Relay{}, err
 	}
@@ -71,7 +71,7 @@ func LoadRelayWith(defaults map[string]string) (Config, Relay, error) {
 	}
 	var p parser
 	p.readSecretFiles(&r)
-	setDefaults(&r, defaults)
+	setDefaults(&r, d)
 	applyTags(&r)
 	relay := p.relay(&r, &c)
 	if err := p.err(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -59,17 +60,26 @@ func CheckRoster(ctx context.Context, nodes []*Client, own roster.Source) health
 		}
 	}
 	differences := make([]string, len(nodes))
+	var compared atomic.Int32
 	var requests sync.WaitGroup
 	for i, node := range nodes {
 		requests.Go(func() {
-			if when := node.rosterDiffers(ctx, own.Current()); when != "" {
+			when, known := node.rosterDiffers(ctx, own.Current())
+			if known {
+				compared.Add(1)
+			}
+			if when != "" {
 				differences[i] = fmt.Sprintf("%s has other members or another quorum %s", node.URL(), when)
 			}
 		})
 	}
 	requests.Wait()
 	if differences = slices.DeleteFunc(differences, func(d string) bool { return d == "" }); len(differences) == 0 {
-		return health.Check{Name: "roster", State: health.OK, Detail: "no node reports a different roster"}
+		detail := fmt.Sprintf("the roster matches that of %s", global.Plural(int(compared.Load()), "node"))
+		if compared.Load() == 0 {
+			detail = "no node reports its roster, so a change would go unnoticed"
+		}
+		return health.Check{Name: "roster", State: health.OK, Detail: detail}
 	}
 	return health.Check{
 		Name: "roster", State: health.Warning, Detail: strings.Join(differences, "; "),
@@ -79,15 +89,19 @@ func CheckRoster(ctx context.Context, nodes []*Client, own roster.Source) health
 }
 
 // rosterDiffers says when the node's roster starts to differ from own, or returns "" if it doesn't or is unknown.
-func (c *Client) rosterDiffers(ctx context.Context, own *roster.Roster) string {
+func (c *Client) rosterDiffers(ctx context.Context, own *roster.Roster) (when string, known bool) {
 	var theirs rosterSummary
 	if err := c.Get(ctx, "/v1/roster", nil, &theirs); errors.Is(err, ErrNotFound) {
 		return c.nextChangeDiffers(ctx, own)
 	} else if err != nil || len(theirs.Periods) == 0 {
-		return ""
+		return "", false
 	}
-	start := slices.MaxFunc([]time.Time{time.Now(), theirs.Periods[0].From.Time}, time.Time.Compare) // clocks differ
-	a, b := summarizeRoster(own, start).Periods, theirs.Periods
+	return theirs.differs(own), true
+}
+
+func (s rosterSummary) differs(own *roster.Roster) string {
+	start := slices.MaxFunc([]time.Time{time.Now(), s.Periods[0].From.Time}, time.Time.Compare) // clocks differ
+	a, b := summarizeRoster(own, start).Periods, s.Periods
 	for len(b) > 1 && !b[1].From.After(start) {
 		b = b[1:]
 	}
@@ -105,15 +119,14 @@ func (c *Client) rosterDiffers(ctx context.Context, own *roster.Roster) string {
 }
 
 // nextChangeDiffers is rosterDiffers for a node of release 294d75b or 2ebcaa2, which reports only its next change.
-func (c *Client) nextChangeDiffers(ctx context.Context, own *roster.Roster) string {
+func (c *Client) nextChangeDiffers(ctx context.Context, own *roster.Roster) (when string, known bool) {
 	var network struct{ Roster members.RosterStatus }
-	if c.Get(ctx, "/v1/network", nil, &network) != nil || network.Roster.Next == nil {
-		return ""
+	err := c.Get(ctx, "/v1/network", nil, &network)
+	if next := network.Roster.Next; next != nil {
+		term := own.At(next.Round.Time)
+		if term.Quorum != next.Quorum || len(term.Members) != next.Members || slices.ContainsFunc(next.Leaving, term.Has) {
+			when = "from " + global.RFC3339(next.Round.Time)
+		}
 	}
-	next := network.Roster.Next
-	term := own.At(next.Round.Time)
-	if term.Quorum == next.Quorum && len(term.Members) == next.Members && !slices.ContainsFunc(next.Leaving, term.Has) {
-		return ""
-	}
-	return "from " + global.RFC3339(next.Round.Time)
+	return when, err == nil
 }

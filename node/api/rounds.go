@@ -3,7 +3,9 @@ package api
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
 	"github.com/gossip-price/gossip-price/node/history"
 )
@@ -32,18 +34,20 @@ type Round struct {
 // history.Round.Round.
 type roundData = history.Round
 
-// roundAtTime returns the round that contains the requested time.
+// roundAtTime returns the round that contains the requested time. A round of an earlier interval is found by its start.
 func roundAtTime(ctx context.Context, n Node, r *request) (Round, error) {
 	policy := n.Policy()
-	round := policy.RoundAt(r.at)
-	rounds, err := findRounds(ctx, n, r, history.Query{Pair: r.pair, Round: &round, Limit: 1})
-	if err != nil {
-		return Round{}, err
+	current := policy.RoundAt(r.at)
+	for _, round := range slices.Compact([]consensus.Round{consensus.Round(max(0, r.at.Unix())), current}) {
+		rounds, err := findRounds(ctx, n, r, history.Query{Pair: r.pair, Round: &round, Limit: 1})
+		if err != nil {
+			return Round{}, err
+		}
+		if len(rounds) > 0 {
+			return Round{roundData: rounds[0], Source: sourceLabel(n.Recorded())}, nil
+		}
 	}
-	if len(rounds) == 0 {
-		return Round{}, fmt.Errorf("%w: this node has no data for round %d", ErrNotFound, round)
-	}
-	return Round{roundData: rounds[0], Source: sourceLabel(n.Recorded())}, nil
+	return Round{}, fmt.Errorf("%w: this node has no data for round %d", ErrNotFound, current)
 }
 
 // findRounds searches memory first, and queues for the journal or the database only on a miss.

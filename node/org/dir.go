@@ -198,15 +198,15 @@ func ReadNetwork(dir string, now time.Time) (Network, error) {
 	return Network{Name: d.network, Roster: d.roster.Roster, Round: d.interval, Heartbeat: heartbeat}, nil
 }
 
-// ReadSettings returns what relays, mirrors and verifiers need from a directory that [ReadNetwork] accepts: the
-// shared settings, the quorum, and the path of the roster as GP_SIGNERS. They contain no secrets.
-func ReadSettings(dir string, now time.Time) (map[string]string, error) {
-	d, err := readDir(dir, now, mountedRoster)
+// ReadSettings returns what relays, mirrors and verifiers need from either kind of directory that 'org new'
+// creates: the shared settings, the quorum, and the path of the roster as GP_SIGNERS.
+func ReadSettings(dir string) (map[string]string, error) {
+	files, err := readFiles(dir, nil)
 	if err != nil {
 		return nil, fmt.Errorf("read organization: %w", err)
 	}
 	settings := map[string]string{"GP_SIGNERS": filepath.Join(dir, rosterFile)}
-	all := parseEnv(d.files[networkFile])
+	all := parseEnv(files[networkFile])
 	for _, name := range append(config.Tagged("public"), "GP_MINIMUMSIGNERCOUNT") {
 		settings[name] = all[name]
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
@@ -58,7 +59,8 @@ func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func())
 		}
 	}()
 	catchUp := func() error {
-		rows, err := r.fetchLatest(ctx, node) // the next streamed price could be an hour away
+		pairs := slices.Concat(r.Pairs, r.findOtherPair(ctx, node))
+		rows, err := fetchLatest(ctx, node, pairs) // the next streamed price could be an hour away
 		if err = errors.Join(err, r.receive(ctx, node.URL(), rows...)); err != nil {
 			return err
 		}
@@ -71,11 +73,11 @@ func (r *Relay) readStream(ctx context.Context, node *api.Client, opened func())
 }
 
 // fetchLatest fetches a node's latest row for each pair. Rows that could not be fetched are left zero.
-func (r *Relay) fetchLatest(ctx context.Context, node *api.Client) ([]consensus.Row, error) {
-	rows := make([]consensus.Row, len(r.Pairs))
+func fetchLatest(ctx context.Context, node *api.Client, pairs []price.Pair) ([]consensus.Row, error) {
+	rows := make([]consensus.Row, len(pairs))
 	fetches, ctx := errgroup.WithContext(ctx)
 	fetches.SetLimit(maxFetches)
-	for i, pair := range r.Pairs {
+	for i, pair := range pairs {
 		fetches.Go(func() error {
 			var response struct{ Proof consensus.Row }
 			err := node.Get(ctx, "/v1/prices/latest", url.Values{"pair": {string(pair)}}, &response)
@@ -118,6 +120,20 @@ func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 		}
 	}
 	return first
+}
+
+// findOtherPair returns at most one pair that has a current price and may need noteUnpushed's warning.
+func (r *Relay) findOtherPair(ctx context.Context, node *api.Client) []price.Pair {
+	var response api.Pairs
+	if !r.AllPairs || node.Get(ctx, "/v1/pairs", nil, &response) != nil {
+		return nil
+	}
+	for _, p := range response.Pairs {
+		if p.Stale != nil && !*p.Stale && !slices.Contains(r.Pairs, p.Pair) {
+			return []price.Pair{p.Pair}
+		}
+	}
+	return nil
 }
 
 // noteUnpushed warns once if the relay is meant to push every pair, but doesn't know the pair of a valid row.

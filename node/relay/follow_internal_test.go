@@ -44,6 +44,15 @@ func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		return
 	}
+	if r.URL.Path == "/v1/pairs" {
+		var response api.Pairs
+		for _, row := range n.latest {
+			response.Pairs = append(response.Pairs, api.Pair{Pair: row.Pair, Stale: new(false)})
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(response)
+		return
+	}
 	if n.beforeLatest != nil {
 		n.beforeLatest()
 	}
@@ -65,7 +74,7 @@ func followUntil(t *testing.T, node *fakeNode, pairs []price.Pair, done func(r *
 	defer server.Close()
 	log := new(logBook)
 	r := New(Options{
-		Relay:   config.Relay{Pairs: pairs},
+		Relay:   config.Relay{Pairs: pairs, AllPairs: true},
 		Log:     slog.New(slog.NewTextHandler(log, nil)),
 		Metrics: prometheus.NewRegistry(),
 	})
@@ -134,4 +143,11 @@ func TestFollowAsksForManyPairsAtOnce(t *testing.T) {
 		}
 	}}
 	followUntil(t, node, storetest.Pairs(100), func(r *Relay, _ string) bool { return r.streams.Load() == 1 })
+}
+
+// In a quiet market, the next price of the other pair could be a day away.
+func TestFollowNoticesAnotherPairBeforeItIsStreamed(t *testing.T) {
+	t.Parallel()
+	node := &fakeNode{latest: []consensus.Row{signedRow(t, "test", "ETH-USD"), signedRow(t, "test", "ACME-USD")}}
+	followUntil(t, node, []price.Pair{"ETH-USD"}, func(r *Relay, _ string) bool { return r.snapshot().unpushed == "ACME-USD" })
 }

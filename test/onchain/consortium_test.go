@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/gossip-price/gossip-price/global"
+	"github.com/gossip-price/gossip-price/node/health"
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
@@ -38,6 +39,7 @@ func TestConsortiumLife(t *testing.T) {
 	from := time.Now()
 	c.replaceMember()
 	c.replaceStolenKey()
+	c.revokeKeyEarly()
 	c.auditMirror(from)
 	stopWatching()
 }
@@ -290,7 +292,7 @@ func (c *consortium) replaceMember() {
 	c.customer.awaitWarning("rows", "skipped")
 	c.customer.awaitWarning("roster", "other members or another quorum now")
 	beta.send(c.customer)
-	c.customer.await(`curl -s "http://$GP_APIADDR/v1/checks" | grep -q 'no node reports a different roster'`)
+	c.customer.await(`curl -s "http://$GP_APIADDR/v1/checks" | grep -q 'the roster matches that of 2 nodes'`)
 	c.customerIsLate.Store(false)
 }
 
@@ -308,7 +310,26 @@ func (c *consortium) replaceStolenKey() {
 	gamma.send(c.customer)
 	c.awaitOnChain(round.Add(2 * roundLength))
 	c.relay.await("gossip-price status | tee /dev/stderr | grep -q Healthy")
+	beta.stop()
 	c.relay.run("gossip-price contract check acme --owner " + c.owner.address)
+}
+
+// revokeKeyEarly removes a key from the contract long before the roster drops it. The feed must go on, and no tool
+// may offer to restore the key.
+func (c *consortium) revokeKeyEarly() {
+	gamma := c.parties["gamma"]
+	c.retire(c.parties["epsilon"])
+	_, line := c.generateKey("epsilon2")
+	c.find("stop its node now", gamma.run("gossip-price org change acme --remove epsilon --at +30m --add "+line))
+	c.accept(gamma)
+	gamma.send(c.relay, c.customer)
+	c.awaitOnChain(time.Now()) // epsilon's last signature is out of the way
+	c.sendAsOwner(gamma.run("gossip-price contract revoke accepted --stolen epsilon --keep-prices 2>/dev/null"))
+	c.awaitOnChain(time.Now().Add(8 * roundLength))
+	report, _ := c.relay.try("gossip-price contract check acme; gossip-price status")
+	if !strings.Contains(report, "no call includes it") || strings.Contains(report, "configure(") {
+		c.t.Errorf("want a report of the revoked key, and no call:\n%s", report)
+	}
 }
 
 // auditMirror checks that the customer has every round since the given time, each signed by its members.
@@ -318,12 +339,13 @@ func (c *consortium) auditMirror(from time.Time) {
 		tail -n 2 audit.txt`, from.Unix(), time.Now().Unix())))
 }
 
-// watch samples the contract and the mirror every second. Neither may be missing prices, except for the mirror of
-// a customer who is late, and then the mirror must not be healthy.
+// watch samples the contract, the relay and the mirror every second. The relay must reject no round. No price may be
+// missing, except from the mirror of a customer who is late, and then that mirror must not be healthy.
 func (c *consortium) watch() (stop func()) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	contract := &shell{t: c.t, dir: c.dir, variables: c.variables}
 	var samples int
+	var rejections string
 	var worstOnChain, worstMirrored time.Duration
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
@@ -335,11 +357,15 @@ func (c *consortium) watch() (stop func()) {
 			var latest struct {
 				Round time.Time `json:"round_time"`
 			}
-			var health struct{ Checks []struct{ State string } }
+			var relay, mirror struct{ Checks []health.Check }
+			c.relay.getJSON(ctx, "/v1/checks", &relay)
+			if text := fmt.Sprint(relay); strings.Contains(text, "rounds were rejected") {
+				rejections = text
+			}
 			late := c.customerIsLate.Load()
 			c.customer.getJSON(ctx, "/v1/prices/latest", &latest)
-			c.customer.getJSON(ctx, "/v1/checks", &health)
-			healthy := !slices.ContainsFunc(health.Checks, func(c struct{ State string }) bool { return c.State != "ok" })
+			c.customer.getJSON(ctx, "/v1/checks", &mirror)
+			healthy := !slices.ContainsFunc(mirror.Checks, func(c health.Check) bool { return c.State != health.OK })
 			if (healthy || !late) && ctx.Err() == nil {
 				worstMirrored = max(worstMirrored, time.Since(latest.Round))
 			}
@@ -352,6 +378,9 @@ func (c *consortium) watch() (stop func()) {
 			samples, worstOnChain.Round(time.Second), worstMirrored.Round(time.Second))
 		if !c.t.Failed() && (samples == 0 || max(worstOnChain, worstMirrored) > maxLag) {
 			c.t.Errorf("want samples, and no price older than %s", maxLag)
+		}
+		if rejections != "" {
+			c.t.Errorf("want every round to be usable on chain, but the relay reported %s", rejections)
 		}
 	})
 	c.t.Cleanup(stop)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -16,14 +15,14 @@ import (
 // Directory holds the settings in a directory that 'org new' created.
 type Directory struct {
 	config.Config
-	Settings map[string]string // as text, by variable name
+	Settings config.Defaults
 }
 
 // ReadDirectory reads the settings that a reader of the network's prices needs.
 func ReadDirectory(path string) (*Directory, error) {
 	var d Directory
 	var err error
-	if d.Settings, err = org.ReadSettings(path, time.Now()); err == nil {
+	if d.Settings, err = org.ReadSettings(path); err == nil {
 		d.Config, err = config.Parse(d.Settings)
 	}
 	if err != nil {

@@ -95,11 +95,11 @@ func Command(env *cli.Env) *cobra.Command {
 }
 
 func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err error) {
-	cfg, err := config.LoadWithoutRoster()
+	dir, err := cli.ExpandSigners(set)
 	if err != nil {
 		return err
 	}
-	dir, err := cli.ExpandSigners(set)
+	cfg, err := dir.Settings.LoadWithoutRoster()
 	if err != nil {
 		return err
 	}
@@ -107,9 +107,9 @@ func run(ctx context.Context, env *cli.Env, f *flags, set *pflag.FlagSet) (err e
 	if err != nil {
 		return fmt.Errorf("%w: %w", global.ErrUsage, err)
 	}
-	m.expected = dir.Pairs
-	// A price reaches the sources' databases this long after its round.
-	cfg.SettlePeriod, cfg.FlushInterval = cmp.Or(dir.SettlePeriod, cfg.SettlePeriod), cmp.Or(dir.FlushInterval, cfg.FlushInterval)
+	if dir.Settings != nil {
+		m.expected = cfg.Pairs
+	}
 	timing, err := f.timing.Resolve()
 	if err != nil {
 		return err

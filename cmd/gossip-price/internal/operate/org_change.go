@@ -319,7 +319,8 @@ func (s *changeSteps) writeContract() {
 			global.RFC3339(s.At))
 	}
 	s.linef("    gossip-price contract check %s     # prints the transactions to send", s.shellDir())
-	if s.mayBeKeyTheft() {
+	if len(s.Removed) > 0 && !s.options.Cancel {
+		s.linef("If a key was stolen, stop its node now (see docs/guides/members.md).")
 		s.linef("If a quorum of keys may be stolen, immediately send the transaction that this command prints instead:")
 		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedKeys())
 	}
@@ -352,7 +353,7 @@ func (s *changeSteps) writeV1Contract() {
 	s.writeConfigure(c)
 	switch {
 	case s.mayBeKeyTheft(): // a two-step change would keep the stolen key valid for longer
-		s.linef("If a key was stolen, call configure immediately, even if the contract then rejects some prices.")
+		s.linef("If a quorum of keys may be stolen, call configure immediately, even if some prices are then rejected.")
 	case len(c.TwoDates) > 0:
 		s.writeTwoDates()
 	}

@@ -58,5 +58,5 @@ func loadRelay(args []string) (config.Config, config.Relay, error) {
 	if dir.DeviationThreshold > 0 && dir.Heartbeat > time.Hour { // otherwise a quiet market makes the relay unready
 		dir.Settings["GP_RELAYHEARTBEAT"] = dir.Heartbeat.String()
 	}
-	return config.LoadRelayWith(dir.Settings)
+	return dir.Settings.LoadRelay()
 }
