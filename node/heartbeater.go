@@ -73,6 +73,9 @@ func sharedSettings(cfg config.Config) map[string]string {
 	for _, name := range config.Tagged("compared") {
 		settings[name] = fmt.Sprint(values[name])
 	}
+	if cfg.SharedFeeds && cfg.Feeds != nil { // a node with its own file reports nothing, and so differs from nobody
+		settings["GP_SHAREDFEEDS"] = "version " + cfg.Feeds.Version
+	}
 	return settings
 }
 

@@ -89,7 +89,7 @@ func feedsAreReviewedAndInstalled(c *consortiumTest) {
 		"host      tenant.example receives no secret\n",
 		"host      ${ETH_RPC} receives ETH_RPC\n",
 		"      price: $.data.nav\n",
-		"won't start without ETH_RPC, FUND_TOKEN.")
+		"secrets to node.env: ETH_RPC, FUND_TOKEN.")
 	c.write("node.env", c.read("node.env")+"FUND_TOKEN=t\nETH_RPC=http://rpc.example\n")
 	if out := c.run(0, "Nothing has changed", "org join ../fund"); strings.Contains(out, "WARNING") {
 		c.Errorf("want no warning in:\n%s", out)
@@ -121,8 +121,8 @@ func feedsChangeOnlyWhenAccepted(c *consortiumTest) {
 func feedsCanBeReplacedLocally(c *consortiumTest) {
 	c.write("own.yaml", "pairs:\n  ACME-USD: {sources: [kraken]}\n")
 	c.run(0, "reads only the feeds file in GP_FEEDS", "org join ../fund --systemd --set GP_FEEDS=own.yaml")
-	if got := c.loadSettings().FeedsFile; got != "own.yaml" {
-		c.Errorf("the node reads %s, want own.yaml", got)
+	if got := c.loadSettings(); got.FeedsFile != "own.yaml" || got.SharedFeeds {
+		c.Errorf("the node reads %s (shared: %t), want own.yaml", got.FeedsFile, got.SharedFeeds)
 	}
 }
 

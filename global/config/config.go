@@ -43,7 +43,7 @@ type Config struct {
 	PriceRule          source.Rule
 	MinimumSources     int           // if 0, only PriceRule's own requirements apply
 	FeedsFile          string        // GP_FEEDS
-	SharedFeeds        bool          // if true, Load has defaulted FeedsFile to the file beside the roster
+	SharedFeeds        bool          // FeedsFile is the shared file beside the roster
 	PriceURL           string        // if empty, requests go to the exchanges
 	FetchPriceInterval time.Duration // whole seconds, like SettlePeriod and FlushInterval
 	MaxDeviation       uint64        // ppm

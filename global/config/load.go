@@ -87,12 +87,16 @@ func (r *raw) fillDefaults() {
 		r.Sources.setDefault("coinbase")
 	}
 	if shared, _ := input.Bool(r.SharedFeeds.text); shared { // parseConfig reports an invalid value
-		r.Feeds.setDefault(filepath.Join(filepath.Dir(cmp.Or(r.RosterFile.text, r.Signers.text)), "feeds.yaml"))
+		r.Feeds.setDefault(r.sharedFeedsPath())
 	}
 	if home, err := os.UserHomeDir(); err == nil {
 		r.DataDir.setDefault(filepath.Join(home, ".gossip-price"))
 	}
 	applyTags(r)
+}
+
+func (r *raw) sharedFeedsPath() string {
+	return filepath.Join(filepath.Dir(cmp.Or(r.RosterFile.text, r.Signers.text)), "feeds.yaml")
 }
 
 // parseConfig parses each variable independently of the others.
@@ -119,7 +123,7 @@ func (p *parser) parseConfig(r *raw) Config {
 		PriceRule:          parseOne(p, &r.PriceRule, oneOf(source.First, source.Median)),
 		MinimumSources:     parseOne(p, &r.MinimumSources, countUpTo(feeds.MaxRefs)),
 		FeedsFile:          p.parseUntrimmed(&r.Feeds, input.Path),
-		SharedFeeds:        parseOne(p, &r.SharedFeeds, input.Bool),
+		SharedFeeds:        parseOne(p, &r.SharedFeeds, input.Bool) && r.Feeds.text == r.sharedFeedsPath(),
 		PriceURL:           parseOne(p, &r.PriceURL, parsePriceURL),
 		FetchPriceInterval: parseOne(p, &r.FetchPriceInterval, secondsUpTo(maxInterval)),
 		MaxDeviation:       parseOne(p, &r.MaxDeviation, parsePPM),

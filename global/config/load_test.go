@@ -164,7 +164,7 @@ func everything() map[string]string {
 		"GP_PRICERULE":          "median",
 		"GP_MINIMUMSOURCES":     "2",
 		"GP_FEEDS":              "/etc/feeds.yaml", // a bootstrap node doesn't read it
-		"GP_SHAREDFEEDS":        "true",
+		"GP_SHAREDFEEDS":        "true",            // overridden by GP_FEEDS
 		"GP_PRICEURL":           "http://127.0.0.1:8080/mock",
 		"GP_FETCHPRICEINTERVAL": "20",
 		"GP_MAXDEVIATION":       "0.25%",
@@ -232,7 +232,6 @@ func TestEverything(t *testing.T) {
 		LogLevel:           slog.LevelDebug,
 		LogFormat:          "json",
 		FeedsFile:          "/etc/feeds.yaml",
-		SharedFeeds:        true,
 	}
 	c := mustLoad(t, everything())
 	if got := withoutShown(c); !reflect.DeepEqual(got, want) {

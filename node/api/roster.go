@@ -69,7 +69,7 @@ func CheckRoster(ctx context.Context, nodes []*Client, own roster.Source) health
 				compared.Add(1)
 			}
 			if when != "" {
-				differences[i] = fmt.Sprintf("%s has other members or another quorum %s", node.URL(), when)
+				differences[i] = fmt.Sprintf("%s has a different roster %s", node.URL(), when)
 			}
 		})
 	}

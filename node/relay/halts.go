@@ -13,12 +13,14 @@ import (
 // haltInterval is the pause between requests for the nodes' halts. It is less than any delivery time.
 const haltInterval = 10 * time.Second
 
-// watchHalts records the nodes' halts while any on-chain price is overdue, until ctx is canceled. It polls, because
+// watchHalts records the nodes' halts while any price is overdue, until ctx is canceled. It polls, because
 // released relays would reject a new kind of event in the stream.
 func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 	for global.Wait(ctx, reportEvery) {
 		s := r.snapshot()
-		if !slices.ContainsFunc(s.seen, func(seen seenPrice) bool { return r.isOverdue(&s, seen, time.Now()) }) {
+		isOverdue := func(seen seenPrice) bool { return r.isOverdue(&s, seen, time.Now()) }
+		isLate := func(pair price.Pair) bool { return r.silence(pair) > s.settings.MaxAge }
+		if !slices.ContainsFunc(s.seen, isOverdue) && !slices.ContainsFunc(r.Pairs, isLate) {
 			continue
 		}
 		asked := time.Now()
@@ -59,4 +61,23 @@ func (r *Relay) haltedPairs() (halted []price.Pair) {
 		}
 	}
 	return halted
+}
+
+// silence returns the age of the newest price that the nodes have sent for a pair, or 0 if there is none.
+func (r *Relay) silence(pair price.Pair) time.Duration {
+	prices, _ := r.cache.Of(pair)
+	if len(prices) == 0 {
+		return 0
+	}
+	return time.Since(prices[len(prices)-1].RoundTime.Time)
+}
+
+// silentPairs returns the pairs that the network should have signed again by now, and that aren't halted. The
+// contract's price may still be within GP_RELAYHEARTBEAT, but it no longer follows the market.
+func (r *Relay) silentPairs() []price.Pair {
+	s := r.snapshot()
+	limit := s.settings.MaxAge + 2*haltInterval // allows for a response about halts
+	return slices.DeleteFunc(slices.Clone(r.Pairs), func(pair price.Pair) bool {
+		return r.silence(pair) <= limit || time.Since(s.haltedAt[pair]) <= limit
+	})
 }

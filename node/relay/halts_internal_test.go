@@ -46,3 +46,16 @@ func TestHaltDoesNotExcuseALateDeliveryAfterIt(t *testing.T) {
 		r.expectChain(health.Failing, "ETH-USD")
 	})
 }
+
+func TestRelayWarnsBeforeItsHeartbeatIfTheNodesStopSigning(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		w.skip(testMaxAge*time.Second + 3*haltInterval)
+		r.expectChain(health.Warning, "stopped sending ETH-USD")
+		r.expectReady("within GP_RELAYHEARTBEAT")
+
+		r.update(func(s *status) { s.haltedAt = map[price.Pair]time.Time{"ETH-USD": time.Now()} })
+		r.expectChain(health.OK, "up to date")
+	})
+}

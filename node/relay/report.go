@@ -54,7 +54,7 @@ func (r *Relay) checkNodes() health.Check {
 
 func (r *Relay) checkChain() health.Check {
 	check := health.Check{Name: "chain", State: health.OK, Detail: "the contract is up to date"}
-	v, rejections := r.assessContract(), r.describeRejections()
+	v, rejections, silent := r.assessContract(), r.describeRejections(), r.silentPairs()
 	if halted := r.haltedPairs(); len(halted) > 0 {
 		check.Detail += " (halted: " + health.Named(halted, ", ") + ")"
 	}
@@ -67,6 +67,10 @@ func (r *Relay) checkChain() health.Check {
 		check.Detail += ", but this relay's last attempt failed: " + v.err.Error()
 	case rejections != "":
 		check.State, check.Meaning = health.Warning, "This relay can't push the rejected prices, so updates may be late."
+	case len(silent) > 0:
+		check.State, check.Detail = health.Warning, "the nodes have stopped sending "+health.Named(silent, ", ")
+		check.Meaning = "The contract's price no longer follows the market."
+		check.Remedy = "Run `gossip-price status` on a node. If it is healthy, check maxAge with `gossip-price contract check`."
 	}
 	if pair := r.snapshot().unpushed; pair != "" {
 		check.Detail += fmt.Sprintf("; the nodes also sign %s, which this relay doesn't push", pair)

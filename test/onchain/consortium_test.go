@@ -229,7 +229,7 @@ func (c *consortium) awaitHealthy() {
 	}
 }
 
-// awaitWarning waits until a check of a relay or mirror reports a problem that contains text.
+// awaitWarning waits until a check reports a problem that contains text.
 func (p *party) awaitWarning(check, text string) {
 	p.await(fmt.Sprintf(`gossip-price status | tee /dev/stderr | grep -q '%s.*%s'`, check, text))
 }
@@ -242,6 +242,9 @@ func (c *consortium) changeFeedsFile() {
 		p.stop()
 		p.startNode()
 		p.await("gossip-price healthcheck --ready")
+		if p == alpha { // the others have accepted the file, but still use the old one
+			p.awaitWarning("settings_agree", "GP_SHAREDFEEDS")
+		}
 	}
 	c.awaitPrice("103.64", "103640000000000000000")
 }
@@ -255,7 +258,7 @@ func (c *consortium) propose(proposer, newcomer *party, command string) time.Tim
 	proposer.send(newcomer)
 	c.join(newcomer)
 	for _, reader := range []*party{c.relay, c.customer} {
-		reader.awaitWarning("roster", "other members or another quorum from ")
+		reader.awaitWarning("roster", "a different roster from ")
 	}
 	proposer.send(c.relay)
 	c.relay.awaitWarning("contract", "missing signer "+newcomer.name)
@@ -290,7 +293,7 @@ func (c *consortium) replaceMember() {
 	c.awaitOnChain(round)
 	c.retire(c.parties["alpha"])
 	c.customer.awaitWarning("rows", "skipped")
-	c.customer.awaitWarning("roster", "other members or another quorum now")
+	c.customer.awaitWarning("roster", "a different roster now")
 	beta.send(c.customer)
 	c.customer.await(`curl -s "http://$GP_APIADDR/v1/checks" | grep -q 'the roster matches that of 2 nodes'`)
 	c.customerIsLate.Store(false)

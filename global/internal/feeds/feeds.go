@@ -17,6 +17,8 @@ import (
 
 // File is a valid feeds file. A nil *File behaves like an empty one.
 type File struct {
+	Version string // a short hash of the text
+
 	sources map[string]*Source
 	maxAges map[string]time.Duration // by exchange
 	entries map[price.Pair]Feed

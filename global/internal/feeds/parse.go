@@ -2,6 +2,7 @@ package feeds
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -70,6 +71,7 @@ func Parse(text string, s Settings) (*File, []Problem) {
 		slices.SortStableFunc(p.problems, func(a, b Problem) int { return a.Line - b.Line })
 		return nil, p.problems
 	}
+	p.file.Version = fmt.Sprintf("%.8x", sha256.Sum256([]byte(text)))
 	return p.file, nil
 }
 

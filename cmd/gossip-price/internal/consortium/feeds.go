@@ -93,7 +93,7 @@ func (n *Network) LocalWarning() string {
 	missing := slices.Concat(slices.Collect(maps.Values(n.hosts))...)
 	missing = slices.DeleteFunc(missing, func(name string) bool { return local[name]+local[name+config.FileSuffix] != "" })
 	if slices.Sort(missing); len(missing) > 0 {
-		return fmt.Sprintf("WARNING: your node won't start without %s. Add NAME=VALUE to node.env first.\n",
+		return fmt.Sprintf("WARNING: your node won't start until you add these secrets to node.env: %s.\n",
 			strings.Join(slices.Compact(missing), ", "))
 	}
 	return ""

@@ -109,7 +109,7 @@ func (n *Network) changeWarnings(before *Network, now time.Time) (warnings []str
 		}
 	}
 	if before.config.FetchPriceInterval != n.config.FetchPriceInterval {
-		warnings = append(warnings, "nodes with different intervals can't sign together, so don't restart them one "+
+		warnings = append(warnings, "nodes with different intervals miss rounds, so don't restart them one "+
 			"at a time. Agree on a time just after a round, and all accept and restart then. Also restart the relays "+
 			"and mirrors with this directory, and run 'gossip-price contract check', because maxAge changes")
 	}

@@ -179,16 +179,16 @@ func membersAmong(keys []signing.Address, term roster.Term) []signing.Address {
 
 func (r *revocation) explain(members *roster.Roster) *explanation {
 	var text explanation
+	if r.Function == "revoke" && !r.QuorumIsStolen {
+		text.linef("These keys do not form a quorum. If no other key was stolen, use 'gossip-price contract check'")
+		text.linef("instead, or add --keep-prices. Otherwise:")
+	}
 	text.linef("Send this %s call immediately. It sets maxAge to %d s and requires %d of these %d signers:",
 		r.Function, r.MaxAge, r.Quorum, len(r.Signers))
 	text.writeMembers(members, r.Signers)
 	if r.Function == "revoke" {
 		text.linef("The call clears all stored prices. Consumers get no price until the block after the next push.")
 		text.linef("A v1 contract has no revoke function; see docs/guides/contracts.md.")
-	}
-	if r.Function == "revoke" && !r.QuorumIsStolen {
-		text.linef("These keys do not form a quorum. If no other key was stolen, send the call that " +
-			"'gossip-price contract check' prints instead, or add --keep-prices.")
 	}
 	text.linef("The call cancels all scheduled changes. Run 'gossip-price contract check' to reschedule them.")
 	text.writeWarnings(r.Warnings)

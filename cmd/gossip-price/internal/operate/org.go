@@ -48,7 +48,8 @@ Otherwise you operate every node. The directory contains all of their keys and
 a Docker Compose file. See its README.txt for the next steps.`,
 		Example: `  # Independent operators
   gossip-price org new acme --members members.txt --set GP_PAIRS=ETH-USD,BTC-USD
-  gossip-price org new acme --members members.txt --feeds feeds.yaml
+  gossip-price org new acme --members members.txt --set GP_PAIRS=ACME-USD \
+    --feeds feeds.yaml
   gossip-price org new acme --member LINE1 --member LINE2 --member LINE3
 
   # One operator
