@@ -175,9 +175,10 @@ func TestJoinGivesTheNodeItsLocalFiles(t *testing.T) {
 	c.enter("alpha")
 	c.run(exitUsage, "FUND_TOKEN_FILE: want an existing file", "org join ../acme"+set)
 	c.write("../token.txt", "secret\n")
-	c.run(0, "", "org join ../acme"+set)
+	c.write("token.txt", "another secret\n")
+	c.run(0, "", "org join ../acme --set RPC_FILE=token.txt"+set)
 	compose := c.read("docker-compose.yaml")
-	c.wantText(compose, "working_dir: / ", "- ./../token.txt:/token.txt:ro ")
+	c.wantText(compose, "- ./../token.txt:/token.txt:ro ", "- ./token.txt:/data/token.txt:ro ")
 	if strings.Contains(compose, "container.yaml") {
 		t.Errorf("want no mount for a file that doesn't exist on the host:\n%s", compose)
 	}

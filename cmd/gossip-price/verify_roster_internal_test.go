@@ -173,7 +173,7 @@ func TestVerifyAndMirrorTakeTheirSettingsFromADirectory(t *testing.T) {
 		{"GP_PAIRS=ETH-USD,ACME-USD", complete + " --pairs ETH-USD", 0, "gaps or duplicates: 0"},
 		{"GP_FETCHPRICEINTERVAL=30s", complete, exitFailure, "GAP     ETH-USD"},
 		{"GP_FETCHPRICEINTERVAL=30s\nGP_DEVIATIONTHRESHOLD=1%", complete, 0, "gaps or duplicates: 0"},
-		{"GP_FETCHPRICEINTERVAL=2m", complete, 0, "don't fit an interval of 2m0s"},
+		{"GP_FETCHPRICEINTERVAL=2m", complete, 0, "assuming today's interval of 2m0s"},
 		{"GP_MINIMUMSIGNERCOUNT=4", verify, exitFailure, "3 failed (quorum 4)"},
 		{"GP_SIGNERS=0x" + strings.Repeat("1", 40), verify, 0, "3 ok"}, // only the roster is copied after a change
 		{"GP_NETWORK=other", verify, exitFailure, "network other: 3 checked, 0 ok"},

@@ -77,7 +77,7 @@ func CheckRoster(ctx context.Context, nodes []*Client, own roster.Source) health
 	if differences = slices.DeleteFunc(differences, func(d string) bool { return d == "" }); len(differences) == 0 {
 		detail := fmt.Sprintf("the roster matches that of %s", global.Plural(int(compared.Load()), "node"))
 		if compared.Load() == 0 {
-			detail = "no node reports its roster, so a change would go unnoticed"
+			detail = "not compared, because no node serves /v1/roster"
 		}
 		return health.Check{Name: "roster", State: health.OK, Detail: detail}
 	}
@@ -88,11 +88,11 @@ func CheckRoster(ctx context.Context, nodes []*Client, own roster.Source) health
 	}
 }
 
-// rosterDiffers says when the node's roster starts to differ from own, or returns "" if it doesn't or is unknown.
-func (c *Client) rosterDiffers(ctx context.Context, own *roster.Roster) (when string, known bool) {
+// rosterDiffers says when the node's roster starts to differ from own, or returns "" if no difference is known.
+func (c *Client) rosterDiffers(ctx context.Context, own *roster.Roster) (when string, compared bool) {
 	var theirs rosterSummary
 	if err := c.Get(ctx, "/v1/roster", nil, &theirs); errors.Is(err, ErrNotFound) {
-		return c.nextChangeDiffers(ctx, own)
+		return c.nextChangeDiffers(ctx, own), false
 	} else if err != nil || len(theirs.Periods) == 0 {
 		return "", false
 	}
@@ -119,14 +119,15 @@ func (s rosterSummary) differs(own *roster.Roster) string {
 }
 
 // nextChangeDiffers is rosterDiffers for a node of release 294d75b or 2ebcaa2, which reports only its next change.
-func (c *Client) nextChangeDiffers(ctx context.Context, own *roster.Roster) (when string, known bool) {
+func (c *Client) nextChangeDiffers(ctx context.Context, own *roster.Roster) string {
 	var network struct{ Roster members.RosterStatus }
-	err := c.Get(ctx, "/v1/network", nil, &network)
-	if next := network.Roster.Next; next != nil {
-		term := own.At(next.Round.Time)
-		if term.Quorum != next.Quorum || len(term.Members) != next.Members || slices.ContainsFunc(next.Leaving, term.Has) {
-			when = "from " + global.RFC3339(next.Round.Time)
-		}
+	if c.Get(ctx, "/v1/network", nil, &network) != nil || network.Roster.Next == nil {
+		return ""
 	}
-	return when, err == nil
+	next := network.Roster.Next
+	term := own.At(next.Round.Time)
+	if term.Quorum == next.Quorum && len(term.Members) == next.Members && !slices.ContainsFunc(next.Leaving, term.Has) {
+		return ""
+	}
+	return "from " + global.RFC3339(next.Round.Time)
 }

@@ -19,7 +19,7 @@ func (r *Relay) watchHalts(ctx context.Context, nodes []*api.Client) {
 	for global.Wait(ctx, reportEvery) {
 		s := r.snapshot()
 		isOverdue := func(seen seenPrice) bool { return r.isOverdue(&s, seen, time.Now()) }
-		isLate := func(pair price.Pair) bool { return r.silence(pair) > s.settings.MaxAge }
+		isLate := func(pair price.Pair) bool { return r.silence(pair) > r.usualSilence(&s) }
 		if !slices.ContainsFunc(s.seen, isOverdue) && !slices.ContainsFunc(r.Pairs, isLate) {
 			continue
 		}
@@ -72,11 +72,16 @@ func (r *Relay) silence(pair price.Pair) time.Duration {
 	return time.Since(prices[len(prices)-1].RoundTime.Time)
 }
 
+// usualSilence returns the longest normal time between two prices. That is maxAge, unless it is shorter than a round.
+func (r *Relay) usualSilence(s *status) time.Duration {
+	return max(s.settings.MaxAge, r.cache.RoundLength(r.Heartbeat)+time.Minute)
+}
+
 // silentPairs returns the pairs that the network should have signed again by now, and that aren't halted. The
 // contract's price may still be within GP_RELAYHEARTBEAT, but it no longer follows the market.
 func (r *Relay) silentPairs() []price.Pair {
 	s := r.snapshot()
-	limit := s.settings.MaxAge + 2*haltInterval // allows for a response about halts
+	limit := r.usualSilence(&s) + 2*haltInterval // allows for a response about halts
 	return slices.DeleteFunc(slices.Clone(r.Pairs), func(pair price.Pair) bool {
 		return r.silence(pair) <= limit || time.Since(s.haltedAt[pair]) <= limit
 	})

@@ -50,8 +50,16 @@ func TestHaltDoesNotExcuseALateDeliveryAfterIt(t *testing.T) {
 func TestRelayWarnsBeforeItsHeartbeatIfTheNodesStopSigning(t *testing.T) {
 	t.Parallel()
 	with(t, newContract, func(w *world) {
-		r := w.startReady()
-		w.skip(testMaxAge*time.Second + 3*haltInterval)
+		const round = 10 * time.Minute
+		w.govern("configure", "3abcd", uint32(2*time.Minute/time.Second))
+		r := w.start()
+		for range 2 {
+			w.skip(time.Until(time.Now().Truncate(round).Add(round)))
+			w.deliver("3000", r)
+		}
+		w.skip(round - time.Minute)
+		r.expectChain(health.OK, "up to date") // although maxAge has passed
+		w.skip(2*time.Minute + 3*haltInterval)
 		r.expectChain(health.Warning, "stopped sending ETH-USD")
 		r.expectReady("within GP_RELAYHEARTBEAT")
 

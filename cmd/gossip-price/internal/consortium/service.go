@@ -26,7 +26,7 @@ type service struct {
 	APIPort     string // Compose only: the API's port in the container
 	Postgres    bool   // Compose only: run a database beside the node
 	Dir, Binary string // systemd only
-	// Files maps the path at which the node opens each of the operator's other files to its path on the host.
+	// Files has the operator's other files, such as secrets, by their path in the container.
 	Files map[string]string
 
 	settings map[string]string // the content of node.env
@@ -78,7 +78,11 @@ func (s *service) findFiles() error {
 			continue
 		}
 		if _, err := os.Stat(path); err == nil && plainPath.MatchString(path) {
-			s.Files[filepath.Join("/", path)] = path
+			inside := filepath.Clean(path)
+			if !filepath.IsAbs(path) {
+				inside = filepath.Clean("/data/" + path) // the image's working directory
+			}
+			s.Files[inside] = path
 		} else if !filepath.IsAbs(path) && !s.Systemd { // the value is not quoted, because it could be the secret itself
 			return fmt.Errorf("%s: want an existing file, without spaces or special characters in its path", name)
 		}

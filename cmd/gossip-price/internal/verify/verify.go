@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -139,6 +138,10 @@ func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string
 		if err := setRange(env, flags, time.Now()); err != nil {
 			return fmt.Errorf("%w: %w", global.ErrUsage, err)
 		}
+		if !c.Flags().Changed("interval") {
+			fmt.Fprintf(env.Stderr, "assuming today's interval of %s; for rounds before a change, pass --interval\n",
+				flags.expected.interval)
+		}
 	}
 	signers, err := cli.ReadSigners(flags.signers, flags.quorum)
 	if err != nil {
@@ -149,10 +152,6 @@ func runVerify(env *cli.Env, c *cobra.Command, flags *verifyFlags, args []string
 		fmt.Fprintf(env.Stderr, "ignoring --quorum %d: the roster sets the quorum for each round\n", flags.quorum)
 	}
 	checker := newRowChecker(flags, signers, env.Stdout)
-	checker.warnOfInterval = sync.OnceFunc(func() {
-		fmt.Fprintf(env.Stderr, "warning: some rounds don't fit an interval of %s, so the gaps may be wrong; "+
-			"if the interval has changed, check each period with its own --interval\n", flags.expected.interval)
-	})
 	if len(args) == 0 || args[0] == "-" {
 		return checker.checkAll(env.Stdin)
 	}
@@ -211,8 +210,6 @@ type rowChecker struct {
 	policy   *consensus.Policy
 	verifier *consensus.Verifier
 	out      io.Writer
-
-	warnOfInterval func() // prints once
 
 	network string                           // from --network, or else from the first row
 	rounds  map[price.Pair][]consensus.Round // valid rows within the range, 8 bytes each
@@ -316,9 +313,6 @@ func (c *rowChecker) recordVerdict(row *consensus.Row, rowErr error) {
 	rounds := c.rounds[row.Pair]
 	if c.flags.expected.contains(row.Round()) {
 		rounds = append(rounds, row.Round())
-		if row.Round()%consensus.Round(c.flags.expected.interval/time.Second) != 0 {
-			c.warnOfInterval()
-		}
 	}
 	c.rounds[row.Pair] = rounds // store even if empty, so the whole range is reported as a gap
 }

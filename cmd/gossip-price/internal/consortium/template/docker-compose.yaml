@@ -28,8 +28,7 @@ services:
 {{- if .Postgres}}
       GP_DATABASEURL: &node-url postgres://gossip_price_node:${DB_NODE_PASSWORD}@db:5432/gossip_price?sslmode=disable
 {{- end}}
-    working_dir: / # so a file in node.env, such as token.txt, needs the volume ./token.txt:/token.txt:ro
-    volumes:
+    volumes: # a file in node.env, such as token.txt, needs a line such as ./token.txt:/data/token.txt:ro
       - ./accepted:/accepted:ro
       - ./data:/data
       - {{.KeyFile}}:/secrets/node.key:ro
