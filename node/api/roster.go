@@ -77,7 +77,7 @@ func CheckRoster(ctx context.Context, nodes []*Client, own roster.Source) health
 	if differences = slices.DeleteFunc(differences, func(d string) bool { return d == "" }); len(differences) == 0 {
 		detail := fmt.Sprintf("the roster matches that of %s", global.Plural(int(compared.Load()), "node"))
 		if compared.Load() == 0 {
-			detail = "not compared, because no node serves /v1/roster"
+			detail = "not compared, because no node reported its roster"
 		}
 		return health.Check{Name: "roster", State: health.OK, Detail: detail}
 	}

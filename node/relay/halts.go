@@ -72,9 +72,12 @@ func (r *Relay) silence(pair price.Pair) time.Duration {
 	return time.Since(prices[len(prices)-1].RoundTime.Time)
 }
 
-// usualSilence returns the longest normal time between two prices. That is maxAge, unless it is shorter than a round.
+// usualSilence returns how long the relay expects to wait for a price: maxAge, or longer if a round is known to be.
 func (r *Relay) usualSilence(s *status) time.Duration {
-	return max(s.settings.MaxAge, r.cache.RoundLength(r.Heartbeat)+time.Minute)
+	if round := r.cache.RoundLength(r.Heartbeat); round < r.Heartbeat {
+		return max(s.settings.MaxAge, round+time.Minute)
+	}
+	return s.settings.MaxAge
 }
 
 // silentPairs returns the pairs that the network should have signed again by now, and that aren't halted. The

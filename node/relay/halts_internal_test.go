@@ -67,3 +67,12 @@ func TestRelayWarnsBeforeItsHeartbeatIfTheNodesStopSigning(t *testing.T) {
 		r.expectChain(health.OK, "up to date")
 	})
 }
+
+func TestRelayWarnsIfTheNodesStopAfterItsFirstRound(t *testing.T) {
+	t.Parallel()
+	with(t, newContract, func(w *world) {
+		r := w.startReady()
+		w.skip(testMaxAge*time.Second + 3*haltInterval)
+		r.expectChain(health.Warning, "stopped sending ETH-USD")
+	})
+}

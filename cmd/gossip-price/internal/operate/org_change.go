@@ -320,7 +320,7 @@ func (s *changeSteps) writeContract() {
 	}
 	s.linef("    gossip-price contract check %s     # prints the transactions to send", s.shellDir())
 	if len(s.Removed) > 0 && !s.options.Cancel {
-		s.linef("If a key was stolen, stop its node now (see docs/guides/members.md).")
+		s.linef("If a key was stolen, stop its node now, unless the quorum needs it (see docs/guides/members.md).")
 		s.linef("If a quorum of keys may be stolen, immediately send the transaction that this command prints instead:")
 		s.linef("    gossip-price contract revoke %s --stolen %s", s.shellDir(), s.removedKeys())
 	}
