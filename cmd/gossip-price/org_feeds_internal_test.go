@@ -172,8 +172,9 @@ func TestJoinGivesTheNodeItsLocalFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c := newConsortium(t)
 	const set = " --set FUND_TOKEN_FILE=../token.txt --set GP_FEEDS=/only/in/the/container.yaml"
+	c.enter("gamma") // releases accept a file that is created later
+	c.run(0, "WARNING: FUND_TOKEN_FILE in node.env names a file that doesn't exist", "org join ../acme"+set)
 	c.enter("alpha")
-	c.run(exitUsage, "FUND_TOKEN_FILE: want an existing file", "org join ../acme"+set)
 	c.write("../token.txt", "secret\n")
 	c.write("token.txt", "another secret\n")
 	c.run(0, "", "org join ../acme --set RPC_FILE=token.txt"+set)
@@ -183,7 +184,7 @@ func TestJoinGivesTheNodeItsLocalFiles(t *testing.T) {
 		t.Errorf("want no mount for a file that doesn't exist on the host:\n%s", compose)
 	}
 	c.enter("beta")
-	c.run(0, "", "org join ../acme --systemd --set GP_NETWORKKEY_FILE=later.txt"+set)
+	c.run(0, "WARNING: GP_NETWORKKEY_FILE", "org join ../acme --systemd --set GP_NETWORKKEY_FILE=later.txt"+set)
 	c.wantText(c.read("gossip-price-acme.service"), "\nWorkingDirectory="+c.root+"/beta\n", "\nBindReadOnlyPaths="+c.root+"/token.txt\n")
 }
 

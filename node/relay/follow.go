@@ -122,7 +122,8 @@ func (r *Relay) cacheRows(node string, rows []consensus.Row) error {
 	return first
 }
 
-// findOtherPair returns at most one pair that has a current price and may need noteUnpushed's warning.
+// findOtherPair returns at most one pair that the node has a current price for, but that is not in Pairs. Fetching
+// that price lets noteUnpushed warn without waiting for the next round.
 func (r *Relay) findOtherPair(ctx context.Context, node *api.Client) []price.Pair {
 	var response api.Pairs
 	if !r.AllPairs || node.Get(ctx, "/v1/pairs", nil, &response) != nil {

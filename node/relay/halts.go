@@ -72,7 +72,7 @@ func (r *Relay) silence(pair price.Pair) time.Duration {
 	return time.Since(prices[len(prices)-1].RoundTime.Time)
 }
 
-// usualSilence returns how long the relay expects to wait for a price: maxAge, or longer if a round is known to be.
+// usualSilence returns the longest expected gap between two prices. That is maxAge, unless the rounds are longer.
 func (r *Relay) usualSilence(s *status) time.Duration {
 	if round := r.cache.RoundLength(r.Heartbeat); round < r.Heartbeat {
 		return max(s.settings.MaxAge, round+time.Minute)
@@ -84,7 +84,7 @@ func (r *Relay) usualSilence(s *status) time.Duration {
 // contract's price may still be within GP_RELAYHEARTBEAT, but it no longer follows the market.
 func (r *Relay) silentPairs() []price.Pair {
 	s := r.snapshot()
-	limit := r.usualSilence(&s) + 2*haltInterval // allows for a response about halts
+	limit := r.usualSilence(&s) + 2*haltInterval // gives watchHalts time to report a halt
 	return slices.DeleteFunc(slices.Clone(r.Pairs), func(pair price.Pair) bool {
 		return r.silence(pair) <= limit || time.Since(s.haltedAt[pair]) <= limit
 	})

@@ -35,7 +35,7 @@ func ReadDirectory(path string) (*Directory, error) {
 // --quorum, --interval and --heartbeat. The result is empty if --signers is not a directory.
 func ExpandSigners(f *pflag.FlagSet) (*Directory, error) {
 	signers := f.Lookup("signers").Value
-	if info, _ := os.Stat(signers.String()); info == nil || !info.IsDir() { // a list of addresses is no file
+	if info, _ := os.Stat(signers.String()); info == nil || !info.IsDir() {
 		return &Directory{}, nil
 	}
 	d, err := ReadDirectory(signers.String())

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -56,26 +57,34 @@ func (n *Network) feedsFiles(dir string) []file {
 	return []file{public(filepath.Join(dir, feedsFile), n.feedsText)}
 }
 
-// describeFeeds returns the whole feeds file, or how it has changed. The order of its lines matters, so this is a
-// real diff.
+// describeFeeds returns the whole feeds file, or how it has changed. Unlike the rest of the review, it
+// needs an ordered diff, because moving a line can change its meaning.
 func (n *Network) describeFeeds(before *Network) string {
 	if before == nil && n.feedsText != "" {
 		return "\n" + feedsFile + ":\n" + strings.TrimSuffix("  "+strings.ReplaceAll(n.feedsText, "\n", "\n  "), "  ")
 	}
 	old := cmp.Or(before, n).feedsText
 	changes := diff.Diff(acceptedDir+"/"+feedsFile, []byte(old), feedsFile, []byte(n.feedsText))
-	return string(changes[max(0, bytes.IndexByte(changes, '\n')):]) // without the command line
+	return string(changes[max(0, bytes.IndexByte(changes, '\n')):]) // drop the "diff OLD NEW" header
 }
 
 // localAssignment tolerates whatever else the operator has written in node.env.
 var localAssignment = regexp.MustCompile(`(?m)^\s*(?:export\s+)?(\w+)=['"]?([^'"\n]*)`)
 
-// LocalWarning returns a line that says why the node in the current directory won't follow n's feeds, or "".
+// LocalWarning returns a line that says why the node in the current directory won't start or use n's feeds, or "".
 func (n *Network) LocalWarning() string {
 	text, _ := ReadFile(localFile) // without it, the node can't start, and says why
 	local := map[string]string{}
 	for _, match := range localAssignment.FindAllStringSubmatch(text, -1) {
 		local[match[1]] = match[2]
+	}
+	for _, name := range slices.Sorted(maps.Keys(local)) {
+		path := local[name] // never printed, because it could be the secret itself
+		// An absolute path may exist only in the container.
+		if _, err := os.Stat(path); err != nil && path != "" && isFileSetting(name) && !filepath.IsAbs(path) {
+			return fmt.Sprintf("WARNING: %s in node.env names a file that doesn't exist. Create it and, with Compose, "+
+				"add it to the node's volumes.\n", name)
+		}
 	}
 	if local["GP_FEEDS"] != "" {
 		return "WARNING: your node reads only the feeds file in GP_FEEDS (see node.env), which the fingerprint " +

@@ -82,7 +82,7 @@ func Update(before, n *Network) (restart bool, err error) {
 		return false, fmt.Errorf("install the change: %w", err)
 	}
 	if !n.config.SharedFeeds {
-		_ = os.Remove(filepath.Join(acceptedDir, feedsFile)) // the node no longer reads it
+		_ = os.Remove(filepath.Join(acceptedDir, feedsFile)) // a leftover file is harmless
 	}
 	differs := func(name string) bool { return name != "GP_BOOTSTRAPADDR" && before.settings[name] != n.settings[name] }
 	return before.feedsText != n.feedsText || slices.ContainsFunc(sharedSettings, differs), nil

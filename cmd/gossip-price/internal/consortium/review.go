@@ -110,8 +110,8 @@ func (n *Network) changeWarnings(before *Network, now time.Time) (warnings []str
 	}
 	if before.config.FetchPriceInterval != n.config.FetchPriceInterval {
 		warnings = append(warnings, "nodes with different intervals miss rounds, so don't restart them one "+
-			"at a time. Agree on a time just after a round, and all accept and restart then. Also restart the relays "+
-			"and mirrors with this directory, and run 'gossip-price contract check', because maxAge changes")
+			"at a time. All members should accept and restart together, just after a round. Then restart relays and "+
+			"mirrors with this directory, and update the contract's maxAge with 'gossip-price contract check'")
 	}
 	return warnings
 }

@@ -48,12 +48,10 @@ func newService(n *Network, o JoinOptions) (*service, error) {
 	if err == nil {
 		err = checkLocal(s.settings, n.settings)
 	}
-	if err == nil {
-		err = s.findFiles()
-	}
 	if err != nil {
 		return nil, usagef("--set: %v", err)
 	}
+	s.Files = findFiles(s.settings)
 	s.API = cmp.Or(s.settings["GP_APIADDR"], config.Default().APIAddr)
 	if s.isPeerPort(portOf(s.API)) {
 		return nil, usagef("the API and the other members can't both use port %s; move the API, "+
@@ -69,25 +67,24 @@ func (s *service) isPeerPort(port string) bool {
 	return port != "0" && slices.Contains(listens, "/tcp/"+port) || port == s.Port && !s.Systemd
 }
 
-// findFiles sets s.Files, so that the paths in node.env mean the same to the node as in the current directory. It
-// skips an absolute path that can't be mounted, which may be meant for the container.
-func (s *service) findFiles() error {
-	s.Files = map[string]string{}
-	for name, path := range s.settings {
-		if path == "" || name != "GP_FEEDS" && !strings.HasSuffix(name, config.FileSuffix) {
+func isFileSetting(name string) bool {
+	return name == "GP_FEEDS" || strings.HasSuffix(name, config.FileSuffix)
+}
+
+// findFiles returns the existing files that the settings name, by the path at which a container looks for them.
+func findFiles(settings map[string]string) map[string]string {
+	files := map[string]string{}
+	for name, path := range settings {
+		if _, err := os.Stat(path); err != nil || !isFileSetting(name) || !plainPath.MatchString(path) {
 			continue
 		}
-		if _, err := os.Stat(path); err == nil && plainPath.MatchString(path) {
-			inside := filepath.Clean(path)
-			if !filepath.IsAbs(path) {
-				inside = filepath.Clean("/data/" + path) // the image's working directory
-			}
-			s.Files[inside] = path
-		} else if !filepath.IsAbs(path) && !s.Systemd { // the value is not quoted, because it could be the secret itself
-			return fmt.Errorf("%s: want an existing file, without spaces or special characters in its path", name)
+		inside := path
+		if !filepath.IsAbs(path) {
+			inside = "/data/" + path // the image's working directory
 		}
+		files[filepath.Clean(inside)] = path
 	}
-	return nil
+	return files
 }
 
 func checkLocal(settings, shared map[string]string) error {

@@ -43,7 +43,7 @@ type service struct {
 
 func newService(m *mirror, status *status, cfg *config.Config, timing store.Pace) *service {
 	s := &service{status: status, mirror: m, cfg: cfg, given: timing, latest: map[price.Pair]consensus.Row{}}
-	s.roster = health.Check{Name: "roster", State: health.OK, Detail: "not compared with the sources' yet"}
+	s.roster = health.Check{Name: "roster", State: health.OK, Detail: "not compared yet"}
 	s.feed = api.NewFeed(time.Now(), s.Recorded)
 	return s
 }
