@@ -4,12 +4,14 @@ package main
 
 import (
 	"context"
+	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -243,15 +245,7 @@ func TestPruneExportsLateRow(t *testing.T) {
 	migrateWithRole(t, owner, node, "--partition")
 	rows, signer := signedRows(t, "acme", 1)
 	expect(t, 0, "2 stored", "", jsonLines(t, rows...), mirrorArgs(signer, node, "-")...)
-	writer, err := pgx.Connect(t.Context(), owner)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = writer.Close(t.Context()) }()
-	const insert = `BEGIN; INSERT INTO prices SELECT (jsonb_populate_record(p, '{"id": "late"}')).* FROM prices p LIMIT 1`
-	if _, err := writer.Exec(t.Context(), insert); err != nil {
-		t.Fatal(err)
-	}
+	writer := begin(t, owner, `INSERT INTO prices SELECT (jsonb_populate_record(p, '{"id": "late"}')).* FROM prices p LIMIT 1`)
 	export := filepath.Join(t.TempDir(), "old.csv")
 	prune := startProgram(t, "prune", "--older-than", "2026-12-01", "--export", export, "--database", owner, "--yes")
 	waitUntil(t, "prune waits", func() bool { return runSQL(t, owner, "SELECT 1 FROM pg_locks WHERE NOT granted") != "" })
@@ -261,6 +255,185 @@ func TestPruneExportsLateRow(t *testing.T) {
 	if text := readFile(t, export); !strings.Contains(text, "\nlate,") {
 		t.Errorf("the late row is not in the export:\n%s", text)
 	}
+}
+
+// oldMonths is a partitioned table with 100 rows in each of May, June, July and August 2026.
+type oldMonths struct {
+	owner, node, export string
+	rows                []consensus.Row
+}
+
+func newOldMonths(t *testing.T, server *postgrestest.Server) *oldMonths {
+	t.Helper()
+	m := &oldMonths{export: filepath.Join(t.TempDir(), "old.csv")}
+	m.owner, m.node = server.NodeDatabase(t)
+	m.rows = pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), time.Date(2026, 5, 10, 0, 0, 0, 0, time.UTC), 15*24*time.Hour, 8)
+	migrateWithRole(t, m.owner, m.node, "--partition")
+	expect(t, 0, "400 stored", "", jsonLines(t, m.rows...), mirrorArgs(m.rows[0].FirstSigner, m.node, "-")...)
+	return m
+}
+
+// args returns a command that prunes May to July.
+func (m *oldMonths) args(database string, flags ...string) []string {
+	return append([]string{"prune", "--older-than", "2026-08-01", "--yes", "--database", database}, flags...)
+}
+
+// expectPruned checks that only August is left, and that the export has each of the other rows once.
+func (m *oldMonths) expectPruned(t *testing.T, extraIDs ...string) {
+	t.Helper()
+	expectRows(t, m.node, m.rows[300:])
+	records, err := csv.NewReader(strings.NewReader(readFile(t, m.export))).ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, record := range records {
+		got = append(got, record[0])
+	}
+	want := slices.Concat([]string{"id"}, extraIDs)
+	for _, row := range m.rows[:300] {
+		want = append(want, row.ID.String())
+	}
+	if got[0] != "id" || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+		t.Errorf("the export has %d lines and starts with %q, want a header and each of %d rows once", len(got), got[0], len(want)-1)
+	}
+}
+
+// begin runs statements in a transaction that stays open.
+func begin(t *testing.T, url, statements string) *pgx.Conn {
+	t.Helper()
+	conn, err := pgx.Connect(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close(context.Background()) })
+	if _, err := conn.Exec(t.Context(), "BEGIN; "+statements); err != nil {
+		t.Fatal(err)
+	}
+	return conn
+}
+
+const createTrades = `CREATE TABLE trades (price_id text, round_time timestamptz);
+	INSERT INTO trades SELECT id, round_time FROM prices ORDER BY round_time LIMIT 1;
+	ALTER TABLE trades ADD FOREIGN KEY (price_id, round_time) REFERENCES prices `
+
+func TestPruneDeletesInBatchesIfDropFails(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for name, c := range map[string]struct{ setup, user, network, reason, kept string }{
+		"foreign key": {setup: createTrades + "ON DELETE CASCADE", reason: "on table trades", kept: "3"},
+		"view":        {setup: "CREATE VIEW june AS TABLE prices_2026_06", reason: "view june", kept: "1"},
+		"not the owner": {
+			setup: "GRANT ALL ON prices, prices_2026_05 TO janitor", user: "janitor", reason: "must be owner", kept: "3",
+		},
+		"unreadable partitions": {setup: "GRANT ALL ON prices TO cleaner", user: "cleaner", network: "acme", kept: "3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newOldMonths(t, server)
+			args := m.args(m.owner)
+			if c.user != "" {
+				args = m.args(m.urlOfNewRole(t, c.user))
+			}
+			if c.network != "" {
+				args = append(args, "--network", c.network)
+			}
+			runSQL(t, m.owner, c.setup)
+			expect(t, 0, "deleted 300 rows", c.reason, "", append(args, "--export", m.export)...)
+			m.expectPruned(t)
+			if got := runSQL(t, m.owner, "SELECT count(*) FROM pg_tables WHERE tablename ~ '^prices_2026_0[5-7]'"); got != c.kept {
+				t.Errorf("%s old partitions are left, want %s", got, c.kept)
+			}
+			expect(t, 0, "", c.reason, "", args...) // the empty partitions don't fail the next run
+		})
+	}
+}
+
+func (m *oldMonths) urlOfNewRole(t *testing.T, name string) string {
+	t.Helper()
+	runSQL(t, m.owner, "SET password_encryption = 'scram-sha-256'; CREATE ROLE "+name+" LOGIN PASSWORD 'secret'")
+	u, err := url.Parse(m.node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	u.User = url.UserPassword(name, "secret")
+	return u.String()
+}
+
+func TestPruneKeepsReferencedRows(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for _, option := range []string{"ON DELETE RESTRICT", "NOT DEFERRABLE", "INITIALLY DEFERRED"} {
+		m := newOldMonths(t, server)
+		runSQL(t, m.owner, createTrades+option)
+		expect(t, exitFailure, "deleted 0 rows", "delete the referencing rows first", "", m.args(m.owner)...)
+		expectRows(t, m.node, m.rows)
+	}
+}
+
+// TestPruneYieldsToWriter has a writer lock the table before prune does, and the partition after it.
+func TestPruneYieldsToWriter(t *testing.T) {
+	t.Parallel()
+	m := newOldMonths(t, postgrestest.Start(t))
+	writer := begin(t, m.owner, "LOCK ONLY prices IN ROW EXCLUSIVE MODE") // the first step of an INSERT
+	var prune sync.WaitGroup
+	defer prune.Wait()
+	prune.Go(func() {
+		expect(t, 0, "deleted 301 rows", "another session is waiting", "", m.args(m.owner, "--export", m.export)...)
+	})
+	waitUntil(t, "prune waits", func() bool { return runSQL(t, m.owner, "SELECT 1 FROM pg_locks WHERE NOT granted") != "" })
+	const insert = `INSERT INTO prices SELECT (jsonb_populate_record(p, '{"id": "late"}')).* FROM prices_2026_05 p LIMIT 1; COMMIT`
+	if _, err := writer.Exec(t.Context(), insert); err != nil {
+		t.Fatal(err)
+	}
+	prune.Wait()
+	m.expectPruned(t, "late")
+}
+
+// TestPruneBesideLongReader keeps a transaction open, as pg_dump does. Each attempt to drop a partition delays
+// the other sessions, so prune must not try every partition.
+func TestPruneBesideLongReader(t *testing.T) {
+	t.Parallel()
+	m := newOldMonths(t, postgrestest.Start(t))
+	reader := begin(t, m.owner, "LOCK prices IN ACCESS SHARE MODE")
+	code, stdout, stderr := gp(t, "", m.args(m.owner, "--export", m.export)...)
+	if code != 0 || !strings.Contains(stdout, "deleted 300 rows") || strings.Count(stderr, "cannot drop") != 1 {
+		t.Fatalf("exit code %d, want 0, 300 deleted rows and one failed drop\n%s%s", code, stdout, stderr)
+	}
+	m.expectPruned(t)
+	if _, err := reader.Exec(t.Context(), "COMMIT"); err != nil {
+		t.Fatal(err)
+	}
+	expect(t, 0, "prices_2026_07\ndeleted 0 rows", "", "", m.args(m.owner)...)
+	expect(t, 0, "nothing to delete", "", "", m.args(m.owner)...)
+}
+
+// TestPruneReadsPartitionBounds uses a partition that ends 30 minutes after the cutoff. Outside the ISO date style,
+// Postgres prints Irish summer time as IST, and can parse that as Israel's time, which is an hour ahead.
+func TestPruneReadsPartitionBounds(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t, "-c", "datestyle=SQL", "-c", "timezone=Europe/Dublin", "-c", "enable_nestloop=off")
+	m := newOldMonths(t, server)
+	runSQL(t, m.owner, `CREATE TABLE "Prices 2019_b" PARTITION OF prices FOR VALUES FROM (MINVALUE) TO ('2019-07-15 00:30Z');
+		CREATE TABLE other (name text) PARTITION BY RANGE (name);
+		CREATE TABLE other_a PARTITION OF other FOR VALUES FROM ('a') TO ('b')`)
+	expect(t, 0, "nothing to delete", "", "", "prune", "--older-than", "2019-07-15", "--database", m.owner, "--yes")
+	expect(t, 0, "drop: \"Prices 2019_b\"\n", "", "", "prune", "--older-than", "2019-07-16", "--database", m.owner, "--yes")
+	expect(t, 0, "nothing to delete", "", "", "prune", "--older-than", "2019-07-16", "--database", m.owner)
+}
+
+func TestPruneLiftsTransactionTimeout(t *testing.T) {
+	t.Parallel()
+	m := newOldMonths(t, postgrestest.Start(t))
+	if runSQL(t, m.owner, "SELECT current_setting('transaction_timeout', true)") == "" {
+		t.Skip("transaction_timeout needs Postgres 17 or later")
+	}
+	runSQL(t, m.owner, `CREATE VIEW june AS TABLE prices_2026_06;
+		CREATE FUNCTION check_timeout() RETURNS trigger LANGUAGE plpgsql AS
+			$$BEGIN ASSERT current_setting('transaction_timeout') = '0'; RETURN NULL; END$$;
+		CREATE TRIGGER check_timeout BEFORE DELETE ON prices EXECUTE FUNCTION check_timeout();
+		ALTER ROLE CURRENT_USER SET transaction_timeout = '1h'`)
+	expect(t, 0, "deleted 300 rows", "", "", m.args(m.owner)...)
 }
 
 // liveNetwork is a devnet with one-second rounds.

@@ -1,6 +1,7 @@
 package prune
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/csv"
@@ -20,8 +21,9 @@ const (
 	// batchRows is the size of a DELETE. A batch is extended to the end of its last round.
 	batchRows = 5000
 	// dropAttempts limits the attempts to lock the table. Nodes queue behind each one, so it waits only briefly.
-	dropAttempts     = 30
+	dropAttempts     = 5
 	progressInterval = 5 * time.Second
+	lockNotAvailable = "55P03"
 )
 
 // deletion carries out a plan. A transaction commits only after its rows are safely in the export.
@@ -32,12 +34,26 @@ type deletion struct {
 	progress io.Writer
 	reported time.Time
 	deleted  int
+	exported int64 // the size of the export in bytes
 }
 
+// run drops partitions only as an optimization: the batches delete whatever is left.
 func (d *deletion) run(ctx context.Context) error {
 	for _, name := range d.plan.partitions {
-		if err := d.step(ctx, func(tx *sql.Tx) (int, error) { return d.dropPartition(ctx, tx, name) }); err != nil {
+		var reason error
+		before := d.exported
+		err := d.step(ctx, func(tx *sql.Tx) (rows int, _ error) {
+			rows, reason = d.dropPartition(ctx, tx, name)
+			return rows, reason
+		})
+		if reason != nil && ctx.Err() == nil { // not after a failed COMMIT, which may have dropped the partition
+			fmt.Fprintf(d.progress, "cannot drop %s, deleting in batches instead: %v %s\n", name, reason, pgError(reason).Detail)
+			d.exported, err = before, d.export.truncate(before)
+		}
+		if err != nil {
 			return fmt.Errorf("drop partition %s: %w", name, err)
+		} else if pgError(reason).Code == lockNotAvailable {
+			break // trying the other partitions would only delay the nodes again
 		}
 	}
 	for _, n := range d.plan.networks {
@@ -48,7 +64,9 @@ func (d *deletion) run(ctx context.Context) error {
 				from, rows, err = d.deleteBatch(ctx, tx, n.name, from)
 				return rows, err
 			})
-			if err != nil {
+			if code := pgError(err).Code; code == "23503" || code == "23001" { // foreign_key_violation, restrict_violation
+				return fmt.Errorf("delete rows: %w; delete the referencing rows first, or pass an earlier --older-than", err)
+			} else if err != nil {
 				return fmt.Errorf("delete rows: %w", err)
 			}
 			global.Wait(ctx, time.Since(began)) // leaves half the time to the nodes
@@ -92,8 +110,10 @@ func (d *deletion) deleteBatch(ctx context.Context, tx *sql.Tx, network, from st
 	return next, rows, err
 }
 
+// dropPartition counts or exports a partition, and drops it. Until the DROP, it blocks only writes to that partition.
 func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (rows int, err error) {
-	if _, err := tx.ExecContext(ctx, fmt.Sprintf("LOCK TABLE %s IN SHARE MODE", name)); err != nil { // blocks late rows
+	// Postgres cancels a conflicting autovacuum only after deadlock_timeout, which is 1s by default.
+	if _, err := tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; LOCK TABLE "+name+" IN SHARE MODE"); err != nil {
 		return 0, err
 	}
 	if shared, err := d.plan.isShared(ctx, tx, name); shared || err != nil {
@@ -108,10 +128,16 @@ func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (
 	if err != nil {
 		return 0, err
 	}
-	drop := "SAVEPOINT attempt; SET LOCAL lock_timeout = '500ms'; DROP TABLE " + name
+	// A writer that waits for the partition has locked the table, which DROP needs, so prune yields to it.
+	// If the writer arrives during the DROP, lock_timeout expires before Postgres reports a deadlock.
+	const blocking = "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))"
 	for range dropAttempts {
-		_, err = tx.ExecContext(ctx, drop)
-		if pgErr, is := errors.AsType[*pgconn.PgError](err); !is || pgErr.Code != "55P03" { // lock_not_available
+		var waiting bool
+		if err := tx.QueryRowContext(ctx, blocking).Scan(&waiting); err != nil || waiting {
+			return 0, cmp.Or(err, errors.New("another session is waiting to write to it"))
+		}
+		_, err = tx.ExecContext(ctx, "SAVEPOINT attempt; SET LOCAL lock_timeout = '500ms'; DROP TABLE "+name)
+		if pgError(err).Code != lockNotAvailable {
 			return rows, err
 		}
 		if _, err := tx.ExecContext(ctx, "ROLLBACK TO attempt"); err != nil {
@@ -119,7 +145,13 @@ func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (
 		}
 		global.Wait(ctx, 1500*time.Millisecond)
 	}
-	return 0, fmt.Errorf("%w; another session, such as pg_dump, is using the table; try again later", err)
+	return 0, fmt.Errorf("%w; another session, such as pg_dump, is using the table, so no more partitions are dropped in this run", err)
+}
+
+// pgError returns the Postgres error in err, or an empty one.
+func pgError(err error) *pgconn.PgError {
+	pgErr, _ := errors.AsType[*pgconn.PgError](err)
+	return cmp.Or(pgErr, &pgconn.PgError{})
 }
 
 // exportRows runs a query and counts its rows. If there is an export, they are on disk when it returns.
@@ -130,7 +162,7 @@ func (d *deletion) exportRows(ctx context.Context, tx *sql.Tx, query string, arg
 		}
 	}, query, arguments...)
 	if err == nil && d.export != nil {
-		err = d.export.sync()
+		d.exported, err = d.export.sync()
 	}
 	return rows, err
 }
@@ -163,10 +195,21 @@ func (e *export) write(names, values []string) {
 	_ = e.csv.Write(values)
 }
 
-func (e *export) sync() error {
+func (e *export) sync() (size int64, err error) {
 	e.csv.Flush()
-	if err := errors.Join(e.csv.Error(), e.file.Sync()); err != nil {
-		return fmt.Errorf("write export: %w", err)
+	size, err = e.file.Seek(0, io.SeekCurrent)
+	if err := errors.Join(err, e.csv.Error(), e.file.Sync()); err != nil {
+		return 0, fmt.Errorf("write export: %w", err)
 	}
-	return nil
+	return size, nil
+}
+
+// truncate removes the rows of a transaction that was rolled back, because the batches will export them again.
+func (e *export) truncate(size int64) error {
+	if e == nil {
+		return nil
+	}
+	e.csv, e.hasHeader = csv.NewWriter(e.file), size > 0
+	_, err := e.file.Seek(size, io.SeekStart)
+	return errors.Join(err, e.file.Truncate(size))
 }

@@ -61,6 +61,8 @@ func (t *table) close() error {
 // off, Postgres fails instead of hiding rows.
 const settings = `SELECT set_config('row_security', 'off', true), set_config('statement_timeout', '1h', true),
 	set_config('lock_timeout', '1min', true), set_config('idle_in_transaction_session_timeout', '10min', true),
+	(SELECT set_config(name, '0', true) FROM pg_settings WHERE name = 'transaction_timeout'), -- Postgres 17 and later
+	set_config('datestyle', 'ISO', true), -- other styles print partition bounds with ambiguous time zones
 	set_config('search_path', coalesce(nullif($1, ''), current_setting('search_path')), true)`
 
 // transact runs work in a transaction, and commits unless it fails.
@@ -140,11 +142,12 @@ type network struct {
 const (
 	countRows = `SELECT network, min(round_time), max(round_time), count(*) FROM prices
 		WHERE round_time < $1 AND $2 IN ('', network) GROUP BY network ORDER BY network LIMIT 5000`
-	// oldPartitions lists the partitions whose upper bound is at or before $1.
+	// oldPartitions lists the partitions whose upper bound is at or before $1. CASE keeps Postgres from parsing
+	// the bounds of other tables. With a network in $2, isShared must be able to read the partition.
 	oldPartitions = `SELECT oid::regclass::text FROM pg_inherits JOIN pg_class ON oid = inhrelid
-		WHERE inhparent = 'prices'::regclass AND pg_get_partkeydef(inhparent) = 'RANGE (round_time)'
-			AND substring(pg_get_expr(relpartbound, oid) FROM 'TO \(''(.*)''\)')::timestamptz <= $1
-		ORDER BY 1`
+		WHERE CASE WHEN inhparent = 'prices'::regclass AND pg_get_partkeydef(inhparent) = 'RANGE (round_time)'
+			THEN substring(pg_get_expr(relpartbound, oid) FROM 'TO \(''(.*)''\)')::timestamptz <= $1 END
+			AND ($2 = '' OR has_table_privilege(oid, 'SELECT')) ORDER BY 1`
 )
 
 // plan counts the rows before the cutoff, in all networks unless one is named.
@@ -174,7 +177,7 @@ func (p *plan) findPartitions(ctx context.Context, tx *sql.Tx) error {
 		return errors.New("this database user can't delete prices; pass the URL of the table's owner in --database")
 	}
 	var old []string
-	err := eachRow(ctx, tx, func(_, values []string) { old = append(old, values[0]) }, oldPartitions, p.cutoff)
+	err := eachRow(ctx, tx, func(_, values []string) { old = append(old, values[0]) }, oldPartitions, p.cutoff, p.only)
 	if err != nil {
 		return err
 	}
