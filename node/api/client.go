@@ -2,6 +2,7 @@ package api
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -24,8 +25,16 @@ import (
 const (
 	// clientTimeout is the time limit for a request, other than a stream.
 	clientTimeout = 10 * time.Second
-	// maxResponse is the maximum response size in bytes. A node's responses are always smaller.
-	maxResponse = 64 << 20
+	maxRedirects  = 10
+)
+
+// Limits on the size of a response, in bytes after decompression. A node's responses are always smaller.
+const (
+	maxMessage  = 32 << 10 // one price, or one line of the stream; the table limits a row to 16 KiB
+	maxResponse = 10 << 20 // 500 rows
+	maxRounds   = 64 << 20 // all the observations that fit in history.MaxBytes
+	// bytesPerValue limits the number of values too, because 3 bytes of JSON can decode to a large struct.
+	bytesPerValue = 32
 )
 
 // Client is an HTTP client for a node's API. It is safe for concurrent use.
@@ -43,8 +52,29 @@ func NewClient(base string) *Client {
 	}
 	return &Client{
 		base: strings.TrimRight(base, "/"),
-		http: http.Client{Timeout: clientTimeout, Transport: &http.Transport{DisableKeepAlives: true}},
+		http: http.Client{
+			Timeout: clientTimeout, CheckRedirect: checkRedirect,
+			Transport: &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: 64 << 10},
+		},
 	}
+}
+
+var errRedirect = errors.New("redirects")
+
+// checkRedirect allows what a reverse proxy does: a redirect within one origin, or to HTTPS on the same host. Any
+// other target could be a private service that only this client can reach.
+func checkRedirect(req *http.Request, via []*http.Request) error {
+	from, to := via[len(via)-1].URL, req.URL
+	port := func(u *url.URL) string {
+		return cmp.Or(u.Port(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
+	}
+	allowed := from.Scheme == to.Scheme && port(from) == port(to) || from.Scheme == "http" && to.Scheme == "https"
+	if !allowed || !strings.EqualFold(from.Hostname(), to.Hostname()) {
+		return fmt.Errorf("%w to %.200s; if you trust that server, use its URL instead", errRedirect, to.Scheme+"://"+to.Host)
+	} else if len(via) == maxRedirects {
+		return fmt.Errorf("%w %d times in a row; check its reverse proxy", errRedirect, maxRedirects)
+	}
+	return nil
 }
 
 // dialAddress converts a listen address to one that can be dialed, replacing a wildcard host with localhost.
@@ -120,21 +150,36 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, result 
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	decoder := json.NewDecoder(io.LimitReader(resp.Body, maxResponse))
-	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
-	switch media {
-	case mediaJSON:
-		if err := decoder.Decode(result); err != nil {
-			return fmt.Errorf("read response from %s: %w", c.URL()+path, err)
+	limit := maxResponse
+	if path == "/v1/prices/latest" { // a relay keeps one response per pair
+		limit = maxMessage
+	} else if strings.HasPrefix(path, "/v1/rounds") {
+		limit = maxRounds
+	}
+	var problem problemError
+	switch media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type")); {
+	case resp.StatusCode == http.StatusTooManyRequests: // from a proxy, in any format
+		return problemf(resp.StatusCode, "too many requests to %s (HTTP 429); retry later", c.URL())
+	case media == mediaJSON:
+		if err := decode(resp.Body, limit, result); err != nil {
+			return fmt.Errorf("read response from %s: %.300w", c.URL()+path, err)
 		}
 		return nil
-	case mediaProblem:
-		var problem problemError
-		if err := decoder.Decode(&problem); err == nil {
-			return problem
-		}
+	case media == mediaProblem && decode(resp.Body, maxMessage, &problem) == nil:
+		return problemf(problem.Status, "%.500s", problem.Detail)
 	}
-	return fmt.Errorf("%s is not a gossip-price node (HTTP %s); check the URL", c.URL(), resp.Status)
+	return fmt.Errorf("%s is not a gossip-price node (HTTP %.80s); check the URL", c.URL(), resp.Status)
+}
+
+// decode decodes a JSON body of at most limit bytes. The number of commas bounds the length of its arrays.
+func decode(body io.Reader, limit int, result any) error {
+	data, err := io.ReadAll(io.LimitReader(body, int64(limit)+1))
+	if err != nil {
+		return err
+	} else if values := limit / bytesPerValue; len(data) > limit || bytes.Count(data, []byte(",")) > values {
+		return fmt.Errorf("too large: a node sends at most %d KiB and %d values; check the URL", limit>>10, values)
+	}
+	return json.Unmarshal(data, result)
 }
 
 // sendRequest sends a GET request for target, a path with an optional query. The caller must close the body.
@@ -156,6 +201,8 @@ func (c *Client) explainFailure(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
+	case errors.Is(err, errRedirect):
+		return fmt.Errorf("the node at %s %w", c.URL(), errors.Unwrap(err))
 	case c.missingPort():
 		return fmt.Errorf("cannot reach a node at %s: %w; the URL has no port (nodes use 9000 by default)",
 			c.URL(), errors.Unwrap(err))
@@ -176,12 +223,8 @@ func (c *Client) missingPort() bool {
 	return err == nil && u.Scheme == "http" && u.Port() == ""
 }
 
-const (
-	// maxMessage is the maximum length of a stream line, in bytes. A price with its proof is under 8 KiB.
-	maxMessage = 1 << 20
-	// maxSilence is the idle timeout for a stream. A node sends a line at least every 15 s.
-	maxSilence = 3 * keepAlive
-)
+// maxSilence is the idle timeout for a stream. A node sends a line at least every 15 s.
+const maxSilence = 3 * keepAlive
 
 // Follow reads /v1/stream until ctx is canceled, the stream ends or a callback fails, and returns the cause.
 // It calls opened once the stream is established, then onPrice whenever a price is signed by a quorum or
@@ -201,7 +244,7 @@ func (c *Client) Follow(ctx context.Context, opened func() error, onPrice func(c
 func (c *Client) readStream(
 	ctx context.Context, silence *time.Timer, opened func() error, onPrice func(consensus.Row) error,
 ) error {
-	withoutTimeout := &http.Client{Transport: c.http.Transport}
+	withoutTimeout := &http.Client{Transport: c.http.Transport, CheckRedirect: checkRedirect}
 	resp, err := c.sendRequest(ctx, withoutTimeout, "/v1/stream")
 	if err != nil {
 		return err
@@ -236,8 +279,7 @@ func (c *Client) readStream(
 // one.
 func (c *Client) streamError(resp *http.Response) error {
 	var problem problemError
-	err := json.NewDecoder(io.LimitReader(resp.Body, maxMessage)).Decode(&problem)
-	if err != nil || problem.Detail == "" {
+	if decode(resp.Body, maxMessage, &problem) != nil || problem.Detail == "" {
 		return fmt.Errorf("open price stream at %s: unexpected response (HTTP %s)", c.URL(), resp.Status)
 	}
 	return fmt.Errorf("open price stream at %s: %.200s (HTTP %s)", c.URL(), problem.Detail, resp.Status)

@@ -154,6 +154,9 @@ func (p problemError) Is(target error) bool {
 	return target == ErrNotFound && p.Status == http.StatusNotFound
 }
 
+// RateLimited lets a mirror recognize a 429 received by the Client.
+func (p problemError) RateLimited() bool { return p.Status == http.StatusTooManyRequests }
+
 func problemf(status int, format string, args ...any) problemError {
 	return problemError{Title: http.StatusText(status), Status: status, Detail: fmt.Sprintf(format, args...)}
 }
