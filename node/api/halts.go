@@ -26,11 +26,11 @@ func listHalts(ctx context.Context, n Node, r *request) (Halts, error) {
 	return halts, nil
 }
 
-// HaltedPairs returns the pairs that most of the responding nodes report as halted. Halts aren't signed, so the
-// majority keeps one faulty node from hiding an outage.
+// HaltedPairs returns the pairs that most of the nodes report as halted. Halts aren't signed, so a node that doesn't
+// respond counts against a halt. Otherwise one faulty node could hide the outage of the others.
 func HaltedPairs(ctx context.Context, nodes []*Client) map[price.Pair]bool {
-	var mu sync.Mutex // guards responses and votes
-	responses, votes := 0, map[price.Pair]int{}
+	var mu sync.Mutex // guards votes
+	votes := map[price.Pair]int{}
 	var requests sync.WaitGroup
 	for _, node := range nodes {
 		requests.Go(func() {
@@ -41,7 +41,6 @@ func HaltedPairs(ctx context.Context, nodes []*Client) map[price.Pair]bool {
 			slices.Sort(halts.Pairs)
 			mu.Lock()
 			defer mu.Unlock()
-			responses++
 			for _, pair := range slices.Compact(halts.Pairs) {
 				votes[pair]++
 			}
@@ -50,7 +49,7 @@ func HaltedPairs(ctx context.Context, nodes []*Client) map[price.Pair]bool {
 	requests.Wait()
 	halted := map[price.Pair]bool{}
 	for pair, count := range votes {
-		if 2*count > responses {
+		if 2*count > len(nodes) {
 			halted[pair] = true
 		}
 	}

@@ -28,8 +28,8 @@ func TestHaltedPairsBelievesTheMajority(t *testing.T) {
 	}))
 	defer server.Close()
 	for states, want := range map[string]bool{
-		"halted": true, "halted halted open": true, "halted broken": true,
-		"broken": false, "halted open": false, "repeats open": false,
+		"halted": true, "halted halted open": true, "halted halted broken": true,
+		"broken": false, "halted broken": false, "halted open": false, "repeats open": false,
 	} {
 		var nodes []*api.Client
 		for state := range strings.FieldsSeq(states) {
