@@ -55,7 +55,7 @@ func (s *service) load(ctx context.Context) error {
 		return err
 	}
 	for _, pair := range pairs {
-		row, err := s.PriceAt(ctx, pair, time.Now())
+		row, err := s.PriceAt(ctx, pair, s.mirror.lastStarted())
 		if err == nil {
 			s.advance(&row)
 		} else if !errors.Is(err, api.ErrNotFound) {
@@ -205,8 +205,14 @@ func (s *service) Network() members.Network {
 	}
 }
 
+// Recorded follows the majority of the sources, because their labels aren't signed. The network's name is, so it
+// breaks a tie.
 func (s *service) Recorded() bool {
-	return slices.ContainsFunc(s.mirror.sources, func(src *source) bool { return src.replay.Load() })
+	var votes int32
+	for _, src := range s.mirror.sources {
+		votes += src.replay.Load()
+	}
+	return votes > 0 || votes == 0 && s.mirror.policy.Network == "devnet"
 }
 
 func (s *service) MadeUp(price.Pair) bool { return false }

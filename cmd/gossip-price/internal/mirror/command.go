@@ -154,7 +154,7 @@ func (f *flags) parse(env *cli.Env, cfg *config.Config) (m *mirror, url string, 
 	case f.addr != "" && !f.follow:
 		return nil, "", errors.New("--addr requires --follow")
 	}
-	m = &mirror{policy: consensus.Policy{Network: f.network}, since: f.since}
+	m = &mirror{policy: consensus.Policy{Network: f.network, ClockSkew: cfg.ClockSkew}, since: f.since}
 	if m.policy.Dated, err = f.openRoster(); err != nil {
 		return nil, "", fmt.Errorf("--signers: %w", err)
 	}

@@ -89,7 +89,7 @@ func (m *mirror) poll(ctx context.Context, src *source, status *status) {
 		if !errors.As(err, new(databaseError)) {
 			status.polled(src, err)
 		}
-		if err == nil && t.newest.After(since) && t.newest.Before(time.Now()) {
+		if err == nil && t.newest.After(since) {
 			since = t.newest
 		}
 		global.Wait(ctx, pollInterval)

@@ -27,7 +27,7 @@ const (
 // mirror copies prices from its sources into one database. It is safe for concurrent use.
 type mirror struct {
 	expected []price.Pair     // the network's pairs, if --signers is a directory
-	policy   consensus.Policy // only the network and the roster are set
+	policy   consensus.Policy // only the network, the roster and the clock skew are set
 	sources  []*source
 	since    string // --since, which may be relative to the current time
 	prices   store.Prices
@@ -35,9 +35,12 @@ type mirror struct {
 	writing  sync.Mutex // keeps two scans from inserting different rows for one pair and round
 }
 
+// lastStarted returns the start of the latest round that can have begun. As on a node, later ones are in the future.
+func (m *mirror) lastStarted() time.Time { return time.Now().Add(m.policy.ClockSkew) }
+
 // observer is told what the scans do. Its methods are called concurrently.
 type observer interface {
-	// counted is called for every row. If the result is stored or duplicate, row is the one in the database.
+	// counted is called for every row. row is the one in the database, or nil if it was skipped or is in the future.
 	counted(src *source, r result, row *consensus.Row)
 	skipped(src *source, what string, err error)
 	progress(src *source, t *tally)
@@ -61,7 +64,7 @@ func (r result) String() string { return [...]string{"stored", "duplicate", "inv
 type tally struct {
 	rows   [results]int
 	last   time.Time // the round of the valid row that was processed last
-	newest time.Time // the newest valid round
+	newest time.Time // the newest valid round that isn't in the future
 }
 
 func (t *tally) total() int {
@@ -205,6 +208,9 @@ func (s *scan) storeBatches(ctx context.Context) error {
 
 // count records the result for a row, which is nil if the row was skipped.
 func (s *scan) count(r result, row *consensus.Row) {
+	if row != nil && row.RoundTime.After(s.lastStarted()) {
+		row = nil // it would hide the current rounds; polls keep reading it until its time comes
+	}
 	s.observer.counted(s.src, r, row)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -23,6 +23,7 @@ import (
 const (
 	pageSize    = 500 // the API's maximum
 	maxRowBytes = 64 << 10
+	maxCursor   = 1 << 10 // bytes; the API rejects a longer query
 	// maxIdlePages is how many consecutive pages may fail to reach an older valid row. Without a limit, a source
 	// could keep a scan running forever.
 	maxIdlePages = 200
@@ -37,7 +38,8 @@ type source struct {
 	name   string      // without a password
 	client *api.Client // nil for a file
 	stdin  io.Reader   // set if the file is "-"
-	replay atomic.Bool // the node says that its prices are recorded
+	// replay is 1 if the node last said that its prices are recorded, -1 if live, and 0 until it sends a valid row.
+	replay atomic.Int32
 
 	mu         sync.Mutex // guards the fields below
 	reported   map[string]bool
@@ -150,7 +152,10 @@ func (s *source) readPages(ctx context.Context, to *scan) error {
 }
 
 func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
-	s.replay.Store(p.Source != "")
+	vote := int32(-1)
+	if p.Source != "" {
+		vote = 1
+	}
 	for _, text := range p.Prices {
 		if text == nil {
 			break
@@ -164,6 +169,8 @@ func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
 			to.skip(invalid, fmt.Sprintf("%.80s", text), err)
 		} else if err := to.offer(ctx, &row); err != nil {
 			to.skip(invalid, row.ID.String(), err)
+		} else if !to.oldest.IsZero() { // offer doesn't verify the rows that it ignores
+			s.replay.Store(vote)
 		}
 	}
 	if p.Junk > 0 {
@@ -171,11 +178,14 @@ func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
 	}
 }
 
-// getPage requests a page. It retries all but the first page of a scan, to outlast a restart or a rate limit.
+// getPage requests a page. It retries to outlast a restart or a rate limit. The first page of a scan is retried only
+// after a rate limit, so that a wrong URL or an outage is reported at once.
 func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
 	for retries := 0; ; retries++ {
 		var p page
 		err := s.client.Get(ctx, "/v1/prices", query, &p)
+		var problem interface{ RateLimited() bool }
+		retry := query.Has("cursor") || errors.As(err, &problem) && problem.RateLimited()
 		switch {
 		case ctx.Err() != nil:
 			return p, ctx.Err()
@@ -183,9 +193,11 @@ func (s *source) getPage(ctx context.Context, query url.Values) (page, error) {
 			return p, errors.New("the response has no prices field; check that --from is the URL of a node")
 		case err == nil && p.Prices[pageSize] != nil:
 			return p, fmt.Errorf("the response has more than the %d rows requested", pageSize)
+		case err == nil && len(p.Next) > maxCursor:
+			return p, fmt.Errorf("the response's cursor is longer than %d bytes", maxCursor)
 		case err == nil:
 			return p, nil
-		case retries == maxRetries || !query.Has("cursor") || !global.Wait(ctx, time.Second<<retries):
+		case retries == maxRetries || !retry || !global.Wait(ctx, time.Second<<retries):
 			return p, fmt.Errorf("%.300s", err.Error()) // truncated, because the source controls part of the text
 		}
 	}
