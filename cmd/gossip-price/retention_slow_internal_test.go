@@ -417,9 +417,10 @@ func TestPruneReadsPartitionBounds(t *testing.T) {
 	runSQL(t, m.owner, `CREATE TABLE "Prices 2019_b" PARTITION OF prices FOR VALUES FROM (MINVALUE) TO ('2019-07-15 00:30Z');
 		CREATE TABLE other (name text) PARTITION BY RANGE (name);
 		CREATE TABLE other_a PARTITION OF other FOR VALUES FROM ('a') TO ('b')`)
-	expect(t, 0, "nothing to delete", "", "", "prune", "--older-than", "2019-07-15", "--database", m.owner, "--yes")
-	expect(t, 0, "drop: \"Prices 2019_b\"\n", "", "", "prune", "--older-than", "2019-07-16", "--database", m.owner, "--yes")
-	expect(t, 0, "nothing to delete", "", "", "prune", "--older-than", "2019-07-16", "--database", m.owner)
+	pooled := server.Pooler(t).Through(t, m.owner) // discards the date style that the driver requests
+	expect(t, 0, "nothing to delete", "", "", "prune", "--older-than", "2019-07-15", "--database", pooled, "--yes")
+	expect(t, 0, "drop: \"Prices 2019_b\"\n", "", "", "prune", "--older-than", "2019-07-16", "--database", pooled, "--yes")
+	expect(t, 0, "nothing to delete", "", "", "prune", "--older-than", "2019-07-16", "--database", pooled)
 }
 
 func TestPruneLiftsTransactionTimeout(t *testing.T) {

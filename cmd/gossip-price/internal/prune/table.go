@@ -62,7 +62,7 @@ func (t *table) close() error {
 const settings = `SELECT set_config('row_security', 'off', true), set_config('statement_timeout', '1h', true),
 	set_config('lock_timeout', '1min', true), set_config('idle_in_transaction_session_timeout', '10min', true),
 	(SELECT set_config(name, '0', true) FROM pg_settings WHERE name = 'transaction_timeout'), -- Postgres 17 and later
-	set_config('datestyle', 'ISO', true), -- other styles print partition bounds with ambiguous time zones
+	set_config('datestyle', 'ISO', true), -- a pooler may discard it, and other styles print ambiguous time zones
 	set_config('search_path', coalesce(nullif($1, ''), current_setting('search_path')), true)`
 
 // transact runs work in a transaction, and commits unless it fails.
