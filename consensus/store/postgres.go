@@ -36,7 +36,7 @@ type postgres struct {
 	pool          *pgxpool.Pool
 	searchPath    string       // from the URL; if empty, the session default applies
 	hasNoPassword bool         // neither the URL nor a passfile supplied a password at startup
-	partitioned   atomic.Value // the day and the months of the last call to addPartitions
+	partitioned   atomic.Value // the hour and the months of the last successful call to addPartitions
 }
 
 func openPostgres(ctx context.Context, databaseURL string) (database, error) {
@@ -143,8 +143,8 @@ const addPartitionsSQL = `DO $$ BEGIN
 END $$`
 
 // addPartitions makes sure that a partitioned table has partitions for these rows and for the next two months. For
-// a node, that is one statement a day. It fails only if the rows have to wait for a lock. After any other
-// failure, they go to the default partition.
+// a node, that is one statement an hour. After a temporary failure, the rows must wait, because only migrate can move
+// them out of the default partition. A lasting failure must not keep them from being stored.
 func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) error {
 	months := make([]string, len(rows))
 	for i := range rows {
@@ -152,17 +152,21 @@ func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) erro
 	}
 	slices.Sort(months)
 	list := strings.Join(slices.Compact(months), ",")
-	key := time.Now().UTC().Format(time.DateOnly) + list
+	key := time.Now().UTC().Format("2006-01-02T15") + list
 	if len(rows) == 0 || p.partitioned.Load() == key {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout/4)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	err := p.send(ctx, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)
-	if sqlState(err) == "55P03" { // lock_not_available
+	switch state := sqlState(err); {
+	case err == nil:
+		p.partitioned.Store(key)
+	case state == "55P03": // lock_not_available
 		return fmt.Errorf("add a partition: %w; another session, such as pg_dump, is using the table; try again later", err)
+	case slices.Contains([]string{"00", "08", "40", "57", "XX"}, state[:2]): // connection, conflict, cancellation
+		return err
 	}
-	p.partitioned.Store(key)
 	return nil
 }
 
