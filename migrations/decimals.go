@@ -80,12 +80,8 @@ func (m *migration) setDecimals(ctx context.Context, decimals, digits string) er
 		}
 		changes = append(changes, "ADD CONSTRAINT "+digitsCheck+" CHECK ("+digits+")")
 	}
-	views, err := m.priceViews(ctx)
-	if err != nil {
-		return err
-	}
-	return m.withoutViews(ctx, views, func() error {
-		return m.rewrite(ctx, "ALTER TABLE prices "+strings.Join(changes, ", "))
+	return m.convert(ctx, priceColumns, func(_, _ []string) conversion {
+		return conversion{rewrite: []string{"ALTER TABLE prices " + strings.Join(changes, ", ")}}
 	})
 }
 

@@ -3,7 +3,6 @@
 package migrations_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -12,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -47,7 +45,6 @@ func TestDecimals(t *testing.T) {
 		"nodes write":               decimalsBesideNodes,
 		"at once":                   decimalsAtOnce,
 		"interrupted":               decimalsInterrupted,
-		"plan beside a reader":      decimalsPlanBesideReader,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -380,7 +377,7 @@ func decimalsRefused(t *testing.T, address string) {
 		before := everything(t, address)
 		for _, planOnly := range []bool{true, false} {
 			o := migrations.Options{DatabaseURL: address, Decimals: "signed", PlanOnly: planOnly}
-			if _, err := migrations.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), ": "+c[1]+"; drop them") {
+			if _, err := migrations.Run(t.Context(), o); err == nil || !strings.HasSuffix(err.Error(), ":\n  "+c[1]) {
 				t.Errorf("%s: %v", c[0], err)
 			}
 		}
@@ -521,27 +518,7 @@ func decimalsPassedRight(t *testing.T, address string) {
 		SET ROLE pg_monitor;
 		GRANT SELECT ON latest TO PUBLIC`)
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address, Decimals: "signed"})
-	if err == nil || !strings.Contains(err.Error(), "view public.latest has privileges granted by pg_monitor") {
+	if err == nil || !strings.Contains(err.Error(), "privileges granted by pg_monitor on latest") {
 		t.Errorf("Run = %v", err)
-	}
-}
-
-// decimalsPlanBesideReader has a long report that reads the table: a change would have to wait for it, a plan
-// does not.
-func decimalsPlanBesideReader(t *testing.T, address string) {
-	released(t, address)
-	reader, err := pgx.Connect(t.Context(), address)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = reader.Close(t.Context()) }()
-	if _, err := reader.Exec(t.Context(), "BEGIN; SELECT FROM prices"); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	o := migrations.Options{DatabaseURL: address, Decimals: "signed", PlanOnly: true}
-	if statements, err := migrations.Run(ctx, o); err != nil || len(statements) != 1 {
-		t.Errorf("planned %q, %v", statements, err)
 	}
 }

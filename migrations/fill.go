@@ -140,10 +140,8 @@ func (m *migration) fillTable(ctx context.Context, table *schema.Table, added []
 		values = append(values, fmt.Sprintf("ALTER COLUMN %s TYPE %s USING (%s), ALTER COLUMN %[1]s SET NOT NULL",
 			column, f.kind, f.expression))
 	}
-	if err := m.run(ctx, "ALTER TABLE "+name+" "+strings.Join(columns, ", ")); err != nil {
-		return err
-	}
-	return m.rewrite(ctx, "ALTER TABLE "+name+" "+strings.Join(values, ", "))
+	return m.runAll(ctx,
+		"ALTER TABLE "+name+" "+strings.Join(columns, ", "), "ALTER TABLE "+name+" "+strings.Join(values, ", "))
 }
 
 // fillInserts creates the triggers that fill columns in rows inserted by older nodes. Like check constraints,

@@ -82,7 +82,8 @@ func fillOldRows(t *testing.T, address string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if statements := later(t, address, spread); !slices.Equal(statements, plan) || len(statements) != 4 {
+	// The plan ends with a comment about the steps that need the new column.
+	if statements := later(t, address, spread); len(statements) != 4 || !slices.Equal(statements, plan[:len(plan)-1]) {
 		t.Errorf("planned %q, ran %q", plan, statements)
 	}
 	insertAs(t, address, "c", 5) // by a node that does not know the column

@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/stdlib"
@@ -45,7 +46,7 @@ type Options struct {
 	// rewrites the whole table. If Decimals is empty, the table keeps its format.
 	Decimals string
 	// Partition converts the prices table to monthly partitions, which rewrites it. A table that is already
-	// partitioned stays that way regardless.
+	// partitioned gets the partitions that it is missing. It stays partitioned regardless.
 	Partition bool
 	PlanOnly  bool // report the statements without applying them
 	// Progress, if not nil, is called periodically during a long statement with the elapsed time.
@@ -62,8 +63,8 @@ type Options struct {
 // returns none if the database is up to date. Concurrent migrations are safe: one runs while the others wait
 // for up to a minute.
 //
-// With o.PlanOnly, Run rolls the transaction back, so it needs the same privileges, takes the same locks and
-// fails in the same ways. Statements that rewrite a whole table are then listed but not run.
+// With o.PlanOnly, Run changes nothing and takes no lock that blocks readers or writers. It reports the objects
+// that would block a conversion, but not the settings, which only the conversion itself finds.
 //
 // Errors wrap ErrDestructive (and include the rejected SQL), grants.ErrUnfit for an unsuitable o.NodeURL or
 // role, global.ErrMalformed for an invalid URL, or global.ErrUsage for an invalid o.Decimals. Other errors come
@@ -104,17 +105,18 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if err := prepare(ctx, tx, config.ConnConfig.RuntimeParams["search_path"]); err != nil {
 		return nil, err
 	}
-	m := migration{tx: tx, planOnly: o.PlanOnly, progress: o.Progress}
+	m := migration{tx: tx, progress: o.Progress}
+	// A plan leaves an existing table alone. It can change a new one, which no other session sees.
+	err = tx.QueryRowContext(ctx, "SELECT $1 AND to_regclass(quote_ident(current_schema()) || '.prices') IS NOT NULL",
+		o.PlanOnly).Scan(&m.dry)
+	if err != nil {
+		return nil, fmt.Errorf("look up table prices: %w", err)
+	}
 	if err := m.migrateSchema(ctx, wanted, fills); err != nil {
 		return nil, err
 	}
-	if err := m.setDecimals(ctx, o.Decimals, digits); err != nil {
-		return nil, err
-	}
-	if o.Partition {
-		if err := m.partition(ctx); err != nil {
-			return nil, err
-		}
+	if m.dry && strings.Contains(strings.Join(m.ran, " "), "ADD COLUMN") {
+		return append(m.ran, "-- privileges and conversions can be planned once the new columns exist"), nil
 	}
 	if o.NodeURL != "" {
 		ran, err := nodes.Apply(ctx, tx)
@@ -123,10 +125,16 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		}
 		m.ran = append(m.ran, ran...)
 	}
+	if err := m.setDecimals(ctx, o.Decimals, digits); err != nil {
+		return nil, err
+	}
+	if err := m.partition(ctx, o.Partition); err != nil {
+		return nil, err
+	}
 	if err := m.grantToNodes(ctx); err != nil {
 		return nil, err
 	}
-	return m.ran, grants.AddPasswordHint(m.finish(), m.ran...)
+	return m.ran, grants.AddPasswordHint(m.finish(o.PlanOnly), m.ran...)
 }
 
 // prepare configures the transaction and waits for any other migration to finish. searchPath comes from the
@@ -140,12 +148,15 @@ func prepare(ctx context.Context, tx *sql.Tx, searchPath string) error {
 	for _, statement := range []string{
 		// Views are recreated from their SQL text. These settings make their constants survive the round trip.
 		"SET LOCAL datestyle = ISO",
+		"SET LOCAL timezone = 'UTC'", // partitions follow UTC months
 		"SET LOCAL extra_float_digits = 3",
 		"SET LOCAL client_encoding = UTF8",
 		"SET LOCAL standard_conforming_strings = on",
 		fmt.Sprintf("SET LOCAL lock_timeout = %d", lockTimeout.Milliseconds()),
-		"SET LOCAL statement_timeout = 0",                   // indexing a large table is slow
-		"SET LOCAL idle_in_transaction_session_timeout = 0", // the test login as the node role can be slow
+		"SET LOCAL statement_timeout = 0",                                                        // indexing a large table is slow
+		"SET LOCAL idle_in_transaction_session_timeout = 0",                                      // the test login as the node role can be slow
+		"SELECT set_config(name, '0', true) FROM pg_settings WHERE name = 'transaction_timeout'", // Postgres 17+
+		"SET LOCAL jit = off",                                                                    // compiling the catalog queries takes longer than running them
 		// Release the table locks if this process is killed. Non-Linux servers may reject the setting.
 		`SELECT set_config(name, '5s', true) FROM pg_settings
 			WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'`,

@@ -17,13 +17,22 @@ const lockNotAvailable = "55P03"
 // migration executes statements in one transaction and records them for display.
 type migration struct {
 	tx       *sql.Tx
-	planOnly bool
+	dry      bool // only record the statements
 	progress func(statement string, running time.Duration)
 	ran      []string
 }
 
 // run executes and records a statement.
 func (m *migration) run(ctx context.Context, statement string) error {
+	if m.dry {
+		m.ran = append(m.ran, statement)
+		return nil
+	}
+	return m.execute(ctx, statement)
+}
+
+// execute is like run, but executes the statement even in a dry run.
+func (m *migration) execute(ctx context.Context, statement string) error {
 	stop := m.reportProgress(statement)
 	_, err := m.tx.ExecContext(ctx, statement)
 	stop()
@@ -56,24 +65,13 @@ func explainLockTimeout(err error, cause string) error {
 	if !is || pgErr.Code != lockNotAvailable {
 		return err
 	}
-	return fmt.Errorf("%w; gave up after %s because %s; nothing was changed, try again later",
-		err, lockTimeout, cause)
-}
-
-// rewrite runs a statement that rewrites a whole table. A plan only records it, because the work would be
-// rolled back anyway.
-func (m *migration) rewrite(ctx context.Context, statement string) error {
-	if m.planOnly {
-		m.ran = append(m.ran, statement)
-		return nil
-	}
-	return m.run(ctx, statement)
+	return fmt.Errorf("%w; gave up because %s; nothing was changed, try again later", err, cause)
 }
 
 // finish commits the transaction, or rolls it back for a plan.
-func (m *migration) finish() error {
+func (m *migration) finish(planOnly bool) error {
 	end := m.tx.Commit
-	if m.planOnly {
+	if planOnly {
 		end = m.tx.Rollback
 	}
 	if err := end(); err != nil {

@@ -37,8 +37,8 @@ func TestExplainLockTimeout(t *testing.T) {
 	t.Parallel()
 	timeout := &pgconn.PgError{Code: lockNotAvailable}
 	for cause, want := range map[string]string{
-		migrationRunning: "gave up after 1m0s because another migration is running",
-		tableInUse:       "gave up after 1m0s because another session",
+		migrationRunning: "gave up because another migration is running",
+		tableInUse:       "gave up because another session",
 	} {
 		if err := explainLockTimeout(timeout, cause); !errors.Is(err, timeout) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

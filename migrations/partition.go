@@ -1,228 +1,191 @@
 package migrations
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"strings"
+	"slices"
 
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
 )
 
-// addPartitions defines the function that creates the monthly partitions for the given months and the next
-// two. Writers call it before they insert, so no scheduler is needed. It runs as the owner, so it limits
-// who may call it and how many partitions it can create. %[1]s is the quoted schema, and %[2]s is the same as a
-// string literal.
-const addPartitions = `CREATE OR REPLACE FUNCTION %[1]s.prices_add_partitions(months timestamptz[]) RETURNS void
-LANGUAGE plpgsql SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp SET timezone = 'UTC' SET datestyle = ISO SET lock_timeout = '1s' AS $add$
+// addPartitions is the body of the function that creates the partitions for the given months, the current month and
+// the next two. Writers call it before they insert, so no scheduler is needed. It runs as the owner, so it limits
+// who may call it and how many partitions it can create. Its arguments are the table's name as a string literal,
+// partitions.Gaps and partitions.Revocations.
+const addPartitions = `
 DECLARE
-  parent regclass := %[2]s || '.prices';
-  month timestamptz;
-  child text;
-  grantee_name text;
+  parent regclass := %s;
+  gap record;
+  revocation text;
 BEGIN
   IF NOT has_column_privilege(session_user, parent, 'id', 'INSERT') THEN
     RAISE insufficient_privilege;
   END IF;
-  FOR month IN SELECT DISTINCT date_trunc('month', day)
-    FROM unnest(months || ARRAY[now(), now() + '1 month', now() + '2 months']) AS wanted (day)
-    WHERE day BETWEEN '2020-01-01' AND now() + '2 months' ORDER BY 1
+  FOR gap IN SELECT *, date_trunc('month', low) IN (SELECT date_trunc('month', unnest(months))) AS needed
+  FROM (%s) gaps ORDER BY low
   LOOP
-    child := %[2]s || '.prices_' || to_char(month, 'YYYY_MM');
-    CONTINUE WHEN to_regclass(child) IS NOT NULL;
+    CONTINUE WHEN gap.high <= now() AND gap.needed IS NOT TRUE;
     BEGIN
       EXECUTE format('CREATE TABLE %%s PARTITION OF %%s FOR VALUES FROM (%%L) TO (%%L)',
-        child, parent, month, month + '1 month');
+        gap.child, parent, gap.low, gap.high);
     EXCEPTION WHEN duplicate_table OR invalid_object_definition OR check_violation THEN
-      CONTINUE; -- another partition covers this month, or the default partition has rows for it
+      CONTINUE; -- another writer was faster, or the default partition has rows for this month
     WHEN lock_not_available THEN
-      CONTINUE WHEN month <> ALL (months); -- not needed yet, and the next call tries again
+      EXIT WHEN gap.low > ALL (months) AND gap.needed IS NOT TRUE; -- the next call tries again
       RAISE;
     END;
-    -- Default privileges would let a role bypass the privileges and policies of the parent.
-    FOR grantee_name IN SELECT DISTINCT coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC')
-      FROM pg_class, aclexplode(relacl) WHERE oid = child::regclass AND grantee <> relowner
-    LOOP
-      EXECUTE format('REVOKE %%s ON %%s FROM %%s', (SELECT CASE WHEN relrowsecurity THEN 'ALL'
-        ELSE 'INSERT, UPDATE, DELETE, TRUNCATE, REFERENCES, TRIGGER' END FROM pg_class WHERE oid = parent),
-        child, grantee_name);
-    END LOOP;
   END LOOP;
-END $add$`
-
-// tableExtras generates the statements that recreate what CREATE TABLE LIKE doesn't copy. They run after the rows
-// are copied, so that indexes are built in one pass and triggers don't fire.
-const tableExtras = `SELECT statement FROM (
-	SELECT 1, format('ALTER TABLE prices ADD CONSTRAINT %I %s', conname,
-		replace(pg_get_constraintdef(oid), 'PRIMARY KEY (id)', 'PRIMARY KEY (id, round_time)'))
-	FROM pg_constraint WHERE conrelid = 'prices'::regclass AND contype IN ('p', 'u', 'f', 'x')
-	UNION ALL
-	SELECT 2, pg_get_indexdef(indexrelid) FROM pg_index WHERE indrelid = 'prices'::regclass AND indisvalid
-		AND indexrelid NOT IN (SELECT conindid FROM pg_constraint WHERE conrelid = indrelid)
-	UNION ALL
-	SELECT 3, pg_get_triggerdef(oid) FROM pg_trigger WHERE tgrelid = 'prices'::regclass AND NOT tgisinternal
-	UNION ALL
-	SELECT 4, format('ALTER TABLE prices %s TRIGGER %I',
-		CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' ELSE 'ENABLE ALWAYS' END, tgname)
-	FROM pg_trigger WHERE tgrelid = 'prices'::regclass AND NOT tgisinternal AND tgenabled <> 'O'
-	UNION ALL
-	SELECT 5, format('CREATE POLICY %I ON prices AS %s FOR %s TO %s%s%s', policyname, permissive, cmd,
-		(SELECT string_agg(quote_ident(role), ', ') FROM unnest(roles) role),
-		' USING (' || qual || ')', ' WITH CHECK (' || with_check || ')')
-	FROM pg_policies WHERE schemaname = current_schema() AND tablename = 'prices'
-	UNION ALL
-	SELECT 6, statement FROM pg_class, LATERAL (VALUES
-		('ALTER TABLE prices FORCE ROW LEVEL SECURITY', relforcerowsecurity),
-		('COMMENT ON TABLE prices IS ' || quote_literal(obj_description(oid, 'pg_class')), true)
-	) settings (statement, applies) WHERE oid = 'prices'::regclass AND applies AND statement IS NOT NULL
-) extras (step, statement) ORDER BY step, statement`
-
-// droppedSilently lists the objects that would disappear with the old table and that tableExtras doesn't recreate.
-const droppedSilently = `SELECT DISTINCT pg_describe_object(classid, objid, 0) FROM pg_depend
-	WHERE refclassid = 'pg_class'::regclass AND refobjid = 'prices'::regclass AND deptype IN ('a', 'i')
-		AND (classid IN ('pg_rewrite'::regclass, 'pg_publication_rel'::regclass)
-			OR classid = 'pg_class'::regclass AND objid IN (SELECT seqrelid FROM pg_sequence))
-	UNION SELECT 'publication ' || pubname FROM pg_publication_tables JOIN pg_publication USING (pubname)
-		WHERE (schemaname, tablename) = (current_schema(), 'prices') AND NOT pubviaroot -- would publish the partitions
-	UNION SELECT 'the subscription that replicates it' FROM pg_subscription_rel WHERE srrelid = 'prices'::regclass`
+  FOR revocation IN %s
+  LOOP
+    EXECUTE revocation;
+  END LOOP;
+END `
 
 // pricesTable describes the prices table. Names are quoted.
 type pricesTable struct {
-	schema, schemaLiteral, owner string
-	columns                      string // those that can be inserted
-	partitionKey                 string // empty if the table isn't partitioned
-	rowSecurity                  bool
-	hasDefault, hasFunction      bool
+	schema, literal, owner string // literal is the qualified name as a string literal
+	columns                string // those that can be inserted
+	tablespace             string // a TABLESPACE clause, or empty
+	partitionKey           string // empty if the table isn't partitioned
+	defaultPartition       string
+	function               string // the body of prices_add_partitions, if it has the table's owner
+	ownerCanCreate         bool
+	userCanCreate          bool
 }
 
-// partition partitions the prices table by month. A table that the owner has already partitioned by round_time keeps
-// its partitions, and only gets new ones from then on.
-func (m *migration) partition(ctx context.Context) error {
-	const describe = `SELECT quote_ident(current_schema()), quote_literal(quote_ident(current_schema())),
-			relowner::regrole::text, coalesce(pg_get_partkeydef(c.oid), ''), relrowsecurity, coalesce(partdefid, 0) <> 0,
+// partition brings a table that migrate has partitioned up to date. If requested, it also converts a plain table, or
+// adds the partitions that are missing from a partitioned one.
+func (m *migration) partition(ctx context.Context, requested bool) error {
+	const describe = `SELECT relnamespace::regnamespace::text, quote_literal(relnamespace::regnamespace || '.prices'),
+			relowner::regrole::text,
 			(SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
 				WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''),
-			EXISTS (SELECT FROM pg_proc
-				WHERE (proname, pronamespace, proowner) = ('prices_add_partitions', relnamespace, relowner))
+			coalesce((SELECT ' TABLESPACE ' || quote_ident(spcname) FROM pg_tablespace WHERE oid = reltablespace), ''),
+			coalesce(pg_get_partkeydef(c.oid), ''), coalesce(nullif(partdefid, 0)::regclass::text, ''),
+			coalesce((SELECT min(prosrc) FROM pg_proc
+				WHERE (proname, pronamespace, proowner) = ('prices_add_partitions', relnamespace, relowner)), ''),
+			has_schema_privilege(relowner, relnamespace, 'CREATE'),
+			has_schema_privilege(relnamespace, 'CREATE') AND pg_has_role(relowner, 'USAGE')
 		FROM pg_class c LEFT JOIN pg_partitioned_table ON partrelid = c.oid WHERE c.oid = 'prices'::regclass`
 	var t pricesTable
-	err := m.tx.QueryRowContext(ctx, describe).Scan(&t.schema, &t.schemaLiteral, &t.owner, &t.partitionKey,
-		&t.rowSecurity, &t.hasDefault, &t.columns, &t.hasFunction)
-	switch {
-	case err != nil:
+	err := m.tx.QueryRowContext(ctx, describe).Scan(&t.schema, &t.literal, &t.owner, &t.columns, &t.tablespace,
+		&t.partitionKey, &t.defaultPartition, &t.function, &t.ownerCanCreate, &t.userCanCreate)
+	if err != nil {
 		return fmt.Errorf("inspect table prices: %w", err)
-	case t.partitionKey == "RANGE (round_time)":
-		return m.automatePartitions(ctx, &t)
+	}
+	switch {
+	case t.partitionKey == "RANGE (round_time)" && (requested || t.function != "" && t.userCanCreate):
+		return m.maintainPartitions(ctx, &t, requested)
+	case !requested:
+		return nil
 	case t.partitionKey != "":
 		return fmt.Errorf("table prices is already partitioned by %s; run migrate without --partition", t.partitionKey)
 	}
-	views, err := m.queryStrings(ctx, plainViews, "")
-	if err != nil {
-		return fmt.Errorf("find views that depend on table prices: %w", err)
-	}
-	return m.withoutViews(ctx, views, func() error { return m.copyToPartitions(ctx, &t) })
+	return m.convert(ctx, nil, func(definition, attached []string) conversion {
+		return conversion{
+			before: slices.Concat([]string{
+				"ALTER TABLE prices RENAME TO prices_unpartitioned",
+				"ALTER TABLE prices_unpartitioned DISABLE ROW LEVEL SECURITY", // a policy must not hide rows from the copy
+				"SET LOCAL default_tablespace = ''",
+				"CREATE TABLE prices (LIKE prices_unpartitioned INCLUDING ALL EXCLUDING INDEXES EXCLUDING STATISTICS) " +
+					"PARTITION BY RANGE (round_time)" + t.tablespace,
+			}, definition, t.automation(true)),
+			rewrite: []string{
+				"SELECT prices_add_partitions(array_agg(DISTINCT date_trunc('month', round_time))) FROM prices_unpartitioned",
+				fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices_unpartitioned", t.columns),
+			},
+			// Autovacuum never analyzes a partitioned table.
+			after: slices.Concat([]string{"DROP TABLE prices_unpartitioned"}, attached, []string{"ANALYZE prices"}),
+		}
+	})
 }
 
-// automatePartitions creates the function that adds partitions, and a default partition for the rows of writers that
-// don't call it.
-func (m *migration) automatePartitions(ctx context.Context, t *pricesTable) error {
-	if !t.hasDefault {
-		err := m.runAll(ctx,
-			"CREATE TABLE prices_default PARTITION OF prices DEFAULT", "ALTER TABLE prices_default OWNER TO "+t.owner)
-		if err != nil {
-			return err
-		}
-		privileges, err := m.privileges(ctx, "prices_default")
-		if err != nil {
-			return err
-		}
-		kept := view{name: "prices_default"}
-		for _, p := range privileges { // the same rule as in addPartitions
-			if p.role == t.owner || p.what == "SELECT" && !t.rowSecurity {
-				kept.privileges = append(kept.privileges, p)
-			}
-		}
-		if err := m.restorePrivileges(ctx, kept); err != nil {
-			return err
-		}
+// automation returns the statements that create or update the function. With repair, they also provide the
+// privilege that it needs, and a default partition for the rows of writers that don't call it.
+func (t *pricesTable) automation(repair bool) (statements []string) {
+	const function = "FUNCTION prices_add_partitions(timestamptz[])"
+	if repair && !t.ownerCanCreate {
+		statements = append(statements, "GRANT CREATE ON SCHEMA "+t.schema+" TO "+t.owner)
 	}
-	if t.hasFunction {
+	body := fmt.Sprintf(addPartitions, t.literal, partitions.Gaps("parent"), partitions.Revocations("parent"))
+	if t.function != body {
+		statements = append(statements, "CREATE OR REPLACE FUNCTION "+t.schema+
+			".prices_add_partitions(months timestamptz[]) RETURNS void\nLANGUAGE plpgsql SECURITY DEFINER "+
+			"SET search_path = pg_catalog, pg_temp\nSET timezone = 'UTC' SET datestyle = ISO SET lock_timeout = '1s' "+
+			"AS $add$"+body+"$add$")
+	}
+	if t.function == "" {
+		statements = append(statements, "ALTER "+function+" OWNER TO "+t.owner, "GRANT EXECUTE ON "+function+" TO PUBLIC")
+	}
+	if repair && t.defaultPartition == "" {
+		statements = append(statements, "CREATE TABLE prices_default PARTITION OF prices DEFAULT",
+			"ALTER TABLE prices_default OWNER TO "+t.owner, "SELECT prices_add_partitions('{}'::timestamptz[])")
+	}
+	return statements
+}
+
+// maintainPartitions updates the function and the privileges of a partitioned table, which blocks nobody. With
+// repair, it also adds the missing partitions.
+func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repair bool) error {
+	revocations, err := m.queryStrings(ctx, partitions.Revocations("'prices'::regclass"))
+	if err != nil {
+		return fmt.Errorf("read privileges on partitions: %w", err)
+	}
+	if err := m.runAll(ctx, append(revocations, t.automation(repair)...)...); err != nil {
+		return err
+	}
+	if !repair || t.defaultPartition == "" { // a new default partition is empty, and comes with the next months
 		return nil
 	}
-	return m.runAll(ctx,
-		fmt.Sprintf(addPartitions, t.schema, t.schemaLiteral),
-		"ALTER FUNCTION prices_add_partitions(timestamptz[]) OWNER TO "+t.owner,
-		"GRANT EXECUTE ON FUNCTION prices_add_partitions(timestamptz[]) TO PUBLIC",
-		"SELECT prices_add_partitions('{}'::timestamptz[])")
+	return m.fillGaps(ctx, t)
 }
 
-// copyToPartitions replaces the table with a partitioned copy. Writers wait for the lock, and then use the copy.
-func (m *migration) copyToPartitions(ctx context.Context, t *pricesTable) error {
-	if err := m.run(ctx, "LOCK TABLE prices"); err != nil {
-		return err
-	}
-	if err := m.checkReplaceable(ctx); err != nil {
-		return err
-	}
-	if err := m.checkGrantors(ctx, "table", "prices"); err != nil {
-		return err
-	}
-	extras, err := m.queryStrings(ctx, tableExtras)
+// fillGaps adds the partitions that are missing for stored rows and for the next two months, and moves the rows out
+// of the default partition. Rows move between detached tables, so that no trigger fires and no foreign key cascades.
+func (m *migration) fillGaps(ctx context.Context, t *pricesTable) error {
+	const query = `SELECT coalesce(array_agg(low ORDER BY low)::text, ''), coalesce(string_agg(format(
+			'ALTER TABLE prices DETACH PARTITION %%1$s;
+WITH moved AS (DELETE FROM %%4$s WHERE round_time >= %%2$L AND round_time < %%3$L RETURNING *)
+INSERT INTO %%1$s (%%5$s) SELECT %%5$s FROM moved;
+ALTER TABLE prices ATTACH PARTITION %%1$s FOR VALUES FROM (%%2$L) TO (%%3$L)',
+			child, low, high, $1::text, $2::text), E';\n' ORDER BY low) FILTER (WHERE stray IS NOT NULL), '')
+		FROM (%s) gaps, LATERAL (SELECT min(round_time) FROM %s WHERE round_time >= low AND round_time < high) rows (stray)
+		WHERE stray IS NOT NULL OR high > now()`
+	var months, move string
+	err := m.tx.QueryRowContext(ctx, fmt.Sprintf(query, partitions.Gaps("'prices'::regclass"), t.defaultPartition),
+		t.defaultPartition, t.columns).Scan(&months, &move)
 	if err != nil {
-		return fmt.Errorf("read indexes, triggers and policies of table prices: %w", err)
+		return fmt.Errorf("find months without a partition: %w", err)
 	}
-	original := view{name: "prices"}
-	if original.privileges, err = m.privileges(ctx, "prices"); err != nil {
+	add := "SELECT prices_add_partitions('" + months + "'::timestamptz[])"
+	switch {
+	case months == "":
+		return nil
+	case move == "":
+		return m.run(ctx, add)
+	}
+	statements, err := m.unpublished(ctx, "ALTER TABLE prices DETACH PARTITION "+t.defaultPartition, add, move,
+		"ALTER TABLE prices ATTACH PARTITION "+t.defaultPartition+" DEFAULT")
+	if err != nil {
 		return err
 	}
-	create := []string{
-		"ALTER TABLE prices RENAME TO prices_unpartitioned",
-		"ALTER TABLE prices_unpartitioned DISABLE ROW LEVEL SECURITY", // a policy must not hide rows from the copy
-		"CREATE TABLE prices (LIKE prices_unpartitioned INCLUDING ALL EXCLUDING INDEXES) PARTITION BY RANGE (round_time)",
-		"ALTER TABLE prices OWNER TO " + t.owner,
-	}
-	if t.rowSecurity {
-		create = append(create, "ALTER TABLE prices ENABLE ROW LEVEL SECURITY")
-	}
-	if err := m.runAll(ctx, create...); err != nil {
-		return err
-	}
-	if err := m.automatePartitions(ctx, t); err != nil {
-		return err
-	}
-	for _, statement := range []string{
-		"SELECT prices_add_partitions(array_agg(DISTINCT date_trunc('month', round_time, 'UTC'))) FROM prices_unpartitioned",
-		fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices_unpartitioned", t.columns),
-	} {
-		if err := m.rewrite(ctx, statement); err != nil {
-			return err
-		}
-	}
-	if err := m.runAll(ctx, append([]string{"DROP TABLE prices_unpartitioned"}, extras...)...); err != nil {
-		return err
-	}
-	if err := m.restorePrivileges(ctx, original); err != nil {
-		return err
-	}
-	return m.run(ctx, "ANALYZE prices") // autovacuum never analyzes a partitioned table
+	return m.runAll(ctx, statements...)
 }
 
-// checkReplaceable fails before the slow copy if replacing the table would break or lose another object. To find
-// the objects that need the table, it drops the table and rolls back.
-func (m *migration) checkReplaceable(ctx context.Context) error {
-	blockers, err := m.queryStrings(ctx, droppedSilently)
-	if err == nil {
-		_, err = m.tx.ExecContext(ctx, "SAVEPOINT trial; DROP TABLE prices; ROLLBACK TO trial")
+// unpublished wraps statements that copy rows, so that logical replication skips them. A subscriber already has
+// these rows, and would stop at the first duplicate. Other transactions never see the changed publications.
+func (m *migration) unpublished(ctx context.Context, statements ...string) ([]string, error) {
+	const query = `SELECT format('ALTER PUBLICATION %I SET (publish = %L)', pubname, CASE WHEN $1 THEN concat_ws(', ',
+			CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END,
+			CASE WHEN pubdelete THEN 'delete' END, CASE WHEN pubtruncate THEN 'truncate' END) ELSE '' END)
+		FROM pg_publication WHERE pubname IN (SELECT pubname FROM pg_publication_tables WHERE schemaname = current_schema()
+			AND tablename IN (SELECT 'prices' UNION SELECT relname FROM pg_partition_tree('prices') JOIN pg_class ON oid = relid))
+		ORDER BY 1`
+	pause, err := m.queryStrings(ctx, query, false)
+	resume, resumeErr := m.queryStrings(ctx, query, true)
+	if err = cmp.Or(err, resumeErr); err != nil {
+		return nil, fmt.Errorf("read publications of table prices: %w", err)
 	}
-	if pgErr, is := errors.AsType[*pgconn.PgError](err); is && pgErr.Code == "2BP01" { // dependent objects
-		blockers = append(blockers, strings.Split(pgErr.Detail, "\n")...)
-	} else if err != nil {
-		return fmt.Errorf("find objects that depend on table prices: %w", err)
-	}
-	if len(blockers) > 0 {
-		return fmt.Errorf("cannot partition table prices because of these objects: %s; "+
-			"drop them, run migrate again, then recreate them", strings.Join(blockers, ", "))
-	}
-	return nil
+	return slices.Concat(pause, statements, resume), nil
 }

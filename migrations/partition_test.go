@@ -13,6 +13,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
+	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/migrations"
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 	"github.com/gossip-price/gossip-price/test/storetest"
@@ -26,7 +27,9 @@ func TestPartition(t *testing.T) {
 		"released table":      partitionReleasedTable,
 		"under live writes":   partitionBesideNodes,
 		"user's objects":      partitionKeepsObjects,
-		"blocking objects":    partitionRejectsObjects,
+		"hidden prices":       partitionHiddenPrices,
+		"local months":        partitionLocalMonths,
+		"temporary failure":   partitionTemporaryFailure,
 		"partitioned by hand": partitionByHand,
 		"default privileges":  partitionDefaultPrivileges,
 		"limits of a node":    partitionFunctionLimits,
@@ -177,28 +180,6 @@ func partitionKeepsObjects(t *testing.T, admin, node string) {
 	}
 }
 
-func partitionRejectsObjects(t *testing.T, owner, _ string) {
-	apply(t, owner)
-	insertPrice(t, owner)
-	for _, c := range []struct{ create, drop, want string }{
-		{"CREATE MATERIALIZED VIEW daily AS TABLE prices", "DROP MATERIALIZED VIEW daily", "materialized view daily"},
-		{"CREATE TABLE used (id text REFERENCES prices)", "DROP TABLE used", "used_id_fkey"},
-		{"CREATE TABLE chunk () INHERITS (prices)", "DROP TABLE chunk", "table chunk"},
-		{"CREATE PUBLICATION feed FOR TABLE prices", "DROP PUBLICATION feed", "feed"},
-		{"CREATE PUBLICATION whole FOR ALL TABLES", "DROP PUBLICATION whole", "publication whole"},
-		{"ALTER TABLE prices ADD n int GENERATED ALWAYS AS IDENTITY", "ALTER TABLE prices DROP n", "sequence prices_n_seq"},
-		{"CREATE RULE keep AS ON DELETE TO prices DO INSTEAD NOTHING", "DROP RULE keep ON prices", "rule keep"},
-	} {
-		do(t, owner, c.create)
-		before := everything(t, owner)
-		_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
-		if err == nil || !strings.Contains(err.Error(), c.want) || everything(t, owner) != before {
-			t.Errorf("after %s: %v", c.create, err)
-		}
-		do(t, owner, c.drop)
-	}
-}
-
 func partitionByHand(t *testing.T, owner, node string) {
 	partition(t, owner)
 	do(t, owner, "DROP TABLE prices_2026; "+
@@ -216,7 +197,7 @@ func partitionByHand(t *testing.T, owner, node string) {
 
 func partitionDefaultPrivileges(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
-	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC")
+	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO PUBLIC; GRANT SELECT ON prices TO PUBLIC")
 	partitionByMonth(t, owner, node)
 	storeRound(t, owner, node, time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC))
 	if findings := audit(t, node); len(findings) > 0 {
@@ -249,7 +230,7 @@ func partitionFunctionLimits(t *testing.T, owner, node string) {
 	}
 }
 
-// A row waits for its partition. Once in the default partition, it would keep its month from ever getting one.
+// A row waits for its partition, because only migrate can move it out of the default partition.
 func partitionDuringDump(t *testing.T, owner, node string) {
 	partitionByMonth(t, owner, node)
 	do(t, owner, "DROP TABLE "+monthName(2))
@@ -308,5 +289,168 @@ func timeSeriesKey(t *testing.T, owner, node string) {
 	do(t, owner, "ALTER TABLE prices DROP CONSTRAINT prices_pkey, ADD PRIMARY KEY (round_time, pair)")
 	if _, err := migrations.Apply(t.Context(), owner, ""); err == nil {
 		t.Error("a key without id was accepted")
+	}
+}
+
+// readablePartitions counts the partitions that a role can read directly.
+func readablePartitions(t *testing.T, owner, role string) string {
+	t.Helper()
+	return ask(t, owner, "SELECT count(*) FROM pg_inherits WHERE inhparent = 'prices'::regclass "+
+		"AND has_table_privilege('"+role+"', inhrelid, 'SELECT')")
+}
+
+// The provider lets two roles read every new table. The owner hides prices from one, and later from the other.
+func partitionHiddenPrices(t *testing.T, owner, node string) {
+	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO pg_signal_backend, pg_read_all_stats")
+	migrate(t, owner, node)
+	do(t, owner, "REVOKE ALL ON prices FROM pg_signal_backend")
+	partitionByMonth(t, owner, node)
+	storeRound(t, owner, node, time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC))
+	for role, want := range map[string]string{"pg_signal_backend": "0", "pg_read_all_stats": "5"} {
+		if got := readablePartitions(t, owner, role); got != want {
+			t.Errorf("%s can read %s partitions, want %s", role, got, want)
+		}
+	}
+	for name, follow := range map[string]func(){
+		"migrate":  func() { migrate(t, owner, node) },
+		"a writer": func() { storeRound(t, owner, node, time.Date(2025, 4, 1, 0, 0, 0, 0, time.UTC)) },
+	} {
+		do(t, owner, "GRANT SELECT ON ALL TABLES IN SCHEMA public TO pg_read_all_stats; "+
+			"REVOKE ALL ON prices FROM pg_read_all_stats")
+		follow()
+		if got := readablePartitions(t, owner, "pg_read_all_stats"); got != "0" {
+			t.Errorf("after %s, the role can still read %s partitions", name, got)
+		}
+	}
+}
+
+// The owner's own partition ends five hours into a UTC month.
+func partitionLocalMonths(t *testing.T, owner, node string) {
+	partition(t, owner)
+	do(t, owner, "CREATE TABLE mine PARTITION OF prices FOR VALUES FROM (MINVALUE) TO ('2025-03-01 00:00-05')")
+	partitionByMonth(t, owner, node)
+	for hour, want := range map[int]string{4: "mine", 5: "prices_2025_03_01_0500", 24 * 31: "prices_2025_04"} {
+		round := time.Date(2025, 3, 1, hour, 0, 0, 0, time.UTC)
+		if got := storeRound(t, owner, node, round); got != want {
+			t.Errorf("%s is in %s, want %s", round, got, want)
+		}
+	}
+}
+
+// One writer fails to add a partition twice, for different reasons, and then succeeds.
+func partitionTemporaryFailure(t *testing.T, owner, node string) {
+	partitionByMonth(t, owner, node)
+	prices, err := store.Open(t.Context(), node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = prices.Close() }()
+	insertOn := func(day int) error {
+		row := storetest.Unsigned(t, "acme", "ETH-USD", time.Date(2025, 3, day, 0, 0, 0, 0, time.UTC), "1")
+		_, err := prices.Insert(t.Context(), []consensus.Row{row})
+		return err
+	}
+	const failWith = "CREATE OR REPLACE FUNCTION fail() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN RAISE %s; END';"
+	do(t, owner, fmt.Sprintf(failWith, "query_canceled")+
+		"CREATE EVENT TRIGGER fail ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION fail()")
+	if err := insertOn(1); err == nil {
+		t.Error("the row didn't wait after a canceled statement")
+	}
+	do(t, owner, fmt.Sprintf(failWith, "insufficient_privilege"))
+	if err := insertOn(2); err != nil {
+		t.Errorf("the row wasn't stored after a lasting failure: %v", err)
+	}
+	do(t, owner, "DROP EVENT TRIGGER fail; DELETE FROM prices")
+	if err := insertOn(3); err != nil || ask(t, owner, "SELECT tableoid::regclass FROM prices") != "prices_2025_03" {
+		t.Errorf("the writer didn't try again (error: %v)", err)
+	}
+}
+
+// Whatever keeps the writers from adding partitions, the audit reports the months and migrate --partition repairs
+// them. Moving the rows must not look like a change to the owner's triggers.
+func TestMissingPartitionsAreReportedAndRepaired(t *testing.T) {
+	t.Parallel()
+	server := postgrestest.Start(t)
+	for name, cause := range map[string]string{
+		"EXECUTE revoked":  "REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA public FROM PUBLIC",
+		"CREATE revoked":   "ALTER SCHEMA public OWNER TO postgres; REVOKE CREATE ON SCHEMA public FROM PUBLIC",
+		"function dropped": "DROP FUNCTION prices_add_partitions",
+		"function reowned": "ALTER FUNCTION prices_add_partitions OWNER TO postgres",
+		"name taken":       "CREATE TABLE prices_2025_03 (); DROP FUNCTION prices_add_partitions",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			admin, node := server.NodeDatabase(t)
+			apply(t, ordinaryOwner(t, admin, node))
+			partitionByMonth(t, admin, node)
+			do(t, admin, fmt.Sprintf("DROP TABLE %s, %s, %s; %s", monthName(0), monthName(1), monthName(2), cause))
+			for _, round := range []time.Time{time.Date(2025, 3, 31, 23, 0, 0, 0, time.UTC), time.Now().Truncate(time.Second)} {
+				if got := storeRound(t, admin, node, round); got != "prices_default" {
+					t.Fatalf("%s is in %s, want prices_default", round, got)
+				}
+			}
+			want := "no partition for 2025-03, " + time.Now().UTC().Format("2006-01")
+			if findings := strings.Join(audit(t, node), "\n"); !strings.Contains(findings, want) {
+				t.Errorf("findings: %q, want %q", findings, want)
+			}
+
+			do(t, admin, `CREATE FUNCTION forbid() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'trigger fired'; END $$;
+				CREATE TRIGGER forbid AFTER INSERT OR DELETE ON prices FOR EACH ROW EXECUTE FUNCTION forbid()`)
+			const rows = "SELECT string_agg(p::text, E'\n' ORDER BY id) FROM prices p"
+			before := ask(t, admin, rows)
+			partitionByMonth(t, admin, node)
+			if after := ask(t, admin, rows); after != before {
+				t.Errorf("the rows changed from\n%s\nto\n%s", before, after)
+			}
+			findings, left := strings.Join(audit(t, node), "\n"), ask(t, admin, "SELECT count(*) FROM prices_default")
+			if strings.Contains(findings, "partition") || left != "0" {
+				t.Errorf("after the repair: findings %q, and %s rows in prices_default", findings, left)
+			}
+			do(t, admin, "DROP TRIGGER forbid ON prices")
+			if got := storeRound(t, admin, node, time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)); got != "prices_2024_01" {
+				t.Errorf("after the repair, a row of a new month is in %s", got)
+			}
+		})
+	}
+}
+
+// A warehouse subscribes to prices. It must receive each row once, across the conversion and a repair.
+func TestReplicationContinuesAfterPartitioning(t *testing.T) {
+	t.Parallel()
+	for _, tables := range []string{"TABLE prices", "ALL TABLES"} {
+		t.Run(tables, func(t *testing.T) {
+			t.Parallel()
+			server := postgrestest.Start(t, "-c", "wal_level=logical", "-c", "logical_decoding_work_mem=64kB")
+			owner, warehouse := server.Database(t), server.Database(t)
+			apply(t, owner)
+			apply(t, warehouse)
+			do(t, owner, "CREATE PUBLICATION feed FOR "+tables)
+			do(t, owner, "SELECT pg_create_logical_replication_slot('warehouse', 'pgoutput')")
+			do(t, warehouse, "CREATE SUBSCRIPTION warehouse CONNECTION '"+owner+"' PUBLICATION feed "+
+				"WITH (create_slot = false, copy_data = false)")
+			count := besideNodes(t, owner, func() {
+				_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
+				_, advice, found := strings.Cut(fmt.Sprint(err), "run migrate again: ")
+				if !found {
+					t.Errorf("Run = %v, want SQL that fixes the publication", err)
+					return
+				}
+				do(t, owner, advice)
+				partitionByMonth(t, owner, "")
+				do(t, owner, strings.Replace(newRow("'stray'"), "now()", "'2025-05-05'", 1))
+				partitionByMonth(t, owner, "")
+			})
+			do(t, owner, newRow("'last'"))
+			want := fmt.Sprint(count + 2)
+			for deadline := time.Now().Add(time.Minute); ; global.Wait(t.Context(), 100*time.Millisecond) {
+				got := ask(t, warehouse, "SELECT count(*) FROM prices")
+				if got == want {
+					return
+				}
+				if time.Now().After(deadline) {
+					t.Fatalf("the warehouse has %s rows, want %s", got, want)
+				}
+			}
+		})
 	}
 }

@@ -13,7 +13,7 @@ import (
 // Each node may have its own role. A role is considered a node role if it was granted INSERT on the id column
 // and can read prices, as every node must. Privileges inherited from a group are not granted again. Database
 // and schema privileges are never granted here: they don't change between versions, so a role without them
-// was locked out deliberately.
+// was locked out deliberately. Every user who can insert prices needs the function that adds partitions.
 //
 // Row-level security denies everything by default, and some providers enable it on every new table. A node role
 // therefore gets a policy for each statement that no policy permits yet, unless the table has a conditional policy:
@@ -35,6 +35,11 @@ const nodeGrants = `WITH nodes AS (
 )
 (SELECT format('GRANT %s ON TABLE %I.%I TO %I', rights, current_schema(), relation, rolname)
 FROM lacking ORDER BY rolname, relation, rights)
+UNION ALL
+(SELECT format('GRANT EXECUTE ON FUNCTION %s TO %I', pg_proc.oid::regprocedure, rolname)
+FROM pg_class JOIN pg_proc ON (proname, pronamespace, proowner) = ('prices_add_partitions', relnamespace, relowner), pg_roles
+WHERE pg_class.oid = 'prices'::regclass AND rolcanlogin AND has_column_privilege(pg_roles.oid, 'prices', 'id', 'INSERT')
+	AND NOT has_function_privilege(pg_roles.oid, pg_proc.oid, 'EXECUTE') ORDER BY 1)
 UNION ALL
 (SELECT format('CREATE POLICY %I ON %I.%I FOR %s TO %I %s (true)',
 	lower(command) || '_' || rolname, current_schema(), relation, command, rolname, clause)

@@ -62,7 +62,11 @@ func (m *migration) migrateSchema(ctx context.Context, wanted *schema.Schema, fi
 		return err
 	}
 	for _, statement := range statements {
-		err := m.run(ctx, statement)
+		run := m.run
+		if strings.HasPrefix(statement, "CREATE TABLE") { // blocks nobody, and the next steps need the table
+			run = m.execute
+		}
+		err := run(ctx, statement)
 		if grants.Denied(err) && notOwner {
 			return fmt.Errorf("%w; %s", err, ownerHint)
 		}

@@ -7,13 +7,14 @@ import (
 
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
 
 // Audit checks the access that all roles have to the tables, which hosting providers often change by default. It
-// reports who besides the owner and administrators can modify prices, and who is denied rows by row-level security.
-// Each finding is a sentence that ends with the SQL to fix it. Any user who can log in may call Audit, but the
-// tables must exist.
+// reports who besides the owner and administrators can modify prices, who is denied rows by row-level security, and
+// which months the writers were unable to add a partition for. Each finding is a sentence that ends with the SQL or
+// command to fix it. Any user who can log in may call Audit, but the tables must exist.
 func Audit(ctx context.Context, databaseURL string) (findings []string, err error) {
 	config, err := pgurl.Parse(databaseURL)
 	if err != nil {
@@ -25,18 +26,31 @@ func Audit(ctx context.Context, databaseURL string) (findings []string, err erro
 	if err != nil {
 		return nil, fmt.Errorf("connect to database: %w", err)
 	}
-	defer func() { _ = tx.Rollback() }()                                    // the transaction only reads
-	if path := config.ConnConfig.RuntimeParams["search_path"]; path != "" { // a pooler may have dropped it
-		_, err = tx.ExecContext(ctx, "SELECT set_config('search_path', $1, true)", path)
-	}
-	if err == nil {
+	defer func() { _ = tx.Rollback() }() // the transaction only reads
+	// A pooler may have dropped the search_path of the URL.
+	const settings = `SELECT set_config('search_path', coalesce(nullif($1, ''), current_setting('search_path')), true),
+		set_config('timezone', 'UTC', true), set_config('datestyle', 'ISO', true), set_config('jit', 'off', true)`
+	if _, err = tx.ExecContext(ctx, settings, config.ConnConfig.RuntimeParams["search_path"]); err == nil {
 		findings, err = queryStrings(ctx, tx, auditQuery)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("audit database roles: %w", err)
 	}
-	return findings, nil
+	gaps, err := queryStrings(ctx, tx, fmt.Sprintf(gapsQuery, partitions.Gaps("'prices'::regclass")))
+	if err != nil && !Denied(err) {
+		return nil, fmt.Errorf("audit partitions: %w", err)
+	}
+	return append(findings, gaps...), nil
 }
+
+// gapsQuery reports the months without a partition that have rows, or that writers should have added one for by now.
+// It checks the outcome, so it covers every cause.
+const gapsQuery = `SELECT format('table prices has no partition for %%s; as the owner, run: gossip-price migrate --partition',
+	string_agg(DISTINCT to_char(low, 'YYYY-MM'), ', '))
+FROM (%s) gaps
+WHERE (SELECT min(round_time) FROM prices WHERE round_time >= low AND round_time < high) IS NOT NULL
+	OR high > now() AND low < now() + '1 month' AND to_regproc('prices_add_partitions') IS NOT NULL
+HAVING count(*) > 0`
 
 // auditQuery has one branch per kind of finding. Its relations are the two tables, and everything through which
 // prices can be written: partitions and updatable views. A role that may insert only some columns is a node.

@@ -161,8 +161,8 @@ func examineRules() []Rule {
 	}, {
 		Name:    "database_access",
 		Worst:   Warning,
-		Meaning: "Another database role could alter prices, or a role can't see all of them.",
-		Remedy:  "Review the SQL in the message, and run it as the database owner.",
+		Meaning: "Another database role could alter prices, a role can't see all of them, or a month has no partition.",
+		Remedy:  "Review the SQL or command in the message, and run it as the database owner.",
 	}, {
 		Name:    "ports",
 		Worst:   Failing,

@@ -216,8 +216,7 @@ retention() {
   count=$(psql -Atc "SELECT count(*) FROM prices WHERE $old")
   follow docs/guides/database.md 'gossip-price migrate --partition' >/dev/null
   wait_for 60 "the nodes write to a partition" has_rows 1 "round_time > to_timestamp($(date +%s))"
-  follow docs/guides/database.md 'SELECT count(*) FROM prices_default' >/tmp/output
-  expect '^ *0$'
+  [ "$(psql -Atc 'SELECT count(*) FROM prices_default')" = 0 ] || die "some rows have no partition"
   follow docs/guides/database.md 'gossip-price prune --older-than 90d' >/tmp/output 2>&1
   expect "network acme: $count rows" 'partitions to drop: prices_' 'nothing was deleted'
   follow docs/guides/database.md 'gossip-price prune --export' >/tmp/output

@@ -68,6 +68,7 @@ func start(t testing.TB, port string, options []string) *Server {
 		filepath.Join(bin, "postgres"), "-D", data, "-k", dir, "-c", "listen_addresses=", "-c", "port=" + port,
 		"-c", "fsync=off", "-c", "synchronous_commit=off", "-c", "full_page_writes=off",
 		"-c", "max_connections=200", "-c", "hba_file=" + rules,
+		"-c", "password_encryption=scram-sha-256", // the default since Postgres 14
 	}, options...))
 	s := serverAt(dir, port)
 	s.await(t, log)
@@ -191,7 +192,9 @@ func binaries(t testing.TB) string {
 		return bin
 	}
 	if path, err := exec.LookPath("postgres"); err == nil {
-		return filepath.Dir(path)
+		if path, err = filepath.EvalSymlinks(path); err == nil {
+			return filepath.Dir(path)
+		}
 	}
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin") // only fails for a bad pattern
 	if len(found) > 0 {
@@ -203,6 +206,16 @@ func binaries(t testing.TB) string {
 	t.Fatal("no Postgres binaries found: install the Debian package postgresql, set TEST_POSTGRESBIN to the " +
 		"directory with initdb and postgres, or skip these tests with -short")
 	return ""
+}
+
+// DumpSchema returns the output of pg_dump --schema-only for a database.
+func DumpSchema(t testing.TB, address string) string {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), filepath.Join(binaries(t), "pg_dump"), "--schema-only", address).CombinedOutput()
+	if err != nil {
+		t.Fatalf("pg_dump: %v\n%s", err, out)
+	}
+	return string(out)
 }
 
 // Database creates an empty database and returns its URL.

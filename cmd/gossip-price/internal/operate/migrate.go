@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,12 +35,14 @@ large table for a while, so review the SQL with --plan first.
 New tables store prices as signed (3192.43). Tables created by release 64e38eb
 store 18 decimals (3192.430000000000000000). --decimals converts between the two
 formats. --partition splits the table into monthly partitions, and from then on
-nodes and mirrors add new ones as needed. Both conversions rewrite the table
-under an exclusive lock; nodes keep their prices and store them afterward. Don't
-start pg_dump during a conversion, or the dump will contain an empty table.
+nodes and mirrors add new ones as needed. On a partitioned table, it adds any
+missing partitions. Both conversions rewrite the table under an exclusive lock;
+nodes keep their prices and store them afterward. If a conversion would lose an
+object or a setting, migrate names it and changes nothing. Don't start pg_dump
+during a conversion, or the dump will contain an empty table.
 
-Finally, migrate warns about other roles that could alter prices, and about
-row-level security that hides rows.`,
+Finally, migrate warns about other roles that could alter prices, row-level
+security that hides rows, and months without a partition.`,
 		Example: `  # Create the schema and a role for the nodes
   export GP_DATABASEURL=postgres://postgres:OWNER_PW@localhost/gossip_price
   export GP_NODEDATABASEURL=postgres://nodes:NODE_PW@localhost/gossip_price
@@ -54,7 +57,7 @@ row-level security that hides rows.`,
 	database := c.Flags().String("database", "",
 		"database `URL` with the owner's credentials (default: GP_DATABASEURL)")
 	decimals := c.Flags().String("decimals", "", "convert stored prices to `FORMAT`: signed or 18")
-	partition := c.Flags().Bool("partition", false, "partition the prices table by month")
+	partition := c.Flags().Bool("partition", false, "partition the prices table by month, or add missing partitions")
 	plan := c.Flags().Bool("plan", false, "print the SQL without applying it")
 	asJSON := c.Flags().Bool("json", false, "print the database, the SQL and whether it was applied, as JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -78,6 +81,10 @@ row-level security that hides rows.`,
 			defer warnAboutAccess(c.Context(), env, cfg.StoreURL()) // after the SQL, where it will be seen
 		}
 		noteDottedRole(env, statements)
+		if slices.ContainsFunc(statements, func(s string) bool { return strings.Contains(s, "PARTITION BY") }) {
+			defer fmt.Fprintln(env.Stderr, "note: pg_dump -t prices dumps no rows of a partitioned table; "+
+				"dump the whole database, or use -t 'prices*'")
+		}
 		redacted := config.RedactURL(cfg.StoreURL())
 		if *asJSON {
 			return json.NewEncoder(env.Stdout).Encode(struct {

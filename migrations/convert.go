@@ -1,0 +1,168 @@
+package migrations
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/gossip-price/gossip-price/migrations/grants"
+)
+
+// conversion lists the statements that change the prices table. Those in rewrite are slow.
+type conversion struct{ before, rewrite, after []string }
+
+// convert changes the type of some columns of the prices table or, if columns is empty, replaces the table. Postgres
+// allows neither while a view depends on them, so convert recreates those views. If the table is replaced, build
+// receives the statements that set up the new one, and those that reattach its objects once it has the rows.
+//
+// Nothing is lost silently: convert compares the catalog before and after, and fails if anything is missing.
+func (m *migration) convert(
+	ctx context.Context, columns []string, build func(definition, attached []string) conversion,
+) error {
+	views, err := m.replaceableViews(ctx, columns)
+	if err != nil {
+		return err
+	}
+	if err := m.lock(ctx, views); err != nil {
+		return err
+	}
+	var definition, attached []string
+	if len(columns) == 0 {
+		if definition, attached, err = m.readDefinition(ctx, "prices"); err != nil {
+			return err
+		}
+	}
+	c := build(definition, attached)
+	if len(columns) == 0 {
+		if c.rewrite, err = m.unpublished(ctx, c.rewrite...); err != nil {
+			return err
+		}
+	}
+	for _, view := range views {
+		if definition, attached, err = m.readDefinition(ctx, view); err != nil {
+			return err
+		}
+		c.before = slices.Insert(c.before, 0, "DROP VIEW "+view)
+		c.after = slices.Concat(c.after, definition, attached)
+	}
+	statements := slices.Concat(c.before, c.rewrite, c.after)
+	if m.dry {
+		return m.runAll(ctx, statements...)
+	}
+	check, err := m.watchCatalog(ctx, append(views, "prices"))
+	if err != nil {
+		return err
+	}
+	// A trial without the rewrite finds most problems at once, instead of after hours.
+	trial := migration{tx: m.tx}
+	if err := trial.runAll(ctx, slices.Concat([]string{"SAVEPOINT trial"}, c.before, c.after)...); err != nil {
+		return err
+	}
+	if err := check(); err != nil {
+		return err
+	}
+	if err := trial.run(ctx, "ROLLBACK TO trial; RELEASE trial"); err != nil {
+		return err
+	}
+	if err := m.runAll(ctx, statements...); err != nil {
+		return err
+	}
+	return check()
+}
+
+// lock blocks concurrent changes to the table and its views, which would be lost. It locks in the same order as
+// readers, to avoid deadlocks. A view is locked by a no-op ALTER VIEW, because LOCK TABLE would also lock the
+// underlying tables, with the privileges of the view's owner.
+func (m *migration) lock(ctx context.Context, views []string) error {
+	const sameOwner = `SELECT format('ALTER VIEW %s OWNER TO %s', name, relowner::regrole)
+		FROM unnest($1::text[]) WITH ORDINALITY AS views (name, place) JOIN pg_class ON oid = name::regclass
+		ORDER BY place DESC`
+	statements, err := m.queryStrings(ctx, sameOwner, views)
+	if err != nil {
+		return fmt.Errorf("read owners of views: %w", err)
+	}
+	unrecorded := migration{tx: m.tx, dry: m.dry, progress: m.progress}
+	if err = unrecorded.runAll(ctx, append(statements, "LOCK TABLE prices")...); grants.Denied(err) {
+		err = fmt.Errorf("%w; run migrate as a superuser or as a member of the role that owns it", err)
+	}
+	return err
+}
+
+// definitions is a lateral subquery for the statements that recreate rel, a pg_class row with the qualified name
+// name. Each statement comes with the object that it creates, if any. It is null if CREATE TABLE LIKE or another
+// statement creates the object. Steps after 3 follow the rows, so that indexes are built in one pass and triggers don't
+// fire. What a partitioned table can't have is left out, and therefore blocks the conversion.
+const definitions = `LATERAL (
+	SELECT tableoid, oid, 1, format('CREATE VIEW %s%s AS%s', name,
+		' WITH (' || array_to_string(reloptions, ', ') || ')', rtrim(pg_get_viewdef(rel.oid), ';'))
+	FROM pg_rewrite WHERE ev_class = rel.oid AND rulename = '_RETURN'
+	UNION ALL
+	SELECT 0, 0, 1, format('ALTER TABLE %s %s ROW LEVEL SECURITY', name, -- some providers enable it on new tables
+		CASE WHEN relrowsecurity THEN 'ENABLE' ELSE 'DISABLE' END) WHERE relkind <> 'v'
+	UNION ALL
+	SELECT 0, 0, 2, format('ALTER TABLE %s OWNER TO %s; REVOKE ALL ON %1$s FROM %3$s', name, relowner::regrole,
+		string_agg(coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), ', ' ORDER BY grantee))
+	FROM (SELECT relowner UNION SELECT grantee FROM pg_default_acl, aclexplode(defaclacl)) by_default (grantee)
+	UNION ALL
+	SELECT 0, 0, 3, format('GRANT %s ON %s TO %s%s', string_agg(privilege_type || part, ', '), name,
+		coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END)
+	FROM (SELECT '', coalesce(relacl, acldefault('r', relowner)) UNION ALL
+		SELECT format(' (%I)', attname), attacl FROM pg_attribute WHERE attrelid = rel.oid AND NOT attisdropped
+	) lists (part, list), aclexplode(list) GROUP BY grantee, is_grantable
+	UNION ALL
+	SELECT coalesce(key.tableoid, index.tableoid), coalesce(key.oid, index.oid), 4, format(CASE
+			WHEN spcname IS NULL THEN '%s'
+			ELSE $$SET LOCAL default_tablespace = %2$I; %1$s; SET LOCAL default_tablespace = ''$$ END,
+		coalesce(format('ALTER TABLE %s ADD CONSTRAINT %I ', name, index.relname) ||
+			replace(pg_get_constraintdef(key.oid), 'PRIMARY KEY (id)', 'PRIMARY KEY (id, round_time)'),
+			pg_get_indexdef(indexrelid)), spcname)
+	FROM pg_index JOIN pg_class index ON index.oid = indexrelid
+		LEFT JOIN pg_tablespace ON pg_tablespace.oid = index.reltablespace
+		LEFT JOIN pg_constraint key ON (conrelid, conindid) = (indrelid, indexrelid) AND contype <> 'f'
+	WHERE indrelid = rel.oid AND indisvalid AND (indisprimary OR NOT (indisunique OR indisexclusion) OR
+		(SELECT attnum FROM pg_attribute WHERE attrelid = rel.oid AND attname = 'round_time') = ANY (indkey))
+	UNION ALL
+	SELECT tableoid, oid, 5, CASE contype WHEN 'f'
+		THEN format('ALTER TABLE %s ADD CONSTRAINT %I %s', name, conname, pg_get_constraintdef(oid)) END
+	FROM pg_constraint WHERE conrelid = rel.oid AND (contype IN ('f', 't') OR conindid = 0 AND NOT connoinherit)
+	UNION ALL
+	SELECT tableoid, oid, 5, NULL FROM pg_attrdef WHERE adrelid = rel.oid AND relkind <> 'v'
+	UNION ALL
+	SELECT tableoid, oid, 5, format('%s; ALTER STATISTICS %s.%I OWNER TO %s', pg_get_statisticsobjdef(oid),
+		stxnamespace::regnamespace, stxname, stxowner::regrole) FROM pg_statistic_ext WHERE stxrelid = rel.oid
+	UNION ALL
+	SELECT tableoid, oid, 5, concat(pg_get_triggerdef(oid), '; ALTER TABLE ' || name || CASE tgenabled
+		WHEN 'D' THEN ' DISABLE' WHEN 'R' THEN ' ENABLE REPLICA' WHEN 'A' THEN ' ENABLE ALWAYS' END ||
+		' TRIGGER ' || quote_ident(tgname)) FROM pg_trigger WHERE tgrelid = rel.oid AND NOT tgisinternal
+	UNION ALL
+	SELECT p.tableoid, p.oid, 5, format('CREATE POLICY %I ON %s AS %s FOR %s TO %s%s%s', polname, name, permissive, cmd,
+		(SELECT string_agg(quote_ident(role), ', ') FROM unnest(roles) role),
+		' USING (' || qual || ')', ' WITH CHECK (' || with_check || ')')
+	FROM pg_policy p JOIN pg_policies ON (format('%I.%I', schemaname, tablename), policyname) = (name, polname)
+	WHERE polrelid = rel.oid
+	UNION ALL
+	SELECT 0, 0, 5, format('ALTER TABLE %s FORCE ROW LEVEL SECURITY', name) WHERE relforcerowsecurity
+	UNION ALL -- row filters and column lists exist since Postgres 15
+	SELECT r.tableoid, r.oid, 5, format('ALTER PUBLICATION %I ADD TABLE %s', pubname, name)
+	FROM pg_publication_rel r JOIN pg_publication ON pg_publication.oid = prpubid
+	WHERE prrelid = rel.oid AND coalesce(to_jsonb(r) ->> 'prqual', to_jsonb(r) ->> 'prattrs') IS NULL
+) definitions (class, object, step, statement)`
+
+// readDefinition returns the statements that recreate a table or view, in two parts: the relation with its
+// privileges, and what is attached to it. The CREATE statement of a table is not included.
+func (m *migration) readDefinition(ctx context.Context, name string) (definition, attached []string, err error) {
+	const query = `SELECT statement FROM pg_class rel, format('%s.%I', relnamespace::regnamespace, relname) name, ` +
+		definitions + ` WHERE rel.oid = $1::regclass AND (step > 3) = $2 AND statement IS NOT NULL ORDER BY step, statement`
+	const comments = ownedObjects + ` SELECT format('COMMENT ON %s %s IS %L',
+			upper(regexp_replace(type, '^(table|view) | object$', '')), identity, description)
+		FROM owned JOIN pg_description ON (classoid, objoid) = (class, object), pg_identify_object(class, object, objsubid)
+		ORDER BY 1`
+	definition, err1 := m.queryStrings(ctx, query, name, false)
+	attached, err2 := m.queryStrings(ctx, query, name, true)
+	commented, err3 := m.queryStrings(ctx, comments, []string{name})
+	if err := cmp.Or(err1, err2, err3); err != nil {
+		return nil, nil, fmt.Errorf("read definition of %s: %w", name, err)
+	}
+	return definition, append(attached, commented...), nil
+}
