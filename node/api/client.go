@@ -17,6 +17,7 @@ import (
 	"strings"
 	"syscall"
 	"time"
+	"unicode/utf8"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
@@ -178,6 +179,8 @@ func decode(body io.Reader, limit int, result any) error {
 		return err
 	} else if values := limit / bytesPerValue; len(data) > limit || bytes.Count(data, []byte(",")) > values {
 		return fmt.Errorf("too large: a node sends at most %d KiB and %d values; check the URL", limit>>10, values)
+	} else if !utf8.Valid(data) { // each invalid byte would decode to three
+		return errors.New("invalid UTF-8; check the URL")
 	}
 	return json.Unmarshal(data, result)
 }

@@ -52,6 +52,14 @@ func TestClientRejectsOversizedResponses(t *testing.T) {
 	}
 }
 
+func TestClientRejectsInvalidUTF8(t *testing.T) {
+	t.Parallel()
+	err := clientOf(t, http.StatusOK, "application/json", "{\"source\":\"\xff\"}").Get(t.Context(), "/v1/prices", nil, new(api.Prices))
+	if err == nil || !strings.Contains(err.Error(), "invalid UTF-8") {
+		t.Errorf("got %v, want an error about the encoding", err)
+	}
+}
+
 func TestClientAcceptsTheLargestResponsesOfANode(t *testing.T) {
 	t.Parallel()
 	const pairs, attempts = 1500, 4

@@ -205,14 +205,13 @@ func (s *service) Network() members.Network {
 	}
 }
 
-// Recorded follows the majority of the sources, because their labels aren't signed. The network's name is, so it
-// breaks a tie.
+// Recorded follows the majority of the sources, because their labels aren't signed.
 func (s *service) Recorded() bool {
 	var votes int32
 	for _, src := range s.mirror.sources {
 		votes += src.replay.Load()
 	}
-	return votes > 0 || votes == 0 && s.mirror.policy.Network == "devnet"
+	return votes > 0
 }
 
 func (s *service) MadeUp(price.Pair) bool { return false }

@@ -40,7 +40,7 @@ func (m *mirror) lastStarted() time.Time { return time.Now().Add(m.policy.ClockS
 
 // observer is told what the scans do. Its methods are called concurrently.
 type observer interface {
-	// counted is called for every row. row is the one in the database, or nil if it was skipped or is in the future.
+	// counted is called for every row. If the result is stored or duplicate, row is the one in the database.
 	counted(src *source, r result, row *consensus.Row)
 	skipped(src *source, what string, err error)
 	progress(src *source, t *tally)
@@ -64,7 +64,7 @@ func (r result) String() string { return [...]string{"stored", "duplicate", "inv
 type tally struct {
 	rows   [results]int
 	last   time.Time // the round of the valid row that was processed last
-	newest time.Time // the newest valid round that isn't in the future
+	newest time.Time // the newest valid round
 }
 
 func (t *tally) total() int {
@@ -149,6 +149,8 @@ func (s *scan) offer(ctx context.Context, row *consensus.Row) error {
 		return nil
 	case row.Network != s.policy.Network:
 		return fmt.Errorf("wrong network %.40q, expected %s", row.Network, s.policy.Network)
+	case round.After(s.lastStarted()): // it would hide the current rounds; a later scan copies it
+		return fmt.Errorf("round %s is in the future; check the clocks of this machine and the nodes", input.FormatTime(round))
 	}
 	if err := s.verifier.Verify(row); errors.Is(err, global.ErrQuorum) {
 		return fmt.Errorf("%w in round %s; your roster may be out of date", err, input.FormatTime(round))
@@ -208,9 +210,6 @@ func (s *scan) storeBatches(ctx context.Context) error {
 
 // count records the result for a row, which is nil if the row was skipped.
 func (s *scan) count(r result, row *consensus.Row) {
-	if row != nil && row.RoundTime.After(s.lastStarted()) {
-		row = nil // it would hide the current rounds; polls keep reading it until its time comes
-	}
 	s.observer.counted(s.src, r, row)
 	s.mu.Lock()
 	defer s.mu.Unlock()

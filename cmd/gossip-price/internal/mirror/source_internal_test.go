@@ -58,20 +58,17 @@ func pageOf(label, next string, rows ...consensus.Row) http.HandlerFunc {
 func TestMajorityOfSourcesDecidesWhetherPricesAreRecorded(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		network, sources string
-		want             bool
+		sources string
+		want    bool
 	}{
-		{"acme", "live replay", false},
-		{"acme", "live empty", false},
-		{"acme", "down empty", false},
-		{"acme", "replay", true},
-		{"acme", "replay down down", true},
-		{"acme", "replay replay live", true},
-		{"devnet", "live", false},
-		{"devnet", "live replay", true},
-		{"devnet", "down", true},
+		{"live replay", false},
+		{"live empty", false},
+		{"down empty", false},
+		{"replay", true},
+		{"replay down down", true},
+		{"replay replay live", true},
 	} {
-		network := storetest.NewNetwork(t, test.network, 1, 1)
+		network := storetest.NewNetwork(t, "acme", 1, 1)
 		row := rowAt(t, network, 0)
 		kinds := map[string]http.HandlerFunc{
 			"live": pageOf("", "", row), "replay": pageOf("replay", "", row), "empty": pageOf("replay", ""), "down": http.NotFound,
@@ -85,7 +82,7 @@ func TestMajorityOfSourcesDecidesWhetherPricesAreRecorded(t *testing.T) {
 			_, _ = s.mirror.copyAll(t.Context(), src) // fails if the source is down
 		}
 		if got := s.Recorded(); got != test.want {
-			t.Errorf("%s with the sources %q: recorded is %t, want %t", test.network, test.sources, got, test.want)
+			t.Errorf("with the sources %q, recorded is %t, want %t", test.sources, got, test.want)
 		}
 	}
 }
