@@ -321,7 +321,7 @@ func TestPruneDeletesInBatchesIfDropFails(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, c := range map[string]struct{ setup, user, network, reason, kept string }{
-		"foreign key": {setup: createTrades + "ON DELETE CASCADE", reason: "on table trades", kept: "3"},
+		"foreign key": {setup: createTrades + "ON DELETE CASCADE", reason: `from table "trades"`, kept: "1"},
 		"view":        {setup: "CREATE VIEW june AS TABLE prices_2026_06", reason: "view june", kept: "1"},
 		"not the owner": {
 			setup: "GRANT ALL ON prices, prices_2026_05 TO janitor", user: "janitor", reason: "must be owner", kept: "3",
@@ -344,7 +344,7 @@ func TestPruneDeletesInBatchesIfDropFails(t *testing.T) {
 			if got := runSQL(t, m.owner, "SELECT count(*) FROM pg_tables WHERE tablename ~ '^prices_2026_0[5-7]'"); got != c.kept {
 				t.Errorf("%s old partitions are left, want %s", got, c.kept)
 			}
-			expect(t, 0, "", c.reason, "", args...) // the empty partitions don't fail the next run
+			expect(t, 0, "", "", "", args...) // the empty partitions don't fail the next run
 		})
 	}
 }
@@ -366,8 +366,8 @@ func TestPruneKeepsReferencedRows(t *testing.T) {
 	for _, option := range []string{"ON DELETE RESTRICT", "NOT DEFERRABLE", "INITIALLY DEFERRED"} {
 		m := newOldMonths(t, server)
 		runSQL(t, m.owner, createTrades+option)
-		expect(t, exitFailure, "deleted 0 rows", "delete the referencing rows first", "", m.args(m.owner)...)
-		expectRows(t, m.node, m.rows)
+		expect(t, exitFailure, "deleted 200 rows", "delete the referencing rows first", "", m.args(m.owner)...)
+		expectRows(t, m.node, slices.Concat(m.rows[:100], m.rows[300:]))
 	}
 }
 

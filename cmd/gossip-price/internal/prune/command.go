@@ -126,7 +126,7 @@ func run(ctx context.Context, env *cli.Env, f *flags) (err error) {
 		if d.export, err = createExport(f.export); err != nil {
 			return err
 		}
-		defer func() { err = errors.Join(err, d.export.file.Close()) }()
+		defer func() { err = errors.Join(err, d.export.close()) }()
 	}
 	err = d.run(ctx)
 	_, writeErr := fmt.Fprintf(env.Stdout, "deleted %s\n", global.Plural(d.deleted, "row"))

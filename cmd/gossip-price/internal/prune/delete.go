@@ -110,24 +110,32 @@ func (d *deletion) deleteBatch(ctx context.Context, tx *sql.Tx, network, from st
 	return next, rows, err
 }
 
-// dropPartition counts or exports a partition, and drops it. Until the DROP, it blocks only writes to that partition.
+// dropPartition exports, counts and drops a partition. Only the count blocks writes to it, and only the DROP blocks
+// anything else.
 func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (rows int, err error) {
+	var exported int
+	if d.export != nil {
+		fmt.Fprintln(d.progress, "exporting", name)
+		exported, err = d.exportRows(ctx, tx, fmt.Sprintf("SELECT (p::prices).* FROM %s p", name)) // in the table's column order
+		if err != nil {
+			return 0, err
+		}
+	}
 	// Postgres cancels a conflicting autovacuum only after deadlock_timeout, which is 1s by default.
 	if _, err := tx.ExecContext(ctx, "SET LOCAL lock_timeout = '5s'; LOCK TABLE "+name+" IN SHARE MODE"); err != nil {
 		return 0, err
 	}
 	if shared, err := d.plan.isShared(ctx, tx, name); shared || err != nil {
+		return 0, cmp.Or(err, errors.New("it now has rows of another network"))
+	}
+	if err := tx.QueryRowContext(ctx, "SELECT count(*) FROM "+name).Scan(&rows); err != nil {
 		return 0, err
+	} else if d.export != nil && rows != exported {
+		return 0, errors.New("its rows changed during the export")
 	}
-	if d.export != nil {
-		fmt.Fprintln(d.progress, "exporting", name)
-		rows, err = d.exportRows(ctx, tx, fmt.Sprintf("SELECT (p::prices).* FROM %s p", name)) // in the table's column order
-	} else {
-		err = tx.QueryRowContext(ctx, "SELECT count(*) FROM "+name).Scan(&rows)
-	}
-	if err != nil {
-		return 0, err
-	}
+	// A partition of a table that foreign keys reference must be detached first. That checks the referencing rows.
+	drop := fmt.Sprintf("SAVEPOINT attempt; SET LOCAL lock_timeout = '500ms'; SET LOCAL statement_timeout = '2s'; "+
+		"ALTER TABLE prices DETACH PARTITION %s; DROP TABLE %[1]s", name)
 	// A writer that waits for the partition has locked the table, which DROP needs, so prune yields to it.
 	// If the writer arrives during the DROP, lock_timeout expires before Postgres reports a deadlock.
 	const blocking = "SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))"
@@ -136,7 +144,7 @@ func (d *deletion) dropPartition(ctx context.Context, tx *sql.Tx, name string) (
 		if err := tx.QueryRowContext(ctx, blocking).Scan(&waiting); err != nil || waiting {
 			return 0, cmp.Or(err, errors.New("another session is waiting to write to it"))
 		}
-		_, err = tx.ExecContext(ctx, "SAVEPOINT attempt; SET LOCAL lock_timeout = '500ms'; DROP TABLE "+name)
+		_, err = tx.ExecContext(ctx, drop)
 		if pgError(err).Code != lockNotAvailable {
 			return rows, err
 		}
@@ -184,6 +192,15 @@ func createExport(path string) (*export, error) {
 		_, _ = dir.Sync(), dir.Close()
 	}
 	return &export{file: file, csv: csv.NewWriter(file)}, nil
+}
+
+// close removes an empty export, so that the same command can be repeated.
+func (e *export) close() error {
+	err := e.file.Close()
+	if !e.hasHeader {
+		err = errors.Join(err, os.Remove(e.file.Name()))
+	}
+	return err
 }
 
 // write adds a row. Errors are left for sync to report.
