@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-
-	"github.com/gossip-price/gossip-price/migrations/grants"
 )
 
 // conversion lists the statements that change the prices table. Those in rewrite are slow.
@@ -54,16 +52,15 @@ func (m *migration) convert(
 	if err != nil {
 		return err
 	}
-	// A trial without the rewrite finds most problems at once, instead of after hours.
-	trial := migration{tx: m.tx}
-	if err := trial.runAll(ctx, slices.Concat([]string{"SAVEPOINT trial"}, c.before, c.after)...); err != nil {
-		return err
-	}
-	if err := check(); err != nil {
-		return err
-	}
-	if err := trial.run(ctx, "ROLLBACK TO trial; RELEASE trial"); err != nil {
-		return err
+	if len(columns) == 0 { // a trial without the rows finds any problem at once, instead of after hours
+		trial := migration{tx: m.tx}
+		err := trial.runAll(ctx, slices.Concat([]string{"SAVEPOINT trial"}, c.before, c.after)...)
+		if err == nil {
+			err = cmp.Or(check(), trial.run(ctx, "ROLLBACK TO trial; RELEASE trial"))
+		}
+		if err != nil {
+			return err
+		}
 	}
 	if err := m.runAll(ctx, statements...); err != nil {
 		return err
@@ -83,10 +80,7 @@ func (m *migration) lock(ctx context.Context, views []string) error {
 		return fmt.Errorf("read owners of views: %w", err)
 	}
 	unrecorded := migration{tx: m.tx, dry: m.dry, progress: m.progress}
-	if err = unrecorded.runAll(ctx, append(statements, "LOCK TABLE prices")...); grants.Denied(err) {
-		err = fmt.Errorf("%w; run migrate as a superuser or as a member of the role that owns it", err)
-	}
-	return err
+	return unrecorded.runAll(ctx, append(statements, "LOCK TABLE prices")...)
 }
 
 // definitions is a lateral subquery for the statements that recreate rel, a pg_class row with the qualified name
@@ -98,8 +92,8 @@ const definitions = `LATERAL (
 		' WITH (' || array_to_string(reloptions, ', ') || ')', rtrim(pg_get_viewdef(rel.oid), ';'))
 	FROM pg_rewrite WHERE ev_class = rel.oid AND rulename = '_RETURN'
 	UNION ALL
-	SELECT 0, 0, 1, format('ALTER TABLE %s %s ROW LEVEL SECURITY', name, -- some providers enable it on new tables
-		CASE WHEN relrowsecurity THEN 'ENABLE' ELSE 'DISABLE' END) WHERE relkind <> 'v'
+	SELECT rel.tableoid, rel.oid, 1, CASE WHEN relkind <> 'v' THEN format('ALTER TABLE %s %s ROW LEVEL SECURITY', name,
+		CASE WHEN relrowsecurity THEN 'ENABLE' ELSE 'DISABLE' END) END -- some providers enable it on new tables
 	UNION ALL
 	SELECT 0, 0, 2, format('ALTER TABLE %s OWNER TO %s; REVOKE ALL ON %1$s FROM %3$s', name, relowner::regrole,
 		string_agg(coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'), ', ' ORDER BY grantee))
@@ -141,6 +135,9 @@ const definitions = `LATERAL (
 		' USING (' || qual || ')', ' WITH CHECK (' || with_check || ')')
 	FROM pg_policy p JOIN pg_policies ON (format('%I.%I', schemaname, tablename), policyname) = (name, polname)
 	WHERE polrelid = rel.oid
+	UNION ALL
+	SELECT 0, 0, 5, format('ALTER TABLE %s ALTER %I SET STATISTICS %s', name, attname, attstattarget)
+	FROM pg_attribute WHERE attrelid = rel.oid AND attstattarget >= 0 AND attnum > 0 AND NOT attisdropped
 	UNION ALL
 	SELECT 0, 0, 5, format('ALTER TABLE %s FORCE ROW LEVEL SECURITY', name) WHERE relforcerowsecurity
 	UNION ALL -- row filters and column lists exist since Postgres 15

@@ -33,6 +33,7 @@ func attachments() []attachment {
 	return []attachment{
 		// Columns, constraints and indexes.
 		{add: `ALTER TABLE prices ADD gone int, ADD note text COLLATE "C" DEFAULT 'none', ADD n int NOT NULL DEFAULT 1`},
+		{add: "ALTER TABLE prices ADD memo text[]; CREATE INDEX by_tags ON prices (memo); ALTER TABLE prices RENAME memo TO tags"},
 		{add: "ALTER TABLE prices DROP gone, ADD twice int GENERATED ALWAYS AS (2 * observers) STORED"},
 		{since: 18, add: "ALTER TABLE prices ADD half int GENERATED ALWAYS AS (observers / 2) VIRTUAL"},
 		{add: "ALTER TABLE prices ALTER sign_data SET STORAGE EXTERNAL, ADD CONSTRAINT few CHECK (observers < 100)"},
@@ -53,12 +54,11 @@ func attachments() []attachment {
 			"constraint here", "ALTER TABLE prices DROP CONSTRAINT here",
 		},
 		// Settings.
-		{0, "ALTER TABLE prices SET (autovacuum_enabled = off)", "autovacuum_enabled=off", "ALTER TABLE prices RESET (autovacuum_enabled)"},
+		{add: "ALTER TABLE prices SET (autovacuum_vacuum_scale_factor = 0.01), ALTER pair SET STATISTICS 500"},
 		{0, "ALTER TABLE prices SET (toast.vacuum_truncate = off)", "vacuum_truncate=off", "ALTER TABLE prices RESET (toast.vacuum_truncate)"},
 		{0, "ALTER INDEX prices_pkey SET (fillfactor = 50)", "on index prices_pkey", "ALTER INDEX prices_pkey RESET (fillfactor)"},
 		{0, "ALTER TABLE prices REPLICA IDENTITY FULL", "REPLICA IDENTITY", "ALTER TABLE prices REPLICA IDENTITY DEFAULT"},
 		{0, "ALTER TABLE prices CLUSTER ON prices_pair", "CLUSTER ON", "ALTER TABLE prices SET WITHOUT CLUSTER"},
-		{0, "ALTER TABLE prices ALTER pair SET STATISTICS 500", "STATISTICS = 500", "ALTER TABLE prices ALTER pair SET STATISTICS -1"},
 		{0, "ALTER TABLE prices ALTER pair SET (n_distinct = 7)", "n_distinct=7", "ALTER TABLE prices ALTER pair RESET (n_distinct)"},
 		{0, "ALTER STATISTICS spread SET STATISTICS 300", "on statistics object spread", "ALTER STATISTICS spread SET STATISTICS -1"},
 		{
@@ -103,6 +103,7 @@ func attachments() []attachment {
 		// Views.
 		{add: "CREATE TRIGGER hide INSTEAD OF DELETE ON shown FOR EACH ROW EXECUTE FUNCTION nothing()"},
 		{add: "CREATE VIEW large WITH (security_barrier) AS SELECT id, price FROM prices WHERE price > 9 WITH LOCAL CHECK OPTION"},
+		{add: "CREATE VIEW grouped AS SELECT pair, array_agg(p) FROM prices p GROUP BY pair"},
 		{add: "CREATE SCHEMA apart; CREATE VIEW apart.shown AS TABLE shown; ALTER VIEW apart.shown OWNER TO pg_monitor"},
 		{0, "ALTER VIEW shown ALTER pair SET DEFAULT 'A-B'", "column pair of view shown", "ALTER VIEW shown ALTER pair DROP DEFAULT"},
 		{0, "CREATE RULE skip AS ON INSERT TO shown DO INSTEAD NOTHING", "rule skip", "DROP RULE skip ON shown"},
@@ -168,6 +169,30 @@ func TestConversionPreservesOrNamesEveryAttachment(t *testing.T) {
 				t.Errorf("%s rows, of which %s left the tablespace; want 1 and 0", rows, moved)
 			}
 		})
+	}
+}
+
+// pg_upgrade keeps the oids of tables but renumbers their constraints, so the same number can identify both.
+func TestConversionToleratesEqualOIDs(t *testing.T) {
+	t.Parallel()
+	owner := postgrestest.Start(t).Database(t)
+	apply(t, owner)
+	do(t, owner, `UPDATE pg_depend SET objid = 'price_store'::regclass WHERE classid = 'pg_constraint'::regclass
+			AND objid = (SELECT oid FROM pg_constraint WHERE conname = 'prices_proof_array');
+		UPDATE pg_constraint SET oid = 'price_store'::regclass WHERE conname = 'prices_proof_array'`)
+	partitionByMonth(t, owner, "")
+}
+
+// Changing the decimals rebuilds an index on price, and Postgres names its parts after their partitions.
+func TestDecimalsLeavePartitionsAlone(t *testing.T) {
+	t.Parallel()
+	owner := postgrestest.Start(t).Database(t)
+	partitionByMonth(t, owner, "")
+	do(t, owner, "CREATE INDEX ON prices (price); ALTER TABLE "+monthName(0)+" RENAME TO recent; "+
+		"GRANT SELECT, DELETE ON ALL TABLES IN SCHEMA public TO pg_monitor")
+	show(t, owner, "18")
+	if ask(t, owner, "SELECT has_table_privilege('pg_monitor', 'recent', 'DELETE')") != "t" {
+		t.Error("a privilege that the parent grants too was revoked")
 	}
 }
 

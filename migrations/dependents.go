@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -21,7 +19,7 @@ const dependents = `WITH RECURSIVE family (relation) AS (
 	SELECT rel.oid AS used, classid, objid, objsubid
 	FROM pg_class rel JOIN pg_type ON pg_type.oid = reltype JOIN pg_depend ON (refclassid, refobjid) IN (
 		(rel.tableoid, rel.oid), (pg_type.tableoid, reltype), (pg_type.tableoid, typarray))
-	WHERE objid NOT IN (rel.oid, reltype, typarray, reltoastrelid)
+	WHERE (classid, objid) NOT IN ((pg_type.tableoid, reltype), (pg_type.tableoid, typarray), (rel.tableoid, reltoastrelid))
 ), found (class, object, part, depth) AS (
 	SELECT classid, objid, objsubid, 1 FROM uses WHERE used = 'prices'::regclass AND $1::text[] IS NULL
 	UNION
@@ -75,8 +73,6 @@ const leafPublications = `SELECT format('ALTER PUBLICATION %I SET (publish_via_p
 	FROM pg_publication_tables JOIN pg_publication USING (pubname)
 	WHERE (schemaname, tablename) = (current_schema(), 'prices') AND NOT pubviaroot ORDER BY 1`
 
-var mayBeKey = regexp.MustCompile(`^(constraint|index) `)
-
 // replaceableViews returns the views that depend on the given columns, or on the table if there are none,
 // dependencies first. It fails if other objects stand in the way. It takes no lock that blocks other sessions.
 func (m *migration) replaceableViews(ctx context.Context, columns []string) ([]string, error) {
@@ -87,12 +83,12 @@ func (m *migration) replaceableViews(ctx context.Context, columns []string) ([]s
 		return nil, fmt.Errorf("find objects that depend on table prices: %w", err)
 	}
 	err := cannotPreserve(others)
-	if len(columns) == 0 && slices.ContainsFunc(others, mayBeKey.MatchString) {
-		err = fmt.Errorf("%w\nafter the conversion, unique keys and foreign keys to prices must include round_time", err)
+	if len(columns) == 0 && err != nil {
+		err = fmt.Errorf("%w\nthe primary key becomes (id, round_time), so unique keys and foreign keys to prices will need a round_time column", err)
 	}
 	if len(columns) == 0 && len(fixes) > 0 {
 		err = errors.Join(err, fmt.Errorf("subscribers would stop receiving the rows of a partitioned table; "+
-			"keep the publication, run this SQL, then run migrate again: %s", strings.Join(fixes, "; ")))
+			"keep the publication, run this SQL, then repeat the command:\n  %s", strings.Join(fixes, ";\n  ")))
 	}
 	return views, err
 }
@@ -103,5 +99,5 @@ func cannotPreserve(lost []string) error {
 		return nil
 	}
 	return fmt.Errorf("converting table prices would break or lose the following, so nothing was changed; "+
-		"drop or reset them, run migrate again, then restore them:\n  %s", strings.Join(lost, "\n  "))
+		"drop or reset them, repeat the command, then restore them:\n  %s", strings.Join(lost, "\n  "))
 }

@@ -64,7 +64,7 @@ type Options struct {
 // for up to a minute.
 //
 // With o.PlanOnly, Run changes nothing and takes no lock that blocks readers or writers. It reports the objects
-// that would block a conversion, but not the settings, which only the conversion itself finds.
+// that would block a conversion, but not the settings, which only the conversion finds.
 //
 // Errors wrap ErrDestructive (and include the rejected SQL), grants.ErrUnfit for an unsuitable o.NodeURL or
 // role, global.ErrMalformed for an invalid URL, or global.ErrUsage for an invalid o.Decimals. Other errors come
@@ -125,10 +125,12 @@ func Run(ctx context.Context, o Options) (statements []string, err error) {
 		}
 		m.ran = append(m.ran, ran...)
 	}
-	if err := m.setDecimals(ctx, o.Decimals, digits); err != nil {
-		return nil, err
+	if err = m.setDecimals(ctx, o.Decimals, digits); err == nil {
+		err = m.partition(ctx, o.Partition)
 	}
-	if err := m.partition(ctx, o.Partition); err != nil {
+	if grants.Denied(err) {
+		return nil, fmt.Errorf("%w; run migrate as a superuser or as a member of the role that owns it", err)
+	} else if err != nil {
 		return nil, err
 	}
 	if err := m.grantToNodes(ctx); err != nil {

@@ -3,21 +3,27 @@ package migrations
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gossip-price/gossip-price/migrations/internal/partitions"
 )
 
 // addPartitions is the body of the function that creates the partitions for the given months, the current month and
 // the next two. Writers call it before they insert, so no scheduler is needed. It runs as the owner, so it limits
-// who may call it and how many partitions it can create. Its arguments are the table's name as a string literal,
-// partitions.Gaps and partitions.Revocations.
+// who may call it and how many partitions it can create. A partitioned table can't have storage parameters, so they
+// come from prices_default. The arguments are the table's name as a string literal, partitions.Gaps and
+// partitions.Restrictions.
 const addPartitions = `
 DECLARE
   parent regclass := %s;
+  storage text := (SELECT ' WITH (' || array_to_string(reloptions, ', ') || ')' FROM pg_class
+    WHERE oid = to_regclass(parent || '_default'));
   gap record;
-  revocation text;
+  restriction text;
 BEGIN
   IF NOT has_column_privilege(session_user, parent, 'id', 'INSERT') THEN
     RAISE insufficient_privilege;
@@ -27,8 +33,8 @@ BEGIN
   LOOP
     CONTINUE WHEN gap.high <= now() AND gap.needed IS NOT TRUE;
     BEGIN
-      EXECUTE format('CREATE TABLE %%s PARTITION OF %%s FOR VALUES FROM (%%L) TO (%%L)',
-        gap.child, parent, gap.low, gap.high);
+      EXECUTE format('CREATE TABLE %%s PARTITION OF %%s FOR VALUES FROM (%%L) TO (%%L)%%s',
+        gap.child, parent, gap.low, gap.high, storage);
     EXCEPTION WHEN duplicate_table OR invalid_object_definition OR check_violation THEN
       CONTINUE; -- another writer was faster, or the default partition has rows for this month
     WHEN lock_not_available THEN
@@ -36,9 +42,13 @@ BEGIN
       RAISE;
     END;
   END LOOP;
-  FOR revocation IN %s
+  FOR restriction IN %s
   LOOP
-    EXECUTE revocation;
+    BEGIN
+      EXECUTE restriction;
+    EXCEPTION WHEN lock_not_available THEN
+      EXIT; -- the next call tries again
+    END;
   END LOOP;
 END `
 
@@ -46,7 +56,7 @@ END `
 type pricesTable struct {
 	schema, literal, owner string // literal is the qualified name as a string literal
 	columns                string // those that can be inserted
-	tablespace             string // a TABLESPACE clause, or empty
+	storage, tablespace    string // a WITH and a TABLESPACE clause, or empty
 	partitionKey           string // empty if the table isn't partitioned
 	defaultPartition       string
 	function               string // the body of prices_add_partitions, if it has the table's owner
@@ -61,6 +71,7 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 			relowner::regrole::text,
 			(SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
 				WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''),
+			coalesce(' WITH (' || array_to_string(reloptions, ', ') || ')', ''),
 			coalesce((SELECT ' TABLESPACE ' || quote_ident(spcname) FROM pg_tablespace WHERE oid = reltablespace), ''),
 			coalesce(pg_get_partkeydef(c.oid), ''), coalesce(nullif(partdefid, 0)::regclass::text, ''),
 			coalesce((SELECT min(prosrc) FROM pg_proc
@@ -69,12 +80,15 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 			has_schema_privilege(relnamespace, 'CREATE') AND pg_has_role(relowner, 'USAGE')
 		FROM pg_class c LEFT JOIN pg_partitioned_table ON partrelid = c.oid WHERE c.oid = 'prices'::regclass`
 	var t pricesTable
-	err := m.tx.QueryRowContext(ctx, describe).Scan(&t.schema, &t.literal, &t.owner, &t.columns, &t.tablespace,
-		&t.partitionKey, &t.defaultPartition, &t.function, &t.ownerCanCreate, &t.userCanCreate)
+	err := m.tx.QueryRowContext(ctx, describe).Scan(&t.schema, &t.literal, &t.owner, &t.columns, &t.storage,
+		&t.tablespace, &t.partitionKey, &t.defaultPartition, &t.function, &t.ownerCanCreate, &t.userCanCreate)
 	if err != nil {
 		return fmt.Errorf("inspect table prices: %w", err)
 	}
 	switch {
+	case requested && !t.ownerCanCreate && !t.userCanCreate:
+		return fmt.Errorf("role %s can't create partitions; have an administrator run: GRANT CREATE ON SCHEMA %s TO %[1]s",
+			t.owner, t.schema)
 	case t.partitionKey == "RANGE (round_time)" && (requested || t.function != "" && t.userCanCreate):
 		return m.maintainPartitions(ctx, &t, requested)
 	case !requested:
@@ -92,7 +106,7 @@ func (m *migration) partition(ctx context.Context, requested bool) error {
 					"PARTITION BY RANGE (round_time)" + t.tablespace,
 			}, definition, t.automation(true)),
 			rewrite: []string{
-				"SELECT prices_add_partitions(array_agg(DISTINCT date_trunc('month', round_time))) FROM prices_unpartitioned",
+				"SELECT prices_add_partitions(array_agg(DISTINCT date_trunc('month', round_time, 'UTC'))) FROM prices_unpartitioned",
 				fmt.Sprintf("INSERT INTO prices (%[1]s) SELECT %[1]s FROM prices_unpartitioned", t.columns),
 			},
 			// Autovacuum never analyzes a partitioned table.
@@ -108,7 +122,7 @@ func (t *pricesTable) automation(repair bool) (statements []string) {
 	if repair && !t.ownerCanCreate {
 		statements = append(statements, "GRANT CREATE ON SCHEMA "+t.schema+" TO "+t.owner)
 	}
-	body := fmt.Sprintf(addPartitions, t.literal, partitions.Gaps("parent"), partitions.Revocations("parent"))
+	body := fmt.Sprintf(addPartitions, t.literal, partitions.Gaps("parent"), partitions.Restrictions("parent"))
 	if t.function != body {
 		statements = append(statements, "CREATE OR REPLACE FUNCTION "+t.schema+
 			".prices_add_partitions(months timestamptz[]) RETURNS void\nLANGUAGE plpgsql SECURITY DEFINER "+
@@ -119,20 +133,20 @@ func (t *pricesTable) automation(repair bool) (statements []string) {
 		statements = append(statements, "ALTER "+function+" OWNER TO "+t.owner, "GRANT EXECUTE ON "+function+" TO PUBLIC")
 	}
 	if repair && t.defaultPartition == "" {
-		statements = append(statements, "CREATE TABLE prices_default PARTITION OF prices DEFAULT",
+		statements = append(statements, "CREATE TABLE prices_default PARTITION OF prices DEFAULT"+t.storage,
 			"ALTER TABLE prices_default OWNER TO "+t.owner, "SELECT prices_add_partitions('{}'::timestamptz[])")
 	}
 	return statements
 }
 
-// maintainPartitions updates the function and the privileges of a partitioned table, which blocks nobody. With
-// repair, it also adds the missing partitions.
+// maintainPartitions updates the function and the partitions' privileges. With repair, it also adds the missing
+// partitions.
 func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repair bool) error {
-	revocations, err := m.queryStrings(ctx, partitions.Revocations("'prices'::regclass"))
+	restrictions, err := m.queryStrings(ctx, partitions.Restrictions("'prices'::regclass"))
 	if err != nil {
 		return fmt.Errorf("read privileges on partitions: %w", err)
 	}
-	if err := m.runAll(ctx, append(revocations, t.automation(repair)...)...); err != nil {
+	if err := m.runAll(ctx, append(restrictions, t.automation(repair)...)...); err != nil {
 		return err
 	}
 	if !repair || t.defaultPartition == "" { // a new default partition is empty, and comes with the next months
@@ -142,7 +156,8 @@ func (m *migration) maintainPartitions(ctx context.Context, t *pricesTable, repa
 }
 
 // fillGaps adds the partitions that are missing for stored rows and for the next two months, and moves the rows out
-// of the default partition. Rows move between detached tables, so that no trigger fires and no foreign key cascades.
+// of the default partition. Rows move between detached tables, so that no trigger on prices fires
+// and no foreign key cascades.
 func (m *migration) fillGaps(ctx context.Context, t *pricesTable) error {
 	const query = `SELECT coalesce(array_agg(low ORDER BY low)::text, ''), coalesce(string_agg(format(
 			'ALTER TABLE prices DETACH PARTITION %%1$s;
@@ -170,7 +185,12 @@ ALTER TABLE prices ATTACH PARTITION %%1$s FOR VALUES FROM (%%2$L) TO (%%3$L)',
 	if err != nil {
 		return err
 	}
-	return m.runAll(ctx, statements...)
+	err = m.runAll(ctx, statements...)
+	if pgErr, is := errors.AsType[*pgconn.PgError](err); is && pgErr.Code == "23503" { // foreign_key_violation
+		return fmt.Errorf("move rows out of %s: %s Drop that table's foreign key to prices, repeat the command, "+
+			"then add the key again: %w", t.defaultPartition, pgErr.Detail, pgErr)
+	}
+	return err
 }
 
 // unpublished wraps statements that copy rows, so that logical replication skips them. A subscriber already has

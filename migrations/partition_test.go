@@ -23,19 +23,21 @@ func TestPartition(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(t *testing.T, owner, node string){
-		"new table":           partitionNewTable,
-		"released table":      partitionReleasedTable,
-		"under live writes":   partitionBesideNodes,
-		"user's objects":      partitionKeepsObjects,
-		"hidden prices":       partitionHiddenPrices,
-		"local months":        partitionLocalMonths,
-		"temporary failure":   partitionTemporaryFailure,
-		"partitioned by hand": partitionByHand,
-		"default privileges":  partitionDefaultPrivileges,
-		"limits of a node":    partitionFunctionLimits,
-		"during a dump":       partitionDuringDump,
-		"reused ID":           partitionReusedID,
-		"time series key":     timeSeriesKey,
+		"new table":            partitionNewTable,
+		"released table":       partitionReleasedTable,
+		"under live writes":    partitionBesideNodes,
+		"user's objects":       partitionKeepsObjects,
+		"hidden prices":        partitionHiddenPrices,
+		"storage parameters":   partitionStorageParameters,
+		"referenced stray row": partitionReferencedRow,
+		"local months":         partitionLocalMonths,
+		"temporary failure":    partitionTemporaryFailure,
+		"partitioned by hand":  partitionByHand,
+		"default privileges":   partitionDefaultPrivileges,
+		"limits of a node":     partitionFunctionLimits,
+		"during a dump":        partitionDuringDump,
+		"reused ID":            partitionReusedID,
+		"time series key":      timeSeriesKey,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -207,8 +209,8 @@ func partitionDefaultPrivileges(t *testing.T, owner, node string) {
 	do(t, owner, "ALTER TABLE prices ENABLE ROW LEVEL SECURITY")
 	migrate(t, owner, node)
 	storeRound(t, owner, node, time.Date(2025, 4, 1, 0, 0, 0, 0, time.UTC))
-	if _, err := try(t, node, "TABLE prices_2025_04"); err == nil {
-		t.Error("a new partition bypasses row-level security")
+	if got := ask(t, node, "SELECT (SELECT count(*) FROM prices_2025_03) + (SELECT count(*) FROM prices_2025_04)"); got != "0" {
+		t.Errorf("%s rows bypass row-level security through their partitions", got)
 	}
 }
 
@@ -296,7 +298,7 @@ func timeSeriesKey(t *testing.T, owner, node string) {
 func readablePartitions(t *testing.T, owner, role string) string {
 	t.Helper()
 	return ask(t, owner, "SELECT count(*) FROM pg_inherits WHERE inhparent = 'prices'::regclass "+
-		"AND has_table_privilege('"+role+"', inhrelid, 'SELECT')")
+		"AND has_any_column_privilege('"+role+"', inhrelid, 'SELECT')")
 }
 
 // The provider lets two roles read every new table. The owner hides prices from one, and later from the other.
@@ -316,7 +318,7 @@ func partitionHiddenPrices(t *testing.T, owner, node string) {
 		"a writer": func() { storeRound(t, owner, node, time.Date(2025, 4, 1, 0, 0, 0, 0, time.UTC)) },
 	} {
 		do(t, owner, "GRANT SELECT ON ALL TABLES IN SCHEMA public TO pg_read_all_stats; "+
-			"REVOKE ALL ON prices FROM pg_read_all_stats")
+			"GRANT SELECT (price) ON prices_default TO pg_read_all_stats; REVOKE ALL ON prices FROM pg_read_all_stats")
 		follow()
 		if got := readablePartitions(t, owner, "pg_read_all_stats"); got != "0" {
 			t.Errorf("after %s, the role can still read %s partitions", name, got)
@@ -337,7 +339,29 @@ func partitionLocalMonths(t *testing.T, owner, node string) {
 	}
 }
 
-// One writer fails to add a partition twice, for different reasons, and then succeeds.
+func partitionStorageParameters(t *testing.T, owner, node string) {
+	apply(t, owner)
+	do(t, owner, "ALTER TABLE prices SET (autovacuum_analyze_scale_factor = 0.01)")
+	partitionByMonth(t, owner, node)
+	name := storeRound(t, owner, node, time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC))
+	if got := ask(t, owner, "SELECT reloptions FROM pg_class WHERE relname = '"+name+"'"); got != "{autovacuum_analyze_scale_factor=0.01}" {
+		t.Errorf("the storage parameters of a new partition are %q", got)
+	}
+}
+
+// Moving a row out of the default partition must not cascade to a trade that references it.
+func partitionReferencedRow(t *testing.T, owner, node string) {
+	partitionByMonth(t, owner, node)
+	do(t, owner, strings.Replace(newRow("'stray'"), "now()", "'2025-05-05'", 1)+`;
+		CREATE TABLE trades AS SELECT id, round_time FROM prices;
+		ALTER TABLE trades ADD FOREIGN KEY (id, round_time) REFERENCES prices ON DELETE CASCADE`)
+	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
+	if !strings.Contains(fmt.Sprint(err), `"trades". Drop that table's foreign key`) || ask(t, owner, "SELECT count(*) FROM trades") != "1" {
+		t.Errorf("Run = %v, want advice about trades, which keeps its row", err)
+	}
+}
+
+// One writer fails to add a partition for different reasons. Only a temporary failure may delay its rows.
 func partitionTemporaryFailure(t *testing.T, owner, node string) {
 	partitionByMonth(t, owner, node)
 	prices, err := store.Open(t.Context(), node)
@@ -363,6 +387,12 @@ func partitionTemporaryFailure(t *testing.T, owner, node string) {
 	do(t, owner, "DROP EVENT TRIGGER fail; DELETE FROM prices")
 	if err := insertOn(3); err != nil || ask(t, owner, "SELECT tableoid::regclass FROM prices") != "prices_2025_03" {
 		t.Errorf("the writer didn't try again (error: %v)", err)
+	}
+	do(t, owner, fmt.Sprintf(failWith, "query_canceled")+
+		"CREATE EVENT TRIGGER fail ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION fail()")
+	// The first timeout of an hour delays the row. The hour may have just changed.
+	if insertOn(40) != nil && insertOn(41) != nil && insertOn(42) != nil {
+		t.Error("repeated timeouts keep the row from being stored")
 	}
 }
 
@@ -430,7 +460,7 @@ func TestReplicationContinuesAfterPartitioning(t *testing.T) {
 				"WITH (create_slot = false, copy_data = false)")
 			count := besideNodes(t, owner, func() {
 				_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
-				_, advice, found := strings.Cut(fmt.Sprint(err), "run migrate again: ")
+				_, advice, found := strings.Cut(fmt.Sprint(err), "repeat the command:")
 				if !found {
 					t.Errorf("Run = %v, want SQL that fixes the publication", err)
 					return

@@ -27,18 +27,26 @@ func Gaps(parent string) string {
     AND NOT EXISTS (SELECT FROM bounds WHERE bounds.low <= ranges.low AND ranges.low < bounds.high)`, parent)
 }
 
-// Revocations returns a query for the statements that keep the partitions from granting more than parent, a regclass
-// expression. Querying a partition directly bypasses the parent's privileges and policies. A partition that this
-// transaction created keeps at most SELECT from the default privileges, which pg_dump needs.
-func Revocations(parent string) string {
-	return fmt.Sprintf(`SELECT format('REVOKE %%s ON %%s FROM %%s CASCADE',
-    string_agg(privilege_type, ', ' ORDER BY privilege_type), relid, coalesce(quote_ident(rolname), 'PUBLIC'))
-  FROM pg_class root, pg_partition_tree(root.oid) JOIN pg_class part ON part.oid = relid,
-    aclexplode(part.relacl) LEFT JOIN pg_roles ON pg_roles.oid = grantee
-  WHERE root.oid = %s AND level > 0 AND pg_has_role(part.relowner, 'USAGE')
-    AND grantor = part.relowner AND grantee <> grantor
-    AND (NOT has_table_privilege(grantee, root.oid, privilege_type)
-      OR root.relrowsecurity AND (rolbypassrls OR rolsuper) IS NOT TRUE
-      OR privilege_type <> 'SELECT' AND age(part.xmin) <= 0)
-  GROUP BY relid, rolname ORDER BY 1`, parent)
+// Restrictions returns a query for the statements that keep the partitions from granting more than parent, a regclass
+// expression. Querying a partition directly bypasses the parent's privileges and policies. Of the default privileges
+// for new tables, a partition keeps at most SELECT, which pg_dump needs.
+func Restrictions(parent string) string {
+	return fmt.Sprintf(`WITH parts AS (
+    SELECT oid::regclass AS part, relowner, relacl, relrowsecurity FROM pg_class
+    WHERE relispartition AND pg_partition_root(oid) = %[1]s AND pg_has_role(relowner, 'USAGE')
+  )
+  SELECT format('REVOKE %%s ON %%s FROM %%s CASCADE',
+    string_agg(concat(privilege_type, ' (' || quote_ident(attname) || ')'), ', '),
+    part, coalesce(nullif(grantee, 0)::regrole::text, 'PUBLIC'))
+  FROM parts, LATERAL (SELECT NULL, relacl UNION ALL
+    SELECT attname::text, attacl FROM pg_attribute WHERE attrelid = part AND NOT attisdropped) lists (attname, list),
+    aclexplode(list)
+  WHERE grantor = relowner AND grantee <> grantor AND (NOT coalesce(
+      has_column_privilege(grantee, %[1]s, attname, privilege_type), has_table_privilege(grantee, %[1]s, privilege_type))
+    OR privilege_type <> 'SELECT' AND grantee IN (SELECT given.grantee FROM pg_default_acl, aclexplode(defaclacl) given))
+  GROUP BY part, grantee
+  UNION ALL
+  SELECT format('ALTER TABLE %%s ENABLE ROW LEVEL SECURITY', part) FROM parts, pg_class
+  WHERE oid = %[1]s AND pg_class.relrowsecurity AND NOT parts.relrowsecurity
+  ORDER BY 1 DESC`, parent)
 }

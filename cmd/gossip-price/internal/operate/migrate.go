@@ -82,8 +82,8 @@ security that hides rows, and months without a partition.`,
 		}
 		noteDottedRole(env, statements)
 		if slices.ContainsFunc(statements, func(s string) bool { return strings.Contains(s, "PARTITION BY") }) {
-			defer fmt.Fprintln(env.Stderr, "note: pg_dump -t prices dumps no rows of a partitioned table; "+
-				"dump the whole database, or use -t 'prices*'")
+			defer fmt.Fprintln(env.Stderr, "note: on a partitioned table, pg_dump -t prices dumps no rows, and access to "+
+				"prices isn't enough; dump the whole database, as the owner or as a member of pg_read_all_data")
 		}
 		redacted := config.RedactURL(cfg.StoreURL())
 		if *asJSON {
