@@ -3,7 +3,6 @@ package migrations
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 )
 
@@ -50,10 +49,12 @@ FROM entries, pg_identify_object(class, object, 0), coalesce((entry ->> 'attnum'
 		SELECT E'\t' || key || ' = ' || CASE jsonb_typeof(value) WHEN 'array'
 			THEN ARRAY(SELECT jsonb_array_elements_text(value) ORDER BY 1)::text ELSE value::text END
 		FROM jsonb_each(entry) WHERE coalesce(value #>> '{}', '') NOT IN (SELECT object::text FROM owned) AND key <> ALL ('{
-			relkind, relam, relacl, reloptions, relfilenode, reltoastrelid, relpages, reltuples, relallvisible, relallfrozen,
-			relhasindex, relhasrules, relhastriggers, relhassubclass, relnatts, relchecks, attname, attnum, attndims, atttypmod,
-			atthasmissing, adnum, objsubid, indnatts, indnkeyatts, indcheckxmin, convalidated, connoinherit}')) settings (suffix)
-WHERE part >= 0 AND NOT entry @> '{"attisdropped": true}' AND NOT entry @> '{"conname": "` + digitsCheck + `"}'`
+			relname, conname, relkind, relam, relacl, reloptions, relfilenode, reltoastrelid, relpages, reltuples,
+			relallvisible, relallfrozen, relhasindex, relhasrules, relhastriggers, relhassubclass, relnatts, relchecks,
+			attname, attnum, attndims, atttypmod, atthasmissing, adnum, objsubid,
+			indnatts, indnkeyatts, indcheckxmin, convalidated, connoinherit}')) settings (suffix)
+WHERE part >= 0 AND NOT entry @> '{"attisdropped": true}' AND NOT entry @> '{"conname": "` + digitsCheck + `"}'
+ORDER BY 1`
 
 // settingNames translates the most common catalog columns into the SQL that sets them.
 var settingNames = strings.NewReplacer("relreplident", "REPLICA IDENTITY", "indisreplident", "REPLICA IDENTITY",
@@ -80,23 +81,28 @@ func (m *migration) watchCatalog(ctx context.Context, relations []string) (check
 	}, nil
 }
 
-// lostFacts compares two results of catalogFacts. It names a missing object without its settings.
+// lostFacts compares two results of catalogFacts. It names a missing object without its settings. Postgres may rename
+// an index or constraint that a partition inherits, so its settings only have to reappear on some new object.
 func lostFacts(before, after []string) (lost []string) {
-	slices.Sort(before)
-	slices.Sort(after)
-	has := func(facts []string, fact string) bool {
-		_, found := slices.BinarySearch(facts, fact)
-		return found
+	had, has, onNewObject := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	for _, fact := range before {
+		had[fact] = true
+	}
+	for _, fact := range after {
+		has[fact] = true
+		if object, setting, _ := strings.Cut(fact, "\t"); !had[object] {
+			onNewObject[setting] = true
+		}
 	}
 	for _, fact := range before {
-		switch object, setting, isSetting := strings.Cut(fact, "\t"); {
-		case has(after, fact):
-		case has(after, object):
-			lost = append(lost, settingNames.Replace(setting)+" on "+object)
-		case has(before, object+"\trelispartition = true"), has(before, object+"\tconislocal = false"):
-			// Postgres may rename what a partition inherits. The parent's object is compared too.
+		object, setting, isSetting := strings.Cut(fact, "\t")
+		renamed := !has[object] && (had[object+"\trelispartition = true"] || had[object+"\tconislocal = false"])
+		switch {
+		case has[fact], renamed && onNewObject[setting]:
 		case !isSetting:
 			lost = append(lost, object)
+		case has[object], renamed:
+			lost = append(lost, settingNames.Replace(setting)+" on "+object)
 		}
 	}
 	return lost

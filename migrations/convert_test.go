@@ -194,6 +194,11 @@ func TestDecimalsLeavePartitionsAlone(t *testing.T) {
 	if ask(t, owner, "SELECT has_table_privilege('pg_monitor', 'recent', 'DELETE')") != "t" {
 		t.Error("a privilege that the parent grants too was revoked")
 	}
+	do(t, owner, "ALTER INDEX recent_price_idx RENAME TO mine; ALTER TABLE recent CLUSTER ON mine")
+	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Decimals: "signed"})
+	if want := "CLUSTER ON = true on index mine"; !strings.HasSuffix(fmt.Sprint(err), ":\n  "+want) {
+		t.Errorf("got %v, want a refusal that names only %s", err, want)
+	}
 }
 
 // These settings conflict with some of the attachments, so each gets a table of its own.

@@ -63,8 +63,7 @@ SELECT format('privileges granted by %s on %s', grantor::regrole, oid::regclass)
 FROM replaced JOIN pg_class USING (oid) JOIN pg_attribute ON attrelid = oid, aclexplode(nullif(relacl || attacl, '{}'))
 WHERE grantor <> relowner AND NOT attisdropped
 UNION
-SELECT 'subscription ' || subname FROM replaced JOIN pg_subscription_rel ON srrelid = replaced.oid
-	JOIN pg_subscription ON pg_subscription.oid = srsubid
+SELECT pg_describe_object('pg_subscription'::regclass, srsubid, 0) FROM replaced JOIN pg_subscription_rel ON srrelid = oid
 ORDER BY 1`
 
 // leafPublications generates the fix for each publication that would publish the partitions under their own names,

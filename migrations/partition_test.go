@@ -212,6 +212,11 @@ func partitionDefaultPrivileges(t *testing.T, owner, node string) {
 	if got := ask(t, node, "SELECT (SELECT count(*) FROM prices_2025_03) + (SELECT count(*) FROM prices_2025_04)"); got != "0" {
 		t.Errorf("%s rows bypass row-level security through their partitions", got)
 	}
+	do(t, owner, "ALTER TABLE prices DISABLE ROW LEVEL SECURITY")
+	migrate(t, owner, node)
+	if got := ask(t, node, "SELECT count(*) FROM prices_2025_03"); got != "1" {
+		t.Errorf("without row-level security, the partition shows %s rows, want 1", got)
+	}
 }
 
 func partitionFunctionLimits(t *testing.T, owner, node string) {
@@ -375,10 +380,10 @@ func partitionTemporaryFailure(t *testing.T, owner, node string) {
 		return err
 	}
 	const failWith = "CREATE OR REPLACE FUNCTION fail() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN RAISE %s; END';"
-	do(t, owner, fmt.Sprintf(failWith, "query_canceled")+
+	do(t, owner, fmt.Sprintf(failWith, "deadlock_detected")+
 		"CREATE EVENT TRIGGER fail ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION fail()")
 	if err := insertOn(1); err == nil {
-		t.Error("the row didn't wait after a canceled statement")
+		t.Error("the row didn't wait after a deadlock")
 	}
 	do(t, owner, fmt.Sprintf(failWith, "insufficient_privilege"))
 	if err := insertOn(2); err != nil {
@@ -390,9 +395,8 @@ func partitionTemporaryFailure(t *testing.T, owner, node string) {
 	}
 	do(t, owner, fmt.Sprintf(failWith, "query_canceled")+
 		"CREATE EVENT TRIGGER fail ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION fail()")
-	// The first timeout of an hour delays the row. The hour may have just changed.
-	if insertOn(40) != nil && insertOn(41) != nil && insertOn(42) != nil {
-		t.Error("repeated timeouts keep the row from being stored")
+	if err := insertOn(40); err != nil {
+		t.Errorf("repeated timeouts keep the row from being stored: %v", err)
 	}
 }
 

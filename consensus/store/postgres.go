@@ -36,8 +36,7 @@ type postgres struct {
 	pool          *pgxpool.Pool
 	searchPath    string       // from the URL; if empty, the session default applies
 	hasNoPassword bool         // neither the URL nor a passfile supplied a password at startup
-	partitioned   atomic.Value // the hour and the months of the last successful call to addPartitions
-	timedOut      atomic.Value // the hour in which addPartitions last timed out
+	partitioned   atomic.Value // the hour and the months that addPartitions last dealt with
 }
 
 func openPostgres(ctx context.Context, databaseURL string) (database, error) {
@@ -153,24 +152,28 @@ func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) erro
 	}
 	slices.Sort(months)
 	list := strings.Join(slices.Compact(months), ",")
-	hour := time.Now().UTC().Format("2006-01-02T15")
-	key := hour + list
+	key := time.Now().UTC().Format("2006-01-02T15") + list
 	if len(rows) == 0 || p.partitioned.Load() == key {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout/4)
-	defer cancel()
-	err := p.send(ctx, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)
-	switch state := sqlState(err); {
-	case err == nil:
-		p.partitioned.Store(key)
-	case state == "55P03": // lock_not_available
-		return fmt.Errorf("add a partition: %w; another session, such as pg_dump, is using the table; try again later", err)
-	case (ctx.Err() != nil || p.classify(err) == serverTimeout) && p.timedOut.Swap(hour) == hour:
-		p.partitioned.Store(key) // a large default partition makes every attempt time out, with the table locked
-	case slices.Contains([]string{"00", "08", "40", "57", "XX"}, state[:2]): // connection, conflict, timeout
-		return err
+	for range 2 {
+		attempt, cancel := context.WithTimeout(ctx, callTimeout/4)
+		err := p.send(attempt, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)
+		timedOut := attempt.Err() != nil || p.classify(err) == serverTimeout
+		cancel()
+		switch state := sqlState(err); {
+		case err == nil:
+			p.partitioned.Store(key)
+		case state == "55P03": // lock_not_available
+			return fmt.Errorf("add a partition: %w; another session, such as pg_dump, is using the table; try again later", err)
+		case timedOut && ctx.Err() == nil:
+			continue
+		case slices.Contains([]string{"00", "08", "40", "57", "XX"}, state[:2]): // connection, conflict, shutdown
+			return err
+		}
+		return nil
 	}
+	p.partitioned.Store(key) // a large default partition makes every attempt time out, with the table locked
 	return nil
 }
 

@@ -46,7 +46,9 @@ func Restrictions(parent string) string {
     OR privilege_type <> 'SELECT' AND grantee IN (SELECT given.grantee FROM pg_default_acl, aclexplode(defaclacl) given))
   GROUP BY part, grantee
   UNION ALL
-  SELECT format('ALTER TABLE %%s ENABLE ROW LEVEL SECURITY', part) FROM parts, pg_class
-  WHERE oid = %[1]s AND pg_class.relrowsecurity AND NOT parts.relrowsecurity
+  SELECT format('LOCK TABLE ONLY %%s; ALTER TABLE %%s %%s ROW LEVEL SECURITY', -- readers lock the parent first too
+    %[1]s, part, CASE WHEN parts.relrowsecurity THEN 'DISABLE' ELSE 'ENABLE' END)
+  FROM parts JOIN pg_class ON oid = %[1]s AND pg_class.relrowsecurity <> parts.relrowsecurity
+  WHERE NOT (parts.relrowsecurity AND part IN (SELECT polrelid FROM pg_policy))
   ORDER BY 1 DESC`, parent)
 }

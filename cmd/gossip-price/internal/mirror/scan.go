@@ -149,7 +149,7 @@ func (s *scan) offer(ctx context.Context, row *consensus.Row) error {
 		return nil
 	case row.Network != s.policy.Network:
 		return fmt.Errorf("wrong network %.40q, expected %s", row.Network, s.policy.Network)
-	case round.After(s.lastStarted()): // it would hide the current rounds; a later scan copies it
+	case round.After(s.lastStarted()): // it would hide the current rounds; a node is polled again later
 		return fmt.Errorf("round %s is in the future; check the clocks of this machine and the nodes", input.FormatTime(round))
 	}
 	if err := s.verifier.Verify(row); errors.Is(err, global.ErrQuorum) {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -81,9 +80,8 @@ security that hides rows, and months without a partition.`,
 			defer warnAboutAccess(c.Context(), env, cfg.StoreURL()) // after the SQL, where it will be seen
 		}
 		noteDottedRole(env, statements)
-		if slices.ContainsFunc(statements, func(s string) bool { return strings.Contains(s, "PARTITION BY") }) {
-			defer fmt.Fprintln(env.Stderr, "note: on a partitioned table, pg_dump -t prices dumps no rows, and access to "+
-				"prices isn't enough; dump the whole database, as the owner or as a member of pg_read_all_data")
+		if slices.ContainsFunc(statements, affectsDumps.MatchString) {
+			defer fmt.Fprintln(env.Stderr, dumpNote) // after the SQL
 		}
 		redacted := config.RedactURL(cfg.StoreURL())
 		if *asJSON {
@@ -105,6 +103,12 @@ security that hides rows, and months without a partition.`,
 	}
 	return c
 }
+
+// affectsDumps matches the statements that partition the table, or enable row-level security on a partition.
+var affectsDumps = regexp.MustCompile(`PARTITION BY|^LOCK TABLE ONLY .* ENABLE ROW`)
+
+const dumpNote = "note: check your backups. On a partitioned table, pg_dump -t prices dumps no rows. Dump the whole " +
+	"database, as the owner or as a member of pg_read_all_data (with BYPASSRLS, if prices has row-level security)."
 
 var createsDottedRole = regexp.MustCompile(`^CREATE ROLE "[^"]*\.`)
 

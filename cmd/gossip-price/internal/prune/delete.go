@@ -41,7 +41,7 @@ type deletion struct {
 func (d *deletion) run(ctx context.Context) error {
 	for _, name := range d.plan.partitions {
 		var reason error
-		before := d.exported
+		before, began := d.exported, time.Now()
 		err := d.step(ctx, func(tx *sql.Tx) (rows int, _ error) {
 			rows, reason = d.dropPartition(ctx, tx, name)
 			return rows, reason
@@ -52,9 +52,10 @@ func (d *deletion) run(ctx context.Context) error {
 		}
 		if err != nil {
 			return fmt.Errorf("drop partition %s: %w", name, err)
-		} else if pgError(reason).Code == lockNotAvailable {
+		} else if code := pgError(reason).Code; code == lockNotAvailable || code == "57014" { // statement_timeout
 			break // trying the other partitions would only delay the nodes again
 		}
+		global.Wait(ctx, min(time.Since(began), 2*time.Second)) // lets the nodes catch up
 	}
 	for _, n := range d.plan.networks {
 		// Each batch starts where the last one ended, so that it doesn't scan the deleted rows again.
