@@ -31,6 +31,7 @@ const catalogScan = `SELECT string_agg(format($$SELECT class, object, to_jsonb(c
 // catalogFacts lists each owned object or column, and then each of its settings after a tab. %s is the query from
 // catalogScan. Every catalog column counts as a setting, unless it is listed here as one that a conversion changes,
 // or holds the oid of an owned object. A partitioned table keeps its storage parameters in its default partition.
+// pg_attver is a stamp that the server adds to a column's options, for example in Postgres 17.12.
 const catalogFacts = ownedObjects + `, entries (class, object, entry) AS (
 	%s
 	UNION ALL
@@ -46,8 +47,9 @@ const catalogFacts = ownedObjects + `, entries (class, object, entry) AS (
 SELECT DISTINCT pg_describe_object(class, object, CASE WHEN type LIKE '%%index' THEN 0 ELSE part END) || suffix
 FROM entries, pg_identify_object(class, object, 0), coalesce((entry ->> 'attnum')::int, (entry ->> 'objsubid')::int, 0) part,
 	LATERAL (SELECT '' UNION ALL
-		SELECT E'\t' || key || ' = ' || CASE jsonb_typeof(value) WHEN 'array'
-			THEN ARRAY(SELECT jsonb_array_elements_text(value) ORDER BY 1)::text ELSE value::text END
+		SELECT E'\t' || key || ' = ' || CASE jsonb_typeof(value) WHEN 'null' THEN '{}' WHEN 'array'
+			THEN ARRAY(SELECT item FROM jsonb_array_elements_text(value) item WHERE item !~ '^pg_attver=' ORDER BY 1)::text
+			ELSE value::text END
 		FROM jsonb_each(entry) WHERE coalesce(value #>> '{}', '') NOT IN (SELECT object::text FROM owned) AND key <> ALL ('{
 			relname, conname, relkind, relam, relacl, reloptions, relfilenode, reltoastrelid, relpages, reltuples,
 			relallvisible, relallfrozen, relhasindex, relhasrules, relhastriggers, relhassubclass, relnatts, relchecks,

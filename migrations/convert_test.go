@@ -183,6 +183,15 @@ func TestConversionToleratesEqualOIDs(t *testing.T) {
 	partitionByMonth(t, owner, "")
 }
 
+// Some servers stamp each column with an option that changes with it. The update imitates that on the others.
+func TestConversionIgnoresColumnStamps(t *testing.T) {
+	t.Parallel()
+	owner := postgrestest.Start(t).Database(t)
+	apply(t, owner)
+	do(t, owner, "UPDATE pg_attribute SET attoptions = '{pg_attver=1}' WHERE attrelid = 'prices'::regclass AND attname = 'price'")
+	partitionByMonth(t, owner, "")
+}
+
 // Changing the decimals rebuilds an index on price, and Postgres names its parts after their partitions.
 func TestDecimalsLeavePartitionsAlone(t *testing.T) {
 	t.Parallel()

@@ -221,7 +221,8 @@ main() {
   check_feeds
   since=$(sql 'SELECT now()')
   follow docs/guides/compose.md 'docker-compose build' >&2
-  follow docs/guides/upgrade.md 'docker-compose run --rm' | grep 'TYPE numeric(38,18)' >&2
+  follow docs/guides/upgrade.md 'docker-compose run --rm' >&2
+  [ "$(sql 'SELECT min(scale(price)) FROM prices')" = 18 ] || die "the prices don't have 18 decimals"
   wait_for "$ROWS_WAIT" "new rows appear after an upgrade" rows_reach 3 "WHERE round_time > '$since'"
   docker-compose kill node4 >&2
   since=$(sql 'SELECT now()')
