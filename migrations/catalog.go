@@ -31,7 +31,7 @@ const catalogScan = `SELECT string_agg(format($$SELECT class, object, to_jsonb(c
 // catalogFacts lists each owned object or column, and then each of its settings after a tab. %s is the query from
 // catalogScan. Every catalog column counts as a setting, unless it is listed here as one that a conversion changes,
 // or holds the oid of an owned object. A partitioned table keeps its storage parameters in its default partition.
-// pg_attver is a stamp that the server adds to a column's options, for example in Postgres 17.12.
+// The column option pg_attver is ignored, because servers such as Postgres 17.12 set and change it themselves.
 const catalogFacts = ownedObjects + `, entries (class, object, entry) AS (
 	%s
 	UNION ALL

@@ -10,9 +10,9 @@ import (
 // conversion lists the statements that change the prices table. Those in rewrite are slow.
 type conversion struct{ before, rewrite, after []string }
 
-// convert changes the type of some columns of the prices table or, if columns is empty, replaces the table. Postgres
-// allows neither while a view depends on them, so convert recreates those views. If the table is replaced, build
-// receives the statements that set up the new one, and those that reattach its objects once it has the rows.
+// convert runs a conversion of the prices table. columns lists the columns whose type changes, and is empty if the
+// whole table is replaced. Postgres allows neither while a view depends on them, so convert recreates those views.
+// For a replaced table, build receives the two results of readDefinition.
 //
 // Nothing is lost silently: convert compares the catalog before and after, and fails if anything is missing.
 func (m *migration) convert(

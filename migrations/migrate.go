@@ -68,7 +68,7 @@ type Options struct {
 //
 // Errors wrap ErrDestructive (and include the rejected SQL), grants.ErrUnfit for an unsuitable o.NodeURL or
 // role, global.ErrMalformed for an invalid URL, or global.ErrUsage for an invalid o.Decimals. Other errors come
-// from the server.
+// from the server, or name what a conversion would lose.
 func Run(ctx context.Context, o Options) (statements []string, err error) {
 	if !slices.Contains([]string{"", signedDecimals, allDecimals}, o.Decimals) {
 		return nil, fmt.Errorf("%w: invalid decimals %q: must be %s or %s",

@@ -344,7 +344,12 @@ func TestPruneDeletesInBatchesIfDropFails(t *testing.T) {
 			if got := runSQL(t, m.owner, "SELECT count(*) FROM pg_tables WHERE tablename ~ '^prices_2026_0[5-7]'"); got != c.kept {
 				t.Errorf("%s old partitions are left, want %s", got, c.kept)
 			}
-			expect(t, 0, "", "", "", args...) // the empty partitions don't fail the next run
+			if name == "foreign key" { // the cascade has removed the reference, so the partition can be dropped now
+				expect(t, 0, "prices_2026_05\ndeleted 0 rows", "", "", args...)
+				expect(t, 0, "nothing to delete", "", "", args...)
+				return
+			}
+			expect(t, 0, "", c.reason, "", args...) // the empty partitions don't fail the next run
 		})
 	}
 }

@@ -36,7 +36,7 @@ type postgres struct {
 	pool          *pgxpool.Pool
 	searchPath    string       // from the URL; if empty, the session default applies
 	hasNoPassword bool         // neither the URL nor a passfile supplied a password at startup
-	partitioned   atomic.Value // the hour and the months that addPartitions last dealt with
+	partitioned   atomic.Value // the hour and the months for which addPartitions has nothing to do
 }
 
 func openPostgres(ctx context.Context, databaseURL string) (database, error) {
@@ -144,7 +144,8 @@ END $$`
 
 // addPartitions makes sure that a partitioned table has partitions for these rows and for the next two months. For
 // a node, that is one statement an hour. After a temporary failure, the rows must wait, because only migrate can move
-// them out of the default partition. A lasting failure must not keep them from being stored.
+// them out of the default partition. A permanent failure, or two timeouts in a row, must not keep them from being
+// stored, so they go to the default partition.
 func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) error {
 	months := make([]string, len(rows))
 	for i := range rows {
