@@ -30,8 +30,15 @@ func widenTimerSlack() {
 		return
 	}
 	_ = unix.Prctl(unix.PR_SET_TIMERSLACK, uintptr(wanted), 0, 0, 0)
-	if timerSlack() == wanted { // otherwise the program would re-execute itself forever
+	if timerSlack() != wanted { // the program would re-execute itself forever
+		return
+	}
+	// Go raises the open-file limit at startup. Exec lowers it again, and leaves it low if it fails. Go has then
+	// forgotten the original limit, so child processes inherit the raised one.
+	var files syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
 		_ = syscall.Exec(path, os.Args, os.Environ())
+		_ = syscall.Setrlimit(syscall.RLIMIT_NOFILE, &files)
 	}
 }
 
