@@ -1,13 +1,11 @@
 package consensus
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"sort"
-	"strconv"
-	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -67,17 +65,26 @@ func (r *Row) Round() Round { return Round(r.RoundTime.Unix()) }
 func (r *Row) Root() signing.Digest { return signing.RootOf(r.ID, r.Proof) }
 
 // Verifier verifies rows using only their proofs and signatures. It caches valid signatures, because all rows
-// from one certificate share them. It is not safe for concurrent use.
+// from one certificate share them. It is safe for concurrent use.
 type Verifier struct {
-	in    func(Round) (member func(signing.Address) bool, quorum int)
-	cache map[signedDigest]bool // at most maxCached entries
+	in func(Round) (member func(signing.Address) bool, quorum int)
+
+	last  atomic.Pointer[namedDomain] // of the previous row
+	mu    sync.Mutex
+	cache map[cachedSignature]bool // at most maxCached entries
 }
 
-// signedDigest is the key of the signature cache. It uses the digest instead of the root because a signature
-// is valid on only one network.
-type signedDigest struct {
+type namedDomain struct {
+	signing.Domain
+	network string
+}
+
+// cachedSignature is the key of the signature cache. It includes the domain because a signature is valid on only one
+// network.
+type cachedSignature struct {
 	Attestation
-	digest signing.Digest
+	domain signing.Domain
+	root   signing.Digest
 }
 
 const (
@@ -91,13 +98,13 @@ func (p *Policy) Verifier() *Verifier {
 		term := p.In(round)
 		return term.Has, term.Quorum
 	}
-	return &Verifier{in: in, cache: map[signedDigest]bool{}}
+	return &Verifier{in: in, cache: map[cachedSignature]bool{}}
 }
 
 // NewVerifier returns a Verifier that uses the same members and quorum for every round.
 func NewVerifier(member func(signing.Address) bool, quorum int) *Verifier {
 	in := func(Round) (func(signing.Address) bool, int) { return member, quorum }
-	return &Verifier{in: in, cache: map[signedDigest]bool{}}
+	return &Verifier{in: in, cache: map[cachedSignature]bool{}}
 }
 
 // Verify checks that a row is valid (rule 8.1): its ID is the digest of its contents, its signers are sorted
@@ -107,7 +114,7 @@ func NewVerifier(member func(signing.Address) bool, quorum int) *Verifier {
 // The error wraps global.ErrQuorum if the only problem is that too few signers are members. Otherwise it
 // wraps global.ErrMalformed or global.ErrSignature.
 func (v *Verifier) Verify(r *Row) error {
-	domain := signing.NewDomain(r.Network)
+	domain := v.domain(r.Network)
 	if err := r.verifyID(domain); err != nil {
 		return err
 	}
@@ -119,6 +126,15 @@ func (v *Verifier) Verify(r *Row) error {
 		return fmt.Errorf("%w: %d of the signers are members, want %d", global.ErrQuorum, members, quorum)
 	}
 	return nil
+}
+
+func (v *Verifier) domain(network string) signing.Domain {
+	last := v.last.Load()
+	if last == nil || last.network != network {
+		last = &namedDomain{signing.NewDomain(network), network}
+		v.last.Store(last)
+	}
+	return last.Domain
 }
 
 // VerifyID checks that the row's ID is the digest of its contents. It does not verify signatures, so it
@@ -165,143 +181,35 @@ func (v *Verifier) verifySignatures(domain signing.Domain, r *Row) error {
 	if len(r.Proof) > maxProof {
 		return fmt.Errorf("%w: proof has %d hashes, want at most %d", global.ErrMalformed, len(r.Proof), maxProof)
 	}
-	digest := PricesDigest(domain, r.Root())
+	root := r.Root()
 	for i, a := range r.SignData {
 		if i > 0 && r.SignData[i-1].Signer.Compare(a.Signer) >= 0 {
 			return fmt.Errorf("%w: signers are not sorted and unique", global.ErrMalformed)
 		}
-		signed := signedDigest{a, digest}
-		if v.cache[signed] {
-			continue
-		}
-		if err := signing.Verify(digest, a.Signer, a.Signature); err != nil {
+		if err := v.verifySignature(cachedSignature{a, domain, root}); err != nil {
 			return err
 		}
-		if len(v.cache) >= maxCached {
-			clear(v.cache)
-		}
-		v.cache[signed] = true
 	}
 	return nil
 }
 
-// UnmarshalJSON decodes a row written by encoding/json or by Postgres's row_to_json. It does not verify the
-// row, but it rejects JSON that parsers could interpret differently; see CheckJSON. Errors wrap
-// global.ErrMalformed.
-func (r *Row) UnmarshalJSON(b []byte) error {
-	row, err := readRowJSON(b)
-	if err != nil {
-		return fmt.Errorf("read row: %w: %w", global.ErrMalformed, err)
+func (v *Verifier) verifySignature(signed cachedSignature) error {
+	v.mu.Lock()
+	known := v.cache[signed]
+	v.mu.Unlock()
+	if known {
+		return nil
 	}
-	*r = row
-	return nil
-}
-
-func readRowJSON(b []byte) (Row, error) {
-	if err := CheckJSON(b); err != nil {
-		return Row{}, err
-	}
-	type row Row // has no UnmarshalJSON method, which avoids infinite recursion
-	var strict struct {
-		row
-		Price    decimal    `json:"price"`
-		Lowest   decimal    `json:"lowest"`
-		Highest  decimal    `json:"highest"`
-		SignData signatures `json:"sign_data"`
-	}
-	if err := json.Unmarshal(b, &strict); err != nil {
-		return Row{}, err
-	}
-	if strict.SignData == nil {
-		return Row{}, errors.New("no sign_data field")
-	}
-	r := Row(strict.row)
-	r.Price = strict.Price.Price
-	r.Lowest = strict.Lowest.Price
-	r.Highest = strict.Highest.Price
-	r.SignData = strict.SignData
-	return r, nil
-}
-
-// decimal decodes a price from a JSON string or number, allowing the trailing zeros that Postgres writes. It
-// rejects excess decimal places instead of rounding, because other readers would see the unrounded value.
-type decimal struct{ price.Price }
-
-func (d *decimal) UnmarshalJSON(b []byte) (err error) {
-	number := string(bytes.Trim(b, `"`))
-	d.Price, err = price.ParseExact(trimZeros(number))
-	return err
-}
-
-func trimZeros(number string) string {
-	if strings.Contains(number, ".") {
-		number = strings.TrimSuffix(strings.TrimRight(number, "0"), ".")
-	}
-	return number
-}
-
-// signatures decodes sign_data and rejects unknown fields (rule 8.1).
-type signatures []Attestation
-
-func (s *signatures) UnmarshalJSON(b []byte) error {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	return d.Decode((*[]Attestation)(s))
-}
-
-// CheckJSON rejects JSON that is valid but that parsers could interpret differently (rule 8.1): duplicate
-// keys, keys with characters other than a-z, 0-9 and _, numbers that do not round-trip through a float64, and
-// strings that contain NUL or invalid Unicode.
-func CheckJSON(b []byte) error {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.UseNumber()
-	return checkValue(d)
-}
-
-// checkValue consumes the next value and checks it recursively.
-func checkValue(d *json.Decoder) error {
-	token, err := d.Token()
-	if err != nil {
+	if err := signing.Verify(PricesDigest(signed.domain, signed.root), signed.Signer, signed.Signature); err != nil {
 		return err
 	}
-	switch t := token.(type) {
-	case json.Delim:
-		return checkElements(d, t)
-	case string:
-		// The decoder turns invalid Unicode into U+FFFD.
-		if strings.ContainsAny(t, "\x00\ufffd") {
-			return fmt.Errorf("string %.40q contains NUL or invalid Unicode", t)
-		}
-	case json.Number:
-		rounded, _ := t.Float64()
-		if strconv.FormatFloat(rounded, 'f', -1, 64) != trimZeros(t.String()) {
-			return fmt.Errorf("JSON parsers may round the number %.60s; write it as a string", t)
-		}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if len(v.cache) >= maxCached {
+		clear(v.cache)
 	}
+	v.cache[signed] = true
 	return nil
-}
-
-// checkElements consumes and checks the rest of an array or object.
-func checkElements(d *json.Decoder, opening json.Delim) error {
-	names := map[string]bool{}
-	for d.More() {
-		if opening == '{' {
-			token, _ := d.Token()
-			name, _ := token.(string)
-			if names[name] {
-				return fmt.Errorf("duplicate key %.40q", name)
-			}
-			if strings.Trim(name, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
-				return fmt.Errorf("key %.40q contains characters other than a-z, 0-9 and _", name)
-			}
-			names[name] = true
-		}
-		if err := checkValue(d); err != nil {
-			return err
-		}
-	}
-	_, err := d.Token() // the closing bracket
-	return err
 }
 
 // TimeFormat is the layout of times in JSON: RFC 3339 in UTC, with milliseconds.
