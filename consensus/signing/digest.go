@@ -32,7 +32,7 @@ func (d Digest) String() string { return encodeHex(d[:]) }
 func (d Digest) Short() string { return encodeHex(d[:4]) }
 
 // MarshalText implements encoding.TextMarshaler using String.
-func (d Digest) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
+func (d Digest) MarshalText() ([]byte, error) { return hexText(d[:]), nil }
 
 // UnmarshalText implements encoding.TextUnmarshaler using ParseDigest.
 func (d *Digest) UnmarshalText(text []byte) (err error) {
@@ -108,7 +108,11 @@ func appendStruct(buffer []byte, typeHash Word, fields []Word) []byte {
 	return buffer
 }
 
-func encodeHex(b []byte) string { return "0x" + hex.EncodeToString(b) }
+func encodeHex(b []byte) string { return string(hexText(b)) }
+
+func hexText(b []byte) []byte {
+	return hex.AppendEncode(append(make([]byte, 0, 2+2*len(b)), "0x"...), b)
+}
 
 // decodeHex decodes s into dst. It accepts only the canonical form: 0x prefix, lowercase, exact length.
 func decodeHex(dst []byte, s string) error {

@@ -7,6 +7,7 @@ import (
 	"crypto/ecdsa"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -132,7 +133,24 @@ func PublicKeyAddress(compressed []byte) (Address, error) {
 }
 
 // String returns the address with its EIP-55 checksum.
-func (a Address) String() string { return common.Address(a).Hex() }
+func (a Address) String() string {
+	slot := &recentAddresses[a[0]]
+	known := slot.Load()
+	if known == nil || known.address != a {
+		known = &checksummed{a, common.Address(a).Hex()}
+		slot.Store(known)
+	}
+	return known.text
+}
+
+// recentAddresses caches Address.String by the first byte. A checksum costs a hash, and every row that is read or
+// written has several, for the same few members.
+var recentAddresses [256]atomic.Pointer[checksummed]
+
+type checksummed struct {
+	address Address
+	text    string
+}
 
 // Short returns the first four bytes of String, which is how logs and metric labels identify a member.
 func (a Address) Short() string { return a.String()[:10] }
@@ -157,7 +175,7 @@ type Signature [65]byte
 func (s Signature) String() string { return encodeHex(s[:]) }
 
 // MarshalText implements encoding.TextMarshaler using String.
-func (s Signature) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+func (s Signature) MarshalText() ([]byte, error) { return hexText(s[:]), nil }
 
 // UnmarshalText parses the format that String returns. Errors wrap global.ErrMalformed.
 func (s *Signature) UnmarshalText(text []byte) error {
