@@ -85,7 +85,7 @@ type scan struct {
 	*mirror
 	src *source
 
-	// Only the reading goroutine uses these.
+	// Only the reading goroutine changes these.
 	since, until time.Time // a zero bound is open
 	oldest       time.Time // the oldest valid round so far
 	verifier     *consensus.Verifier
@@ -141,22 +141,36 @@ type databaseError struct{ error }
 
 func (e databaseError) Unwrap() error { return e.error }
 
-// offer queues a row for storage, or returns the reason why it is invalid. It ignores rows before s.since.
-func (s *scan) offer(ctx context.Context, row *consensus.Row) error {
+// errTooOld marks a row from before s.since, which is ignored.
+var errTooOld = errors.New("before the range")
+
+// check returns the reason why a row can't be stored, or nil. It is safe for concurrent use.
+func (s *scan) check(row *consensus.Row) error {
 	round := row.RoundTime.Time
 	switch {
 	case !round.IsZero() && round.Before(s.since):
-		return nil
+		return errTooOld
 	case row.Network != s.policy.Network:
 		return fmt.Errorf("wrong network %.40q, expected %s", row.Network, s.policy.Network)
 	case round.After(s.lastStarted()): // it would hide the current rounds; a node is polled again later
 		return fmt.Errorf("round %s is in the future; check the clocks of this machine and the nodes", input.FormatTime(round))
 	}
-	if err := s.verifier.Verify(row); errors.Is(err, global.ErrQuorum) {
+	err := s.verifier.Verify(row)
+	if errors.Is(err, global.ErrQuorum) {
 		return fmt.Errorf("%w in round %s; your roster may be out of date", err, input.FormatTime(round))
-	} else if err != nil {
-		return err
 	}
+	return err
+}
+
+// offer takes a row and the result of check. It queues a valid row for storage, and returns the error for an
+// invalid one.
+func (s *scan) offer(ctx context.Context, row *consensus.Row, verdict error) error {
+	if errors.Is(verdict, errTooOld) {
+		return nil
+	} else if verdict != nil {
+		return verdict
+	}
+	round := row.RoundTime.Time
 	if s.oldest.IsZero() || round.Before(s.oldest) {
 		s.oldest = round
 	}

@@ -90,14 +90,16 @@ func (s *source) readFile(ctx context.Context, to *scan) error {
 		in = file
 	}
 	empty := true
-	err := rows.Read(in, func(entry *rows.Entry) error {
+	err := rows.Check(in, to.check, func(entries []*rows.Entry) error {
 		empty = false
-		fault := entry.Fault
-		if fault == nil {
-			fault = entry.Explain(to.offer(ctx, &entry.Row))
-		}
-		if fault != nil {
-			to.skip(invalid, fmt.Sprint("line ", entry.Line), fault)
+		for _, entry := range entries {
+			fault := entry.Fault
+			if fault == nil {
+				fault = entry.Explain(to.offer(ctx, &entry.Row, entry.Verdict))
+			}
+			if fault != nil {
+				to.skip(invalid, fmt.Sprint("line ", entry.Line), fault)
+			}
 		}
 		return ctx.Err()
 	})
@@ -163,13 +165,13 @@ func (s *source) offerPage(ctx context.Context, to *scan, p *page) {
 		var row consensus.Row
 		err := errTooLong
 		if len(text) <= maxRowBytes {
-			err = json.Unmarshal(text, &row)
+			err = row.UnmarshalJSON(text)
 		}
 		if err != nil {
 			to.skip(invalid, fmt.Sprintf("%.80s", text), err)
-		} else if err := to.offer(ctx, &row); err != nil {
+		} else if err := to.offer(ctx, &row, to.check(&row)); err != nil {
 			to.skip(invalid, row.ID.String(), err)
-		} else if !to.oldest.IsZero() { // offer doesn't verify the rows that it ignores
+		} else if !to.oldest.IsZero() { // offer also accepts rows that are too old to be verified
 			s.replay.Store(vote)
 		}
 	}

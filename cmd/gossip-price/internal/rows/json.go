@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global/input"
 )
@@ -21,9 +23,9 @@ const betweenObjects = "[], \t"
 
 // jsonReader extracts JSON objects from the input. Unlike json.Decoder, it recovers after a malformed object.
 type jsonReader struct {
-	lines  *lineReader
-	handle func(*Entry) error
-	open   *openObject // nil between objects
+	lines *lineReader
+	out   *parser
+	open  *openObject // nil between objects
 }
 
 // openObject is an object whose closing brace has not been read yet.
@@ -35,8 +37,8 @@ type openObject struct {
 }
 
 // readJSON reads JSON, starting at the current line.
-func readJSON(lines *lineReader, handle func(*Entry) error) error {
-	r := &jsonReader{lines: lines, handle: handle}
+func readJSON(lines *lineReader, out *parser) error {
+	r := &jsonReader{lines: lines, out: out}
 	for {
 		if err := r.readLine(); err != nil {
 			return err
@@ -59,7 +61,8 @@ func (r *jsonReader) readLine() error {
 			return err
 		}
 	}
-	if r.open == nil && json.Valid([]byte(line)) {
+	// Objects are validated later, on all cores.
+	if r.open == nil && !strings.HasPrefix(line, "{") && json.Valid([]byte(line)) {
 		return r.readValue(r.lines.number, []byte(line))
 	}
 	return r.readPieces(line)
@@ -126,28 +129,21 @@ func (o *openObject) findEnd(line string) int {
 	return len(line)
 }
 
-// closeObject emits the rows in the open object, or its syntax error.
+// closeObject emits the open object, which may be incomplete.
 func (r *jsonReader) closeObject() error {
 	o := r.open
 	if o == nil {
 		return nil
 	}
 	r.open = nil
-	var value json.RawMessage
-	if err := json.Unmarshal(o.text[:len(o.text)-1], &value); err != nil {
-		return r.handle(&Entry{Line: o.line, Fault: err})
-	}
-	return r.readValue(o.line, value)
+	return r.readObject(o.line, o.text[:len(o.text)-1])
 }
 
-// readValue emits the rows in an object or an array of objects. text must be valid JSON.
+// readValue emits a value, or the items of an array. text must be valid JSON.
 func (r *jsonReader) readValue(line int, text []byte) error {
-	if text[0] != '[' {
-		return r.readObject(line, text)
-	}
 	var items []json.RawMessage
-	if err := json.Unmarshal(text, &items); err != nil {
-		return r.handle(&Entry{Line: line, Fault: err})
+	if text[0] != '[' || json.Unmarshal(text, &items) != nil {
+		return r.readObject(line, text)
 	}
 	for _, item := range items {
 		if err := r.readObject(line, item); err != nil {
@@ -157,26 +153,49 @@ func (r *jsonReader) readValue(line int, text []byte) error {
 	return nil
 }
 
+// parsedObject is the rows in a JSON object, or the reason why it can't be read.
+type parsedObject struct {
+	line  int
+	rows  []object
+	fault error
+}
+
 func (r *jsonReader) readObject(line int, text []byte) error {
-	o, parseErr := parseObject(text)
-	rows, unwrapErr := o.unwrap()
-	if fault := cmp.Or(parseErr, unwrapErr); fault != nil {
-		return r.handle(&Entry{Line: line, Fault: fault})
-	}
-	for _, row := range rows {
-		if err := r.handle(row.entry(line)); err != nil {
-			return err
+	return r.out.objects.add(len(text), func() parsedObject {
+		o, parseErr := parseObject(text)
+		rows, unwrapErr := o.unwrap()
+		return parsedObject{line: line, rows: rows, fault: cmp.Or(parseErr, unwrapErr)}
+	})
+}
+
+// addObjects passes the rows of parsed objects on to the second stage.
+func (p *parser) addObjects(objects []parsedObject) error {
+	for _, o := range objects {
+		if o.fault != nil {
+			o.rows = []object{nil}
+		}
+		for _, row := range o.rows {
+			split := func() Entry {
+				return Entry{Line: o.line, Fault: cmp.Or(o.fault, row.rejectLocalizedValues()), record: row.record()}
+			}
+			if err := p.add(0, split); err != nil {
+				return err
+			}
 		}
 	}
-	return nil
+	return p.entries.flush() // the entries keep their objects in memory
 }
 
 // object is a JSON object that all parsers interpret the same way.
 type object map[string]json.RawMessage
 
-// parseObject parses valid JSON, and applies the stricter rules of consensus.CheckJSON.
+// parseObject parses JSON, and applies the stricter rules of consensus.CheckJSON.
 func parseObject(text []byte) (object, error) {
-	if !isObject(text) {
+	o := asObject(text)
+	if o == nil {
+		if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
+			return nil, err
+		}
 		return nil, errors.New("a row must be a JSON object keyed by column name; " +
 			"in pandas use to_json(orient='records')")
 	}
@@ -187,16 +206,40 @@ func parseObject(text []byte) (object, error) {
 	if err != nil {
 		return nil, malformed(err)
 	}
-	return asObject(text), nil
+	return o, nil
 }
 
 func isObject(text []byte) bool { return bytes.HasPrefix(text, []byte("{")) }
 
-// asObject returns nil if text is not an object. Such a row is later rejected for missing sign_data.
-func asObject(text []byte) (o object) {
-	_ = json.Unmarshal(text, &o)
+// asObject returns nil if text is not a valid JSON object. Such a row is later rejected for missing sign_data.
+func asObject(text []byte) object {
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	if start, _ := d.ReadToken(); start.Kind() != '{' {
+		return nil
+	}
+	o := make(object, usualColumns)
+	for d.PeekKind() == '"' {
+		token, err := d.ReadToken()
+		if err != nil {
+			return nil
+		}
+		name := token.String()
+		value, err := d.ReadValue()
+		if err != nil {
+			return nil
+		}
+		end := int(d.InputOffset())
+		o[name] = text[end-len(value) : end]
+	}
+	_, closeErr := d.ReadToken()
+	if _, err := d.ReadToken(); closeErr != nil || !errors.Is(err, io.EOF) {
+		return nil
+	}
 	return o
 }
+
+// usualColumns is the number of fields in a row, as a hint for the size of a map.
+const usualColumns = 14
 
 // normalizeJSON rewrites harmless constructs that CheckJSON rejects: exponents, and field names added by
 // pandas.
@@ -264,13 +307,6 @@ func (o object) record() record {
 	}
 	r.priceIsText = bytes.HasPrefix(o["price"], []byte(`"`))
 	return r
-}
-
-func (o object) entry(line int) *Entry {
-	if err := o.rejectLocalizedValues(); err != nil {
-		return &Entry{Line: line, Fault: err}
-	}
-	return newEntry(line, o.record())
 }
 
 // rejectLocalizedValues rejects locale-specific numbers and dates, as written by spreadsheets. JavaScript

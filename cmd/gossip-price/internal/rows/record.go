@@ -2,13 +2,15 @@ package rows
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"unicode"
+
+	json "github.com/go-json-experiment/json/v1"
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -33,7 +35,7 @@ type record struct {
 
 // decode parses the record. Missing values are left zero; Entry.Explain names them if verification then
 // fails.
-func (r record) decode() (consensus.Row, error) {
+func (r record) decode(signData signDataCache) (consensus.Row, error) {
 	row := consensus.Row{Network: r.values["network"], Pair: price.Pair(r.values["pair"])}
 	err := cmp.Or(
 		decodeField(r, "id", &row.ID, hexOnly(signing.ParseDigest)),
@@ -41,7 +43,7 @@ func (r record) decode() (consensus.Row, error) {
 		decodeField(r, "round_time", &row.RoundTime, parseSignedTime),
 		decodeField(r, "observed_time", &row.ObservedTime, parseSignedTime),
 		decodeField(r, "first_signer", &row.FirstSigner, hexOnly(signing.ParseAddress)),
-		decodeField(r, "sign_data", &row.SignData, parseSignData),
+		decodeField(r, "sign_data", &row.SignData, signData.parse),
 		decodeField(r, "proof", &row.Proof, parseProof),
 		decodeField(r, "lowest", &row.Lowest, r.parseUnprovenPrice),
 		decodeField(r, "highest", &row.Highest, r.parseUnprovenPrice),
@@ -156,26 +158,41 @@ func parseTime(text string) (consensus.Time, error) {
 	return consensus.Time{Time: t}, nil
 }
 
-// parseSignData parses sign_data, rejecting unknown fields.
-func parseSignData(text string) (signData []consensus.Attestation, err error) {
-	text = listAsJSON(text)
-	if err := json.Unmarshal([]byte(text), &signData); err != nil {
-		return nil, err
-	}
-	if hasOnlyExpectedFields(text, len(signData)) {
-		return signData, nil // fast path: the strict decoder is several times slower
-	}
-	var strict consensus.Row
-	err = strict.UnmarshalJSON([]byte(`{"sign_data":` + text + `}`))
-	return strict.SignData, err
+// signDataCache remembers recent values of sign_data, because the rows of a certificate share theirs.
+type signDataCache struct {
+	*lru.Cache[string, []consensus.Attestation]
 }
 
-// hasOnlyExpectedFields reports whether each item has exactly the fields signer and signature.
-func hasOnlyExpectedFields(text string, items int) bool {
-	return strings.Count(text, `"signer":`) == items &&
-		strings.Count(text, `"signature":`) == items &&
-		strings.Count(text, ":") == 2*items &&
-		!strings.Contains(text, `\`)
+const (
+	cachedSignData = 256      // values
+	maxSignData    = 16 << 10 // bytes in a cached value; the table allows no more in a whole row
+)
+
+func newSignDataCache() signDataCache {
+	cache, _ := lru.New[string, []consensus.Attestation](cachedSignData) // fails only if the size isn't positive
+	return signDataCache{cache}
+}
+
+func (c signDataCache) parse(text string) ([]consensus.Attestation, error) {
+	if signData, known := c.Get(text); known {
+		return signData, nil
+	}
+	signData, err := parseSignData(text)
+	if err == nil && len(text) <= maxSignData {
+		c.Add(strings.Clone(text), signData) // text may be part of a long line
+	}
+	return signData, err
+}
+
+// parseSignData parses sign_data, rejecting unknown fields.
+func parseSignData(text string) ([]consensus.Attestation, error) {
+	list := []byte(listAsJSON(text))
+	var strict consensus.Row
+	if err := json.Unmarshal(list, &strict.SignData); err != nil {
+		return nil, err
+	}
+	err := strict.UnmarshalJSON(fmt.Appendf(nil, `{"sign_data":%s}`, list))
+	return strict.SignData, err
 }
 
 func parseProof(text string) (proof []signing.Digest, err error) {

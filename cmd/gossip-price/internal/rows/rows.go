@@ -5,9 +5,12 @@
 // contains data is skipped.
 //
 // The JSON and table readers split the input into text records, and each record is then decoded into a row.
+// Only the splitting is sequential. The rest runs on all cores, a batch at a time.
 package rows
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +28,8 @@ type Entry struct {
 	Line  int           // line on which the entry starts
 	Row   consensus.Row // not verified; zero if Fault is set
 	Fault error         // why the entry could not be parsed
+	// Verdict is the result of the check passed to Check. It is nil if Fault is set.
+	Verdict error
 
 	record record
 }
@@ -32,6 +37,35 @@ type Entry struct {
 // Read streams the input, calling handle for each entry. It continues after an entry with a Fault, but stops
 // if handle returns an error.
 func Read(in io.Reader, handle func(*Entry) error) error {
+	return Check(in, func(*consensus.Row) error { return nil }, func(entries []*Entry) error {
+		for _, e := range entries {
+			if err := handle(e); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Check is like Read, but also calls check for each row, concurrently. It passes the entries to handle in order,
+// several at a time.
+func Check(in io.Reader, check func(*consensus.Row) error, handle func([]*Entry) error) error {
+	p := &parser{check: check, signData: newSignDataCache()}
+	p.objects.handle, p.entries.handle = p.addObjects, handle
+	err := p.read(bufio.NewReaderSize(flushingReader{in, p.flush}, maxBatch))
+	return cmp.Or(p.flush(), err) // an error from handle takes priority, because it interrupts the reading
+}
+
+// parser decodes the input in two stages, because a JSON object can contain any number of rows. A table needs only
+// the second.
+type parser struct {
+	check    func(*consensus.Row) error
+	signData signDataCache
+	objects  batch[parsedObject]
+	entries  batch[*Entry]
+}
+
+func (p *parser) read(in io.Reader) error {
 	text, err := global.Text(in)
 	if err != nil {
 		return fmt.Errorf("read input: %w", err)
@@ -44,20 +78,36 @@ func Read(in io.Reader, handle func(*Entry) error) error {
 	case err != nil:
 		return err
 	case startsJSON(lines.text):
-		return readJSON(lines, handle)
+		return readJSON(lines, p)
 	default:
-		return readTable(lines, handle)
+		return readTable(lines, p)
 	}
+}
+
+// add queues the entry that split returns, which has either a record or a Fault. size is the length of its text.
+func (p *parser) add(size int, split func() Entry) error {
+	return p.entries.add(size, func() *Entry {
+		e := split()
+		if e.Fault == nil {
+			e.Row, e.Fault = e.record.decode(p.signData)
+		}
+		if e.Fault == nil {
+			e.Verdict = p.check(&e.Row)
+		}
+		return &e
+	})
+}
+
+func (p *parser) flush() error {
+	if err := p.objects.flush(); err != nil {
+		return err
+	}
+	return p.entries.flush()
 }
 
 func startsJSON(line string) bool {
 	line = input.Trim(line)
 	return strings.HasPrefix(line, "{") || strings.HasPrefix(line, "[")
-}
-
-func newEntry(line int, r record) *Entry {
-	row, fault := r.decode()
-	return &Entry{Line: line, Row: row, Fault: fault, record: r}
 }
 
 const (

@@ -23,15 +23,15 @@ type tableReader struct {
 }
 
 // readTable reads a table, starting at the current line.
-func readTable(lines *lineReader, handle func(*Entry) error) error {
+func readTable(lines *lineReader, out *parser) error {
 	t, err := openTable(lines)
 	if err != nil {
 		return err
 	}
-	if err := t.checkTitles(handle); err != nil {
+	if err := t.checkTitles(out); err != nil {
 		return err
 	}
-	marks := &markFinder{separator: t.Separator, handle: handle}
+	marks := &markFinder{separator: t.Separator, out: out}
 	err = t.readRows(marks)
 	return cmp.Or(marks.flush(), err)
 }
@@ -140,13 +140,13 @@ func (s *tableSource) nextLine() (string, error) {
 }
 
 // checkTitles emits an error entry for each line above the header that could be data.
-func (t *tableReader) checkTitles(handle func(*Entry) error) error {
+func (t *tableReader) checkTitles(out *parser) error {
 	for _, title := range t.Titles {
 		if t.isPlainTitle(title.Text) && !isSeparatorHint(title) {
 			continue
 		}
 		fault := errors.New("this line above the header looks like unsigned data; remove it")
-		if err := handle(&Entry{Line: title.Line, Fault: fault}); err != nil {
+		if err := out.add(0, func() Entry { return Entry{Line: title.Line, Fault: fault} }); err != nil {
 			return err
 		}
 	}
@@ -254,7 +254,7 @@ const maxBuffered = 4 << 20
 // Until then, it buffers any ambiguous price such as 3,271, along with all the rows after it.
 type markFinder struct {
 	separator rune
-	handle    func(*Entry) error
+	out       *parser
 
 	mark     input.DecimalMark
 	buffered []Entry // not decoded yet
@@ -269,7 +269,7 @@ func (f *markFinder) add(e Entry, size int) error {
 	}
 	mustBuffer := f.mark == "" && (len(f.buffered) > 0 || isAmbiguous(price))
 	f.buffered = append(f.buffered, e)
-	f.size += max(size, 1<<10) // even a short row uses about 1 KiB
+	f.size += max(size, minRowSize)
 	if mustBuffer && f.size < maxBuffered {
 		return nil
 	}
@@ -283,22 +283,18 @@ func (f *markFinder) inferMark(price string) input.DecimalMark {
 	return markOf(price)
 }
 
-// flush decodes and emits the buffered entries.
+// flush emits the buffered entries.
 func (f *markFinder) flush() error {
 	mark := f.mark
 	if mark == "" && f.separator != ';' { // semicolons suggest a locale where 3.271 means 3271
 		mark = input.Point
 	}
-	buffered := f.buffered
+	buffered, size := f.buffered, f.size
 	f.buffered = nil
 	f.size = 0
-	for i := range buffered {
-		e := &buffered[i]
-		if e.Fault == nil {
-			e.record.mark = mark
-			e = newEntry(e.Line, e.record)
-		}
-		if err := f.handle(e); err != nil {
+	for _, e := range buffered {
+		e.record.mark = mark
+		if err := f.out.add(size/len(buffered), func() Entry { return e }); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@
 package verify
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -206,10 +207,9 @@ var errMixedNetworks = errors.New("the input mixes networks; select the one you 
 
 // rowChecker verifies a stream of rows and tallies the results. It is not safe for concurrent use.
 type rowChecker struct {
-	flags    *verifyFlags
-	policy   *consensus.Policy
-	verifier *consensus.Verifier
-	out      io.Writer
+	flags  *verifyFlags
+	policy *consensus.Policy
+	out    io.Writer
 
 	network string                           // from --network, or else from the first row
 	rounds  map[price.Pair][]consensus.Round // valid rows within the range, 8 bytes each
@@ -219,21 +219,19 @@ type rowChecker struct {
 }
 
 func newRowChecker(flags *verifyFlags, signers *roster.Roster, out io.Writer) *rowChecker {
-	policy := &consensus.Policy{Dated: signers}
 	return &rowChecker{
-		flags:    flags,
-		policy:   policy,
-		verifier: policy.Verifier(),
-		out:      out,
-		network:  flags.network,
-		rounds:   map[price.Pair][]consensus.Round{},
-		quorums:  map[int]bool{},
+		flags:   flags,
+		policy:  &consensus.Policy{Dated: signers},
+		out:     out,
+		network: flags.network,
+		rounds:  map[price.Pair][]consensus.Round{},
+		quorums: map[int]bool{},
 	}
 }
 
 // checkAll verifies every row and writes the summary. It returns an error if any row or round fails.
 func (c *rowChecker) checkAll(in io.Reader) error {
-	if err := rows.Read(in, c.checkRow); err != nil {
+	if err := rows.Check(in, c.policy.Verifier().Verify, c.checkRows); err != nil {
 		return fmt.Errorf("verify rows: %w", err)
 	}
 	if c.checked == 0 {
@@ -257,18 +255,27 @@ func (c *rowChecker) checkAll(in io.Reader) error {
 	return nil
 }
 
-// checkRow verifies a row and writes the result. An invalid row does not stop processing.
-func (c *rowChecker) checkRow(entry *rows.Entry) error {
+// checkRows writes the results for a batch of rows. An invalid row does not stop processing.
+func (c *rowChecker) checkRows(entries []*rows.Entry) (err error) {
+	var text bytes.Buffer
+	for i := 0; i < len(entries) && err == nil; i++ {
+		err = c.checkRow(&text, entries[i])
+	}
+	_, writeErr := text.WriteTo(c.out)
+	return cmp.Or(writeErr, err)
+}
+
+func (c *rowChecker) checkRow(out io.Writer, entry *rows.Entry) error {
 	rowErr := entry.Fault
 	if rowErr == nil {
 		c.recordNetwork(entry.Row.Network)
-		rowErr = entry.Explain(c.verifyRow(&entry.Row))
+		rowErr = entry.Explain(c.verifyRow(entry))
 	}
 	if errors.Is(rowErr, errMixedNetworks) {
 		return fmt.Errorf("line %d: %w", entry.Line, rowErr)
 	}
 	c.recordVerdict(&entry.Row, rowErr)
-	return c.writeVerdict(entry.Line, &entry.Row, rowErr)
+	return c.writeVerdict(out, entry.Line, &entry.Row, rowErr)
 }
 
 // recordNetwork remembers the first valid network name. It is validated because the summary prints it.
@@ -278,11 +285,11 @@ func (c *rowChecker) recordNetwork(name string) {
 	}
 }
 
-func (c *rowChecker) verifyRow(row *consensus.Row) error {
+func (c *rowChecker) verifyRow(entry *rows.Entry) error {
+	row, err := &entry.Row, entry.Verdict
 	if err := c.verifyNetwork(row.Network); err != nil {
 		return err
 	}
-	err := c.verifier.Verify(row)
 	if errors.Is(err, global.ErrQuorum) { // the signatures are valid, so the user's roster may be at fault
 		round := input.FormatTime(row.Round().Start())
 		return fmt.Errorf("%w in round %s; your roster may be out of date", err, round)
@@ -408,18 +415,18 @@ type rowVerdict struct {
 	Error string         `json:"error,omitempty"`
 }
 
-func (c *rowChecker) writeVerdict(line int, row *consensus.Row, rowErr error) (err error) {
+func (c *rowChecker) writeVerdict(out io.Writer, line int, row *consensus.Row, rowErr error) (err error) {
 	reason := ""
 	if rowErr != nil {
 		reason = rowErr.Error()
 	}
 	switch {
 	case c.flags.json:
-		err = json.NewEncoder(c.out).Encode(rowVerdict{Line: line, ID: row.ID, OK: rowErr == nil, Error: reason})
+		err = json.NewEncoder(out).Encode(rowVerdict{Line: line, ID: row.ID, OK: rowErr == nil, Error: reason})
 	case rowErr != nil:
-		_, err = fmt.Fprintf(c.out, "FAIL  line %d  %s  %s\n", line, row.ID, reason)
+		_, err = fmt.Fprintf(out, "FAIL  line %d  %s  %s\n", line, row.ID, reason)
 	default:
-		_, err = fmt.Fprintf(c.out, "ok    %s  %s %s  %s  signed by %d\n",
+		_, err = fmt.Fprintf(out, "ok    %s  %s %s  %s  signed by %d\n",
 			row.ID, row.Pair, row.Price, input.FormatTime(row.RoundTime.Time), len(row.SignData))
 	}
 	return err

@@ -1,0 +1,24 @@
+package rows
+
+import (
+	"encoding/json"
+	"reflect"
+	"testing"
+)
+
+// FuzzObjectMatchesEncodingJSON checks that asObject accepts the same objects as encoding/json, with the same fields.
+func FuzzObjectMatchesEncodingJSON(f *testing.F) {
+	for _, text := range []string{
+		`{}`, `null`, `[]`, ` {"a" : [1, {"b": null}] , "\u0061": "\ud800"} `, `{"a":1} {}`, `{"a":1,}`, `{"a"}`, `{"a":1]`,
+		"{\"\xff\":\"\xff\"}",
+	} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var want object
+		_ = json.Unmarshal(text, &want) // leaves it nil if text is not an object
+		if got := asObject(text); !reflect.DeepEqual(got, want) {
+			t.Errorf("asObject(%q) = %q, want %q", text, got, want)
+		}
+	})
+}
