@@ -38,20 +38,22 @@ type ListWriter[T any] struct {
 	Cells   func(*T) []string // converts an item to a table row
 
 	started bool
+	text    bytes.Buffer // reused for each page
 }
 
 // Write writes one page with a single call to Out. The first page includes the header, even if it is empty.
 func (w *ListWriter[T]) Write(page []T) error {
-	var text bytes.Buffer
+	text := &w.text
+	text.Reset()
 	switch {
 	case w.Format.JSON:
 		for i := range page {
-			if err := json.NewEncoder(&text).Encode(&page[i]); err != nil {
+			if err := json.NewEncoder(text).Encode(&page[i]); err != nil {
 				return fmt.Errorf("encode result: %w", err)
 			}
 		}
 	case w.Format.CSV:
-		_ = csv.NewWriter(&text).WriteAll(w.lines(w.Header, page, w.Record)) // writing to a buffer can't fail
+		_ = csv.NewWriter(text).WriteAll(w.lines(w.Header, page, w.Record)) // writing to a buffer can't fail
 	default:
 		var titles []string
 		for _, c := range w.Columns {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -110,7 +111,11 @@ type Plain struct{ io.Writer }
 
 // Write implements io.Writer.
 func (p Plain) Write(b []byte) (int, error) {
-	if _, err := io.WriteString(p.Writer, printable(string(b))); err != nil {
+	text := b
+	if slices.ContainsFunc(b, func(c byte) bool { return c < ' ' && c != '\n' || c > '~' }) {
+		text = []byte(printable(string(b)))
+	}
+	if _, err := p.Writer.Write(text); err != nil {
 		return 0, err
 	}
 	return len(b), nil

@@ -1,6 +1,7 @@
 package read
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 	"github.com/gossip-price/gossip-price/consensus"
@@ -212,23 +214,23 @@ type pagesRead struct {
 	hasMore    bool // more rows exist beyond the limit
 }
 
-// readPages calls handle with each page of results, newest first, up to a total of limit rows.
+// readPages calls handle with each page of results, newest first, up to a total of limit rows. It fetches the next
+// page while handle runs.
 func readPages(
 	ctx context.Context, prices store.Lister, q store.Query, limit int, handle func([]consensus.Row) error,
 ) (pagesRead, error) {
 	var read pagesRead
+	var handling errgroup.Group
 	list := func(ctx context.Context, q store.Query) (store.Page, error) {
 		q.Limit = min(limit-read.rows, store.MaxRows-1) + 1 // fetch one extra row to detect truncation
 		return prices.List(ctx, q)
 	}
 	for page, err := range store.Pages(ctx, list, q) {
-		if err != nil {
+		if err := cmp.Or(handling.Wait(), err); err != nil {
 			return read, err
 		}
 		rows := page.Rows[:min(limit-read.rows, len(page.Rows))]
-		if err := handle(rows); err != nil {
-			return read, err
-		}
+		handling.Go(func() error { return handle(rows) })
 		read.rows += len(rows)
 		read.unreadable += page.Junk
 		read.hasMore = len(rows) < len(page.Rows)
@@ -236,7 +238,7 @@ func readPages(
 			break
 		}
 	}
-	return read, nil
+	return read, handling.Wait()
 }
 
 // collectPages is like readPages, but returns the rows in a slice.
