@@ -8,8 +8,11 @@
 #          Memory and CPU of idle nodes, compared with a bare libp2p host.
 #        scripts/bench.sh table [ROWS]
 #          Query times on a large table. The default of 10 million rows needs 40 GB in /tmp.
-#        scripts/bench.sh mirror [ROWS]
-#          Time and memory of mirror, compared with verify. The default of a million rows needs 8 GB in /tmp.
+#        scripts/bench.sh read [-rows N] [-runs N]
+#          Time and memory of verify, mirror and prices --all, beside 294d75b. The default of 100,000 rows needs 4 GB
+#          in /tmp.
+#        scripts/bench.sh speedup
+#          The read benchmark and the CPU per signed price, both beside 294d75b. It takes about 20 minutes.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
@@ -97,14 +100,22 @@ case ${1:-} in
     need_postgres
     TEST_ROWS=${2:-10000000} measure '^TestLarge' ./consensus/store
     ;;
-  mirror)
+  read)
     need_postgres
-    TEST_ROWS=${2:-1000000} measure '^TestLargeMirror$' ./cmd/gossip-price
+    measure '^TestReadPaths$' ./test/load -args -- "${@:2}"
+    ;;
+  mirror) exec scripts/bench.sh read -rows "${2:-1000000}" -runs 1 ;;
+  speedup)
+    status=0
+    scripts/bench.sh read || status=1
+    echo
+    scripts/bench.sh cost -only price -pairs 1,20,1000 -runs 3 -commit 294d75b || status=1
+    exit "$status"
     ;;
   input)
     say "this takes about three minutes"
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|load|idle|table|mirror|input|start [ARGUMENT...]" ;;
+  *) die "usage: scripts/bench.sh cost|load|idle|table|read|speedup|input|start [ARGUMENT...]" ;;
 esac

@@ -1,7 +1,6 @@
 //go:build slow
 
-// Package load_test measures what prices cost: TestLoad pushes many a second through whole nodes and a Postgres,
-// TestIdle has nodes with nothing to do.
+// Package load_test measures whole programs: nodes under load, idle nodes, and the commands that read prices.
 package load_test
 
 import (
