@@ -2,6 +2,7 @@ package rows
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -9,7 +10,6 @@ import (
 	"strings"
 	"unicode"
 
-	json "github.com/go-json-experiment/json/v1"
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gossip-price/gossip-price/consensus"
