@@ -158,22 +158,19 @@ func (e *Evidence) addOutcome(v *Verdict, next []int) {
 
 // decide compares the prices. limit is GP_MAXDEVIATION in ppm, and mayChange is set if more prices are expected.
 func (v *Verdict) decide(limit uint64, mayChange bool) {
-	prices := make([]price.Price, 0, consensus.MaxSigners)
-	for _, vote := range v.Votes {
-		if !vote.Price.IsZero() {
-			prices = append(prices, vote.Price)
-		}
-	}
-	v.Priced = len(prices)
 	if !v.Signed {
-		v.Median = price.LowerMedian(prices)
+		v.Median = median(v.Votes)
 	}
 	for i := range v.Votes {
-		if vote := &v.Votes[i]; v.Median.Within(vote.Price, limit) {
+		vote := &v.Votes[i]
+		if vote.Price.IsZero() {
+			continue
+		}
+		v.Priced++
+		vote.Stance = Outlier
+		if v.Median.Within(vote.Price, limit) {
 			vote.Stance = Agrees
 			v.Agreeing++
-		} else if vote.Stance == Disputed {
-			vote.Stance = Outlier
 		}
 	}
 	// Without a quorum, more than half of all members must agree on the median. Counting only the prices that
@@ -183,6 +180,17 @@ func (v *Verdict) decide(limit uint64, mayChange bool) {
 	if !v.Signed && v.Agreeing < v.Quorum && !hasMajority {
 		v.dispute(limit)
 	}
+}
+
+// median returns the lower median of the votes that have a price.
+func median(votes []Vote) price.Price {
+	prices := make([]price.Price, 0, consensus.MaxSigners)
+	for _, vote := range votes {
+		if !vote.Price.IsZero() {
+			prices = append(prices, vote.Price)
+		}
+	}
+	return price.LowerMedian(prices)
 }
 
 // dispute withdraws the median, and groups the prices instead.
@@ -232,13 +240,12 @@ func (v *Verdict) Settled() bool {
 
 // Of returns a member's vote.
 func (v *Verdict) Of(member signing.Address) Vote {
-	i, found := slices.BinarySearchFunc(v.Votes, member, func(vote Vote, a signing.Address) int {
-		return vote.Member.Compare(a)
-	})
-	switch {
-	case found:
-		return v.Votes[i]
-	case v.Open && !v.Final:
+	for i := range v.Votes { // with so few votes, this is faster than a binary search
+		if v.Votes[i].Member == member {
+			return v.Votes[i]
+		}
+	}
+	if v.Open && !v.Final {
 		return Vote{Member: member, Stance: Pending}
 	}
 	return Vote{Member: member, Stance: NotAsked}

@@ -131,15 +131,17 @@ func assess(n *members.Network, v *agreement.Verdict) members.Margin {
 		}
 		total++
 		hasSigned := func(s consensus.Signed) bool { return s.Signer == m.Address }
-		switch label, fault := n.Names.Label(m.Address), v.Fault(vote); {
+		fault := v.Fault(vote)
+		switch {
 		case !m.Online():
-			causes = append(causes, label+" is offline")
-		case fault != "":
-			causes = append(causes, label+" "+fault)
-		case missesSignatures && !slices.ContainsFunc(v.Signers, hasSigned):
-			causes = append(causes, label+" sent no signature")
-		default:
+			fault = "is offline"
+		case fault == "" && missesSignatures && !slices.ContainsFunc(v.Signers, hasSigned):
+			fault = "sent no signature"
+		}
+		if fault == "" {
 			count++
+		} else {
+			causes = append(causes, n.Names.Label(m.Address)+" "+fault)
 		}
 	}
 	count, total = min(count, consensus.MaxSigners), min(total, consensus.MaxSigners)
