@@ -54,9 +54,10 @@ func (n *Node) snapshot() health.Snapshot {
 	} else {
 		storeErr = writing.Err
 	}
-	network := n.link.survey()
+	network, ownOutliers := n.link.diagnose()
+	network.Margin = margin.Weakest(&network, margin.Current(&network))
 	own := n.history.Own()
-	own.Far = margin.OwnOutliers(&network)
+	own.Far = ownOutliers
 	n.excused.Store(min(n.excused.Load(), uint64(n.currentRound()))) // the clock may have been set back
 	return health.Snapshot{
 		Now:        n.now(),

@@ -101,7 +101,8 @@ func (h *heartbeater) Run(ctx context.Context) {
 			due.Reset(heartbeatPause(&h.policy, h.members.Interval()))
 		}
 		h.send(ctx)
-		problems.logChanges(h.link.survey().Problems)
+		network, _ := h.link.diagnose()
+		problems.logChanges(network.Problems)
 	}
 }
 

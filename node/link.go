@@ -14,6 +14,7 @@ import (
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
+	"github.com/gossip-price/gossip-price/global/price"
 	"github.com/gossip-price/gossip-price/gossip"
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
 	"github.com/gossip-price/gossip-price/node/internal/margin"
@@ -165,14 +166,21 @@ func (l *link) connected() (list []signing.Address) {
 
 // survey returns this node's view of the network, based on status heartbeats, connections and observations.
 func (l *link) survey() members.Network {
+	network, _ := l.diagnose()
+	margin.Summarize(&network)
+	return network
+}
+
+// diagnose is like survey, but omits the safety margin and the members' participation, which is expensive with
+// many pairs. It also returns the pairs for which this node is repeatedly an outlier.
+func (l *link) diagnose() (network members.Network, ownOutliers []price.Pair) {
 	l.members.SetForeign(l.foreignPeers())
-	network := l.members.Network(l.now(), l.connected())
+	network = l.members.Network(l.now(), l.connected())
 	if l.verdicts != nil {
 		network.Verdicts = l.verdicts(network.Time.Time)
-		margin.Summarize(&network)
-		l.faults.AddProblems(&network)
+		ownOutliers = l.faults.AddProblems(&network)
 	}
-	return network
+	return network, ownOutliers
 }
 
 // foreignPeers returns the peers with a different protocol version or network name that are worth reporting.

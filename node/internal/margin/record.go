@@ -69,8 +69,9 @@ type Tracker struct {
 	offline map[signing.Address]time.Time // when each current member was last seen to be offline
 }
 
-// AddProblems adds the persistent faults in n.Verdicts to n.Problems.
-func (t *Tracker) AddProblems(n *members.Network) {
+// AddProblems adds the other members' persistent faults in n.Verdicts to n.Problems. It returns the pairs for which
+// this node is repeatedly an outlier, a round before the other members report that.
+func (t *Tracker) AddProblems(n *members.Network) (ownOutliers []price.Pair) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	offline := make(map[signing.Address]time.Time, len(n.Members))
@@ -83,24 +84,22 @@ func (t *Tracker) AddProblems(n *members.Network) {
 			offline[m.Address] = n.Time.Time
 			continue
 		}
+		if m.Address == n.Self { // own_prices and price cover this node
+			continue
+		}
 		for _, kind := range []members.Kind{members.Outlier, members.Absent} {
-			faults := findFaults(suspects, m.Address, kind, persistentRounds, offline[m.Address])
-			if len(faults) > 0 && m.Address != n.Self { // own_prices and price cover this node
+			if faults := findFaults(suspects, m.Address, kind, persistentRounds, offline[m.Address]); len(faults) > 0 {
 				n.Problems = append(n.Problems, newProblem(n, m.Address, kind, faults))
 			}
 		}
 	}
 	t.offline = offline
 	slices.SortStableFunc(n.Problems, func(a, b members.Problem) int { return a.Since.Compare(b.Since.Time) })
-}
 
-// OwnOutliers returns the pairs for which this node is repeatedly an outlier. It finds out a round before the other
-// members report it.
-func OwnOutliers(n *members.Network) (pairs []price.Pair) {
-	for _, f := range findFaults(suspectPairs(n), n.Self, members.Outlier, persistentRounds-1, time.Time{}) {
-		pairs = append(pairs, f.last.Pair)
+	for _, f := range findFaults(suspects, n.Self, members.Outlier, persistentRounds-1, time.Time{}) {
+		ownOutliers = append(ownOutliers, f.last.Pair)
 	}
-	return pairs
+	return ownOutliers
 }
 
 // suspectPairs returns, for each pair that repeatedly wasn't unanimous, its verdicts with a median or a tie,
