@@ -21,6 +21,7 @@ type tally struct {
 	round     consensus.Round
 	term      roster.Term              // the roster term known at the time
 	verdicts  []agreement.Verdict      // parallel to GP_PAIRS; replaced, never modified
+	outvoted  []int                    // indexes of the verdicts in which this node was outvoted
 	observers map[signing.Address]bool // at most maxObservers
 	compared  bool                     // an attempt that this node observed in produced a result
 	included  bool                     // that result included this node's observation
@@ -50,8 +51,8 @@ func (h *History) addToTally(a *attempt) {
 	if !t.compared && slices.ContainsFunc(a.state.Quiet, hasQuorum) { // no certificate can have left it out
 		t.compared, t.included = true, true
 	}
-	for i := range t.verdicts {
-		if v := &t.verdicts[i]; v.Attempt == a.Attempt && h.isOutvoted(v) {
+	for _, i := range t.outvoted {
+		if t.verdicts[i].Attempt == a.Attempt {
 			h.disagreements++
 		}
 	}
@@ -156,10 +157,8 @@ func (h *History) Own() Own {
 		if !t.included {
 			own.Missing++
 		}
-		for i := range t.verdicts {
-			if h.isOutvoted(&t.verdicts[i]) {
-				outliers[i]++
-			}
+		for _, i := range t.outvoted {
+			outliers[i]++
 		}
 	}
 	for i, rounds := range outliers {

@@ -134,5 +134,10 @@ func (h *History) rejudge(round consensus.Round) {
 	if h.now != nil {
 		now = h.now()
 	}
-	t.verdicts = h.judgeAllPairs(round, h.attempts, now)
+	t.verdicts, t.outvoted = h.judgeAllPairs(round, h.attempts, now), nil
+	for i := range t.verdicts {
+		if h.isOutvoted(&t.verdicts[i]) {
+			t.outvoted = append(t.outvoted, i)
+		}
+	}
 }
