@@ -16,14 +16,16 @@ type version struct {
 }
 
 // buildScript builds ./node to the path $1. It builds against commit $2, or against the checkout if $2 is empty.
+// Both get the checkout's ./node, and so the same timer slack.
 const buildScript = `set -eu
 cd "$(dirname "$(go env GOMOD)")"
 if [ -n "$2" ]; then
   command -v git >/dev/null || { echo 'git is missing; on Debian: apt-get install git'; exit 1; }
   git -c safe.directory='*' archive --output "$1.tar" --end-of-options "$2"
-  mkdir -p "$1.source/test/cost/node"
+  mkdir -p "$1.source/test/cost"
   tar -x -f "$1.tar" -C "$1.source"
-  cp test/cost/node/main.go "$1.source/test/cost/node"
+  rm -rf "$1.source/test/cost/node"
+  cp -R test/cost/node "$1.source/test/cost"
   cd "$1.source"
 fi
 go build -buildvcs=false -o "$1" ./test/cost/node`

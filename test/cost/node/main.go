@@ -5,7 +5,7 @@
 // certificate: the round's start and the certificate's completion in Unix milliseconds, then one digit per
 // pair of the network, which is 1 if the certificate includes the pair.
 //
-// This file is also built against older commits, so it may use only the API of release 64e38eb.
+// This package is also built against older commits, so it may use only the API of release 64e38eb.
 package main
 
 import (
