@@ -57,6 +57,32 @@ func TestOverloadVerdict(t *testing.T) {
 	}
 }
 
+func TestRowsShowRatioToCommit(t *testing.T) {
+	t.Parallel()
+	var got strings.Builder
+	printRows(&got, []row{
+		{"both", "%.0f", []float64{4, 3}, atMost(3)},
+		{"zero", "%.0f", []float64{0, 3}, goal{}},
+		{"checkout only", "%.0f", []float64{3}, goal{}},
+	})
+	const want = "| both | 4 | 3 | 0.75 | at most 3 | yes |\n| zero | 0 | 3 |  |  |  |\n| checkout only | 3 |  |  |\n"
+	if got.String() != want {
+		t.Errorf("got:\n%swant:\n%s", &got, want)
+	}
+}
+
+func TestOnlyCheckoutMustMeetTargets(t *testing.T) {
+	t.Parallel()
+	rows := []row{{"faster", "", []float64{4, 3}, atMost(3)}, {"no target", "", []float64{4, 9}, goal{}}}
+	if err := checkTargets(rows); err != nil {
+		t.Errorf("all targets met: got %v, want no error", err)
+	}
+	err := checkTargets(append(rows, row{"slower", "", []float64{3, 4}, atMost(3)}))
+	if want := "missed 1 target: slower"; err == nil || err.Error() != want {
+		t.Errorf("got error %v, want %q", err, want)
+	}
+}
+
 func TestSearch(t *testing.T) {
 	t.Parallel()
 	cases := []struct{ estimate, limit int }{{0, 1}, {3, 1}, {9, 8}, {9, 9}, {7, 10}, {35, 30}, {35, 38}}

@@ -2,7 +2,7 @@
 
 // Command cost measures the CPU, traffic and latency of a signed price, and prints a table that compares them
 // with their targets. Each network is four members and a bootstrap node, which run as ./node processes on
-// loopback. Missing a target does not affect the exit code.
+// loopback. The exit code is 1 if a target is missed.
 //
 // Run it with scripts/bench.sh cost. -h lists the flags.
 package main
@@ -68,14 +68,16 @@ func run(ctx context.Context, arguments []string, out, progress io.Writer) error
 		return err
 	}
 	printHeader(out, b.versions)
+	var all []row
 	for _, name := range b.cases {
 		rows, err := b.measurers()[name](ctx)
 		if err != nil {
 			return fmt.Errorf("measure %s: %w", name, err)
 		}
 		printRows(out, rows)
+		all = append(all, rows...)
 	}
-	return nil
+	return checkTargets(all)
 }
 
 // measurers returns the function for each case, keyed by the name that -only accepts.

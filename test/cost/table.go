@@ -39,6 +39,9 @@ func printHeader(out io.Writer, versions []version) {
 	for _, v := range versions {
 		cells = append(cells, v.name)
 	}
+	if len(versions) > 1 {
+		cells = append(cells, "Ratio")
+	}
 	cells = append(cells, "Target", "Met")
 	printCells(out, cells)
 	fmt.Fprintln(out, strings.Repeat("|---", len(cells))+"|")
@@ -50,8 +53,34 @@ func printRows(out io.Writer, rows []row) {
 		for _, value := range r.values {
 			cells = append(cells, fmt.Sprintf(r.format, value))
 		}
+		if len(r.values) > 1 {
+			cells = append(cells, r.ratio())
+		}
 		printCells(out, append(cells, r.target.text, r.verdict()))
 	}
+}
+
+// ratio returns the checkout's value divided by the commit's, or "" if that is zero.
+func (r row) ratio() string {
+	commit, checkout := r.values[0], r.values[1]
+	if commit == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%.2f", checkout/commit)
+}
+
+// checkTargets returns an error that names the rows whose target is missed.
+func checkTargets(rows []row) error {
+	var missed []string
+	for _, r := range rows {
+		if r.verdict() == "no" {
+			missed = append(missed, r.title)
+		}
+	}
+	if len(missed) > 0 {
+		return fmt.Errorf("missed %s: %s", pluralize(len(missed), "target"), strings.Join(missed, "; "))
+	}
+	return nil
 }
 
 func (r row) verdict() string {
