@@ -10,9 +10,10 @@ import (
 )
 
 const (
-	lanes     = 4   // hashes computed in parallel
-	blockSize = 136 // input bytes absorbed per permutation
-	wordSize  = 8
+	lanes      = 4   // hashes computed in parallel
+	blockSize  = 136 // input bytes absorbed per permutation
+	wordSize   = 8
+	stateWords = 25
 )
 
 // SumEach sets sums[i] to the keccak256 of input(buffer, i), which must append the data for item i to the
@@ -47,13 +48,13 @@ func sameBlockCount(inputs *[lanes][]byte) bool {
 // is at state[lanes*w + lane].
 func sumFour[Sum ~[32]byte](sums []Sum, inputs *[lanes][]byte) {
 	var permutation keccakf1600.StateX4
-	state := permutation.Initialize(false)
+	state := (*[lanes * stateWords]uint64)(permutation.Initialize(false)) // arrays need no bounds checks
 	for lane := range inputs {
 		inputs[lane] = pad(inputs[lane])
 	}
 	for start := 0; start < len(inputs[0]); start += blockSize {
 		for lane := range inputs {
-			block := inputs[lane][start:]
+			block := (*[blockSize]byte)(inputs[lane][start:])
 			for w := range blockSize / wordSize {
 				state[lanes*w+lane] ^= binary.LittleEndian.Uint64(block[wordSize*w:])
 			}
