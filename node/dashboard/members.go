@@ -34,7 +34,7 @@ func (t *memberTable) Scrolls() bool { return len(t.Rows) > visibleMembers }
 // memberTable builds the table from the pair's current verdict. rounds provides this node's sources.
 func (t roundTables) memberTable(rounds []history.Round) *memberTable {
 	network := margin.ForPair(t.network, t.pair)
-	v := &agreement.Verdict{}
+	v := agreement.Empty()
 	table := &memberTable{Margin: network.Margin}
 	if current := margin.Current(network); len(current) > 0 {
 		v = current[0]

@@ -103,7 +103,7 @@ func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.
 	if err != nil {
 		faultlog.Record(ctx, "status page: load round", err)
 	}
-	v := &agreement.Verdict{}
+	v := agreement.Empty()
 	if len(rounds) > 0 { // its observations may be those behind another valid price for the same round
 		if result := priceOf(&rounds[0], p.Row.Pair); result.Verdict != nil && result.ID != nil && *result.ID == p.Row.ID {
 			v = result.Verdict
@@ -117,7 +117,7 @@ func (p *proofPage) addNodes(ctx context.Context, n api.Node, policy *consensus.
 	}
 	term := policy.In(p.Row.Round())
 	addresses := slices.Concat(term.Members, signers)
-	for _, vote := range v.Votes {
+	for _, vote := range v.Votes() {
 		addresses = append(addresses, vote.Member)
 	}
 	slices.SortFunc(addresses, signing.Address.Compare)

@@ -154,7 +154,7 @@ func priceOf(r *history.Round, pair price.Pair) history.Price {
 }
 
 func (t roundTables) attempt(a *history.Attempt) attempt {
-	v := cmp.Or(agreement.Find(a.Verdicts, t.pair), &agreement.Verdict{})
+	v := cmp.Or(agreement.Find(a.Verdicts, t.pair), agreement.Empty())
 	// Show the proposal with the most signatures. If the attempt has a certificate, that is the one.
 	var best history.Proposal
 	for _, p := range a.Proposals {
@@ -162,8 +162,8 @@ func (t roundTables) attempt(a *history.Attempt) attempt {
 			best = p
 		}
 	}
-	rows := make([]observer, len(v.Votes))
-	for i, vote := range v.Votes {
+	rows := make([]observer, v.Voters())
+	for i, vote := range v.Votes() {
 		rows[i] = t.observer(v, vote.Member, 4)
 		rows[i].Proposed = vote.Member == best.Proposer
 		if k := slices.IndexFunc(best.Signatures, func(s history.Signature) bool { return s.Signer == vote.Member }); k >= 0 {

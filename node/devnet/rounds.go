@@ -125,7 +125,7 @@ func (o *outcome) line(recorded, isStarting bool) string {
 }
 
 func (o *outcome) faultyNodes(v *agreement.Verdict) (faults []string) {
-	for _, vote := range v.Votes {
+	for _, vote := range v.Votes() {
 		if name := o.Names.Label(vote.Member); vote.Price.IsZero() && v.Priced > 0 {
 			faults = append(faults, name+" sent no price")
 		} else if vote.Stance == agreement.Outlier {

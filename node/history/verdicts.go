@@ -47,7 +47,7 @@ func (h *History) Verdicts(live []consensus.AttemptState, now time.Time) (window
 
 // mayChange reports whether a certificate or a late observation could still alter a verdict.
 func mayChange(v agreement.Verdict) bool {
-	return !v.Signed || !v.Final || v.Open || v.Priced < len(v.Votes)
+	return !v.Signed || !v.Final || v.Open || v.Priced < v.Voters()
 }
 
 // judgeAllPairs returns a round's verdicts for GP_PAIRS, even if none of the attempts belongs to it.

@@ -39,24 +39,44 @@ type Vote struct {
 // IsMissing reports whether the member should have sent a price, but didn't.
 func (v Vote) IsMissing() bool { return v.Stance == Absent || v.Stance == NoPrice }
 
-// Verdict is the outcome of one attempt for one pair. It is immutable.
+// Verdict is the outcome of one attempt for one pair. It is immutable. A node keeps 17 rounds of verdicts for up
+// to 1,000 pairs, so whatever the pairs have in common is in the poll.
 type Verdict struct {
-	consensus.Attempt
-	Pair  price.Pair
-	Votes []Vote // sorted by member
+	*poll
+	index int // the pair's position in the poll
+
+	Pair price.Pair
 	// Median is the signed price, or else the median if a quorum or a majority agrees on it. Otherwise it is zero.
 	Median   price.Price
-	Agreeing int // prices that agree with Median, or else the size of the largest group
-	Priced   int // votes that have a price
-	Quorum   int
-	Groups   [][]Vote           // if there is no median: the votes with similar prices, lowest first
+	Agreeing int                // prices that agree with Median, or else the size of the largest group
+	Priced   int                // votes that have a price
 	Signers  []consensus.Signed // of the pair's best supported report, unless Signed
 	Quiet    *consensus.Quiet   // set if the price was not due (GP_DEVIATIONTHRESHOLD)
 	Signed   bool               // the attempt has a certificate for the pair
 	Halted   bool               // this node's sources report a halt, and no quorum has settled the pair
 	Final    bool               // no further message can change the verdict
-	Open     bool               // anyone may observe, so Votes lists only those who did
+	isSplit  bool               // there is no median, and the prices form several groups
 }
+
+// poll holds an attempt's votes on a list of pairs.
+type poll struct {
+	consensus.Attempt
+	Quorum int
+	Open   bool // anyone may observe, so only those who did have a vote
+
+	limit  uint64  // GP_MAXDEVIATION in ppm
+	voters []voter // sorted by member
+}
+
+// voter holds one member's votes. Its slices are parallel to the poll's pairs.
+type voter struct {
+	member  signing.Address
+	prices  []price.Price // may be shared with the observation
+	stances []Stance
+}
+
+// Empty returns a verdict without votes, to stand in for one that isn't known.
+func Empty() *Verdict { return &Verdict{poll: &poll{}} }
 
 // Evidence is what a node knows about an attempt.
 type Evidence struct {
@@ -69,54 +89,57 @@ type Evidence struct {
 
 // Judge returns the verdict for each of the pairs, which must be sorted.
 func Judge(policy *consensus.Policy, e *Evidence, pairs []price.Pair) []Verdict {
+	p := &poll{Attempt: e.Attempt, Quorum: policy.In(e.Round).Quorum, Open: policy.Open(), limit: policy.MaxDeviation}
 	members := slices.Clone(policy.Observers(e.Attempt))
 	for _, o := range e.Observations {
 		members = append(members, o.Observer)
 	}
 	slices.SortFunc(members, signing.Address.Compare)
-	members = slices.Compact(members)
-
-	observations := make([]*consensus.Observation, len(members))
-	for _, o := range e.Observations {
-		i, _ := slices.BinarySearchFunc(members, o.Observer, signing.Address.Compare)
-		observations[i] = o
+	for _, member := range slices.Compact(members) {
+		p.voters = append(p.voters, e.voter(member, pairs))
 	}
-	hasAll := !policy.Open() && len(e.Observations) == len(members)
-	quorum := policy.In(e.Round).Quorum
+	hasAll := !p.Open && len(e.Observations) == len(p.voters)
 
 	verdicts := make([]Verdict, len(pairs))
-	votes := make([]Vote, len(pairs)*len(members))
-	next := make([]int, len(members)) // for each observation, an index into its pairs
 	nextSigned := make([]int, len(e.Certificates))
 	nextHalted := 0
 	for k, pair := range pairs {
 		v := &verdicts[k]
-		*v = Verdict{Attempt: e.Attempt, Pair: pair, Quorum: quorum, Open: policy.Open(), Votes: votes[k*len(members):][:len(members)]}
-		for i, o := range observations {
-			v.Votes[i] = e.vote(members[i], o, &next[i], pair)
-		}
+		v.poll, v.index, v.Pair = p, k, pair
 		e.addOutcome(v, nextSigned)
-		v.decide(policy.MaxDeviation, e.Running && !hasAll)
+		v.decide(e.Running && !hasAll)
 		if seek(e.Halted, &nextHalted, pair) && !v.Settled() {
 			v.halt()
 		}
-		v.Final = e.Complete || hasAll && (v.Signed || v.Agreeing < quorum)
+		v.Final = e.Complete || hasAll && (v.Signed || v.Agreeing < p.Quorum)
 	}
 	return verdicts
 }
 
-// vote reads a member's price from its observation o, which may be nil. next is its position for seek.
-func (e *Evidence) vote(member signing.Address, o *consensus.Observation, next *int, pair price.Pair) Vote {
-	switch {
-	case o == nil && e.Complete:
-		return Vote{Member: member, Stance: Absent}
-	case o == nil:
-		return Vote{Member: member, Stance: Pending}
+// voter returns a member's votes. Each starts with the stance for a missing price, until decide finds a price.
+func (e *Evidence) voter(member signing.Address, pairs []price.Pair) voter {
+	o, stance := &consensus.Observation{}, Pending
+	if i := slices.IndexFunc(e.Observations, func(o *consensus.Observation) bool { return o.Observer == member }); i >= 0 {
+		o, stance = e.Observations[i], NoPrice
+	} else if e.Complete {
+		stance = Absent
 	}
-	if seek(o.Pairs, next, pair) {
-		return Vote{Member: member, Stance: Disputed, Price: o.Prices[*next-1]} // until decide finds a median
+	return voter{member: member, prices: pricesOf(o, pairs), stances: slices.Repeat([]Stance{stance}, len(pairs))}
+}
+
+// pricesOf returns an observation's price for each of the sorted pairs, or zero where it has none.
+func pricesOf(o *consensus.Observation, pairs []price.Pair) []price.Price {
+	if slices.Equal(o.Pairs, pairs) {
+		return o.Prices
 	}
-	return Vote{Member: member, Stance: NoPrice}
+	prices := make([]price.Price, len(pairs))
+	next := 0
+	for k, pair := range pairs {
+		if seek(o.Pairs, &next, pair) {
+			prices[k] = o.Prices[next-1]
+		}
+	}
+	return prices
 }
 
 // seek reports whether a sorted list has the pair, and advances next past it. Looking up pairs in order this way
@@ -156,69 +179,82 @@ func (e *Evidence) addOutcome(v *Verdict, next []int) {
 	}
 }
 
-// decide compares the prices. limit is GP_MAXDEVIATION in ppm, and mayChange is set if more prices are expected.
-func (v *Verdict) decide(limit uint64, mayChange bool) {
+// decide compares the prices. mayChange is set if more prices are expected.
+func (v *Verdict) decide(mayChange bool) {
 	if !v.Signed {
-		v.Median = median(v.Votes)
+		v.Median = v.observedMedian()
 	}
-	for i := range v.Votes {
-		vote := &v.Votes[i]
-		if vote.Price.IsZero() {
+	for i := range v.voters {
+		observed, stance := v.voters[i].prices[v.index], &v.voters[i].stances[v.index]
+		if observed.IsZero() {
 			continue
 		}
 		v.Priced++
-		vote.Stance = Outlier
-		if v.Median.Within(vote.Price, limit) {
-			vote.Stance = Agrees
+		*stance = Outlier
+		if v.Median.Within(observed, v.limit) {
+			*stance = Agrees
 			v.Agreeing++
 		}
 	}
 	// Without a quorum, more than half of all members must agree on the median. Counting only the prices that
 	// arrived would let a few faulty members make an honest one an outlier. Exactly half is enough if some member
 	// has no price and none is still expected, as with two that agree, one outlier and one offline.
-	hasMajority := 2*v.Agreeing > len(v.Votes) || 2*v.Agreeing == len(v.Votes) && v.Priced < len(v.Votes) && !mayChange
+	hasMajority := 2*v.Agreeing > v.Voters() || 2*v.Agreeing == v.Voters() && v.Priced < v.Voters() && !mayChange
 	if !v.Signed && v.Agreeing < v.Quorum && !hasMajority {
-		v.dispute(limit)
+		v.dispute()
 	}
 }
 
-// median returns the lower median of the votes that have a price.
-func median(votes []Vote) price.Price {
+// observedMedian returns the lower median of the votes that have a price.
+func (v *Verdict) observedMedian() price.Price {
 	prices := make([]price.Price, 0, consensus.MaxSigners)
-	for _, vote := range votes {
-		if !vote.Price.IsZero() {
-			prices = append(prices, vote.Price)
+	for i := range v.voters {
+		if observed := v.voters[i].prices[v.index]; !observed.IsZero() {
+			prices = append(prices, observed)
 		}
 	}
 	return price.LowerMedian(prices)
 }
 
 // dispute withdraws the median, and groups the prices instead.
-func (v *Verdict) dispute(limit uint64) {
-	var priced []Vote
-	for i := range v.Votes {
-		if vote := &v.Votes[i]; !vote.Price.IsZero() {
-			vote.Stance = Disputed
-			priced = append(priced, *vote)
+func (v *Verdict) dispute() {
+	v.Median = price.Price{}
+	for i := range v.voters {
+		if !v.voters[i].prices[v.index].IsZero() {
+			v.voters[i].stances[v.index] = Disputed
 		}
 	}
-	slices.SortStableFunc(priced, func(a, b Vote) int { return a.Price.Compare(b.Price) })
-	v.Median = price.Price{}
-	for start, end := 0, 0; start < len(priced); start = end {
-		for end < len(priced) && priced[start].Price.Within(priced[end].Price, limit) {
+	groups := v.groups()
+	v.isSplit = len(groups) > 1
+	for _, group := range groups {
+		v.Agreeing = max(v.Agreeing, min(len(group), v.Quorum-1)) // only the median can get a quorum (rule 4.5)
+	}
+}
+
+// groups returns the disputed votes in groups of similar prices, lowest first.
+func (v *Verdict) groups() (groups [][]Vote) {
+	var disputed []Vote
+	for i := range v.voters {
+		if vote := v.vote(i); vote.Stance == Disputed {
+			disputed = append(disputed, vote)
+		}
+	}
+	slices.SortStableFunc(disputed, func(a, b Vote) int { return a.Price.Compare(b.Price) })
+	for start, end := 0, 0; start < len(disputed); start = end {
+		for end < len(disputed) && disputed[start].Price.Within(disputed[end].Price, v.limit) {
 			end++
 		}
-		v.Groups = append(v.Groups, priced[start:end])
-		v.Agreeing = max(v.Agreeing, min(end-start, v.Quorum-1)) // only the median can get a quorum (rule 4.5)
+		groups = append(groups, disputed[start:end])
 	}
+	return groups
 }
 
 // halt marks the pair as halted. Nobody is expected to have a price then.
 func (v *Verdict) halt() {
 	v.Halted = true
-	for i := range v.Votes {
-		if v.Votes[i].Price.IsZero() {
-			v.Votes[i].Stance = NotAsked
+	for i := range v.voters {
+		if v.voters[i].prices[v.index].IsZero() {
+			v.voters[i].stances[v.index] = NotAsked
 		}
 	}
 }
@@ -238,11 +274,35 @@ func (v *Verdict) Settled() bool {
 	return v.Signed || v.Halted || v.Quiet != nil && v.Agreeing >= v.Quorum
 }
 
+// Voters returns the number of votes.
+func (v *Verdict) Voters() int { return len(v.voters) }
+
+// Votes returns the votes, sorted by member.
+func (v *Verdict) Votes() []Vote {
+	votes := make([]Vote, len(v.voters))
+	for i := range votes {
+		votes[i] = v.vote(i)
+	}
+	return votes
+}
+
+func (v *Verdict) vote(i int) Vote {
+	of := &v.voters[i]
+	return Vote{Price: of.prices[v.index], Member: of.member, Stance: of.stances[v.index]}
+}
+
+// HasSameStances reports whether each member has the same stance as in another verdict of the attempt.
+func (v *Verdict) HasSameStances(other *Verdict) bool {
+	return slices.EqualFunc(v.voters, other.voters, func(a, b voter) bool {
+		return a.stances[v.index] == b.stances[other.index]
+	})
+}
+
 // Of returns a member's vote.
 func (v *Verdict) Of(member signing.Address) Vote {
-	for i := range v.Votes { // with so few votes, this is faster than a binary search
-		if v.Votes[i].Member == member {
-			return v.Votes[i]
+	for i := range v.voters { // with so few voters, this is faster than a binary search
+		if v.voters[i].member == member {
+			return v.vote(i)
 		}
 	}
 	if v.Open && !v.Final {
@@ -279,12 +339,12 @@ func (v *Verdict) Fault(vote Vote) string {
 }
 
 // IsTie reports whether the prices are split without a majority, and no further observation can change that.
-func (v *Verdict) IsTie() bool { return v.Final && len(v.Groups) > 1 }
+func (v *Verdict) IsTie() bool { return v.Final && v.isSplit }
 
 // DescribeTie names the groups, as in "no majority: 2850 from a and b versus 3000 from c and d".
 func (v *Verdict) DescribeTie(names roster.Names) string {
 	var groups []string
-	for _, group := range v.Groups {
+	for _, group := range v.groups() {
 		var labels []string
 		for _, vote := range group {
 			labels = append(labels, names.Label(vote.Member))

@@ -58,7 +58,7 @@ func TestJudgeNamesOutliersOnlyAgainstAMajority(t *testing.T) {
 	} {
 		v := judge(t, 3, test.complete, strings.Fields(test.prices)...)
 		var got strings.Builder
-		for _, vote := range v.Votes {
+		for _, vote := range v.Votes() {
 			got.WriteString(letters[vote.Stance])
 		}
 		fmt.Fprintf(&got, " %d agree on %s", v.Agreeing, v.Median)
@@ -99,7 +99,7 @@ func TestHonestMemberIsNoOutlierWithoutAFaultyMajority(t *testing.T) {
 				prices[i] = fmt.Sprint("100.", random.IntN(5))
 			}
 		}
-		for i, vote := range judge(t, 2*len(prices)/3+1, complete, prices...).Votes {
+		for i, vote := range judge(t, 2*len(prices)/3+1, complete, prices...).Votes() {
 			if i >= faulty && vote.Stance == agreement.Outlier {
 				t.Fatalf("%v, complete %t: honest member %d is an outlier, with %d faulty members", prices, complete, i, faulty)
 			}
@@ -129,5 +129,38 @@ func TestJudgeUsesEachPairsSignedPrice(t *testing.T) {
 	}
 	if want := "21 11 0 22"; strings.Join(got, " ") != want {
 		t.Errorf("got the medians %v, want %s", got, want)
+	}
+}
+
+// Observations have all, some or none of the pairs. Each pair's verdict must not depend on the other pairs.
+func TestJudgeTreatsPairsIndependently(t *testing.T) {
+	t.Parallel()
+	describe := func(v *agreement.Verdict) string {
+		return fmt.Sprint(v.Votes(), v.Median, v.Agreeing, v.Priced, v.Halted, v.Final, v.IsTie(), v.DescribeTie(nil))
+	}
+	random := rand.New(rand.NewPCG(60, 1))
+	pairs := []price.Pair{"A-USD", "B-USD", "C-USD"}
+	for range 2_000 {
+		policy := consensus.Policy{Interval: time.Minute, Quorum: 3, MaxDeviation: 10_000}
+		e := agreement.Evidence{Complete: random.IntN(2) == 0, Halted: pairs[:random.IntN(2)]}
+		for i := range 4 {
+			o := &consensus.Observation{Observer: signing.Address{byte(i + 1)}}
+			policy.Roster = append(policy.Roster, o.Observer)
+			for _, pair := range pairs {
+				if p, err := price.Parse([]string{"0", "100", "100.5", "105"}[random.IntN(4)]); err == nil {
+					o.Pairs, o.Prices = append(o.Pairs, pair), append(o.Prices, p)
+				}
+			}
+			if random.IntN(5) > 0 {
+				e.Observations = append(e.Observations, o)
+			}
+		}
+		together := agreement.Judge(&policy, &e, pairs)
+		for k, pair := range pairs {
+			alone := agreement.Judge(&policy, &e, []price.Pair{pair})
+			if got, want := describe(&together[k]), describe(&alone[0]); got != want {
+				t.Fatalf("%s: got %s, want %s as when judged alone", pair, got, want)
+			}
+		}
 	}
 }

@@ -100,9 +100,8 @@ func Weakest(n *members.Network, verdicts []*agreement.Verdict) (weakest *member
 
 // isAlike reports whether two pairs fared the same. Most do, so skipping them saves most of the work.
 func isAlike(a, b *agreement.Verdict) bool {
-	isUnanimous := a.Agreeing == len(a.Votes) && b.Agreeing == a.Agreeing
-	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous ||
-		slices.EqualFunc(a.Votes, b.Votes, func(x, y agreement.Vote) bool { return x.Stance == y.Stance }))
+	isUnanimous := a.Agreeing == a.Voters() && b.Agreeing == a.Agreeing
+	return a.Attempt == b.Attempt && a.Settled() && b.Settled() && (isUnanimous || a.HasSameStances(b))
 }
 
 // assess returns one pair's safety margin. A member counts if it is online and v has nothing against it.

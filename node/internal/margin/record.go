@@ -114,7 +114,7 @@ func suspectPairs(n *members.Network) (suspects [][]*agreement.Verdict) {
 				break
 			} else if !v.Median.IsZero() || v.IsTie() {
 				verdicts = append(verdicts, v)
-				divided += min(1, len(v.Votes)-v.Agreeing)
+				divided += min(1, v.Voters()-v.Agreeing)
 			}
 		}
 		if divided > 1 {
