@@ -17,13 +17,16 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
+// The limits are multiples of what a bare libp2p host uses in the same run.
 const (
-	mostMemory = 12.0 // MiB of a node that no file stands for
-	mostCPU    = 3.0  // of a node, by that of the bare libraries
+	// A member's memory has three parts, and each may be as large as bare libp2p: the host itself, what the linked
+	// packages allocate at startup (which a bootstrap node also pays for), and the journal, database and engine.
+	maxMemoryRatio = 3.0
+	maxCPURatio    = 3.0
 )
 
-// TestIdle measures real processes with rounds of 10 minutes, and beside them as many of the bare libraries. It takes
-// -duration behind "-args --".
+// TestIdle compares node processes that run 10-minute rounds with the same number of bare libp2p hosts. Pass
+// -duration after "-args --".
 func TestIdle(t *testing.T) { //nolint:paralleltest // it measures
 	flags := flag.NewFlagSet("idle", flag.ContinueOnError)
 	duration := flags.Duration("duration", 3*time.Minute, "length of the measurement, and of the warm-up before it")
@@ -46,19 +49,22 @@ func TestIdle(t *testing.T) { //nolint:paralleltest // it measures
 	for i, pid := range pids {
 		cpu[i], memory[i] = cpu[i]+used(t, pid).Seconds(), anonymous(t, pid)
 	}
-	fmt.Fprint(t.Output(), "\n| Process, with 4 peers | Memory | CPU (share of one core) | CPU relative to bare libp2p |\n|---|---|---|---|\n")
+	fmt.Fprint(t.Output(), "\n| Process, with 4 peers | Memory | Memory relative to bare libp2p "+
+		"| CPU (share of one core) | CPU relative to bare libp2p |\n|---|---|---|---|---|\n")
 	groups := []int{0, nodes + 1, nodes + 2, len(pids)}
 	for i, name := range []string{"bare libp2p", "bootstrap node", "gossip node"} {
 		size, seconds := median(memory[groups[i]:groups[i+1]]), median(cpu[groups[i]:groups[i+1]])
-		ratio := seconds / median(cpu[:nodes+1])
-		fmt.Fprintf(t.Output(), "| %s | %.1f MiB | %.2f%% | %.1f |\n", name, size, 100*seconds/duration.Seconds(), ratio)
-		if size > mostMemory || ratio > mostCPU {
-			t.Errorf("%s: want at most %.0f MiB, and %.0f times the CPU of bare libp2p", name, mostMemory, mostCPU)
+		memoryRatio, cpuRatio := size/median(memory[:nodes+1]), seconds/median(cpu[:nodes+1])
+		fmt.Fprintf(t.Output(), "| %s | %.1f MiB | %.1f | %.2f%% | %.1f |\n",
+			name, size, memoryRatio, 100*seconds/duration.Seconds(), cpuRatio)
+		if memoryRatio > maxMemoryRatio || cpuRatio > maxCPURatio {
+			t.Errorf("%s: got %.2f times the memory and %.2f times the CPU of bare libp2p, want at most %g and %g",
+				name, memoryRatio, cpuRatio, maxMemoryRatio, maxCPURatio)
 		}
 	}
 }
 
-// startBare starts as many processes of the bare libraries as there are nodes, each connected to all others.
+// startBare starts one bare libp2p host per node, and connects each to all others.
 func startBare(t *testing.T, build []string) (pids []int) {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "idle")
@@ -70,7 +76,7 @@ func startBare(t *testing.T, build []string) (pids []int) {
 		stdout, err := command.StdoutPipe()
 		check(t, err)
 		check(t, command.Start())
-		t.Cleanup(func() { _ = command.Wait() }) // the end of the test's context has killed it
+		t.Cleanup(func() { _ = command.Wait() }) // canceling the test's context has already killed it
 		address, err := bufio.NewReader(stdout).ReadString('\n')
 		check(t, err)
 		peers, pids = append(peers, strings.TrimSpace(address)), append(pids, command.Process.Pid)
@@ -78,10 +84,10 @@ func startBare(t *testing.T, build []string) (pids []int) {
 	return pids
 }
 
-// used returns the CPU time that a process has taken since it began.
+// used returns the CPU time that a process has used since it started.
 func used(t *testing.T, pid int) (sum time.Duration) {
 	t.Helper()
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid)) // Go ends none
+	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid)) // Go keeps its threads, so none is missed
 	check(t, err)
 	for _, thread := range threads {
 		sum += time.Duration(number(t, thread, ""))
@@ -89,13 +95,13 @@ func used(t *testing.T, pid int) (sum time.Duration) {
 	return sum
 }
 
-// anonymous returns the memory of a process that no file stands for, in MiB.
+// anonymous returns a process's resident memory that isn't backed by a file, in MiB.
 func anonymous(t *testing.T, pid int) float64 {
 	t.Helper()
 	return number(t, fmt.Sprintf("/proc/%d/status", pid), "RssAnon:") / 1024
 }
 
-// number returns the first number behind a name in a file.
+// number returns the first number after a name in a file.
 func number(t *testing.T, file, name string) (n float64) {
 	t.Helper()
 	text, err := os.ReadFile(file)
