@@ -14,10 +14,13 @@ var errNoPrice = errors.New("no price was signed")
 // priceGoals holds the targets for one number of pairs.
 type priceGoals struct{ floors, kilobytes, toQuorum goal }
 
+// goalsFor returns the targets, if there are any. With 1,000 pairs, the CPU time has five parts of similar size, and
+// each may cost as much as the floor: cryptography; libp2p; parsing and medians; the journal, history and health
+// checks; and the Go runtime. With one pair, the fixed cost of each message dominates.
 func goalsFor(pairs int) priceGoals {
 	return map[int]priceGoals{
 		1:    {floors: atMost(10), kilobytes: atMost(10), toQuorum: atMost(5)},
-		1000: {floors: atMost(3), kilobytes: atMost(0.5), toQuorum: atMost(15)},
+		1000: {floors: atMost(5), kilobytes: atMost(0.5), toQuorum: atMost(15)},
 	}[pairs]
 }
 
