@@ -3,6 +3,7 @@ package rows
 import (
 	"io"
 	"runtime"
+	"slices"
 	"sync"
 )
 
@@ -11,46 +12,61 @@ const (
 	maxBatch = 1 << 20
 	// minRowSize is the size that is counted for a short row, which takes up about that much memory once parsed.
 	minRowSize = 1 << 10
+	// maxWaiting is the number of jobs that are started together.
+	maxWaiting = 128
 )
 
-// batch collects jobs, runs them on all cores, and hands over their results in order. No goroutine outlives a call.
+// batch runs jobs on all cores while more are being added, and hands over their results in order. The caller must
+// flush it at the end.
 type batch[T any] struct {
 	handle func([]T) error
 
-	jobs []func() T
-	size int
-	err  error // from handle; once set, no more jobs run
+	waiting []func() T
+	results [][]T // of the jobs that have been started
+	running sync.WaitGroup
+	size    int
+	err     error // from handle; once set, no more jobs run
 }
 
 // add queues a job that parses size bytes of input.
 func (b *batch[T]) add(size int, job func() T) error {
-	b.jobs = append(b.jobs, job)
-	b.size += max(size, minRowSize)
-	if b.size < maxBatch {
+	if b.err != nil {
 		return b.err
 	}
-	return b.flush()
+	b.waiting = append(b.waiting, job)
+	b.size += max(size, minRowSize)
+	if b.size >= maxBatch {
+		return b.flush()
+	}
+	if len(b.waiting) == maxWaiting {
+		b.start()
+	}
+	return nil
 }
 
-func (b *batch[T]) flush() error {
-	jobs := b.jobs
-	b.jobs, b.size = nil, 0
-	if b.err != nil || len(jobs) == 0 {
-		return b.err
-	}
-	results := make([]T, len(jobs))
-	// Each core gets consecutive rows, because they share their signatures.
-	var running sync.WaitGroup
-	cores := runtime.GOMAXPROCS(0)
-	for core := range cores {
-		running.Go(func() {
-			for i := core * len(jobs) / cores; i < (core+1)*len(jobs)/cores; i++ {
-				results[i] = jobs[i]()
+// start divides the waiting jobs among the cores. Each gets consecutive rows, because they share their signatures.
+func (b *batch[T]) start() {
+	for jobs := range slices.Chunk(b.waiting, len(b.waiting)/runtime.GOMAXPROCS(0)+1) {
+		results := make([]T, len(jobs))
+		b.results = append(b.results, results)
+		b.running.Go(func() {
+			for i, job := range jobs {
+				results[i] = job()
 			}
 		})
 	}
-	running.Wait()
-	b.err = b.handle(results)
+	b.waiting = nil
+}
+
+// flush waits for all jobs and hands over their results.
+func (b *batch[T]) flush() error {
+	b.start()
+	b.running.Wait()
+	results := slices.Concat(b.results...)
+	b.results, b.size = nil, 0
+	if len(results) > 0 {
+		b.err = b.handle(results)
+	}
 	return b.err
 }
 

@@ -186,8 +186,8 @@ func (p *parser) addObjects(objects []parsedObject) error {
 	return p.entries.flush() // the entries keep their objects in memory
 }
 
-// object is a JSON object that all parsers interpret the same way.
-type object map[string]json.RawMessage
+// object is a JSON object that all parsers interpret the same way. Its values are JSON text.
+type object map[string]string
 
 // parseObject parses JSON, and applies the stricter rules of consensus.CheckJSON.
 func parseObject(text []byte) (object, error) {
@@ -209,7 +209,7 @@ func parseObject(text []byte) (object, error) {
 	return o, nil
 }
 
-func isObject(text []byte) bool { return bytes.HasPrefix(text, []byte("{")) }
+func isObject(text string) bool { return strings.HasPrefix(text, "{") }
 
 // asObject returns nil if text is not a valid JSON object. Such a row is later rejected for missing sign_data.
 func asObject(text []byte) object {
@@ -217,7 +217,7 @@ func asObject(text []byte) object {
 	if start, _ := d.ReadToken(); start.Kind() != '{' {
 		return nil
 	}
-	o := make(object, usualColumns)
+	o, shared := make(object, usualColumns), string(text)
 	for d.PeekKind() == '"' {
 		token, err := d.ReadToken()
 		if err != nil {
@@ -229,7 +229,7 @@ func asObject(text []byte) object {
 			return nil
 		}
 		end := int(d.InputOffset())
-		o[name] = text[end-len(value) : end]
+		o[name] = shared[end-len(value) : end]
 	}
 	_, closeErr := d.ReadToken()
 	if _, err := d.ReadToken(); closeErr != nil || !errors.Is(err, io.EOF) {
@@ -287,7 +287,7 @@ func normalizeToken(token []byte) []byte {
 
 // text returns a field as text: strings are unquoted, null is empty, and other values are returned verbatim.
 func (o object) text(name string) string {
-	value := string(o[name])
+	value := o[name]
 	switch {
 	case value == "null":
 		return ""
@@ -296,17 +296,12 @@ func (o object) text(name string) string {
 	case !strings.Contains(value, `\`):
 		return value[1 : len(value)-1]
 	}
-	_ = json.Unmarshal(o[name], &value) // already validated
+	_ = json.Unmarshal([]byte(value), &value) // already validated
 	return value
 }
 
 func (o object) record() record {
-	r := record{values: make(map[string]string, len(o)), mark: input.Point}
-	for name := range o {
-		r.values[name] = o.text(name)
-	}
-	r.priceIsText = bytes.HasPrefix(o["price"], []byte(`"`))
-	return r
+	return record{value: o.text, mark: input.Point, priceIsText: strings.HasPrefix(o["price"], `"`)}
 }
 
 // rejectLocalizedValues rejects locale-specific numbers and dates, as written by spreadsheets. JavaScript
@@ -335,9 +330,9 @@ func (o object) unwrap() ([]object, error) {
 		return o.unwrapColumns()
 	case o.text("prices") != "" || isObject(o["proof"]): // in a plain row, proof is an array
 		return o.unwrapResponse()
-	case o["data"] != nil && o.hasOnly("schema", "data"): // orient='table'
+	case o["data"] != "" && o.hasOnly("schema", "data"): // orient='table'
 		return o.list("data")
-	case o["data"] != nil && o.hasOnly("columns", "index", "data"):
+	case o["data"] != "" && o.hasOnly("columns", "index", "data"):
 		return o.unwrapSplit()
 	case o.isIndex():
 		return o.unwrapIndex(), nil
@@ -358,7 +353,7 @@ func (o object) hasOnly(names ...string) bool {
 // list returns the objects in an array field, or none if the field is missing.
 func (o object) list(name string) ([]object, error) {
 	var items []json.RawMessage
-	if o[name] != nil && json.Unmarshal(o[name], &items) != nil {
+	if o[name] != "" && json.Unmarshal([]byte(o[name]), &items) != nil {
 		return nil, fmt.Errorf("%s is not an array of rows", name)
 	}
 	rows := make([]object, len(items))
@@ -374,7 +369,7 @@ func (o object) unwrapResponse() ([]object, error) {
 	if err != nil {
 		return nil, err
 	}
-	proof := asObject(o["proof"])
+	proof := asObject([]byte(o["proof"]))
 	if !o.agreesWith(proof, "pair", "price", "round_time") {
 		return nil, errProofMismatch
 	}
@@ -416,7 +411,7 @@ func (o object) unwrapColumns() ([]object, error) {
 		if !isObject(column) {
 			return nil, errors.New("sign_data is not an array")
 		}
-		for label, value := range asObject(column) {
+		for label, value := range asObject([]byte(column)) {
 			if rows[label] == nil {
 				rows[label] = object{}
 			}
@@ -433,7 +428,7 @@ func (o object) unwrapColumns() ([]object, error) {
 func (o object) unwrapSplit() ([]object, error) {
 	var names []string
 	var data [][]json.RawMessage
-	if json.Unmarshal(o["columns"], &names) != nil || json.Unmarshal(o["data"], &data) != nil {
+	if json.Unmarshal([]byte(o["columns"]), &names) != nil || json.Unmarshal([]byte(o["data"]), &data) != nil {
 		return nil, errors.New("columns must be an array of names, and data an array of arrays")
 	}
 	rows := make([]object, len(data))
@@ -443,7 +438,7 @@ func (o object) unwrapSplit() ([]object, error) {
 		}
 		rows[i] = object{}
 		for j, name := range names {
-			rows[i][name] = values[j]
+			rows[i][name] = string(values[j])
 		}
 	}
 	return rows, checkNames(names)
@@ -463,7 +458,7 @@ func (o object) isIndex() bool {
 func (o object) unwrapIndex() []object {
 	rows := map[string]object{}
 	for label, value := range o {
-		rows[label] = asObject(value)
+		rows[label] = asObject([]byte(value))
 	}
 	return sortByLabel(rows)
 }

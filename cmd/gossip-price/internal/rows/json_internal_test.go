@@ -15,8 +15,14 @@ func FuzzObjectMatchesEncodingJSON(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
+		var fields map[string]json.RawMessage
 		var want object
-		_ = json.Unmarshal(text, &want) // leaves it nil if text is not an object
+		if json.Unmarshal(text, &fields) == nil && fields != nil {
+			want = object{}
+		}
+		for name, value := range fields {
+			want[name] = string(value)
+		}
 		if got := asObject(text); !reflect.DeepEqual(got, want) {
 			t.Errorf("asObject(%q) = %q, want %q", text, got, want)
 		}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	jsonv2 "github.com/go-json-experiment/json"
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/gossip-price/gossip-price/consensus"
@@ -28,15 +29,16 @@ var errNoSignData = errors.New("missing sign_data")
 
 // record is a row whose values have not been parsed yet.
 type record struct {
-	values      map[string]string // keyed by column name
-	mark        input.DecimalMark // empty if it can't be inferred from the file
-	priceIsText bool              // the price is a JSON string, which tools don't round
+	value       func(column string) string // returns "" for a missing column
+	mark        input.DecimalMark          // empty if it can't be inferred from the file
+	priceIsText bool                       // the price is a JSON string, which tools don't round
 }
 
 // decode parses the record. Missing values are left zero; Entry.Explain names them if verification then
 // fails.
 func (r record) decode(signData signDataCache) (consensus.Row, error) {
-	row := consensus.Row{Network: r.values["network"], Pair: price.Pair(r.values["pair"])}
+	// The clones keep a row from holding on to a long line.
+	row := consensus.Row{Network: strings.Clone(r.value("network")), Pair: price.Pair(strings.Clone(r.value("pair")))}
 	err := cmp.Or(
 		decodeField(r, "id", &row.ID, hexOnly(signing.ParseDigest)),
 		decodeField(r, "price", &row.Price, r.parsePrice),
@@ -63,7 +65,7 @@ func (r record) decode(signData signDataCache) (consensus.Row, error) {
 func malformed(cause error) error { return fmt.Errorf("read row: %w: %w", global.ErrMalformed, cause) }
 
 func decodeField[T any](r record, name string, field *T, parse func(string) (T, error)) error {
-	text := r.values[name]
+	text := r.value(name)
 	if text == "" || text == "null" || text == "NULL" {
 		return nil
 	}
@@ -196,7 +198,10 @@ func parseSignData(text string) ([]consensus.Attestation, error) {
 }
 
 func parseProof(text string) (proof []signing.Digest, err error) {
-	err = json.Unmarshal([]byte(listAsJSON(text)), &proof)
+	list := []byte(listAsJSON(text))
+	if jsonv2.Unmarshal(list, &proof) != nil {
+		err = json.Unmarshal(list, &proof) // slower, but its wording is the same in every run
+	}
 	return proof, err
 }
 

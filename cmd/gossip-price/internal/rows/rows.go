@@ -152,7 +152,7 @@ func (e *Entry) CheckContent() error {
 }
 
 func (e *Entry) missingNames() []string {
-	present := func(name string) bool { return e.record.values[name] != "" }
+	present := func(name string) bool { return e.record.value(name) != "" }
 	return slices.DeleteFunc(slices.Clone(requiredColumns), present)
 }
 
@@ -160,7 +160,7 @@ func (e *Entry) missingNames() []string {
 // one.
 func (e *Entry) likelyChange() string {
 	observed := e.Row.ObservedTime
-	isReformatted := e.record.values["observed_time"] != observed.Format(consensus.TimeFormat)
+	isReformatted := e.record.value("observed_time") != observed.Format(consensus.TimeFormat)
 	pair, _ := input.Pair(string(e.Row.Pair))
 	switch {
 	case pair != e.Row.Pair:

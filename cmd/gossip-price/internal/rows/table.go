@@ -90,8 +90,8 @@ func (t *tableReader) isTypeRow(row input.Row) bool {
 	if row.Line != t.HeaderLine+1 {
 		return false
 	}
-	types := t.record(row).values
-	return types["pair"] == "varchar" && slices.Contains([]string{"varchar", "double"}, types["price"])
+	typeOf := t.record(row).value
+	return typeOf("pair") == "varchar" && slices.Contains([]string{"varchar", "double"}, typeOf("price"))
 }
 
 func (t *tableReader) record(row input.Row) record {
@@ -100,7 +100,7 @@ func (t *tableReader) record(row input.Row) record {
 	for i, cell := range cells {
 		values[t.Names[i]] = input.Trim(cell)
 	}
-	return record{values: values}
+	return record{value: func(column string) string { return values[column] }}
 }
 
 // tableSource adapts a lineReader, starting at its current line, to the io.Reader that input.Table needs.
@@ -263,7 +263,7 @@ type markFinder struct {
 
 // add queues an entry, which has either a record or a Fault. size is the length of its text.
 func (f *markFinder) add(e Entry, size int) error {
-	price := e.record.values["price"]
+	price := e.record.value("price")
 	if f.mark == "" {
 		f.mark = f.inferMark(price)
 	}
