@@ -3,38 +3,89 @@
 # usage: scripts/release.sh            builds HEAD, and fails if there are uncommitted changes
 #        scripts/release.sh --check    fails if the build isn't reproducible or a license is unknown
 #
-# The same Go version produces the same bytes on any machine. Cgo is off, because it would also require the
-# same C compiler.
+# The Linux binaries use cgo to link libsecp256k1, which checks signatures faster than the pure Go fallback.
+# The C compiler is pinned in release-toolchain.txt, so the same Go version produces the same bytes on any
+# x86-64 Linux machine.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 # shellcheck source=scripts/lib.sh
 . scripts/lib.sh
 
 readonly TARGETS=(linux/amd64 linux/arm64 darwin/amd64 darwin/arm64)
+readonly PINS=scripts/release-toolchain.txt
+toolchain=${XDG_CACHE_HOME:-$HOME/.cache}/gossip-price/zig-$(sha256sum <"$PINS" | cut -c 1-12)
 
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
 
 # The machine's Go settings must not affect the binaries.
-export CGO_ENABLED=0 GOAMD64=v1 GOARM64=v8.0 GOWORK=off GOEXPERIMENT='' GOFLAGS=-buildvcs=false
+export GOAMD64=v1 GOARM64=v8.0 GOWORK=off GOEXPERIMENT='' GOFLAGS=-buildvcs=false
+unset "${!CGO_@}"
+export CGO_{C,CPP,CXX,F,LD}FLAGS=-O2 # an empty value would fall back to "go env -w"
 # In CI, root works in a checkout that another user owns, which git rejects by default.
 export GIT_CONFIG_GLOBAL=$tmp/gitconfig
 printf '[safe]\n\tdirectory = *\n' >"$GIT_CONFIG_GLOBAL"
 
+# need_toolchain installs readelf and the pinned C toolchain if they are missing.
+need_toolchain() {
+  need readelf binutils
+  [ ! -f "$toolchain/LICENSE" ] || return 0
+  [ "$(uname -sm)" = "Linux x86_64" ] || die "the pinned C toolchain runs only on x86-64 Linux: use such a machine"
+  have micromamba || die "micromamba is missing, and is needed to install the C toolchain in $PINS." \
+    "Install it and put it on PATH: https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html"
+  say "installing the C toolchain in $toolchain; the first build for each architecture also compiles musl"
+  rm -rf "$toolchain"
+  CONDA_PKGS_DIRS=$tmp/packages micromamba create --quiet --yes --prefix "$toolchain" \
+    --override-channels --channel conda-forge --file "$PINS" >&2
+  # The package doesn't install Zig's license. Copying it last also marks the installation as complete.
+  cp "$(find "$tmp/packages" -path '*/zig_impl_*/info/licenses/*/LICENSE')" "$toolchain/LICENSE"
+}
+
+# go_for runs go with a target's settings: go_for OS/ARCH ARGUMENT...
+# The tags keep name and user lookups in Go, where cgo would hand them to musl.
+go_for() {
+  local settings=(CGO_ENABLED=0)
+  [[ $1 != linux/* ]] || settings=(CGO_ENABLED=1 "GOFLAGS=$GOFLAGS -tags=netgo,osusergo")
+  env GOOS="${1%/*}" GOARCH="${1#*/}" "${settings[@]}" go "${@:2}"
+}
+
+# compiler creates a C compiler command that ignores the environment, and prints its path: compiler OS/ARCH
+# The path is new each time, so Go never takes the C code from its cache. Zig caches musl, but compiles it again
+# for each combination of -O, -s and -fPIC, so every call gets all three.
+compiler() {
+  local dir
+  local -A cpus=([linux/amd64]=x86_64 [linux/arm64]=aarch64)
+  dir=$(mktemp -d -p "$tmp")
+  printf '#!/usr/bin/env bash\nexec env -i %s"$@"\n' "$(printf '%q ' \
+    ZIG_GLOBAL_CACHE_DIR="$toolchain/cache" ZIG_LOCAL_CACHE_DIR="$dir" \
+    "$toolchain/bin/zig" cc -target "${cpus[$1]}-linux-musl" -mcpu=baseline -O2 -s -fPIC)" >"$dir/cc"
+  chmod +x "$dir/cc"
+  echo "$dir/cc"
+}
+
 # build compiles HEAD in a fresh clone: build CLONE OS/ARCH OUTPUT
 build() {
+  local command=(go_for "$2" -C "$1" build -buildvcs=true -trimpath -o "$3")
   [ -d "$1" ] || git clone --quiet . "$1" # Go records no version in a worktree
-  GOOS=${2%/*} GOARCH=${2#*/} \
-    go -C "$1" build -buildvcs=true -trimpath -ldflags='-s -w' -o "$3" ./cmd/gossip-price
+  if [[ $2 != linux/* ]]; then
+    "${command[@]}" -ldflags='-s -w' ./cmd/gossip-price
+    return
+  fi
+  # The build ID is left out because it depends on the compiler's path.
+  CC=$(compiler "$2") "${command[@]}" -ldflags='-s -w -buildid= -linkmode=external -extldflags=-static' ./cmd/gossip-price
+  [[ $(LC_ALL=C readelf --dynamic "$3") == *"no dynamic section"* ]] || die "the $2 binary is not static"
+  grep -qF '[libsecp256k1] illegal argument' "$3" || die "the $2 binary doesn't contain libsecp256k1"
 }
 
 # linked prints "MODULE VERSION DIRECTORY" for each directory that may contain a linked package's license.
 linked() {
   local format='{{with .Module}}{{if not .Main}}{{.Path}} {{.Version}} {{$.Dir}} {{.Dir}}{{end}}{{end}}'
-  local target module version package root
+  local target module version package root musl=$toolchain/lib/zig/libc/musl
   echo "Go $(go env GOVERSION) $(go env GOROOT)"
+  echo "Zig $("$toolchain/bin/zig" version) $toolchain"
+  echo "musl $(cut -d '"' -f 2 "$musl/src/internal/version.h") $musl"
   for target in "${TARGETS[@]}"; do
-    GOOS=${target%/*} GOARCH=${target#*/} go list -deps -f "$format" ./cmd/gossip-price
+    go_for "$target" list -deps -f "$format" ./cmd/gossip-price
   done | sort -u | while read -r module version package root; do
     echo "$module $version $root"
     while [ "$package" != "$root" ]; do
@@ -42,6 +93,8 @@ linked() {
       package=$(dirname "$package")
     done
   done | sort -u
+  go list -m -f 'libsecp256k1 go-ethereum@{{.Version}} {{.Dir}}/crypto/secp256k1/libsecp256k1' \
+    github.com/ethereum/go-ethereum
 }
 
 # identify prints the names of the licenses in a file. It ignores the GPL, whose text is included only because
@@ -72,13 +125,14 @@ licenses() {
       texts[$hash]=$file
       [[ " ${users[$hash]:-} " == *" $module "* ]] || users[$hash]+="${users[$hash]:+ }$module"
     done < <(find "$dir" -maxdepth 1 -type f -not -name '*.go' \
-      \( -iname '*licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' -o -iname 'patents*' \) | sort)
+      \( -iname '*licen[cs]e*' -o -iname 'copying*' -o -iname copyright -o -iname 'notice*' -o -iname 'patents*' \) | sort)
   done
 
   cat LICENSE - <<'END'
 
 The gossip-price binaries contain the modules below. Run `go mod download` to get their source code. To link a
 different version of a module, such as the LGPL-3.0 library go-ethereum, add a "replace" line to go.mod and rebuild.
+Only the Linux binaries contain libsecp256k1 (from go-ethereum), musl and Zig's compiler runtime (both from Zig).
 The embedded contracts contain compiled code from OpenZeppelin Contracts (OpenZeppelin Community, MIT).
 
 END
@@ -97,6 +151,7 @@ END
 
 check() {
   local clone
+  need_toolchain
   linked | licenses >/dev/null
   for clone in a b; do
     build "$tmp/$clone" "${TARGETS[0]}" "$tmp/$clone.binary"
@@ -115,6 +170,7 @@ release() {
     die "tag $annotated is annotated; replace it with a lightweight tag: git tag -f $annotated $annotated^{}"
   [[ $(sh scripts/version.sh) == v* ]] ||
     say "this commit has no v0.x.y or v1.x.y tag, so the binaries will report the commit hash as their version"
+  need_toolchain
   rm -rf dist
   mkdir dist
   linked | licenses >dist/LICENSES.txt

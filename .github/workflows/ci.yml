@@ -34,6 +34,11 @@ jobs:
       - uses: actions/cache@v4
         with: # one cache per step, because the steps compile with different flags
           path: /cache
-          key: go-${{ matrix.step }}-${{ hashFiles('go.sum', 'scripts/tools/*.sum', '.github/workflows/ci.yml') }}
+          key: go-${{ matrix.step }}-${{ hashFiles('go.sum', 'scripts/tools/*.sum', 'scripts/release-toolchain.txt', '.github/workflows/ci.yml') }}
           restore-keys: go-${{ matrix.step }}-
+      - if: matrix.step == 'release' # scripts/release.sh installs its C toolchain with micromamba
+        uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: {micromamba-version: 2.9.0-0, init-shell: none, generate-run-shell: false}
+      - if: matrix.step == 'release' # keeps the toolchain and the compiled musl between runs
+        run: echo XDG_CACHE_HOME=/cache >>"$GITHUB_ENV"
       - run: .ci/run ${{ matrix.step }}
