@@ -65,14 +65,21 @@ compiler() {
 
 # build compiles HEAD in a fresh clone: build CLONE OS/ARCH OUTPUT
 build() {
-  local command=(go_for "$2" -C "$1" build -buildvcs=true -trimpath -o "$3")
+  local modules cc=false ldflags='-s -w'
   [ -d "$1" ] || git clone --quiet . "$1" # Go records no version in a worktree
-  if [[ $2 != linux/* ]]; then
-    "${command[@]}" -ldflags='-s -w' ./cmd/gossip-price
-    return
+  if [[ $2 == linux/* ]]; then
+    cc=$(compiler "$2")
+    ldflags+=' -linkmode=external -extldflags=-static -buildid=' # the build ID depends on the compiler's path
   fi
-  # The build ID is left out because it depends on the compiler's path.
-  CC=$(compiler "$2") "${command[@]}" -ldflags='-s -w -buildid= -linkmode=external -extldflags=-static' ./cmd/gossip-price
+  # -trimpath misses the assembly files that gnark-crypto includes from other directories. Go records -asmflags in
+  # the binary, so the flag has a placeholder, which -toolexec replaces with the path of the module cache.
+  modules=$(go env GOMODCACHE)
+  # shellcheck disable=SC2016
+  echo 'exec "${@/#-trimpath=MODULES/"-trimpath=$MODULES"}"' >"$tmp/toolexec"
+  CC=$cc MODULES=$modules go_for "$2" -C "$1" build -buildvcs=true -trimpath -ldflags="$ldflags" -o "$3" \
+    -asmflags=github.com/consensys/gnark-crypto/...=-trimpath=MODULES -toolexec="bash '$tmp/toolexec'" ./cmd/gossip-price
+  ! grep -qF "$modules/" "$3" || die "the build is not reproducible: the $2 binary contains the path $modules"
+  [[ $2 == linux/* ]] || return 0
   [[ $(LC_ALL=C readelf --dynamic "$3") == *"no dynamic section"* ]] || die "the $2 binary is not static"
   grep -qF '[libsecp256k1] illegal argument' "$3" || die "the $2 binary doesn't contain libsecp256k1"
 }
