@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -17,11 +18,13 @@ type priceGoals struct{ floors, kilobytes, toQuorum goal }
 // goalsFor returns the targets, if there are any. With 1,000 pairs, the CPU time has five parts of similar size, and
 // each may cost as much as the floor: cryptography; libp2p; parsing and medians; the journal, history and health
 // checks; and the Go runtime. With one pair, the fixed cost of each message dominates.
-func goalsFor(pairs int) priceGoals {
-	return map[int]priceGoals{
-		1:    {floors: atMost(10), kilobytes: atMost(10), toQuorum: atMost(5)},
-		1000: {floors: atMost(5), kilobytes: atMost(0.5), toQuorum: atMost(15)},
-	}[pairs]
+func goalsFor(pairs int, floor time.Duration) priceGoals {
+	goals := func(floors, kilobytes float64) priceGoals {
+		// A quorum may take as long as two cores need for a round that just meets the CPU target.
+		toQuorum := math.Ceil(floors * milliseconds(floor) / 2)
+		return priceGoals{floors: atMost(floors), kilobytes: atMost(kilobytes), toQuorum: atMost(toQuorum)}
+	}
+	return map[int]priceGoals{1: goals(10, 10), 1000: goals(5, 0.5)}[pairs]
 }
 
 // measurePrices measures a single network with no competing load, for each number of pairs.
@@ -89,7 +92,7 @@ func priceRows(pairs int, floor time.Duration, results []*result) []row {
 	p99 := func(r *result) float64 { return milliseconds(percentile(r.toQuorum, 99)) }
 	size := pluralize(pairs, "pair") + ": "
 	inFloors := fmt.Sprintf("CPU as a multiple of the cryptographic floor (%.2f ms)", milliseconds(floor))
-	goals := goalsFor(pairs)
+	goals := goalsFor(pairs, floor)
 	return []row{
 		{size + inFloors, "%.2f", each(results, floors), goals.floors},
 		{size + "CPU per price (ms)", "%.3g", each(results, cpu), goal{}},
