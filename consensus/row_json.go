@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,8 +11,8 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-	json "github.com/go-json-experiment/json/v1" // like encoding/json, but faster
 
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/global/price"
@@ -42,7 +43,7 @@ func readRowJSON(b []byte) (Row, error) {
 		SignData signatures `json:"sign_data"`
 	}
 	if err := json.Unmarshal(b, &strict); err != nil {
-		return Row{}, err
+		return Row{}, explainField(err)
 	}
 	if strict.SignData == nil {
 		return Row{}, errors.New("no sign_data field")
@@ -75,10 +76,24 @@ func trimZeros(number string) string {
 // signatures decodes sign_data and rejects unknown fields (rule 8.1).
 type signatures []Attestation
 
-func (s *signatures) UnmarshalJSON(b []byte) error {
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	return d.Decode((*[]Attestation)(s))
+func (s *signatures) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	return json.UnmarshalDecode(d, (*[]Attestation)(s), json.RejectUnknownMembers(true))
+}
+
+// explainField rewords an error from the JSON package, whose own wording names Go types and varies between runs.
+func explainField(err error) error {
+	field, ok := errors.AsType[*json.SemanticError](err)
+	switch {
+	case !ok:
+		return err
+	case errors.Is(err, json.ErrUnknownName):
+		return fmt.Errorf("json: unknown field %q", field.JSONPointer.LastToken())
+	}
+	name := cmp.Or(strings.TrimPrefix(string(field.JSONPointer), "/"), "the row")
+	if field.Err == nil {
+		return fmt.Errorf("%s has the wrong JSON type", name)
+	}
+	return fmt.Errorf("%s: %w", name, field.Err)
 }
 
 // CheckJSON rejects JSON that is valid but that parsers could interpret differently (rule 8.1): duplicate

@@ -19,6 +19,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	fastjson "github.com/go-json-experiment/json/v1"
+
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/store"
 )
@@ -109,7 +111,7 @@ func (c *Client) List(ctx context.Context, q store.Query) (store.Page, error) {
 		Junk   int
 		Next   store.Cursor
 	}
-	err := c.Get(ctx, "/v1/prices", query, &result)
+	err := c.get(ctx, "/v1/prices", query, &result, fastjson.Unmarshal)
 	return store.Page{Rows: result.Prices, Junk: result.Junk, Next: result.Next}, err
 }
 
@@ -142,6 +144,12 @@ func setRange(query url.Values, since, until time.Time) {
 // from /readyz. Errors are suitable for showing to users, and match ErrNotFound on a 404. If ctx is canceled
 // before the response arrives, Get returns ctx.Err().
 func (c *Client) Get(ctx context.Context, path string, query url.Values, result any) error {
+	return c.get(ctx, path, query, result, json.Unmarshal)
+}
+
+type unmarshaler func(data []byte, result any) error
+
+func (c *Client) get(ctx context.Context, path string, query url.Values, result any, unmarshal unmarshaler) error {
 	target := path
 	if len(query) > 0 {
 		target += "?" + query.Encode()
@@ -162,18 +170,18 @@ func (c *Client) Get(ctx context.Context, path string, query url.Values, result 
 	case resp.StatusCode == http.StatusTooManyRequests: // from a proxy, in any format
 		return problemf(resp.StatusCode, "too many requests to %s (HTTP 429); retry later", c.URL())
 	case media == mediaJSON:
-		if err := decode(resp.Body, limit, result); err != nil {
+		if err := decode(resp.Body, limit, result, unmarshal); err != nil {
 			return fmt.Errorf("read response from %s: %.300w", c.URL()+path, err)
 		}
 		return nil
-	case media == mediaProblem && decode(resp.Body, maxMessage, &problem) == nil:
+	case media == mediaProblem && decode(resp.Body, maxMessage, &problem, json.Unmarshal) == nil:
 		return problemf(problem.Status, "%.500s", problem.Detail)
 	}
 	return fmt.Errorf("%s is not a gossip-price node (HTTP %.80s); check the URL", c.URL(), resp.Status)
 }
 
 // decode decodes a JSON body of at most limit bytes. The number of commas bounds the length of its arrays.
-func decode(body io.Reader, limit int, result any) error {
+func decode(body io.Reader, limit int, result any, unmarshal unmarshaler) error {
 	data, err := io.ReadAll(io.LimitReader(body, int64(limit)+1))
 	if err != nil {
 		return err
@@ -182,7 +190,7 @@ func decode(body io.Reader, limit int, result any) error {
 	} else if !utf8.Valid(data) { // each invalid byte would decode to three
 		return errors.New("invalid UTF-8; check the URL")
 	}
-	return json.Unmarshal(data, result)
+	return unmarshal(data, result)
 }
 
 // sendRequest sends a GET request for target, a path with an optional query. The caller must close the body.
@@ -282,7 +290,7 @@ func (c *Client) readStream(
 // one.
 func (c *Client) streamError(resp *http.Response) error {
 	var problem problemError
-	if decode(resp.Body, maxMessage, &problem) != nil || problem.Detail == "" {
+	if decode(resp.Body, maxMessage, &problem, json.Unmarshal) != nil || problem.Detail == "" {
 		return fmt.Errorf("open price stream at %s: unexpected response (HTTP %s)", c.URL(), resp.Status)
 	}
 	return fmt.Errorf("open price stream at %s: %.200s (HTTP %s)", c.URL(), problem.Detail, resp.Status)
