@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs a benchmark and prints the results as Markdown tables. Linux only. See docs/internals/benchmarks.md.
+# It exits with 1 if a result misses its target.
 # usage: scripts/bench.sh cost [FLAG...]
 #          CPU, traffic and latency per signed price, and throughput under overload. -h lists the flags.
 #        scripts/bench.sh load [-pairs N] [-interval DURATION] [-duration DURATION]
@@ -12,7 +13,7 @@
 #          Time and memory of verify, mirror and prices --all, beside 294d75b. The default of 100,000 rows needs 4 GB
 #          in /tmp.
 #        scripts/bench.sh speedup
-#          The read benchmark and the CPU per signed price, both beside 294d75b. It takes about 20 minutes.
+#          The read benchmark and the CPU per signed price, both beside 294d75b. It takes about 25 minutes.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
@@ -109,7 +110,7 @@ case ${1:-} in
     status=0
     scripts/bench.sh read || status=1
     echo
-    scripts/bench.sh cost -only price -pairs 1,20,1000 -runs 3 -commit 294d75b || status=1
+    scripts/bench.sh cost -only price -pairs 1,20,1000 -runs 5 -commit 294d75b || status=1
     exit "$status"
     ;;
   input)
