@@ -101,7 +101,8 @@ func (p *Policy) Verifier() *Verifier {
 	return &Verifier{in: in, cache: map[cachedSignature]bool{}}
 }
 
-// NewVerifier returns a Verifier that uses the same members and quorum for every round.
+// NewVerifier returns a Verifier that uses the same members and quorum for every round. Concurrent calls to Verify
+// call member concurrently.
 func NewVerifier(member func(signing.Address) bool, quorum int) *Verifier {
 	in := func(Round) (func(signing.Address) bool, int) { return member, quorum }
 	return &Verifier{in: in, cache: map[cachedSignature]bool{}}

@@ -12,6 +12,8 @@
 #        scripts/bench.sh read [-rows N] [-runs N]
 #          Time and memory of verify, mirror and prices --all, beside 294d75b. The default of 100,000 rows needs 4 GB
 #          in /tmp.
+#        scripts/bench.sh mirror [ROWS]
+#          One run of the read benchmark, by default with a million rows.
 #        scripts/bench.sh speedup
 #          The read benchmark and the CPU per signed price, both beside 294d75b. It takes about 25 minutes.
 #        scripts/bench.sh input
@@ -118,5 +120,5 @@ case ${1:-} in
     go test -p 1 -run '^$' -bench '^BenchmarkInput' -benchmem -count 3 ./cmd/... ./consensus/roster ./global/... | compare_sizes
     ;;
   start) measure_start "${@:2}" ;;
-  *) die "usage: scripts/bench.sh cost|load|idle|table|read|speedup|input|start [ARGUMENT...]" ;;
+  *) die "usage: scripts/bench.sh cost|load|idle|table|read|mirror|speedup|input|start [ARGUMENT...]" ;;
 esac

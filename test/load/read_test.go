@@ -86,6 +86,12 @@ func TestReadPaths(t *testing.T) { //nolint:paralleltest // it measures
 		m.output = "" // it names the URL
 		return m
 	})
+	for _, database := range []string{source, postgres} {
+		m := run(t, c.programs[1], "prices", "--all", "--json", "--network", "acme", "--database", database)
+		if m.lines != 20*rounds {
+			t.Errorf("the mirror's database has %d rows, want %d", m.lines, 20*rounds)
+		}
+	}
 	c.compare("prices --all --json, Postgres", 2, func(program string) measurement {
 		return run(t, program, "prices", "--all", "--json", "--network", "acme", "--database", source)
 	})
@@ -130,6 +136,7 @@ type measurement struct {
 	seconds  float64
 	peak     int    // RSS in KiB
 	output   string // a hash of stdout
+	lines    int
 	lastLine string
 }
 
@@ -163,7 +170,7 @@ func run(t *testing.T, program string, args ...string) (m measurement) {
 	hash := sha256.New()
 	lines := bufio.NewScanner(io.TeeReader(stdout, hash))
 	for lines.Scan() {
-		m.lastLine = lines.Text()
+		m.lines, m.lastLine = m.lines+1, lines.Text()
 	}
 	check(t, lines.Err())
 	m.output = fmt.Sprintf("%.8x", hash.Sum(nil))

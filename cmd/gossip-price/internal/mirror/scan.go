@@ -83,12 +83,12 @@ func (t *tally) String() string {
 // scan is one pass over a source. One goroutine reads and verifies rows while another stores them.
 type scan struct {
 	*mirror
-	src *source
+	src      *source
+	verifier *consensus.Verifier
 
 	// Only the reading goroutine changes these.
 	since, until time.Time // a zero bound is open
 	oldest       time.Time // the oldest valid round so far
-	verifier     *consensus.Verifier
 	valid        chan consensus.Row
 
 	mu    sync.Mutex // guards tally
@@ -183,7 +183,6 @@ func (s *scan) offer(ctx context.Context, row *consensus.Row, verdict error) err
 
 // storeBatches stores the valid rows until their channel is closed.
 func (s *scan) storeBatches(ctx context.Context) error {
-	verifier := s.policy.Verifier()
 	progress := time.NewTicker(progressInterval)
 	defer progress.Stop()
 	var batch []consensus.Row
@@ -211,7 +210,7 @@ func (s *scan) storeBatches(ctx context.Context) error {
 		if len(batch) == 0 {
 			continue
 		}
-		if err := s.store(ctx, verifier, batch); err != nil {
+		if err := s.store(ctx, batch); err != nil {
 			if ctx.Err() == nil {
 				s.observer.storeFailed(err)
 			}

@@ -100,6 +100,9 @@ func (s *source) readFile(ctx context.Context, to *scan) error {
 			if fault != nil {
 				to.skip(invalid, fmt.Sprint("line ", entry.Line), fault)
 			}
+			if ctx.Err() != nil {
+				break
+			}
 		}
 		return ctx.Err()
 	})

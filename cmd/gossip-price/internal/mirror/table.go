@@ -24,12 +24,12 @@ func slotOf(row *consensus.Row) slot { return slot{row.Round(), row.Pair} }
 const blockedReason = "an invalid row with this ID is in the database; delete that row and copy again"
 
 // store inserts the verified rows whose slots have no valid row yet, and counts the results.
-func (s *scan) store(ctx context.Context, verifier *consensus.Verifier, batch []consensus.Row) error {
+func (s *scan) store(ctx context.Context, batch []consensus.Row) error {
 	// The sort is stable, so the source's first row for a slot wins, as it does for the source's readers.
 	slices.SortStableFunc(batch, func(a, b consensus.Row) int { return cmp.Compare(a.Round(), b.Round()) })
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	filled, err := s.validRows(ctx, verifier, batch)
+	filled, err := s.validRows(ctx, batch)
 	if err != nil {
 		return err
 	}
@@ -43,7 +43,7 @@ func (s *scan) store(ctx context.Context, verifier *consensus.Verifier, batch []
 		added[id] = true
 	}
 	if len(added) < len(missing) { // another writer may have been faster
-		if filled, err = s.validRows(ctx, verifier, batch); err != nil {
+		if filled, err = s.validRows(ctx, batch); err != nil {
 			return err
 		}
 	}
@@ -77,11 +77,9 @@ func firstPerSlot(rows []consensus.Row, filled map[slot]*consensus.Row) (first [
 
 // validRows returns the database's first valid row for each of the batch's slots. Stored rows are verified too,
 // because any node that shares the table can insert an invalid one.
-func (m *mirror) validRows(
-	ctx context.Context, verifier *consensus.Verifier, batch []consensus.Row,
-) (map[slot]*consensus.Row, error) {
+func (s *scan) validRows(ctx context.Context, batch []consensus.Row) (map[slot]*consensus.Row, error) {
 	own := firstPerSlot(batch, nil)
-	found, err := m.prices.Read(ctx, own, nil)
+	found, err := s.prices.Read(ctx, own, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +90,7 @@ func (m *mirror) validRows(
 	filled := make(map[slot]*consensus.Row, len(own))
 	for _, entry := range found {
 		row := entry.Row
-		if row != nil && filled[slotOf(row)] == nil && (isCopy(row, verified[row.ID]) || verifier.Verify(row) == nil) {
+		if row != nil && filled[slotOf(row)] == nil && (isCopy(row, verified[row.ID]) || s.verifier.Verify(row) == nil) {
 			filled[slotOf(row)] = row
 		}
 	}

@@ -88,3 +88,35 @@ func TestCheckStopsAfterTheBatchThatFails(t *testing.T) {
 		}
 	}
 }
+
+// calldata removes signatures from a row in place.
+func TestRowsOfACertificateDontShareSignatures(t *testing.T) {
+	t.Parallel()
+	row := oneRow(t) + "\n"
+	err := rows.Read(strings.NewReader(strings.Repeat(row, 100)), func(e *rows.Entry) error {
+		if e.Row.SignData[0] == (consensus.Attestation{}) {
+			return fmt.Errorf("line %d has the signature that was erased from an earlier row", e.Line)
+		}
+		clear(e.Row.SignData)
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// An empty item takes 3 bytes of text and 85 of memory, so a batch must count the size of each row in a page.
+func TestLargeRowsInAPageMakeSmallBatches(t *testing.T) {
+	t.Parallel()
+	row := `{"sign_data":[{}` + strings.Repeat(",{}", 100_000) + `]}`
+	page := `{"prices":[` + row + strings.Repeat(","+row, 5) + `]}`
+	err := rows.Check(strings.NewReader(page), func(*consensus.Row) error { return nil }, func(batch []*rows.Entry) error {
+		if len(batch) > 4 {
+			t.Errorf("a batch has %d rows of %d bytes, want at most 4", len(batch), len(row))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Error(err)
+	}
+}

@@ -178,7 +178,7 @@ func (p *parser) addObjects(objects []parsedObject) error {
 			split := func() Entry {
 				return Entry{Line: o.line, Fault: cmp.Or(o.fault, row.rejectLocalizedValues()), record: row.record()}
 			}
-			if err := p.add(0, split); err != nil {
+			if err := p.add(len(row["sign_data"])+len(row["proof"]), split); err != nil {
 				return err
 			}
 		}

@@ -177,11 +177,11 @@ func newSignDataCache() signDataCache {
 
 func (c signDataCache) parse(text string) ([]consensus.Attestation, error) {
 	if signData, known := c.Get(text); known {
-		return signData, nil
+		return slices.Clone(signData), nil
 	}
 	signData, err := parseSignData(text)
-	if err == nil && len(text) <= maxSignData {
-		c.Add(strings.Clone(text), signData) // text may be part of a long line
+	if err == nil && len(text) <= maxSignData && len(signData) <= consensus.MaxSigners {
+		c.Add(strings.Clone(text), slices.Clone(signData)) // text may be part of a long line
 	}
 	return signData, err
 }

@@ -5,7 +5,7 @@
 // contains data is skipped.
 //
 // The JSON and table readers split the input into text records, and each record is then decoded into a row.
-// Only the splitting is sequential. The rest runs on all cores, a batch at a time.
+// Rows are parsed on all cores, a batch at a time.
 package rows
 
 import (
@@ -84,7 +84,7 @@ func (p *parser) read(in io.Reader) error {
 	}
 }
 
-// add queues the entry that split returns, which has either a record or a Fault. size is the length of its text.
+// add queues the entry that split returns, which has either a record or a Fault. size is roughly the length of its text.
 func (p *parser) add(size int, split func() Entry) error {
 	return p.entries.add(size, func() *Entry {
 		e := split()
@@ -119,8 +119,8 @@ const (
 // Explain annotates a verification error with the likely way that an export tool altered the row. A forger
 // can imitate any tool, so the message never says the row is harmless.
 func (e *Entry) Explain(fault error) error {
-	if fault == nil {
-		return nil
+	if fault == nil || e.Fault != nil {
+		return fault
 	}
 	if missing := e.missingNames(); len(missing) > 0 {
 		return fmt.Errorf("%w; missing %s (export all columns)", fault, strings.Join(missing, ", "))

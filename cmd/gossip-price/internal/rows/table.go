@@ -250,7 +250,7 @@ func checkQuotes(text, separator string) error {
 // maxBuffered is the maximum size in bytes of the rows buffered while the decimal mark is unknown.
 const maxBuffered = 4 << 20
 
-// markFinder infers a table's decimal mark from the first unambiguous price, and decodes records with it.
+// markFinder infers a table's decimal mark from the first unambiguous price, and sets it on each record.
 // Until then, it buffers any ambiguous price such as 3,271, along with all the rows after it.
 type markFinder struct {
 	separator rune
