@@ -87,7 +87,7 @@ func readObservation(domain signing.Domain, known knownPairs, m *wire.Observatio
 	if m.GetObservedAt() > maxMillis || m.GetRound() > maxRound || proto.Size(m) > MaxObservation {
 		return nil, rejected("malformed observation")
 	}
-	pairs, prices, err := readPrices(m.GetPrices(), known)
+	pairs, prices, err := readPrices(m.GetPrices())
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +96,7 @@ func readObservation(domain signing.Domain, known knownPairs, m *wire.Observatio
 		Attempt:    a,
 		Observer:   signing.Address(m.GetObserver()),
 		ObservedAt: time.UnixMilli(int64(m.GetObservedAt())).UTC(),
-		Pairs:      pairs,
+		Pairs:      known.reuse(pairs),
 		Prices:     prices,
 		digest:     observationDigest(domain, a, m.GetObservedAt(), m.GetPrices()),
 		message:    m,
@@ -104,13 +104,13 @@ func readObservation(domain signing.Domain, known knownPairs, m *wire.Observatio
 }
 
 // readPrices parses one or more lines such as "ETH-USD 3280.25\n". The pairs must be in bytewise order with
-// no duplicates (rule 2.2). If they are the known pairs, it returns that list instead of allocating one.
-func readPrices(text string, known knownPairs) ([]price.Pair, []price.Price, error) {
+// no duplicates (rule 2.2).
+func readPrices(text string) ([]price.Pair, []price.Price, error) {
 	if !strings.HasSuffix(text, "\n") {
 		return nil, nil, rejected("observation's prices do not end with a newline")
 	}
 	count := strings.Count(text, "\n")
-	isKnown := count == len(known.pairs)
+	pairs := make([]price.Pair, 0, count)
 	prices := make([]price.Price, 0, count)
 	var previous price.Pair
 	for line := range strings.Lines(text) {
@@ -123,17 +123,9 @@ func readPrices(text string, known knownPairs) ([]price.Pair, []price.Price, err
 		if err != nil {
 			return nil, nil, rejected("invalid price in observation")
 		}
-		isKnown = isKnown && pair == known.pairs[len(prices)]
+		pairs = append(pairs, pair)
 		prices = append(prices, p)
 		previous = pair
-	}
-	if isKnown {
-		return known.pairs, prices, nil
-	}
-	pairs := make([]price.Pair, 0, count)
-	for line := range strings.Lines(text) {
-		name, _, _ := strings.Cut(line, " ")
-		pairs = append(pairs, price.Pair(name))
 	}
 	return pairs, prices, nil
 }

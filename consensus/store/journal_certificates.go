@@ -109,14 +109,14 @@ func (j *Journal) newPairs(ctx context.Context, tx *sql.Tx, c *consensus.Certifi
 	if err != nil {
 		return nil, err
 	}
-	pairs := c.Pairs
+	pairs := slices.Clone(c.Pairs)
 	for _, r := range earlier {
 		s, err := j.loadScope(ctx, tx, r)
 		if err != nil {
 			return nil, err
 		}
 		// Rule 4.11: the first certificate that a node has for a pair and round wins.
-		pairs = slices.DeleteFunc(slices.Clone(pairs), func(pair price.Pair) bool {
+		pairs = slices.DeleteFunc(pairs, func(pair price.Pair) bool {
 			_, found := slices.BinarySearch(s.Pairs, pair)
 			return found
 		})
