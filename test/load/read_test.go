@@ -21,6 +21,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/global"
 	"github.com/gossip-price/gossip-price/test/cluster"
@@ -48,12 +50,9 @@ func TestReadPaths(t *testing.T) { //nolint:paralleltest // it measures
 	trust := []string{"--network", "acme", "--signers", signersOf(network)}
 	single, export := signedExport(t, network, rounds, 1), signedExport(t, network, rounds, 20)
 
-	var postgres string // the database that was filled last
-	newPostgres := func(program string) string {
-		postgres = server.Database(t)
-		run(t, program, "migrate", "--database", postgres)
-		return postgres
-	}
+	source, target := server.Database(t), server.Database(t)
+	run(t, c.programs[0], "migrate", "--database", source)
+	run(t, c.programs[0], "migrate", "--database", target)
 	fmt.Fprintf(t.Output(), "\n| Command, %d rounds | %s | This checkout | Speedup | Target | Peak RSS |\n", rounds, baseline)
 	fmt.Fprintln(t.Output(), "|---|---|---|---|---|---|")
 	c.compare("verify, 20 pairs", 5, func(program string) measurement {
@@ -75,18 +74,18 @@ func TestReadPaths(t *testing.T) { //nolint:paralleltest // it measures
 		return mirror(program, export, "sqlite:"+file)
 	})
 	c.compare("mirror, file to Postgres", 2, func(program string) measurement {
-		return mirror(program, export, newPostgres(program))
+		return mirror(program, export, emptied(t, source))
 	})
-	source, urls := postgres, map[string]string{} // each program reads from a server of its own version
+	urls := map[string]string{} // each program reads from a server of its own version
 	for _, program := range c.programs {
 		urls[program] = startAPI(t, program, append([]string{"--database", source}, trust...))
 	}
 	c.compare("mirror, HTTP to Postgres", 2, func(program string) measurement {
-		m := mirror(program, urls[program], newPostgres(program))
+		m := mirror(program, urls[program], emptied(t, target))
 		m.output = "" // it names the URL
 		return m
 	})
-	for _, database := range []string{source, postgres} {
+	for _, database := range []string{source, target} {
 		m := run(t, c.programs[1], "prices", "--all", "--json", "--network", "acme", "--database", database)
 		if m.lines != 20*rounds {
 			t.Errorf("the mirror's database has %d rows, want %d", m.lines, 20*rounds)
@@ -175,6 +174,16 @@ func run(t *testing.T, program string, args ...string) (m measurement) {
 	check(t, lines.Err())
 	m.output = fmt.Sprintf("%.8x", hash.Sum(nil))
 	return m
+}
+
+// emptied deletes a database's prices and returns its URL. The checkpoint keeps one run from paying for another.
+func emptied(t *testing.T, database string) string {
+	t.Helper()
+	conn, err := pgx.Connect(t.Context(), database)
+	check(t, err)
+	_, err = conn.Exec(t.Context(), "TRUNCATE prices; CHECKPOINT")
+	check(t, errors.Join(err, conn.Close(t.Context())))
+	return database
 }
 
 func buildBaseline(t *testing.T) string {
