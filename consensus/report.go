@@ -58,7 +58,7 @@ type Certificate struct {
 
 // computeAnswers derives Answers, ObservedAt and Root from the report's observations and pairs. The result
 // does not depend on local settings (rule 2.3), so every node computes the same root. The hashing here is
-// most of the work in a round with many pairs.
+// expensive with many pairs.
 func (r *Report) computeAnswers(domain signing.Domain, known knownPairs) {
 	r.ObservedAt = medianTime(r.Observations)
 	r.Answers = make([]Answer, 0, len(r.pairs))

@@ -115,11 +115,11 @@ func (o *observer) observe(
 	ctx context.Context, attempt consensus.Attempt, deadline time.Time, justStarted bool,
 ) *fetchResult {
 	began := time.Now()
-	open := o.toObserve(attempt)
 	// Rule 4.1: a member whose clock is slightly behind finds every round already signed. It observes anyway,
 	// because otherwise the others can't tell that it works.
-	if attempt.Number == 0 && !justStarted && o.gauge.Reading().Load == (consensus.Load{}) {
-		open = o.policy.Pairs
+	open := o.policy.Pairs
+	if attempt.Number > 0 || justStarted || o.gauge.Reading().Load != (consensus.Load{}) {
+		open = o.toObserve(attempt)
 	}
 	if len(open) == 0 || !o.needsPrices(attempt) {
 		return nil

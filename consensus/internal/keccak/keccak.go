@@ -1,4 +1,4 @@
-// Package keccak computes keccak256 over batches of short inputs. These hashes are a quarter of the work in a
+// Package keccak computes keccak256 over batches of short inputs. These hashes are the largest cost in a
 // round with 1,000 pairs, and a CPU with AVX2 computes four of them almost as quickly as one.
 package keccak
 

@@ -40,7 +40,7 @@ type Vote struct {
 func (v Vote) IsMissing() bool { return v.Stance == Absent || v.Stance == NoPrice }
 
 // Verdict is the outcome of one attempt for one pair. It is immutable. A node keeps 17 rounds of verdicts for up
-// to 1,000 pairs, so whatever the pairs have in common is in the poll.
+// to 1,000 pairs, so whatever the pairs have in common is in the poll. The zero value has none, and is unusable.
 type Verdict struct {
 	*poll
 	index int // the pair's position in the poll
@@ -223,6 +223,9 @@ func (v *Verdict) dispute() {
 		if !v.voters[i].prices[v.index].IsZero() {
 			v.voters[i].stances[v.index] = Disputed
 		}
+	}
+	if v.Priced < 2 { // the usual case at the start of a round
+		return
 	}
 	groups := v.groups()
 	v.isSplit = len(groups) > 1
