@@ -78,7 +78,8 @@ build() {
   echo 'exec "${@/#-trimpath=MODULES/"-trimpath=$MODULES"}"' >"$tmp/toolexec"
   CC=$cc MODULES=$modules go_for "$2" -C "$1" build -buildvcs=true -trimpath -ldflags="$ldflags" -o "$3" \
     -asmflags=github.com/consensys/gnark-crypto/...=-trimpath=MODULES -toolexec="bash '$tmp/toolexec'" ./cmd/gossip-price
-  ! grep -qF "$modules/" "$3" || die "the build is not reproducible: the $2 binary contains the path $modules"
+  ! grep -qF -e "$modules/" -e "$toolchain" -e "$tmp" "$3" ||
+    die "the build is not reproducible: the $2 binary contains a path in $modules, $toolchain or $tmp"
   [[ $2 == linux/* ]] || return 0
   [[ $(LC_ALL=C readelf --dynamic "$3") == *"no dynamic section"* ]] || die "the $2 binary is not static"
   grep -qF '[libsecp256k1] illegal argument' "$3" || die "the $2 binary doesn't contain libsecp256k1"

@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix: # the steps of .ci/run --all
-        step: [test, lint, clients, foundry, race, upgrade, compose, release, slow, faults, fuzz, outages, chaos]
+        step: [test, lint, clients, foundry, race, upgrade, compose, slow, faults, fuzz, outages, chaos, release]
     runs-on: ubuntu-latest
     container: # runs as root on Debian, so that .ci/run can install missing dependencies
       image: golang:1.26.9-bookworm@sha256:d9c68c2c51161e12fd77e4c6320687c9cd86e1af1e3ad6e6cd63ff970641453c
