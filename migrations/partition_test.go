@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -37,7 +36,6 @@ func TestPartition(t *testing.T) {
 		"default privileges":   partitionDefaultPrivileges,
 		"limits of a node":     partitionFunctionLimits,
 		"during a dump":        partitionDuringDump,
-		"beside own insert":    partitionBesideOwnInsert,
 		"reused ID":            partitionReusedID,
 		"time series key":      timeSeriesKey,
 	} {
@@ -237,31 +235,6 @@ func partitionFunctionLimits(t *testing.T, owner, node string) {
 	if _, err := try(t, node, "SELECT prices_add_partitions('{2025-06-01}')"); err == nil {
 		t.Error("a reader can add partitions")
 	}
-}
-
-// A mirror sends two inserts at once. The first is slower than the lock timeout, and the second needs a partition.
-func partitionBesideOwnInsert(t *testing.T, owner, node string) {
-	partitionByMonth(t, owner, node)
-	do(t, owner, `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(2); RETURN NULL; END';
-		CREATE TRIGGER slow AFTER INSERT ON prices EXECUTE FUNCTION slow()`)
-	prices, err := store.Open(t.Context(), node)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = prices.Close() }()
-	network := storetest.NewNetwork(t, "acme", 4, 3)
-	var inserts sync.WaitGroup
-	for _, month := range []time.Month{3, 4} {
-		round := consensus.Round(time.Date(2025, month, 1, 0, 0, 0, 0, time.UTC).Unix())
-		rows := storetest.Rows(network.Certify(t, round, 3000), "acme")
-		inserts.Go(func() {
-			if done, err := prices.Insert(t.Context(), rows); err != nil || len(done.New) != len(rows) {
-				t.Errorf("%s: stored %d rows with the error %v, want %d", month, len(done.New), err, len(rows))
-			}
-		})
-		global.Wait(t.Context(), 500*time.Millisecond)
-	}
-	inserts.Wait()
 }
 
 // A row waits for its partition, because only migrate can move it out of the default partition.

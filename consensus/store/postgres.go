@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -38,9 +37,6 @@ type postgres struct {
 	searchPath    string       // from the URL; if empty, the session default applies
 	hasNoPassword bool         // neither the URL nor a passfile supplied a password at startup
 	partitioned   atomic.Value // the hour and the months for which addPartitions has nothing to do
-	// inserting is held for reading by an insert, and for writing by addPartitions, which would otherwise time out
-	// waiting for the table.
-	inserting sync.RWMutex
 }
 
 func openPostgres(ctx context.Context, databaseURL string) (database, error) {
@@ -161,8 +157,6 @@ func (p *postgres) addPartitions(ctx context.Context, rows []consensus.Row) erro
 	if len(rows) == 0 || p.partitioned.Load() == key {
 		return nil
 	}
-	p.inserting.Lock()
-	defer p.inserting.Unlock()
 	for range 2 {
 		attempt, cancel := context.WithTimeout(ctx, callTimeout/4)
 		err := p.send(attempt, statement{text: fmt.Sprintf(addPartitionsSQL, list)}, nil)

@@ -265,8 +265,6 @@ func (p *prices) Insert(ctx context.Context, rows []consensus.Row) (Inserted, er
 		if err := db.addPartitions(ctx, rows); err != nil {
 			return done, fmt.Errorf("insert prices: %w", err)
 		}
-		db.inserting.RLock()
-		defer db.inserting.RUnlock()
 	}
 	err := p.inserts.split(len(rows), func(from, to int) error {
 		rejectionLimit := maxRejected

@@ -4,12 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
-	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/gossip-price/gossip-price/consensus"
 	"github.com/gossip-price/gossip-price/consensus/signing"
@@ -38,9 +34,13 @@ func (s *scan) store(ctx context.Context, batch []consensus.Row) error {
 		return err
 	}
 	missing := firstPerSlot(batch, filled)
-	added, refused, err := s.insert(ctx, missing)
+	done, err := s.prices.Insert(ctx, missing)
 	if err != nil {
 		return err
+	}
+	added := make(map[signing.Digest]bool, len(done.New))
+	for _, id := range done.New {
+		added[id] = true
 	}
 	if len(added) < len(missing) { // another writer may have been faster
 		if filled, err = s.validRows(ctx, batch); err != nil {
@@ -48,42 +48,19 @@ func (s *scan) store(ctx context.Context, batch []consensus.Row) error {
 		}
 	}
 	for _, row := range batch {
-		switch created, isNew := added[row.ID]; {
-		case isNew:
+		switch {
+		case added[row.ID]:
 			delete(added, row.ID)
-			row.CreatedTime.Time = created
+			row.CreatedTime.Time = done.Created
 			filled[slotOf(&row)] = &row
 			s.count(stored, &row)
 		case filled[slotOf(&row)] != nil:
 			s.count(duplicate, filled[slotOf(&row)])
 		default:
-			s.skip(rejected, row.ID.String(), errors.New(cmp.Or(refused[row.ID], blockedReason)))
+			s.skip(rejected, row.ID.String(), errors.New(cmp.Or(done.Refused[row.ID], blockedReason)))
 		}
 	}
 	return nil
-}
-
-// insert returns the created_time of each row that it added, and the database's error for each rejected one. It
-// sends the halves of a full batch at the same time, because Postgres uses only one core for a statement.
-func (m *mirror) insert(
-	ctx context.Context, rows []consensus.Row,
-) (added map[signing.Digest]time.Time, refused map[signing.Digest]string, err error) {
-	added, refused = map[signing.Digest]time.Time{}, map[signing.Digest]string{}
-	var mu sync.Mutex
-	var group errgroup.Group
-	for half := range slices.Chunk(rows, store.MaxInsert/2) {
-		group.Go(func() error {
-			done, err := m.prices.Insert(ctx, half)
-			mu.Lock()
-			defer mu.Unlock()
-			for _, id := range done.New {
-				added[id] = done.Created
-			}
-			maps.Copy(refused, done.Refused)
-			return err
-		})
-	}
-	return added, refused, group.Wait()
 }
 
 // firstPerSlot returns the first row for each slot that isn't filled.
