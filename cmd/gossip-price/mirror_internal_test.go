@@ -207,6 +207,20 @@ func TestMirrorKeepsOneValidRowPerRound(t *testing.T) {
 	expect(t, exitFailure, "1 rejected by the database", "delete that row", jsonLines(t, one), args...)
 }
 
+// The two prices have different IDs, so only the mirror's lookup keeps the second one out.
+func TestMirrorFindsStoredRowAnywhereInABatch(t *testing.T) {
+	t.Parallel()
+	network := storetest.NewNetwork(t, "acme", 1, 1)
+	rowAt := func(second, base int) consensus.Row {
+		return storetest.Rows(network.Certify(t, consensus.Round(first().Unix()+int64(second)), base), "acme")[0]
+	}
+	batch := []consensus.Row{rowAt(0, 3000), rowAt(1, 3000), rowAt(2, 3000), rowAt(3, 3000)}
+	for second := range batch {
+		args := mirrorArgs(batch[0].FirstSigner, storeOf(t, []consensus.Row{rowAt(second, 3001)}), "-")
+		expect(t, 0, "4 read, 3 stored, 1 already present", "", jsonLines(t, batch...), args...)
+	}
+}
+
 func TestMirrorDistrustsUnsignedColumns(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 1)

@@ -78,7 +78,7 @@ func firstPerSlot(rows []consensus.Row, filled map[slot]*consensus.Row) (first [
 // validRows returns the database's first valid row for each of the batch's slots. Stored rows are verified too,
 // because any node that shares the table can insert an invalid one.
 func (s *scan) validRows(ctx context.Context, batch []consensus.Row) (map[slot]*consensus.Row, error) {
-	own := firstPerSlot(batch, nil)
+	own := s.maybeStored(ctx, firstPerSlot(batch, nil))
 	found, err := s.prices.Read(ctx, own, nil)
 	if err != nil {
 		return nil, err
@@ -95,6 +95,22 @@ func (s *scan) validRows(ctx context.Context, batch []consensus.Row) (map[slot]*
 		}
 	}
 	return filled, nil
+}
+
+// maybeStored leaves out the rounds between the first and the last if the database has none of them, which takes one
+// lookup instead of one per row. The outer rounds often continue in other batches. rows must be sorted by round.
+func (m *mirror) maybeStored(ctx context.Context, rows []consensus.Row) []consensus.Row {
+	first, last := rows[0].Round(), rows[len(rows)-1].Round()
+	isInner := func(row consensus.Row) bool { return first < row.Round() && row.Round() < last }
+	if !slices.ContainsFunc(rows, isInner) {
+		return rows
+	}
+	inner := store.Query{Network: m.policy.Network, Since: (first + 1).Start(), Until: last.Start(), Limit: 1}
+	page, err := m.prices.List(ctx, inner)
+	if err != nil || len(page.Rows) > 0 || page.Junk > 0 {
+		return rows // if the database is failing, the lookup of each row reports it
+	}
+	return slices.DeleteFunc(rows, isInner)
 }
 
 // isCopy reports whether a row has the same signed content and signatures as the verified row with its ID.
