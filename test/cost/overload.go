@@ -18,7 +18,7 @@ const (
 
 	sustainedPercent = 95 // a load is sustained if at least this percentage of rounds is complete
 	targetPercent    = 90 // target percentage of complete rounds under overload
-	targetGap        = 10 // the pairs are taking turns if none misses more rounds than this in a row
+	targetGap        = 15 // rule 6.4: the smallest part includes each pair once in 16 rounds
 )
 
 // coreLoad describes the processes that share one core.
