@@ -10,12 +10,12 @@
 #        scripts/bench.sh table [ROWS]
 #          Query times on a large table. The default of 10 million rows needs 40 GB in /tmp.
 #        scripts/bench.sh read [-rows N] [-runs N]
-#          Time and memory of verify, mirror and prices --all, beside 294d75b. The default of 100,000 rows needs 4 GB
-#          in /tmp.
+#          Time and memory of verify, mirror and prices --all, compared with release 294d75b. The default of
+#          100,000 rows needs 4 GB in /tmp.
 #        scripts/bench.sh mirror [ROWS]
-#          One run of the read benchmark, by default with a million rows.
+#          One run of the read benchmark, by default with a million rows, which needs ten times the space.
 #        scripts/bench.sh speedup
-#          The read benchmark and the CPU per signed price, both beside 294d75b. It takes about 25 minutes.
+#          The read benchmark and the CPU per signed price, compared with 294d75b. It takes about 25 minutes.
 #        scripts/bench.sh input
 #          Parsing cost of each kind of input: at its typical size, at ten times that, and over its limit.
 #        scripts/bench.sh start [FLAG...]
