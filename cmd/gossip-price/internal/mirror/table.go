@@ -97,8 +97,8 @@ func (s *scan) validRows(ctx context.Context, batch []consensus.Row) (map[slot]*
 	return filled, nil
 }
 
-// maybeStored leaves out the rounds between the first and the last if the database has none of them, which takes one
-// lookup instead of one per row. The outer rounds often continue in other batches. rows must be sorted by round.
+// maybeStored returns the rows that must be looked up one by one. If the database has nothing between the first and
+// the last round, only those two rounds remain, because other batches may share them. rows must be sorted by round.
 func (m *mirror) maybeStored(ctx context.Context, rows []consensus.Row) []consensus.Row {
 	first, last := rows[0].Round(), rows[len(rows)-1].Round()
 	isInner := func(row consensus.Row) bool { return first < row.Round() && row.Round() < last }

@@ -200,7 +200,7 @@ func parseSignData(text string) ([]consensus.Attestation, error) {
 func parseProof(text string) (proof []signing.Digest, err error) {
 	list := []byte(listAsJSON(text))
 	if jsonv2.Unmarshal(list, &proof) != nil {
-		err = json.Unmarshal(list, &proof) // slower, but its wording is the same in every run
+		err = json.Unmarshal(list, &proof) // for its error message, because jsonv2's varies between runs
 	}
 	return proof, err
 }
