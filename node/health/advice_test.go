@@ -133,12 +133,12 @@ func TestAdviceMatchesCause(t *testing.T) {
 		},
 	} {
 		for want, cause := range causes {
-			s := well()
+			s := healthySnapshot()
 			cause(&s)
 			c := health.Judge(check, s)
 			for fragment := range causes {
 				if got := strings.Contains(c.Meaning+" "+c.Remedy, fragment); got != (fragment == want) {
-					t.Errorf("cause %q: advice contains %q is %t: %+v", want, fragment, got, c)
+					t.Errorf("cause %q: advice contains %q = %t, want %t: %+v", want, fragment, got, fragment == want, c)
 				}
 			}
 		}

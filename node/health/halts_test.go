@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// The pair could do without its halted source, so the remedy must be about the primary source, which is down.
+// The pair doesn't need its halted source, so the remedy must be about the primary source, which is down.
 func TestRemedyIgnoresAHaltedSource(t *testing.T) {
 	t.Parallel()
 	quote := price.Quote{Pair: "EUR-USD", Sources: []price.SourcePrice{

@@ -11,7 +11,7 @@
 //  2. Write its function below that table. If it can tell causes apart, attach advice for each one.
 //  3. Run UPDATE_DOCS=1 go test ./test/docs to regenerate docs/reference/checks.md.
 //
-// TestChecks fails until it has a case that triggers the new check.
+// TestEachFaultTriggersExactlyOneCheck fails until it has a case that triggers the new check.
 package health
 
 import (

@@ -22,13 +22,13 @@ import (
 
 const interval = time.Minute
 
-// now is the middle of a round.
+// now returns a fixed time in the middle of a round.
 func now() time.Time { return time.Date(2027, 1, 15, 8, 0, 30, 0, time.UTC) }
 
 func member(i int) signing.Address { return signing.Address{byte(i + 1)} }
 
-// well returns what a node of four sees if all is well.
-func well() health.Snapshot {
+// healthySnapshot returns the state of a healthy node in a network of four.
+func healthySnapshot() health.Snapshot {
 	s := health.Snapshot{
 		Now: now(), Self: member(0), Flush: 30 * time.Second, Peers: 3,
 		Policy: consensus.Policy{
@@ -65,17 +65,17 @@ func offset(d time.Duration) func(*health.Snapshot) {
 	}
 }
 
-// ill is what is wrong with a node, and the one check that tells it.
-type ill struct {
-	check string
-	state health.State
-	says  string
-	make  func(*health.Snapshot)
+// fault describes a problem with a node, and the one check that must report it.
+type fault struct {
+	check  string
+	state  health.State
+	detail string
+	apply  func(*health.Snapshot)
 }
 
-func ills() []ill {
+func faults() []fault {
 	const warning, failing = health.Warning, health.Failing
-	return []ill{
+	return []fault{
 		{"peers", failing, "no peers are connected", func(s *health.Snapshot) { s.Peers = 0 }},
 		{"quorum_possible", failing, "too few members online: 2 of the required 3 (offline: " + member(1).Short() + ", " + member(2).Short() + ")", func(s *health.Snapshot) {
 			s.Network.Members[1].Alive, s.Network.Members[2].Alive = false, false
@@ -210,42 +210,42 @@ func ills() []ill {
 	}
 }
 
-func look(s health.Snapshot) []health.Check {
+func checksOf(s health.Snapshot) []health.Check {
 	return health.NewBoard(func() health.Snapshot { return s }, now, false).Checks()
 }
 
-// If all is well, all checks are ok. What is wrong is told by the check that is for it, and by no other.
-func TestChecks(t *testing.T) {
+// The last case has no fault, so every check must pass. Every check must also have a case.
+func TestEachFaultTriggersExactlyOneCheck(t *testing.T) {
 	t.Parallel()
-	tried := map[string]bool{"quorum_reached": true, "backlog": true} // see their own tests
-	for _, test := range append(ills(), ill{make: func(*health.Snapshot) {}}) {
-		s := well()
-		test.make(&s)
-		for _, c := range look(s) {
-			tried[test.check] = true
+	covered := map[string]bool{"quorum_reached": true, "backlog": true} // see their own tests
+	for _, test := range append(faults(), fault{apply: func(*health.Snapshot) {}}) {
+		s := healthySnapshot()
+		test.apply(&s)
+		for _, c := range checksOf(s) {
+			covered[test.check] = true
 			if c.Name != test.check {
 				if c.State != health.OK || c.Meaning != "" || c.Remedy != "" {
-					t.Errorf("%s: %+v", test.check, c)
+					t.Errorf("fault for check %q: got %+v, want other checks to pass without advice", test.check, c)
 				}
 				continue
 			}
-			if c.State != test.state || !strings.Contains(c.Detail, test.says) || c.Meaning == "" || c.Remedy == "" {
-				t.Errorf("want %s %q: %+v", test.state, test.says, c)
+			if c.State != test.state || !strings.Contains(c.Detail, test.detail) || c.Meaning == "" || c.Remedy == "" {
+				t.Errorf("got %+v, want %s with advice and a detail containing %q", c, test.state, test.detail)
 			}
 		}
 	}
-	for _, c := range look(well()) {
-		if !tried[c.Name] {
-			t.Errorf("nothing makes %s fail", c.Name)
+	for _, c := range checksOf(healthySnapshot()) {
+		if !covered[c.Name] {
+			t.Errorf("check %s has no case in faults(), want at least one", c.Name)
 		}
 	}
 }
 
-// If the missing peers speak another protocol, no setting is to blame.
-func TestMissingPeersOfAnotherProtocol(t *testing.T) {
+// If the missing peers use another protocol version, the remedy must not blame a setting.
+func TestRemedyForMissingPeersNamesProtocolMismatch(t *testing.T) {
 	t.Parallel()
 	for _, bootstrap := range []bool{false, true} {
-		s := well()
+		s := healthySnapshot()
 		s.Peers = 0
 		for i := range s.Network.Members {
 			s.Network.Members[i].Alive = i == 0
@@ -256,80 +256,79 @@ func TestMissingPeersOfAnotherProtocol(t *testing.T) {
 			if c.Name == "peers" || c.Name == "quorum_possible" {
 				missing++
 				if c.State == health.OK || c.Remedy != "protocol of a member" {
-					t.Errorf("%+v", c)
+					t.Errorf("got %+v, want a warning or failure with the protocol problem as its remedy", c)
 				}
 			}
 		}
 		if want := map[bool]int{false: 2, true: 1}[bootstrap]; missing != want {
-			t.Errorf("%d checks of missing peers, want %d", missing, want)
+			t.Errorf("got %d checks about missing peers, want %d", missing, want)
 		}
 	}
 }
 
-// Free space does not help a disk that hangs, so the remedy must name that cause too.
-func TestDiskHangs(t *testing.T) {
+// Freeing space doesn't help a disk that hangs, so the remedy must name that cause too.
+func TestHangingDiskFailsJournalAndOutboxChecks(t *testing.T) {
 	t.Parallel()
-	s := well()
+	s := healthySnapshot()
 	s.Journal = errors.New("the disk does not answer")
 	s.Outbox = s.Journal
 	for _, name := range []string{"journal", "outbox"} {
 		c := health.Judge(name, s)
 		namesCause := strings.HasSuffix(c.Detail, s.Journal.Error())
 		if c.State != health.Failing || !namesCause || !strings.Contains(c.Remedy, "hangs") {
-			t.Errorf("%+v", c)
+			t.Errorf("got %+v, want a failure that ends with %q and a remedy for a disk that hangs", c, s.Journal)
 		}
 	}
 }
 
-// Some things are no fault.
-func TestNoFault(t *testing.T) {
+func TestHarmlessConditionsPassAllChecks(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]func(*health.Snapshot){
-		"an upgrade":                    problem(members.Version, 59*time.Minute, 1),
-		"the own clock":                 problem(members.WrongClock, 0, 0),
-		"one round":                     func(s *health.Snapshot) { s.Own.Rounds, s.Own.Missing = 2, 2 },
+		"upgrade in progress":           problem(members.Version, 59*time.Minute, 1),
+		"own clock listed as a problem": problem(members.WrongClock, 0, 0),
+		"too few rounds to judge":       func(s *health.Snapshot) { s.Own.Rounds, s.Own.Missing = 2, 2 },
 		"before the first fetch":        func(s *health.Snapshot) { s.Source = health.Source{} },
 		"one peer":                      func(s *health.Snapshot) { s.Peers = 1 },
 		"a non-member without a source": func(s *health.Snapshot) { s.Self, s.Source = member(9), health.Source{} },
-		"many large members":            func(s *health.Snapshot) { s.Policy.Quorum, s.Peers = 4, 6 },
+		"large quorum and extra peers":  func(s *health.Snapshot) { s.Policy.Quorum, s.Peers = 4, 6 },
 	} {
-		s := well()
+		s := healthySnapshot()
 		change(&s)
-		for _, c := range look(s) {
+		for _, c := range checksOf(s) {
 			if c.State != health.OK {
-				t.Errorf("%s: %+v", name, c)
+				t.Errorf("%s: got %+v, want ok", name, c)
 			}
 		}
 	}
 }
 
-// Every check says what it means and what to do, and each name is there once.
-func TestRules(t *testing.T) {
+// Every rule has a unique name, a meaning and a remedy, and no fault exceeds the rule's worst state.
+func TestRulesAreCompleteAndUnique(t *testing.T) {
 	t.Parallel()
 	var names []string
 	for _, r := range health.Rules() {
 		if r.Meaning == "" || r.Remedy == "" || (r.Worst != health.Warning && r.Worst != health.Failing) ||
 			slices.Contains(names, r.Name) {
-			t.Errorf("%+v", r)
+			t.Errorf("got rule %+v, want a unique name, a meaning, a remedy, and warning or failing as its worst state", r)
 		}
 		names = append(names, r.Name)
 	}
-	for _, test := range ills() {
+	for _, test := range faults() {
 		i := slices.Index(names, test.check)
 		if worst := health.Rules()[i].Worst; test.state == health.Failing && worst != health.Failing {
-			t.Errorf("%s is worse than %s", test.check, worst)
+			t.Errorf("check %s can fail, but its rule's worst state is %s, want failing", test.check, worst)
 		}
 	}
 }
 
-// node is a node that changes in virtual time.
+// node is a fake node whose state changes in virtual time.
 type node struct {
 	health.Snapshot
 	board *health.Board
 }
 
 func newNode() *node {
-	n := &node{Snapshot: well()}
+	n := &node{Snapshot: healthySnapshot()}
 	n.signRound()
 	n.restart()
 	return n
@@ -342,7 +341,7 @@ func (n *node) signRound() {
 	}
 }
 
-// restart replaces the board. The snapshot stays, as the journal does.
+// restart replaces the board. The snapshot survives, as the journal would.
 func (n *node) restart() {
 	n.board = health.NewBoard(func() health.Snapshot {
 		s := n.Snapshot
@@ -351,7 +350,7 @@ func (n *node) restart() {
 	}, time.Now, false)
 }
 
-// watch looks as a node does, for some time, and returns a check.
+// watch polls the board for d, as a running node does, and returns the named check.
 func (n *node) watch(d time.Duration, name string) health.Check {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		n.board.Look()
@@ -361,47 +360,47 @@ func (n *node) watch(d time.Duration, name string) health.Check {
 	return checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == name })]
 }
 
-// A check is reported in a new state once it has stayed there for 3 s, for better or worse. Before the node was first
-// ready every change is reported at once.
-func TestDebounce(t *testing.T) {
+// A check reports a new state, better or worse, only after it has lasted 3 s. Until the node is first ready, every
+// change is reported at once.
+func TestBoardDebouncesStateChanges(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
 		n.Peers = 0
 		if c := n.watch(0, "peers"); c.State != health.Failing || !c.Since.IsZero() {
-			t.Errorf("at the start: %+v", c)
+			t.Errorf("at the start: got %+v, want failing with a zero Since", c)
 		}
 		n.Peers = 3
 		if c := n.watch(time.Second, "peers"); c.State != health.OK || c.Since.IsZero() || len(n.board.Ready()) > 0 {
-			t.Errorf("first ready: %+v", c)
+			t.Errorf("first peers connected: got %+v, want ok with Since set, and a ready node", c)
 		}
-		for range 5 { // flickers
+		for range 5 { // the connections flap
 			n.Peers = 3 - n.Peers
 			if c := n.watch(2*time.Second, "peers"); c.State != health.OK {
-				t.Errorf("%d peers for 2 s: %+v", n.Peers, c)
+				t.Errorf("%d peers for 2 s: got %+v, want ok", n.Peers, c)
 			}
 		}
 		n.Peers = 0
 		began := time.Now()
 		if c := n.watch(7*time.Second, "peers"); c.State != health.Failing || c.Since.Before(began) ||
 			len(n.board.Ready()) != 1 {
-			t.Errorf("without peers for 7 s: %+v", c)
+			t.Errorf("no peers for 7 s: got %+v, want the only failing check, and Since within those 7 s", c)
 		}
 		n.Peers = 3
 		if c := n.watch(2*time.Second, "peers"); c.State != health.Failing {
-			t.Errorf("peers for 2 s: %+v", c)
+			t.Errorf("peers back for 2 s: got %+v, want still failing", c)
 		}
 		if c := n.watch(5*time.Second, "peers"); c.State != health.OK {
-			t.Errorf("peers for 7 s: %+v", c)
+			t.Errorf("peers back for 7 s: got %+v, want ok", c)
 		}
 	})
 }
 
-// Three rounds without a price are a failure, whatever else happened in between.
-func TestQuorumReached(t *testing.T) {
+// Restarts and other faults must not reset the count of rounds without a price.
+func TestQuorumCheckFailsAfterThreeMissedRounds(t *testing.T) {
 	t.Parallel()
-	for name, excuse := range map[string]func(*node){
-		"no excuse":      func(*node) {},
+	for name, disturb := range map[string]func(*node){
+		"undisturbed":    func(*node) {},
 		"restarts":       (*node).restart,
 		"flapping peers": func(n *node) { n.Peers = 3 - n.Peers },
 		"flapping disk": func(n *node) {
@@ -412,52 +411,52 @@ func TestQuorumReached(t *testing.T) {
 			n := newNode()
 			n.Explain = func(pair price.Pair) string { return "the cause for " + string(pair) }
 			for minute := range 5 {
-				excuse(n)
+				disturb(n)
 				want := []health.State{health.OK, health.OK, health.Warning, health.Warning, health.Failing}[minute]
 				if c := n.watch(interval, "quorum_reached"); c.State != want {
-					t.Errorf("%s, after %d minutes: %+v", name, minute+1, c)
+					t.Errorf("%s, after %d minutes: got %+v, want %s", name, minute+1, c, want)
 				}
 			}
 			want := "no price signed for 3 rounds: for example, the cause for BTC-USD"
 			if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != want {
-				t.Errorf("%s: %+v", name, c)
+				t.Errorf("%s: got %+v, want failing with %q", name, c, want)
 			}
 			n.LastRounds["BTC-USD"] = n.Policy.RoundAt(time.Now())
 			want = "no quorum for 1 of 2 pairs (ETH-USD): the cause for ETH-USD"
 			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.Warning || c.Detail != want {
-				t.Errorf("%s, one pair: %+v", name, c)
+				t.Errorf("%s, one pair signed: got %+v, want a warning with %q", name, c, want)
 			}
 			n.signRound()
 			if c := n.watch(10*time.Second, "quorum_reached"); c.State != health.OK {
-				t.Errorf("%s, both pairs: %+v", name, c)
+				t.Errorf("%s, both pairs signed: got %+v, want ok", name, c)
 			}
 		})
 	}
 }
 
-// A new node is ready only once it has seen a price. With GP_DEVIATIONTHRESHOLD, no start can excuse the
-// lack of a new one once GP_HEARTBEAT has made it due.
-func TestQuorumReachedAfterStart(t *testing.T) {
+// A new node is ready only once it has seen a price. With GP_DEVIATIONTHRESHOLD, restarts don't excuse a missing
+// price once GP_HEARTBEAT has made it due.
+func TestQuorumCheckFailsWithoutFirstOrHeartbeatPrice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
 		clear(n.LastRounds)
 		n.Policy.DeviationThreshold, n.Policy.Heartbeat = 5_000, time.Hour
 		if c := n.watch(0, "quorum_reached"); c.State != health.Failing || c.Detail != "no signed price yet" {
-			t.Errorf("without any price: %+v", c)
+			t.Errorf("before the first price: got %+v, want failing because nothing is signed yet", c)
 		}
 		n.signRound()
 		for minute := range 66 {
 			n.Excused = n.Policy.RoundAt(time.Now())
 			if c := n.watch(interval, "quorum_reached"); (c.State != health.Failing) != (minute < 64) {
-				t.Fatalf("after %d minutes: %+v", minute+1, c)
+				t.Fatalf("after %d minutes: got %+v, want failing from minute 65 and no earlier", minute+1, c)
 			}
 		}
 	})
 }
 
-// Overdue prices are a warning, and a failure if none is being stored. A restart resets neither.
-func TestBacklog(t *testing.T) {
+// Overdue prices are a warning, and a failure if nothing is being stored. A restart resets neither.
+func TestBacklogCheckWarnsThenFails(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
@@ -475,50 +474,50 @@ func TestBacklog(t *testing.T) {
 			n.watch(step.wait, "backlog")
 			n.restart()
 			if c := n.watch(0, "backlog"); c.State != step.state || !strings.Contains(c.Detail, step.text) {
-				t.Errorf("want %s %q: %+v", step.state, step.text, c)
+				t.Errorf("got %+v, want %s with %q", c, step.state, step.text)
 			}
 		}
 		n.Backlog.Stored = time.Now()
 		if c := n.watch(10*time.Second, "backlog"); c.State != health.Warning {
-			t.Errorf("other prices are being stored: %+v", c)
+			t.Errorf("other prices are being stored: got %+v, want a warning", c)
 		}
 		n.Backlog.Stored = time.Time{}
 		if c := n.watch(10*time.Second, "backlog"); c.State != health.Failing {
-			t.Errorf("no price was ever stored: %+v", c)
+			t.Errorf("no price was ever stored: got %+v, want failing", c)
 		}
 	})
 }
 
-// Where prices that don't move are left out, a price that waits alone is no fault of the store.
-func TestBacklogQuiet(t *testing.T) {
+// With a deviation threshold, long gaps between writes are normal, so one pending price doesn't prove that the
+// database is broken.
+func TestBacklogCheckAllowsForDeviationThreshold(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode()
 		n.Policy.DeviationThreshold, n.Policy.Heartbeat = 5_000, time.Hour
 		n.Backlog = health.Backlog{Waiting: 1, Due: time.Now().Add(-time.Hour), Stored: time.Now()}
 		if c := n.watch(time.Hour, "backlog"); c.State != health.Warning {
-			t.Errorf("nothing had to be stored: %+v", c)
+			t.Errorf("no new price was due: got %+v, want a warning", c)
 		}
 		if c := n.watch(10*time.Minute, "backlog"); c.State != health.Failing {
-			t.Errorf("nothing is stored: %+v", c)
+			t.Errorf("nothing stored for longer than GP_HEARTBEAT: got %+v, want failing", c)
 		}
 		n.Backlog = health.Backlog{Waiting: 1, Due: time.Now(), Stored: time.Now().Add(-time.Minute), Refused: 1}
 		if c := n.watch(10*time.Minute, "backlog"); c.State != health.Warning {
-			t.Errorf("the only new price was rejected: %+v", c)
+			t.Errorf("the only new price was rejected: got %+v, want a warning", c)
 		}
 		n.Backlog.Waiting++
 		if c := n.watch(10*time.Second, "backlog"); c.State != health.Warning {
-			t.Errorf("the next price has only just been signed: %+v", c)
+			t.Errorf("the next price has only just been signed: got %+v, want a warning", c)
 		}
 		n.Backlog.Refused = 0
 		if c := n.watch(10*time.Second, "backlog"); c.State != health.Failing {
-			t.Errorf("nothing explains the overdue prices: %+v", c)
+			t.Errorf("overdue prices were not rejected: got %+v, want failing", c)
 		}
 	})
 }
 
-// A bootstrap node has fewer checks, and is ready as soon as it runs.
-func TestBootstrapNode(t *testing.T) {
+func TestBootstrapNodeHasFewerChecksAndIsReadyAtOnce(t *testing.T) {
 	t.Parallel()
 	board := health.NewBoard(func() health.Snapshot { return health.Snapshot{Now: now()} }, now, true)
 	var states []string
@@ -530,15 +529,15 @@ func TestBootstrapNode(t *testing.T) {
 		"settings_agree ok", "versions_agree ok",
 	}
 	if !slices.Equal(states, want) || len(board.Ready()) > 0 {
-		t.Errorf("%q, want %q", states, want)
+		t.Errorf("got checks %q, want %q and a ready node", states, want)
 	}
 	if n := len(health.FromSettings(consensus.Policy{}, member(0), true)); n != 2 {
-		t.Errorf("%d checks of the settings", n)
+		t.Errorf("FromSettings returned %d checks, want 2", n)
 	}
 }
 
-// A pair without a price is missing, be it that the sources say why or that nothing came at all.
-func TestSourceOf(t *testing.T) {
+// A pair without a price counts as missing, whether the sources gave a reason or there was no quote at all.
+func TestSourceOfReportsMissingPairs(t *testing.T) {
 	t.Parallel()
 	p, err := price.Parse("3000")
 	if err != nil {
@@ -548,38 +547,38 @@ func TestSourceOf(t *testing.T) {
 	btc := price.Quote{Pair: "BTC-USD", Sources: []price.SourcePrice{
 		{Source: "coinbase", Price: p, Took: time.Second}, {Source: "kraken", Err: errors.New("status 403")},
 	}}
-	policy, away := well().Policy, errors.New("no route to host")
+	policy, unreachable := healthySnapshot().Policy, errors.New("no route to host")
 	for _, test := range []struct {
 		quotes []price.Quote
 		err    error
 		want   string
 	}{
-		{[]price.Quote{eth, btc}, away, "1 [BTC-USD] coinbase 3000 in 1000 ms, kraken: status 403 true"},
+		{[]price.Quote{eth, btc}, unreachable, "1 [BTC-USD] coinbase 3000 in 1000 ms, kraken: status 403 true"},
 		{[]price.Quote{eth}, nil, "1 [BTC-USD] <nil> true"},
-		{nil, away, "0 [BTC-USD ETH-USD] no route to host false"},
+		{nil, unreachable, "0 [BTC-USD ETH-USD] no route to host false"},
 		{[]price.Quote{eth, {Pair: "BTC-USD", Price: p}}, nil, "2 [] <nil> true"},
 	} {
 		s := health.SourceOf(&policy, now(), policy.Pairs, test.quotes, test.err)
 		if got := fmt.Sprint(s.Prices, s.Missing, s.Err, s.Recorded); got != test.want || s.Fetched != now() {
-			t.Errorf("%s, want %s", got, test.want)
+			t.Errorf("SourceOf = %s, fetched at %v, want %s at %v", got, s.Fetched, test.want, now())
 		}
 	}
 }
 
-// A source that can't be asked for all pairs is named, but calls nobody.
-func TestLimitedSource(t *testing.T) {
+// A source that can't be queried for every pair is named in the detail, but pages nobody.
+func TestSourceThatSkipsPairsIsReportedButPasses(t *testing.T) {
 	t.Parallel()
 	sources := []history.SourceState{{Source: "gemini", NotAsked: 2}}
 	c := health.Judge("sources", health.Snapshot{Sources: sources})
 	if c.State != health.OK || !strings.Contains(c.Detail, "gemini skipped 2 pairs") {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want ok with a note that gemini skipped 2 pairs", c)
 	}
 }
 
 // A node whose clock is ahead can compare it only with the members that it is connected to.
 func TestClockCheckDoesNotCallOnlineMembersOffline(t *testing.T) {
 	t.Parallel()
-	s := well()
+	s := healthySnapshot()
 	s.Network.Clock = members.Clock{Compared: 1}
 	const want = "too few members are directly connected to compare clocks"
 	if got := health.Judge("clock", s).Detail; got != want {

@@ -11,12 +11,12 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// A change of the roster excuses a node without peers for one hour.
-func TestRosterGrace(t *testing.T) {
+// After a roster change, a node without peers stays ready for one hour.
+func TestRosterGraceLastsOneHour(t *testing.T) {
 	t.Parallel()
 	for _, state := range []members.RosterStatus{{Outvoted: true}, {Left: consensus.Time{Time: now()}}} {
 		synctest.Test(t, func(t *testing.T) {
-			s := well()
+			s := healthySnapshot()
 			s.Peers = 0
 			s.Network.Roster = state
 			board := health.NewBoard(func() health.Snapshot { return s }, now, false)
@@ -26,7 +26,8 @@ func TestRosterGrace(t *testing.T) {
 				<-time.After(health.Period)
 				excused := minute < 60
 				if ready := len(board.Ready()) == 0; ready != excused || board.InRosterGrace() != excused {
-					t.Fatalf("%+v, after %d minutes: %+v", state, minute, board.Ready())
+					t.Fatalf("%+v, after %d minutes: got failing checks %+v, want ready and in grace = %t",
+						state, minute, board.Ready(), excused)
 				}
 				<-time.After(time.Second)
 			}
@@ -34,7 +35,7 @@ func TestRosterGrace(t *testing.T) {
 	}
 }
 
-// The grace period is granted once: neither a moment with the right roster nor a restart renews it.
+// The grace period is granted once. Neither a restart nor briefly having the right roster renews it.
 func TestRosterGraceIsNotRenewed(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -60,25 +61,26 @@ func TestRosterGraceIsNotRenewed(t *testing.T) {
 				n.watch(interval, "roster")
 				minutes := int(time.Since(began).Minutes())
 				if minutes != test.minutes && n.board.InRosterGrace() != (minutes < test.minutes) {
-					t.Fatalf("%s: after %d minutes, grace is %t", name, minutes, n.board.InRosterGrace())
+					t.Fatalf("%s: after %d minutes, InRosterGrace = %t, want a grace of %d minutes",
+						name, minutes, n.board.InRosterGrace(), test.minutes)
 				}
 			}
 		})
 	}
 }
 
-// A late node with a price store of its own stores nothing. That is no second alarm, nor is it right after
-// the node has got the file.
-func TestBacklogOfLateNode(t *testing.T) {
+// A node with an outdated roster and its own database stores nothing. That must not raise a second alert, either
+// during the grace period or right after the node gets the new file.
+func TestRosterGraceSuppressesBacklogAlert(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := well()
+		s := healthySnapshot()
 		s.Backlog = health.Backlog{Waiting: 1, Due: now(), Stored: now()}
 		board := health.NewBoard(func() health.Snapshot { return s }, now, false)
-		alarms := func(c health.Check) bool { return c.Name == "backlog" && c.State != health.OK }
+		alerts := func(c health.Check) bool { return c.Name == "backlog" && c.State != health.OK }
 		for i, phase := range []struct {
 			length          time.Duration
-			outvoted, alarm bool
+			outvoted, alert bool
 		}{
 			{30 * time.Minute, true, false},
 			{s.Flush, false, false},
@@ -91,8 +93,8 @@ func TestBacklogOfLateNode(t *testing.T) {
 				s.Now = s.Now.Add(health.Period)
 				board.Look()
 			}
-			if got := slices.ContainsFunc(board.Checks(), alarms); got != phase.alarm {
-				t.Errorf("phase %d: alarm %v", i, got)
+			if got := slices.ContainsFunc(board.Checks(), alerts); got != phase.alert {
+				t.Errorf("phase %d: backlog alert = %t, want %t", i, got, phase.alert)
 			}
 		}
 	})

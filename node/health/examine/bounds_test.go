@@ -18,7 +18,7 @@ func sourcesCheck(t *testing.T, file string, pairs ...price.Pair) health.Check {
 	api := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = fmt.Fprint(w, `{"nav": 104.27, "rate": 1.15, "USD": 0.00001234}`)
 	}))
-	cfg := settings(t)
+	cfg := validConfig(t)
 	cfg.Pairs = pairs
 	if file != "" {
 		path := filepath.Join(t.TempDir(), "feeds.yaml")

@@ -65,7 +65,7 @@ func tcp(addr string) multiaddr.Multiaddr {
 	return multiaddr.StringCast("/ip4/" + host + "/tcp/" + port)
 }
 
-// serve answers HTTP, and returns where.
+// serve starts an HTTP server and returns its URL.
 func serve(t *testing.T, handler http.Handler) string {
 	t.Helper()
 	server := httptest.NewServer(handler)
@@ -73,7 +73,7 @@ func serve(t *testing.T, handler http.Handler) string {
 	return server.URL
 }
 
-// bootstrap runs a bootstrap node that lets some addresses in.
+// bootstrap runs a bootstrap node that admits only the given members.
 func bootstrap(t *testing.T, members ...signing.Address) peer.AddrInfo {
 	t.Helper()
 	identity, err := gossip.IdentityKey(newKey(t).Secret())
@@ -111,8 +111,8 @@ func bootstrap(t *testing.T, members ...signing.Address) peer.AddrInfo {
 	return peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
 }
 
-// later runs a host that stands for a bootstrap node of a later version.
-func later(t *testing.T) peer.AddrInfo {
+// newerBootstrap runs a host that poses as a bootstrap node with a newer protocol version.
+func newerBootstrap(t *testing.T) peer.AddrInfo {
 	t.Helper()
 	identity, err := gossip.IdentityKey(newKey(t).Secret())
 	if err != nil {
@@ -140,8 +140,8 @@ func coinbase(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// settings returns good ones.
-func settings(t *testing.T) config.Config {
+// validConfig returns settings that pass every check.
+func validConfig(t *testing.T) config.Config {
 	t.Helper()
 	cfg := config.Default()
 	cfg.PrivateKey, cfg.DataDir = newKey(t), t.TempDir()
@@ -156,42 +156,41 @@ func run(t *testing.T, cfg config.Config) map[string]health.Check {
 	t.Helper()
 	checks := map[string]health.Check{}
 	for _, c := range examine.Examine(t.Context(), cfg, time.Now) {
-		if _, twice := checks[c.Name]; twice || strings.Contains(fmt.Sprint(c), "hunter2") {
-			t.Errorf("twice, or with a password: %+v", c)
+		if _, duplicate := checks[c.Name]; duplicate || strings.Contains(fmt.Sprint(c), "hunter2") {
+			t.Errorf("got %+v, want each check once and without the password", c)
 		}
 		if (c.State == health.OK) != (c.Meaning == "") || (c.State == health.OK) != (c.Remedy == "") {
-			t.Errorf("%+v", c)
+			t.Errorf("got %+v, want a meaning and a remedy if and only if the check isn't ok", c)
 		}
 		checks[c.Name] = c
 	}
 	return checks
 }
 
-// Good settings have only good checks, and nothing is written.
-func TestWell(t *testing.T) {
+func TestValidConfigPassesAllChecksAndWritesNothing(t *testing.T) {
 	t.Parallel()
-	cfg := settings(t)
+	cfg := validConfig(t)
 	cfg.DataDir = filepath.Join(cfg.DataDir, "to", "be", "made")
 	checks := run(t, cfg)
-	for name, says := range map[string]string{
+	for name, detail := range map[string]string{
 		"settings": "valid", "key": cfg.PrivateKey.Address().String(), "node": "no node is running", "data_folder": "is writable",
 		"disk": "MiB free", "ports": "available", "clock": "a few seconds", "price": "ETH-USD is 3000.5\n  coinbase 3000.5 in ", "live_prices": "",
 		"store": "prices.db", "bootstrap": "1 of 1 bootstrap nodes accepted this node", "announced": "127.0.0.1",
 		"membership": "is a member", "development_key": "not a known", "open_network": "4 members",
 		"quorum_size": "3", "report_size": "KiB", "journal": "is usable",
 	} {
-		if c, found := checks[name]; !found || c.State != health.OK || !strings.Contains(c.Detail, says) {
-			t.Errorf("%s: %+v, want %q", name, c, says)
+		if c, found := checks[name]; !found || c.State != health.OK || !strings.Contains(c.Detail, detail) {
+			t.Errorf("%s: got %+v, want ok with %q", name, c, detail)
 		}
 		delete(checks, name)
 	}
 	if _, err := os.Stat(cfg.DataDir); len(checks) > 0 || !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("more checks %v, or something was written: %v", checks, err)
+		t.Errorf("got extra checks %v and Stat(GP_DATADIR) error %v, want no extra checks and no directory", checks, err)
 	}
 }
 
-// makeLater gives an SQLite file a version that no program knows.
-func makeLater(t *testing.T, path string) {
+// setFutureSchemaVersion gives an SQLite file a schema version that no release knows.
+func setFutureSchemaVersion(t *testing.T, path string) {
 	t.Helper()
 	db, err := sql.Open("sqlite", path)
 	if err == nil {
@@ -203,16 +202,16 @@ func makeLater(t *testing.T, path string) {
 	_ = db.Close()
 }
 
-// ill is what is wrong with settings, and the check that must find it.
-type ill struct {
-	check string
-	state health.State
-	says  string
-	make  func(t *testing.T, cfg *config.Config)
+// fault describes a problem with the settings, and the check that must report it.
+type fault struct {
+	check  string
+	state  health.State
+	detail string
+	apply  func(t *testing.T, cfg *config.Config)
 }
 
-func ills() map[string]ill {
-	return map[string]ill{
+func faults() map[string]fault {
+	return map[string]fault{
 		"exposed key": {"key", failing, "chmod 600", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.PrivateKey, cfg.KeyFile = signing.Key{}, filepath.Join(t.TempDir(), "key")
@@ -233,10 +232,10 @@ func ills() map[string]ill {
 				t.Fatal(err)
 			}
 		}},
-		"key to be made": {"key", warning, "not in GP_SIGNERS", func(_ *testing.T, cfg *config.Config) {
+		"key not generated yet": {"key", warning, "not in GP_SIGNERS", func(_ *testing.T, cfg *config.Config) {
 			cfg.PrivateKey = signing.Key{}
 		}},
-		"folder is a file": {"data_folder", failing, "not a directory", func(t *testing.T, cfg *config.Config) {
+		"data directory is a file": {"data_folder", failing, "not a directory", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.DataDir = filepath.Join(t.TempDir(), "file")
 			if err := os.WriteFile(cfg.DataDir, nil, 0o600); err != nil {
@@ -251,7 +250,7 @@ func ills() map[string]ill {
 				t.Fatal(err)
 			}
 			_ = journal.Close()
-			makeLater(t, cfg.JournalPath())
+			setFutureSchemaVersion(t, cfg.JournalPath())
 		}},
 		"price file of a later version": {"store", failing, "later version", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
@@ -262,7 +261,7 @@ func ills() map[string]ill {
 				t.Fatal(err)
 			}
 			_ = prices.Close()
-			makeLater(t, path)
+			setFutureSchemaVersion(t, path)
 		}},
 		"API port taken": {"ports", failing, "GP_APIADDR", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
@@ -283,7 +282,7 @@ func ills() map[string]ill {
 		"unknown pair": {"price", warning, "BTC-USD has no price\n  coinbase: " + price.ErrNoSuchPair.Error(), func(_ *testing.T, cfg *config.Config) {
 			cfg.Pairs = append(cfg.Pairs, "BTC-USD")
 		}},
-		"the first of two sources is away": {"price", failing, "coinbase: status 404 Not Found\n  kraken 3000.5 in ", func(
+		"the first of two sources is down": {"price", failing, "coinbase: status 404 Not Found\n  kraken 3000.5 in ", func(
 			t *testing.T, cfg *config.Config,
 		) {
 			t.Helper()
@@ -311,11 +310,11 @@ func ills() map[string]ill {
 		"no bootstrap node": {"bootstrap", warning, "GP_BOOTSTRAPADDR is unset", func(_ *testing.T, cfg *config.Config) {
 			cfg.BootstrapAddr = nil
 		}},
-		"nobody there": {"bootstrap", failing, "0 of 1", func(t *testing.T, cfg *config.Config) {
+		"bootstrap node is down": {"bootstrap", failing, "0 of 1", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.BootstrapAddr[0].Addrs = []multiaddr.Multiaddr{tcp(closedAddress(t))}
 		}},
-		"not let in": {"bootstrap", failing, "this node may not be allowed to connect", func(t *testing.T, cfg *config.Config) {
+		"not admitted": {"bootstrap", failing, "this node may not be allowed to connect", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.BootstrapAddr = []peer.AddrInfo{bootstrap(t)}
 		}},
@@ -324,16 +323,16 @@ func ills() map[string]ill {
 		}},
 		"another protocol": {"bootstrap", failing, "uses protocol version 3, but this node uses version 2; upgrade this node", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
-			cfg.BootstrapAddr = []peer.AddrInfo{later(t)}
+			cfg.BootstrapAddr = []peer.AddrInfo{newerBootstrap(t)}
 		}},
 		"another network key": {"bootstrap", failing, "use the same network key", func(_ *testing.T, cfg *config.Config) {
 			cfg.NetworkKey = make([]byte, 32)
 		}},
-		"one of two": {"bootstrap", warning, "1 of 2", func(t *testing.T, cfg *config.Config) {
+		"one of two bootstrap nodes rejects": {"bootstrap", warning, "1 of 2", func(t *testing.T, cfg *config.Config) {
 			t.Helper()
 			cfg.BootstrapAddr = append(cfg.BootstrapAddr, bootstrap(t))
 		}},
-		"seen elsewhere": {"announced", warning, "sees it at", func(_ *testing.T, cfg *config.Config) {
+		"seen at another address": {"announced", warning, "sees it at", func(_ *testing.T, cfg *config.Config) {
 			cfg.ConnectionAddr[0] = tcp("0.0.0.0:0")
 			cfg.ExternalAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/192.0.2.7/tcp/8000")}
 		}},
@@ -347,13 +346,13 @@ func ills() map[string]ill {
 	}
 }
 
-// Each fault is told by the check that is for it, and by no other. It makes no other check disappear.
-func TestIll(t *testing.T) {
+// A fault must not make any other check fail or disappear.
+func TestEachFaultTriggersItsOwnCheck(t *testing.T) {
 	t.Parallel()
-	well := run(t, settings(t))
+	healthy := run(t, validConfig(t))
 	remedies := map[string]string{ // for the faults that have a remedy of their own
 		"exposed key":                "owner and mode",
-		"key to be made":             "add the address to GP_SIGNERS",
+		"key not generated yet":      "add the address to GP_SIGNERS",
 		"journal of a later version": "version that wrote the file",
 		"API port taken":             "Change GP_APIADDR",
 		"metrics port taken":         "Change GP_METRICSADDR",
@@ -361,104 +360,104 @@ func TestIll(t *testing.T) {
 		"no source":                  "access to coinbase",
 		"unknown pair":               "sources that list BTC-USD",
 		"no bootstrap node":          "Set GP_BOOTSTRAPADDR",
-		"nobody there":               "bootstrap node is running",
-		"not let in":                 "GP_SIGNERS on the bootstrap node",
+		"bootstrap node is down":     "bootstrap node is running",
+		"not admitted":               "GP_SIGNERS on the bootstrap node",
 		"another network":            "same GP_NETWORK on",
-		"seen elsewhere":             "Set GP_EXTERNALADDR",
+		"seen at another address":    "Set GP_EXTERNALADDR",
 		"no database":                "running and reachable",
 	}
-	for name, test := range ills() {
+	for name, test := range faults() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			cfg := settings(t)
-			test.make(t, &cfg)
+			cfg := validConfig(t)
+			test.apply(t, &cfg)
 			checks := run(t, cfg)
-			for name := range well {
+			for name := range healthy {
 				if _, found := checks[name]; !found {
-					t.Errorf("no line for %s", name)
+					t.Errorf("check %s is missing, want it reported despite the fault", name)
 				}
 			}
-			if c := checks[test.check]; c.State != test.state || !strings.Contains(c.Detail, test.says) {
-				t.Errorf("%+v, want %s %q", c, test.state, test.says)
+			if c := checks[test.check]; c.State != test.state || !strings.Contains(c.Detail, test.detail) {
+				t.Errorf("got %+v, want %s with %q", c, test.state, test.detail)
 			}
 			if c := checks[test.check]; !strings.Contains(c.Remedy, remedies[name]) {
-				t.Errorf("%+v, want remedy %q", c, remedies[name])
+				t.Errorf("got %+v, want a remedy containing %q", c, remedies[name])
 			}
 			for _, c := range checks {
 				also := map[string]string{"data_folder": "disk"}[test.check]
 				if c.Name != test.check && !strings.Contains(also, c.Name) && c.State != health.OK {
-					t.Errorf("%+v", c)
+					t.Errorf("got %+v, want ok because the fault belongs to %s", c, test.check)
 				}
 			}
 		})
 	}
 }
 
-// Only bootstrap nodes of another version are no reason to check settings.
-func TestRemedyOfAnotherProtocol(t *testing.T) {
+// If bootstrap nodes fail only because of their protocol version, the remedy must not blame the settings.
+func TestRemedyForProtocolMismatchIsToUpgrade(t *testing.T) {
 	t.Parallel()
-	cfg := settings(t)
-	cfg.BootstrapAddr = append(cfg.BootstrapAddr, later(t))
+	cfg := validConfig(t)
+	cfg.BootstrapAddr = append(cfg.BootstrapAddr, newerBootstrap(t))
 	if c := run(t, cfg)["bootstrap"]; c.State != warning || c.Remedy != "Upgrade all nodes to the same version." {
-		t.Errorf("one of two: %+v", c)
+		t.Errorf("one of two bootstrap nodes is newer: got %+v, want a warning whose only remedy is to upgrade", c)
 	}
 	cfg.BootstrapAddr = append(cfg.BootstrapAddr, bootstrap(t))
 	if c := run(t, cfg)["bootstrap"]; !strings.Contains(c.Remedy, "GP_SIGNERS") {
-		t.Errorf("another one does not let this node in: %+v", c)
+		t.Errorf("a third bootstrap node rejects this node: got %+v, want a remedy that names GP_SIGNERS", c)
 	}
 }
 
-// Beside a running node nothing is tried that would disturb it. Another program at its address is no node.
-func TestBesideNode(t *testing.T) {
+// If the node is already running, doctor reports its state and accepts that it holds the ports. A node with
+// another key at the same address is a port conflict.
+func TestDoctorRecognizesItsRunningNode(t *testing.T) {
 	t.Parallel()
-	cfg := settings(t)
+	cfg := validConfig(t)
 	self := cfg.PrivateKey.Address()
 	node := http.NewServeMux()
-	for path, answer := range map[string]string{
+	for path, response := range map[string]string{
 		"/v1/checks":  `{"checks":[{"name":"peers","state":"failing","detail":"none"}]}`,
 		"/v1/network": `{"self":"` + self.String() + `"}`,
 	} {
 		node.HandleFunc(path, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
-			_, _ = w.Write([]byte(answer))
+			_, _ = w.Write([]byte(response))
 		})
 	}
 	cfg.APIAddr, cfg.BootstrapAddr = strings.TrimPrefix(serve(t, node), "http://"), nil
 	checks := run(t, cfg)
 	if c := checks["bootstrap"]; c.State != warning {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want a warning because no bootstrap node is set", c)
 	}
 	if c := checks["node"]; c.State != failing || !strings.Contains(c.Detail, "not ready: peers: none") {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want a failure that quotes the node's peers check", c)
 	}
 	if c := checks["ports"]; c.State != health.OK || !strings.Contains(c.Detail, "in use by the running node") {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want ok because the running node holds the ports", c)
 	}
-	cfg.PrivateKey = newKey(t) // the node that runs there is another one
+	cfg.PrivateKey = newKey(t) // the running node now has a different key
 	for _, cfg.Bootstrap = range []bool{false, true} {
 		if c := run(t, cfg)["ports"]; c.State != failing || !strings.Contains(c.Detail, "GP_APIADDR") {
-			t.Errorf("%+v", c)
+			t.Errorf("bootstrap = %t: got %+v, want a failure that names GP_APIADDR", cfg.Bootstrap, c)
 		}
 	}
 }
 
-// A bootstrap node has fewer things to look at.
-func TestBootstrapNode(t *testing.T) {
+func TestBootstrapNodeGetsFewerChecks(t *testing.T) {
 	t.Parallel()
 	cfg := config.Default()
 	cfg.Bootstrap, cfg.PrivateKey, cfg.DataDir = true, newKey(t), t.TempDir()
 	cfg.ConnectionAddr, cfg.APIAddr = []multiaddr.Multiaddr{tcp("127.0.0.1:0")}, "127.0.0.1:0"
 	checks := run(t, cfg)
 	if len(checks) != 9 || checks["open_network"].State != warning || checks["ports"].State != health.OK {
-		t.Errorf("%+v", checks)
+		t.Errorf("got %+v, want 9 checks, with a warning for open_network and ports ok", checks)
 	}
 	if c := examine.Invalid(errors.New("GP_PAIRS=: want at least one pair")); c.State != failing || c.Remedy == "" {
-		t.Errorf("%+v", c)
+		t.Errorf("Invalid = %+v, want a failure with a remedy", c)
 	}
 }
 
 // doctor lists each source's response for every pair, and says what would give a missing pair a price.
-func TestSourceAdvice(t *testing.T) {
+func TestAdviceExplainsHowToPriceMissingPairs(t *testing.T) {
 	t.Parallel()
 	replay := func(pairs ...price.Pair) http.Handler {
 		r, err := source.NewReplay(strings.NewReader("time,close\n2026-01-01T00:00:00Z,3000\n"), pairs, time.Hour, time.Now)
@@ -470,7 +469,7 @@ func TestSourceAdvice(t *testing.T) {
 	exchanges := http.NewServeMux()
 	exchanges.Handle("/", replay("ETH-USD", "USDT-USD", "BTC-USD", "XYZ-USDT"))
 	exchanges.Handle("/coinbase/", replay("ETH-USD", "USDT-USD", "LONE-USD"))
-	cfg := settings(t)
+	cfg := validConfig(t)
 	cfg.PriceURL, cfg.Sources = serve(t, exchanges), []string{"coinbase", "kraken", "bitstamp"}
 	cfg.Pairs = []price.Pair{"BTC-USD", "ETH-USD", "LONE-USD", "XYZ-USD"}
 	checks := run(t, cfg)
@@ -494,7 +493,7 @@ func TestSourceAdvice(t *testing.T) {
 }
 
 // The remedy for a custom source that responded doesn't blame the network.
-func TestCustomSourceAdvice(t *testing.T) {
+func TestCustomSourceRemedyMatchesItsResponse(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]string{
 		`{"nav": 1, "halted": true}`:  "If the market is open, correct halt_if",
@@ -505,7 +504,7 @@ func TestCustomSourceAdvice(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "feeds.yaml")
 		text := "sources: {fund: {url: '" + url + "/{base}?key=hunter2', price: $.nav, halt_if: $.halted}}\n" +
 			"pairs: {ACME-USD: {sources: [fund], max: 5}}"
-		cfg := settings(t)
+		cfg := validConfig(t)
 		cfg.Pairs = []price.Pair{"ACME-USD"}
 		if err := errors.Join(os.WriteFile(file, []byte(text), 0o600), cfg.ReadFeeds(file)); err != nil {
 			t.Fatal(err)

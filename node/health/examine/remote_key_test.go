@@ -14,14 +14,14 @@ import (
 	"github.com/gossip-price/gossip-price/test/kmstest"
 )
 
-func TestRemoteKey(t *testing.T) { //nolint:paralleltest // sets the environment
+func TestDoctorOpensRemoteKey(t *testing.T) { //nolint:paralleltest // sets the environment
 	remote := kmstest.Google(t)
 	remote.Setenv(t)
 	key, err := node.OpenRemoteKey(t.Context(), remote.Location)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := settings(t)
+	cfg := validConfig(t)
 	cfg.PrivateKey, cfg.RemoteKey, cfg.Signers[0] = signing.Key{}, remote.Location, key.Address()
 	cfg.BootstrapAddr = []peer.AddrInfo{bootstrap(t, key.Address())}
 	checks := run(t, cfg)
@@ -40,9 +40,9 @@ func TestRemoteKey(t *testing.T) { //nolint:paralleltest // sets the environment
 	}
 }
 
-func TestBesideNodeWhoseSignerIsDown(t *testing.T) {
+func TestRunningNodeIsRecognizedWhileItsSignerIsDown(t *testing.T) {
 	t.Parallel()
-	cfg := settings(t)
+	cfg := validConfig(t)
 	cfg.PrivateKey, cfg.BootstrapAddr = signing.Key{}, nil
 	cfg.APIAddr = strings.TrimPrefix(serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

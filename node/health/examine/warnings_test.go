@@ -17,7 +17,7 @@ import (
 // A node and a bootstrap node start with an address that has no port. Doctor and the log both report it.
 func TestIgnoredSettingIsReported(t *testing.T) {
 	const warning = "GP_BOOTSTRAPADDR: skipping"
-	good := settings(t)
+	good := validConfig(t)
 	usable, err := peer.AddrInfoToP2pAddrs(&good.BootstrapAddr[0])
 	if err != nil {
 		t.Fatal(err)
@@ -35,10 +35,10 @@ func TestIgnoredSettingIsReported(t *testing.T) {
 
 	checks := run(t, cfg)
 	if c := checks["settings"]; c.State != health.Warning || !strings.Contains(c.Detail, warning) {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want a warning with %q", c, warning)
 	}
 	if c := checks["bootstrap"]; c.State != health.OK {
-		t.Errorf("the usable address was not reached: %+v", c)
+		t.Errorf("got %+v, want ok because the other address is usable", c)
 	}
 
 	stopped, cancel := context.WithCancel(t.Context())
@@ -50,7 +50,7 @@ func TestIgnoredSettingIsReported(t *testing.T) {
 			t.Error(err)
 		}
 		if strings.Count(log.String(), `level=WARN msg="setting ignored" detail="`+warning) != 1 {
-			t.Errorf("bootstrap node: %t; log:\n%s", cfg.Bootstrap, &log)
+			t.Errorf("bootstrap = %t: want one warning with %q, got the log:\n%s", cfg.Bootstrap, warning, &log)
 		}
 	}
 }

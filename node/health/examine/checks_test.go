@@ -16,17 +16,17 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-func wantCheck(t *testing.T, c health.Check, state health.State, says string) {
+func wantCheck(t *testing.T, c health.Check, state health.State, detail string) {
 	t.Helper()
-	if c.State != state || !strings.Contains(c.Detail, says) {
-		t.Errorf("%+v, want %s %q", c, state, says)
+	if c.State != state || !strings.Contains(c.Detail, detail) {
+		t.Errorf("got %+v, want %s with %q", c, state, detail)
 	}
 }
 
-// Before the first start there is no key. A temporary one finds all faults but a missing membership.
-func TestBootstrapWithoutKey(t *testing.T) {
+// Before the first start there is no key. A temporary key finds every fault except missing membership.
+func TestBootstrapIsProbedWithTemporaryKey(t *testing.T) {
 	t.Parallel()
-	cfg := settings(t)
+	cfg := validConfig(t)
 	cfg.PrivateKey = signing.Key{}
 	checks := run(t, cfg)
 	wantCheck(t, checks["bootstrap"], health.OK, "1 of 1 bootstrap nodes responded (admission not tried")
@@ -40,7 +40,7 @@ func TestBootstrapWithoutKey(t *testing.T) {
 	wantCheck(t, run(t, cfg)["bootstrap"], failing, "0 of 1")
 }
 
-func TestAnnouncedIsListenedOn(t *testing.T) {
+func TestAnnouncedAddressNeedsMatchingListener(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		listen, external string
@@ -64,7 +64,7 @@ func TestAnnouncedIsListenedOn(t *testing.T) {
 	}
 }
 
-func TestExposedSecretFile(t *testing.T) {
+func TestWorldReadableSecretFileIsAWarning(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "network-key")
 	if err := os.WriteFile(path, []byte(strings.Repeat("1", 64)), 0o600); err != nil {
 		t.Fatal(err)
@@ -87,9 +87,9 @@ func TestExposedSecretFile(t *testing.T) {
 }
 
 // Members that serve as each other's bootstrap nodes share one list, which includes the node itself.
-func TestOwnBootstrapAddress(t *testing.T) {
+func TestOwnBootstrapAddressIsSkipped(t *testing.T) {
 	t.Parallel()
-	cfg := settings(t)
+	cfg := validConfig(t)
 	id, err := node.PeerID(cfg.PrivateKey)
 	if err != nil {
 		t.Fatal(err)
@@ -103,21 +103,21 @@ func TestOwnBootstrapAddress(t *testing.T) {
 
 func TestNonMemberNeedsNoSource(t *testing.T) {
 	t.Parallel()
-	cfg := settings(t)
+	cfg := validConfig(t)
 	cfg.Signers = cfg.Signers[1:]
 	cfg.PriceURL = "http://" + closedAddress(t)
 	wantCheck(t, run(t, cfg)["price"], health.OK, "needs no price source")
 }
 
 // An unreachable member is named. Once it has left the roster, it is not expected to respond.
-func TestMemberAsBootstrapNode(t *testing.T) {
+func TestBootstrapCheckNamesUnreachableCurrentMember(t *testing.T) {
 	t.Parallel()
 	key := newKey(t)
 	id, err := node.PeerID(key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := settings(t)
+	cfg := validConfig(t)
 	own, err := node.PeerID(cfg.PrivateKey)
 	if err != nil {
 		t.Fatal(err)
