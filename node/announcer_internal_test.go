@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Programs read the JSON log of the first release. People read the text.
-func TestLoggedRound(t *testing.T) {
+// Programs parse the JSON log, so it keeps the first release's format. The text log is for people.
+func TestLoggedRoundHasTimeZoneOnlyInTextLog(t *testing.T) {
 	t.Parallel()
 	const round = loggedRound(1798047600)
 	var log strings.Builder
@@ -15,7 +15,7 @@ func TestLoggedRound(t *testing.T) {
 	slog.New(slog.NewTextHandler(&log, nil)).Info("", "round", round)
 	for _, want := range []string{`"round":"17:40:00"`, "round=17:40:00Z"} {
 		if !strings.Contains(log.String(), want) {
-			t.Errorf("the log lacks %s:\n%s", want, &log)
+			t.Errorf("want %s in the log, got:\n%s", want, &log)
 		}
 	}
 }

@@ -17,13 +17,13 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// announcedRounds gives an announcer round after round of 1,000 pairs.
+// announcedRounds feeds an announcer consecutive rounds of 1,000 pairs.
 type announcedRounds struct {
 	*announcer
 	round       consensus.Round
 	certificate *consensus.Certificate
-	pairs       []price.Pair     // in the order of a fetch
-	quotes      [2][]price.Quote // of even and odd rounds, so that prices move
+	pairs       []price.Pair     // in fetch order
+	quotes      [2][]price.Quote // for even and odd rounds, so that prices move
 }
 
 func newAnnouncedRounds(tb testing.TB, sources int) *announcedRounds {
@@ -35,7 +35,7 @@ func newAnnouncedRounds(tb testing.TB, sources int) *announcedRounds {
 	r.certificate.SortPairs(r.pairs) //nolint:staticcheck // the deprecated form is shorter
 	key, err := signing.ParseKey(fmt.Sprintf("%064x", 1))
 	if err != nil || !slices.Contains(w.Roster, key.Address()) {
-		tb.Fatal("the node is no member", err)
+		tb.Fatalf("key %s is not in the roster (error: %v), want a member", key.Address(), err)
 	}
 	self := identity{
 		cfg:    config.Config{Pairs: w.Pairs},
@@ -75,7 +75,7 @@ func (r *announcedRounds) next() {
 	r.announceEnded([]consensus.AttemptState{{Attempt: report.Attempt, Observations: report.Observations}})
 }
 
-// BenchmarkAnnounce measures what a node does with a round of 1,000 pairs outside the engine and the journal.
+// BenchmarkAnnounce measures a node's work on a round of 1,000 pairs, excluding the engine and the journal.
 func BenchmarkAnnounce(b *testing.B) {
 	for _, sources := range []int{1, 4} {
 		b.Run(fmt.Sprint("sources=", sources), func(b *testing.B) {
@@ -113,7 +113,7 @@ func BenchmarkAnnounce(b *testing.B) {
 }
 
 // Pairs without a label of their own share a series, which follows the newest round of any of them.
-func TestStepsOfManyPairs(t *testing.T) {
+func TestExcessPairsShareOneLastRoundSeries(t *testing.T) {
 	t.Parallel()
 	w := storetest.NewNetwork(t, "test", 1, 1)
 	pairs := storetest.Pairs(maxSeries + 2)

@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// A hash picks the writer, so one member may write many windows in a row. The others must see the rows anyway.
-func TestBacklogWithoutTurn(t *testing.T) { //nolint:paralleltest // see simulate
+// A hash picks the writer, so one member may write many windows in a row. The others must still see the rows.
+func TestNodesWithoutWriteTurnSeeStoredRows(t *testing.T) { //nolint:paralleltest // see simulate
 	const windows = 8
 	simulate(t, 4, func(t *testing.T, s network) {
 		round := s.roundWithOneWriter(windows)
@@ -23,14 +23,14 @@ func TestBacklogWithoutTurn(t *testing.T) { //nolint:paralleltest // see simulat
 
 		s.wantNoBacklog((windows + 1) * s.Settings.FlushInterval)
 		if seen := s.countNodesThatSawRows(); seen != 4 {
-			t.Errorf("%d nodes have seen rows, want all", seen)
+			t.Errorf("%d nodes have seen rows, want 4", seen)
 		}
 	})
 }
 
-// A pair that is signed in a later attempt makes its round incomplete in the store again.
-// That must not make the round's first price late, which was stored long before.
-func TestBacklogWithLatePair(t *testing.T) { //nolint:paralleltest // see simulate
+// A pair that is signed in a later attempt makes its round incomplete in the database again. The round's first
+// price was stored long before, and must not count as overdue.
+func TestLatePairRaisesNoBacklogAlert(t *testing.T) { //nolint:paralleltest // see simulate
 	const rounds = 3
 	simulate(t, 4, func(_ *testing.T, s network) {
 		s.Settings.FetchPriceInterval = 10 * time.Minute
@@ -47,38 +47,38 @@ func TestBacklogWithLatePair(t *testing.T) { //nolint:paralleltest // see simula
 	})
 }
 
-// The first row is falsified after its writer has seen it, so the writer still says that it is stored.
-// Each other node finds the false row in its own turn, and must then warn.
+// The first row is tampered with after its writer has seen it, so the writer still claims that it is stored. Every
+// other node finds the invalid row in its own turn, and must then warn.
 func TestBacklogDistrustsOneMember(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.StartAll()
-		pass(70 * time.Second) // the first row is written, and no second turn has read it
+		pass(70 * time.Second) // the first row is stored, and no other node has read it yet
 		if seen := s.countNodesThatSawRows(); seen != 1 {
-			t.Fatalf("%d nodes have seen the first row, want its writer", seen)
+			t.Fatalf("%d nodes have seen the first row, want only its writer", seen)
 		}
 		s.exec("UPDATE prices SET price = '1'")
-		pass(20 * time.Minute) // each node has had a turn, and the price is late
+		pass(20 * time.Minute) // every node has had a turn, and the price is overdue
 
-		alarms := 0
+		alerts := 0
 		for _, n := range s.Nodes {
 			if backlogCheck(n).State != health.OK {
-				alarms++
+				alerts++
 			}
 		}
-		if alarms != 3 {
-			t.Errorf("%d nodes warn of the backlog, want all but the writer", alarms)
+		if alerts != 3 {
+			t.Errorf("%d nodes warn about the backlog, want 3 (all but the writer)", alerts)
 		}
 		s.exec("DELETE FROM prices WHERE price = '1'") // the simulation audits the rows
 	})
 }
 
-// wantNoBacklog lets time pass, and fails as soon as a node's check backlog has an alarm.
+// wantNoBacklog lets time pass, and fails as soon as any node's backlog check is not ok.
 func (n network) wantNoBacklog(during time.Duration) {
 	n.T.Helper()
 	for end := time.Now().Add(during); time.Now().Before(end); pass(time.Second) {
 		for _, member := range n.Nodes {
 			if c := backlogCheck(member); c.State != health.OK {
-				n.T.Fatalf("node %d, with %d rows stored: %s", member.Number, len(n.Rows()), c.Detail)
+				n.T.Fatalf("node %d, with %d rows stored: backlog check says %q, want ok", member.Number, len(n.Rows()), c.Detail)
 			}
 		}
 	}
@@ -89,7 +89,7 @@ func backlogCheck(n *simulation.Node) health.Check {
 	return checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == "backlog" })]
 }
 
-// countNodesThatSawRows counts the nodes that have seen rows in the price store themselves.
+// countNodesThatSawRows counts the nodes that have seen rows in the database themselves.
 func (n network) countNodesThatSawRows() (count int) {
 	for _, member := range n.Nodes {
 		if len(member.Events(node.Stored)) > 0 {
@@ -99,8 +99,8 @@ func (n network) countNodesThatSawRows() (count int) {
 	return count
 }
 
-// roundWithOneWriter returns the start of a round after which the first node has all turns for a while.
-// windows is the number of those turns. They begin with the round's second flush window.
+// roundWithOneWriter returns the start of a round in which the first node begins a run of write turns. The run
+// lasts the given number of flush windows, starting with the round's second.
 func (n network) roundWithOneWriter(windows int) time.Time {
 	first := members.New(n.Policy(), n.Settings.Signers[0])
 	flush := n.Settings.FlushInterval

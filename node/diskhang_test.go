@@ -10,9 +10,9 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 )
 
-// A node whose disk hangs co-signs nothing, announces nothing, and says so. When the disk answers, the node
+// A node whose disk hangs attests nothing, announces nothing and is not ready. Once the disk responds, the node
 // announces each certificate once.
-func TestNodeWithHangingDisk(t *testing.T) { //nolint:paralleltest // see simulate
+func TestNodeStopsAttestingWhileDiskHangs(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {
 		stuck := s.Nodes[0]
 		other := s.Nodes[1]
@@ -31,17 +31,18 @@ func TestNodeWithHangingDisk(t *testing.T) { //nolint:paralleltest // see simula
 				return a.Signer == stuck.Address()
 			})
 			if signed && c.Proposer != stuck.Address() {
-				t.Errorf("co-signed in round %s", c.Round.Start().Format(time.TimeOnly))
+				t.Errorf("the node attested in round %s, want no attestation while its disk hangs",
+					c.Round.Start().Format(time.TimeOnly))
 			}
 		}
 		if failing := fmt.Sprint(stuck.Ready()); !strings.Contains(failing, "disk I/O is stalled") {
-			t.Errorf("failing checks: %s", failing)
+			t.Errorf("failing checks = %s, want one about stalled disk I/O", failing)
 		}
 		free()
 		pass(time.Minute)
 		wantCertificates(t, stuck, 7)
 		if failing := stuck.Ready(); len(failing) > 0 {
-			t.Errorf("not ready with a disk that answers: %v", failing)
+			t.Errorf("failing checks after the disk recovered: %v, want none", failing)
 		}
 	})
 }

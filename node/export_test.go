@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 )
 
-// HangDisk makes each commit of the node's journal hang, until free is called.
+// HangDisk blocks every commit of the node's journal until free is called.
 func (n *Node) HangDisk() (free func()) { return hangDisk(n.journal) }
 
 func hangDisk(journal *store.Journal) (free func()) {
@@ -20,7 +20,8 @@ func hangDisk(journal *store.Journal) (free func()) {
 	return sync.OnceFunc(func() { close(freed) })
 }
 
-// replaceCommit reaches into the journal: a hook for tests would be a released name.
+// replaceCommit sets the journal's private commit field by reflection, because a test hook would become public
+// API.
 func replaceCommit(journal *store.Journal, commit func(*sql.Tx) error) {
 	fields := reflect.ValueOf(journal).Elem()
 	lock := (*sync.Mutex)(fields.FieldByName("mu").Addr().UnsafePointer())

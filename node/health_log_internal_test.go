@@ -18,8 +18,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// The log says that a problem is over only if it said that it began, however many there are at once.
-func TestProblemsInLog(t *testing.T) {
+// The number of logged problems is capped. A resolution is logged only for a problem whose start was logged.
+func TestProblemLogResolvesOnlyLoggedProblems(t *testing.T) {
 	t.Parallel()
 	var network members.Network
 	for i := range byte(2 * maxLogged) {
@@ -36,21 +36,21 @@ func TestProblemsInLog(t *testing.T) {
 	network.Problems = nil
 	l.logChanges(network.Problems)
 	if strings.Count(began, "\n") != maxLogged || strings.Count(log.String(), "\n") != maxLogged {
-		t.Errorf("began:\n%sover:\n%s", began, log.String())
+		t.Errorf("got starts:\n%sand resolutions:\n%swant %d lines of each", began, log.String(), maxLogged)
 	}
 	for i := range byte(2 * maxLogged) {
 		name := signing.Address{i}.Short()
 		if strings.Contains(log.String(), name) != strings.Contains(began, fmt.Sprintf("problem %d\"", i)) {
-			t.Errorf("%s began or is over, not both", name)
+			t.Errorf("member %s has only a start or a resolution in the log, want both or neither", name)
 		}
 	}
 	if !strings.Contains(log.String(), `problem="silent 0x01000000" was="problem 1"`) {
-		t.Errorf("the resolution doesn't repeat the problem's text:\n%s", log.String())
+		t.Errorf("want the resolution to repeat the problem's text, got:\n%s", log.String())
 	}
 }
 
-// A node that stays unable to do its work says so once, and when that is over.
-func TestReadinessInLog(t *testing.T) {
+// A lasting failure is logged once, and so is the recovery. A brief failure is not logged.
+func TestReadinessChangesAreLoggedOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
@@ -81,7 +81,7 @@ func TestReadinessInLog(t *testing.T) {
 			<-time.After(step.lasts)
 			synctest.Wait()
 			if got := log.String(); !strings.Contains(got, step.logged) || strings.Count(got, "\n") != min(1, len(step.logged)) {
-				t.Errorf("full: %t for %s: %q, want one line %q", step.full, step.lasts, got, step.logged)
+				t.Errorf("disk full = %t for %s: logged %q, want only %q", step.full, step.lasts, got, step.logged)
 			}
 			log.Reset()
 		}

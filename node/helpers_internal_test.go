@@ -19,7 +19,7 @@ func writeNetwork(t *testing.T) *storetest.Network {
 	return storetest.NewNetwork(t, "write", 5, 3)
 }
 
-// newStore returns an empty SQLite price store and the path of its file.
+// newStore returns an empty SQLite database and the path of its file.
 func newStore(t *testing.T) (prices store.Prices, path string) {
 	t.Helper()
 	path = filepath.Join(t.TempDir(), "prices.db")
@@ -31,7 +31,7 @@ func newStore(t *testing.T) (prices store.Prices, path string) {
 	return prices, path
 }
 
-// testIdentity returns a node of a network that is no member.
+// testIdentity returns the identity of a node that follows the network without being a member.
 func testIdentity(t *testing.T, network *storetest.Network) identity {
 	t.Helper()
 	key, err := signing.GenerateKey()

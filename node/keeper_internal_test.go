@@ -40,9 +40,8 @@ func newTestKeeper(t *testing.T, network *storetest.Network) testKeeper {
 	return testKeeper{newKeeper(self, memory, journal, announcer), announced}
 }
 
-// A certificate that is complete when the node is told to stop is still kept, and the journal is not called
-// faulty.
-func TestKeeperStops(t *testing.T) {
+// A certificate that is complete at shutdown is still written, and the journal is not reported as faulty.
+func TestKeeperWritesQueuedCertificateAtShutdown(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	k := newTestKeeper(t, network)
@@ -52,13 +51,13 @@ func TestKeeperStops(t *testing.T) {
 	k.Run(ctx)
 	k.keepWaiting(ctx)
 	if len(k.announced) != 1 || k.err() != nil {
-		t.Errorf("%d certificates kept, fault: %v", len(k.announced), k.err())
+		t.Errorf("got %d certificates and error %v, want 1 and no error", len(k.announced), k.err())
 	}
 }
 
-// A question ends by its deadline while the disk hangs, and the keeper knows of the hang before it has a
+// A journal query returns by its deadline while the disk hangs. The keeper learns of the hang before it has a
 // certificate to write.
-func TestDiskHangs(t *testing.T) {
+func TestJournalQueryTimesOutAndRevealsDiskHang(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := writeNetwork(t)
@@ -71,16 +70,16 @@ func TestDiskHangs(t *testing.T) {
 		began := time.Now()
 		_, err := s.buildWant(ctx, &s.policy, writeRound, writeRound)
 		if took := time.Since(began); err == nil || took > 100*time.Millisecond {
-			t.Errorf("a question that may take 100 ms took %v (%v)", took, err)
+			t.Errorf("buildWant returned after %v with error %v, want an error within 100ms", took, err)
 		}
 		<-time.After(5 * time.Second)
 		if k.err() == nil {
-			t.Error("the disk has hung for 5 s, and the node goes on signing")
+			t.Error("the keeper has no error after a 5 s hang, want one so that the node stops signing")
 		}
 	})
 }
 
-func TestKeeperSeesHang(t *testing.T) {
+func TestKeeperReportsHangThenDrainsItsQueue(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := writeNetwork(t)
@@ -92,19 +91,21 @@ func TestKeeperSeesHang(t *testing.T) {
 		go k.Run(t.Context())
 		<-time.After(5 * time.Second)
 		if k.err() == nil || len(k.announced) > 0 {
-			t.Errorf("after a hang of 5 s: fault %v, %d announced", k.err(), len(k.announced))
+			t.Errorf("after a 5 s hang: got error %v and %d announcements, want an error and none",
+				k.err(), len(k.announced))
 		}
 		free()
 		<-time.After(2 * keepRetry)
 		if k.err() != nil || len(k.announced) != maxQueued {
-			t.Errorf("after the hang: fault %v, %d announced, want %d", k.err(), len(k.announced), maxQueued)
+			t.Errorf("after the hang: got error %v and %d announcements, want no error and %d",
+				k.err(), len(k.announced), maxQueued)
 		}
 	})
 }
 
-// A fetched certificate reaches the disk after the syncer gave up. No peer is asked for it again, so the
-// keeper must announce it.
-func TestLateFetchedCertificate(t *testing.T) {
+// A fetched certificate reaches the disk after the syncer gave up. It won't be requested again, so the keeper must
+// announce it.
+func TestKeeperAnnouncesFetchedCertificateAfterTimeout(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := writeNetwork(t)
@@ -114,21 +115,22 @@ func TestLateFetchedCertificate(t *testing.T) {
 		_, err := k.keepFetched(t.Context(), []*consensus.Certificate{network.Certify(t, writeRound, 1)})
 		<-time.After(2 * time.Minute)
 		if err == nil || len(k.announced) != 1 || k.err() != nil {
-			t.Errorf("keepFetched: %v; %d announced, want 1; fault: %v", err, len(k.announced), k.err())
+			t.Errorf("got keepFetched error %v, %d announcements and keeper error %v; want an error, 1 and nil",
+				err, len(k.announced), k.err())
 		}
 	})
 }
 
-// The probe of free space reports a disk that hangs, asks it only once, and does not hold up a stop.
-func TestDiskProbeHangs(t *testing.T) {
+// The free space probe reports a disk that hangs, doesn't pile up calls, and doesn't delay shutdown.
+func TestDiskProbeReportsHangWithoutBlocking(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		answer := make(chan health.Machine)
-		defer close(answer)
+		results := make(chan health.Machine)
+		defer close(results)
 		var calls atomic.Int32
 		probe := &diskProbe{inspect: func() health.Machine {
 			calls.Add(1)
-			return <-answer
+			return <-results
 		}}
 		probe.last.Store(new(health.Machine))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -136,21 +138,20 @@ func TestDiskProbeHangs(t *testing.T) {
 		running.Go(func() { probe.Run(ctx) })
 		<-time.After(time.Hour)
 		if probe.lastResult().FreeErr == nil || calls.Load() != 1 {
-			t.Errorf("%+v after %d calls", probe.lastResult(), calls.Load())
+			t.Errorf("got %+v after %d calls, want an error after 1 call", probe.lastResult(), calls.Load())
 		}
-		answer <- health.Machine{Free: 7}
+		results <- health.Machine{Free: 7}
 		<-time.After(health.Period + time.Second) // the next call hangs too
 		if got := probe.lastResult(); got.Free != 7 || got.FreeErr != nil {
-			t.Errorf("%+v after the disk has answered", got)
+			t.Errorf("got %+v after the disk responded, want Free = 7 and no error", got)
 		}
 		cancel()
 		running.Wait()
 	})
 }
 
-// Each commit with a new certificate takes longer than the journal waits, and rounds are short. The keeper
-// must announce certificates all the same.
-func TestKeeperOnSlowDisk(t *testing.T) {
+// Every commit of a new certificate outlasts the journal's timeout, and rounds are short.
+func TestKeeperAnnouncesCertificatesOnSlowDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := writeNetwork(t)
@@ -171,18 +172,18 @@ func TestKeeperOnSlowDisk(t *testing.T) {
 			<-time.After(2 * time.Second)
 		}
 		if len(k.announced) < 20 {
-			t.Errorf("%d of 30 certificates announced", len(k.announced))
+			t.Errorf("%d of 30 certificates announced, want at least 20", len(k.announced))
 		}
 		<-time.After(time.Minute)
 		if len(k.announced) != 30 {
-			t.Errorf("%d of 30 certificates announced a minute later", len(k.announced))
+			t.Errorf("%d of 30 certificates announced a minute later, want all", len(k.announced))
 		}
 	})
 }
 
 // A certificate that the disk commits late is due at once. The keeper must announce it before the writer can
 // store it, or the node never shows its prices as stored.
-func TestKeeperIsFirstAfterHang(t *testing.T) {
+func TestKeeperAnnouncesAsSoonAsDiskRecovers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := writeNetwork(t)
@@ -194,7 +195,7 @@ func TestKeeperIsFirstAfterHang(t *testing.T) {
 		free()
 		synctest.Wait()
 		if len(k.announced) != 1 {
-			t.Errorf("%d certificates announced when the disk answers, want 1", len(k.announced))
+			t.Errorf("%d certificates announced when the disk recovered, want 1", len(k.announced))
 		}
 	})
 }

@@ -15,6 +15,6 @@ func TestNoKeyIsGeneratedWithAPassword(t *testing.T) {
 	_, err := loadKey(t.Context(), cfg, slog.New(slog.DiscardHandler))
 	files, _ := os.ReadDir(cfg.DataDir)
 	if err == nil || !strings.Contains(err.Error(), "--password-file") || len(files) > 0 {
-		t.Errorf("got %v and the files %v", err, files)
+		t.Errorf("got error %v and files %v, want an error that names --password-file and no files", err, files)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-func TestNamesInLog(t *testing.T) {
+func TestLogAddsMemberNamesFromCurrentRoster(t *testing.T) {
 	t.Parallel()
 	self, other := signing.Address{1}, forge.Keys(t, 1)[0]
 	id, err := PeerID(other)

@@ -15,10 +15,10 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// The lines about a round, the API and the rows have the same network and round_time, letter for letter.
-func TestLogJoinsWithRows(t *testing.T) {
+// Log lines, API responses and rows use identical network and round_time values, so they can be joined.
+func TestLogAndRowsShareNetworkAndRoundTime(t *testing.T) {
 	t.Parallel()
-	cfg := process(t.TempDir())
+	cfg := processConfig(t.TempDir())
 	replay, err := source.NewReplay(source.Recorded(), cfg.Pairs, time.Second, time.Now)
 	check(t, err)
 	exchange := httptest.NewServer(replay)
@@ -29,7 +29,7 @@ func TestLogJoinsWithRows(t *testing.T) {
 	cfg.SettlePeriod = time.Second
 	cfg.FlushInterval = time.Second
 
-	var log lines
+	var log logBuffer
 	handler := slog.NewJSONHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug})
 	ctx, stop := context.WithCancel(t.Context())
 	served := make(chan error, 1)
@@ -47,13 +47,13 @@ func TestLogJoinsWithRows(t *testing.T) {
 	var round roundKey
 	check(t, client.Get(ctx, "/v1/rounds/"+written, nil, &round))
 	if !slices.Contains(stored.Prices, want) || round.RoundTime != written {
-		t.Errorf("the log has %v, the rows %v, the round %v", want, stored.Prices, round)
+		t.Errorf("the log has %v, the rows have %v and the round has %v; want them to match", want, stored.Prices, round)
 	}
 	log.wait(t, `("msg":"source queried")`)
-	told := log.messagesAbout(t, want)
+	logged := log.messagesAbout(t, want)
 	for _, message := range []string{"price observed", "price signed"} {
-		if !slices.Contains(told, message) {
-			t.Errorf("%q is not among the lines of the round: %q", message, told)
+		if !slices.Contains(logged, message) {
+			t.Errorf("messages about the round = %q, want them to include %q", logged, message)
 		}
 	}
 }
@@ -63,8 +63,8 @@ type roundKey struct {
 	RoundTime string `json:"round_time"`
 }
 
-// messagesAbout returns the messages of a JSON log that name a round.
-func (l *lines) messagesAbout(t *testing.T, round roundKey) (messages []string) {
+// messagesAbout returns the messages in a JSON log that refer to the given round.
+func (l *logBuffer) messagesAbout(t *testing.T, round roundKey) (messages []string) {
 	t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,21 +8,21 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 )
 
-func TestMissedRoundsAfterClockWasAhead(t *testing.T) {
+func TestMissedRoundsRecoverWhenClockIsSetBack(t *testing.T) {
 	t.Parallel()
 	policy := &consensus.Policy{Interval: time.Minute}
 	now := time.Unix(6000, 0)
 	missed := newMissedRounds(policy, now.Add(24*time.Hour))
 	if got := missed.total(now); got != 0 {
-		t.Errorf("%d rounds are missed when the clock is set back", got)
+		t.Errorf("missed rounds after the clock was set back = %d, want 0", got)
 	}
 	if got := missed.total(now.Add(3*time.Minute + lateCertificate)); got != 2 {
-		t.Errorf("%d rounds are missed, want 2", got)
+		t.Errorf("missed rounds = %d, want 2", got)
 	}
 }
 
-// A source that lacks one pair of several is not silent.
-func TestSilentSource(t *testing.T) {
+// A source that fails for only some of a round's pairs is not silent.
+func TestSourceIsSilentAfterRoundWithoutPrices(t *testing.T) {
 	t.Parallel()
 	now := time.Unix(6000, 0)
 	m := &metrics{
@@ -34,8 +34,8 @@ func TestSilentSource(t *testing.T) {
 	}
 	failure := errors.New("status 503")
 	for i, step := range []struct {
-		later   time.Duration
-		answers int
+		elapsed time.Duration
+		prices  int
 		err     error
 		silent  bool
 	}{
@@ -46,10 +46,11 @@ func TestSilentSource(t *testing.T) {
 		{0, 1, nil, false},
 		{0, 0, failure, false},
 	} {
-		now = now.Add(step.later)
-		m.countRequest("kraken", step.answers, step.err)
+		now = now.Add(step.elapsed)
+		m.countRequest("kraken", step.prices, step.err)
 		if m.isSilent("kraken") != step.silent || m.isSilent("gemini") {
-			t.Errorf("request %d: want silent to be %v", i, step.silent)
+			t.Errorf("request %d: isSilent = %t for kraken and %t for gemini, want %t and false",
+				i, m.isSilent("kraken"), m.isSilent("gemini"), step.silent)
 		}
 	}
 }

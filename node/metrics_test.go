@@ -7,7 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// wantMissed checks how many rounds some nodes count as missed.
+// wantMissed checks how many rounds the given nodes count as missed.
 func (n network) wantMissed(want float64, nodes ...*simulation.Node) {
 	n.T.Helper()
 	for _, node := range nodes {
@@ -25,8 +25,8 @@ func (n network) wantMissed(want float64, nodes ...*simulation.Node) {
 	}
 }
 
-// A round is missed when it is over without a price. Neither a late quorum nor a restart misses one.
-func TestRoundsMissedTotal(t *testing.T) { //nolint:paralleltest // see simulate
+// Neither a late quorum nor a restart counts as a missed round.
+func TestMissedRoundsMetricCountsRoundsWithoutPrice(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 3, func(_ *testing.T, s network) {
 		scraped, unscraped, restarted := s.Nodes[0], s.Nodes[1], s.Nodes[2]
 		s.StartAll()

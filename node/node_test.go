@@ -32,7 +32,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// network is a simulated one with rounds of 2 min and a quorum of at most 3.
+// network is a simulated network with 2-minute rounds and a quorum of at most 3.
 type network struct{ *simulation.Network }
 
 func simulate(t *testing.T, nodes int, f func(t *testing.T, n network)) {
@@ -43,7 +43,7 @@ func simulate(t *testing.T, nodes int, f func(t *testing.T, n network)) {
 	})
 }
 
-// wantRows checks of how many rounds the price store has rows. The simulation checks that there is one for each.
+// wantRows checks the number of rows in the database. The simulation checks that no round has duplicates.
 func (n network) wantRows(rounds int) {
 	n.T.Helper()
 	if rows := n.Rows(); len(rows) != rounds {
@@ -51,7 +51,7 @@ func (n network) wantRows(rounds int) {
 	}
 }
 
-// certificates returns those that a node told of since its first start.
+// certificates returns the certificates that a node has announced since its first start.
 func certificates(n *simulation.Node) (list []*consensus.Certificate) {
 	for _, e := range n.Events(node.Certified) {
 		list = append(list, e.Certificate)
@@ -59,7 +59,7 @@ func certificates(n *simulation.Node) (list []*consensus.Certificate) {
 	return list
 }
 
-// wantCertificates checks of how many rounds a node told a certificate since its first start: one each.
+// wantCertificates checks that a node has announced one certificate for each of the given number of rounds.
 func wantCertificates(t *testing.T, n *simulation.Node, rounds int) {
 	t.Helper()
 	seen := map[consensus.Round]bool{}
@@ -72,7 +72,7 @@ func wantCertificates(t *testing.T, n *simulation.Node, rounds int) {
 	}
 }
 
-// exec runs a statement as the owner of the price store could.
+// exec runs an SQL statement as the database owner.
 func (n network) exec(statement string) {
 	n.T.Helper()
 	db, err := sql.Open("sqlite", "file:"+strings.TrimPrefix(n.Settings.DatabaseURL, "sqlite:")+"?_pragma=busy_timeout(5000)")
@@ -91,33 +91,34 @@ func check(t *testing.T, err error) {
 
 func pass(d time.Duration) { simulation.Pass(d) }
 
-func TestOneRowForPairAndRound(t *testing.T) { //nolint:paralleltest // see simulate
+func TestNetworkStoresOneRowPerPairAndRound(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.StartAll()
 		for range 3 {
 			s.NextRound()
 		}
-		pass(90 * time.Second) // settled and written
+		pass(90 * time.Second) // long enough to settle and store
 		s.wantRows(4)
 		for _, n := range s.Nodes {
 			wantCertificates(t, n, 4)
 			if problems := n.Network().Problems; len(problems) > 0 {
-				t.Errorf("node %d: problems: %v", n.Number, problems)
+				t.Errorf("node %d: problems = %v, want none", n.Number, problems)
 			}
 			latest, err := n.Latest("")
 			if err != nil || latest.Signers < 3 || latest.Observers != 4 || latest.Stale || !latest.Stored {
-				t.Errorf("node %d: latest: %+v, %v", n.Number, latest, err)
+				t.Errorf("node %d: Latest = %+v, %v; want a fresh, stored price with 4 observers and at least 3 signers",
+					n.Number, latest, err)
 			}
 			last := certificates(n)[3]
 			if took := last.Completed.Sub(last.Round.Start()); took > time.Second {
-				t.Errorf("node %d: quorum after %s", n.Number, took)
+				t.Errorf("node %d: quorum took %s, want at most 1s", n.Number, took)
 			}
 		}
 	})
 }
 
-// A node that was stopped, and one that was cut off, get what they missed.
-func TestMissedRounds(t *testing.T) { //nolint:paralleltest // see simulate
+// One node is stopped and another is partitioned. Both fetch the certificates that they missed.
+func TestNodesCatchUpOnMissedRounds(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 5, func(t *testing.T, s network) {
 		s.StartAll()
 		s.NextRound()
@@ -140,18 +141,17 @@ func TestMissedRounds(t *testing.T) { //nolint:paralleltest // see simulate
 		check(t, err)
 		for _, r := range rounds {
 			if r.Prices[0].State != history.Stored {
-				t.Errorf("round %s: %+v", r.RoundTime.Format(time.TimeOnly), r.Prices[0])
+				t.Errorf("round %s: got %+v, want a stored price", r.RoundTime.Format(time.TimeOnly), r.Prices[0])
 			}
 		}
 	})
 }
 
-// The round of a quorum that comes late still gets its price, in a later attempt.
-func TestLateQuorum(t *testing.T) { //nolint:paralleltest // see simulate
+func TestLateQuorumSignsInLaterAttempt(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(_ *testing.T, s network) {
-		var there atomic.Bool
+		var available atomic.Bool
 		s.Feed = func(node int, _ consensus.Round, _ price.Pair) string {
-			return map[bool]string{true: "3280.5"}[node < 2 || there.Load()]
+			return map[bool]string{true: "3280.5"}[node < 2 || available.Load()]
 		}
 		s.NextRound()
 		for _, n := range s.Nodes[:3] {
@@ -159,7 +159,7 @@ func TestLateQuorum(t *testing.T) { //nolint:paralleltest // see simulate
 		}
 		pass(40 * time.Second)
 		wantCertificates(t, s.Nodes[0], 0)
-		there.Store(true)
+		available.Store(true)
 		pass(40 * time.Second)
 		for _, n := range s.Nodes[:3] {
 			wantCertificates(t, n, 1)
@@ -167,9 +167,8 @@ func TestLateQuorum(t *testing.T) { //nolint:paralleltest // see simulate
 	})
 }
 
-// Nodes whose clocks are wrong sign nothing; once their clocks are set right they observe again. A clock without a
-// battery starts in 1970.
-func TestClockIsSet(t *testing.T) { //nolint:paralleltest // see simulate
+// Nodes with wrong clocks sign nothing until their clocks are corrected. A clock without a battery starts in 1970.
+func TestNodesRejoinOnceTheirClocksAreCorrected(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 5, func(t *testing.T, s network) {
 		s.Nodes[3].Ahead.Store(int64(time.Hour))
 		s.Nodes[4].Ahead.Store(int64(-time.Since(time.Unix(60, 0))))
@@ -179,7 +178,7 @@ func TestClockIsSet(t *testing.T) { //nolint:paralleltest // see simulate
 		wantCertificates(t, s.Nodes[0], 2)
 		observers := func() int { return len(certificates(s.Nodes[0])[len(certificates(s.Nodes[0]))-1].Observations) }
 		if observers() != 3 {
-			t.Errorf("%d observations with two wrong clocks among five nodes", observers())
+			t.Errorf("%d observations with two wrong clocks among five nodes, want 3", observers())
 		}
 		s.Nodes[3].Ahead.Store(0)
 		s.Nodes[4].Ahead.Store(0)
@@ -187,69 +186,69 @@ func TestClockIsSet(t *testing.T) { //nolint:paralleltest // see simulate
 		s.NextRound()
 		pass(time.Second)
 		if observers() != 5 {
-			t.Errorf("%d observations after the clocks were set right", observers())
+			t.Errorf("%d observations after the clocks were corrected, want 5", observers())
 		}
 	})
 }
 
-// A node alone with a quorum of 1 has prices, and answers for them from memory, journal and store.
-func TestAloneAndAnswers(t *testing.T) { //nolint:paralleltest // see simulate
+// A single node with a quorum of 1 signs prices, and serves them from memory, the journal and the database.
+func TestSingleNodeServesPricesBeforeAndAfterStoring(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 1, func(t *testing.T, s network) {
 		n := s.Nodes[0]
 		n.Start()
 		pass(time.Second)
 		latest, err := n.Latest("ETH-USD")
 		check(t, err)
-		answers := func(stored bool) {
+		wantServed := func(stored bool) {
 			t.Helper()
-			row, there, err := n.Price(t.Context(), latest.Proof.ID)
-			if err != nil || there != stored || row.ID != latest.Proof.ID || row.Price != latest.Price {
-				t.Errorf("price: %+v, stored %v, %v", row, there, err)
+			row, available, err := n.Price(t.Context(), latest.Proof.ID)
+			if err != nil || available != stored || row.ID != latest.Proof.ID || row.Price != latest.Price {
+				t.Errorf("Price = %+v, stored %t, %v; want the latest price, stored %t", row, available, err, stored)
 			}
 			rounds, err := n.Rounds(t.Context(), history.Query{ID: latest.Proof.ID[:]})
 			if err != nil || len(rounds) != 1 || (rounds[0].Prices[0].State == history.Stored) != stored {
-				t.Errorf("rounds: %+v, %v", rounds, err)
+				t.Errorf("Rounds = %+v, %v; want one round, stored %t", rounds, err, stored)
 			}
 		}
-		answers(false)
+		wantServed(false)
 		if _, err := n.PriceAt(t.Context(), "ETH-USD", time.Now()); !errors.Is(err, api.ErrNotFound) {
-			t.Errorf("price at a time before the first row: %v", err)
+			t.Errorf("PriceAt before the first row: error = %v, want ErrNotFound", err)
 		}
-		// A stranger is faster than the node, and tells another price: it is not the one.
+		// A non-member stores a different price first. The node must not serve it.
 		strangers := storetest.NewNetwork(t, s.Settings.Network, 1, 1)
 		prices, err := store.Open(t.Context(), s.Settings.DatabaseURL)
 		check(t, err)
 		defer prices.Close()
 		round := consensus.Round(latest.RoundTime.Unix())
-		for i := range consensus.Round(20) { // also for rounds that nobody has
+		for i := range consensus.Round(20) { // including future rounds
 			_, err = prices.Insert(t.Context(), storetest.Rows(strangers.Certify(t, round+i, 1), s.Settings.Network))
 			check(t, err)
 		}
 		pass(90 * time.Second)
-		answers(true)
-		for range 40 { // more rounds than a node that starts reads
+		wantServed(true)
+		for range 40 { // more rounds than a node loads at startup
 			s.NextRound()
 		}
 		n.Stop()
 		n.Start()
-		answers(true)
+		wantServed(true)
 		row, err := n.PriceAt(t.Context(), "ETH-USD", latest.Proof.RoundTime.Add(s.Settings.FetchPriceInterval-time.Second))
 		if err != nil || row.ID != latest.Proof.ID {
-			t.Errorf("price at a time in the first round: %+v, %v", row, err)
+			t.Errorf("PriceAt in the first round = %+v, %v; want ID %s", row, err, latest.Proof.ID)
 		}
 		if _, _, err := n.Price(t.Context(), signing.Digest{1}); !errors.Is(err, api.ErrNotFound) {
-			t.Errorf("price that is not there: %v", err)
+			t.Errorf("Price of an unknown ID: error = %v, want ErrNotFound", err)
 		}
 		s.exec("DELETE FROM prices WHERE first_signer = '" + strangers.Roster[0].String() + "'")
 	})
 }
 
-// While the price store takes nothing, the checks fail after a while: first that of the store, then that of the backlog.
-func TestStoreIsAway(t *testing.T) { //nolint:paralleltest // see simulate
+// During a database outage the store check fails first, and the backlog check follows. Both recover afterwards.
+func TestDatabaseOutageFailsStoreThenBacklogCheck(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 1, func(t *testing.T, s network) {
 		n := s.Nodes[0]
 		n.Start()
-		pass(5*time.Minute + 10*time.Second) // between two windows
+		pass(5*time.Minute + 10*time.Second) // between two flush windows
 		for _, step := range []struct {
 			statement string
 			wait      time.Duration
@@ -266,17 +265,17 @@ func TestStoreIsAway(t *testing.T) { //nolint:paralleltest // see simulate
 				failing += c.Name + " "
 			}
 			if failing != step.failing {
-				t.Errorf("%s after %q, want %s", failing, step.statement, step.failing)
+				t.Errorf("failing checks = %q after %q, want %q", failing, step.statement, step.failing)
 			}
 		}
-		if age := ages(t, n)["stored"]; age > 2*s.Settings.FetchPriceInterval { // the newest prices were written first
-			t.Errorf("the last stored price is %s old, say the metrics after the outage", age)
+		if age := ages(t, n)["stored"]; age > 2*s.Settings.FetchPriceInterval { // the newest prices are stored first
+			t.Errorf("after the outage, the metrics show the last stored price as %s old, want at most two rounds", age)
 		}
 	})
 }
 
-// In an open network everybody counts, and each node writes. There is still one row.
-func TestOpenNetwork(t *testing.T) { //nolint:paralleltest // see simulate
+// In an open network every node counts toward the quorum, and every node writes.
+func TestOpenNetworkStoresOneRowPerRound(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.Settings.Signers = nil
 		s.StartAll()
@@ -285,38 +284,38 @@ func TestOpenNetwork(t *testing.T) { //nolint:paralleltest // see simulate
 		for _, n := range s.Nodes {
 			wantCertificates(t, n, 2)
 			if members := n.Network().Members; len(members) != 4 {
-				t.Errorf("node %d knows %d members", n.Number, len(members))
+				t.Errorf("node %d knows %d members, want 4", n.Number, len(members))
 			}
 			if _, err := n.PriceAt(t.Context(), "ETH-USD", time.Now()); err != nil {
-				t.Error(err)
+				t.Errorf("node %d: PriceAt error = %v, want a price", n.Number, err)
 			}
 		}
 		s.wantRows(2)
 	})
 }
 
-// process returns the settings of a node on real sockets. Its sources don't answer.
-func process(folder string) config.Config {
+// processConfig returns the settings for a node on real sockets. Its price source is unreachable.
+func processConfig(dir string) config.Config {
 	cfg := config.Default()
-	cfg.APIAddr, cfg.DataDir, cfg.PriceURL = "127.0.0.1:0", folder, "http://127.0.0.1:1"
+	cfg.APIAddr, cfg.DataDir, cfg.PriceURL = "127.0.0.1:0", dir, "http://127.0.0.1:1"
 	cfg.ConnectionAddr = []multiaddr.Multiaddr{multiaddr.StringCast("/ip4/127.0.0.1/tcp/0")}
 	return cfg
 }
 
-// A whole process: a bootstrap node and a gossip node on real sockets, with their HTTP servers.
-func TestServe(t *testing.T) {
+// A bootstrap node and a regular node each run on real sockets, with their HTTP servers.
+func TestServeRunsAPIAndStopsCleanly(t *testing.T) {
 	t.Parallel()
-	cfg := process(t.TempDir())
+	cfg := processConfig(t.TempDir())
 	for _, bootstrap := range []bool{true, false} {
 		cfg.Bootstrap = bootstrap
 		ctx, cancel := context.WithCancel(t.Context())
-		var log lines
+		var log logBuffer
 		served := make(chan error, 1)
 		parts := node.Parts{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: time.Now}
 		go func() { served <- node.Serve(ctx, cfg, parts, "test") }()
 		address := log.wait(t, `msg="HTTP server started" addr=([^ ]+)`)
 		var checks struct{ Checks []health.Check }
-		for len(checks.Checks) < 2 { // while it starts there is one
+		for len(checks.Checks) < 2 { // available is only one check during startup
 			check(t, api.NewClient(address).Get(ctx, "/v1/checks", nil, &checks))
 		}
 		cancel()
@@ -324,39 +323,39 @@ func TestServe(t *testing.T) {
 	}
 }
 
-// A node never gets a new identity because its settings have lost the old one, as when a file of variables is not read.
-func TestKeyIsNotReplaced(t *testing.T) {
+// A node must not get a new identity because its key setting was lost, for example when an env file isn't loaded.
+func TestNoKeyIsGeneratedBesideExistingJournal(t *testing.T) {
 	t.Parallel()
-	cfg := process(filepath.Join(t.TempDir(), "node[1]"))
+	cfg := processConfig(filepath.Join(t.TempDir(), "node[1]"))
 	check(t, os.Mkdir(cfg.DataDir, 0o700))
 	check(t, os.WriteFile(filepath.Join(cfg.DataDir, "acme.db"), nil, 0o600))
 	err := node.Serve(t.Context(), cfg, node.Parts{Log: slog.New(slog.DiscardHandler), Now: time.Now}, "test")
 	if err == nil || !strings.Contains(err.Error(), "set GP_PRIVATEKEY, GP_KEYFILE or GP_REMOTEKEY as before") {
-		t.Errorf("Serve = %v", err)
+		t.Errorf("Serve = %v, want an error that names the key settings", err)
 	}
 	if left, err := os.ReadDir(cfg.DataDir); err != nil || len(left) != 1 {
-		t.Errorf("left: %v, %v", left, err)
+		t.Errorf("data directory = %v, %v; want only the journal", left, err)
 	}
 }
 
-// lines is a log that a test reads.
-type lines struct {
+// logBuffer is a log buffer that a test can read while the node writes to it.
+type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *lines) Write(b []byte) (int, error) {
+func (l *logBuffer) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(b)
 }
 
-// wait waits for a line and returns the first group of its pattern.
-func (l *lines) wait(t *testing.T, pattern string) string {
+// wait waits for a line that matches pattern, and returns the first capture group.
+func (l *logBuffer) wait(t *testing.T, pattern string) string {
 	t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for deadline := time.After(time.Minute); ; { // some lines come with the next heartbeat
+	for deadline := time.After(time.Minute); ; { // some lines appear only with the next heartbeat
 		l.mu.Lock()
 		found := regexp.MustCompile(pattern).FindStringSubmatch(l.text.String())
 		l.mu.Unlock()
@@ -366,21 +365,21 @@ func (l *lines) wait(t *testing.T, pattern string) string {
 		select {
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("no line %s", pattern)
+			t.Fatalf("no log line matches %s after a minute", pattern)
 		}
 	}
 }
 
 // Prices continue while a member in a plain list is replaced: stop the old node, change GP_SIGNERS everywhere,
 // then start the new node.
-func TestMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
+func TestPricesContinueWhileMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 5, func(t *testing.T, s network) {
 		all := s.Settings.Signers
 		s.Settings.Signers = all[:4]
 		for _, n := range s.Nodes[:4] {
 			n.Start()
 		}
-		for range 4 { // other members sign each time
+		for range 4 { // the signers vary from round to round
 			s.NextRound()
 		}
 		pass(10 * time.Second)
@@ -398,7 +397,7 @@ func TestMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
 		if problems := s.Nodes[0].Network().Problems; slices.ContainsFunc(problems, func(p members.Problem) bool {
 			return p.Kind == members.Settings
 		}) {
-			t.Errorf("problems: %v", problems)
+			t.Errorf("problems = %v, want none about settings", problems)
 		}
 		s.Nodes[4].Start()
 		for range 2 {
@@ -412,22 +411,22 @@ func TestMemberIsReplaced(t *testing.T) { //nolint:paralleltest // see simulate
 		check(t, err)
 		first, last := page.Rows[len(page.Rows)-1].Round(), page.Rows[0].Round()
 		if want := int(last-first)/int(s.Settings.FetchPriceInterval.Seconds()) + 1; len(page.Rows) != want || want < 5 {
-			t.Errorf("%d rows for %d rounds", len(page.Rows), want)
+			t.Errorf("got %d rows for %d rounds, want one per round and at least 5", len(page.Rows), want)
 		}
-		for _, row := range page.Rows { // also those that the member signed who left
+		for _, row := range page.Rows { // including rows that the former member signed
 			if got, err := s.Nodes[0].PriceAt(t.Context(), row.Pair, row.RoundTime.Time); err != nil || got.ID != row.ID {
-				t.Errorf("price at %s: that of %s, %v", row.RoundTime, got.RoundTime, err)
+				t.Errorf("PriceAt(%s) = the row of %s, %v; want that round's row", row.RoundTime, got.RoundTime, err)
 			}
 		}
-		if who := certificates(s.Nodes[4]); len(who) == 0 || len(who[len(who)-1].Observations) != 4 {
-			t.Error("the new member does not take part")
+		if signed := certificates(s.Nodes[4]); len(signed) == 0 || len(signed[len(signed)-1].Observations) != 4 {
+			t.Errorf("the new member has %d certificates, want the last one to have 4 observations", len(signed))
 		}
-		s.Settings.Signers = all // for the simulation's look at the rows
+		s.Settings.Signers = all // for the simulation's audit of the rows
 	})
 }
 
-// A price of the time in which all clocks were ahead does not stay the latest until that time comes.
-func TestLatestAfterClockWasAhead(t *testing.T) { //nolint:paralleltest // see simulate
+// A price signed while all clocks were ahead must not remain the latest once they are corrected.
+func TestLatestIgnoresPricesFromTheFuture(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 1, func(t *testing.T, s network) {
 		n := s.Nodes[0]
 		n.Ahead.Store(int64(9 * time.Hour))
@@ -438,7 +437,7 @@ func TestLatestAfterClockWasAhead(t *testing.T) { //nolint:paralleltest // see s
 		latest, err := n.Latest("ETH-USD")
 		check(t, err)
 		if ahead := time.Until(latest.Proof.RoundTime.Time); ahead > 0 {
-			t.Errorf("the latest price is %v ahead", ahead)
+			t.Errorf("the latest price is %v in the future, want it in the past", ahead)
 		}
 	})
 }

@@ -13,9 +13,9 @@ import (
 	"github.com/gossip-price/gossip-price/node"
 )
 
-// TestLateSources: what a node knows when it gives up a hanging source is still signed in the same attempt, however short
-// the rounds are; and a clock that is set during a fetch costs no more than that fetch.
-func TestLateSources(t *testing.T) { //nolint:paralleltest // see simulate
+// When a node gives up on a hanging source, the prices that it already has are signed in the same attempt, however
+// short the rounds are. A clock change during a fetch costs only that fetch.
+func TestRoundsAreSignedDespiteHangingSource(t *testing.T) { //nolint:paralleltest // see simulate
 	for _, interval := range []time.Duration{3 * time.Second, 15 * time.Second, 10 * time.Minute} { //nolint:paralleltest // see simulate
 		t.Run(interval.String(), func(t *testing.T) {
 			simulate(t, 4, func(t *testing.T, s network) {
@@ -24,12 +24,12 @@ func TestLateSources(t *testing.T) { //nolint:paralleltest // see simulate
 					n.Late.Store(true)
 				}
 				s.StartAll()
-				pass(10 * time.Second) // they find each other
+				pass(10 * time.Second) // the nodes discover each other
 				s.NextRound()
 				before := len(certificates(s.Nodes[0]))
 				pass(2*interval + min(interval, 30*time.Second)*99/100)
 				if got := len(certificates(s.Nodes[0])) - before; got != 3 {
-					t.Errorf("%d certificates in three rounds", got)
+					t.Errorf("%d certificates in three rounds, want 3", got)
 				}
 				for _, ahead := range []time.Duration{-99 * time.Hour, 0} {
 					s.NextRound()
@@ -40,7 +40,7 @@ func TestLateSources(t *testing.T) { //nolint:paralleltest // see simulate
 					before = len(certificates(s.Nodes[0]))
 					pass(2*interval + min(interval, 30*time.Second))
 					if got := len(certificates(s.Nodes[0])) - before; got < 1 {
-						t.Errorf("%d certificates after the clocks were set to %s", got, ahead)
+						t.Errorf("%d certificates after the clock offset changed to %s, want at least 1", got, ahead)
 					}
 				}
 			})
@@ -59,14 +59,14 @@ func (s hangingSource) Fetch(ctx context.Context, _ []price.Pair, _ func(price.Q
 
 // A node that starts just before a round ends doesn't blame the source for the time that it didn't have. It does
 // report the failure of the next round's fetch.
-func TestStartAtEndOfRound(t *testing.T) {
+func TestStartAtEndOfRoundDoesNotBlameSource(t *testing.T) {
 	t.Parallel()
-	cfg := process(t.TempDir())
+	cfg := processConfig(t.TempDir())
 	cfg.MinimumSignerCount, cfg.FetchPriceInterval = 1, 2*time.Second
 	end := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 	var clock atomic.Pointer[time.Time]
 	clock.Store(new(end.Add(-100 * time.Millisecond)))
-	var log lines
+	var log logBuffer
 	source := make(hangingSource, 1)
 	n, err := node.New(t.Context(), cfg, node.Parts{
 		Log: slog.New(slog.NewTextHandler(&log, nil)), Now: func() time.Time { return *clock.Load() }, Source: source,
@@ -78,6 +78,6 @@ func TestStartAtEndOfRound(t *testing.T) {
 	<-source
 	clock.Store(&end)
 	if round := log.wait(t, `msg="prices missing".* round_time=(\S+)`); !strings.HasPrefix(round, "2026-01-02T12:00:00") {
-		t.Errorf("the first warning is about round %s", round)
+		t.Errorf("the first warning is about round %s, want 2026-01-02T12:00:00", round)
 	}
 }

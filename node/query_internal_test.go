@@ -15,15 +15,15 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// A network began with one member. Prices that it signed alone count for that time, and for no later one.
-func TestPriceByEarlierMembers(t *testing.T) {
+// The network began with one member. Prices that it signed alone are valid for that period only.
+func TestPriceAtAcceptsEarlierRosterOnlyForItsPeriod(t *testing.T) {
 	t.Parallel()
 	founder, members := storetest.NewNetwork(t, "write", 1, 1), writeNetwork(t)
 	prices, _ := newStore(t)
 	journal := newTestKeeper(t, members).journal
 	n := &Node{stores: stores{prices: prices}}
 	n.cfg.Network, n.policy = "write", members.Policy
-	for i, network := range []*storetest.Network{founder, members, members} { // starts of the node
+	for i, network := range []*storetest.Network{founder, members, members} { // three node starts
 		n.earlier = listsAt(t, journal, &network.Policy, writeRound+consensus.Round(10*i))
 	}
 	old, now := founder.Certify(t, writeRound+10, 1), members.Certify(t, writeRound+11, 2)
@@ -34,12 +34,12 @@ func TestPriceByEarlierMembers(t *testing.T) {
 	}
 	for at, want := range map[consensus.Round]*consensus.Certificate{writeRound + 10: old, writeRound + 20: now} {
 		if row, err := n.PriceAt(t.Context(), "ETH-USD", at.Start()); err != nil || row.Round() != want.Round {
-			t.Errorf("price at %d: %+v, %v", at-writeRound, row, err)
+			t.Errorf("PriceAt(+%d) = %+v, %v; want round %d", at-writeRound, row, err, want.Round)
 		}
 	}
 }
 
-// hangingStore never answers a question for a price.
+// hangingStore blocks every Price query until it is cancelled.
 type hangingStore struct{ store.Prices }
 
 func (hangingStore) Price(ctx context.Context, _ signing.Digest) (*consensus.Row, error) {
@@ -47,8 +47,7 @@ func (hangingStore) Price(ctx context.Context, _ signing.Digest) (*consensus.Row
 	return nil, ctx.Err()
 }
 
-// A node gives the round and the proof of a recent price while its database hangs.
-func TestAnswersBesideHangingStore(t *testing.T) {
+func TestRecentPriceIsServedWhileDatabaseHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := writeNetwork(t)
@@ -65,17 +64,17 @@ func TestAnswersBesideHangingStore(t *testing.T) {
 		id := c.Answers[0].ID
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		if row, stored, err := n.Price(ctx, id); err != nil || stored || row.ID != id {
-			t.Errorf("price %s, stored %v, %v", row.ID, stored, err)
+			t.Errorf("Price = %s, stored %t, %v; want %s, not stored", row.ID, stored, err, id)
 		}
-		cancel() // the API asks this way for what is in memory
+		cancel() // the API uses a cancelled context to query only memory
 		if rounds, err := n.Rounds(ctx, history.Query{ID: id[:]}); err != nil || len(rounds) != 1 {
-			t.Errorf("%d rounds, %v", len(rounds), err)
+			t.Errorf("Rounds returned %d rounds, %v; want 1", len(rounds), err)
 		}
 	})
 }
 
-// The store may have the price, so the answer does not say that it has none.
-func TestPriceAtBehindUnreadableEntry(t *testing.T) {
+// The unreadable row may be the price, so the error must not simply say that there is none.
+func TestPriceAtReportsUnreadableRows(t *testing.T) {
 	t.Parallel()
 	prices, path := newStore(t)
 	network := writeNetwork(t)
@@ -96,6 +95,6 @@ func TestPriceAtBehindUnreadableEntry(t *testing.T) {
 	n.policy = network.Policy
 	_, err = n.PriceAt(t.Context(), "ETH-USD", writeRound.Start())
 	if err == nil || !strings.Contains(err.Error(), "skipped 1 unreadable row)") {
-		t.Errorf("PriceAt = %v", err)
+		t.Errorf("PriceAt error = %v, want it to mention 1 unreadable row", err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/simulation"
 )
 
-// ages returns how old the metrics say that the last round is, by step.
+// ages returns the age of the last round at each step, according to the metrics.
 func ages(t *testing.T, n *simulation.Node) map[string]time.Duration {
 	t.Helper()
 	families, err := n.Metrics.Gather()
@@ -27,14 +27,14 @@ func ages(t *testing.T, n *simulation.Node) map[string]time.Duration {
 		}
 	}
 	if len(ages) != 3 {
-		t.Errorf("ages by step: %v", ages)
+		t.Errorf("ages by step: %v, want 3 steps", ages)
 	}
 	return ages
 }
 
-// TestQuietRounds: with a threshold there is a row when the price moves and after each GP_HEARTBEAT, and rounds without
-// one are right in the eyes of each node.
-func TestQuietRounds(t *testing.T) { //nolint:paralleltest // see simulate
+// With a deviation threshold, a row is stored when the price moves and after each GP_HEARTBEAT. Every node treats
+// the rounds in between as healthy, even across restarts.
+func TestQuietRoundsStoreNothingAndStayHealthy(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.Settings.DeviationThreshold = 5_000
 		var seen atomic.Pointer[string]
@@ -49,25 +49,26 @@ func TestQuietRounds(t *testing.T) { //nolint:paralleltest // see simulate
 			for _, e := range n.Events(node.Observed) {
 				observed += len(e.Quotes)
 			}
-			if observed != 10 && observed != 11 { // once a round, though it has four attempts; the last one has just begun
-				t.Errorf("node %d observed %d times in ten rounds", n.Number, observed)
+			if observed != 10 && observed != 11 { // once per round, not per attempt; the last round has just begun
+				t.Errorf("node %d observed %d times in ten rounds, want 10 or 11", n.Number, observed)
 			}
 			if failing := n.Ready(); len(failing) > 0 {
-				t.Errorf("node %d is not ready: %+v", n.Number, failing)
+				t.Errorf("node %d: failing checks = %+v, want none", n.Number, failing)
 			}
 			latest, err := n.Latest("")
 			if err != nil || latest.Stale || !latest.Stored {
-				t.Errorf("node %d: latest %+v, %v", n.Number, latest, err)
+				t.Errorf("node %d: Latest = %+v, %v; want a fresh, stored price", n.Number, latest, err)
 			}
 			for step, age := range ages(t, n) {
 				if age > 3*interval {
-					t.Errorf("node %d: the last %s price is %s old: that is an alert", n.Number, step, age)
+					t.Errorf("node %d: the last %s price is %s old, want at most three rounds (the alert threshold)",
+						n.Number, step, age)
 				}
 			}
 			rounds, err := n.Rounds(t.Context(), history.Query{Limit: 3})
 			check(t, err)
 			if p := rounds[2].Prices[0]; p.State != history.Quiet {
-				t.Errorf("node %d: %+v", n.Number, p)
+				t.Errorf("node %d: got %+v, want a quiet price", n.Number, p)
 			}
 		}
 		s.wantMissed(0, s.Nodes...)
@@ -76,14 +77,14 @@ func TestQuietRounds(t *testing.T) { //nolint:paralleltest // see simulate
 		pass(interval + 40*time.Second)
 		s.StartAll()
 		pass(3 * interval)
-		s.Nodes[0].Stop() // one of them, which loses its journal
+		s.Nodes[0].Stop() // this node also loses its journal
 		check(t, os.RemoveAll(s.Nodes[0].Folder()))
 		pass(5 * time.Second)
 		before := len(s.Nodes[0].Events(node.Observed))
 		s.Nodes[0].Start()
 		pass(time.Minute) // the others have already seen that nothing moved in this round
 		if latest, err := s.Nodes[0].Latest(""); err != nil || latest.Stale {
-			t.Errorf("after a restart: latest %+v, %v", latest, err)
+			t.Errorf("after a restart: Latest = %+v, %v; want a fresh price", latest, err)
 		}
 		pass(3*interval - time.Minute)
 		if observed := len(s.Nodes[0].Events(node.Observed)) - before; observed != 4 {

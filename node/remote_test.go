@@ -26,12 +26,12 @@ func useSigner(t *testing.T, n *simulation.Node) *forge.Signer {
 	return signer
 }
 
-// complaints returns a node's checks that are not ok.
-func complaints(n *simulation.Node) []health.Check {
+// unhealthyChecks returns a node's checks that are not ok.
+func unhealthyChecks(n *simulation.Node) []health.Check {
 	return slices.DeleteFunc(n.Checks(), func(c health.Check) bool { return c.State == health.OK })
 }
 
-func TestEveryKeyIsRemote(t *testing.T) { //nolint:paralleltest // see simulate
+func TestNetworkWorksWithOnlyRemoteKeys(t *testing.T) { //nolint:paralleltest // see simulate
 	simulate(t, 4, func(t *testing.T, s network) {
 		s.Settings.FetchPriceInterval = 10 * time.Minute
 		var signers []*forge.Signer
@@ -43,12 +43,12 @@ func TestEveryKeyIsRemote(t *testing.T) { //nolint:paralleltest // see simulate
 		s.wantRows(3)
 		for i, n := range s.Nodes {
 			wantCertificates(t, n, 3)
-			if list := complaints(n); len(list) > 0 {
-				t.Errorf("node %d: %+v", i, list)
+			if list := unhealthyChecks(n); len(list) > 0 {
+				t.Errorf("node %d: unhealthy checks = %+v, want none", i, list)
 			}
 			// The guide's monthly cost assumes four heartbeats a minute and two messages a round.
 			if calls := signers[i].Calls.Load(); calls > 4*25+2*3+10 {
-				t.Errorf("node %d signed %d times", i, calls)
+				t.Errorf("node %d signed %d times, want at most %d", i, calls, 4*25+2*3+10)
 			}
 		}
 	})
@@ -68,22 +68,22 @@ func TestBadSignerHarmsOnlyItsNode(t *testing.T) { //nolint:paralleltest // see 
 		simulate(t, 4, func(t *testing.T, s network) {
 			s.Settings.FetchPriceInterval = 10 * time.Second
 			s.SetPairs(70) // enough to shed some under load
-			sick := s.Nodes[0]
-			signer := useSigner(t, sick)
+			affected := s.Nodes[0]
+			signer := useSigner(t, affected)
 			s.StartAll()
 			first := s.NextRound()
 
 			signer.Delay.Store(int64(c.delay))
 			signer.Denied.Store(c.denied)
 			pass(3 * time.Minute)
-			list := complaints(sick)
+			list := unhealthyChecks(affected)
 			if len(list) == 0 || list[0].Name != "signer" || list[0].State != c.state || !strings.Contains(list[0].Detail, c.detail) {
 				t.Errorf("%s: got %+v, want %s %q", name, list, c.state, c.detail)
 			}
 			for _, other := range list {
 				t.Logf("%s: %+v", name, other)
 				if other.Name == "speed" || other.State == health.Failing && other.Name != "signer" {
-					t.Errorf("%s: the node blames something else: %+v", name, other)
+					t.Errorf("%s: got %+v, want no speed warning and no failure except signer", name, other)
 				}
 			}
 
@@ -92,23 +92,24 @@ func TestBadSignerHarmsOnlyItsNode(t *testing.T) { //nolint:paralleltest // see 
 			pass(3 * time.Minute)
 			last := s.NextRound()
 			for _, n := range s.Nodes {
-				if list := complaints(n); len(list) > 0 {
-					t.Errorf("%s: node %d has not recovered: %+v", name, n.Number, list)
+				if list := unhealthyChecks(n); len(list) > 0 {
+					t.Errorf("%s: node %d: unhealthy checks after the recovery = %+v, want none", name, n.Number, list)
 				}
 				for round := first; round < last; round += 10 {
 					if got := n.Certificates(round); len(got) == 0 || len(got[0].Pairs) != 70 {
-						t.Errorf("%s: node %d is missing prices for round %d", name, n.Number, round)
+						t.Errorf("%s: node %d, round %d: got certificates %v, want one with 70 pairs",
+							name, n.Number, round, got)
 					}
 				}
 			}
-			if latest, err := sick.Latest(""); err != nil || latest.Observers != 4 {
-				t.Errorf("%s: the node doesn't take part again: %+v, %v", name, latest, err)
+			if latest, err := affected.Latest(""); err != nil || latest.Observers != 4 {
+				t.Errorf("%s: Latest after the recovery = %+v, %v; want 4 observers", name, latest, err)
 			}
 		})
 	}
 }
 
-func TestNeededSignerFailsBriefly(t *testing.T) { //nolint:paralleltest // see simulate
+func TestBriefSignerFailureCostsNoRound(t *testing.T) { //nolint:paralleltest // see simulate
 	// The fault starts at this time in every round. The first hits the observation, and the second an attestation.
 	for _, start := range []time.Duration{0, 300 * time.Millisecond} {
 		simulate(t, 2, func(t *testing.T, s network) {
@@ -156,8 +157,8 @@ func TestMemberIsReplacedByRemoteKey(t *testing.T) { //nolint:paralleltest // se
 				t.Errorf("round %d: got %v, want one certificate with 3 pairs", round, got)
 			}
 		}
-		if list := complaints(s.Nodes[3]); len(list) > 0 {
-			t.Errorf("the new member is unhealthy: %+v", list)
+		if list := unhealthyChecks(s.Nodes[3]); len(list) > 0 {
+			t.Errorf("the new member's unhealthy checks = %+v, want none", list)
 		}
 	})
 }

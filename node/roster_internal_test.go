@@ -17,8 +17,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// A new file may come while a certificate is on its way to the journal.
-func TestKeeperFollowsRoster(t *testing.T) {
+// A new roster file may arrive while a certificate is queued for the journal.
+func TestKeeperDropsCertificateInvalidatedByNewRoster(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	k := newTestKeeper(t, network)
@@ -28,11 +28,11 @@ func TestKeeperFollowsRoster(t *testing.T) {
 	k.policy.Dated = network.RaisedAt(t, writeRound+1)
 	k.keepWaiting(t.Context())
 	if open := k.engine.ToObserve(overtaken.Attempt); len(k.announced) != 1 || len(open) != 1 {
-		t.Errorf("%d certificates announced, open pairs: %v", len(k.announced), open)
+		t.Errorf("got %d announcements and open pairs %v, want one of each", len(k.announced), open)
 	}
 }
 
-// listsAt returns what a node knows of earlier lists if it starts in a round.
+// listsAt returns the earlier member lists that a node knows of if it starts in the given round.
 func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, round consensus.Round) past.Lists {
 	t.Helper()
 	lists, err := past.Load(t.Context(), journal, policy, round)
@@ -42,9 +42,9 @@ func listsAt(t *testing.T, journal *store.Journal, policy *consensus.Policy, rou
 	return lists
 }
 
-// A node with a plain list can't tell former members from strangers. It says so for rounds before its start,
-// instead of giving an older price.
-func TestPriceAtOfFormerMembers(t *testing.T) {
+// A node with a plain list can't tell former members from non-members. For rounds before its start, it returns
+// "not found" instead of an older price.
+func TestPriceAtStopsAtUnknownSignersBeforeFirstStart(t *testing.T) {
 	t.Parallel()
 	present := writeNetwork(t)
 	prices, _ := newStore(t)
@@ -60,16 +60,16 @@ func TestPriceAtOfFormerMembers(t *testing.T) {
 	n.policy = present.Policy
 	at := (writeRound + 1).Start()
 	if _, err := n.PriceAt(t.Context(), "ETH-USD", at); !errors.Is(err, api.ErrNotFound) {
-		t.Errorf("before its start: %v", err)
+		t.Errorf("round before the node's start: error = %v, want ErrNotFound", err)
 	}
 	n.earlier = listsAt(t, newTestKeeper(t, present).journal, &present.Policy, writeRound+1)
 	if row, err := n.PriceAt(t.Context(), "ETH-USD", at); err != nil || row.Round() != writeRound {
-		t.Errorf("after its start: %v, %v", row.RoundTime, err)
+		t.Errorf("round after the node's start: got the row of %v, %v; want the previous round's row", row.RoundTime, err)
 	}
 }
 
-// With a file, no row counts by what the journal remembers of earlier rosters.
-func TestRosterOverridesJournal(t *testing.T) {
+// With a roster file, the earlier rosters recorded in the journal don't make a row valid.
+func TestRosterFileOverridesJournal(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	row := &storetest.Rows(network.Certify(t, writeRound, 1), "write")[0]
@@ -80,12 +80,13 @@ func TestRosterOverridesJournal(t *testing.T) {
 	n.policy.Dated = network.RaisedAt(t, writeRound)
 	n.earlier = listsAt(t, journal, &n.policy, writeRound)
 	if n.namesQuorum(row) {
-		t.Error("the row counts by an era")
+		t.Error("namesQuorum = true, want false because the roster file raises the quorum")
 	}
 }
 
-// A certificate that a new file overtakes on the disk is reviewed, and is not shown after a restart.
-func TestRosterComesDuringWrite(t *testing.T) {
+// A new roster file invalidates a certificate while it is being written. The certificate is reviewed, and isn't
+// served after a restart.
+func TestRosterChangeDuringWriteTriggersReview(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	raised := network.RaisedAt(t, writeRound)
@@ -94,7 +95,7 @@ func TestRosterComesDuringWrite(t *testing.T) {
 	k.enqueue([]*consensus.Certificate{network.Certify(t, writeRound, 1)})
 	k.keepWaiting(t.Context())
 	if len(k.rosterChanged) == 0 {
-		t.Error("the reviewer is not woken")
+		t.Error("rosterChanged is empty, want a signal for the reviewer")
 	}
 
 	self := testIdentity(t, network)
@@ -105,12 +106,11 @@ func TestRosterComesDuringWrite(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, known := restored.history.Latest("ETH-USD", self.now()); known {
-		t.Error("its price is the latest one after a restart")
+		t.Error("the invalidated price is the latest after a restart, want no price")
 	}
 }
 
-// The host of a node lets a member in before its first round, and not after its last.
-func TestAdmissionByDate(t *testing.T) {
+func TestAdmissionAcceptsFutureButNotFormerMembers(t *testing.T) {
 	t.Parallel()
 	self := testIdentity(t, writeNetwork(t))
 	id, err := PeerID(self.key)
@@ -128,12 +128,12 @@ func TestAdmissionByDate(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := admission(self, addressCache{cache})(id); got != want {
-			t.Errorf("%s: admitted: %v", date, got)
+			t.Errorf("%s: admitted = %t, want %t", date, got, want)
 		}
 	}
 }
 
-func TestFormerMemberAsBootstrapNode(t *testing.T) {
+func TestFormerMemberIsAdmittedOnlyIfNeededToBootstrap(t *testing.T) {
 	t.Parallel()
 	self := testIdentity(t, writeNetwork(t))
 	self.now = writeRound.Start

@@ -17,7 +17,7 @@ import (
 
 // Ignored messages carry no penalty, so a member can fill its budget with them in every attempt. That must
 // not make the node busy. Accepted messages do count as load.
-func TestIgnoredMessagesAreNoLoad(t *testing.T) {
+func TestIgnoredMessagesDoNotCountAsLoad(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const validation = 200 * time.Millisecond // enough for one message to make an attempt heavy
@@ -56,7 +56,8 @@ func TestIgnoredMessagesAreNoLoad(t *testing.T) {
 				t.Fatalf("%s: got %v, want %v", c.name, err, c.want)
 			}
 			if busy := m.gauge.EndAttempt(load.Attempt{Length: policy.Interval}).Busy; busy != (c.want == nil) {
-				t.Errorf("%s: busy is %t after %v of counted work", c.name, busy, m.gauge.Reading().Worked)
+				t.Errorf("%s: busy = %t after %v of counted work, want %t",
+					c.name, busy, m.gauge.Reading().Worked, c.want == nil)
 			}
 		}
 	})

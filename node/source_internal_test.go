@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// A pair stays missing until it is fetched again, and the log warns once.
-func TestMissingPricesWithPairsInTurn(t *testing.T) {
+// Pairs are fetched in turn. The log warns only once.
+func TestPairStaysMissingUntilItIsFetchedAgain(t *testing.T) {
 	t.Parallel()
 	var log strings.Builder
 	status := &fetchStatus{log: slog.New(slog.NewTextHandler(&log, nil))}
@@ -38,6 +38,6 @@ func TestMissingPricesWithPairsInTurn(t *testing.T) {
 		}
 	}
 	if strings.Count(log.String(), "WARN") != 1 {
-		t.Errorf("want one warning:\n%s", &log)
+		t.Errorf("want one warning, got the log:\n%s", &log)
 	}
 }

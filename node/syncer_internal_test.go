@@ -15,9 +15,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// A peer is not offered, again and again for a day, what it can't take: "Those that were taken when the quorum was smaller,
-// or when the roster had a member that has left, are left out".
-func TestCertificatesOfEarlierRosters(t *testing.T) {
+// Certificates signed under a smaller quorum, or under a roster with a member that has since left, are not served.
+// Otherwise a peer would be offered certificates that it must reject, over and over for a day.
+func TestSyncOmitsCertificatesOfIncompatibleRosters(t *testing.T) {
 	t.Parallel()
 	network := storetest.NewNetwork(t, "write", 5, 3)
 	certificate := network.Certify(t, writeRound, 1)
@@ -29,11 +29,11 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		then, now store.Term
-		given     int
+		served    int
 	}{
-		"as before":        {network.Term(), network.Term(), 1},
-		"one came":         {network.Term(), store.Term{Roster: more, Quorum: 3}, 1},
-		"one left":         {store.Term{Roster: more, Quorum: 3}, network.Term(), 0},
+		"unchanged":        {network.Term(), network.Term(), 1},
+		"member added":     {network.Term(), store.Term{Roster: more, Quorum: 3}, 1},
+		"member removed":   {store.Term{Roster: more, Quorum: 3}, network.Term(), 0},
 		"a smaller quorum": {network.Term(), store.Term{Roster: network.Roster, Quorum: 2}, 1},
 		"a larger quorum":  {network.Term(), store.Term{Roster: network.Roster, Quorum: 4}, 0},
 		"now open":         {network.Term(), store.Term{Quorum: 3}, 1},
@@ -50,13 +50,13 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 		}
 		s := &syncServer{policy: network.Policy, journal: journal}
 		s.policy.Roster, s.policy.Quorum = test.now.Roster, test.now.Quorum
-		answer, err := s.serveWant(t.Context(), "", want)
+		response, err := s.serveWant(t.Context(), "", want)
 		found := new(wire.Found)
-		if err == nil && len(answer) > 0 {
-			err = consensus.Decode(answer, found, consensus.MaxFound)
+		if err == nil && len(response) > 0 {
+			err = consensus.Decode(response, found, consensus.MaxFound)
 		}
-		if err != nil || len(found.GetReports()) != test.given {
-			t.Errorf("%s: %d certificates, %v; want %d", name, len(found.GetReports()), err, test.given)
+		if err != nil || len(found.GetReports()) != test.served {
+			t.Errorf("%s: %d certificates, %v; want %d", name, len(found.GetReports()), err, test.served)
 		}
 		_ = journal.Close()
 	}
@@ -64,7 +64,7 @@ func TestCertificatesOfEarlierRosters(t *testing.T) {
 
 // A machine starts with a clock that is 9 h ahead, and the node fetches what it missed. Then NTP sets the
 // clock right. The price must not wait for those 9 h.
-func TestClockAheadAtBoot(t *testing.T) {
+func TestFetchedPriceIsDueAfterClockIsSetBack(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	k := newTestKeeper(t, network)
@@ -83,7 +83,7 @@ func TestClockAheadAtBoot(t *testing.T) {
 		t.Fatal(err)
 	}
 	if due, err := k.journal.DuePrices(t.Context(), now, 0, 1); err != nil || len(due) != 1 {
-		t.Errorf("%d certificates are due, want 1; %v", len(due), err)
+		t.Errorf("DuePrices returned %d certificates, %v; want 1", len(due), err)
 	}
 }
 

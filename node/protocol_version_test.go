@@ -21,8 +21,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// later runs a host that stands for a node of a later version.
-func later(t *testing.T, key signing.Key) peer.AddrInfo {
+// newerPeer runs a host that poses as a node with a newer protocol version.
+func newerPeer(t *testing.T, key signing.Key) peer.AddrInfo {
 	t.Helper()
 	identity, err := gossip.IdentityKey(key.Secret())
 	check(t, err)
@@ -34,37 +34,37 @@ func later(t *testing.T, key signing.Key) peer.AddrInfo {
 	return peer.AddrInfo{ID: h.ID(), Addrs: h.Addrs()}
 }
 
-// A node and a bootstrap node, whose only peer is of a later version, say so and name no setting as the
-// cause.
-func TestPeerOfLaterVersion(t *testing.T) {
+// If the only peer is newer, both a node and a bootstrap node report the version as the cause, and not a setting.
+func TestPeerWithNewerProtocolIsReported(t *testing.T) {
 	t.Parallel()
 	key := forge.Keys(t, 1)[0]
-	other := later(t, key)
+	other := newerPeer(t, key)
 	text := key.Address().Short() + " uses protocol version 3, but this node uses version 2; upgrade this node"
 	for _, bootstrap := range []bool{true, false} {
-		cfg := process(t.TempDir())
+		cfg := processConfig(t.TempDir())
 		cfg.Network, cfg.Bootstrap, cfg.BootstrapAddr = "main", bootstrap, []peer.AddrInfo{other}
 		cfg.MinimumSignerCount = 2
 		ctx, cancel := context.WithCancel(t.Context())
-		var log lines
+		var log logBuffer
 		served := make(chan error, 1)
 		parts := node.Parts{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: time.Now}
 		go func() { served <- node.Serve(ctx, cfg, parts, "test") }()
 		client := api.NewClient(log.wait(t, `msg="HTTP server started" addr=([^ ]+)`))
-		var answer struct{ Checks []health.Check }
-		told := func(name string, says func(*health.Check) string) bool {
-			return slices.ContainsFunc(answer.Checks, func(c health.Check) bool {
-				return c.Name == name && c.State != health.OK && strings.Contains(says(&c), text)
+		var response struct{ Checks []health.Check }
+		reported := func(name string, field func(*health.Check) string) bool {
+			return slices.ContainsFunc(response.Checks, func(c health.Check) bool {
+				return c.Name == name && c.State != health.OK && strings.Contains(field(&c), text)
 			})
 		}
 		deadline := time.Now().Add(20 * time.Second)
-		for !told("versions_agree", func(c *health.Check) string { return c.Detail }) ||
-			!told("peers", func(c *health.Check) string { return c.Remedy }) {
+		for !reported("versions_agree", func(c *health.Check) string { return c.Detail }) ||
+			!reported("peers", func(c *health.Check) string { return c.Remedy }) {
 			if time.Now().After(deadline) {
-				t.Fatalf("bootstrap %t: %+v", bootstrap, answer.Checks)
+				t.Fatalf("bootstrap = %t: got checks %+v, want versions_agree and peers to report %q",
+					bootstrap, response.Checks, text)
 			}
 			pass(50 * time.Millisecond)
-			check(t, client.Get(ctx, "/v1/checks", nil, &answer))
+			check(t, client.Get(ctx, "/v1/checks", nil, &response))
 		}
 		if !bootstrap {
 			log.wait(t, `msg="network problem" .*kind=protocol detail="(`+regexp.QuoteMeta(text)+`)"`)
