@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/columns"
 )
 
-// OpenWithTimeout is Open with another time limit for statements.
+// OpenWithTimeout is Open with a custom statement timeout.
 func OpenWithTimeout(t *testing.T, databaseURL string, timeout time.Duration) Prices {
 	t.Helper()
 	db, err := openDatabase(t.Context(), databaseURL, openSQLite)
@@ -25,13 +25,13 @@ func OpenWithTimeout(t *testing.T, databaseURL string, timeout time.Duration) Pr
 	return newPrices(db, timeout)
 }
 
-// SetInsertSize sets the rows of the next INSERT, as a timeout does.
+// SetInsertSize sets the batch size of the next INSERT, as a timeout would.
 func SetInsertSize(opened Prices, size int) {
 	p, _ := opened.(*prices)
 	p.inserts.size = size
 }
 
-// slowServer is a database that only takes time. Its statements have one argument for each row.
+// slowServer is a fake database that only simulates latency. Its statements have one argument per row.
 type slowServer struct {
 	postgres
 	perStatement, perRow time.Duration
@@ -66,7 +66,7 @@ func (s *slowServer) query(ctx context.Context, st statement, _ visitor) error {
 	return nil
 }
 
-// readAndInsert is a writer's turn with 1,000 prices.
+// readAndInsert runs one writer turn with 1,000 prices.
 func readAndInsert(ctx context.Context, p Prices) error {
 	rows := make([]consensus.Row, 1000)
 	if _, err := p.Read(ctx, rows, make([]string, 200)); err != nil {
@@ -76,11 +76,11 @@ func readAndInsert(ctx context.Context, p Prices) error {
 	return err
 }
 
-func TestBatchesFollowDatabase(t *testing.T) {
+func TestBatchSizeAdaptsToDatabaseSpeed(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		server    slowServer
-		lostTurns int // of the first seven
+		lostTurns int // how many of the first seven turns may fail
 	}{
 		"25 ms a row":       {slowServer{perRow: 25 * time.Millisecond}, 2},
 		"100 ms a row":      {slowServer{perRow: 100 * time.Millisecond}, 4},
@@ -94,11 +94,12 @@ func TestBatchesFollowDatabase(t *testing.T) {
 				for turn := range 7 {
 					err := readAndInsert(t.Context(), p)
 					if err != nil && turn >= test.lostTurns {
-						t.Fatalf("turn %d: %v", turn, err)
+						t.Fatalf("turn %d: %v, want at most the first %d turns to fail", turn, err, test.lostTurns)
 					}
 				}
 				if want := 1000 * (7 - test.lostTurns); server.inserted != want || server.timeouts > 6 {
-					t.Errorf("%d rows after %d timeouts, want %d", server.inserted, server.timeouts, want)
+					t.Errorf("inserted %d rows with %d timeouts, want %d rows with at most 6",
+						server.inserted, server.timeouts, want)
 				}
 				server.perRow = time.Microsecond
 				wantWholeBatches(t, p, server, 2)
@@ -107,14 +108,14 @@ func TestBatchesFollowDatabase(t *testing.T) {
 	}
 }
 
-// After an outage batches have one row. They must grow even if no statement is quick.
+// After an outage, batches are down to one row. They must grow again even if no statement is fast.
 func TestBatchesGrowAfterOutage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := &slowServer{perStatement: time.Hour, limit: time.Millisecond}
 		p := newPrices(server, callTimeout)
 		if err := readAndInsert(t.Context(), p); err == nil || server.statements > 6 {
-			t.Fatalf("%v after %d statements", err, server.statements)
+			t.Fatalf("got %v after %d statements, want an error after at most 6", err, server.statements)
 		}
 		*server = slowServer{perStatement: time.Second}
 		wantWholeBatches(t, p, server, 11*probeAfter)
@@ -130,13 +131,13 @@ func TestBatchesIgnoreCallersDeadline(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()
 		if err := readAndInsert(ctx, p); !errors.Is(err, context.DeadlineExceeded) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want DeadlineExceeded", err)
 		}
 		wantWholeBatches(t, p, server, 0)
 	})
 }
 
-// wantWholeBatches checks that, after some turns, a turn is one SELECT and one INSERT.
+// wantWholeBatches checks that, after the given number of turns, a turn takes one SELECT and one INSERT.
 func wantWholeBatches(t *testing.T, p Prices, server *slowServer, after int) {
 	t.Helper()
 	for range after + 1 {

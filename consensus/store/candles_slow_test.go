@@ -4,7 +4,7 @@ package store_test
 
 import "testing"
 
-func TestCandlesOfManyRanges(t *testing.T) {
+func TestCandlesMatchRowsForManyRanges(t *testing.T) {
 	t.Parallel()
 	testAnyRange(t, 40)
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// TestCandlesOfAnyRange asks for random ranges while rows come late. However a series gets its rounds, the
-// candles are those of the rows.
-func TestCandlesOfAnyRange(t *testing.T) {
+// The test queries random ranges while late rows arrive. The candles must match the rows whether the series uses its
+// cache, runs out of its time budget, or falls back to List.
+func TestCandlesMatchRowsForRandomRanges(t *testing.T) {
 	t.Parallel()
 	testAnyRange(t, 12)
 }
@@ -55,9 +55,9 @@ func testAnyRangeAt(t *testing.T, pace store.Pace, queries int) {
 
 	cached := store.NewSeries(prices, network, pace, now)
 	cached.CacheEachRead()
-	hurried := store.NewSeries(prices, network, pace, now)
-	hurried.CacheEachRead()
-	hurried.SpendBudget()
+	overBudget := store.NewSeries(prices, network, pace, now)
+	overBudget.CacheEachRead()
+	overBudget.SpendBudget()
 	listed := store.NewSeries(struct{ store.Lister }{prices}, network, pace, now)
 	lengths := []time.Duration{15 * time.Minute, 90 * time.Minute, time.Hour, 6 * time.Hour, 7 * 24 * time.Hour}
 	for i := range queries {
@@ -72,23 +72,23 @@ func testAnyRangeAt(t *testing.T, pace store.Pace, queries int) {
 			insert(1)
 		}
 		want := candlesOf(rows, q, pace, now())
-		for name, series := range map[string]*store.Series{"cached": cached, "hurried": hurried, "listed": listed} {
+		for name, series := range map[string]*store.Series{"cached": cached, "hurried": overBudget, "listed": listed} {
 			if got := allCandles(t, series, q); !slices.Equal(got, want) {
 				t.Fatalf("%s, %+v:\n got %q\nwant %q", name, q, got, want)
 			}
 		}
-		if i%(queries/2) == 0 { // so that the cache is not always cut at the oldest row
-			onFile(t, address, "UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
+		if i%(queries/2) == 0 { // so that the cacheable range doesn't always end at the oldest row
+			execSQLite(t, address, "UPDATE prices SET created_time = '2025-11-25T00:00:00.000Z'")
 		}
 	}
 }
 
-// allCandles reads page after page, and returns a line for each candle.
+// allCandles reads all pages and returns one line per candle.
 func allCandles(t *testing.T, series *store.Series, q store.CandleQuery) (lines []string) {
 	t.Helper()
 	for page, err := range store.CandlePages(t.Context(), series.Candles, q) {
 		if err != nil || len(page.Candles) > q.Limit {
-			t.Fatalf("%d candles, %v", len(page.Candles), err)
+			t.Fatalf("got a page of %d candles, %v; want at most %d", len(page.Candles), err, q.Limit)
 		}
 		for _, c := range page.Candles {
 			lines = append(lines, fmt.Sprint(c.Start.Unix(), c.Open, c.High, c.Low, c.Close, c.Count, c.TWAP,
@@ -98,7 +98,7 @@ func allCandles(t *testing.T, series *store.Series, q store.CandleQuery) (lines 
 	return lines
 }
 
-// candlesOf is the plain way to the lines of allCandles.
+// candlesOf is the reference implementation. It returns the lines that allCandles should return.
 func candlesOf(rows []consensus.Row, q store.CandleQuery, pace store.Pace, now time.Time) (lines []string) {
 	rows = slices.Clone(rows)
 	slices.SortFunc(rows, func(a, b consensus.Row) int { return a.RoundTime.Compare(b.RoundTime.Time) })

@@ -20,7 +20,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// breakReads has each read of a file that this process has open fail, until the file is opened again.
+// breakReads makes every read from a file that this process has open fail, until the file is reopened.
 func breakReads(t *testing.T, path string) {
 	t.Helper()
 	data, err := os.ReadFile(path)
@@ -56,11 +56,11 @@ func breakReads(t *testing.T, path string) {
 	}
 }
 
-// journalWithPeers opens a journal that has "1" for its peers, and returns its path.
+// journalWithPeers opens a journal whose stored peers are "1", and returns it with its path.
 func journalWithPeers(t *testing.T, log *strings.Builder) (*Journal, string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "main.db")
-	for range 2 { // the second time SQLite has nothing of it in memory
+	for range 2 { // reopen it, so that SQLite has nothing cached
 		j, err := OpenJournal(t.Context(), path, "main", slog.New(slog.NewTextHandler(log, nil)))
 		if err != nil {
 			t.Fatal(err)
@@ -73,68 +73,66 @@ func journalWithPeers(t *testing.T, log *strings.Builder) (*Journal, string) {
 			t.Fatal(err)
 		}
 	}
-	t.Fatal("the journal forgot the peers")
+	t.Fatal("the journal has no peers after reopening, want 1")
 	return nil, ""
 }
 
-// TestOneFailedRead: the file is read again, and nothing is set aside.
-func TestOneFailedRead(t *testing.T) { //nolint:paralleltest // it changes open files of the process
+// The journal retries the read, and doesn't move the file aside.
+func TestJournalSurvivesOneFailedRead(t *testing.T) { //nolint:paralleltest // it changes open files of the process
 	log := new(strings.Builder)
 	j, path := journalWithPeers(t, log)
 	breakReads(t, path)
 	if _, err := j.Backlog(t.Context()); err != nil {
-		t.Errorf("after a failed read: %v", err)
+		t.Errorf("Backlog after a failed read = %v, want nil", err)
 	}
 	peers, err := j.Peers(t.Context())
 	if err != nil || string(peers) != "1" || log.Len() > 0 {
-		t.Errorf("it has peers %s, %v; log %s", peers, err, log)
+		t.Errorf("Peers = %s, %v with log %q; want 1 and no log", peers, err, log)
 	}
 }
 
-// TestFailingDisk: a disk that can't read a part of the file for a minute has damaged it, though other parts
-// are read.
-func TestFailingDisk(t *testing.T) {
+// If part of the file stays unreadable for a minute, the file counts as corrupt even though other parts can be read.
+func TestJournalIsReplacedAfterAMinuteOfReadErrors(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		log := new(strings.Builder)
 		j, path := journalWithPeers(t, log)
-		fails := func(context.Context, *sql.Tx) error { return errCorrupt } // as SQLite says of a page that is not read
-		ask := func() error {
+		fails := func(context.Context, *sql.Tx) error { return errCorrupt } // how SQLite reports an unreadable page
+		query := func() error {
 			global.Wait(t.Context(), time.Second)
 			peers, err := j.Peers(t.Context())
 			if err != nil || string(peers) != "1" || log.Len() > 0 {
-				t.Fatalf("peers %s, %v; log %s", peers, err, log)
+				t.Fatalf("Peers = %s, %v with log %q; want 1 and no log", peers, err, log)
 			}
 			return j.call(t.Context(), "ask", fails)
 		}
 		j.readAll = func(string) error { return syscall.EIO }
 		for range 60 {
-			if err := ask(); !errors.Is(err, errDisk) || !errors.Is(err, syscall.EIO) {
-				t.Fatalf("ask = %v", err)
+			if err := query(); !errors.Is(err, errDisk) || !errors.Is(err, syscall.EIO) {
+				t.Fatalf("got %v, want errDisk and EIO", err)
 			}
 		}
 		global.Wait(t.Context(), time.Second)
 		peers, err := j.Peers(t.Context())
-		newPath, _ := filepath.Glob(path + ".damaged-*")
-		if err != nil || peers != nil || len(newPath) != 1 {
-			t.Errorf("a new journal has peers %s, %v; set aside: %q", peers, err, newPath)
+		movedAside, _ := filepath.Glob(path + ".damaged-*")
+		if err != nil || peers != nil || len(movedAside) != 1 {
+			t.Errorf("Peers = %s, %v with files moved aside %q; want no peers and one file", peers, err, movedAside)
 		}
 	})
 }
 
-// failOnce has the disk fail for one call.
+// failOnce makes the disk fail for one call.
 func failOnce(t *testing.T, j *Journal) {
 	t.Helper()
 	j.readAll = func(string) error { return syscall.EIO }
 	err := j.call(t.Context(), "ask", func(context.Context, *sql.Tx) error { return errCorrupt })
 	j.readAll = readAll
 	if !errors.Is(err, errDisk) {
-		t.Errorf("with a disk that fails: %v", err)
+		t.Errorf("call on a failing disk = %v, want errDisk", err)
 	}
 }
 
-// TestShortFaults: faults of the disk that have passed don't add up to damage.
-func TestShortFaults(t *testing.T) {
+func TestTransientDiskErrorsDoNotAddUpToCorruption(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		log := new(strings.Builder)
@@ -144,14 +142,13 @@ func TestShortFaults(t *testing.T) {
 			global.Wait(t.Context(), pause)
 			peers, err := j.Peers(t.Context())
 			if err != nil || string(peers) != "1" || log.Len() > 0 {
-				t.Fatalf("after %v: peers %s, %v; log %s", pause, peers, err, log)
+				t.Fatalf("after %v: Peers = %s, %v with log %q; want 1 and no log", pause, peers, err, log)
 			}
 		}
 	})
 }
 
-// TestCloseDuringFault: a journal that was closed does not take its file again.
-func TestCloseDuringFault(t *testing.T) {
+func TestClosedJournalDoesNotReopenAfterDiskError(t *testing.T) {
 	t.Parallel()
 	j, _ := journalWithPeers(t, new(strings.Builder))
 	failOnce(t, j)
@@ -159,12 +156,12 @@ func TestCloseDuringFault(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := j.Peers(t.Context()); err == nil {
-		t.Error("it reads after Close")
+		t.Error("Peers succeeded after Close, want an error")
 	}
 }
 
-// TestMalformedJSON: SQLite calls it an error in SQL, but no program wrote it.
-func TestMalformedJSON(t *testing.T) {
+// SQLite reports malformed JSON as an SQL error, but the node never writes any.
+func TestMalformedJSONCountsAsCorruption(t *testing.T) {
 	t.Parallel()
 	log := new(strings.Builder)
 	j, _ := journalWithPeers(t, log)
@@ -176,12 +173,12 @@ func TestMalformedJSON(t *testing.T) {
 	}
 	err := errors.Join(run("UPDATE state SET value = '{'"), run("SELECT json_extract(value, '$.a') FROM state"))
 	if err != nil || !strings.Contains(log.String(), "journal is corrupt") {
-		t.Errorf("%v; log %s", err, log)
+		t.Errorf("got %v with log %q, want no error and a corruption warning", err, log)
 	}
 }
 
-// TestImpossibleRound: a round below zero can only come from a damaged file.
-func TestImpossibleRound(t *testing.T) {
+// A negative round can only come from a corrupt file.
+func TestNegativeRoundCountsAsCorruption(t *testing.T) {
 	t.Parallel()
 	log := new(strings.Builder)
 	j, _ := journalWithPeers(t, log)
@@ -190,12 +187,12 @@ func TestImpossibleRound(t *testing.T) {
 		return tx.QueryRowContext(ctx, "SELECT json_extract(value, '$') - 2 FROM state").Scan(&round)
 	})
 	if !strings.Contains(log.String(), "journal is corrupt") {
-		t.Errorf("%v; log %s", err, log)
+		t.Errorf("got %v with log %q, want a corruption warning", err, log)
 	}
 }
 
-// TestSQLErrorIsNoDamage has tables that are not those of the file's version.
-func TestSQLErrorIsNoDamage(t *testing.T) {
+// The tables don't match the file's schema version. The journal must report that and keep the file.
+func TestSchemaMismatchIsNotCorruption(t *testing.T) {
 	t.Parallel()
 	log := new(strings.Builder)
 	j, path := journalWithPeers(t, log)
@@ -208,10 +205,11 @@ func TestSQLErrorIsNoDamage(t *testing.T) {
 	}
 	_, err := j.Index(t.Context(), 0, 1)
 	if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "no such column: root") {
-		t.Errorf("Index = %v", err)
+		t.Errorf("Index = %v, want ErrSchema about the column root", err)
 	}
-	newPath, _ := filepath.Glob(path + ".damaged-*")
-	if peers, err := j.Peers(t.Context()); string(peers) != "1" || err != nil || len(newPath) > 0 || log.Len() > 0 {
-		t.Errorf("it has peers %s, %v; set aside: %q; log %s", peers, err, newPath, log)
+	movedAside, _ := filepath.Glob(path + ".damaged-*")
+	if peers, err := j.Peers(t.Context()); string(peers) != "1" || err != nil || len(movedAside) > 0 || log.Len() > 0 {
+		t.Errorf("Peers = %s, %v with files moved aside %q and log %q; want 1, no files and no log",
+			peers, err, movedAside, log)
 	}
 }

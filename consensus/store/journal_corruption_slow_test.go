@@ -4,12 +4,12 @@ package store_test
 
 import "testing"
 
-func TestDamageOfLargeReports(t *testing.T) {
+func TestJournalWithLargeReportsRecoversFromCorruption(t *testing.T) {
 	t.Parallel()
-	testDamage(t, 40)
+	testCorruption(t, 40)
 }
 
-func TestManyFlippedBits(t *testing.T) {
+func TestJournalSurvivesManyFlippedBits(t *testing.T) {
 	t.Parallel()
 	testFlippedBits(t, 100)
 }

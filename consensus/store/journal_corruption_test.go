@@ -18,14 +18,14 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// TestDamage spoils the file in many ways, also under an open journal: it goes on, with a new file where
-// it must, and with nothing false.
-func TestDamage(t *testing.T) {
+// The test corrupts the file in several ways, while the journal is closed, open or killed. The journal must keep
+// working, with a new file if necessary, and never return a wrong certificate.
+func TestJournalRecoversFromCorruption(t *testing.T) {
 	t.Parallel()
-	testDamage(t, 4)
+	testCorruption(t, 4)
 }
 
-func testDamage(t *testing.T, pairs int) {
+func testCorruption(t *testing.T, pairs int) {
 	random := rand.New(rand.NewPCG(1, 1))
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	var list []*consensus.Certificate
@@ -33,13 +33,13 @@ func testDamage(t *testing.T, pairs int) {
 		list = append(list, w.Certify(t, first+consensus.Round(i), i+1, storetest.Pairs(pairs)...))
 	}
 	replaced := 0
-	for i, spoil := range []func(file []byte) []byte{
+	for i, corrupt := range []func(file []byte) []byte{
 		func([]byte) []byte { return []byte(strings.Repeat("no database ", 1000)) },
 		func(file []byte) []byte { return file[:len(file)/2] },
 		func(file []byte) []byte { return append(make([]byte, 4096), file[4096:]...) },
 		func(file []byte) []byte { return append(file[:8192:8192], make([]byte, len(file)-8192)...) },
 		func(file []byte) []byte {
-			const page = 4096 // the first one has the definitions of tables: SQLite takes any text there
+			const page = 4096 // skip the first page, whose table definitions SQLite doesn't validate
 			for range 50 {
 				file[page+random.IntN(len(file)-page)] ^= byte(1 + random.IntN(255))
 			}
@@ -53,14 +53,14 @@ func testDamage(t *testing.T, pairs int) {
 			_ = j.Close()
 			j = openLogged(t, path, log)
 			keep(t, j, w, list[20:40]...)
-			if state == "killed" { // the log stays behind
+			if state == "killed" { // leave the WAL behind
 				wal, err := os.ReadFile(path + "-wal")
 				if err == nil {
 					_ = j.Close()
 					err = os.WriteFile(path+"-wal", wal, 0o600)
 				}
 				if err != nil || len(wal) == 0 {
-					t.Fatal(err)
+					t.Fatalf("restoring a WAL of %d bytes: %v, want a non-empty WAL", len(wal), err)
 				}
 			}
 			_ = j.Close()
@@ -69,7 +69,7 @@ func testDamage(t *testing.T, pairs int) {
 			}
 			file, err := os.ReadFile(path)
 			if err == nil {
-				err = os.WriteFile(path, spoil(file), 0o600)
+				err = os.WriteFile(path, corrupt(file), 0o600)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -79,71 +79,74 @@ func testDamage(t *testing.T, pairs int) {
 			}
 			known := all(t, j)
 			keep(t, j, w, list...)
-			checkTrue(t, append(known, all(t, j)...), list)
-			told := log.String()
+			checkUnchanged(t, append(known, all(t, j)...), list)
+			logged := log.String()
 			aside, _ := filepath.Glob(path + ".damaged-*")
-			if (told != "") != (len(aside) > 0) || (told != "" && !strings.Contains(told, aside[0])) {
-				t.Errorf("%d, %s: log %q; files %q", i, state, told, aside)
+			if (logged != "") != (len(aside) > 0) || (logged != "" && !strings.Contains(logged, aside[0])) {
+				t.Errorf("corruption %d, %s: log %q, files moved aside %q; want both or neither, and the file named in the log",
+					i, state, logged, aside)
 			}
-			replaced += strings.Count(told, "level=WARN")
-			keep(t, j, w, list...) // the last look may have found the damage
-			if told != "" && len(all(t, j)) != len(list) {
-				t.Errorf("%d, %s: %d certificates in the new file", i, state, len(all(t, j)))
+			replaced += strings.Count(logged, "level=WARN")
+			keep(t, j, w, list...) // the last read may have detected the corruption
+			if logged != "" && len(all(t, j)) != len(list) {
+				t.Errorf("corruption %d, %s: the new file has %d certificates, want %d",
+					i, state, len(all(t, j)), len(list))
 			}
 		}
 	}
 	if replaced < 5 {
-		t.Errorf("%d journals were replaced", replaced)
+		t.Errorf("%d journals were replaced, want at least 5", replaced)
 	}
 }
 
-// TestDamagedTerm: a certificate that lost its pairs or its quorum on the disk is forgotten, and taken again.
-func TestDamagedTerm(t *testing.T) {
+// A certificate whose pairs or quorum are corrupted on disk is dropped, and can then be stored again.
+func TestCertificateWithCorruptTermIsDropped(t *testing.T) {
 	t.Parallel()
 	w := storetest.NewNetwork(t, network, 3, 2)
 	c := w.Certify(t, first, 1, "A-B", "C-D")
-	for _, spoilt := range []string{`'"Pairs"', '"Pbirs"'`, `'"Quorum"', '"Quorun"'`, `'A-B', 'A-C'`} {
+	for _, corrupted := range []string{`'"Pairs"', '"Pbirs"'`, `'"Quorum"', '"Quorun"'`, `'A-B', 'A-C'`} {
 		path := filepath.Join(t.TempDir(), "main.db")
 		j := open(t, path)
 		keep(t, j, w, c)
 		_ = j.Close()
-		onFile(t, "sqlite:"+path, "UPDATE terms SET term = replace(term, "+spoilt+")")
+		execSQLite(t, "sqlite:"+path, "UPDATE terms SET term = replace(term, "+corrupted+")")
 		j = open(t, path)
 		if list := all(t, j); len(list) > 0 {
-			t.Errorf("%s: it returns %+v", spoilt, list)
+			t.Errorf("%s: Certificates = %+v, want none", corrupted, list)
 		}
 		keep(t, j, w, c)
 		if list := all(t, j); len(list) != 1 || !reflect.DeepEqual(list[0].Term, w.Term()) {
-			t.Errorf("%s: taken again it is %+v", spoilt, list)
+			t.Errorf("%s: after storing it again, Certificates = %+v, want one with the original term", corrupted, list)
 		}
 	}
 }
 
-// TestDamageLasts has a damaged file, and for a while no place for a new one.
-func TestDamageLasts(t *testing.T) {
+// The file is corrupt, and for a while its directory is unusable. The journal must recover once it can create a new
+// file.
+func TestJournalRetriesReplacingCorruptFile(t *testing.T) {
 	t.Parallel()
-	folder := filepath.Join(t.TempDir(), "folder")
-	path := filepath.Join(folder, "main.db")
+	dir := filepath.Join(t.TempDir(), "folder")
+	path := filepath.Join(dir, "main.db")
 	w := storetest.NewNetwork(t, network, 1, 1)
 	j := open(t, path)
 	keep(t, j, w, w.Certify(t, first, 1, storetest.Pairs(100)...))
 	_ = j.Close()
 	j = open(t, path)
 	err := errors.Join(os.WriteFile(path, bytes.Repeat([]byte("no database "), 1000), 0o600),
-		os.Rename(folder, folder+".away"), os.WriteFile(folder, nil, 0o600))
+		os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600))
 	if _, indexErr := j.Index(t.Context(), 0, first); err != nil || indexErr == nil {
-		t.Fatalf("%v; read a damaged file: %v", err, indexErr)
+		t.Fatalf("setup: %v; Index = %v, want an error from the corrupt file", err, indexErr)
 	}
-	if err := errors.Join(os.Remove(folder), os.Rename(folder+".away", folder)); err != nil {
+	if err := errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
 		t.Fatal(err)
 	}
 	if kept := keep(t, j, w, w.Certify(t, first, 1)); len(kept) != 1 || len(all(t, j)) != 1 {
-		t.Errorf("kept %v with a new file", kept)
+		t.Errorf("Keep = %v, want one certificate, which is then the only one in the new file", kept)
 	}
 }
 
-// TestDamagedValues has values that no program writes. The journal goes on, in the same file where it can.
-func TestDamagedValues(t *testing.T) {
+// The tables hold values that the node never writes. The journal keeps working, in the same file where possible.
+func TestJournalRecoversFromInvalidValues(t *testing.T) {
 	t.Parallel()
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	list := []*consensus.Certificate{w.Certify(t, first, 1, "C-D"), w.Certify(t, first+1, 2, "C-D")}
@@ -158,19 +161,20 @@ func TestDamagedValues(t *testing.T) {
 		j := open(t, path)
 		keep(t, j, w, list[0])
 		_ = j.Close()
-		onFile(t, "sqlite:"+path, damage)
+		execSQLite(t, "sqlite:"+path, damage)
 		j = open(t, path)
 		useAsNode(t, j, w, list)
 		kept := all(t, j)
-		checkTrue(t, kept, list)
+		checkUnchanged(t, kept, list)
 		aside, _ := filepath.Glob(path + ".damaged-*Z")
 		if len(kept) != len(list) || len(aside) != setAside {
-			t.Errorf("%s: %d certificates; set aside: %q", damage, len(kept), aside)
+			t.Errorf("%s: got %d certificates and files moved aside %q, want %d and %d",
+				damage, len(kept), aside, len(list), setAside)
 		}
 	}
 }
 
-// unchecked lets a statement write values of any type to certificates, as a disk can.
+// unchecked wraps a statement so that it can write values of any type to certificates, as corruption can.
 func unchecked(statement string) string {
 	redefine := func(from, to string) string {
 		return "PRAGMA writable_schema = ON;" +
@@ -180,30 +184,30 @@ func unchecked(statement string) string {
 	return redefine("STRICT", "/* lax */") + statement + ";" + redefine("/* lax */", "STRICT")
 }
 
-// TestConstraintIsNoDamage: a whole file that refuses a statement stays, with the prices that wait in it.
-func TestConstraintIsNoDamage(t *testing.T) {
+// An intact file that rejects a statement must be kept, along with its pending prices.
+func TestConstraintViolationIsNotCorruption(t *testing.T) {
 	t.Parallel()
 	w := storetest.NewNetwork(t, network, 1, 1)
 	path := filepath.Join(t.TempDir(), "main.db")
 	j := open(t, path)
 	keep(t, j, w, w.Certify(t, first, 1))
 	_ = j.Close()
-	onFile(t, "sqlite:"+path, "CREATE UNIQUE INDEX one_for_each_term ON certificates (term)")
+	execSQLite(t, "sqlite:"+path, "CREATE UNIQUE INDEX one_for_each_term ON certificates (term)")
 	j = open(t, path)
 	_, err := j.Keep(t.Context(), w.Term(), []*consensus.Certificate{w.Certify(t, first+1, 2)})
 	if err == nil || !strings.Contains(err.Error(), "UNIQUE") {
-		t.Errorf("Keep = %v", err)
+		t.Errorf("Keep = %v, want a UNIQUE violation", err)
 	}
 	if list := all(t, j); len(list) != 1 || list[0].Round != first {
-		t.Errorf("the journal has %+v", list)
+		t.Errorf("Certificates = %+v, want only the first one", list)
 	}
 }
 
-// TestFlippedBit flips one bit of a journal at a time, and does with it what a node does. The journal goes
-// on, with a new file where it must, and gives nothing false. To try all bits:
+// The test flips one bit at a time, then uses the journal as a node does. The journal must keep working, with
+// a new file if necessary, and never return a wrong certificate. To try all bits:
 //
-//	TEST_ALLBITS=1 go test ./consensus/store -run TestFlippedBit -timeout 1h
-func TestFlippedBit(t *testing.T) {
+//	TEST_ALLBITS=1 go test ./consensus/store -run TestJournalSurvivesFlippedBit -timeout 1h
+func TestJournalSurvivesFlippedBit(t *testing.T) {
 	t.Parallel()
 	testFlippedBits(t, 20)
 }
@@ -223,54 +227,53 @@ func testFlippedBits(t *testing.T, count int) {
 	for _, bit := range bits {
 		t.Run(fmt.Sprintf("byte %d bit %d", bit/8, bit%8), func(t *testing.T) {
 			t.Parallel()
-			spoilt := bytes.Clone(whole)
-			spoilt[bit/8] ^= 1 << (bit % 8)
+			corrupted := bytes.Clone(whole)
+			corrupted[bit/8] ^= 1 << (bit % 8)
 			path := filepath.Join(t.TempDir(), "main.db")
-			if err := os.WriteFile(path, spoilt, 0o600); err != nil {
+			if err := os.WriteFile(path, corrupted, 0o600); err != nil {
 				t.Fatal(err)
 			}
 			j := open(t, path)
 			useAsNode(t, j, w, list)
-			checkTrue(t, all(t, j), list)
+			checkUnchanged(t, all(t, j), list)
 		})
 	}
 }
 
-// TestFlippedHeader flips bits of the file's header, where its version stands. The journal goes on, or it
-// refuses the file and says what to do.
-func TestFlippedHeader(t *testing.T) {
+// The test flips bits in the header's version fields. The journal either keeps working, or rejects the file and says
+// what to do.
+func TestCorruptHeaderIsRecoveredOrExplained(t *testing.T) {
 	t.Parallel()
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	list := []*consensus.Certificate{w.Certify(t, first, 1, "A-B", "C-D")}
 	whole := usedJournal(t, w, list)
 	for name, c := range map[string]struct {
-		place   int
-		bit     byte
-		refused bool
+		place    int
+		bit      byte
+		rejected bool
 	}{
 		"SQLite's format":    {47, 0x08, false},
 		"version below zero": {60, 0x80, true},
 		"later version":      {62, 0x01, true},
 	} {
-		spoilt := bytes.Clone(whole)
-		spoilt[c.place] ^= c.bit
+		corrupted := bytes.Clone(whole)
+		corrupted[c.place] ^= c.bit
 		path := filepath.Join(t.TempDir(), "main.db")
-		if err := os.WriteFile(path, spoilt, 0o600); err != nil {
+		if err := os.WriteFile(path, corrupted, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if !c.refused {
+		if !c.rejected {
 			useAsNode(t, open(t, path), w, list)
 			continue
 		}
 		_, err := store.OpenJournal(t.Context(), path, network, slog.New(slog.DiscardHandler))
 		if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "move the file away") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: OpenJournal = %v, want ErrSchema with advice to move the file", name, err)
 		}
 	}
 }
 
-// usedJournal returns the file of a journal with a price that is stored, one that is refused, and others that
-// wait.
+// usedJournal returns the contents of a journal with one stored price, one rejected price and some pending ones.
 func usedJournal(t *testing.T, w *storetest.Network, list []*consensus.Certificate) []byte {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "main.db")
@@ -288,8 +291,8 @@ func usedJournal(t *testing.T, w *storetest.Network, list []*consensus.Certifica
 	return file
 }
 
-// usedBits returns the places of all bits but those of free space, and of the first page. That one has the
-// definitions of the tables: a change there can't be told from an error in SQL.
+// usedBits returns the positions of all bits outside free space and the first page. That page holds the table
+// definitions, where corruption is indistinguishable from an SQL error.
 func usedBits(file []byte) (bits []int) {
 	const page = 4096
 	free := make([]byte, 8)
@@ -301,7 +304,7 @@ func usedBits(file []byte) (bits []int) {
 	return bits
 }
 
-// useAsNode makes each call that a node makes on certificates.
+// useAsNode calls every certificate method that a node uses.
 func useAsNode(t *testing.T, j *store.Journal, w *storetest.Network, list []*consensus.Certificate) {
 	t.Helper()
 	check := func(_ any, err error) {
@@ -323,8 +326,8 @@ func useAsNode(t *testing.T, j *store.Journal, w *storetest.Network, list []*con
 	check(j.Keep(ctx, w.Term(), list))
 }
 
-// checkTrue compares certificates of a journal with those that it was given, one for each round.
-func checkTrue(t *testing.T, kept []store.Kept, given []*consensus.Certificate) {
+// checkUnchanged compares a journal's certificates with the ones it was given, one per round.
+func checkUnchanged(t *testing.T, kept []store.Kept, given []*consensus.Certificate) {
 	t.Helper()
 	for _, k := range kept {
 		if len(k.Pairs) == 0 {
@@ -333,7 +336,7 @@ func checkTrue(t *testing.T, kept []store.Kept, given []*consensus.Certificate) 
 		for _, pair := range k.Pairs {
 			got := k.Row(network, pair)
 			want := given[k.Round-first].Row(network, pair)
-			got.LastSignedTime = want.LastSignedTime // nobody signs it, so damage to it is not noticed
+			got.LastSignedTime = want.LastSignedTime // unsigned, so corruption of it goes undetected
 			if !reflect.DeepEqual(got, want) {
 				t.Errorf("a certificate changed: %+v, want %+v", got, want)
 			}

@@ -19,8 +19,9 @@ import (
 
 const costRounds = 6
 
-// journalOfRivals returns a journal whose prices are stored, but for one that was refused in each round. With
-// rivals the store has the rows of other certificates, as a member causes that signs two reports.
+// journalOfRivals creates a journal whose prices are stored, except for a rejected one per round, and returns its
+// frequent calls by name. With rivals, the database holds the rows of competing certificates, as happens when a
+// member signs two reports.
 func journalOfRivals(t testing.TB, pairs int, rivals bool) (calls map[string]func()) {
 	t.Helper()
 	w := storetest.FixedNetwork(t, network, 3, 2)
@@ -45,26 +46,26 @@ func journalOfRivals(t testing.TB, pairs int, rivals bool) (calls map[string]fun
 			t.Error(err)
 		}
 	}
-	refusal := store.Outcome{Round: first, Pair: c.Pairs[0], Refused: "no"}
+	rejection := store.Outcome{Round: first, Pair: c.Pairs[0], Refused: "no"}
 	return map[string]func(){
 		"Index":   func() { check(j.Index(t.Context(), first, last)) },
 		"Keep":    func() { keep(t, j, w, c) },
 		"Backlog": func() { check(j.Backlog(t.Context())) },
 		"Due":     func() { duePairs(t, j, last.Start().Add(time.Hour)) },
-		"Mark":    func() { markPrices(t, j, last.Start(), refusal) },
+		"Mark":    func() { markPrices(t, j, last.Start(), rejection) },
 		"Prune":   func() { check(nil, j.Prune(t.Context(), last)) },
 	}
 }
 
-// bytesRead returns how much the process has read from files, or 0 if the system does not say.
+// bytesRead returns how many bytes the process has read, or 0 if the system doesn't report that.
 func bytesRead() (count int) {
 	text, _ := os.ReadFile("/proc/self/io")
 	_, _ = fmt.Sscanf(string(text), "rchar: %d", &count)
 	return count
 }
 
-// fewestAllocations returns the allocations of a call. The count is that of the whole process, where other
-// goroutines can only add to it, so the lowest of several counts is the best.
+// fewestAllocations returns the number of allocations in a call. Other goroutines can inflate the process-wide count,
+// so it takes the minimum of several runs.
 func fewestAllocations(call func()) float64 {
 	var counts []float64
 	for range 5 {
@@ -73,8 +74,8 @@ func fewestAllocations(call func()) float64 {
 	return slices.Min(counts)
 }
 
-// TestCostOfRivalRows counts allocations, and reads too: the memory of SQLite is not Go's.
-func TestCostOfRivalRows(t *testing.T) { //nolint:paralleltest // it counts for the whole process
+// The test counts bytes read as well as allocations, because SQLite's memory isn't on the Go heap.
+func TestRivalRowsAddLittleCostToJournalCalls(t *testing.T) { //nolint:paralleltest // it counts for the whole process
 	honest := journalOfRivals(t, 500, false)
 	rivals := journalOfRivals(t, 500, true) // more than the page cache holds
 	for _, name := range []string{"Backlog", "Index", "Keep", "Due", "Prune", "Mark"} {
@@ -83,18 +84,18 @@ func TestCostOfRivalRows(t *testing.T) { //nolint:paralleltest // it counts for 
 		got := fewestAllocations(rivals[name])
 		read := bytesRead() - before
 		if got > want+100 {
-			t.Errorf("%s: %v allocations with rival rows, %v without", name, got, want)
+			t.Errorf("%s: %v allocations with rival rows, want at most 100 more than the %v without", name, got, want)
 		}
-		if name != "Mark" && read > 200<<10 { // Mark has SQLite rewrite the certificate that it changes
-			t.Errorf("%s reads %d bytes", name, read)
+		if name != "Mark" && read > 200<<10 { // Mark makes SQLite rewrite the certificate that it changes
+			t.Errorf("%s read %d bytes, want at most 200 KiB", name, read)
 		}
 	}
 }
 
 const listRounds = 300
 
-// journalOfLists returns the path of a journal whose certificates have several different lists of pairs, as a
-// proposer causes that leaves pairs out. They share a report, which Index does not read.
+// journalOfLists returns the path of a journal whose certificates have different lists of pairs, as happens when a
+// proposer omits pairs. They share one report, which Index doesn't read.
 func journalOfLists(t testing.TB, lists int) string {
 	t.Helper()
 	w := storetest.FixedNetwork(t, network, 31, 1)
@@ -119,12 +120,12 @@ func indexLists(t testing.TB, j *store.Journal) {
 	t.Helper()
 	entries, err := j.Index(t.Context(), first, first+listRounds)
 	if err != nil || len(entries) != listRounds || len(entries[0].Pairs) != 999 {
-		t.Fatalf("%d entries, %v", len(entries), err)
+		t.Fatalf("Index = %d entries, %v; want %d with 999 pairs each", len(entries), err, listRounds)
 	}
 }
 
-// TestCostOfManyLists: a list costs little when it is read first, and nothing afterwards.
-func TestCostOfManyLists(t *testing.T) { //nolint:paralleltest // it counts for the whole process
+// A list of pairs costs a few allocations the first time it is read, and none afterwards.
+func TestIndexCachesListsOfPairs(t *testing.T) { //nolint:paralleltest // it counts for the whole process
 	count := func(lists int) (cold, warm float64) {
 		path := journalOfLists(t, lists)
 		cold = fewestAllocations(func() {
@@ -138,7 +139,8 @@ func TestCostOfManyLists(t *testing.T) { //nolint:paralleltest // it counts for 
 	wantCold, wantWarm := count(1)
 	cold, warm := count(listRounds)
 	if cold > wantCold+50*listRounds || warm > wantWarm+100 {
-		t.Errorf("%v allocations, then %v; with one list %v, then %v", cold, warm, wantCold, wantWarm)
+		t.Errorf("got %v allocations cold and %v warm, want at most %v and %v",
+			cold, warm, wantCold+50*listRounds, wantWarm+100)
 	}
 }
 
@@ -189,14 +191,15 @@ func BenchmarkJournalRound(b *testing.B) {
 				backlog, backlogErr := j.Backlog(b.Context())
 				err := errors.Join(newestErr, backlogErr, j.SetNewest(b.Context(), newest))
 				if err != nil || len(outcomes) != pairs || backlog.Waiting != 0 {
-					b.Fatalf("%d prices were due and %d still wait: %v", len(outcomes), backlog.Waiting, err)
+					b.Fatalf("%d prices were due and %d are still pending, error %v; want %d and 0",
+						len(outcomes), backlog.Waiting, err, pairs)
 				}
 			}
 		})
 	}
 }
 
-// BenchmarkKeep measures the journal's part of a round. With TMPDIR=/dev/shm the time is that of the CPU.
+// BenchmarkKeep measures storing a certificate. Set TMPDIR=/dev/shm to measure only CPU time.
 func BenchmarkKeep(b *testing.B) {
 	for _, size := range []struct{ pairs, scopes int }{{1, 1}, {1000, 1}, {1000, 300}} {
 		b.Run(fmt.Sprintf("pairs=%d/scopes=%d", size.pairs, size.scopes), func(b *testing.B) {

@@ -6,7 +6,7 @@ import (
 	"errors"
 )
 
-// DelaySyncs has each commit that changes the file call wait first, as if the disk took that long to sync.
+// DelaySyncs calls wait before each commit that changes the file, to simulate a slow sync.
 func (j *Journal) DelaySyncs(wait func()) {
 	const query = "SELECT total_changes()"
 	var synced int
@@ -23,7 +23,7 @@ func (j *Journal) DelaySyncs(wait func()) {
 	}
 }
 
-// DelayCommits has each transaction call wait at its end, even one that only reads.
+// DelayCommits calls wait at the end of each transaction, including read-only ones.
 func (j *Journal) DelayCommits(wait func()) {
 	j.commit = func(tx *sql.Tx) error {
 		wait()
@@ -31,7 +31,7 @@ func (j *Journal) DelayCommits(wait func()) {
 	}
 }
 
-// FailNextCommit has one transaction fail at its end.
+// FailNextCommit makes the next commit fail.
 func (j *Journal) FailNextCommit() {
 	j.commit = func(*sql.Tx) error {
 		j.commit = (*sql.Tx).Commit
@@ -39,7 +39,7 @@ func (j *Journal) FailNextCommit() {
 	}
 }
 
-// Exec runs a statement in the journal's file, unknown to its caches.
+// Exec runs a statement on the journal's file, bypassing its caches.
 func (j *Journal) Exec(ctx context.Context, statement string) error {
 	return j.call(ctx, "change", func(ctx context.Context, tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, statement)

@@ -18,7 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// journalCall is a method of a Journal, and how long it waits for a disk that hangs.
+// journalCall is a Journal method and its timeout.
 type journalCall struct {
 	limit time.Duration
 	run   func(context.Context) error
@@ -47,19 +47,20 @@ func journalCalls(j *store.Journal) map[string]journalCall {
 	}
 }
 
-// checkGivesUp checks the error of a call, and the virtual time that it takes.
+// checkGivesUp checks a call's error, and how much virtual time it takes to fail.
 func checkGivesUp(t *testing.T, name string, after time.Duration, text string, call func() error) {
 	t.Helper()
 	began := time.Now()
 	err := call()
 	took := time.Since(began)
 	if took != after || !errors.Is(err, store.ErrJournal) || !strings.Contains(err.Error(), text) {
-		t.Errorf("%s ends after %v with %v; want %v and %q", name, took, err, after, text)
+		t.Errorf("%s returned after %v with %v; want %v and ErrJournal with %q", name, took, err, after, text)
 	}
 }
 
-// TestHangEndsEachCall: a call gives up, on the disk and in the queue. A hang of an hour is no damage.
-func TestHangEndsEachCall(t *testing.T) {
+// A call times out whether it is waiting for the disk or queued behind another call. An hour-long hang doesn't count
+// as corruption.
+func TestJournalCallsTimeOutOnHungDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		log := new(strings.Builder)
@@ -88,17 +89,17 @@ func TestHangEndsEachCall(t *testing.T) {
 			early := j.Stalled()
 			<-time.After(time.Hour)
 			if err := errors.Join(early, j.Stalled(), call.run(t.Context())); err != nil {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: got %v, want no stall within the limit and no error once the disk recovers", name, err)
 			}
 		}
 		if len(all(t, j)) != 1 || log.Len() > 0 {
-			t.Errorf("%d certificates; log %s", len(all(t, j)), log)
+			t.Errorf("got %d certificates with log %q, want 1 and no log", len(all(t, j)), log)
 		}
 	})
 }
 
-// TestHangAtClose: Close gives up, and the file is given back when the disk answers.
-func TestHangAtClose(t *testing.T) {
+// Close times out, and the file is released once the disk responds.
+func TestJournalCloseTimesOutOnHungDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "main.db")
@@ -108,12 +109,12 @@ func TestHangAtClose(t *testing.T) {
 		checkGivesUp(t, "Close", 4*time.Second, "check the disk", j.Close)
 		<-time.After(time.Hour)
 		if peers, err := open(t, path).Peers(t.Context()); err != nil || string(peers) != "1" {
-			t.Errorf("peers %s, %v", peers, err)
+			t.Errorf("Peers after reopening = %s, %v; want 1", peers, err)
 		}
 	})
 }
 
-// hangingLog takes some time for each line.
+// hangingLog blocks for the given time on each line.
 type hangingLog time.Duration
 
 func (l hangingLog) Write(line []byte) (int, error) {
@@ -121,8 +122,9 @@ func (l hangingLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// TestHangAtOpen hangs the repair of a damaged file, by its warning. The abandoned journal keeps no lock.
-func TestHangAtOpen(t *testing.T) {
+// The test stalls the recovery from a corrupt file by blocking its log warning. The abandoned journal must not keep
+// the file locked.
+func TestOpenJournalTimesOutAndReleasesLock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "main.db")
@@ -139,8 +141,8 @@ func TestHangAtOpen(t *testing.T) {
 	})
 }
 
-// TestCancelledOpen: on a disk that answers, OpenJournal returns only when it has given the file back.
-func TestCancelledOpen(t *testing.T) {
+// On a responsive disk, a cancelled OpenJournal returns only after it has released the file.
+func TestCancelledOpenJournalReleasesFileFirst(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "main.db")
@@ -156,12 +158,12 @@ func TestCancelledOpen(t *testing.T) {
 			return err
 		})
 		open(t, path)
-		<-time.After(repair) // a repair that was left behind must end within the test
+		<-time.After(repair) // an abandoned recovery must finish before the test ends
 	})
 }
 
-// TestSlowDisk: each certificate is returned once, also if its commit ends at or after the limit.
-func TestSlowDisk(t *testing.T) {
+// This holds even if the commit finishes at or after the timeout.
+func TestKeepReturnsEachCertificateOnceOnSlowDisk(t *testing.T) {
 	t.Parallel()
 	for _, delay := range []time.Duration{4 * time.Second, 5 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
@@ -173,16 +175,16 @@ func TestSlowDisk(t *testing.T) {
 				list := []*consensus.Certificate{c}
 				kept, err := j.Keep(t.Context(), w.Term(), list)
 				if err == nil && delay > 4*time.Second {
-					t.Error("Keep waits past its limit")
+					t.Errorf("Keep succeeded with syncs of %v, want a timeout after 4s", delay)
 				}
 				kept = append(kept, keep(t, j, w, list[:round%2]...)...) // the same list, or an empty one
 				if len(kept) != 1 || kept[0].Root != c.Root || len(keep(t, j, w, c)) > 0 {
-					t.Fatalf("with syncs of %v Keep returns %v", delay, kept)
+					t.Fatalf("with syncs of %v, Keep returned %v; want the certificate exactly once", delay, kept)
 				}
 				_ = j.Mark(t.Context(), round.Start(), []store.Outcome{{Round: round, Pair: c.Pairs[0]}})
 			}
 			if err := j.Prune(t.Context(), first+19); err != nil || len(all(t, j)) != 1 {
-				t.Errorf("%d certificates after Prune, %v", len(all(t, j)), err)
+				t.Errorf("got %d certificates after Prune, %v; want 1", len(all(t, j)), err)
 			}
 		})
 	}

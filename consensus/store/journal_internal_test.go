@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestSizedCache passes twice over slightly more than the cache holds: it stays bounded, and still helps.
-func TestSizedCache(t *testing.T) {
+// The test makes two passes over slightly more data than the cache holds.
+func TestSizedCacheStaysBoundedAndStillHits(t *testing.T) {
 	t.Parallel()
 	cache := newSizedCache[int, int](1000 << 20)
 	hits := 0
@@ -18,7 +18,7 @@ func TestSizedCache(t *testing.T) {
 		cache.put(i%1100, i, 1<<20)
 	}
 	if len(cache.entries) != 999 || hits < 100 {
-		t.Errorf("%d entries, %d hits", len(cache.entries), hits)
+		t.Errorf("got %d entries and %d hits, want 999 and at least 100", len(cache.entries), hits)
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// TestMarksAgainstModel marks prices at random, between restarts, failed commits and a store that is set
-// back. The file and the caches must agree with a plain map.
+// The test marks prices at random, mixed with restarts, failed commits and database rollbacks. The file and the
+// caches must agree with a plain map.
 func TestMarksAgainstModel(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
@@ -65,7 +65,7 @@ func TestMarksAgainstModel(t *testing.T) {
 		if err != nil || backlog.Waiting != len(pairs)-len(stored) || backlog.Reason != reason ||
 			!slices.Equal(k.Stored, stored) || !reflect.DeepEqual(k.Rows, rows) ||
 			!slices.Equal(duePairs(t, j, now), due) {
-			t.Fatalf("step %d: %+v, %+v, %v; want %+v", step, k, backlog, err, model)
+			t.Fatalf("step %d: got certificate %+v, backlog %+v, %v; want them to match %+v", step, k, backlog, err, model)
 		}
 		if backlog.Waiting == 0 {
 			clear(model)
@@ -76,9 +76,9 @@ func TestMarksAgainstModel(t *testing.T) {
 	}
 }
 
-// TestPairsAfterPrune: Prune takes several steps. A new list of pairs then gets the number of a deleted one,
-// and is read back as it was written, whatever its characters.
-func TestPairsAfterPrune(t *testing.T) {
+// Prune takes several steps here. A new list of pairs then reuses the ID of a deleted one, and must be read back
+// unchanged, whatever characters it contains.
+func TestPairListsRoundTripAfterPrune(t *testing.T) {
 	t.Parallel()
 	w := storetest.FixedNetwork(t, network, 1, 1)
 	j := open(t, filepath.Join(t.TempDir(), "main.db"))
@@ -104,7 +104,7 @@ func TestPairsAfterPrune(t *testing.T) {
 	}
 }
 
-// duePairs returns the pairs that Due finds waiting.
+// duePairs returns the pairs that DuePrices reports as pending.
 func duePairs(t testing.TB, j *store.Journal, before time.Time) (pairs []price.Pair) {
 	t.Helper()
 	list, err := j.DuePrices(t.Context(), before, 0, 4000)
@@ -124,30 +124,31 @@ func markPrices(t testing.TB, j *store.Journal, now time.Time, list ...store.Out
 	}
 }
 
-// TestRefusedWhileClockWasAhead: the price is tried again when the clock is right, and then hourly.
-func TestRefusedWhileClockWasAhead(t *testing.T) {
+// The database rejected a price while the clock was ahead. The price is retried as soon as the clock is corrected,
+// but not immediately after another rejection.
+func TestRejectedPriceIsRetriedAfterClockIsSetBack(t *testing.T) {
 	t.Parallel()
 	w := storetest.NewNetwork(t, network, 1, 1)
 	now := first.Start().Add(2 * time.Hour)
-	refusal := store.Outcome{Round: first, Pair: "A-B", Refused: "no"}
+	rejection := store.Outcome{Round: first, Pair: "A-B", Refused: "no"}
 	for _, ahead := range []time.Duration{90 * time.Minute, 9 * time.Hour, 365 * 24 * time.Hour} {
 		for _, settle := range []time.Duration{0, time.Hour} {
 			j := open(t, filepath.Join(t.TempDir(), "main.db"))
 			keep(t, j, w, w.Certify(t, first, 1, "A-B"))
-			markPrices(t, j, now.Add(ahead), refusal)
+			markPrices(t, j, now.Add(ahead), rejection)
 			if len(duePairs(t, j, now.Add(-settle))) != 1 {
-				t.Errorf("%v ahead, settle period %v: not tried again", ahead, settle)
+				t.Errorf("%v ahead, settle period %v: the price isn't due, want a retry", ahead, settle)
 			}
-			markPrices(t, j, now, refusal)
+			markPrices(t, j, now, rejection)
 			if len(duePairs(t, j, now.Add(-settle))) != 0 {
-				t.Errorf("%v ahead, settle period %v: a new refusal is tried again at once", ahead, settle)
+				t.Errorf("%v ahead, settle period %v: the price is due right after a new rejection, want a delay",
+					ahead, settle)
 			}
 		}
 	}
 }
 
-// TestCompletedWhileClockWasAhead: a certificate with a date in the future counts from its round.
-func TestCompletedWhileClockWasAhead(t *testing.T) {
+func TestFutureDatedCertificateIsDueFromItsRound(t *testing.T) {
 	t.Parallel()
 	for _, ahead := range []time.Duration{90 * time.Minute, 9 * time.Hour, 365 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
@@ -161,20 +162,20 @@ func TestCompletedWhileClockWasAhead(t *testing.T) {
 			check := func(step string, before time.Time, want ...price.Pair) {
 				t.Helper()
 				if got := duePairs(t, j, before); !slices.Equal(got, want) {
-					t.Errorf("%v ahead, %s: due are %v, want %v", ahead, step, got, want)
+					t.Errorf("%v ahead, %s: due pairs = %v, want %v", ahead, step, got, want)
 				}
 				if backlog, err := j.Backlog(t.Context()); err != nil || !backlog.Since.Equal(first.Start()) {
-					t.Errorf("%v ahead, %s: backlog %+v, %v", ahead, step, backlog, err)
+					t.Errorf("%v ahead, %s: Backlog = %+v, %v; want it since %v", ahead, step, backlog, err, first.Start())
 				}
 			}
 			check("before its round", now.Add(-time.Hour))
 			check("kept", now, "A-B", "C-D")
 			markPrices(t, j, now, store.Outcome{Round: first, Pair: "A-B", Refused: "no"})
-			check("one refused", now, "C-D")
+			check("one rejected", now, "C-D")
 			if err := j.DueAgain(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			check("set back", now, "A-B", "C-D")
+			check("database rolled back", now, "A-B", "C-D")
 		})
 	}
 }

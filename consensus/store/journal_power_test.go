@@ -22,20 +22,21 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// These tests cut the power. strace records the system calls of a process that writes the real file, and a
-// model of a disk replays them. At each sync, what the disk would keep must hold all that was announced.
+// These tests simulate power loss. strace records the system calls of a process that writes a real file, and a model
+// of a disk replays them. At each sync, the data that would survive must include every acknowledged write.
 
 const (
-	// powerPath makes a test the recorded process, and names the file that it writes.
+	// powerPath is the environment variable that makes a test act as the traced process. Its value is the file to
+	// write.
 	powerPath = "STORE_TEST_POWER"
-	// powerFile lies in folders that the process has to make.
+	// powerFile is in directories that the process has to create.
 	powerFile = "new/data/main.db"
-	// announcement is what the process prints when the call for a round has returned.
+	// announcement is what the process prints to acknowledge a round's write.
 	announcement = "on disk\n"
 	powerRounds  = 20
 )
 
-func TestLostPowerJournal(t *testing.T) {
+func TestJournalSurvivesPowerLoss(t *testing.T) {
 	t.Parallel()
 	w := storetest.FixedNetwork(t, network, 3, 2)
 	var list []*consensus.Certificate
@@ -47,7 +48,7 @@ func TestLostPowerJournal(t *testing.T) {
 		for i, c := range list {
 			keep(t, j, w, c)
 			announce()
-			filler := strings.Repeat(strconv.Itoa(1+i%9), 300_000) // fills the log up to a checkpoint
+			filler := strings.Repeat(strconv.Itoa(1+i%9), 300_000) // grows the WAL until it is checkpointed
 			if err := j.SavePeers(t.Context(), []byte(filler)); err != nil {
 				t.Fatal(err)
 			}
@@ -57,9 +58,9 @@ func TestLostPowerJournal(t *testing.T) {
 		log := new(strings.Builder)
 		j := openLogged(t, path, log)
 		kept := all(t, j)
-		checkTrue(t, kept, list)
+		checkUnchanged(t, kept, list)
 		if err := j.Close(); err != nil || log.Len() > 0 {
-			t.Fatalf("%v; log %s", err, log)
+			t.Fatalf("Close = %v with log %q, want no error and no log", err, log)
 		}
 		if len(kept) > 0 && kept[0].Round != list[len(kept)-1].Round {
 			t.Fatalf("a round before %d is missing", kept[0].Round)
@@ -69,8 +70,8 @@ func TestLostPowerJournal(t *testing.T) {
 	cutPower(t, write, count)
 }
 
-// TestLostPowerPrices: the journal marks a price as stored when Insert has returned, and later deletes it.
-func TestLostPowerPrices(t *testing.T) {
+// Once Insert returns, the journal marks a price as stored and later deletes it, so the insert must be durable.
+func TestSQLitePricesSurvivePowerLoss(t *testing.T) {
 	t.Parallel()
 	const pairs = 150
 	w := storetest.FixedNetwork(t, network, 3, 2)
@@ -98,15 +99,15 @@ func TestLostPowerPrices(t *testing.T) {
 		var rows int
 		var finding string
 		if err := db.QueryRowContext(t.Context(), query).Scan(&rows, &finding); err != nil || finding != "ok" {
-			t.Fatalf("%s, %v", finding, err)
+			t.Fatalf("quick_check = %q, %v; want ok", finding, err)
 		}
 		return rows / pairs
 	}
 	cutPower(t, write, count)
 }
 
-// cutPower records write in another process. It cuts the power just before each sync ends, and after the
-// run, and has count say how many rounds the file holds then.
+// cutPower traces write in a child process. It simulates power loss just before each sync completes and after the
+// run, and calls count for the number of rounds that survive.
 func cutPower(t *testing.T, write func(path string, announce func()), count func(path string) int) {
 	if path := os.Getenv(powerPath); path != "" {
 		write(path, func() { _, _ = os.Stdout.WriteString(announcement) })
@@ -122,12 +123,13 @@ func cutPower(t *testing.T, write func(path string, announce func()), count func
 	cut := func() {
 		cuts++
 		for _, share := range []float64{0, 0.7} {
-			folder := t.TempDir()
-			model.restore(t, folder, func() bool { return random.Float64() < share })
-			if got := count(filepath.Join(folder, powerFile)); got < announced {
-				t.Fatalf("cut %d, with %v of the unsynced writes: %d rounds of %d", cuts, share, got, announced)
+			dir := t.TempDir()
+			model.restore(t, dir, func() bool { return random.Float64() < share })
+			if got := count(filepath.Join(dir, powerFile)); got < announced {
+				t.Fatalf("power cut %d, keeping %v of unsynced writes: %d rounds survived, want at least %d",
+					cuts, share, got, announced)
 			}
-			_ = os.RemoveAll(folder)
+			_ = os.RemoveAll(dir)
 		}
 	}
 	path := filepath.Join(root, powerFile)
@@ -149,7 +151,7 @@ func cutPower(t *testing.T, write func(path string, announce func()), count func
 	cut()
 	t.Logf("%d cuts, %d rounds, %d checkpoints between them", cuts, announced, checkpoints)
 	if announced != powerRounds || checkpoints == 0 {
-		t.Error("the run lacks rounds or a checkpoint")
+		t.Errorf("traced %d rounds and %d checkpoints, want %d and at least 1", announced, checkpoints, powerRounds)
 	}
 }
 
@@ -161,7 +163,7 @@ type systemCall struct {
 	offset int // of pwrite64 and ftruncate
 }
 
-// recordCalls runs the test in another process, and returns its calls on files in the order of their ends.
+// recordCalls runs the test in a child process, and returns its file system calls in order of completion.
 func recordCalls(t *testing.T, path string) (calls []systemCall) {
 	trace := filepath.Join(t.TempDir(), "trace")
 	child := exec.CommandContext(t.Context(), "strace", "--output="+trace, "--signal=none",
@@ -176,7 +178,7 @@ func recordCalls(t *testing.T, path string) (calls []systemCall) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// strace breaks the line of a call during which another thread does something.
+	// strace splits a call's line if another thread makes a call in the meantime.
 	joined := strings.ReplaceAll(string(text), " <unfinished ...>\n", "")
 	for line := range strings.Lines(joined) {
 		calls = append(calls, parseCall(line))
@@ -206,7 +208,8 @@ func parseCall(line string) systemCall {
 	return systemCall{name: name, path: decode(between("<", ">")), data: quoted, offset: offset}
 }
 
-// modelDisk promises no more than POSIX: content lasts once its file is synced, a name once its folder is.
+// modelDisk guarantees no more than POSIX does: content is durable once its file is synced, and a name once its
+// directory is.
 type modelDisk struct {
 	root   string
 	names  map[string]*modelFile // by path, as the process sees them
@@ -214,9 +217,9 @@ type modelDisk struct {
 }
 
 type modelFile struct {
-	folder  bool
+	dir     bool
 	changes []systemCall
-	synced  int // how many of the changes the disk has for sure
+	synced  int // number of changes that are durable
 }
 
 func (d *modelDisk) replay(t *testing.T, call systemCall) {
@@ -224,7 +227,7 @@ func (d *modelDisk) replay(t *testing.T, call systemCall) {
 	switch call.name {
 	case "open", "mkdir":
 		if f == nil {
-			d.names[call.path] = &modelFile{folder: call.name == "mkdir" || call.path == d.root}
+			d.names[call.path] = &modelFile{dir: call.name == "mkdir" || call.path == d.root}
 		}
 	case "unlink":
 		delete(d.names, call.path)
@@ -239,21 +242,21 @@ func (d *modelDisk) replay(t *testing.T, call systemCall) {
 			}
 		}
 	default:
-		t.Fatalf("the model does not know %s of %s", call.name, call.path)
+		t.Fatalf("the model doesn't support %s on %s", call.name, call.path)
 	}
 }
 
-// restore writes into a folder what the disk has after a cut. survives decides on each unsynced change.
-func (d *modelDisk) restore(t *testing.T, folder string, survives func() bool) {
+// restore writes the disk's state after a power cut to dir. survives decides whether to keep each unsynced change.
+func (d *modelDisk) restore(t *testing.T, dir string, survives func() bool) {
 	for _, path := range slices.Sorted(maps.Keys(d.synced)) {
-		target := folder + strings.TrimPrefix(path, d.root)
+		target := dir + strings.TrimPrefix(path, d.root)
 		var err error
-		if f := d.synced[path]; f.folder {
+		if f := d.synced[path]; f.dir {
 			err = os.Mkdir(target, 0o700)
 		} else {
 			err = os.WriteFile(target, f.content(survives), 0o600)
 		}
-		if err != nil && !errors.Is(err, os.ErrNotExist) { // a file is lost with its folder
+		if err != nil && !errors.Is(err, os.ErrNotExist) { // a file is lost with its directory
 			t.Fatal(err)
 		}
 	}

@@ -16,15 +16,16 @@ func wantScope(t *testing.T, j *store.Journal, round consensus.Round, term store
 	t.Helper()
 	index, err := j.Index(t.Context(), round, round)
 	if err != nil || len(index) != 1 {
-		t.Fatalf("round %d: %d certificates, %v", round, len(index), err)
+		t.Fatalf("round %d: Index = %d certificates, %v; want 1", round, len(index), err)
 	}
 	if !reflect.DeepEqual(*index[0].Term, term) || !reflect.DeepEqual(index[0].Pairs, pairs) {
-		t.Errorf("round %d: %v of %v, want %v of %v", round, index[0].Pairs, *index[0].Term, pairs, term)
+		t.Errorf("round %d: got pairs %v with term %v, want %v with %v",
+			round, index[0].Pairs, *index[0].Term, pairs, term)
 	}
 }
 
-// SQLite gives the number of a scope that is gone to the next one.
-func TestScopeThatIsGone(t *testing.T) {
+// SQLite assigns a deleted scope's ID to the next scope, so a cached ID would be wrong.
+func TestDeletedScopeIsNotReusedFromCache(t *testing.T) {
 	t.Parallel()
 	w := storetest.FixedNetwork(t, network, 1, 1)
 	old := w.Certify(t, first, 1, "A-B")
@@ -32,7 +33,7 @@ func TestScopeThatIsGone(t *testing.T) {
 		"rolled back": func(t *testing.T, j *store.Journal) {
 			j.FailNextCommit()
 			if _, err := j.Keep(t.Context(), w.Term(), []*consensus.Certificate{old}); err == nil {
-				t.Fatal("the commit did not fail")
+				t.Fatal("Keep succeeded, want the injected commit failure")
 			}
 			keep(t, j, w, w.Certify(t, first+1, 1, "C-D"))
 		},
@@ -42,7 +43,7 @@ func TestScopeThatIsGone(t *testing.T) {
 				WITH n (i) AS (SELECT 1 UNION SELECT i + 1 FROM n LIMIT 200)
 				INSERT INTO terms (term) SELECT i FROM n`)
 			if err != nil || j.Prune(t.Context(), first+1) != nil {
-				t.Fatal("prune:", err)
+				t.Fatalf("pruning failed, want no error (setup error: %v)", err)
 			}
 			keep(t, j, w, w.Certify(t, first+1, 1, "C-D"))
 		},
@@ -63,7 +64,7 @@ func TestScopeThatIsGone(t *testing.T) {
 	}
 }
 
-func TestScopesThatAreAlike(t *testing.T) {
+func TestSimilarScopesAreKeptDistinct(t *testing.T) {
 	t.Parallel()
 	w := storetest.FixedNetwork(t, network, 2, 1)
 	j := open(t, filepath.Join(t.TempDir(), "main.db"))

@@ -12,9 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// A shelved certificate stops waiting, makes room for another one, and stays as long as one of the round in
-// which it was shelved.
-func TestShelf(t *testing.T) {
+// A shelved certificate is no longer pending, and another one can take its place. It is retained as long as a
+// certificate from the round in which it was shelved.
+func TestShelvedCertificateIsReplacedAndRetained(t *testing.T) {
 	t.Parallel()
 	const signed, shelved = 1_800_000_000, 1_800_500_000
 	succeed := func(err error) {
@@ -34,24 +34,24 @@ func TestShelf(t *testing.T) {
 
 	succeed(j.Shelve(ctx, shelved, []signing.Digest{first.Root}))
 	if backlog, err := j.Backlog(ctx); err != nil || backlog.Waiting != 0 {
-		t.Errorf("%+v, %v", backlog, err)
+		t.Errorf("Backlog = %+v, %v; want nothing pending", backlog, err)
 	}
 	kept, err := j.Keep(ctx, network.Term(), []*consensus.Certificate{network.Certify(t, signed, 2)})
 	if err != nil || len(kept) != 1 {
-		t.Errorf("%d certificates take its place, %v", len(kept), err)
+		t.Errorf("Keep of a replacement = %d certificates, %v; want 1", len(kept), err)
 	}
 
 	succeed(j.Prune(ctx, shelved))
 	page, err := j.Shelved(ctx, 0)
 	if err != nil || len(page.Certificates) != 1 {
-		t.Fatalf("%+v, %v", page, err)
+		t.Fatalf("Shelved = %+v, %v; want 1 certificate", page, err)
 	}
 	got := page.Certificates[0].Row("shelf", "ETH-USD")
 	if !reflect.DeepEqual(got, first.Row("shelf", "ETH-USD")) {
-		t.Errorf("it comes back as %+v", got)
+		t.Errorf("shelved row = %+v, want %+v", got, first.Row("shelf", "ETH-USD"))
 	}
 	succeed(j.Prune(ctx, shelved+1))
 	if page, err := j.Shelved(ctx, 0); err != nil || page.Next != 0 {
-		t.Errorf("after its time: %+v, %v", page, err)
+		t.Errorf("after its retention: Shelved = %+v, %v; want an empty page", page, err)
 	}
 }

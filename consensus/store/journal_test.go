@@ -65,25 +65,25 @@ func all(t testing.TB, j *store.Journal) []store.Kept {
 	return list
 }
 
-// "For a pair and round the first certificate that a node has counts", after a restart too.
-func TestKeep(t *testing.T) {
+// For each pair and round, the first certificate wins, even across a restart.
+func TestKeepStoresFirstCertificateForEachPair(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "new", "main.db")
 	j, w := open(t, path), storetest.NewNetwork(t, network, 3, 2)
 	one, two := w.Certify(t, first, 1, "A-B", "C-D"), w.Certify(t, first, 9, "A-B", "C-D", "E-F")
 	later := w.Certify(t, first+1, 5, "A-B")
 	if kept := keep(t, j, w, one, one, later); len(kept) != 2 || !slices.Equal(kept[0].Pairs, one.Pairs) {
-		t.Errorf("kept %v", kept)
+		t.Errorf("Keep = %v, want the two distinct certificates", kept)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the file has mode %v, %v", info.Mode(), err)
+		t.Errorf("file mode = %v, %v; want 0600", info.Mode(), err)
 	}
 	if err := j.Close(); err != nil {
 		t.Fatal(err)
 	}
 	j = open(t, path)
 	if kept := keep(t, j, w, two, later); len(kept) != 1 || !slices.Equal(kept[0].Pairs, []price.Pair{"E-F"}) {
-		t.Errorf("of a second certificate it kept %v, want E-F", kept)
+		t.Errorf("Keep of an overlapping certificate = %v, want only E-F", kept)
 	}
 	index, err := j.Index(t.Context(), first, first+1)
 	term := w.Term()
@@ -99,17 +99,17 @@ func TestKeep(t *testing.T) {
 	if len(list) != 3 || list[0].Root != later.Root || !reflect.DeepEqual(list[0].Term, w.Term()) ||
 		!list[0].Completed.Equal(later.Completed) ||
 		!reflect.DeepEqual(list[0].Row(network, "A-B"), later.Row(network, "A-B")) {
-		t.Errorf("Certificates = %v", list)
+		t.Errorf("Certificates = %v, want 3, starting with the latest round's, unchanged", list)
 	}
 	data, _ := one.Encode()
 	reports, err := j.Reports(t.Context(), []signing.Digest{{1}, one.Root, later.Root, two.Root}, 2*len(data))
 	if err != nil || len(reports) != 2 || !bytes.Equal(reports[0], data) {
-		t.Errorf("%d reports, %v; want the two that there is room for", len(reports), err)
+		t.Errorf("Reports = %d reports, %v; want the 2 that fit the size limit", len(reports), err)
 	}
 }
 
-// TestOutbox follows prices from "due" to "stored", by way of refusals and a store that was set back.
-func TestOutbox(t *testing.T) {
+// The test follows prices through rejections, a restart, pruning and a database rollback.
+func TestOutboxTracksPricesFromDueToStored(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "main.db")
 	j, w := open(t, path), storetest.NewNetwork(t, network, 3, 2)
@@ -132,7 +132,7 @@ func TestOutbox(t *testing.T) {
 	check := func(step, got, want string) {
 		t.Helper()
 		if got != want {
-			t.Errorf("%s: %q, want %q", step, got, want)
+			t.Errorf("%s: due = %q, want %q", step, got, want)
 		}
 	}
 	check("settled", due(now, 0, 100), "2:3 1:3 0:3 ")
@@ -159,7 +159,7 @@ func TestOutbox(t *testing.T) {
 	check("an hour later", due(now.Add(time.Hour), 0, 100), "3:3 2:3 0:1 ")
 	withRows, err := j.Due(t.Context(), now.Add(time.Hour), first+1, 100)
 	if err != nil || len(withRows) != 1 || withRows[0].Rows[pairs[1]] == nil {
-		t.Errorf("Due lacks the row of the other certificate: %+v, %v", withRows, err)
+		t.Errorf("Due = %+v, %v; want one certificate with the other certificate's row", withRows, err)
 	}
 	backlog, err := j.Backlog(t.Context())
 	want := store.Backlog{Waiting: 7, Since: all(t, j)[3].Completed, Refused: 2, Reason: "why"}
@@ -169,31 +169,31 @@ func TestOutbox(t *testing.T) {
 	oldest := all(t, j)[3]
 	if !slices.Equal(oldest.Stored, pairs[:2]) || len(oldest.Rows) != 1 ||
 		oldest.Rows[pairs[1]].ID != other.ID {
-		t.Errorf("the oldest certificate has %+v", oldest)
+		t.Errorf("oldest certificate = %+v, want 2 stored pairs and the other certificate's row", oldest)
 	}
 
 	if err := j.Mark(t.Context(), now, []store.Outcome{{Round: first, Pair: pairs[2]}}); err != nil {
 		t.Fatal(err)
 	}
 	if backlog, err := j.Backlog(t.Context()); err != nil || backlog.Waiting != 6 || backlog.Stored != first+1 {
-		t.Errorf("backlog %+v, %v", backlog, err)
+		t.Errorf("Backlog = %+v, %v; want 6 pending and Stored = %d", backlog, err, first+1)
 	}
 	if oldest := all(t, j)[3]; !slices.Equal(oldest.Stored, pairs) || len(oldest.Rows) != 1 {
-		t.Errorf("the oldest certificate has %+v", oldest)
+		t.Errorf("oldest certificate = %+v, want all pairs stored and 1 row", oldest)
 	}
 	if err := j.Prune(t.Context(), first+1); err != nil || len(all(t, j)) != 3 {
-		t.Errorf("%d certificates after Prune, %v", len(all(t, j)), err)
+		t.Errorf("got %d certificates after Prune, %v; want 3", len(all(t, j)), err)
 	}
-	if err := j.Prune(t.Context(), first+100); err != nil || len(all(t, j)) != 2 { // what waits stays
-		t.Errorf("%d certificates after Prune, %v", len(all(t, j)), err)
+	if err := j.Prune(t.Context(), first+100); err != nil || len(all(t, j)) != 2 { // pending prices are kept
+		t.Errorf("got %d certificates after Prune, %v; want 2", len(all(t, j)), err)
 	}
 	if err := j.DueAgain(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	check("set back", due(now.Add(time.Minute), 0, 100), "3:3 2:3 ")
+	check("database rolled back", due(now.Add(time.Minute), 0, 100), "3:3 2:3 ")
 }
 
-func TestState(t *testing.T) {
+func TestJournalPersistsStateAndRejectsOtherUsers(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "main.db")
 	j := open(t, path)
@@ -203,29 +203,29 @@ func TestState(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := store.OpenJournal(t.Context(), path, network, slog.New(slog.DiscardHandler)); !errors.Is(err, global.ErrInUse) {
-		t.Errorf("a second journal: %v", err)
+		t.Errorf("opening the journal twice = %v, want ErrInUse", err)
 	}
 	_ = j.Close()
 	if _, err := store.Open(t.Context(), "sqlite:"+path); !errors.Is(err, global.ErrSchema) {
-		t.Errorf("a journal as price store: %v", err)
+		t.Errorf("opening the journal as a price database = %v, want ErrSchema", err)
 	}
-	// To another network, whose file may have the same name on some disks, its certificates would be false ones.
+	// Two networks may share a file name on some file systems. Another network's certificates must count as invalid.
 	j = open(t, path)
 	other := storetest.NewNetwork(t, "other", 1, 1)
 	keep(t, j, other, other.Certify(t, first, 1))
 	if len(all(t, j)) > 0 {
-		t.Error("it takes a certificate of another network for its own")
+		t.Error("the journal returned another network's certificate, want none")
 	}
 	if got, err := j.Peers(t.Context()); err != nil || !reflect.DeepEqual(got, peers) {
-		t.Errorf("peers %v, %v", got, err)
+		t.Errorf("Peers = %s, %v; want %s", got, err, peers)
 	}
 	if got, err := j.Newest(t.Context()); err != nil || got != newest {
-		t.Errorf("newest %v, %v", got, err)
+		t.Errorf("Newest = %v, %v; want %v", got, err, newest)
 	}
 }
 
-// TestEmptyTerm: the term is the caller's own business, so one without members and quorum is kept too.
-func TestEmptyTerm(t *testing.T) {
+// The journal doesn't interpret the term, so it also stores one without members or a quorum.
+func TestKeepAcceptsEmptyTerm(t *testing.T) {
 	t.Parallel()
 	j := open(t, filepath.Join(t.TempDir(), "main.db"))
 	c := storetest.NewNetwork(t, network, 1, 1).Certify(t, first, 1)
@@ -234,16 +234,17 @@ func TestEmptyTerm(t *testing.T) {
 	}
 	for range 2 {
 		if list := all(t, j); len(list) != 1 {
-			t.Errorf("%d certificates", len(list))
+			t.Errorf("got %d certificates, want 1", len(list))
 		}
 	}
 }
 
-// TestKill kills a process that has the journal open: nobody else gets in before, and nothing that it told is lost.
-func TestKill(t *testing.T) {
+// The test kills a process that has the journal open. Until then no other process can open it, and afterwards no
+// acknowledged certificate is missing.
+func TestJournalSurvivesKilledProcess(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "main.db")
-	for _, told := range []int{101, 192, 283} {
+	for _, killAfter := range []int{101, 192, 283} {
 		child := exec.CommandContext(t.Context(), os.Args[0])
 		child.Env = append(os.Environ(), keeper+"="+path)
 		out, err := child.StdoutPipe()
@@ -259,10 +260,10 @@ func TestKill(t *testing.T) {
 			last = lines.Text()
 			if i == 10 {
 				if _, err := store.OpenJournal(t.Context(), path, network, slog.New(slog.DiscardHandler)); !errors.Is(err, global.ErrInUse) {
-					t.Errorf("a second process: %v", err)
+					t.Errorf("OpenJournal in a second process = %v, want ErrInUse", err)
 				}
 			}
-			if i == told {
+			if i == killAfter {
 				_ = child.Process.Kill()
 			}
 		}
@@ -270,11 +271,11 @@ func TestKill(t *testing.T) {
 		j := open(t, path)
 		entries, err := j.Index(t.Context(), 0, 1<<40)
 		if err != nil || len(entries) < 100 || fmt.Sprint(entries[len(entries)-1].Round) < last {
-			t.Errorf("%d certificates, %v; the last one told is %s", len(entries), err, last)
+			t.Errorf("Index = %d certificates, %v; want at least 100, up to round %s", len(entries), err, last)
 		}
 		_ = j.Close()
 		if notes, _ := filepath.Glob(path + ".damaged-*"); len(notes) > 0 {
-			t.Errorf("taken for damaged: %v", notes)
+			t.Errorf("the journal was moved aside as corrupt: %v", notes)
 		}
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)

@@ -16,18 +16,19 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// keeper makes the test binary a process that keeps certificates in this journal until it is killed.
+// keeper is the environment variable that makes the test binary write certificates to the given journal until it is
+// killed.
 const keeper = "STORE_TEST_KEEPER"
 
 func TestMain(m *testing.M) {
 	if path := os.Getenv(keeper); path != "" {
-		fmt.Println(keepForEver(context.Background(), path))
+		fmt.Println(keepForever(context.Background(), path))
 		os.Exit(1)
 	}
 	goleak.VerifyTestMain(m)
 }
 
-func keepForEver(ctx context.Context, path string) error {
+func keepForever(ctx context.Context, path string) error {
 	j, err := store.OpenJournal(ctx, path, network, slog.Default())
 	if err != nil {
 		return err

@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/store"
 )
 
-func TestPages(t *testing.T) {
+func TestPagesStopsAtEndStuckCursorOrError(t *testing.T) {
 	t.Parallel()
 	errDown := errors.New("database is down")
 	for name, c := range map[string]struct {
@@ -40,7 +40,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-func TestCandlePages(t *testing.T) {
+func TestCandlePagesStopsAtStuckCursor(t *testing.T) {
 	t.Parallel()
 	var queried []int64
 	list := func(_ context.Context, q store.CandleQuery) (store.CandlePage, error) {

@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// TestPoolers has PgBouncer in transaction mode, and before it a pooler that drops start-up parameters.
-func TestPoolers(t *testing.T) {
+// The test connects through a pooler that drops startup parameters, followed by PgBouncer in transaction mode.
+func TestPostgresContractHoldsThroughPoolers(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t,
 		"-c", "datestyle=SQL,DMY", "-c", "timezone=Asia/Kolkata", "-c", "intervalstyle=sql_standard",
@@ -28,7 +28,7 @@ func TestPoolers(t *testing.T) {
 		return address
 	}
 	storetest.Run(t, fresh, run)
-	t.Run("times of no true row", func(t *testing.T) {
+	t.Run("out-of-range times", func(t *testing.T) {
 		t.Parallel()
 		pagesPassOddTimes(t, fresh(t))
 	})
@@ -46,12 +46,12 @@ func TestPoolers(t *testing.T) {
 			t.Errorf("Check = %q, %v; want the store in the schema of the URL", id, err)
 		}
 		if _, missing, err := prices.Rights(t.Context()); len(missing) > 0 || err != nil {
-			t.Errorf("Rights: missing %q, %v", missing, err)
+			t.Errorf("Rights = missing %q, %v; want none missing", missing, err)
 		}
 	})
 }
 
-// pagesPassOddTimes has entries whose times can't be read. A page may end with each, and none hides the row.
+// pagesPassOddTimes stores rows with unreadable times. A page may end on any of them without hiding the valid row.
 func pagesPassOddTimes(t *testing.T, address string) {
 	t.Helper()
 	prices := openPrices(t, address)
@@ -68,7 +68,8 @@ func pagesPassOddTimes(t *testing.T, address string) {
 	for limit := range odd {
 		page, err := prices.List(t.Context(), store.Query{Network: network, Limit: limit + 1})
 		if err != nil || page.Junk != len(odd) || len(page.Rows) != 1 {
-			t.Errorf("by %d: %d rows, %d left out, %v", limit+1, len(page.Rows), page.Junk, err)
+			t.Errorf("limit %d: got %d rows and %d skipped, %v; want 1 and %d",
+				limit+1, len(page.Rows), page.Junk, err, len(odd))
 		}
 	}
 }

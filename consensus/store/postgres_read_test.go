@@ -20,7 +20,7 @@ import (
 
 // Encoding and decoding reuse the values that rows of a certificate share. A row that differs from its
 // neighbours must keep its own values.
-func TestRowsAmongNeighbours(t *testing.T) {
+func TestRowThatDiffersFromNeighboursKeepsItsValues(t *testing.T) {
 	t.Parallel()
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
 	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, NodeURL: node}); err != nil {
@@ -45,13 +45,14 @@ func TestRowsAmongNeighbours(t *testing.T) {
 
 	found, err := prices.Read(t.Context(), rows[:11], []string{rows[11].ID.String()})
 	if err != nil || len(found) != len(rows) {
-		t.Fatalf("%d entries, %v", len(found), err)
+		t.Fatalf("Read = %d entries, %v; want %d", len(found), err, len(rows))
 	}
 	for _, entry := range found {
 		i := slices.IndexFunc(rows, func(row consensus.Row) bool { return row.ID.String() == entry.ID })
 		if i == 6 || i == 7 {
 			if entry.Row != nil || !slices.Equal(entry.Part.Unreadable, []string{"sign_data"}) {
-				t.Errorf("row %d without signatures: %v, %v", i, entry.Row, entry.Part)
+				t.Errorf("row %d without signatures: got %v, %v; want no row and sign_data unreadable",
+					i, entry.Row, entry.Part)
 			}
 			continue
 		}
@@ -85,7 +86,7 @@ func insertRound(t *testing.T, prices store.Prices) []consensus.Row {
 	certificate := storetest.FixedNetwork(t, network, 3, 2).Certify(t, first, 1, storetest.Pairs(10)...)
 	rows := storetest.Rows(certificate, network)
 	if done, err := prices.Insert(t.Context(), rows); err != nil || len(done.New) != len(rows) {
-		t.Fatalf("Insert = %+v, %v", done, err)
+		t.Fatalf("Insert = %+v, %v; want %d new rows", done, err, len(rows))
 	}
 	return rows
 }
@@ -95,7 +96,7 @@ func wantReadBack(t *testing.T, prices store.Prices, rows []consensus.Row) {
 	t.Helper()
 	found, err := prices.Read(t.Context(), rows, nil)
 	if err != nil || len(found) != len(rows) {
-		t.Fatalf("%d of %d rows, %v", len(found), len(rows), err)
+		t.Fatalf("Read found %d of %d rows, %v; want all", len(found), len(rows), err)
 	}
 	for _, entry := range found {
 		if entry.Row == nil {
@@ -108,8 +109,8 @@ func wantReadBack(t *testing.T, prices store.Prices, rows []consensus.Row) {
 	}
 }
 
-// TestReadThroughPoolers uses a node's role, a separate schema, and unusual settings and encodings.
-func TestReadThroughPoolers(t *testing.T) {
+// The test uses a node's role, a separate schema, and unusual settings and encodings.
+func TestReadWorksThroughPoolers(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t,
 		"-c", "datestyle=SQL,DMY", "-c", "timezone=Asia/Kolkata", "-c", "client_encoding=LATIN1",
@@ -133,9 +134,8 @@ func TestReadThroughPoolers(t *testing.T) {
 	}
 }
 
-// TestReadOtherColumnTypes reads a table whose owner has changed columns to json, which has no = operator
-// and no cast to numeric.
-func TestReadOtherColumnTypes(t *testing.T) {
+// The table's owner has changed columns to json, which has no = operator and no cast to numeric.
+func TestReadToleratesJSONColumns(t *testing.T) {
 	t.Parallel()
 	address := migrated(t, postgrestest.Start(t))
 	prices := openPrices(t, address)

@@ -23,14 +23,14 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestPostgres(t *testing.T) {
+func TestPostgresMeetsStoreContract(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	storetest.Run(t, func(t *testing.T) string { return migrated(t, server) }, run)
 }
 
-// TestSlowDatabase has databases that can't finish a statement of 30 rows within half a second.
-func TestSlowDatabase(t *testing.T) {
+// These databases can't finish a 30-row statement within half a second.
+func TestWriterCatchesUpOnSlowPostgres(t *testing.T) {
 	t.Parallel()
 	const (
 		trigger = `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN %s; RETURN NEW; END $$;
@@ -65,8 +65,8 @@ func TestSlowDatabase(t *testing.T) {
 	}
 }
 
-// TestHugeRow has an owner who drops a check to make nodes run out of memory.
-func TestHugeRow(t *testing.T) {
+// The table's owner drops a length check, which could otherwise let them exhaust the nodes' memory.
+func TestReadRejectsHugeRow(t *testing.T) {
 	t.Parallel()
 	address := migrated(t, postgrestest.Start(t))
 	prices, err := store.Open(t.Context(), address)
@@ -81,12 +81,12 @@ func TestHugeRow(t *testing.T) {
 	run(t, address, `ALTER TABLE prices DROP CONSTRAINT prices_length;
 		UPDATE prices SET proof = jsonb_build_array(repeat('x', 1000000))`)
 	if _, err := prices.Read(t.Context(), own, nil); err == nil {
-		t.Error("it reads a row of 1 MB")
+		t.Error("Read returned a 1 MB row, want an error")
 	}
 }
 
-// TestLargeTable also sees that no statement reads the whole table.
-func TestLargeTable(t *testing.T) { //nolint:paralleltest // it measures
+// The test times the queries on a large table, and checks that none of them does a sequential scan.
+func TestLargeTableQueriesUseIndexes(t *testing.T) { //nolint:paralleltest // it measures
 	address := migrated(t, postgrestest.Start(t, "-c", "max_wal_size=4GB"))
 	run(t, address, "ALTER TABLE prices SET UNLOGGED")
 	largeTable(t, "Postgres", address, tableRows(t), func(rounds int) {
@@ -97,22 +97,22 @@ func TestLargeTable(t *testing.T) { //nolint:paralleltest // it measures
 		run(t, address, "VACUUM ANALYZE prices")
 		run(t, address, "SELECT pg_stat_reset()")
 	})
-	run(t, address, `SELECT pg_sleep(1)`) // until the statistics are there
+	run(t, address, `SELECT pg_sleep(1)`) // wait for the statistics to be published
 	run(t, address, `DO $$ BEGIN
 		IF (SELECT seq_scan > 0 OR idx_scan = 0 FROM pg_stat_user_tables WHERE relname = 'prices') THEN
 			RAISE 'a statement reads the whole table';
 		END IF; END $$`)
 }
 
-// TestLargeFile is its twin for SQLite.
-func TestLargeFile(t *testing.T) { //nolint:paralleltest // it measures
+// This is the SQLite counterpart of TestLargeTableQueriesUseIndexes.
+func TestLargeFileQueriesAreFast(t *testing.T) { //nolint:paralleltest // it measures
 	if os.Getenv("TEST_ROWS") == "" {
-		t.Skip("it only measures: scripts/bench.sh table")
+		t.Skip("benchmark only; run scripts/bench.sh table")
 	}
 	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
 	largeTable(t, "SQLite", address, tableRows(t), func(rounds int) {
-		for first := 1; first <= rounds; first += 50_000 { // one transaction would make a log as long as the table
-			onFile(t, address, fmt.Sprintf(`INSERT INTO prices (`+grants.Written+`, created_time)
+		for first := 1; first <= rounds; first += 50_000 { // a single transaction would make the WAL as large as the table
+			execSQLite(t, address, fmt.Sprintf(`INSERT INTO prices (`+grants.Written+`, created_time)
 				SELECT '0x' || printf('%%010x', n) || substr(id, 13), network, pair, price, first_signer, sign_data, proof, lowest,
 					highest, observers, strftime('%%Y-%%m-%%dT%%H:%%M:%%fZ', round_time, (-n * 3) || ' seconds'), observed_time,
 					lastsigned_time, strftime('%%Y-%%m-%%dT%%H:%%M:%%fZ', created_time, (-n * 3) || ' seconds')
@@ -123,7 +123,7 @@ func TestLargeFile(t *testing.T) { //nolint:paralleltest // it measures
 	})
 }
 
-// migrated returns the URL of a new database with our tables, and with settings that few have.
+// migrated returns the URL of a new, migrated database with unusual settings.
 func migrated(t *testing.T, server *postgrestest.Server) string {
 	t.Helper()
 	address := server.Database(t)
@@ -149,7 +149,7 @@ func run(t *testing.T, address, statement string) {
 	_ = conn.Close(t.Context())
 }
 
-// tableRows returns how many rows a large table has: TEST_ROWS, by default as many as take some seconds.
+// tableRows returns the size of a large table: TEST_ROWS, or by default a size that takes a few seconds to fill.
 func tableRows(t *testing.T) int {
 	t.Helper()
 	text := os.Getenv("TEST_ROWS")
@@ -163,9 +163,9 @@ func tableRows(t *testing.T) int {
 	return rows
 }
 
-// largeTable wants all that nodes and readers ask for within 50 ms, however many rows there are. fill adds rounds of 3 s
-// before the newest one, all with ten pairs but the last, which has only the first ten of these rounds. With -v it prints
-// a table.
+// largeTable times the queries of nodes and readers. With TEST_ROWS set, each must take at most 50 ms, whatever the
+// table's size. fill adds 3-second rounds before the newest one. They have nine of the ten pairs, and only the oldest
+// ten rounds also have the last pair. With -v, the timings are printed as a table.
 func largeTable(t *testing.T, name, address string, rows int, fill func(rounds int)) {
 	t.Helper()
 	w := storetest.NewNetwork(t, "large", 3, 2)
@@ -212,7 +212,7 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 		{"what a writer reads", func() error {
 			found, err := prices.Read(t.Context(), own, nil)
 			if err == nil && len(found) != len(own) {
-				err = fmt.Errorf("%d found", len(found))
+				err = fmt.Errorf("found %d rows, want %d", len(found), len(own))
 			}
 			return err
 		}},
@@ -226,7 +226,7 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 			return err
 		}},
 	}...)
-	repeats := 2 // without TEST_ROWS other work takes most of the time, so only the plans count
+	repeats := 2 // without TEST_ROWS the timings are mostly noise, so only the plans count
 	if os.Getenv("TEST_ROWS") != "" {
 		repeats = 50
 	}
@@ -234,7 +234,7 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 		var took []time.Duration
 		for range repeats {
 			began := time.Now()
-			if err := call.ask(); err != nil {
+			if err := call.query(); err != nil {
 				t.Fatalf("%s: %v", call.what, err)
 			}
 			took = append(took, time.Since(began))
@@ -245,19 +245,19 @@ func largeTable(t *testing.T, name, address string, rows int, fill func(rounds i
 		fmt.Fprintf(t.Output(), "| %s, %d rows | %s | first %.1f ms | p50 %.1f ms | p95 %.1f ms |\n",
 			name, rows, call.what, ms(firstTime), ms(median), ms(took[repeats*95/100]))
 		if os.Getenv("TEST_ROWS") != "" && median > 50*time.Millisecond {
-			t.Errorf("%s: %s takes %s", name, call.what, median)
+			t.Errorf("%s: %s takes %s, want at most 50 ms", name, call.what, median)
 		}
 	}
 }
 
-// call is one question to a large table.
+// call is one query against a large table.
 type call struct {
-	what string
-	ask  func() error
+	what  string
+	query func() error
 }
 
-// seriesCalls returns what the API and the page ask of a series whose newest round is at a time. Each range
-// begins within a period, which is the most work.
+// seriesCalls returns the queries that the API and the web page run on a series with the given newest round. Each
+// range starts in the middle of a period, which is the worst case.
 func seriesCalls(t *testing.T, prices store.Prices, policy *consensus.Policy, newest time.Time) []call {
 	t.Helper()
 	const day = 24 * time.Hour

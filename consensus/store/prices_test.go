@@ -14,16 +14,16 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestSQLite(t *testing.T) {
+func TestSQLiteMeetsStoreContract(t *testing.T) {
 	t.Parallel()
 	storetest.Run(t, func(t *testing.T) string {
 		t.Helper()
 		return "sqlite:" + filepath.Join(t.TempDir(), "made", "on open?#%.db")
-	}, onFile)
+	}, execSQLite)
 }
 
-// TestFileGone: rows in a deleted file are lost when the process ends, so they do not count as stored.
-func TestFileGone(t *testing.T) {
+// Rows in a deleted file are lost when the process exits, so they must not count as stored.
+func TestInsertFailsAfterFileIsMovedOrReplaced(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "prices.db")
 	prices, err := store.Open(t.Context(), "sqlite:"+path)
@@ -42,12 +42,12 @@ func TestFileGone(t *testing.T) {
 		}
 		_, err := prices.Insert(t.Context(), storetest.Rows(w.Certify(t, first+consensus.Round(i), 1), network))
 		if (err != nil) != (i > 0) {
-			t.Errorf("%d: %v", i, err)
+			t.Errorf("step %d: Insert = %v, want failure = %t", i, err, i > 0)
 		}
 	}
 }
 
-func onFile(t *testing.T, address, statement string) {
+func execSQLite(t *testing.T, address, statement string) {
 	t.Helper()
 	db, err := sql.Open("sqlite", "file:"+(&url.URL{Path: address[len("sqlite:"):]}).EscapedPath())
 	if err == nil {
@@ -59,20 +59,20 @@ func onFile(t *testing.T, address, statement string) {
 	_ = db.Close()
 }
 
-// TestSlowFile has a trigger that never ends in a statement of more than 20 rows. Such a statement holds the
-// write lock unless it is interrupted.
-func TestSlowFile(t *testing.T) {
+// A trigger loops forever in any statement with more than 20 rows. Such a statement holds the write lock until it is
+// interrupted.
+func TestWriterCatchesUpOnSlowSQLite(t *testing.T) {
 	t.Parallel()
 	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
 	prices := store.OpenWithTimeout(t, address, 500*time.Millisecond)
-	onFile(t, address, `CREATE TRIGGER slow AFTER INSERT ON prices
+	execSQLite(t, address, `CREATE TRIGGER slow AFTER INSERT ON prices
 		WHEN (SELECT count(*) FROM prices WHERE created_time = NEW.created_time) > 20 BEGIN
 			SELECT count(*) FROM (WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n FROM s) SELECT n FROM s);
 		END`)
 	catchUp(t, prices, 24)
 }
 
-// catchUp takes turns as a writer does, until Read finds all of count prices.
+// catchUp alternates reads and inserts as a writer does, until Read finds all count prices.
 func catchUp(t *testing.T, prices store.Prices, count int) {
 	t.Helper()
 	certificate := storetest.NewNetwork(t, network, 1, 1).Certify(t, first, 1, storetest.Pairs(count)...)
@@ -93,30 +93,31 @@ func catchUp(t *testing.T, prices store.Prices, count int) {
 		}
 		_, err = prices.Insert(t.Context(), missing)
 	}
-	t.Errorf("%d of %d rows after %d turns: %v", len(found), count, turns, err)
+	t.Errorf("found %d of %d rows after %d turns, want all; last error: %v", len(found), count, turns, err)
 }
 
-// TestFirstPairsRefused has a store that refuses the first half of the pairs. If Insert gave up on them, it
-// would do so in each turn, and never reach the others.
-func TestFirstPairsRefused(t *testing.T) {
+// The database rejects the first half of the pairs. If Insert gave up on them, it would do so on every turn and never
+// reach the others.
+func TestInsertContinuesPastRejectedRows(t *testing.T) {
 	t.Parallel()
 	certificate := storetest.FixedNetwork(t, network, 1, 1).Certify(t, first, 1, storetest.Pairs(240)...)
 	for _, batch := range []int{store.MaxInsert, 60} {
 		address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
 		prices := store.OpenWithTimeout(t, address, time.Minute)
 		store.SetInsertSize(prices, batch)
-		onFile(t, address, `CREATE TRIGGER unwanted BEFORE INSERT ON prices WHEN NEW.pair < 'COIN0120' BEGIN
+		execSQLite(t, address, `CREATE TRIGGER unwanted BEFORE INSERT ON prices WHEN NEW.pair < 'COIN0120' BEGIN
 				SELECT RAISE(ABORT, 'unwanted pair');
 			END`)
 		done, err := prices.Insert(t.Context(), storetest.Rows(certificate, network))
 		if err != nil || len(done.New) != 120 || len(done.Refused) != 120 {
-			t.Errorf("batches of %d: %d rows new, %d refused, %v", batch, len(done.New), len(done.Refused), err)
+			t.Errorf("batches of %d: %d rows new, %d rejected, %v; want 120 and 120",
+				batch, len(done.New), len(done.Refused), err)
 		}
 	}
 }
 
-// TestReadBack checks that the deprecated ReadBack returns the rows of waiting prices and of extra ids.
-func TestReadBack(t *testing.T) {
+// ReadBack is deprecated, but still exported.
+func TestReadBackReturnsPendingAndExtraRows(t *testing.T) {
 	t.Parallel()
 	prices := newWrittenFile(t)
 	certificate := storetest.FixedNetwork(t, network, 1, 1).Certify(t, first, 1, storetest.Pairs(3)...)

@@ -1,7 +1,7 @@
 package store
 
-// CacheEachRead has a series keep its blocks however few rounds they have.
+// CacheEachRead makes a series cache its blocks, no matter how few rounds they have.
 func (s *Series) CacheEachRead() { s.cache.minRounds = 0 }
 
-// SpendBudget has each call of Candles stop as soon as it has a whole candle.
+// SpendBudget makes each call of Candles stop as soon as it has one complete candle.
 func (s *Series) SpendBudget() { s.budget = 0 }

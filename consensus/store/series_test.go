@@ -12,8 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// A few entries that can't be read hide no price. Many are an error that tells nobody to delete them.
-func TestSeriesWithUnreadableEntries(t *testing.T) {
+// A few unreadable entries don't hide the valid prices behind them. Many of them cause an error, which must not
+// advise deleting them.
+func TestSeriesSkipsAFewUnreadableEntries(t *testing.T) {
 	t.Parallel()
 	address := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
 	prices := store.OpenWithTimeout(t, address, time.Minute)
@@ -30,22 +31,23 @@ func TestSeriesWithUnreadableEntries(t *testing.T) {
 	series := store.NewSeries(prices, network, pace, func() time.Time { return end })
 	pairs := []price.Pair{"ETH-USD"}
 
-	onFile(t, address, "UPDATE prices SET price = '100,0' WHERE round_time >= '2025-11-23T09:28'")
+	execSQLite(t, address, "UPDATE prices SET price = '100,0' WHERE round_time >= '2025-11-23T09:28'")
 	tickers, err := series.Tickers(t.Context(), pairs, begin)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got := tickers[0]; !got.Open.Time.Equal(begin) || !got.Newest.Time.Equal(begin.Add(27*time.Minute)) {
-		t.Errorf("%+v, want the rounds of 09:00 and 09:27", got)
+		t.Errorf("ticker = %+v, want the rounds at 09:00 and 09:27", got)
 	}
 
-	onFile(t, address, "UPDATE prices SET price = '100,0' WHERE round_time >= '2025-11-23T09:01'")
+	execSQLite(t, address, "UPDATE prices SET price = '100,0' WHERE round_time >= '2025-11-23T09:01'")
 	_, tickersErr := series.Tickers(t.Context(), pairs, begin)
 	_, heldErr := series.HeldAt(t.Context(), "ETH-USD", end)
 	for _, err := range []error{tickersErr, heldErr} {
 		if err == nil || !strings.Contains(err.Error(), "unreadable") ||
 			strings.Contains(err.Error(), "delete") {
-			t.Errorf("behind many such entries: %v", err)
+			t.Errorf("with many unreadable entries: got %v, want an error that says so and doesn't advise deleting them",
+				err)
 		}
 	}
 }

@@ -40,7 +40,7 @@ func (d *hangingDisk) Close() error {
 	return nil
 }
 
-// openOnHangingDisk returns an SQLite price store whose disk hangs for an hour.
+// openOnHangingDisk returns an SQLite database whose disk hangs for an hour.
 func openOnHangingDisk(t *testing.T) (Prices, *hangingDisk) {
 	t.Helper()
 	opened, err := Open(t.Context(), "sqlite:"+filepath.Join(t.TempDir(), "prices.db"))
@@ -60,7 +60,7 @@ func openOnHangingDisk(t *testing.T) (Prices, *hangingDisk) {
 	return p, disk
 }
 
-func TestPriceDiskHangs(t *testing.T) {
+func TestSQLiteCallsTimeOutOnHungDisk(t *testing.T) {
 	t.Parallel()
 	rows := make([]consensus.Row, 10)
 	second := func(_ any, err error) error { return err }
@@ -75,13 +75,14 @@ func TestPriceDiskHangs(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				p, disk := openOnHangingDisk(t)
-				for _, patience := range slices.Repeat([]time.Duration{time.Second, 2 * time.Hour}, 10) {
+				for _, timeout := range slices.Repeat([]time.Duration{time.Second, 2 * time.Hour}, 10) {
 					began := time.Now()
-					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					ctx, cancel := context.WithTimeout(t.Context(), timeout)
 					err := call(ctx, p)
 					cancel()
-					if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != min(patience, callTimeout) {
-						t.Fatalf("with %v to wait: %v after %v", patience, err, time.Since(began))
+					if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != min(timeout, callTimeout) {
+						t.Fatalf("timeout %v: got %v after %v, want DeadlineExceeded after %v",
+							timeout, err, time.Since(began), min(timeout, callTimeout))
 					}
 				}
 				if hanging := disk.calls.Load(); hanging != maxConns {
@@ -89,20 +90,20 @@ func TestPriceDiskHangs(t *testing.T) {
 				}
 				<-disk.released
 				if err := call(t.Context(), p); !errors.Is(err, errReleased) {
-					t.Errorf("the call does not reach the disk that is back: %v", err)
+					t.Errorf("after the disk recovered: got %v, want the driver's errReleased", err)
 				}
 			})
 		})
 	}
 }
 
-func TestPriceDiskHangsAtClose(t *testing.T) {
+func TestSQLiteCloseTimesOutOnHungDisk(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := openOnHangingDisk(t)
 		began := time.Now()
 		if err := p.Close(); err == nil || time.Since(began) > 10*time.Second {
-			t.Errorf("%v after %v", err, time.Since(began))
+			t.Errorf("Close = %v after %v, want an error within 10s", err, time.Since(began))
 		}
 	})
 }
@@ -121,6 +122,6 @@ func TestTableMatchesSQLite(t *testing.T) {
 	}
 	inTable := strings.Join(slices.Sorted(strings.SplitSeq(columns.All().String(), ", ")), ", ")
 	if inFile != inTable {
-		t.Errorf("the steps in internal/file/prices make\n%s\nbut columns.go has\n%s", inFile, inTable)
+		t.Errorf("the migrations in internal/file/prices create\n%s\nbut columns.go has\n%s", inFile, inTable)
 	}
 }

@@ -25,7 +25,7 @@ func noError(tb testing.TB, err error) {
 	}
 }
 
-// writtenFile is a price store as a running node has it.
+// writtenFile is an SQLite database that a running node has open.
 type writtenFile struct {
 	store.Prices
 	path  string
@@ -49,7 +49,7 @@ func (w *writtenFile) addPrice(t *testing.T) {
 	w.count++
 }
 
-// holdSnapshot is a reader that stands still, so that later rows stay in the log.
+// holdSnapshot starts a read transaction and leaves it open, so that later rows stay in the WAL.
 func (w *writtenFile) holdSnapshot(t *testing.T) *sql.Tx {
 	t.Helper()
 	db, err := sql.Open("sqlite", w.path)
@@ -61,7 +61,7 @@ func (w *writtenFile) holdSnapshot(t *testing.T) *sql.Tx {
 	return tx
 }
 
-// copyWith copies the file, and those beside it that have one of the suffixes.
+// copyWith copies the database file, along with the sibling files that have the given suffixes.
 func (w *writtenFile) copyWith(t *testing.T, suffixes ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "copy ?#%.db")
@@ -73,8 +73,8 @@ func (w *writtenFile) copyWith(t *testing.T, suffixes ...string) string {
 	return path
 }
 
-// describeFolder returns mode and digest of each file beside a path.
-func describeFolder(t *testing.T, path string) map[string]string {
+// describeDir returns the mode and hash of each file in the directory that contains path.
+func describeDir(t *testing.T, path string) map[string]string {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Dir(path))
 	noError(t, err)
@@ -82,19 +82,19 @@ func describeFolder(t *testing.T, path string) map[string]string {
 	for _, entry := range entries {
 		info, err := entry.Info()
 		noError(t, err)
-		content, _ := os.ReadFile(filepath.Join(filepath.Dir(path), entry.Name())) // a folder has none
+		content, _ := os.ReadFile(filepath.Join(filepath.Dir(path), entry.Name())) // empty for a directory
 		described[entry.Name()] = fmt.Sprintf("%s %.4x", info.Mode(), sha256.Sum256(content))
 	}
 	return described
 }
 
-// countAsReader fails the test if the reader changes the folder.
+// countAsReader counts the prices through OpenReader, and fails the test if that changes the directory.
 func countAsReader(t *testing.T, path string) (int, error) {
 	t.Helper()
-	before := describeFolder(t, path)
+	before := describeDir(t, path)
 	defer func() {
-		if after := describeFolder(t, path); !maps.Equal(before, after) {
-			t.Errorf("the reader changed %v to %v", before, after)
+		if after := describeDir(t, path); !maps.Equal(before, after) {
+			t.Errorf("the reader changed the directory from %v to %v", before, after)
 		}
 	}()
 	reader, err := store.OpenReader(t.Context(), "sqlite:"+path)
@@ -109,11 +109,11 @@ func countAsReader(t *testing.T, path string) (int, error) {
 func expectPrices(t *testing.T, name, path string, want int) {
 	t.Helper()
 	if got, err := countAsReader(t, path); err != nil || got != want {
-		t.Errorf("%s: %d prices, want %d: %v", name, got, want, err)
+		t.Errorf("%s: got %d prices, want %d (error: %v)", name, got, want, err)
 	}
 }
 
-func TestLoneCopyHasAllPrices(t *testing.T) {
+func TestCopyWithoutWALHasAllPrices(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWrittenFile(t)
@@ -129,7 +129,7 @@ func TestLoneCopyHasAllPrices(t *testing.T) {
 	})
 }
 
-func TestReaderOfLog(t *testing.T) {
+func TestReaderSeesCommittedRowsInWAL(t *testing.T) {
 	t.Parallel()
 	w := newWrittenFile(t)
 	w.addPrice(t)
@@ -148,7 +148,7 @@ func TestReaderOfLog(t *testing.T) {
 	}
 }
 
-func TestReaderOfStoppedNode(t *testing.T) {
+func TestReaderOpensStoppedNodesDatabase(t *testing.T) {
 	t.Parallel()
 	w := newWrittenFile(t)
 	w.addPrice(t)
@@ -159,20 +159,20 @@ func TestReaderOfStoppedNode(t *testing.T) {
 		"without WAL":   "PRAGMA journal_mode = DELETE",
 	} {
 		path := w.copyWith(t)
-		onFile(t, "sqlite:"+path, change)
+		execSQLite(t, "sqlite:"+path, change)
 		expectPrices(t, name, path, 1)
 	}
 	noError(t, os.Chmod(w.path, 0o400))
 	expectPrices(t, "read-only", w.path, 1)
 }
 
-func TestReaderRefuses(t *testing.T) {
+func TestReaderExplainsUnusableFiles(t *testing.T) {
 	t.Parallel()
 	w := newWrittenFile(t)
 	run := func(statement string) func(string) {
-		return func(path string) { onFile(t, "sqlite:"+path, statement) }
+		return func(path string) { execSQLite(t, "sqlite:"+path, statement) }
 	}
-	for want, spoil := range map[string]func(path string){
+	for want, corrupt := range map[string]func(path string){
 		"no such file":       func(path string) { noError(t, os.Remove(path)) },
 		"copy the -wal":      func(path string) { noError(t, os.Truncate(path, 0)) },
 		"take a new one":     func(path string) { noError(t, os.Truncate(path, 8192)) },
@@ -187,7 +187,7 @@ func TestReaderRefuses(t *testing.T) {
 		},
 	} {
 		path := w.copyWith(t)
-		spoil(path)
+		corrupt(path)
 		if _, err := countAsReader(t, path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want %q", err, want)
 		}

@@ -28,9 +28,9 @@ const (
 func Run(t *testing.T, fresh func(t *testing.T) string, exec func(t *testing.T, url, statement string)) {
 	t.Helper()
 	for name, test := range map[string]func(*testing.T, store.Prices, func(statement string)){
-		"empty": empty, "exact": exact, "insert": insert, "refused": rejected, "list": list, "two rows": twoRows,
-		"read": read, "junk": unreadableRows, "follow": follow, "several writers": severalWriters, "cancelled": canceled,
-		"many rounds": manyRounds, "crowded place": crowdedSlot,
+		"empty": empty, "exact": exact, "insert": insert, "rejected": rejected, "list": list, "two rows": twoRows,
+		"read": read, "unreadable rows": unreadableRows, "follow": follow, "several writers": severalWriters, "cancelled": canceled,
+		"many rounds": manyRounds, "crowded slot": crowdedSlot,
 		"candles": candles, "late row": lateRow, "tickers": tickers,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,7 +70,7 @@ func mustInsert(t *testing.T, prices store.Prices, rows []consensus.Row) {
 	t.Helper()
 	done, err := prices.Insert(t.Context(), rows)
 	if err != nil || len(done.New) != len(rows) || len(done.Refused) > 0 {
-		t.Fatalf("%d of %d rows were new, %v, %v", len(done.New), len(rows), done.Refused, err)
+		t.Fatalf("%d of %d rows were new, rejected %v, %v; want all new", len(done.New), len(rows), done.Refused, err)
 	}
 }
 
@@ -97,16 +97,16 @@ func ids(rows []consensus.Row) []string {
 func empty(t *testing.T, prices store.Prices, _ func(string)) {
 	id, err := prices.Check(t.Context())
 	if again, _ := prices.Check(t.Context()); err != nil || len(id) < 20 || again != id {
-		t.Errorf("Check = %q, then %q, %v", id, again, err)
+		t.Errorf("Check = %q, then %q, %v; want the same ID of at least 20 characters", id, again, err)
 	}
 	if done, err := prices.Insert(t.Context(), nil); err != nil || len(done.New) > 0 {
-		t.Errorf("empty insert: %v, %v", done, err)
+		t.Errorf("Insert of no rows = %v, %v; want nothing new", done, err)
 	}
 	if page, err := prices.List(t.Context(), store.Query{}); err != nil || !reflect.DeepEqual(page, store.Page{}) {
-		t.Errorf("List = %v, %v", page, err)
+		t.Errorf("List = %v, %v; want an empty page", page, err)
 	}
 	if row, err := prices.Price(t.Context(), signing.Digest{1}); row != nil || err != nil {
-		t.Errorf("Price = %v, %v", row, err)
+		t.Errorf("Price = %v, %v; want nil, nil", row, err)
 	}
 }
 
@@ -126,13 +126,13 @@ func exact(t *testing.T, prices store.Prices, _ func(string)) {
 		mustInsert(t, prices, []consensus.Row{row})
 		got, err := prices.Price(t.Context(), row.ID)
 		if err != nil || got == nil {
-			t.Fatalf("%s: %v, %v", text, got, err)
+			t.Fatalf("%s: Price = %v, %v; want the row", text, got, err)
 		}
 		if err := consensus.NewVerifier(w.Member, 2).Verify(got); err != nil {
-			t.Errorf("%s: %v", text, err)
+			t.Errorf("%s: Verify = %v, want nil", text, err)
 		}
 		if got.CreatedTime.Before(before.Add(-time.Minute)) || got.CreatedTime.After(time.Now().Add(time.Minute)) {
-			t.Errorf("created at %v", got.CreatedTime)
+			t.Errorf("created_time = %v, want about %v", got.CreatedTime, before)
 		}
 		got.CreatedTime.Time = time.Time{}
 		if !reflect.DeepEqual(got.Proof, row.Proof) || fmt.Sprint(*got) != fmt.Sprint(row) {
@@ -150,7 +150,7 @@ func insert(t *testing.T, prices store.Prices, _ func(string)) {
 		t.Errorf("%d new rows, %v; want the one that was missing", len(done.New), err)
 	}
 	if row, err := prices.Price(t.Context(), rows[0].ID); err != nil || !row.CreatedTime.Equal(done.Created) {
-		t.Errorf("created %v, %v; Insert returned %v", row, err, done.Created)
+		t.Errorf("Price = %v, %v; want the created_time %v that Insert returned", row, err, done.Created)
 	}
 }
 
@@ -161,7 +161,7 @@ func rejected(t *testing.T, prices store.Prices, _ func(string)) {
 	rows[7].RoundTime.Time = time.Now().Add(2 * time.Hour) // "CHECK (round_time < created_time + 1 hour)"
 	done, err := prices.Insert(t.Context(), rows[:50])
 	if err != nil || len(done.New) != 49 || len(done.Refused) != 1 || done.Refused[rows[7].ID] == "" {
-		t.Errorf("%d rows new, rejected %v, %v", len(done.New), done.Refused, err)
+		t.Errorf("%d rows new, rejected %v, %v; want 49 new and only row 7 rejected", len(done.New), done.Refused, err)
 	}
 	for i := range rows {
 		rows[i].RoundTime = rows[7].RoundTime
@@ -204,7 +204,7 @@ func list(t *testing.T, prices store.Prices, _ func(string)) {
 		}
 	}
 	if _, err := prices.List(t.Context(), store.Query{Below: "x"}); !errors.Is(err, global.ErrMalformed) {
-		t.Errorf("malformed cursor: %v", err)
+		t.Errorf("List with a malformed cursor = %v, want ErrMalformed", err)
 	}
 }
 
@@ -233,7 +233,7 @@ func read(t *testing.T, prices store.Prices, exec func(string)) {
 	w := NewNetwork(t, network, 3, 2)
 	own := w.Certify(t, firstRound, 1).Row(network, "ETH-USD")
 	if found, err := prices.Read(t.Context(), []consensus.Row{own}, nil); err != nil || len(found) > 0 {
-		t.Errorf("%v in an empty database, %v", found, err)
+		t.Errorf("Read from an empty database = %v, %v; want nothing", found, err)
 	}
 	for base := range 5 { // rows from other certificates, including another pair
 		mustInsert(t, prices, Rows(w.Certify(t, firstRound, base+2, "BTC-USD", "ETH-USD"), network))
@@ -242,7 +242,7 @@ func read(t *testing.T, prices store.Prices, exec func(string)) {
 	mustInsert(t, prices, []consensus.Row{later, own})
 	found, err := prices.Read(t.Context(), []consensus.Row{own}, []string{later.ID.String(), "nothing", `"\` + "\t"})
 	if err != nil || len(found) != 3 {
-		t.Fatalf("%v, %v; want the writer's own row, one other row and the later row", found, err)
+		t.Fatalf("Read = %v, %v; want the writer's own row, one other row and the later row", found, err)
 	}
 	if row := found[0].Row; row.Pair != "ETH-USD" || row.Round() != firstRound || row.ID == own.ID {
 		t.Errorf("%v comes first, want the oldest row", row)
@@ -254,7 +254,7 @@ func read(t *testing.T, prices store.Prices, exec func(string)) {
 	const odd = "two\nlines"
 	exec("UPDATE prices SET id = '" + odd + "' WHERE id = '" + later.ID.String() + "'")
 	if found, err := prices.Read(t.Context(), nil, []string{odd}); err != nil || len(found) != 1 || found[0].ID != odd {
-		t.Errorf("%v, %v; want the row with an odd id", found, err)
+		t.Errorf("Read = %v, %v; want the row with a newline in its ID", found, err)
 	}
 }
 
@@ -358,7 +358,7 @@ func severalWriters(t *testing.T, prices store.Prices, _ func(string)) {
 			for some := range slices.Chunk(slices.Concat(rows[50*i:], rows[:50*i]), 80) {
 				done, err := prices.Insert(t.Context(), some)
 				if err != nil {
-					t.Error(err)
+					t.Errorf("concurrent Insert = %v, want nil", err)
 				}
 				mu.Lock()
 				fresh += len(done.New)

@@ -114,7 +114,7 @@ func candles(t *testing.T, prices store.Prices, exec func(string)) {
 	for heartbeat, twap := range map[time.Duration]string{hour: "300.5", 95 * minute: "250.25", 9 * hour: "225.125"} {
 		got := candleLines(t, seriesOf(prices, 0, heartbeat), store.CandleQuery{Every: 2 * hour, Since: monday(hour)})
 		if got != "Mon 02:00 300 301 300 301 2 "+twap {
-			t.Errorf("heartbeat interval %s: %s", heartbeat, got)
+			t.Errorf("heartbeat interval %s: got %s, want Mon 02:00 300 301 300 301 2 %s", heartbeat, got, twap)
 		}
 	}
 	for _, every := range []time.Duration{0, -hour, 7 * minute, 48 * hour, 500 * time.Millisecond} {
@@ -136,15 +136,15 @@ func lateRow(t *testing.T, prices store.Prices, exec func(string)) {
 	q := store.CandleQuery{Every: 24 * time.Hour}
 	const before = "Mon 00:00 100 100 100 100 5400 100"
 	if got := candleLines(t, series, q); got != before {
-		t.Errorf("first read: %s", got)
+		t.Errorf("first read: got %s, want %s", got, before)
 	}
 	exec("DELETE FROM prices WHERE id = '" + rows[1].ID.String() + "'")
 	if got := candleLines(t, series, q); got != before {
-		t.Errorf("the cache was not used: %s", got)
+		t.Errorf("after deleting a row: got %s, want the cached %s", got, before)
 	}
 	mustInsert(t, prices, []consensus.Row{Unsigned(t, network, "ETH-USD", monday(90*time.Minute), "11999")})
 	if got := candleLines(t, series, q); !strings.HasPrefix(got, "Mon 00:00 100 11999 100 100 5401 101.1") {
-		t.Errorf("with a late row: %s", got)
+		t.Errorf("with a late row: got %s, want a high of 11999, 5401 rounds and a TWAP of about 101.1", got)
 	}
 }
 
@@ -170,17 +170,18 @@ func tickers(t *testing.T, prices store.Prices, exec func(string)) {
 			got = append(got, fmt.Sprint(ticker.Pair, " ", ticker.Open.Price, ticker.Newest.Price))
 		}
 		if err != nil || strings.Join(got, "; ") != want {
-			t.Errorf("heartbeat interval %s: %q, %v", hold, got, err)
+			t.Errorf("heartbeat interval %s: Tickers = %q, %v; want %s", hold, got, err, want)
 		}
 	}
 	series := seriesOf(prices, time.Second, 0)
 	samples, err := series.Samples(t.Context(), pairs, []time.Time{monday(-hour), monday(hour + 1e9)})
 	if err != nil || !samples[1][0].Price.IsZero() || !samples[1][1].Time.Equal(monday(hour)) {
-		t.Errorf("samples %v, %v", samples, err)
+		t.Errorf("Samples = %v, %v; want no ETH-USD price at 23:00, then the round of 01:00", samples, err)
 	}
 	networks, networksErr := series.Networks(t.Context())
 	stored, pairsErr := series.Pairs(t.Context())
 	if !slices.Equal(networks, []string{network, "other"}) || fmt.Sprint(stored) != "[ETH-USD OLD-USD]" {
-		t.Errorf("networks %q, %v; pairs %q, %v", networks, networksErr, stored, pairsErr)
+		t.Errorf("Networks = %q, %v and Pairs = %q, %v; want [%s other] and [ETH-USD OLD-USD]",
+			networks, networksErr, stored, pairsErr, network)
 	}
 }

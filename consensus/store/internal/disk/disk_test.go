@@ -13,8 +13,8 @@ import (
 
 func limit() disk.Limit { return disk.Limit{Idle: 4 * time.Second, Total: time.Minute} }
 
-// TestLongJob: a job that advances is no hang, up to the total limit.
-func TestLongJob(t *testing.T) {
+// A job that keeps making progress doesn't count as stalled until it reaches the total limit.
+func TestProgressingJobRunsUntilTotalLimit(t *testing.T) {
 	t.Parallel()
 	for seconds, want := range map[int]error{59: nil, 61: disk.ErrStalled} {
 		synctest.Test(t, func(t *testing.T) {
@@ -31,14 +31,15 @@ func TestLongJob(t *testing.T) {
 			stalled := q.Stalled(limit())
 			<-time.After(time.Hour)
 			if !errors.Is(err, want) || !errors.Is(stalled, want) || collected != (want == nil) {
-				t.Errorf("a job of %d s: %v; Stalled = %v; collected: %v", seconds, err, stalled, collected)
+				t.Errorf("%d s job: Run = %v, Stalled = %v, collected = %t; want error %v from both, and collected only without one",
+					seconds, err, stalled, collected, want)
 			}
 		})
 	}
 }
 
-// TestNothingPilesUp: callers that give up behind a hang leave no goroutine and no work.
-func TestNothingPilesUp(t *testing.T) { //nolint:paralleltest // it counts the goroutines of the process
+// Callers that give up behind a hung job leave neither goroutines nor queued work behind.
+func TestAbandonedCallsDoNotPileUp(t *testing.T) { //nolint:paralleltest // it counts the goroutines of the process
 	synctest.Test(t, func(t *testing.T) {
 		q := disk.NewQueue(1)
 		free := make(chan struct{})
@@ -55,7 +56,7 @@ func TestNothingPilesUp(t *testing.T) { //nolint:paralleltest // it counts the g
 		}
 		synctest.Wait()
 		if more := runtime.NumGoroutine() - before; more > 10 {
-			t.Errorf("%d more goroutines", more)
+			t.Errorf("%d goroutines were added, want at most 10", more)
 		}
 		close(free)
 		if err := q.Close(t.Context(), limit(), work); err != nil || runs != 2 {
@@ -64,8 +65,7 @@ func TestNothingPilesUp(t *testing.T) { //nolint:paralleltest // it counts the g
 	})
 }
 
-// TestDo checks that abandoned runs after the work, and only if Do gave up.
-func TestDo(t *testing.T) {
+func TestDoCleansUpOnlyAfterAbandonedWork(t *testing.T) {
 	t.Parallel()
 	for took, want := range map[time.Duration]error{time.Second: nil, time.Hour: context.DeadlineExceeded} {
 		synctest.Test(t, func(t *testing.T) {
@@ -78,23 +78,24 @@ func TestDo(t *testing.T) {
 				return nil
 			}, func() { abandoned <- time.Since(began) })
 			if !errors.Is(err, want) || time.Since(began) != min(took, time.Minute) {
-				t.Errorf("work of %v: %v after %v, want %v", took, err, time.Since(began), want)
+				t.Errorf("work of %v: Do = %v after %v, want %v after %v",
+					took, err, time.Since(began), want, min(took, time.Minute))
 			}
 			select {
 			case after := <-abandoned:
 				if want == nil || after != took {
-					t.Errorf("work of %v was abandoned after %v", took, after)
+					t.Errorf("work of %v: cleanup ran after %v, want it only when abandoned work ends", took, after)
 				}
 			case <-time.After(2 * time.Hour):
 				if want != nil {
-					t.Errorf("work of %v was not cleaned up", took)
+					t.Errorf("work of %v was abandoned but never cleaned up", took)
 				}
 			}
 		})
 	}
 }
 
-// TestCloseWaitsForAllSlots checks that the last job of a queue with several slots runs after all others.
+// In a queue with several slots, the closing job runs after all others have finished.
 func TestCloseWaitsForAllSlots(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// upgrader makes the test binary a process that brings this file up to date.
+// upgrader is the environment variable that makes the test binary upgrade the given file and exit.
 const upgrader = "FILE_TEST_UPGRADER"
 
 func TestMain(m *testing.M) {

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// TestReadWhileNodeStarts has a read without locks, during which a node starts, writes and stops.
-func TestReadWhileNodeStarts(t *testing.T) {
+// A node starts, writes and stops during a read that holds no locks.
+func TestReadPricesRetriesIfNodeWroteMeanwhile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "prices.db")
 	setID := func(id string) error {
@@ -33,6 +33,6 @@ func TestReadWhileNodeStarts(t *testing.T) {
 		return err
 	})
 	if err != nil || id != "new" {
-		t.Errorf("read %q, want the new id: %v", id, err)
+		t.Errorf("read ID %q, want \"new\" (error: %v)", id, err)
 	}
 }

@@ -18,13 +18,13 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// with returns the kind of a program that knows more steps.
+// with returns k as a later version would define it, with extra migration steps.
 func with(k Kind, steps ...string) Kind {
 	k.steps = slices.Concat(k.steps, steps)
 	return k
 }
 
-// without returns the kind of a program that does not know the last steps.
+// without returns k as an earlier version defined it, without the last migration steps.
 func without(k Kind, steps int) Kind {
 	k.steps = k.steps[:len(k.steps)-steps]
 	return k
@@ -40,8 +40,8 @@ func open(t *testing.T, path string, k Kind) *sql.DB {
 	return db
 }
 
-// ask returns the one value of a query.
-func ask(t *testing.T, db *sql.DB, query string) (value string) {
+// queryValue returns the single value of a query.
+func queryValue(t *testing.T, db *sql.DB, query string) (value string) {
 	t.Helper()
 	if err := db.QueryRowContext(t.Context(), query).Scan(&value); err != nil {
 		t.Fatalf("%s: %v", query, err)
@@ -56,7 +56,7 @@ func do(t *testing.T, db *sql.DB, statements string) {
 	}
 }
 
-// content returns all files of a folder but SQLite's shared memory, which has nothing of its own.
+// content returns the contents of all files in a directory, except SQLite's shared-memory index, which holds no data.
 func content(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	files := map[string][]byte{}
@@ -70,7 +70,7 @@ func content(t *testing.T, dir string) map[string][]byte {
 		files[name] = data
 	}
 	if err != nil || len(files) == 0 {
-		t.Fatalf("%d files, %v", len(files), err)
+		t.Fatalf("read %d files, %v; want at least one", len(files), err)
 	}
 	return files
 }
@@ -88,7 +88,7 @@ func columns(t *testing.T, db *sql.DB) map[string]string {
 		FROM sqlite_schema AS tables, pragma_table_info(tables.name) AS columns WHERE tables.type = 'table'`)
 }
 
-// pairs returns the two columns of a query.
+// pairs returns a two-column query result as a map.
 func pairs(t *testing.T, db *sql.DB, query string) map[string]string {
 	t.Helper()
 	rows, err := db.QueryContext(t.Context(), query)
@@ -110,15 +110,15 @@ func pairs(t *testing.T, db *sql.DB, query string) map[string]string {
 	return found
 }
 
-// TestEachVersion: a file of each version becomes the same as a new one, and the version before can use it.
-func TestEachVersion(t *testing.T) {
+// Upgrading a file from any version gives the same schema as a new file, and that version can still open the result.
+func TestUpgradeFromEachVersionStaysCompatible(t *testing.T) {
 	t.Parallel()
 	for name, k := range map[string]Kind{"journal": Journal(), "prices": Prices()} {
 		file := open(t, filepath.Join(t.TempDir(), "new.db"), k)
 		for step := 1; step <= k.latest(); step++ {
 			const lines = "SELECT count(*) FROM gossip_price_versions WHERE number = %d AND oldest = 0"
-			if ask(t, file, fmt.Sprintf(lines, step)) != "1" {
-				t.Fatalf("%s: step %d adds no line (%[2]d, 0) to gossip_price_versions", name, step)
+			if queryValue(t, file, fmt.Sprintf(lines, step)) != "1" {
+				t.Fatalf("%s: step %d doesn't add the row (%[2]d, 0) to gossip_price_versions", name, step)
 			}
 		}
 		latest := objects(t, file)
@@ -133,30 +133,32 @@ func TestEachVersion(t *testing.T) {
 			has := columns(t, db)
 			for column, kind := range had {
 				if has[column] != kind {
-					t.Errorf("%s: version %d had %s %s, which programs of that time need", name, version, column, kind)
+					t.Errorf("%s: column %s has type %q, want %q, which version %d needs",
+						name, column, has[column], kind, version)
 				}
 			}
-			open(t, path, older) // it opens again
+			open(t, path, older) // the older version can still open it
 		}
 	}
 }
 
-// TestLater has files that a later version has changed.
-func TestLater(t *testing.T) {
+// A later version has changed the file. It opens if that version declared the change compatible, and otherwise is
+// rejected and left untouched.
+func TestNewerFileOpensOnlyIfCompatible(t *testing.T) {
 	t.Parallel()
 	k := Journal()
 	next := fmt.Sprint(k.latest() + 1)
 	add := "ALTER TABLE certificates ADD COLUMN later TEXT; INSERT INTO gossip_price_versions VALUES (" + next + ", "
 	for name, c := range map[string]struct {
-		change  string
-		follows bool
+		change     string
+		compatible bool
 	}{
-		"an addition":             {add + fmt.Sprint(k.latest()) + ")", true},
-		"an addition for long":    {add + "0)", true},
-		"a break":                 {add + next + ")", false},
-		"a version that is mute":  {"ALTER TABLE certificates RENAME TO other", false},
-		"no table of versions":    {"DROP TABLE gossip_price_versions", false},
-		"a change without tables": {"SELECT 1", false},
+		"compatible with this version": {add + fmt.Sprint(k.latest()) + ")", true},
+		"compatible with all versions": {add + "0)", true},
+		"breaking change":              {add + next + ")", false},
+		"undeclared change":            {"ALTER TABLE certificates RENAME TO other", false},
+		"no versions table":            {"DROP TABLE gossip_price_versions", false},
+		"only a version bump":          {"SELECT 1", false},
 	} {
 		for _, killed := range []bool{false, true} {
 			path := filepath.Join(t.TempDir(), "file.db")
@@ -164,26 +166,26 @@ func TestLater(t *testing.T) {
 			if !killed {
 				_ = db.Close()
 			} else {
-				path = copyFolder(t, path) // the log stays behind
+				path = copyDir(t, path) // leave the WAL behind
 			}
 			was := content(t, filepath.Dir(path))
 			db, err := Open(t.Context(), path, k)
 			switch {
-			case c.follows && err == nil:
+			case c.compatible && err == nil:
 				_ = db.Close()
-			case c.follows:
-				t.Errorf("%s: %v", name, err)
+			case c.compatible:
+				t.Errorf("%s: Open = %v, want nil", name, err)
 			case !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "later version of gossip-price (schema version "+next+","):
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: Open = %v, want ErrSchema about schema version %s", name, err, next)
 			case !maps.EqualFunc(content(t, filepath.Dir(path)), was, bytes.Equal):
-				t.Errorf("%s, killed %t: a refused file has changed", name, killed)
+				t.Errorf("%s, killed %t: Open changed a file that it rejected", name, killed)
 			}
 		}
 	}
 }
 
-// copyFolder copies the folder of a file that is open, as a power cut leaves it, and returns the new path.
-func copyFolder(t *testing.T, path string) string {
+// copyDir copies the directory of an open file, as a crash would leave it, and returns the copy's path.
+func copyDir(t *testing.T, path string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, data := range content(t, filepath.Dir(path)) {
@@ -194,22 +196,21 @@ func copyFolder(t *testing.T, path string) string {
 	return filepath.Join(dir, filepath.Base(path))
 }
 
-// TestOthersFile: a file that is something else stays as it is.
-func TestOthersFile(t *testing.T) {
+func TestFileOfAnotherKindIsRejectedUnchanged(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "file.db")
 	_ = open(t, path, Prices()).Close()
 	was := content(t, filepath.Dir(path))
 	_, err := Open(t.Context(), path, Journal())
 	if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "a database of prices; expected a journal") {
-		t.Errorf("a price store as journal: %v", err)
+		t.Errorf("opening a price database as a journal = %v, want ErrSchema that names both kinds", err)
 	}
 	if !maps.EqualFunc(content(t, filepath.Dir(path)), was, bytes.Equal) {
-		t.Error("it has changed")
+		t.Error("Open changed a file that it rejected")
 	}
 }
 
-// certificates is how many a journal has while its step is killed: the step takes some tenths of a second.
+// certificates is the size of the journal whose upgrade is killed. It makes the step take a few tenths of a second.
 const certificates = 20_000
 
 // slow returns a kind whose last step rewrites all certificates.
@@ -221,8 +222,8 @@ func slow() Kind {
 		INSERT INTO gossip_price_versions VALUES (%d, %d)`, before+1, before))
 }
 
-// TestKilledStep kills a process during a step: the file has the form before the step or the one after.
-func TestKilledStep(t *testing.T) {
+// The test kills a process during a migration step. The file must have either the old schema or the new one.
+func TestKilledUpgradeIsAtomic(t *testing.T) {
 	t.Parallel()
 	testKilledStep(t, []float64{0.1, 0.5, 0.9})
 }
@@ -235,58 +236,58 @@ func testKilledStep(t *testing.T, moments []float64) {
 		INSERT INTO certificates (round, root, term, completed, waiting, refused, due, marks)
 		SELECT n, randomblob(32), 1, n, 1, 0, n, '{}' FROM series`, certificates))
 	_ = db.Close()
-	done := copyFolder(t, origin)
+	done := copyDir(t, origin)
 	whole := upgrade(t, done, time.Minute)
 	before, after := objects(t, open(t, origin, Journal())), objects(t, open(t, done, slow()))
 	interrupted := 0
 	for _, moment := range moments {
-		path := copyFolder(t, origin)
+		path := copyDir(t, origin)
 		took := upgrade(t, path, time.Duration(moment*float64(whole)))
-		db := open(t, path, Journal()) // the program of the version before
-		if ask(t, db, "SELECT count(*) FROM certificates") != fmt.Sprint(certificates) {
-			t.Error("certificates are lost")
+		db := open(t, path, Journal()) // as the previous version
+		if queryValue(t, db, "SELECT count(*) FROM certificates") != fmt.Sprint(certificates) {
+			t.Errorf("killed at %v of the step: certificates were lost, want all %d", moment, certificates)
 		}
-		form := objects(t, db)
-		if ask(t, db, "PRAGMA user_version") != ask(t, db, "SELECT max(number) FROM gossip_price_versions") {
-			t.Error("the version is not that of the tables")
+		schema := objects(t, db)
+		if queryValue(t, db, "PRAGMA user_version") != queryValue(t, db, "SELECT max(number) FROM gossip_price_versions") {
+			t.Errorf("killed at %v of the step: user_version doesn't match gossip_price_versions", moment)
 		}
-		if !maps.Equal(objects(t, open(t, copyFolder(t, path), slow())), after) {
-			t.Error("the next start does not finish the step")
+		if !maps.Equal(objects(t, open(t, copyDir(t, path), slow())), after) {
+			t.Errorf("killed at %v of the step: the next Open didn't complete the upgrade", moment)
 		}
-		if maps.Equal(form, before) {
+		if maps.Equal(schema, before) {
 			interrupted++
 			continue
 		}
-		if !maps.Equal(form, after) {
-			t.Fatalf("half a step: %v", form)
+		if !maps.Equal(schema, after) {
+			t.Fatalf("schema = %v, want either %v or %v", schema, before, after)
 		}
-		if ask(t, db, "SELECT count(*) FROM certificates WHERE later <> hex(root) || number") != "0" {
-			t.Error("some certificates lack what the step adds")
+		if queryValue(t, db, "SELECT count(*) FROM certificates WHERE later <> hex(root) || number") != "0" {
+			t.Errorf("killed at %v of the step: the new column is wrong for some certificates", moment)
 		}
 		whole = min(whole, took) // the machine may have been busier before
 	}
 	t.Logf("%d of %d steps were interrupted", interrupted, len(moments))
 	if interrupted == 0 {
-		t.Error("no step was interrupted")
+		t.Error("no step was interrupted, want at least one")
 	}
 }
 
-// TestFailedStep: if the second of two steps fails, the first has changed nothing either.
-func TestFailedStep(t *testing.T) {
+// If the second of two steps fails, the first is rolled back too.
+func TestFailedUpgradeChangesNothing(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "file.db")
 	db := open(t, path, Journal())
 	before := objects(t, db)
 	if _, err := Open(t.Context(), path, with(slow(), "DROP TABLE missing")); err == nil {
-		t.Fatal("the step did not fail")
+		t.Fatal("Open succeeded, want the second step to fail")
 	}
-	version := ask(t, db, "PRAGMA user_version")
+	version := queryValue(t, db, "PRAGMA user_version")
 	if version != fmt.Sprint(Journal().latest()) || !maps.Equal(objects(t, db), before) {
-		t.Errorf("the file has version %s with %v", version, objects(t, db))
+		t.Errorf("got version %s with %v, want version %d with %v", version, objects(t, db), Journal().latest(), before)
 	}
 }
 
-// upgrade has another process bring a file up to date, kills it after a while, and returns how long it ran.
+// upgrade upgrades a file in a child process, kills the process after the given time, and returns how long it ran.
 func upgrade(t *testing.T, path string, most time.Duration) time.Duration {
 	t.Helper()
 	child := exec.CommandContext(t.Context(), os.Args[0])
@@ -299,12 +300,12 @@ func upgrade(t *testing.T, path string, most time.Duration) time.Duration {
 		t.Fatal(err)
 	}
 	lines := bufio.NewScanner(out)
-	lines.Scan() // it begins
+	lines.Scan() // wait for "begin"
 	began := time.Now()
 	kill := time.AfterFunc(most, func() { _ = child.Process.Kill() })
 	for lines.Scan() {
 		if lines.Text() != "end <nil>" {
-			t.Errorf("the step: %s", lines.Text())
+			t.Errorf("the child printed %q, want \"end <nil>\"", lines.Text())
 		}
 	}
 	took := time.Since(began)
@@ -313,9 +314,8 @@ func upgrade(t *testing.T, path string, most time.Duration) time.Duration {
 	return took
 }
 
-// TestFullDisk: a file that can't be brought up to date is used as it is, if it has all that the program
-// needs.
-func TestFullDisk(t *testing.T) {
+// A file that can't be upgraded is used as it is, provided that its version is at least minVersion.
+func TestFullDiskPostponesOptionalUpgrade(t *testing.T) {
 	t.Parallel()
 	k := Journal()
 	k.minVersion = 0
@@ -326,36 +326,36 @@ func TestFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if version := ask(t, db, "PRAGMA user_version"); version != "0" {
-		t.Errorf("the file has version %s", version)
+	if version := queryValue(t, db, "PRAGMA user_version"); version != "0" {
+		t.Errorf("version on a full disk = %s, want 0", version)
 	}
 	_ = db.Close()
-	needy := k
-	needy.minVersion = k.latest()
-	if _, err := Open(t.Context(), path, needy, full); err == nil {
-		t.Error("a file opens that lacks what the program needs")
+	strict := k
+	strict.minVersion = k.latest()
+	if _, err := Open(t.Context(), path, strict, full); err == nil {
+		t.Error("opened a file below minVersion, want an error")
 	}
-	if version := ask(t, open(t, path, k), "PRAGMA user_version"); version != fmt.Sprint(k.latest()) {
-		t.Errorf("with room for it the file has version %s", version)
+	if version := queryValue(t, open(t, path, k), "PRAGMA user_version"); version != fmt.Sprint(k.latest()) {
+		t.Errorf("version once there is space = %s, want %d", version, k.latest())
 	}
 }
 
-// TestLink: a refused file stays as it is behind a symbolic link too, with the log of a killed process.
-func TestLink(t *testing.T) {
+// The file has a WAL left by a killed process, and is opened through a symbolic link.
+func TestRejectedFileBehindSymlinkIsUnchanged(t *testing.T) {
 	t.Parallel()
 	k := Prices()
 	path := filepath.Join(t.TempDir(), "file.db")
 	open(t, path, with(k, "SELECT 1"))
-	path = copyFolder(t, path)
+	path = copyDir(t, path)
 	link := filepath.Join(t.TempDir(), "link.db")
 	if err := os.Symlink(path, link); err != nil {
 		t.Fatal(err)
 	}
 	was := content(t, filepath.Dir(path))
 	if _, err := Open(t.Context(), link, k); !errors.Is(err, global.ErrSchema) {
-		t.Errorf("Open = %v", err)
+		t.Errorf("Open = %v, want ErrSchema", err)
 	}
 	if !maps.EqualFunc(content(t, filepath.Dir(path)), was, bytes.Equal) {
-		t.Error("the file has changed")
+		t.Error("Open changed a file that it rejected")
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestStepKilledAtRandomMoments(t *testing.T) {
+func TestUpgradeKilledAtRandomMomentsIsAtomic(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(1, 1))
 	moments := make([]float64, 10)
