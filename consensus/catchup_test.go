@@ -12,8 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// A 41st member joins. A node that has the new roster must take the certificates of the last day.
-func TestRosterGrows(t *testing.T) {
+// A 41st member joins, which changes who observes. A node with the new roster must still accept earlier certificates.
+func TestOldCertificatesAreAcceptedAfterRosterGrows(t *testing.T) {
 	t.Parallel()
 	const rounds, quorum = 60, 21
 	keys := forge.Keys(t, 41)
@@ -35,7 +35,7 @@ func TestRosterGrows(t *testing.T) {
 		var list []*wire.Observation
 		var signers []signing.Key
 		for _, o := range policy.Observers(a) {
-			list = append(list, f.Observation(byAddress[o], a, a.Round.Start(), usual))
+			list = append(list, f.Observation(byAddress[o], a, a.Round.Start(), basePrices))
 			if len(signers) < quorum {
 				signers = append(signers, byAddress[o])
 			}
@@ -49,13 +49,12 @@ func TestRosterGrows(t *testing.T) {
 		}
 	}
 	if before != rounds || after != rounds {
-		t.Errorf("of %d certificates %d are taken with the old roster, and %d with one member more",
+		t.Errorf("of %d certificates, the old roster accepted %d and the larger roster %d, want all",
 			rounds, before, after)
 	}
 }
 
-// A Want names each pair once.
-func TestWantNamesPairOnce(t *testing.T) {
+func TestWantWithDuplicatePairIsRejected(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
 	data := g.Encode(&wire.Want{
@@ -66,12 +65,12 @@ func TestWantNamesPairOnce(t *testing.T) {
 		Have:     []byte{0},
 	})
 	if _, err := consensus.ReadWant(data); err == nil {
-		t.Error("a Want with a pair twice is taken")
+		t.Error("ReadWant accepted a Want that lists BTC-USD twice, want an error")
 	}
 }
 
-// A clock that is ahead must not date a certificate in the future: its prices would wait for that date.
-func TestFetchedCertificateDate(t *testing.T) {
+// A fast clock must not date a certificate in the future, because its prices would be held back until then.
+func TestFetchedCertificateDateIsCappedByItsAttempt(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 3, 3)
 	for _, c := range []struct {
@@ -86,11 +85,11 @@ func TestFetchedCertificateDate(t *testing.T) {
 	} {
 		var list []*wire.Observation
 		for _, key := range g.keys {
-			list = append(list, g.Observation(key, consensus.Attempt{Round: round, Number: c.attempt}, start(), usual))
+			list = append(list, g.Observation(key, consensus.Attempt{Round: round, Number: c.attempt}, start(), basePrices))
 		}
 		report := g.Report([]string{"ETH-USD"}, list, g.keys...)
 		got, err := g.engine(0).ReceiveCertificate(start().Add(c.clock), report)
-		g.take(err)
+		g.must(err)
 		if date := got.Completed.Sub(start()); date != c.want {
 			t.Errorf("attempt %d, fetched after %v: dated %v, want %v", c.attempt, c.clock, date, c.want)
 		}
@@ -107,51 +106,51 @@ func TestFetchedCertificateIsNotDatedBeforeItsLastSignature(t *testing.T) {
 	busy.SetLoad(consensus.Load{Busy: true})
 	g.observe(busy, start(), 0, 2)
 	report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
-	g.take(busy.ReceiveReport(lastMoment, g.Encode(report)))
-	g.take(busy.ReceiveAttestation(lastMoment, g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
+	g.must(busy.ReceiveReport(lastMoment, g.Encode(report)))
+	g.must(busy.ReceiveAttestation(lastMoment, g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
 	certificates := step(t, busy, lastMoment).Certificates
 	if len(certificates) != 1 {
 		t.Fatalf("got %d certificates, want 1", len(certificates))
 	}
 	data, err := certificates[0].Encode()
-	g.take(err)
+	g.must(err)
 
-	for _, ahead := range []time.Duration{-skew, 0, skew} { // of the fetching node's clock
+	for _, ahead := range []time.Duration{-skew, 0, skew} { // offset of the fetching node's clock
 		signed := lastMoment.Add(ahead)
 		fetched, err := g.engine(3).ReceiveCertificate(signed.Add(time.Second), decode(t, data, new(wire.Report)))
-		g.take(err)
+		g.must(err)
 		if early := signed.Sub(fetched.Completed); early > 0 {
 			t.Errorf("clock %v ahead: the certificate is dated %v before its last signature", ahead, early)
 		}
 	}
 }
 
-// The quorum checked the prices by the GP_MAXDEVIATION of its day.
-func TestDeviationShrinks(t *testing.T) {
+// The quorum checked the prices against the GP_MAXDEVIATION in effect at the time.
+func TestCertificateIsAcceptedAfterMaxDeviationShrinks(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 3, 3)
 	list := append(g.observations(0, 1), g.observation(2, "ETH-USD 3020\n"))
 	g.policy.MaxDeviation = 1_000
 	report := g.Report([]string{"ETH-USD"}, list, g.keys...)
 	if _, err := g.engine(0).ReceiveCertificate(start(), report); err != nil {
-		t.Error(err)
+		t.Errorf("ReceiveCertificate = %v, want the certificate accepted", err)
 	}
 }
 
-// The root covers neither the name nor the signature of an observation, so a single peer can replace both.
-func TestPlantedObservation(t *testing.T) {
+// The root covers neither the observer nor the signature of an observation, so a single peer can replace both.
+func TestCertificateWithPlantedObservationIsNotAccepted(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
-	g.dismiss(3)
-	damaged := g.observation(2, usual)
+	g.removeMember(3)
+	damaged := g.observation(2, basePrices)
 	damaged.Signature[9] ^= 1
 	for name, c := range map[string]struct {
 		third *wire.Observation
 		want  string
 	}{
-		"the true one":      {g.observation(2, usual), "taken"},
-		"a false signature": {damaged, "rejected"},
-		"a stranger's name": {g.observation(3, usual), "ignored"},
+		"original observation":   {g.observation(2, basePrices), "taken"},
+		"invalid signature":      {damaged, "rejected"},
+		"non-member as observer": {g.observation(3, basePrices), "ignored"},
 	} {
 		m := g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[:3]...)
 		root := g.Root(m)
@@ -160,26 +159,26 @@ func TestPlantedObservation(t *testing.T) {
 			return bytes.Compare(a.GetObserver(), b.GetObserver())
 		})
 		if g.Root(m) != root {
-			t.Fatalf("%s: the root has changed", name)
+			t.Fatalf("%s: root = %s, want it unchanged at %s", name, g.Root(m), root)
 		}
 		if _, err := g.engine(0).ReceiveCertificate(start(), m); verdict(err) != c.want {
-			t.Errorf("%s: %v, want %s", name, err, c.want)
+			t.Errorf("%s: ReceiveCertificate = %v, want %s", name, err, c.want)
 		}
 	}
 }
 
-// One member must not make a quorum by repeating its attestation.
-func TestRepeatedAttestation(t *testing.T) {
+// A member must not be able to reach the quorum by repeating its own attestation.
+func TestCertificateWithRepeatedAttestationIsRejected(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
 	m := g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
 	m.Attestations = slices.Repeat(m.GetAttestations(), 3)
 	if _, err := g.engine(1).ReceiveCertificate(start(), m); verdict(err) != "rejected" {
-		t.Errorf("%s, want rejected", verdict(err))
+		t.Errorf("certificate was %s, want rejected", verdict(err))
 	}
 }
 
-// The signers checked the round and the attempt against the interval of their day. This node's is one minute.
+// The signers checked the round and attempt against the interval in effect at the time. This node's is one minute.
 func TestCertificateOfAnotherIntervalNeedsOnlyAQuorum(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
@@ -195,7 +194,7 @@ func TestCertificateOfAnotherIntervalNeedsOnlyAQuorum(t *testing.T) {
 	} {
 		var list []*wire.Observation
 		for _, key := range g.keys {
-			list = append(list, g.Observation(key, c.attempt, start(), usual))
+			list = append(list, g.Observation(key, c.attempt, start(), basePrices))
 		}
 		report := g.Report([]string{"ETH-USD"}, list, g.keys[:c.signers]...)
 		got, err := g.engine(0).ReceiveCertificate(start().Add(48*time.Hour), report)

@@ -23,12 +23,12 @@ const (
 	round = consensus.Round(1_800_000_000)
 )
 
-// start is when the first attempt of round starts.
+// start returns the start time of the round's first attempt.
 func start() time.Time { return round.Start() }
 
 func first() consensus.Attempt { return consensus.Attempt{Round: round} }
 
-// group is the members of a network, in the order of their places in the first attempt.
+// group holds the members of a network, ordered by their place in the first attempt.
 type group struct {
 	forge.Forger
 	t      *testing.T
@@ -36,7 +36,7 @@ type group struct {
 	policy consensus.Policy
 }
 
-// newGroup returns n members with rounds of a minute, two pairs and a deviation of 1 %.
+// newGroup returns n members with one-minute rounds, two pairs and a maximum deviation of 1%.
 func newGroup(t *testing.T, n, quorum int) group {
 	t.Helper()
 	keys := forge.Keys(t, n)
@@ -49,7 +49,8 @@ func newGroup(t *testing.T, n, quorum int) group {
 	return g
 }
 
-// place is "keccak256(round, attempt, address), 8 + 8 + 20 bytes, big-endian".
+// place returns a member's sort key in an attempt: keccak256(round, attempt, address), encoded as 8 + 8 + 20 bytes,
+// big-endian.
 func place(a consensus.Attempt, key signing.Key) string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(a.Round))
 	b = binary.BigEndian.AppendUint64(b, a.Number)
@@ -57,51 +58,51 @@ func place(a consensus.Attempt, key signing.Key) string {
 	return string(crypto.Keccak256(append(b, address[:]...)))
 }
 
-// dismiss takes a member out of the roster. Its key stays.
-func (g *group) dismiss(i int) {
+// removeMember removes member i from the roster, but keeps its key in g.keys.
+func (g *group) removeMember(i int) {
 	g.policy.Roster = slices.DeleteFunc(g.policy.Roster, func(a signing.Address) bool { return a == g.keys[i].Address() })
 }
 
 func (g *group) engine(i int) *consensus.Engine { return consensus.NewEngine(g.policy, g.keys[i]) }
 
-// observation returns what member i saw in the first attempt.
+// observation returns an observation by member i in the first attempt.
 func (g *group) observation(i int, prices string) *wire.Observation {
 	g.t.Helper()
 	return g.Observation(g.keys[i], first(), start(), prices)
 }
 
-const usual = "BTC-USD 90000\nETH-USD 3000\n"
+const basePrices = "BTC-USD 90000\nETH-USD 3000\n"
 
-// observations returns what some members saw, all the same.
+// observations returns an observation of basePrices by each of the given members.
 func (g *group) observations(members ...int) []*wire.Observation {
 	g.t.Helper()
 	list := make([]*wire.Observation, len(members))
 	for i, m := range members {
-		list[i] = g.observation(m, usual)
+		list[i] = g.observation(m, basePrices)
 	}
 	return list
 }
 
-// observe lets an engine see the usual prices itself and receive the observations of others.
+// observe makes an engine observe basePrices and receive the same observation from the other members.
 func (g *group) observe(e *consensus.Engine, at time.Time, others ...int) {
 	g.t.Helper()
-	data, err := e.Observe(at, at, first(), quotes(g.t, usual))
+	data, err := e.Observe(at, at, first(), quotes(g.t, basePrices))
 	if data == nil || err != nil {
-		g.t.Fatalf("observe: %d bytes, %v", len(data), err)
+		g.t.Fatalf("Observe = %d bytes, %v; want an observation", len(data), err)
 	}
-	g.hear(e, at, others...)
+	g.receiveObservations(e, at, others...)
 }
 
-// hear lets an engine receive the observations of members.
-func (g *group) hear(e *consensus.Engine, at time.Time, members ...int) {
+// receiveObservations delivers the given members' observations of basePrices to an engine.
+func (g *group) receiveObservations(e *consensus.Engine, at time.Time, members ...int) {
 	g.t.Helper()
 	for _, i := range members {
-		g.take(e.ReceiveObservation(at, g.Encode(g.Observation(g.keys[i], first(), at, usual))))
+		g.must(e.ReceiveObservation(at, g.Encode(g.Observation(g.keys[i], first(), at, basePrices))))
 	}
 }
 
-// take ends the test if a message was not taken.
-func (g *group) take(err error) {
+// must fails the test if err is not nil.
+func (g *group) must(err error) {
 	g.t.Helper()
 	if err != nil {
 		g.t.Fatal(err)
@@ -131,7 +132,7 @@ func step(t *testing.T, e *consensus.Engine, at time.Time) consensus.Step {
 	return s
 }
 
-// verdict names what an engine says of a message.
+// verdict describes how an engine classified a message.
 func verdict(err error) string {
 	switch {
 	case err == nil:

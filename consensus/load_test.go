@@ -11,7 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// partOf returns what a node with some pairs observes in a later round, if it has time for so many groups.
+// partOf returns the pairs that a busy node observes, later rounds from now, if it is configured with the given
+// number of pairs and has time for the given number of groups.
 func partOf(g group, pairs, groups, later int) []price.Pair {
 	g.policy.Pairs = nil
 	for i := range pairs {
@@ -22,7 +23,7 @@ func partOf(g group, pairs, groups, later int) []price.Pair {
 	return e.ToObserve(consensus.Attempt{Round: round + consensus.Round(60*later)})
 }
 
-func TestPartsTakeTurns(t *testing.T) {
+func TestBusyNodeRotatesThroughAllPairs(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
 	for groups, turn := range map[int]int{1: 16, 2: 8, 3: 8, 4: 4, 7: 4, 8: 2, 15: 2, 16: 1} {
@@ -44,7 +45,7 @@ func TestPartsTakeTurns(t *testing.T) {
 	}
 }
 
-// Nodes agree on a part, although their speeds and their lists of pairs differ.
+// Nodes must agree on which pairs to observe even if their speeds and lists of pairs differ.
 func TestSmallerPartLiesWithinLarger(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
@@ -52,12 +53,12 @@ func TestSmallerPartLiesWithinLarger(t *testing.T) {
 		larger := partOf(g, 120, groups+1, 5)
 		for _, pair := range partOf(g, 100, groups, 5) {
 			if !slices.Contains(larger, pair) {
-				t.Errorf("%s is in %d groups, but not in %d", pair, groups, groups+1)
+				t.Errorf("%s is observed with %d groups but not with %d, want it in both", pair, groups, groups+1)
 			}
 		}
 	}
 	if part := partOf(g, 64, 1, 0); len(part) != 64 {
-		t.Errorf("%d of 64 pairs, want all", len(part))
+		t.Errorf("observed %d of 64 pairs, want all", len(part))
 	}
 }
 
@@ -65,7 +66,7 @@ func TestBusyNodeDropsLateWork(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
 	end := start().Add(consensus.AttemptLength)
-	observation := g.Encode(g.Observation(g.keys[1], first(), end.Add(-time.Second), usual))
+	observation := g.Encode(g.Observation(g.keys[1], first(), end.Add(-time.Second), basePrices))
 	report := g.Encode(g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0]))
 	for _, c := range []struct {
 		busy                bool
@@ -83,12 +84,13 @@ func TestBusyNodeDropsLateWork(t *testing.T) {
 		at := end.Add(c.afterEnd)
 		got := []string{verdict(e.ReceiveObservation(at, observation)), verdict(e.ReceiveReport(at, report))}
 		if got[0] != c.observation || got[1] != c.report {
-			t.Errorf("%+v: %s", c, got)
+			t.Errorf("busy=%t, %v after the end: observation and report were %s, want [%s %s]",
+				c.busy, c.afterEnd, got, c.observation, c.report)
 		}
 	}
 }
 
-func TestBusyNodeFinishes(t *testing.T) {
+func TestBusyNodeCosignsDuringGracePeriod(t *testing.T) {
 	t.Parallel()
 	end := start().Add(consensus.AttemptLength)
 	for _, c := range []struct {
@@ -101,11 +103,12 @@ func TestBusyNodeFinishes(t *testing.T) {
 		e.SetLoad(consensus.Load{Busy: c.busy})
 		g.observe(e, start(), 0, 2)
 		report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
-		g.take(e.ReceiveReport(end.Add(-1), g.Encode(report)))
+		g.must(e.ReceiveReport(end.Add(-1), g.Encode(report)))
 		s := step(t, e, end.Add(c.afterEnd))
 		proposesLate := c.afterEnd >= 0 && len(s.Reports) > 0
 		if (len(s.Attestations) == 1) != c.signs || proposesLate {
-			t.Errorf("%+v: %d attestations and %d reports", c, len(s.Attestations), len(s.Reports))
+			t.Errorf("busy=%t, %v after the end: got %d attestations and %d reports, want signing=%t and no late report",
+				c.busy, c.afterEnd, len(s.Attestations), len(s.Reports), c.signs)
 		}
 	}
 }
@@ -119,12 +122,12 @@ func TestGraceIsAtMostARound(t *testing.T) {
 		e := g.engine(3)
 		e.SetLoad(consensus.Load{Busy: true})
 		if got := verdict(e.ReceiveReport(start().Add(after), report)); got != want {
-			t.Errorf("after %v: %s, want %s", after, got, want)
+			t.Errorf("after %v: report was %s, want %s", after, got, want)
 		}
 	}
 }
 
-// Without GP_CLOCKSKEW there is no grace, and a late report would be checked in vain.
+// With a GP_CLOCKSKEW of zero there is no grace period, so verifying a late report would be wasted work.
 func TestNoProposalWithoutTimeToCosign(t *testing.T) {
 	t.Parallel()
 	for left, reports := range map[time.Duration]int{stage: 1, stage - 1: 0} {
@@ -139,8 +142,8 @@ func TestNoProposalWithoutTimeToCosign(t *testing.T) {
 	}
 }
 
-// The pairs outside its part stay open, but a node does not wake up for them.
-func TestNoTurnAfterOwnPart(t *testing.T) {
+// Skipped pairs stay open, but the node doesn't schedule a turn for them.
+func TestBusyNodeTakesNoTurnForSkippedPairs(t *testing.T) {
 	t.Parallel()
 	for skipped, wakes := range map[int]bool{0: true, 8: false} {
 		g := newGroup(t, 4, 3)
@@ -151,50 +154,51 @@ func TestNoTurnAfterOwnPart(t *testing.T) {
 		e.SetLoad(consensus.Load{Busy: true, Skipped: skipped})
 		g.observe(e, start(), 0, 2, 3)
 		if next := step(t, e, start()).Next; next.Sub(start()) != 8*stage {
-			t.Errorf("%d groups skipped: with open pairs the next step is after %v", skipped, next.Sub(start()))
+			t.Errorf("%d groups skipped, pairs open: next step after %v, want %v", skipped, next.Sub(start()), 8*stage)
 		}
 
 		report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 2, 3), g.keys[0], g.keys[2], g.keys[3])
 		certificate, err := e.ReceiveCertificate(start(), report)
-		g.take(err)
+		g.must(err)
 		e.Certified(certificate)
 		if next := step(t, e, start()).Next; next.Before(start().Add(consensus.AttemptLength)) != wakes {
-			t.Errorf("%d groups skipped: the next step is after %v", skipped, next.Sub(start()))
+			t.Errorf("%d groups skipped: next step after %v, want within the attempt: %t",
+				skipped, next.Sub(start()), wakes)
 		}
 	}
 }
 
-func TestBusyNodeProposes(t *testing.T) {
+func TestBusyNodeProposesOnSlowerSchedule(t *testing.T) {
 	t.Parallel()
 	both := []string{"BTC-USD", "ETH-USD"}
 	const lastMoment = consensus.AttemptLength - 1
 	for name, c := range map[string]struct {
 		member   int
 		others   []int
-		proposer int      // of the report that it holds
-		held     []string // the pairs of that report; none: it holds none
+		proposer int      // proposer of the report that the node already holds
+		held     []string // pairs of that report; nil if the node holds none
 		after    time.Duration
 		want     []string
 	}{
-		"the first with all":             {member: 0, others: []int{1, 2, 3}, want: both},
-		"the first, too soon":            {member: 0, others: []int{1, 2}, after: 4*stage - 1},
-		"the first with a quorum":        {member: 0, others: []int{1, 2}, after: 4 * stage, want: both},
-		"the second, too soon":           {member: 1, others: []int{0, 2, 3}, after: 8*stage - 1},
-		"the second":                     {member: 1, others: []int{0, 2, 3}, after: 8 * stage, want: both},
-		"at the last moment":             {member: 0, others: []int{1, 2, 3}, after: lastMoment, want: both},
-		"after it":                       {member: 0, others: []int{1, 2, 3}, after: lastMoment + 1},
-		"after a report out of its turn": {0, []int{1, 2, 3}, 2, both, 0, both},
+		"first, all observations":     {member: 0, others: []int{1, 2, 3}, want: both},
+		"first, too soon":             {member: 0, others: []int{1, 2}, after: 4*stage - 1},
+		"first, only a quorum":        {member: 0, others: []int{1, 2}, after: 4 * stage, want: both},
+		"second, too soon":            {member: 1, others: []int{0, 2, 3}, after: 8*stage - 1},
+		"second, on its turn":         {member: 1, others: []int{0, 2, 3}, after: 8 * stage, want: both},
+		"at the last moment":          {member: 0, others: []int{1, 2, 3}, after: lastMoment, want: both},
+		"after the attempt":           {member: 0, others: []int{1, 2, 3}, after: lastMoment + 1},
+		"after an out-of-turn report": {0, []int{1, 2, 3}, 2, both, 0, both},
 	} {
 		g := newGroup(t, 4, 3)
 		e := g.engine(c.member)
 		e.SetLoad(consensus.Load{Busy: true})
 		g.observe(e, start(), c.others...)
 		if c.held != nil {
-			g.take(e.ReceiveReport(start(), g.Encode(g.Report(c.held, g.observations(0, 1, 2), g.keys[c.proposer]))))
+			g.must(e.ReceiveReport(start(), g.Encode(g.Report(c.held, g.observations(0, 1, 2), g.keys[c.proposer]))))
 		}
 		proposed := new(wire.Report)
 		for _, data := range step(t, e, start().Add(c.after)).Reports {
-			g.take(consensus.Decode(data, proposed, consensus.MaxReport))
+			g.must(consensus.Decode(data, proposed, consensus.MaxReport))
 		}
 		if !slices.Equal(proposed.GetPairs(), c.want) {
 			t.Errorf("%s: proposes %s, want %s", name, proposed.GetPairs(), c.want)
@@ -222,9 +226,9 @@ func TestBusyNodeKeepsItsTurn(t *testing.T) {
 		e.SetLoad(consensus.Load{Busy: true})
 		g.observe(e, start().Add(c.observed), 0, 2, 3)
 		report, arrival := g.Report(both[:1], g.observations(0, 1, 2), g.keys[0]), start().Add(c.report)
-		g.take(e.ReceiveReport(arrival, g.Encode(report)))
+		g.must(e.ReceiveReport(arrival, g.Encode(report)))
 		if c.complete {
-			g.take(e.ReceiveAttestation(arrival, g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
+			g.must(e.ReceiveAttestation(arrival, g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
 		}
 		if next := step(t, e, arrival).Next.Sub(start()); next != c.proposes {
 			t.Errorf("%s: the next step is after %v, want %v", name, next, c.proposes)
@@ -236,19 +240,19 @@ func TestBusyNodeKeepsItsTurn(t *testing.T) {
 	}
 }
 
-func TestPace(t *testing.T) {
+func TestPaceReportsHowAnAttemptWent(t *testing.T) {
 	t.Parallel()
 	const whole, observed, ms = consensus.AttemptLength, time.Second, time.Millisecond
-	// complete lets the first node propose, and brings it the lacking attestations so long after the
-	// observations.
+	// complete makes the first node propose, and delivers the missing attestations. Both happen the given time after
+	// the observations.
 	complete := func(g *group, e *consensus.Engine, after time.Duration) {
 		at := start().Add(observed + after)
 		report := step(t, e, at).Reports[0]
 		for i := 1; i <= 2; i++ {
 			cosigner := g.engine(i)
 			g.observe(cosigner, start().Add(observed))
-			g.take(cosigner.ReceiveReport(at, report))
-			g.take(e.ReceiveAttestation(at, step(t, cosigner, at).Attestations[0]))
+			g.must(cosigner.ReceiveReport(at, report))
+			g.must(e.ReceiveAttestation(at, step(t, cosigner, at).Attestations[0]))
 		}
 	}
 	for name, c := range map[string]struct {
@@ -259,7 +263,7 @@ func TestPace(t *testing.T) {
 	}{
 		"swift":           {[]int{1, 2, 3}, 50 * ms, false, consensus.Pace{Took: observed + 50*ms, Swift: true}},
 		"slower":          {[]int{1, 2, 3}, 51 * ms, false, consensus.Pace{Took: observed + 51*ms}},
-		"one is lacking":  {[]int{1, 2}, stage, false, consensus.Pace{Took: observed + stage}},
+		"missing member":  {[]int{1, 2}, stage, false, consensus.Pace{Took: observed + stage}},
 		"no certificate":  {[]int{1, 2, 3}, 0, false, consensus.Pace{Missed: true, Took: whole}},
 		"no quorum":       {[]int{1}, 0, true, consensus.Pace{Missed: true, Took: whole}},
 		"nothing to sign": {[]int{1, 2, 3}, 0, true, consensus.Pace{Took: observed}},
@@ -268,7 +272,7 @@ func TestPace(t *testing.T) {
 		g.policy.ClockSkew = 0 // the engine forgets the attempt at its end
 		e := g.engine(0)
 		if c.quiet {
-			g.certify(e, time.Minute, usual)
+			g.certify(e, time.Minute, basePrices)
 		}
 		g.observe(e, start().Add(observed), c.others...)
 		if c.certified > 0 {
@@ -276,10 +280,10 @@ func TestPace(t *testing.T) {
 		}
 		step(t, e, start().Add(whole+ms))
 		if got := e.Pace(first()); got != c.want {
-			t.Errorf("%s: %+v, want %+v", name, got, c.want)
+			t.Errorf("%s: Pace = %+v, want %+v", name, got, c.want)
 		}
 		if got := e.Pace(consensus.Attempt{Round: round, Number: 1}); got != (consensus.Pace{Took: whole}) {
-			t.Errorf("%s: an attempt without an own observation has %+v", name, got)
+			t.Errorf("%s: Pace of an unobserved attempt = %+v, want only Took = %v", name, got, whole)
 		}
 	}
 }
@@ -292,11 +296,11 @@ func TestObservationAfterCertificateIsNotSwift(t *testing.T) {
 	e := g.engine(3)
 	g.observe(e, start(), 0, 1)
 	report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 3), g.keys[0])
-	g.take(e.ReceiveReport(start(), g.Encode(report)))
+	g.must(e.ReceiveReport(start(), g.Encode(report)))
 	for _, key := range g.keys[1:3] {
-		g.take(e.ReceiveAttestation(start(), g.Encode(g.Attestation(key, g.Root(report)))))
+		g.must(e.ReceiveAttestation(start(), g.Encode(g.Attestation(key, g.Root(report)))))
 	}
-	g.hear(e, start().Add(time.Millisecond), 2)
+	g.receiveObservations(e, start().Add(time.Millisecond), 2)
 	if got := e.Pace(first()); got != (consensus.Pace{}) {
 		t.Errorf("got %+v, want an attempt that finished at once but isn't swift", got)
 	}

@@ -11,24 +11,26 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// replaceable is a roster that a test replaces, as a new file does.
+// replaceable is a roster that a test can swap out, as reloading the file does.
 type replaceable struct{ *roster.Roster }
 
-// datedRoster returns the group's members with some words behind some of them, and further lines.
+// datedRoster parses a roster of the group's members. dates holds the attributes to append to a member's line, and
+// lines holds any extra lines.
 func (g *group) datedRoster(dates map[int]string, lines ...string) *roster.Roster {
 	g.t.Helper()
 	for i, key := range g.keys {
 		lines = append(lines, key.Address().String()+" "+dates[i])
 	}
 	r, err := roster.Parse(strings.NewReader(strings.Join(lines, "\n")), g.policy.Quorum)
-	g.take(err)
+	g.must(err)
 	return r
 }
 
 func date(afterStart time.Duration) string { return start().Add(afterStart).Format(time.RFC3339) }
 
-// A date within a round counts from the next round on. A member is admitted until its last messages are in.
-func TestMembersByRound(t *testing.T) {
+// A date in the middle of a round takes effect with the next round. A departing member stays admitted until its last
+// messages have had time to arrive.
+func TestMembershipChangesAtNextRound(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 5, 3)
 	g.policy.Dated = g.datedRoster(map[int]string{
@@ -36,33 +38,34 @@ func TestMembersByRound(t *testing.T) {
 		4: "from=" + date(time.Second),
 	})
 	former := g.keys[0].Address()
-	coming := g.keys[4].Address()
+	future := g.keys[4].Address()
 	type standing struct {
-		formerCounts, formerAdmitted, comingCounts bool
+		formerCounts, formerAdmitted, futureCounts bool
 		left, joins                                consensus.Round
 	}
 	for after, want := range map[time.Duration]standing{
 		time.Minute - 1:        {formerCounts: true, formerAdmitted: true, joins: round + 60},
-		time.Minute:            {formerAdmitted: true, comingCounts: true, left: round + 60},
-		time.Minute + skew - 1: {formerAdmitted: true, comingCounts: true, left: round + 60},
-		time.Minute + skew:     {comingCounts: true, left: round + 60},
+		time.Minute:            {formerAdmitted: true, futureCounts: true, left: round + 60},
+		time.Minute + skew - 1: {formerAdmitted: true, futureCounts: true, left: round + 60},
+		time.Minute + skew:     {futureCounts: true, left: round + 60},
 	} {
 		now := start().Add(after)
 		got := standing{
 			formerCounts:   g.policy.At(now).Has(former),
 			formerAdmitted: g.policy.Admits(former, now),
-			comingCounts:   g.policy.At(now).Has(coming),
+			futureCounts:   g.policy.At(now).Has(future),
 			left:           g.policy.LeaveRound(former, now),
-			joins:          g.policy.JoinRound(coming, now),
+			joins:          g.policy.JoinRound(future, now),
 		}
-		if got != want || !g.policy.Admits(coming, now) {
-			t.Errorf("after %v: %+v, want %+v", after, got, want)
+		if got != want || !g.policy.Admits(future, now) {
+			t.Errorf("after %v: got %+v, new member admitted: %t; want %+v, true",
+				after, got, g.policy.Admits(future, now), want)
 		}
 	}
 }
 
-// A round without members is no open network.
-func TestRoundWithoutMembers(t *testing.T) {
+// A round without members must not be mistaken for an open network.
+func TestRoundWithoutMembersIgnoresReports(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 1, 1)
 	g.policy.Roster = nil
@@ -71,12 +74,12 @@ func TestRoundWithoutMembers(t *testing.T) {
 	_, fetched := g.engine(0).ReceiveCertificate(start(), report)
 	gossiped := g.engine(0).ReceiveReport(start(), g.Encode(report))
 	if verdict(fetched) != "ignored" || verdict(gossiped) != "ignored" {
-		t.Errorf("fetched: %v, gossiped: %v", fetched, gossiped)
+		t.Errorf("fetched: %v, gossiped: %v; want both ignored", fetched, gossiped)
 	}
 }
 
-// Former and coming members are admitted, but their attestations neither count nor take a member's place.
-func TestAttestationsOfOtherRounds(t *testing.T) {
+// Former and future members may connect, but their attestations neither count nor displace a member's.
+func TestFormerAndFutureMembersCannotAttest(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 6, 3)
 	g.policy.Dated = g.datedRoster(map[int]string{4: "until=" + date(0), 5: "from=" + date(time.Minute)})
@@ -87,20 +90,20 @@ func TestAttestationsOfOtherRounds(t *testing.T) {
 			return e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[i], g.Root(report))))
 		}
 		_ = attest(early)
-		g.take(e.ReceiveReport(start(), g.Encode(report)))
+		g.must(e.ReceiveReport(start(), g.Encode(report)))
 		if verdict(attest(4)) != "ignored" || verdict(attest(5)) != "ignored" {
-			t.Error("the attestation of a non-member is passed on")
+			t.Error("the attestation of a former or future member wasn't ignored")
 		}
-		g.take(attest(1))
-		g.take(attest(2))
+		g.must(attest(1))
+		g.must(attest(2))
 		if got := len(step(t, e, start()).Certificates); got != 1 {
-			t.Errorf("%d certificates", got)
+			t.Errorf("got %d certificates, want 1", got)
 		}
 	}
 }
 
-// Signatures that were collected by the old roster make no certificate that fails by the new one.
-func TestNewRosterInAttempt(t *testing.T) {
+// Signatures collected under the old roster must not complete a certificate that is invalid under the new one.
+func TestRosterChangeAppliesToRunningAttempt(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 5, 3)
 	for name, next := range map[string]*roster.Roster{
@@ -111,27 +114,27 @@ func TestNewRosterInAttempt(t *testing.T) {
 		g.policy.Dated = file
 		e := g.engine(4)
 		report := g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0])
-		g.take(e.ReceiveReport(start(), g.Encode(report)))
-		g.take(e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[1], g.Root(report)))))
+		g.must(e.ReceiveReport(start(), g.Encode(report)))
+		g.must(e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[1], g.Root(report)))))
 		file.Roster = next
-		g.take(e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
+		g.must(e.ReceiveAttestation(start(), g.Encode(g.Attestation(g.keys[2], g.Root(report)))))
 		if got := len(step(t, e, start()).Certificates); got != 0 {
-			t.Errorf("%s: %d certificates", name, got)
+			t.Errorf("%s: got %d certificates, want 0", name, got)
 		}
 	}
 }
 
-// Rate limits must have room for the largest period, which need not be the last one.
-func TestMostObservers(t *testing.T) {
+// Rate limits must allow for the roster period with the most members, which need not be the last one.
+func TestMostObserversCoversLargestPeriod(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 5, 3)
 	g.policy.Dated = g.datedRoster(map[int]string{0: "from=" + date(0), 1: "until=" + date(time.Hour)})
 	if got := g.policy.MostObservers(); got != 5 {
-		t.Errorf("%d observers", got)
+		t.Errorf("MostObservers = %d, want 5", got)
 	}
 }
 
-// The price of a forgotten certificate keeps no pair quiet.
+// After Forget, a certificate's price no longer suppresses an update of an unchanged price.
 func TestForgetMakesPriceDue(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 1, 1)
@@ -146,12 +149,11 @@ func TestForgetMakesPriceDue(t *testing.T) {
 	e.Forget(c)
 	g.observe(e, start())
 	if got := len(step(t, e, start()).Certificates); got != 1 {
-		t.Errorf("%d certificates", got)
+		t.Errorf("got %d certificates, want 1", got)
 	}
 }
 
-// A plain list and a file with the same members answer every question alike.
-func TestPlainListIsRoster(t *testing.T) {
+func TestPlainListBehavesLikeRosterFile(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 5, 3)
 	plain, dated := g.policy, g.policy
@@ -166,15 +168,16 @@ func TestPlainListIsRoster(t *testing.T) {
 	}
 	for _, a := range []signing.Address{g.keys[0].Address(), {1}} {
 		if got, want := answers(&dated, a), answers(&plain, a); !reflect.DeepEqual(got, want) {
-			t.Errorf("for %s the file answers %v, the list %v", a, got, want)
+			t.Errorf("%s: the file gives %v and the list %v, want the same", a, got, want)
 		}
 	}
 	if plain.Members().Dated() || !dated.Members().Dated() {
-		t.Error("only the file has dates")
+		t.Errorf("Dated = %t for the list and %t for the file, want false and true",
+			plain.Members().Dated(), dated.Members().Dated())
 	}
 }
 
-func TestMemberOfDatedRoster(t *testing.T) {
+func TestMemberRespectsFromAndUntilDates(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 5, 3)
 	g.policy.Roster = nil
@@ -183,18 +186,19 @@ func TestMemberOfDatedRoster(t *testing.T) {
 	g.policy.Dated = g.datedRoster(dates)
 	for i, want := range []bool{false, true, true, false, true} {
 		if got := g.policy.Member(g.keys[i].Address()); got != want {
-			t.Errorf("%q: Member = %v", dates[i], got)
+			t.Errorf("%q: Member = %t, want %t", dates[i], got, want)
 		}
 	}
 }
 
-// Programs that only verify rows fill in no Interval.
-func TestPlainListWithoutInterval(t *testing.T) {
+// Programs that only verify rows don't set Interval.
+func TestPlainListWorksWithoutInterval(t *testing.T) {
 	t.Parallel()
 	a := signing.Address{1}
 	p := consensus.Policy{Roster: []signing.Address{a}, Quorum: 1}
 	now := start()
 	if !p.At(now).Has(a) || !p.Admits(a, now) || p.JoinRound(a, now) != 0 || p.LeaveRound(a, now) != 0 {
-		t.Error("the only member doesn't count at all times")
+		t.Errorf("Has = %t, Admits = %t, JoinRound = %d, LeaveRound = %d; want true, true, 0, 0",
+			p.At(now).Has(a), p.Admits(a, now), p.JoinRound(a, now), p.LeaveRound(a, now))
 	}
 }

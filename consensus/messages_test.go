@@ -20,8 +20,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// TestWant: the one who answers knows exactly what the asker lacks.
-func TestWant(t *testing.T) {
+// After a round trip, the responder knows exactly which prices the requester is missing.
+func TestWantEncodesExactlyTheMissingPrices(t *testing.T) {
 	t.Parallel()
 	all := []price.Pair{"A-B", "BTC-USD", "ETH-USD", "SOL-USD"}
 	rapid.Check(t, func(t *rapid.T) {
@@ -48,7 +48,8 @@ func TestWant(t *testing.T) {
 			t.Fatal(err)
 		}
 		if w.From != from || w.Until != until || w.Interval != policy.Interval {
-			t.Fatalf("asks for %d to %d by %v", w.From, w.Until, w.Interval)
+			t.Fatalf("got rounds %d to %d every %v, want %d to %d every %v",
+				w.From, w.Until, w.Interval, from, until, policy.Interval)
 		}
 		for r := from - interval; r <= until+interval; r += interval {
 			for _, pair := range all {
@@ -64,9 +65,9 @@ func TestWant(t *testing.T) {
 	})
 }
 
-// TestWantOfCertificates: a round may have several certificates, with other pairs than the node has, and the
-// journal may have rounds of an earlier interval.
-func TestWantOfCertificates(t *testing.T) {
+// A round may have several certificates, which may cover pairs that the node doesn't have. The journal may also hold
+// rounds from an earlier interval.
+func TestWantByCertificatesRequestsOnlyUncertifiedPairs(t *testing.T) {
 	t.Parallel()
 	policy := consensus.Policy{Pairs: []price.Pair{"B-B", "C-C", "D-D"}, Interval: time.Minute}
 	certified := func(yield func(consensus.Round, []price.Pair) bool) {
@@ -83,15 +84,15 @@ func TestWantOfCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	if w.LacksAny(round, []price.Pair{"A-A", "B-B", "D-D", "E-E"}) {
-		t.Error("it lacks pairs that it has, or did not ask for")
+		t.Error("LacksAny = true for pairs that are certified or not configured, want false")
 	}
 	if !w.LacksAny(round, policy.Pairs) || !w.LacksAny(round+60, []price.Pair{"A-A", "D-D"}) {
-		t.Error("it has a pair without a certificate")
+		t.Error("LacksAny = false for a pair without a certificate, want true")
 	}
 }
 
-// TestWantFrom: "It goes back 24 h, or as far as a Want of 64 KiB allows".
-func TestWantFrom(t *testing.T) {
+// A Want goes back 24 hours, or as far as fits in 64 KiB.
+func TestWantFromIsLimitedByAgeAndSize(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		pairs    int
@@ -105,17 +106,18 @@ func TestWantFrom(t *testing.T) {
 		until := policy.RoundAt(start())
 		from := policy.WantFrom(until)
 		if rounds := int((until-from)/consensus.Round(c.interval/time.Second)) + 1; rounds < c.rounds || rounds > 2*c.rounds {
-			t.Errorf("%d pairs by %v: %d rounds", c.pairs, c.interval, rounds)
+			t.Errorf("%d pairs every %v: got %d rounds, want %d to %d", c.pairs, c.interval, rounds, c.rounds, 2*c.rounds)
 		}
 		data, err := policy.NewWant(from, until, func(consensus.Round, price.Pair) bool { return true })
 		if err != nil || len(data) > consensus.MaxWant {
-			t.Errorf("%d pairs by %v: %d bytes, %v", c.pairs, c.interval, len(data), err)
+			t.Errorf("%d pairs every %v: NewWant = %d bytes, %v; want at most %d",
+				c.pairs, c.interval, len(data), err, consensus.MaxWant)
 		}
 	}
 }
 
-// TestEmptyElements: a list of empty messages or texts would take a hundred times its length in memory. It is not read.
-func TestEmptyElements(t *testing.T) {
+// A list of empty messages or strings would take a hundred times its encoded size in memory.
+func TestDecodeRejectsEmptyListElements(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 1, 1)
 	report := g.Report([]string{"ETH-USD"}, g.observations(0), g.keys[0])
@@ -135,12 +137,12 @@ func TestEmptyElements(t *testing.T) {
 	} {
 		into := c.m.ProtoReflect().New().Interface()
 		if got := verdict(consensus.Decode(g.Encode(c.m), into, consensus.MaxFound)); got != c.want {
-			t.Errorf("%v: %s, want %s", c.m, got, c.want)
+			t.Errorf("%v was %s, want %s", c.m, got, c.want)
 		}
 	}
 }
 
-func TestHeartbeat(t *testing.T) {
+func TestHeartbeatVerifiesOnlyUnchangedOnItsNetwork(t *testing.T) {
 	t.Parallel()
 	f, key := forge.New(t, "sim"), forge.Keys(t, 1)[0]
 	status := &wire.Status{Start: 5, Version: "2.0.0", Settings: map[string]string{"GP_PAIRS": "ETH-USD", "GP_X": "1"}}
@@ -148,28 +150,30 @@ func TestHeartbeat(t *testing.T) {
 	h, err := consensus.ReadHeartbeat(signing.NewDomain("sim"), data)
 	if err != nil || h.Verify() != nil || h.Signer != key.Address() || !h.Clock.Equal(start()) ||
 		!proto.Equal(h.Status, status) {
-		t.Errorf("read %+v, %v", h, err)
+		t.Errorf("ReadHeartbeat = %+v, %v; want a valid heartbeat by %s at %v with status %v",
+			h, err, key.Address(), start(), status)
 	}
 	other, err := consensus.ReadHeartbeat(signing.NewDomain("main"), data)
 	if err != nil || !errors.Is(other.Verify(), consensus.ErrRejected) {
-		t.Errorf("a heartbeat of another network: %v, %v", err, other.Verify())
+		t.Errorf("heartbeat of another network: ReadHeartbeat = %v, Verify = %v; want nil, ErrRejected",
+			err, other.Verify())
 	}
 	for i := range data {
 		changed := append([]byte{}, data...)
 		changed[i] ^= 1 << (i % 8)
 		if h, err := consensus.ReadHeartbeat(signing.NewDomain("sim"), changed); err == nil && h.Verify() == nil {
-			t.Errorf("byte %d was changed, and the heartbeat verified", i)
+			t.Errorf("heartbeat verified although byte %d was changed", i)
 		}
 	}
 }
 
-// FuzzObservation, FuzzReport and FuzzAttestation look for messages that stop an engine, or make it hold what nobody
-// signed.
+// FuzzObservation, FuzzReport and FuzzAttestation look for messages that crash an engine or make it hold unsigned
+// data.
 func FuzzObservation(f *testing.F) { fuzzEngine(f, (*consensus.Engine).ReceiveObservation) }
 func FuzzReport(f *testing.F)      { fuzzEngine(f, (*consensus.Engine).ReceiveReport) }
 func FuzzAttestation(f *testing.F) { fuzzEngine(f, (*consensus.Engine).ReceiveAttestation) }
 
-func fuzzEngine(f *testing.F, take func(*consensus.Engine, time.Time, []byte) error) {
+func fuzzEngine(f *testing.F, receive func(*consensus.Engine, time.Time, []byte) error) {
 	v := readVectors(f)
 	g, r := forge.New(f, v.Network), v.report(f)
 	signed := map[string]bool{}
@@ -186,8 +190,8 @@ func fuzzEngine(f *testing.F, take func(*consensus.Engine, time.Time, []byte) er
 	f.Fuzz(func(t *testing.T, data []byte) {
 		e := consensus.NewEngine(v.policy(), forge.Keys(t, 1)[0])
 		at := time.UnixMilli(v.ObservedAt)
-		if got := verdict(take(e, at, data)); got != "taken" && got != "ignored" && got != "rejected" {
-			t.Error(got)
+		if got := verdict(receive(e, at, data)); got != "taken" && got != "ignored" && got != "rejected" {
+			t.Errorf("got error %q, want nil, ErrIgnored or ErrRejected", got)
 		}
 		for _, a := range e.Attempts() {
 			for _, o := range a.Observations {
@@ -196,12 +200,12 @@ func fuzzEngine(f *testing.F, take func(*consensus.Engine, time.Time, []byte) er
 					fmt.Fprintf(&prices, "%s %s\n", pair, o.Prices[i])
 				}
 				if !signed[fmt.Sprintln(o.Observer, o.ObservedAt.UnixMilli(), prices.String())] {
-					t.Errorf("an observation that nobody signed is held: %+v", o)
+					t.Errorf("the engine holds an observation that nobody signed: %+v", o)
 				}
 			}
 		}
 		if _, err := e.Step(at, true); err != nil {
-			t.Error(err)
+			t.Errorf("Step = %v, want no error", err)
 		}
 	})
 }
@@ -212,7 +216,7 @@ func FuzzHeartbeat(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		h, err := consensus.ReadHeartbeat(signing.NewDomain("sim"), data)
 		if err == nil && h.Verify() == nil && (h.Signer != key.Address() || h.Status.GetVersion() != "2.0.0") {
-			t.Errorf("%+v verifies", h)
+			t.Errorf("forged heartbeat verified: %+v", h)
 		}
 	})
 }
@@ -232,11 +236,12 @@ func FuzzWant(f *testing.F) {
 		from, until := w.From, w.Until
 		interval := consensus.Round(w.Interval / time.Second)
 		if interval == 0 || (until-from)/interval >= 8*consensus.MaxWant {
-			t.Fatalf("asks for %d to %d by %v", from, until, w.Interval)
+			t.Fatalf("accepted rounds %d to %d every %v, want a nonzero interval and a range that fits in MaxWant",
+				from, until, w.Interval)
 		}
 		for _, r := range []consensus.Round{from, until, from - interval, until + interval, (from + until) / 2} {
 			for _, pair := range []price.Pair{"", "BTC-USD", "ETH-USD", "ZZZ-USD"} {
-				w.Lacks(r, pair) // must not look beyond its bits
+				w.Lacks(r, pair) // must not read past its bitmap
 			}
 		}
 	})
@@ -257,12 +262,12 @@ func FuzzRow(f *testing.F) {
 			return
 		}
 		if verifier.Verify(&r) != nil || r.Lowest.IsZero() || r.Highest.IsZero() {
-			return // a row holds without what is not signed, but then it can't be written
+			return // unsigned fields aren't needed to verify a row, but they are needed to encode it
 		}
 		text, err := json.Marshal(r)
 		if err != nil || json.Unmarshal(text, &again) != nil || again.ID != r.ID ||
 			!reflect.DeepEqual(again.SignData, r.SignData) {
-			t.Errorf("%s, %v: read back as %+v", text, err, again)
+			t.Errorf("Marshal = %s, %v; read back as %+v, want the same ID and signatures", text, err, again)
 		}
 	})
 }

@@ -19,34 +19,34 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// network is a round among engines in virtual time, without any I/O. The liars have keys and no engine. They see each
-// message at once, and choose what each other node gets and when.
+// network simulates a network of engines in virtual time, without I/O. Byzantine nodes have keys but no engine. They
+// see every message immediately, and choose which nodes receive theirs and when.
 type network struct {
 	forge.Forger
 	t         testing.TB
 	random    *rand.Rand
 	policy    consensus.Policy
-	base      map[price.Pair]uint64 // price x 10^6 around which honest nodes see theirs
-	spread    int                   // ppm by which honest nodes may be off
-	slow      time.Duration         // the longest delay of a message
+	base      map[price.Pair]uint64 // true price x 10^6; honest nodes observe prices around it
+	spread    int                   // maximum error of an honest observation, in ppm
+	slow      time.Duration         // maximum message delay
 	lossy     bool
 	now       time.Time
-	events    []event // by time
+	events    []event // sorted by time
 	honest    []*node
-	liars     []signing.Key // the members among them are fewer than the quorum
+	byzantine []signing.Key // includes fewer members than the quorum
 	messages  []*message
-	reports   map[signing.Digest]*wire.Report                          // all that were ever made
+	reports   map[signing.Digest]*wire.Report                          // every report ever created
 	signed    map[signing.Digest]map[signing.Address]*wire.Attestation // signatures of honest nodes
-	certified []*consensus.Certificate                                 // by honest nodes
+	certified []*consensus.Certificate                                 // certificates completed by honest nodes
 }
 
 type node struct {
 	key     signing.Key
 	engine  *consensus.Engine
-	offset  time.Duration // of its clock
+	offset  time.Duration // clock offset
 	seen    map[*message]bool
-	spent   map[string]bool                                  // its budget in messages
-	saw     map[consensus.Attempt]map[price.Pair]price.Price // what it observed
+	spent   map[string]bool                                  // message budget used so far
+	saw     map[consensus.Attempt]map[price.Pair]price.Price // prices it observed
 	journal map[consensus.Round][]*consensus.Certificate
 }
 
@@ -67,7 +67,7 @@ func (n *network) after(d time.Duration, do func()) {
 	n.events = slices.Insert(n.events, i, e)
 }
 
-// run lets time go by until an instant.
+// run processes events until the given time.
 func (n *network) run(until time.Time) {
 	for len(n.events) > 0 && !n.events[0].at.After(until) {
 		e := n.events[0]
@@ -81,7 +81,7 @@ func (n *network) delay() time.Duration { return time.Duration(1 + n.random.Int6
 
 func (n *network) clock(to *node) time.Time { return n.now.Add(to.offset) }
 
-// send brings a message to some nodes.
+// send schedules delivery of a message to the given nodes.
 func (n *network) send(m *message, to []*node) {
 	for _, node := range to {
 		if !node.seen[m] && !(n.lossy && n.random.IntN(10) == 0) {
@@ -97,32 +97,32 @@ func (n *network) publish(topic string, data []byte, to []*node) *message {
 	return m
 }
 
-// receive does what gossipsub does: it judges each message once, and passes on what was accepted.
+// receive mimics gossipsub: it validates each message once, and forwards it if it is accepted.
 func (n *network) receive(to *node, m *message) {
 	if to.seen[m] {
 		return
 	}
 	to.seen[m] = true
-	take := map[string]func(time.Time, []byte) error{
+	receive := map[string]func(time.Time, []byte) error{
 		"observations": to.engine.ReceiveObservation, "reports": to.engine.ReceiveReport,
 		"attestations": to.engine.ReceiveAttestation,
 	}[m.topic]
-	switch err := take(n.clock(to), m.data); {
+	switch err := receive(n.clock(to), m.data); {
 	case err == nil:
 		n.accept(to, m)
 	case errors.Is(err, consensus.ErrRejected):
 		m.rejected = true
 	case !errors.Is(err, consensus.ErrIgnored):
-		n.t.Errorf("verdict on one of the %s: %v", m.topic, err)
+		n.t.Errorf("topic %s: got %v, want nil, ErrIgnored or ErrRejected", m.topic, err)
 	}
 	if m.accepted && m.rejected {
-		n.t.Errorf("an honest node rejected one of the %s that another one had passed on", m.topic)
+		n.t.Errorf("topic %s: one honest node rejected a message that another had forwarded", m.topic)
 	}
 	n.step(to)
 }
 
-// accept passes a message on. "In an attempt an honest peer sends at most one observation an observer, one report a
-// proposer, and one attestation for each proposer and signer: that is its budget in messages".
+// accept forwards a message and checks the node's message budget. In each attempt, an honest peer sends at most one
+// observation per observer, one report per proposer, and one attestation per proposer and signer.
 func (n *network) accept(by *node, m *message) {
 	m.accepted, by.seen[m] = true, true
 	var spent string
@@ -144,7 +144,7 @@ func (n *network) accept(by *node, m *message) {
 			r.GetProposer(), a.GetSigner())
 	}
 	if by.spent[spent] {
-		n.t.Errorf("%s sent twice: %s", by.key, spent)
+		n.t.Errorf("%s exceeded its budget with a second %s", by.key, spent)
 	}
 	by.spent[spent] = true
 	n.send(m, n.honest)
@@ -186,12 +186,12 @@ func (n *network) step(by *node) {
 	}
 }
 
-// observe lets an honest node ask others for certificates, fetch prices and publish them.
+// observe makes an honest node request certificates from its peers, then fetch and publish prices.
 func (n *network) observe(by *node) {
 	a := n.policy.AttemptAt(n.clock(by))
 	if a.Number > 0 {
 		for range 2 {
-			n.ask(by, n.honest[n.random.IntN(len(n.honest))], a.Round)
+			n.fetchCertificates(by, n.honest[n.random.IntN(len(n.honest))], a.Round)
 		}
 	}
 	var quotes []price.Quote
@@ -215,8 +215,8 @@ func (n *network) observe(by *node) {
 	n.step(by)
 }
 
-// ask brings a node the certificates of another one.
-func (n *network) ask(by, peer *node, round consensus.Round) {
+// fetchCertificates delivers a peer's certificates for a round to a node.
+func (n *network) fetchCertificates(by, peer *node, round consensus.Round) {
 	for _, c := range peer.journal[round] {
 		data, err := c.Encode()
 		if err != nil {
@@ -224,7 +224,7 @@ func (n *network) ask(by, peer *node, round consensus.Round) {
 		}
 		got, err := by.engine.ReceiveCertificate(n.clock(by), decode(n.t, data, new(wire.Report)))
 		if err != nil {
-			n.t.Errorf("certificate of an honest node: %v", err)
+			n.t.Errorf("ReceiveCertificate = %v, want an honest node's certificate accepted", err)
 			continue
 		}
 		got.Pairs = slices.DeleteFunc(got.Pairs, func(p price.Pair) bool {
@@ -237,7 +237,7 @@ func (n *network) ask(by, peer *node, round consensus.Round) {
 	}
 }
 
-// price returns a price that is off by some ppm.
+// price returns the pair's true price, shifted by off ppm.
 func (n *network) price(pair price.Pair, off int) price.Price {
 	micros := uint64(int64(n.base[pair]) / 1e6 * int64(1e6+off))
 	p, err := price.Parse(fmt.Sprintf("%d.%06d", micros/1e6, micros%1e6))
@@ -247,8 +247,8 @@ func (n *network) price(pair price.Pair, off int) price.Price {
 	return p
 }
 
-// lie does one of the things that a liar can do.
-func (n *network) lie(by signing.Key) {
+// misbehave performs one random Byzantine action.
+func (n *network) misbehave(by signing.Key) {
 	some := slices.Clone(n.honest)
 	n.random.Shuffle(len(some), func(i, j int) { some[i], some[j] = some[j], some[i] })
 	some = some[:n.random.IntN(len(some)+1)]
@@ -256,7 +256,7 @@ func (n *network) lie(by signing.Key) {
 	switch n.random.IntN(8) {
 	case 0, 1, 2:
 		at := n.now.Add(time.Duration(n.random.NormFloat64() * 3 * float64(time.Second)))
-		if text := n.lies(); text != "" {
+		if text := n.falsePrices(); text != "" {
 			n.publish("observations", n.Encode(n.Observation(by, a, at, text)), some)
 		}
 	case 3, 4:
@@ -272,7 +272,7 @@ func (n *network) lie(by signing.Key) {
 			n.publish("attestations", n.Encode(n.Attestation(by, root)), some)
 		}
 	case 6:
-		if len(n.messages) > 0 { // a copy is judged again, as after the time for which gossipsub knows a message
+		if len(n.messages) > 0 { // a replay is validated again, as it is once gossipsub's seen cache has expired
 			m := n.messages[n.random.IntN(len(n.messages))]
 			n.publish(m.topic, m.data, some)
 		}
@@ -286,8 +286,8 @@ func (n *network) lie(by signing.Key) {
 	}
 }
 
-// lies returns the prices that a liar says to have seen.
-func (n *network) lies() string {
+// falsePrices returns the prices that a Byzantine node claims to have observed.
+func (n *network) falsePrices() string {
 	var text strings.Builder
 	off := []int{0, 9_900, 10_000, 10_102, -9_900, -10_000, -500_000, 2_000_000}
 	for _, pair := range n.policy.Pairs {
@@ -298,9 +298,10 @@ func (n *network) lies() string {
 	return text.String()
 }
 
-// propose lets a liar propose what follows from some of the observations, its own of the moment among them.
+// propose makes a Byzantine node propose a report built from a new observation of its own and a random subset of the
+// others.
 func (n *network) propose(by signing.Key, to []*node) {
-	text := n.lies()
+	text := n.falsePrices()
 	if text == "" {
 		return
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
-// Two reports lack only this node's signature. The same messages must make the same certificate each time.
-func TestSameMessagesSameCertificate(t *testing.T) {
+// Two reports each need only this node's signature. The same one must win every time.
+func TestCompetingReportsAreDecidedDeterministically(t *testing.T) {
 	t.Parallel()
 	won := map[signing.Address]int{}
 	for range 60 {
@@ -24,8 +24,8 @@ func TestSameMessagesSameCertificate(t *testing.T) {
 		at := start().Add(3 * time.Second)
 		for proposer, list := range [][]*wire.Observation{g.observations(0, 1, 2, 3), g.observations(0, 1, 2)} {
 			m := g.Report([]string{"BTC-USD", "ETH-USD"}, list, g.keys[proposer])
-			g.take(e.ReceiveReport(at, g.Encode(m)))
-			g.take(e.ReceiveAttestation(at, g.Encode(g.Attestation(g.keys[2], g.Root(m)))))
+			g.must(e.ReceiveReport(at, g.Encode(m)))
+			g.must(e.ReceiveAttestation(at, g.Encode(g.Attestation(g.keys[2], g.Root(m)))))
 		}
 		step(t, e, at)
 		s := step(t, e, at.Add(stage))
@@ -35,13 +35,13 @@ func TestSameMessagesSameCertificate(t *testing.T) {
 		won[s.Certificates[0].Proposer]++
 	}
 	if won[newGroup(t, 4, 3).keys[0].Address()] != 60 {
-		t.Errorf("certificates by proposer: %v, want all of the first by place", won)
+		t.Errorf("certificates by proposer = %v, want all 60 from the member in first place", won)
 	}
 }
 
-// Engines that get the same calls give the same results. Calls come in bursts at one instant, so that several
+// Engines that get the same calls return the same results. Calls arrive in bursts at one instant, so that several
 // attempts and reports compete in one Step.
-func TestSameCallsSameResults(t *testing.T) {
+func TestEngineIsDeterministic(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(30) {
 		random := rand.New(rand.NewPCG(seed, 2))
@@ -54,7 +54,7 @@ func TestSameCallsSameResults(t *testing.T) {
 		want := g.replay(calls)
 		for range 3 {
 			if g.replay(calls) != want {
-				t.Errorf("seed %d: the results differ", seed)
+				t.Errorf("seed %d: replaying the same calls gave different results", seed)
 				break
 			}
 		}
@@ -66,7 +66,7 @@ type call func(*consensus.Engine) string
 
 func (g *group) replay(calls []call) string {
 	e := g.engine(0)
-	g.certify(e, g.policy.Interval, usual)
+	g.certify(e, g.policy.Interval, basePrices)
 	var results strings.Builder
 	for _, c := range calls {
 		fmt.Fprintln(&results, c(e), describe(e.Attempts()))
@@ -128,14 +128,14 @@ func describe(states []consensus.AttemptState) string {
 	return text.String()
 }
 
-func TestSameStatusSameHeartbeat(t *testing.T) {
+func TestHeartbeatEncodingIsDeterministic(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 1, 1)
 	status := &wire.Status{Settings: map[string]string{"a": "1", "b": "2", "c": "3", "d": "4", "e": "5"}}
 	want := g.Heartbeat(g.keys[0], start(), status)
 	for range 20 {
 		if !bytes.Equal(g.Heartbeat(g.keys[0], start(), status), want) {
-			t.Fatal("the heartbeats differ")
+			t.Fatal("the same status encoded to different heartbeats")
 		}
 	}
 }

@@ -37,31 +37,31 @@ func FuzzNetwork(f *testing.F) {
 		}
 		n.run(n.now.Add(10 * time.Second))
 		for _, c := range n.certified {
-			n.checkTrue(c.Report)
+			n.checkSafety(c.Report)
 		}
 		n.checkForged()
 	})
 }
 
-// runRound lets a round go by, and checks that it got its prices where that is promised.
+// runRound runs one round and checks liveness if the protocol guarantees it under these conditions.
 func (n *network) runRound() {
 	n.t.Helper()
 	last := n.lastPrices()
 	for _, by := range n.honest {
 		n.schedule(by)
 	}
-	for _, by := range n.liars {
+	for _, by := range n.byzantine {
 		for range 20 {
-			n.after(time.Duration(n.random.ExpFloat64()*float64(3*time.Second)), func() { n.lie(by) })
+			n.after(time.Duration(n.random.ExpFloat64()*float64(3*time.Second)), func() { n.misbehave(by) })
 		}
 	}
 	n.run(n.now.Add(n.policy.Interval))
 	if !n.lossy && n.slow < time.Second && n.spread < 1000 && len(n.honest) >= n.policy.Quorum {
-		n.checkLive(last)
+		n.checkLiveness(last)
 	}
 }
 
-// lastPrices returns what the honest nodes know of the newest certificates of each pair.
+// lastPrices returns each honest node's latest certified price for each pair.
 func (n *network) lastPrices() map[price.Pair][]consensus.LastPrice {
 	last := map[price.Pair][]consensus.LastPrice{}
 	for _, node := range n.honest {
@@ -108,9 +108,9 @@ func newNetwork(t *testing.T, seed uint64) *network {
 	keys = keys[:members]
 	n.policy.Roster = forge.Addresses(keys)
 	random.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
-	liars := random.IntN(quorum) // "f < quorum"
-	n.liars = append(slices.Clone(keys[:liars]), outsider)
-	for _, key := range keys[liars:] {
+	byzantine := random.IntN(quorum) // f < quorum
+	n.byzantine = append(slices.Clone(keys[:byzantine]), outsider)
+	for _, key := range keys[byzantine:] {
 		n.honest = append(n.honest, &node{
 			key: key, engine: consensus.NewEngine(n.policy, key), seen: map[*message]bool{}, spent: map[string]bool{},
 			offset: time.Duration(random.Int64N(int64(400*time.Millisecond))) - 200*time.Millisecond,
@@ -120,7 +120,7 @@ func newNetwork(t *testing.T, seed uint64) *network {
 	return n
 }
 
-// schedule lets a node observe in each attempt of the round.
+// schedule makes a node observe in each attempt of the round.
 func (n *network) schedule(by *node) {
 	for since := time.Duration(0); since < n.policy.Interval; since += consensus.AttemptLength {
 		fetch := 200*time.Millisecond + time.Duration(n.random.Int64N(int64(300*time.Millisecond)))
@@ -128,9 +128,9 @@ func (n *network) schedule(by *node) {
 	}
 }
 
-// checkTrue checks that each price "is within GP_MAXDEVIATION of what an honest node saw in that attempt", and with
-// "quorum >= 2f + 1 each price lies between two honest observations".
-func (n *network) checkTrue(r *consensus.Report) {
+// checkSafety checks that each price is within GP_MAXDEVIATION of an honest observation from that attempt. With
+// quorum >= 2f + 1, it must also lie between two honest observations.
+func (n *network) checkSafety(r *consensus.Report) {
 	n.t.Helper()
 	for _, a := range r.Answers {
 		near, below, above := false, false, false
@@ -141,16 +141,17 @@ func (n *network) checkTrue(r *consensus.Report) {
 			}
 		}
 		if !near {
-			n.t.Errorf("%s %s: no honest node saw such a price", a.Pair, a.Price)
+			n.t.Errorf("certified %s %s, want a price within the maximum deviation of an honest observation",
+				a.Pair, a.Price)
 		}
-		if n.policy.Quorum >= 2*(len(n.liars)-1)+1 && (!below || !above) {
+		if n.policy.Quorum >= 2*(len(n.byzantine)-1)+1 && (!below || !above) {
 			n.t.Errorf("%s %s is not between two honest observations", a.Pair, a.Price)
 		}
 	}
 }
 
-// checkForged lets the liars complete each report that there ever was with their own signatures, and checks what a node
-// takes that has seen nothing yet.
+// checkForged adds the Byzantine nodes' signatures to every report ever created, and checks the safety of those that
+// a fresh node accepts as certificates.
 func (n *network) checkForged() {
 	n.t.Helper()
 	engine := consensus.NewEngine(n.policy, n.honest[0].key)
@@ -159,7 +160,7 @@ func (n *network) checkForged() {
 		if signatures == nil {
 			signatures = map[signing.Address]*wire.Attestation{}
 		}
-		for _, key := range n.liars {
+		for _, key := range n.byzantine {
 			a := n.Attestation(key, root)
 			a.Root = nil
 			signatures[key.Address()] = a
@@ -168,21 +169,22 @@ func (n *network) checkForged() {
 			return bytes.Compare(a.GetSigner(), b.GetSigner())
 		})
 		if c, err := engine.ReceiveCertificate(n.now, r); err == nil {
-			n.checkTrue(c.Report)
+			n.checkSafety(c.Report)
 		}
 	}
 }
 
-// checkLive checks that with f <= n - quorum "each round gets each price that is due and that quorum honest nodes saw
-// alike", and without liars no other one. last has what the honest nodes knew before the round.
-func (n *network) checkLive(last map[price.Pair][]consensus.LastPrice) {
+// checkLiveness checks that, with f <= n - quorum, a round certifies every price that is due and that a quorum of
+// honest nodes agreed on. Without Byzantine members it must certify no price that isn't due. last holds the honest
+// nodes' latest prices from before the round.
+func (n *network) checkLiveness(last map[price.Pair][]consensus.LastPrice) {
 	n.t.Helper()
-	round, liars := n.policy.RoundAt(n.now.Add(-n.policy.Interval)), len(n.liars)-1
+	round, byzantine := n.policy.RoundAt(n.now.Add(-n.policy.Interval)), len(n.byzantine)-1
 	for _, pair := range n.policy.Pairs {
 		found := slices.ContainsFunc(n.certified, func(c *consensus.Certificate) bool {
 			return c.Round == round && c.Answer(pair) != nil
 		})
-		saw, due, notDue := 0, true, true // for all nodes, by all that they saw
+		saw, due, notDue := 0, true, true // due and notDue must hold for every node's observation
 		for _, node := range n.honest {
 			p, seen := node.saw[consensus.Attempt{Round: round}][pair]
 			if !seen {
@@ -195,14 +197,14 @@ func (n *network) checkLive(last map[price.Pair][]consensus.LastPrice) {
 				due, notDue = due && moved, notDue && !moved
 			}
 		}
-		if n.policy.DeviationThreshold > 0 && n.policy.Quorum < 2*liars+1 { // liars can move the answer a little
+		if n.policy.DeviationThreshold > 0 && n.policy.Quorum < 2*byzantine+1 { // Byzantine members can shift the median a little
 			continue
 		}
 		if !found && saw >= n.policy.Quorum && due {
 			n.t.Errorf("%s: %d honest nodes saw nearly the same price, but there is no certificate", pair, saw)
 		}
-		if found && saw > 0 && notDue && liars == 0 {
-			n.t.Errorf("%s has a certificate that nobody needed", pair)
+		if found && saw > 0 && notDue && byzantine == 0 {
+			n.t.Errorf("%s was certified although it wasn't due", pair)
 		}
 	}
 }

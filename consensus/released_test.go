@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/wire"
 )
 
-// releasedStatus describes Status as the first release of version 2 has it: with the fields 1 to 10.
+// releasedStatus describes Status as of the first release of version 2, which has fields 1 to 10.
 func releasedStatus(t *testing.T) protoreflect.MessageDescriptor {
 	t.Helper()
 	file := protodesc.ToFileDescriptorProto(wire.File_consensus_wire_wire_proto)
@@ -32,12 +32,12 @@ func releasedStatus(t *testing.T) protoreflect.MessageDescriptor {
 	return released.Messages().ByName("Status")
 }
 
-// Released nodes don't know the newer fields of a heartbeat. They take it if those are no longer than a
-// quarter of the others and 1 KiB.
-func TestReleasedNodesTakeHeartbeats(t *testing.T) {
+// Released nodes don't know a heartbeat's newer fields. They accept unknown fields of up to a quarter of the size of
+// the known ones, plus 1 KiB.
+func TestReleasedNodesAcceptCurrentHeartbeats(t *testing.T) {
 	t.Parallel()
 	descriptor := releasedStatus(t)
-	protocols := []uint32{2, 3, 4, 5, 6, 7, 8, 9} // a program that speaks more is far away
+	protocols := []uint32{2, 3, 4, 5, 6, 7, 8, 9} // far more versions than any release supports
 	largest := &wire.Status{
 		Start: 1 << 50, Version: strings.Repeat("v", 64), Settings: map[string]string{}, Waiting: 1 << 30, WaitingSince: 1 << 50,
 		Connected: make([]byte, 128), Rounds: 16, Received: slices.Repeat([]uint32{16}, 1024), Store: strings.Repeat("s", 64),
@@ -53,13 +53,13 @@ func TestReleasedNodesTakeHeartbeats(t *testing.T) {
 		}
 		seen := dynamicpb.NewMessage(descriptor)
 		if err := consensus.Decode(data, seen, consensus.MaxHeartbeat); err != nil {
-			t.Errorf("a released node does not take the %s heartbeat: %v", name, err)
+			t.Errorf("a released node rejects the %s heartbeat: %v", name, err)
 		}
 		if newer := len(data) - proto.Size(seen); newer != 2+len(protocols) {
-			t.Errorf("%s: %d bytes are new to a released node, want %d", name, newer, 2+len(protocols))
+			t.Errorf("%s: %d bytes are unknown to a released node, want %d", name, newer, 2+len(protocols))
 		}
 		if 2*len(data) > consensus.MaxHeartbeat {
-			t.Errorf("the %s heartbeat has %d bytes, more than half of what is allowed", name, len(data))
+			t.Errorf("the %s heartbeat has %d bytes, want at most %d", name, len(data), consensus.MaxHeartbeat/2)
 		}
 	}
 }

@@ -35,11 +35,11 @@ func (k *slowKey) Sign(d signing.Digest) (signing.Signature, error) {
 func (g *group) slowEngine(i int) (*consensus.Engine, *slowKey) {
 	slow := &slowKey{Key: g.keys[i]}
 	key, err := signing.RemoteKey(slow)
-	g.take(err)
+	g.must(err)
 	return consensus.NewEngine(g.policy, key), slow
 }
 
-func TestMessagesArriveWhileSigning(t *testing.T) {
+func TestEngineReceivesMessagesWhileSigning(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		self, proposer int // member 0 has the first turn
@@ -54,10 +54,10 @@ func TestMessagesArriveWhileSigning(t *testing.T) {
 		e, slow := g.slowEngine(c.self)
 		g.observe(e, start(), c.proposer, 2, 3)
 		report := g.Report([]string{"BTC-USD", "ETH-USD"}, g.observations(0, 1, 2, 3), g.keys[c.proposer])
-		g.take(e.ReceiveReport(start(), g.Encode(report)))
+		g.must(e.ReceiveReport(start(), g.Encode(report)))
 		slow.meanwhile = func() error {
 			for _, a := range []*wire.Attestation{g.Attestation(g.keys[2], g.Root(report)), g.Attestation(g.keys[3], g.Root(report))} {
-				g.take(e.ReceiveAttestation(start(), g.Encode(a)))
+				g.must(e.ReceiveAttestation(start(), g.Encode(a)))
 			}
 			return c.err
 		}
@@ -72,7 +72,7 @@ func TestMessagesArriveWhileSigning(t *testing.T) {
 }
 
 // A node with the same key, or this node before a restart, may have proposed already.
-func TestOwnReportArrivesWhileProposing(t *testing.T) {
+func TestNoSecondProposalIfOwnReportArrivesWhileSigning(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
 	e, slow := g.slowEngine(0)

@@ -42,7 +42,7 @@ func observeAll(b *testing.B, engines []*consensus.Engine, a consensus.Attempt) 
 	for i, e := range engines {
 		seen, _ := price.Parse(fmt.Sprint("3000.2", i+1))
 		pairs := e.ToObserve(a)
-		a.FetchOrder(pairs) // a node restores the order of the answers
+		a.FetchOrder(pairs) // a node sorts the fetched prices back into this order
 		quotes := make([]price.Quote, len(pairs))
 		for k, pair := range pairs {
 			quotes[k] = price.Quote{Pair: pair, Price: seen}
@@ -79,7 +79,7 @@ func sendToOthers(
 	for _, data := range messages {
 		for _, e := range engines {
 			if e != sender {
-				_ = receive(e, now, data) // without it a certificate is missing
+				_ = receive(e, now, data) // a failure shows up as a missing certificate
 			}
 		}
 	}

@@ -13,14 +13,14 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// TestOtherReaders: jq and JavaScript read the same price in each row that is taken.
-func TestOtherReaders(t *testing.T) {
+// jq and JavaScript must read the same price as we do from every row that we accept.
+func TestJQAndJavaScriptReadTheSamePrice(t *testing.T) {
 	t.Parallel()
 	var lines bytes.Buffer
 	var want []consensus.Row
-	for text, taken := range rowTexts(t) {
+	for text, accepted := range rowTexts(t) {
 		var row consensus.Row
-		if !taken || json.Unmarshal([]byte(text), &row) != nil {
+		if !accepted || json.Unmarshal([]byte(text), &row) != nil {
 			continue
 		}
 		if err := json.Compact(&lines, []byte(text)); err != nil {
@@ -42,7 +42,7 @@ func TestOtherReaders(t *testing.T) {
 		}
 		read := strings.Split(strings.TrimSpace(string(out)), "\n")
 		if len(read) != len(want) || len(want) < 5 {
-			t.Fatalf("%s reads %d rows of %d", reader[0], len(read), len(want))
+			t.Fatalf("%s read %d of %d rows, want all and at least 5", reader[0], len(read), len(want))
 		}
 		for i, line := range read {
 			words := strings.Fields(line)

@@ -20,26 +20,26 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// TestVerify has rows that do not hold, although JSON can say them.
-func TestVerify(t *testing.T) {
+// These rows can be expressed in JSON, but most of them must not verify.
+func TestVerifyRejectsInvalidRows(t *testing.T) {
 	t.Parallel()
 	v := readVectors(t)
-	everybody := func(signing.Address) bool { return true }
+	anySigner := func(signing.Address) bool { return true }
 	signers := v.rows(t)[0].SignData
 	type row = consensus.Row
 	for name, c := range map[string]struct {
 		change func(r *row)
 		want   error
 	}{
-		"good":             {func(*row) {}, nil},
+		"valid":            {func(*row) {}, nil},
 		"another network":  {func(r *row) { r.Network = "main" }, global.ErrMalformed},
 		"no signature":     {func(r *row) { r.SignData = nil }, global.ErrMalformed},
 		"two signatures":   {func(r *row) { r.SignData = r.SignData[:2] }, global.ErrQuorum},
 		"signers descend":  {func(r *row) { slices.Reverse(r.SignData) }, global.ErrMalformed},
 		"a signer twice":   {func(r *row) { r.SignData[1] = r.SignData[0] }, global.ErrMalformed},
-		"another's":        {func(r *row) { r.SignData[0].Signature = r.SignData[1].Signature }, global.ErrSignature},
+		"wrong signature":  {func(r *row) { r.SignData[0].Signature = r.SignData[1].Signature }, global.ErrSignature},
 		"a shorter proof":  {func(r *row) { r.Proof = r.Proof[1:] }, global.ErrSignature},
-		"an endless proof": {func(r *row) { r.Proof = make([]signing.Digest, 21) }, global.ErrMalformed},
+		"too long a proof": {func(r *row) { r.Proof = make([]signing.Digest, 21) }, global.ErrMalformed},
 		"no price":         {func(r *row) { r.Price = price.Price{} }, global.ErrMalformed},
 		"no pair":          {func(r *row) { r.Pair = "" }, global.ErrMalformed},
 		"half a second":    {func(r *row) { r.RoundTime.Time = r.RoundTime.Add(time.Second / 2) }, global.ErrMalformed},
@@ -47,28 +47,28 @@ func TestVerify(t *testing.T) {
 		"before 1970":      {func(r *row) { r.RoundTime.Time = time.Unix(-600, 0) }, global.ErrMalformed},
 		"unsigned columns": {func(r *row) { r.Observers, r.CreatedTime = 99, consensus.Time{} }, nil},
 	} {
-		verifier := consensus.NewVerifier(everybody, 3)
+		verifier := consensus.NewVerifier(anySigner, 3)
 		other := v.rows(t)[1]
 		_ = verifier.Verify(&other) // the verifier remembers its signatures
 		r := v.rows(t)[0]
 		r.SignData = slices.Clone(r.SignData)
 		c.change(&r)
 		if err := verifier.Verify(&r); !errors.Is(err, c.want) || (c.want == nil && err != nil) {
-			t.Errorf("%s: %v, want %v", name, err, c.want)
+			t.Errorf("%s: Verify = %v, want %v", name, err, c.want)
 		}
 	}
 	r := v.rows(t)[0]
 	others := func(a signing.Address) bool { return a != signers[0].Signer }
 	if err := consensus.NewVerifier(others, 3).Verify(&r); !errors.Is(err, global.ErrQuorum) {
-		t.Errorf("one signer is no member: %v", err)
+		t.Errorf("quorum 3, one signer isn't a member: Verify = %v, want ErrQuorum", err)
 	}
 	if err := consensus.NewVerifier(others, 2).Verify(&r); err != nil {
-		t.Errorf("two members and another signer: %v", err)
+		t.Errorf("quorum 2, one signer isn't a member: Verify = %v, want nil", err)
 	}
 }
 
-// TestVerifyOtherNetwork: signatures over a root for one network do not count for a row of another one with that root.
-func TestVerifyOtherNetwork(t *testing.T) {
+// Signatures over a root on one network don't count for another network's row with the same root.
+func TestVerifyRejectsSignaturesFromAnotherNetwork(t *testing.T) {
 	t.Parallel()
 	v := readVectors(t)
 	r := v.rows(t)[0]
@@ -85,15 +85,15 @@ func TestVerifyOtherNetwork(t *testing.T) {
 	other.SignData = r.SignData
 	verifier := consensus.NewVerifier(func(signing.Address) bool { return true }, 1)
 	if err := verifier.Verify(&r); err != nil {
-		t.Error(err)
+		t.Errorf("row of the signed network: Verify = %v, want nil", err)
 	}
 	if err := verifier.Verify(&other); !errors.Is(err, global.ErrSignature) {
-		t.Errorf("a row of another network: %v", err)
+		t.Errorf("row of another network: Verify = %v, want ErrSignature", err)
 	}
 }
 
-// rowTexts returns texts of a row that holds, each with another change, and whether it may be taken: not if JSON
-// readers disagree about what it says.
+// rowTexts returns variations of a valid row's JSON, and whether each must be accepted. JSON that parsers disagree
+// about must be rejected.
 func rowTexts(t testing.TB) map[string]bool {
 	t.Helper()
 	good := string(readVectors(t).Rows[0])
@@ -101,14 +101,15 @@ func rowTexts(t testing.TB) map[string]bool {
 	const signer = `"signer": "0x15EA467ECa34d7B723eb2e60aD1976137346ab49"`
 	for _, c := range []struct {
 		old, new string
-		taken    bool
+		accepted bool
 	}{
-		{`"price": "97511.99"`, `"price": 97511.990000000000000000`, true}, // as Postgres has it
+		{`"price": "97511.99"`, `"price": 97511.990000000000000000`, true}, // as Postgres prints it
 		{`"price": "97511.99"`, `"price": "97511.990"`, true},
 		{`"2027-01-15T08:00:00.000Z"`, `"2027-01-15T10:00:00+02:00"`, true},
 		{`"network"`, `"comment": {"a": [1]}, "network"`, true},
 		{`"created_time": "2027-01-15T08:00:31.130Z"`, `"created_time": null`, true},
-		// Some take the first of two names, some the last, some either case, and some end at a zero byte.
+		// Parsers differ on duplicate keys: some use the first and some the last. Some ignore case, and some stop at
+		// NUL.
 		{`"price"`, `"price": "1", "price"`, false},
 		{`"price": "97511.99"`, `"price": "97511.99", "price": "1"`, false},
 		{`"price"`, `"Price": "1", "price"`, false},
@@ -116,12 +117,12 @@ func rowTexts(t testing.TB) map[string]bool {
 		{`"price"`, `"price\u0000": "1", "price"`, false},
 		{`"price"`, `"pr\u0069ce": "1", "price"`, false},
 		{`"price"`, `"price ": "1", "price"`, false},
-		{`"network"`, `"networ` + "\u212a" + `": "x", "network"`, false}, // Kelvin's sign is a K for some
+		{`"network"`, `"networ` + "\u212a" + `": "x", "network"`, false}, // some parsers fold the Kelvin sign to k
 		{`"network"`, `"comment": {"a": 1, "a": 2}, "network"`, false},
 		{signer, signer + ", " + signer, false},
 		{`"signer"`, `"weight": 2, "signer"`, false},
 		{`"signer"`, `"Signer"`, false},
-		// Floats have 53 bits, and a Price 18 decimals.
+		// A float has 53 bits of precision, and a Price has 18 decimals.
 		{`"97511.99"`, `97511.990000000000000001`, false},
 		{`"97511.99"`, `9751199e-2`, false},
 		{`"97511.99"`, `"97511.9899999999999999999999"`, false},
@@ -129,7 +130,7 @@ func rowTexts(t testing.TB) map[string]bool {
 		{`"97511.99"`, `"much"`, false},
 		{`"97511.99"`, `"97511\u002e99"`, false},
 		{`"network"`, `"comment": 9007199254740993, "network"`, false},
-		// Half a character is read as another one, or not at all.
+		// Parsers replace or reject invalid Unicode.
 		{`"network"`, `"comment": "` + "\xff" + `", "network"`, false},
 		{`"network"`, `"comment": "\ud800", "network"`, false},
 		{`"test-vectors"`, `"test-vectors\u0000"`, false},
@@ -138,29 +139,28 @@ func rowTexts(t testing.TB) map[string]bool {
 		if text == good {
 			t.Fatalf("%s is not in the row", c.old)
 		}
-		texts[text] = c.taken
+		texts[text] = c.accepted
 	}
 	return texts
 }
 
-// TestRowJSON: a row "refuses what JSON readers disagree about".
-func TestRowJSON(t *testing.T) {
+func TestRowRejectsAmbiguousJSON(t *testing.T) {
 	t.Parallel()
 	v := readVectors(t)
-	for text, taken := range rowTexts(t) {
+	for text, accepted := range rowTexts(t) {
 		var r consensus.Row
 		err := json.Unmarshal([]byte(text), &r)
-		if (err == nil) != taken {
-			t.Errorf("%v: taken %t, want %t: %s", err, err == nil, taken, text)
+		if (err == nil) != accepted {
+			t.Errorf("Unmarshal = %v: accepted = %t, want %t for %s", err, err == nil, accepted, text)
 		}
 		if err == nil && (r.Price.String() != "97511.99" || !r.RoundTime.Equal(v.Round.Start())) {
-			t.Errorf("read %+v of %s", r, text)
+			t.Errorf("got %+v, want price 97511.99 in round %d from %s", r, v.Round, text)
 		}
 	}
 }
 
-// fieldsOf reads an object as other programs do: of a name that is there twice they take the first or the last value,
-// and some pass over its case. Numbers are floats.
+// fieldsOf parses an object as other programs might. It keeps the first or the last value of a duplicate key,
+// optionally ignores case, and reads numbers as floats.
 func fieldsOf(t *testing.T, text []byte, first, fold bool) map[string]string {
 	t.Helper()
 	fields := map[string]string{}
@@ -183,12 +183,12 @@ func fieldsOf(t *testing.T, text []byte, first, fold bool) map[string]string {
 		}
 	}
 	if err != nil || !utf8.Valid(text) {
-		t.Fatalf("%v in %q", err, text)
+		t.Fatalf("got error %v or invalid UTF-8 in %q, want valid JSON", err, text)
 	}
 	return fields
 }
 
-// FuzzRowJSON: what is taken says the same to all programs.
+// FuzzRowJSON checks that every accepted row means the same to all JSON parsers.
 func FuzzRowJSON(f *testing.F) {
 	for text := range rowTexts(f) {
 		f.Add([]byte(text))
@@ -201,28 +201,28 @@ func FuzzRowJSON(f *testing.F) {
 		for reader := range 4 {
 			fields := fieldsOf(t, text, reader&1 > 0, reader&2 > 0)
 			if got, err := price.Parse(fields["price"]); r.Price != got || (err != nil && !r.Price.IsZero()) {
-				t.Errorf("the price is %s or %s in %q", r.Price, fields["price"], text)
+				t.Errorf("we read price %s, but another parser reads %s from %q", r.Price, fields["price"], text)
 			}
 			for name, want := range map[string]string{"network": r.Network, "pair": string(r.Pair)} {
 				if got := fields[name]; got != want && (want != "" || (got != "" && got != "<nil>")) {
-					t.Errorf("%s is %q or %q in %q", name, want, got, text)
+					t.Errorf("we read %s %q, but another parser reads %q from %q", name, want, got, text)
 				}
 			}
 		}
 	})
 }
 
-// TestTime: a liar may claim any time. JSON that contains it can still be read.
-func TestTime(t *testing.T) {
+// A Byzantine node can claim any time. JSON that contains such a time must still parse.
+func TestExtremeTimesEncodeAsParsableJSON(t *testing.T) {
 	t.Parallel()
 	for _, millis := range []int64{math.MinInt64, -1 << 50, 0, 1_800_000_000_123, 1 << 50, math.MaxInt64} {
 		data, err := json.Marshal(consensus.Time{Time: time.UnixMilli(millis)})
 		var got consensus.Time
 		if err := errors.Join(err, json.Unmarshal(data, &got)); err != nil {
-			t.Errorf("%d ms: %v", millis, err)
+			t.Errorf("JSON round trip of %d ms failed: %v", millis, err)
 		}
 		if at := got.UnixMilli(); at != millis && millis == 1_800_000_000_123 {
-			t.Errorf("%d ms became %d", millis, at)
+			t.Errorf("JSON round trip of %d ms gave %d, want it unchanged", millis, at)
 		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// vectors is a whole round that other implementations computed too.
+// vectors is a complete round that independent implementations have computed too.
 type vectors struct {
 	Network      string
 	Round        consensus.Round
@@ -31,7 +31,7 @@ type vectors struct {
 	ObservedAt   int64
 	Root         signing.Digest
 	Inputs       signing.Digest
-	Digest       signing.Digest // what is signed
+	Digest       signing.Digest // the signed digest
 	Rows         []json.RawMessage
 	Observations []struct {
 		Observer   signing.Address
@@ -95,8 +95,8 @@ func (v *vectors) policy() consensus.Policy {
 	return p
 }
 
-// TestVectors computes the round from its observations alone.
-func TestVectors(t *testing.T) {
+// The test recomputes the round from its observations alone.
+func TestRoundMatchesTestVectors(t *testing.T) {
 	t.Parallel()
 	v := readVectors(t)
 	at := time.UnixMilli(v.ObservedAt)
@@ -106,7 +106,7 @@ func TestVectors(t *testing.T) {
 		want := v.Observations[i]
 		err := errors.Join(e.ReceiveObservation(at, f.Encode(o)), signing.Verify(want.Digest, want.Observer, want.Signature))
 		if err != nil {
-			t.Errorf("observation of %s: %v", want.Observer, err)
+			t.Errorf("observation of %s: %v, want it accepted with the vector's digest", want.Observer, err)
 		}
 	}
 	c, err := e.ReceiveCertificate(at, v.report(t))
@@ -115,12 +115,13 @@ func TestVectors(t *testing.T) {
 	}
 	if c.Root != v.Root || c.Row(v.Network, "XRP-USD").Proof[0] != v.Inputs || c.ObservedAt.UnixMilli() != v.ObservedAt ||
 		consensus.PricesDigest(signing.NewDomain(v.Network), c.Root) != v.Digest {
-		t.Errorf("root %s, observed at %v", c.Root, c.ObservedAt)
+		t.Errorf("got root %s at %d ms, want %s at %d ms with the vector's inputs and digest",
+			c.Root, c.ObservedAt.UnixMilli(), v.Root, v.ObservedAt)
 	}
 	verifier := consensus.NewVerifier(func(signing.Address) bool { return true }, 3)
 	for i, want := range v.rows(t) {
 		got := c.Row(v.Network, want.Pair)
-		got.LastSignedTime, got.CreatedTime = want.LastSignedTime, want.CreatedTime // of those who sign and write
+		got.LastSignedTime, got.CreatedTime = want.LastSignedTime, want.CreatedTime // these depend on the node
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("row %+v, want %+v", got, want)
 		}
@@ -131,13 +132,14 @@ func TestVectors(t *testing.T) {
 			t.Errorf("JSON %s, want %s", b, v.Rows[i])
 		}
 		if err := verifier.Verify(&got); err != nil || got.Root() != v.Root || got.Round() != v.Round {
-			t.Errorf("%s: %v", got.Pair, err)
+			t.Errorf("%s: Verify = %v, root %s, round %d; want nil, %s, %d",
+				got.Pair, err, got.Root(), got.Round(), v.Root, v.Round)
 		}
 	}
 }
 
-// TestHeartbeatTypedData compares the digest of a heartbeat, which the vectors do not have, with go-ethereum's EIP-712.
-func TestHeartbeatTypedData(t *testing.T) {
+// The vectors don't include a heartbeat, so its digest is compared with go-ethereum's EIP-712 implementation.
+func TestHeartbeatDigestMatchesEIP712(t *testing.T) {
 	t.Parallel()
 	key := forge.Keys(t, 1)[0]
 	m := decode(t, forge.New(t, "sim").Heartbeat(key, start(), &wire.Status{Version: "2.0.0"}), new(wire.Heartbeat))
@@ -156,12 +158,13 @@ func TestHeartbeatTypedData(t *testing.T) {
 		err = signing.Verify(signing.Digest(digest), key.Address(), signing.Signature(m.GetSignature()))
 	}
 	if err != nil {
-		t.Error(err)
+		t.Errorf("verifying against go-ethereum's digest: %v, want nil", err)
 	}
 }
 
-// TestChangedBytes changes each byte of a row and of each message. What is signed stays as it was, or is refused.
-func TestChangedBytes(t *testing.T) {
+// The test changes each byte of a row and of each message type. Either the result is rejected, or its signed fields
+// are unchanged.
+func TestTamperingWithAnyByteIsDetected(t *testing.T) {
 	t.Parallel()
 	v := readVectors(t)
 	at := time.UnixMilli(v.ObservedAt)
@@ -169,7 +172,7 @@ func TestChangedBytes(t *testing.T) {
 	if err := json.Compact(&compact, v.Rows[4]); err != nil {
 		t.Fatal(err)
 	}
-	good, refused := v.rows(t)[4], 0
+	good, rejected := v.rows(t)[4], 0
 	verifier := consensus.NewVerifier(func(signing.Address) bool { return true }, 3)
 	for i, old := range compact.Bytes() {
 		for _, b := range []byte(`0159afF",-: `) {
@@ -177,18 +180,18 @@ func TestChangedBytes(t *testing.T) {
 			changed[i] = b
 			var r consensus.Row
 			if b == old || json.Unmarshal(changed, &r) != nil || verifier.Verify(&r) != nil {
-				refused++
+				rejected++
 				continue
 			}
-			r.Lowest, r.Highest, r.Observers = good.Lowest, good.Highest, good.Observers // not signed, as are the last two
+			r.Lowest, r.Highest, r.Observers = good.Lowest, good.Highest, good.Observers // these and the two times aren't signed
 			r.LastSignedTime, r.CreatedTime = good.LastSignedTime, good.CreatedTime
 			if !reflect.DeepEqual(r, good) {
-				t.Errorf("byte %d changed to %q: %+v", i, b, r)
+				t.Errorf("byte %d changed to %q: verified as %+v, want it rejected or %+v", i, b, r, good)
 			}
 		}
 	}
-	if refused < 10*compact.Len() {
-		t.Errorf("%d of %d changed rows were refused", refused, 12*compact.Len())
+	if rejected < 10*compact.Len() {
+		t.Errorf("rejected %d of %d changed rows, want at least %d", rejected, 12*compact.Len(), 10*compact.Len())
 	}
 
 	f, report := forge.New(t, v.Network), v.report(t)
@@ -199,9 +202,9 @@ func TestChangedBytes(t *testing.T) {
 		Signer: v.Observations[0].Observer[:], Signature: v.rows(t)[0].SignData[0].Signature[:], Root: root[:],
 	}
 	for _, m := range []struct {
-		name string
-		data []byte
-		take func(time.Time, []byte) error
+		name    string
+		data    []byte
+		receive func(time.Time, []byte) error
 	}{
 		{"observation", f.Encode(report.GetObservations()[0]), e.ReceiveObservation},
 		{"report", f.Encode(report), e.ReceiveReport},
@@ -210,12 +213,12 @@ func TestChangedBytes(t *testing.T) {
 		for i := range m.data {
 			changed := bytes.Clone(m.data)
 			changed[i] ^= 1 << (i % 8)
-			if m.take(at, changed) == nil {
-				t.Errorf("%s: byte %d was changed, and the message taken", m.name, i)
+			if m.receive(at, changed) == nil {
+				t.Errorf("%s was accepted although byte %d was changed", m.name, i)
 			}
 		}
-		if err := m.take(at, m.data); err != nil {
-			t.Errorf("%s: %v", m.name, err)
+		if err := m.receive(at, m.data); err != nil {
+			t.Errorf("unchanged %s: %v, want it accepted", m.name, err)
 		}
 	}
 }

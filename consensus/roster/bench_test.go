@@ -8,19 +8,19 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/roster"
 )
 
-// Beyond: a million members.
+// The input beyond the limit has a million members.
 func BenchmarkInputRoster(b *testing.B) {
 	benchmarkSizes(b, namedMembers(100), namedMembers(1000), strings.Repeat(namedMembers(1000), 1000))
 }
 
-// Beyond: 1 GiB of comments.
+// The input beyond the limit has 1 GiB of comments.
 func BenchmarkInputRosterGzip(b *testing.B) {
-	mebibyte := packed(strings.Repeat("#"+strings.Repeat("-", 1022)+"\n", 1024))
-	beyond := packed(namedMembers(1)) + strings.Repeat(mebibyte, 1024)
-	benchmarkSizes(b, packed(namedMembers(100)), packed(namedMembers(1000)), beyond)
+	mebibyte := gzipped(strings.Repeat("#"+strings.Repeat("-", 1022)+"\n", 1024))
+	beyond := gzipped(namedMembers(1)) + strings.Repeat(mebibyte, 1024)
+	benchmarkSizes(b, gzipped(namedMembers(100)), gzipped(namedMembers(1000)), beyond)
 }
 
-// Beyond: a million addresses in one line.
+// The input beyond the limit has a million addresses on one line.
 func BenchmarkInputRosterLine(b *testing.B) {
 	item := expand("<1>,")
 	benchmarkSizes(b, strings.Repeat(item, 100), strings.Repeat(item, 1000), strings.Repeat(item, 1_000_000))
@@ -43,7 +43,7 @@ func benchmarkSizes(b *testing.B, usual, tenfold, beyond string) {
 			for b.Loop() {
 				_, err := roster.Parse(strings.NewReader(size.text), 1)
 				if (err != nil) != (size.name == "beyond") {
-					b.Fatal(err)
+					b.Fatalf("%s: Parse = %v, want an error only beyond the limit", size.name, err)
 				}
 			}
 		})

@@ -21,7 +21,7 @@ const (
 	newText = "<1> until=(3) # node1\nquorum=2\n<2>\n<3> from=(2)\n"
 )
 
-// watched is a file that is watched in virtual time.
+// watched is a roster file that is watched in virtual time.
 type watched struct {
 	*roster.File
 	t        *testing.T
@@ -39,22 +39,22 @@ func watch(t *testing.T, path string) *watched {
 	return w
 }
 
-// Write counts the lines of the log.
+// Write counts log lines.
 func (w *watched) Write(line []byte) (int, error) {
 	w.warnings.Add(1)
 	return len(line), nil
 }
 
-// expectAfter lets Watch read the file some times, and checks the roster in force and the fault.
+// expectAfter waits for the given number of polls, then checks the current roster and the file's error.
 func (w *watched) expectAfter(polls int, text, fault string) {
 	w.t.Helper()
 	global.Wait(w.t.Context(), time.Duration(polls)*5*time.Second)
 	synctest.Wait()
 	if !reflect.DeepEqual(w.Current().Periods(), parse(w.t, text).Periods()) {
-		w.t.Fatalf("%v is in force, want %q", w.Current().MemberLines(), text)
+		w.t.Fatalf("current roster = %v, want %q", w.Current().MemberLines(), text)
 	}
 	if (w.Err() == nil) != (fault == "") || !strings.Contains(fmt.Sprint(w.Err()), fault) {
-		w.t.Fatalf("%v, want %q", w.Err(), fault)
+		w.t.Fatalf("Err = %v, want %q", w.Err(), fault)
 	}
 }
 
@@ -81,8 +81,8 @@ func newFile(t *testing.T, text string) (path string) {
 	return path
 }
 
-// A file that grows between two readings is neither adopted nor reported.
-func TestWatchSlowCopy(t *testing.T) {
+// A file that grows between two polls is neither loaded nor reported as an error.
+func TestWatchWaitsForSlowCopyToFinish(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := newFile(t, oldText)
@@ -98,8 +98,8 @@ func TestWatchSlowCopy(t *testing.T) {
 	})
 }
 
-// No part of this file is valid: its whole lines leave too few members.
-func TestWatchBrokenCopy(t *testing.T) {
+// No prefix of this file is valid, because its complete lines have too few members.
+func TestWatchKeepsRosterAfterTruncatedCopy(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		path := newFile(t, oldText)
@@ -114,7 +114,7 @@ func TestWatchBrokenCopy(t *testing.T) {
 	})
 }
 
-func TestWatchRename(t *testing.T) {
+func TestWatchDetectsRenameWithSameSizeAndTime(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const sameSize = "<1>\n<3>\n"
@@ -130,7 +130,7 @@ func TestWatchRename(t *testing.T) {
 }
 
 // Kubernetes links each file of a ConfigMap through ..data, and replaces that link.
-func TestWatchSymlinkSwap(t *testing.T) {
+func TestWatchFollowsSymlinkSwap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		mount := t.TempDir()
@@ -146,14 +146,14 @@ func TestWatchSymlinkSwap(t *testing.T) {
 	})
 }
 
-// Open refuses a broken file. Watch keeps the last roster, warns once, and recovers.
-func TestBrokenFile(t *testing.T) {
+// Open rejects an invalid file. Watch keeps the last valid roster, warns once, and recovers when the file is fixed.
+func TestWatchSurvivesInvalidFile(t *testing.T) {
 	t.Parallel()
 	for fault, create := range map[string]func(path string) error{
 		"no such file":             func(string) error { return nil },
 		"not a regular file":       func(path string) error { return os.Mkdir(path, 0o700) },
 		"larger than 1 MiB":        func(path string) error { return write(path, oldText+strings.Repeat("\n", 1<<20)) },
-		"at most 1024 KiB of text": func(path string) error { return write(path, packed(strings.Repeat("\n", 2<<20))) },
+		"at most 1024 KiB of text": func(path string) error { return write(path, gzipped(strings.Repeat("\n", 2<<20))) },
 		"has no addresses":         func(path string) error { return write(path, "") },
 		"missing final newline":    func(path string) error { return write(path, "<1>") },
 		"the quorum is 3":          func(path string) error { return write(path, oldText+"quorum=3\n") },
@@ -161,7 +161,7 @@ func TestBrokenFile(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			path := newFile(t, oldText)
 			w := watch(t, path)
-			for _, mended := range []string{oldText, newText} {
+			for _, fixed := range []string{oldText, newText} {
 				must(t, os.Remove(path))
 				must(t, create(path))
 				w.expectAfter(5, oldText, fault)
@@ -170,25 +170,25 @@ func TestBrokenFile(t *testing.T) {
 					t.Errorf("Open: %v, want %q", err, fault)
 				}
 				must(t, os.RemoveAll(path))
-				must(t, write(path, mended))
-				w.expectAfter(2, mended, "")
+				must(t, write(path, fixed))
+				w.expectAfter(2, fixed, "")
 			}
 			w.expectOneChange(2)
 		})
 	}
 }
 
-// A node takes no part of this file in any encoding, although many parts are names or times.
-func TestOpenRefusesCutLine(t *testing.T) {
+// A truncated file is rejected in every encoding, although many of its prefixes end in a valid name or time.
+func TestOpenRejectsTruncatedLine(t *testing.T) {
 	t.Parallel()
 	path := newFile(t, "")
 	text := expand("<1> node1 from=2000-01-23 17:40\r")
-	for _, whole := range []string{text, inUTF16(text), packed(text)} {
+	for _, whole := range []string{text, inUTF16(text), gzipped(text)} {
 		for length := range len(whole) + 1 {
 			must(t, write(path, whole[:length]))
 			_, err := roster.Open(path, 1, day(24))
 			if (err == nil) != (length == len(whole)) {
-				t.Errorf("%q: %v", whole[:length], err)
+				t.Errorf("%q: Open = %v, want accepted = %t", whole[:length], err, length == len(whole))
 			}
 		}
 	}

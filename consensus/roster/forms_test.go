@@ -19,7 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-func TestNormalize(t *testing.T) {
+func TestNormalizeProducesCanonicalForm(t *testing.T) {
 	t.Parallel()
 	for want, texts := range map[string][]string{
 		"<1>\n<2>\n": {
@@ -41,14 +41,14 @@ func TestNormalize(t *testing.T) {
 		for _, text := range append(texts, want) {
 			got, err := roster.Normalize(strings.NewReader(expand(text)))
 			if got != expand(want) {
-				t.Errorf("%q: %q, %v", text, got, err)
+				t.Errorf("Normalize(%q) = %q, %v; want %q", text, got, err, expand(want))
 			}
 		}
 	}
 }
 
 // Normalize drops a header, and 'org join' also drops comments and blank lines. The line that becomes the first
-// must not change how the file is decoded. It may get the file rejected, which misleads nobody.
+// must not change how the file is decoded. It may cause the file to be rejected, which is safe.
 func TestRewritingKeepsMembersAndQuorum(t *testing.T) {
 	t.Parallel()
 	contents := []string{
@@ -89,8 +89,8 @@ func withoutCommentLines(text string) (plain string) {
 	return plain
 }
 
-// Each spelling gives the members, dates and names of the plain form, and is printed as that form.
-func TestAnySpelling(t *testing.T) {
+// Every spelling yields the same members, dates and names as the canonical form, and normalizes to that form.
+func TestAnySpellingParsesLikeCanonicalForm(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		var plain string
@@ -100,14 +100,14 @@ func TestAnySpelling(t *testing.T) {
 			plain += plainLine + "\n"
 			text += spelled + oneOf(t, "\n", "\r\n", "\r", "\r\r\n")
 		}
-		text = oneOf(t, text, "\ufeff"+text, inUTF16(text), packed(text))
+		text = oneOf(t, text, "\ufeff"+text, inUTF16(text), gzipped(text))
 		r, err := roster.Parse(strings.NewReader(text), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		wantSameRoster(t, plain, r)
 		if printed, err := roster.Normalize(strings.NewReader(text)); printed != plain {
-			t.Fatalf("%q, %v, want %q", printed, err, plain)
+			t.Fatalf("Normalize = %q, %v; want %q", printed, err, plain)
 		}
 	})
 }
@@ -127,8 +127,8 @@ func drawMember(t *rapid.T) (plain, spelled string) {
 	return plain + " # " + name, mark + strings.Join(cells, mark+drawSeparator(t)+mark) + mark
 }
 
-// Nothing that may mean a date, a removal or another address passes as a name.
-func TestRefusalQuotesTheWord(t *testing.T) {
+// A word that might mean a date, a removal or another address must not be accepted as a name.
+func TestSuspiciousWordIsRejectedAndQuoted(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		other := drawAddress(t).String()
@@ -143,23 +143,23 @@ func TestRefusalQuotesTheWord(t *testing.T) {
 		text := address(1).String() + drawSeparator(t) + word
 		_, err := roster.Parse(strings.NewReader(text), 1)
 		if !strings.HasPrefix(fmt.Sprint(err), "line 1: "+strconv.Quote(word)) {
-			t.Fatalf("%q: %v", text, err)
+			t.Fatalf("Parse(%q) = %v, want an error about %q on line 1", text, err, word)
 		}
 	})
 }
 
-func TestPrintedListIsRead(t *testing.T) {
+func TestParseListReadsPrintedSlices(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.Custom(drawAddress), 1, 5).Draw(t, "list")
 		text := strings.ReplaceAll(fmt.Sprintf(oneOf(t, "%v", "%q"), want), " ", drawSeparator(t))
 		if got, err := roster.ParseList(text); !reflect.DeepEqual(got, want) || !roster.IsList(text) {
-			t.Fatalf("%s: %v, %v", text, got, err)
+			t.Fatalf("%s: ParseList = %v, %v and IsList = %t; want %v and true", text, got, err, roster.IsList(text), want)
 		}
 	})
 }
 
-// wantSameRoster compares all but the numbers of lines.
+// wantSameRoster checks that text parses to want, ignoring line numbers.
 func wantSameRoster(t rapid.TB, text string, want *roster.Roster) {
 	t.Helper()
 	got, err := roster.Parse(strings.NewReader(text), 1)
@@ -204,7 +204,7 @@ func inUTF16(text string) string {
 	return string(encoded)
 }
 
-func packed(text string) string {
+func gzipped(text string) string {
 	var file strings.Builder
 	w := gzip.NewWriter(&file)
 	_, _ = w.Write([]byte(text))

@@ -9,7 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-func TestLabels(t *testing.T) {
+func TestLabelsAreUnambiguousAndSafeToPrint(t *testing.T) {
 	t.Parallel()
 	lines := []struct{ rest, want string }{ // HEX stands for the short address
 		{"# alpha, run by Acme", "alpha"},
@@ -46,12 +46,13 @@ func TestLabels(t *testing.T) {
 	}
 }
 
-func TestPlainListWithNames(t *testing.T) {
+func TestWithNamesLabelsACopyOfPlainList(t *testing.T) {
 	t.Parallel()
 	a := signing.Address{1}
 	plain := roster.Plain([]signing.Address{a}, 1)
 	named := plain.WithNames(map[signing.Address]string{a: "alpha"})
 	if named.Names().Label(a) != "alpha" || named.Dated() || plain.Names().Label(a) != a.Short() {
-		t.Errorf("names %v (dated: %t), and %v in the original", named.Names(), named.Dated(), plain.Names())
+		t.Errorf("names = %v, dated = %t, original's names = %v; want alpha, false and none",
+			named.Names(), named.Dated(), plain.Names())
 	}
 }

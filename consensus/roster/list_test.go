@@ -11,21 +11,21 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-func TestIsList(t *testing.T) {
+func TestIsListDistinguishesListsFromPaths(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"", " \n", "<1>", "0x12,<1>", "0X12", ",<1>", "<1> from=(2)"} {
 		if !roster.IsList(expand(text)) {
-			t.Errorf("%q is a path", text)
+			t.Errorf("IsList(%q) = false, want true", text)
 		}
 	}
 	for _, text := range []string{"roster.txt", "./<1>", "<1>.txt", "0xdao/roster", "0x-roster", `""`, "[]"} {
 		if roster.IsList(expand(text)) {
-			t.Errorf("%q is a list", text)
+			t.Errorf("IsList(%q) = true, want false", text)
 		}
 	}
 }
 
-func TestParseList(t *testing.T) {
+func TestParseListAcceptsCommonSeparators(t *testing.T) {
 	t.Parallel()
 	want := []signing.Address{address(2), address(1)}
 	for _, text := range []string{
@@ -34,16 +34,17 @@ func TestParseList(t *testing.T) {
 	} {
 		got, err := roster.ParseList(expand(text))
 		if !slices.Equal(got, want) || !roster.IsList(expand(text)) {
-			t.Errorf("%q: %v, %v", text, got, err)
+			t.Errorf("%q: ParseList = %v, %v and IsList = %t; want %v and true",
+				text, got, err, roster.IsList(expand(text)), want)
 		}
 	}
 	if got, err := roster.ParseList(" \n"); got != nil || err != nil {
-		t.Errorf("no text: %v, %v", got, err)
+		t.Errorf("ParseList of whitespace = %v, %v; want nil, nil", got, err)
 	}
 }
 
-// A list without an address must be an error: for GP_SIGNERS it would mean that everybody counts.
-func TestListFaults(t *testing.T) {
+// A list without an address must be an error, because an empty GP_SIGNERS means that any signer counts.
+func TestParseListRejectsInvalidItems(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		",":                 "item 1 is empty",
@@ -58,7 +59,7 @@ func TestListFaults(t *testing.T) {
 	} {
 		_, err := roster.ParseList(expand(text))
 		if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), expand(want)) {
-			t.Errorf("%q: %v, want %s", text, err, want)
+			t.Errorf("ParseList(%q) = %v, want ErrMalformed with %s", text, err, want)
 		}
 	}
 }

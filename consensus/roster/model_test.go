@@ -14,10 +14,10 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// lastDay bounds the dates of a model. They are more than the terms that a Roster remembers.
+// lastDay bounds the dates in a model. There are more dates than a Roster caches terms.
 const lastDay = 24
 
-// model is a roster without order or cache.
+// model is a reference implementation of a roster, without sorting or caching.
 type model struct {
 	members []roster.MemberLine
 	quorums []roster.QuorumLine // the earliest first
@@ -57,7 +57,7 @@ func (m model) at(start time.Time) roster.Term {
 	return roster.Term{Members: slices.SortedFunc(maps.Keys(members), signing.Address.Compare), Quorum: quorum}
 }
 
-// write returns one of many texts of the model: in any order and time zone, with lines split in two.
+// write returns a random text for the model. It varies the order and the time zones, and splits some lines in two.
 func (m model) write(random *rand.Rand) string {
 	word := func(name string, date time.Time) string {
 		if date.IsZero() {
@@ -88,7 +88,7 @@ func (m model) compareAround(t *testing.T, r *roster.Roster, date time.Time) {
 		want := m.at(start)
 		for _, got := range []roster.Term{r.At(start), r.PeriodsFrom(start)[0].Term} {
 			if !reflect.DeepEqual(got, want) {
-				t.Fatalf("at %s: %v, want %v", start, got, want)
+				t.Fatalf("term at %s = %v, want %v", start, got, want)
 			}
 		}
 	}
@@ -105,7 +105,7 @@ func forEachModel(t *testing.T, test func(*testing.T, model, *rand.Rand)) {
 	}
 }
 
-func TestAt(t *testing.T) {
+func TestAtMatchesModel(t *testing.T) {
 	t.Parallel()
 	forEachModel(t, func(t *testing.T, m model, random *rand.Rand) {
 		t.Helper()
@@ -116,7 +116,7 @@ func TestAt(t *testing.T) {
 	})
 }
 
-func TestPeriods(t *testing.T) {
+func TestPeriodsFromMatchesModel(t *testing.T) {
 	t.Parallel()
 	forEachModel(t, func(t *testing.T, m model, random *rand.Rand) {
 		t.Helper()
@@ -131,10 +131,11 @@ func TestPeriods(t *testing.T) {
 			want := slices.SortedFunc(maps.Keys(remaining), signing.Address.Compare)
 			isChange := !reflect.DeepEqual(m.at(day(n)), m.at(day(n-1)))
 			if len(periods) != changes+1 || periods[0].From.Equal(day(n)) != isChange {
-				t.Fatalf("day %d: %v, want %d later changes", n, periods, changes)
+				t.Fatalf("day %d: PeriodsFrom = %v, want %d later changes, and a change on that day: %t",
+					n, periods, changes, isChange)
 			}
 			if !slices.Equal(periods[0].PresentAndComing, want) {
-				t.Fatalf("day %d: %v remain, want %v", n, periods[0].PresentAndComing, want)
+				t.Fatalf("day %d: PresentAndComing = %v, want %v", n, periods[0].PresentAndComing, want)
 			}
 			if isChange {
 				changes++
@@ -143,8 +144,7 @@ func TestPeriods(t *testing.T) {
 	})
 }
 
-// Two rosters have the same digest exactly as long as they have agreed on every round.
-func TestDigest(t *testing.T) {
+func TestDigestsMatchOnlyWhileAllRoundsAgree(t *testing.T) {
 	t.Parallel()
 	forEachModel(t, func(t *testing.T, m model, random *rand.Rand) {
 		t.Helper()
@@ -161,17 +161,17 @@ func TestDigest(t *testing.T) {
 				agreed = agreed && reflect.DeepEqual(m.at(day(n)), other.at(day(n)))
 				same := r.PeriodsFrom(day(n))[0].Digest == otherRoster.PeriodsFrom(day(n))[0].Digest
 				if same != agreed {
-					t.Fatalf("day %d: same digest: %v, same rounds: %v", n, same, agreed)
+					t.Fatalf("day %d: digests equal = %t, want %t", n, same, agreed)
 				}
 			}
 		}
 	})
 }
 
-// Satisfies is compared with trying every certificate, for all terms of up to five members.
-func TestSatisfies(t *testing.T) {
+// The test compares Satisfies with trying every possible certificate, for all terms of up to five members.
+func TestSatisfiesMatchesBruteForce(t *testing.T) {
 	t.Parallel()
-	sets := make([][]signing.Address, 1<<5) // by a bit for each member
+	sets := make([][]signing.Address, 1<<5) // indexed by a bitmask of members
 	for set := range sets {
 		for n := range 5 {
 			if set>>n&1 == 1 {
@@ -189,7 +189,8 @@ func TestSatisfies(t *testing.T) {
 		term := roster.Term{Members: sets[network], Quorum: quorum}
 		for needed := 1; needed <= 5; needed++ {
 			if term.Satisfies(roster.Term{Members: sets[contract], Quorum: needed}) != (fewest >= needed) {
-				t.Fatalf("%d of %05b and %d of %05b: %d signatures are left", quorum, network, needed, contract, fewest)
+				t.Fatalf("network %d of %05b, contract %d of %05b: Satisfies = %t, want %t because as few as %d signatures count",
+					quorum, network, needed, contract, fewest < needed, fewest >= needed, fewest)
 			}
 		}
 	}
@@ -203,6 +204,7 @@ func TestSatisfies(t *testing.T) {
 	open := roster.Term{Quorum: 1, Open: true}
 	closed := roster.Term{Members: sets[1], Quorum: 1}
 	if open.Satisfies(closed) || !closed.Satisfies(open) || !open.Satisfies(open) {
-		t.Error("an open term must accept every signer, and promise none")
+		t.Errorf("Satisfies: open/closed = %t, closed/open = %t, open/open = %t; want false, true, true",
+			open.Satisfies(closed), closed.Satisfies(open), open.Satisfies(open))
 	}
 }

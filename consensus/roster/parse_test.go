@@ -13,15 +13,15 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// anvilKey is the first private key of Anvil and Hardhat, which everybody knows.
+// anvilKey is the publicly known first private key of Anvil and Hardhat.
 const anvilKey = "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80"
 
-// day returns a midnight of January 2000, the month in which the clock of synctest starts.
+// day returns midnight on day n of January 2000, the month in which synctest's clock starts.
 func day(n int) time.Time { return time.Date(2000, time.January, n, 0, 0, 0, 0, time.UTC) }
 
 func address(n int) signing.Address { return signing.Address{0xab, byte(n >> 8), byte(n), 0xcd, 0xef} }
 
-// expand replaces <1> by an address and (1) by a day, up to 4.
+// expand replaces <1> to <4> with addresses, and (1) to (4) with days.
 func expand(text string) string {
 	for n := 1; n <= 4; n++ {
 		text = strings.ReplaceAll(text, fmt.Sprintf("<%d>", n), address(n).String())
@@ -30,17 +30,17 @@ func expand(text string) string {
 	return text
 }
 
-// parse reads a valid roster, whose quorum is 1 unless it names one.
+// parse parses a valid roster with a default quorum of 1.
 func parse(t *testing.T, text string) *roster.Roster {
 	t.Helper()
 	r, err := roster.Parse(strings.NewReader(expand(text)), 1)
 	if err != nil {
-		t.Fatalf("%.400q: %v", text, err)
+		t.Fatalf("Parse(%.400q) = %v, want a valid roster", text, err)
 	}
 	return r
 }
 
-func TestLines(t *testing.T) {
+func TestMemberAndQuorumLinesAreSortedCopies(t *testing.T) {
 	t.Parallel()
 	r := parse(t, "# acme\nquorum=2 from=(2)\n<2> until=(3) from=(2) # node #2 \n\n<1>\nquorum=1")
 	members := []roster.MemberLine{
@@ -51,11 +51,11 @@ func TestLines(t *testing.T) {
 	clear(r.MemberLines()) // callers get copies
 	clear(r.QuorumLines())
 	if !slices.Equal(r.MemberLines(), members) || !slices.Equal(r.QuorumLines(), quorums) {
-		t.Errorf("%+v, %+v", r.MemberLines(), r.QuorumLines())
+		t.Errorf("got lines %+v and %+v, want %+v and %+v", r.MemberLines(), r.QuorumLines(), members, quorums)
 	}
 }
 
-func TestSpellings(t *testing.T) {
+func TestEquivalentTextsGiveSamePeriods(t *testing.T) {
 	t.Parallel()
 	want := parse(t, "<1> from=(2)\n").Periods()
 	for _, text := range []string{
@@ -70,13 +70,13 @@ func TestSpellings(t *testing.T) {
 		"<1> from=(2)\n<2> from=(3) until=(3)\n<3> from=(4) until=(1)",
 	} {
 		if got := parse(t, text).Periods(); !reflect.DeepEqual(got, want) {
-			t.Errorf("%q: %v, want %v", text, got, want)
+			t.Errorf("%q: Periods = %v, want %v", text, got, want)
 		}
 	}
 }
 
-// faults returns texts that are no roster, each with a part of its error.
-func faults() map[string]string {
+// invalidRosters maps invalid roster texts to a substring of the expected error.
+func invalidRosters() map[string]string {
 	const badChecksum = "0xF39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
 	return map[string]string{
 		"":                        "has no addresses",
@@ -133,9 +133,9 @@ func faults() map[string]string {
 	}
 }
 
-func TestFaults(t *testing.T) {
+func TestParseExplainsInvalidRosters(t *testing.T) {
 	t.Parallel()
-	tests := faults()
+	tests := invalidRosters()
 	tests["<1>\n#"+strings.Repeat("-", 64<<10)] = "line 2: longer than"
 	tests["<1>"+strings.Repeat("\n", 100_001)] = "more than 100000 lines"
 	tests[strings.Repeat("#"+strings.Repeat("-", 60<<10)+"\n", 550)] = "32 MiB"
@@ -143,13 +143,13 @@ func TestFaults(t *testing.T) {
 	for text, want := range tests {
 		_, err := roster.Parse(strings.NewReader(expand(text)), 1)
 		if !strings.Contains(fmt.Sprint(err), expand(want)) {
-			t.Errorf("%.80q: %v, want %s", text, err, want)
+			t.Errorf("Parse(%.80q) = %v, want an error with %s", text, err, want)
 		}
 	}
 }
 
-// Key files and env files lie beside the roster, so one is easily named by mistake.
-func TestFaultsHideSecrets(t *testing.T) {
+// Key files and env files are kept next to the roster, so it is easy to pass one by mistake.
+func TestParseErrorsHideSecrets(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		anvilKey,
@@ -171,12 +171,12 @@ func TestFaultsHideSecrets(t *testing.T) {
 	} {
 		_, err := roster.Parse(strings.NewReader(expand(text)), 1)
 		if err == nil || strings.Contains(strings.ToLower(err.Error()), "ac0974") {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("Parse(%q) = %v, want an error without the secret", text, err)
 		}
 	}
 }
 
-func TestCheck(t *testing.T) {
+func TestCheckRejectsUnreachableQuorumAndExcessSize(t *testing.T) {
 	t.Parallel()
 	members := func(count int) (text string) {
 		for n := range count {
@@ -211,14 +211,15 @@ func TestCheck(t *testing.T) {
 	} {
 		err := parse(t, text).Check(day(2))
 		if !strings.Contains(fmt.Sprint(err), expand(want)) {
-			t.Errorf("%.80q: %v, want %s", text, err, want)
+			t.Errorf("%.80q: Check = %v, want %s", text, err, want)
 		}
 	}
 }
 
-// FuzzParse: a roster answers as the model of its lines and its plain form do, and no error shows a key.
+// FuzzParse checks that a parsed roster agrees with the model and with its normalized form, and that no error leaks a
+// key.
 func FuzzParse(f *testing.F) {
-	for text := range faults() {
+	for text := range invalidRosters() {
 		f.Add(expand(text))
 	}
 	f.Add(expand("quorum=1\nquorum=2 from=(2)\n<1> until=(3) # one\n<2> from=(2)\n<1> from=(4)\n"))
@@ -229,7 +230,7 @@ func FuzzParse(f *testing.F) {
 		r, err := roster.Parse(strings.NewReader(text), 1)
 		if err != nil {
 			if key.MatchString(err.Error()) {
-				t.Fatal(err)
+				t.Fatalf("the error contains what may be a private key: %v", err)
 			}
 			return
 		}
@@ -245,7 +246,7 @@ func FuzzParse(f *testing.F) {
 			dates = append(dates, line.From)
 		}
 		for _, date := range dates {
-			if date.Unix() > 0 { // there is no earlier round
+			if date.Unix() > 0 { // rounds start after 1970
 				m.compareAround(t, r, date)
 			}
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// TestAddressChecksums has the examples of EIP-55 itself.
-func TestAddressChecksums(t *testing.T) {
+// The addresses are the examples in EIP-55.
+func TestAddressChecksumMatchesEIP55(t *testing.T) {
 	t.Parallel()
 	for _, want := range []string{
 		"0x52908400098527886E0F7030069857D2E4169EE7",
@@ -29,13 +29,13 @@ func TestAddressChecksums(t *testing.T) {
 	} {
 		for _, in := range []string{want, strings.ToLower(want), "0x" + strings.ToUpper(want[2:])} {
 			if a, err := signing.ParseAddress(in); err != nil || a.String() != want || a.Short() != want[:10] {
-				t.Errorf("ParseAddress(%s) = %s, %v", in, a, err)
+				t.Errorf("ParseAddress(%s) = %s, %v; want %s", in, a, err, want)
 			}
 		}
 	}
 }
 
-func TestAddressForms(t *testing.T) {
+func TestAddressFormatsEncodesAndCompares(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := addresses().Draw(t, "a"), addresses().Draw(t, "b")
@@ -45,7 +45,7 @@ func TestAddressForms(t *testing.T) {
 		text, err := json.Marshal(map[signing.Address]signing.Address{a: b})
 		var back map[signing.Address]signing.Address
 		if err != nil || json.Unmarshal(text, &back) != nil || back[a] != b {
-			t.Fatalf("JSON %s read back = %v, %v", text, back, err)
+			t.Fatalf("JSON %s read back as %v, %v; want %s: %s", text, back, err, a, b)
 		}
 		if got, want := a.Compare(b), strings.Compare(string(a[:]), string(b[:])); got != want || b.Compare(a) != -want {
 			t.Fatalf("Compare(%s, %s) = %d, want %d", a, b, got, want)
@@ -53,31 +53,31 @@ func TestAddressForms(t *testing.T) {
 	})
 }
 
-func TestParseAddressRefuses(t *testing.T) {
+func TestParseAddressRejectsMalformedInput(t *testing.T) {
 	t.Parallel()
 	for name, in := range map[string]string{
-		"empty":             "",
-		"prefix alone":      "0x",
-		"no prefix":         anvilAddress[2:],
-		"upper prefix":      "0X" + strings.ToUpper(anvilAddress[2:]),
-		"wrong checksum":    strings.Replace(anvilAddress, "F", "f", 1),
-		"one letter raised": "0xde709f2102306220921060314715629080e2fB77",
-		"short":             anvilAddress[:41],
-		"long":              anvilAddress + "0",
-		"not hex":           "0x" + strings.Repeat("g", 40),
-		"space before":      " " + anvilAddress,
-		"Kelvin sign":       "0x" + strings.Repeat("0", 39) + "\u212a",
-		"dotted I":          "0x" + strings.Repeat("0", 39) + "\u0130",
-		"broken UTF-8":      "0x" + strings.Repeat("0", 39) + "\xff",
+		"empty":              "",
+		"prefix alone":       "0x",
+		"no prefix":          anvilAddress[2:],
+		"upper prefix":       "0X" + strings.ToUpper(anvilAddress[2:]),
+		"wrong checksum":     strings.Replace(anvilAddress, "F", "f", 1),
+		"one capital letter": "0xde709f2102306220921060314715629080e2fB77",
+		"short":              anvilAddress[:41],
+		"long":               anvilAddress + "0",
+		"not hex":            "0x" + strings.Repeat("g", 40),
+		"space before":       " " + anvilAddress,
+		"Kelvin sign":        "0x" + strings.Repeat("0", 39) + "\u212a",
+		"dotted I":           "0x" + strings.Repeat("0", 39) + "\u0130",
+		"broken UTF-8":       "0x" + strings.Repeat("0", 39) + "\xff",
 	} {
 		a, err := signing.ParseAddress(in)
 		if !errors.Is(err, global.ErrMalformed) || a != (signing.Address{}) {
-			t.Errorf("%s: %s, %v", name, a, err)
+			t.Errorf("%s: ParseAddress = %s, %v; want ErrMalformed", name, a, err)
 		}
 	}
 }
 
-func TestPublicKeyAddress(t *testing.T) {
+func TestPublicKeyAddressAcceptsOnlyCompressedKeys(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		k := keys().Draw(t, "key")
@@ -96,7 +96,7 @@ func TestPublicKeyAddress(t *testing.T) {
 		"x beyond the field": append([]byte{2}, ones(32)...), "long": append([]byte{2}, make([]byte, 33)...),
 	} {
 		if a, err := signing.PublicKeyAddress(in); !errors.Is(err, global.ErrMalformed) {
-			t.Errorf("%s: PublicKeyAddress = %s, %v", name, a, err)
+			t.Errorf("%s: PublicKeyAddress = %s, %v; want ErrMalformed", name, a, err)
 		}
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// TestDigestAgainstTypedData compares struct hashes of every kind of word with go-ethereum's own EIP-712.
-func TestDigestAgainstTypedData(t *testing.T) {
+// The test hashes a struct with every kind of word, and compares the result with go-ethereum's implementation.
+func TestDigestMatchesEIP712(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		network := rapid.String().Draw(t, "network")
@@ -53,7 +53,7 @@ func TestDigestAgainstTypedData(t *testing.T) {
 	})
 }
 
-func TestDigestForms(t *testing.T) {
+func TestDigestRoundTripsAsTextAndJSON(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		d := digests().Draw(t, "digest")
@@ -61,17 +61,17 @@ func TestDigestForms(t *testing.T) {
 			t.Fatalf("String = %s, Short = %s, want %s", d, d.Short(), want)
 		}
 		if back, err := signing.ParseDigest(d.String()); err != nil || back != d {
-			t.Fatalf("ParseDigest = %s, %v", back, err)
+			t.Fatalf("ParseDigest = %s, %v; want %s", back, err, d)
 		}
 		b, err := json.Marshal(d)
 		var back signing.Digest
 		if err != nil || json.Unmarshal(b, &back) != nil || back != d {
-			t.Fatalf("JSON %s read back = %s, %v", b, back, err)
+			t.Fatalf("JSON %s read back as %s, %v; want %s", b, back, err, d)
 		}
 	})
 }
 
-func TestParseDigestRefuses(t *testing.T) {
+func TestParseDigestRejectsMalformedInput(t *testing.T) {
 	t.Parallel()
 	good := "0x" + strings.Repeat("ab", 32)
 	for name, in := range map[string]string{
@@ -92,7 +92,7 @@ func TestParseDigestRefuses(t *testing.T) {
 	} {
 		d, err := signing.ParseDigest(in)
 		if !errors.Is(err, global.ErrMalformed) || d != (signing.Digest{}) {
-			t.Errorf("%s: %s, %v", name, d, err)
+			t.Errorf("%s: ParseDigest = %s, %v; want ErrMalformed", name, d, err)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// failer is what the helpers need of *testing.T and *rapid.T.
+// failer is the part of *testing.T and *rapid.T that the helpers use.
 type failer interface {
 	Helper()
 	Fatalf(format string, args ...any)

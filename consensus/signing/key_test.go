@@ -16,18 +16,18 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-func TestParseKey(t *testing.T) {
+func TestParseKeyAcceptsPrefixAndUpperCase(t *testing.T) {
 	t.Parallel()
 	for _, in := range []string{anvilSecret, "0x" + anvilSecret, strings.ToUpper(anvilSecret)} {
 		k, err := signing.ParseKey(in)
 		secret := k.Secret()
 		if err != nil || k.IsZero() || k.Address().String() != anvilAddress || hexOf(secret[:]) != anvilSecret {
-			t.Errorf("ParseKey(%q) = %s, %v", in, k, err)
+			t.Errorf("ParseKey(%q) = %s, %v; want %s", in, k, err, anvilAddress)
 		}
 	}
 }
 
-func TestParseKeyRefuses(t *testing.T) {
+func TestParseKeyRejectsMalformedInput(t *testing.T) {
 	t.Parallel()
 	n := crypto.S256().Params().N
 	for name, in := range map[string]string{
@@ -38,27 +38,27 @@ func TestParseKeyRefuses(t *testing.T) {
 	} {
 		k, err := signing.ParseKey(in)
 		if !errors.Is(err, global.ErrMalformed) || !k.IsZero() {
-			t.Fatalf("%s: %s, %v", name, k, err)
+			t.Fatalf("%s: ParseKey = %s, %v; want ErrMalformed", name, k, err)
 		}
 		if len(in) > 8 && strings.Contains(err.Error(), in[:8]) {
-			t.Errorf("%s: the error shows the input: %v", name, err)
+			t.Errorf("%s: the error leaks the input: %v", name, err)
 		}
 	}
 }
 
-func TestGenerateKey(t *testing.T) {
+func TestGenerateKeyReturnsDistinctKeys(t *testing.T) {
 	t.Parallel()
 	a, errA := signing.GenerateKey()
 	b, errB := signing.GenerateKey()
 	if err := errors.Join(errA, errB); err != nil || a.Address() == b.Address() || a.IsZero() {
-		t.Fatalf("GenerateKey = %s, %s, %v", a, b, err)
+		t.Fatalf("GenerateKey = %s, %s, %v; want two different keys", a, b, err)
 	}
 	if !(signing.Key{}).IsZero() {
-		t.Error("the zero value is no key")
+		t.Error("Key{}.IsZero() = false, want true")
 	}
 }
 
-// holder is a struct that a key might be printed in by mistake.
+// holder is a struct through which a key might be printed by mistake.
 type holder struct {
 	Key     signing.Key
 	Pointer *signing.Key
@@ -79,25 +79,25 @@ func TestKeyNeverPrintsItsSecret(t *testing.T) {
 		slog.New(slog.NewJSONHandler(&out, nil)).Info("json", "key", v)
 	}
 	if !strings.Contains(out.String(), anvilAddress) {
-		t.Error("a key shows its address")
+		t.Errorf("the output doesn't contain the key's address %s", anvilAddress)
 	}
 	secret := k.Secret()
 	printed := strings.ToLower(out.String())
 	for form, s := range map[string]string{
-		"hex":             anvilSecret,
-		"the number":      new(big.Int).SetBytes(secret[:]).String(),
-		"the number in 8": new(big.Int).SetBytes(secret[:]).Text(8),
-		"the number in 2": new(big.Int).SetBytes(secret[:]).Text(2),
-		"a byte list":     strings.Trim(fmt.Sprint(secret), "[]"),
-		"its words":       new(big.Int).SetBytes(secret[24:]).String(),
-		"its words, hex":  hexOf(secret[24:]),
+		"hex":            anvilSecret,
+		"decimal":        new(big.Int).SetBytes(secret[:]).String(),
+		"octal":          new(big.Int).SetBytes(secret[:]).Text(8),
+		"binary":         new(big.Int).SetBytes(secret[:]).Text(2),
+		"a byte list":    strings.Trim(fmt.Sprint(secret), "[]"),
+		"a decimal word": new(big.Int).SetBytes(secret[24:]).String(),
+		"a hex word":     hexOf(secret[24:]),
 	} {
 		if strings.Contains(printed, s) {
 			t.Errorf("the secret is printed as %s", form)
 		}
 	}
 	if s := fmt.Sprintf("%#v", k); s != "signing.Key("+anvilAddress+")" {
-		t.Errorf("%%#v = %s", s)
+		t.Errorf("%%#v = %s, want signing.Key(%s)", s, anvilAddress)
 	}
 }
 

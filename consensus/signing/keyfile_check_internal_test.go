@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestCheckAccess(t *testing.T) {
+func TestCheckAccessRejectsExposedFilesWithARemedy(t *testing.T) {
 	t.Parallel()
 	const me, other = 1000, 1001
 	for _, c := range []struct {
@@ -37,18 +37,19 @@ func TestCheckAccess(t *testing.T) {
 		err := checkAccess(c.mode, c.owner, c.user, "node.key")
 		if c.remedy == "" {
 			if err != nil {
-				t.Errorf("mode %04o of %d for %d: %v", c.mode, c.owner, c.user, err)
+				t.Errorf("mode %04o, owner %d, user %d: got %v, want nil", c.mode, c.owner, c.user, err)
 			}
 			continue
 		}
 		if !errors.Is(err, ErrExposed) || !strings.HasSuffix(err.Error(), "; "+c.remedy) {
-			t.Errorf("mode %04o of %d for %d: %v, want %s", c.mode, c.owner, c.user, err, c.remedy)
+			t.Errorf("mode %04o, owner %d, user %d: got %v, want ErrExposed with %q",
+				c.mode, c.owner, c.user, err, c.remedy)
 		}
 	}
 }
 
-// TestCheckAccessNeverLetsOthersIn: whoever owns it and whoever asks, an accepted file shuts others out, lets nobody
-// but its owner write, and belongs to the user or to root.
+// For any owner and user, an accepted file is closed to others, is writable only by its owner, and belongs to the
+// user or to root.
 func TestCheckAccessNeverLetsOthersIn(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -58,7 +59,7 @@ func TestCheckAccessNeverLetsOthersIn(t *testing.T) {
 			return
 		}
 		if mode&0o037 != 0 || (owner != user && owner != 0) || (owner == user && mode&0o040 != 0) {
-			t.Fatalf("mode %04o of %d is accepted for %d", mode, owner, user)
+			t.Fatalf("mode %04o, owner %d, user %d: accepted, want an error", mode, owner, user)
 		}
 	})
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// TestGroupIsShutOut: a file that a volume opened to its group is made private again; one that the world can read is
-// not.
-func TestGroupIsShutOut(t *testing.T) {
+// A volume mount can make a key file group-accessible. Such a file is made private again, but a world-readable one is
+// rejected.
+func TestLoadOrCreateKeyRemovesGroupAccess(t *testing.T) {
 	t.Parallel()
 	for mode, want := range map[fs.FileMode]fs.FileMode{0o660: 0o600, 0o640: 0o600, 0o440: 0o400, 0o644: 0o644, 0o666: 0o666} {
 		path := write(t, anvilSecret)
@@ -25,7 +25,8 @@ func TestGroupIsShutOut(t *testing.T) {
 		}
 		k, created, err := signing.LoadOrCreateKey(path)
 		if good := mode&0o007 == 0; created || k.IsZero() == good || errors.Is(err, signing.ErrExposed) == good {
-			t.Errorf("mode %04o: %s, %t, %v", mode, k, created, err)
+			t.Errorf("mode %04o: got key %s, created %t, %v; want loaded = %t, or else ErrExposed",
+				mode, k, created, err, good)
 		}
 		if info, err := os.Stat(path); err != nil || info.Mode().Perm() != want {
 			t.Errorf("mode %04o became %04o, want %04o, %v", mode, info.Mode().Perm(), want, err)
@@ -33,7 +34,7 @@ func TestGroupIsShutOut(t *testing.T) {
 	}
 }
 
-// TestLoadKeyFollowsLinks: the mode of the file counts, that of a link says nothing.
+// The mode of the target counts, not that of the link.
 func TestLoadKeyFollowsLinks(t *testing.T) {
 	t.Parallel()
 	path := write(t, anvilSecret)
@@ -42,27 +43,27 @@ func TestLoadKeyFollowsLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	if k, err := signing.LoadKey(link); err != nil || k.Address().String() != anvilAddress {
-		t.Errorf("LoadKey of a link = %s, %v", k, err)
+		t.Errorf("LoadKey of a link = %s, %v; want %s", k, err, anvilAddress)
 	}
 	if err := os.Chmod(path, 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := signing.LoadKey(link); !errors.Is(err, signing.ErrExposed) {
-		t.Errorf("LoadKey of a link to an exposed file = %v", err)
+		t.Errorf("LoadKey of a link to an exposed file = %v, want ErrExposed", err)
 	}
 }
 
-func TestLoadKeyOfSpecialFiles(t *testing.T) {
+func TestLoadKeyRejectsDevicesAndDirectories(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"/dev/null", "/dev/zero", t.TempDir()} {
 		if k, err := signing.LoadKey(path); !errors.Is(err, global.ErrMalformed) || !k.IsZero() {
-			t.Errorf("LoadKey(%s) = %s, %v", path, k, err)
+			t.Errorf("LoadKey(%s) = %s, %v; want ErrMalformed", path, k, err)
 		}
 	}
 }
 
-// TestLoadKeyErrorsHideContent tries keys with typing errors, in a safe file and in an exposed one: no error contains
-// eight digits of the key.
+// The test loads mistyped keys from private and exposed files. No error may contain eight consecutive digits of the
+// key.
 func TestLoadKeyErrorsHideContent(t *testing.T) {
 	t.Parallel()
 	for _, content := range []string{
@@ -76,11 +77,11 @@ func TestLoadKeyErrorsHideContent(t *testing.T) {
 			}
 			_, err := signing.LoadKey(path)
 			if err == nil {
-				t.Fatalf("LoadKey of %q is no error", content)
+				t.Fatalf("LoadKey of %q succeeded, want an error", content)
 			}
 			for i := range len(anvilSecret) - 8 {
 				if strings.Contains(err.Error(), anvilSecret[i:i+8]) {
-					t.Errorf("the error shows content: %v", err)
+					t.Errorf("the error leaks part of the key: %v", err)
 				}
 			}
 		}

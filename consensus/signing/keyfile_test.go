@@ -13,41 +13,41 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-func TestLoadOrCreateKey(t *testing.T) {
+func TestLoadOrCreateKeyCreatesPrivateFileOnce(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "new", "folder", "node.key")
 	if _, err := signing.LoadKey(path); !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("LoadKey before = %v", err)
+		t.Fatalf("LoadKey of a missing file = %v, want ErrNotExist", err)
 	}
-	made, created, err := signing.LoadOrCreateKey(path)
+	generated, created, err := signing.LoadOrCreateKey(path)
 	if err != nil || !created {
-		t.Fatalf("LoadOrCreateKey = %v, %v", created, err)
+		t.Fatalf("LoadOrCreateKey: created = %t, %v; want a new key", created, err)
 	}
 	info, err := os.Stat(path)
 	if err != nil || info.Mode() != 0o600 {
-		t.Fatalf("mode %v, %v", info.Mode(), err)
+		t.Fatalf("file mode = %v, %v; want 0600", info.Mode(), err)
 	}
-	folder, err := os.Stat(filepath.Dir(path))
-	if err != nil || folder.Mode().Perm() != 0o700 {
-		t.Errorf("mode of the folder %v, %v", folder.Mode(), err)
+	dir, err := os.Stat(filepath.Dir(path))
+	if err != nil || dir.Mode().Perm() != 0o700 {
+		t.Errorf("directory mode = %v, %v; want 0700", dir.Mode(), err)
 	}
 	again, created, err := signing.LoadOrCreateKey(path)
-	if err != nil || created || again.Secret() != made.Secret() {
-		t.Errorf("LoadOrCreateKey again = %s, %v, %v; want %s", again, created, err, made)
+	if err != nil || created || again.Secret() != generated.Secret() {
+		t.Errorf("LoadOrCreateKey again = %s, %v, %v; want %s", again, created, err, generated)
 	}
-	onlyFile(t, path)
+	assertOnlyFile(t, path)
 }
 
-// onlyFile checks that no temporary file is left beside the key.
-func onlyFile(t *testing.T, path string) {
+// assertOnlyFile checks that no temporary file is left next to the key.
+func assertOnlyFile(t *testing.T, path string) {
 	t.Helper()
 	entries, err := os.ReadDir(filepath.Dir(path))
 	if err != nil || len(entries) != 1 {
-		t.Errorf("beside the key: %v, %v", entries, err)
+		t.Errorf("directory contains %v, %v; want only the key file", entries, err)
 	}
 }
 
-func TestLoadKeyForms(t *testing.T) {
+func TestLoadKeyToleratesWhitespaceAndBOM(t *testing.T) {
 	t.Parallel()
 	for name, content := range map[string]string{
 		"bare": anvilSecret, "prefix": "0x" + anvilSecret, "line feed": anvilSecret + "\n", "upper": strings.ToUpper(anvilSecret),
@@ -56,12 +56,12 @@ func TestLoadKeyForms(t *testing.T) {
 	} {
 		k, err := signing.LoadKey(write(t, content))
 		if err != nil || k.Address().String() != anvilAddress {
-			t.Errorf("%s: %s, %v", name, k, err)
+			t.Errorf("%s: LoadKey = %s, %v; want %s", name, k, err, anvilAddress)
 		}
 	}
 }
 
-func TestLoadKeyRefuses(t *testing.T) {
+func TestMalformedKeyFileIsRejectedAndKept(t *testing.T) {
 	t.Parallel()
 	for name, content := range map[string]string{
 		"empty": "", "white space": "\n \n", "short": anvilSecret[:62], "two keys": anvilSecret + "\n" + anvilSecret,
@@ -72,10 +72,10 @@ func TestLoadKeyRefuses(t *testing.T) {
 		path := write(t, content)
 		k, created, err := signing.LoadOrCreateKey(path)
 		if !errors.Is(err, global.ErrMalformed) || created || !k.IsZero() {
-			t.Fatalf("%s: %s, %v, %v", name, k, created, err)
+			t.Fatalf("%s: LoadOrCreateKey = %s, %t, %v; want ErrMalformed", name, k, created, err)
 		}
 		if !strings.Contains(err.Error(), path) || strings.Contains(err.Error(), anvilSecret[:8]) {
-			t.Errorf("%s: the error names the file and not its content: %v", name, err)
+			t.Errorf("%s: got %v, want an error with the file's path and without its content", name, err)
 		}
 		if kept, err := os.ReadFile(path); err != nil || string(kept) != content {
 			t.Errorf("%s: the file was changed: %q, %v", name, kept, err)
@@ -83,20 +83,19 @@ func TestLoadKeyRefuses(t *testing.T) {
 	}
 }
 
-func TestLoadKeyOfNoFile(t *testing.T) {
+func TestLoadOrCreateKeyFailsOnUnusablePath(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	if _, created, err := signing.LoadOrCreateKey(folder); err == nil || created {
-		t.Errorf("a folder: %v, %v", created, err)
+	dir := t.TempDir()
+	if _, created, err := signing.LoadOrCreateKey(dir); err == nil || created {
+		t.Errorf("path is a directory: created = %t, %v; want an error", created, err)
 	}
 	blocked := filepath.Join(write(t, "a file"), "node.key")
 	if _, created, err := signing.LoadOrCreateKey(blocked); err == nil || created {
-		t.Errorf("below a file: %v, %v", created, err)
+		t.Errorf("parent is a file: created = %t, %v; want an error", created, err)
 	}
 }
 
-// TestConcurrentCreation starts several first starts at once: one makes the key, all have it.
-func TestConcurrentCreation(t *testing.T) {
+func TestConcurrentStartsCreateOneKey(t *testing.T) {
 	t.Parallel()
 	const starts = 16
 	path := filepath.Join(t.TempDir(), "node.key")
@@ -110,19 +109,19 @@ func TestConcurrentCreation(t *testing.T) {
 	if err = errors.Join(err, errors.Join(errs...)); err != nil {
 		t.Fatal(err)
 	}
-	makers := 0
+	creators := 0
 	for i, k := range keys {
 		if k.Secret() != stored.Secret() {
-			t.Errorf("start %d has %s, the file %s", i, k, stored)
+			t.Errorf("caller %d got key %s, want the stored key %s", i, k, stored)
 		}
 		if created[i] {
-			makers++
+			creators++
 		}
 	}
-	if makers != 1 {
-		t.Errorf("%d made the key, want 1", makers)
+	if creators != 1 {
+		t.Errorf("%d callers created the key, want 1", creators)
 	}
-	onlyFile(t, path)
+	assertOnlyFile(t, path)
 }
 
 func write(t *testing.T, content string) string {

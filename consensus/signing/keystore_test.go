@@ -31,7 +31,7 @@ func fixture(t *testing.T, name string) string {
 }
 
 // The spec files are the test vectors of the Ethereum project's Web3 Secret Storage Definition.
-func TestKeystoresOfOtherTools(t *testing.T) {
+func TestOpenKeyReadsKeystoresFromOtherTools(t *testing.T) {
 	t.Parallel()
 	const specSecret = "7a28b5ba57c53603b0b07b56bba752f7784bf506fa95edc395f5cf6c7514fe9d"
 	for name, c := range map[string]struct{ password, secret string }{
@@ -48,7 +48,7 @@ func TestKeystoresOfOtherTools(t *testing.T) {
 	}
 }
 
-func TestKeystoreErrors(t *testing.T) {
+func TestOpenKeyExplainsKeystoreErrors(t *testing.T) {
 	t.Parallel()
 	good := fixture(t, "ethers6.json")
 	edit := func(old, replacement string) string { return strings.Replace(good, old, replacement, 1) }
@@ -91,12 +91,12 @@ func TestKeystoreErrors(t *testing.T) {
 }
 
 // The test is not parallel, because it measures the process's memory.
-func TestSaveEncryptedKey(t *testing.T) { //nolint:paralleltest // see above
+func TestSaveKeyWritesGethKeystoreAndFreesMemory(t *testing.T) { //nolint:paralleltest // see above
 	checkReleased := func(after string) {
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
 		if kept := (m.HeapSys - m.HeapReleased) >> 20; kept > 128 {
-			t.Errorf("the heap is %d MiB after %s", kept, after)
+			t.Errorf("the heap is %d MiB after %s, want at most 128", kept, after)
 		}
 	}
 	k, _ := signing.ParseKey(anvilSecret)
@@ -106,7 +106,7 @@ func TestSaveEncryptedKey(t *testing.T) { //nolint:paralleltest // see above
 	}
 	checkReleased("encrypting")
 	if err := signing.SaveKey(t.Context(), k, path, ""); !errors.Is(err, fs.ErrExist) {
-		t.Errorf("overwriting the key: %v", err)
+		t.Errorf("overwriting the key: got %v, want ErrExist", err)
 	}
 	if got, err := signing.OpenKey(t.Context(), path, password); err != nil || got.Address() != k.Address() {
 		t.Errorf("got %s, %v; want %s", got, err, k)
@@ -115,7 +115,7 @@ func TestSaveEncryptedKey(t *testing.T) { //nolint:paralleltest // see above
 	content, _ := os.ReadFile(path)
 	got, err := keystore.DecryptKey(content, "Nº1") // as typed: neither UTF-16 nor normalized
 	if err != nil || got.Address.Hex() != anvilAddress {
-		t.Fatalf("geth can't read the keystore: %v", err)
+		t.Fatalf("geth decrypts the keystore with error %v, want the key of %s", err, anvilAddress)
 	}
 	if got.Id.Version() != 4 || got.Id.Variant() != uuid.RFC4122 {
 		t.Errorf("the ID is %s, want a version 4 UUID", got.Id)
@@ -178,9 +178,9 @@ func gethOpens(content, password string) bool {
 	return err == nil && hexOf(plain) == anvilSecret
 }
 
-// TestOpensWhatGethOpens replaces each field of a keystore with odd values. None may cause a panic or yield
-// another key.
-func TestOpensWhatGethOpens(t *testing.T) {
+// The test replaces each field of a keystore with unusual values. None may cause a panic or yield another key, and
+// OpenKey must open whatever geth opens.
+func TestOpenKeyOpensWhatGethOpens(t *testing.T) {
 	t.Parallel()
 	field := regexp.MustCompile(`"(\w+)":("[^"]*"|\d+)`)
 	password, path := write(t, "secret"), write(t, "")

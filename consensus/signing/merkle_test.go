@@ -14,23 +14,23 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-func TestTree(t *testing.T) {
+func TestMerkleProofProvesOnlyItsLeaf(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		leaves := rapid.SliceOfNDistinct(digests(), 1, 40, rapid.ID).Draw(t, "leaves")
 		tree := signing.NewTree(leaves)
 		for i, leaf := range leaves {
 			if got := signing.RootOf(leaf, tree.Proof(i)); got != tree.Root() {
-				t.Fatalf("the proof of leaf %d leads to %s, not to the root", i, got)
+				t.Fatalf("the proof of leaf %d leads to %s, want the root %s", i, got, tree.Root())
 			}
 			if other := leaves[(i+1)%len(leaves)]; other != leaf && signing.RootOf(other, tree.Proof(i)) == tree.Root() {
-				t.Fatalf("the proof of leaf %d proves another one", i)
+				t.Fatalf("the proof of leaf %d also proves the next leaf", i)
 			}
 		}
 	})
 }
 
-func TestMultiproof(t *testing.T) {
+func TestMultiproofProvesAnySubsetOfLeaves(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		leaves := make([]signing.Digest, rapid.IntRange(1, 200).Draw(t, "leaves"))
@@ -49,21 +49,22 @@ func TestMultiproof(t *testing.T) {
 		proof, flags, err := signing.Multiproof(some, proofs)
 		if len(some) == 0 {
 			if !errors.Is(err, global.ErrMalformed) {
-				t.Fatalf("Multiproof of nothing: %v", err)
+				t.Fatalf("Multiproof of no leaves = %v, want ErrMalformed", err)
 			}
 			return
 		}
 		if root, ok := processMultiProof(some, proof, flags); err != nil || !ok || root != tree.Root() {
-			t.Fatalf("%d of %d leaves lead to %s, %t, not to the root: %v", len(some), len(leaves), root, ok, err)
+			t.Fatalf("%d of %d leaves give root %s (ok = %t, error %v), want %s",
+				len(some), len(leaves), root, ok, err, tree.Root())
 		}
 		if _, _, err := signing.Multiproof(append(some, some[0]), append(proofs, proofs[0])); !errors.Is(err, global.ErrMalformed) {
-			t.Fatalf("a hash that is there twice: %v", err)
+			t.Fatalf("Multiproof with a duplicate leaf = %v, want ErrMalformed", err)
 		}
 		slices.Reverse(some)
 		slices.Reverse(proofs)
 		proof, flags, err = signing.Multiproof(some, proofs)
 		if root, ok := processMultiProof(some, proof, flags); err == nil && (!ok || root != tree.Root()) {
-			t.Fatal("a multiproof of hashes in the wrong order is wrong, without an error")
+			t.Fatalf("reversed leaves give root %s (ok = %t), want an error or %s", root, ok, tree.Root())
 		}
 	})
 }

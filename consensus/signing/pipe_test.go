@@ -45,7 +45,7 @@ func namedPipe(t *testing.T) string {
 	return path
 }
 
-func TestKeysFromPipes(t *testing.T) {
+func TestOpenKeyReadsPipesAndSockets(t *testing.T) {
 	t.Parallel()
 	sockets, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0) // mode 0777 on Linux
 	if err != nil {
@@ -63,12 +63,12 @@ func TestKeysFromPipes(t *testing.T) {
 		k, err := signing.OpenKey(t.Context(), paths[0], paths[1])
 		err = errors.Join(before, err, signing.CheckKeyFile(paths[0]))
 		if err != nil || k.Address().String() != anvilAddress {
-			t.Errorf("%s: got %s, %v", name, k, err)
+			t.Errorf("%s: got %s, %v; want %s", name, k, err, anvilAddress)
 		}
 	}
 }
 
-func TestPipeErrors(t *testing.T) {
+func TestLoadKeyExplainsPipeErrors(t *testing.T) {
 	t.Parallel()
 	exposed := namedPipe(t)
 	if err := os.Chmod(exposed, 0o644); err != nil {
@@ -121,7 +121,7 @@ func TestFileOnDescriptorIsReadTwice(t *testing.T) {
 	t.Cleanup(func() { _ = file.Close() })
 	for range 2 {
 		if got, err := signing.LoadKey(fmt.Sprintf("/dev/fd/%d", file.Fd())); err != nil || got.Address() != want.Address() {
-			t.Fatalf("got %s, %v", got, err)
+			t.Fatalf("LoadKey = %s, %v; want %s", got, err, want)
 		}
 	}
 }

@@ -15,27 +15,27 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-func TestSignature(t *testing.T) {
+func TestSignatureIsDeterministicAndVerifies(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		k, d := keys().Draw(t, "key"), digests().Draw(t, "digest")
 		sig := sign(t, k, d)
 		if again := sign(t, k, d); again != sig {
-			t.Fatalf("not deterministic: %s and %s", sig, again)
+			t.Fatalf("signing twice gave %s and %s, want the same signature", sig, again)
 		}
 		if err := signing.Verify(d, k.Address(), sig); err != nil {
-			t.Fatalf("Verify = %v", err)
+			t.Fatalf("Verify = %v, want nil", err)
 		}
 		b, err := json.Marshal(sig)
 		var back signing.Signature
 		if err != nil || json.Unmarshal(b, &back) != nil || back != sig || string(b) != `"0x`+hexOf(sig[:])+`"` {
-			t.Fatalf("JSON %s read back = %s, %v", b, back, err)
+			t.Fatalf("JSON %s read back as %s, %v; want %s", b, back, err, sig)
 		}
 	})
 }
 
-// TestVerifyRefuses lists what looks like a good signature. go-ethereum's recovery takes several of these.
-func TestVerifyRefuses(t *testing.T) {
+// These resemble valid signatures, and go-ethereum's recovery accepts several of them.
+func TestVerifyRejectsNoncanonicalAndWrongSignatures(t *testing.T) {
 	t.Parallel()
 	k, d := anvilKey(t), signing.Digest{1}
 	good := sign(t, k, d)
@@ -58,16 +58,16 @@ func TestVerifyRefuses(t *testing.T) {
 	}
 	for name, sig := range bad {
 		if err := signing.Verify(d, k.Address(), sig); !errors.Is(err, global.ErrSignature) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Verify = %v, want ErrSignature", name, err)
 		}
 	}
 	if err := signing.Verify(d, signing.Address{}, good); !errors.Is(err, global.ErrSignature) {
-		t.Errorf("another signer: %v", err)
+		t.Errorf("another signer: Verify = %v, want ErrSignature", err)
 	}
 }
 
-// TestHighestS: n/2 is the highest s that is low. The signer is the one that go-ethereum finds.
-func TestHighestS(t *testing.T) {
+// The test sets s to n/2 and to n/2 + 1, and uses whichever signer go-ethereum recovers.
+func TestVerifyAcceptsSUpToHalfTheCurveOrder(t *testing.T) {
 	t.Parallel()
 	half := new(big.Int).Rsh(crypto.S256().Params().N, 1)
 	for above := range int64(2) {
@@ -79,7 +79,7 @@ func TestHighestS(t *testing.T) {
 		}
 		err = signing.Verify(d, signing.Address(crypto.PubkeyToAddress(*public)), sig)
 		if (err == nil) != (above == 0) {
-			t.Errorf("s = n/2 + %d: %v", above, err)
+			t.Errorf("s = n/2 + %d: Verify = %v, want accepted = %t", above, err, above == 0)
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/internal/keccak"
 )
 
-// TestSumEach compares with go-ethereum: each length up to three blocks, beside equal and other lengths.
-func TestSumEach(t *testing.T) {
+// The test covers every input length up to three blocks, in batches of equal and of mixed lengths.
+func TestSumEachMatchesGoEthereum(t *testing.T) {
 	t.Parallel()
 	random := rand.NewChaCha8([32]byte{})
 	for length := range 3*136 + 2 {
@@ -31,7 +31,7 @@ func TestSumEach(t *testing.T) {
 	}
 }
 
-// BenchmarkSumEach hashes 1,000 nodes of a tree, and beside it does so one at a time.
+// BenchmarkSumEach hashes 1,000 tree nodes, both as a batch and one at a time.
 func BenchmarkSumEach(b *testing.B) {
 	sums := make([][32]byte, 1000)
 	node := make([]byte, 64)
