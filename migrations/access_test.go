@@ -23,8 +23,9 @@ func audit(t *testing.T, address string) []string {
 	return findings
 }
 
-// TestAudit applies a provider's settings, and checks that the SQL in each finding removes it. OTHER is another role.
-func TestAudit(t *testing.T) {
+// Each case applies settings that a hosting provider might use, and checks that the SQL in each finding resolves it.
+// OTHER is an unrelated role.
+func TestAuditFindsUnsafeAccessAndSuggestsFixes(t *testing.T) {
 	t.Parallel()
 	const hide = "ALTER TABLE prices ENABLE ROW LEVEL SECURITY; "
 	for name, c := range map[string]struct{ setup, want string }{
@@ -66,7 +67,7 @@ func TestAudit(t *testing.T) {
 				do(t, owner, fix)
 			}
 			if findings := audit(t, owner); len(findings) > 0 {
-				t.Errorf("after the fixes: %q", findings)
+				t.Errorf("findings after the fixes = %q, want none", findings)
 			}
 			storeRound(t, owner, node, time.Now().Truncate(time.Second))
 		})
@@ -96,7 +97,7 @@ func TestHiddenRowsAreReported(t *testing.T) {
 		_, errs["Candles"] = series.Candles(ctx, store.CandleQuery{Pair: "ETH-USD", Every: time.Hour})
 		for name, err := range errs {
 			if (err != nil) != want || want && !strings.Contains(err.Error(), "CREATE POLICY") {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s = %v, want an error that suggests CREATE POLICY: %t", name, err, want)
 			}
 		}
 	}
@@ -115,7 +116,7 @@ func TestHiddenRowsAreReported(t *testing.T) {
 	upToDate(t, owner, node)
 	storeRound(t, owner, node, time.Now().Truncate(time.Second))
 	if _, err := prices.Check(t.Context()); err != nil {
-		t.Error(err)
+		t.Errorf("Check = %v, want nil", err)
 	}
 	do(t, owner, "DELETE FROM prices") // an empty table is not an error
 	expectHidden(false)

@@ -23,7 +23,7 @@ import (
 type attachment struct {
 	since  int    // the first Postgres version that has it
 	add    string // SQL
-	name   string // how a refusal names it; empty if every conversion must preserve it
+	name   string // how the error names it; empty if every conversion must preserve it
 	remove string // SQL
 }
 
@@ -130,8 +130,8 @@ func attachments() []attachment {
 	}
 }
 
-// The owner attaches everything at once, and removes only what a refusal names, until the conversion succeeds.
-// pg_dump is the independent witness that the rest survives, and that a refusal changes nothing.
+// The owner attaches everything at once, and removes only what an error names, until the conversion succeeds.
+// pg_dump independently confirms that the rest survives, and that a failed conversion changes nothing.
 func TestConversionPreservesOrNamesEveryAttachment(t *testing.T) {
 	t.Parallel()
 	for name, o := range map[string]migrations.Options{"partition": {Partition: true}, "decimals": {Decimals: "18"}} {
@@ -150,7 +150,7 @@ func TestConversionPreservesOrNamesEveryAttachment(t *testing.T) {
 				}
 				t.Log(err)
 				if !slices.Equal(before, after) {
-					t.Fatal("the refusal changed the schema")
+					t.Fatal("the failed conversion changed the schema")
 				}
 				count := len(remaining)
 				remaining = slices.DeleteFunc(remaining, func(a attachment) bool {
@@ -161,11 +161,11 @@ func TestConversionPreservesOrNamesEveryAttachment(t *testing.T) {
 					return named
 				})
 				if len(remaining) == count {
-					t.Fatal("the refusal names nothing that may be lost")
+					t.Fatalf("got %v, want an error that names one of the remaining attachments", err)
 				}
 			}
 			const misplaced = `SELECT count(*) FROM prices p JOIN pg_class ON pg_class.oid = p.tableoid WHERE reltablespace = 0`
-			if rows, moved := ask(t, admin, "SELECT count(*) FROM shown"), ask(t, admin, misplaced); rows != "1" || moved != "0" {
+			if rows, moved := queryValue(t, admin, "SELECT count(*) FROM shown"), queryValue(t, admin, misplaced); rows != "1" || moved != "0" {
 				t.Errorf("%s rows, of which %s left the tablespace; want 1 and 0", rows, moved)
 			}
 		})
@@ -199,14 +199,14 @@ func TestDecimalsLeavePartitionsAlone(t *testing.T) {
 	partitionByMonth(t, owner, "")
 	do(t, owner, "CREATE INDEX ON prices (price); ALTER TABLE "+monthName(0)+" RENAME TO recent; "+
 		"GRANT SELECT, DELETE ON ALL TABLES IN SCHEMA public TO pg_monitor")
-	show(t, owner, "18")
-	if ask(t, owner, "SELECT has_table_privilege('pg_monitor', 'recent', 'DELETE')") != "t" {
-		t.Error("a privilege that the parent grants too was revoked")
+	setDecimals(t, owner, "18")
+	if queryValue(t, owner, "SELECT has_table_privilege('pg_monitor', 'recent', 'DELETE')") != "t" {
+		t.Error("a privilege that the parent table also grants was revoked")
 	}
 	do(t, owner, "ALTER INDEX recent_price_idx RENAME TO mine; ALTER TABLE recent CLUSTER ON mine")
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Decimals: "signed"})
 	if want := "CLUSTER ON = true on index mine"; !strings.HasSuffix(fmt.Sprint(err), ":\n  "+want) {
-		t.Errorf("got %v, want a refusal that names only %s", err, want)
+		t.Errorf("got %v, want an error that names only %s", err, want)
 	}
 }
 
@@ -226,7 +226,7 @@ func TestPartitioningNamesRemainingSettings(t *testing.T) {
 		do(t, owner, setting)
 		_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
 		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("after %s: got %v, want a refusal that names %s", setting, err, want)
+			t.Errorf("after %s: got %v, want an error that names %s", setting, err, want)
 		}
 	}
 }
@@ -244,7 +244,7 @@ func TestConversionOutlastsRoleTimeouts(t *testing.T) {
 			END LOOP;
 		END $$`)
 	if _, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true}); err != nil {
-		t.Error(err)
+		t.Errorf("Run = %v, want nil", err)
 	}
 }
 
@@ -253,12 +253,12 @@ func attachEverything(t *testing.T, admin, owner string) []attachment {
 	t.Helper()
 	apply(t, owner)
 	insertPrice(t, owner)
-	directory := ask(t, admin, "SHOW unix_socket_directories") + "/" + rand.Text()
+	directory := queryValue(t, admin, "SHOW unix_socket_directories") + "/" + rand.Text()
 	do(t, admin, "COPY (SELECT WHERE false) TO PROGRAM 'mkdir "+directory+"'")
 	do(t, admin, "CREATE TABLESPACE large OWNER "+user(t, owner)+" LOCATION '"+directory+"'")
 	do(t, owner, `CREATE VIEW shown AS SELECT id, pair, price FROM prices;
 		CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'`)
-	version, _ := strconv.Atoi(ask(t, admin, "SELECT current_setting('server_version_num')::int / 10000"))
+	version, _ := strconv.Atoi(queryValue(t, admin, "SELECT current_setting('server_version_num')::int / 10000"))
 	supported := slices.DeleteFunc(attachments(), func(a attachment) bool { return a.since > version })
 	for _, a := range supported {
 		do(t, admin, a.add)
@@ -280,12 +280,12 @@ func checkSurvived(t *testing.T, before, after []string) {
 	t.Helper()
 	for _, line := range before {
 		if !slices.Contains(after, line) {
-			t.Errorf("lost: %s", line)
+			t.Errorf("the conversion lost: %s", line)
 		}
 	}
 	for _, line := range after {
 		if strings.HasPrefix(line, "GRANT") && strings.Contains(line, " ON TABLE ") && !slices.Contains(before, line) {
-			t.Errorf("gained: %s", line)
+			t.Errorf("the conversion added a privilege: %s", line)
 		}
 	}
 }

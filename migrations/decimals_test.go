@@ -23,28 +23,28 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// TestDecimals changes how a table shows prices, in both directions.
-func TestDecimals(t *testing.T) {
+// These cases switch the price columns between 18 decimals and the decimals that were signed, in both directions.
+func TestDecimalsConversionPreservesDataAndObjects(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(*testing.T, string){
-		"table of a version before": decimalsStay,
-		"there and back":            decimalsThereAndBack,
-		"changed by hand":           decimalsByHand,
-		"by an old message":         decimalsByOldMessage,
-		"copied rows":               decimalsCopied,
-		"same rows":                 decimalsSameRows,
-		"length":                    decimalsLength,
-		"views":                     decimalsViews,
-		"view edited in the wait":   decimalsEditedView,
-		"reader of nested views":    decimalsNestedReader,
-		"right that was passed on":  decimalsPassedRight,
-		"users' things":             decimalsUsersThings,
-		"refused":                   decimalsRefused,
-		"partitions":                decimalsPartitions,
-		"nodes write":               decimalsBesideNodes,
-		"at once":                   decimalsAtOnce,
-		"interrupted":               decimalsInterrupted,
+		"released table is kept":     decimalsReleasedTableKept,
+		"round trip":                 decimalsRoundTrip,
+		"manually altered column":    decimalsAlteredManually,
+		"SQL from the first release": decimalsFirstReleaseSQL,
+		"copied rows":                decimalsCopied,
+		"rows still verify":          decimalsRowsStillVerify,
+		"digit limits":               decimalsDigitLimits,
+		"views are preserved":        decimalsViews,
+		"view edited while waiting":  decimalsEditedView,
+		"reader of nested views":     decimalsNestedReader,
+		"regranted privilege":        decimalsRegrantedPrivilege,
+		"user objects are preserved": decimalsUserObjects,
+		"blocking dependents":        decimalsBlockingDependents,
+		"partitions":                 decimalsPartitions,
+		"under live writes":          decimalsUnderLiveWrites,
+		"concurrent migrations":      decimalsConcurrent,
+		"interrupted":                decimalsInterrupted,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -53,8 +53,8 @@ func TestDecimals(t *testing.T) {
 	}
 }
 
-// released makes the tables as the first released version did.
-func released(t *testing.T, address string) {
+// createReleased creates the tables as the first release did.
+func createReleased(t *testing.T, address string) {
 	t.Helper()
 	statements, err := os.ReadFile("testdata/released.sql")
 	if err != nil {
@@ -63,17 +63,18 @@ func released(t *testing.T, address string) {
 	do(t, address, string(statements))
 }
 
-// show changes how the table shows prices, after a plan that must be the same and change nothing.
-func show(t *testing.T, address, decimals string) []string {
+// setDecimals converts the price columns. It checks that the plan matches what runs and changes nothing itself, and
+// that another run does nothing.
+func setDecimals(t *testing.T, address, decimals string) []string {
 	t.Helper()
-	before := everything(t, address)
+	before := describeSchema(t, address)
 	o := migrations.Options{DatabaseURL: address, Decimals: decimals, PlanOnly: true}
 	plan, err := migrations.Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if after := everything(t, address); after != before {
-		t.Errorf("the plan changed\n%s\nto\n%s", before, after)
+	if after := describeSchema(t, address); after != before {
+		t.Errorf("planning changed the schema from\n%s\nto\n%s", before, after)
 	}
 	o.PlanOnly = false
 	statements, err := migrations.Run(t.Context(), o)
@@ -84,24 +85,24 @@ func show(t *testing.T, address, decimals string) []string {
 		t.Errorf("planned %q, ran %q", plan, statements)
 	}
 	if again, err := migrations.Run(t.Context(), o); err != nil || len(again) > 0 {
-		t.Errorf("then ran %q, %v", again, err)
+		t.Errorf("a second run executed %q, %v; want nothing", again, err)
 	}
 	if again := apply(t, address); len(again) > 0 {
-		t.Errorf("then, without the option, ran %q", again)
+		t.Errorf("a run without --decimals executed %q, want nothing", again)
 	}
 	return statements
 }
 
-// prices returns the prices of a row as psql shows them.
+// prices returns the prices of the only row, as psql prints them.
 func prices(t *testing.T, address string) string {
 	t.Helper()
-	return ask(t, address, "SELECT concat_ws(' ', price, lowest, highest) FROM prices")
+	return queryValue(t, address, "SELECT concat_ws(' ', price, lowest, highest) FROM prices")
 }
 
-// everything describes what a database has, but for rows.
-func everything(t *testing.T, address string) string {
+// describeSchema describes everything in a database except its rows.
+func describeSchema(t *testing.T, address string) string {
 	t.Helper()
-	return ask(t, address, `SELECT
+	return queryValue(t, address, `SELECT
 		(SELECT string_agg(concat_ws(' ', attrelid::regclass, attname, format_type(atttypid, atttypmod), attnotnull, attacl,
 				col_description(attrelid, attnum)), E'\n' ORDER BY attrelid::regclass::text, attnum)
 			FROM pg_attribute JOIN pg_class ON pg_class.oid = attrelid WHERE relnamespace = 'public'::regnamespace AND attnum > 0)
@@ -114,111 +115,111 @@ func everything(t *testing.T, address string) string {
 			WHERE connamespace = 'public'::regnamespace)`)
 }
 
-// insertPrice inserts a row with a price that is no whole number.
+// insertPrice inserts a row with a fractional price.
 func insertPrice(t *testing.T, address string) {
 	t.Helper()
 	const number = "3192.43"
 	do(t, address, strings.NewReplacer("'A-B', 1,", "'A-B', "+number+",", "1, 1, 4", number+", "+number+", 4").Replace(newRow("'1'")))
 }
 
-func decimalsStay(t *testing.T, address string) {
-	released(t, address)
-	before := everything(t, address)
+func decimalsReleasedTableKept(t *testing.T, address string) {
+	createReleased(t, address)
+	before := describeSchema(t, address)
 	if statements := apply(t, address); len(statements) > 0 {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want nothing", statements)
 	}
-	if after := everything(t, address); after != before {
-		t.Errorf("changed from\n%s\nto\n%s", before, after)
+	if after := describeSchema(t, address); after != before {
+		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
-	later(t, address, spread)
-	if kind := ask(t, address, "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 'prices'::regclass AND attname = 'price'"); kind != "numeric(38,18)" {
-		t.Errorf("a new column changed price to %s", kind)
+	migrateWithColumn(t, address, spread)
+	if kind := queryValue(t, address, "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 'prices'::regclass AND attname = 'price'"); kind != "numeric(38,18)" {
+		t.Errorf("adding a column changed the type of price to %s, want numeric(38,18)", kind)
 	}
 }
 
-func decimalsThereAndBack(t *testing.T, address string) {
-	released(t, address)
+func decimalsRoundTrip(t *testing.T, address string) {
+	createReleased(t, address)
 	insertPrice(t, address)
-	before := everything(t, address)
+	before := describeSchema(t, address)
 	const long = "3192.430000000000000000"
 	if got := prices(t, address); got != long+" "+long+" "+long {
-		t.Errorf("at first %s", got)
+		t.Errorf("prices before converting = %s, want %s three times", got, long)
 	}
-	if statements := show(t, address, "signed"); len(statements) != 1 {
-		t.Errorf("ran %q", statements)
+	if statements := setDecimals(t, address, "signed"); len(statements) != 1 {
+		t.Errorf("ran %q, want 1 statement", statements)
 	}
 	if got := prices(t, address); got != "3192.43 3192.43 3192.43" {
-		t.Errorf("signed: %s", got)
+		t.Errorf("prices with signed decimals = %s, want 3192.43 three times", got)
 	}
-	fresh := everything(t, address)
-	if statements := show(t, address, "18"); len(statements) != 1 {
-		t.Errorf("ran %q", statements)
+	fresh := describeSchema(t, address)
+	if statements := setDecimals(t, address, "18"); len(statements) != 1 {
+		t.Errorf("ran %q, want 1 statement", statements)
 	}
 	if got := prices(t, address); got != long+" "+long+" "+long {
-		t.Errorf("18: %s", got)
+		t.Errorf("prices with 18 decimals = %s, want %s three times", got, long)
 	}
-	if after := everything(t, address); after != before {
-		t.Errorf("came back from\n%s\nto\n%s", before, after)
+	if after := describeSchema(t, address); after != before {
+		t.Errorf("the round trip changed the schema from\n%s\nto\n%s", before, after)
 	}
 	do(t, address, "DROP TABLE prices, price_store")
 	apply(t, address)
-	if got := everything(t, address); got != fresh {
-		t.Errorf("a new table is\n%s\na changed one\n%s", got, fresh)
+	if got := describeSchema(t, address); got != fresh {
+		t.Errorf("a new table is\n%s\nwant it the same as a converted one:\n%s", got, fresh)
 	}
 }
 
-// decimalsByHand has an owner who changed one column without migrate: the table gets the check, and can go
-// both ways.
-func decimalsByHand(t *testing.T, address string) {
-	released(t, address)
+// decimalsAlteredManually covers an owner who changed one column's type without migrate. The table gets the digits
+// check, and can be converted either way.
+func decimalsAlteredManually(t *testing.T, address string) {
+	createReleased(t, address)
 	insertPrice(t, address)
 	do(t, address, "ALTER TABLE prices ALTER price TYPE numeric")
 	if statements := apply(t, address); len(statements) != 1 || !strings.Contains(statements[0], "prices_digits") {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want 1 statement that adds prices_digits", statements)
 	}
-	show(t, address, "signed")
+	setDecimals(t, address, "signed")
 	if got := prices(t, address); got != "3192.43 3192.43 3192.43" {
-		t.Errorf("signed: %s", got)
+		t.Errorf("prices with signed decimals = %s, want 3192.43 three times", got)
 	}
-	show(t, address, "18")
+	setDecimals(t, address, "18")
 }
 
-// decimalsByOldMessage has an owner who runs the SQL that the first release's migrate prints for a new table.
-// Postgres then empties the check on digits.
-func decimalsByOldMessage(t *testing.T, address string) {
+// decimalsFirstReleaseSQL covers an owner who runs the SQL that the first release's migrate prints for a new table.
+// Postgres then rewrites the digits check into one that checks nothing.
+func decimalsFirstReleaseSQL(t *testing.T, address string) {
 	apply(t, address)
 	insertPrice(t, address)
 	do(t, address, `ALTER TABLE prices ALTER price TYPE numeric(38,18), ALTER lowest TYPE numeric(38,18),
 		ALTER highest TYPE numeric(38,18)`)
-	show(t, address, "18")
-	if found := ask(t, address, "SELECT count(*) FROM pg_constraint WHERE conname = 'prices_digits'"); found != "0" {
-		t.Error("the check on digits stays")
+	setDecimals(t, address, "18")
+	if found := queryValue(t, address, "SELECT count(*) FROM pg_constraint WHERE conname = 'prices_digits'"); found != "0" {
+		t.Errorf("found %s prices_digits constraints, want 0", found)
 	}
 	do(t, address, "ALTER TABLE prices ADD CONSTRAINT prices_digits CHECK (price = price)")
-	show(t, address, "signed")
+	setDecimals(t, address, "signed")
 	if _, err := try(t, address, "UPDATE prices SET price = 1e30"); err == nil {
-		t.Error("the table takes any number of digits")
+		t.Error("the table accepted 1e30, want the digits check to reject it")
 	}
 }
 
-// decimalsCopied has rows that were copied from a table of an earlier version into a new one.
+// decimalsCopied covers rows that were copied from an earlier version's table into a new one.
 func decimalsCopied(t *testing.T, address string) {
-	released(t, address)
+	createReleased(t, address)
 	insertPrice(t, address)
 	do(t, address, "ALTER TABLE prices RENAME TO older")
 	do(t, address, "ALTER INDEX prices_pkey RENAME TO a; ALTER INDEX prices_pair RENAME TO b; "+
 		"ALTER INDEX prices_round_time RENAME TO c; ALTER INDEX prices_created_time RENAME TO d")
 	apply(t, address)
 	do(t, address, "INSERT INTO prices SELECT * FROM older")
-	show(t, address, "signed")
+	setDecimals(t, address, "signed")
 	if got := prices(t, address); got != "3192.43 3192.43 3192.43" {
-		t.Errorf("signed: %s", got)
+		t.Errorf("prices with signed decimals = %s, want 3192.43 three times", got)
 	}
 }
 
-// decimalsSameRows has rows that members signed, with the shortest and the longest prices.
-func decimalsSameRows(t *testing.T, address string) {
-	released(t, address)
+// decimalsRowsStillVerify checks that signed rows with extreme prices read back unchanged after each conversion.
+func decimalsRowsStillVerify(t *testing.T, address string) {
+	createReleased(t, address)
 	prices, err := store.Open(t.Context(), address)
 	if err != nil {
 		t.Fatal(err)
@@ -243,13 +244,13 @@ func decimalsSameRows(t *testing.T, address string) {
 	read := func() []consensus.Row {
 		page, err := prices.List(t.Context(), store.Query{Network: "n"})
 		if err != nil || page.Junk > 0 || len(page.Rows) != len(signed) {
-			t.Fatalf("%d rows and %d of junk, %v; want %d", len(page.Rows), page.Junk, err, len(signed))
+			t.Fatalf("got %d rows and %d unreadable ones, %v; want %d and 0", len(page.Rows), page.Junk, err, len(signed))
 		}
 		isMember := func(a signing.Address) bool { return slices.Contains(network.Roster, a) }
 		verifier := consensus.NewVerifier(isMember, network.Quorum)
 		for i := range page.Rows {
 			if err := verifier.Verify(&page.Rows[i]); err != nil {
-				t.Errorf("row %d: %v", i, err)
+				t.Errorf("row %d: Verify = %v, want nil", i, err)
 			}
 		}
 		return page.Rows
@@ -257,17 +258,17 @@ func decimalsSameRows(t *testing.T, address string) {
 	insert()
 	before := read()
 	for _, decimals := range []string{"signed", "18", "signed"} {
-		show(t, address, decimals)
+		setDecimals(t, address, decimals)
 		if after := read(); !reflect.DeepEqual(after, before) {
-			t.Errorf("%s: the rows were\n%v\nand are\n%v", decimals, before, after)
+			t.Errorf("%s: the rows changed from\n%v\nto\n%v", decimals, before, after)
 		}
-		insert() // by a node that runs all the time
+		insert() // as a node that keeps running would
 		before = read()
 	}
 }
 
-// decimalsLength has numbers that no node writes.
-func decimalsLength(t *testing.T, address string) {
+// decimalsDigitLimits checks that the columns reject numbers that no node writes.
+func decimalsDigitLimits(t *testing.T, address string) {
 	apply(t, address)
 	insert(t, address)
 	for _, number := range []string{
@@ -275,18 +276,18 @@ func decimalsLength(t *testing.T, address string) {
 	} {
 		for _, column := range []string{"price", "lowest", "highest"} {
 			if _, err := try(t, address, "UPDATE prices SET "+column+" = "+number); err == nil {
-				t.Errorf("%s takes %s", column, number)
+				t.Errorf("column %s accepted %s, want an error", column, number)
 			}
 		}
 	}
 	do(t, address, "UPDATE prices SET price = 99999999999999999999.999999999999999999, lowest = 1e-18, highest = round(1, 18)")
 }
 
-// decimalsViews has views as people make them, with roles that may use them.
+// decimalsViews checks that typical views survive, with their owners, privileges and comments.
 func decimalsViews(t *testing.T, address string) {
-	released(t, address)
+	createReleased(t, address)
 	insertPrice(t, address)
-	suffix := strings.TrimPrefix(ask(t, address, "SELECT current_database()"), "gossip_price_test_")
+	suffix := strings.TrimPrefix(queryValue(t, address, "SELECT current_database()"), "gossip_price_test_")
 	do(t, address, strings.ReplaceAll(`
 		CREATE ROLE "Reader %"; CREATE ROLE analyst_%; GRANT CREATE ON SCHEMA public TO analyst_%; GRANT SELECT ON prices TO analyst_%;
 		CREATE SCHEMA "their own";
@@ -304,22 +305,22 @@ func decimalsViews(t *testing.T, address string) {
 		GRANT SELECT ON checked TO PUBLIC;
 		REVOKE DELETE ON both_views FROM CURRENT_USER;
 		ALTER DEFAULT PRIVILEGES GRANT INSERT ON TABLES TO "Reader %"`, "%", suffix))
-	before := everything(t, address) + ask(t, address, `SELECT relacl::text || pg_get_viewdef(oid) FROM pg_class WHERE relname = 'checked'`)
+	before := describeSchema(t, address) + queryValue(t, address, `SELECT relacl::text || pg_get_viewdef(oid) FROM pg_class WHERE relname = 'checked'`)
 	for _, c := range [][2]string{{"signed", "3192.43 2873.187 3192.43"}, {"18", "3192.430000000000000000 2873.1870000000000000000 3192.430000000000000000"}} {
-		show(t, address, c[0])
-		if got := ask(t, address, "SELECT concat_ws(' ', price, \"the price\", highest) FROM both_views"); got != c[1] {
+		setDecimals(t, address, c[0])
+		if got := queryValue(t, address, "SELECT concat_ws(' ', price, \"the price\", highest) FROM both_views"); got != c[1] {
 			t.Errorf("%s: the view shows %s, want %s", c[0], got, c[1])
 		}
 	}
-	after := everything(t, address) + ask(t, address, `SELECT relacl::text || pg_get_viewdef(oid) FROM pg_class WHERE relname = 'checked'`)
+	after := describeSchema(t, address) + queryValue(t, address, `SELECT relacl::text || pg_get_viewdef(oid) FROM pg_class WHERE relname = 'checked'`)
 	if after != before {
-		t.Errorf("from\n%s\nto\n%s", before, after)
+		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
 }
 
-// decimalsUsersThings has what Postgres itself carries over.
-func decimalsUsersThings(t *testing.T, address string) {
-	released(t, address)
+// decimalsUserObjects covers the objects that Postgres carries over by itself.
+func decimalsUserObjects(t *testing.T, address string) {
+	createReleased(t, address)
 	insertPrice(t, address)
 	do(t, address, `
 		CREATE INDEX mine ON prices (price) WHERE lowest > 1; CREATE INDEX mine_too ON prices ((price * 2)); COMMENT ON INDEX mine IS 'mine';
@@ -329,21 +330,21 @@ func decimalsUsersThings(t *testing.T, address string) {
 		CREATE FUNCTION nothing() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 		CREATE TRIGGER watch BEFORE INSERT OR UPDATE ON prices FOR EACH ROW EXECUTE FUNCTION nothing();
 		ALTER TABLE prices DISABLE TRIGGER watch`)
-	before := everything(t, address)
-	show(t, address, "signed")
+	before := describeSchema(t, address)
+	setDecimals(t, address, "signed")
 	if _, err := try(t, address, "UPDATE prices SET price = 2000000"); err == nil {
-		t.Error("the user's check is gone")
+		t.Error("the table accepted 2000000, want the user's check to reject it")
 	}
-	show(t, address, "18")
-	if after := everything(t, address); after != before {
-		t.Errorf("from\n%s\nto\n%s", before, after)
+	setDecimals(t, address, "18")
+	if after := describeSchema(t, address); after != before {
+		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
 }
 
-// decimalsRefused has things that depend on the type and can't be carried over. Each is named, and nothing
-// changes.
-func decimalsRefused(t *testing.T, address string) {
-	released(t, address)
+// decimalsBlockingDependents covers objects that depend on the column type and can't be carried over. The error names
+// each one, and nothing changes.
+func decimalsBlockingDependents(t *testing.T, address string) {
+	createReleased(t, address)
 	insertPrice(t, address)
 	for _, c := range [][3]string{
 		{"CREATE MATERIALIZED VIEW daily AS SELECT max(price) FROM prices", "materialized view daily", "DROP MATERIALIZED VIEW daily"},
@@ -374,19 +375,19 @@ func decimalsRefused(t *testing.T, address string) {
 		},
 	} {
 		do(t, address, c[0])
-		before := everything(t, address)
+		before := describeSchema(t, address)
 		for _, planOnly := range []bool{true, false} {
 			o := migrations.Options{DatabaseURL: address, Decimals: "signed", PlanOnly: planOnly}
 			if _, err := migrations.Run(t.Context(), o); err == nil || !strings.HasSuffix(err.Error(), ":\n  "+c[1]) {
-				t.Errorf("%s: %v", c[0], err)
+				t.Errorf("%s: Run = %v, want an error that names only %s", c[0], err, c[1])
 			}
 		}
-		if after := everything(t, address); after != before {
-			t.Errorf("%s: changed from\n%s\nto\n%s", c[0], before, after)
+		if after := describeSchema(t, address); after != before {
+			t.Errorf("%s: the schema changed from\n%s\nto\n%s", c[0], before, after)
 		}
 		do(t, address, c[2])
 	}
-	show(t, address, "signed")
+	setDecimals(t, address, "signed")
 }
 
 func decimalsPartitions(t *testing.T, address string) {
@@ -395,27 +396,27 @@ func decimalsPartitions(t *testing.T, address string) {
 	insertPrice(t, address)
 	do(t, address, "CREATE VIEW part AS SELECT price FROM prices_2026")
 	for decimals, want := range map[string]string{"18": "3192.430000000000000000", "signed": "3192.43"} {
-		show(t, address, decimals)
-		if got := ask(t, address, "SELECT price FROM part"); got != want {
-			t.Errorf("%s: %s", decimals, got)
+		setDecimals(t, address, decimals)
+		if got := queryValue(t, address, "SELECT price FROM part"); got != want {
+			t.Errorf("decimals %s: the view shows %s, want %s", decimals, got, want)
 		}
 	}
 }
 
-func decimalsBesideNodes(t *testing.T, address string) {
-	released(t, address)
+func decimalsUnderLiveWrites(t *testing.T, address string) {
+	createReleased(t, address)
 	do(t, address, "CREATE VIEW latest AS SELECT * FROM prices")
-	count := besideNodes(t, address, func() {
-		show(t, address, "signed")
-		show(t, address, "18")
+	count := underLiveWrites(t, address, func() {
+		setDecimals(t, address, "signed")
+		setDecimals(t, address, "18")
 	})
-	if got := ask(t, address, "SELECT count(*) FROM latest"); got != fmt.Sprint(count) {
+	if got := queryValue(t, address, "SELECT count(*) FROM latest"); got != fmt.Sprint(count) {
 		t.Errorf("%s rows, want %d", got, count)
 	}
 }
 
-func decimalsAtOnce(t *testing.T, address string) {
-	released(t, address)
+func decimalsConcurrent(t *testing.T, address string) {
+	createReleased(t, address)
 	insertPrice(t, address)
 	do(t, address, "CREATE VIEW latest AS SELECT * FROM prices")
 	var processes sync.WaitGroup
@@ -423,20 +424,20 @@ func decimalsAtOnce(t *testing.T, address string) {
 		o := migrations.Options{DatabaseURL: address, Decimals: []string{"signed", "18", "", "signed"}[i%4]}
 		processes.Go(func() {
 			if _, err := migrations.Run(t.Context(), o); err != nil {
-				t.Error(err)
+				t.Errorf("concurrent Run = %v, want nil", err)
 			}
 		})
 	}
 	processes.Wait()
-	show(t, address, "signed")
-	if got := ask(t, address, "SELECT price FROM latest"); got != "3192.43" {
-		t.Errorf("the view shows %s", got)
+	setDecimals(t, address, "signed")
+	if got := queryValue(t, address, "SELECT price FROM latest"); got != "3192.43" {
+		t.Errorf("the view shows %s, want 3192.43", got)
 	}
 }
 
-// decimalsEditedView has an owner who changes a view while the migration waits for it.
+// decimalsEditedView covers an owner who changes a view while the migration waits for its lock.
 func decimalsEditedView(t *testing.T, address string) {
-	released(t, address)
+	createReleased(t, address)
 	insertPrice(t, address)
 	do(t, address, "CREATE VIEW latest AS SELECT price FROM prices")
 	owner, err := pgx.Connect(t.Context(), address)
@@ -458,35 +459,35 @@ func decimalsEditedView(t *testing.T, address string) {
 		t.Fatal(err)
 	}
 	if err := <-done; err != nil {
-		t.Error(err)
+		t.Errorf("Run = %v, want nil", err)
 	}
 	const view = "SELECT concat_ws(' ', price, note, has_table_privilege('pg_monitor', 'latest', 'SELECT')) FROM latest"
-	if got := ask(t, address, view); got != "3192.43 edited t" {
-		t.Errorf("the view shows %s", got)
+	if got := queryValue(t, address, view); got != "3192.43 edited t" {
+		t.Errorf("the view shows %s, want 3192.43 edited t", got)
 	}
 }
 
-// decimalsInterrupted ends the migration while the table is written. A check of the user's makes that slow.
+// decimalsInterrupted cancels the migration during the table rewrite, which a check constraint slows down.
 func decimalsInterrupted(t *testing.T, address string) {
-	released(t, address)
+	createReleased(t, address)
 	do(t, address, `CREATE VIEW latest AS SELECT * FROM prices;
 		ALTER TABLE prices ADD CONSTRAINT slow CHECK (price > length(pg_sleep(1)::text) - 1)`)
 	for _, id := range []string{"'1'", "'2'", "'3'", "'4'"} {
 		do(t, address, newRow(id))
 	}
-	before := everything(t, address)
+	before := describeSchema(t, address)
 	interrupt(t, migrations.Options{DatabaseURL: address, Decimals: "signed"}, migrations.Schema())
-	if after := everything(t, address); after != before {
-		t.Errorf("changed from\n%s\nto\n%s", before, after)
+	if after := describeSchema(t, address); after != before {
+		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
 	do(t, address, "ALTER TABLE prices DROP CONSTRAINT slow")
-	show(t, address, "signed")
+	setDecimals(t, address, "signed")
 }
 
-// decimalsNestedReader has a reader of a view of a view, who has locked the outer one and needs the inner one
-// next. The migration must not hold that one while it waits: Postgres would end one of the two.
+// decimalsNestedReader covers a reader that has locked an outer view and needs the inner one next. The migration must
+// not hold the inner view's lock while it waits, or the two would deadlock.
 func decimalsNestedReader(t *testing.T, address string) {
-	released(t, address)
+	createReleased(t, address)
 	do(t, address, "CREATE VIEW below AS SELECT price FROM prices; CREATE VIEW above AS SELECT * FROM below")
 	reader, err := pgx.Connect(t.Context(), address)
 	if err != nil {
@@ -505,20 +506,20 @@ func decimalsNestedReader(t *testing.T, address string) {
 	awaitEvent(t, address, "relation", done)
 	_, err = reader.Exec(t.Context(), "SELECT FROM above; COMMIT")
 	if err := errors.Join(err, <-done); err != nil {
-		t.Error(err)
+		t.Errorf("got %v, want both the reader and the migration to succeed", err)
 	}
 }
 
-// decimalsPassedRight has a right on a view that is not from its owner. Given again by the owner, it would
-// outlast a REVOKE .. CASCADE of the role that passed it on.
-func decimalsPassedRight(t *testing.T, address string) {
-	released(t, address)
+// decimalsRegrantedPrivilege covers a privilege on a view that its owner didn't grant. If the owner granted it again,
+// it would outlast a REVOKE ... CASCADE from the original grantor.
+func decimalsRegrantedPrivilege(t *testing.T, address string) {
+	createReleased(t, address)
 	do(t, address, `CREATE VIEW latest AS SELECT price FROM prices;
 		GRANT SELECT ON latest TO pg_monitor WITH GRANT OPTION;
 		SET ROLE pg_monitor;
 		GRANT SELECT ON latest TO PUBLIC`)
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: address, Decimals: "signed"})
 	if err == nil || !strings.Contains(err.Error(), "privileges granted by pg_monitor on latest") {
-		t.Errorf("Run = %v", err)
+		t.Errorf("Run = %v, want an error that names pg_monitor and latest", err)
 	}
 }

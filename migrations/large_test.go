@@ -13,17 +13,17 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// TestLargeTable prints how long nobody can use a table while all of it is written. TEST_ROWS says how many
-// rows it has:
+// The test prints how long a table stays locked while it is rewritten. TEST_ROWS sets the number of
+// rows:
 //
 //	TEST_ROWS=1000000 go test -tags slow -count 1 -v -run TestLargeTable ./migrations
-func TestLargeTable(t *testing.T) { //nolint:paralleltest // it measures
+func TestLargeTableRewriteIsTimed(t *testing.T) { //nolint:paralleltest // it measures
 	rows, err := strconv.Atoi(os.Getenv("TEST_ROWS"))
 	if err != nil {
-		t.Skip("it only measures: set TEST_ROWS")
+		t.Skip("benchmark only; set TEST_ROWS to run it")
 	}
 	address := postgrestest.Start(t, "-c", "max_wal_size=4GB").Database(t)
-	released(t, address)
+	createReleased(t, address)
 	do(t, address, fmt.Sprintf(`INSERT INTO prices
 		SELECT '0x' || lpad(to_hex(n), 64, '0'), 'n', 'ETH-USD', 3192.43, '0x' || repeat('a', 40),
 			jsonb_build_array(repeat(md5(n::text), 5), repeat(md5('b' || n), 5), repeat(md5('c' || n), 5)), '[]', 3192.4, 3192.5, 4,

@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// This file has the ways in which nodes reach their database and log in.
+// This file covers the ways in which nodes connect and authenticate to their database.
 
 func openStore(t *testing.T, address string) store.Prices {
 	t.Helper()
@@ -29,14 +29,14 @@ func openStore(t *testing.T, address string) store.Prices {
 	return prices
 }
 
-// reconnect ends the connections of a store, and returns the error of its next one.
+// reconnect terminates the store's connections, and returns the result of connecting again.
 func reconnect(t *testing.T, owner string, prices store.Prices) error {
 	t.Helper()
 	const others = "FROM pg_stat_activity WHERE datname = current_database() AND usename <> current_user"
-	for ask(t, owner, "SELECT count(pg_terminate_backend(pid)) "+others) != "0" {
+	for queryValue(t, owner, "SELECT count(pg_terminate_backend(pid)) "+others) != "0" {
 		<-time.After(10 * time.Millisecond)
 	}
-	_, _ = prices.Check(t.Context()) // it may get the connection that has ended
+	_, _ = prices.Check(t.Context()) // this may still get a terminated connection
 	_, err := prices.Check(t.Context())
 	return err
 }
@@ -57,14 +57,14 @@ func copyFile(t *testing.T, to, from string) {
 	writeFile(t, to, string(text))
 }
 
-// roleByPassfile has a URL without a password. The password changes while a node runs.
+// roleByPassfile uses a URL without a password, and rotates the password in the passfile while a node runs.
 func roleByPassfile(t *testing.T, owner, node string) {
 	passfile := filepath.Join(t.TempDir(), "passfile")
 	u, _, _ := parse(t, node)
 	u.User = url.User(u.User.Username())
 	node = u.String() + "&passfile=" + url.QueryEscape(passfile)
 	if _, err := migrations.Apply(t.Context(), owner, node); !errors.Is(err, grants.ErrUnfit) {
-		t.Errorf("without the file: %v", err)
+		t.Errorf("Apply without the passfile = %v, want ErrUnfit", err)
 	}
 	early := openStore(t, node)
 	writeFile(t, passfile, "*:*:*:"+u.User.Username()+":first\n")
@@ -75,31 +75,31 @@ func roleByPassfile(t *testing.T, owner, node string) {
 		migrate(t, owner, node)
 		upToDate(t, owner, node)
 		if err := reconnect(t, owner, prices); err != nil {
-			t.Errorf("with the %s password: %v", password, err)
+			t.Errorf("reconnecting with the %s password: %v, want nil", password, err)
 		}
 	}
 	if err := os.Remove(passfile); err != nil {
 		t.Fatal(err)
 	}
 	if err := reconnect(t, owner, prices); err != nil {
-		t.Errorf("while the file is replaced: %v", err)
+		t.Errorf("reconnecting while the passfile is missing: %v, want nil", err)
 	}
 	if _, err := early.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "passfile") {
-		t.Errorf("a node that never had the file: %v", err)
+		t.Errorf("Check by a node that never read the passfile = %v, want an error about the passfile", err)
 	}
 }
 
-// rolePasswordRefused has servers that refuse the hashed password, at once or at the commit. The advice of
-// the error works.
-func rolePasswordRefused(t *testing.T, owner, node string) {
+// rolePasswordRejected covers servers that reject a hashed password, either immediately or at commit. The advice in
+// the error must work.
+func rolePasswordRejected(t *testing.T, owner, node string) {
 	u, name, _ := parse(t, node)
 	advice := "plaintext password, which migrate never sends; have an administrator run CREATE ROLE " + name +
 		" LOGIN PASSWORD '<password>'"
-	u.User = url.UserPassword(u.User.Username(), u.User.Username()) // the module passwordcheck refuses this one
+	u.User = url.UserPassword(u.User.Username(), u.User.Username()) // passwordcheck rejects a password equal to the name
 	node = u.String()
 	_, err := migrations.Apply(t.Context(), owner+"&session_preload_libraries=passwordcheck", node)
 	if err == nil || !strings.Contains(err.Error(), advice) {
-		t.Errorf("refused at once: %v", err)
+		t.Errorf("rejected immediately: got %v, want %q", err, advice)
 	}
 	migrate(t, owner, "")
 	do(t, owner, `DELETE FROM price_store;
@@ -108,22 +108,22 @@ func rolePasswordRefused(t *testing.T, owner, node string) {
 			FOR EACH ROW EXECUTE FUNCTION refuse()`)
 	if _, err := migrations.Apply(t.Context(), owner, node); err == nil ||
 		!strings.Contains(err.Error(), advice) {
-		t.Errorf("refused at the commit: %v", err)
+		t.Errorf("rejected at commit: got %v, want %q", err, advice)
 	}
 	do(t, owner, "DROP TRIGGER refuse ON price_store")
 	do(t, owner, "CREATE ROLE "+name+" LOGIN PASSWORD '"+u.User.Username()+"'")
 	if ran := strings.Join(migrate(t, owner, node), "\n"); strings.Contains(ran, "PASSWORD") {
-		t.Errorf("it sets the password again:\n%s", ran)
+		t.Errorf("ran these statements, want none that sets the password:\n%s", ran)
 	}
 	insert(t, node)
 }
 
-// roleByAdministrator has an owner who may not make roles.
+// roleByAdministrator covers an owner who isn't allowed to create roles.
 func roleByAdministrator(t *testing.T, admin, node string) {
 	owner := ordinaryOwner(t, admin, node)
 	_, err := migrations.Apply(t.Context(), owner, node)
 	if err == nil || !strings.Contains(err.Error(), "requires a superuser or CREATEROLE; have an administrator run CREATE ROLE") {
-		t.Errorf("without the role: %v", err)
+		t.Errorf("Apply without the role = %v, want an error that mentions CREATEROLE and suggests CREATE ROLE", err)
 	}
 	_, name, password := parse(t, node)
 	do(t, admin, "CREATE ROLE "+name+" LOGIN PASSWORD '"+password+"'")
@@ -132,7 +132,7 @@ func roleByAdministrator(t *testing.T, admin, node string) {
 	insert(t, node)
 }
 
-// roleWithProject has a pooler whose users log in as ROLE.PROJECT.
+// roleWithProject connects through a pooler whose users log in as ROLE.PROJECT.
 func roleWithProject(t *testing.T, server *postgrestest.Server, owner, node string) {
 	pooler := server.Pooler(t)
 	through := func(address string) string {
@@ -144,18 +144,18 @@ func roleWithProject(t *testing.T, server *postgrestest.Server, owner, node stri
 	insert(t, through(node))
 }
 
-// TestCertificates has a node that logs in by its certificate alone, with a list of IPv6 hosts.
-// All certificates are renewed while it runs.
-func TestCertificates(t *testing.T) {
+// The node authenticates with only a client certificate, and its URL lists several IPv6 hosts. All certificates are
+// renewed while it runs.
+func TestCertificateLoginSurvivesRenewal(t *testing.T) {
 	t.Parallel()
-	ofServer := postgrestest.NewCertificate(t, "server")
+	serverCert := postgrestest.NewCertificate(t, "server")
 	trusted := postgrestest.NewCertificate(t, "cert_node")
 	server, address := postgrestest.StartTCP(t, "::1", "-c", "ssl=on", "-c", "ssl_ca_file="+trusted.Cert,
-		"-c", "ssl_cert_file="+ofServer.Cert, "-c", "ssl_key_file="+ofServer.Key)
+		"-c", "ssl_cert_file="+serverCert.Cert, "-c", "ssl_key_file="+serverCert.Key)
 	owner := server.Database(t)
-	folder := t.TempDir()
-	root, cert, key := filepath.Join(folder, "root"), filepath.Join(folder, "cert"), filepath.Join(folder, "key")
-	copyFile(t, root, ofServer.Cert)
+	dir := t.TempDir()
+	root, cert, key := filepath.Join(dir, "root"), filepath.Join(dir, "cert"), filepath.Join(dir, "key")
+	copyFile(t, root, serverCert.Cert)
 	copyFile(t, cert, trusted.Cert)
 	copyFile(t, key, trusted.Key)
 	query := url.Values{
@@ -165,7 +165,7 @@ func TestCertificates(t *testing.T) {
 	u, _, _ := parse(t, owner)
 	node := "postgres://cert_node@" + address + "," + address + u.Path + "?" + query.Encode()
 	if ran := strings.Join(migrate(t, owner, node), "\n"); strings.Contains(ran, "PASSWORD") {
-		t.Errorf("it sets a password:\n%s", ran)
+		t.Errorf("ran these statements, want none that sets a password:\n%s", ran)
 	}
 	upToDate(t, owner, node)
 	prices := openStore(t, node)
@@ -173,24 +173,24 @@ func TestCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	nextOfServer := postgrestest.NewCertificate(t, "server")
+	nextServerCert := postgrestest.NewCertificate(t, "server")
 	next := postgrestest.NewCertificate(t, "cert_node")
 	copyFile(t, cert, next.Cert)
 	if err := reconnect(t, owner, prices); err != nil {
-		t.Errorf("with a new certificate and the old key: %v", err)
+		t.Errorf("reconnecting with the new certificate and the old key: %v, want nil", err)
 	}
-	copyFile(t, ofServer.Cert, nextOfServer.Cert)
-	copyFile(t, ofServer.Key, nextOfServer.Key)
+	copyFile(t, serverCert.Cert, nextServerCert.Cert)
+	copyFile(t, serverCert.Key, nextServerCert.Key)
 	copyFile(t, trusted.Cert, next.Cert)
 	do(t, owner, "SELECT pg_reload_conf()")
 	for deadline := time.Now().Add(time.Minute); reconnect(t, owner, prices) == nil; {
 		if time.Now().After(deadline) {
-			t.Fatal("the server keeps its old certificates")
+			t.Fatal("the server still uses its old certificates a minute after the reload")
 		}
 	}
 	copyFile(t, key, next.Key)
-	copyFile(t, root, nextOfServer.Cert)
+	copyFile(t, root, nextServerCert.Cert)
 	if err := reconnect(t, owner, prices); err != nil {
-		t.Errorf("after the renewal: %v", err)
+		t.Errorf("reconnecting after the renewal: %v, want nil", err)
 	}
 }

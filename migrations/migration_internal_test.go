@@ -11,14 +11,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// A statement that takes long is reported less and less often, and no more once it has ended.
-func TestReport(t *testing.T) {
+// Reports become less frequent while a statement runs, and stop when it ends.
+func TestProgressReportsBackOffAndStop(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var reports []time.Duration
 		m := migration{progress: func(statement string, running time.Duration) {
 			if statement != "ALTER" {
-				t.Errorf("reported %s", statement)
+				t.Errorf("reported statement %q, want ALTER", statement)
 			}
 			reports = append(reports, running)
 		}}
@@ -33,7 +33,7 @@ func TestReport(t *testing.T) {
 	})
 }
 
-func TestExplainLockTimeout(t *testing.T) {
+func TestLockTimeoutErrorNamesTheCause(t *testing.T) {
 	t.Parallel()
 	timeout := &pgconn.PgError{Code: lockNotAvailable}
 	for cause, want := range map[string]string{
@@ -46,6 +46,6 @@ func TestExplainLockTimeout(t *testing.T) {
 	}
 	other := &pgconn.PgError{Code: "42501"}
 	if err := explainLockTimeout(other, tableInUse); err.Error() != other.Error() {
-		t.Errorf("another error became %v", err)
+		t.Errorf("got %v, want the unrelated error %v unchanged", err, other)
 	}
 }

@@ -11,16 +11,16 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestServerAway(t *testing.T) {
+func TestConnectionErrorHidesPassword(t *testing.T) {
 	t.Parallel()
 	_, err := migrations.Apply(t.Context(), "postgres://u:secretword@127.0.0.1:1/d", "")
 	if err == nil || strings.Contains(err.Error(), "secretword") {
-		t.Errorf("Apply without a server = %v", err)
+		t.Errorf("Apply without a server = %v, want an error without the password", err)
 	}
 }
 
-// TestNewColumns: a column that older nodes don't write must not keep them from inserting rows.
-func TestNewColumns(t *testing.T) {
+// Older nodes don't write a new column, so it must not make their inserts fail.
+func TestNewColumnMustAllowOlderNodesToInsert(t *testing.T) {
 	t.Parallel()
 	for column, want := range map[string]string{
 		`null = false`:                        "would break inserts from older nodes",
@@ -37,12 +37,12 @@ func TestNewColumns(t *testing.T) {
 		_, err := migrations.RunSchema(t.Context(), migrations.Options{DatabaseURL: "postgres://u@127.0.0.1:1/d"}, text)
 		read := !strings.Contains(err.Error(), "read schema.hcl")
 		if read != (want == "") || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", column, err, want)
+			t.Errorf("%s: got %v, want %q", column, err, want)
 		}
 	}
 }
 
-// withColumn returns schema.hcl with a column more.
+// withColumn returns schema.hcl with an extra column.
 func withColumn(column string) string {
 	const place = "  # The address of the member who proposed the price"
 	return strings.Replace(migrations.Schema(), place, column+"\n"+place, 1)

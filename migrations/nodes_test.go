@@ -11,19 +11,19 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// TestAllRoles has a role for each node. A migration without the nodes' URL brings them up to date.
-func TestAllRoles(t *testing.T) {
+// In these cases each node has its own role. A migration without a node URL brings all of those roles up to date.
+func TestMigrateUpdatesAllNodeRoles(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(t *testing.T, owner, node string){
-		"new column":     allRolesNewColumn,
-		"new table":      allRolesNewTable,
-		"groups":         allRolesGroups,
-		"others' roles":  allRolesOthers,
-		"locked out":     allRolesLockedOut,
-		"odd names":      allRolesOddNames,
-		"ordinary owner": allRolesOrdinaryOwner,
-		"one is named":   allRolesNamed,
+		"new column":                     allRolesNewColumn,
+		"new table":                      allRolesNewTable,
+		"groups":                         allRolesGroups,
+		"unrelated roles":                allRolesOthers,
+		"locked out":                     allRolesLockedOut,
+		"odd names":                      allRolesOddNames,
+		"ordinary owner":                 allRolesOrdinaryOwner,
+		"only the named role is trimmed": allRolesNamed,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -33,13 +33,13 @@ func TestAllRoles(t *testing.T) {
 	}
 }
 
-// older makes a role as a version did that did not know the column highest.
-func older(t *testing.T, owner, node string) {
+// createOutdatedRole creates a role as if by a version that didn't know the column highest.
+func createOutdatedRole(t *testing.T, owner, node string) {
 	t.Helper()
 	migrate(t, owner, node)
 	do(t, owner, "REVOKE INSERT (highest) ON prices FROM "+user(t, node))
-	if works(t, node) == nil {
-		t.Fatal("the role can insert without the right")
+	if tryAsNode(t, node) == nil {
+		t.Fatal("the role can insert without the privilege on highest, want an error")
 	}
 }
 
@@ -61,19 +61,19 @@ func allRolesNewColumn(t *testing.T, owner, node string) {
 	}
 	passwords := fmt.Sprintf("SELECT string_agg(rolname || rolpassword, ',' ORDER BY rolname) FROM pg_authid WHERE rolname LIKE '%s%%'",
 		strings.Trim(user(t, node), `"`))
-	before := ask(t, owner, passwords)
+	before := queryValue(t, owner, passwords)
 	if statements := migrate(t, owner, ""); !slices.Equal(statements, want) {
 		t.Errorf("ran %q, want %q", statements, want)
 	}
 	upToDate(t, owner, "")
 	for _, node := range nodes {
-		if err := works(t, node); err != nil {
-			t.Error(err)
+		if err := tryAsNode(t, node); err != nil {
+			t.Errorf("insert as a node = %v, want nil", err)
 		}
 		upToDate(t, owner, node)
 	}
-	if ask(t, owner, passwords) != before {
-		t.Error("a password has changed")
+	if queryValue(t, owner, passwords) != before {
+		t.Error("the migration changed a role's password")
 	}
 }
 
@@ -81,12 +81,12 @@ func allRolesNewTable(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
 	do(t, owner, "DROP TABLE price_store")
 	if statements := migrate(t, owner, ""); !strings.HasPrefix(statements[len(statements)-1], "GRANT SELECT ON TABLE public.price_store TO ") {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want a final GRANT SELECT on price_store", statements)
 	}
 	upToDate(t, owner, node)
 }
 
-// allRolesGroups has a group with the rights, and nodes that are its members.
+// allRolesGroups covers nodes that get their privileges from a group role.
 func allRolesGroups(t *testing.T, owner, node string) {
 	group := user(t, another(t, node, "_group"))
 	_, name, password := parse(t, node)
@@ -95,17 +95,17 @@ func allRolesGroups(t *testing.T, owner, node string) {
 		GRANT SELECT ON prices, price_store TO %[1]s;
 		GRANT INSERT (%[4]s) ON prices TO %[1]s`, group, name, password, strings.Replace(filled, " highest,", "", 1)))
 	if statements := migrate(t, owner, ""); len(statements) != 1 || !strings.HasSuffix(statements[0], "TO "+strings.Trim(group, `"`)) {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want a single grant to %s", statements, group)
 	}
-	if err := works(t, node); err != nil {
-		t.Error(err)
+	if err := tryAsNode(t, node); err != nil {
+		t.Errorf("insert as a node = %v, want nil", err)
 	}
-	// A member that also has rights of its own lacks nothing.
+	// A member that also has some privileges of its own needs no further grants.
 	do(t, owner, "GRANT INSERT (id) ON prices TO "+name)
 	upToDate(t, owner, "")
 }
 
-// allRolesOthers has roles that are not those of nodes.
+// allRolesOthers checks that roles that don't belong to nodes are left alone.
 func allRolesOthers(t *testing.T, owner, node string) {
 	migrate(t, owner, "")
 	do(t, owner, strings.ReplaceAll(`
@@ -120,7 +120,7 @@ func allRolesOthers(t *testing.T, owner, node string) {
 	upToDate(t, owner, "")
 }
 
-// allRolesLockedOut has an owner who locked a node out, in several ways. A migration does not let it in.
+// allRolesLockedOut covers several ways for an owner to lock a node out. A migration must not let the node back in.
 func allRolesLockedOut(t *testing.T, owner, node string) {
 	for suffix, lock := range map[string]string{
 		"_a": "REVOKE INSERT ON prices FROM %s",
@@ -132,8 +132,8 @@ func allRolesLockedOut(t *testing.T, owner, node string) {
 		migrate(t, owner, address)
 		do(t, owner, strings.ReplaceAll(lock, "%s", user(t, address)))
 		upToDate(t, owner, "")
-		if works(t, address) == nil {
-			t.Errorf("after %s the node inserts", lock)
+		if tryAsNode(t, address) == nil {
+			t.Errorf("after %s, the node can insert, want it to stay locked out", lock)
 		}
 	}
 }
@@ -141,40 +141,40 @@ func allRolesLockedOut(t *testing.T, owner, node string) {
 func allRolesOddNames(t *testing.T, owner, node string) {
 	for _, prefix := range []string{`"; DROP TABLE prices; --`, `'; DROP TABLE prices; --`, `Upper %s $1 \`} {
 		address := renamed(t, node, func(name string) string { return prefix + name })
-		older(t, owner, address)
+		createOutdatedRole(t, owner, address)
 		migrate(t, owner, "")
-		if err := works(t, address); err != nil {
-			t.Errorf("%s: %v", prefix, err)
+		if err := tryAsNode(t, address); err != nil {
+			t.Errorf("%s: insert as a node = %v, want nil", prefix, err)
 		}
 		upToDate(t, owner, "")
 	}
 }
 
-// allRolesOrdinaryOwner has an owner who may not make roles.
+// allRolesOrdinaryOwner covers an owner who isn't allowed to create roles.
 func allRolesOrdinaryOwner(t *testing.T, admin, node string) {
 	owner := ordinaryOwner(t, admin, node)
 	_, name, password := parse(t, node)
 	do(t, admin, "CREATE ROLE "+name+" LOGIN PASSWORD '"+password+"'")
-	older(t, owner, node)
+	createOutdatedRole(t, owner, node)
 	migrate(t, owner, "")
 	upToDate(t, owner, "")
-	if err := works(t, node); err != nil {
-		t.Error(err)
+	if err := tryAsNode(t, node); err != nil {
+		t.Errorf("insert as a node = %v, want nil", err)
 	}
 }
 
-// allRolesNamed names one role: only it loses what is too much.
+// allRolesNamed checks that only the role in the node URL loses its excess privileges.
 func allRolesNamed(t *testing.T, owner, node string) {
 	second := another(t, node, "_2")
-	older(t, owner, node)
-	older(t, owner, second)
+	createOutdatedRole(t, owner, node)
+	createOutdatedRole(t, owner, second)
 	do(t, owner, "GRANT DELETE ON prices TO "+user(t, node)+", "+user(t, second))
 	migrate(t, owner, node)
 	for address, want := range map[string]string{node: "false", second: "true"} {
-		if err := works(t, address); err != nil {
-			t.Error(err)
+		if err := tryAsNode(t, address); err != nil {
+			t.Errorf("insert as a node = %v, want nil", err)
 		}
-		if got := ask(t, address, "SELECT has_table_privilege('prices', 'DELETE')::text"); got != want {
+		if got := queryValue(t, address, "SELECT has_table_privilege('prices', 'DELETE')::text"); got != want {
 			t.Errorf("%s may delete: %s, want %s", user(t, address), got, want)
 		}
 	}

@@ -19,13 +19,13 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestPartition(t *testing.T) {
+func TestPartitionedTableKeepsWorkingForNodes(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(t *testing.T, owner, node string){
 		"new table":            partitionNewTable,
 		"released table":       partitionReleasedTable,
-		"under live writes":    partitionBesideNodes,
+		"under live writes":    partitionUnderLiveWrites,
 		"user's objects":       partitionKeepsObjects,
 		"hidden prices":        partitionHiddenPrices,
 		"storage parameters":   partitionStorageParameters,
@@ -60,18 +60,18 @@ func partitionByMonth(t *testing.T, owner, node string) {
 		t.Fatalf("planned %q, ran %q: %v", plan, ran, err)
 	}
 	if again, err := migrations.Run(t.Context(), o); err != nil || len(again) > 0 {
-		t.Errorf("then ran %q, %v", again, err)
+		t.Errorf("a second run executed %q, %v; want nothing", again, err)
 	}
 	upToDate(t, owner, node)
 }
 
 func partitionNames(t *testing.T, owner string) string {
 	t.Helper()
-	return ask(t, owner, `SELECT string_agg(inhrelid::regclass::text, ' ' ORDER BY inhrelid::regclass::text)
+	return queryValue(t, owner, `SELECT string_agg(inhrelid::regclass::text, ' ' ORDER BY inhrelid::regclass::text)
 		FROM pg_inherits WHERE inhparent = 'prices'::regclass`)
 }
 
-// monthName returns the name of the partition that is some months ahead.
+// monthName returns the name of the partition for the given number of months from now.
 func monthName(ahead int) string {
 	now := time.Now().UTC()
 	return time.Date(now.Year(), now.Month()+time.Month(ahead), 1, 0, 0, 0, 0, time.UTC).Format("prices_2006_01")
@@ -88,10 +88,10 @@ func storeRound(t *testing.T, owner, node string, round time.Time) string {
 	row := storetest.Unsigned(t, "acme", "ETH-USD", round, "3192.43")
 	for _, want := range []int{1, 0} { // the second insert is a duplicate
 		if done, err := prices.Insert(t.Context(), []consensus.Row{row}); err != nil || len(done.New) != want {
-			t.Fatalf("inserted %+v, %v", done, err)
+			t.Fatalf("Insert = %+v, %v; want %d new rows", done, err, want)
 		}
 	}
-	return ask(t, owner, "SELECT tableoid::regclass FROM prices WHERE id = '"+row.ID.String()+"'")
+	return queryValue(t, owner, "SELECT tableoid::regclass FROM prices WHERE id = '"+row.ID.String()+"'")
 }
 
 func partitionNewTable(t *testing.T, admin, node string) {
@@ -105,39 +105,39 @@ func partitionNewTable(t *testing.T, admin, node string) {
 	// Three months later, these partitions would be in the past.
 	do(t, owner, fmt.Sprintf("DROP TABLE %s, %s, %s", monthName(0), monthName(1), monthName(2)))
 	if got := storeRound(t, owner, node, time.Now().Truncate(time.Second)); got != monthName(0) {
-		t.Errorf("the current round is in %s", got)
+		t.Errorf("the current round is in %s, want %s", got, monthName(0))
 	}
 	if got := partitionNames(t, owner); got != want {
 		t.Errorf("partitions after an insert: %s, want %s", got, want)
 	}
 	if got := storeRound(t, owner, node, time.Date(2024, 2, 29, 23, 59, 59, 0, time.UTC)); got != "prices_2024_02" {
-		t.Errorf("an old round is in %s", got)
+		t.Errorf("an old round is in %s, want prices_2024_02", got)
 	}
 }
 
 func partitionReleasedTable(t *testing.T, owner, node string) {
-	released(t, owner)
+	createReleased(t, owner)
 	insertPrice(t, owner)
 	do(t, owner, `INSERT INTO prices SELECT (jsonb_populate_record(p, jsonb_build_object('id', at, 'round_time', at))).*
 		FROM prices p, unnest(ARRAY['2025-01-31 23:59:59+00', '2025-02-01 00:00+00', '1970-01-01 00:00+00', '-infinity']) at`)
 	const rows = "SELECT string_agg(p::text, E'\n' ORDER BY id) FROM prices p"
-	before := ask(t, owner, rows)
+	before := queryValue(t, owner, rows)
 	partitionByMonth(t, owner, node)
-	if after := ask(t, owner, rows); after != before {
+	if after := queryValue(t, owner, rows); after != before {
 		t.Errorf("the rows changed from\n%s\nto\n%s", before, after)
 	}
 	const placed = "SELECT string_agg(tableoid::regclass::text, ' ' ORDER BY round_time) FROM prices WHERE id <> '1'"
-	if got := ask(t, owner, placed); got != "prices_default prices_default prices_2025_01 prices_2025_02" {
-		t.Errorf("the rows are in %s", got)
+	if got := queryValue(t, owner, placed); got != "prices_default prices_default prices_2025_01 prices_2025_02" {
+		t.Errorf("the rows are in %s, want two in prices_default, then prices_2025_01 and prices_2025_02", got)
 	}
-	show(t, owner, "signed")
+	setDecimals(t, owner, "signed")
 }
 
-func partitionBesideNodes(t *testing.T, owner, node string) {
+func partitionUnderLiveWrites(t *testing.T, owner, node string) {
 	apply(t, owner)
 	do(t, owner, "CREATE VIEW total AS SELECT count(*) FROM prices")
-	count := besideNodes(t, owner, func() { partitionByMonth(t, owner, node) })
-	if got := ask(t, owner, "TABLE total"); got != fmt.Sprint(count) {
+	count := underLiveWrites(t, owner, func() { partitionByMonth(t, owner, node) })
+	if got := queryValue(t, owner, "TABLE total"); got != fmt.Sprint(count) {
 		t.Errorf("%s rows, want %d", got, count)
 	}
 }
@@ -168,17 +168,17 @@ func partitionKeepsObjects(t *testing.T, admin, node string) {
 			(SELECT array_agg(conname ORDER BY conname) FROM pg_constraint WHERE conrelid = c.oid),
 			(SELECT array_agg(p::text) FROM pg_policies p), (SELECT array_agg(p::text) FROM prices p))
 		FROM pg_class c WHERE oid = 'prices'::regclass`
-	before := ask(t, admin, describe)
+	before := queryValue(t, admin, describe)
 	partitionByMonth(t, admin, node)
-	if after := ask(t, admin, describe); after != before {
+	if after := queryValue(t, admin, describe); after != before {
 		t.Errorf("the table changed from\n%s\nto\n%s", before, after)
 	}
 	storeRound(t, admin, node, time.Now().Truncate(time.Second))
-	if got := ask(t, admin, "SELECT count(*) FROM seen"); got != "1" {
+	if got := queryValue(t, admin, "SELECT count(*) FROM seen"); got != "1" {
 		t.Errorf("the triggers fired %s times, want once for the new row", got)
 	}
-	if got := ask(t, admin, "SELECT count(DISTINCT tableowner) FROM pg_tables WHERE tablename LIKE 'prices%'"); got != "1" {
-		t.Errorf("the table and its partitions have %s owners", got)
+	if got := queryValue(t, admin, "SELECT count(DISTINCT tableowner) FROM pg_tables WHERE tablename LIKE 'prices%'"); got != "1" {
+		t.Errorf("the table and its partitions have %s owners, want 1", got)
 	}
 }
 
@@ -203,18 +203,18 @@ func partitionDefaultPrivileges(t *testing.T, owner, node string) {
 	partitionByMonth(t, owner, node)
 	storeRound(t, owner, node, time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC))
 	if findings := audit(t, node); len(findings) > 0 {
-		t.Errorf("findings: %q", findings)
+		t.Errorf("findings = %q, want none", findings)
 	}
 	do(t, node, "TABLE prices_2025_03") // pg_dump reads the partitions directly
 	do(t, owner, "ALTER TABLE prices ENABLE ROW LEVEL SECURITY")
 	migrate(t, owner, node)
 	storeRound(t, owner, node, time.Date(2025, 4, 1, 0, 0, 0, 0, time.UTC))
-	if got := ask(t, node, "SELECT (SELECT count(*) FROM prices_2025_03) + (SELECT count(*) FROM prices_2025_04)"); got != "0" {
-		t.Errorf("%s rows bypass row-level security through their partitions", got)
+	if got := queryValue(t, node, "SELECT (SELECT count(*) FROM prices_2025_03) + (SELECT count(*) FROM prices_2025_04)"); got != "0" {
+		t.Errorf("%s rows bypass row-level security through their partitions, want 0", got)
 	}
 	do(t, owner, "ALTER TABLE prices DISABLE ROW LEVEL SECURITY")
 	migrate(t, owner, node)
-	if got := ask(t, node, "SELECT count(*) FROM prices_2025_03"); got != "1" {
+	if got := queryValue(t, node, "SELECT count(*) FROM prices_2025_03"); got != "1" {
 		t.Errorf("without row-level security, the partition shows %s rows, want 1", got)
 	}
 }
@@ -229,11 +229,11 @@ func partitionFunctionLimits(t *testing.T, owner, node string) {
 		t.Errorf("the partitions changed from %s to %s", before, after)
 	}
 	if got := storeRound(t, owner, node, time.Date(2025, 5, 6, 0, 0, 0, 0, time.UTC)); got != "prices_default" {
-		t.Errorf("the row is in %s", got)
+		t.Errorf("the row is in %s, want prices_default", got)
 	}
 	do(t, owner, "REVOKE INSERT ON prices FROM "+user(t, node))
 	if _, err := try(t, node, "SELECT prices_add_partitions('{2025-06-01}')"); err == nil {
-		t.Error("a reader can add partitions")
+		t.Error("a role without INSERT can add partitions, want an error")
 	}
 }
 
@@ -257,11 +257,11 @@ func partitionDuringDump(t *testing.T, owner, node string) {
 	defer func() { _ = prices.Close() }()
 	old := []consensus.Row{storetest.Unsigned(t, "acme", "ETH-USD", time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC), "1")}
 	if _, err := prices.Insert(t.Context(), old); err == nil || !strings.Contains(err.Error(), "pg_dump") {
-		t.Errorf("during the dump: %v", err)
+		t.Errorf("Insert during the dump = %v, want an error that mentions pg_dump", err)
 	}
 	_ = dump.Close(t.Context())
-	if _, err := prices.Insert(t.Context(), old); err != nil || ask(t, owner, "SELECT count(*) FROM prices_2025_03") != "1" {
-		t.Errorf("after the dump: %v", err)
+	if _, err := prices.Insert(t.Context(), old); err != nil || queryValue(t, owner, "SELECT count(*) FROM prices_2025_03") != "1" {
+		t.Errorf("Insert after the dump = %v, want the row in prices_2025_03", err)
 	}
 }
 
@@ -278,11 +278,11 @@ func partitionReusedID(t *testing.T, owner, node string) {
 		row := valid
 		row.RoundTime.Time = row.RoundTime.Add(shift)
 		if done, err := prices.Insert(t.Context(), []consensus.Row{row}); err != nil || len(done.New) != 1 {
-			t.Fatalf("inserted %+v, %v", done, err)
+			t.Fatalf("Insert = %+v, %v; want 1 new row", done, err)
 		}
 	}
 	if row, err := prices.Price(t.Context(), valid.ID); err != nil || row.Round() != round {
-		t.Errorf("Price = %+v, %v", row, err)
+		t.Errorf("Price = %+v, %v; want the row of round %d", row, err, round)
 	}
 }
 
@@ -302,7 +302,7 @@ func timeSeriesKey(t *testing.T, owner, node string) {
 // readablePartitions counts the partitions that a role can read directly.
 func readablePartitions(t *testing.T, owner, role string) string {
 	t.Helper()
-	return ask(t, owner, "SELECT count(*) FROM pg_inherits WHERE inhparent = 'prices'::regclass "+
+	return queryValue(t, owner, "SELECT count(*) FROM pg_inherits WHERE inhparent = 'prices'::regclass "+
 		"AND has_any_column_privilege('"+role+"', inhrelid, 'SELECT')")
 }
 
@@ -326,7 +326,7 @@ func partitionHiddenPrices(t *testing.T, owner, node string) {
 			"GRANT SELECT (price) ON prices_default TO pg_read_all_stats; REVOKE ALL ON prices FROM pg_read_all_stats")
 		follow()
 		if got := readablePartitions(t, owner, "pg_read_all_stats"); got != "0" {
-			t.Errorf("after %s, the role can still read %s partitions", name, got)
+			t.Errorf("after %s, the role can read %s partitions, want 0", name, got)
 		}
 	}
 }
@@ -349,8 +349,8 @@ func partitionStorageParameters(t *testing.T, owner, node string) {
 	do(t, owner, "ALTER TABLE prices SET (autovacuum_analyze_scale_factor = 0.01)")
 	partitionByMonth(t, owner, node)
 	name := storeRound(t, owner, node, time.Date(2025, 3, 1, 0, 0, 0, 0, time.UTC))
-	if got := ask(t, owner, "SELECT reloptions FROM pg_class WHERE relname = '"+name+"'"); got != "{autovacuum_analyze_scale_factor=0.01}" {
-		t.Errorf("the storage parameters of a new partition are %q", got)
+	if got := queryValue(t, owner, "SELECT reloptions FROM pg_class WHERE relname = '"+name+"'"); got != "{autovacuum_analyze_scale_factor=0.01}" {
+		t.Errorf("the storage parameters of a new partition are %q, want autovacuum_analyze_scale_factor=0.01", got)
 	}
 }
 
@@ -361,7 +361,7 @@ func partitionReferencedRow(t *testing.T, owner, node string) {
 		CREATE TABLE trades AS SELECT id, round_time FROM prices;
 		ALTER TABLE trades ADD FOREIGN KEY (id, round_time) REFERENCES prices ON DELETE CASCADE`)
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
-	if !strings.Contains(fmt.Sprint(err), `"trades". Drop that table's foreign key`) || ask(t, owner, "SELECT count(*) FROM trades") != "1" {
+	if !strings.Contains(fmt.Sprint(err), `"trades". Drop that table's foreign key`) || queryValue(t, owner, "SELECT count(*) FROM trades") != "1" {
 		t.Errorf("Run = %v, want advice about trades, which keeps its row", err)
 	}
 }
@@ -383,20 +383,20 @@ func partitionTemporaryFailure(t *testing.T, owner, node string) {
 	do(t, owner, fmt.Sprintf(failWith, "deadlock_detected")+
 		"CREATE EVENT TRIGGER fail ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION fail()")
 	if err := insertOn(1); err == nil {
-		t.Error("the row didn't wait after a deadlock")
+		t.Error("Insert succeeded after a deadlock, want an error so that the row waits for its partition")
 	}
 	do(t, owner, fmt.Sprintf(failWith, "insufficient_privilege"))
 	if err := insertOn(2); err != nil {
-		t.Errorf("the row wasn't stored after a lasting failure: %v", err)
+		t.Errorf("Insert after a permanent failure = %v, want nil", err)
 	}
 	do(t, owner, "DROP EVENT TRIGGER fail; DELETE FROM prices")
-	if err := insertOn(3); err != nil || ask(t, owner, "SELECT tableoid::regclass FROM prices") != "prices_2025_03" {
-		t.Errorf("the writer didn't try again (error: %v)", err)
+	if err := insertOn(3); err != nil || queryValue(t, owner, "SELECT tableoid::regclass FROM prices") != "prices_2025_03" {
+		t.Errorf("Insert = %v, want a retry that puts the row in prices_2025_03", err)
 	}
 	do(t, owner, fmt.Sprintf(failWith, "query_canceled")+
 		"CREATE EVENT TRIGGER fail ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION fail()")
 	if err := insertOn(40); err != nil {
-		t.Errorf("repeated timeouts keep the row from being stored: %v", err)
+		t.Errorf("Insert after repeated timeouts = %v, want nil", err)
 	}
 }
 
@@ -431,18 +431,19 @@ func TestMissingPartitionsAreReportedAndRepaired(t *testing.T) {
 			do(t, admin, `CREATE FUNCTION forbid() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'trigger fired'; END $$;
 				CREATE TRIGGER forbid AFTER INSERT OR DELETE ON prices FOR EACH ROW EXECUTE FUNCTION forbid()`)
 			const rows = "SELECT string_agg(p::text, E'\n' ORDER BY id) FROM prices p"
-			before := ask(t, admin, rows)
+			before := queryValue(t, admin, rows)
 			partitionByMonth(t, admin, node)
-			if after := ask(t, admin, rows); after != before {
+			if after := queryValue(t, admin, rows); after != before {
 				t.Errorf("the rows changed from\n%s\nto\n%s", before, after)
 			}
-			findings, left := strings.Join(audit(t, node), "\n"), ask(t, admin, "SELECT count(*) FROM prices_default")
+			findings, left := strings.Join(audit(t, node), "\n"), queryValue(t, admin, "SELECT count(*) FROM prices_default")
 			if strings.Contains(findings, "partition") || left != "0" {
-				t.Errorf("after the repair: findings %q, and %s rows in prices_default", findings, left)
+				t.Errorf("after the repair: findings %q and %s rows in prices_default, want no partition findings and 0 rows",
+					findings, left)
 			}
 			do(t, admin, "DROP TRIGGER forbid ON prices")
 			if got := storeRound(t, admin, node, time.Date(2024, 1, 1, 0, 0, 0, 0, time.UTC)); got != "prices_2024_01" {
-				t.Errorf("after the repair, a row of a new month is in %s", got)
+				t.Errorf("after the repair, a row of a new month is in %s, want prices_2024_01", got)
 			}
 		})
 	}
@@ -462,7 +463,7 @@ func TestReplicationContinuesAfterPartitioning(t *testing.T) {
 			do(t, owner, "SELECT pg_create_logical_replication_slot('warehouse', 'pgoutput')")
 			do(t, warehouse, "CREATE SUBSCRIPTION warehouse CONNECTION '"+owner+"' PUBLICATION feed "+
 				"WITH (create_slot = false, copy_data = false)")
-			count := besideNodes(t, owner, func() {
+			count := underLiveWrites(t, owner, func() {
 				_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
 				_, advice, found := strings.Cut(fmt.Sprint(err), "repeat the command:")
 				if !found {
@@ -477,7 +478,7 @@ func TestReplicationContinuesAfterPartitioning(t *testing.T) {
 			do(t, owner, newRow("'last'"))
 			want := fmt.Sprint(count + 2)
 			for deadline := time.Now().Add(time.Minute); ; global.Wait(t.Context(), 100*time.Millisecond) {
-				got := ask(t, warehouse, "SELECT count(*) FROM prices")
+				got := queryValue(t, warehouse, "SELECT count(*) FROM prices")
 				if got == want {
 					return
 				}

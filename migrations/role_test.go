@@ -22,32 +22,32 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// TestRole makes the nodes' role by migrations.
-func TestRole(t *testing.T) {
+// These cases cover how migrate creates and repairs the nodes' role.
+func TestNodeRoleGetsExactlyThePrivilegesItNeeds(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(t *testing.T, owner, node string){
-		"made":             roleMade,
-		"rights":           roleRights,
-		"too much":         roleTooMuch,
-		"password":         rolePassword,
-		"made by somebody": roleMadeBefore,
-		"ordinary owner":   roleByOrdinaryOwner,
-		"schema rights":    schemaRights,
-		"somebody else's":  roleOfOthers,
-		"own schema":       roleInOwnSchema,
-		"owner's schema":   roleInOwnersSchema,
-		"all or nothing":   roleAllOrNothing,
-		"hostile names":    roleNames,
-		"refused":          rolesRefused,
-		"locks out":        roleLocksOut,
-		"settings stay":    roleSettingsStay,
-		"slow login":       roleSlowLogin,
-		"row security":     roleRowSecurity,
-		"passfile":         roleByPassfile,
-		"by administrator": roleByAdministrator,
-		"password refused": rolePasswordRefused,
-		"with a project":   func(t *testing.T, owner, node string) { roleWithProject(t, server, owner, node) },
+		"created":                roleCreated,
+		"forbidden statements":   roleForbiddenStatements,
+		"excess privileges":      roleExcessPrivileges,
+		"password change":        rolePassword,
+		"existing role":          roleAlreadyExists,
+		"ordinary owner":         roleByOrdinaryOwner,
+		"no CREATE on schema":    schemaWithoutCreate,
+		"unrelated role":         roleUnrelated,
+		"own schema":             roleInOwnSchema,
+		"owner's schema":         roleInOwnersSchema,
+		"all or nothing":         roleAllOrNothing,
+		"hostile names":          roleNames,
+		"unsafe roles":           rolesRejected,
+		"lockout is repaired":    roleLockout,
+		"harmless settings stay": roleSettingsStay,
+		"slow login":             roleSlowLogin,
+		"row security":           roleRowSecurity,
+		"passfile":               roleByPassfile,
+		"by administrator":       roleByAdministrator,
+		"password rejected":      rolePasswordRejected,
+		"with a project":         func(t *testing.T, owner, node string) { roleWithProject(t, server, owner, node) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -57,7 +57,7 @@ func TestRole(t *testing.T) {
 	}
 }
 
-// migrate applies with the nodes' URL.
+// migrate applies the migration with a node URL.
 func migrate(t *testing.T, owner, node string) []string {
 	t.Helper()
 	statements, err := migrations.Apply(t.Context(), owner, node)
@@ -67,7 +67,7 @@ func migrate(t *testing.T, owner, node string) []string {
 	return statements
 }
 
-// parse returns a URL, its user in quotes, and the password.
+// parse returns the parsed URL, its user as a quoted identifier, and its password.
 func parse(t *testing.T, address string) (u *url.URL, user, password string) {
 	t.Helper()
 	u, err := url.Parse(address)
@@ -84,13 +84,13 @@ func user(t *testing.T, address string) string {
 	return name
 }
 
-func roleMade(t *testing.T, owner, node string) {
+func roleCreated(t *testing.T, owner, node string) {
 	plan, err := migrations.Plan(t.Context(), owner, node)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := ask(t, owner, "SELECT count(*) FROM pg_roles WHERE quote_ident(rolname) = "+"'"+strings.Trim(user(t, node), `"`)+"'"); n != "0" {
-		t.Error("the plan made the role")
+	if n := queryValue(t, owner, "SELECT count(*) FROM pg_roles WHERE quote_ident(rolname) = "+"'"+strings.Trim(user(t, node), `"`)+"'"); n != "0" {
+		t.Errorf("found %s such roles after planning, want 0", n)
 	}
 	statements := migrate(t, owner, node)
 	if !slices.Equal(statements, plan) {
@@ -99,7 +99,7 @@ func roleMade(t *testing.T, owner, node string) {
 	name := user(t, node)
 	want := []string{
 		"CREATE ROLE " + name + " LOGIN PASSWORD '(hidden)'",
-		"GRANT CONNECT ON DATABASE " + ask(t, owner, "SELECT current_database()") + " TO " + name,
+		"GRANT CONNECT ON DATABASE " + queryValue(t, owner, "SELECT current_database()") + " TO " + name,
 		"GRANT USAGE ON SCHEMA public TO " + name,
 		"GRANT SELECT, INSERT (" + filled + ") ON TABLE public.prices TO " + name,
 		"GRANT SELECT ON TABLE public.price_store TO " + name,
@@ -111,28 +111,28 @@ func roleMade(t *testing.T, owner, node string) {
 	insert(t, node)
 	storeID(t, node)
 	if _, err := migrations.Apply(t.Context(), node, ""); !strings.Contains(fmt.Sprint(err), "must connect as the owner of the tables") {
-		t.Errorf("with the nodes' URL in place of the owner's: %v", err)
+		t.Errorf("Apply with the node URL = %v, want an error that asks for the owner", err)
 	}
 	do(t, owner, "DROP INDEX prices_pair")
 	_, err = migrations.Apply(t.Context(), node, "")
 	if !strings.Contains(fmt.Sprint(err), "must connect as the owner of the tables") {
-		t.Errorf("with the nodes' URL and a missing index: %v", err)
+		t.Errorf("Apply with the node URL and a missing index = %v, want an error that asks for the owner", err)
 	}
 }
 
-// upToDate checks that neither plan nor migration finds anything to do.
+// upToDate checks that neither Plan nor Apply finds anything to do.
 func upToDate(t *testing.T, owner, node string) {
 	t.Helper()
 	if again := migrate(t, owner, node); len(again) > 0 {
-		t.Errorf("then ran %q", again)
+		t.Errorf("a second run executed %q, want nothing", again)
 	}
 	if plan, err := migrations.Plan(t.Context(), owner, node); err != nil || len(plan) > 0 {
-		t.Errorf("then planned %q, %v", plan, err)
+		t.Errorf("Plan = %q, %v; want nothing", plan, err)
 	}
 }
 
-// roleRights tries what a node must not be able to do.
-func roleRights(t *testing.T, owner, node string) {
+// roleForbiddenStatements tries everything that a node must not be able to do.
+func roleForbiddenStatements(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
 	insert(t, owner)
 	for _, statement := range []string{
@@ -160,13 +160,13 @@ func roleRights(t *testing.T, owner, node string) {
 	} {
 		_, err := try(t, node, statement)
 		if err == nil {
-			t.Errorf("%s: not refused", statement)
+			t.Errorf("%s succeeded, want permission denied", statement)
 		} else if !strings.Contains(err.Error(), "42501") && !strings.Contains(err.Error(), "must be ") {
-			t.Errorf("%s: refused for another reason: %v", statement, err)
+			t.Errorf("%s: got %v, want permission denied", statement, err)
 		}
 	}
-	if price := ask(t, owner, "SELECT price::int FROM prices"); price != "1" {
-		t.Errorf("the price became %s", price)
+	if price := queryValue(t, owner, "SELECT price::int FROM prices"); price != "1" {
+		t.Errorf("price = %s, want it unchanged at 1", price)
 	}
 }
 
@@ -177,38 +177,39 @@ func roleInOwnSchema(t *testing.T, owner, node string) {
 		u, _, _ := parse(t, address)
 		query := u.Query()
 		query.Set("search_path", `"A part"`)
-		u.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20") // a plus sign is one to Postgres
+		u.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20") // Postgres doesn't decode + as a space
 		both = append(both, u.String())
 	}
 	if statements := migrate(t, both[0], both[1]); !slices.Contains(statements, `GRANT USAGE ON SCHEMA "A part" TO `+user(t, node)) {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want a GRANT USAGE on the schema", statements)
 	}
 	upToDate(t, both[0], both[1])
 	insert(t, both[1])
 }
 
-// roleInOwnersSchema has a schema named after the owner, which the default search_path of others does not lead to.
+// roleInOwnersSchema covers a schema named after the owner, which isn't on other roles' default search_path.
 func roleInOwnersSchema(t *testing.T, admin, node string) {
 	owner := ordinaryOwner(t, admin, node)
 	do(t, admin, "ALTER ROLE "+user(t, owner)+" CREATEROLE; CREATE SCHEMA AUTHORIZATION "+user(t, owner))
-	path := fmt.Sprintf("ALTER ROLE %s IN DATABASE %s SET search_path = ", user(t, node), ask(t, admin, "SELECT current_database()"))
+	path := fmt.Sprintf("ALTER ROLE %s IN DATABASE %s SET search_path = ", user(t, node), queryValue(t, admin, "SELECT current_database()"))
 	schema := strings.Trim(user(t, owner), `"`)
 	if statements := migrate(t, owner, node); !slices.Contains(statements, path+schema) {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want %q among them", statements, path+schema)
 	}
 	upToDate(t, owner, node)
 	insert(t, node)
 	do(t, node, path+"public")
 	if statements := migrate(t, owner, node); len(statements) != 2 {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want 2 statements", statements)
 	}
-	if err := works(t, node); err != nil {
-		t.Error(err)
+	if err := tryAsNode(t, node); err != nil {
+		t.Errorf("insert as a node = %v, want nil", err)
 	}
 }
 
-// roleTooMuch takes away what the role has got since: of both tables, of columns, of the schema, with its heirs.
-func roleTooMuch(t *testing.T, owner, node string) {
+// roleExcessPrivileges checks that migrate revokes privileges granted later on the tables, their columns, the schema
+// or the database, and restores missing ones.
+func roleExcessPrivileges(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
 	for _, more := range []string{
 		"GRANT ALL ON prices TO %s",
@@ -218,18 +219,18 @@ func roleTooMuch(t *testing.T, owner, node string) {
 		"GRANT CREATE ON SCHEMA public TO %s",
 		"GRANT CREATE ON DATABASE %d TO %s WITH GRANT OPTION",
 	} {
-		do(t, owner, strings.NewReplacer("%s", user(t, node), "%d", ask(t, owner, "SELECT current_database()")).Replace(more))
+		do(t, owner, strings.NewReplacer("%s", user(t, node), "%d", queryValue(t, owner, "SELECT current_database()")).Replace(more))
 		statements := migrate(t, owner, node)
 		if len(statements) == 0 || !strings.HasPrefix(statements[0], "REVOKE ") {
-			t.Errorf("after %s ran %q", more, statements)
+			t.Errorf("after %s: ran %q, want a REVOKE first", more, statements)
 		}
 		if again := migrate(t, owner, node); len(again) > 0 {
-			t.Errorf("after %s then ran %q", more, again)
+			t.Errorf("after %s: a second run executed %q, want nothing", more, again)
 		}
 	}
 	do(t, owner, strings.ReplaceAll("REVOKE ALL ON prices, price_store FROM %s; REVOKE USAGE ON SCHEMA public FROM PUBLIC", "%s", user(t, node)))
 	if statements := migrate(t, owner, node); len(statements) != 4 {
-		t.Errorf("without any rights ran %q", statements)
+		t.Errorf("with all privileges revoked: ran %q, want 4 statements", statements)
 	}
 	upToDate(t, owner, node)
 	insert(t, node)
@@ -240,7 +241,7 @@ func rolePassword(t *testing.T, owner, node string) {
 	u, _, _ := parse(t, node)
 	u.User = url.UserPassword(u.User.Username(), `an'other "one" \ $$ (hidden) %41`)
 	if statements := migrate(t, owner, u.String()); !slices.Equal(statements, []string{"ALTER ROLE " + user(t, node) + " PASSWORD '(hidden)'"}) {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want only ALTER ROLE with a hidden password", statements)
 	}
 	upToDate(t, owner, u.String())
 	insert(t, u.String())
@@ -248,16 +249,16 @@ func rolePassword(t *testing.T, owner, node string) {
 	_, err := migrations.Apply(t.Context(), owner, u.String())
 	_, remedy, found := strings.Cut(fmt.Sprint(err), "have an administrator run: ")
 	if !errors.Is(err, grants.ErrUnfit) || !found {
-		t.Fatalf("after the password has expired: %v", err)
+		t.Fatalf("Apply with an expired password = %v, want ErrUnfit with SQL to run", err)
 	}
 	do(t, owner, remedy)
 	upToDate(t, owner, u.String())
 }
 
-// roleSlowLogin has an address that only nodes reach, and a server that ends idle transactions.
+// roleSlowLogin covers a node URL that migrate can't reach, on a server that ends idle transactions.
 func roleSlowLogin(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
-	do(t, owner, "ALTER DATABASE "+ask(t, owner, "SELECT current_database()")+" SET idle_in_transaction_session_timeout = '100ms'")
+	do(t, owner, "ALTER DATABASE "+queryValue(t, owner, "SELECT current_database()")+" SET idle_in_transaction_session_timeout = '100ms'")
 	silent, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -268,7 +269,7 @@ func roleSlowLogin(t *testing.T, owner, node string) {
 	migrate(t, owner, u.String())
 }
 
-// roleRowSecurity has a provider that enables it on all tables. The error must name that cause.
+// roleRowSecurity covers a provider that enables row-level security on all tables. The error must name that cause.
 func roleRowSecurity(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
 	do(t, owner, "ALTER TABLE price_store ENABLE ROW LEVEL SECURITY")
@@ -278,49 +279,50 @@ func roleRowSecurity(t *testing.T, owner, node string) {
 	}
 	defer func() { _ = prices.Close() }()
 	if _, err := prices.Check(t.Context()); err == nil || !strings.Contains(err.Error(), "row-level security") {
-		t.Errorf("Check = %v", err)
+		t.Errorf("Check = %v, want an error about row-level security", err)
 	}
 }
 
-// roleMadeBefore is the way where the owner may not make roles: an administrator does.
-func roleMadeBefore(t *testing.T, owner, node string) {
+// roleAlreadyExists covers a role that an administrator has created in advance.
+func roleAlreadyExists(t *testing.T, owner, node string) {
 	_, name, password := parse(t, node)
 	do(t, owner, "CREATE ROLE "+name+" LOGIN PASSWORD '"+password+"'")
 	if statements := migrate(t, owner, node); slices.ContainsFunc(statements, func(s string) bool { return strings.Contains(s, "ROLE") }) {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want no CREATE ROLE or ALTER ROLE", statements)
 	}
 	upToDate(t, owner, node)
 }
 
-// ordinaryOwner makes a user who is no superuser the owner of the database, as on hosted servers, and returns its URL.
+// ordinaryOwner makes a non-superuser the owner of the database, as on hosted servers, and returns that user's URL.
 func ordinaryOwner(t *testing.T, admin, node string) string {
 	t.Helper()
 	owner := renamed(t, node, func(name string) string { return name + "_owner" })
 	_, name, password := parse(t, owner)
 	do(t, admin, "CREATE ROLE "+name+" LOGIN PASSWORD '"+password+"'; GRANT "+name+" TO CURRENT_USER")
-	do(t, admin, "ALTER DATABASE "+ask(t, admin, "SELECT current_database()")+" OWNER TO "+name)
+	do(t, admin, "ALTER DATABASE "+queryValue(t, admin, "SELECT current_database()")+" OWNER TO "+name)
 	return owner
 }
 
-// schemaRights has an owner of tables alone: the answer to "permission denied for schema public" is enough.
-func schemaRights(t *testing.T, admin, node string) {
+// schemaWithoutCreate covers a user who can't create tables in the schema. The SQL in the error must be enough to fix
+// that.
+func schemaWithoutCreate(t *testing.T, admin, node string) {
 	_, name, password := parse(t, node)
 	do(t, admin, "REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE "+name+" LOGIN PASSWORD '"+password+"'")
 	_, err := migrations.Apply(t.Context(), node, "")
 	_, remedy, found := strings.Cut(fmt.Sprint(err), "have an administrator run: ")
 	if !found {
-		t.Fatalf("Apply = %v", err)
+		t.Fatalf("Apply = %v, want an error with SQL to run", err)
 	}
 	do(t, admin, remedy)
 	apply(t, node)
 	insert(t, node)
 }
 
-// roleByOrdinaryOwner has an owner who needs CREATEROLE.
+// roleByOrdinaryOwner covers an owner who needs CREATEROLE.
 func roleByOrdinaryOwner(t *testing.T, admin, node string) {
 	owner := ordinaryOwner(t, admin, node)
 	if _, err := migrations.Apply(t.Context(), owner, node); err == nil || !strings.Contains(err.Error(), "permission denied to create role") {
-		t.Errorf("without CREATEROLE: %v", err)
+		t.Errorf("Apply without CREATEROLE = %v, want permission denied", err)
 	}
 	do(t, admin, "ALTER ROLE "+user(t, owner)+" CREATEROLE")
 	migrate(t, owner, node)
@@ -331,33 +333,34 @@ func roleByOrdinaryOwner(t *testing.T, admin, node string) {
 	upToDate(t, owner, node)
 }
 
-// roleOfOthers has no right here and another password: to set a new one would lock others out.
-func roleOfOthers(t *testing.T, owner, node string) {
+// roleUnrelated covers an existing role with a different password and no privileges in this database. Resetting its
+// password would lock out its real users.
+func roleUnrelated(t *testing.T, owner, node string) {
 	do(t, owner, "CREATE ROLE "+user(t, node)+" LOGIN PASSWORD 'theirs'")
 	const verifier = "SELECT rolpassword FROM pg_authid WHERE quote_ident(rolname) = "
-	before := ask(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'")
+	before := queryValue(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'")
 	_, err := migrations.Apply(t.Context(), owner, node)
 	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "its password was not reset") {
-		t.Errorf("Apply = %v", err)
+		t.Errorf("Apply = %v, want ErrUnfit saying that the password was not reset", err)
 	}
-	if after := ask(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'"); after != before {
-		t.Error("the password has changed")
+	if after := queryValue(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'"); after != before {
+		t.Error("the migration changed the role's password")
 	}
 }
 
-// roleAllOrNothing: a role that can't be made fit leaves the schema as it is too.
+// roleAllOrNothing checks that the schema changes are rolled back if the role can't be made safe.
 func roleAllOrNothing(t *testing.T, owner, node string) {
 	do(t, owner, "ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO PUBLIC")
 	if _, err := migrations.Apply(t.Context(), owner, node); !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "DELETE on prices via PUBLIC") {
-		t.Fatalf("Apply = %v", err)
+		t.Fatalf("Apply = %v, want ErrUnfit about DELETE via PUBLIC", err)
 	}
-	if n := ask(t, owner, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"); n != "0" {
-		t.Errorf("%s tables were made", n)
+	if n := queryValue(t, owner, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"); n != "0" {
+		t.Errorf("%s tables were created, want 0", n)
 	}
 }
 
-// works tries what a node does: it logs in, adds a row of a fresh id, and reads it.
-func works(t *testing.T, node string) error {
+// tryAsNode does what a node does: it logs in, inserts a row with a new ID, and reads it back.
+func tryAsNode(t *testing.T, node string) error {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), node)
 	if err != nil {
@@ -368,13 +371,13 @@ func works(t *testing.T, node string) error {
 	return conn.QueryRow(t.Context(), newRow("gen_random_uuid()")+" RETURNING id").Scan(&id)
 }
 
-// roleLocksOut has a broken-in node lock out all others that log in by its role; the next migration mends it. Each case
-// is what the role runs, and the statements of the migration, where %s is the role, %g a harmless one that it is a
-// member of, and %d the database.
-func roleLocksOut(t *testing.T, owner, node string) {
+// roleLockout covers a compromised node that locks out the other nodes sharing its role. The next migration repairs
+// that. Each case maps the node's SQL to the expected repair, where %s is the role, %g a harmless group that it
+// belongs to, and %d the database.
+func roleLockout(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
 	group := user(t, renamed(t, node, func(name string) string { return name + "_group" }))
-	place := strings.NewReplacer("%s", user(t, node), "%g", group, "%d", ask(t, owner, "SELECT current_database()"))
+	place := strings.NewReplacer("%s", user(t, node), "%g", group, "%d", queryValue(t, owner, "SELECT current_database()"))
 	do(t, owner, place.Replace("CREATE ROLE %g; GRANT %g TO %s"))
 	for attack, want := range map[string][]string{
 		"ALTER ROLE %s PASSWORD 'stolen'":                               {"ALTER ROLE %s PASSWORD '(hidden)'"},
@@ -385,17 +388,17 @@ func roleLocksOut(t *testing.T, owner, node string) {
 		"ALTER ROLE %s SET statement_timeout = 1; ALTER ROLE %s SET search_path = ''; ALTER ROLE %s IN DATABASE %d SET search_path = ''": {
 			"ALTER ROLE %s IN DATABASE %d RESET search_path", "ALTER ROLE %s RESET search_path", "ALTER ROLE %s RESET statement_timeout",
 		},
-		"ALTER ROLE %s SET local_preload_libraries = nothing": { // no login, for whatever reason, is mended by the password too
+		"ALTER ROLE %s SET local_preload_libraries = nothing": { // any login failure also resets the password
 			"ALTER ROLE %s PASSWORD '(hidden)'", "ALTER ROLE %s RESET local_preload_libraries",
 		},
 	} {
 		do(t, node, place.Replace(attack))
-		if err := works(t, node); err == nil {
-			t.Errorf("%s: locks nobody out", attack)
+		if err := tryAsNode(t, node); err == nil {
+			t.Errorf("after %s, the node can still insert, want it locked out", attack)
 		}
 		plan, err := migrations.Plan(t.Context(), owner, node)
 		if err != nil {
-			t.Errorf("%s: %v", attack, err)
+			t.Errorf("after %s: Plan = %v, want nil", attack, err)
 		}
 		statements := migrate(t, owner, node)
 		for i := range want {
@@ -405,36 +408,36 @@ func roleLocksOut(t *testing.T, owner, node string) {
 			t.Errorf("after %s planned %q, ran %q, want %q", attack, plan, statements, want)
 		}
 		upToDate(t, owner, node)
-		if err := works(t, node); err != nil {
-			t.Errorf("after %s and a migration: %v", attack, err)
+		if err := tryAsNode(t, node); err != nil {
+			t.Errorf("after %s and a migration: insert as a node = %v, want nil", attack, err)
 		}
 	}
 }
 
-// roleSettingsStay has settings that are not the role's to make, or do no harm: the migration leaves them.
+// roleSettingsStay checks that migrate keeps settings that are harmless, or that the role can't have set itself.
 func roleSettingsStay(t *testing.T, owner, node string) {
 	migrate(t, owner, node)
-	place := strings.NewReplacer("%s", user(t, node), "%o", ask(t, owner, "SELECT quote_ident(current_user)"),
-		"%d", ask(t, owner, "SELECT current_database()"))
+	place := strings.NewReplacer("%s", user(t, node), "%o", queryValue(t, owner, "SELECT quote_ident(current_user)"),
+		"%d", queryValue(t, owner, "SELECT current_database()"))
 	do(t, owner, place.Replace(`CREATE SCHEMA apart; ALTER SCHEMA apart OWNER TO %o;
 		ALTER ROLE %s SET log_statement = 'all';
 		ALTER ROLE %s SET "some.thing" = 'x=y';
 		ALTER ROLE %s IN DATABASE postgres SET search_path = elsewhere;
 		ALTER ROLE %o IN DATABASE %d SET search_path = apart, public;
 		ALTER ROLE %s IN DATABASE %d SET search_path = apart, public`))
-	migrate(t, owner, node) // makes the tables of the schema apart
+	migrate(t, owner, node) // creates the tables in the schema apart
 	upToDate(t, owner, node)
-	if err := works(t, node); err != nil {
-		t.Error(err)
+	if err := tryAsNode(t, node); err != nil {
+		t.Errorf("insert as a node = %v, want nil", err)
 	}
 	settings := "SELECT count(*) FROM pg_db_role_setting, unnest(setconfig) WHERE setrole = '" + user(t, node) + "'::regrole"
-	if n := ask(t, owner, settings); n != "4" {
-		t.Errorf("%s of 4 settings are left", n)
+	if n := queryValue(t, owner, settings); n != "4" {
+		t.Errorf("%s settings are left, want 4", n)
 	}
 }
 
-// unfitRoles are ways to give a role too much, with what the error must tell. %s is the role, %q another one, %d the
-// database.
+// unfitRoles returns SQL that makes a role unsuitable for nodes, and what the error must say. %s is the role, %q
+// another role, and %d the database.
 func unfitRoles() map[string][2]string {
 	return map[string][2]string{
 		"superuser":         {"ALTER ROLE %s SUPERUSER", "superuser"},
@@ -445,24 +448,24 @@ func unfitRoles() map[string][2]string {
 		"owns the schema":   {"ALTER SCHEMA public OWNER TO %s", "owner of the schema"},
 		"writes all data":   {"GRANT pg_write_all_data TO %s", "DELETE on prices via role pg_write_all_data"},
 		"runs programs":     {"GRANT pg_execute_server_program TO %s", "membership in pg_execute_server_program"},
-		"creator by another": {
+		"CREATE from another": {
 			"CREATE ROLE %q; GRANT CREATE ON DATABASE %d TO %q WITH GRANT OPTION; SET ROLE %q; GRANT CREATE ON DATABASE %d TO %s; RESET ROLE",
 			"excess privileges: CREATE on the database;",
 		},
-		"everybody": {"GRANT UPDATE (price) ON prices TO PUBLIC", "UPDATE on prices via PUBLIC"},
-		"member":    {"CREATE ROLE %q; GRANT TRUNCATE ON prices TO %q; GRANT %q TO %s", "TRUNCATE on prices via role "},
-		"no login":  {"ALTER ROLE %s NOLOGIN", "still missing privileges: LOGIN"},
-		"given by another": {
+		"via PUBLIC": {"GRANT UPDATE (price) ON prices TO PUBLIC", "UPDATE on prices via PUBLIC"},
+		"member":     {"CREATE ROLE %q; GRANT TRUNCATE ON prices TO %q; GRANT %q TO %s", "TRUNCATE on prices via role "},
+		"no login":   {"ALTER ROLE %s NOLOGIN", "still missing privileges: LOGIN"},
+		"DELETE from another": {
 			"CREATE ROLE %q; GRANT DELETE ON prices TO %q WITH GRANT OPTION; SET ROLE %q; GRANT DELETE ON prices TO %s; RESET ROLE",
 			"DELETE on prices",
 		},
 	}
 }
 
-// rolesRefused tries each with a role of its own, and mends the database behind it.
-func rolesRefused(t *testing.T, owner, node string) {
-	database := ask(t, owner, "SELECT current_database()")
-	mend := `ALTER TABLE prices OWNER TO CURRENT_USER; ALTER TABLE price_store OWNER TO CURRENT_USER;
+// rolesRejected tries each of unfitRoles with a new role, and restores the database afterwards.
+func rolesRejected(t *testing.T, owner, node string) {
+	database := queryValue(t, owner, "SELECT current_database()")
+	restore := `ALTER TABLE prices OWNER TO CURRENT_USER; ALTER TABLE price_store OWNER TO CURRENT_USER;
 		ALTER SCHEMA public OWNER TO CURRENT_USER; REVOKE ALL ON prices FROM PUBLIC; REVOKE CREATE ON DATABASE ` + database + ` FROM PUBLIC`
 	number := 0
 	for name, c := range unfitRoles() {
@@ -476,11 +479,11 @@ func rolesRefused(t *testing.T, owner, node string) {
 		if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), c[1]) || len(statements) > 0 {
 			t.Errorf("%s: Apply = %q, %v; want %s", name, statements, err, c[1])
 		}
-		do(t, owner, mend)
+		do(t, owner, restore)
 	}
 }
 
-// roleNames has names that would break out of a statement or of its quotes.
+// roleNames uses names that would break out of a statement or its quotes.
 func roleNames(t *testing.T, owner, node string) {
 	for i, prefix := range []string{
 		`"; DROP TABLE prices; --`, `'; DROP TABLE prices; --`, `Upper %s $1 \`, "ünïcödé 😀\n", strings.Repeat("n", 46),
@@ -488,22 +491,22 @@ func roleNames(t *testing.T, owner, node string) {
 		address := renamed(t, node, func(name string) string { return prefix + name })
 		migrate(t, owner, address)
 		if again := migrate(t, owner, address); len(again) > 0 {
-			t.Errorf("%s: then ran %q", prefix, again)
+			t.Errorf("%s: a second run executed %q, want nothing", prefix, again)
 		}
-		if rows := ask(t, address, "SELECT count(*) FROM prices"); rows != strconv.Itoa(i) {
+		if rows := queryValue(t, address, "SELECT count(*) FROM prices"); rows != strconv.Itoa(i) {
 			t.Errorf("%s: sees %s rows, want %d", prefix, rows, i)
 		}
 		do(t, address, newRow("current_user"))
 		do(t, owner, "GRANT ALL ON prices TO "+user(t, address))
 		migrate(t, owner, address)
 		if _, err := try(t, address, "DELETE FROM prices"); err == nil {
-			t.Errorf("%s: the role deletes", prefix)
+			t.Errorf("%s: the role can delete rows, want permission denied", prefix)
 		}
 	}
 }
 
-// TestPgBouncer migrates, and works as a node does, through PgBouncer in transaction mode.
-func TestPgBouncer(t *testing.T) {
+// PgBouncer runs in transaction mode.
+func TestMigrateAndNodeWorkThroughPgBouncer(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	owner, node := server.NodeDatabase(t)
@@ -525,7 +528,8 @@ func TestPgBouncer(t *testing.T) {
 		excess, missing, rightsErr := prices.Rights(t.Context())
 		err := errors.Join(checkErr, insertErr, readErr, rightsErr)
 		if err != nil || len(done.New) != 1 || len(found) != 1 || len(excess)+len(missing) > 0 {
-			t.Errorf("%v, %v, rights %q %q, %v", done, found, excess, missing, err)
+			t.Errorf("inserted %v, read %v, excess %q, missing %q, %v; want 1 row and the exact privileges",
+				done, found, excess, missing, err)
 		}
 	}
 }

@@ -27,7 +27,7 @@
 #
 # The API and `prices --json` include the new field automatically. CSV columns are listed in
 # consensus/store/csv.go, where a new one goes last. Also update the tests that spell out a whole row or GRANT
-# statement, such as TestVectors and TestRole.
+# statement, such as TestRoundMatchesTestVectors and TestNodeRoleGetsExactlyThePrivilegesItNeeds.
 
 schema "public" {}
 

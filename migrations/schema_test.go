@@ -17,57 +17,57 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-func TestMigrate(t *testing.T) {
+func TestMigrateMakesOnlyAdditiveChanges(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(*testing.T, string){
-		"twice":                   twice,
-		"at once":                 atOnce,
-		"users' things survive":   usersThings,
+		"idempotent":              idempotent,
+		"concurrent migrations":   concurrentMigrations,
+		"user objects survive":    userObjectsSurvive,
 		"missing parts":           missingParts,
 		"partitions":              partitions,
-		"another program's table": othersTable,
-		"schema holds the rules":  rules,
+		"another program's table": foreignTable,
+		"constraints":             constraints,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			test(t, server.Database(t))
 		})
 	}
-	for name, c := range refusals() {
-		t.Run("refused: "+name, func(t *testing.T) {
+	for name, c := range destructiveChanges() {
+		t.Run("rejected: "+name, func(t *testing.T) {
 			t.Parallel()
-			refused(t, server.Database(t), c[0], c[1])
+			expectRejected(t, server.Database(t), c[0], c[1])
 		})
-		t.Run("refused in an older table: "+name, func(t *testing.T) {
+		t.Run("rejected in a released table: "+name, func(t *testing.T) {
 			t.Parallel()
 			address := server.Database(t)
-			released(t, address)
-			refused(t, address, c[0], c[1])
+			createReleased(t, address)
+			expectRejected(t, address, c[0], c[1])
 		})
 	}
 }
 
-func twice(t *testing.T, address string) {
+func idempotent(t *testing.T, address string) {
 	apply(t, address)
 	id := storeID(t, address)
 	if again := apply(t, address); len(again) > 0 {
-		t.Errorf("the second time ran %q", again)
+		t.Errorf("a second run executed %q, want nothing", again)
 	}
 	if got := storeID(t, address); got != id || len(id) < 16 {
-		t.Errorf("the store's id went from %q to %q", id, got)
+		t.Errorf("the store ID went from %q to %q, want it unchanged and at least 16 characters", id, got)
 	}
 	do(t, address, "DELETE FROM price_store")
 	if again := apply(t, address); len(again) != 1 {
-		t.Errorf("without the store's id ran %q", again)
+		t.Errorf("without a store ID, ran %q, want 1 statement", again)
 	}
 	if got := storeID(t, address); got == id {
-		t.Errorf("the store's id %q is not random", id)
+		t.Errorf("the store ID is %q again, want a new random one", id)
 	}
 }
 
-// atOnce has a host whose sessions see the database as it was when they began.
-func atOnce(t *testing.T, address string) {
+// concurrentMigrations runs several migrations at once, on a server whose transactions default to serializable.
+func concurrentMigrations(t *testing.T, address string) {
 	do(t, address, `DO $$ BEGIN
 		EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation = serializable', current_database()); END $$`)
 	const processes = 8
@@ -77,7 +77,7 @@ func atOnce(t *testing.T, address string) {
 		wg.Go(func() {
 			statements, err := migrations.Apply(t.Context(), address, "")
 			if err != nil {
-				t.Error(err)
+				t.Errorf("concurrent Apply = %v, want nil", err)
 			}
 			worked <- len(statements)
 		})
@@ -89,12 +89,12 @@ func atOnce(t *testing.T, address string) {
 		workers += min(n, 1)
 	}
 	if workers != 1 {
-		t.Errorf("%d of %d found work to do", workers, processes)
+		t.Errorf("%d of %d migrations ran statements, want 1", workers, processes)
 	}
 	storeID(t, address)
 }
 
-func usersThings(t *testing.T, address string) {
+func userObjectsSurvive(t *testing.T, address string) {
 	apply(t, address)
 	const probe = `SELECT (SELECT count(*) FROM pg_indexes WHERE indexname IN ('mine', 'mine_too'))
 		+ (SELECT count(*) FROM pg_constraint WHERE conname IN ('my_check', 'my_key'))
@@ -119,21 +119,21 @@ func usersThings(t *testing.T, address string) {
 		COMMENT ON TABLE prices IS 'mine: a table';
 		COMMENT ON COLUMN prices.id IS 'mine: a column';
 		COMMENT ON INDEX prices_created_time IS 'mine: an index'`)
-	before := ask(t, address, probe)
+	before := queryValue(t, address, probe)
 	if before != "15" {
-		t.Fatalf("%s things of the user's to begin with", before)
+		t.Fatalf("found %s user objects before migrating, want 15", before)
 	}
 	if statements := apply(t, address); len(statements) > 0 {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want nothing", statements)
 	}
-	if after := ask(t, address, probe); after != before {
-		t.Errorf("of %s things of the user's %s survived", before, after)
+	if after := queryValue(t, address, probe); after != before {
+		t.Errorf("found %s user objects after migrating, want %s", after, before)
 	}
 	insert(t, address)
 }
 
-// refusals are changes of the database whose undoing would not be additive, and the SQL that the error must show.
-func refusals() map[string][2]string {
+// destructiveChanges returns schema changes that can't be undone additively, and the SQL that the error must show.
+func destructiveChanges() map[string][2]string {
 	return map[string][2]string{
 		"type of price": {
 			"ALTER TABLE prices DROP CONSTRAINT IF EXISTS prices_digits, ALTER COLUMN price TYPE double precision",
@@ -149,15 +149,15 @@ func refusals() map[string][2]string {
 	}
 }
 
-func refused(t *testing.T, address, change, shown string) {
+func expectRejected(t *testing.T, address, change, shown string) {
 	apply(t, address)
 	insert(t, address)
 	do(t, address, change)
-	const everything = `SELECT (SELECT string_agg(table_name || column_name || data_type || is_nullable, ',' ORDER BY
+	const describeSchema = `SELECT (SELECT string_agg(table_name || column_name || data_type || is_nullable, ',' ORDER BY
 			table_name, column_name) FROM information_schema.columns WHERE table_schema = 'public')
 		|| (SELECT string_agg(indexdef, ',' ORDER BY indexdef) FROM pg_indexes WHERE schemaname = 'public')
 		|| (SELECT string_agg(pg_get_constraintdef(oid), ',' ORDER BY oid) FROM pg_constraint)`
-	before := ask(t, address, everything)
+	before := queryValue(t, address, describeSchema)
 	for name, migrate := range map[string]func() ([]string, error){
 		"plan":  func() ([]string, error) { return migrations.Plan(t.Context(), address, "") },
 		"apply": func() ([]string, error) { return migrations.Apply(t.Context(), address, "") },
@@ -167,12 +167,12 @@ func refused(t *testing.T, address, change, shown string) {
 			t.Errorf("%s: %q, %v; want ErrDestructive with %s", name, statements, err, shown)
 		}
 	}
-	if after := ask(t, address, everything); after != before {
-		t.Errorf("changed from\n%s\nto\n%s", before, after)
+	if after := queryValue(t, address, describeSchema); after != before {
+		t.Errorf("the schema changed from\n%s\nto\n%s", before, after)
 	}
 }
 
-// missingParts takes additive steps from an older schema, with rows in it.
+// missingParts upgrades an older schema that has rows, using only additive steps.
 func missingParts(t *testing.T, address string) {
 	apply(t, address)
 	insert(t, address)
@@ -181,18 +181,18 @@ func missingParts(t *testing.T, address string) {
 		DROP TABLE price_store`)
 	statements := apply(t, address)
 	if len(statements) == 0 || slices.ContainsFunc(statements, func(s string) bool { return strings.Contains(s, "DROP") }) {
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want some statements and no DROP", statements)
 	}
 	if again := apply(t, address); len(again) > 0 {
-		t.Errorf("then ran %q", again)
+		t.Errorf("a second run executed %q, want nothing", again)
 	}
-	if n := ask(t, address, "SELECT count(*) FROM prices WHERE created_time IS NOT NULL"); n != "1" {
-		t.Errorf("%s rows are left", n)
+	if n := queryValue(t, address, "SELECT count(*) FROM prices WHERE created_time IS NOT NULL"); n != "1" {
+		t.Errorf("%s rows have a created_time, want 1", n)
 	}
 	storeID(t, address)
 }
 
-// partition makes the table as an owner of a large one does.
+// partition partitions the table manually, as the owner of a large table might.
 func partition(t *testing.T, address string) {
 	t.Helper()
 	apply(t, address)
@@ -206,33 +206,33 @@ func partition(t *testing.T, address string) {
 func partitions(t *testing.T, address string) {
 	partition(t, address)
 	if statements := apply(t, address); len(statements) != 3 { // the indexes
-		t.Errorf("ran %q", statements)
+		t.Errorf("ran %q, want 3 statements", statements)
 	}
 	if again := apply(t, address); len(again) > 0 {
-		t.Errorf("then ran %q", again)
+		t.Errorf("a second run executed %q, want nothing", again)
 	}
 	insert(t, address)
 }
 
-// othersTable has a table prices of another program, which is kept when it is renamed as the error says.
-func othersTable(t *testing.T, address string) {
+// foreignTable covers another program's table named prices. Renaming it as the error suggests keeps its rows.
+func foreignTable(t *testing.T, address string) {
 	do(t, address, `CREATE TABLE prices (id text PRIMARY KEY, network text NOT NULL, pair text NOT NULL, created_time timestamptz(3));
 		CREATE INDEX prices_created_time_id ON prices (created_time, id); INSERT INTO prices VALUES ('old', 'n', 'A-B')`)
 	_, err := migrations.Apply(t.Context(), address, "")
 	_, remedy, found := strings.Cut(fmt.Sprint(err), "that table: ")
 	if !errors.Is(err, migrations.ErrDestructive) || !found {
-		t.Fatalf("Apply = %v", err)
+		t.Fatalf("Apply = %v, want ErrDestructive with SQL that renames the table", err)
 	}
 	do(t, address, remedy)
 	apply(t, address)
 	insert(t, address)
-	if id := ask(t, address, "SELECT id FROM other_prices"); id != "old" {
-		t.Errorf("the old table has %s", id)
+	if id := queryValue(t, address, "SELECT id FROM other_prices"); id != "old" {
+		t.Errorf("the renamed table has ID %s, want old", id)
 	}
 }
 
-// rules checks that the tables refuse what no node can store.
-func rules(t *testing.T, address string) {
+// constraints checks that the tables reject values that no node stores.
+func constraints(t *testing.T, address string) {
 	apply(t, address)
 	insert(t, address)
 	for _, statement := range []string{
@@ -246,17 +246,17 @@ func rules(t *testing.T, address string) {
 		"INSERT INTO price_store (single, id) VALUES (false, 'second')",
 	} {
 		if _, err := try(t, address, statement); err == nil {
-			t.Errorf("%s: not refused", statement)
+			t.Errorf("%s succeeded, want a constraint violation", statement)
 		}
 	}
 }
 
-// newRow returns the INSERT that a node makes, of a row as small as the rules allow.
+// newRow returns a node's INSERT statement for the smallest row that the constraints allow.
 func newRow(id string) string {
 	return "INSERT INTO prices (" + filled + ") VALUES (" + id + ", 'n', 'A-B', 1, 's', '[]', '[]', 1, 1, 4, now(), now(), now())"
 }
 
-// filled are the columns that a node fills.
+// filled lists the columns that a node writes.
 const filled = "id, network, pair, price, first_signer, sign_data, proof, lowest, highest, observers, round_time, observed_time, lastsigned_time"
 
 func insert(t *testing.T, address string) {
@@ -275,10 +275,10 @@ func apply(t *testing.T, address string) []string {
 
 func storeID(t *testing.T, address string) string {
 	t.Helper()
-	return ask(t, address, "SELECT id FROM price_store")
+	return queryValue(t, address, "SELECT id FROM price_store")
 }
 
-// try runs statements by a connection of its own.
+// try runs statements on a new connection.
 func try(t *testing.T, address, statements string) ([]*pgconn.Result, error) {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), address)
@@ -299,12 +299,12 @@ func do(t *testing.T, address, statements string) []*pgconn.Result {
 	return results
 }
 
-// ask returns the one value of a query's one row.
-func ask(t *testing.T, address, query string) string {
+// queryValue returns the single value of a one-row query.
+func queryValue(t *testing.T, address, query string) string {
 	t.Helper()
 	rows := do(t, address, query)[0].Rows
 	if len(rows) != 1 {
-		t.Fatalf("%s: %d rows", query, len(rows))
+		t.Fatalf("%s: got %d rows, want 1", query, len(rows))
 	}
 	return string(rows[0][0])
 }

@@ -43,7 +43,7 @@ func TestTableMatchesSchema(t *testing.T) {
 	wantSame(t, inTable, inSchema, "schema.hcl")
 }
 
-// TestTableMatchesRow: a row's JSON has the names of the columns, so `verify` reads what Postgres exports.
+// A row's JSON keys are the column names, so that `verify` can read what Postgres exports.
 func TestTableMatchesRow(t *testing.T) {
 	t.Parallel()
 	var inRow []string
@@ -58,34 +58,34 @@ func wantSame(t *testing.T, inTable, inOther []string, other string) {
 	t.Helper()
 	for _, c := range inTable {
 		if !slices.Contains(inOther, c) {
-			t.Errorf("columns.go has %q, which %s lacks", c, other)
+			t.Errorf("columns.go has %q, which is missing from %s", c, other)
 		}
 	}
 	for _, c := range inOther {
 		if !slices.Contains(inTable, c) {
-			t.Errorf("%s has %q, which columns.go lacks", other, c)
+			t.Errorf("%s has %q, which is missing from columns.go", other, c)
 		}
 	}
 }
 
-// TestNull: older nodes leave a new column NULL, and their rows must stay rows.
-func TestNull(t *testing.T) {
+// Older nodes leave a new column NULL, and their rows must remain readable.
+func TestDecodeAcceptsNullOnlyInNullableColumns(t *testing.T) {
 	t.Parallel()
 	set := Named("observers")
 	if _, err := set.Decode([][]byte{nil}); err == nil {
-		t.Error("NULL is read from a column that must have a value")
+		t.Error("decoded NULL from a NOT NULL column, want an error")
 	}
 	set.Columns[0] = set.Columns[0].orNull()
 	if row, err := set.Decode([][]byte{[]byte("7")}); err != nil || row.Observers != 7 {
-		t.Errorf("7 is read as %v, %v", row, err)
+		t.Errorf("Decode(7) = %v, %v; want 7 observers", row, err)
 	}
 	if row, err := set.Decode([][]byte{nil}); err != nil || row.Observers != 0 {
-		t.Errorf("NULL is read as %v, %v", row, err)
+		t.Errorf("Decode(NULL) = %v, %v; want 0 observers", row, err)
 	}
 }
 
-// TestZones: a pooler may drop the parameter timezone=UTC. Postgres then answers in its own zone.
-func TestZones(t *testing.T) {
+// A pooler may drop the timezone=UTC parameter, and Postgres then returns times in its own zone.
+func TestDecodeParsesTimesInAnyZone(t *testing.T) {
 	t.Parallel()
 	set := Named("observed_time")
 	const want = "2026-11-27T18:30:05.120Z"
@@ -94,14 +94,14 @@ func TestZones(t *testing.T) {
 	} {
 		row, err := set.Decode([][]byte{[]byte(text)})
 		if err != nil || row.ObservedTime.Format(consensus.TimeFormat) != want {
-			t.Errorf("%s is read as %v, %v", text, row, err)
+			t.Errorf("Decode(%s) = %v, %v; want %s", text, row, err, want)
 		}
 	}
 	for _, text := range []string{
 		"", "infinity", "2026-11-27 18:30:05+00 BC", "12026-11-27 18:30:05+00", "1795804205", "27.11.2026 18:30:05",
 	} {
 		if row, err := set.Decode([][]byte{[]byte(text)}); err == nil {
-			t.Errorf("%q is read as %v", text, row.ObservedTime)
+			t.Errorf("Decode(%q) = %v, want an error", text, row.ObservedTime)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-func TestRequiredPrivilege(t *testing.T) {
+func TestRequiredPrivilegeDependsOnStatement(t *testing.T) {
 	t.Parallel()
 	for statement, want := range map[string]string{
 		`CREATE ROLE "nodes" LOGIN`:                "CREATEROLE",
@@ -23,7 +23,7 @@ func TestRequiredPrivilege(t *testing.T) {
 }
 
 // The hint quotes the statement to run, and mentions plaintext passwords only if privileges are not the cause.
-func TestAddPasswordHint(t *testing.T) {
+func TestPasswordHintQuotesStatementToRun(t *testing.T) {
 	t.Parallel()
 	const statement = `ALTER ROLE "nodes" PASSWORD `
 	for code, wantPlaintext := range map[string]bool{"42501": false, "22023": true} {
@@ -31,10 +31,11 @@ func TestAddPasswordHint(t *testing.T) {
 		err := AddPasswordHint(cause, "SELECT 1", statement+hidden)
 		if !errors.Is(err, cause) || !strings.Contains(err.Error(), statement+"'<password>'") ||
 			strings.Contains(err.Error(), "plaintext") != wantPlaintext {
-			t.Errorf("SQLSTATE %s: %v", code, err)
+			t.Errorf("SQLSTATE %s: got %v, want it to quote the statement, and to mention plaintext: %t",
+				code, err, wantPlaintext)
 		}
 		if err := AddPasswordHint(cause, "SELECT 1"); err.Error() != cause.Error() {
-			t.Errorf("SQLSTATE %s without a password: %v", code, err)
+			t.Errorf("SQLSTATE %s without a password: got %v, want the error unchanged", code, err)
 		}
 	}
 }

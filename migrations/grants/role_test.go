@@ -14,8 +14,9 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// The faults of the environment: TestEnvironment must not run beside others, for a process has one environment.
-func TestEnvironment(t *testing.T) {
+// The node URL itself must have a user and a password. The test isn't parallel, because it sets environment
+// variables.
+func TestParseIgnoresCredentialsInEnvironment(t *testing.T) {
 	t.Setenv("PGUSER", "somebody")
 	t.Setenv("PGPASSWORD", "hunter2")
 	const owner = "postgres://postgres@h/d"
@@ -34,8 +35,8 @@ func TestEnvironment(t *testing.T) {
 	}
 }
 
-// A passfile that the URL names goes before PGPASSWORD, and must not give nodes the password of the owner.
-func TestPassfile(t *testing.T) {
+// A passfile named in the URL takes precedence over PGPASSWORD, and must not give nodes the owner's password.
+func TestParseNeedsNodesOwnPassfileEntry(t *testing.T) {
 	t.Setenv("PGPASSWORD", "hunter2")
 	passfile := filepath.Join(t.TempDir(), "passfile")
 	for line, want := range map[string]string{
@@ -48,16 +49,16 @@ func TestPassfile(t *testing.T) {
 		}
 		_, err := grants.Parse("postgres://postgres@h/d", "postgres://nodes@h/d?passfile="+passfile)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("with the line %s: %v, want %q", line, err, want)
+			t.Errorf("passfile line %s: Parse = %v, want %q", line, err, want)
 		}
 	}
 	_, err := grants.Parse("postgres://postgres@h/d", "postgres://nodes@h/d?passfile="+passfile+".missing")
 	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "cannot read the passfile: open "+passfile) {
-		t.Errorf("with a missing passfile: %v", err)
+		t.Errorf("missing passfile: Parse = %v, want ErrUnfit with the file's path", err)
 	}
 }
 
-func TestParse(t *testing.T) {
+func TestParseValidatesNodeURLAgainstOwnerURL(t *testing.T) {
 	t.Parallel()
 	const tcp, socket = "postgres://postgres:own@db:5432/prices", "postgres:///prices?host=/run/pg&user=postgres"
 	for _, c := range []struct{ owner, node, want string }{
@@ -81,11 +82,11 @@ func TestParse(t *testing.T) {
 		_, err := grants.Parse(c.owner, c.node)
 		switch {
 		case c.want == "" && err != nil:
-			t.Errorf("Parse(%s, %s) = %v", c.owner, c.node, err)
+			t.Errorf("Parse(%s, %s) = %v, want nil", c.owner, c.node, err)
 		case c.want != "" && (!errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), c.want)):
 			t.Errorf("Parse(%s, %s) = %v, want %s", c.owner, c.node, err, c.want)
 		case err != nil && strings.Contains(err.Error(), "hunter2"):
-			t.Errorf("the error shows the password: %v", err)
+			t.Errorf("the error leaks the password: %v", err)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/migrations/pgurl"
 )
 
-func TestParse(t *testing.T) {
+func TestParseReadsCredentialsAndAppliesDefaults(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		address, password, name string
@@ -24,23 +24,24 @@ func TestParse(t *testing.T) {
 	} {
 		config, err := pgurl.Parse(c.address)
 		if err != nil {
-			t.Errorf("Parse(%q) = %v", c.address, err)
+			t.Errorf("Parse(%q) = %v, want nil", c.address, err)
 			continue
 		}
 		connection := config.ConnConfig
 		if name := connection.RuntimeParams["application_name"]; name != c.name || connection.Password != c.password ||
 			connection.User != "u" || connection.Database != "d" || connection.ConnectTimeout != c.timeout {
-			t.Errorf("Parse(%q): user %q, password %q, database %q, name %q, timeout %v", c.address, connection.User,
-				connection.Password, connection.Database, name, connection.ConnectTimeout)
+			t.Errorf("Parse(%q): user %q, password %q, database %q, name %q, timeout %v; want u, %q, d, %q, %v",
+				c.address, connection.User, connection.Password, connection.Database, name, connection.ConnectTimeout,
+				c.password, c.name, c.timeout)
 		}
 	}
 }
 
-// TestSecretsStayHidden spoils URLs at and around a password in every way that a character can.
-func TestSecretsStayHidden(t *testing.T) {
+// The test inserts every ASCII character in and around a URL's password.
+func TestParseErrorsHidePassword(t *testing.T) {
 	t.Parallel()
 	const secret = "hunter2"
-	refused := 0
+	rejected := 0
 	for c := range 128 {
 		for _, address := range []string{
 			"postgres://u:" + string(rune(c)) + secret + "@h/d",
@@ -52,18 +53,18 @@ func TestSecretsStayHidden(t *testing.T) {
 			if err == nil {
 				continue
 			}
-			refused++
+			rejected++
 			if !errors.Is(err, global.ErrMalformed) || strings.Contains(err.Error(), secret) {
-				t.Errorf("Parse(%q) = %v", address, err)
+				t.Errorf("Parse(%q) = %v, want ErrMalformed without the password", address, err)
 			}
 		}
 	}
-	if refused < 256 {
-		t.Errorf("%d of the URLs were refused, want at least those with a wrong sslmode", refused)
+	if rejected < 256 {
+		t.Errorf("%d URLs were rejected, want at least the 256 with an invalid sslmode", rejected)
 	}
 }
 
-func TestReason(t *testing.T) {
+func TestParseErrorNamesTheCause(t *testing.T) {
 	t.Parallel()
 	for address, want := range map[string]string{
 		"postgres://u:p@h/d?sslmode=perhaps":                                 "sslmode is invalid; expected postgres://USER",
@@ -76,10 +77,10 @@ func TestReason(t *testing.T) {
 	}
 }
 
-// pgx would look up the rest of the password as a host, and show it in its error.
-func TestAtInPassword(t *testing.T) {
+// pgx would resolve the rest of the password as a host name, and show it in its error.
+func TestParseRejectsUnescapedAtInPassword(t *testing.T) {
 	t.Parallel()
 	if _, err := pgurl.Parse("postgres://u:p@ssword@h/d"); !strings.Contains(fmt.Sprint(err), "%40 for @") {
-		t.Errorf("Parse = %v", err)
+		t.Errorf("Parse = %v, want advice to escape the @", err)
 	}
 }
