@@ -148,7 +148,7 @@ func TestCertificateWithPlantedObservationIsNotAccepted(t *testing.T) {
 		third *wire.Observation
 		want  string
 	}{
-		"original observation":   {g.observation(2, basePrices), "taken"},
+		"original observation":   {g.observation(2, basePrices), "accepted"},
 		"invalid signature":      {damaged, "rejected"},
 		"non-member as observer": {g.observation(3, basePrices), "ignored"},
 	} {
@@ -187,9 +187,9 @@ func TestCertificateOfAnotherIntervalNeedsOnlyAQuorum(t *testing.T) {
 		signers int
 		want    string
 	}{
-		{consensus.Attempt{Round: round + 7}, 3, "taken"},
+		{consensus.Attempt{Round: round + 7}, 3, "accepted"},
 		{consensus.Attempt{Round: round + 7}, 2, "ignored"},
-		{consensus.Attempt{Round: round, Number: 2879}, 3, "taken"}, // the last one of a 24-hour round
+		{consensus.Attempt{Round: round, Number: 2879}, 3, "accepted"}, // the last one of a 24-hour round
 		{consensus.Attempt{Round: round, Number: 2880}, 3, "ignored"},
 	} {
 		var list []*wire.Observation
@@ -211,7 +211,7 @@ func TestCertificateOfAnotherIntervalNeedsOnlyAQuorum(t *testing.T) {
 func TestWantIntervalIsAtMostADay(t *testing.T) {
 	t.Parallel()
 	g := newGroup(t, 4, 3)
-	for interval, want := range map[uint64]string{0: "rejected", 86_400: "taken", 86_401: "rejected", 1 << 40: "rejected"} {
+	for interval, want := range map[uint64]string{0: "rejected", 86_400: "accepted", 86_401: "rejected", 1 << 40: "rejected"} {
 		data := g.Encode(&wire.Want{Interval: interval, Pairs: []string{"BTC-USD"}, Have: []byte{0}})
 		if _, err := consensus.ReadWant(data); verdict(err) != want {
 			t.Errorf("interval %d s: got %s, want %s", interval, verdict(err), want)

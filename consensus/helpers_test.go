@@ -136,7 +136,7 @@ func step(t *testing.T, e *consensus.Engine, at time.Time) consensus.Step {
 func verdict(err error) string {
 	switch {
 	case err == nil:
-		return "taken"
+		return "accepted"
 	case errors.Is(err, consensus.ErrIgnored):
 		return "ignored"
 	case errors.Is(err, consensus.ErrRejected):

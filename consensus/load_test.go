@@ -73,10 +73,10 @@ func TestBusyNodeDropsLateWork(t *testing.T) {
 		afterEnd            time.Duration
 		observation, report string
 	}{
-		{false, 0, "taken", "taken"},
-		{true, -1, "taken", "taken"},
-		{true, 0, "ignored", "taken"},
-		{true, skew - 1, "ignored", "taken"},
+		{false, 0, "accepted", "accepted"},
+		{true, -1, "accepted", "accepted"},
+		{true, 0, "ignored", "accepted"},
+		{true, skew - 1, "ignored", "accepted"},
 		{true, skew, "ignored", "ignored"},
 	} {
 		e := g.engine(3)
@@ -118,7 +118,7 @@ func TestGraceIsAtMostARound(t *testing.T) {
 	g := newGroup(t, 4, 3)
 	g.policy.Interval = time.Second
 	report := g.Encode(g.Report([]string{"ETH-USD"}, g.observations(0, 1, 2), g.keys[0]))
-	for after, want := range map[time.Duration]string{2*time.Second - 1: "taken", 2 * time.Second: "ignored"} {
+	for after, want := range map[time.Duration]string{2*time.Second - 1: "accepted", 2 * time.Second: "ignored"} {
 		e := g.engine(3)
 		e.SetLoad(consensus.Load{Busy: true})
 		if got := verdict(e.ReceiveReport(start().Add(after), report)); got != want {

@@ -126,10 +126,10 @@ func TestDecodeRejectsEmptyListElements(t *testing.T) {
 		m    proto.Message
 		want string
 	}{
-		{report, "taken"},
-		{&wire.Found{Reports: []*wire.Report{report}}, "taken"},
-		{pairs, "taken"},
-		{&wire.Status{Received: []uint32{1}, Settings: map[string]string{"": ""}}, "taken"},
+		{report, "accepted"},
+		{&wire.Found{Reports: []*wire.Report{report}}, "accepted"},
+		{pairs, "accepted"},
+		{&wire.Status{Received: []uint32{1}, Settings: map[string]string{"": ""}}, "accepted"},
 		{&wire.Report{Observations: []*wire.Observation{{}}}, "rejected"},
 		{&wire.Report{Attestations: []*wire.Attestation{{}}}, "rejected"},
 		{&wire.Report{Pairs: []string{""}}, "rejected"},
@@ -190,7 +190,7 @@ func fuzzEngine(f *testing.F, receive func(*consensus.Engine, time.Time, []byte)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		e := consensus.NewEngine(v.policy(), forge.Keys(t, 1)[0])
 		at := time.UnixMilli(v.ObservedAt)
-		if got := verdict(receive(e, at, data)); got != "taken" && got != "ignored" && got != "rejected" {
+		if got := verdict(receive(e, at, data)); got != "accepted" && got != "ignored" && got != "rejected" {
 			t.Errorf("got error %q, want nil, ErrIgnored or ErrRejected", got)
 		}
 		for _, a := range e.Attempts() {

@@ -39,22 +39,22 @@ func TestReceiveObservationAcceptsOnlyValidMessages(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"valid":            {0, text(basePrices), "taken"},
-		"earliest allowed": {-skew, sent(first(), start().Add(-skew), nil), "taken"},
+		"valid":            {0, text(basePrices), "accepted"},
+		"earliest allowed": {-skew, sent(first(), start().Add(-skew), nil), "accepted"},
 		"too early":        {-skew - 1, sent(first(), start().Add(-skew), nil), "ignored"},
-		"latest allowed":   {30*time.Second + skew, sent(first(), start().Add(30*time.Second), nil), "taken"},
+		"latest allowed":   {30*time.Second + skew, sent(first(), start().Add(30*time.Second), nil), "accepted"},
 		"too late":         {30*time.Second + skew + 1, sent(first(), start().Add(30*time.Second), nil), "ignored"},
 		"the second attempt": {
-			30 * time.Second, sent(consensus.Attempt{Round: round, Number: 1}, start().Add(30*time.Second), nil), "taken",
+			30 * time.Second, sent(consensus.Attempt{Round: round, Number: 1}, start().Add(30*time.Second), nil), "accepted",
 		},
 		"no such attempt":    {0, sent(consensus.Attempt{Round: round, Number: 2}, start(), nil), "ignored"},
 		"no such round":      {0, sent(consensus.Attempt{Round: round + 1}, start(), nil), "ignored"},
-		"a slow clock":       {10 * time.Second, sent(first(), start(), nil), "taken"},
+		"a slow clock":       {10 * time.Second, sent(first(), start(), nil), "accepted"},
 		"too slow a clock":   {10*time.Second + 1, sent(first(), start(), nil), "ignored"},
 		"too fast a clock":   {0, sent(first(), start().Add(10*time.Second+time.Millisecond), nil), "ignored"},
 		"a non-member's":     {0, g.Encode(g.observation(4, basePrices)), "ignored"},
 		"padded":             {0, append(text(basePrices), padding(1200)...), "ignored"},
-		"padded a little":    {0, append(text(basePrices), padding(1000)...), "taken"},
+		"padded a little":    {0, append(text(basePrices), padding(1000)...), "accepted"},
 		"padded with copies": {0, bytes.Repeat(text(basePrices), 10), "ignored"},
 		"changed": {0, sent(first(), start(), func(o *wire.Observation) {
 			o.Prices = strings.Replace(o.GetPrices(), "3000", "3001", 1)
@@ -81,10 +81,10 @@ func TestReceiveObservationAcceptsOnlyValidMessages(t *testing.T) {
 		if got := verdict(e.ReceiveObservation(start().Add(c.at), c.data)); got != c.want {
 			t.Errorf("%s: observation was %s, want %s", name, got, c.want)
 		}
-		if held := len(e.Attempts()); (held == 1) != (c.want == "taken") {
+		if held := len(e.Attempts()); (held == 1) != (c.want == "accepted") {
 			t.Errorf("%s: the engine holds %d attempts, want 1 if accepted and otherwise 0", name, held)
 		}
-		if again := verdict(e.ReceiveObservation(start().Add(c.at), c.data)); c.want == "taken" && again != "ignored" {
+		if again := verdict(e.ReceiveObservation(start().Add(c.at), c.data)); c.want == "accepted" && again != "ignored" {
 			t.Errorf("%s: duplicate was %s, want ignored", name, again)
 		}
 	}
@@ -134,9 +134,9 @@ func TestReceiveReportAcceptsOnlyValidMessages(t *testing.T) {
 		data []byte
 		want string
 	}{
-		"valid":                      {time.Second, g.Encode(good()), "taken"},
-		"one pair":                   {0, g.Encode(g.Report(both[1:], apart, g.keys[1])), "taken"},
-		"latest allowed":             {30*time.Second + skew, g.Encode(good()), "taken"},
+		"valid":                      {time.Second, g.Encode(good()), "accepted"},
+		"one pair":                   {0, g.Encode(g.Report(both[1:], apart, g.keys[1])), "accepted"},
+		"latest allowed":             {30*time.Second + skew, g.Encode(good()), "accepted"},
 		"too late":                   {30*time.Second + skew + 1, g.Encode(good()), "ignored"},
 		"too early":                  {-skew - 1, g.Encode(good()), "ignored"},
 		"an unsupported pair":        {0, g.Encode(g.Report(both, apart, g.keys[1])), "ignored"},
@@ -181,10 +181,10 @@ func TestReceiveReportAcceptsOnlyValidMessages(t *testing.T) {
 		if got := verdict(e.ReceiveReport(start().Add(c.at), c.data)); got != c.want {
 			t.Errorf("%s: report was %s, want %s", name, got, c.want)
 		}
-		if held := len(e.Attempts()); (held == 1) != (c.want == "taken") {
+		if held := len(e.Attempts()); (held == 1) != (c.want == "accepted") {
 			t.Errorf("%s: the engine holds %d attempts, want 1 if accepted and otherwise 0", name, held)
 		}
-		if again := verdict(e.ReceiveReport(start().Add(c.at), c.data)); c.want == "taken" && again != "ignored" {
+		if again := verdict(e.ReceiveReport(start().Add(c.at), c.data)); c.want == "accepted" && again != "ignored" {
 			t.Errorf("%s: duplicate was %s, want ignored", name, again)
 		}
 	}
@@ -222,12 +222,12 @@ func TestReceiveAttestationCollectsAQuorum(t *testing.T) {
 		{"before its report", 0, attestation(2), "ignored"},
 		{"for another root", 0, g.Encode(other), "rejected"},
 		{"with a short root", 0, g.Encode(short), "rejected"},
-		{"the report", 0, report, "taken"},
+		{"the report", 0, report, "accepted"},
 		{"duplicate of the early one", 0, attestation(2), "ignored"},
 		{"duplicate of the proposer's", 0, attestation(1), "ignored"},
 		{"too late", 30*time.Second + skew + 1, attestation(3), "ignored"},
 		{"from a non-member", 0, attestation(5), "ignored"},
-		{"completing the quorum", 0, attestation(3), "taken"},
+		{"completing the quorum", 0, attestation(3), "accepted"},
 		{"after a quorum", 0, attestation(4), "ignored"},
 	} {
 		receive := e.ReceiveAttestation
@@ -302,8 +302,8 @@ func TestReceiveCertificateAcceptsOnlyValidCertificates(t *testing.T) {
 		report *wire.Report
 		want   string
 	}{
-		"current round":        {0, many, "taken"},
-		"a year old":           {365 * 24 * time.Hour, many, "taken"},
+		"current round":        {0, many, "accepted"},
+		"a year old":           {365 * 24 * time.Hour, many, "accepted"},
 		"future round":         {-1, many, "ignored"},
 		"without a quorum":     {0, g.Report(both, all, g.keys[:2]...), "ignored"},
 		"too few observations": {0, g.Report(both, g.observations(0, 1), g.keys...), "ignored"},

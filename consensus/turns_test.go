@@ -324,7 +324,7 @@ func TestOnlyFirst31MembersByPlaceObserve(t *testing.T) {
 			t.Errorf("member %d of 40: observed = %t, %v; want %t", i, data != nil, err, i < 31)
 		}
 		o := g.Encode(g.Observation(key, first(), start(), basePrices))
-		if got := verdict(g.engine(0).ReceiveObservation(start(), o)); (got == "taken") != (i < 31) {
+		if got := verdict(g.engine(0).ReceiveObservation(start(), o)); (got == "accepted") != (i < 31) {
 			t.Errorf("the observation of member %d of 40 was %s, want only the first 31 accepted", i, got)
 		}
 	}
