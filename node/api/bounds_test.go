@@ -18,14 +18,14 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// pipes is a listener in memory: a connection is a net.Pipe, whose deadlines follow virtual time.
-type pipes struct {
+// pipeListener is an in-memory listener. Its connections are net.Pipes, whose deadlines follow virtual time.
+type pipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	close  sync.Once
 }
 
-func (p *pipes) Accept() (net.Conn, error) {
+func (p *pipeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-p.conns:
 		return c, nil
@@ -34,21 +34,21 @@ func (p *pipes) Accept() (net.Conn, error) {
 	}
 }
 
-func (p *pipes) Close() error {
+func (p *pipeListener) Close() error {
 	p.close.Do(func() { close(p.closed) })
 	return nil
 }
 
-func (p *pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p *pipeListener) Addr() net.Addr { return &net.TCPAddr{} }
 
-func (p *pipes) dial() net.Conn {
+func (p *pipeListener) dial() net.Conn {
 	client, server := net.Pipe()
 	p.conns <- server
 	return client
 }
 
-// get sends a request over a connection of its own, which ends with the context.
-func (p *pipes) get(ctx context.Context, t *testing.T, path string, header ...string) *http.Response {
+// get sends a request over a new connection, which is closed when ctx ends.
+func (p *pipeListener) get(ctx context.Context, t *testing.T, path string, header ...string) *http.Response {
 	t.Helper()
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://x"+path, http.NoBody)
 	if err != nil {
@@ -69,15 +69,15 @@ func (p *pipes) get(ctx context.Context, t *testing.T, path string, header ...st
 	return resp
 }
 
-// virtual runs f beside a server in virtual time, and returns how long the server took to stop.
-func virtual(t *testing.T, node api.Checker, f func(t *testing.T, p *pipes)) (stopped time.Duration) {
+// runVirtual runs f against a server in virtual time, and returns how long the server took to stop.
+func runVirtual(t *testing.T, node api.Checker, f func(t *testing.T, p *pipeListener)) (stopped time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		s, err := api.Listen(t.Context(), options())
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &pipes{conns: make(chan net.Conn), closed: make(chan struct{})}
+		p := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 		s.Over(p)
 		s.Attach(node)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -87,16 +87,15 @@ func virtual(t *testing.T, node api.Checker, f func(t *testing.T, p *pipes)) (st
 		began := time.Now()
 		cancel()
 		if err := <-ended; err != nil {
-			t.Errorf("Run = %v", err)
+			t.Errorf("Run = %v, want nil", err)
 		}
 		stopped = time.Since(began)
-		<-time.After(2 * time.Hour) // whatever was under way ends
+		<-time.After(2 * time.Hour) // let work in progress finish
 	})
 	return stopped
 }
 
-// A client that does not finish its request, or keeps an idle connection, is cut off.
-func TestSlowClient(t *testing.T) {
+func TestSlowAndIdleClientsAreDisconnected(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]time.Duration{
 		"":                                     api.ReadTimeout,
@@ -106,7 +105,7 @@ func TestSlowClient(t *testing.T) {
 		"GET /healthz HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n": 0,
 		"GET / HTTP/1.1\r\nX: " + strings.Repeat("x", 2*api.MaxHeader):  0,
 	} {
-		virtual(t, &checker{}, func(t *testing.T, p *pipes) {
+		runVirtual(t, &checker{}, func(t *testing.T, p *pipeListener) {
 			conn := p.dial()
 			began := time.Now()
 			go func() { _, _ = io.WriteString(conn, text) }()
@@ -119,8 +118,8 @@ func TestSlowClient(t *testing.T) {
 	}
 }
 
-// Only so many requests do heavy work at once. The others wait their turn for a while; then they are told to come back.
-func TestManyAtOnce(t *testing.T) {
+// Requests beyond the limit wait in a queue for a while, and then get a 503 with Retry-After.
+func TestHeavyRequestsHaveLimitedConcurrency(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	var mu sync.Mutex
@@ -136,42 +135,42 @@ func TestManyAtOnce(t *testing.T) {
 		mu.Unlock()
 		return ctx.Err()
 	}
-	virtual(t, node, func(t *testing.T, p *pipes) {
+	runVirtual(t, node, func(t *testing.T, p *pipeListener) {
 		var all sync.WaitGroup
-		answers := make(chan string, 12)
-		for range cap(answers) {
+		statuses := make(chan string, 12)
+		for range cap(statuses) {
 			all.Go(func() {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()
 				resp := p.get(ctx, t, "/v1/rounds")
-				answers <- fmt.Sprintf("%d%s", resp.StatusCode, resp.Header.Get("Retry-After"))
+				statuses <- fmt.Sprintf("%d%s", resp.StatusCode, resp.Header.Get("Retry-After"))
 				_ = resp.Body.Close()
 			})
 		}
 		all.Wait()
-		close(answers)
+		close(statuses)
 		counts := map[string]int{}
-		for a := range answers {
+		for a := range statuses {
 			counts[a]++
 		}
-		if most != 4 || counts["200"] != 4 || counts["5031"] != 8 { // the second four take too long
-			t.Errorf("%d at once, answers %v", most, counts)
+		if most != 4 || counts["200"] != 4 || counts["5031"] != 8 { // the second batch of four times out
+			t.Errorf("got %d at once and responses %v, want 4 at once, 4 with status 200 and 8 with 503 and Retry-After 1",
+				most, counts)
 		}
 	})
 }
 
-// At its end the server waits for answers under way, but not for ever.
-func TestShutdown(t *testing.T) {
+func TestShutdownWaitsForRequestsUpToTimeout(t *testing.T) {
 	t.Parallel()
-	for answer, want := range map[time.Duration]time.Duration{
+	for delay, want := range map[time.Duration]time.Duration{
 		api.ShutdownTime / 2: api.ShutdownTime / 2, time.Hour: api.ShutdownTime,
 	} {
 		node := newFake(t)
 		node.work = func(context.Context) error {
-			<-time.After(answer)
+			<-time.After(delay)
 			return errors.New("late")
 		}
-		took := virtual(t, node, func(_ *testing.T, p *pipes) {
+		took := runVirtual(t, node, func(_ *testing.T, p *pipeListener) {
 			conn := p.dial()
 			go func() {
 				_, _ = io.WriteString(conn, "GET /v1/rounds HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -186,33 +185,33 @@ func TestShutdown(t *testing.T) {
 	}
 }
 
-// A reader has its time from when the answer begins. Large answers that nobody takes are bounded together.
-func TestSlowReader(t *testing.T) {
+// The write timeout starts when the response begins. Large unread responses share one memory limit.
+func TestSlowReadersAreLimitedInTimeAndMemory(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	node.work = func(context.Context) error { <-time.After(4 * time.Second); return nil }
 	node.failing = []health.Check{{Detail: strings.Repeat("x", api.MaxPending/3)}}
-	virtual(t, node, func(t *testing.T, p *pipes) {
+	runVirtual(t, node, func(t *testing.T, p *pipeListener) {
 		conn := p.dial()
 		_, _ = io.WriteString(conn, "GET /v1/rounds HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
 		<-time.After(13 * time.Second)
 		if got, err := io.ReadAll(conn); err != nil || !strings.HasSuffix(string(got), "{\"rounds\":[]}\n") {
-			t.Errorf("after 9 of 10 s: %v, %q", err, got)
+			t.Errorf("9 s into the 10 s write timeout: read %q, %v; want the whole response", got, err)
 		}
 		began := time.Now()
 		for i, want := range []int{200, 200, 503} {
-			resp := p.get(t.Context(), t, "/v1/checks") //nolint:bodyclose // nobody takes it
+			resp := p.get(t.Context(), t, "/v1/checks") //nolint:bodyclose // the test leaves it unread
 			if resp.StatusCode != want {
-				t.Errorf("large answer %d: %s, want %d", i, resp.Status, want)
+				t.Errorf("large response %d: %s, want %d", i, resp.Status, want)
 			}
 		}
 		if waited := time.Since(began); waited > 0 {
-			t.Errorf("the one too many waited %s, and took memory", waited)
+			t.Errorf("the request over the limit waited %s while holding memory, want an immediate rejection", waited)
 		}
 		resp := p.get(t.Context(), t, "/healthz")
 		_ = resp.Body.Close()
 		if resp.StatusCode != http.StatusOK {
-			t.Errorf("a small answer beside them: %s", resp.Status)
+			t.Errorf("small response beside large ones: got %s, want 200", resp.Status)
 		}
 	})
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-func TestClient(t *testing.T) {
+func TestClientGetDecodesResponsesAndErrors(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	node.failing = []health.Check{{Name: "store", State: health.Failing}}
@@ -28,20 +28,20 @@ func TestClient(t *testing.T) {
 	var latest api.Latest
 	if err := client.Get(t.Context(), "/v1/prices/latest", url.Values{"pair": {"ETH-USD"}}, &latest); err != nil ||
 		latest.Pair != "ETH-USD" || latest.Proof.ID != node.rows[1].ID {
-		t.Errorf("%v, %+v", err, latest)
+		t.Errorf("latest = %+v, %v; want the newest ETH-USD price", latest, err)
 	}
 	var ready api.Readiness
 	if err := client.Get(t.Context(), "/readyz", nil, &ready); err != nil || ready.Ready || len(ready.Problems) != 1 {
-		t.Errorf("readiness: %v, %+v", err, ready)
+		t.Errorf("readiness = %+v, %v; want not ready, with one problem", ready, err)
 	}
 	err := client.Get(t.Context(), "/v1/prices/latest", url.Values{"pair": {"XRP-USD"}}, &latest)
 	if !errors.Is(err, api.ErrNotFound) || !strings.Contains(err.Error(), "no price of XRP-USD") {
-		t.Errorf("an unknown pair: %v", err)
+		t.Errorf("unknown pair: error = %v, want ErrNotFound that names XRP-USD", err)
 	}
 }
 
-// A node lists its prices as a price store does.
-func TestClientList(t *testing.T) {
+// A client lists a node's prices the same way that a database does.
+func TestClientListPassesQueryAndReturnsPage(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	s, _ := serve(t, node)
@@ -53,14 +53,15 @@ func TestClientList(t *testing.T) {
 	} {
 		page, err := api.NewClient(server.URL).List(t.Context(), q)
 		if wrong := q.Below == "wrong"; (err != nil) != wrong || len(page.Rows) != min(q.Limit, 4) {
-			t.Errorf("%+v: %d rows, %v", q, len(page.Rows), err)
+			t.Errorf("List(%+v) = %d rows, %v; want %d rows, and an error only for the wrong cursor",
+				q, len(page.Rows), err, min(q.Limit, 4))
 			continue
 		} else if !wrong && (page.Next != "next" || page.Junk != 1 || page.Rows[0].ID != node.rows[2].ID) {
-			t.Errorf("%+v: %+v", q, page)
+			t.Errorf("List(%+v) = %+v, want the stored rows, the next cursor and Junk = 1", q, page)
 		}
 		q.Limit = min(cmp.Or(q.Limit, 500), 500)
-		if node.asked.prices != q {
-			t.Errorf("%+v was asked for as %+v", q, node.asked.prices)
+		if node.received.prices != q {
+			t.Errorf("the node received the query %+v, want %+v", node.received.prices, q)
 		}
 	}
 }
@@ -79,14 +80,13 @@ func closedAddress(t *testing.T) string {
 	return conn.LocalAddr().String()
 }
 
-// Errors say in plain words what to do.
-func TestClientErrors(t *testing.T) {
+func TestClientErrorsSayWhatToDo(t *testing.T) {
 	t.Parallel()
 	other := httptest.NewServer(http.NotFoundHandler())
 	defer other.Close()
-	free := "http://" + closedAddress(t)
+	closed := "http://" + closedAddress(t)
 	for base, want := range map[string]string{
-		free:                     "cannot reach a node at " + free + ": connection refused; start the node or check the URL",
+		closed:                   "cannot reach a node at " + closed + ": connection refused; start the node or check the URL",
 		other.URL:                other.URL + " is not a gossip-price node (HTTP 404 Not Found); check the URL",
 		"http://a b":             `invalid node URL "http://a b": expected a URL such as http://127.0.0.1:9000`,
 		"ftp://u:hunter2@x.test": `cannot reach a node at ftp://u:xxxxx@x.test: unsupported protocol scheme "ftp"; start the node or check the URL`,
@@ -98,8 +98,8 @@ func TestClientErrors(t *testing.T) {
 	}
 }
 
-// The addresses of GP_APIADDR are taken as they are. Proxies are for the world outside.
-func TestClientAddress(t *testing.T) {
+// Any GP_APIADDR value works as a node address. HTTP_PROXY is ignored, because it is meant for external hosts.
+func TestClientAcceptsListenAddressesAndIgnoresProxy(t *testing.T) {
 	for addr, want := range map[string]string{
 		":9000": "http://localhost:9000", "0.0.0.0:9000": "http://localhost:9000", "[::]:9000": "http://localhost:9000",
 		"127.0.0.1:9000": "http://127.0.0.1:9000", "[::1]:9000": "http://[::1]:9000",
@@ -111,7 +111,7 @@ func TestClientAddress(t *testing.T) {
 		}
 	}
 	proxy := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		t.Error("the proxy was asked")
+		t.Error("the proxy received a request, want a direct connection")
 	}))
 	defer proxy.Close()
 	t.Setenv("HTTP_PROXY", proxy.URL)
@@ -122,6 +122,6 @@ func TestClientAddress(t *testing.T) {
 		return nil, net.ErrClosed
 	})
 	if err := client.Get(t.Context(), "/", nil, nil); err == nil || dialed != "node.invalid:80" {
-		t.Errorf("dialed %q: %v", dialed, err)
+		t.Errorf("dialed %q with error %v, want node.invalid:80 and an error", dialed, err)
 	}
 }

@@ -6,13 +6,13 @@ import (
 	"net/http"
 )
 
-// Over puts the server on another listener, so that tests can run it in virtual time.
+// Over replaces the server's listener, so that tests can run it in virtual time.
 func (s *Server) Over(l net.Listener) {
 	_ = s.listener.Close()
 	s.listener = l
 }
 
-// Handler returns what answers the requests.
+// Handler returns the server's HTTP handler.
 func (s *Server) Handler() http.Handler { return s.newHandler() }
 
 // Paths returns the paths of all routes.
@@ -23,7 +23,7 @@ func (s *Server) Paths() (paths []string) {
 	return paths
 }
 
-// Bounds.
+// The server's limits.
 const (
 	ReadTimeout  = readTimeout
 	IdleTimeout  = idleTimeout
@@ -49,7 +49,7 @@ func (c *Client) SetDial(dial func(ctx context.Context, network, addr string) (n
 	own.DialContext = dial
 }
 
-// SetTransport puts the client over something else than a network.
+// SetTransport replaces the client's transport, so that tests need no network.
 func (c *Client) SetTransport(t func(*http.Request) (*http.Response, error)) {
 	c.http.Transport = transport(t)
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// checker is a bootstrap node.
+// checker is a fake bootstrap node.
 type checker struct{ failing []health.Check }
 
 func (c *checker) Checks() []health.Check {
@@ -35,19 +35,19 @@ func (c *checker) Page() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "page of %s", r.URL) })
 }
 
-// fake is a node with two stored rounds of two pairs, and one that is on its way.
+// fake is a node with two pairs, two stored rounds, and one round that isn't stored yet.
 type fake struct {
 	checker
 	policy   consensus.Policy
-	rows     []consensus.Row // the newest first, and in a round by pair
+	rows     []consensus.Row // newest round first, then by pair
 	recorded bool
 	feed     *api.Feed
-	asked    struct { // the last queries
+	received struct { // the most recent queries
 		prices store.Query
 		rounds history.Query
 		at     time.Time
 	}
-	work func(ctx context.Context) error // of Rounds; nil: none
+	work func(ctx context.Context) error // if set, Rounds calls it instead
 }
 
 var _ api.Node = &fake{}
@@ -96,7 +96,7 @@ func (f *fake) Latest(pair price.Pair) (history.Latest, error) {
 }
 
 func (f *fake) PriceAt(_ context.Context, pair price.Pair, at time.Time) (consensus.Row, error) {
-	f.asked.at = at
+	f.received.at = at
 	for _, r := range f.rows[2:] {
 		if r.Pair == pair && !r.RoundTime.After(at) {
 			return r, nil
@@ -106,7 +106,7 @@ func (f *fake) PriceAt(_ context.Context, pair price.Pair, at time.Time) (consen
 }
 
 func (f *fake) StoredPrices(_ context.Context, q store.Query) (store.Page, error) {
-	f.asked.prices = q
+	f.received.prices = q
 	if q.Below == "wrong" {
 		return store.Page{}, fmt.Errorf("%w: cursor", global.ErrMalformed)
 	}
@@ -126,7 +126,7 @@ func (f *fake) Rounds(ctx context.Context, q history.Query) ([]history.Round, er
 	if f.work != nil {
 		return nil, f.work(ctx)
 	}
-	f.asked.rounds = q
+	f.received.rounds = q
 	r := f.rows[0]
 	if q.Round != nil && *q.Round != r.Round() {
 		return nil, nil
@@ -144,18 +144,18 @@ func options() api.Options {
 	return api.Options{Addr: "127.0.0.1:0", Version: "v2.0.0", Log: slog.New(slog.DiscardHandler)}
 }
 
-// asker sends a request: a path, or a method and a path.
-type asker func(target string, header ...string) *httptest.ResponseRecorder
+// requester sends a request. The target is a path, optionally preceded by a method.
+type requester func(target string, header ...string) *httptest.ResponseRecorder
 
-// serve returns a server with a node, and a function that asks it.
-func serve(t *testing.T, n api.Checker, origins ...string) (*api.Server, asker) {
+// serve returns a server for n, and a function that sends requests to it.
+func serve(t *testing.T, n api.Checker, origins ...string) (*api.Server, requester) {
 	t.Helper()
 	o := options()
 	o.Origins = origins
 	return serveWith(t, n, o)
 }
 
-func serveWith(t *testing.T, n api.Checker, o api.Options) (*api.Server, asker) {
+func serveWith(t *testing.T, n api.Checker, o api.Options) (*api.Server, requester) {
 	t.Helper()
 	s, err := api.Listen(t.Context(), o)
 	if err != nil {

@@ -15,8 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// A program reads the prices of a stream as they come, until it has enough.
-func TestFollow(t *testing.T) {
+// Follow also stops when its context ends, and explains why it can't connect.
+func TestFollowDeliversPricesUntilCallbackStops(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	server, err := api.Listen(t.Context(), options())
@@ -46,11 +46,11 @@ func TestFollow(t *testing.T) {
 		return nil
 	})
 	if !errors.Is(err, enough) || len(got) != 2 || got[0].ID != node.rows[0].ID || got[1].ID != node.rows[1].ID {
-		t.Errorf("%v, %+v", err, got)
+		t.Errorf("got %+v, %v; want the two rows in order and the callback's error", got, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	if err := api.NewClient(server.Addr()).Follow(ctx, func() error { cancel(); return nil }, nil); !errors.Is(err, context.Canceled) {
-		t.Errorf("stopped: %v", err)
+		t.Errorf("after cancelling: error = %v, want context.Canceled", err)
 	}
 	starting, _ := serve(t, nil)
 	notReady := httptest.NewServer(starting.Handler())
@@ -69,10 +69,10 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// A node that hangs does not keep its reader for ever, be it before its answer or after a price.
-func TestFollowSilence(t *testing.T) {
+// A node that hangs, before or after it sends headers, must not block the reader forever.
+func TestFollowTimesOutOnSilentNode(t *testing.T) {
 	t.Parallel()
-	for name, begin := range map[string]string{"no answer": "", "no price": "data", "only comments at first": ":\n\n"} {
+	for name, begin := range map[string]string{"no response": "", "no price": "data", "only comments at first": ":\n\n"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
@@ -90,7 +90,8 @@ func TestFollowSilence(t *testing.T) {
 				began := time.Now()
 				err := client.Follow(t.Context(), func() error { return nil }, nil)
 				if err == nil || !strings.Contains(err.Error(), "no data from the node") || time.Since(began) > time.Minute {
-					t.Errorf("%v after %s", err, time.Since(began))
+					t.Errorf("Follow = %v after %s, want an error about missing data within a minute",
+						err, time.Since(began))
 				}
 			})
 		})

@@ -25,7 +25,7 @@ import (
 
 const secret = "user=oracle"
 
-// brokenNode fails at all that can fail. It is also a collector of metrics.
+// brokenNode returns err from everything that can fail, including metrics collection.
 type brokenNode struct {
 	*fake
 	err error
@@ -55,8 +55,8 @@ func (n brokenNode) Collect(metrics chan<- prometheus.Metric) {
 	metrics <- prometheus.NewInvalidMetric(prometheus.NewDesc("broken", "", nil, nil), n.err)
 }
 
-// serveBroken serves a node whose errors have the secret and wrap kind. It also returns the log.
-func serveBroken(t *testing.T, kind error) (*api.Server, asker, *strings.Builder) {
+// serveBroken serves a node whose errors contain the secret and wrap kind. It also returns the log.
+func serveBroken(t *testing.T, kind error) (*api.Server, requester, *strings.Builder) {
 	t.Helper()
 	log := &strings.Builder{}
 	o := options()
@@ -67,7 +67,7 @@ func serveBroken(t *testing.T, kind error) (*api.Server, asker, *strings.Builder
 	return s, get, log
 }
 
-func needNode() []string {
+func pathsThatNeedNode() []string {
 	id := strings.Repeat("ab", 32)
 	return []string{
 		"/", "/v1/prices", "/v1/prices/latest?at=now", "/v1/prices/" + id, "/v1/rounds", "/v1/rounds/0",
@@ -78,24 +78,25 @@ func asksToRetry(w *httptest.ResponseRecorder) bool {
 	return w.Code == http.StatusServiceUnavailable && w.Header().Get("Retry-After") == "1"
 }
 
-func TestServerAtFault(t *testing.T) {
+func TestInternalErrorsAreLoggedButNotExposed(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []error{io.EOF, context.DeadlineExceeded, global.ErrMalformed} {
 		_, get, log := serveBroken(t, kind)
-		for _, target := range append(needNode(), "/metrics") {
+		for _, target := range append(pathsThatNeedNode(), "/metrics") {
 			log.Reset()
 			got := get(target)
 			if !asksToRetry(got) || strings.Contains(got.Body.String(), secret) {
-				t.Errorf("%s, %v: %d %v %s", target, kind, got.Code, got.Header(), got.Body)
+				t.Errorf("%s, %v: got %d %v %s, want 503 with Retry-After and without the secret",
+					target, kind, got.Code, got.Header(), got.Body)
 			}
 			if !strings.Contains(log.String(), secret) {
-				t.Errorf("%s, %v: the log has %q", target, kind, log)
+				t.Errorf("%s, %v: log = %q, want the internal error", target, kind, log)
 			}
 		}
 	}
 }
 
-// Readers can't flood the log: neither by many paths, nor by mistakes, nor by leaving.
+// Clients can't flood the log by varying the path, sending invalid requests or disconnecting.
 func TestFaultLogIsBounded(t *testing.T) {
 	t.Parallel()
 	s, get, log := serveBroken(t, io.EOF)
@@ -111,17 +112,17 @@ func TestFaultLogIsBounded(t *testing.T) {
 		}
 	})
 	if strings.Count(log.String(), "\n") != 2 || !strings.HasSuffix(log.String(), "requests=60\n") {
-		t.Errorf("the log has:\n%s", log)
+		t.Errorf("want two lines, the last with requests=60, got the log:\n%s", log)
 	}
 }
 
-func TestStarting(t *testing.T) {
+func TestStartingServerAsksClientsToRetry(t *testing.T) {
 	t.Parallel()
 	_, get := serve(t, nil, "*")
-	for _, target := range append(needNode(), "/readyz", "/v1/stream", "/assets/style.css") {
+	for _, target := range append(pathsThatNeedNode(), "/readyz", "/v1/stream", "/assets/style.css") {
 		got := get(target)
 		if !asksToRetry(got) || got.Header().Get("Access-Control-Expose-Headers") != "Retry-After" {
-			t.Errorf("%s: %d %v", target, got.Code, got.Header())
+			t.Errorf("%s: got %d %v, want 503 with Retry-After exposed to CORS", target, got.Code, got.Header())
 		}
 	}
 	for target, want := range map[string]int{"/healthz": 200, "/metrics": 200, "/v1/network": 404} {
@@ -131,8 +132,7 @@ func TestStarting(t *testing.T) {
 	}
 }
 
-// An EventSource is asked to come back only if that can help.
-func TestEventSource(t *testing.T) {
+func TestEventSourceRetriesOnlyTemporaryErrors(t *testing.T) {
 	t.Parallel()
 	const media = "text/event-stream"
 	s, get := serve(t, nil, "*")
@@ -140,7 +140,8 @@ func TestEventSource(t *testing.T) {
 	readable := got.Header().Get("Content-Type") == media &&
 		got.Header().Get("Access-Control-Allow-Origin") == "*"
 	if got.Code != http.StatusOK || !readable || got.Body.String() != ": the node is starting\nretry: 2000\n" {
-		t.Errorf("%d %v %q", got.Code, got.Header(), got.Body)
+		t.Errorf("got %d %v %q, want 200 and a cross-origin event stream with a retry hint",
+			got.Code, got.Header(), got.Body)
 	}
 	for target, want := range map[string]int{"/v1/stream?pair=x": 400, "/v1/prices": 503} {
 		if got := get(target, "Accept", media); got.Code != want {
@@ -149,38 +150,38 @@ func TestEventSource(t *testing.T) {
 	}
 	s.Attach(&checker{})
 	if got := get("/v1/stream", "Accept", media); got.Code != http.StatusNotFound {
-		t.Errorf("a bootstrap node: %d", got.Code)
+		t.Errorf("bootstrap node: got %d, want 404", got.Code)
 	}
 }
 
 // A quiet stream ends cleanly when the server stops, however long ago its last write was.
-func TestQuietStreamEnds(t *testing.T) {
+func TestQuietStreamEndsCleanlyAtShutdown(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
-	virtual(t, node, func(t *testing.T, p *pipes) {
-		node.feed = api.NewFeed(time.Now(), node.Recorded) // a channel of the bubble
+	runVirtual(t, node, func(t *testing.T, p *pipeListener) {
+		node.feed = api.NewFeed(time.Now(), node.Recorded) // its channels must belong to the synctest bubble
 		stream := p.follow(t, "", "")
 		go func() {
 			defer stream.close()
 			_, err := io.ReadAll(stream.lines)
 			if err != nil {
-				t.Error(err)
+				t.Errorf("reading the stream: %v, want a clean end", err)
 			}
 		}()
 		<-time.After(api.Idle - time.Second)
 	})
 }
 
-func TestPreflight(t *testing.T) {
+func TestPreflightAllowsHeadersOnlyForAllowedOrigin(t *testing.T) {
 	t.Parallel()
-	const asked = "authorization,sentry-trace"
+	const requested = "authorization,sentry-trace"
 	s, get := serve(t, nil, "https://a.example")
 	for _, path := range append(s.Paths(), "/") {
-		for origin, want := range map[string]string{"a": "Last-Event-ID, " + asked, "b": ""} {
+		for origin, want := range map[string]string{"a": "Last-Event-ID, " + requested, "b": ""} {
 			got := get("OPTIONS "+path, "Origin", "https://"+origin+".example",
-				"Access-Control-Request-Method", "GET", "Access-Control-Request-Headers", asked)
+				"Access-Control-Request-Method", "GET", "Access-Control-Request-Headers", requested)
 			if allowed := got.Header().Get("Access-Control-Allow-Headers"); allowed != want {
-				t.Errorf("%s by %s: %q, want %q", path, origin, allowed, want)
+				t.Errorf("%s from origin %s: allowed headers = %q, want %q", path, origin, allowed, want)
 			}
 		}
 	}

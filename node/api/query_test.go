@@ -15,11 +15,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-func TestRanges(t *testing.T) {
+func TestSinceAndUntilAcceptManyTimeFormats(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	_, get := serve(t, node)
-	synctest.Test(t, func(t *testing.T) { // it is 2000-01-01 00:00
+	synctest.Test(t, func(t *testing.T) { // the virtual time is 2000-01-01 00:00
 		for query, want := range map[string]string{
 			"since=2026-03-04&until=2026-03-04":        "2026-03-04 00:00:00Z 24h0m0s",
 			"since=2026-03-04&until=2026-03-05":        "2026-03-04 00:00:00Z 24h0m0s",
@@ -31,27 +31,27 @@ func TestRanges(t *testing.T) {
 			"since=now&until=+1h":                      "2000-01-01 00:00:00Z 1h0m0s",
 		} {
 			status := get("/v1/prices?" + query).Code
-			asked := node.asked.prices
-			got := fmt.Sprint(input.FormatTime(asked.Since), " ", asked.Until.Sub(asked.Since))
+			received := node.received.prices
+			got := fmt.Sprint(input.FormatTime(received.Since), " ", received.Until.Sub(received.Since))
 			if status != http.StatusOK || got != want {
-				t.Errorf("%s: %d, %s, want %s", query, status, got, want)
+				t.Errorf("%s: got status %d and range %s, want 200 and %s", query, status, got, want)
 			}
 		}
 	})
 }
 
-func TestTypedParameters(t *testing.T) {
+func TestParametersAcceptLenientSpellings(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	_, get := serve(t, node)
 	got := get("/v1/prices?pair=eth/usd&limit=+2.0&verify=Yes").Body.String()
-	asked := node.asked.prices
-	if asked.Pair != "ETH-USD" || asked.Limit != 2 || !strings.Contains(got, `"ok"`) {
-		t.Errorf("%+v: %s", asked, got)
+	received := node.received.prices
+	if received.Pair != "ETH-USD" || received.Limit != 2 || !strings.Contains(got, `"ok"`) {
+		t.Errorf("got query %+v and response %s, want ETH-USD, limit 2 and verified rows", received, got)
 	}
 }
 
-func TestRefusalsNameTheCause(t *testing.T) {
+func TestInvalidParameterErrorsNameTheCause(t *testing.T) {
 	t.Parallel()
 	_, get := serve(t, newFake(t))
 	for query, cause := range map[string]string{
@@ -72,23 +72,23 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		}
 		want := regexp.MustCompile("invalid " + name + ` \\".+\\": .*` + cause)
 		if got.Code != http.StatusBadRequest || !want.Match(got.Body.Bytes()) {
-			t.Errorf("%s: %d %s", query, got.Code, got.Body)
+			t.Errorf("%s: got %d %s, want 400 matching %s", query, got.Code, got.Body, want)
 		}
 	}
 }
 
-// Each time in an answer is taken wherever the API takes a time.
-func TestPrintedTimesAreRead(t *testing.T) {
+// Every time that appears in a response is accepted by every time parameter.
+func TestTimesInResponsesAreValidParameters(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	_, get := serve(t, node)
-	var answers strings.Builder
+	var responses strings.Builder
 	for _, target := range []string{"/v1/prices", "/v1/prices/latest?at=1767356000", "/v1/rounds"} {
-		answers.Write(get(target).Body.Bytes())
+		responses.Write(get(target).Body.Bytes())
 	}
-	printed := regexp.MustCompile(`\d{4}-\d\d-\d\d[^"]*|\b\d{10}\b`).FindAllString(answers.String(), -1)
+	printed := regexp.MustCompile(`\d{4}-\d\d-\d\d[^"]*|\b\d{10}\b`).FindAllString(responses.String(), -1)
 	if len(printed) < 20 {
-		t.Fatalf("only these times: %q", printed)
+		t.Fatalf("found the times %q, want at least 20", printed)
 	}
 	for _, text := range printed {
 		want, err := input.Time(text)
@@ -99,8 +99,8 @@ func TestPrintedTimesAreRead(t *testing.T) {
 	}
 }
 
-// A time means the same in each form, although the + of its zone is not escaped.
-func TestAnyTime(t *testing.T) {
+// A time means the same in every format, even if the + in its zone isn't escaped.
+func TestTimeFormatsAreEquivalent(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	_, get := serve(t, node)
@@ -116,17 +116,17 @@ func TestAnyTime(t *testing.T) {
 	})
 }
 
-func expectTime(t rapid.TB, node *fake, get asker, text string, want time.Time) {
+func expectTime(t rapid.TB, node *fake, get requester, text string, want time.Time) {
 	t.Helper()
 	text = url.PathEscape(text) // leaves a + as it is
 	get("/v1/prices?since=" + text + "&until=" + text)
 	get("/v1/prices/latest?at=" + text)
 	get("/v1/rounds/" + text)
-	asked := node.asked
-	if !asked.prices.Since.Equal(want) || !asked.prices.Until.Equal(want) || !asked.at.Equal(want) {
-		t.Fatalf("%s: the node was asked for %+v and %s", text, asked.prices, asked.at)
+	received := node.received
+	if !received.prices.Since.Equal(want) || !received.prices.Until.Equal(want) || !received.at.Equal(want) {
+		t.Fatalf("%s: the node received %+v and %s, want %s everywhere", text, received.prices, received.at, want)
 	}
-	if round := int64(*asked.rounds.Round); round != want.Truncate(node.policy.Interval).Unix() {
-		t.Fatalf("%s: round %d", text, round)
+	if round := int64(*received.rounds.Round); round != want.Truncate(node.policy.Interval).Unix() {
+		t.Fatalf("%s: the node received round %d, want %d", text, round, want.Truncate(node.policy.Interval).Unix())
 	}
 }

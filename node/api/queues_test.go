@@ -19,10 +19,10 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// database is a price store or a journal that may hang.
+// database is a price database or a journal that may hang.
 type database struct {
 	hangs   bool
-	readers atomic.Int32 // that wait for it at present
+	readers atomic.Int32 // currently blocked
 }
 
 func (d *database) read(ctx context.Context) error {
@@ -70,8 +70,8 @@ func (n *databaseNode) Rounds(ctx context.Context, q history.Query) ([]history.R
 	return []history.Round{{Round: firstRound}}, nil
 }
 
-// A database that hangs holds up only the requests that need it, and only a few of those reach it.
-func TestDatabaseHangs(t *testing.T) {
+// A database that hangs blocks only the requests that need it, and only a few of those reach it.
+func TestHangingDatabaseBlocksOnlyItsOwnRequests(t *testing.T) {
 	t.Parallel()
 	base := newFake(t)
 	rows := base.rows
@@ -101,8 +101,8 @@ func TestDatabaseHangs(t *testing.T) {
 						hanging = &node.journal
 					}
 					hanging.hangs = true
-					virtual(t, node, func(t *testing.T, p *pipes) {
-						node.feed = api.NewFeed(time.Now(), node.Recorded) // a channel of the bubble
+					runVirtual(t, node, func(t *testing.T, p *pipeListener) {
+						node.feed = api.NewFeed(time.Now(), node.Recorded) // its channels must belong to the synctest bubble
 						crowd(t, p, test.stuck)
 						if got := hanging.readers.Load(); got != test.readers {
 							t.Errorf("%d requests read the %s at once, want %d", got, name, test.readers)
@@ -110,9 +110,10 @@ func TestDatabaseHangs(t *testing.T) {
 						began := time.Now()
 						resp := p.get(t.Context(), t, path) //nolint:bodyclose // a stream has no end
 						if waited := time.Since(began); waited > 0 || resp.StatusCode != status {
-							t.Errorf("the %s hangs: %s gives %s after %s", name, path, resp.Status, waited)
+							t.Errorf("the %s hangs: %s returned %s after %s, want %d at once",
+								name, path, resp.Status, waited, status)
 						}
-						<-time.After(time.Minute) // the crowd gets its answers
+						<-time.After(time.Minute) // let the queued requests finish
 					})
 				})
 			}
@@ -123,17 +124,17 @@ func TestDatabaseHangs(t *testing.T) {
 	}
 }
 
-// crowd sends more requests for each path than any queue has places. All must end with 503.
-func crowd(t *testing.T, p *pipes, paths []string) {
+// crowd sends more requests for each path than any queue holds. All of them must end with 503.
+func crowd(t *testing.T, p *pipeListener, paths []string) {
 	for _, path := range paths {
 		for range 5 {
 			go func() {
 				conn := p.dial()
 				defer conn.Close()
 				_, _ = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", path)
-				answer, _ := io.ReadAll(conn)
-				if !strings.HasPrefix(string(answer), "HTTP/1.1 503") {
-					t.Errorf("%s: %.40q, want 503", path, answer)
+				response, _ := io.ReadAll(conn)
+				if !strings.HasPrefix(string(response), "HTTP/1.1 503") {
+					t.Errorf("%s: %.40q, want 503", path, response)
 				}
 			}()
 		}

@@ -19,8 +19,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/health"
 )
 
-// Each route answers, and says what is wrong with a request.
-func TestRoutes(t *testing.T) {
+func TestRoutesReturnExpectedStatusAndBody(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	stored, waiting := node.rows[2], node.rows[0]
@@ -63,20 +62,20 @@ func TestRoutes(t *testing.T) {
 		}
 		for _, part := range want.parts {
 			if !strings.Contains(got.Body.String(), part) {
-				t.Errorf("%s: no %s in %.2000s", target, part, got.Body)
+				t.Errorf("%s: want %s in the body, got %.2000s", target, part, got.Body)
 			}
 		}
 		if kind := got.Header().Get("Content-Type"); (want.status >= 400) != (kind == "application/problem+json") {
-			t.Errorf("%s: %d as %s", target, got.Code, kind)
+			t.Errorf("%s: got %d as %s, want application/problem+json for errors only", target, got.Code, kind)
 		}
 	}
 	if got := get("/v1/prices?limit=1"); strings.Count(got.Body.String(), `"sign_data"`) != 1 {
-		t.Errorf("limit=1: %s", got.Body)
+		t.Errorf("limit=1: got %s, want one price", got.Body)
 	}
 
 	node.failing = []health.Check{{Name: "store", State: health.Failing}}
 	if got := get("/readyz"); got.Code != 503 || !strings.Contains(got.Body.String(), `"name":"store"`) {
-		t.Errorf("not ready: %d %s", got.Code, got.Body)
+		t.Errorf("/readyz with a failing check: got %d %s, want 503 that names the check", got.Code, got.Body)
 	}
 	s.Attach(&checker{})
 	for target, status := range map[string]int{"/": 200, "/readyz": 200, "/v1/prices": 404, "/v1/stream": 404} {
@@ -86,8 +85,7 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-// Answers that rest on recorded prices say so, and no others.
-func TestRecorded(t *testing.T) {
+func TestResponsesFlagRecordedPrices(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	_, get := serve(t, node)
@@ -99,14 +97,15 @@ func TestRecorded(t *testing.T) {
 		node.recorded = recorded
 		for _, target := range targets {
 			if got := get(target); strings.Contains(got.Body.String(), `"source":"replay"`) != recorded {
-				t.Errorf("%s with recorded %t: %s", target, recorded, got.Body)
+				t.Errorf("%s with recorded = %t: got %s, want the replay source only if recorded",
+					target, recorded, got.Body)
 			}
 		}
 	}
 }
 
-// Parameters are taken as they are meant, or refused: none is passed over.
-func TestParameters(t *testing.T) {
+// No parameter is silently ignored.
+func TestParametersAreAppliedOrRejected(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	_, get := serve(t, node)
@@ -115,19 +114,19 @@ func TestParameters(t *testing.T) {
 		"?since=2026-01-02T12:00:00Z": "12:00:00", "?since=2026-01-02T06:30:00-05:30": "12:00:00",
 		"?since=1767355200": "12:00:00", "?since=": "00:00:00",
 	} {
-		if got := get("/v1/prices" + query); got.Code != 200 || node.asked.prices.Since.Format(time.TimeOnly) != want {
-			t.Errorf("%s: %d, since %s", query, got.Code, node.asked.prices.Since)
+		if got := get("/v1/prices" + query); got.Code != 200 || node.received.prices.Since.Format(time.TimeOnly) != want {
+			t.Errorf("%s: got %d and since = %s, want 200 and %s", query, got.Code, node.received.prices.Since, want)
 		}
 	}
 	for _, at := range []string{"12:15:00Z", "13:15:00+01:00", "13:15:00%2B01:00", "17:45:00%2b05:30", "07:15:00-05:00"} {
-		if got := get("/v1/prices/latest?at=2026-01-02T" + at); got.Code != 200 || node.asked.at.Unix() != firstRound+900 {
-			t.Errorf("at %s: %d, %s was asked for", at, got.Code, node.asked.at)
+		if got := get("/v1/prices/latest?at=2026-01-02T" + at); got.Code != 200 || node.received.at.Unix() != firstRound+900 {
+			t.Errorf("at=%s: got %d and the time %s, want 200 and 12:15 UTC", at, got.Code, node.received.at)
 		}
 	}
 	get("/v1/rounds?id=0x12aB&pair=ETH-USD&limit=500")
-	if string(node.asked.rounds.ID) != "\x12\xab" ||
-		node.asked.rounds.Limit != 500 || node.asked.rounds.Pair != "ETH-USD" {
-		t.Errorf("rounds asked for: %+v", node.asked.rounds)
+	if string(node.received.rounds.ID) != "\x12\xab" ||
+		node.received.rounds.Limit != 500 || node.received.rounds.Pair != "ETH-USD" {
+		t.Errorf("the node received %+v, want ID 0x12ab, ETH-USD and limit 500", node.received.rounds)
 	}
 	for _, target := range []string{
 		"/v1/prices?limit=0", "/v1/prices?limit=501", "/v1/prices?limit=1&limit=2", "/v1/prices?limit=x",
@@ -137,22 +136,22 @@ func TestParameters(t *testing.T) {
 		"/v1/prices/xyz", "/healthz?verbose=1",
 	} {
 		if got := get(target); got.Code != 400 || got.Header().Get("Content-Type") != "application/problem+json" {
-			t.Errorf("%s: %d %s", target, got.Code, got.Body)
+			t.Errorf("%s: got %d %s, want a 400 problem", target, got.Code, got.Body)
 		}
 	}
 	if got := get("/v1/prices?cursor=" + strings.Repeat("x", api.MaxQuery)); got.Code != http.StatusRequestURITooLong {
-		t.Errorf("a long query: %d", got.Code)
+		t.Errorf("long query: got %d, want 414", got.Code)
 	}
 }
 
-// Of several unknown parameters the error always names the same one.
-func TestUnknownParameters(t *testing.T) {
+// The error must not depend on map iteration order.
+func TestErrorNamesFirstUnknownParameter(t *testing.T) {
 	t.Parallel()
 	_, get := serve(t, nil)
 	for range 20 {
 		got := get("/healthz?d=1&c=1&a=1&b=1").Body.String()
 		if !strings.Contains(got, `unknown parameter \"a\"`) {
-			t.Fatal(got)
+			t.Fatalf("got %s, want an error about parameter a", got)
 		}
 	}
 }
@@ -170,7 +169,7 @@ func TestCacheBustersAreIgnored(t *testing.T) {
 	}
 }
 
-func TestOrigins(t *testing.T) {
+func TestCORSAllowsOnlyConfiguredOrigins(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		allowed      []string
@@ -185,17 +184,19 @@ func TestOrigins(t *testing.T) {
 		for _, target := range []string{"/v1/prices", "/nowhere", "OPTIONS /v1/stream"} {
 			got := get(target, "Origin", test.origin, "Access-Control-Request-Method", "GET")
 			if allowed := got.Header().Get("Access-Control-Allow-Origin"); allowed != test.want {
-				t.Errorf("%s of %v by %s: allowed is %q", target, test.allowed, test.origin, allowed)
+				t.Errorf("%s with origins %v from %s: Access-Control-Allow-Origin = %q, want %q",
+					target, test.allowed, test.origin, allowed, test.want)
 			}
 			if preflight := target[0] == 'O' && test.want != ""; preflight != (got.Code == http.StatusNoContent) {
-				t.Errorf("%s of %v by %s: %d", target, test.allowed, test.origin, got.Code)
+				t.Errorf("%s with origins %v from %s: got %d, want 204 only for an allowed preflight",
+					target, test.allowed, test.origin, got.Code)
 			}
 		}
 	}
 }
 
-// described is what the test reads of /v1/openapi.json.
-type described struct {
+// openAPIDoc holds the parts of /v1/openapi.json that the test reads.
+type openAPIDoc struct {
 	OpenAPI string
 	Paths   map[string]map[string]struct {
 		Summary    string
@@ -206,23 +207,23 @@ type described struct {
 	}
 }
 
-// The description has every route, and answers are as it says: at the start, with a node, and when something is wrong.
-func TestOpenAPI(t *testing.T) {
+// The document lists every route, and responses match it during startup, with a node attached, and on errors.
+func TestOpenAPIMatchesRoutesAndResponses(t *testing.T) {
 	t.Parallel()
 	s, get := serve(t, nil)
-	var d described
+	var d openAPIDoc
 	text := get("/v1/openapi.json").Body.Bytes()
 	if err := json.Unmarshal(text, &d); err != nil {
 		t.Fatal(err)
 	}
 	for _, column := range []string{"lowest", "highest", "observers", "lastsigned_time", "created_time"} {
 		if !regexp.MustCompile(`"` + column + `": ?\{[^{}]*not signed`).Match(text) {
-			t.Errorf("nothing says that %s is not signed", column)
+			t.Errorf("the description of %s doesn't say that it is not signed", column)
 		}
 	}
 	paths, want := slices.Sorted(maps.Keys(d.Paths)), slices.Sorted(slices.Values(s.Paths()))
 	if d.OpenAPI != "3.1.0" || !slices.Equal(paths, want) {
-		t.Errorf("version %s, paths %v, want %v", d.OpenAPI, paths, want)
+		t.Errorf("got version %s and paths %v, want 3.1.0 and %v", d.OpenAPI, paths, want)
 	}
 	node := newFake(t)
 	fill := strings.NewReplacer("{round}", strconv.Itoa(firstRound+1200), "{id}", node.rows[0].ID.String())
@@ -240,7 +241,7 @@ func TestOpenAPI(t *testing.T) {
 				queries = append(queries, "?verify=1", "?"+p.Name+"=%00")
 			}
 			for _, query := range queries {
-				if path == "/v1/stream" { // it would not end
+				if path == "/v1/stream" { // a GET would never end
 					path = "HEAD /v1/stream"
 				}
 				got := get(fill.Replace(path) + query)
@@ -251,9 +252,10 @@ func TestOpenAPI(t *testing.T) {
 				kind, _, _ := strings.Cut(got.Header().Get("Content-Type"), ";")
 				content, found := r.Content[kind]
 				if !found {
-					t.Errorf("%s%s: %d as %s is not described", path, query, got.Code, kind)
+					t.Errorf("%s%s: got %d as %s, want a response that the document describes",
+						path, query, got.Code, kind)
 				} else if content.Schema != nil && got.Body.Len() > 0 {
-					fits(t, path+query, content.Schema, got.Body.Bytes())
+					expectMatchesSchema(t, path+query, content.Schema, got.Body.Bytes())
 				}
 			}
 		}
@@ -261,29 +263,29 @@ func TestOpenAPI(t *testing.T) {
 	}
 }
 
-func fits(t *testing.T, what string, schema *jsonschema.Schema, body []byte) {
+func expectMatchesSchema(t *testing.T, what string, schema *jsonschema.Schema, body []byte) {
 	t.Helper()
 	resolved, err := schema.Resolve(nil)
 	if err != nil {
-		t.Fatalf("%s: %v", what, err)
+		t.Fatalf("%s: resolve the schema: %v", what, err)
 	}
 	var value any
 	if err := json.Unmarshal(body, &value); err != nil {
-		t.Fatalf("%s: %v in %s", what, err, body)
+		t.Fatalf("%s: invalid JSON: %v in %s", what, err, body)
 	}
 	if err := resolved.Validate(value); err != nil {
-		t.Errorf("%s: %v\n%s", what, err, body)
+		t.Errorf("%s: the response doesn't match its schema: %v\n%s", what, err, body)
 	}
 }
 
-// What the API gives as a price is a row that verifies elsewhere, and its other fields survive.
-func TestPriceJSON(t *testing.T) {
+// A price from the API decodes as a row that verifies independently, and keeps the API's extra fields.
+func TestPriceJSONDecodesAsVerifiableRow(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	_, get := serve(t, node)
 	var list struct{ Prices []json.RawMessage }
 	if err := json.Unmarshal(get("/v1/prices?verify=1").Body.Bytes(), &list); err != nil || len(list.Prices) != 4 {
-		t.Fatalf("%d prices: %v", len(list.Prices), err)
+		t.Fatalf("got %d prices, %v; want 4", len(list.Prices), err)
 	}
 	verifier := consensus.NewVerifier(node.policy.Member, node.policy.Quorum)
 	for _, text := range list.Prices {
@@ -291,11 +293,11 @@ func TestPriceJSON(t *testing.T) {
 		var beside struct{ Verified *api.Verified }
 		err := errors.Join(json.Unmarshal(text, &row), json.Unmarshal(text, &beside), verifier.Verify(&row))
 		if err != nil || beside.Verified == nil || !beside.Verified.OK {
-			t.Errorf("%v in %s", err, text)
+			t.Errorf("got error %v for %s, want a valid row marked as verified", err, text)
 		}
 	}
 	node.rows[2].Price = node.rows[4].Price
 	if got := get("/v1/prices?verify=1").Body.String(); !strings.Contains(got, `"verified":{"ok":false,"fault":"`) {
-		t.Errorf("a changed price: %s", got)
+		t.Errorf("tampered price: got %s, want a failed verification with a fault", got)
 	}
 }

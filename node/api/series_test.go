@@ -23,13 +23,13 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// market is a node with a real price store. That has a price of ETH-USD for each of the 1,500 minutes before
-// firstRound, rising by 1 up to 1999, and one of a pair that has left GP_PAIRS.
+// market is a node with a real database. It has an ETH-USD price for each of the 1,500 minutes before firstRound,
+// rising by 1 up to 1999, and one price for a pair that was removed from GP_PAIRS.
 type market struct {
 	*fake
 	prices    store.Prices
 	series    *store.Series
-	pagesLeft atomic.Int64 // until the price store fails
+	pagesLeft atomic.Int64 // until the database fails
 }
 
 func newMarket(t *testing.T) *market {
@@ -70,7 +70,7 @@ func (m *market) StoredPrices(ctx context.Context, q store.Query) (store.Page, e
 	return m.prices.List(ctx, q)
 }
 
-func TestCandlesAndPairs(t *testing.T) {
+func TestCandleAndPairRoutesSummarizeStoredPrices(t *testing.T) {
 	t.Parallel()
 	_, get := serve(t, newMarket(t))
 	const candles = "/v1/candles?pair=ETH-USD"
@@ -107,25 +107,26 @@ func TestCandlesAndPairs(t *testing.T) {
 			`"open_time":null,"change_24h_percent":null,"stale":false,"made_up":true},{"pair":"NEW-USD","price":null`},
 	} {
 		if got := get(target); got.Code != want.status || !strings.Contains(got.Body.String(), want.part) {
-			t.Errorf("%s: %d %.1000s", target, got.Code, got.Body)
+			t.Errorf("%s: got %d %.1000s, want %d with %s", target, got.Code, got.Body, want.status, want.part)
 		}
 	}
 }
 
 // The default pair is the first in GP_PAIRS, so appending one that sorts earlier doesn't switch clients to it.
-func TestDefaultPair(t *testing.T) {
+func TestDefaultPairIsFirstConfiguredPair(t *testing.T) {
 	t.Parallel()
 	_, get := serve(t, newMarket(t))
 	for _, target := range []string{"/v1/prices/latest", "/v1/prices/latest?at=2026-01-02T12:30Z", "/v1/candles.csv"} {
 		got := get(target)
 		if body := got.Body.String(); got.Code != 200 || !strings.Contains(body, "ETH-USD") || strings.Contains(body, "BTC-USD") {
-			t.Errorf("%s: %d %.300s", target, got.Code, body)
+			t.Errorf("%s: got %d %.300s, want 200 with only ETH-USD", target, got.Code, body)
 		}
 	}
 }
 
-// A CSV file has all rows, however many pages they take. If the store fails on the way, the reader learns it.
-func TestCSV(t *testing.T) {
+// A CSV export has every row, however many pages that takes. If the database fails midway, the client sees an
+// error instead of a shorter file.
+func TestCSVExportIsCompleteOrFailsVisibly(t *testing.T) {
 	t.Parallel()
 	node := newMarket(t)
 	s, _ := serve(t, node)
@@ -133,35 +134,35 @@ func TestCSV(t *testing.T) {
 	defer server.Close()
 	download := func(target string) (lines, status int, err error) {
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL+target, http.NoBody)
-		answer, err := server.Client().Do(request)
+		response, err := server.Client().Do(request)
 		if err != nil {
 			return 0, 0, err
 		}
-		defer answer.Body.Close()
-		if answer.StatusCode != http.StatusOK {
-			return 0, answer.StatusCode, nil
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			return 0, response.StatusCode, nil
 		}
-		records, err := csv.NewReader(answer.Body).ReadAll()
-		return len(records), answer.StatusCode, err
+		records, err := csv.NewReader(response.Body).ReadAll()
+		return len(records), response.StatusCode, err
 	}
 	for target, want := range map[string]int{
 		"/v1/prices.csv": 1501, "/v1/prices.csv?pair=ETH-USD&from=2026-01-02": 720, "/v1/prices.csv?since=1h": 0,
 		"/v1/candles.csv?pair=ETH-USD&every=1m": 1500,
 	} {
 		if lines, _, err := download(target); lines != want+1 || err != nil {
-			t.Errorf("%s: %d lines, %v", target, lines, err)
+			t.Errorf("%s: got %d lines, %v; want %d", target, lines, err, want+1)
 		}
 	}
 	node.pagesLeft.Store(2)
 	if lines, _, err := download("/v1/prices.csv"); !errors.Is(err, io.ErrUnexpectedEOF) {
-		t.Errorf("a store that fails on the way: %d lines, %v", lines, err)
+		t.Errorf("the database fails midway: got %d lines, %v; want io.ErrUnexpectedEOF", lines, err)
 	}
 	if _, status, err := download("/v1/prices.csv"); status != http.StatusServiceUnavailable {
-		t.Errorf("a store that fails at once: %d, %v", status, err)
+		t.Errorf("the database fails at once: got %d, %v; want 503", status, err)
 	}
 }
 
-// stuckReader takes nothing of an answer until it is released.
+// stuckReader is a client that reads nothing until it is released.
 type stuckReader struct {
 	*httptest.ResponseRecorder
 	stuck   chan<- struct{}
@@ -174,8 +175,8 @@ func (r *stuckReader) Write([]byte) (int, error) {
 	return 0, io.ErrClosedPipe
 }
 
-// Slow readers of CSV files are bounded, and keep nobody else from the price store.
-func TestSlowReadersOfCSV(t *testing.T) {
+// Concurrent exports are limited, and slow ones don't block other database queries.
+func TestSlowCSVExportsDoNotBlockOtherQueries(t *testing.T) {
 	t.Parallel()
 	s, get := serve(t, newMarket(t))
 	stuck := make(chan struct{}, 10*api.MaxExports)
@@ -190,11 +191,11 @@ func TestSlowReadersOfCSV(t *testing.T) {
 		<-stuck
 	}
 	if file, page := get("/v1/prices.csv").Code, get("/v1/prices").Code; file != 503 || page != 200 {
-		t.Errorf("another file: %d; a page: %d", file, page)
+		t.Errorf("got %d for another export and %d for a page, want 503 and 200", file, page)
 	}
 	close(release)
 	readers.Wait()
 	if got := get("/v1/prices.csv").Code; got != 200 {
-		t.Errorf("afterwards: %d", got)
+		t.Errorf("export after the others ended: got %d, want 200", got)
 	}
 }

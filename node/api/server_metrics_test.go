@@ -30,7 +30,7 @@ func runServer(t *testing.T, o api.Options) (s *api.Server, stop func()) {
 	}
 }
 
-// fetch returns the status of an answer, and its first bytes. A stream has sent some by then.
+// fetch returns a response's status and only its first bytes, so that it also works for a stream.
 func fetch(t *testing.T, addr, path string) (status int, head string) {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+path, http.NoBody)
@@ -57,17 +57,17 @@ func TestMetricsAddrServesNothingElse(t *testing.T) {
 	defer stop()
 	for _, addr := range []string{s.MetricsAddr(), s.Addr()} {
 		if status, head := fetch(t, addr, "/metrics"); status != http.StatusOK || head != "# HELP" {
-			t.Errorf("/metrics at %s: %d %s", addr, status, head)
+			t.Errorf("/metrics at %s: got %d %s, want 200 with metrics", addr, status, head)
 		}
 	}
 	for _, path := range append(s.Paths(), "/", "/api", "/assets/style.css") {
 		if status, _ := fetch(t, s.MetricsAddr(), path); status != http.StatusNotFound && path != "/metrics" {
-			t.Errorf("%s: %d", path, status)
+			t.Errorf("%s on the metrics address: got %d, want 404", path, status)
 		}
 	}
 	o.MetricsAddr = s.MetricsAddr()
 	if _, err := api.Listen(t.Context(), o); err == nil || !strings.Contains(err.Error(), "GP_METRICSADDR") {
-		t.Errorf("a port that is taken: %v", err)
+		t.Errorf("port in use: error = %v, want it to name GP_METRICSADDR", err)
 	}
 }
 
@@ -88,17 +88,17 @@ func TestRequestsAreLoggedAtDebugLevel(t *testing.T) {
 				continue
 			}
 			if line := <-lines; !strings.Contains(line, want) || strings.Contains(line, "hunter2") {
-				t.Errorf("%s: %s, want %s", path, line, want)
+				t.Errorf("%s: logged %s, want %s and no query string", path, line, want)
 			}
 		}
 		stop()
 		if len(lines) > 0 {
-			t.Errorf("at level %s: %s", level, <-lines)
+			t.Errorf("at level %s: logged %s, want nothing more", level, <-lines)
 		}
 	}
 }
 
-// lineWriter passes each line of a log on.
+// lineWriter sends each log line to the channel.
 type lineWriter chan string
 
 func (w lineWriter) Write(line []byte) (int, error) {

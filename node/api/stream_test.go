@@ -15,31 +15,31 @@ import (
 	"github.com/gossip-price/gossip-price/node/api"
 )
 
-// reader reads a stream.
+// reader reads a server-sent event stream.
 type reader struct {
 	t     *testing.T
 	lines *bufio.Reader
 	close func()
-	id    string // with which to come back if the stream ends before its first event
+	id    string // the ID to resume from if the stream ends before its first event
 }
 
-func (p *pipes) follow(t *testing.T, query, lastID string) *reader {
+func (p *pipeListener) follow(t *testing.T, query, lastID string) *reader {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	resp := p.get(ctx, t, "/v1/stream"+query, "Last-Event-ID", lastID) //nolint:bodyclose // close does
+	resp := p.get(ctx, t, "/v1/stream"+query, "Last-Event-ID", lastID) //nolint:bodyclose // reader.close closes it
 	if kind := resp.Header.Get("Content-Type"); resp.StatusCode != http.StatusOK || kind != "text/event-stream" {
-		t.Fatalf("%s of %s", resp.Status, kind)
+		t.Fatalf("got %s as %s, want 200 as text/event-stream", resp.Status, kind)
 	}
 	r := &reader{t: t, lines: bufio.NewReader(resp.Body), close: func() { cancel(); _ = resp.Body.Close() }}
 	first := r.next()
 	var found bool
 	if r.id, found = strings.CutPrefix(first, "retry: 2000|id: "); !found {
-		t.Errorf("begins with %q", first)
+		t.Errorf("first message = %q, want a retry hint and an ID", first)
 	}
 	return r
 }
 
-// next returns the next message, its lines joined by |; "end" if there is none.
+// next returns the next message with its lines joined by "|", or "end" if the stream has ended.
 func (r *reader) next() string {
 	var lines []string
 	for {
@@ -60,25 +60,26 @@ func (r *reader) expect(kind string, parts ...string) (id string) {
 	got := r.next()
 	id, rest, _ := strings.Cut(strings.TrimPrefix(got, "id: "), "|event: ")
 	if !strings.HasPrefix(rest, kind+"|data: {") {
-		r.t.Errorf("%.200s, want a %s", got, kind)
+		r.t.Errorf("got %.200s, want a %s event", got, kind)
 	}
 	for _, part := range parts {
 		if !strings.Contains(rest, part) {
-			r.t.Errorf("%s, want %s", got, part)
+			r.t.Errorf("got %s, want it to contain %s", got, part)
 		}
 	}
 	return id
 }
 
-// Readers get all events in their order, or those of a pair, and after a break those that they missed.
-func TestStream(t *testing.T) {
+// Readers get every event in order, optionally filtered by pair. After reconnecting they get those that they
+// missed.
+func TestStreamDeliversFiltersAndResumesEvents(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
 	rows, by := node.rows, node.policy.Roster[2]
 	node.recorded = true
-	virtual(t, node, func(t *testing.T, p *pipes) {
-		node.feed = api.NewFeed(time.Now(), node.Recorded) // a channel of the bubble
-		node.feed.Certified(rows[5])                       // before anybody reads: it is not remembered
+	runVirtual(t, node, func(t *testing.T, p *pipeListener) {
+		node.feed = api.NewFeed(time.Now(), node.Recorded) // its channels must belong to the synctest bubble
+		node.feed.Certified(rows[5])                       // not retained, because there is no reader yet
 		all, some := p.follow(t, "", ""), p.follow(t, "?pair="+string(rows[1].Pair), "")
 		defer all.close()
 		defer some.close()
@@ -94,8 +95,8 @@ func TestStream(t *testing.T) {
 		some.expect("certificate", rows[1].ID.String())
 		some.expect("stored", rows[1].ID.String())
 
-		node.recorded = false                                       // later prices are live; those before were not
-		early := p.follow(t, "?pair="+string(rows[1].Pair), all.id) // as if it had broken before the first event
+		node.recorded = false                                       // later prices are live, but earlier ones stay flagged
+		early := p.follow(t, "?pair="+string(rows[1].Pair), all.id) // as if it had disconnected before the first event
 		early.expect("certificate", rows[1].ID.String())
 		early.close()
 
@@ -104,7 +105,7 @@ func TestStream(t *testing.T) {
 		again.expect("stored", rows[1].ID.String())
 		again.close()
 		for _, unknown := range []string{"1-1", "x", first + "999", "-", strings.Repeat("9", 100)} {
-			lost := p.follow(t, "", unknown) // such as of the node before its restart
+			lost := p.follow(t, "", unknown) // for example, an ID from before a restart
 			lost.expect("missed", `{"ask":"/v1/prices"}`)
 			lost.expect("certificate", rows[0].ID.String())
 			lost.close()
@@ -124,12 +125,13 @@ func TestStream(t *testing.T) {
 	})
 }
 
-// Nobody waits for a reader that does not read: it is dropped. An idle stream gets comments, and ends with the server.
-func TestStreamSlow(t *testing.T) {
+// A reader that doesn't read is dropped and delays nobody. An idle stream gets keepalives, and ends with the
+// server.
+func TestStreamDropsSlowReaderAndKeepsIdleOneAlive(t *testing.T) {
 	t.Parallel()
 	node := newFake(t)
-	took := virtual(t, node, func(t *testing.T, p *pipes) {
-		node.feed = api.NewFeed(time.Now(), node.Recorded) // a channel of the bubble
+	took := runVirtual(t, node, func(t *testing.T, p *pipeListener) {
+		node.feed = api.NewFeed(time.Now(), node.Recorded) // its channels must belong to the synctest bubble
 		slow, quick := p.follow(t, "", ""), p.follow(t, "", "")
 		synctest.Wait()
 		began := time.Now()
@@ -139,18 +141,19 @@ func TestStreamSlow(t *testing.T) {
 			last = quick.expect("certificate")
 		}
 		if took := time.Since(began); took > 0 {
-			t.Errorf("the quick reader waited %s", took)
+			t.Errorf("the quick reader waited %s, want no delay", took)
 		}
 		var heard []string
 		for range 3 {
 			heard = append(heard, quick.next())
 		}
 		if want := "id: " + last; !slices.Equal(heard, []string{want, want, want}) || time.Since(began) != 3*api.Idle {
-			t.Errorf("idle: %q after %s", heard, time.Since(began))
+			t.Errorf("idle stream: got %q after %s, want three times %q after %s",
+				heard, time.Since(began), want, 3*api.Idle)
 		}
-		for slow.next() != "end" { // what had been sent
+		for slow.next() != "end" { // drain what was already sent
 			if time.Since(began) > 3*api.Idle {
-				t.Fatal("the slow reader is still served")
+				t.Fatal("the slow reader is still served, want it dropped")
 			}
 		}
 		resp := p.get(t.Context(), t, "/metrics")
@@ -158,7 +161,7 @@ func TestStreamSlow(t *testing.T) {
 		_ = resp.Body.Close()
 		for _, want := range []string{"gossip_price_api_streams_dropped_total 1\n", "gossip_price_api_streams 1\n"} {
 			if err != nil || !strings.Contains(string(metrics), want) {
-				t.Errorf("%v, not %s", err, want)
+				t.Errorf("metrics = %s, %v; want them to contain %q", metrics, err, want)
 			}
 		}
 		slow.close()
@@ -169,13 +172,13 @@ func TestStreamSlow(t *testing.T) {
 		}()
 	})
 	if took > 100*time.Millisecond {
-		t.Errorf("the server took %s to stop", took)
+		t.Errorf("the server took %s to stop, want at most 100ms", took)
 	}
 }
 
-func TestStreamLimit(t *testing.T) {
+func TestStreamsBeyondTheLimitAreRejected(t *testing.T) {
 	t.Parallel()
-	virtual(t, newFake(t), func(t *testing.T, p *pipes) {
+	runVirtual(t, newFake(t), func(t *testing.T, p *pipeListener) {
 		readers := make([]*reader, api.MaxStreams)
 		for i := range readers {
 			readers[i] = p.follow(t, "", "")
@@ -183,7 +186,7 @@ func TestStreamLimit(t *testing.T) {
 		resp := p.get(t.Context(), t, "/v1/stream")
 		_ = resp.Body.Close()
 		if resp.StatusCode != http.StatusServiceUnavailable || resp.Header.Get("Retry-After") == "" {
-			t.Errorf("one more: %s", resp.Status)
+			t.Errorf("stream beyond the limit: got %s, want 503 with Retry-After", resp.Status)
 		}
 		for _, r := range readers {
 			r.close()

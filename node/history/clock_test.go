@@ -9,36 +9,36 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// ahead is the round of a clock that is nine hours ahead.
+// ahead is the current round according to a clock that is nine hours ahead.
 const ahead = first + 9*60*60
 
 func (n *network) historyAt(now *time.Time) *history.History {
 	return history.NewWithClock(n.policy, n.nodes[0], func() time.Time { return *now })
 }
 
-// Attempts of a clock that was ahead neither stay on top of the list nor keep the memory for themselves.
-func TestOwnClockWasAhead(t *testing.T) {
+// Attempts recorded while the clock was ahead must not stay at the top of the list or use up the memory limit.
+func TestFutureAttemptsAreDroppedWhenClockIsSetBack(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	now := at(ahead, 0)
 	h := n.historyAt(&now)
 	large := make([]price.Quote, 10_000)
-	for range 40 { // more than fit
+	for range 40 { // exceeds the memory limit
 		now = now.Add(interval)
 		h.Fetched(n.policy.AttemptAt(now), large)
 	}
 	now = at(first, 0)
 	h.Fetched(consensus.Attempt{Round: first}, large)
 	if rounds := h.Rounds(nil, history.Query{}, now); len(rounds) != 1 || rounds[0].Round != first {
-		t.Errorf("%d rounds, want the running one alone", len(rounds))
+		t.Errorf("got %d rounds, want only the running one", len(rounds))
 	}
 	if h.Bytes() > history.MaxBytes/10 {
-		t.Errorf("one attempt takes %d bytes", h.Bytes())
+		t.Errorf("one attempt takes %d bytes, want at most %d", h.Bytes(), history.MaxBytes/10)
 	}
 }
 
 // A node that started with its clock ahead notices that no quorum confirms a price.
-func TestStaleAfterClockWasAhead(t *testing.T) {
+func TestPriceGoesStaleAfterClockWasAhead(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	n.policy.DeviationThreshold = 5_000
@@ -53,12 +53,12 @@ func TestStaleAfterClockWasAhead(t *testing.T) {
 	n.add(t, h, first, n.all("3000")...)
 	now = at(first, 4*interval)
 	if latest, _ := h.Latest(eth, now); !latest.Stale {
-		t.Error("the price is not stale after three rounds without a quorum")
+		t.Error("Stale = false after three rounds without a quorum, want true")
 	}
 }
 
-// Nodes on one machine share a clock, so a quorum can sign a round of the future.
-func TestAllClocksWereAhead(t *testing.T) {
+// Nodes on one machine share a clock, so a quorum can sign a round in the future.
+func TestFutureCertificateDoesNotHideCurrentPrices(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	now := at(ahead, 0)
@@ -66,7 +66,7 @@ func TestAllClocksWereAhead(t *testing.T) {
 	n.add(t, h, ahead, n.all("3000")...)
 	now = at(first, 0)
 	if h.LastRounds()[eth] == ahead {
-		t.Error("a round of the future hides that there is no quorum")
+		t.Error("LastRounds returns the future round, want it ignored so that a missing quorum shows")
 	}
 	n.restart()
 	n.add(t, h, first, n.all("3100")...)
@@ -78,8 +78,8 @@ func TestAllClocksWereAhead(t *testing.T) {
 	}
 }
 
-// A clock that is behind for a while costs no certificate, and lets no old price become the latest.
-func TestClockWasBehind(t *testing.T) {
+// If the clock is briefly behind, no certificate is lost and no old price becomes the latest.
+func TestLatestPriceSurvivesClockFallingBehind(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	_, old := n.run(t, first-7200, n.all("2900")...)
@@ -90,12 +90,14 @@ func TestClockWasBehind(t *testing.T) {
 	h.Certified(old)
 	now = at(first, interval)
 	if latest, _ := h.Latest(eth, now); latest.Price.String() != "3000" || h.NextCertified(first-1) != first {
-		t.Errorf("the latest price is %s, the last certificate of %d", latest.Price, h.NextCertified(first-1))
+		t.Errorf("latest price = %s, next certified round = %d; want 3000 and %d",
+			latest.Price, h.NextCertified(first-1), first)
 	}
 }
 
-// With GP_DEVIATIONTHRESHOLD no certificate may come for a long time. A quiet round confirms the clock too.
-func TestQuietAfterClocksWereAhead(t *testing.T) {
+// With GP_DEVIATIONTHRESHOLD, there may be no certificate for a long time, so a quiet round must also confirm the
+// corrected clock.
+func TestQuietRoundReplacesFutureLastRound(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	n.policy.DeviationThreshold = 5_000
@@ -116,6 +118,6 @@ func TestQuietAfterClocksWereAhead(t *testing.T) {
 	}
 	now = at(second, 4*interval)
 	if latest, _ := h.Latest(eth, now); !latest.Stale {
-		t.Error("the price is not stale after three rounds without a quorum")
+		t.Error("Stale = false after three rounds without a quorum, want true")
 	}
 }

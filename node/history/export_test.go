@@ -1,6 +1,6 @@
 package history
 
-// Bytes returns how much memory the history says that it takes.
+// Bytes returns the history's own estimate of its memory use.
 func (h *History) Bytes() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -11,14 +11,15 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// A price is frozen after an hour and six rounds, unless it is pegged or its market is quiet.
-func TestFrozenSource(t *testing.T) {
+// A source is frozen once its price hasn't moved for both an hour and six rounds, unless the pair is pegged or its
+// market is quiet.
+func TestUnchangedSourceIsReportedAsFrozen(t *testing.T) {
 	t.Parallel()
 	const never, minute = 0, time.Minute
 	for name, c := range map[string]struct {
 		round    time.Duration
-		eth, btc string // N is the number of the round
-		after    int    // rounds
+		eth, btc string // N is replaced by the round number
+		after    int    // rounds until the source is frozen
 	}{
 		"short rounds":          {minute, "3000 3000.N", "90000 90000.N", 60},
 		"rounds of ten minutes": {10 * minute, "3000 3000.N", "90000 90000.N", 6},
@@ -38,42 +39,42 @@ func TestFrozenSource(t *testing.T) {
 			fetch := func(i int, ethTexts, btcTexts string) string {
 				number := strings.NewReplacer("N", fmt.Sprintf("%d1", i))
 				h.Fetched(consensus.Attempt{Round: first + consensus.Round(i*int(c.round/time.Second))},
-					[]price.Quote{answers(t, eth, number.Replace(ethTexts)), answers(t, btc, number.Replace(btcTexts))})
+					[]price.Quote{quoteOf(t, eth, number.Replace(ethTexts)), quoteOf(t, btc, number.Replace(btcTexts))})
 				return h.Sources()[0].Frozen
 			}
 			for i := range 100 {
 				got := fetch(i, c.eth, c.btc)
 				if strings.Contains(got, "-USD has been stuck at ") != (c.after != never && i >= c.after) {
-					t.Fatalf("round %d: %q", i, got)
+					t.Fatalf("round %d: Frozen = %q, want frozen = %t", i, got, c.after != never && i >= c.after)
 				}
 			}
 			moved := strings.NewReplacer("3000", "3001", "90000", "90001")
 			if got := fetch(100, moved.Replace(c.eth), moved.Replace(c.btc)); got != "" {
-				t.Errorf("after a move: %s", got)
+				t.Errorf("after the price moved: Frozen = %q, want empty", got)
 			}
 		})
 	}
 }
 
-// A round without an answer neither ends nor hides a standstill.
-func TestFrozenSourceWithGaps(t *testing.T) {
+// A round in which the source wasn't queried neither resets nor hides the freeze.
+func TestSourceStaysFrozenAcrossSkippedRounds(t *testing.T) {
 	t.Parallel()
 	h := newNetwork(t, btc, eth).history()
 	for i := range 14 {
 		texts := []string{"3000", "x"}[i%2]
-		h.Fetched(consensus.Attempt{Round: first + consensus.Round(600*i)}, []price.Quote{answers(t, eth, texts)})
+		h.Fetched(consensus.Attempt{Round: first + consensus.Round(600*i)}, []price.Quote{quoteOf(t, eth, texts)})
 	}
 	want := "ETH-USD has been stuck at 3000 since " + input.FormatTime(first.Start())
 	if s := h.Sources()[0]; s.Frozen != want || s.NotAsked != 1 {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v, want Frozen = %q and NotAsked = 1", s, want)
 	}
 }
 
-func TestHaltEndsAStandstill(t *testing.T) {
+func TestHaltResetsFrozenSource(t *testing.T) {
 	t.Parallel()
 	h := newNetwork(t, eth).history()
 	for i := range 20 {
-		q := answers(t, eth, "3000")
+		q := quoteOf(t, eth, "3000")
 		if i >= 8 && i < 18 {
 			q = price.Quote{Pair: eth, Err: price.ErrHalted, Sources: []price.SourcePrice{{Source: q.Sources[0].Source, Err: price.ErrHalted}}}
 		}
@@ -89,9 +90,9 @@ func TestNoFrozenSourceWhenTheClockIsSetBack(t *testing.T) {
 	h := newNetwork(t, eth).history()
 	for i := range 8 {
 		round := first - 30*consensus.Round(i)
-		h.Fetched(consensus.Attempt{Round: round}, []price.Quote{answers(t, eth, "3000")})
+		h.Fetched(consensus.Attempt{Round: round}, []price.Quote{quoteOf(t, eth, "3000")})
 	}
 	if got := h.Sources()[0].Frozen; got != "" {
-		t.Errorf("after a few short rounds: %q", got)
+		t.Errorf("after a few short rounds: Frozen = %q, want empty", got)
 	}
 }

@@ -18,18 +18,18 @@ const (
 	btc      = price.Pair("BTC-USD")
 )
 
-// first is a round; those after it follow by interval.
+// first is the tests' first round. Later rounds follow at every interval.
 const first = consensus.Round(1_800_000_000)
 
 func at(r consensus.Round, after time.Duration) time.Time { return r.Start().Add(after) }
 
-// network runs the engines of some nodes without a network between them. What the first node sees is for its history.
+// network runs several engines that call each other directly. The history under test gets the first node's view.
 type network struct {
 	policy  consensus.Policy
 	nodes   []signing.Address
 	keys    []signing.Key
 	engines []*consensus.Engine
-	lazy    int // the last so many nodes neither propose nor sign
+	passive int // how many nodes, counted from the end, neither propose nor sign
 }
 
 // newNetwork returns a network of four nodes, three of whom must sign.
@@ -56,7 +56,7 @@ func newNetwork(tb testing.TB, pairs ...price.Pair) *network {
 	return n
 }
 
-// restart makes new engines, which have seen nothing yet.
+// restart replaces the engines with fresh ones.
 func (n *network) restart() {
 	n.engines = nil
 	for _, key := range n.keys {
@@ -66,7 +66,7 @@ func (n *network) restart() {
 
 func (n *network) history() *history.History { return history.New(n.policy, n.nodes[0], 0) }
 
-// quotes reads "ETH-USD 3000, BTC-USD 100000".
+// quotes parses a price for each pair.
 func quotes(tb testing.TB, prices map[price.Pair]string) (list []price.Quote) {
 	tb.Helper()
 	for pair, text := range prices {
@@ -79,8 +79,8 @@ func quotes(tb testing.TB, prices map[price.Pair]string) (list []price.Quote) {
 	return list
 }
 
-// run runs a round of one attempt in which each node sees its prices; nil: it sees none. It returns what the first
-// node saw of the attempt just before its end, and its certificates.
+// run runs a round with one attempt, in which node i observes seen[i], or nothing if that is nil. It returns the
+// first node's view of the attempt just before it ends, and that node's certificates.
 func (n *network) run(tb testing.TB, r consensus.Round, seen ...map[price.Pair]string) (
 	consensus.AttemptState, []*consensus.Certificate,
 ) {
@@ -98,7 +98,7 @@ func (n *network) run(tb testing.TB, r consensus.Round, seen ...map[price.Pair]s
 	}
 	var certificates []*consensus.Certificate
 	for ; now.Before(at(r, interval)); now = now.Add(250 * time.Millisecond) {
-		for i, e := range n.engines[:len(n.engines)-n.lazy] {
+		for i, e := range n.engines[:len(n.engines)-n.passive] {
 			step, err := e.Step(now, true)
 			if err != nil {
 				tb.Fatal(err)
@@ -125,16 +125,16 @@ func (n *network) run(tb testing.TB, r consensus.Round, seen ...map[price.Pair]s
 func (n *network) send(tb testing.TB, from int, data []byte, receive func(*consensus.Engine) error) {
 	tb.Helper()
 	if data == nil {
-		tb.Fatal("nothing to send")
+		tb.Fatal("the engine returned no message, want one to send")
 	}
 	for i, e := range n.engines {
 		if i != from {
-			_ = receive(e) // some messages are not needed
+			_ = receive(e) // engines ignore messages that they don't need
 		}
 	}
 }
 
-// add runs a round and tells a history about it.
+// add runs a round and records it in h.
 func (n *network) add(
 	tb testing.TB, h *history.History, r consensus.Round, seen ...map[price.Pair]string,
 ) []*consensus.Certificate {
@@ -145,7 +145,7 @@ func (n *network) add(
 	return certificates
 }
 
-// all lets every node see the same price of ETH.
+// all returns the same ETH price for every node.
 func (n *network) all(text string) []map[price.Pair]string {
 	return slices.Repeat([]map[price.Pair]string{{eth: text}}, len(n.nodes))
 }

@@ -18,35 +18,35 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The price of the newest certificate is there at once, and stays until there is a newer one.
-func TestLatest(t *testing.T) {
+// The newest certificate's price is available at once. It goes stale if the next round has no price.
+func TestLatestReturnsNewestCertifiedPrice(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, btc, eth)
 	h := n.history()
 	second := first + consensus.Round(interval/time.Second)
 	if _, ok := h.Latest(eth, at(first, 0)); ok {
-		t.Error("a price without a certificate")
+		t.Error("Latest returned a price before any certificate, want none")
 	}
 	newer := n.add(t, h, second, n.all("3100")...)
 	latest, ok := h.Latest(eth, at(second, 2*time.Second))
 	if !ok || latest.Price.String() != "3100" || latest.Age != 1800 || latest.Stale || latest.Stored ||
 		latest.Observers != 4 || latest.Signers != 3 || latest.Proof.ID != newer[0].Answer(eth).ID ||
 		latest.Next.Time != at(second, interval) {
-		t.Errorf("%t, %+v", ok, latest)
+		t.Errorf("Latest = %+v, %t; want a fresh, unstored 3100 aged 1800 ms, with 4 observers and 3 signers", latest, ok)
 	}
 	if err := consensus.NewVerifier(n.policy.Member, n.policy.Quorum).Verify(&latest.Proof); err != nil {
-		t.Errorf("proof: %v", err)
+		t.Errorf("Verify(proof) = %v, want nil", err)
 	}
 	if _, ok := h.Latest(btc, at(second, 0)); ok {
-		t.Error("BTC has a price")
+		t.Error("Latest returned a price for BTC, want none")
 	}
 	if latest, _ = h.Latest(eth, at(second, 2*interval+5*time.Second)); !latest.Stale {
-		t.Errorf("the round after it is over: %+v", latest)
+		t.Errorf("after the next round ended: Latest = %+v, want stale", latest)
 	}
 }
 
-// An older certificate that comes late does not replace a newer one, and the row that was seen in the store wins.
-func TestLatestOrder(t *testing.T) {
+// An older certificate that arrives late doesn't replace a newer one. Within a round, the stored row wins.
+func TestLatestPrefersNewerRoundAndStoredRow(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	h := n.history()
@@ -55,24 +55,23 @@ func TestLatestOrder(t *testing.T) {
 	n.add(t, h, second, n.all("3100")...)
 	h.Certified(older)
 	if latest, _ := h.Latest(eth, at(second, 0)); latest.Price.String() != "3100" {
-		t.Errorf("%+v", latest)
+		t.Errorf("after an older certificate: Latest = %+v, want 3100", latest)
 	}
-	other := newNetwork(t, eth) // the same members, another certificate of the round
+	other := newNetwork(t, eth) // the same members sign another certificate for the round
 	_, others := other.run(t, second, other.all("3101")...)
 	row := others[0].Row("test", eth)
 	h.Stored([]history.StoredPrice{{Round: second, Pair: eth, Row: &row}})
 	latest, _ := h.Latest(eth, at(second, 0))
 	if latest.Price.String() != "3101" || !latest.Stored || latest.Proof.ID != row.ID {
-		t.Errorf("%+v", latest)
+		t.Errorf("Latest = %+v, want the stored row with 3101", latest)
 	}
-	told := h.Rounds(nil, history.Query{ID: row.ID[:4]}, at(second, 0))
-	if len(told) != 1 || *told[0].Prices[0].ID != row.ID || told[0].Prices[0].State != history.Stored {
-		t.Errorf("%+v", told)
+	listed := h.Rounds(nil, history.Query{ID: row.ID[:4]}, at(second, 0))
+	if len(listed) != 1 || *listed[0].Prices[0].ID != row.ID || listed[0].Prices[0].State != history.Stored {
+		t.Errorf("Rounds by ID = %+v, want one round with the stored row", listed)
 	}
 }
 
-// If there is no price, the reason is told in plain words.
-func TestReasons(t *testing.T) {
+func TestRoundExplainsWhyAPriceIsMissing(t *testing.T) {
 	t.Parallel()
 	see := func(prices ...string) (seen []map[price.Pair]string) {
 		for _, p := range prices {
@@ -88,35 +87,35 @@ func TestReasons(t *testing.T) {
 		return seen
 	}
 	for name, test := range map[string]struct {
-		seen   []map[price.Pair]string
-		lazy   int
-		reason string
+		seen    []map[price.Pair]string
+		passive int
+		reason  string
 	}{
-		"two have it":      {see("3000", "3001", "-", "-"), 0, "received only 2 of 3 required observations"},
-		"two are away":     {see("3000", "3001", "", ""), 0, "received only 2 of 3 required observations"},
-		"two markets":      {see("3000", "3001", "4000", "4001"), 0, "only 2 of 4 observations agree (quorum is 3), and no price has a majority"},
-		"nobody has it":    {see("-", "-", "-", "-"), 0, "this node has no observations of this pair"},
-		"nobody is there":  {see("", "", "", ""), 0, "this node has no observations of this pair"},
-		"two don't sign":   {see("3000", "3001", "3002", "3003"), 2, "received only 2 of 3 required signatures"},
-		"there is a price": {see("3000", "3001", "3002", "3003"), 0, ""},
+		"two observe the pair":     {see("3000", "3001", "-", "-"), 0, "received only 2 of 3 required observations"},
+		"two are offline":          {see("3000", "3001", "", ""), 0, "received only 2 of 3 required observations"},
+		"two markets":              {see("3000", "3001", "4000", "4001"), 0, "only 2 of 4 observations agree (quorum is 3), and no price has a majority"},
+		"nobody observes the pair": {see("-", "-", "-", "-"), 0, "this node has no observations of this pair"},
+		"nobody observes anything": {see("", "", "", ""), 0, "this node has no observations of this pair"},
+		"two don't sign":           {see("3000", "3001", "3002", "3003"), 2, "received only 2 of 3 required signatures"},
+		"there is a price":         {see("3000", "3001", "3002", "3003"), 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := newNetwork(t, btc, eth)
-			n.lazy = test.lazy
+			n.passive = test.passive
 			h := n.history()
 			n.add(t, h, first, test.seen...)
 			r := h.Rounds(nil, history.Query{Pair: eth}, at(first, time.Minute))[0]
 			if p := r.Prices[0]; len(r.Prices) != 1 || p.Reason != test.reason ||
 				(p.State == history.Missing) != (test.reason != "") {
-				t.Errorf("%+v", r.Prices)
+				t.Errorf("got %+v, want one price with the reason %q", r.Prices, test.reason)
 			}
 		})
 	}
 }
 
-// A round tells who observed what, who proposed and who signed when, also while it runs.
-func TestRound(t *testing.T) {
+// A round shows who observed what, who proposed, and who signed when, even while it is running.
+func TestRoundShowsObservationsProposalsAndSignatures(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, btc, eth)
 	h := n.history()
@@ -125,45 +124,46 @@ func TestRound(t *testing.T) {
 		map[price.Pair]string{eth: "4000"})
 	h.Certified(certificates)
 	live := h.Rounds([]consensus.AttemptState{state}, history.Query{}, at(first, time.Second))
-	unsaved := n.history().Rounds([]consensus.AttemptState{state}, history.Query{Pair: eth}, at(first, time.Second))
-	if p := unsaved[0].Prices[0]; p.State != history.Open || !strings.Contains(p.Reason, "not written to this node's journal") {
-		t.Errorf("before it is on disk: %+v", p)
+	unwritten := n.history().Rounds([]consensus.AttemptState{state}, history.Query{Pair: eth}, at(first, time.Second))
+	if p := unwritten[0].Prices[0]; p.State != history.Open || !strings.Contains(p.Reason, "not written to this node's journal") {
+		t.Errorf("before the journal write: got %+v, want an open price whose reason names the journal", p)
 	}
 	h.Ended([]consensus.AttemptState{state})
 	over := h.Rounds(nil, history.Query{}, at(first, time.Minute))
 	if len(live) != 1 || !live[0].Running || live[0].Prices[0].State != history.Open || len(over) != 1 ||
 		over[0].Running ||
 		over[0].Prices[0].State != history.Missing {
-		t.Fatalf("%+v\n%+v", live, over)
+		t.Fatalf("got\n%+v\n%+v\nwant one running round with BTC open, then one finished round with BTC missing",
+			live, over)
 	}
 	if a, b := fmt.Sprint(live[0].Attempts), fmt.Sprint(over[0].Attempts); len(a) != len(b) {
-		t.Errorf("live %s\nover %s", a, b)
+		t.Errorf("attempts while running: %s\nafter the end: %s\nwant the same length", a, b)
 	}
 	r := over[0]
 	if p := r.Prices[1]; p.State != history.Certified || p.Price.String() != "3001" || p.Lowest.String() != "3000" ||
 		p.Highest.String() != "4000" || p.Observers != 4 || p.Signers != 3 || p.Reason != "" {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want 3001 certified, with a range of 3000 to 4000, 4 observers and 3 signers", p)
 	}
 	a := r.Attempts[0]
 	for i, o := range a.Observations {
 		if o.Observer != n.nodes[i] || len(o.Prices) != 1 || o.Prices[0].Far != (i == 3) {
-			t.Errorf("observation %d: %+v", i, o)
+			t.Errorf("observation %d = %+v, want one price from node %[1]d, and only node 3 as an outlier", i, o)
 		}
 	}
 	p := a.Proposals[0]
 	if len(a.Observations) != 4 || len(a.Proposals) != 1 || !p.Certified || p.Pairs != 1 ||
 		p.Proposer != certificates[0].Proposer ||
 		len(p.Signatures) != 3 || p.Signatures[0].Signer != p.Proposer || *p.Signatures[2].After < 200 {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want 4 observations and one certified proposal with 3 signatures, the proposer's first", a)
 	}
 	text, err := json.Marshal(r)
-	if err != nil || strings.Count(string(text), "null") != 4 { // BTC has no price, lowest, highest and id
-		t.Errorf("%s, %v", text, err)
+	if err != nil || strings.Count(string(text), "null") != 4 { // BTC's price, lowest, highest and id
+		t.Errorf("Marshal = %s, %v; want 4 nulls", text, err)
 	}
 }
 
-// A certificate that a peer brought has all signatures, also if few of them came by gossip.
-func TestLostSignatures(t *testing.T) {
+// A certificate fetched from a peer has all its signatures, even if few of them arrived by gossip.
+func TestRoundShowsSignaturesMissedInGossip(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	state, certificates := n.run(t, first, n.all("3000")...)
@@ -173,12 +173,11 @@ func TestLostSignatures(t *testing.T) {
 	h.Ended([]consensus.AttemptState{state})
 	proposals := h.Rounds(nil, history.Query{}, at(first, interval))[0].Attempts[0].Proposals
 	if len(proposals) != 1 || len(proposals[0].Signatures) != 3 {
-		t.Errorf("%+v", proposals)
+		t.Errorf("proposals = %+v, want one with 3 signatures", proposals)
 	}
 }
 
-// A query selects rounds by pair, round, id and number.
-func TestQuery(t *testing.T) {
+func TestQuerySelectsRoundsByLimitRoundAndID(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	h := n.history()
@@ -192,11 +191,11 @@ func TestQuery(t *testing.T) {
 		query history.Query
 		want  []int
 	}{
-		"all":       {history.Query{}, []int{4, 3, 2, 1, 0}},
-		"last two":  {history.Query{Limit: 2}, []int{4, 3}},
-		"one round": {history.Query{Round: &third}, []int{2}},
-		"by id":     {history.Query{ID: ids[1][:6]}, []int{1}},
-		"no such":   {history.Query{ID: make([]byte, 32)}, []int{}},
+		"all":        {history.Query{}, []int{4, 3, 2, 1, 0}},
+		"last two":   {history.Query{Limit: 2}, []int{4, 3}},
+		"one round":  {history.Query{Round: &third}, []int{2}},
+		"by id":      {history.Query{ID: ids[1][:6]}, []int{1}},
+		"unknown id": {history.Query{ID: make([]byte, 32)}, []int{}},
 	} {
 		got := []int{}
 		for _, r := range h.Rounds(nil, test.query, at(first, time.Hour)) {
@@ -208,8 +207,8 @@ func TestQuery(t *testing.T) {
 	}
 }
 
-// What a member says to be stored is told once, and of the certificates of this node alone.
-func TestStoredUntil(t *testing.T) {
+// StoredUntil takes a member's claim that prices are stored. It applies only to this node's own certificates.
+func TestStoredPricesAreReportedOnce(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	h := n.history()
@@ -218,17 +217,17 @@ func TestStoredUntil(t *testing.T) {
 	}
 	for i, want := range []int{1, 0} {
 		if rows := h.Stored([]history.StoredPrice{{Round: first, Pair: eth}}); len(rows) != want {
-			t.Errorf("told %d times: %+v", i+1, rows)
+			t.Errorf("call %d: Stored = %+v, want %d rows", i+1, rows, want)
 		}
 	}
 	rows := h.StoredUntil(first+30, n.nodes[2])
 	if len(rows) != 1 || rows[0].Round() != first+30 ||
 		len(h.StoredUntil(first+30, n.nodes[3])) != 0 {
-		t.Errorf("%+v", rows)
+		t.Errorf("StoredUntil = %+v, want only the second round's row, and nothing from a repeated call", rows)
 	}
-	told := h.Rounds(nil, history.Query{}, at(first, time.Hour))
+	listed := h.Rounds(nil, history.Query{}, at(first, time.Hour))
 	by := []string{}
-	for _, r := range told {
+	for _, r := range listed {
 		who := string(r.Prices[0].State)
 		if r.Prices[0].StoredBy != nil {
 			who += " by " + fmt.Sprint(slices.Index(n.nodes, *r.Prices[0].StoredBy))
@@ -236,36 +235,35 @@ func TestStoredUntil(t *testing.T) {
 		by = append(by, who)
 	}
 	if want := []string{"certified", "stored by 2", "stored"}; !slices.Equal(by, want) {
-		t.Errorf("%v, want %v", by, want)
+		t.Errorf("states = %v, want %v", by, want)
 	}
 }
 
-// Of a round of the past the certificates are left: they have the observations too.
-func TestFromCertificates(t *testing.T) {
+// Only the certificates remain of an old round, but they contain the observations too.
+func TestFromCertificatesRebuildsPastRound(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, btc, eth)
 	_, certificates := n.run(t, first, n.all("3000")...)
 	stored := []history.StoredPrice{{Round: first, Pair: eth}}
 	rounds := history.FromCertificates(n.policy, certificates, stored, at(first, 24*time.Hour))
 	if len(rounds) != 1 {
-		t.Fatal(rounds)
+		t.Fatalf("got rounds %+v, want one", rounds)
 	}
 	r := rounds[0]
 	if p := r.Prices[1]; p.State != history.Stored || p.StoredBy != nil ||
 		p.Price.String() != "3000" {
-		t.Errorf("%+v", p)
+		t.Errorf("ETH = %+v, want 3000 stored, without StoredBy", p)
 	}
 	if p := r.Prices[0]; p.State != history.Missing || !strings.Contains(p.Reason, "this node has no observations") {
-		t.Errorf("%+v", p)
+		t.Errorf("BTC = %+v, want missing because there are no observations", p)
 	}
 	a := r.Attempts[0]
 	if len(a.Observations) != 4 || len(a.Proposals) != 1 || len(a.Proposals[0].Signatures) != 3 {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want 4 observations and one proposal with 3 signatures", a)
 	}
 }
 
-// A node learns that it sees other prices than the rest, or that its observations do not get into the reports.
-func TestOwn(t *testing.T) {
+func TestOwnCountsOutlyingAndMissingObservations(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	h := n.history()
@@ -276,13 +274,13 @@ func TestOwn(t *testing.T) {
 	}
 	if own := h.Own(); own.Rounds != 16 || own.Missing != 0 || !slices.Equal(own.Far, []price.Pair{eth}) ||
 		own.Disagreements != 20 {
-		t.Errorf("%+v", own)
+		t.Errorf("Own = %+v, want 16 rounds, none missing, ETH as an outlier and 20 disagreements", own)
 	}
 	rounds, received := h.Received()
 	if rounds != 16 || len(received) != 4 || slices.Min(slices.Collect(maps.Values(received))) != 16 {
-		t.Errorf("%d rounds, %v", rounds, received)
+		t.Errorf("Received = %d, %v; want 16 rounds, all received from each of 4 members", rounds, received)
 	}
-	// The others decide before its observation comes.
+	// The others decide before this node's observation arrives.
 	other := newNetwork(t, eth)
 	h = other.history()
 	for i := range 3 {
@@ -300,13 +298,13 @@ func TestOwn(t *testing.T) {
 		}
 	}
 	if own := h.Own(); own.Rounds != 3 || own.Missing != 3 || len(own.Far) != 0 {
-		t.Errorf("%+v", own)
+		t.Errorf("Own = %+v, want 3 rounds, all missing, and no outliers", own)
 	}
 }
 
-// Whatever comes in whatever order, a price is shown only if a certificate has it, and the memory stays within its
-// bound.
-func TestAnyOrder(t *testing.T) {
+// Whatever order events arrive in, the latest price is that of the newest certificate, and every missing price has
+// a reason.
+func TestHistoryIsConsistentInAnyEventOrder(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, btc, eth)
 	type played struct {
@@ -343,12 +341,12 @@ func TestAnyOrder(t *testing.T) {
 			}
 			latest, ok := h.Latest(eth, at(first, time.Hour))
 			if ok != (newest != "") || ok && latest.Price.String() != newest {
-				t.Fatalf("%t %s, want %q", ok, latest.Price, newest)
+				t.Fatalf("Latest = %s, %t; want %q", latest.Price, ok, newest)
 			}
-			for _, told := range h.Rounds(nil, history.Query{}, at(first, time.Hour)) {
-				for _, p := range told.Prices {
+			for _, listed := range h.Rounds(nil, history.Query{}, at(first, time.Hour)) {
+				for _, p := range listed.Prices {
 					if (p.Price == nil) != (p.State == history.Missing) || (p.Price == nil) != (p.Reason != "") {
-						t.Fatalf("%+v", p)
+						t.Fatalf("got %+v, want either a price, or the missing state with a reason", p)
 					}
 				}
 			}
@@ -356,18 +354,18 @@ func TestAnyOrder(t *testing.T) {
 	})
 }
 
-// Large rounds stay within the bound, by the history's own count and on the heap, and each pair keeps its last price.
-func TestMemory(t *testing.T) { //nolint:paralleltest // it measures the heap
+// The limit holds both by the history's own estimate and on the heap. Every pair keeps its last price.
+func TestLargeRoundsStayWithinMemoryLimit(t *testing.T) { //nolint:paralleltest // it measures the heap
 	const rounds = 80
 	w := storetest.NewNetwork(t, "test", 2, 2)
 	w.Pairs = storetest.Pairs(1000)
 	h := history.New(w.Policy, w.Roster[0], 0)
 	before := heap()
 	for i := range rounds {
-		c := w.Certify(t, first+consensus.Round(i), 1000+i, w.Pairs[min(i, 1):]...) // the first pair has one price only
+		c := w.Certify(t, first+consensus.Round(i), 1000+i, w.Pairs[min(i, 1):]...) // the first pair is priced only once
 		quotes := make([]price.Quote, len(w.Pairs))
 		for k, pair := range w.Pairs {
-			quotes[k] = answers(t, pair, "3000 3100 2900 -")
+			quotes[k] = quoteOf(t, pair, "3000 3100 2900 -")
 		}
 		h.Fetched(c.Attempt, quotes)
 		h.Certified([]*consensus.Certificate{c})
@@ -375,36 +373,37 @@ func TestMemory(t *testing.T) { //nolint:paralleltest // it measures the heap
 			Attempt: c.Attempt, Observations: c.Observations, Proposals: []consensus.ProposalState{{Report: c.Report}},
 		}})
 		if h.Bytes() > history.MaxBytes {
-			t.Fatalf("round %d: %d bytes", i, h.Bytes())
+			t.Fatalf("round %d: %d bytes, want at most %d", i, h.Bytes(), history.MaxBytes)
 		}
 	}
 	if used := heap() - before; used > h.Bytes()*5/4 || h.Bytes() < history.MaxBytes/2 {
-		t.Errorf("%d MiB on the heap, %d by its own count", used>>20, h.Bytes()>>20)
+		t.Errorf("%d MiB on the heap, %d MiB estimated; want at most 25%% more than an estimate above half the limit",
+			used>>20, h.Bytes()>>20)
 	}
 	all := len(h.Rounds(nil, history.Query{}, at(first, time.Hour)))
 	one := len(h.Rounds(nil, history.Query{Pair: w.Pairs[1]}, at(first, time.Hour)))
 	if all == 0 || one <= all || one == rounds {
-		t.Errorf("an answer has %d rounds, one for a single pair %d", all, one)
+		t.Errorf("got %d rounds for all pairs and %d for one pair, want 0 < all < one < %d", all, one, rounds)
 	}
 	if latest, ok := h.Latest(w.Pairs[0], at(first, time.Hour)); !ok || latest.RoundTime.Time != at(first, 0) {
-		t.Errorf("the first round's price: %t %+v", ok, latest)
+		t.Errorf("Latest of the first pair = %+v, %t; want the first round's price", latest, ok)
 	}
 }
 
 // A fetched certificate may have observers, and a proposer, that are not in this node's roster. The node has
 // ignored their messages, but the round shows all observations that its price was computed from.
-func TestObserversOutsideRoster(t *testing.T) {
+func TestRoundShowsObserversOutsideRoster(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, eth)
 	state, certificates := n.run(t, first, n.all("3000")...)
-	stranger := certificates[0].Proposer
+	outsider := certificates[0].Proposer
 	policy := n.policy
-	isStranger := func(a signing.Address) bool { return a == stranger }
-	policy.Roster = slices.DeleteFunc(slices.Clone(n.nodes), isStranger)
+	isOutsider := func(a signing.Address) bool { return a == outsider }
+	policy.Roster = slices.DeleteFunc(slices.Clone(n.nodes), isOutsider)
 	state.Proposals = nil
 	observations := slices.Clone(state.Observations)
 	state.Observations = slices.DeleteFunc(observations, func(o *consensus.Observation) bool {
-		return o.Observer == stranger
+		return o.Observer == outsider
 	})
 	h := history.New(policy, policy.Roster[0], 0)
 	h.Certified(certificates)
@@ -416,12 +415,12 @@ func TestObserversOutsideRoster(t *testing.T) {
 		observers = append(observers, o.Observer)
 	}
 	if !slices.Equal(observers, n.nodes) {
-		t.Errorf("shows %d observations of 4: %v", len(observers), observers)
+		t.Errorf("got %d observers %v, want all 4", len(observers), observers)
 	}
-	if p := attempt.Proposals[0]; p.Proposer != stranger || !p.Certified {
-		t.Errorf("proposal: %+v", p)
+	if p := attempt.Proposals[0]; p.Proposer != outsider || !p.Certified {
+		t.Errorf("proposal = %+v, want it certified and proposed by the outsider", p)
 	}
-	if _, received := h.Received(); received[stranger] != 0 {
-		t.Error("a fetched observation counts as received")
+	if _, received := h.Received(); received[outsider] != 0 {
+		t.Error("a fetched observation counts as received, want only gossiped ones to count")
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// Nothing of a new member was missed, also before its first round is tallied. Otherwise a node that got the
-// file late would report a bad link for a whole round.
-func TestReceivedOfNewMember(t *testing.T) {
+// Rounds from before a member joined count as received, even before its first round is tallied. Otherwise a node
+// that got the roster file late would report a bad link for a whole round.
+func TestNewMemberHasNoMissedObservations(t *testing.T) {
 	t.Parallel()
 	self := signing.Address{1}
 	joined := signing.Address{2}
@@ -28,6 +28,6 @@ func TestReceivedOfNewMember(t *testing.T) {
 	h := history.NewWithClock(policy, self, func() time.Time { return change })
 	h.Ended([]consensus.AttemptState{{Attempt: policy.AttemptAt(change.Add(-policy.Interval))}})
 	if rounds, counts := h.Received(); rounds != 1 || counts[joined] != 1 {
-		t.Errorf("%d of %d rounds", counts[joined], rounds)
+		t.Errorf("received %d of %d rounds, want 1 of 1", counts[joined], rounds)
 	}
 }

@@ -19,8 +19,9 @@ import (
 
 var errSource = errors.New("status 503")
 
-// answers reads "3000 3001 - x": what each source answered for a pair; "-" is nothing, "x" was not asked.
-func answers(tb testing.TB, pair price.Pair, texts string) price.Quote {
+// quoteOf builds a quote from one field per source, as in "3000 3001 - x". "-" means that the source failed, and
+// "x" that it wasn't queried.
+func quoteOf(tb testing.TB, pair price.Pair, texts string) price.Quote {
 	tb.Helper()
 	q := price.Quote{Pair: pair}
 	for i, text := range strings.Fields(texts) {
@@ -37,8 +38,8 @@ func answers(tb testing.TB, pair price.Pair, texts string) price.Quote {
 	return q
 }
 
-// Only a source that most others contradict is far from them, wherever it stands and on whichever side it errs.
-func TestFarSources(t *testing.T) {
+// The result doesn't depend on the source's position in the list, or on whether it is too high or too low.
+func TestSourceIsOutlierOnlyIfMostOthersDisagree(t *testing.T) {
 	t.Parallel()
 	policy := consensus.Policy{MaxDeviation: 10_000}
 	for texts, want := range map[string]string{
@@ -48,7 +49,7 @@ func TestFarSources(t *testing.T) {
 		"3000 3000 3600 3600": "FFFF", "3000 3300 3600 4000": "FFFF", "3000 3300 3600": "F-F",
 	} {
 		got := ""
-		for _, a := range history.SourcesOf(answers(t, eth, texts), policy.MaxDeviation).Answers {
+		for _, a := range history.SourcesOf(quoteOf(t, eth, texts), policy.MaxDeviation).Answers {
 			got += map[bool]string{true: "F", false: "-"}[a.Far]
 		}
 		if got != want {
@@ -57,13 +58,13 @@ func TestFarSources(t *testing.T) {
 	}
 }
 
-// A round shows for each pair what the sources answered last, also while it runs, and never more than was asked for.
-func TestRoundSources(t *testing.T) {
+// A round shows the last responses for each queried pair, even while it is running.
+func TestRoundShowsLatestSourceResponses(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, btc, eth)
 	h := n.history()
-	h.Fetched(consensus.Attempt{Round: first}, []price.Quote{answers(t, eth, "3000 3100 -"), answers(t, btc, "- - -")})
-	h.Fetched(consensus.Attempt{Round: first, Number: 1}, []price.Quote{answers(t, btc, "90000 90001 90002")})
+	h.Fetched(consensus.Attempt{Round: first}, []price.Quote{quoteOf(t, eth, "3000 3100 -"), quoteOf(t, btc, "- - -")})
+	h.Fetched(consensus.Attempt{Round: first, Number: 1}, []price.Quote{quoteOf(t, btc, "90000 90001 90002")})
 	n.add(t, h, first, n.all("3000")...)
 	for pair, want := range map[price.Pair]string{
 		"": `[{"pair":"BTC-USD","answers":[{"source":"source0","price":"90000","ms":0},{"source":"source1","price":"90001","ms":10},` +
@@ -77,20 +78,20 @@ func TestRoundSources(t *testing.T) {
 			t.Errorf("%s: %s, %v; want %s", pair, got, err, want)
 		}
 	}
-	h.Fetched(consensus.Attempt{Round: first + 30}, []price.Quote{answers(t, eth, "1 2")})
+	h.Fetched(consensus.Attempt{Round: first + 30}, []price.Quote{quoteOf(t, eth, "1 2")})
 	if rounds := h.Rounds(nil, history.Query{Pair: eth}, at(first, time.Second)); len(rounds) != 2 || len(rounds[0].Sources) != 1 {
-		t.Errorf("%+v", rounds)
+		t.Errorf("got %+v, want 2 rounds, the running one with responses for one pair", rounds)
 	}
 }
 
-// What is wrong with a source is counted in rounds in a row; only the first attempt of a round asks for all pairs.
-func TestSourceStates(t *testing.T) {
+// Only the first attempt of a round queries all pairs, so later attempts must not affect the count.
+func TestSourceProblemsAreCountedInConsecutiveRounds(t *testing.T) {
 	t.Parallel()
 	h := newNetwork(t, btc, eth).history()
 	const far, lost, silent = "ETH-USD is 3.33% away from the other sources", "no price for ETH-USD: status 503", "no price: status 503"
 	for i, round := range []struct{ eth, btc, want string }{
 		{"3000 3000 3000 -", "90000 90000 90000 -", "silent 1"},
-		{"3000 3000 3000 3000", "90000 90000 90000 -", "0"}, // it may never have had BTC
+		{"3000 3000 3000 3000", "90000 90000 90000 -", "0"}, // the source may never have listed BTC
 		{"3000 3100 3000 -", "90000 90000 90000 -", "far 1, silent 1"},
 		{"3000 3100 3000 -", "90000 - 90000 90000", "far 2, lost 1"},
 		{"3000 3100 3000 3000", "90000 90000 90000 -", "far 3, BTC 1"},
@@ -101,9 +102,9 @@ func TestSourceStates(t *testing.T) {
 		{"3000 3000 3000 x", "90000 90000 90000 -", "silent 1"},
 	} {
 		a := consensus.Attempt{Round: first + 30*consensus.Round(i)}
-		h.Fetched(a, []price.Quote{answers(t, eth, round.eth), answers(t, btc, round.btc)})
+		h.Fetched(a, []price.Quote{quoteOf(t, eth, round.eth), quoteOf(t, btc, round.btc)})
 		a.Number = 1
-		h.Fetched(a, []price.Quote{answers(t, "NONE-USD", "- - - -")})
+		h.Fetched(a, []price.Quote{quoteOf(t, "NONE-USD", "- - - -")})
 		got := []string{}
 		for _, s := range h.Sources() {
 			name := map[string]string{far: "far", lost: "lost", silent: "silent"}[s.Problem]
@@ -111,7 +112,7 @@ func TestSourceStates(t *testing.T) {
 				got = append(got, fmt.Sprintf("%s %d", cmp.Or(name, s.Problem[len("no price for "):][:3]), s.Rounds))
 			}
 			if want := strings.Contains(round.eth, "3100") && s.Source == "source1"; want != (s.Distance == 33_333) {
-				t.Errorf("round %d: %+v", i, s)
+				t.Errorf("round %d: got %+v, want Distance 33333 = %t", i, s, want)
 			}
 		}
 		if strings.Join(got, ", ") != strings.TrimPrefix(round.want, "0") {
@@ -127,24 +128,23 @@ func heap() int {
 	return int(stats.HeapAlloc)
 }
 
-// A source is not silent because its limit allowed only a request for a pair that it lacks.
+// If a rate limit allowed only one request, and it was for an unlisted pair, the source is not silent.
 func TestLimitedSourceIsNotSilent(t *testing.T) {
 	t.Parallel()
 	for second, want := range map[string]int{"x": 0, "-": 1} {
 		h := newNetwork(t, btc, eth).history()
-		lacking := answers(t, eth, "-")
-		lacking.Sources[0].Err = price.ErrNoSuchPair
-		h.Fetched(consensus.Attempt{Round: first}, []price.Quote{lacking, answers(t, btc, second)})
+		unlisted := quoteOf(t, eth, "-")
+		unlisted.Sources[0].Err = price.ErrNoSuchPair
+		h.Fetched(consensus.Attempt{Round: first}, []price.Quote{unlisted, quoteOf(t, btc, second)})
 		if s := h.Sources()[0]; s.Rounds != want {
-			t.Errorf("%s: %+v", second, s)
+			t.Errorf("second response %q: got %+v, want Rounds = %d", second, s, want)
 		}
 	}
 }
 
-// A round shows each answer as the source gave it.
-func TestAnswersAreKept(t *testing.T) {
+func TestRoundKeepsSourceResponsesUnchanged(t *testing.T) {
 	t.Parallel()
-	quotes := []price.Quote{answers(t, "BTC-USD", "90000 90001 90002"), answers(t, eth, "3000 - 3100")}
+	quotes := []price.Quote{quoteOf(t, "BTC-USD", "90000 90001 90002"), quoteOf(t, eth, "3000 - 3100")}
 	quotes[1].Recorded = true
 	quotes[1].Sources[2].Took = 42 * time.Millisecond
 	policy := consensus.Policy{Pairs: []price.Pair{"BTC-USD", eth}, Interval: time.Minute, MaxDeviation: 10_000}
@@ -157,12 +157,12 @@ func TestAnswersAreKept(t *testing.T) {
 }
 
 // A pair that is down to one source is reported even if the node has never seen the others list it.
-func TestSoleSource(t *testing.T) {
+func TestPairWithOneRemainingSourceIsReported(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		answers string
-		err     error // replaces the other sources' errors
-		after   int   // rounds; 0 means never
+		prices string
+		err    error // replaces the other sources' errors
+		after  int   // rounds; 0 means never
 	}{
 		"delisted elsewhere": {"3000 - -", price.ErrNoSuchPair, 1},
 		"the others fail":    {"3000 - -", errSource, 3},
@@ -172,16 +172,17 @@ func TestSoleSource(t *testing.T) {
 	} {
 		h := newNetwork(t, btc, eth).history()
 		for round := 1; round <= 5; round++ {
-			q := answers(t, eth, c.answers)
+			q := quoteOf(t, eth, c.prices)
 			q.Price = q.Sources[0].Price
 			for i := range q.Sources {
 				if q.Sources[i].Err != nil {
 					q.Sources[i].Err = c.err
 				}
 			}
-			h.Fetched(consensus.Attempt{Round: first + 30*consensus.Round(round)}, []price.Quote{answers(t, btc, "9 9 9 9"), q})
+			h.Fetched(consensus.Attempt{Round: first + 30*consensus.Round(round)}, []price.Quote{quoteOf(t, btc, "9 9 9 9"), q})
 			if got := h.Sources()[0].Unconfirmed; (got == "ETH-USD") != (c.after > 0 && round >= c.after) {
-				t.Errorf("%s, round %d: %q", name, round, got)
+				t.Errorf("%s, round %d: Unconfirmed = %q, want ETH-USD from round %d (0 means never)",
+					name, round, got, c.after)
 			}
 		}
 	}
@@ -190,9 +191,9 @@ func TestSoleSource(t *testing.T) {
 // converted returns a quote for ETH-USD from two direct sources and three that share a lagging leg.
 func converted(t *testing.T, legPrice string) price.Quote {
 	t.Helper()
-	leg := answers(t, "USDT-USD", legPrice+" -")
+	leg := quoteOf(t, "USDT-USD", legPrice+" -")
 	leg.Price, leg.Sources[0].Source, leg.Sources[1].Source = leg.Sources[0].Price, "leg0", "leg1"
-	q := answers(t, eth, "2700 2700 3000 3000 3000")
+	q := quoteOf(t, eth, "2700 2700 3000 3000 3000")
 	q.Price = q.Sources[0].Price
 	for i := 2; i < len(q.Sources); i++ {
 		s := &q.Sources[i]
@@ -202,11 +203,11 @@ func converted(t *testing.T, legPrice string) price.Quote {
 	return q
 }
 
-func TestConvertedSources(t *testing.T) {
+func TestConvertedSourcesAreShownWithTheirLeg(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t, btc, eth)
 	h := n.history()
-	h.Fetched(consensus.Attempt{Round: first}, []price.Quote{answers(t, btc, "90000"), converted(t, "0.99")})
+	h.Fetched(consensus.Attempt{Round: first}, []price.Quote{quoteOf(t, btc, "90000"), converted(t, "0.99")})
 	n.add(t, h, first, n.all("2700")...)
 	var got []string
 	for _, p := range h.Rounds(nil, history.Query{Pair: eth}, at(first, time.Second))[0].Sources {
@@ -225,20 +226,20 @@ leg1: status 503`
 		t.Errorf("got\n%s\nwant\n%s", text, want)
 	}
 	if states := h.Sources(); len(states) != 7 || states[6].Source != "leg1" || states[6].Rounds != 1 {
-		t.Errorf("the leg's failing source isn't tracked: %+v", states)
+		t.Errorf("got %+v, want 7 sources, the last being leg1 failing for 1 round", states)
 	}
 }
 
 // A moving leg doesn't hide a frozen market, and a NAV that changes once a day isn't frozen.
-func TestFrozenConvertedAndSteadySources(t *testing.T) {
+func TestFreezeDetectionHandlesLegsAndSteadySources(t *testing.T) {
 	t.Parallel()
 	h := newNetwork(t, btc, eth).history()
 	for i := range 10 {
-		nav := answers(t, btc, "104.27")
+		nav := quoteOf(t, btc, "104.27")
 		nav.Sources[0].Source, nav.Sources[0].Steady = "fund", true
 		h.Fetched(consensus.Attempt{Round: first + 600*consensus.Round(i)}, []price.Quote{nav, converted(t, fmt.Sprintf("0.90%d", i))})
 	}
 	if states := h.Sources(); states[0].Frozen != "" || !strings.Contains(states[3].Frozen, "stuck at 3000") {
-		t.Errorf("%+v", states)
+		t.Errorf("got %+v, want the fund not frozen and the converted source stuck at 3000", states)
 	}
 }
