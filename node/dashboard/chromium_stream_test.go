@@ -43,7 +43,7 @@ func startAPI(t *testing.T, addr, origin string) (server *api.Server, stop func(
 	return server, stop
 }
 
-// readerPage counts the events of a stream. It asks with a header that needs a preflight, too.
+// readerPage counts a stream's events. It can also send a request with a header that needs a preflight.
 const readerPage = `<!doctype html><script>
 var node = 'http://%s'
 var seen = {open: 0, error: 0, missed: 0, certificate: 0}
@@ -62,12 +62,12 @@ func (b *browser) await(t *testing.T, condition string) {
 	poll := chromedp.Poll(condition+" || "+closed, nil, chromedp.WithPollingTimeout(time.Minute))
 	err := chromedp.Run(b.ctx, poll)
 	if err != nil || evaluate[bool](t, b, closed) {
-		t.Fatalf("want %s, have %v: %v", condition, evaluate[any](t, b, "seen"), err)
+		t.Fatalf("want %s, got %v (error: %v)", condition, evaluate[any](t, b, "seen"), err)
 	}
 }
 
-// A page of another origin keeps its EventSource while the node stops, is down, and starts.
-func TestStreamAcrossRestart(t *testing.T) {
+// A page on another origin keeps its EventSource while the node stops, is down, and starts again.
+func TestBrowserStreamSurvivesNodeRestart(t *testing.T) {
 	t.Parallel()
 	pages := http.NewServeMux()
 	site := httptest.NewServer(pages)
@@ -86,7 +86,7 @@ func TestStreamAcrossRestart(t *testing.T) {
 	b.await(t, "seen.certificate == 1")
 
 	stop()
-	b.await(t, "seen.error >= 2") // the end of the stream, and a refused connection
+	b.await(t, "seen.error >= 2") // the end of the stream, then a refused connection
 
 	server, _ = startAPI(t, addr, site.URL)
 	b.await(t, "seen.open >= 2")
@@ -95,7 +95,7 @@ func TestStreamAcrossRestart(t *testing.T) {
 
 	feed = api.NewFeed(time.Now(), node.Recorded)
 	server.Attach(streamingNode{node, feed})
-	b.await(t, "seen.missed == 1") // so the browser has kept its last id
+	b.await(t, "seen.missed == 1") // proves that the browser kept its last event ID
 	feed.Certified(node.rows[0])
 	b.await(t, "seen.certificate == 2")
 }

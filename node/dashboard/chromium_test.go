@@ -26,19 +26,19 @@ import (
 	"github.com/gossip-price/gossip-price/node/history"
 )
 
-// browserTimeout bounds what a browser may take for all of one test, on a busy machine.
+// browserTimeout limits a test's total browser time. It allows for a busy machine.
 const browserTimeout = 5 * time.Minute
 
-// browser is a tab of a headless Chromium, and what it said and asked for.
+// browser is a tab in headless Chromium. It records console messages and requests.
 type browser struct {
 	ctx context.Context
 
 	mu       sync.Mutex
-	said     []string // on the console, violations of the policy too
+	console  []string // including Content Security Policy violations
 	requests []string // URLs
 }
 
-// browse starts a Chromium for the test. A machine without one fails the test.
+// browse starts Chromium for the test, and fails the test if it isn't installed.
 func browse(t *testing.T) *browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
@@ -52,7 +52,7 @@ func browse(t *testing.T) *browser {
 		chromedp.WSURLReadTimeout(time.Minute),
 	)
 	if os.Geteuid() == 0 {
-		options = append(options, chromedp.NoSandbox) // its sandbox refuses root
+		options = append(options, chromedp.NoSandbox) // the sandbox doesn't run as root
 	}
 	limited, done := context.WithTimeout(context.Background(), browserTimeout)
 	allocated, stop := chromedp.NewExecAllocator(limited, options...)
@@ -60,24 +60,24 @@ func browse(t *testing.T) *browser {
 	var closeTab context.CancelFunc
 	b.ctx, closeTab = chromedp.NewContext(allocated)
 	t.Cleanup(func() {
-		_ = chromedp.Cancel(b.ctx) // waits for the browser's end
+		_ = chromedp.Cancel(b.ctx) // waits for the browser to exit
 		closeTab()
 		stop()
 		done()
 	})
-	chromedp.ListenTarget(b.ctx, b.hear)
+	chromedp.ListenTarget(b.ctx, b.record)
 	b.run(t, log.Enable(), network.Enable())
 	return b
 }
 
-func (b *browser) hear(event any) {
+func (b *browser) record(event any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch e := event.(type) {
 	case *runtime.EventExceptionThrown:
-		b.said = append(b.said, e.ExceptionDetails.Error())
+		b.console = append(b.console, e.ExceptionDetails.Error())
 	case *log.EventEntryAdded:
-		b.said = append(b.said, e.Entry.Text+" "+e.Entry.URL)
+		b.console = append(b.console, e.Entry.Text+" "+e.Entry.URL)
 	case *network.EventRequestWillBeSent:
 		b.requests = append(b.requests, e.Request.URL)
 	}
@@ -90,37 +90,38 @@ func (b *browser) run(t *testing.T, actions ...chromedp.Action) {
 	}
 }
 
-// evaluate returns what an expression of JavaScript is in the page.
+// evaluate returns the value of a JavaScript expression in the page.
 func evaluate[T any](t *testing.T, b *browser, expression string) (value T) {
 	t.Helper()
 	b.run(t, chromedp.Evaluate(expression, &value))
 	return value
 }
 
-// look opens a page as a screen of a width shows it, light or dark.
-func (b *browser) look(t *testing.T, url string, width int64, scheme string) {
+// visit opens a page at the given width, in the light or dark color scheme.
+func (b *browser) visit(t *testing.T, url string, width int64, scheme string) {
 	t.Helper()
 	b.run(t,
 		emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}),
 		chromedp.EmulateViewport(width, 844), chromedp.Navigate(url), chromedp.WaitVisible("footer"))
 }
 
-// calm expects that the page has asked nobody else, and that the browser found nothing to say.
-func (b *browser) calm(t *testing.T) {
+// expectNoErrorsOrExternalRequests checks that the console is empty and that every request was local.
+func (b *browser) expectNoErrorsOrExternalRequests(t *testing.T) {
 	t.Helper()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.said) > 0 || len(b.requests) == 0 {
-		t.Errorf("the browser says %q after %d requests", b.said, len(b.requests))
+	if len(b.console) > 0 || len(b.requests) == 0 {
+		t.Errorf("got console messages %q after %d requests, want no messages and at least one request",
+			b.console, len(b.requests))
 	}
 	for _, url := range b.requests {
 		if !strings.HasPrefix(url, "http://127.0.0.1:") {
-			t.Errorf("the page asks for %s", url)
+			t.Errorf("the page requested %s, want only local URLs", url)
 		}
 	}
 }
 
-// unreadable returns the texts of the page whose contrast with what is behind them is below 4.5:1 (WCAG 2.2, 1.4.3).
+// unreadable returns the page's texts whose contrast with their background is below 4.5:1 (WCAG 2.2, 1.4.3).
 const unreadable = `(() => {
   const parse = c => { const [r, g, b, a = 1] = c.match(/[\d.]+/g).map(Number); return [r, g, b, a] }
   const light = ([r, g, b]) => [r, g, b].map(v => v / 255)
@@ -142,21 +143,22 @@ const unreadable = `(() => {
   return found
 })()`
 
-// barred reports whether the bar of recorded prices is what a reader sees at the top of the window, from side to side.
-const barred = `[1, innerWidth / 2, document.documentElement.clientWidth - 1]
+// showsRecordedBanner reports whether the "recorded prices" banner spans the top of the window.
+const showsRecordedBanner = `[1, innerWidth / 2, document.documentElement.clientWidth - 1]
   .every(x => document.elementFromPoint(x, 1)?.closest('.recorded'))`
 
-// The page is readable on a phone and a screen, light and dark. TEST_SCREENSHOTS names a folder for pictures of it.
-func TestLooks(t *testing.T) {
+// This covers phones and desktops, in light and dark mode. Set TEST_SCREENSHOTS to a directory to save
+// screenshots.
+func TestPageIsReadableInEveryState(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
 	replayed := healthy(t, 4, 1)
 	replayed.recorded = true
 	for name, handler := range map[string]http.Handler{
 		"four": dashboard.New(healthy(t, 4, 1), "v2.0.0"), "many?chart=day": dashboard.New(healthy(t, 31, 100), "v2.0.0"),
-		"sick": dashboard.New(sick(t, 4), "v2.0.0"), "sick31?chart=week": dashboard.New(sick(t, 31), "v2.0.0"),
+		"sick": dashboard.New(unhealthy(t, 4), "v2.0.0"), "sick31?chart=week": dashboard.New(unhealthy(t, 31), "v2.0.0"),
 		"replay": dashboard.New(replayed, "v2.0.0"), "quiet?chart=hour": dashboard.New(quiet(t), "v2.0.0"), "new": dashboard.New(fresh(t), "v2.0.0"),
-		"bootstrap": dashboard.NewBootstrap(sick(t, 4), "v2.0.0", func() []string { return []string{"Nodes meet here."} }),
+		"bootstrap": dashboard.NewBootstrap(unhealthy(t, 4), "v2.0.0", func() []string { return []string{"Nodes meet here."} }),
 	} {
 		server := httptest.NewServer(handler)
 		t.Cleanup(server.Close)
@@ -167,18 +169,18 @@ func TestLooks(t *testing.T) {
 			}
 		}
 	}
-	b.calm(t)
+	b.expectNoErrorsOrExternalRequests(t)
 }
 
-// Small and larger networks, with one pair and many, are readable too. The price is on the first screen.
-func TestLooksOfNetworks(t *testing.T) {
+// The price must also be on the first screen.
+func TestPageIsReadableForEveryNetworkSize(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
-	for name, node := range map[string]*stocked{
-		"4-nodes-1-pair?chart=day":          stock(t, healthy(t, 4, 1)),
-		"9-nodes-20-pairs?chart=week":       stock(t, healthy(t, 9, 20)),
-		"4-nodes-20-pairs-lying?chart=hour": stock(t, lying(t, 4, 20)),
-		"9-nodes-1-pair-lying?":             stock(t, lying(t, 9, 1)),
+	for name, node := range map[string]*dbNode{
+		"4-nodes-1-pair?chart=day":          withDatabase(t, healthy(t, 4, 1)),
+		"9-nodes-20-pairs?chart=week":       withDatabase(t, healthy(t, 9, 20)),
+		"4-nodes-20-pairs-lying?chart=hour": withDatabase(t, withFaults(t, 4, 20)),
+		"9-nodes-1-pair-lying?":             withDatabase(t, withFaults(t, 9, 1)),
 	} {
 		server := httptest.NewServer(dashboard.New(node, "v2.0.0"))
 		t.Cleanup(server.Close)
@@ -193,31 +195,30 @@ func TestLooksOfNetworks(t *testing.T) {
 			b.inspect(t, "manual", server.URL+"/api", 1280, "dark")
 		}
 	}
-	b.calm(t)
+	b.expectNoErrorsOrExternalRequests(t)
 }
 
-// A faulty member and a price's page are readable too.
-func TestLooksOfOutlierAndProof(t *testing.T) {
+func TestOutlierAndPricePagesAreReadable(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
-	liar := httptest.NewServer(dashboard.New(withLiar(t, 4), "v2.0.0"))
-	t.Cleanup(liar.Close)
+	outlier := httptest.NewServer(dashboard.New(withOutlier(t, 4), "v2.0.0"))
+	t.Cleanup(outlier.Close)
 	n := newSignedNode(t)
 	proof := httptest.NewServer(dashboard.New(n, "v2.0.0"))
 	t.Cleanup(proof.Close)
 	for _, scheme := range []string{"light", "dark"} {
 		for _, width := range []int64{390, 1280} {
-			b.inspect(t, "liar", liar.URL, width, scheme)
+			b.inspect(t, "liar", outlier.URL, width, scheme)
 			b.inspect(t, "proof", proof.URL+"/?price="+n.row.ID.String(), width, scheme)
 		}
 	}
-	b.calm(t)
+	b.expectNoErrorsOrExternalRequests(t)
 }
 
 const priceIsFarDown = `document.querySelector('.amount')?.getBoundingClientRect().bottom > 300`
 
-// A price that is broken in two lines reads as another price.
-func TestLongPrices(t *testing.T) {
+// A price that wraps onto a second line looks like a different price.
+func TestLongPricesDoNotWrap(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
 	for name, text := range map[string]string{"tiny": "0.000000001234", "huge": "1000754525207265"} {
@@ -244,75 +245,75 @@ const isWrapped = `[...document.querySelectorAll('.round .when, b.what, .amount,
 const isMisaligned = `new Set([...document.querySelectorAll('.pairs .figure')]
 	.map(e => Math.round(e.getBoundingClientRect().right))).size > (innerWidth >= 1024 ? 2 : 1)`
 
-// inspect looks at one page, folded and unfolded.
+// inspect checks one page's layout, with its sections collapsed and then expanded.
 func (b *browser) inspect(t *testing.T, name, url string, width int64, scheme string) {
 	t.Helper()
 	name = fmt.Sprintf("%s-%s-%d", name, scheme, width)
-	b.look(t, url, width, scheme)
-	b.picture(t, name)
+	b.visit(t, url, width, scheme)
+	b.screenshot(t, name)
 	if evaluate[bool](t, b, priceIsFarDown) {
 		t.Errorf("%s: the price is not the first thing on the page", name)
 	}
 	b.run(t, chromedp.Evaluate(`document.querySelectorAll('details, input').forEach(e => e.open = e.checked = true)`, nil))
 	if wide := evaluate[int64](t, b, `document.documentElement.scrollWidth`); wide > width {
-		t.Errorf("%s: the page is %d wide", name, wide)
+		t.Errorf("%s: the page is %d px wide, want at most %d", name, wide, width)
 	}
 	if evaluate[bool](t, b, isWrapped) {
-		t.Errorf("%s: a price, or the time of a round, takes two lines", name)
+		t.Errorf("%s: a price or round time wraps, want one line", name)
 	}
 	if evaluate[bool](t, b, isMisaligned) {
 		t.Errorf("%s: the prices in the pair list are not aligned", name)
 	}
 	b.run(t, chromedp.Evaluate(`scrollTo(0, 1e6)`, nil))
-	if strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, barred) {
-		t.Errorf("%s: at the end of the page no bar says that the prices are recorded", name)
+	if strings.HasPrefix(name, "replay") && !evaluate[bool](t, b, showsRecordedBanner) {
+		t.Errorf("%s: the recorded-prices banner is not visible after scrolling to the end", name)
 	}
 	if found := evaluate[[]string](t, b, unreadable); len(found) > 0 {
-		t.Errorf("%s: %d texts of too little contrast: %q", name, len(found), found[:min(len(found), 5)])
+		t.Errorf("%s: %d texts have a contrast below 4.5:1, such as %q", name, len(found), found[:min(len(found), 5)])
 	}
 	if scheme == "light" {
-		b.picture(t, name+"-open")
+		b.screenshot(t, name+"-open")
 	}
 }
 
-// picture writes the page as it is, if pictures are wanted.
-func (b *browser) picture(t *testing.T, name string) {
+// screenshot saves the page as it is now, if TEST_SCREENSHOTS is set.
+func (b *browser) screenshot(t *testing.T, name string) {
 	t.Helper()
-	folder := os.Getenv("TEST_SCREENSHOTS")
-	if folder == "" {
+	dir := os.Getenv("TEST_SCREENSHOTS")
+	if dir == "" {
 		return
 	}
 	var png []byte
 	b.run(t, chromedp.FullScreenshot(&png, 100))
-	if err := os.WriteFile(filepath.Join(folder, name+".png"), png, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, name+".png"), png, 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// switched is a server of a page that can be changed, behind a proxy that serves it under /gp/.
-type switched struct{ now atomic.Pointer[http.Handler] }
+// switchableHandler serves a replaceable handler under /gp/, as a reverse proxy would.
+type switchableHandler struct{ now atomic.Pointer[http.Handler] }
 
-func (s *switched) to(h http.Handler) { s.now.Store(&h) }
+func (s *switchableHandler) to(h http.Handler) { s.now.Store(&h) }
 
-func (s *switched) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *switchableHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.StripPrefix("/gp", *s.now.Load()).ServeHTTP(w, r)
 }
 
-// until waits until an expression of JavaScript is true in the page.
+// until waits until a JavaScript expression is true in the page.
 func until(expression string) chromedp.Action {
 	return chromedp.Poll(expression, nil, chromedp.WithPollingTimeout(browserTimeout))
 }
 
-// The script brings the page up to date in place, under any path: what the reader has unfolded and focused stays. If
-// the node does not answer, the page says so, and goes on when it is back.
-func TestUpdate(t *testing.T) {
+// The script updates the page under any base path, and keeps what the reader has expanded and focused. If the node
+// is unreachable, the page says so, and resumes once it is back.
+func TestPageUpdatesInPlace(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
-	s := &switched{}
+	s := &switchableHandler{}
 	s.to(dashboard.New(healthy(t, 4, 1), "v2.0.0"))
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
-	b.look(t, server.URL+"/gp/", 390, "light")
+	b.visit(t, server.URL+"/gp/", 390, "light")
 	if got := evaluate[string](t, b, `document.getElementById('members').innerText`); strings.Contains(got, "clock") {
 		t.Errorf("got %q, want no routine details", got)
 	}
@@ -321,7 +322,7 @@ func TestUpdate(t *testing.T) {
 		round.querySelector('summary').click();
 		window.link = document.querySelector('.periods a'); link.focus()`, nil))
 
-	next := sick(t, 4)
+	next := unhealthy(t, 4)
 	next.recorded = true
 	newest := next.rounds[0]
 	newest.Round += 600
@@ -345,31 +346,30 @@ func TestUpdate(t *testing.T) {
 		"what nodes say is text":           `document.body.textContent.includes('<b id="x">v9') && !document.getElementById('x')`,
 	} {
 		if !evaluate[bool](t, b, expression) {
-			t.Errorf("%s: not so", what)
+			t.Errorf("after the update, want %q to hold, but %s is false", what, expression)
 		}
 	}
 	b.run(t, chromedp.Click(".run"))
 	if got := evaluate[int](t, b, `[...document.querySelectorAll('.round')].filter(r => r.checkVisibility()).length`); got != 10 {
 		t.Errorf("got %d visible rounds after expanding a run, want 10", got)
 	}
-	b.calm(t)
+	b.expectNoErrorsOrExternalRequests(t)
 
 	s.to(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	b.run(t, until(`document.getElementById('lost').textContent.includes("Can't reach the node")`))
 	s.to(dashboard.New(healthy(t, 4, 1), "v2.0.0"))
 	b.run(t, until(`document.getElementById('lost').textContent === '' && document.querySelector('.failing') === null`))
 	if !evaluate[bool](t, b, `window.round !== undefined`) {
-		t.Error("the page was loaded anew")
+		t.Error("the page was reloaded, want it updated in place")
 	}
 }
 
-// Each period of the chart is a link away, and has its points within the chart.
-func TestPeriods(t *testing.T) {
+func TestEachPeriodLinkShowsLineWithinChart(t *testing.T) {
 	t.Parallel()
 	b := browse(t)
 	server := httptest.NewServer(dashboard.New(healthy(t, 4, 1), "v2.0.0"))
 	t.Cleanup(server.Close)
-	b.look(t, server.URL, 360, "light")
+	b.visit(t, server.URL, 360, "light")
 	for _, name := range []string{"Hour", "Day", "Week", "Month", "Latest"} {
 		b.run(t, chromedp.Click(`//nav/a[text()="`+name+`"]`, chromedp.BySearch),
 			chromedp.WaitVisible(`//nav/a[@aria-current and text()="`+name+`"]`, chromedp.BySearch), chromedp.WaitVisible("footer"))
@@ -379,8 +379,8 @@ func TestPeriods(t *testing.T) {
 			const line = document.querySelector('.plot .line').getBoundingClientRect()
 			return document.querySelectorAll('.hit').length > 3 && line.width > 200 && inside(line, chart)
 		})()`) {
-			t.Errorf("%s: the line is not in the chart", name)
+			t.Errorf("%s: want a line with more than 3 points inside the plot area", name)
 		}
 	}
-	b.calm(t)
+	b.expectNoErrorsOrExternalRequests(t)
 }

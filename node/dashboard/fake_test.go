@@ -23,24 +23,24 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// fake is a node that says what the test wants.
+// fake is a node whose state the test controls.
 type fake struct {
-	api.Node // nil: the page asks for nothing else
+	api.Node // nil, because the page calls no other methods
 
 	policy      consensus.Policy
 	network     members.Network
 	checks      []health.Check
 	latest      map[price.Pair]history.Latest
 	rounds      []history.Round
-	rows        []consensus.Row // the newest first
+	rows        []consensus.Row // newest first
 	recorded    bool
 	isListening bool  // observations may still arrive for the newest round
-	err         error // of rounds and rows
-	listed      int   // how often rows were asked for
-	hangs       bool  // the price store does not answer
+	err         error // returned for rounds and rows
+	listed      int   // how many times rows were queried
+	hangs       bool  // the database doesn't respond
 
-	delay        time.Duration // of each answer of the price store
-	quickAnswers int           // how many of the first answers have no delay
+	delay       time.Duration // of each database query
+	fastQueries int           // how many initial queries have no delay
 }
 
 func (f *fake) Checks() []health.Check   { return f.checks }
@@ -58,7 +58,7 @@ func (f *fake) Network() members.Network {
 	return n
 }
 
-// judged returns the newest rounds with the verdicts that their observations amount to.
+// judged returns the newest rounds, with verdicts computed from their observations.
 func (f *fake) judged(limit int) []history.Round {
 	rounds := slices.Clone(f.rounds[:min(limit, len(f.rounds))])
 	for k := range rounds {
@@ -103,7 +103,7 @@ func (f *fake) StoredPrices(ctx context.Context, q store.Query) (store.Page, err
 		<-ctx.Done()
 		return store.Page{}, ctx.Err()
 	}
-	if f.delay > 0 && f.listed > f.quickAnswers {
+	if f.delay > 0 && f.listed > f.fastQueries {
 		select {
 		case <-time.After(f.delay):
 		case <-ctx.Done():
@@ -126,17 +126,17 @@ func (f *fake) Rounds(_ context.Context, q history.Query) ([]history.Round, erro
 	return f.judged(q.Limit), f.err
 }
 
-// world makes the parts of a network.
-type world struct {
+// generator builds the members and rounds of a fake network.
+type generator struct {
 	now    time.Time
 	random *rand.Rand
 	policy consensus.Policy
 }
 
-// healthy is a node of a network in which all is well.
+// healthy returns a node in a network without faults.
 func healthy(tb testing.TB, nodes, pairs int) *fake {
 	tb.Helper()
-	w := world{now: time.Date(2026, 1, 2, 12, 3, 24, 0, time.UTC), random: rand.New(rand.NewPCG(1, uint64(nodes)))}
+	w := generator{now: time.Date(2026, 1, 2, 12, 3, 24, 0, time.UTC), random: rand.New(rand.NewPCG(1, uint64(nodes)))}
 	w.policy = consensus.Policy{Network: "main", Interval: 10 * time.Minute, Quorum: 2*nodes/3 + 1, MaxDeviation: 10_000}
 	for i := range nodes {
 		digest := sha256.Sum256(fmt.Append(nil, i))
@@ -185,9 +185,9 @@ func healthy(tb testing.TB, nodes, pairs int) *fake {
 	return f
 }
 
-func (w *world) ago(d time.Duration) consensus.Time { return consensus.Time{Time: w.now.Add(-d)} }
+func (w *generator) ago(d time.Duration) consensus.Time { return consensus.Time{Time: w.now.Add(-d)} }
 
-func (w *world) member(i int) members.Member {
+func (w *generator) member(i int) members.Member {
 	m := members.Member{
 		Address: w.policy.Roster[i], Alive: true, Connected: i != 1, LastHeard: w.ago(9 * time.Second),
 		Started: w.ago(75 * time.Hour), ClockOffset: new(int64(w.random.IntN(30) - 15)), Version: "v2.0.0", Store: "5f1d",
@@ -203,8 +203,8 @@ func (w *world) member(i int) members.Member {
 	return m
 }
 
-// round returns the round before so many others.
-func (w *world) round(tb testing.TB, before, cents int) history.Round {
+// round returns the round that is the given number of rounds before the current one.
+func (w *generator) round(tb testing.TB, before, cents int) history.Round {
 	tb.Helper()
 	start := w.now.Truncate(w.policy.Interval).Add(-time.Duration(before) * w.policy.Interval)
 	r := history.Round{
@@ -243,7 +243,7 @@ func (w *world) round(tb testing.TB, before, cents int) history.Round {
 	return r
 }
 
-// quiet is a node of a network that signs a price only when it has moved. It did so in every seventh round.
+// quiet returns a node in a network with a deviation threshold, which signed a price in every seventh round.
 func quiet(tb testing.TB) *fake {
 	tb.Helper()
 	f := healthy(tb, 4, 1)
@@ -261,9 +261,9 @@ func quiet(tb testing.TB) *fake {
 	return f
 }
 
-// sick is a node of a network in which one node is down, one is cut off from another one and has a wrong clock and
-// other settings, prices miss their quorum, and the database is away.
-func sick(tb testing.TB, nodes int) *fake {
+// unhealthy returns a node in a network with many faults. One member is down, and another has a broken link, a
+// wrong clock and different settings. Prices miss their quorum, and the database is unreachable.
+func unhealthy(tb testing.TB, nodes int) *fake {
 	tb.Helper()
 	f := healthy(tb, nodes, 1)
 	m, last := f.network.Members, nodes-1
@@ -314,7 +314,7 @@ func sick(tb testing.TB, nodes int) *fake {
 	return f
 }
 
-// fresh is a node that has just started and knows of nobody.
+// fresh returns a node that has just started and hasn't heard from any peer.
 func fresh(tb testing.TB) *fake {
 	tb.Helper()
 	f := healthy(tb, 4, 2)

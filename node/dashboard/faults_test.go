@@ -12,8 +12,7 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-// The log says why the chart and the rounds are missing. The page does not.
-func TestCausesAreLogged(t *testing.T) {
+func TestLoadErrorsAreLoggedButNotShown(t *testing.T) {
 	t.Parallel()
 	const secret = "user=oracle"
 	node := healthy(t, 4, 1)
@@ -24,9 +23,9 @@ func TestCausesAreLogged(t *testing.T) {
 	w := httptest.NewRecorder()
 	dashboard.New(node, "v2.0.0").ServeHTTP(w, r)
 	if w.Code != http.StatusOK || strings.Contains(w.Body.String(), secret) {
-		t.Errorf("%d %s", w.Code, words(w.Body.String()))
+		t.Errorf("got %d %s, want 200 without the internal error", w.Code, words(w.Body.String()))
 	}
 	if strings.Count(log.String(), secret) != 2 {
-		t.Errorf("the log has:\n%s", &log)
+		t.Errorf("want the error twice, for the chart and the rounds; got the log:\n%s", &log)
 	}
 }

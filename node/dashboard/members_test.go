@@ -20,12 +20,12 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// withLiar returns a node whose members are named op1, op2 and so on. In every round, the last member observes
+// withOutlier returns a node whose members are named op1, op2 and so on. In every round, the last member observes
 // 105,000 and the others 100,000.
-func withLiar(tb testing.TB, nodes int) *fake {
+func withOutlier(tb testing.TB, nodes int) *fake {
 	tb.Helper()
 	f := healthy(tb, nodes, 1)
-	honest, lie := parse(tb, "100000"), parse(tb, "105000")
+	honest, outlier := parse(tb, "100000"), parse(tb, "105000")
 	f.network.Names = map[signing.Address]string{}
 	for i := range f.network.Members {
 		m := &f.network.Members[i]
@@ -33,11 +33,11 @@ func withLiar(tb testing.TB, nodes int) *fake {
 	}
 	for k := range f.rounds {
 		p := &f.rounds[k].Prices[0]
-		p.Price, p.Lowest, p.Highest = &honest, &honest, &lie
+		p.Price, p.Lowest, p.Highest = &honest, &honest, &outlier
 		for i, o := range f.rounds[k].Attempts[0].Observations {
 			o.Prices[0].Price = honest
 			if i == nodes-1 {
-				o.Prices[0].Price, o.Prices[0].Far = lie, true
+				o.Prices[0].Price, o.Prices[0].Far = outlier, true
 			}
 		}
 	}
@@ -78,19 +78,19 @@ func TestMemberTableShowsOnlyNotableDetails(t *testing.T) {
 
 func TestMemberTableShowsCurrentVerdict(t *testing.T) {
 	t.Parallel()
-	absent := withLiar(t, 4)
+	absent := withOutlier(t, 4)
 	attempt := &absent.rounds[0].Attempts[0]
 	attempt.Observations = attempt.Observations[1:]
-	late := withLiar(t, 4) // an observation is on its way, so the previous round still counts
+	late := withOutlier(t, 4) // an observation may still arrive, so the previous round counts
 	late.rounds[0].Attempts[0].Observations, late.isListening = attempt.Observations, true
-	tie := withLiar(t, 4)
+	tie := withOutlier(t, 4)
 	tie.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Missing}
 	tie.rounds[0].Attempts[0].Observations[2].Prices[0].Price = parse(t, "105000")
-	offline := withLiar(t, 5)
+	offline := withOutlier(t, 5)
 	offline.network.Members[0].Alive, offline.network.Members[0].Connected = false, false
-	connected := withLiar(t, 5) // but its status heartbeats don't arrive
+	connected := withOutlier(t, 5) // but its status heartbeats don't arrive
 	connected.network.Members[0].Alive = false
-	unsigned := withLiar(t, 4) // outliers show even if the round has no price to compare with
+	unsigned := withOutlier(t, 4) // outliers show even if the round has no price to compare with
 	unsigned.rounds[0].Prices[0] = history.Price{Pair: "BTC-USD", State: history.Quiet}
 	otherPair := healthy(t, 4, 1)
 	otherPair.network.Margin = &members.Margin{Failures: -1, Pair: "ETH-USD", Text: "only 2 agree on ETH-USD"}
@@ -100,8 +100,8 @@ func TestMemberTableShowsCurrentVerdict(t *testing.T) {
 	}{
 		"healthy":    {healthy(t, 4, 1), "Safety margin: 1 the network can tolerate 1 more failure (4 agree on BTC-USD"},
 		"sources":    {healthy(t, 4, 1), "sources: coinbase kraken bitstamp +4.90% gemini (no data)"},
-		"rows":       {withLiar(t, 4), "op3 100,000.00 0% 16 of 16 op4 outlier 105,000.00 +5.00% 16 of 16"},
-		"margin":     {withLiar(t, 4), "Safety margin: 0"},
+		"rows":       {withOutlier(t, 4), "op3 100,000.00 0% 16 of 16 op4 outlier 105,000.00 +5.00% 16 of 16"},
+		"margin":     {withOutlier(t, 4), "Safety margin: 0"},
 		"absent":     {absent, "op1 no price – – 15 of 16"},
 		"no quorum":  {absent, "No quorum only 2 of the required 3 members agree"},
 		"offline":    {offline, "No quorum only 3 of the required 4 members agree on BTC-USD (op1 is offline"},
@@ -110,7 +110,7 @@ func TestMemberTableShowsCurrentVerdict(t *testing.T) {
 		"other pair": {otherPair, "Safety margin: 1"},
 		"late":       {late, "op1 100,000.00 0% 15 of 15"},
 		"tie":        {tie, "op2 disputed 100,000.00 – 16 of 16 op3 disputed 105,000.00 – 16 of 16"},
-		"long":       {withLiar(t, 12), "Participation op12 outlier 105,000.00 +5.00% 16 of 16 op1 100,000.00 0% 16 of 16 op2 "},
+		"long":       {withOutlier(t, 12), "Participation op12 outlier 105,000.00 +5.00% 16 of 16 op1 100,000.00 0% 16 of 16 op2 "},
 	} {
 		got := memberTable(t, test.node)
 		if !strings.Contains(got, test.want) {
@@ -126,7 +126,7 @@ func TestHeadlineFollowsWeakestPair(t *testing.T) {
 	otherPair.network.Margin = &members.Margin{Failures: -1, Pair: "ETH-USD", Excluded: 2}
 	for want, f := range map[string]*fake{
 		"Healthy.": healthy(t, 4, 1),
-		"Degraded, but prices are still being signed.": withLiar(t, 4),
+		"Degraded, but prices are still being signed.": withOutlier(t, 4),
 		"No quorum for ETH-USD.":                       otherPair,
 	} {
 		if got := words(between(page(t, f, "/"), `role="status">`, "</b>")); got != want {
@@ -137,28 +137,28 @@ func TestHeadlineFollowsWeakestPair(t *testing.T) {
 
 func TestOutlierDoesNotFlattenChart(t *testing.T) {
 	t.Parallel()
-	html := page(t, withLiar(t, 4), "/")
+	html := page(t, withOutlier(t, 4), "/")
 	levels := words(strings.ReplaceAll(between(html, `<ol aria-hidden="true">`, "</ol>"), "</li>", " "))
 	if levels != "100,020 100,000" {
-		t.Errorf("levels %q", levels)
+		t.Errorf("axis labels = %q, want 100,020 and 100,000", levels)
 	}
 	if got := strings.Count(between(html, `class="outliers">`, "</g>"), `dy="-8">▲`); got != 60 {
 		t.Errorf("got %d arrows above the top grid line, want 60", got)
 	}
 	if !strings.Contains(html, "Observed 100,000.00 to 105,000.00.") {
-		t.Error("the readout hides the outlier")
+		t.Error("the readout omits the outlier, want the observed range to end at 105,000.00")
 	}
 }
 
-func TestConnectionsOpenOnFault(t *testing.T) {
+func TestConnectionsSectionIsExpandedOnFault(t *testing.T) {
 	t.Parallel()
-	offline, lossy, cut := healthy(t, 4, 1), healthy(t, 4, 1), sick(t, 4)
+	offline, lossy, cut := healthy(t, 4, 1), healthy(t, 4, 1), unhealthy(t, 4)
 	offline.network.Members[3].Alive, offline.network.Members[3].Connected = false, false
 	lossy.network.Members[0].Received[2] = 5
 	cut.network.Members[3].Alive, cut.network.Members[0].Received[2] = true, 16
 	for name, f := range map[string]*fake{"healthy": healthy(t, 4, 1), "offline": offline, "lossy": lossy, "cut": cut} {
 		if isOpen := strings.Contains(page(t, f, "/"), `id="network" open>`); isOpen != (name != "healthy") {
-			t.Errorf("%s: open is %t", name, isOpen)
+			t.Errorf("%s: expanded = %t, want %t", name, isOpen, !isOpen)
 		}
 	}
 }
@@ -224,7 +224,7 @@ func TestPricePageExcusesOnlyHonestNonSigners(t *testing.T) {
 	}
 }
 
-func TestPricePage(t *testing.T) {
+func TestPricePageShowsVerificationResult(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change func(*signedNode)
@@ -255,7 +255,8 @@ func TestPricePage(t *testing.T) {
 		w := get(t, dashboard.New(n, "v2.0.0"), "/?price="+cmp.Or(test.id, n.row.ID.String()))
 		text := words(w.Body.String())
 		if w.Code != test.status || !regexp.MustCompile(test.want).MatchString(text) || strings.Contains(text, "secret") {
-			t.Errorf("%s: status %d:\n%s", name, w.Code, text)
+			t.Errorf("%s: got status %d and\n%s\nwant %d, no internal error and a match for %s",
+				name, w.Code, text, test.status, test.want)
 		}
 	}
 }

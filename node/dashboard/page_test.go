@@ -34,34 +34,34 @@ func page(t *testing.T, f *fake, target string) string {
 	t.Helper()
 	w := get(t, dashboard.New(f, "v2.0.0"), target)
 	if w.Code != http.StatusOK || !strings.HasPrefix(w.Header().Get("Content-Type"), "text/html") {
-		t.Fatalf("%s: %d %s", target, w.Code, w.Body)
+		t.Fatalf("%s: got %d %s, want 200 with HTML", target, w.Code, w.Body)
 	}
 	return w.Body.String()
 }
 
 // The page shows a member's name, escaped, instead of its short address, and keeps the address in a tooltip.
-func TestPageShowsNames(t *testing.T) {
+func TestPageShowsEscapedMemberNames(t *testing.T) {
 	t.Parallel()
 	f := healthy(t, 4, 1)
 	a := f.network.Members[0].Address
 	f.network.Names = map[signing.Address]string{a: "<b>bravo"}
 	html := page(t, f, "/")
 	if !strings.Contains(html, `title="`+a.String()+`">&lt;b&gt;bravo<`) || strings.Contains(html, "<b>bravo") {
-		t.Error("the name is missing or not escaped")
+		t.Error("want the escaped name with the address as its title, but it is missing or unescaped")
 	}
 	if strings.Contains(strings.ReplaceAll(html, a.String(), ""), a.Short()) {
-		t.Errorf("the page still shows %s", a.Short())
+		t.Errorf("the page still shows %s, want only the name", a.Short())
 	}
 }
 
-// words returns what a reader sees of a page.
+// words returns a page's visible text.
 func words(page string) string {
 	text := regexp.MustCompile(`<[^>]*>`).ReplaceAllString(page, "")
 	return strings.Join(strings.Fields(strings.NewReplacer("&#39;", "'", "&#43;", "+").Replace(text)), " ")
 }
 
-// The page says what there is to say, and nothing of what there is not.
-func TestPage(t *testing.T) {
+// Every page must also have only relative links and unique element IDs.
+func TestPageTextReflectsNodeState(t *testing.T) {
 	t.Parallel()
 	replayed := healthy(t, 4, 1)
 	replayed.recorded = true
@@ -70,9 +70,9 @@ func TestPage(t *testing.T) {
 	broken.err = errors.New("disk on fire")
 	late := healthy(t, 4, 1)
 	late.checks[6].State = health.Failing
-	unsaved := healthy(t, 4, 1)
-	unsaved.checks[5].State = health.Failing
-	few := healthy(t, 4, 1) // the checks have not noticed it yet
+	unstored := healthy(t, 4, 1)
+	unstored.checks[5].State = health.Failing
+	few := healthy(t, 4, 1) // the checks haven't noticed yet
 	few.network.Members[2].Alive, few.network.Members[3].Alive = false, false
 	few.network.Members[2].Connected, few.network.Members[3].Connected = false, false
 	open := healthy(t, 4, 1)
@@ -83,14 +83,14 @@ func TestPage(t *testing.T) {
 	for name, test := range map[string]struct {
 		node       *fake
 		target     string
-		has, lacks []string
+		has, omits []string
 	}{
 		"healthy": {healthy(t, 4, 1), "/", []string{
 			"Healthy. 4 of 4 members online.", "93,420.57", "93,415.00 to 93,436.26 · 4 members", "in 6 min · every 10 min, quorum 3 of 4",
 			"Updated 3 min ago, at 12:00:02Z", "3 signatures, stored", "04:00Z06:00Z08:00Z10:00Z12:00Z", "140 ms", "98,000.50 outlier", "no answer within 500 ms", "Percent of observations delivered from sender (column) to receiver (row)",
 			"All 4 online members are connected to each other.", "9 health checks passed",
 		}, []string{"Recorded", "Demo mode", "missing", "pairs"}},
-		"sick": {sick(t, 4), "/", []string{
+		"sick": {unhealthy(t, 4), "/", []string{
 			"No new BTC-USD price for 43 min. 3 of 4 members online.", "connection refused", "Check that the database of GP_DATABASEURL runs",
 			"for 47 min", "Stale. Updated 43 min ago", "2 of 4 observations agree, 3 are needed", "outlier",
 			"attempt 1, 12:00:30Z", "3 of 4", "2 of 3 possible connections", "last seen 47 min ago",
@@ -102,7 +102,7 @@ func TestPage(t *testing.T) {
 		"quiet": {quiet(t), "/", []string{
 			"on a 0.5% move · at least every hour, quorum 3 of 4", "unchanged", "within 0.5% of 93508.19",
 		}, []string{"missing", "no price"}},
-		"unsaved":  {unsaved, "/", []string{"Prices are being signed but not stored. 4 of 4"}, nil},
+		"unsaved":  {unstored, "/", []string{"Prices are being signed but not stored. 4 of 4"}, nil},
 		"late":     {late, "/", []string{"Unhealthy, but prices are still being signed. 4 of 4"}, nil},
 		"protocol": {protocol, "/", []string{"never seen", "incompatible protocol 3"}, nil},
 		"open":     {open, "/", []string{"every 10 min, quorum of 3"}, nil},
@@ -118,30 +118,30 @@ func TestPage(t *testing.T) {
 		html := page(t, test.node, test.target)
 		for _, text := range test.has {
 			if !strings.Contains(words(html), text) {
-				t.Errorf("%s: the page does not say %q", name, text)
+				t.Errorf("%s: want the page to contain %q", name, text)
 			}
 		}
-		for _, text := range test.lacks {
+		for _, text := range test.omits {
 			if strings.Contains(words(html), text) {
-				t.Errorf("%s: the page says %q", name, text)
+				t.Errorf("%s: the page contains %q, want it omitted", name, text)
 			}
 		}
-		// It works under any path.
+		// Links are relative, so that the page works under any base path.
 		for _, link := range regexp.MustCompile(`(?:href|src|action)="([^"]*)"`).FindAllStringSubmatch(html, -1) {
 			if strings.HasPrefix(link[1], "/") || strings.Contains(link[1], "//") {
-				t.Errorf("%s: %s is not relative", name, link[1])
+				t.Errorf("%s: got the link %s, want a relative one", name, link[1])
 			}
 		}
 		ids := regexp.MustCompile(` id="[^"]*"`).FindAllString(html, -1)
 		if unique := slices.Compact(slices.Sorted(slices.Values(ids))); len(ids) != len(unique) {
-			t.Errorf("%s: an id is there twice: %q", name, ids)
+			t.Errorf("%s: got element IDs %q, want no duplicates", name, ids)
 		}
 	}
 }
 
 func TestProblemsComeBeforeChart(t *testing.T) {
 	t.Parallel()
-	html := page(t, sick(t, 4), "/")
+	html := page(t, unhealthy(t, 4), "/")
 	if problems, chart := strings.Index(html, `id="problems"`), strings.Index(html, `id="chart"`); problems < 0 || problems > chart {
 		t.Errorf("got the problems at byte %d, want them before the chart at %d", problems, chart)
 	}
@@ -149,7 +149,7 @@ func TestProblemsComeBeforeChart(t *testing.T) {
 
 func TestOnlyStalePriceIsGrey(t *testing.T) {
 	t.Parallel()
-	for want, f := range map[string]*fake{"": healthy(t, 4, 1), "stale": sick(t, 4)} {
+	for want, f := range map[string]*fake{"": healthy(t, 4, 1), "stale": unhealthy(t, 4)} {
 		if got := strings.TrimSpace(between(page(t, f, "/"), `class="amount`, `"`)); got != want {
 			t.Errorf("got extra class %q, want %q", got, want)
 		}
@@ -171,11 +171,10 @@ func TestExamplesUseSelectedPairButNotHost(t *testing.T) {
 	}
 }
 
-// What others wrote is text, never markup, and has bounds.
-func TestForeignText(t *testing.T) {
+func TestUntrustedTextIsEscapedAndTruncated(t *testing.T) {
 	t.Parallel()
 	const evil = `"><script>alert(1)</script><b id='x' onclick="x()">` + "\xff\x00"
-	f := sick(t, 4)
+	f := unhealthy(t, 4)
 	f.err = errors.New(evil)
 	f.network.Name = evil
 	for i := range f.network.Members {
@@ -191,20 +190,19 @@ func TestForeignText(t *testing.T) {
 	f.network.Problems = []members.Problem{{Text: evil}}
 	html := page(t, f, "/") + get(t, dashboard.New(f, "v2.0.0"), "/?pair="+url.QueryEscape(evil)).Body.String()
 	if strings.Contains(html, "<script>") || strings.Contains(html, "<b id=") || strings.Contains(html, `onclick="x`) {
-		t.Error("foreign markup is in the page")
+		t.Error("the page contains injected markup, want it escaped")
 	}
 	if !strings.Contains(html, "&lt;script&gt;alert(1)") || len(html) > 200_000 {
-		t.Errorf("%d bytes, or the text is missing", len(html))
+		t.Errorf("got %d bytes, want at most 200,000 that include the escaped text", len(html))
 	}
 }
 
-// The line breaks where a round is missing, and each level of the axis is a round number.
-func TestChart(t *testing.T) {
+func TestChartBreaksAtGapsAndHasRoundAxisLabels(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
-		prices []string // of rounds, the oldest first; empty: none
+		prices []string // one per round, oldest first; empty if missing
 		levels string
-		pieces int // of the line
+		pieces int // line segments
 	}{
 		{[]string{"3271.36", "3273", "3269.5"}, "3,274 3,272 3,270 3,268", 1},
 		{[]string{"3271.36", "3273", "", "3269.5", "3270"}, "3,274 3,272 3,270 3,268", 2},
@@ -237,9 +235,9 @@ func TestChart(t *testing.T) {
 	}
 }
 
-// Charts of a period come from the price store, which is asked for a bounded number of rows, and once a minute however
-// many people look.
-func TestStoredChart(t *testing.T) {
+// Charts for a period come from the database. It gets a bounded number of queries, repeated at most once a minute
+// however many people are viewing.
+func TestPeriodChartsAreCached(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 2)
@@ -253,23 +251,23 @@ func TestStoredChart(t *testing.T) {
 				if got := strings.Count(html, `class="hit"`); got != test.points {
 					t.Errorf("%s: %d points, want %d", test.target, got, test.points)
 				}
-				<-time.After(15 * time.Second) // pages are made again; the node's clock stands still
+				<-time.After(15 * time.Second) // the page cache expires, but the node's clock stands still
 			}
 		}
 		const want = 9 // a week takes two statements, and the young network's month is read twice
 		if f.listed != want {
-			t.Errorf("the price store was asked %d times", f.listed)
+			t.Errorf("the database was queried %d times, want %d", f.listed, want)
 		}
 		f.network.Time.Time = f.network.Time.Add(2 * time.Minute)
 		get(t, h, "/?chart=day")
 		if f.listed != want+1 {
-			t.Errorf("after a while: asked %d times", f.listed)
+			t.Errorf("two minutes later, the database was queried %d times, want %d", f.listed, want+1)
 		}
 	})
 }
 
-// A price store that hangs does not keep readers from the page, whatever pairs and periods they ask for.
-func TestStoreHangs(t *testing.T) {
+// This holds whichever pairs and periods are requested.
+func TestPageIsServedWhileDatabaseHangs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 10)
@@ -278,29 +276,29 @@ func TestStoreHangs(t *testing.T) {
 		for _, pair := range f.policy.Pairs {
 			html := get(t, h, "/?chart=month&pair="+string(pair)).Body.String()
 			if !strings.Contains(html, "the database is unavailable") {
-				t.Errorf("%s: the page does not say why there is no chart", pair)
+				t.Errorf("%s: want the page to say that the database is unavailable", pair)
 			}
 		}
 		if took := time.Since(began); took > 3*time.Second {
-			t.Errorf("the last reader waited %s", took)
+			t.Errorf("the last reader waited %s, want at most 3s", took)
 		}
 		f.hangs = false
 		<-time.After(time.Minute)
 		if !strings.Contains(get(t, h, "/?chart=month").Body.String(), `class="line"`) {
-			t.Error("no chart when the store is back")
+			t.Error("no chart after the database recovered, want one")
 		}
 	})
 }
 
-// While one reader waits for the price store, pages that don't need it are served at once. If they wait for a
-// mutex instead, virtual time stands still and the test runs into its timeout.
-func TestPagesBesideHangingStore(t *testing.T) {
+// While one reader waits for the database, pages that don't need it are served at once. If they waited for a mutex
+// instead, virtual time would stand still and the test would time out.
+func TestHangingChartQueryDoesNotBlockOtherPages(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 2)
 		h := dashboard.New(f, "v2.0.0")
 		get(t, h, "/?chart=hour")
-		<-time.After(15 * time.Second) // the page is old, its chart is not
+		<-time.After(15 * time.Second) // the cached page has expired, but its chart hasn't
 		f.hangs = true
 		var readers sync.WaitGroup
 		for _, target := range []string{"/?chart=day", "/?chart=day", "/?chart=week"} {
@@ -311,18 +309,18 @@ func TestPagesBesideHangingStore(t *testing.T) {
 		for _, target := range []string{"/", "/?chart=hour"} {
 			html := get(t, h, target).Body.String()
 			if waited := time.Since(began); waited > 0 || !strings.Contains(html, `class="line"`) {
-				t.Errorf("%s waited %s, or has no chart", target, waited)
+				t.Errorf("%s took %s, want a page with a chart at once", target, waited)
 			}
 		}
 		readers.Wait()
 		if f.listed != 2 {
-			t.Errorf("the price store was asked %d times, want once before it hung and once after", f.listed)
+			t.Errorf("the database was queried %d times, want once before it hung and once after", f.listed)
 		}
 	})
 }
 
-// A price store that is slow, but answers, keeps no reader waiting for the charts of all the others.
-func TestSlowStore(t *testing.T) {
+// With a slow database, no reader has to wait for all the other readers' charts.
+func TestSlowDatabaseDelaysReadersOnlyBriefly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 20)
@@ -335,34 +333,33 @@ func TestSlowStore(t *testing.T) {
 		}
 		readers.Wait()
 		if waited := time.Since(began); waited > 7*time.Second {
-			t.Errorf("the last reader waited %s", waited)
+			t.Errorf("the last reader waited %s, want at most 7s", waited)
 		}
 	})
 }
 
-// A range that takes long to read is shown as far as it is read, and the page says so.
-func TestUnfinishedRange(t *testing.T) {
+func TestSlowRangeIsShownPartiallyWithNotice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 1)
 		f.delay = 1100 * time.Millisecond
 		got := figuresOf(page(t, f, "/?chart=week"))
 		if !strings.HasSuffix(got, "since 2025-12-30 02:00:00Z (loading older prices)") {
-			t.Error(got)
+			t.Errorf("figures = %q, want a range since 2025-12-30 02:00 and a loading notice", got)
 		}
 	})
 }
 
-// A young network's range is read twice, the second time in more detail. A slow store costs only the detail.
-func TestYoungNetworkOnSlowStore(t *testing.T) {
+// A young network's range is read twice, the second time in more detail. A slow database costs only the detail.
+func TestSlowDetailQueryKeepsYoungNetworksFigures(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 1)
 		want := figuresOf(page(t, f, "/?chart=month"))
-		f.quickAnswers = f.listed / 2 // those of the first read: both reads need equally many
+		f.fastQueries = f.listed / 2 // the first of two reads, which need equally many queries
 		for outcome, delay := range map[string]time.Duration{
-			"a part":   time.Second, // all of the time for reading candles
-			"an error": time.Minute, // more than a chart waits
+			"a part":   time.Second, // the whole time budget for reading candles
+			"an error": time.Minute, // longer than a chart waits
 		} {
 			f.listed = 0
 			f.delay = delay
@@ -373,9 +370,9 @@ func TestYoungNetworkOnSlowStore(t *testing.T) {
 	})
 }
 
-// Where prices are signed only when they move, the last one goes on: the line has no gaps, from side to side. Where
-// prices are missing it ends before.
-func TestChartEnds(t *testing.T) {
+// With a deviation threshold, the last price is held, so the line spans the chart without gaps. If prices are
+// missing, the line ends early.
+func TestChartExtendsHeldPricesButNotMissingOnes(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		node          *fake
@@ -385,21 +382,22 @@ func TestChartEnds(t *testing.T) {
 		{quiet(t), "/", "02:10:00", true},
 		{quiet(t), "/?chart=hour", "10:20:00", true},
 		{quiet(t), "/?chart=day", "11:00:00", true},
-		{sick(t, 4), "/", "02:10:00", false},
+		{unhealthy(t, 4), "/", "02:10:00", false},
 	} {
 		html := page(t, test.node, test.target)
 		line := regexp.MustCompile(`class="line" d="M0 [^"M]*L(\d+) \d+"`).FindStringSubmatch(html)
 		first := regexp.MustCompile(`<text y="-18">\S+ (\S+)Z: `).FindStringSubmatch(html)
 		if len(line) < 2 || (len(line[1]) > 3 || line[1] >= "980") != test.reaches || first[1] != test.first {
-			t.Errorf("%s: from %q, line %q", test.target, first, line)
+			t.Errorf("%s: got first point %q and line %q, want a start at %s and reaches the edge = %t",
+				test.target, first, line, test.first, test.reaches)
 		}
 	}
 }
 
 // People copy a time from the page into the API or a command.
-func TestTimesOfThePageAreRead(t *testing.T) {
+func TestTimesOnPageAreValidInput(t *testing.T) {
 	t.Parallel()
-	html := page(t, sick(t, 4), "/")
+	html := page(t, unhealthy(t, 4), "/")
 	shown := regexp.MustCompile(`<time datetime="([^"]+)">([^<]+)<`).FindAllStringSubmatch(html, -1)
 	if len(shown) == 0 {
 		t.Fatal("the page has no times")
@@ -408,13 +406,13 @@ func TestTimesOfThePageAreRead(t *testing.T) {
 		want, stampErr := input.Time(match[1])
 		got, err := input.TimeBefore(match[2], want.Add(time.Hour))
 		if stampErr != nil || err != nil || !got.Equal(want) || !strings.HasSuffix(match[2], "Z") {
-			t.Errorf("%s: %s, %v, %v", match[0], got, stampErr, err)
+			t.Errorf("%s: parsed as %s (errors: %v, %v), want %s with a Z suffix", match[0], got, stampErr, err, want)
 		}
 	}
 }
 
-// A page is made once for all who ask within a second, and anew after that.
-func TestPageIsShared(t *testing.T) {
+// A page is rendered once for all requests within a second, and again later.
+func TestRenderedPageIsCachedBriefly(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 1)
@@ -422,32 +420,32 @@ func TestPageIsShared(t *testing.T) {
 		first := get(t, h, "/").Body.String()
 		f.network.Name = "new-name"
 		if get(t, h, "/").Body.String() != first {
-			t.Error("the page was made twice at once")
+			t.Error("the page was rendered twice in a row, want the cached one")
 		}
 		<-time.After(11 * time.Second)
 		if !strings.Contains(get(t, h, "/").Body.String(), "new-name") {
-			t.Error("the page is old")
+			t.Error("the page is still the cached one after 11 s, want a new one")
 		}
 	})
 }
 
-// Nothing but what the page needs is served, and browsers are told to load nothing else.
-func TestAssets(t *testing.T) {
+// The Content Security Policy also tells browsers to load nothing else.
+func TestAssetsAreVersionedCachedAndCompressed(t *testing.T) {
 	t.Parallel()
 	h := dashboard.New(healthy(t, 4, 1), "v2.0.0")
 	first := get(t, h, "/")
 	if policy := first.Header().Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'; ") {
-		t.Errorf("policy %q", policy)
+		t.Errorf("Content-Security-Policy = %q, want default-src 'none'", policy)
 	}
 	links := regexp.MustCompile(`"(assets/[^"]*)"`).FindAllStringSubmatch(first.Body.String(), -1)
 	if len(links) != 3 {
-		t.Errorf("assets %q", links)
+		t.Errorf("assets = %q, want 3", links)
 	}
 	for _, link := range links {
 		got := get(t, h, "/"+link[1])
 		cached := strings.Contains(got.Header().Get("Cache-Control"), "immutable")
 		if got.Code != http.StatusOK || !cached || got.Body.Len() == 0 {
-			t.Errorf("%s: %d %v", link[1], got.Code, got.Header())
+			t.Errorf("%s: got %d %v, want 200 with an immutable, non-empty body", link[1], got.Code, got.Header())
 		}
 		r, w := httptest.NewRequest(http.MethodGet, "/"+link[1], http.NoBody), httptest.NewRecorder()
 		r.Header.Set("Accept-Encoding", "br, gzip, zstd")
@@ -459,25 +457,25 @@ func TestAssets(t *testing.T) {
 				t.Errorf("%s: %s is %q, want %q", link[1], name, values, want)
 			}
 		}
-		zipped, err := gzip.NewReader(w.Body)
+		compressed, err := gzip.NewReader(w.Body)
 		if err != nil {
-			t.Fatalf("%s: %v", link[1], err)
+			t.Fatalf("decompress %s: %v", link[1], err)
 		}
-		if body, err := io.ReadAll(zipped); err != nil || string(body) != got.Body.String() {
-			t.Errorf("%s compressed: %v, %d bytes", link[1], err, len(body))
+		if body, err := io.ReadAll(compressed); err != nil || string(body) != got.Body.String() {
+			t.Errorf("%s decompressed: got %d bytes, %v; want the uncompressed body", link[1], len(body), err)
 		}
 	}
 	got := get(t, h, "/assets/style.000000000000.css")
 	if got.Code != http.StatusNotFound || got.Header().Get("Cache-Control") != "no-store" {
-		t.Errorf("an asset of another version: %d %v", got.Code, got.Header())
+		t.Errorf("asset of another version: got %d %v, want 404 with no-store", got.Code, got.Header())
 	}
 }
 
-func TestBootstrap(t *testing.T) {
+func TestBootstrapPageShowsEscapedTextAndProblems(t *testing.T) {
 	t.Parallel()
-	h := dashboard.NewBootstrap(sick(t, 4), "v2.0.0", func() []string { return []string{"Nodes meet <here>."} })
+	h := dashboard.NewBootstrap(unhealthy(t, 4), "v2.0.0", func() []string { return []string{"Nodes meet <here>."} })
 	got := get(t, h, "/").Body.String()
 	if !strings.Contains(got, "meet &lt;here&gt;") || !strings.Contains(got, "connection refused") {
-		t.Error(got)
+		t.Errorf("got %s, want the escaped text and the failing check", got)
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 func TestIdenticalRoundsCollapse(t *testing.T) {
 	t.Parallel()
-	pending, outlier, absent, reasons := healthy(t, 4, 1), healthy(t, 4, 1), healthy(t, 4, 1), sick(t, 4)
+	pending, outlier, absent, reasons := healthy(t, 4, 1), healthy(t, 4, 1), healthy(t, 4, 1), unhealthy(t, 4)
 	pending.rounds[0].Prices[0].State = history.Certified
 	outlier.rounds[4].Attempts[0].Observations[0].Prices[0].Price = parse(t, "99000")
 	absent.rounds[0].Attempts[0].Observations[0].Prices = nil
@@ -23,7 +23,7 @@ func TestIdenticalRoundsCollapse(t *testing.T) {
 	}{
 		"healthy":            {healthy(t, 4, 1), []int{10}},
 		"not stored yet":     {pending, []int{10}},
-		"constant outlier":   {withLiar(t, 4), []int{10}},
+		"constant outlier":   {withOutlier(t, 4), []int{10}},
 		"one outlier":        {outlier, []int{4, 1, 5}},
 		"other participants": {absent, []int{1, 1, 8}},
 		"unchanged":          {quiet(t), []int{3, 1, 6}},
@@ -44,7 +44,7 @@ func TestIdenticalRoundsCollapse(t *testing.T) {
 
 func TestRunNamesItsFaultsAndKeepsEveryProof(t *testing.T) {
 	t.Parallel()
-	html := between(page(t, withLiar(t, 4), "/"), `id="rounds"`, "</section>")
+	html := between(page(t, withOutlier(t, 4), "/"), `id="rounds"`, "</section>")
 	for _, want := range []string{"4 observed, 3 signed op4 outlier signed", "and 9 more rounds like this since 10:30:00Z"} {
 		if got := words(html); !strings.Contains(got, want) {
 			t.Errorf("got %q, want it to contain %q", got, want)

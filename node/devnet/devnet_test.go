@@ -50,7 +50,7 @@ func (o *output) String() string {
 	return o.buf.String()
 }
 
-// wait returns once the output has a text.
+// wait blocks until the output contains text.
 func (o *output) wait(t *testing.T, text string) {
 	t.Helper()
 	deadline := time.After(30 * time.Second)
@@ -59,7 +59,7 @@ func (o *output) wait(t *testing.T, text string) {
 	for !strings.Contains(o.String(), text) {
 		select {
 		case <-deadline:
-			t.Fatalf("%q does not come:\n%s", text, o)
+			t.Fatalf("want %q in the output within 30 s, got:\n%s", text, o)
 		case <-ticker.C:
 		}
 	}
@@ -92,27 +92,27 @@ func start(t *testing.T, o devnet.Options) {
 	})
 }
 
-// options returns those of a quick devnet on one recorded price.
+// options returns the options for a fast devnet that replays a single price.
 func options(t *testing.T) (devnet.Options, *output) {
 	t.Helper()
-	folder, out := t.TempDir(), new(output)
-	file := filepath.Join(folder, "one.csv")
+	dir, out := t.TempDir(), new(output)
+	file := filepath.Join(dir, "one.csv")
 	if err := os.WriteFile(file, []byte("time,close\n2026-01-01T00:00:00Z,2500.25\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return devnet.Options{
 		Scenario: &devnet.Scenario{},
 		Nodes:    devnet.MinNodes, Interval: time.Second, Settle: time.Second, Flush: time.Second,
-		Data: filepath.Join(folder, "net"), Pairs: "ETH-USD", Prices: file, API: "127.0.0.1:0", Program: "gp", Version: "v1",
+		Data: filepath.Join(dir, "net"), Pairs: "ETH-USD", Prices: file, API: "127.0.0.1:0", Program: "gp", Version: "v1",
 		Out: out, Log: slog.New(slog.DiscardHandler),
 	}, out
 }
 
-func TestRun(t *testing.T) {
+func TestDevnetSignsStoresAndPrintsSummary(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
 	o.Scenario = nil
-	o.Pairs = "btc/usd" // the only pair gets the prices of the file as they are
+	o.Pairs = "btc/usd" // a single pair gets the file's prices unscaled
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -120,18 +120,18 @@ func TestRun(t *testing.T) {
 	out.waitStored(t, "BTC-USD")
 	var network members.Network
 	if err := out.client().Get(ctx, "/v1/network", nil, &network); err != nil || network.Names[network.Self] != "node1" {
-		t.Errorf("names %v: %v", network.Names, err)
+		t.Errorf("names = %v, %v; want this node to be node1", network.Names, err)
 	}
-	// Another one on the same folder is refused, and harms nothing.
-	other, said := options(t)
+	// A second devnet in the same directory is rejected, and doesn't disturb the first.
+	other, otherOut := options(t)
 	other.Data, other.Nodes = o.Data, 5
 	err := devnet.Run(t.Context(), other)
-	if !errors.Is(err, global.ErrInUse) || strings.Contains(said.String(), "See them") {
-		t.Errorf("a second devnet on the folder = %v, and says\n%s", err, said)
+	if !errors.Is(err, global.ErrInUse) || strings.Contains(otherOut.String(), "See them") {
+		t.Errorf("second devnet in the directory: Run = %v with output\n%s\nwant ErrInUse and no summary", err, otherOut)
 	}
 	cancel()
 	if err := <-ended; err != nil {
-		t.Errorf("Run = %v", err)
+		t.Errorf("Run = %v, want nil", err)
 	}
 	want := regexp.MustCompile(`^Status page: http://127\.0\.0\.1:\d+/ \(press Ctrl-C to stop\)
 Demo mode: replaying recorded prices from .*\.
@@ -142,17 +142,17 @@ See them:     gp prices --network devnet --database sqlite:.*
 Verify them:  gp prices --network devnet .* --all --json \| gp verify --signers .*/roster\.txt
 $`)
 	if !want.MatchString(out.String()) {
-		t.Errorf("it says\n%s", out)
+		t.Errorf("got the output\n%s\nwant a match for\n%s", out, want)
 	}
 	checkRows(t, o)
 }
 
-// checkRows verifies all rows by the addresses in roster.txt.
+// checkRows verifies every row against the addresses in roster.txt.
 func checkRows(t *testing.T, o devnet.Options) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(o.Data, "roster.txt"))
 	if err != nil || strings.Count(string(text), "\n") != o.Nodes {
-		t.Fatalf("roster: %v\n%s", err, text)
+		t.Fatalf("got error %v and the roster\n%s\nwant %d lines", err, text, o.Nodes)
 	}
 	prices, err := store.Open(t.Context(), "sqlite:"+filepath.Join(o.Data, "prices.db"))
 	if err != nil {
@@ -161,13 +161,13 @@ func checkRows(t *testing.T, o devnet.Options) {
 	defer func() { _ = prices.Close() }()
 	page, err := prices.List(t.Context(), store.Query{Network: "devnet"})
 	if err != nil || len(page.Rows) == 0 {
-		t.Fatalf("%d rows: %v", len(page.Rows), err)
+		t.Fatalf("got %d rows, %v; want at least one", len(page.Rows), err)
 	}
 	member := func(a signing.Address) bool { return strings.Contains(string(text), a.String()+" # node") }
 	verifier := consensus.NewVerifier(member, 3)
 	for i := range page.Rows {
 		if err := verifier.Verify(&page.Rows[i]); err != nil {
-			t.Errorf("row %s: %v", page.Rows[i].ID, err)
+			t.Errorf("Verify(row %s) = %v, want nil", page.Rows[i].ID, err)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func TestRosterFollowsQuorumAcrossRestarts(t *testing.T) {
 	}
 }
 
-func TestRunEnds(t *testing.T) {
+func TestRunRejectsInvalidOptionsWithoutSummary(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change func(o *devnet.Options)
@@ -237,25 +237,24 @@ func TestRunEnds(t *testing.T) {
 				t.Errorf("Run = %v, want %q", err, test.err)
 			}
 			if strings.Contains(out.String(), "See them") {
-				t.Errorf("a devnet that never ran ends with a summary:\n%s", out)
+				t.Errorf("want no summary from a devnet that never ran, got:\n%s", out)
 			}
 		})
 	}
 }
 
-// Of several wrong options the same one is named each time.
-func TestFirstWrongOption(t *testing.T) {
+// If several options are invalid, the error always names the same one.
+func TestRunNamesFirstInvalidOption(t *testing.T) {
 	t.Parallel()
 	for range 100 {
 		err := devnet.Run(t.Context(), devnet.Options{Nodes: devnet.MinNodes})
 		if err == nil || !strings.Contains(err.Error(), "--interval") {
-			t.Fatalf("%v, want an error about --interval", err)
+			t.Fatalf("Run = %v, want an error about --interval", err)
 		}
 	}
 }
 
-// Pairs are listed in the order in which they were given, and made-up prices are called so.
-func TestMadeUpPairs(t *testing.T) {
+func TestPairsKeepTheirOrderAndAreMarkedSynthetic(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
 	o.Pairs = "SOL-USD,ETH-USD,BTC-USD"
@@ -264,25 +263,25 @@ func TestMadeUpPairs(t *testing.T) {
 	out.wait(t, "Only ETH-USD is recorded. Prices for other pairs are synthetic.\n")
 	out.waitStored(t, "ETH-USD")
 	node := out.client()
-	var answer api.Pairs
-	if err := node.Get(ctx, "/v1/pairs", nil, &answer); err != nil {
+	var response api.Pairs
+	if err := node.Get(ctx, "/v1/pairs", nil, &response); err != nil {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, pair := range answer.Pairs {
+	for _, pair := range response.Pairs {
 		got = append(got, fmt.Sprint(pair.Pair, " ", pair.MadeUp))
 	}
 	if strings.Join(got, ", ") != "SOL-USD true, ETH-USD false, BTC-USD true" {
-		t.Errorf("pairs %q", got)
+		t.Errorf("got pairs %q, want SOL, ETH and BTC in that order, with only ETH not synthetic", got)
 	}
 	page, err := node.Candles(ctx, store.CandleQuery{Pair: "ETH-USD", Every: time.Hour})
 	if err != nil || len(page.Candles) == 0 || page.Candles[0].TWAP.String() != "2500.25" {
-		t.Errorf("candles %v, %v", page, err)
+		t.Errorf("Candles = %v, %v; want a TWAP of 2500.25", page, err)
 	}
 }
 
-// A file has the prices of the only pair, unless its name says that they are ETH-USD.
-func TestPairOfRecording(t *testing.T) {
+// A file supplies the prices of the only pair, unless its name says that they are for ETH-USD.
+func TestRecordingAppliesToOnlyPairUnlessNamedETH(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ file, want string }{
 		{"", `BTC-USD 2500\.25 `},
@@ -302,7 +301,7 @@ func TestPairOfRecording(t *testing.T) {
 }
 
 // After a restart, the first line repeats the current round's price before any node has fetched one.
-func TestRestartWithinRound(t *testing.T) {
+func TestPriceIsMarkedNotLiveAfterRestartWithinRound(t *testing.T) {
 	t.Parallel()
 	o, _ := options(t)
 	o.Interval = 10 * time.Second
@@ -320,8 +319,8 @@ func TestRestartWithinRound(t *testing.T) {
 	}
 }
 
-// A devnet signs the pairs of a feeds file. Exchanges are replayed, and custom sources are live.
-func TestFeeds(t *testing.T) {
+// Exchanges are replayed, and custom sources are live.
+func TestDevnetSignsPairsOfFeedsFile(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte(`{"rate": 1.2}`))
@@ -338,7 +337,7 @@ func TestFeeds(t *testing.T) {
 	}
 	write("rate")
 	if err := devnet.Run(t.Context(), o); err == nil || !strings.Contains(err.Error(), "feeds.yaml:2: pairs.VETH-USD.sources") {
-		t.Errorf("with a missing conversion: %v", err)
+		t.Errorf("missing conversion: Run = %v, want an error that names the line and the field", err)
 	}
 	write("rate:ETH")
 	start(t, o)
@@ -348,8 +347,7 @@ func TestFeeds(t *testing.T) {
 
 type faults = map[string]source.Fault
 
-// The other nodes find the culprit, and never sign its price.
-func TestFaults(t *testing.T) {
+func TestInjectedFaultIsNamedAndNeverSigned(t *testing.T) {
 	t.Parallel()
 	const signed = "ETH-USD 2500.25 (not live)  "
 	for name, test := range map[string]struct {
@@ -378,18 +376,17 @@ func TestFaults(t *testing.T) {
 			out.wait(t, test.want)
 			text := out.String()
 			if strings.Count(text, "ETH-USD") != strings.Count(text, signed) {
-				t.Errorf("a wrong price was signed:\n%s", text)
+				t.Errorf("want only 2500.25 to be signed, got:\n%s", text)
 			}
 			rounds := regexp.MustCompile(`(?m)^\d\d:\d\d:\d\dZ`).FindAllString(text, -1)
 			if len(slices.Compact(slices.Clone(rounds))) != len(rounds) {
-				t.Errorf("a round has two lines:\n%s", text)
+				t.Errorf("want one line per round, got:\n%s", text)
 			}
 		})
 	}
 }
 
-// Settings either apply or are reported as ignored.
-func TestSettings(t *testing.T) {
+func TestSettingsApplyOrAreReportedAsIgnored(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
 	o.Scenario.Settings = map[string]string{"GP_SOURCES": "kraken,gemini", "GP_NETWORK": "acme", "GP_PRIVATEKEY": "secret"}
@@ -399,12 +396,12 @@ func TestSettings(t *testing.T) {
 	var response json.RawMessage
 	err := out.client().Get(t.Context(), "/v1/rounds", nil, &response)
 	if text := string(response); err != nil || !strings.Contains(text, `"gemini"`) || strings.Contains(text, "coinbase") {
-		t.Errorf("rounds: %v\n%s", err, text)
+		t.Errorf("got error %v and rounds\n%s\nwant gemini but not coinbase", err, text)
 	}
 }
 
 // With two sources, neither can be shown to be the wrong one.
-func TestTwoSourcesDisagree(t *testing.T) {
+func TestTwoDisagreeingSourcesAreBothNamed(t *testing.T) {
 	t.Parallel()
 	o, out := options(t)
 	o.Scenario.Settings, o.Scenario.Faults = map[string]string{"GP_SOURCES": "coinbase,kraken"}, faults{"kraken": {Lie: -30_000}}

@@ -9,7 +9,7 @@ import (
 )
 
 // Prices left over from an earlier run are stored too, but don't count toward this run's totals.
-func TestLeftovers(t *testing.T) {
+func TestProgressIgnoresPricesFromEarlierRun(t *testing.T) {
 	t.Parallel()
 	started := time.Unix(1_795_804_200, 0)
 	b := &progress{started: started}
@@ -23,6 +23,6 @@ func TestLeftovers(t *testing.T) {
 		}})
 	}
 	if b.signed.total != 1 || b.stored.total != 1 {
-		t.Errorf("%d signed, %d stored", b.signed.total, b.stored.total)
+		t.Errorf("%d signed, %d stored, want 1 of each", b.signed.total, b.stored.total)
 	}
 }

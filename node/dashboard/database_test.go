@@ -26,9 +26,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// stocked is a node with a real price store. The page gives a store only a second or two, which a busy
-// machine may exceed. So tests of figures run in synctest.Test, where reading takes no time.
-type stocked struct {
+// dbNode is a node with a real database. The page waits only a second or two for a database, which a busy machine
+// may exceed. Tests of the figures therefore run in synctest.Test, where reading takes no time.
+type dbNode struct {
 	*fake
 	path   string
 	prices store.Prices
@@ -37,12 +37,12 @@ type stocked struct {
 	madeUp price.Pair
 }
 
-func (s *stocked) Pairs() []price.Pair         { return s.order }
-func (s *stocked) MadeUp(pair price.Pair) bool { return pair == s.madeUp }
-func (s *stocked) Series() *store.Series       { return s.series }
+func (s *dbNode) Pairs() []price.Pair         { return s.order }
+func (s *dbNode) MadeUp(pair price.Pair) bool { return pair == s.madeUp }
+func (s *dbNode) Series() *store.Series       { return s.series }
 
-// stock stores the rows of a node's first pair, and a day of hours of the others.
-func stock(t *testing.T, f *fake) *stocked {
+// withDatabase stores the rows of a node's first pair, and a day of hourly prices for the other pairs.
+func withDatabase(t *testing.T, f *fake) *dbNode {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "prices.db")
 	prices, err := store.Open(t.Context(), "sqlite:"+path)
@@ -52,7 +52,7 @@ func stock(t *testing.T, f *fake) *stocked {
 	t.Cleanup(func() { _ = prices.Close() })
 	now := func() time.Time { return f.network.Time.Time }
 	series := store.NewSeries(prices, "main", store.PaceOf(&f.policy), now)
-	s := &stocked{fake: f, path: path, prices: prices, series: series, order: f.policy.Pairs}
+	s := &dbNode{fake: f, path: path, prices: prices, series: series, order: f.policy.Pairs}
 	s.insert(t, f.rows)
 	random := rand.New(rand.NewPCG(2, 3))
 	var others []consensus.Row
@@ -65,7 +65,7 @@ func stock(t *testing.T, f *fake) *stocked {
 			p = parse(t, fmt.Sprintf("%.4f", whole*(0.995+random.Float64()/100)))
 		}
 	}
-	for i := range others { // each pair begins with the first round of the 24 hours
+	for i := range others { // each pair starts in the first round of the 24 hours
 		if i%25 == 24 {
 			others[i].RoundTime = at(f.rounds[0].RoundTime.Add(f.policy.Interval - 24*time.Hour))
 		}
@@ -76,7 +76,7 @@ func stock(t *testing.T, f *fake) *stocked {
 
 func at(t time.Time) consensus.Time { return consensus.Time{Time: t} }
 
-func (s *stocked) insert(t *testing.T, rows []consensus.Row) {
+func (s *dbNode) insert(t *testing.T, rows []consensus.Row) {
 	t.Helper()
 	var whole []consensus.Row
 	for _, r := range rows {
@@ -89,30 +89,30 @@ func (s *stocked) insert(t *testing.T, rows []consensus.Row) {
 	}
 }
 
-func (s *stocked) html(t *testing.T, target string) string {
+func (s *dbNode) html(t *testing.T, target string) string {
 	t.Helper()
 	return get(t, dashboard.New(s, "v2.0.0"), target).Body.String()
 }
 
-// lying is a node whose source lies, and one of whose peers is gone.
-func lying(tb testing.TB, nodes, pairs int) *fake {
+// withFaults returns a node that has an outlying source and an offline peer.
+func withFaults(tb testing.TB, nodes, pairs int) *fake {
 	tb.Helper()
 	f := healthy(tb, nodes, pairs)
-	gone := &f.network.Members[nodes-1]
-	gone.Alive, gone.Connected, gone.LastHeard = false, false, at(f.network.Time.Add(-3*time.Minute))
+	offline := &f.network.Members[nodes-1]
+	offline.Alive, offline.Connected, offline.LastHeard = false, false, at(f.network.Time.Add(-3*time.Minute))
 	f.checks[3] = health.Check{
 		Name: "sources", State: health.Warning, Detail: "bitstamp was far from the others in the last 12 rounds",
 		Meaning: "A source fails or differs. Prices go on while the others agree.",
 		Remedy:  "See what it answers with 'gossip-price why'. Take it out of GP_SOURCES if that goes on.",
 	}
 	f.checks[0] = health.Check{
-		Name: "others", State: health.Warning, Detail: gone.Address.Short() + " has been silent for 3m",
+		Name: "others", State: health.Warning, Detail: offline.Address.Short() + " has been silent for 3m",
 		Meaning: "A member does not take part.", Remedy: "Tell its operator.",
 	}
 	return f
 }
 
-// between returns the part of a page between two texts.
+// between returns the part of a page between two markers.
 func between(page, from, to string) string {
 	_, rest, _ := strings.Cut(page, from)
 	part, _, _ := strings.Cut(rest, to)
@@ -121,8 +121,8 @@ func between(page, from, to string) string {
 
 func figuresOf(page string) string { return words(between(page, `id="figures">`, "</p>")) }
 
-// figuresBySQL returns low, high and change of all rows of BTC-USD from a time on, as the page words them.
-func (s *stocked) figuresBySQL(t *testing.T, since time.Time) (text, change string) {
+// figuresBySQL computes the low, high and change of BTC-USD since the given time, formatted as on the page.
+func (s *dbNode) figuresBySQL(t *testing.T, since time.Time) (text, change string) {
 	t.Helper()
 	db, err := sql.Open("sqlite", s.path)
 	if err != nil {
@@ -143,9 +143,9 @@ func (s *stocked) figuresBySQL(t *testing.T, since time.Time) (text, change stri
 	return fmt.Sprintf("Low %s · High %s · Change %s", low, high, change), change
 }
 
-// Low, high and change are those that SQL finds in all rounds of a range. That includes spikes that last one
-// round, and rounds that were not stored yet when the page was made.
-func TestFiguresBySQL(t *testing.T) {
+// Low, high and change match what SQL finds in all rounds of a range. That includes one-round spikes, and rounds
+// that weren't stored yet when the page was rendered.
+func TestChartFiguresMatchSQL(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 2)
@@ -169,7 +169,7 @@ func TestFiguresBySQL(t *testing.T) {
 		f.latest["BTC-USD"] = latest
 		unstored := f.rows[:2]
 		f.rows = f.rows[2:]
-		s := stock(t, f)
+		s := withDatabase(t, f)
 
 		const day = 24 * time.Hour
 		lengths := map[string]time.Duration{
@@ -200,28 +200,28 @@ func TestFiguresBySQL(t *testing.T) {
 	})
 }
 
-// A network that is younger than all periods has the same figures in each of them, and says since when.
-func TestYoungNetwork(t *testing.T) {
+// If the network is younger than every period, the page also says when its prices begin.
+func TestYoungNetworkHasSameFiguresInEveryPeriod(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 1)
 		f.rows, f.rounds = f.rows[1:4], f.rounds[:4]
-		s := stock(t, f)
+		s := withDatabase(t, f)
 		want := figuresOf(s.html(t, "/"))
 		if !strings.HasSuffix(want, " since 2026-01-02 11:30:00Z") {
-			t.Errorf("the latest rounds: %s", want)
+			t.Errorf("figures for the latest rounds = %s, want them since 11:30", want)
 		}
 		for _, period := range []string{"hour", "day", "week", "month"} {
 			page := s.html(t, "/?chart="+period)
 			if got, points := figuresOf(page), strings.Count(page, `class="hit"`); got != want || points != 4 {
-				t.Errorf("%s: %d points, %s; want %s", period, points, got, want)
+				t.Errorf("%s: got %d points and %s, want 4 and %s", period, points, got, want)
 			}
 		}
 	})
 }
 
-// Where prices are signed only when they move, the change counts from the price that held at the start.
-func TestHeldPriceIsTheFirst(t *testing.T) {
+// With a deviation threshold, the change is measured from the price that was in effect at the start of the range.
+func TestChangeStartsFromHeldPrice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := quiet(t)
@@ -230,40 +230,40 @@ func TestHeldPriceIsTheFirst(t *testing.T) {
 		latest := f.latest["BTC-USD"]
 		latest.Price, latest.RoundTime = f.rows[0].Price, f.rows[0].RoundTime
 		f.latest["BTC-USD"] = latest
-		s := stock(t, f)
+		s := withDatabase(t, f)
 		want, change := s.figuresBySQL(t, time.Date(2026, 1, 1, 11, 0, 0, 0, time.UTC))
 		page := s.html(t, "/?chart=day")
 		listed := words(between(page, `"pair">`, "</a>"))
 		if got := figuresOf(page); got != want || !strings.HasSuffix(listed, change) {
-			t.Errorf("%s, want %s, also in the list", got, want)
+			t.Errorf("got figures %s and list entry %q, want %s and the same change in the list", got, listed, want)
 		}
-		f.rounds = f.rounds[:10] // a price after quiet rounds, which begin with that of 10:20
+		f.rounds = f.rounds[:10] // the range starts with quiet rounds that hold the price from 10:20
 		want, _ = s.figuresBySQL(t, time.Date(2026, 1, 2, 10, 20, 0, 0, time.UTC))
 		page = s.html(t, "/")
 		link := between(page, `href="v1/prices.csv?`, `"`)
 		if got := figuresOf(page); !strings.HasPrefix(got, want) || !strings.Contains(link, "T10%3A20%3A00Z") {
-			t.Errorf("the latest rounds: %s, want %s; CSV of %s", got, want, link)
+			t.Errorf("latest rounds: got %s and CSV query %s, want %s and a start at 10:20", got, link, want)
 		}
 	})
 }
 
-// The table takes rows of up to an hour ahead. Nobody can have signed them yet.
-func TestRowOfTheFuture(t *testing.T) {
+// The table accepts rows up to an hour ahead, but nobody can have signed them yet.
+func TestPageIgnoresRowsInTheFuture(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := stock(t, healthy(t, 4, 2))
+		s := withDatabase(t, healthy(t, 4, 2))
 		before := s.html(t, "/?chart=day")
 		ahead := s.rows[0]
 		ahead.Price, ahead.RoundTime = parse(t, "1"), at(ahead.RoundTime.Add(50*time.Minute))
 		s.insert(t, []consensus.Row{ahead})
 		if page := s.html(t, "/?chart=day"); page != before {
-			t.Errorf("the page has changed: %s", figuresOf(page))
+			t.Errorf("the future row changed the page to %s, want no change", figuresOf(page))
 		}
 	})
 }
 
-// The band has no height if the nodes agree, however the price moves between the points.
-func TestBandIsWhatNodesSaw(t *testing.T) {
+// The band shows the spread of observations, however much the price moves between points.
+func TestBandIsEmptyWhenObservationsAgree(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := healthy(t, 4, 1)
@@ -271,18 +271,18 @@ func TestBandIsWhatNodesSaw(t *testing.T) {
 		for i := range f.rows {
 			f.rows[i].Lowest, f.rows[i].Highest = f.rows[i].Price, f.rows[i].Price
 		}
-		page := stock(t, f).html(t, "/?chart=week")
+		page := withDatabase(t, f).html(t, "/?chart=week")
 		if !strings.Contains(page, `class="band" d=""`) || !strings.Contains(page, `class="strokes" d="M`) {
-			t.Errorf("the band is %.80s", between(page, `<path class="band"`, ">"))
+			t.Errorf("band = %.80s, want it empty, with strokes for the price moves",
+				between(page, `<path class="band"`, ">"))
 		}
 	})
 }
 
-// The link below a chart asks for the candles that the chart shows.
-func TestCSVOfTheChart(t *testing.T) {
+func TestCSVLinkSelectsTheChartsCandles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := stock(t, healthy(t, 4, 1))
+		s := withDatabase(t, healthy(t, 4, 1))
 		for _, period := range []string{"hour", "day", "week", "month"} {
 			page := s.html(t, "/?chart="+period)
 			query, queryErr := url.ParseQuery(html.UnescapeString(between(page, `href="v1/candles.csv?`, `"`)))
@@ -291,23 +291,24 @@ func TestCSVOfTheChart(t *testing.T) {
 			q := store.CandleQuery{Pair: price.Pair(query.Get("pair")), Every: every, Since: from}
 			file, err := s.series.Candles(t.Context(), q)
 			if queryErr != nil || everyErr != nil || fromErr != nil || err != nil {
-				t.Fatalf("%s: %v: %v", period, query, err)
+				t.Fatalf("%s: CSV query %v: got errors %v, %v, %v and %v, want none",
+					period, query, queryErr, everyErr, fromErr, err)
 			}
 			var want []string
 			for _, c := range slices.Backward(file.Candles) {
 				want = append(want, fmt.Sprintf(`data-round="%d"`, c.CloseRound.Unix()))
 			}
 			if got := regexp.MustCompile(`data-round="\d+"`).FindAllString(page, -1); !slices.Equal(got, want) {
-				t.Errorf("%s: %d points, and %d other candles", period, len(got), len(want))
+				t.Errorf("%s: chart points = %v, want the linked candles %v", period, got, want)
 			}
 		}
 	})
 }
 
-func TestListOfPairs(t *testing.T) {
+func TestPairListKeepsOrderAndMarksSyntheticPairs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := stock(t, healthy(t, 4, 3))
+		s := withDatabase(t, healthy(t, 4, 3))
 		s.order = []price.Pair{"C02-USD", "BTC-USD", "C01-USD"}
 		s.madeUp = "C02-USD"
 		s.recorded = true
@@ -316,33 +317,33 @@ func TestListOfPairs(t *testing.T) {
 		const row = ` [\d,]+\.\d+ [+−]\d\.\d\d%`
 		want := regexp.MustCompile(`^C02-USD synthetic` + row + ` BTC-USD` + row + ` C01-USD` + row + `$`)
 		if !want.MatchString(words(list)) || strings.Count(list, `<path d="M0 `) != 3 {
-			t.Errorf("the list: %s", list)
+			t.Errorf("pair list = %s, want 3 sparklines and a match for %s", list, want)
 		}
 		for _, text := range []string{"Synthetic: C02-USD", "Demo mode: synthetic prices.", "3 pairs · 24h change C02-USD"} {
 			if !strings.Contains(words(page), text) {
-				t.Errorf("the page of the first pair does not say %q", text)
+				t.Errorf("want the first pair's page to contain %q", text)
 			}
 		}
 		if other := words(s.html(t, "/?pair=BTC-USD")); !strings.Contains(other, "Demo mode: recorded prices.") {
-			t.Errorf("the page of the recorded pair: %.200s", other)
+			t.Errorf("the recorded pair's page = %.200s, want the notice about recorded prices", other)
 		}
 		for _, pair := range []string{"XRP-USD", "nonsense"} {
 			got := get(t, dashboard.New(s, "v2.0.0"), "/?pair="+pair)
 			if got.Code != http.StatusNotFound || !strings.Contains(got.Body.String(), `href="?pair=BTC-USD"`) {
-				t.Errorf("%s: %d %s", pair, got.Code, got.Body)
+				t.Errorf("%s: got %d %s, want 404 with a link to a known pair", pair, got.Code, got.Body)
 			}
 		}
 		_ = s.prices.Close()
-		if away := words(s.html(t, "/")); !strings.Contains(away, "(database unavailable) C02-USD synthetic") {
-			t.Errorf("without a price store: %s", away)
+		if body := words(s.html(t, "/")); !strings.Contains(body, "(database unavailable) C02-USD synthetic") {
+			t.Errorf("without a database: got %s, want the pair list with a notice", body)
 		}
 	})
 }
 
-func TestGoneInEachTable(t *testing.T) {
+func TestOfflineMemberIsMarkedInEveryTable(t *testing.T) {
 	t.Parallel()
-	f := lying(t, 4, 1)
-	gone := f.network.Members[3].Address
+	f := withFaults(t, 4, 1)
+	offline := f.network.Members[3].Address
 	attempt := &f.rounds[0].Attempts[0]
 	attempt.Observations = attempt.Observations[:3]
 	attempt.Proposals = nil
@@ -353,13 +354,13 @@ func TestGoneInEachTable(t *testing.T) {
 		between(html, `id="matrix"`, "</table>"):            " offline–––",
 		between(html, `id="ring"`, "</svg>"):                " offline",
 	} {
-		if !strings.Contains(words(table), gone.Short()+want) {
+		if !strings.Contains(words(table), offline.Short()+want) {
 			t.Errorf("want %q in: %s", want, words(table))
 		}
 	}
 }
 
-func TestSameDecimals(t *testing.T) {
+func TestPricesOnPageHaveSameNumberOfDecimals(t *testing.T) {
 	t.Parallel()
 	f := healthy(t, 4, 2)
 	f.rounds[7].Prices[0].Price = new(parse(t, "93400.125"))
@@ -368,6 +369,7 @@ func TestSameDecimals(t *testing.T) {
 	found := regexp.MustCompile(`9\d,\d\d\d\.(\d+)`).FindAllStringSubmatch(text, -1)
 	other := slices.IndexFunc(found, func(match []string) bool { return len(match[1]) != 3 })
 	if len(found) < 500 || other >= 0 || !strings.Contains(text, `title="93400.1234567">93,400.123`) {
-		t.Errorf("%d prices, among them %q", len(found), found[max(0, other)])
+		t.Errorf("found %d prices, first with other than 3 decimals at index %d; want at least 500, none (-1), and the exact price in a tooltip",
+			len(found), other)
 	}
 }
