@@ -14,7 +14,8 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/agreement"
 )
 
-// judge returns the verdict on one price per member. "-" is no observation, and "0" one without a price.
+// judge returns the verdict on one price per member. "-" means no observation, and "0" an observation without a
+// price.
 func judge(t *testing.T, quorum int, complete bool, prices ...string) *agreement.Verdict {
 	t.Helper()
 	policy := consensus.Policy{Interval: time.Minute, Quorum: quorum, MaxDeviation: 10_000}
@@ -82,7 +83,7 @@ func TestTieNamesBothGroups(t *testing.T) {
 	}
 }
 
-// Faulty members send any price or nothing. Honest observations may be on their way, or lost.
+// Faulty members send any price or nothing. Honest observations may be delayed or lost.
 func TestHonestMemberIsNoOutlierWithoutAFaultyMajority(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(55, 1))
@@ -101,7 +102,8 @@ func TestHonestMemberIsNoOutlierWithoutAFaultyMajority(t *testing.T) {
 		}
 		for i, vote := range judge(t, 2*len(prices)/3+1, complete, prices...).Votes() {
 			if i >= faulty && vote.Stance == agreement.Outlier {
-				t.Fatalf("%v, complete %t: honest member %d is an outlier, with %d faulty members", prices, complete, i, faulty)
+				t.Fatalf("%v, complete %t: honest member %d is an outlier with %d faulty members, want no honest outlier",
+					prices, complete, i, faulty)
 			}
 		}
 	}

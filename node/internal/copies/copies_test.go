@@ -10,12 +10,13 @@ import (
 
 const wait = time.Second
 
-// gateAfter returns a gate that has seen some attempts. Its owner runs until the test ends.
-func gateAfter(t *testing.T, state copies.State, swift ...bool) *copies.Gate {
+// gateAfter returns a gate that has seen the given fast or slow attempts. A goroutine releases overdue messages
+// until the test ends.
+func gateAfter(t *testing.T, state copies.State, fast ...bool) *copies.Gate {
 	t.Helper()
 	wake := make(chan struct{}, 1)
 	gate := copies.NewGate(wait, wake)
-	for _, s := range swift {
+	for _, s := range fast {
 		gate.EndAttempt(s)
 	}
 	gate.BeginAttempt(state)
@@ -31,41 +32,43 @@ func gateAfter(t *testing.T, state copies.State, swift ...bool) *copies.Gate {
 	return gate
 }
 
-func TestGate(t *testing.T) {
+func TestGateDropsCopiesOnlyIfConnectedAndFastOrBusy(t *testing.T) {
 	t.Parallel()
 	connected := copies.State{Connected: true}
-	swift := []bool{true, true, true}
+	fast := []bool{true, true, true}
 	certify := (*copies.Gate).Certified
 	nothing := func(*copies.Gate) {}
 	synctest.Test(t, func(t *testing.T) {
 		for name, c := range map[string]struct {
-			state  copies.State
-			swift  []bool
-			then   func(*copies.Gate)
-			passed bool
-			after  time.Duration
+			state     copies.State
+			fast      []bool
+			then      func(*copies.Gate)
+			forwarded bool
+			after     time.Duration
 		}{
-			"swift":                  {connected, swift, certify, false, 0},
-			"swift, no certificate":  {connected, swift, nothing, true, wait},
-			"swift, but it stops":    {connected, swift, (*copies.Gate).Close, true, 0},
-			"not swift for long":     {connected, []bool{true, true, false, true, true}, certify, true, 0},
-			"swift, not connected":   {copies.State{}, swift, certify, true, 0},
-			"busy":                   {copies.State{Connected: true, Busy: true}, nil, nothing, false, 0},
-			"busy and not connected": {copies.State{Busy: true}, nil, certify, true, 0},
+			"fast":                     {connected, fast, certify, false, 0},
+			"fast, no certificate":     {connected, fast, nothing, true, wait},
+			"fast, but closed":         {connected, fast, (*copies.Gate).Close, true, 0},
+			"not fast for long enough": {connected, []bool{true, true, false, true, true}, certify, true, 0},
+			"fast, not connected":      {copies.State{}, fast, certify, true, 0},
+			"busy":                     {copies.State{Connected: true, Busy: true}, nil, nothing, false, 0},
+			"busy and not connected":   {copies.State{Busy: true}, nil, certify, true, 0},
 		} {
-			gate := gateAfter(t, c.state, c.swift...)
+			gate := gateAfter(t, c.state, c.fast...)
 			began := time.Now()
-			passOn := gate.Admit()
+			forward := gate.Admit()
 			c.then(gate)
-			if passed := passOn(); passed != c.passed || time.Since(began) != c.after {
-				t.Errorf("%s: %t after %v, want %t after %v", name, passed, time.Since(began), c.passed, c.after)
+			if forwarded := forward(); forwarded != c.forwarded || time.Since(began) != c.after {
+				t.Errorf("%s: forwarded = %t after %v, want %t after %v",
+					name, forwarded, time.Since(began), c.forwarded, c.after)
 			}
 		}
 	})
 }
 
-// An earlier certificate drops no message. After a wait in vain, or a stop, the next messages don't wait.
-func TestGateWaitsInVainOnce(t *testing.T) {
+// An earlier certificate doesn't drop any message. After one wait times out, or the gate is closed, later messages
+// don't wait.
+func TestGateStopsWaitingAfterTimeoutOrClose(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for want, before := range map[time.Duration]func(*copies.Gate){
@@ -76,8 +79,8 @@ func TestGateWaitsInVainOnce(t *testing.T) {
 			before(gate)
 			began := time.Now()
 			for range 3 {
-				if passOn := gate.Admit(); !passOn() {
-					t.Error("a message is dropped")
+				if forward := gate.Admit(); !forward() {
+					t.Error("a message was dropped, want it forwarded")
 				}
 			}
 			if waited := time.Since(began); waited != want {

@@ -9,15 +9,15 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/faultlog"
 )
 
-func TestLinesOfAnHour(t *testing.T) {
+func TestThrottleLimitsLinesPerHour(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		text func(second int) string
 		want int
 	}{
-		"the same words": {func(int) string { return "refused" }, 6},
-		"new figures":    {func(s int) string { return fmt.Sprintf("refused after %ds, id 0x%x", s, s) }, 6},
-		"new words":      {func(s int) string { return strings.Repeat("no ", s) }, 12},
+		"same text":           {func(int) string { return "refused" }, 6},
+		"only numbers change": {func(s int) string { return fmt.Sprintf("refused after %ds, id 0x%x", s, s) }, 6},
+		"text changes":        {func(s int) string { return strings.Repeat("no ", s) }, 12},
 	} {
 		warnings := faultlog.Throttle{MinGap: 5 * time.Second, MaxGap: 10 * time.Minute}
 		lines := 0
@@ -32,7 +32,7 @@ func TestLinesOfAnHour(t *testing.T) {
 	}
 }
 
-func TestNewFaultAfterQuietTime(t *testing.T) {
+func TestThrottleResetsAfterQuietPeriodOrRecovery(t *testing.T) {
 	t.Parallel()
 	warnings := faultlog.Throttle{MinGap: 5 * time.Second, MaxGap: 10 * time.Minute}
 	now := time.Unix(0, 0)
@@ -42,10 +42,10 @@ func TestNewFaultAfterQuietTime(t *testing.T) {
 	}
 	now = now.Add(time.Hour)
 	if !warnings.Allow("first", now) || !warnings.Allow("second", now.Add(5*time.Second)) {
-		t.Error("the gaps of the earlier fault still count")
+		t.Error("Allow = false for new faults after a quiet hour, want true")
 	}
 	warnings.Recovered()
 	if !warnings.Allow("second", now.Add(time.Minute)) {
-		t.Error("a fault that comes back is not said")
+		t.Error("Allow = false for a fault that returns after Recovered, want true")
 	}
 }

@@ -29,7 +29,7 @@ func TestAWSSignsAndRecovers(t *testing.T) {
 	checkKey(t, second)
 }
 
-func TestAWSAcceptsEveryKindOfName(t *testing.T) {
+func TestAWSAcceptsAliasesKeyIDsAndARNs(t *testing.T) {
 	const uuid, mrk = "1234abcd-12ab-34cd-56ef-1234567890ab", "mrk-1234abcd12ab34cd56ef1234567890ab"
 	const arn = "arn:aws:kms:ap-south-1:111122223333:alias/node"
 	kmstest.AWS(t).Setenv(t)

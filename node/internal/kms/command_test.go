@@ -92,7 +92,7 @@ func TestCommandIsKilledWithItsChildren(t *testing.T) {
 	}
 	must(t, child.SetDeadline(time.Now().Add(10*time.Second)))
 	if _, err := child.Read(make([]byte, 1)); errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error("the program's child is still running")
+		t.Error("the program's child is still running, want it killed")
 	}
 }
 

@@ -102,7 +102,7 @@ func TestGoogleSurvivesTokenFailures(t *testing.T) {
 	}
 }
 
-func TestGoogleUserCredentials(t *testing.T) {
+func TestGoogleReadsUserCredentialsFromFileOnly(t *testing.T) {
 	key := kmstest.Google(t)
 	key.Setenv(t)
 	url := serve(t, func(w http.ResponseWriter, r *http.Request) {

@@ -11,14 +11,14 @@ import (
 	"github.com/gossip-price/gossip-price/node/internal/load"
 )
 
-// groupsAfter returns how many groups a gauge allows after each of some attempts of a second. A letter says
-// how an attempt went, and a capital one that it was heavy.
+// groupsAfter returns how many groups a gauge allows after each of a series of one-second attempts. Each letter
+// selects a kind of attempt, and upper case marks it as heavy.
 func groupsAfter(attempts string) (groups []int, busy bool) {
 	const ms = time.Millisecond
 	kinds := map[rune]load.Attempt{
-		'a': {Took: 250 * ms},                     // ample
-		'r': {Took: 700 * ms},                     // roomy
-		'f': {Took: 850 * ms},                     // fits
+		'a': {Took: 250 * ms},                     // ample time left
+		'r': {Took: 700 * ms},                     // room for more
+		'f': {Took: 850 * ms},                     // just fits
 		't': {Took: 990 * ms},                     // tight
 		'o': {Took: time.Second},                  // overrun
 		's': {Took: 900 * ms, Fetching: 750 * ms}, // slow sources
@@ -36,7 +36,7 @@ func groupsAfter(attempts string) (groups []int, busy bool) {
 	return groups, gauge.Reading().Load.Busy
 }
 
-func TestGauge(t *testing.T) {
+func TestGaugeShedsAndRestoresGroupsWithLoad(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for name, c := range map[string]struct {
@@ -46,16 +46,16 @@ func TestGauge(t *testing.T) {
 		}{
 			"others are late":    {"ooo", []int{16, 16, 16}, false},
 			"heavy, but in time": {"TTT", []int{16, 16, 16}, true},
-			"single pauses":      {"OorO", []int{16, 16, 16, 16}, true},
+			"isolated overruns":  {"OorO", []int{16, 16, 16, 16}, true},
 			"far too slow": {
 				"OOOOOOOOOOOOOOOO", []int{16, 8, 7, 4, 4, 4, 4, 4, 4, 4, 4, 2, 2, 1, 1, 1}, true,
 			},
 			"a quarter fits at last":   {"OOOOOOOOOOOFO", []int{16, 8, 7, 4, 4, 4, 4, 4, 4, 4, 4, 4, 4}, true},
-			"work spans two":           {"OoOoO", []int{16, 16, 8, 8, 7}, true},
+			"work spans two attempts":  {"OoOoO", []int{16, 16, 8, 8, 7}, true},
 			"no time to fetch between": {"OnOnO", []int{16, 16, 8, 8, 7}, true},
 			"heavy without a quorum":   {"NNN", []int{16, 16, 16}, true},
-			"a part that fits":         {"OOFFFF", []int{16, 8, 8, 8, 8, 8}, true},
-			"a tight one":              {"OOTTTTT", []int{16, 8, 7, 6, 5, 4, 4}, true},
+			"half fits":                {"OOFFFF", []int{16, 8, 8, 8, 8, 8}, true},
+			"half is too tight":        {"OOTTTTT", []int{16, 8, 7, 6, 5, 4, 4}, true},
 			"room for more":            {"OORRRRO", []int{16, 8, 8, 9, 9, 10, 9}, true},
 			"room, but slow sources":   {"OOSSS", []int{16, 8, 8, 9, 9}, true},
 			"the load is gone":         {"OOOOaaaa", []int{16, 8, 7, 4, 6, 9, 13, 16}, true},

@@ -113,12 +113,12 @@ func TestInvalidSignaturesAreErrors(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
 		if _, err := remotekey.New(t.Context(), "test://key", backend, timeout); err == nil {
-			t.Errorf("%s: the key opens", name)
+			t.Errorf("%s: New succeeded, want an error", name)
 		}
 	}
 }
 
-func TestPublicKeyEncodings(t *testing.T) {
+func TestPublicKeyMayUseAnyEncodingButOnlySecp256k1(t *testing.T) {
 	t.Parallel()
 	local := forge.Keys(t, 1)[0]
 	backend := deterministic(t, local)
@@ -139,23 +139,23 @@ func TestPublicKeyEncodings(t *testing.T) {
 	p256, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	backend.public, _ = x509.MarshalPKIXPublicKey(p256.Public())
 	if _, err := remotekey.New(t.Context(), "test://key", backend, timeout); err == nil || !strings.Contains(err.Error(), "secp256k1") {
-		t.Errorf("a P-256 key: %v", err)
+		t.Errorf("P-256 key: error = %v, want it to name secp256k1", err)
 	}
 }
 
-func TestHangBackoffAndRecovery(t *testing.T) {
+func TestHangingSignerTimesOutBacksOffAndRecovers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		backend := deterministic(t, forge.Keys(t, 1)[0])
 		sign, hang := backend.sign, make(chan struct{})
 		backend.sign = func(d signing.Digest) []byte {
 			if d != remotekey.TestDigest() {
-				<-hang // whatever the context says
+				<-hang // ignores the context
 			}
 			return sign(d)
 		}
 		key := open(t, backend)
-		for range 20 { // more than may be in progress
+		for range 20 { // more than the limit on calls in progress
 			for _, want := range []time.Duration{timeout, 0} {
 				began := time.Now()
 				_, err := key.Sign(signing.Digest{})
@@ -175,7 +175,7 @@ func TestHangBackoffAndRecovery(t *testing.T) {
 	})
 }
 
-func TestIdentity(t *testing.T) {
+func TestRemoteKeyHasSamePeerIdentityAsLocalKey(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 2)
 	local, _ := remotekey.Identity(keys[0], signing.Key{})
@@ -185,11 +185,11 @@ func TestIdentity(t *testing.T) {
 		t.Fatal(err)
 	}
 	if id, _ := peer.IDFromPrivateKey(local); !id.MatchesPrivateKey(remote) {
-		t.Error("the peer ID differs from the local key's")
+		t.Errorf("the remote key doesn't match the peer ID %s of the local key", id)
 	}
 	signature, _ := remote.Sign([]byte("record"))
 	if valid, err := local.GetPublic().Verify([]byte("record"), signature); !valid {
-		t.Errorf("libp2p rejects the signature: %v", err)
+		t.Errorf("Verify = false, %v; want libp2p to accept the signature", err)
 	}
 	standIn := keys[1].Secret()
 	if raw, _ := remote.Raw(); !bytes.Equal(raw, standIn[:]) {

@@ -14,12 +14,12 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The halves of a cut share a database, and each has a certificate of its own. Each takes itself for the
-// writer, but the later one finds the row of the first. The nodes of an open network always do.
-func TestTwoWriters(t *testing.T) {
+// The two sides of a partition share a database, and each has its own certificate. Each believes that it is the
+// writer, but the later one finds the first one's row. In an open network, every node always acts as the writer.
+func TestCompetingWritersStoreOneRowPerRound(t *testing.T) {
 	t.Parallel()
 	network := storetest.FixedNetwork(t, "write", 5, 3)
-	strangers := []signing.Address{{1}, {2}}
+	outsiders := []signing.Address{{1}, {2}}
 	for name, c := range map[string]struct {
 		roster  []signing.Address
 		writers []signing.Address
@@ -28,7 +28,7 @@ func TestTwoWriters(t *testing.T) {
 		"two halves":       {network.Roster, network.Roster[:2], writeFlush},
 		"each one alone":   {network.Roster, network.Roster, writeFlush},
 		"short windows":    {network.Roster, network.Roster, time.Second},
-		"with non-members": {network.Roster, slices.Concat(network.Roster, strangers), writeFlush},
+		"with non-members": {network.Roster, slices.Concat(network.Roster, outsiders), writeFlush},
 		"an open network":  {nil, network.Roster[:3], writeFlush},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -56,19 +56,18 @@ func TestTwoWriters(t *testing.T) {
 				certify()
 				<-time.After(writeFlush)
 			}
-			certify() // for the turns of their stop
+			certify() // for their final turns at shutdown
 			cancel()
 			running.Wait()
 			if rows := prices.rows(t); len(rows) != 10 {
-				t.Errorf("%s: %d rows for 10 rounds", name, len(rows))
+				t.Errorf("%s: got %d rows, want 10 (one per round)", name, len(rows))
 			}
 		})
 	}
 }
 
-// The store has the rows of other certificates, and one price of each of ten rounds waits. The writer must
-// find each row.
-func TestWaitingPricesOfManyRounds(t *testing.T) {
+// The database has rows from other certificates, and one price is pending in each of ten rounds.
+func TestWriterFindsExistingRowsAcrossManyRounds(t *testing.T) {
 	t.Parallel()
 	prices := newSharedStore(t)
 	network := writeNetwork(t)
@@ -84,13 +83,13 @@ func TestWaitingPricesOfManyRounds(t *testing.T) {
 	}
 	state := w.turn(t)
 	if rows := prices.rows(t); len(rows) != 100 || state.Backlog.Waiting > 0 {
-		t.Errorf("%d rows for 100 prices, %d wait", len(rows), state.Backlog.Waiting)
+		t.Errorf("got %d rows and %d pending prices, want 100 and 0", len(rows), state.Backlog.Waiting)
 	}
 }
 
-// The database refuses a price while the node's clock is a year ahead. Then the clock is set right, and the
-// cause is gone.
-func TestRefusedWhileClockWasWrong(t *testing.T) {
+// The database rejects a price while the node's clock is a year ahead. Then the clock is corrected and the cause
+// is fixed.
+func TestRejectedPriceIsRetriedAfterClockIsSetBack(t *testing.T) {
 	t.Parallel()
 	prices := newSharedStore(t)
 	network := writeNetwork(t)
@@ -102,7 +101,7 @@ func TestRefusedWhileClockWasWrong(t *testing.T) {
 	right := w.now
 	w.now = right.Add(365 * 24 * time.Hour)
 	if state := w.turn(t); state.Backlog.Refused != 1 {
-		t.Fatalf("%+v, want a refused price", state)
+		t.Fatalf("state = %+v, want one rejected price", state)
 	}
 	w.now = right
 	prices.exec(t, "DROP TRIGGER no")
@@ -110,13 +109,13 @@ func TestRefusedWhileClockWasWrong(t *testing.T) {
 		w.turn(t)
 	}
 	if rows := prices.rows(t); len(rows) != 2 {
-		t.Errorf("not tried again for %v", w.now.Sub(right))
+		t.Errorf("got %d rows after %v, want 2 once the rejected price is retried", len(rows), w.now.Sub(right))
 	}
 }
 
-// After a cut the node fetches a certificate dated an hour ago. Its price has only just begun to wait,
-// and the check of the backlog must not blame the database for that hour.
-func TestFetchedPriceIsNotLate(t *testing.T) {
+// After a partition, the node fetches a certificate dated an hour ago. Its price has only just become pending, so
+// the backlog check must not blame the database for that hour.
+func TestFetchedPriceIsPendingOnlySinceItsArrival(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	w := newTestWriter(t, network, newSharedStore(t))
@@ -127,11 +126,11 @@ func TestFetchedPriceIsNotLate(t *testing.T) {
 	w.keep(t, missed)
 	for range 2 {
 		if since := w.turn(t).Backlog.Since; !since.Equal(arrived) {
-			t.Fatalf("waits since %v, want %v", since, arrived)
+			t.Fatalf("pending since %v, want %v", since, arrived)
 		}
 	}
 	w.now = arrived.Add(-30 * time.Minute)
 	if since := w.turn(t).Backlog.Since; !since.Equal(missed.Completed) {
-		t.Errorf("after the clock was set back it waits since %v, want %v", since, missed.Completed)
+		t.Errorf("after the clock was set back: pending since %v, want %v", since, missed.Completed)
 	}
 }

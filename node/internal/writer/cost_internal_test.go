@@ -20,8 +20,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// BenchmarkReadBack has one node write the rows of a window, and another one read them back. It reports the
-// CPU time of each turn for a row, journal included, and that of the Postgres server.
+// BenchmarkReadBack has one node write a window's rows, and another read them back. It reports the CPU time per
+// row of each turn, including the journal, and that of the Postgres server.
 func BenchmarkReadBack(b *testing.B) {
 	b.Run("postgres", func(b *testing.B) {
 		owner, node := postgrestest.Start(b).NodeDatabase(b)
@@ -35,7 +35,7 @@ func BenchmarkReadBack(b *testing.B) {
 	})
 }
 
-// turnCost is CPU time.
+// turnCost is the CPU time that a turn takes on the node and on the server.
 type turnCost struct{ node, server time.Duration }
 
 func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Duration) {
@@ -68,14 +68,14 @@ func measureTurns(b *testing.B, databaseURL string, serverTime func() time.Durat
 		b.ReportMetric(float64(read.Microseconds())/rows, who+"-read-µs/row")
 		b.ReportMetric(float64(read)/float64(write), who+"-read/write")
 	}
-	b.ReportMetric(0, "ns/op") // that is mostly the making of certificates
+	b.ReportMetric(0, "ns/op") // mostly the cost of creating certificates
 	report("node", write.node, read.node)
 	if write.server > 0 {
 		report("server", write.server, read.server)
 	}
 }
 
-// timeTurn returns the CPU time of a turn that leaves nothing waiting.
+// timeTurn returns the CPU time of a turn, which must leave nothing pending.
 func timeTurn(b *testing.B, w *Writer) time.Duration {
 	b.Helper()
 	began := processTime()
@@ -83,7 +83,7 @@ func timeTurn(b *testing.B, w *Writer) time.Duration {
 	took := processTime() - began
 	w.recordResult(b.Context(), err)
 	if state := w.State(); state.Err != nil || state.Backlog.Waiting > 0 {
-		b.Fatalf("after a turn: %+v", state)
+		b.Fatalf("state after a turn = %+v, want no error and nothing pending", state)
 	}
 	return took
 }
@@ -114,11 +114,11 @@ func newCostWriter(b *testing.B, network *storetest.Network, databaseURL string)
 
 func processTime() time.Duration {
 	var usage syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for wrong arguments
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for invalid arguments
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// serverClock returns a function that tells the CPU time of the server for the nodes' connections.
+// serverClock returns a function that reports the server's CPU time for the nodes' connections.
 func serverClock(b *testing.B, ownerURL string) func() time.Duration {
 	b.Helper()
 	conn, err := pgx.Connect(b.Context(), ownerURL)
@@ -136,7 +136,7 @@ func serverClock(b *testing.B, ownerURL string) func() time.Duration {
 		for _, process := range processes {
 			var running time.Duration
 			text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", process))
-			_, _ = fmt.Sscan(string(text), &running) // a server on another machine has none
+			_, _ = fmt.Sscan(string(text), &running) // a remote server has no such file
 			sum += running
 		}
 		return sum

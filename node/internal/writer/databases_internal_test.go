@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// database is a Postgres database whose operator does what operators do.
+// database is a Postgres database on which a test performs operator tasks.
 type database struct {
 	t           *testing.T
 	owner, node string // URLs
@@ -42,10 +42,11 @@ func (d *database) migrate() {
 	}
 }
 
-// run runs statements of the server's owner, with the database's name for %d. Nobody is connected with it then.
+// run disconnects all clients from the database, then runs statements as the server's owner. %d stands for the
+// database's name.
 func (d *database) run(statements ...string) {
 	d.t.Helper()
-	ctx := context.WithoutCancel(d.t.Context()) // also for clean-up
+	ctx := context.WithoutCancel(d.t.Context()) // run is also called during cleanup
 	conn, err := pgx.Connect(ctx, strings.Replace(d.owner, "/"+d.name, "/postgres", 1))
 	if err != nil {
 		d.t.Fatal(err)
@@ -58,7 +59,7 @@ func (d *database) run(statements ...string) {
 	}
 }
 
-// runInside runs statements of the owner in the database.
+// runInside runs statements in the database as its owner.
 func (d *database) runInside(statements string) {
 	d.t.Helper()
 	conn, err := pgx.Connect(d.t.Context(), d.owner)
@@ -71,7 +72,7 @@ func (d *database) runInside(statements string) {
 	}
 }
 
-// writer returns a node's writer on the database.
+// writer restarts w on this database.
 func (d *database) writer(w *testWriter) *testWriter {
 	d.t.Helper()
 	prices, err := store.Open(d.t.Context(), d.node)
@@ -84,8 +85,8 @@ func (d *database) writer(w *testWriter) *testWriter {
 	return w
 }
 
-// rounds writes some rounds, each in its turn.
-func (w *testWriter) rounds(t *testing.T, from, until int) {
+// writeRounds writes a range of rounds, one per turn.
+func (w *testWriter) writeRounds(t *testing.T, from, until int) {
 	t.Helper()
 	for i := from; i < until; i++ {
 		w.keep(t, w.network.Certify(t, writeRound+consensus.Round(i), 1))
@@ -93,49 +94,51 @@ func (w *testWriter) rounds(t *testing.T, from, until int) {
 	}
 }
 
-// holds checks that the database has each of the rounds once, and that nothing waits.
-func (w *testWriter) holds(t *testing.T, rounds int) {
+// wantStored checks that the database has one row per round, and that nothing is pending.
+func (w *testWriter) wantStored(t *testing.T, rounds int) {
 	t.Helper()
 	page, err := w.Prices.List(t.Context(), store.Query{Network: "write"})
 	if err != nil || len(page.Rows) != rounds || w.State().Backlog.Waiting > 0 || w.State().Err != nil {
-		t.Errorf("%d rows, %v, %+v; want %d rows", len(page.Rows), err, w.State(), rounds)
+		t.Errorf("got %d rows, %v and state %+v; want %d rows, no error and nothing pending",
+			len(page.Rows), err, w.State(), rounds)
 	}
 }
 
-// TestDatabases: a database that was restored, replaced or copied heals by itself, or the error says what to do.
-func TestDatabases(t *testing.T) {
+// After the database is restored, replaced, copied or reconfigured, the writer either recovers by itself or
+// reports an error that says what to do.
+func TestWriterRecoversFromDatabaseMaintenance(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t)
 	for name, test := range map[string]func(t *testing.T, d *database, w *testWriter){
 		"an old backup is restored": func(t *testing.T, d *database, w *testWriter) {
-			w.rounds(t, 0, 4)
+			w.writeRounds(t, 0, 4)
 			d.run("CREATE DATABASE %d_backup TEMPLATE %d")
-			w.rounds(t, 4, 8)
+			w.writeRounds(t, 4, 8)
 			d.run("DROP DATABASE %d WITH (FORCE)", "ALTER DATABASE %d_backup RENAME TO %d")
-			w.rounds(t, 8, 12) // it notices in two turns
+			w.writeRounds(t, 8, 12) // it takes two turns to notice
 			w.turn(t)
-			w.holds(t, 12)
+			w.wantStored(t, 12)
 		},
 		"a new database takes its place": func(t *testing.T, d *database, w *testWriter) {
-			w.rounds(t, 0, 4)
+			w.writeRounds(t, 0, 4)
 			d.run("DROP DATABASE %d WITH (FORCE)", "CREATE DATABASE %d")
-			w.rounds(t, 4, 6)
+			w.writeRounds(t, 4, 6)
 			if err := w.State().Err; err == nil || !strings.Contains(err.Error(), "run: gossip-price migrate") {
-				t.Errorf("without tables: %v", err)
+				t.Errorf("without tables: error = %v, want it to say to migrate", err)
 			}
 			d.migrate()
-			w.rounds(t, 6, 9)
+			w.writeRounds(t, 6, 9)
 			w.turn(t)
-			w.holds(t, 9)
+			w.wantStored(t, 9)
 		},
 		"some nodes write to a copy": func(t *testing.T, d *database, w *testWriter) {
-			w.rounds(t, 0, 2)
+			w.writeRounds(t, 0, 2)
 			d.run("CREATE DATABASE %d_copy TEMPLATE %d")
 			t.Cleanup(func() { d.run("DROP DATABASE %d_copy WITH (FORCE)") })
 			copied := *d
 			copied.node = strings.Replace(d.node, d.name, d.name+"_copy", 1)
 			other := copied.writer(newTestWriter(t, w.network, w.Prices))
-			for i := range consensus.Round(6) { // they believe each other, for the copy has the same id
+			for i := range consensus.Round(6) { // the copy has the same ID, so the nodes trust each other's claims
 				c := w.network.Certify(t, writeRound+2+i, 1)
 				w.keep(t, c)
 				other.keep(t, c)
@@ -146,8 +149,8 @@ func TestDatabases(t *testing.T) {
 			}
 			w.writes.Store(true)
 			w.turn(t)
-			w.holds(t, 8)
-			other.holds(t, 8)
+			w.wantStored(t, 8)
+			other.wantStored(t, 8)
 		},
 		"its settings are unusual": func(t *testing.T, d *database, w *testWriter) {
 			for _, setting := range []string{
@@ -159,8 +162,8 @@ func TestDatabases(t *testing.T) {
 			}
 			d.migrate()
 			w.turn(t) // the connections were cut
-			w.rounds(t, 0, 4)
-			w.holds(t, 4)
+			w.writeRounds(t, 0, 4)
+			w.wantStored(t, 4)
 		},
 		"a partition is missing": func(t *testing.T, d *database, w *testWriter) {
 			d.runInside(`ALTER TABLE prices RENAME TO old;
@@ -168,28 +171,28 @@ func TestDatabases(t *testing.T) {
 					PARTITION BY RANGE (round_time);
 				DROP TABLE old`)
 			d.migrate()
-			w.rounds(t, 0, 3)
-			wantRefusal(t, "without it", w.State())
+			w.writeRounds(t, 0, 3)
+			wantRejection(t, "without it", w.State())
 			d.runInside("CREATE TABLE rest PARTITION OF prices DEFAULT")
 			w.turn(t)
-			w.holds(t, 3)
+			w.wantStored(t, 3)
 		},
-		"the role may write no more": func(t *testing.T, d *database, w *testWriter) {
-			w.rounds(t, 0, 2)
+		"the role becomes read-only": func(t *testing.T, d *database, w *testWriter) {
+			w.writeRounds(t, 0, 2)
 			role, err := url.Parse(d.node)
 			if err != nil {
 				t.Fatal(err)
 			}
 			d.run("ALTER ROLE " + role.User.Username() + " SET default_transaction_read_only = on")
-			w.rounds(t, 2, 4)
+			w.writeRounds(t, 2, 4)
 			if w.State().Err == nil || w.State().Backlog.Waiting != 2 {
-				t.Errorf("%+v", w.State())
+				t.Errorf("state = %+v, want an error and 2 pending prices", w.State())
 			}
 			d.migrate()
 			d.run() // cuts the connections
 			w.turn(t)
 			w.turn(t)
-			w.holds(t, 4)
+			w.wantStored(t, 4)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

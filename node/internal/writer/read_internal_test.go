@@ -20,8 +20,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// readCase is a Postgres store with the rows of two certificates, whose writer had other signatures than the
-// reader. The reader has a third certificate, which is not written yet.
+// readCase is a Postgres database with the rows of two certificates, written with different signatures than the
+// reader has. The reader also has a third certificate, which isn't stored yet.
 type readCase struct {
 	network *storetest.Network
 	due     []*consensus.Certificate
@@ -70,7 +70,7 @@ func (c *readCase) refill(t *testing.T) {
 	t.Helper()
 	c.exec(t, "DELETE FROM prices")
 	if done, err := c.prices.Insert(t.Context(), c.rows); err != nil || len(done.New) != len(c.rows) {
-		t.Fatalf("%+v, %v", done, err)
+		t.Fatalf("Insert = %+v, %v; want %d new rows", done, err, len(c.rows))
 	}
 }
 
@@ -83,8 +83,8 @@ func (c *readCase) storedByTurn(t *testing.T) map[slot]bool {
 		t.Fatal(err)
 	}
 	stored := map[slot]bool{}
-	for _, told := range w.told {
-		stored[slot{told.Round, told.Pair}] = true
+	for _, announced := range w.announced {
+		stored[slot{announced.Round, announced.Pair}] = true
 	}
 	return stored
 }
@@ -130,7 +130,7 @@ func TestWriterReadsAlteredTables(t *testing.T) {
 	}
 }
 
-// changesByType has new values for a column, which is $.
+// changesByType returns replacement values by column type. $ stands for the column.
 func changesByType() map[string][]string {
 	return map[string][]string{
 		"text":    {"NULL", "upper($)", `$ || E'\n'`, "translate($, '12', '21')"},
@@ -146,7 +146,7 @@ func changesByType() map[string][]string {
 	}
 }
 
-// tableChanges returns statements that lack only a WHERE.
+// tableChanges returns statements that need only a WHERE clause.
 func tableChanges() []string {
 	others := strings.TrimPrefix(columns.All().String(), "id, ")
 	changes := []string{
@@ -165,7 +165,7 @@ func tableChanges() []string {
 	return changes
 }
 
-// Whatever is done to the table, the writer takes a price as stored only if readers find a valid row for it.
+// However the table is tampered with, the writer counts a price as stored only if readers find a valid row for it.
 func TestWriterRejectsChangedRows(t *testing.T) {
 	t.Parallel()
 	c := newReadCase(t, postgrestest.Start(t), `DO $$ DECLARE name text; BEGIN
@@ -186,7 +186,8 @@ func TestWriterRejectsChangedRows(t *testing.T) {
 			c.refill(t)
 			c.exec(t, change+" WHERE "+scope)
 			if stored, valid := c.storedByTurn(t), c.validRows(t); !maps.Equal(stored, valid) {
-				t.Errorf("%s WHERE %s: %d prices count as stored, %d have a valid row", change, scope, len(stored), len(valid))
+				t.Errorf("%s WHERE %s: %d prices count as stored, want exactly the %d with a valid row",
+					change, scope, len(stored), len(valid))
 			}
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-// The writer may have its turn between a new file and the review of the journal.
-func TestWriterFollowsRoster(t *testing.T) {
+// The writer's turn may come after a new roster file arrives, but before the journal is reviewed.
+func TestWriterSkipsPricesInvalidatedByNewRoster(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	prices := newSharedStore(t)
@@ -20,12 +20,13 @@ func TestWriterFollowsRoster(t *testing.T) {
 	w.Policy.Dated = network.RaisedAt(t, writeRound+1)
 	state := w.turn(t)
 	if rows := prices.rows(t); len(rows) != 1 || rows[0].Round() != writeRound || len(state.False) > 0 {
-		t.Errorf("%d rows, %+v", len(rows), state)
+		t.Errorf("got %d rows and state %+v, want only the first round's row and no invalid rows", len(rows), state)
 	}
 }
 
-// A node whose clock is behind gets certificates of a round before it can know that it is outvoted in it.
-func TestWriterWaitsForRound(t *testing.T) {
+// A node whose clock is behind receives a round's certificates before it can know that its roster is outvoted in
+// that round.
+func TestWriterWaitsUntilRoundStartsByItsOwnClock(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	prices := newSharedStore(t)
@@ -38,7 +39,7 @@ func TestWriterWaitsForRound(t *testing.T) {
 		w.now = now
 		w.flush(t.Context(), 0)
 		if rows := len(prices.rows(t)); rows != want {
-			t.Errorf("at %v: %d rows", now, rows)
+			t.Errorf("at %v: got %d rows, want %d", now, rows, want)
 		}
 	}
 }
@@ -52,8 +53,8 @@ func (r overtakenSchedule) WriteDelay(time.Time, time.Duration, time.Duration) t
 	return 0
 }
 
-// A change may begin during the delay of a writer, and outvote it.
-func TestWriterLosesTurn(t *testing.T) {
+// A roster change may take effect during a writer's delay, and outvote it.
+func TestWriterOutvotedDuringDelayStoresNothing(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	prices := newSharedStore(t)
@@ -62,12 +63,12 @@ func TestWriterLosesTurn(t *testing.T) {
 	w.keep(t, network.Certify(t, writeRound, 1))
 	w.turn(t)
 	if rows := len(prices.rows(t)); rows > 0 {
-		t.Errorf("%d rows", rows)
+		t.Errorf("got %d rows, want none", rows)
 	}
 }
 
-// With a roster file, a row doesn't count by the term that the journal recorded for its certificate.
-func TestRosterOverridesJournal(t *testing.T) {
+// With a roster file, the term that the journal recorded for a certificate doesn't make its row valid.
+func TestRosterFileOverridesJournal(t *testing.T) {
 	t.Parallel()
 	network := writeNetwork(t)
 	c := network.Certify(t, writeRound, 1)

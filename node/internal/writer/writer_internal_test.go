@@ -26,12 +26,12 @@ const (
 	writeRound  = consensus.Round(1_763_800_200)
 )
 
-// sharedStore is a price store that counts what is asked of it, and fails on demand.
+// sharedStore is a database that counts statements and fails on demand.
 type sharedStore struct {
 	store.Prices
 	path       string
 	statements atomic.Int32
-	fail       func() error // before and after each statement; nil: never
+	fail       func() error // if set, called before and after each statement
 }
 
 func newSharedStore(t *testing.T) *sharedStore {
@@ -66,12 +66,12 @@ func (s *sharedStore) Insert(ctx context.Context, rows []consensus.Row) (done st
 		return done, nil // no statement
 	}
 	if err = s.around(func() (err error) { done, err = s.Prices.Insert(ctx, rows); return err }); err != nil {
-		return store.Inserted{}, err // the answer is lost
+		return store.Inserted{}, err // the response is lost
 	}
 	return done, nil
 }
 
-// exec runs a statement as the owner of the store could.
+// exec runs an SQL statement as the database owner.
 func (s *sharedStore) exec(t *testing.T, statement string) {
 	t.Helper()
 	db, err := sql.Open("sqlite", s.path)
@@ -99,7 +99,7 @@ func (s *sharedStore) rows(t *testing.T) (all []consensus.Row) {
 	}
 }
 
-type toldPrice struct {
+type announcedPrice struct {
 	store.Outcome
 	wrote bool
 }
@@ -107,12 +107,12 @@ type toldPrice struct {
 // testWriter is a writer with its journal, and a clock that the test sets.
 type testWriter struct {
 	*Writer
-	network  *storetest.Network
-	path     string
-	now      time.Time
-	writes   atomic.Bool // this node is the window's writer
-	outvoted atomic.Bool
-	told     []toldPrice
+	network   *storetest.Network
+	path      string
+	now       time.Time
+	writes    atomic.Bool // this node is the window's writer
+	outvoted  atomic.Bool
+	announced []announcedPrice
 }
 
 func (w *testWriter) Writes(time.Time, string, time.Duration) bool { return w.writes.Load() }
@@ -132,7 +132,7 @@ func newTestWriter(t *testing.T, network *storetest.Network, prices store.Prices
 	return w
 }
 
-// start is what a node does when it starts.
+// start opens the journal and creates the writer, as a node does at startup.
 func (w *testWriter) start(t *testing.T, prices store.Prices) {
 	t.Helper()
 	journal, err := store.OpenJournal(t.Context(), w.path, "write", slog.New(slog.DiscardHandler))
@@ -154,10 +154,10 @@ func (w *testWriter) start(t *testing.T, prices store.Prices) {
 
 func (w *testWriter) announceStored(found, written []store.Outcome) {
 	for _, outcome := range found {
-		w.told = append(w.told, toldPrice{outcome, false})
+		w.announced = append(w.announced, announcedPrice{outcome, false})
 	}
 	for _, outcome := range written {
-		w.told = append(w.told, toldPrice{outcome, true})
+		w.announced = append(w.announced, announcedPrice{outcome, true})
 	}
 }
 
@@ -169,7 +169,7 @@ func (w *testWriter) keep(t *testing.T, list ...*consensus.Certificate) {
 	}
 }
 
-// turn lets a window pass.
+// turn advances the clock by one flush window and runs the writer.
 func (w *testWriter) turn(t *testing.T) State {
 	t.Helper()
 	w.now = w.now.Add(writeFlush)
@@ -184,7 +184,7 @@ func writeNetwork(t *testing.T) *storetest.Network {
 
 // The first node needs a SELECT and an INSERT. The others find its rows with one SELECT, even if their own
 // certificates differ.
-func TestStatements(t *testing.T) {
+func TestWritersUseMinimalNumberOfStatements(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	pairs := storetest.Pairs(20)
@@ -195,19 +195,21 @@ func TestStatements(t *testing.T) {
 		before := prices.statements.Load()
 		state := w.turn(t)
 		if got, want := prices.statements.Load()-before, int32(min(i, 1)); got+want != 2 {
-			t.Errorf("node %d ran %d statements", i, got)
+			t.Errorf("node %d ran %d statements, want %d", i, got, 2-want)
 		}
-		if state.Backlog.Waiting > 0 || state.Backlog.Stored != writeRound || state.Err != nil || len(w.told) != 20 {
-			t.Errorf("node %d: %+v, told of %d rows", i, state, len(w.told))
+		if state.Backlog.Waiting > 0 || state.Backlog.Stored != writeRound || state.Err != nil || len(w.announced) != 20 {
+			t.Errorf("node %d: got state %+v and %d announcements, want the round stored and 20 announcements",
+				i, state, len(w.announced))
 		}
-		for _, s := range w.told {
+		for _, s := range w.announced {
 			if s.wrote != (i == 0) || (s.Row != nil) != (i%2 == 1) || s.Row != nil && s.Row.ID != one.Answer(s.Pair).ID {
-				t.Errorf("node %d was told of %+v", i, s)
+				t.Errorf("node %d announced %+v, want only node 0 to write, and odd nodes to get the first certificate's row",
+					i, s)
 			}
 		}
 		w.turn(t)
 		if prices.statements.Load()-before > 2 {
-			t.Errorf("node %d asks without a need", i)
+			t.Errorf("node %d ran statements with nothing pending, want none", i)
 		}
 	}
 	if rows := prices.rows(t); len(rows) != 20 {
@@ -215,9 +217,9 @@ func TestStatements(t *testing.T) {
 	}
 }
 
-// A price is due "GP_SETTLEPERIOD after its last attestation", in this node's window, and a node that stops writes once
-// more.
-func TestWriterRun(t *testing.T) {
+// A price is due GP_SETTLEPERIOD after its last attestation, and is written in this node's window. A node that
+// stops writes one last time.
+func TestWriterFlushesSettledPricesInTurnAndAtShutdown(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, prices := writeNetwork(t), newSharedStore(t)
@@ -239,9 +241,9 @@ func TestWriterRun(t *testing.T) {
 			c := network.Certify(t, network.RoundAt(time.Now()), 1)
 			w.keep(t, c)
 		}
-		wait(21*time.Second, 0) // time begins at midnight, where a window begins
+		wait(21*time.Second, 0) // virtual time starts at midnight, on a window boundary
 		certify()
-		wait(10*time.Second, 0) // it has not settled
+		wait(10*time.Second, 0) // not settled yet
 		wait(28*time.Second, 0)
 		wait(2*time.Second, 1)
 		w.writes.Store(false)
@@ -251,16 +253,16 @@ func TestWriterRun(t *testing.T) {
 		cancel()
 		<-done
 		if len(prices.rows(t)) != 2 {
-			t.Errorf("%d rows after the stop", len(prices.rows(t)))
+			t.Errorf("got %d rows after shutdown, want 2", len(prices.rows(t)))
 		}
 		_ = w.Journal.Close()
 		_ = prices.Close()
 	})
 }
 
-// Nodes that start at the same time do not know of each other at first. If each has another certificate of a round, there
-// is one row nevertheless.
-func TestWritersStartTogether(t *testing.T) {
+// Nodes that start at the same time don't know about each other at first, and may have different certificates for
+// a round.
+func TestWritersStartingTogetherStoreOneRow(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, prices := writeNetwork(t), newSharedStore(t)
@@ -286,25 +288,25 @@ func TestWritersStartTogether(t *testing.T) {
 	})
 }
 
-// Rows of liars: false ones are told with their ids until somebody deletes them and count for nothing; those under a
-// certificate's id hold up that price alone. Signatures of strangers are no alarm.
-func TestWriterFalseRows(t *testing.T) {
+// Invalid rows don't count as stored, and their IDs are reported until somebody deletes them. One that has a
+// certificate's ID blocks only that price. A row signed by non-members under its own ID raises no alert.
+func TestWriterReportsInvalidRowsUntilDeleted(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	c := network.Certify(t, writeRound, 1, storetest.Pairs(8)...)
 	other := network.Certify(t, writeRound, 2, c.Pairs...)
-	strangers := storetest.NewNetwork(t, "write", 5, 3).Certify(t, writeRound, 3, c.Pairs...)
+	outsiders := storetest.NewNetwork(t, "write", 5, 3).Certify(t, writeRound, 3, c.Pairs...)
 	own := storetest.Rows(c, "write")
 	rows := slices.Clone(own[:4]) // under the certificate's ids
 	rows[0].Price = own[5].Price
-	rows[1].SignData = strangers.Attestations
+	rows[1].SignData = outsiders.Attestations
 	rows[2].RoundTime.Time = rows[2].RoundTime.Add(-time.Hour)
-	rows[3].SignData = rows[3].SignData[:2] // true, but too few: it keeps out the one with all signatures
+	rows[3].SignData = rows[3].SignData[:2] // valid signatures, but too few; this blocks the complete row
 	forged := other.Row("write", c.Pairs[4])
 	forged.Price = own[0].Price
-	rows = append(rows, forged, strangers.Row("write", c.Pairs[5]), other.Row("write", c.Pairs[6]))
+	rows = append(rows, forged, outsiders.Row("write", c.Pairs[5]), other.Row("write", c.Pairs[6]))
 	if done, err := prices.Prices.Insert(t.Context(), rows); err != nil || len(done.New) != 7 {
-		t.Fatal(done, err)
+		t.Fatalf("Insert = %+v, %v; want 7 new rows", done, err)
 	}
 	w := newTestWriter(t, network, prices)
 	w.keep(t, c)
@@ -313,29 +315,30 @@ func TestWriterFalseRows(t *testing.T) {
 	want := []string{own[0].ID.String(), own[1].ID.String(), own[2].ID.String(), own[3].ID.String(), forged.ID.String()}
 	slices.Sort(want)
 	if len(state.False) != 5 || !slices.Equal(slices.Sorted(slices.Values(state.False)), want) {
-		t.Errorf("false rows %v, want %v", state.False, want)
+		t.Errorf("invalid rows = %v, want %v", state.False, want)
 	}
-	if state.Backlog.Waiting != 4 || len(w.told) != 4 {
-		t.Errorf("%d wait, told of %d; want the four under whose ids there are others", state.Backlog.Waiting, len(w.told))
+	if state.Backlog.Waiting != 4 || len(w.announced) != 4 {
+		t.Errorf("got %d pending and %d announced prices, want 4 pending because their IDs are taken, and 4 announced",
+			state.Backlog.Waiting, len(w.announced))
 	}
 	for _, id := range want {
 		prices.exec(t, "DELETE FROM prices WHERE id = '"+id+"'")
 	}
 	if state := w.turn(t); state.Backlog.Waiting != 0 || len(state.False) != 0 || len(prices.rows(t)) != 9 {
-		t.Errorf("%+v after they were deleted, %d rows", state, len(prices.rows(t)))
+		t.Errorf("after the deletion: got state %+v and %d rows, want nothing pending or invalid, and 9 rows",
+			state, len(prices.rows(t)))
 	}
 	verifier := consensus.NewVerifier(network.Member, network.Quorum)
 	for _, row := range prices.rows(t) {
 		if row.ID == own[3].ID {
 			if err := verifier.Verify(&row); err != nil {
-				t.Error(err)
+				t.Errorf("Verify(rewritten row) = %v, want nil", err)
 			}
 		}
 	}
 }
 
-// A false row is told of also if the store takes no writes in the turn that finds it.
-func TestWriterFalseRowInOutage(t *testing.T) {
+func TestInvalidRowIsReportedEvenIfInsertFails(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	c := network.Certify(t, writeRound, 1, storetest.Pairs(2)...)
@@ -357,12 +360,12 @@ func TestWriterFalseRowInOutage(t *testing.T) {
 	w.turn(t)
 	prices.fail = nil
 	if state := w.turn(t); len(state.False) != 1 || state.Backlog.Waiting > 0 {
-		t.Errorf("%+v, want a false row", state)
+		t.Errorf("state = %+v, want one invalid row and nothing pending", state)
 	}
 }
 
 // A node that isn't the window's writer still stores a missing price, unless its roster may be outdated.
-func TestWriterCoversForOthers(t *testing.T) {
+func TestWriterCoversForOthersUnlessOutvoted(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	w := newTestWriter(t, network, prices)
@@ -373,24 +376,27 @@ func TestWriterCoversForOthers(t *testing.T) {
 	if _, err := prices.Prices.Insert(t.Context(), storetest.Rows(byOthers, "write")); err != nil {
 		t.Fatal(err)
 	}
-	if state := w.turn(t); state.Backlog.Waiting != 1 || len(prices.rows(t)) != 1 || len(w.told) != 1 {
-		t.Errorf("while outvoted: %+v, %d rows, reported %+v", state, len(prices.rows(t)), w.told)
+	if state := w.turn(t); state.Backlog.Waiting != 1 || len(prices.rows(t)) != 1 || len(w.announced) != 1 {
+		t.Errorf("while outvoted: got state %+v, %d rows and announcements %+v; want 1 pending price, 1 row and 1 announcement",
+			state, len(prices.rows(t)), w.announced)
 	}
 	w.outvoted.Store(false)
 	if state := w.turn(t); state.Backlog.Waiting != 0 || len(prices.rows(t)) != 2 || !state.Stored.Equal(w.now) {
-		t.Errorf("with the right roster: %+v, %d rows", state, len(prices.rows(t)))
+		t.Errorf("with the right roster: got state %+v and %d rows, want 2 rows, the last stored just now",
+			state, len(prices.rows(t)))
 	}
 
 	justDue := network.Certify(t, writeRound+2, 1)
 	justDue.Completed = w.now.Add(time.Second - writeSettle)
 	w.keep(t, justDue)
 	if first, second := w.turn(t), w.turn(t); first.Backlog.Waiting != 1 || second.Backlog.Waiting != 0 {
-		t.Errorf("a price that the window's writer may still be inserting: %+v, and a window later %+v", first, second)
+		t.Errorf("price that the window's writer may still be inserting: got %+v, then %+v; want it pending for one window",
+			first, second)
 	}
 }
 
-// Rows hold "by the members and quorum of now, or by those kept with its own certificate".
-func TestWriterRosterChanged(t *testing.T) {
+// A row is valid under either the current members and quorum, or those recorded with the node's own certificate.
+func TestRowStaysValidUnderCertificatesRoster(t *testing.T) {
 	t.Parallel()
 	prices, old := newSharedStore(t), writeNetwork(t)
 	own, other := old.Certify(t, writeRound, 1), old.Certify(t, writeRound, 2)
@@ -403,12 +409,13 @@ func TestWriterRosterChanged(t *testing.T) {
 	w.network = writeNetwork(t)
 	w.start(t, prices)
 	if state := w.turn(t); state.Backlog.Waiting > 0 || len(prices.rows(t)) != 1 || len(state.False) > 0 {
-		t.Errorf("%+v, %d rows", state, len(prices.rows(t)))
+		t.Errorf("got state %+v and %d rows, want 1 row and nothing pending or invalid", state, len(prices.rows(t)))
 	}
 }
 
-// "gone in two of its turns in a row: the store was set back: all that the journal has is due again".
-func TestWriterSetBack(t *testing.T) {
+// If stored rows are missing in two consecutive turns, the database was rolled back, and everything in the journal
+// is due again. One such turn may just be a lagging replica.
+func TestWriterRefillsRolledBackDatabase(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	w := newTestWriter(t, network, prices)
@@ -421,9 +428,9 @@ func TestWriterSetBack(t *testing.T) {
 	w.keep(t, network.Certify(t, writeRound+5, 1))
 	w.turn(t)
 	if len(prices.rows(t)) != 3 {
-		t.Errorf("%d rows after one turn: a lagging replica is no loss", len(prices.rows(t)))
+		t.Errorf("got %d rows after one turn, want 3 because a replica may be lagging", len(prices.rows(t)))
 	}
-	if _, err := prices.Prices.Insert(t.Context(), []consensus.Row{newest}); err != nil { // it came back
+	if _, err := prices.Prices.Insert(t.Context(), []consensus.Row{newest}); err != nil { // the replica has caught up
 		t.Fatal(err)
 	}
 	w.turn(t)
@@ -441,12 +448,13 @@ func TestWriterSetBack(t *testing.T) {
 		t.Errorf("%d rows, want all 10", len(rows))
 	}
 	if id := w.State().Store; id != "another" {
-		t.Errorf("heartbeats name the store that was replaced: %s", id)
+		t.Errorf("database ID for heartbeats = %q, want the replacement's ID", id)
 	}
 }
 
-// The database refuses rows: "they are tried one by one, marked with the reason, and tried again each hour".
-func TestWriterRefused(t *testing.T) {
+// If the database rejects a batch, its rows are tried one by one. Rejected rows are marked with the reason and
+// retried every hour.
+func TestRejectedRowIsIsolatedAndRetriedHourly(t *testing.T) {
 	t.Parallel()
 	prices, network := newSharedStore(t), writeNetwork(t)
 	pairs := storetest.Pairs(30)
@@ -457,34 +465,35 @@ func TestWriterRefused(t *testing.T) {
 	state := w.turn(t)
 	if state.Backlog.Waiting != 1 || state.Backlog.Refused != 1 || state.Backlog.Reason == "" || state.Err != nil ||
 		len(prices.rows(t)) != 29 {
-		t.Errorf("%+v, %d rows", state, len(prices.rows(t)))
+		t.Errorf("got state %+v and %d rows, want 1 rejected price with a reason, no error and 29 rows",
+			state, len(prices.rows(t)))
 	}
 	prices.exec(t, "DROP TRIGGER no")
 	before := prices.statements.Load()
 	if state := w.turn(t); state.Backlog.Refused != 1 || prices.statements.Load() != before {
-		t.Errorf("%+v: it was tried again at once", state)
+		t.Errorf("state in the next turn = %+v, want the price still rejected and no statements", state)
 	}
 	w.now = w.now.Add(time.Hour)
 	if state := w.turn(t); state.Backlog.Refused != 0 || state.Backlog.Reason != "" || len(prices.rows(t)) != 30 {
-		t.Errorf("%+v after an hour, %d rows", state, len(prices.rows(t)))
+		t.Errorf("after an hour: got state %+v and %d rows, want no rejections and 30 rows", state, len(prices.rows(t)))
 	}
 }
 
-// TestWriterLosesNothing has several writers, of whom one, none or all believe that it is their turn, a store whose
-// answers get lost, restarts, and two certificates for many rounds. In the end each price has a row, and more than one
-// only where several wrote at once.
-func TestWriterLosesNothing(t *testing.T) {
+// One, none or all of several writers believe that it is their turn. Database responses get lost, nodes restart,
+// and many rounds have two certificates. In the end every price has a row, and has duplicates only if several
+// nodes wrote at once.
+func TestWriterLosesNoPriceUnderRandomFaults(t *testing.T) {
 	t.Parallel()
 	for _, atOnce := range []bool{false, true} {
 		network, prices := writeNetwork(t), newSharedStore(t)
-		var drawing sync.Mutex // writers draw their faults at the same time
+		var faultsMu sync.Mutex // writers draw their faults at the same time
 		faults := rand.New(rand.NewPCG(1, 1))
 		random := rand.New(rand.NewPCG(2, 2))
 		var failing atomic.Bool
 		failing.Store(true)
 		prices.fail = func() error {
-			drawing.Lock()
-			defer drawing.Unlock()
+			faultsMu.Lock()
+			defer faultsMu.Unlock()
 			if failing.Load() && faults.IntN(5) == 0 {
 				return errors.New("cut")
 			}
@@ -537,13 +546,13 @@ func TestWriterLosesNothing(t *testing.T) {
 		verifier, count := consensus.NewVerifier(network.Member, network.Quorum), map[slot]int{}
 		for _, row := range prices.rows(t) {
 			if err := verifier.Verify(&row); err != nil {
-				t.Error(err)
+				t.Errorf("Verify(row %s) = %v, want nil", row.ID, err)
 			}
 			count[slotOf(&row)]++
 		}
 		for p, n := range count {
 			if n > 2 || (n > 1 && !atOnce) {
-				t.Errorf("%d rows for %v", n, p)
+				t.Errorf("got %d rows for %v, want 1, or at most 2 with simultaneous writers", n, p)
 			}
 		}
 		if len(count) != rounds*len(pairs) {
@@ -551,7 +560,7 @@ func TestWriterLosesNothing(t *testing.T) {
 		}
 		for i, w := range nodes {
 			if state := w.State(); state.Backlog.Waiting > 0 || state.Err != nil {
-				t.Errorf("node %d has %+v", i, state)
+				t.Errorf("node %d: state = %+v, want no error and nothing pending", i, state)
 			}
 		}
 	}
