@@ -41,7 +41,8 @@ import (
 )
 
 const (
-	// idleInterval is the poll interval while no price is due. It also caps the backoff after errors.
+	// idleInterval is the poll interval while no price is due, so the relay can miss a forged price that is
+	// replaced sooner. It also caps the backoff after errors.
 	idleInterval = time.Minute
 	// busyInterval is the poll interval while a price is due. A new price also waits this long, so that the
 	// other prices of its round can join the same transaction.

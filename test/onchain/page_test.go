@@ -95,6 +95,7 @@ func (o *operator) readFromSolidity() {
 	if usd := o.run(guide.next("solcjs")); !regexp.MustCompile(`(?m)^3\d{21} `).MatchString(usd) {
 		o.t.Errorf("toUsd(1 ether) printed %s", usd)
 	}
+	guide.next("oracle.read(") // deploy/contracts compiles it
 	// scripts/foundry.sh runs the remaining blocks: an excerpt from the example's tests, and the commands.
 	example := o.read("../../docs/examples/foundry/test/Shop.t.sol")
 	o.expect(regexp.MustCompile(`(?m)^ +`).ReplaceAllString(example, ""), guide.next("new MockGossipPrice"))
