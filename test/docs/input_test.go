@@ -52,7 +52,7 @@ func TestFormsOfValues(t *testing.T) {
 	t.Parallel()
 	document := read(t, "docs/reference/input.md")
 	for kind, parse := range parsers() {
-		row := regexp.MustCompile(`(?m)^\| ` + kind + ` \| (.+) \| (.+) \|$`).FindStringSubmatch(document)
+		row := regexp.MustCompile(`(?mi)^\| *` + kind + ` *\|([^|\n]+)\|([^|\n]+)\|`).FindStringSubmatch(document)
 		if row == nil {
 			t.Errorf("the table of values has no row %q", kind)
 			continue

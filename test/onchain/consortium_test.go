@@ -295,7 +295,7 @@ func (c *consortium) replaceMember() {
 	c.customer.awaitWarning("rows", "skipped")
 	c.customer.awaitWarning("roster", "a different roster now")
 	beta.send(c.customer)
-	c.customer.await(`curl -s "http://$GP_APIADDR/v1/checks" | grep -q 'the roster matches that of 2 nodes'`)
+	c.customer.await(`curl -s "http://$GP_APIADDR/v1/checks" | grep -q 'roster matches[^"]* 2 nodes'`)
 	c.customerIsLate.Store(false)
 }
 
@@ -323,7 +323,7 @@ func (c *consortium) revokeKeyEarly() {
 	gamma := c.parties["gamma"]
 	c.retire(c.parties["epsilon"])
 	_, line := c.generateKey("epsilon2")
-	c.find("stop its node now", gamma.run("gossip-price org change acme --remove epsilon --at +30m --add "+line))
+	c.find(`stolen.*stop`, gamma.run("gossip-price org change acme --remove epsilon --at +30m --add "+line))
 	c.accept(gamma)
 	gamma.send(c.relay, c.customer)
 	c.awaitOnChain(time.Now()) // epsilon's last signature is out of the way

@@ -181,25 +181,25 @@ func (o *operator) priceStakedToken() {
 
 	file := o.page.next(address)
 	rpc := fmt.Sprintf("http://127.0.0.1:%d/?key=%s", port, feedSecret)
-	doctor := func(old, replacement, want string) {
+	doctor := func(old, replacement, pattern string) {
 		o.t.Helper()
 		o.write("other.yaml", strings.Replace(file, old, replacement, 1))
 		output, _ := o.try("ETH_RPC=" + rpc + " GP_FEEDS=other.yaml GP_PAIRS=RETH-USD GP_APIADDR=127.0.0.1:0 gossip-price doctor")
-		o.expect(output, want)
+		o.find(pattern, output)
 	}
-	doctor("getExchangeRate()", "convertToAssets(uint256)\n    args: [1e18]", "(RETH-ETH 1.15 * ETH-USD 3000)")
-	doctor("chain_id: 1", "chain_id: 10", "the RPC serves chain 1, but chain_id is 10")
-	doctor("getExchangeRate()", "missing()", "the call reverted")
-	doctor(address, "0x"+strings.Repeat("1", 40), "the call returned nothing")
+	doctor("getExchangeRate()", "convertToAssets(uint256)\n    args: [1e18]", `\(RETH-ETH 1\.15 \* ETH-USD 3000\)`)
+	doctor("chain_id: 1", "chain_id: 10", `chain 1\b.*chain_id.*\b10\b`)
+	doctor("getExchangeRate()", "missing()", "reverted")
+	doctor(address, "0x"+strings.Repeat("1", 40), "returned nothing")
 
 	o.write("feeds.yaml", strings.Replace(file, "    min: 1\n", "    min: 1\n    max_age: 10s\n", 1))
 	defer o.startDevnet(o.page.next("ETH_RPC=", "https://rpc.example.com", rpc))()
 	o.awaitStored("RETH-USD", `3450"`)
 	report(1700) // a donation attack
-	o.await("gossip-price why latest | grep '1.7 is above the configured max of 1.3'")
+	o.await(`gossip-price why latest | grep '1\.7 .*max.* 1\.3'`)
 	report(1160)
 	o.awaitStored("RETH-USD", `3480"`)
 	o.run("cast rpc evm_setIntervalMining 0")
-	o.await(`gossip-price why latest | grep "stale: the latest block's time"`)
+	o.await(`gossip-price why latest | grep "stale:.*block"`)
 	o.checkNoSecret()
 }

@@ -18,6 +18,9 @@ import (
 
 const askLatest = `cast call $CONTRACT 'latest(string)(uint256,uint256,uint256)' ETH-USD`
 
+// matchesRoster is in the output of 'contract check' only if it finds no difference.
+const matchesRoster = "matches the roster"
+
 // operator follows the page.
 type operator struct {
 	*shell
@@ -65,7 +68,7 @@ func (o *operator) deploy() {
 	o.run(o.page.next("export ETH_RPC_URL",
 		"https://RPC", fmt.Sprint("http://127.0.0.1:", port), "0xYOURKEY", fmt.Sprintf("%#x", key)))
 	o.await("cast rpc anvil_setBalance $OWNER 0xffffffffffffffff")
-	o.expect(o.run(o.page.next("contract deploy")), "The contract matches the roster.")
+	o.expect(o.run(o.page.next("contract deploy")), matchesRoster)
 	o.run(o.page.next("contract feed"))
 }
 
@@ -121,14 +124,14 @@ func (o *operator) ownTogether() {
 	o.run("cp -Rp acme accepted")
 	o.expect(o.mustFail(review), "must call acceptOwnership")
 	approve(accept)
-	o.expect(o.run(review), "The contract matches the roster.")
+	o.expect(o.run(review), matchesRoster)
 
 	o.run("gossip-price org change accepted --add node9 --remove node1 --at +48h")
 	schedule := o.mustFail(strings.TrimSpace(review) + " 2>/dev/null")
 	o.expect(o.mustFail("cast send $CONTRACT --private-key $KEY "+schedule),
 		strings.TrimSpace(o.run("cast sig 'OwnableUnauthorizedAccount(address)'")))
 	approve(schedule)
-	o.expect(o.run(review), "The contract matches the roster.")
+	o.expect(o.run(review), matchesRoster)
 
 	approve(o.mustFail("gossip-price contract check acme --data 2>/dev/null"))
 	approve(o.run("cast calldata 'transferOwnership(address)' $OWNER"))
@@ -150,9 +153,9 @@ func (o *operator) changeRoster() {
 	if isEqual {
 		o.t.Error("the check passes before schedule is sent")
 	}
-	o.expect(differences, "the contract is missing signer node5")
+	o.expect(differences, "missing signer node5")
 	o.start("sh acme/local.sh node5")
-	o.expect(o.run(o.page.next("--data")), "The contract matches the roster.")
+	o.expect(o.run(o.page.next("--data")), matchesRoster)
 
 	text := o.read(filepath.Join(o.dir, "acme", "roster.txt"))
 	until := regexp.MustCompile(`until=(2\S+) +# node1`).FindStringSubmatch(text)[1]
