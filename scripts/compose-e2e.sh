@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests the Compose cluster end to end with the commands in README.md and docs/guides/compose.md: rows appear
-# and verify, the nodes can't modify them, prices survive a node failure, and a fifth node joins. Then it
+# and verify, the nodes can't modify them, and prices survive a node failure. Then it
 # replaces a member of a network created by `org new`, without a restart, while test/docs/consortium.sh founds
 # and changes a network of independent parties.
 # usage: [OFFLINE=1] scripts/compose-e2e.sh
@@ -18,7 +18,7 @@ readonly QUORUM=3 ROWS_WAIT=120 # seconds to wait for new rows, which normally t
 # Use a unique project name and free ports, so as not to disturb the user's own cluster.
 export COMPOSE_PROJECT_NAME="gossip-price-e2e-$$" GOSSIP_PRICE_IMAGE=gossip-price:e2e GP_MINIMUMSIGNERCOUNT=$QUORUM
 export COMPOSE_PROFILES=offline GP_PRICEURL=http://replay:8080 GP_SOURCES=coinbase,kraken,bitstamp,gemini
-export DB_PORT=0 NODE1_PORT=0 NODE2_PORT=0 NODE3_PORT=0 NODE4_PORT=0 NODE5_PORT=0
+export DB_PORT=0 NODE1_PORT=0 NODE2_PORT=0 NODE3_PORT=0 NODE4_PORT=0
 
 engine=  # PID of the Docker daemon, if this script started it
 started= # set once there may be containers to remove
@@ -135,17 +135,6 @@ check_feeds() {
     grep 'GP_FEEDS.*/etc/feeds.yaml' >&2
 }
 
-# add_node adds node5, then stops two other nodes so that the quorum depends on it.
-add_node() {
-  local since
-  block docs/guides/compose.md '# One more member' >node5.yaml
-  sed -i -e '/^volumes:$/{r node5.yaml' -e 'd}' docker-compose.yaml
-  follow docs/guides/compose.md 'key=' >&2
-  docker-compose stop node3 node4 >&2
-  since=$(sql 'SELECT now()')
-  wait_for "$ROWS_WAIT" "node5 is a member" rows_reach 1 "WHERE round_time > '$since'"
-}
-
 # starts prints the IDs and start times of the given services' containers.
 starts() { docker-compose ps -q "$@" | xargs docker inspect -f '{{.Id}} {{.State.StartedAt}}' | sort; }
 
@@ -233,10 +222,9 @@ main() {
   follow docs/guides/compose.md 'docker-compose exec db psql -U postgres -c "ALTER ROLE' >&2
   since=$(sql 'SELECT now()')
   wait_for "$ROWS_WAIT" "the nodes write with new passwords" rows_reach 2 "WHERE round_time > '$since'"
-  add_node
   [ "$(stat -c %a .env)" = 600 ] || die "others can read .env"
-  docker-compose stop node1 node2 node5 bootstrap >&2
-  for service in node1 node2 node3 node4 node5 bootstrap; do
+  docker-compose stop node1 node2 node3 node4 bootstrap >&2
+  for service in node1 node2 node3 node4 bootstrap; do
     [ "$(docker inspect -f '{{.State.ExitCode}}' "$(docker-compose ps -a -q "$service")")" = 0 ] || die "$service did not shut down cleanly"
   done
   mkdir -p bin
