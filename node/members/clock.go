@@ -7,6 +7,11 @@ import (
 
 // A heartbeat's timestamp minus its arrival time is a reading of its signer's clock. A faulty member can add wrong
 // readings by passing heartbeats on at the wrong time, so the one nearest to zero counts (rule 8.9).
+//
+// Delay can only make a clock seem behind, so a node with too few peers can tell that its own clock is behind, but not
+// that it is ahead. Replays can also mislead a node if a clock is or was wrong. A heartbeat that was signed while its
+// signer's clock was ahead displaces the correct ones for up to three status intervals, and old heartbeats look
+// current to a node whose clock is far behind.
 
 const (
 	// minSkew is the floor for GP_CLOCKSKEW when comparing clocks, to allow for heartbeat latency.

@@ -70,7 +70,8 @@ const maxWriteGap = 2 * time.Second
 // always less than spread.
 //
 // During a network partition, each side has its own writer. The delay doesn't depend on heartbeats, so the
-// writers still take turns, and later writers find the first writer's rows.
+// writers still take turns, and later writers find the first writer's rows. Two nodes can still write at once if a
+// write takes longer than a gap, or if their clock difference cancels out their delays (rule 8.6).
 func (m *Members) WriteDelay(now time.Time, window, spread time.Duration) time.Duration {
 	members := m.policy.At(now).Members
 	gap := min(maxWriteGap, spread/time.Duration(len(members)+1))
