@@ -18,41 +18,41 @@ import (
 // Defaults use the tag "defaultValue" because envconfig would apply "default" itself. It would do so only for
 // unset variables, not empty ones, and before secret files are read.
 type raw struct {
-	Bootstrap          variable `defaultValue:"false" desc:"Run as a bootstrap node, which only helps other nodes find each other. It signs no prices and needs no database."`
+	Bootstrap          variable `defaultValue:"false" desc:"Run as a bootstrap node, which only helps other nodes find each other."`
 	BootstrapAddr      variable `tags:"public" desc:"Comma-separated multiaddrs of the bootstrap nodes, each ending in /p2p/ID."`
-	ConnectionAddr     variable `defaultValue:"/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000" desc:"Comma-separated multiaddrs to listen on for peers. The default also works on hosts without IPv6."`
+	ConnectionAddr     variable `defaultValue:"/ip4/0.0.0.0/tcp/8000,/ip6/::/tcp/8000" desc:"Comma-separated multiaddrs to listen on for peers."`
 	ExternalAddr       variable `desc:"Comma-separated multiaddrs to announce to peers instead of the listen addresses. Set it behind NAT or in a container."`
-	Network            variable `defaultValue:"gossip-price" tags:"public" desc:"Network name, which is part of every signature. Nodes only work with nodes that use the same name."`
-	NetworkKey         variable `secret:"true" desc:"Pre-shared key (64 hex digits) that makes the network private. Peers without it cannot connect."`
-	Signers            variable `tags:"compared" desc:"The roster: the path of a roster file, which is checked for changes every 5 s, or comma-separated member addresses. If no roster is set, the network is open and anyone can sign."`
-	RosterFile         variable `desc:"Path of the roster file, set by the Compose file and local.sh that 'org new' generates. It overrides GP_SIGNERS, unless GP_SIGNERS lists addresses that match no period in the file."`
+	Network            variable `defaultValue:"gossip-price" tags:"public" desc:"Network name, which is part of every signature."`
+	NetworkKey         variable `secret:"true" desc:"Pre-shared key (64 hex digits) that peers need in order to connect."`
+	Signers            variable `tags:"compared" desc:"The roster: the path of a roster file, or comma-separated member addresses. Without a roster, anyone can sign."`
+	RosterFile         variable `desc:"Path of the roster file, set by the files that 'org new' generates. It overrides GP_SIGNERS, unless GP_SIGNERS lists addresses that match no period in the file."`
 	AllowedPeers       variable `tags:"public" desc:"Comma-separated peer IDs that may connect in addition to members and bootstrap nodes."`
 	MinimumSignerCount variable `defaultValue:"3" tags:"compared" desc:"The quorum: how many members must sign a price, at most 31. Ignored if the roster file sets a quorum."`
 	PrivateKey         variable `secret:"true" desc:"The node's secp256k1 private key (64 hex digits), used both for signing and as its peer identity."`
 	KeyFile            variable `desc:"Path of a file or pipe containing the private key. If no key is set, the node uses node.key in GP_DATADIR, generating it on first start."`
-	KeyPassword_File   variable `desc:"Path of a file or pipe whose first line is the password of the key file, which must then be an Ethereum V3 keystore (see docs/guides/keys.md). If it is set, no key is generated."` //nolint:staticcheck // the field's name is the variable's name
+	KeyPassword_File   variable `desc:"Path of a file or pipe containing the password of an encrypted key file (see docs/guides/keys.md)."` //nolint:staticcheck // the field's name is the variable's name
 	RemoteKey          variable `desc:"Location of a key in a KMS or HSM, to use instead of a private key: awskms://ALIAS, gcpkms://projects/.../cryptoKeyVersions/N or command://PATH (see docs/guides/keys.md)."`
 	DataDir            variable `desc:"Absolute path of the data directory, which contains the key, the journal and the embedded SQLite database. Defaults to ~/.gossip-price."`
 	DatabaseURL        variable `secret:"url" desc:"Database for signed prices: postgres://USER:PASSWORD@HOST/DB or sqlite:FILE. Defaults to prices.db in GP_DATADIR."`
 	NodeDatabaseURL    variable `secret:"url" desc:"The Postgres URL that the nodes use. Only 'migrate' uses this setting, to create that role and grant it the privileges a node needs."`
 	Pairs              variable `defaultValue:"ETH-USD" tags:"compared,public" desc:"Comma-separated pairs to price, written as BASE-QUOTE. The limit is about 1,000 pairs."`
 	Sources            variable `defaultValue:"coinbase,kraken,bitstamp,gemini" tags:"devnet" desc:"Comma-separated sources, starting with the primary source (see docs/guides/sources.md). A suffix, as in binance:USDT, converts from that currency. If GP_PRICEURL is set, the default is coinbase only."`
-	PriceRule          variable `defaultValue:"first" tags:"devnet" desc:"How a node combines its sources. 'first' uses the primary source, and gives no price if it is down or the others show that it is wrong; 'median' uses the median if a majority of sources agree with it."`
+	PriceRule          variable `defaultValue:"first" tags:"devnet" desc:"How a node combines its sources. 'first' cross-checks the primary source against the others, and 'median' uses their median."`
 	MinimumSources     variable `tags:"devnet" desc:"Minimum number of sources that must return a price for a pair. By default, 'first' needs one, and 'median' needs two unless only one is configured."`
-	Feeds              variable `desc:"Path of a YAML file that defines custom sources, and sets the sources, rule, bounds and threshold per pair (see docs/guides/feeds.md). It is read at startup."`
-	SharedFeeds        variable `defaultValue:"false" tags:"public" desc:"Unless GP_FEEDS is set, read feeds.yaml in the roster file's directory. In a consortium's network.env, it makes that file part of the public directory and its fingerprint."`
+	Feeds              variable `desc:"Path of a YAML file with custom sources and per-pair settings, read at startup (see docs/guides/feeds.md)."`
+	SharedFeeds        variable `defaultValue:"false" tags:"public" desc:"Unless GP_FEEDS is set, read feeds.yaml in the roster file's directory. A consortium uses this to share a feeds file."`
 	PriceURL           variable `secret:"url" desc:"Base URL of a mock or proxy to use instead of the exchanges. With several exchanges, requests go to URL/EXCHANGE. Custom sources ignore it."`
 	FetchPriceInterval variable `defaultValue:"10m" tags:"compared,public" desc:"Length of a round, which is how often prices are fetched. A number without a unit means seconds."`
 	MaxDeviation       variable `defaultValue:"1%" tags:"compared,public,devnet" desc:"A price is signed only if a quorum of observations lies within this distance of it. GP_PRICERULE uses the same tolerance to decide whether a node's sources agree."`
 	DeviationThreshold variable `tags:"compared,public" desc:"Sign a new price only when it differs from the last signed price by more than this percentage (such as 0.5%), or when GP_HEARTBEAT has passed. By default, a price is signed every round."`
 	Heartbeat          variable `defaultValue:"1h" tags:"compared,public" desc:"Heartbeat interval: how long to wait before signing a price again when it has not moved, at most 24h. Applies only with GP_DEVIATIONTHRESHOLD."`
 	SettlePeriod       variable `defaultValue:"30s" tags:"compared,public" desc:"How long to wait after a price's last signature before writing it to the database."`
-	FlushInterval      variable `defaultValue:"30s" tags:"compared,public" desc:"Interval between database writes. Each write stores the prices whose settle period has ended."`
-	ClockSkew          variable `defaultValue:"5s" tags:"compared,public" desc:"Tolerated clock difference between nodes. Peers ignore messages that arrive more than this before or after their attempt, and observations whose timestamp is off by more than this plus 5 s."`
-	Archive            variable `defaultValue:"48h" desc:"Retention period for certificates and their observations in the journal, at least 24h. Pending prices are kept until they are stored, and database rows are kept until you prune them."`
+	FlushInterval      variable `defaultValue:"30s" tags:"compared,public" desc:"Interval between database writes."`
+	ClockSkew          variable `defaultValue:"5s" tags:"compared,public" desc:"Tolerated clock difference between nodes. Peers may ignore a node whose clock is further off."`
+	Archive            variable `defaultValue:"48h" desc:"How long the journal keeps certificates and their observations, at least 24h. Pending prices and database rows don't expire."`
 	APIAddr            variable `defaultValue:"127.0.0.1:9000" desc:"HOST:PORT of the HTTP server, which serves the status page, the /v1 API, /healthz, /readyz and /metrics."`
 	APIOrigins         variable `tags:"devnet" desc:"Comma-separated origins that may call the API from a browser (CORS), such as https://example.com, or * for any. By default, none may."`
-	MetricsAddr        variable `desc:"HOST:PORT of an additional listener that serves only /metrics, so that a remote Prometheus can scrape the node without access to the API."`
+	MetricsAddr        variable `desc:"HOST:PORT of an additional listener that serves only /metrics."`
 	LogLevel           variable `defaultValue:"info" desc:"Minimum level to log: debug, info, warn or error."`
 	LogFormat          variable `defaultValue:"auto" desc:"Log format: text, json or auto. 'auto' uses text on a terminal and JSON otherwise."`
 }

@@ -66,7 +66,10 @@ func TestAlerts(t *testing.T) {
 		if !regexp.MustCompile(asked + `(- |\z)`).MatchString(tests) {
 			t.Errorf("no unit test has %s stay silent", name)
 		}
-		fmt.Fprintf(&paragraphs, "### %s\n\n*%s.* %s\n\n%s\n\n", name, a.severity(), a["description"], a.action())
+		fmt.Fprintf(&paragraphs, "### %s\n\n*%s.* %s\n\n", name, a.severity(), a["description"])
+		if a.severity() == "critical" {
+			paragraphs.WriteString(a.action() + "\n\n")
+		}
 	}
 	section(t, "alerts", paragraphs.String())
 }

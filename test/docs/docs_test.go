@@ -132,9 +132,9 @@ func TestTables(t *testing.T) {
 	section(t, "settings", settingsTable(config.Settings()))
 	section(t, "relay settings", settingsTable(config.RelaySettings()))
 
-	checks := newTable("Check", "Worst state", "Meaning", "Remedy")
+	checks := newTable("Check", "Worst state", "Meaning")
 	for _, r := range health.Rules() {
-		checks.row(code(r.Name), string(r.Worst), r.Meaning, r.Remedy)
+		checks.row(code(r.Name), string(r.Worst), r.Meaning)
 	}
 	section(t, "checks", checks.String())
 
@@ -265,7 +265,7 @@ func labels(f *dto.MetricFamily) string {
 	}
 	var words []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		if name == "member" || name == "pair" || name == "version" {
+		if name == "member" || name == "pair" || name == "source" || name == "version" {
 			words = append(words, "`"+name+"`")
 			continue
 		}
