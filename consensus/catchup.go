@@ -177,7 +177,7 @@ func (e *Engine) ReceiveCertificate(now time.Time, m *wire.Report) (*Certificate
 // with settings that may have changed since.
 func checkPastObservers(r *Report, term roster.Term) error {
 	// The root does not cover observer addresses, so any peer could re-sign an observation with its own key.
-	// A plain list can't tell a former member from an outsider, so their certificates are ignored too.
+	// A plain list can't tell a former member from an outsider, so a former member's observation fails too.
 	for _, o := range r.Observations {
 		if !term.Has(o.Observer) {
 			return ignored("report has an observation from a non-member")

@@ -17,6 +17,8 @@ import (
 // who may call it and how many partitions it can create. A partitioned table can't have storage parameters, so they
 // come from prices_default. The arguments are the table's name as a string literal, partitions.Gaps and
 // partitions.Restrictions.
+//
+// Creating a partition locks the table until the caller's transaction ends, so a compromised node can block readers.
 const addPartitions = `
 DECLARE
   parent regclass := %s;

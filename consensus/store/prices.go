@@ -1,5 +1,6 @@
 // Package store implements a node's storage: the journal, a local SQLite file of certificates, and the
-// database of prices (Postgres or SQLite), which several nodes may share.
+// database of prices (Postgres or SQLite), which several nodes may share. The two are in one package because
+// moving their exported types would break the released Go API.
 package store
 
 import (
