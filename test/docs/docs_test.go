@@ -155,15 +155,14 @@ func TestTables(t *testing.T) {
 func sourceLimits() string {
 	list := newTable("Source", "Rate limit per IP address", "Interval between a node's requests", "Commercial use")
 	for _, e := range source.Exchanges() {
-		limit, gap, commercial := "not checked", "", "not checked"
+		var limit, gap string
 		if e.Limit.Requests > 0 {
 			limit = fmt.Sprintf("%d in %.0f s", e.Limit.Requests, e.Limit.Per.Seconds())
 			gap = fmt.Sprintf("%.2g s", e.Limit.Gap().Seconds())
 		}
-		if e.Commercial != "" {
-			commercial = e.Commercial
+		if limit != "" || e.Commercial != "" {
+			list.row(code(e.Name), limit, gap, e.Commercial)
 		}
-		list.row(code(e.Name), limit, gap, commercial)
 	}
 	return list.String()
 }
