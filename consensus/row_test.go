@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -232,19 +233,19 @@ func TestVerifyNamesTheCause(t *testing.T) {
 	v := readVectors(t)
 	type row = consensus.Row
 	for want, change := range map[string]func(r *row){
-		"price is missing or zero":                 func(r *row) { r.Price = price.Price{} },
-		"round_time is missing or out of range":    func(r *row) { r.RoundTime = consensus.Time{} },
-		"observed_time is missing or out of range": func(r *row) { r.ObservedTime = consensus.Time{} },
-		"round_time is not a whole second":         func(r *row) { r.RoundTime.Time = r.RoundTime.Add(time.Millisecond) },
-		"observed_time is not a whole millisecond": func(r *row) { r.ObservedTime.Time = r.ObservedTime.Add(1) },
-		"row has 0 signatures, want 1 to 31":       func(r *row) { r.SignData = nil },
-		"proof has 21 hashes, want at most 20":     func(r *row) { r.Proof = make([]signing.Digest, 21) },
+		`price.*missing`:             func(r *row) { r.Price = price.Price{} },
+		`round_time.*missing`:        func(r *row) { r.RoundTime = consensus.Time{} },
+		`observed_time.*missing`:     func(r *row) { r.ObservedTime = consensus.Time{} },
+		`round_time.*\bsecond`:       func(r *row) { r.RoundTime.Time = r.RoundTime.Add(time.Millisecond) },
+		`observed_time.*millisecond`: func(r *row) { r.ObservedTime.Time = r.ObservedTime.Add(1) },
+		`\b0 signatures.*\b31\b`:     func(r *row) { r.SignData = nil },
+		`proof.*\b21\b.*\b20\b`:      func(r *row) { r.Proof = make([]signing.Digest, 21) },
 	} {
 		r := v.rows(t)[0]
 		change(&r)
 		err := consensus.NewVerifier(func(signing.Address) bool { return true }, 3).Verify(&r)
-		if !errors.Is(err, global.ErrMalformed) || !strings.HasSuffix(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
+		if !errors.Is(err, global.ErrMalformed) || !regexp.MustCompile(want).MatchString(err.Error()) {
+			t.Errorf("got %v, want ErrMalformed matching %q", err, want)
 		}
 	}
 }

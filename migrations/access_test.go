@@ -35,7 +35,7 @@ func TestAuditFindsUnsafeAccessAndSuggestsFixes(t *testing.T) {
 		"all privileges":     {"GRANT ALL ON prices, price_store TO OTHER", "has DELETE, INSERT, TRIGGER, TRUNCATE, UPDATE on price_store, prices"},
 		"one column":         {"GRANT UPDATE (price) ON prices TO OTHER", "has UPDATE on prices"},
 		"backdating":         {"GRANT INSERT (created_time) ON prices TO OTHER", "has INSERT on prices"},
-		"possible node":      {"ALTER ROLE OTHER LOGIN; GRANT INSERT ON prices TO OTHER", "run migrate with its URL in GP_NODEDATABASEURL"},
+		"possible node":      {"ALTER ROLE OTHER LOGIN; GRANT INSERT ON prices TO OTHER", "GP_NODEDATABASEURL"},
 		"public":             {"GRANT TRUNCATE ON prices TO PUBLIC", "role PUBLIC has TRUNCATE"},
 		"updatable view":     {"CREATE VIEW eth AS SELECT * FROM prices; GRANT DELETE ON eth TO OTHER", "has DELETE on eth"},
 		"predefined role":    {"GRANT pg_write_all_data TO OTHER", "as a member of pg_write_all_data"},

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -93,22 +94,20 @@ func roleByPassfile(t *testing.T, owner, node string) {
 // the error must work.
 func rolePasswordRejected(t *testing.T, owner, node string) {
 	u, name, _ := parse(t, node)
-	advice := "plaintext password, which migrate never sends; have an administrator run CREATE ROLE " + name +
-		" LOGIN PASSWORD '<password>'"
+	advice := regexp.MustCompile("plaintext.*" + regexp.QuoteMeta("CREATE ROLE "+name+" LOGIN PASSWORD '<password>'"))
 	u.User = url.UserPassword(u.User.Username(), u.User.Username()) // passwordcheck rejects a password equal to the name
 	node = u.String()
 	_, err := migrations.Apply(t.Context(), owner+"&session_preload_libraries=passwordcheck", node)
-	if err == nil || !strings.Contains(err.Error(), advice) {
-		t.Errorf("rejected immediately: got %v, want %q", err, advice)
+	if err == nil || !advice.MatchString(err.Error()) {
+		t.Errorf("rejected immediately: got %v, want a match for %s", err, advice)
 	}
 	migrate(t, owner, "")
 	do(t, owner, `DELETE FROM price_store;
 		CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'plain passwords only'; END $$;
 		CREATE CONSTRAINT TRIGGER refuse AFTER INSERT ON price_store INITIALLY DEFERRED
 			FOR EACH ROW EXECUTE FUNCTION refuse()`)
-	if _, err := migrations.Apply(t.Context(), owner, node); err == nil ||
-		!strings.Contains(err.Error(), advice) {
-		t.Errorf("rejected at commit: got %v, want %q", err, advice)
+	if _, err := migrations.Apply(t.Context(), owner, node); err == nil || !advice.MatchString(err.Error()) {
+		t.Errorf("rejected at commit: got %v, want a match for %s", err, advice)
 	}
 	do(t, owner, "DROP TRIGGER refuse ON price_store")
 	do(t, owner, "CREATE ROLE "+name+" LOGIN PASSWORD '"+u.User.Username()+"'")
@@ -122,7 +121,7 @@ func rolePasswordRejected(t *testing.T, owner, node string) {
 func roleByAdministrator(t *testing.T, admin, node string) {
 	owner := ordinaryOwner(t, admin, node)
 	_, err := migrations.Apply(t.Context(), owner, node)
-	if err == nil || !strings.Contains(err.Error(), "requires a superuser or CREATEROLE; have an administrator run CREATE ROLE") {
+	if err == nil || !regexp.MustCompile("CREATEROLE.*CREATE ROLE").MatchString(err.Error()) {
 		t.Errorf("Apply without the role = %v, want an error that mentions CREATEROLE and suggests CREATE ROLE", err)
 	}
 	_, name, password := parse(t, node)

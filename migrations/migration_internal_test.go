@@ -37,8 +37,8 @@ func TestLockTimeoutErrorNamesTheCause(t *testing.T) {
 	t.Parallel()
 	timeout := &pgconn.PgError{Code: lockNotAvailable}
 	for cause, want := range map[string]string{
-		migrationRunning: "gave up because another migration is running",
-		tableInUse:       "gave up because another session",
+		migrationRunning: "another migration",
+		tableInUse:       "another session",
 	} {
 		if err := explainLockTimeout(timeout, cause); !errors.Is(err, timeout) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

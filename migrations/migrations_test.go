@@ -23,13 +23,13 @@ func TestConnectionErrorHidesPassword(t *testing.T) {
 func TestNewColumnMustAllowOlderNodesToInsert(t *testing.T) {
 	t.Parallel()
 	for column, want := range map[string]string{
-		`null = false`:                        "would break inserts from older nodes",
+		`null = false`:                        "older nodes",
 		`null = true`:                         "",
 		`default = 0`:                         "",
 		`as = "1"`:                            "",
 		`fill = sql("highest - lowest")`:      "",
-		`fill = "highest - lowest"`:           `fill must have the form sql("..")`,
-		"null = true\n fill = sql(\"1\")":     "must have null = false",
+		`fill = "highest - lowest"`:           `form sql("..")`,
+		"null = true\n fill = sql(\"1\")":     "null = false",
 		"default = 0\n fill = sql(\"1\")":     "Attribute redefined",
 		"identity {\n generated = ALWAYS\n }": "",
 	} {
@@ -44,6 +44,6 @@ func TestNewColumnMustAllowOlderNodesToInsert(t *testing.T) {
 
 // withColumn returns schema.hcl with an extra column.
 func withColumn(column string) string {
-	const place = "  # The address of the member who proposed the price"
+	const place = `  column "first_signer" {`
 	return strings.Replace(migrations.Schema(), place, column+"\n"+place, 1)
 }

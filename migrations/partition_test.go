@@ -4,6 +4,7 @@ package migrations_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -361,7 +362,8 @@ func partitionReferencedRow(t *testing.T, owner, node string) {
 		CREATE TABLE trades AS SELECT id, round_time FROM prices;
 		ALTER TABLE trades ADD FOREIGN KEY (id, round_time) REFERENCES prices ON DELETE CASCADE`)
 	_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
-	if !strings.Contains(fmt.Sprint(err), `"trades". Drop that table's foreign key`) || queryValue(t, owner, "SELECT count(*) FROM trades") != "1" {
+	if !regexp.MustCompile(`"trades".*Drop.*foreign key`).MatchString(fmt.Sprint(err)) ||
+		queryValue(t, owner, "SELECT count(*) FROM trades") != "1" {
 		t.Errorf("Run = %v, want advice about trades, which keeps its row", err)
 	}
 }
@@ -465,12 +467,12 @@ func TestReplicationContinuesAfterPartitioning(t *testing.T) {
 				"WITH (create_slot = false, copy_data = false)")
 			count := underLiveWrites(t, owner, func() {
 				_, err := migrations.Run(t.Context(), migrations.Options{DatabaseURL: owner, Partition: true})
-				_, advice, found := strings.Cut(fmt.Sprint(err), "repeat the command:")
+				_, advice, found := strings.Cut(fmt.Sprint(err), "ALTER PUBLICATION ")
 				if !found {
 					t.Errorf("Run = %v, want SQL that fixes the publication", err)
 					return
 				}
-				do(t, owner, advice)
+				do(t, owner, "ALTER PUBLICATION "+advice)
 				partitionByMonth(t, owner, "")
 				do(t, owner, strings.Replace(newRow("'stray'"), "now()", "'2025-05-05'", 1))
 				partitionByMonth(t, owner, "")

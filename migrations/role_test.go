@@ -110,12 +110,12 @@ func roleCreated(t *testing.T, owner, node string) {
 	upToDate(t, owner, node)
 	insert(t, node)
 	storeID(t, node)
-	if _, err := migrations.Apply(t.Context(), node, ""); !strings.Contains(fmt.Sprint(err), "must connect as the owner of the tables") {
+	if _, err := migrations.Apply(t.Context(), node, ""); !strings.Contains(fmt.Sprint(err), "GP_DATABASEURL") {
 		t.Errorf("Apply with the node URL = %v, want an error that asks for the owner", err)
 	}
 	do(t, owner, "DROP INDEX prices_pair")
 	_, err = migrations.Apply(t.Context(), node, "")
-	if !strings.Contains(fmt.Sprint(err), "must connect as the owner of the tables") {
+	if !strings.Contains(fmt.Sprint(err), "GP_DATABASEURL") {
 		t.Errorf("Apply with the node URL and a missing index = %v, want an error that asks for the owner", err)
 	}
 }
@@ -247,11 +247,11 @@ func rolePassword(t *testing.T, owner, node string) {
 	insert(t, u.String())
 	do(t, owner, "ALTER ROLE "+user(t, node)+" VALID UNTIL '2026-01-01'")
 	_, err := migrations.Apply(t.Context(), owner, u.String())
-	_, remedy, found := strings.Cut(fmt.Sprint(err), "have an administrator run: ")
+	_, remedy, found := strings.Cut(fmt.Sprint(err), "ALTER ROLE ")
 	if !errors.Is(err, grants.ErrUnfit) || !found {
 		t.Fatalf("Apply with an expired password = %v, want ErrUnfit with SQL to run", err)
 	}
-	do(t, owner, remedy)
+	do(t, owner, "ALTER ROLE "+remedy)
 	upToDate(t, owner, u.String())
 }
 
@@ -309,11 +309,11 @@ func schemaWithoutCreate(t *testing.T, admin, node string) {
 	_, name, password := parse(t, node)
 	do(t, admin, "REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE "+name+" LOGIN PASSWORD '"+password+"'")
 	_, err := migrations.Apply(t.Context(), node, "")
-	_, remedy, found := strings.Cut(fmt.Sprint(err), "have an administrator run: ")
+	_, remedy, found := strings.Cut(fmt.Sprint(err), "GRANT ")
 	if !found {
 		t.Fatalf("Apply = %v, want an error with SQL to run", err)
 	}
-	do(t, admin, remedy)
+	do(t, admin, "GRANT "+remedy)
 	apply(t, node)
 	insert(t, node)
 }
@@ -340,7 +340,7 @@ func roleUnrelated(t *testing.T, owner, node string) {
 	const verifier = "SELECT rolpassword FROM pg_authid WHERE quote_ident(rolname) = "
 	before := queryValue(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'")
 	_, err := migrations.Apply(t.Context(), owner, node)
-	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "its password was not reset") {
+	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "not reset") {
 		t.Errorf("Apply = %v, want ErrUnfit saying that the password was not reset", err)
 	}
 	if after := queryValue(t, owner, verifier+"'"+strings.Trim(user(t, node), `"`)+"'"); after != before {

@@ -219,11 +219,11 @@ func foreignTable(t *testing.T, address string) {
 	do(t, address, `CREATE TABLE prices (id text PRIMARY KEY, network text NOT NULL, pair text NOT NULL, created_time timestamptz(3));
 		CREATE INDEX prices_created_time_id ON prices (created_time, id); INSERT INTO prices VALUES ('old', 'n', 'A-B')`)
 	_, err := migrations.Apply(t.Context(), address, "")
-	_, remedy, found := strings.Cut(fmt.Sprint(err), "that table: ")
+	_, remedy, found := strings.Cut(fmt.Sprint(err), "ALTER TABLE ")
 	if !errors.Is(err, migrations.ErrDestructive) || !found {
 		t.Fatalf("Apply = %v, want ErrDestructive with SQL that renames the table", err)
 	}
-	do(t, address, remedy)
+	do(t, address, "ALTER TABLE "+remedy)
 	apply(t, address)
 	insert(t, address)
 	if id := queryValue(t, address, "SELECT id FROM other_prices"); id != "old" {

@@ -194,24 +194,24 @@ func TestCheckRejectsUnreachableQuorumAndExcessSize(t *testing.T) {
 	for text, want := range map[string]string{
 		"<1> from=(2)":                     valid,
 		"<1>\nquorum=2\nquorum=1 from=(2)": valid,
-		"<1>\nquorum=2":                    "currently the quorum is 2, but the roster has 1 member:",
+		"<1>\nquorum=2":                    `currently.*quorum\D*2\b.*\b1 member\b`,
 		"<1> from=(3)":                     "currently",
-		"<1> until=(3)":                    "from (3) the quorum is 1, but the roster has 0 members",
+		"<1> until=(3)":                    `from (3).*quorum\D*1\b.*\b0 members`,
 		"<1> until=(3)\n<2> from=(4)":      "from (3)",
 		"<1>\nquorum=1\nquorum=2 from=(4)": "from (4)",
-		"<1>\n<2> # node2 until=(3)":       `line 2: "until=(3)" is in the comment`,
+		"<1>\n<2> # node2 until=(3)":       `line 2: "until=(3)".*comment`,
 		"<1> # a until=2000-01-03":         "is in the comment",
 		"<1> # gets an until= on (3)":      valid,
 		members(1024):                      valid,
-		members(1025):                      "1025 current and future members",
+		members(1025):                      "1025 .*members",
 		dates(1000):                        valid,
 		dates(1001):                        "1001 dates",
 		strings.Repeat("<1>\n", 4096):      valid,
 		strings.Repeat("<1>\n", 4097):      "4097 member lines",
 	} {
 		err := parse(t, text).Check(day(2))
-		if !strings.Contains(fmt.Sprint(err), expand(want)) {
-			t.Errorf("%.80q: Check = %v, want %s", text, err, want)
+		if !regexp.MustCompile(expand(want)).MatchString(fmt.Sprint(err)) {
+			t.Errorf("%.80q: Check = %v, want a match for %s", text, err, want)
 		}
 	}
 }

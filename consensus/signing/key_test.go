@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/big"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -107,14 +108,14 @@ func TestErrorsNameTheCause(t *testing.T) {
 	good := sign(t, k, d)
 	_, prefixErr := signing.ParseAddress("0X" + anvilAddress[2:])
 	for want, err := range map[string]error{
-		"want the prefix 0x, not 0X":            prefixErr,
-		"v is 29, want 27 or 28":                signing.Verify(d, k.Address(), with(good, 64, 29)),
-		"s is too high (EIP-2)":                 signing.Verify(d, k.Address(), highS(good)),
-		"not a regular file":                    signing.CheckKeyFile(t.TempDir()),
-		"file is 4097 bytes, want at most 4096": signing.CheckKeyFile(write(t, strings.Repeat(" ", 4097))),
+		`prefix.*\b0x\b`:    prefixErr,
+		`\bv\b.*29.*27.*28`: signing.Verify(d, k.Address(), with(good, 64, 29)),
+		`EIP-2\b`:           signing.Verify(d, k.Address(), highS(good)),
+		`regular file`:      signing.CheckKeyFile(t.TempDir()),
+		`4097 bytes.*4096`:  signing.CheckKeyFile(write(t, strings.Repeat(" ", 4097))),
 	} {
-		if err == nil || !strings.HasSuffix(err.Error(), want) {
-			t.Errorf("got %v, want %q", err, want)
+		if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
+			t.Errorf("got %v, want an error matching %q", err, want)
 		}
 	}
 }

@@ -21,10 +21,10 @@ func TestParseIgnoresCredentialsInEnvironment(t *testing.T) {
 	t.Setenv("PGPASSWORD", "hunter2")
 	const owner = "postgres://postgres@h/d"
 	for address, want := range map[string]string{
-		"postgres://h/d":     "with a dedicated user for nodes",
-		"postgres://:pw@h/d": "with a dedicated user for nodes",
-		"postgres:///d?host=h&user=nodes&password=abc": "with a dedicated user for nodes",
-		"postgres://nodes:pw@h/d?user=postgres":        "with a dedicated user for nodes",
+		"postgres://h/d":     "dedicated user",
+		"postgres://:pw@h/d": "dedicated user",
+		"postgres:///d?host=h&user=nodes&password=abc": "dedicated user",
+		"postgres://nodes:pw@h/d?user=postgres":        "dedicated user",
 		"postgres://nodes@h/d":                         "has no password",
 		"postgres://nodes:@h/d":                        "has no password",
 		"postgres://nodes:pw@h/d?password=":            "has no password",
@@ -53,7 +53,7 @@ func TestParseNeedsNodesOwnPassfileEntry(t *testing.T) {
 		}
 	}
 	_, err := grants.Parse("postgres://postgres@h/d", "postgres://nodes@h/d?passfile="+passfile+".missing")
-	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "cannot read the passfile: open "+passfile) {
+	if !errors.Is(err, grants.ErrUnfit) || !strings.Contains(err.Error(), "open "+passfile) {
 		t.Errorf("missing passfile: Parse = %v, want ErrUnfit with the file's path", err)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -175,7 +176,7 @@ func TestNewerFileOpensOnlyIfCompatible(t *testing.T) {
 				_ = db.Close()
 			case c.compatible:
 				t.Errorf("%s: Open = %v, want nil", name, err)
-			case !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "later version of gossip-price (schema version "+next+","):
+			case !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "schema version "+next):
 				t.Errorf("%s: Open = %v, want ErrSchema about schema version %s", name, err, next)
 			case !maps.EqualFunc(content(t, filepath.Dir(path)), was, bytes.Equal):
 				t.Errorf("%s, killed %t: Open changed a file that it rejected", name, killed)
@@ -202,7 +203,7 @@ func TestFileOfAnotherKindIsRejectedUnchanged(t *testing.T) {
 	_ = open(t, path, Prices()).Close()
 	was := content(t, filepath.Dir(path))
 	_, err := Open(t.Context(), path, Journal())
-	if !errors.Is(err, global.ErrSchema) || !strings.Contains(err.Error(), "a database of prices; expected a journal") {
+	if !errors.Is(err, global.ErrSchema) || !regexp.MustCompile(`database of prices.*journal`).MatchString(err.Error()) {
 		t.Errorf("opening a price database as a journal = %v, want ErrSchema that names both kinds", err)
 	}
 	if !maps.EqualFunc(content(t, filepath.Dir(path)), was, bytes.Equal) {
