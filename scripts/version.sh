@@ -5,7 +5,7 @@
 #
 # The build context contains only HEAD and the refs from .git, which is too little for git itself. Without a
 # .git directory, as in a tarball or a worktree, the version is a digest of the files.
-# TestOneVersion in cmd/gossip-price checks that a binary reports the same version.
+# TestVersionIsTheSameForEveryKindOfBuild in cmd/gossip-price checks that a binary reports the same version.
 set -eu
 
 # refs prints "HASH NAME" for each branch and tag. Loose refs come last, because they override packed refs.

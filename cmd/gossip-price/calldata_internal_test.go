@@ -14,8 +14,8 @@ import (
 	"github.com/gossip-price/gossip-price/deploy/contracts"
 )
 
-// What is printed is the call of update with the prices that were asked for, from a file or a node.
-func TestCalldata(t *testing.T) {
+// The output must be the encoded call of update for the requested prices, whether they come from a node or stdin.
+func TestCalldataEncodesTheRequestedPrices(t *testing.T) {
 	t.Parallel()
 	rows, _ := signedRows(t, "acme", 3) // BTC-USD and ETH-USD of 18:30, 18:31 and 18:32
 	var lines bytes.Buffer
@@ -26,16 +26,16 @@ func TestCalldata(t *testing.T) {
 	}
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		var answer struct {
+		var response struct {
 			Proof consensus.Row `json:"proof"`
 		}
 		for _, row := range rows { // the newest comes last
 			at := r.FormValue("at")
 			if string(row.Pair) == r.FormValue("pair") && (at == "" || strconv.FormatInt(row.RoundTime.Unix(), 10) <= at) {
-				answer.Proof = row
+				response.Proof = row
 			}
 		}
-		_ = json.NewEncoder(w).Encode(answer)
+		_ = json.NewEncoder(w).Encode(response)
 	}))
 	defer node.Close()
 	call := func(rows ...consensus.Row) string {
@@ -57,12 +57,12 @@ func TestCalldata(t *testing.T) {
 	} {
 		command := append([]string{"calldata", "--url", node.URL}, strings.Fields(args)...)
 		if got := expect(t, 0, "", "", "", command...); got != want {
-			t.Errorf("%s of a node: %s, want %s", args, got, want)
+			t.Errorf("calldata %s from a node = %s, want %s", args, got, want)
 		}
 	}
 	if got, want := expect(t, 0, "", "", lines.String(), "calldata", "-"),
 		call(rows[:2]...)+call(rows[2:4]...)+call(rows[4:]...); got != want {
-		t.Errorf("of stdin: %s, want %s", got, want)
+		t.Errorf("calldata from stdin = %s, want %s", got, want)
 	}
 	expect(t, 0, `"prices":[{"pair":"ETH-USD","price":"3002500000000000000000"}]`, "", "",
 		"calldata", "latest", "--json", "--url", node.URL)
@@ -72,7 +72,7 @@ func TestCalldata(t *testing.T) {
 	expect(t, exitUsage, "", `expected "latest", "-" or a round`, "", "calldata", "0x12")
 }
 
-func TestCalldataDropsStrangers(t *testing.T) {
+func TestCalldataDropsSignersUnknownToTheContract(t *testing.T) {
 	t.Parallel()
 	rows, members := rowsWithQuorums(t, 4)
 	all := jsonOf(t, rows)
@@ -95,8 +95,8 @@ func TestCalldataDropsStrangers(t *testing.T) {
 	}
 }
 
-// A row that a program has changed would make a transaction that fails.
-func TestCalldataRefusesChangedRows(t *testing.T) {
+// Calldata for a row that another program has altered would produce a transaction that reverts.
+func TestCalldataRejectsAlteredRows(t *testing.T) {
 	t.Parallel()
 	rows, _ := signedRows(t, "acme", 1)
 	row := jsonOf(t, rows[0])

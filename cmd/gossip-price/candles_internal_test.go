@@ -10,7 +10,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/storetest"
 )
 
-func TestCandles(t *testing.T) {
+func TestCandlesHonorsRangeAndFormatFlags(t *testing.T) {
 	t.Parallel()
 	signed, _ := signedRows(t, "acme", 30)
 	command := []string{"candles", "--network", "acme", "--database", storeOf(t, signed)}
@@ -36,10 +36,10 @@ func TestCandles(t *testing.T) {
 		"ETH-USD":                                       {exitUsage, 0, "", "use --pair to select a pair"},
 		"--pair SOL-USD":                                {exitFailure, 0, "", "available pairs: BTC-USD, ETH-USD"},
 	} {
-		code, out, notes := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
-		isTold := strings.Contains(notes, want.stderr) && (want.stderr != "" || notes == "")
-		if code != want.code || strings.Count(out, "\n") != want.lines || !strings.Contains(out, want.stdout) || !isTold {
-			t.Errorf("%s: exit code %d, %q\n%s", flags, code, notes, out)
+		code, out, stderr := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
+		stderrOK := strings.Contains(stderr, want.stderr) && (want.stderr != "" || stderr == "")
+		if code != want.code || strings.Count(out, "\n") != want.lines || !strings.Contains(out, want.stdout) || !stderrOK {
+			t.Errorf("%s: got exit code %d and stderr %q, want %+v; stdout:\n%s", flags, code, stderr, want, out)
 		}
 	}
 }
@@ -50,8 +50,8 @@ func TestCandlesDefaultToTheFirstPair(t *testing.T) {
 	expect(t, 0, "ETH-USD", "", "", "candles", "--network", "acme", "--database", storeOf(t, signed))
 }
 
-// The rows show how long a round is, so the last price before an outage counts for one round.
-func TestAverageWithOutage(t *testing.T) {
+// The interval is inferred from the rows, so the last price before an outage counts for only one round.
+func TestCandleAverageExcludesAnOutage(t *testing.T) {
 	t.Parallel()
 	var rows []consensus.Row
 	for seconds, decimal := range map[time.Duration]string{0: "100", 5e9: "400", 300e9: "100"} {
@@ -63,7 +63,7 @@ func TestAverageWithOutage(t *testing.T) {
 	expect(t, exitUsage, "", "between 1s and 1d", "", append(command, "--interval", "1ms")...)
 }
 
-func TestTheLastDay(t *testing.T) {
+func TestCommandsReportOnTheLast24Hours(t *testing.T) {
 	t.Parallel()
 	ago := func(hours int64) time.Time { return time.Unix(time.Now().Unix()-3600*hours, 0) }
 	database := storeOf(t, []consensus.Row{
@@ -82,13 +82,14 @@ func TestTheLastDay(t *testing.T) {
 		out := expect(t, 0, "", "", "", append(strings.Fields(args), "--network", "acme", "--database", database)...)
 		isMissing := func(part string) bool { return !strings.Contains(out, part) }
 		if slices.ContainsFunc(want, isMissing) || strings.Contains(out, "ETH-USD,1,") {
-			t.Errorf("%s:\n%s", args, out)
+			t.Errorf("%s: want %q and no 25-hour-old ETH-USD row in:\n%s", args, want, out)
 		}
 	}
 }
 
-// TestPairsWithHeldPrices sets the environment, so it does not run in parallel.
-func TestPairsWithHeldPrices(t *testing.T) {
+// With a deviation threshold, a price stays current until the heartbeat (the longest time between updates). The 24-hour
+// change can therefore start from a row that is more than 24 hours old.
+func TestPairsComparesWithAPriceHeldSinceYesterday(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("GP_DEVIATIONTHRESHOLD", "0.5%")
 	now := time.Now().Truncate(time.Second)
@@ -102,14 +103,14 @@ func TestPairsWithHeldPrices(t *testing.T) {
 	expect(t, 0, "+10.00%", "", "", "pairs", "--database", database, "--heartbeat", "1h")
 }
 
-// TestOtherNetworks sets the environment, so it does not run in parallel.
-func TestOtherNetworks(t *testing.T) {
+// A command selects a network by itself only if none is configured and the database has exactly one.
+func TestReadCommandsDontMixUpNetworks(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("GP_NETWORK", "")
 	acme := storetest.Unsigned(t, "acme", "ETH-USD", first(), "3000.5")
 	one := storeOf(t, []consensus.Row{acme})
 	two := storeOf(t, []consensus.Row{acme, storetest.Unsigned(t, "test", "ETH-USD", first(), "1")})
-	lacksPrice := func(stderr string, args ...string) {
+	expectNoPrice := func(stderr string, args ...string) {
 		t.Helper()
 		if out := expect(t, 0, "", stderr, "", args...); strings.Contains(out, "ETH-USD") {
 			t.Errorf("%q shows a price of another network:\n%s", args, out)
@@ -117,10 +118,10 @@ func TestOtherNetworks(t *testing.T) {
 	}
 	for _, command := range []string{"prices", "candles", "pairs"} {
 		expect(t, 0, "3000.5", "showing network acme, the only one", "", command, "--database", one)
-		lacksPrice("--network to select one of: acme, test\n", command, "--database", two)
-		lacksPrice("this database has no prices for network main", command, "--database", one, "--network", "main")
-		lacksPrice("no prices yet", command, "--database", storeOf(t, nil))
+		expectNoPrice("--network to select one of: acme, test\n", command, "--database", two)
+		expectNoPrice("this database has no prices for network main", command, "--database", one, "--network", "main")
+		expectNoPrice("no prices yet", command, "--database", storeOf(t, nil))
 	}
 	t.Setenv("GP_NETWORK", "main")
-	lacksPrice("--network to select one of: acme\n", "prices", "--database", one)
+	expectNoPrice("--network to select one of: acme\n", "prices", "--database", one)
 }

@@ -21,7 +21,7 @@ import (
 // chainOwner sends all transactions of a testChain.
 const chainOwner = "0x1111111111111111111111111111111111111111"
 
-// testChain is go-ethereum's EVM behind the two methods of an RPC that the commands use.
+// testChain serves go-ethereum's EVM through the two RPC methods that the commands use.
 type testChain struct {
 	t   *testing.T
 	url string
@@ -34,7 +34,7 @@ func newTestChain(t *testing.T) *testChain {
 	t.Helper()
 	c := &testChain{t: t}
 	c.config = runtime.Config{Origin: common.HexToAddress(chainOwner), Time: uint64(time.Now().Unix())}
-	c.create("0x00") // makes the state
+	c.create("0x00") // initializes the state
 	methods := rpc.NewServer()
 	c.check(methods.RegisterName("eth", c))
 	server := httptest.NewServer(methods)
@@ -50,7 +50,7 @@ func (c *testChain) check(err error) {
 	}
 }
 
-// GetCode answers eth_getCode.
+// GetCode implements eth_getCode.
 func (c *testChain) GetCode(address common.Address, _ string) hexutil.Bytes {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,7 +62,7 @@ type callArguments struct {
 	Input hexutil.Bytes
 }
 
-// Call answers eth_call. What it changes stays.
+// Call implements eth_call. Unlike a real eth_call, it keeps its state changes.
 func (c *testChain) Call(call callArguments, _ string) (hexutil.Bytes, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -117,8 +117,8 @@ func (c *testChain) send(address, lines string) {
 	}
 }
 
-// ask calls a function of a contract of ours.
-func (c *testChain) ask(name, address, function string, args ...any) ([]any, error) {
+// query calls a function of one of this project's contracts, and decodes the result.
+func (c *testChain) query(name, address, function string, args ...any) ([]any, error) {
 	c.t.Helper()
 	compiled, err := contracts.Read(name)
 	c.check(err)

@@ -20,11 +20,11 @@ import (
 // publicAddress is the first account of anvil.
 const publicAddress = "0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266"
 
-// plainAddress returns an address that repeats a digit.
-func plainAddress(digit int) string { return "0x" + strings.Repeat(fmt.Sprint(digit), 40) }
+// repeatedAddress returns an address that consists of one repeated digit.
+func repeatedAddress(digit int) string { return "0x" + strings.Repeat(fmt.Sprint(digit), 40) }
 
-// hexOfMember returns the address of a member of a folder, as data has it.
-func hexOfMember(t *testing.T, dir, name string) string {
+// memberHex returns the address of a member of the network in dir, as it appears in calldata.
+func memberHex(t *testing.T, dir, name string) string {
 	t.Helper()
 	line := regexp.MustCompile(`0x(\w+).*# ` + name + `\n`)
 	return strings.ToLower(line.FindStringSubmatch(readFile(t, filepath.Join(dir, "roster.txt")))[1])
@@ -39,10 +39,10 @@ func feedArgs(address, rpc string) []string {
 	return []string{"contract", "feed", address, "--pair", "ETH-USD", "--rpc", rpc}
 }
 
-func TestContractFollowsRoster(t *testing.T) {
+func TestContractCheckPrintsCallsToMatchTheRoster(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	address := chain.deploy(dir)
 	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
 	date := global.RFC3339(time.Now().Add(48 * time.Hour).UTC())
@@ -64,12 +64,13 @@ func TestContractFollowsRoster(t *testing.T) {
 	expect(t, 0, "", "", "", chain.checkArgs(dir, other)...)
 }
 
-// A script must not send a call that has to wait, or that brings back a key which may be stolen.
-func TestContractDataHoldsBack(t *testing.T) {
+// Scripts send whatever --data prints. It must omit a call that isn't due yet, and one that would restore a key that
+// may be stolen.
+func TestContractCheckWithholdsUnsafeCalldata(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	for change, revoke := range map[string]bool{"--at +400d": false, "--at +2h": true} {
-		dir := newOrgFolder(t)
+		dir := newOrgDir(t)
 		address := chain.deploy(dir)
 		changeOrg(t, dir, "--add a --remove node1 "+change)
 		want := "Call 1 and later calls are not printed"
@@ -80,15 +81,15 @@ func TestContractDataHoldsBack(t *testing.T) {
 		}
 		args := chain.checkArgs(dir, address, "--data")
 		if data := expect(t, exitFailure, "", want, "", args...); data != "" {
-			t.Errorf("%s: %s", change, data)
+			t.Errorf("%s: got calldata %s, want none", change, data)
 		}
 	}
 }
 
-func TestContractDiffersOtherwise(t *testing.T) {
+func TestContractCheckReportsMismatchedSettings(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	address := chain.deploy(dir)
 	feed := chain.create(expect(t, 0, "", "", "", "contract", "feed", address, "--pair", "ETH-USD"))
 	file := filepath.Join(dir, "roster.txt")
@@ -98,26 +99,26 @@ func TestContractDiffersOtherwise(t *testing.T) {
 		stdout, stderr string
 	}{
 		{chain.checkArgs(dir, address, "--network", "other"), exitFailure, `"acme", not "other"`, ""},
-		{chain.checkArgs(newOrgFolder(t), address, "--network", "x", "--json"), exitFailure, `"calls":[]`, ""},
-		{chain.checkArgs(dir, address, "--owner", plainAddress(2)), exitFailure, "transferOwnership", ""},
+		{chain.checkArgs(newOrgDir(t), address, "--network", "x", "--json"), exitFailure, `"calls":[]`, ""},
+		{chain.checkArgs(dir, address, "--owner", repeatedAddress(2)), exitFailure, "transferOwnership", ""},
 		{chain.checkArgs(dir, address, "--interval", "1m"), exitFailure, "maxAge is 660 s instead of 120 s", ""},
 		{chain.checkArgs(file, address, "--quorum", "3"), 0, "maxAge was not checked", ""},
 		{chain.checkArgs(dir, feed), exitFailure, "", "is not a GossipPrice"},
-		{chain.checkArgs(dir, plainAddress(2)), exitFailure, "", "no contract at"},
+		{chain.checkArgs(dir, repeatedAddress(2)), exitFailure, "", "no contract at"},
 		{feedArgs(feed, chain.url), exitFailure, "", "is not a GossipPrice"},
 	} {
 		expect(t, c.code, c.stdout, c.stderr, "", c.args...)
 	}
-	_, err := chain.ask("GossipPrice", address, "renounceOwnership")
+	_, err := chain.query("GossipPrice", address, "renounceOwnership")
 	chain.check(err)
 	expect(t, exitFailure, "has no owner", "", "", chain.checkArgs(dir, address, "--interval", "1m")...)
 }
 
 // Editing a Solidity comment changes the bytecode's metadata hash, so no command may depend on the exact code.
-func TestContractWithOtherMetadataHash(t *testing.T) {
+func TestContractCommandsAcceptAnotherMetadataHash(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	address := chain.deployRelease("2ebcaa2", dir)
 	expect(t, 0, `"first_release":false`, "", "", chain.checkArgs(dir, address, "--json")...)
 	chain.create(expect(t, 0, "0x", "", "", feedArgs(address, chain.url)...))
@@ -127,27 +128,27 @@ func TestContractWithOtherMetadataHash(t *testing.T) {
 func TestContractCheckReportsPendingOwner(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	dir := newOrgFolder(t)
-	stranger := common.HexToAddress(plainAddress(2))
+	dir := newOrgDir(t)
+	stranger := common.HexToAddress(repeatedAddress(2))
 	pending := stranger.Hex() + " is the pending owner"
 	for _, address := range []string{
 		chain.deploy(dir), chain.deployRelease("2ebcaa2", dir), chain.deployFirstRelease(dir),
 	} {
-		_, err := chain.ask("GossipPrice", address, "transferOwnership", stranger)
+		_, err := chain.query("GossipPrice", address, "transferOwnership", stranger)
 		chain.check(err)
 		expect(t, exitFailure, "* "+pending, "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
 		expect(t, 0, "WARNING: "+pending, "", "", chain.checkArgs(dir, address)...)
 
-		_, err = chain.ask("GossipPrice", address, "transferOwnership", common.Address{})
+		_, err = chain.query("GossipPrice", address, "transferOwnership", common.Address{})
 		chain.check(err)
 		expect(t, 0, `"warnings":[]`, "", "", chain.checkArgs(dir, address, "--owner", chainOwner, "--json")...)
 	}
 }
 
-func TestContractOfFirstRelease(t *testing.T) {
+func TestContractCommandsHandleAV1Contract(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	address := chain.deployFirstRelease(dir, "--max-age", "1h")
 	data := expect(t, exitFailure, "0x", "v1 contract", "", chain.checkArgs(dir, address, "--data")...)
 	chain.send(address, data)
@@ -158,35 +159,35 @@ func TestContractOfFirstRelease(t *testing.T) {
 	expect(t, exitFailure, "", "deploy a new one", "", feedArgs(address, chain.url)...)
 }
 
-// The contract has no key that has left, that comes later, or that leaves with the next round.
-func TestContractDeploysPresentMembers(t *testing.T) {
+// The signers exclude members that have left, that join later, or that leave with the next round.
+func TestContractDeployIncludesOnlyCurrentMembers(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	in := func(d time.Duration) string { return global.RFC3339(time.Now().Add(d).UTC()) }
 	list := strings.Join([]string{
-		plainAddress(9), plainAddress(2) + " until=" + in(-time.Hour), plainAddress(3) + " from=" + in(time.Hour),
-		plainAddress(4) + " from=" + in(-time.Hour), plainAddress(5) + " until=" + in(time.Minute), plainAddress(6),
+		repeatedAddress(9), repeatedAddress(2) + " until=" + in(-time.Hour), repeatedAddress(3) + " from=" + in(time.Hour),
+		repeatedAddress(4) + " from=" + in(-time.Hour), repeatedAddress(5) + " until=" + in(time.Minute), repeatedAddress(6),
 	}, ",")
 	flags := []string{list, "--quorum", "3", "--network", "acme", "--interval", "7m", "--heartbeat", "1h"}
-	got, err := chain.ask("GossipPrice", chain.deploy(flags...), "settings")
-	want := fmt.Sprintf("[[%s %s %s] 3 3840]", plainAddress(4), plainAddress(6), plainAddress(9))
+	got, err := chain.query("GossipPrice", chain.deploy(flags...), "settings")
+	want := fmt.Sprintf("[[%s %s %s] 3 3840]", repeatedAddress(4), repeatedAddress(6), repeatedAddress(9))
 	if err != nil || fmt.Sprint(got) != want {
-		t.Errorf("settings %v, %v, want %s", got, err, want)
+		t.Errorf("settings = %v (error: %v), want %s", got, err, want)
 	}
-	command := append([]string{"contract", "deploy", "--owner", plainAddress(9)}, flags...)
+	command := append([]string{"contract", "deploy", "--owner", repeatedAddress(9)}, flags...)
 	for _, words := range []string{"The roster changes at", "a key is removed then", "the owner is also a member"} {
 		expect(t, 0, "", words, "", command...)
 	}
 }
 
-func TestContractReadsHeartbeat(t *testing.T) {
+func TestContractDeployDerivesMaxAgeFromHeartbeat(t *testing.T) {
 	t.Parallel()
 	for settings, want := range map[string]string{
 		"GP_HEARTBEAT=2h":                            "maxAge 660 s",
 		"GP_DEVIATIONTHRESHOLD=1%":                   "maxAge 3660 s",
 		"GP_DEVIATIONTHRESHOLD=1%\nGP_HEARTBEAT=24h": "maxAge 86460 s",
 	} {
-		dir := newOrgFolder(t)
+		dir := newOrgDir(t)
 		file := filepath.Join(dir, "network.env")
 		if err := os.WriteFile(file, []byte(readFile(t, file)+settings+"\n"), 0o600); err != nil {
 			t.Fatal(err)
@@ -195,25 +196,26 @@ func TestContractReadsHeartbeat(t *testing.T) {
 	}
 }
 
-func TestContractFeed(t *testing.T) {
+func TestContractFeedDeploysAConfiguredPriceFeed(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	address := chain.deploy(newOrgFolder(t))
+	address := chain.deploy(newOrgDir(t))
 	args := []string{"contract", "feed", address, "--pair", "btc/eth", "--decimals", "18", "--rpc", chain.url}
 	feed := chain.create(expect(t, 0, "0x", "BTC-ETH", "", args...))
-	answers := map[string]string{"description": "BTC-ETH", "decimals": "18", "gossipPrice": address}
-	for function, want := range answers {
-		if got, err := chain.ask("PriceFeed", feed, function); err != nil || fmt.Sprint(got[0]) != want {
-			t.Errorf("%s: %v, %v, want %s", function, got, err, want)
+	results := map[string]string{"description": "BTC-ETH", "decimals": "18", "gossipPrice": address}
+	for function, want := range results {
+		if got, err := chain.query("PriceFeed", feed, function); err != nil || fmt.Sprint(got[0]) != want {
+			t.Errorf("%s() = %v (error: %v), want %s", function, got, err, want)
 		}
 	}
 }
 
-// No data has a stolen key, although the roster keeps it for a round, and has a later change that named it.
-func TestContractRevoke(t *testing.T) {
+// No calldata may contain a stolen key, even though the roster keeps the key for one more round and a change that was
+// scheduled earlier included it.
+func TestContractRevokeNeverRestoresAStolenKey(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	address := chain.deploy(dir)
 	changeOrg(t, dir, "--add later --at +48h")
 	revoke := []string{"contract", "revoke", dir, "--stolen", "node1,node2,node3"}
@@ -221,7 +223,7 @@ func TestContractRevoke(t *testing.T) {
 	changeOrg(t, dir, "--remove node1,node2,node3 --add a,b,c --at now")
 	expect(t, exitFailure, "", "may be forged", "", append(revoke, "--keep-prices")...)
 	expect(t, 0, `"function":"revoke"`, "", "", append(revoke, "--json")...)
-	one := []string{"contract", "revoke", dir, "--stolen", "0x" + hexOfMember(t, dir, "node1")}
+	one := []string{"contract", "revoke", dir, "--stolen", "0x" + memberHex(t, dir, "node1")}
 	expect(t, 0, "", "or add --keep-prices", "", one...)
 
 	data := expect(t, 0, "0x", "Send this configure call immediately", "", append(one, "--keep-prices")...)
@@ -231,17 +233,17 @@ func TestContractRevoke(t *testing.T) {
 	plans := expect(t, exitFailure, "0x", "is missing signer later", "", chain.checkArgs(dir, address, "--data")...)
 	chain.send(address, plans)
 	for _, name := range []string{"node1", "node2", "node3"} {
-		if strings.Contains(data+plans, hexOfMember(t, dir, name)) {
-			t.Errorf("the data has %s", name)
+		if strings.Contains(data+plans, memberHex(t, dir, name)) {
+			t.Errorf("the calldata contains the stolen key of %s", name)
 		}
 	}
 }
 
-// Members may share a name, or its first word. The command that `org change` prints works all the same.
-func TestContractRevokeWithSharedName(t *testing.T) {
+// Members may share a name, or its first word. The command that `org change` prints must still identify one key.
+func TestContractRevokeHandlesSimilarMemberNames(t *testing.T) {
 	t.Parallel()
-	dir := newOrgFolder(t)
-	stolen := hexOfMember(t, dir, "node1")
+	dir := newOrgDir(t)
+	stolen := memberHex(t, dir, "node1")
 	changeOrg(t, dir, "--quorum 4 --at +48h") // writes the roster's copy
 	names := strings.NewReplacer("# node1", "# Acme Berlin", "# node2", "# Acme Paris")
 	for _, name := range []string{"roster.txt", ".roster/roster.txt"} {
@@ -255,17 +257,17 @@ func TestContractRevokeWithSharedName(t *testing.T) {
 	for _, word := range []string{printed, "Acme Berlin"} {
 		data := expect(t, 0, "0x", "", "", "contract", "revoke", dir, "--stolen", word)
 		if strings.Contains(data, stolen) {
-			t.Errorf("--stolen %s: the data has the key", word)
+			t.Errorf("--stolen %s: the calldata still contains the stolen key %s", word, stolen)
 		}
 	}
 	expect(t, exitUsage, "", "is ambiguous", "", "contract", "revoke", dir, "--stolen", "Acme")
 }
 
-// An empty flag is often a variable that was not set. Then check must not judge the relay's contract instead.
-// This test sets the environment, so it does not run in parallel.
-func TestContractRefusesEmptyFlags(t *testing.T) {
+// An empty flag often comes from an unset shell variable. `contract check` must not fall back to the relay's contract
+// in that case.
+func TestContractCommandsRejectEmptyFlags(t *testing.T) {
 	chain := newTestChain(t)
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	address := chain.deploy(dir)
 	t.Setenv("GP_RELAYRPC", chain.url)
 	t.Setenv("GP_RELAYCONTRACT", address)
@@ -280,8 +282,8 @@ func TestContractRefusesEmptyFlags(t *testing.T) {
 	expect(t, exitUsage, "", "--pair is required", "", "contract", "feed", address, "--pair", "")
 }
 
-// `calldata` suits both contracts, and the data of `contract revoke` drops its price.
-func TestCalldataOnBothContracts(t *testing.T) {
+// The output of `calldata` works on the current and the v1 contract, and `contract revoke` clears the stored price.
+func TestCalldataUpdatesBothContractVersions(t *testing.T) {
 	t.Parallel()
 	chain := newTestChain(t)
 	rows, members := rowsWithQuorums(t, 3)
@@ -294,25 +296,25 @@ func TestCalldataOnBothContracts(t *testing.T) {
 		chain.setTime(first().Add(10 * time.Second))
 		chain.send(contract, data)
 		chain.setTime(first().Add(20 * time.Second))
-		got, err := chain.ask("GossipPrice", contract, "latest", "ETH-USD")
+		got, err := chain.query("GossipPrice", contract, "latest", "ETH-USD")
 		if err != nil || fmt.Sprint(got[0]) != want {
-			t.Errorf("latest: %v, %v, want %s", got, err, want)
+			t.Errorf("latest() = %v (error: %v), want %s", got, err, want)
 		}
 	}
-	flags[0] = writeRosterText(t, members+plainAddress(2)+" until=2026-01-01\n")
-	revoke := append([]string{"contract", "revoke", "--stolen", plainAddress(2)}, flags...)
+	flags[0] = writeRosterText(t, members+repeatedAddress(2)+" until=2026-01-01\n")
+	revoke := append([]string{"contract", "revoke", "--stolen", repeatedAddress(2)}, flags...)
 	chain.send(address, expect(t, 0, "0x", "", "", revoke...))
-	if got, err := chain.ask("GossipPrice", address, "latest", "ETH-USD"); err == nil {
-		t.Errorf("latest after revoke: %v", got)
+	if got, err := chain.query("GossipPrice", address, "latest", "ETH-USD"); err == nil {
+		t.Errorf("latest() after the revocation = %v, want a revert", got)
 	}
 }
 
-func TestContractRefusesInput(t *testing.T) {
+func TestContractCommandsValidateTheirArguments(t *testing.T) {
 	t.Parallel()
 	key := strings.Repeat("ab", 32)
-	three := plainAddress(2) + "," + plainAddress(3) + "," + plainAddress(4)
+	three := repeatedAddress(2) + "," + repeatedAddress(3) + "," + repeatedAddress(4)
 	words := strings.NewReplacer(
-		"DIR", newOrgFolder(t), "OWNER", chainOwner, "PUBLIC", publicAddress, "ZERO", plainAddress(0), "KEY", key,
+		"DIR", newOrgDir(t), "OWNER", chainOwner, "PUBLIC", publicAddress, "ZERO", repeatedAddress(0), "KEY", key,
 		"THREE", three, "LOWERED", writeRosterText(t, three+"\nquorum=2\nquorum=1 from=2126-01-01\n"),
 		"FLAGS", "--owner "+chainOwner+" --network a --interval 1m")
 	for line, want := range map[string]struct {
@@ -361,12 +363,12 @@ func TestContractRefusesInput(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %v\nstdout: %.80s\nstderr: %s", line, code, want, stdout, stderr)
 		}
 		if strings.Contains(stderr, key) {
-			t.Errorf("%s shows the key: %s", line, stderr)
+			t.Errorf("%s: stderr reveals the private key: %s", line, stderr)
 		}
 	}
 }
 
-func TestContractBoundsAnswer(t *testing.T) {
+func TestContractFeedRejectsAnOversizedRPCResponse(t *testing.T) {
 	t.Parallel()
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"0x%s"}`, strings.Repeat("00", 1<<20))
@@ -375,14 +377,14 @@ func TestContractBoundsAnswer(t *testing.T) {
 	expect(t, exitFailure, "", "exceeds 1 MiB", "", feedArgs(chainOwner, provider.URL)...)
 }
 
-// TestContractHidesRPC sets the environment, so it does not run in parallel.
-func TestContractHidesRPC(t *testing.T) {
+// An RPC URL often contains an API key, which the provider may also echo in its error.
+func TestContractCheckRedactsTheRPCURL(t *testing.T) {
 	const secret = "the-key-of-the-provider"
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "unknown project "+secret, http.StatusUnauthorized)
 	}))
 	defer provider.Close()
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	t.Setenv("GP_RELAYCONTRACT", chainOwner)
 	expectHidden := func(want string) {
 		t.Helper()

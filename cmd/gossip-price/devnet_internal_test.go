@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestDevnetFromEnvironment sets the environment, so it does not run in parallel.
-func TestDevnetFromEnvironment(t *testing.T) {
+// The test runs a devnet with GP_ settings in the environment, and then checks when the read commands use its database.
+func TestDevnetReadsSettingsAndIsTheFallbackDatabase(t *testing.T) {
 	home := t.TempDir()
 	t.Setenv("HOME", home)
 	expect(t, exitFailure, "", "select a database with --database", "", "prices")
@@ -30,7 +30,7 @@ func TestDevnetFromEnvironment(t *testing.T) {
 	}
 	expect(t, 0, "A devnet ignores GP_PAIRS.", "", "", append(devnet, "--duration", "1s", "--feeds", feeds)...)
 
-	// With no other database in sight, the commands read the devnet's.
+	// If there is no other database, the commands read the devnet's.
 	expect(t, 0, "SOL-USD", "reading the devnet's database", "", "prices")
 	expect(t, 0, "SOL-USD", "reading the devnet's database", "", "pairs", "--network", "devnet")
 	expect(t, exitFailure, "", "open database", "", "prices", "--network", "acme")

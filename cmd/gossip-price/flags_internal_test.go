@@ -14,8 +14,9 @@ import (
 	"github.com/gossip-price/gossip-price/cmd/gossip-price/internal/cli"
 )
 
-// A new flag that uses a parser of pflag fails here.
-func TestFlagsReadTheFormsOfSettings(t *testing.T) {
+// Flags must accept the same number and duration formats as settings. A new flag that uses pflag's own parser fails
+// this test.
+func TestFlagsParseNumbersLikeSettings(t *testing.T) {
 	t.Parallel()
 	forms := map[string][2]string{"duration": {" 600\n", "10m0s"}, "int": {" 010\n", "10"}}
 	checked := 0
@@ -29,16 +30,16 @@ func TestFlagsReadTheFormsOfSettings(t *testing.T) {
 			}
 			checked++
 			if err := f.Value.Set(form[0]); err != nil || f.Value.String() != form[1] {
-				t.Errorf("%s --%s %q: %s, %v", c.CommandPath(), f.Name, form[0], f.Value, err)
+				t.Errorf("%s --%s %q = %s (error: %v), want %s", c.CommandPath(), f.Name, form[0], f.Value, err, form[1])
 			}
 		})
 	}
 	if checked < 10 {
-		t.Errorf("only %d flags were found", checked)
+		t.Errorf("found %d numeric flags, want at least 10", checked)
 	}
 }
 
-func TestWrongPlacesInFlags(t *testing.T) {
+func TestFlagsRejectMalformedURLsPathsAndAddresses(t *testing.T) {
 	t.Parallel()
 	for args, cause := range map[string]string{
 		"status --url http://me:hunter2#@127.0.0.1:9000":            "%23 for #",
@@ -50,23 +51,23 @@ func TestWrongPlacesInFlags(t *testing.T) {
 		"devnet --prices none --api 127.0.0.1":                      "missing port",
 		"replay-prices --addr 8080":                                 "missing host",
 	} {
-		code, _, said := gp(t, "", strings.Fields(args)...)
-		if code == 0 || !strings.Contains(said, cause) || strings.Contains(said, "hunter2") {
-			t.Errorf("%s: exit code %d, %q; want %q", args, code, said, cause)
+		code, _, stderr := gp(t, "", strings.Fields(args)...)
+		if code == 0 || !strings.Contains(stderr, cause) || strings.Contains(stderr, "hunter2") {
+			t.Errorf("%s: got exit code %d and %q, want a failure with %q and no password", args, code, stderr, cause)
 		}
 	}
 }
 
 // As for net.Listen, an empty port means any free port.
-func TestListenAddressWithEmptyPort(t *testing.T) {
+func TestListenAddressMayHaveAnEmptyPort(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var stderr bytes.Buffer
-	stdout := &until{text: `"url":"http://127.0.0.1:`, done: cancel}
+	stdout := &watchWriter{text: `"url":"http://127.0.0.1:`, done: cancel}
 	p := program{Env: cli.Env{Stdout: stdout, Stderr: &stderr}}
 	if code := p.run(ctx, []string{"replay-prices", "--json", "--addr", "127.0.0.1:"}); code != 0 {
-		t.Errorf("exit code %d: %s", code, &stderr)
+		t.Errorf("exit code = %d, want 0; stderr: %s", code, &stderr)
 	}
 	// These commands accept the address, and then fail on another flag before they listen.
 	for _, address := range []string{"localhost:", "[::1]:", ":", ""} {
@@ -75,7 +76,7 @@ func TestListenAddressWithEmptyPort(t *testing.T) {
 	}
 }
 
-func TestLogHasUTC(t *testing.T) {
+func TestLogPrintsTimesInUTC(t *testing.T) {
 	t.Parallel()
 	india := first().In(time.FixedZone("IST", 5*3600+1800))
 	for _, format := range []string{"text", "json"} {
@@ -84,7 +85,7 @@ func TestLogHasUTC(t *testing.T) {
 		line.Add("until", india)
 		err := (&cli.Env{Stderr: &out}).Logger(slog.LevelInfo, format).Handler().Handle(t.Context(), line)
 		if err != nil || strings.Count(out.String(), "T18:30:00") != 2 {
-			t.Errorf("%q, %v", out.String(), err)
+			t.Errorf("%s log = %q (error: %v), want both times as 18:30:00 UTC", format, out.String(), err)
 		}
 	}
 }

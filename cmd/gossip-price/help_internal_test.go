@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func TestHelpWidth(t *testing.T) {
+func TestHelpFitsTheTerminalWidth(t *testing.T) {
 	t.Parallel()
 	root := new(program).root()
 	root.InitDefaultHelpCmd()
@@ -19,7 +19,7 @@ func TestHelpWidth(t *testing.T) {
 		help := expect(t, 0, "Usage:\n  "+c.CommandPath(), "", "", args...)
 		for line := range strings.SplitSeq(strings.ReplaceAll(help, "\t", "        "), "\n") {
 			if width := utf8.RuneCountInString(line); width > helpWidth {
-				t.Errorf("%s: help line is %d columns wide:\n%s", c.CommandPath(), width, line)
+				t.Errorf("%s: help line is %d columns wide, want at most %d:\n%s", c.CommandPath(), width, helpWidth, line)
 			}
 		}
 	}

@@ -17,13 +17,13 @@ func saveKeyFile(t *testing.T, text string) string {
 	return path
 }
 
-// asPowerShellSaves returns ASCII as UTF-16 with CRLF.
+// asPowerShellSaves converts ASCII text to UTF-16 with CRLF, as PowerShell's redirection does.
 func asPowerShellSaves(text string) string {
 	characters := strings.Split(strings.ReplaceAll(text, "\n", "\r\n"), "")
 	return "\xff\xfe" + strings.Join(characters, "\x00") + "\x00"
 }
 
-func TestSavedOutputOfKeygen(t *testing.T) {
+func TestKeygenReadsAKeyFromItsSavedOutput(t *testing.T) {
 	t.Parallel()
 	for _, form := range []string{"--json=false", "--json"} {
 		_, output, _ := gp(t, "", "keygen", form)
@@ -39,7 +39,7 @@ func TestSavedOutputOfKeygen(t *testing.T) {
 	}
 }
 
-func TestPathsOfKeys(t *testing.T) {
+func TestKeyPathsRejectVariablesAndPastedKeys(t *testing.T) {
 	t.Parallel()
 	odd := filepath.Join(t.TempDir(), "$USER")
 	expect(t, 1, "", "a variable", "", "keygen", "--out", odd)
@@ -48,7 +48,7 @@ func TestPathsOfKeys(t *testing.T) {
 	key := strings.Repeat("5e", 32)
 	_, _, stderr := gp(t, "", "keygen", "--from", key)
 	if strings.Contains(stderr, key) || !strings.Contains(stderr, "want a path") {
-		t.Errorf("a key in place of its file: %s", stderr)
+		t.Errorf("with a key as the path, got %q, want an error that asks for a path and hides the key", stderr)
 	}
 }
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// asProgram makes the test binary the program itself, which saves a build.
+// asProgram is the environment variable that makes the test binary run main, which saves a build.
 const asProgram = "CMD_TEST_AS_PROGRAM"
 
 func TestMain(m *testing.M) {

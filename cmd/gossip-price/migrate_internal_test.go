@@ -10,8 +10,8 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// TestMigrateDecimals: prices and verify say the same of a table, however it shows its prices.
-func TestMigrateDecimals(t *testing.T) {
+// `prices` and `verify` must give the same results whichever --decimals format the table uses.
+func TestMigrateDecimalsPreservesPrices(t *testing.T) {
 	t.Parallel()
 	url := postgrestest.Start(t).Database(t)
 	expect(t, 0, "CREATE TABLE", "", "", "migrate", "--database", url)
@@ -43,7 +43,7 @@ func TestMigrateDecimals(t *testing.T) {
 		expect(t, 0, "ALTER TABLE prices", "", "", "migrate", "--database", url, "--decimals", decimals)
 		expect(t, 0, "", "up to date", "", "migrate", "--database", url, "--decimals", decimals)
 		if after := read(); after != before {
-			t.Errorf("%s: from\n%s\nto\n%s", decimals, before, after)
+			t.Errorf("--decimals %s changed the output to:\n%s\nwant:\n%s", decimals, after, before)
 		}
 	}
 }

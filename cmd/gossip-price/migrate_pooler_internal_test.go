@@ -12,9 +12,9 @@ import (
 	"github.com/gossip-price/gossip-price/test/postgrestest"
 )
 
-// TestAnySession: the commands show true rows whatever settings a pooler leaves them with. In an export that
-// psql would write with other settings, each row is true or can't be read.
-func TestAnySession(t *testing.T) {
+// A pooler can leave a session with any date style and time zone, and the commands must still print correct rows. In a
+// psql export with such settings, each row must either verify or be reported as unreadable.
+func TestCommandsHandleAnyDateStyleAndTimeZone(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t, "-c", "datestyle=German", "-c", "timezone=America/New_York")
 	url := server.Bouncer(t).Pooler(t).Database(t)
@@ -42,24 +42,25 @@ func TestAnySession(t *testing.T) {
 				export := copyOut(t, url, "SET datestyle = "+style+"; SET timezone = '"+zone+"'; "+statement)
 				code, out, _ := gp(t, export, "verify", "--signers", signer.String(), "--quorum", "1")
 				mayFail := style != "ISO" && statement == asCSV
-				isUnread := strings.Count(out, "read row: ") == len(rows) && strings.Contains(out, "PGDATESTYLE=ISO")
-				if code != 0 && (!mayFail || !isUnread) {
-					t.Errorf("%s in %s, %s:\n%s", style, zone, statement, out)
+				isUnreadable := strings.Count(out, "read row: ") == len(rows) && strings.Contains(out, "PGDATESTYLE=ISO")
+				if code != 0 && (!mayFail || !isUnreadable) {
+					t.Errorf("%s in %s, %s: got exit code %d, want 0 or, for non-ISO CSV, a hint for each row:\n%s",
+						style, zone, statement, code, out)
 				}
 			}
 		}
 	}
 }
 
-// An owner who connects past the pooler can't know that a user is ROLE.PROJECT.
-func TestDottedRole(t *testing.T) {
+// When the owner bypasses the pooler, migrate can't tell whether a user name with a dot means ROLE.PROJECT.
+func TestMigrateWarnsAboutADottedRoleName(t *testing.T) {
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
 	t.Setenv("GP_NODEDATABASEURL", strings.Replace(node, "node_", "node.", 1))
 	expect(t, 0, `CREATE ROLE "node.`, "if your pooler uses ROLE.PROJECT logins", "",
 		"migrate", "--database", owner)
 }
 
-// copyOut returns what statements that end with COPY write.
+// copyOut runs statements that end with a COPY TO STDOUT, and returns its output.
 func copyOut(t *testing.T, url, statements string) string {
 	t.Helper()
 	conn, err := pgconn.Connect(t.Context(), url)

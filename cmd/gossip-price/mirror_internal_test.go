@@ -33,7 +33,7 @@ func rowsIn(t *testing.T, prices store.Prices) (rows []consensus.Row) {
 	t.Helper()
 	for page, err := range store.Pages(t.Context(), prices.List, store.Query{Network: "acme"}) {
 		if err != nil || page.Junk > 0 {
-			t.Fatalf("%d unreadable rows, %v", page.Junk, err)
+			t.Fatalf("got %d unreadable rows and error %v, want neither", page.Junk, err)
 		}
 		rows = append(rows, page.Rows...)
 	}
@@ -112,7 +112,7 @@ func TestMirrorCopiesLateRows(t *testing.T) {
 	expectRows(t, target, rows)
 }
 
-func TestMirrorDistrustsSources(t *testing.T) {
+func TestMirrorRejectsInvalidRowsFromASource(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 20)
 	strangers, _ := signedRows(t, "acme", 1)
@@ -134,22 +134,22 @@ func TestMirrorDistrustsSources(t *testing.T) {
 	})
 	code, stdout, stderr := gp(t, "", mirrorArgs(signer, target, faulty)...)
 	if code != exitFailure || !strings.Contains(stdout, "79 read, 38 stored, 38 already present, 3 invalid") {
-		t.Errorf("exit code %d: %s", code, stdout)
+		t.Errorf("got exit code %d and %q, want %d with 38 rows stored and 3 invalid", code, stdout, exitFailure)
 	}
 	for _, want := range []string{forged.ID.String(), "your roster may be out of date", `wrong network "other"`} {
 		if !strings.Contains(stderr, want) {
-			t.Errorf("no %q in %s", want, stderr)
+			t.Errorf("want %q in stderr:\n%s", want, stderr)
 		}
 	}
 	expectRows(t, target, slices.Concat(rows[:3], rows[4:8], rows[9:]))
 
-	// An honest source fills the gaps, even beside one that is down.
+	// An honest source fills the gaps, even if another source is down.
 	args := mirrorArgs(signer, target, faulty, "http://127.0.0.1:1", sourceOf(t, original, 7, nil))
 	expect(t, exitFailure, "2 stored", "cannot reach", "", args...)
 	expectRows(t, target, rows)
 }
 
-func TestMirrorLeavesEndlessSource(t *testing.T) {
+func TestMirrorGivesUpOnEndlessPagination(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 1)
 	page := jsonOf(t, map[string]any{"prices": rows, "next": "more"})
@@ -171,7 +171,7 @@ func TestMirrorGetsPastInvalidHistory(t *testing.T) {
 	expectRows(t, target, rows[202:])
 }
 
-func TestMirrorLimitsResponses(t *testing.T) {
+func TestMirrorRejectsOversizedPagesAndRows(t *testing.T) {
 	t.Parallel()
 	_, signer := signedRows(t, "acme", 1)
 	for want, list := range map[string]string{
@@ -221,7 +221,7 @@ func TestMirrorFindsStoredRowAnywhereInABatch(t *testing.T) {
 	}
 }
 
-func TestMirrorDistrustsUnsignedColumns(t *testing.T) {
+func TestMirrorRecomputesUnsignedColumns(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 1)
 	row, target := rows[0], newSQLite(t)
@@ -232,11 +232,11 @@ func TestMirrorDistrustsUnsignedColumns(t *testing.T) {
 	expect(t, 0, "1 stored", "", jsonLines(t, row), mirrorArgs(signer, target, "-")...)
 	expectRows(t, target, rows[:1])
 	if created := rowsIn(t, openStore(t, target))[0].CreatedTime; created.Before(began) {
-		t.Errorf("created_time is %s", created)
+		t.Errorf("created_time = %s, want the time of the copy, %s or later", created, began)
 	}
 }
 
-func TestMirrorUsage(t *testing.T) {
+func TestMirrorReportsUsageAndInputErrors(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 1)
 	target := newSQLite(t)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestOrgChange(t *testing.T) {
+func TestOrgChangeValidatesFlagsAndPrintsSteps(t *testing.T) {
 	t.Parallel()
 	for flags, want := range map[string]struct {
 		code           int
@@ -34,20 +34,21 @@ func TestOrgChange(t *testing.T) {
 		"--add a, --at now":                           {exitUsage, "", "name"},
 		"--cancel 2126-12-24 --at now":                {exitUsage, "", "cancel"},
 	} {
-		expect(t, want.code, want.stdout, want.stderr, "", orgChangeArgs(newOrgFolder(t), flags)...)
+		expect(t, want.code, want.stdout, want.stderr, "", orgChangeArgs(newOrgDir(t), flags)...)
 	}
 }
 
-func TestOrgChangeReadsEveryLine(t *testing.T) {
+func TestOrgChangeSplitsListsAtLineBreaks(t *testing.T) {
 	t.Parallel()
-	args := append(orgChangeArgs(newOrgFolder(t), "--at +1h"), "--add", "a,b\r\nc", "--remove", "node1\nnode2")
+	args := append(orgChangeArgs(newOrgDir(t), "--at +1h"), "--add", "a,b\r\nc", "--remove", "node1\nnode2")
 	expect(t, 0, "5 members", "", "", args...)
 }
 
-// The commands that it prints for a contract work, and end with the same signers.
-func TestOrgChangeInTwoDates(t *testing.T) {
+// `org change` suggests two commands for networks with a contract. They must work, and end with the same signers as the
+// single change.
+func TestOrgChangeSuggestsAWorkingTwoStepChange(t *testing.T) {
 	t.Parallel()
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	advice := expect(t, 0, "two steps", "", "", orgChangeArgs(dir, "--add a --remove node1 --at 2126-12-24")...)
 	last := ""
 	for _, command := range regexp.MustCompile(`org change .*acme'? (.*)`).FindAllStringSubmatch(advice, -1) {
@@ -60,10 +61,10 @@ func TestOrgChangeInTwoDates(t *testing.T) {
 	}
 }
 
-// The configure that was printed for a pending change would bring a stolen key back into the contract.
-func TestOrgChangeRenewsLaterConfigure(t *testing.T) {
+// The configure call that was printed for a pending change would restore a stolen key in the contract.
+func TestOrgChangeReprintsPendingConfigureCalls(t *testing.T) {
 	t.Parallel()
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	expect(t, 0, "", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24")...)
 	advice := expect(t, 0, "", "", "", orgChangeArgs(dir, "--add b --remove node1 --at now")...)
 	stolen := regexp.MustCompile(`(0x\w+) +leaves`).FindStringSubmatch(advice)[1]
@@ -73,10 +74,10 @@ func TestOrgChangeRenewsLaterConfigure(t *testing.T) {
 	}
 }
 
-func TestOrgChangesInARow(t *testing.T) {
+func TestOrgChangeAccountsForEarlierChanges(t *testing.T) {
 	t.Parallel()
 	const partner = "partner=0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	for _, step := range []struct{ flags, want string }{
 		{"--add a --at 2126-02-01", "former members and quorums"},
 		{"--remove a --add " + partner + " --at 2126-01-01", "quorum was chosen automatically"},
@@ -90,16 +91,16 @@ func TestOrgChangesInARow(t *testing.T) {
 }
 
 // The operator has the stolen key at hand, and may paste it in place of its address.
-func TestOrgChangeHidesKey(t *testing.T) {
+func TestOrgChangeRedactsAPastedPrivateKey(t *testing.T) {
 	t.Parallel()
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	for _, flag := range []string{"--add", "--remove"} {
 		flags := flag + " " + strings.Repeat("ab", 32) + " --at now"
 		expect(t, exitUsage, "", `"(hidden: it may be a private key)"`, "", orgChangeArgs(dir, flags)...)
 	}
 }
 
-func newOrgFolder(t *testing.T) string {
+func newOrgDir(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "acme")
 	expect(t, 0, "", "", "", "org", "new", "acme", "--dir", dir)
@@ -111,9 +112,9 @@ func orgChangeArgs(dir, flags string) []string {
 }
 
 // The summary and 'status' show a change's first round, which differs from the date in the roster.
-func TestOrgChangeCancelByRound(t *testing.T) {
+func TestOrgChangeCancelsByFirstRound(t *testing.T) {
 	t.Parallel()
-	dir := newOrgFolder(t)
+	dir := newOrgDir(t)
 	expect(t, 0, "round 2126-12-24T12:10:00Z", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24T12:01Z")...)
 	expect(t, exitUsage, "", "no change is scheduled", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:20Z")...)
 	expect(t, 0, "cancels the change scheduled for 2126-12-24T12:01:00Z", "", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:10Z")...)

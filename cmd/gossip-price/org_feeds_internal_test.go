@@ -30,7 +30,7 @@ pairs:
 
 const navSecrets = " --set FUND_KEY=k --set FUND_TOKEN=t --set ETH_RPC=http://rpc.example"
 
-// newFund founds the network "fund", which shares navFeeds, and enters alpha's directory.
+// newFund creates the network "fund", which shares navFeeds, and enters alpha's directory.
 func newFund(t *testing.T) *consortiumTest {
 	t.Helper()
 	c := newConsortium(t)
@@ -65,7 +65,7 @@ func (c *consortiumTest) wantText(text string, parts ...string) {
 }
 
 // These scenarios change the working directory, so they run one after the other.
-func TestSharedFeedsFile(t *testing.T) {
+func TestOrgJoinManagesASharedFeedsFile(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for name, test := range map[string]func(*consortiumTest){
 		"is reviewed and installed":            feedsAreReviewedAndInstalled,
@@ -168,7 +168,7 @@ func feedsCannotHideHosts(c *consortiumTest) {
 	c.wantFiles("*", "node.key")
 }
 
-func TestJoinGivesTheNodeItsLocalFiles(t *testing.T) {
+func TestJoinMountsTheNodesLocalFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	c := newConsortium(t)
 	const set = " --set FUND_TOKEN_FILE=../token.txt --set GP_FEEDS=/only/in/the/container.yaml"

@@ -19,7 +19,7 @@ import (
 // These tests change the working directory, so they can't run in parallel. test/docs/consortium.sh starts the
 // nodes.
 
-// consortiumTest has a directory for each party, and the public directory acme beside them.
+// consortiumTest has a directory for each party, next to the public directory acme.
 type consortiumTest struct {
 	*testing.T
 	root  string
@@ -93,7 +93,7 @@ func fingerprintIn(text string) string {
 	return regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{8}){4}`).FindString(text)
 }
 
-func TestJoin(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestJoinSetsUpANodeForComposeOrSystemd(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	c.wantFiles("acme/*", "acme/network.env acme/roster.txt")
 	c.enter("alpha")
@@ -131,7 +131,7 @@ func TestJoin(t *testing.T) { //nolint:paralleltest // changes the working direc
 	cfg, err := config.Load()
 	if err != nil || len(cfg.Signers) != 4 || len(cfg.BootstrapAddr) != 3 || len(cfg.Pairs) != 2 ||
 		cfg.ExternalAddr[0].String() != "/ip6/2001:db8::2/tcp/8002" || cfg.ConnectionAddr[0].String() != "/ip4/0.0.0.0/tcp/8002" {
-		t.Errorf("settings %v, %v", cfg.Values(), err)
+		t.Errorf("got settings %v (error: %v), want 4 signers, 3 bootstrap nodes, 2 pairs and port 8002", cfg.Values(), err)
 	}
 }
 
@@ -183,7 +183,7 @@ func TestJoinLeavesNothingAfterAnError(t *testing.T) { //nolint:paralleltest // 
 	}
 }
 
-func TestFoundRejectsBadMembers(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestOrgNewRejectsInvalidMembersAndSettings(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	key := strings.TrimSpace(c.read("alpha/node.key"))
 	alpha, endpoint, _ := strings.Cut(c.lines["alpha"], "@")
@@ -216,7 +216,7 @@ func TestFoundRejectsBadMembers(t *testing.T) { //nolint:paralleltest // changes
 	c.wantFiles("*.key", "") // so that the corrected command succeeds
 }
 
-func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestChangeReachesANodeOnlyOnceAccepted(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	epsilon := c.keygen("epsilon", "epsilon.example")
 	c.enter("beta")
@@ -235,7 +235,7 @@ func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes 
 	}
 	c.wantFiles("../acme/*", "../acme/network.env ../acme/roster.txt")
 	if n, err := org.ReadNetwork("../acme", time.Now()); err != nil || len(n.Roster.Periods()) != 2 {
-		t.Errorf("the contract commands can't read the change: %v", err)
+		t.Errorf("ReadNetwork after the change: want a roster with 2 periods (error: %v)", err)
 	}
 
 	c.run(exitFailure, "+ bootstrap /dns/epsilon.example/tcp/8000 (epsilon)", "org join ../acme")
@@ -261,7 +261,7 @@ func TestChangeNeedsAcceptance(t *testing.T) { //nolint:paralleltest // changes 
 }
 
 // Whatever else a received directory contains, 'org change' must neither touch the node's files nor generate a key.
-func TestChangeIgnoresOtherFiles(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestChangeIgnoresOtherFilesInTheDirectory(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	c.enter("beta")
 	c.run(0, "", "org join ../acme")
@@ -288,7 +288,7 @@ func TestChangeIgnoresOtherFiles(t *testing.T) { //nolint:paralleltest // change
 	c.run(exitFailure, "not a regular file", "org join ../acme")
 }
 
-func TestSeveralPendingChanges(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestChangeAccountsForOtherPendingChanges(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	const first, second, third = " 2126-01-01", " 2126-02-01", " 2126-03-01"
 	epsilon := c.keygen("epsilon", "")
@@ -297,7 +297,7 @@ func TestSeveralPendingChanges(t *testing.T) { //nolint:paralleltest // changes 
 	c.run(0, "alpha, beta, delta, epsilon, gamma: by", "org change acme --remove alpha --at"+first)
 	c.run(0, "alpha, beta, delta, epsilon, gamma: by", "org change acme --add "+c.lines["alpha"]+" --at"+third)
 	if steps := c.run(0, "cancels", "org change acme --cancel"+third); strings.Contains(steps, "stop your node") {
-		t.Errorf("alpha is a member until the first change:\n%s", steps)
+		t.Errorf("alpha is a member until the first change, so want no advice to stop it in:\n%s", steps)
 	}
 	if !strings.Contains(c.read("acme/network.env"), "alpha.example") {
 		t.Error("alpha stopped being a bootstrap node before it left")
@@ -306,7 +306,7 @@ func TestSeveralPendingChanges(t *testing.T) { //nolint:paralleltest // changes 
 }
 
 // The review abbreviates a member's address only if that hides nothing.
-func TestReviewShowsUnusualAddress(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestReviewShowsAnUnusualAddressInFull(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	_, betaID, _ := strings.Cut(c.lines["beta"], "/p2p/")
 	detour := "/dns/alpha.example/tcp/8000/p2p/" + betaID + "/p2p-circuit"
@@ -330,7 +330,7 @@ func TestNoMemberLineIsDropped(t *testing.T) { //nolint:paralleltest // changes 
 	}
 }
 
-func TestChangeGuardsItsDirectory(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestChangeRejectsAWrongOrLockedDirectory(t *testing.T) { //nolint:paralleltest // changes the working directory
 	c := newConsortium(t)
 	c.enter("alpha")
 	c.run(0, "", "org join ../acme")

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// stalled is a file whose reader stands still until it is released.
+// stalled is a writer that blocks until release is closed.
 type stalled struct {
 	release chan struct{}
 	mu      sync.Mutex // guards out
@@ -28,18 +28,18 @@ func (s *stalled) Write(b []byte) (int, error) {
 	return s.out.Write(b)
 }
 
-// A reader of the log that stands still stops nobody. What does not fit is dropped and counted.
-func TestQueueNeverBlocks(t *testing.T) {
+// A stalled log reader must not block the program. Lines that don't fit in the queue are dropped and counted.
+func TestQueueDropsLinesInsteadOfBlocking(t *testing.T) {
 	t.Parallel()
 	const capacity = 1024
 	synctest.Test(t, func(t *testing.T) {
 		file := &stalled{release: make(chan struct{})}
 		q := cli.NewQueue(file)
-		_, _ = q.Write([]byte("first\n")) // the writer of the queue takes it, and hangs
+		_, _ = q.Write([]byte("first\n")) // the queue's goroutine takes this line and blocks
 		synctest.Wait()
 		for range capacity + 7 {
 			if n, err := q.Write([]byte("line\n")); n != 5 || err != nil {
-				t.Fatalf("Write = %d, %v", n, err)
+				t.Fatalf("Write = %d, %v, want 5, nil", n, err)
 			}
 		}
 		close(file.release)
@@ -48,13 +48,14 @@ func TestQueueNeverBlocks(t *testing.T) {
 		text := file.out.String()
 		const note = "gossip-price: dropped 7 lines because the output was blocked\n"
 		if strings.Count(text, "line\n") != capacity || !strings.HasSuffix(text, note) {
-			t.Errorf("%d lines written, and at the end %q", strings.Count(text, "\n"), text[len(text)-80:])
+			t.Errorf("got %d lines ending in %q, want %d and a note on 7 dropped lines",
+				strings.Count(text, "line\n"), text[max(0, len(text)-80):], capacity)
 		}
 	})
 }
 
-// The process ends although nobody reads its log.
-func TestQueueCloses(t *testing.T) {
+// The process must be able to exit even if nobody reads its log.
+func TestQueueClosesDespiteAStalledReader(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		file := &stalled{release: make(chan struct{})}
@@ -63,15 +64,15 @@ func TestQueueCloses(t *testing.T) {
 		began := time.Now()
 		q.Close()
 		if took := time.Since(began); took > time.Second {
-			t.Errorf("close took %s", took)
+			t.Errorf("Close took %s, want at most 1s", took)
 		}
-		_, _ = q.Write([]byte("late\n")) // a goroutine that still logs does no harm
+		_, _ = q.Write([]byte("late\n")) // writing after Close must be safe
 		close(file.release)
 	})
 }
 
-// A node has one name, also in logs: the first bytes of its address.
-func TestLogNamesNodes(t *testing.T) {
+// Logs identify a node the same way as all other output: by the first bytes of its address, not by its peer ID.
+func TestLogShowsPeersByShortAddress(t *testing.T) {
 	t.Parallel()
 	key := forge.Keys(t, 1)[0]
 	id, err := node.PeerID(key)
@@ -83,7 +84,7 @@ func TestLogNamesNodes(t *testing.T) {
 		(&cli.Env{Stderr: &out}).Logger(slog.LevelInfo, format).Info("peer banned", "peer", id, "for", time.Minute)
 		if text := out.String(); !strings.Contains(text, key.Address().Short()) || strings.Contains(text, id.String()) ||
 			!strings.Contains(text, "1m0s") {
-			t.Error(text)
+			t.Errorf("%s log = %q, want the address %s, no peer ID, and 1m0s", format, text, key.Address().Short())
 		}
 	}
 }

@@ -22,10 +22,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestProcess tries the built program.
-func TestProcess(t *testing.T) {
+// The subtests share one build of the program.
+func TestBuiltProgramBehavesAsAService(t *testing.T) {
 	t.Parallel()
-	// Under nohup this process ignores SIGHUP, and so would those that it starts. They do not inherit a handler.
+	// Under nohup this process ignores SIGHUP, and its children would inherit that. They don't inherit a handler.
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	t.Cleanup(func() { signal.Stop(hangup) })
@@ -34,7 +34,7 @@ func TestProcess(t *testing.T) {
 		t.Fatalf("go build: %v\n%s", err, out)
 	}
 	for name, test := range map[string]func(*testing.T, string){
-		"log": tryLog, "nohup": tryNohup, "compose": tryCompose, "timer slack": tryTimerSlack,
+		"log": checkBlockedLog, "nohup": checkNohup, "compose": checkCompose, "timer slack": checkTimerSlack,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -43,14 +43,14 @@ func TestProcess(t *testing.T) {
 	}
 }
 
-// process is a node that runs.
+// process is a running node.
 type process struct {
 	*exec.Cmd
 	url string
 }
 
-// start runs a node with rounds of a second that signs alone, by a command line that ends with the program, and waits
-// until it answers. Its log goes to stderr.
+// start runs command, whose last word is the program, as a single node with one-second rounds. It waits until the API
+// responds. The node logs to stderr.
 func start(t *testing.T, stderr io.Writer, command ...string) process {
 	t.Helper()
 	var free net.ListenConfig
@@ -70,16 +70,16 @@ func start(t *testing.T, stderr io.Writer, command ...string) process {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = p.Process.Kill() })
-	for !p.answers(t) {
+	for !p.responds(t) {
 		if t.Context().Err() != nil {
-			t.Fatal("the node does not answer")
+			t.Fatal("the node never responded on /healthz")
 		}
 		time.Sleep(50 * time.Millisecond) //nolint:forbidigo // a process has no virtual time
 	}
 	return p
 }
 
-func (p process) answers(t *testing.T) bool {
+func (p process) responds(t *testing.T) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
@@ -95,7 +95,7 @@ func (p process) answers(t *testing.T) bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// stop sends a signal. The node must end by itself with code 0.
+// stop sends a signal and expects the node to exit with code 0.
 func (p process) stop(t *testing.T, sig syscall.Signal) {
 	t.Helper()
 	if err := p.Process.Signal(sig); err != nil {
@@ -104,14 +104,15 @@ func (p process) stop(t *testing.T, sig syscall.Signal) {
 	kill := time.AfterFunc(30*time.Second, func() { _ = p.Process.Kill() })
 	defer kill.Stop()
 	if err := p.Wait(); err != nil {
-		t.Errorf("after %s the node ends with %v", sig, err)
+		t.Errorf("after %s the node exited with %v, want code 0", sig, err)
 	}
 }
 
-// A log that nobody reads, or whose reader has gone, stops no node. SIGHUP stops it as SIGTERM does.
-func tryLog(t *testing.T, program string) {
+// checkBlockedLog checks that a node keeps running if its log is never read or the reader exits, and that SIGHUP stops
+// it like SIGTERM.
+func checkBlockedLog(t *testing.T, program string) {
 	t.Helper()
-	const size = 4096 // bytes, the least that Linux has
+	const size = 4096 // bytes, the smallest pipe buffer on Linux
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
@@ -126,58 +127,59 @@ func tryLog(t *testing.T, program string) {
 		}
 		time.Sleep(50 * time.Millisecond) //nolint:forbidigo // a process has no virtual time
 	}
-	if !p.answers(t) {
-		t.Error("the node does not answer while nobody reads its log")
+	if !p.responds(t) {
+		t.Error("the node stopped responding while its log was blocked")
 	}
 	p.stop(t, syscall.SIGTERM)
 	p = start(t, writer, program)
 	_ = reader.Close()
-	for range 20 { // rounds without a price, which it logs
-		if !p.answers(t) {
-			t.Fatal("the node ends with the reader of its log")
+	for range 20 { // the node logs each round without a price
+		if !p.responds(t) {
+			t.Fatal("the node stopped responding after the reader of its log exited")
 		}
 		time.Sleep(100 * time.Millisecond) //nolint:forbidigo // as above
 	}
 	p.stop(t, syscall.SIGHUP)
 }
 
-// Under nohup a node outlives its terminal.
-func tryNohup(t *testing.T, program string) {
+// checkNohup checks that a node started with nohup survives SIGHUP.
+func checkNohup(t *testing.T, program string) {
 	t.Helper()
 	p := start(t, io.Discard, "nohup", program)
 	if err := p.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
 	time.Sleep(time.Second) //nolint:forbidigo // as above
-	if !p.answers(t) {
-		t.Error("SIGHUP ends the node")
+	if !p.responds(t) {
+		t.Error("the node stopped responding after SIGHUP, despite nohup")
 	}
 	p.stop(t, syscall.SIGINT)
 }
 
-// tryCompose checks that docker-compose reads both Compose files and passes on the caller's variables.
-func tryCompose(t *testing.T, program string) {
+// checkCompose checks that docker-compose reads both Compose files and passes on the caller's variables.
+func checkCompose(t *testing.T, program string) {
 	t.Helper()
 	if _, err := exec.LookPath("docker-compose"); err != nil {
 		t.Skip("docker-compose is not installed")
 	}
-	made := filepath.Join(t.TempDir(), "acme")
-	create := exec.CommandContext(t.Context(), program, "org", "new", "acme", "--dir", made)
+	dir := filepath.Join(t.TempDir(), "acme")
+	create := exec.CommandContext(t.Context(), program, "org", "new", "acme", "--dir", dir)
 	if out, err := create.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("org new: %v\n%s", err, out)
 	}
-	for _, file := range []string{"../../docker-compose.yaml", filepath.Join(made, "docker-compose.yaml")} {
+	for _, file := range []string{"../../docker-compose.yaml", filepath.Join(dir, "docker-compose.yaml")} {
 		command := exec.CommandContext(t.Context(), "docker-compose", "-f", file, "config")
 		command.Env = append(os.Environ(), "GP_CLOCKSKEW=7s")
 		out, err := command.CombinedOutput()
 		if own := strings.HasPrefix(file, ".."); err != nil || own && strings.Count(string(out), "GP_CLOCKSKEW: 7s") != 5 {
-			t.Errorf("%s: %v\n%s", file, err, out)
+			t.Errorf("%s: want a valid file, with GP_CLOCKSKEW passed 5 times in the repository's (error: %v):\n%s",
+				file, err, out)
 		}
 	}
 }
 
-// Every thread of a node has a timer slack of 1 ms, unless the operator has chosen another one.
-func tryTimerSlack(t *testing.T, program string) {
+// checkTimerSlack checks that every thread has a timer slack of 1 ms, unless the operator has set another value.
+func checkTimerSlack(t *testing.T, program string) {
 	runtime.LockOSThread() // children inherit this thread's slack, and the thread ends with the test
 	for inherited, want := range map[uintptr]string{50_000: "1000000\n", 10_000: "10000\n"} {
 		if err := unix.Prctl(unix.PR_SET_TIMERSLACK, inherited, 0, 0, 0); err != nil {
@@ -185,11 +187,11 @@ func tryTimerSlack(t *testing.T, program string) {
 		}
 		process := fmt.Sprintf("/proc/%d/", start(t, io.Discard, program).Process.Pid)
 		if name, err := os.ReadFile(process + "comm"); string(name) != "gossip-price\n" {
-			t.Errorf("the process is named %q, %v", name, err)
+			t.Errorf("process name = %q (error: %v), want gossip-price", name, err)
 		}
 		threads, err := os.ReadDir(process + "task")
 		if err != nil || len(threads) < 2 {
-			t.Fatalf("%d threads, %v", len(threads), err)
+			t.Fatalf("got %d threads (error: %v), want at least 2", len(threads), err)
 		}
 		for _, thread := range threads {
 			slack, err := os.ReadFile("/proc/" + thread.Name() + "/timerslack_ns")
@@ -197,7 +199,7 @@ func tryTimerSlack(t *testing.T, program string) {
 				t.Skip("reading the slack of another process needs CAP_SYS_NICE")
 			}
 			if string(slack) != want {
-				t.Errorf("started with %d ns, a thread has %q, %v", inherited, slack, err)
+				t.Errorf("started with %d ns, a thread's slack is %q (error: %v), want %q", inherited, slack, err, want)
 			}
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-// gp runs the program and returns its exit code and what it writes.
+// gp runs the program and returns its exit code and output.
 func gp(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, err bytes.Buffer
@@ -28,7 +28,7 @@ func gp(t *testing.T, stdin string, args ...string) (code int, stdout, stderr st
 	return code, out.String(), err.String()
 }
 
-// expect runs the program and checks its exit code, and that stdout and stderr have a text.
+// expect runs the program, checks its exit code and that stdout and stderr contain the given text, and returns stdout.
 func expect(t *testing.T, code int, stdout, stderr, stdin string, args ...string) string {
 	t.Helper()
 	got, out, err := gp(t, stdin, args...)
@@ -39,8 +39,8 @@ func expect(t *testing.T, code int, stdout, stderr, stdin string, args ...string
 	return out
 }
 
-// Exit code 0 is success only, 2 a wrong question. Results go to stdout, errors to stderr.
-func TestExitCodes(t *testing.T) {
+// Exit code 0 means success, 1 a failure and 2 a usage error. Results go to stdout, and errors to stderr.
+func TestCommandsUseTheRightExitCodeAndStream(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]struct {
 		code           int
@@ -102,8 +102,7 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// Every command says what it does and shows examples, and the examples are right.
-func TestExamples(t *testing.T) {
+func TestCommandsHaveADescriptionAndValidExamples(t *testing.T) {
 	t.Parallel()
 	call := regexp.MustCompile(`gossip-price( [^#|>)\n]*)?`)
 	checked := 0
@@ -122,23 +121,23 @@ func TestExamples(t *testing.T) {
 				err = found.ValidateArgs(found.Flags().Args())
 			}
 			if err != nil {
-				t.Errorf("%s: %q: %v", c.CommandPath(), example, err)
+				t.Errorf("%s: the example %q is invalid: %v", c.CommandPath(), example, err)
 			}
 		}
 		for _, sub := range c.Commands() {
-			if sub.Name() != "completion" { // which is cobra's
+			if sub.Name() != "completion" { // cobra provides this command
 				check(sub)
 			}
 		}
 	}
 	check(new(program).root())
 	if checked < 25 {
-		t.Errorf("only %d examples were found", checked)
+		t.Errorf("found %d examples, want at least 25", checked)
 	}
 }
 
-// Words of others can't drive a terminal, and JSON keeps its meaning.
-func TestPlain(t *testing.T) {
+// Untrusted text must not be able to control the terminal, and escaping must not change the meaning of JSON.
+func TestPlainEscapesControlCharacters(t *testing.T) {
 	t.Parallel()
 	text := "price\x1b[2J \u202e\u009b \U000e0001 \x7f é 価格\t\n"
 	encoded, err := json.Marshal(text)
@@ -151,27 +150,26 @@ func TestPlain(t *testing.T) {
 	}
 	var back string
 	if err := json.Unmarshal(out.Bytes(), &back); err != nil || back != text {
-		t.Errorf("%q came back as %q, %v", text, back, err)
+		t.Errorf("decoded %q (error: %v), want %q", back, err, text)
 	}
 	if strings.ContainsAny(out.String(), "\x1b\x7f\u009b\u202e\U000e0001") || !strings.Contains(out.String(), "é 価格") {
-		t.Errorf("written: %q", out.String())
+		t.Errorf("got %q, want control characters escaped and letters unchanged", out.String())
 	}
 }
 
-// TestConfig sets the environment, so it does not run in parallel.
-func TestConfig(t *testing.T) {
+func TestConfigHidesPasswordsAndReportsBadSettings(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	t.Setenv("GP_DATABASEURL", "postgres://node:secret@db/prices")
 	t.Setenv("GP_SETTLEPERIOD", "7s")
 	if out := expect(t, 0, "GP_SETTLEPERIOD", "", "", "config"); strings.Contains(out, "secret") {
-		t.Errorf("a password is shown:\n%s", out)
+		t.Errorf("config reveals the database password:\n%s", out)
 	}
 	expect(t, 0, "# How long to wait after", "", "", "config", "--explain")
 	expect(t, 0, `"GP_SETTLEPERIOD":"7s"`, "", "", "config", "--json")
 	t.Setenv("GP_EXTERNALADDR", "/ip4/10.0.0.7")
 	expect(t, 0, "GP_SETTLEPERIOD", "warning: GP_EXTERNALADDR", "", "config")
 	if out := expect(t, 0, "--database", "", "", "devnet", "--help"); strings.Contains(out, "secret") {
-		t.Errorf("a password is shown:\n%s", out)
+		t.Errorf("devnet --help reveals the database password:\n%s", out)
 	}
 	t.Setenv("GP_PROPOSERS", "4")
 	t.Setenv("GP_SETTLEPERIOD", "soon")
@@ -180,28 +178,29 @@ func TestConfig(t *testing.T) {
 	expect(t, exitFailure, "", "GP_SETTLEPERIOD", "")
 }
 
-// TestComposePassesSettings: every setting of the caller's environment or of .env reaches the nodes, or .env.example
-// says why not.
-func TestComposePassesSettings(t *testing.T) {
+// Every setting in the caller's environment or in .env must reach the nodes, unless .env.example lists it as an
+// exception.
+func TestComposePassesEverySettingToTheNodes(t *testing.T) {
 	t.Parallel()
 	compose, example := readFile(t, "../../docker-compose.yaml"), readFile(t, "../../.env.example")
 	fixed := example[strings.Index(example, "but for these"):strings.Index(example, "# Passwords")]
 	for _, s := range config.Settings() {
 		passed := strings.Contains(compose, "  "+s.Name+": ${"+s.Name+":-")
 		if listed := regexp.MustCompile(s.Name + `\b`).MatchString(fixed); passed == listed {
-			t.Errorf("%s: passed on by docker-compose.yaml: %v, not passed on by .env.example: %v", s.Name, passed, listed)
+			t.Errorf("%s: passed by docker-compose.yaml: %t, exception in .env.example: %t; want exactly one",
+				s.Name, passed, listed)
 		}
 	}
 	for name := range strings.Lines(example) {
 		name, _, set := strings.Cut(name, "=")
 		if set && !strings.HasPrefix(name, "#") && !strings.Contains(compose, "${"+name+":-") {
-			t.Errorf("%s of .env.example does nothing", name)
+			t.Errorf("%s is set in .env.example, but docker-compose.yaml doesn't use it", name)
 		}
 	}
 }
 
-// Images are pinned: a tag can be moved. All files have the same ones.
-func TestImagesArePinned(t *testing.T) {
+// A tag can be moved, so every image needs a digest, and it must be the same in all files.
+func TestImagesArePinnedByDigest(t *testing.T) {
 	t.Parallel()
 	pinned := map[string]string{}
 	image := regexp.MustCompile(`(?:[-=]|image: )((?:[a-z]+/)?[a-z]+):(v?[0-9][^}\s]*)`)
@@ -212,13 +211,13 @@ func TestImagesArePinned(t *testing.T) {
 			name, version := found[1], found[2]
 			other := pinned[name] != "" && pinned[name] != version
 			if _, digest, _ := strings.Cut(version, "@sha256:"); len(digest) != 64 || other {
-				t.Errorf("%s: %s:%s has no digest, or another one than elsewhere", file, name, version)
+				t.Errorf("%s: %s:%s has no digest, or differs from the version in another file", file, name, version)
 			}
 			pinned[name] = version
 		}
 	}
 	if len(pinned) < 5 {
-		t.Errorf("only these images were found: %v", pinned)
+		t.Errorf("found the images %v, want at least 5", pinned)
 	}
 }
 

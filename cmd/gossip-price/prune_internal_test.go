@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestPrune(t *testing.T) {
+func TestPruneExportsAndDeletesOnlyOldRows(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 10)
 	others, _ := signedRows(t, "other", 10)
@@ -31,8 +31,7 @@ func TestPrune(t *testing.T) {
 	expectRows(t, url, rows)
 }
 
-// TestPruneUsage sets the environment, so it does not run in parallel.
-func TestPruneUsage(t *testing.T) {
+func TestPruneRejectsMissingFlagsAndRecentCutoffs(t *testing.T) {
 	url := newSQLite(t)
 	expect(t, exitUsage, "", "--older-than is required", "", "prune", "--database", url)
 	expect(t, exitUsage, "", "--database is required", "", "prune", "--older-than", "90d")

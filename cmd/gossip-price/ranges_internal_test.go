@@ -12,8 +12,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// What a range or a limit leaves out is told on stderr, and nothing else is.
-func TestPricesTellWhatIsLeftOut(t *testing.T) {
+// A note on stderr appears only if a range or a limit omits prices that the user may have expected.
+func TestPricesNotesWhatARangeOrLimitOmits(t *testing.T) {
 	t.Parallel()
 	signed, _ := signedRows(t, "acme", 30)
 	command := []string{"prices", "--json", "--network", " acme\n", "--database", storeOf(t, signed) + "\r\n"}
@@ -36,21 +36,21 @@ func TestPricesTellWhatIsLeftOut(t *testing.T) {
 		"--from 2026-11-28 --to 2026-11-27":  {exitUsage, 0, "before it starts"},
 		"--from 2026":                        {exitUsage, 0, `"2026" for "--from" flag: too small`},
 	} {
-		code, out, notes := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
+		code, out, stderr := gp(t, "", slices.Concat(command, strings.Fields(flags))...)
 		count := strings.Count(out, "\n")
-		isTold := strings.Contains(notes, want.note) && (want.note != "" || notes == "")
-		if code != want.code || count != want.rows || !isTold {
-			t.Errorf("%s: exit code %d, %d rows, %q; want %+v", flags, code, count, notes, want)
+		stderrOK := strings.Contains(stderr, want.note) && (want.note != "" || stderr == "")
+		if code != want.code || count != want.rows || !stderrOK {
+			t.Errorf("%s: exit code %d, %d rows, %q; want %+v", flags, code, count, stderr, want)
 		}
 	}
 }
 
-func TestRoundsThatHaveNotEndedAreNoGap(t *testing.T) {
+func TestVerifyReportsNoGapForUnfinishedRounds(t *testing.T) {
 	t.Parallel()
 	signed, signer := signedRows(t, "acme", 6)
 	gapLine := regexp.MustCompile(`(?m)^(GAP|DOUBLE) .*`)
 	for _, test := range []struct {
-		minutes  []int // of the rows, after 18:30
+		minutes  []int // the rows' rounds, in minutes after 18:30
 		to, want string
 	}{
 		{[]int{0, 1}, "18:35", `^$`},
@@ -66,17 +66,17 @@ func TestRoundsThatHaveNotEndedAreNoGap(t *testing.T) {
 		}
 		synctest.Test(t, func(t *testing.T) {
 			global.Wait(t.Context(), time.Until(first().Add(2*time.Minute+10*time.Second)))
-			code, out, notes := gp(t, jsonOf(t, rows), "verify", "--quorum", "1", "--signers", signer.String(),
+			code, out, stderr := gp(t, jsonOf(t, rows), "verify", "--quorum", "1", "--signers", signer.String(),
 				"--complete", "--interval", "1m", "--from", "2026-11-27T18:30:00Z", "--to", test.to)
 			found := strings.Join(gapLine.FindAllString(out, -1), "\n")
 			if !regexp.MustCompile(test.want).MatchString(found) || (code == 0) != (found == "") {
-				t.Errorf("%v until %s: exit code %d, want %s\n%s%s", test.minutes, test.to, code, test.want, out, notes)
+				t.Errorf("%v until %s: exit code %d, want %s\n%s%s", test.minutes, test.to, code, test.want, out, stderr)
 			}
 		})
 	}
 }
 
-func TestRangesOfVerify(t *testing.T) {
+func TestVerifyCompleteValidatesItsTimeRange(t *testing.T) {
 	t.Parallel()
 	signed, signer := signedRows(t, "acme", 2)
 	in := expect(t, 0, "", "", "", "prices", "--json", "--network", "acme", "--database", storeOf(t, signed))

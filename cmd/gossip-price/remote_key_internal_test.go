@@ -25,7 +25,7 @@ func withRemoteMember(t *testing.T, key *kmstest.Key) (c *consortiumTest, addres
 	if info["member_line"] != want || len(info) != 3 {
 		t.Errorf("got %v, want the member line %s and no private key", info, want)
 	}
-	c.run(0, "3 of 4", "org new kms --members members.txt --member "+want) // checks that the peer ID fits the address
+	c.run(0, "3 of 4", "org new kms --members members.txt --member "+want) // checks that the peer ID matches the address
 	if err := os.Mkdir("epsilon", 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +80,7 @@ func TestJoinWithRemoteKeyUnderSystemd(t *testing.T) { //nolint:paralleltest // 
 	}
 }
 
-func TestRemoteKeyMistakes(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestRemoteKeyMisuseIsRejected(t *testing.T) { //nolint:paralleltest // changes the working directory
 	kmstest.AWS(t).Setenv(t)
 	c := newConsortium(t)
 	c.enter("alpha")

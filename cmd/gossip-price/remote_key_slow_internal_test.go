@@ -11,7 +11,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/kmstest"
 )
 
-func TestJoinBindsTheSigningProgram(t *testing.T) { //nolint:paralleltest // changes the working directory
+func TestJoinMountsTheSigningProgramUnderSystemd(t *testing.T) { //nolint:paralleltest // changes the working directory
 	key := kmstest.SoftHSM(t)
 	c, _ := withRemoteMember(t, key)
 	program := filepath.Join(c.root, "sign")

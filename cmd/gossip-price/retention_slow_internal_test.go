@@ -142,7 +142,7 @@ func TestMirrorSurvivesKills(t *testing.T) {
 			}
 			t.Logf("killed %d times before the copy was complete", interrupted)
 			if interrupted < 2 {
-				t.Errorf("only %d kills interrupted the copy", interrupted)
+				t.Errorf("%d kills interrupted the copy, want at least 2", interrupted)
 			}
 			expect(t, 0, fmt.Sprint(len(rows), " read"), "", "", args...)
 			expectRows(t, target, rows)
@@ -150,7 +150,7 @@ func TestMirrorSurvivesKills(t *testing.T) {
 	}
 }
 
-func TestMirrorFollows(t *testing.T) {
+func TestMirrorFollowsItsSourcesAndServesTheAPI(t *testing.T) {
 	t.Parallel()
 	network, now := storetest.NewNetwork(t, "acme", 1, 1), time.Now().Truncate(time.Minute)
 	rows := pastRows(t, network, now.Add(-5*time.Minute), time.Minute, 6)
@@ -195,7 +195,7 @@ func TestMirrorFollows(t *testing.T) {
 	expect(t, 0, "350 stored", "", "", mirrorArgs(rows[0].FirstSigner, second, "http://"+addr)...)
 	expectRows(t, second, slices.Concat(rows, ancient))
 	if err := mirror.Process.Signal(syscall.SIGTERM); err != nil || mirror.Wait() != nil {
-		t.Errorf("the mirror ended with %s, %v", mirror.ProcessState, err)
+		t.Errorf("after SIGTERM the mirror ended with %s (error: %v), want code 0", mirror.ProcessState, err)
 	}
 
 	// Without a source, it still serves what it has, but isn't ready.
@@ -203,13 +203,13 @@ func TestMirrorFollows(t *testing.T) {
 	served("/v1/prices/latest", 200, newest[0].ID.String())
 	served("/readyz", 503, "cannot reach")
 
-	// Nor is a mirror that has no valid row.
+	// A mirror without a valid row isn't ready either.
 	addr = unusedAddr(t)
 	startProgram(t, append(mirrorArgs(rows[0].FirstSigner, newSQLite(t), faulty), "--follow", "--addr", addr)...)
 	served("/readyz", 503, "there is no price yet")
 }
 
-// TestMirrorReportsFailedInserts also starts from a table in which a tenant policy shows no rows yet.
+// The test also covers starting from a table in which a tenant policy shows no rows yet.
 func TestMirrorReportsFailedInserts(t *testing.T) {
 	t.Parallel()
 	rows := pastRows(t, storetest.NewNetwork(t, "acme", 1, 1), time.Now().Add(-2*time.Minute), time.Minute, 2)
@@ -238,8 +238,8 @@ func TestMirrorReportsFailedInserts(t *testing.T) {
 	waitUntil(t, "the second round is copied", responds("/v1/prices/"+rows[99].ID.String(), http.StatusOK))
 }
 
-// TestPruneExportsLateRow commits a row while prune waits to lock its partition.
-func TestPruneExportsLateRow(t *testing.T) {
+// A writer commits a row while prune is waiting to lock its partition.
+func TestPruneExportsARowCommittedLate(t *testing.T) {
 	t.Parallel()
 	owner, node := postgrestest.Start(t, "-c", "default_transaction_isolation=serializable").NodeDatabase(t)
 	migrateWithRole(t, owner, node, "--partition")
@@ -250,7 +250,7 @@ func TestPruneExportsLateRow(t *testing.T) {
 	prune := startProgram(t, "prune", "--older-than", "2026-12-01", "--export", export, "--database", owner, "--yes")
 	waitUntil(t, "prune waits", func() bool { return runSQL(t, owner, "SELECT 1 FROM pg_locks WHERE NOT granted") != "" })
 	if _, err := writer.Exec(t.Context(), "COMMIT"); err != nil || prune.Wait() != nil {
-		t.Fatalf("prune ended with %s, %v", prune.ProcessState, err)
+		t.Fatalf("prune ended with %s (commit error: %v), want code 0", prune.ProcessState, err)
 	}
 	if text := readFile(t, export); !strings.Contains(text, "\nlate,") {
 		t.Errorf("the late row is not in the export:\n%s", text)
@@ -376,8 +376,8 @@ func TestPruneKeepsReferencedRows(t *testing.T) {
 	}
 }
 
-// TestPruneYieldsToWriter has a writer lock the table before prune does, and the partition after it.
-func TestPruneYieldsToWriter(t *testing.T) {
+// A writer locks the table before prune does, and then needs the partition that prune has locked.
+func TestPruneYieldsToAWriterToAvoidDeadlock(t *testing.T) {
 	t.Parallel()
 	m := newOldMonths(t, postgrestest.Start(t))
 	writer := begin(t, m.owner, "LOCK ONLY prices IN ROW EXCLUSIVE MODE") // the first step of an INSERT
@@ -395,9 +395,9 @@ func TestPruneYieldsToWriter(t *testing.T) {
 	m.expectPruned(t, "late")
 }
 
-// TestPruneBesideLongReader keeps a transaction open, as pg_dump does. Each attempt to drop a partition delays
-// the other sessions, so prune must not try every partition.
-func TestPruneBesideLongReader(t *testing.T) {
+// A reader keeps a transaction open, as pg_dump does. Each attempt to drop a partition delays the other sessions, so
+// prune must not try every partition.
+func TestPruneTriesOnlyOneDropDuringALongRead(t *testing.T) {
 	t.Parallel()
 	m := newOldMonths(t, postgrestest.Start(t))
 	reader := begin(t, m.owner, "LOCK prices IN ACCESS SHARE MODE")
@@ -413,9 +413,9 @@ func TestPruneBesideLongReader(t *testing.T) {
 	expect(t, 0, "nothing to delete", "", "", m.args(m.owner)...)
 }
 
-// TestPruneReadsPartitionBounds uses a partition that ends 30 minutes after the cutoff. Outside the ISO date style,
-// Postgres prints Irish summer time as IST, and can parse that as Israel's time, which is an hour ahead.
-func TestPruneReadsPartitionBounds(t *testing.T) {
+// One partition ends 30 minutes after the cutoff. Outside the ISO date style, Postgres prints Irish summer time as IST,
+// and can parse that as Israel's time, which is an hour ahead.
+func TestPruneReadsPartitionBoundsInAnyDateStyle(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t, "-c", "datestyle=SQL", "-c", "timezone=Europe/Dublin", "-c", "enable_nestloop=off")
 	m := newOldMonths(t, server)
@@ -469,8 +469,8 @@ func (n liveNetwork) awaitRows(t *testing.T, rounds int) {
 	})
 }
 
-// TestRestoreFromPeer loses a database whose rows are older than any journal, and restores it from a node.
-func TestRestoreFromPeer(t *testing.T) {
+// The lost rows are older than any journal, so only another node's database has them.
+func TestMirrorRestoresALostDatabaseFromAPeer(t *testing.T) {
 	t.Parallel()
 	founders := storetest.NewNetwork(t, "devnet", 3, 3)
 	var old []consensus.Row
@@ -502,15 +502,14 @@ func TestRestoreFromPeer(t *testing.T) {
 	_, _ = peer.Process.Signal(syscall.SIGTERM), peer.Wait()
 	restored := startDevnet(t, dir, node)
 	if _, checks := httpGet(t, restored.url+"/v1/checks"); !strings.Contains(checks, `"name":"store","state":"ok"`) {
-		t.Errorf("checks: %s", checks)
+		t.Errorf("want the store check to be ok in: %s", checks)
 	}
 	if got := runSQL(t, owner, "SELECT count(*) - count(DISTINCT (pair, round_time)) FROM prices"); got != "0" {
-		t.Errorf("%s duplicates", got)
+		t.Errorf("got %s duplicate rows, want 0", got)
 	}
 }
 
-// TestPartitionAndPruneBesideNodes converts and prunes a table while a network writes to it.
-func TestPartitionAndPruneBesideNodes(t *testing.T) {
+func TestPartitionAndPruneWorkWhileNodesWrite(t *testing.T) {
 	t.Parallel()
 	owner, node := postgrestest.Start(t).NodeDatabase(t)
 	migrateWithRole(t, owner, node)
@@ -536,7 +535,7 @@ func TestPartitionAndPruneBesideNodes(t *testing.T) {
 	network.awaitRows(t, 2)
 
 	if got := runSQL(t, owner, "SELECT to_regclass('prices_2026_07')"); got != "" {
-		t.Errorf("%s still exists", got)
+		t.Errorf("the partition %s still exists, want it dropped", got)
 	}
 	expectRows(t, node, rows[pruned:])
 	expect(t, 0, fmt.Sprint(pruned, " ok"), "", "", "verify", "--signers", signer.String(), "--quorum", "1", export)
@@ -549,12 +548,12 @@ func TestPartitionAndPruneBesideNodes(t *testing.T) {
 	}
 	_, body := httpGet(t, network.url+"/v1/rounds?limit=500")
 	if err := json.Unmarshal([]byte(body), &signed); err != nil || len(signed.Rounds) < 7 {
-		t.Fatalf("%v: %s", err, body)
+		t.Fatalf("got %d rounds (error: %v), want at least 7: %s", len(signed.Rounds), err, body)
 	}
 	network.awaitRows(t, 2)
 	for _, round := range signed.Rounds {
 		if id := round.Prices[0].ID; id != "" && runSQL(t, owner, "SELECT count(*) FROM prices WHERE id = '"+id+"'") != "1" {
-			t.Errorf("price %s was lost", id)
+			t.Errorf("the signed price %s is not stored exactly once", id)
 		}
 	}
 }

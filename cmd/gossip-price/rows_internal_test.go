@@ -21,10 +21,10 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// first is when the first round of the tests begins.
+// first returns the start of the tests' first round.
 func first() time.Time { return time.Date(2026, time.November, 27, 18, 30, 0, 0, time.UTC) }
 
-// signedRows returns the rows of some rounds of a minute, with two pairs each, and who signed them.
+// signedRows returns rows for the given number of one-minute rounds, with two pairs each, and their signer.
 func signedRows(t *testing.T, network string, rounds int) (rows []consensus.Row, signer signing.Address) {
 	t.Helper()
 	key, err := signing.GenerateKey()
@@ -51,7 +51,7 @@ func signedRows(t *testing.T, network string, rounds int) (rows []consensus.Row,
 		}
 		step, err := engine.Step(now, true)
 		if err != nil || len(step.Certificates) != 1 {
-			t.Fatalf("%d certificates, %v", len(step.Certificates), err)
+			t.Fatalf("got %d certificates (error: %v), want 1", len(step.Certificates), err)
 		}
 		for _, pair := range policy.Pairs {
 			rows = append(rows, step.Certificates[0].Row(network, pair))
@@ -60,7 +60,7 @@ func signedRows(t *testing.T, network string, rounds int) (rows []consensus.Row,
 	return rows, key.Address()
 }
 
-// storeOf returns the URL of a price store with rows.
+// storeOf returns the URL of a new SQLite database that contains rows.
 func storeOf(t *testing.T, rows []consensus.Row) string {
 	t.Helper()
 	url := "sqlite:" + filepath.Join(t.TempDir(), "prices.db")
@@ -70,17 +70,17 @@ func storeOf(t *testing.T, rows []consensus.Row) string {
 	}
 	defer func() { _ = prices.Close() }()
 	if done, err := prices.Insert(t.Context(), rows); err != nil || len(done.New) != len(rows) {
-		t.Fatalf("%+v, %v", done, err)
+		t.Fatalf("Insert = %+v, %v, want %d new rows", done, err, len(rows))
 	}
 	return url
 }
 
-func TestPrices(t *testing.T) {
+func TestPricesFiltersByPairTimeAndLimit(t *testing.T) {
 	t.Parallel()
 	rows, _ := signedRows(t, "acme", 30)
 	url := storeOf(t, rows)
 	for args, want := range map[string]struct {
-		lines int // beside the header
+		lines int // not counting the header
 		first string
 	}{
 		"":                          {20, "2026-11-27 18:59:00Z  BTC-USD                     3029.5          1        1  0x"},
@@ -113,8 +113,8 @@ func TestPrices(t *testing.T) {
 		"prices", "--network", "acme", "--database", url, "--at", "2026-11-26")
 }
 
-// However much junk is in the table, the prices behind it are shown.
-func TestPagesOfJunk(t *testing.T) {
+// A page with only unreadable rows must not end the listing.
+func TestPricesPagesPastUnreadableRows(t *testing.T) {
 	t.Parallel()
 	rows, _ := signedRows(t, "acme", 1)
 	lastPage := `{"prices":` + jsonOf(t, rows[:1]) + `}`
@@ -128,15 +128,17 @@ func TestPagesOfJunk(t *testing.T) {
 	}))
 	defer node.Close()
 	for _, flag := range []string{"--all", "--limit=1", "--at=2026-11-27T18:30:00Z"} {
-		code, out, notes := gp(t, "", "prices", "--json", "--url", node.URL, flag)
-		if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(notes, "skipped 7 unreadable rows") {
-			t.Errorf("%s: exit code %d, %q\n%s", flag, code, notes, out)
+		code, out, stderr := gp(t, "", "prices", "--json", "--url", node.URL, flag)
+		if code != 0 || strings.Count(out, "\n") != 1 || !strings.HasPrefix(stderr, "skipped 7 unreadable rows") {
+			t.Errorf("%s: got exit code %d and stderr %q, want 0, one row and a note on 7 skipped rows:\n%s",
+				flag, code, stderr, out)
 		}
 	}
 }
 
-// What 'prices --json' writes, 'verify' takes; and what Postgres makes of the same row. Nothing else holds.
-func TestVerify(t *testing.T) {
+// `verify` accepts the output of `prices --json`, and the same row as Postgres formats it. It rejects rows that are
+// altered, ambiguous or signed by a non-member.
+func TestVerifyAcceptsOnlyValidRows(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 2)
 	out := expect(t, 0, `"sign_data"`, "", "",
@@ -158,18 +160,18 @@ func TestVerify(t *testing.T) {
 		code        int
 		out, err    string
 	}{
-		"all":            {out, signer.String(), 0, "network acme: 4 checked, 4 ok, 0 failed (quorum 1)", ""},
-		"Postgres":       {postgres, signer.String(), 0, "1 ok", ""},
-		"marked":         {"\ufeff" + out, signer.String(), 0, "4 ok", ""},
-		"left":           {out, roster, exitFailure, "4 checked, 2 ok, 2 failed", "2 of 4 rows fail"},
-		"price":          {strings.Replace(out, "3001.5", "9001.5", 1), signer.String(), exitFailure, "FAIL  line 1 ", "1 of 4"},
-		"stranger":       {row, foreign[0].FirstSigner.String(), exitFailure, "quorum", "1 of 1"},
-		"name twice":     {`{"price":"1",` + row[1:], signer.String(), exitFailure, "duplicate key", "1 of 1"},
-		"other case":     {`{"Price":"1",` + row[1:], signer.String(), exitFailure, `"Price" contains characters other than`, "1 of 1"},
-		"no row":         {"{}\n" + row, signer.String(), exitFailure, "FAIL  line 1", "1 of 2"},
-		"no network":     {"{}", signer.String(), exitFailure, "network (unknown): 1 checked", "1 of 1"},
-		"nothing":        {"\n", signer.String(), exitFailure, "", "no rows"},
-		"other networks": {row + "\n" + string(encoded), signer.String(), exitFailure, "", "line 2: the input mixes networks"},
+		"all":             {out, signer.String(), 0, "network acme: 4 checked, 4 ok, 0 failed (quorum 1)", ""},
+		"Postgres":        {postgres, signer.String(), 0, "1 ok", ""},
+		"byte order mark": {"\ufeff" + out, signer.String(), 0, "4 ok", ""},
+		"former member":   {out, roster, exitFailure, "4 checked, 2 ok, 2 failed", "2 of 4 rows fail"},
+		"altered price":   {strings.Replace(out, "3001.5", "9001.5", 1), signer.String(), exitFailure, "FAIL  line 1 ", "1 of 4"},
+		"non-member":      {row, foreign[0].FirstSigner.String(), exitFailure, "quorum", "1 of 1"},
+		"duplicate key":   {`{"price":"1",` + row[1:], signer.String(), exitFailure, "duplicate key", "1 of 1"},
+		"capitalized key": {`{"Price":"1",` + row[1:], signer.String(), exitFailure, `"Price" contains characters other than`, "1 of 1"},
+		"empty object":    {"{}\n" + row, signer.String(), exitFailure, "FAIL  line 1", "1 of 2"},
+		"no network":      {"{}", signer.String(), exitFailure, "network (unknown): 1 checked", "1 of 1"},
+		"empty input":     {"\n", signer.String(), exitFailure, "", "no rows"},
+		"mixed networks":  {row + "\n" + string(encoded), signer.String(), exitFailure, "", "line 2: the input mixes networks"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -182,11 +184,10 @@ func TestVerify(t *testing.T) {
 		"verify", "--quorum", "2", "--signers", signer.String(), "--json")
 }
 
-// A result that can't be written, as on a full disk, is no success.
-func TestFullDisk(t *testing.T) {
+func TestCommandsFailIfStdoutIsNotWritable(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 1)
-	full, err := os.Open(os.DevNull) // only to read
+	full, err := os.Open(os.DevNull) // read-only, so writes fail as on a full disk
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,19 +198,19 @@ func TestFullDisk(t *testing.T) {
 	} {
 		p := program{Env: cli.Env{Stdin: strings.NewReader(jsonOf(t, rows)), Stdout: full, Stderr: io.Discard}}
 		if code := p.run(t.Context(), strings.Fields(args)); code != exitFailure {
-			t.Errorf("%s: exit code %d", args, code)
+			t.Errorf("%s: exit code = %d, want %d", args, code, exitFailure)
 		}
 	}
 }
 
-// until is an output that calls done when it has a text.
-type until struct {
+// watchWriter calls done on every write once its output contains text.
+type watchWriter struct {
 	buf  bytes.Buffer
 	text string
 	done func()
 }
 
-func (u *until) Write(b []byte) (int, error) {
+func (u *watchWriter) Write(b []byte) (int, error) {
 	n, err := u.buf.Write(b)
 	if strings.Contains(u.buf.String(), u.text) {
 		u.done()
@@ -217,8 +218,8 @@ func (u *until) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// With --follow new prices come until the command is stopped, which is no failure. So it is with status --watch.
-func TestFollow(t *testing.T) {
+// `prices --follow` prints each new price once. Like `status --watch`, it exits with code 0 when it is stopped.
+func TestFollowAndWatchRunUntilStopped(t *testing.T) {
 	t.Parallel()
 	rows, _ := signedRows(t, "acme", 3)
 	url := storeOf(t, rows[:4])
@@ -229,23 +230,23 @@ func TestFollow(t *testing.T) {
 	defer func() { _ = prices.Close() }()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	out := &until{text: "18:31:00Z  ETH-USD", done: func() {
+	out := &watchWriter{text: "18:31:00Z  ETH-USD", done: func() {
 		if _, err := prices.Insert(ctx, rows[4:]); err != nil {
 			t.Error(err)
 		}
 	}}
-	all := &until{text: "18:32:00Z  ETH-USD", done: cancel}
+	all := &watchWriter{text: "18:32:00Z  ETH-USD", done: cancel}
 	p := program{Env: cli.Env{Stdout: io.MultiWriter(out, all), Stderr: io.Discard}}
 	if code := p.run(ctx, []string{"prices", "--network", "acme", "--database", url, "--follow"}); code != 0 {
-		t.Errorf("exit code %d", code)
+		t.Errorf("prices --follow: exit code = %d, want 0", code)
 	}
 	if lines := strings.Count(all.buf.String(), "Z  "); lines != len(rows) {
 		t.Errorf("%d prices, want %d, each once:\n%s", lines, len(rows), all.buf.String())
 	}
 	watching, stop := context.WithCancel(t.Context())
 	defer stop()
-	p.Stdout = &until{text: "cannot reach a node", done: stop}
+	p.Stdout = &watchWriter{text: "cannot reach a node", done: stop}
 	if code := p.run(watching, []string{"status", "--watch", "--url", "http://127.0.0.1:1"}); code != 0 {
-		t.Errorf("status --watch: exit code %d", code)
+		t.Errorf("status --watch: exit code = %d, want 0", code)
 	}
 }

@@ -23,8 +23,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// signalCase is a command line that gets stuck. Its stdout is a full pipe, its stdin and the file "fifo" are
-// silent, and $SERVER never answers.
+// signalCase is a command line that blocks. Its stdout is a full pipe, its stdin and the file "fifo" never deliver
+// input, and $SERVER never responds.
 type signalCase struct {
 	line    string
 	isStuck func(*stuckProcess) bool
@@ -34,43 +34,43 @@ type signalCase struct {
 func signalCases() []signalCase {
 	writing := (*stuckProcess).isWriting
 	reading := (*stuckProcess).isReading
-	asking := (*stuckProcess).isAsking
+	requesting := (*stuckProcess).isRequesting
 	const verify = "verify --quorum 1 --signers $ADDRESS"
 	return []signalCase{
-		{"", asking, 0},
+		{"", requesting, 0},
 		{"devnet --nodes 3 --api 127.0.0.1:0 --prices prices.csv", writing, 0},
 		{"devnet --nodes 3 --api 127.0.0.1:0 --prices fifo", reading, 0},
-		{"relay", asking, 0},
+		{"relay", requesting, 0},
 		{"replay-prices --addr 127.0.0.1:0 --json", writing, 0},
 		{"replay-prices --addr 127.0.0.1:0 --file fifo", reading, 0},
 		{"prices --database sqlite:prices.db --all --csv", writing, exitFailure},
 		{"prices --database sqlite:prices.db --follow", writing, 0},
-		{"prices --database postgres://u@$SERVER/d", asking, exitFailure},
-		{"prices --database postgres://u@$SERVER/d --follow", asking, 0},
-		{"prices --url http://$SERVER", asking, exitFailure},
-		{"candles --database postgres://u@$SERVER/d", asking, exitFailure},
-		{"pairs --url http://$SERVER", asking, exitFailure},
-		{"status --url http://$SERVER", asking, exitFailure},
-		{"status --url http://$SERVER --watch", asking, 0},
-		{"why latest --url http://$SERVER", asking, exitFailure},
-		{"healthcheck --url http://$SERVER", asking, exitFailure},
-		{"calldata latest --url http://$SERVER", asking, exitFailure},
+		{"prices --database postgres://u@$SERVER/d", requesting, exitFailure},
+		{"prices --database postgres://u@$SERVER/d --follow", requesting, 0},
+		{"prices --url http://$SERVER", requesting, exitFailure},
+		{"candles --database postgres://u@$SERVER/d", requesting, exitFailure},
+		{"pairs --url http://$SERVER", requesting, exitFailure},
+		{"status --url http://$SERVER", requesting, exitFailure},
+		{"status --url http://$SERVER --watch", requesting, 0},
+		{"why latest --url http://$SERVER", requesting, exitFailure},
+		{"healthcheck --url http://$SERVER", requesting, exitFailure},
+		{"calldata latest --url http://$SERVER", requesting, exitFailure},
 		{"calldata -", reading, exitFailure},
 		{verify, reading, exitFailure},
 		{verify + " fifo", reading, exitFailure},
 		{"verify --signers fifo", reading, exitFailure},
-		{"doctor", asking, exitFailure},
-		{"migrate --database postgres://u@$SERVER/d", asking, exitFailure},
-		{"mirror --from http://$SERVER --signers $ADDRESS --quorum 1 --network acme --database sqlite:copy.db", asking, exitFailure},
-		{"mirror --from http://$SERVER --signers $ADDRESS --quorum 1 --network acme --database sqlite:copy.db --follow --addr 127.0.0.1:0", asking, 0},
+		{"doctor", requesting, exitFailure},
+		{"migrate --database postgres://u@$SERVER/d", requesting, exitFailure},
+		{"mirror --from http://$SERVER --signers $ADDRESS --quorum 1 --network acme --database sqlite:copy.db", requesting, exitFailure},
+		{"mirror --from http://$SERVER --signers $ADDRESS --quorum 1 --network acme --database sqlite:copy.db --follow --addr 127.0.0.1:0", requesting, 0},
 		{"mirror --from - --signers $ADDRESS --quorum 1 --network acme --database sqlite:copy.db", reading, exitFailure},
-		{"prune --older-than 90d --database postgres://u@$SERVER/d", asking, exitFailure},
+		{"prune --older-than 90d --database postgres://u@$SERVER/d", requesting, exitFailure},
 		{"org new other", writing, exitFailure},
 		{"org join public --key alpha.key", writing, exitFailure},
 		{"org change acme --add node5 --at +48h", writing, exitFailure},
 		{"contract deploy acme --owner $ADDRESS", writing, exitFailure},
-		{"contract feed $ADDRESS --pair ETH-USD", asking, exitFailure},
-		{"contract check acme", asking, exitFailure},
+		{"contract feed $ADDRESS --pair ETH-USD", requesting, exitFailure},
+		{"contract check acme", requesting, exitFailure},
 		{"contract schedule fifo", reading, exitFailure},
 		{"contract revoke fifo --stolen $ADDRESS", reading, exitFailure},
 		{"keygen --out new.key", writing, exitFailure},
@@ -85,7 +85,7 @@ func signalCases() []signalCase {
 	}
 }
 
-func TestSignalCasesHaveEachCommand(t *testing.T) {
+func TestSignalCasesCoverEveryCommand(t *testing.T) {
 	t.Parallel()
 	root := new(program).root()
 	root.InitDefaultHelpCmd()
@@ -103,7 +103,7 @@ func TestSignalCasesHaveEachCommand(t *testing.T) {
 	}
 }
 
-func TestSignalEndsCommand(t *testing.T) {
+func TestSignalEndsABlockedCommand(t *testing.T) {
 	t.Parallel()
 	for _, c := range signalCases() {
 		t.Run(strings.ReplaceAll(c.line, "$", ""), func(t *testing.T) {
@@ -119,8 +119,8 @@ func TestSignalEndsCommand(t *testing.T) {
 	}
 }
 
-// TestSignalLeavesWholeOrg sends the signal as soon as the first file is there.
-func TestSignalLeavesWholeOrg(t *testing.T) {
+// The signal is sent as soon as `org new` has created its first file.
+func TestInterruptedOrgNewLeavesACompleteDirectory(t *testing.T) {
 	t.Parallel()
 	p := startStuck(t, "org new other --nodes 31")
 	has := func(pattern string) bool {
@@ -130,15 +130,16 @@ func TestSignalLeavesWholeOrg(t *testing.T) {
 	p.await(t, func(*stuckProcess) bool { return has(".org-*") || has("other") })
 	p.expectEnd(t, syscall.SIGTERM, exitFailure) // nobody reads its output
 	if has(".org-*") || !has("other/node31.env") {
-		t.Error("the folder is half written")
+		t.Errorf("temporary directory left: %t, node31.env written: %t; want false and true",
+			has(".org-*"), has("other/node31.env"))
 	}
 }
 
 type stuckProcess struct {
 	*exec.Cmd
-	log   strings.Builder
-	fifo  *os.File
-	asked atomic.Bool
+	log       strings.Builder
+	fifo      *os.File
+	connected atomic.Bool
 }
 
 func mustSetUp(t *testing.T, err error) {
@@ -190,11 +191,11 @@ func (p *stuckProcess) makeFiles(t *testing.T) {
 	p.fifo, err = os.OpenFile(in("fifo"), os.O_RDWR, 0)
 	mustSetUp(t, err)
 	t.Cleanup(func() { _ = p.fifo.Close() })
-	_, err = p.fifo.WriteString(" ") // isReading sees it go
+	_, err = p.fifo.WriteString(" ") // isReading detects when this byte is consumed
 	mustSetUp(t, err)
 }
 
-// listen returns the address of a server that never answers.
+// listen returns the address of a server that never responds.
 func (p *stuckProcess) listen(t *testing.T) string {
 	t.Helper()
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -203,7 +204,7 @@ func (p *stuckProcess) listen(t *testing.T) string {
 	go func() {
 		conn, err := listener.Accept()
 		if err == nil {
-			p.asked.Store(true)
+			p.connected.Store(true)
 			context.AfterFunc(t.Context(), func() { _ = conn.Close() })
 		}
 	}()
@@ -223,7 +224,7 @@ func fullPipe(t *testing.T) *os.File {
 	return writer
 }
 
-func (p *stuckProcess) isAsking() bool { return p.asked.Load() }
+func (p *stuckProcess) isRequesting() bool { return p.connected.Load() }
 
 func (p *stuckProcess) isReading() bool {
 	unread, err := unix.IoctlGetInt(int(p.fifo.Fd()), unix.TIOCINQ)
@@ -249,7 +250,7 @@ func (p *stuckProcess) await(t *testing.T, isStuck func(*stuckProcess) bool) {
 		if !global.Wait(ctx, 2*time.Millisecond) {
 			_ = p.Process.Kill()
 			_ = p.Wait()
-			t.Fatalf("the command does not get stuck:\n%s", &p.log)
+			t.Fatalf("the command never blocked where it was expected to:\n%s", &p.log)
 		}
 	}
 }
@@ -260,8 +261,9 @@ func (p *stuckProcess) expectEnd(t *testing.T, sig syscall.Signal, code int) {
 	defer kill.Stop()
 	_ = p.Process.Signal(sig)
 	_ = p.Wait()
-	saysWhy := strings.Contains(p.log.String(), errInterrupted.Error())
-	if p.ProcessState.ExitCode() != code || saysWhy != (code != 0) {
-		t.Errorf("%s: %s, want code %d\n%s", sig, p.ProcessState, code, &p.log)
+	reportsInterrupt := strings.Contains(p.log.String(), errInterrupted.Error())
+	if p.ProcessState.ExitCode() != code || reportsInterrupt != (code != 0) {
+		t.Errorf("after %s: got %s, want code %d and an interruption message only on failure:\n%s",
+			sig, p.ProcessState, code, &p.log)
 	}
 }

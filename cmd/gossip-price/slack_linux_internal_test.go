@@ -20,7 +20,7 @@ func TestFailedReexecKeepsOpenFileLimit(t *testing.T) {
 			os.Args[0], "-test.run=^"+t.Name()+"$")
 		child.Env = append(os.Environ(), "TEST_LOWFILELIMIT=1")
 		if out, err := child.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("the child process failed: %v\n%s", err, out)
 		}
 		return
 	}

@@ -19,18 +19,18 @@ import (
 	"github.com/gossip-price/gossip-price/node/members"
 )
 
-// nodeWith serves the answers of a node by their paths and returns its URL. A path without one is not found.
-func nodeWith(t *testing.T, answers map[string]any) string {
+// nodeWith starts a fake node that serves the given responses by path, and returns its URL. Other paths return 404.
+func nodeWith(t *testing.T, responses map[string]any) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		answer, found := answers[r.URL.Path]
+		response, found := responses[r.URL.Path]
 		w.Header().Set("Content-Type", "application/json")
 		if !found {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusNotFound)
-			answer = map[string]any{"status": http.StatusNotFound, "detail": "this node has no prices"}
+			response = map[string]any{"status": http.StatusNotFound, "detail": "this node has no prices"}
 		}
-		if err := json.NewEncoder(w).Encode(answer); err != nil {
+		if err := json.NewEncoder(w).Encode(response); err != nil {
 			t.Error(err)
 		}
 	}))
@@ -38,8 +38,9 @@ func nodeWith(t *testing.T, answers map[string]any) string {
 	return server.URL
 }
 
-// answers are those of a node that knows one member beside itself and one round with a price and one without.
-func answers(t *testing.T, state health.State) map[string]any {
+// nodeResponses returns the API responses of a node in a network of four. The finished round has a price for ETH-USD
+// but none for BTC-USD, and the store check has the given state.
+func nodeResponses(t *testing.T, state health.State) map[string]any {
 	t.Helper()
 	seen, err := price.Parse("3280.25")
 	if err != nil {
@@ -88,37 +89,37 @@ func answers(t *testing.T, state health.State) map[string]any {
 		}},
 		"/v1/rounds":            map[string]any{"rounds": []history.Round{running, round}},
 		"/v1/rounds/1795804200": round,
-		"/v1/rounds/1795804260": history.Round{}, // of a pair that it does not have
+		"/v1/rounds/1795804260": history.Round{}, // the response for a pair that the node doesn't have
 	}
 }
 
 // The exit code of status is 0 only if the node is ready; warnings don't count.
-func TestStatus(t *testing.T) {
+func TestStatusAndHealthcheckReportReadiness(t *testing.T) {
 	t.Parallel()
-	well, ill := nodeWith(t, answers(t, health.Warning)), nodeWith(t, answers(t, health.Failing))
-	out := expect(t, 0, "READY", "", "", "status", "--url", well)
+	ready, notReady := nodeWith(t, nodeResponses(t, health.Warning)), nodeWith(t, nodeResponses(t, health.Failing))
+	out := expect(t, 0, "READY", "", "", "status", "--url", ready)
 	for _, text := range []string{
 		"WARNING store: no route to host\n  Start the database.\n", "Round 2026-11-27 18:30:00Z",
 		"1 of 2 observations agree, 2 are needed", "3280.25", "stored (reported by 0x02000000)", "this node", "-12 ms", "v3", "8 (oldest 1s)",
 		"1m0s ago (offline)",
 	} {
 		if !strings.Contains(out, text) {
-			t.Errorf("no %q in\n%s", text, out)
+			t.Errorf("want %q in:\n%s", text, out)
 		}
 	}
 	if strings.Count(out, "protocol") != 1 || !strings.Contains(out, "protocol 3") {
-		t.Errorf("the member that speaks another protocol is not told apart:\n%s", out)
+		t.Errorf("want only the member with protocol 3 to be marked with its protocol:\n%s", out)
 	}
 	if strings.Contains(out, "Healthy") {
 		t.Errorf("a node with a warning is shown as healthy:\n%s", out)
 	}
-	expect(t, 0, "\nHealthy: 2 checks ok\n", "", "", "status", "--url", nodeWith(t, answers(t, health.OK)))
-	expect(t, exitFailure, "NOT READY", "node is not ready", "", "status", "--url", ill)
-	expect(t, exitFailure, `"ready":false`, "", "", "status", "--url", ill, "--json")
-	expect(t, 0, "", "", "", "healthcheck", "--url", ill)
-	expect(t, 0, "", "", "", "healthcheck", "--url", well, "--ready")
-	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", ill, "--ready")
-	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", ill+"/readyz")
+	expect(t, 0, "\nHealthy: 2 checks ok\n", "", "", "status", "--url", nodeWith(t, nodeResponses(t, health.OK)))
+	expect(t, exitFailure, "NOT READY", "node is not ready", "", "status", "--url", notReady)
+	expect(t, exitFailure, `"ready":false`, "", "", "status", "--url", notReady, "--json")
+	expect(t, 0, "", "", "", "healthcheck", "--url", notReady)
+	expect(t, 0, "", "", "", "healthcheck", "--url", ready, "--ready")
+	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", notReady, "--ready")
+	expect(t, exitFailure, "", "not ready: store", "", "healthcheck", "--url", notReady+"/readyz")
 	withoutRemedy := health.Check{Name: "chain", State: health.Warning, Detail: "status 429", Meaning: "Prices are late."}
 	relay := nodeWith(t, map[string]any{"/healthz": api.Alive{}, "/v1/checks": api.Checks{Checks: []health.Check{withoutRemedy}}})
 	expect(t, 0, "Relay\n\nWARNING chain: status 429\n  Prices are late.\n", "", "", "status", "--url", relay)
@@ -126,9 +127,9 @@ func TestStatus(t *testing.T) {
 	expect(t, 0, "Bootstrap node (does not serve prices)", "", "", "status", "--url", bootstrap)
 }
 
-func TestWhy(t *testing.T) {
+func TestWhyExplainsTheSelectedRound(t *testing.T) {
 	t.Parallel()
-	url := nodeWith(t, answers(t, health.OK))
+	url := nodeWith(t, nodeResponses(t, health.OK))
 	for _, what := range []string{
 		"--", "latest", "1795804200", "2026-11-27T18:30:00Z", "2026-11-27T19:30:00+01:00", "2026-11-27 18:30:00Z",
 	} {
@@ -140,7 +141,7 @@ func TestWhy(t *testing.T) {
 				"kraken 3280.25 in 7 ms (outlier) gemini: status 503",
 		} {
 			if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
-				t.Errorf("why %s: no %q in\n%s", what, text, out)
+				t.Errorf("why %s: want %q in:\n%s", what, text, out)
 			}
 		}
 	}
@@ -162,7 +163,7 @@ func TestWhyReadsPrintedTimes(t *testing.T) {
 	out := expect(t, 0, "", "", "", "why", "--url", url, unix)
 	printed := regexp.MustCompile(`Round (\d+), (.+)\n+Attempt 0, started (.+)`).FindStringSubmatch(out)
 	if printed == nil {
-		t.Fatalf("no times in:\n%s", out)
+		t.Fatalf("want the start times of the round and of attempt 0 in:\n%s", out)
 	}
 	for _, text := range append(printed[1:], unix+"000") {
 		expect(t, 0, out, "", "", "why", "--url", url, text)
@@ -172,7 +173,7 @@ func TestWhyReadsPrintedTimes(t *testing.T) {
 // Named members appear by name, and the others by their short address.
 func TestStatusAndWhyShowNames(t *testing.T) {
 	t.Parallel()
-	responses := answers(t, health.OK)
+	responses := nodeResponses(t, health.OK)
 	network, _ := responses["/v1/network"].(members.Network)
 	network.Names = map[signing.Address]string{{2}: "bravo"}
 	responses["/v1/network"] = network
@@ -184,16 +185,16 @@ func TestStatusAndWhyShowNames(t *testing.T) {
 		out := expect(t, 0, "", "", "", command, "--url", url)
 		for _, pattern := range patterns {
 			if !regexp.MustCompile(pattern).MatchString(out) {
-				t.Errorf("no %q in\n%s", pattern, out)
+				t.Errorf("%s: want a match for %q in:\n%s", command, pattern, out)
 			}
 		}
 	}
 }
 
-// A former member says so at the top, and connections that are not known are not called 0.
-func TestStatusOfFormerMember(t *testing.T) {
+// The notice belongs at the top, and an unknown connection count is shown as "-" instead of 0.
+func TestStatusSaysThatTheNodeHasLeft(t *testing.T) {
 	t.Parallel()
-	responses := answers(t, health.OK)
+	responses := nodeResponses(t, health.OK)
 	responses["/v1/network"] = members.Network{
 		Roster:  members.RosterStatus{Left: consensus.Time{Time: first()}},
 		Members: []members.Member{{Address: signing.Address{1}}},
@@ -201,6 +202,6 @@ func TestStatusOfFormerMember(t *testing.T) {
 	screen := expect(t, 0, "READY", "", "", "status", "--url", nodeWith(t, responses))
 	lines := strings.Split(screen, "\n")
 	if len(lines) < 3 || !strings.HasPrefix(lines[2], "This node left") || !strings.HasSuffix(screen, " -      "+signing.Address{1}.String()+"\n") {
-		t.Error(screen)
+		t.Errorf("want a notice on line 3 that the node left, and \"-\" for its connections:\n%s", screen)
 	}
 }

@@ -17,45 +17,45 @@ func jsonOf(t *testing.T, value any) string {
 	return string(text)
 }
 
-// Whatever prints rows, 'verify' reads them, and says on which line one begins that fails.
-func TestVerifyFormats(t *testing.T) {
+// For each format, the test also alters a price and checks the line number of the row that fails.
+func TestVerifyReadsEveryOutputFormat(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 2)
 	table := expect(t, 0, "round_time", "", "", "prices", "--network", "acme", "--database", storeOf(t, rows), "--all", "--csv")
 	row, list := jsonOf(t, rows[3]), jsonOf(t, rows)
 	page := `{"time":"2026-11-27T18:40:00.000Z","source":"replay","prices":` + list + `,"next":null}`
 	latest := `{"pair":"ETH-USD","price":"3001.5","round_time":"2026-11-27T18:31:00.000Z","age":7,"stale":false,"proof":` + row + `}`
-	other := strings.NewReplacer("3001.5", "9001.5").Replace // the last rows; in a table they are the first
+	other := strings.NewReplacer("3001.5", "9001.5").Replace // alters the last rows, which come first in the CSV
 	for name, test := range map[string]struct {
 		in     string
-		line   int // of the first row that fails once the price was changed; 0: do not change it
+		line   int // where the first row with the altered price starts; unused if failed is set
 		failed string
 	}{
-		"a row a line":    {jsonOf(t, rows[0]) + "\r\n\r\n" + row, 3, ""},
-		"a list":          {list, 1, ""},
-		"json_agg":        {strings.ReplaceAll(list, "},{\"id", "}, \n {\"id"), 3, ""},
-		"a list by hand":  {"[\n" + strings.ReplaceAll(list[1:len(list)-1], "},{\"id", "},\n{\"id") + "\n]\n", 4, ""},
-		"a page":          {page + "\n" + page, 1, ""},
-		"latest":          {latest, 1, ""},
-		"CSV":             {table, 2, ""},
-		"CSV of Postgres": {strings.NewReplacer("T18:3", " 18:3", ":00.000Z", ":00+00", "01.5,", "01.500000000000000000,").Replace(table), 2, ""},
-		"of Kolkata":      {strings.ReplaceAll(table, "2026-11-27T18:31:00.000Z", "2026-11-28 00:01:00+05:30"), 2, ""},
-		"without a zone":  {strings.ReplaceAll(table, ":00.000Z", ":00"), 2, ""},
-		"columns swapped": {strings.Replace(table, "lowest,highest", "highest,lowest", 1), 2, ""},
+		"one row per line": {jsonOf(t, rows[0]) + "\r\n\r\n" + row, 3, ""},
+		"a list":           {list, 1, ""},
+		"json_agg":         {strings.ReplaceAll(list, "},{\"id", "}, \n {\"id"), 3, ""},
+		"a multiline list": {"[\n" + strings.ReplaceAll(list[1:len(list)-1], "},{\"id", "},\n{\"id") + "\n]\n", 4, ""},
+		"a page":           {page + "\n" + page, 1, ""},
+		"latest":           {latest, 1, ""},
+		"CSV":              {table, 2, ""},
+		"Postgres CSV":     {strings.NewReplacer("T18:3", " 18:3", ":00.000Z", ":00+00", "01.5,", "01.500000000000000000,").Replace(table), 2, ""},
+		"Kolkata time":     {strings.ReplaceAll(table, "2026-11-27T18:31:00.000Z", "2026-11-28 00:01:00+05:30"), 2, ""},
+		"without a zone":   {strings.ReplaceAll(table, ":00.000Z", ":00"), 2, ""},
+		"columns swapped":  {strings.Replace(table, "lowest,highest", "highest,lowest", 1), 2, ""},
 
-		"a broken line":        {row + "\n" + `{"id":"0x` + "\n" + row, 0, "FAIL  line 2"},
-		"something behind":     {row + "\n" + row + " x", 0, "invalid character"},
-		"beside a page":        {`{"price":"9001.5",` + page[1:], 0, "does not match the proof"},
-		"a page beside latest": {`{"prices":[{"price":"1"}],` + latest[1:], 0, "missing sign_data"},
-		"beside latest":        {strings.Replace(latest, "3001.5", "9001.5", 1), 0, "does not match the proof"},
-		"the pair beside":      {strings.Replace(latest, "ETH", "BTC", 1), 0, "does not match the proof"},
-		"two pages in one":     {`{"prices":[{"price":"1"}],` + page[1:], 0, `duplicate key "prices"`},
-		"another case":         {`{"Prices":[{"price":"1"}],` + page[1:], 0, `"Prices" contains characters other than`},
-		"an element":           {`[{"price":"9001.5"},` + row + `]`, 0, "missing sign_data"},
-		"a problem":            {`{"title":"Not Found","status":404,"detail":"no price"}`, 0, "missing sign_data"},
-		"a column twice":       {strings.Replace(table, "lowest", "price", 1), 0, "duplicate column"},
-		"a row in a column":    {strings.Replace(table, `"[{`, `"[],""price"":""1"",""sign_data"":[{`, 1), 0, "after top-level value"},
-		"local times":          {strings.NewReplacer("T18:", " 19:", ".000Z", "").Replace(table), 0, "time zone"},
+		"a broken line":           {row + "\n" + `{"id":"0x` + "\n" + row, 0, "FAIL  line 2"},
+		"trailing text":           {row + "\n" + row + " x", 0, "invalid character"},
+		"price added to a page":   {`{"price":"9001.5",` + page[1:], 0, "does not match the proof"},
+		"page added to latest":    {`{"prices":[{"price":"1"}],` + latest[1:], 0, "missing sign_data"},
+		"latest, altered price":   {strings.Replace(latest, "3001.5", "9001.5", 1), 0, "does not match the proof"},
+		"latest, altered pair":    {strings.Replace(latest, "ETH", "BTC", 1), 0, "does not match the proof"},
+		"two pages in one":        {`{"prices":[{"price":"1"}],` + page[1:], 0, `duplicate key "prices"`},
+		"capitalized key":         {`{"Prices":[{"price":"1"}],` + page[1:], 0, `"Prices" contains characters other than`},
+		"unsigned list element":   {`[{"price":"9001.5"},` + row + `]`, 0, "missing sign_data"},
+		"an error response":       {`{"title":"Not Found","status":404,"detail":"no price"}`, 0, "missing sign_data"},
+		"duplicate column":        {strings.Replace(table, "lowest", "price", 1), 0, "duplicate column"},
+		"JSON injected in a cell": {strings.Replace(table, `"[{`, `"[],""price"":""1"",""sign_data"":[{`, 1), 0, "after top-level value"},
+		"local times":             {strings.NewReplacer("T18:", " 19:", ".000Z", "").Replace(table), 0, "time zone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -67,7 +67,7 @@ func TestVerifyFormats(t *testing.T) {
 			expect(t, 0, " 0 failed", "", test.in, arguments...)
 			out := expect(t, exitFailure, "FAIL  line "+strconv.Itoa(test.line)+" ", "", other(test.in), arguments...)
 			if strings.Contains(out, "9001.5") {
-				t.Errorf("a price that nobody signed is shown:\n%s", out)
+				t.Errorf("the output shows the forged price 9001.5:\n%s", out)
 			}
 		})
 	}
@@ -79,8 +79,8 @@ func TestVerifyFormats(t *testing.T) {
 	}
 }
 
-// Gaps and doubles of a range are named, also where prices that did not move are left out.
-func TestComplete(t *testing.T) {
+// With --heartbeat, rounds that were skipped because the price didn't move are not gaps.
+func TestVerifyCompleteReportsGapsAndDuplicates(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 10) // 18:30 to 18:39, two pairs each
 	without := func(rounds ...int) (text string) {
@@ -118,11 +118,11 @@ func TestComplete(t *testing.T) {
 		out := expect(t, test.code, "", "", test.in, arguments...)
 		for _, want := range test.want {
 			if !strings.Contains(out, want) {
-				t.Errorf("%s to %s by %s: no %q in\n%s", test.from, test.to, test.interval, want, out)
+				t.Errorf("%s to %s, --interval %s: want %q in:\n%s", test.from, test.to, test.interval, want, out)
 			}
 		}
 		if faults := strings.Count(out, "GAP") + strings.Count(out, "DOUBLE"); (faults == 0) != (test.code == 0) {
-			t.Errorf("%d faults:\n%s", faults, out)
+			t.Errorf("got %d GAP and DOUBLE lines, which contradicts the expected exit code %d:\n%s", faults, test.code, out)
 		}
 		if test.code > 0 {
 			expect(t, 1, `"gaps":["`, "gaps or duplicates", test.in, append(arguments, "--json")...)

@@ -25,7 +25,8 @@ func writeRosterText(t *testing.T, text string) (path string) {
 	return path
 }
 
-// rowsWithQuorums returns a row a minute from 18:30 on, with so many signatures each, and the four members.
+// rowsWithQuorums returns one row per minute from 18:30 on, each with the given number of signatures, and a roster of
+// the four members.
 func rowsWithQuorums(t *testing.T, quorums ...int) (rows []consensus.Row, members string) {
 	t.Helper()
 	network := storetest.FixedNetwork(t, "acme", 4, 3)
@@ -40,7 +41,7 @@ func rowsWithQuorums(t *testing.T, quorums ...int) (rows []consensus.Row, member
 	return rows, members
 }
 
-func TestVerifyQuorumByRound(t *testing.T) {
+func TestVerifyAppliesTheQuorumOfEachRound(t *testing.T) {
 	t.Parallel()
 	rows, members := rowsWithQuorums(t, 3, 4, 3)
 	outdated := members + "quorum=3\nquorum=4 from=2026-11-27T18:31:00Z\n"
@@ -61,15 +62,14 @@ func TestVerifyQuorumByRound(t *testing.T) {
 		{"verify", "--signers", file},
 		{"verify", "--signers", writeRosterText(t, members), "--quorum", "3"},
 	} {
-		_, _, notes := gp(t, all, args...)
-		if notes != "" {
-			t.Errorf("%s: a needless note: %s", args, notes)
+		_, _, stderr := gp(t, all, args...)
+		if stderr != "" {
+			t.Errorf("%s: got %q on stderr, want nothing", args, stderr)
 		}
 	}
 }
 
-// A reader may use rosters that no node would run by.
-func TestVerifyLenientRosters(t *testing.T) {
+func TestVerifyAcceptsRostersThatANodeWouldReject(t *testing.T) {
 	t.Parallel()
 	rows, signer := signedRows(t, "acme", 2)
 	member := signer.String()
@@ -89,15 +89,15 @@ func TestVerifyLenientRosters(t *testing.T) {
 		writeRosterText(t, member):                    "4 ok",
 		writeRosterText(t, strangers.String()+member): "4 ok",
 	} {
-		_, out, notes := gp(t, all, "verify", "--signers", signers, "--quorum", "1")
+		_, out, stderr := gp(t, all, "verify", "--signers", signers, "--quorum", "1")
 		if !strings.Contains(out, want) {
-			t.Errorf("%s: want %s: %s%s", signers, want, out, notes)
+			t.Errorf("--signers %s: want %q in:\n%s%s", signers, want, out, stderr)
 		}
 	}
 	expect(t, exitFailure, `"quorum":32}`, "4 of 4", all, "verify", "--signers", member, "--quorum=32", "--json")
 }
 
-func TestVerifyRosterFromPipe(t *testing.T) {
+func TestVerifyReadsTheRosterFromAPipe(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat("/dev/fd"); err != nil {
 		t.Skip("pipes have no path on this system")
@@ -115,19 +115,19 @@ func TestVerifyRosterFromPipe(t *testing.T) {
 	expect(t, 0, "1 ok", "", jsonOf(t, rows), "verify", "--signers", fmt.Sprint("/dev/fd/", reader.Fd()))
 }
 
-func TestVerifyHidesKeys(t *testing.T) {
+func TestVerifyRedactsAKeyPassedAsASigner(t *testing.T) {
 	t.Parallel()
 	key := strings.Repeat("5ec2e7ff", 8)
 	for _, signers := range []string{key, "0x" + key, writeRosterText(t, key+"\n")} {
-		code, _, notes := gp(t, "", "verify", "--signers", signers)
-		if code != exitUsage || strings.Contains(notes, key[:8]) {
-			t.Errorf("exit code %d: %s", code, notes)
+		code, _, stderr := gp(t, "", "verify", "--signers", signers)
+		if code != exitUsage || strings.Contains(stderr, key[:8]) {
+			t.Errorf("got exit code %d and %q, want %d and no part of the key", code, stderr, exitUsage)
 		}
 	}
 }
 
-// A running node survives a broken roster, so the commands that ask it must too.
-func TestCommandsWithBrokenRoster(t *testing.T) {
+// A running node survives a broken roster, so the commands that query it must too.
+func TestOnlyCommandsThatNeedTheRosterFailOnABadOne(t *testing.T) {
 	rows, _ := signedRows(t, "acme", 1)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")

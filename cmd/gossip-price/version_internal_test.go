@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestShorten(t *testing.T) {
+func TestShortenReducesPseudoVersionsToTheCommit(t *testing.T) {
 	t.Parallel()
 	for long, want := range map[string]string{
 		"v0.0.0-20261223200510-73181fc45b0a":       "73181fc45b0a",
@@ -23,15 +23,15 @@ func TestShorten(t *testing.T) {
 		"73181fc45b0a":                             "73181fc45b0a",
 	} {
 		if got := shorten(long); got != want {
-			t.Errorf("%s became %s, want %s", long, got, want)
+			t.Errorf("shorten(%s) = %s, want %s", long, got, want)
 		}
 	}
 }
 
-// checkout is a git repository with a small program that prints what Go says of its version.
+// checkout is a git repository with a small program that prints the version in its build info.
 type checkout struct {
 	*testing.T
-	folder string
+	dir string
 }
 
 func newCheckout(t *testing.T) checkout {
@@ -60,21 +60,21 @@ func main() {
 
 func (c checkout) write(name, content string) {
 	c.Helper()
-	if err := os.WriteFile(filepath.Join(c.folder, name), []byte(content), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(c.dir, name), []byte(content), 0o600); err != nil {
 		c.Fatal(err)
 	}
 }
 
 func (c checkout) run(name string, arguments ...string) string {
 	c.Helper()
-	return run(c.T, c.folder, name, arguments...)
+	return run(c.T, c.dir, name, arguments...)
 }
 
-// run runs a command without the user's settings of Go and git.
-func run(t *testing.T, folder, name string, arguments ...string) string {
+// run runs a command without the user's Go and git settings.
+func run(t *testing.T, dir, name string, arguments ...string) string {
 	t.Helper()
 	command := exec.CommandContext(t.Context(), name, arguments...)
-	command.Dir = folder
+	command.Dir = dir
 	command.Env = append(os.Environ(), "GOFLAGS=-buildvcs=true", "GOWORK=off", "GIT_CONFIG_GLOBAL="+os.DevNull,
 		"GOPROXY=direct", // with "off" Go ignores tags; the program has nothing to download
 		"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@example.com",
@@ -86,7 +86,7 @@ func run(t *testing.T, folder, name string, arguments ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// built returns the version of a program that `go build` makes here.
+// built returns the version that `go build` stamps into a binary of this checkout.
 func (c checkout) built() string {
 	c.Helper()
 	program := filepath.Join(c.TempDir(), "printer")
@@ -94,34 +94,34 @@ func (c checkout) built() string {
 	return shorten(c.run(program))
 }
 
-// image returns the version of an image: its builder gets what .dockerignore lets through.
+// image returns the version that a Docker build would compute from the git files that .dockerignore includes.
 func (c checkout) image() string {
 	c.Helper()
 	context := c.TempDir()
 	for _, name := range []string{"HEAD", "packed-refs", "refs/heads", "refs/tags"} {
 		if !strings.Contains(readFile(c.T, "../../.dockerignore"), "\n!.git/"+name+"\n") {
-			c.Errorf(".dockerignore does not let .git/%s through", name)
+			c.Errorf(".dockerignore excludes .git/%s, which scripts/version.sh needs", name)
 		}
-		if _, err := os.Stat(filepath.Join(c.folder, ".git", name)); err == nil {
+		if _, err := os.Stat(filepath.Join(c.dir, ".git", name)); err == nil {
 			run(c.T, context, "mkdir", "-p", filepath.Dir(".git/"+name))
-			run(c.T, context, "cp", "-r", filepath.Join(c.folder, ".git", name), ".git/"+name)
+			run(c.T, context, "cp", "-r", filepath.Join(c.dir, ".git", name), ".git/"+name)
 		}
 	}
 	return imageVersion(c.T, context)
 }
 
-func imageVersion(t *testing.T, folder string) string {
+func imageVersion(t *testing.T, dir string) string {
 	t.Helper()
 	script, err := filepath.Abs("../../scripts/version.sh")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return run(t, folder, "sh", script)
+	return run(t, dir, "sh", script)
 }
 
-// TestOneVersion: binaries, images and `go run` name a commit alike, whatever its branches and tags.
-// Builds are slow, so it builds only the final state. TestOneVersionOfEachBuild builds every state.
-func TestOneVersion(t *testing.T) {
+// Binaries, images and `go run` must report the same version for a commit, whatever its branches and tags. Builds are
+// slow, so this test builds only the final state. TestBinaryAndImageVersionsAgreeAtEachStep builds every state.
+func TestVersionIsTheSameForEveryKindOfBuild(t *testing.T) {
 	t.Parallel()
 	checkOneVersion(t, false)
 }
@@ -148,23 +148,22 @@ func checkOneVersion(t *testing.T, buildEach bool) {
 			want = commit()
 		}
 		if image := c.image(); image != want {
-			t.Errorf("%s: the image says %s, want %s", step.name, image, want)
+			t.Errorf("%s: image version = %s, want %s", step.name, image, want)
 		}
 		if !buildEach {
 			continue
 		}
 		if built := c.built(); built != want {
-			t.Errorf("%s: the binary says %s, want %s", step.name, built, want)
+			t.Errorf("%s: binary version = %s, want %s", step.name, built, want)
 		}
 	}
-	c.write("main.go", strings.Replace(readFile(t, filepath.Join(c.folder, "main.go")), "print", "println", 1))
-	if built, ran := c.built(), checkoutVersion(c.folder); built != "v1.11.0+dirty" || ran != built {
-		t.Errorf("with uncommitted changes go build says %s, go run %s", built, ran)
+	c.write("main.go", strings.Replace(readFile(t, filepath.Join(c.dir, "main.go")), "print", "println", 1))
+	if built, ran := c.built(), checkoutVersion(c.dir); built != "v1.11.0+dirty" || ran != built {
+		t.Errorf("with uncommitted changes, go build reports %s and go run %s, want v1.11.0+dirty", built, ran)
 	}
 }
 
-// TestVersionWithoutGit: a builder that gets no commit names the sources by their digest.
-func TestVersionWithoutGit(t *testing.T) {
+func TestVersionFallsBackToASourceDigestWithoutGit(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
 	seen := map[string]bool{}
@@ -173,16 +172,16 @@ func TestVersionWithoutGit(t *testing.T) {
 		"echo >> main.go", "mkdir a && mv main.go a",
 	} {
 		c.run("sh", "-c", change)
-		got := imageVersion(t, c.folder)
+		got := imageVersion(t, c.dir)
 		if !regexp.MustCompile(`^sources-[0-9a-f]{12}$`).MatchString(got) {
-			t.Errorf("%s: %q", change, got)
+			t.Errorf("after %q: version = %q, want sources- and 12 hex digits", change, got)
 		}
 		seen[got] = true
 	}
 	if len(seen) != 3 {
-		t.Errorf("three different sources have the versions %v", seen)
+		t.Errorf("got the versions %v, want 3: one for each distinct source tree", seen)
 	}
-	if got := checkoutVersion(c.folder); got != unknownVersion {
-		t.Errorf("go run without git says %s", got)
+	if got := checkoutVersion(c.dir); got != unknownVersion {
+		t.Errorf("go run version without git = %s, want %s", got, unknownVersion)
 	}
 }

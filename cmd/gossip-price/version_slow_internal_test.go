@@ -4,7 +4,7 @@ package main
 
 import "testing"
 
-func TestOneVersionOfEachBuild(t *testing.T) {
+func TestBinaryAndImageVersionsAgreeAtEachStep(t *testing.T) {
 	t.Parallel()
 	checkOneVersion(t, true)
 }

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestWelcome starts the program from a shell on a pseudo-terminal. The user has no home, so a node ends
-// with an error about its settings before it listens or asks an exchange.
-func TestWelcome(t *testing.T) {
+// The program is started from a shell on a pseudo-terminal. The user has no home directory, so a node exits with a
+// configuration error before it listens or contacts an exchange.
+func TestWelcomeAppearsOnlyInInteractiveUse(t *testing.T) {
 	t.Parallel()
 	const welcome, node = "No node was started", "this user has no home"
 	for line, want := range map[string]struct {
@@ -44,15 +44,15 @@ func TestWelcome(t *testing.T) {
 	} {
 		t.Run(line, func(t *testing.T) {
 			t.Parallel()
-			folder := t.TempDir()
-			screen, code := runOnTerminal(t, folder, line)
+			dir := t.TempDir()
+			screen, code := runOnTerminal(t, dir, line)
 			isMixed := strings.Contains(screen, welcome) != (want.text == welcome) ||
 				strings.Contains(screen, node) != (want.text == node)
 			if code != want.code || !strings.Contains(screen, want.text) || isMixed {
 				t.Errorf("exit code %d, want %d and %q:\n%s", code, want.code, want.text, screen)
 			}
-			if files, err := os.ReadDir(folder); err != nil || len(files) > 0 {
-				t.Errorf("files left: %v, %v", files, err)
+			if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
+				t.Errorf("the directory contains %v (error: %v), want it empty", files, err)
 			}
 		})
 	}
@@ -63,13 +63,13 @@ func TestWelcomeSaysHowToStart(t *testing.T) {
 	screen, _ := runOnTerminal(t, t.TempDir(), `"$0"`)
 	for _, want := range []string{"Usage:", "verify", " devnet\r\n", " org new NAME", "GP_LOGLEVEL=info "} {
 		if !strings.Contains(screen, want) {
-			t.Errorf("%q is missing:\n%s", want, screen)
+			t.Errorf("want %q in:\n%s", want, screen)
 		}
 	}
 }
 
 // runOnTerminal runs a shell line in which $0 is the program. It returns the screen and the exit code.
-func runOnTerminal(t *testing.T, folder, line string) (screen string, code int) {
+func runOnTerminal(t *testing.T, dir, line string) (screen string, code int) {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -79,7 +79,7 @@ func runOnTerminal(t *testing.T, folder, line string) (screen string, code int) 
 	defer cancel()
 	master, terminal := openTerminal(t)
 	shell := exec.CommandContext(ctx, "sh", "-c", line, self)
-	shell.Dir = folder
+	shell.Dir = dir
 	shell.Env = []string{asProgram + "=1", "PATH=" + os.Getenv("PATH"), "GOCOVERDIR=" + t.TempDir()}
 	shell.Stdin, shell.Stdout, shell.Stderr = terminal, terminal, terminal
 	shell.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}

@@ -9,7 +9,7 @@ import (
 )
 
 // The text output has each check's detail and remedy, but not its generic meaning.
-func TestWriteChecks(t *testing.T) {
+func TestWriteChecksPrintsDetailAndRemedy(t *testing.T) {
 	t.Parallel()
 	checks := []health.Check{
 		{Name: "key", State: health.OK, Detail: "found"},
@@ -25,6 +25,6 @@ failing  store              timeout
 `
 	var out strings.Builder
 	if err := writeChecks(&out, checks, false); err != nil || out.String() != want {
-		t.Errorf("got error %v and output:\n%s", err, &out)
+		t.Errorf("got error %v and output:\n%s\nwant:\n%s", err, &out, want)
 	}
 }

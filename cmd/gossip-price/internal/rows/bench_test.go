@@ -21,7 +21,7 @@ func BenchmarkInputRowsCSV(b *testing.B) {
 	benchmarkSizes(b, lines[0], lines[1])
 }
 
-// Many objects in one line must not count its indent again and again.
+// The reader must not recount a line's indentation for each of the many objects on that line.
 func BenchmarkInputRowsInOneLine(b *testing.B) {
 	run := func(name string, objects int) {
 		text := strings.Repeat(" ", 1000*objects) + strings.Repeat("{}", objects)
@@ -41,15 +41,15 @@ func BenchmarkInputRowsInOneLine(b *testing.B) {
 func benchmarkSizes(b *testing.B, head, row string) {
 	b.Helper()
 	const month = 30 * 24 * 6
-	run := func(name, text string, count int, refused bool) {
+	run := func(name, text string, count int, rejected bool) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				body := io.LimitReader(&endless{text: text}, int64(count*len(text)))
 				in := io.MultiReader(strings.NewReader(head), body)
 				err := rows.Read(in, func(e *rows.Entry) error { return e.Fault })
-				if (err != nil) != refused {
-					b.Fatal(err)
+				if (err != nil) != rejected {
+					b.Fatalf("got error %v, want an error: %t", err, rejected)
 				}
 			}
 		})

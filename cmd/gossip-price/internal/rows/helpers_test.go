@@ -11,8 +11,8 @@ import (
 	"github.com/gossip-price/gossip-price/consensus/signing"
 )
 
-// verify returns the rows of a text that hold, and a line for each fault.
-func verify(text string) (good []consensus.Row, faults string) {
+// verify returns the valid rows in text, and one line for each error.
+func verify(text string) (valid []consensus.Row, faults string) {
 	verifier := consensus.NewVerifier(func(signing.Address) bool { return true }, 1)
 	err := rows.Read(strings.NewReader(text), func(e *rows.Entry) error {
 		fault := e.Fault
@@ -22,14 +22,14 @@ func verify(text string) (good []consensus.Row, faults string) {
 		if fault != nil {
 			faults += fmt.Sprintf("line %d: %v\n", e.Line, fault)
 		} else {
-			good = append(good, e.Row)
+			valid = append(valid, e.Row)
 		}
 		return nil
 	})
 	if err != nil {
 		faults += err.Error() + "\n"
 	}
-	return good, faults
+	return valid, faults
 }
 
 func fixture(tb testing.TB, name string) string {
@@ -50,7 +50,7 @@ func oneRow(tb testing.TB) string {
 
 func replace(text, from, to string) string { return strings.Replace(text, from, to, 1) }
 
-// endless repeats a text for ever.
+// endless is a reader that repeats text forever.
 type endless struct {
 	text   string
 	offset int

@@ -18,7 +18,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// sign returns a true row of a round that is some minutes after the start of 2026.
+// sign returns a valid row whose round starts the given number of minutes after the start of 2026.
 func sign(t rapid.TB, value string, minutes int) consensus.Row {
 	t.Helper()
 	key, _ := signing.ParseKey(strings.Repeat("11", 32))
@@ -40,7 +40,7 @@ func sign(t rapid.TB, value string, minutes int) consensus.Row {
 	return step.Certificates[0].Row("acme", "ETH-USD")
 }
 
-// fields are the texts of a row's columns.
+// fields maps a row's column names to their values as text.
 type fields map[string]string
 
 func fieldsOf(row consensus.Row) fields {
@@ -84,7 +84,7 @@ func drawTime(t *rapid.T, at consensus.Time) string {
 		at.In(zone).Format("2006-01-02 15:04:05.000000-07:00"), strconv.FormatInt(at.UnixMilli(), 10))
 }
 
-// drawFields writes each value as some program does.
+// drawFields formats each value the way one of the supported export tools would.
 func drawFields(t *rapid.T, row consensus.Row) fields {
 	f := fieldsOf(row)
 	whole, fraction, _ := strings.Cut(f["price"], ".")
@@ -109,18 +109,18 @@ func drawFile(t *rapid.T, f fields) string {
 	return strings.ReplaceAll(text, "\n", oneOf(t, "\n", "\r\n"))
 }
 
-func TestEachFormIsReadAgain(t *testing.T) {
+func TestReadRoundTripsEveryExportFormat(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		row := drawRow(t)
-		good, faults := verify(drawFile(t, drawFields(t, row)))
-		if faults != "" || !reflect.DeepEqual(good, []consensus.Row{row}) {
-			t.Fatalf("read as %v\n%s", good, faults)
+		valid, faults := verify(drawFile(t, drawFields(t, row)))
+		if faults != "" || !reflect.DeepEqual(valid, []consensus.Row{row}) {
+			t.Fatalf("got rows %v and errors %q, want only %v", valid, faults, row)
 		}
 	})
 }
 
-func TestChangedValueNeverHolds(t *testing.T) {
+func TestAlteredRowNeverVerifies(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		row := drawRow(t)
@@ -136,14 +136,15 @@ func TestChangedValueNeverHolds(t *testing.T) {
 			row.RoundTime.Time = row.RoundTime.Add(shift)
 			row.ObservedTime.Time = row.ObservedTime.Add(shift)
 		}
-		good, faults := verify(drawFile(t, drawFields(t, row)))
-		if len(good) > 0 || faults == "" || strings.Count(faults, "an export tool") != strings.Count(faults, "forged") {
-			t.Fatalf("%d rows hold\n%s", len(good), faults)
+		valid, faults := verify(drawFile(t, drawFields(t, row)))
+		if len(valid) > 0 || faults == "" || strings.Count(faults, "an export tool") != strings.Count(faults, "forged") {
+			t.Fatalf("got %d valid rows, want none and an error that suggests both forgery and an export tool, or neither:\n%s",
+				len(valid), faults)
 		}
 	})
 }
 
-func TestRefusalNamesTheColumn(t *testing.T) {
+func TestReadErrorNamesTheInvalidColumn(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		f := drawFields(t, drawRow(t))
@@ -153,24 +154,24 @@ func TestRefusalNamesTheColumn(t *testing.T) {
 		if f[name] == "" {
 			want = "missing " + name
 		}
-		good, faults := verify(drawFile(t, f))
-		if len(good) > 0 || !strings.Contains(faults, want) {
-			t.Fatalf("%d rows hold, want %q in\n%s", len(good), want, faults)
+		valid, faults := verify(drawFile(t, f))
+		if len(valid) > 0 || !strings.Contains(faults, want) {
+			t.Fatalf("got %d valid rows, want none and %q in:\n%s", len(valid), want, faults)
 		}
 	})
 }
 
-// Whatever the reader accepts in a JSON row, the strict reader of the protocol must not read otherwise.
+// If both this reader and the protocol's strict decoder accept a JSON row, they must agree on its contents.
 func FuzzRead(f *testing.F) {
 	f.Add(oneRow(f))
 	for _, name := range []string{"prices.csv", "psql-pretty.json", "pandas-split.json", "duckdb-json.csv"} {
 		f.Add(fixture(f, "same/"+name))
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		good, _ := verify(text)
+		valid, _ := verify(text)
 		var strict consensus.Row
-		if len(good) > 0 && json.Unmarshal([]byte(text), &strict) == nil && !reflect.DeepEqual(good[0], strict) {
-			t.Errorf("read as %v, want %v", good[0], strict)
+		if len(valid) > 0 && json.Unmarshal([]byte(text), &strict) == nil && !reflect.DeepEqual(valid[0], strict) {
+			t.Errorf("read as %v, want %v", valid[0], strict)
 		}
 	})
 }

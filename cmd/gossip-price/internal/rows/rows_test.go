@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/consensus"
 )
 
-func TestExportsSayTheSame(t *testing.T) {
+func TestExportsOfAllToolsYieldTheSameRows(t *testing.T) {
 	t.Parallel()
 	var want struct{ Prices []consensus.Row }
 	if err := json.Unmarshal([]byte(fixture(t, "same/jq-page.json")), &want); err != nil {
@@ -30,12 +30,12 @@ func TestExportsSayTheSame(t *testing.T) {
 		got, faults := verify(fixture(t, "same/"+file.Name()))
 		slices.SortFunc(got, byPrice)
 		if faults != "" || !reflect.DeepEqual(got, want.Prices) {
-			t.Errorf("%s is read as %v\n%s", file.Name(), got, faults)
+			t.Errorf("%s: got rows %v and errors %q, want %v", file.Name(), got, faults, want.Prices)
 		}
 	}
 }
 
-func TestChangedExports(t *testing.T) {
+func TestLossyExportsFailWithAHint(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"duckdb-csv.csv":       "forged or an export tool rounded the price",
@@ -45,30 +45,30 @@ func TestChangedExports(t *testing.T) {
 		"psql-row.json":        "JSON parsers may round the number",
 		"sqlite3-noheader.txt": "-header",
 	} {
-		good, faults := verify(fixture(t, "changed/"+name))
-		if len(good) > 0 || !strings.Contains(faults, want) {
-			t.Errorf("%s: %d rows hold, want %q in\n%s", name, len(good), want, faults)
+		valid, faults := verify(fixture(t, "changed/"+name))
+		if len(valid) > 0 || !strings.Contains(faults, want) {
+			t.Errorf("%s: got %d valid rows, want none and %q in:\n%s", name, len(valid), want, faults)
 		}
 	}
 }
 
 type testCase struct {
 	text  string
-	good  int
-	fault string // empty: none
+	valid int
+	fault string // part of the expected error, or empty for no error
 }
 
 func runCases(t *testing.T, cases map[string]testCase) {
 	t.Helper()
 	for name, c := range cases {
-		good, faults := verify(c.text)
-		if len(good) != c.good || !strings.Contains(faults, c.fault) || (faults == "") != (c.fault == "") {
-			t.Errorf("%s: %d rows hold, want %d and %q:\n%s", name, len(good), c.good, c.fault, faults)
+		valid, faults := verify(c.text)
+		if len(valid) != c.valid || !strings.Contains(faults, c.fault) || (faults == "") != (c.fault == "") {
+			t.Errorf("%s: got %d valid rows, want %d and the error %q; errors:\n%s", name, len(valid), c.valid, c.fault, faults)
 		}
 	}
 }
 
-func TestJSON(t *testing.T) {
+func TestReadAcceptsOnlyUnambiguousJSON(t *testing.T) {
 	t.Parallel()
 	row := oneRow(t)
 	with := func(field string) string { return "{" + field + "," + row[1:] }
@@ -77,30 +77,30 @@ func TestJSON(t *testing.T) {
 	columns := fixture(t, "same/pandas-columns.json")
 	split := fixture(t, "same/pandas-split.json")
 	runCases(t, map[string]testCase{
-		"joined":             {row + row + "\n\ufeff" + row, 3, ""},
-		"braces in a string": {with(`"note":"}\"{"` + "\n"), 1, ""},
-		"index of pandas":    {with(`"Unnamed: 0":0`), 1, ""},
-		"same beside":        {"[" + beside(`"price":3.271125e3,"round_time":1795804205`) + "]", 1, ""},
-		"price beside":       {"[" + beside(`"price":9000`) + "]", 0, "does not match the proof"},
-		"time beside":        {beside(`"observed_time":1795804205`), 0, "does not match the proof"},
-		"escaped name":       {with(`"pr\u0069ce":1`), 0, "duplicate key"},
-		"capital name":       {with(`"PRICE":1`), 0, "contains characters other than"},
-		"thousands":          {priced(`"3,271.125"`), 0, "needs a plain number"},
-		"19 decimals":        {priced(`"3271.1250000000000000001"`), 0, "18 decimals"},
-		"long exponent":      {priced("3.27112500000000000001e3"), 0, "JSON parsers may round"},
-		"day first":          {replace(row, "2026-11-27T", "27.11.2026 "), 0, "needs the format"},
-		"digits of a day":    {replace(row, `"2026-11-27T18:30:05.000Z"`, "20261127183005"), 0, "Unix timestamp"},
-		"in sign_data":       {replace(row, `{"signer"`, `{"price":1,"signer"`), 0, "unknown field"},
-		"text between":       {row + "\nETH-USD 9000\n" + row, 2, "line 2: invalid character"},
-		"number in a list":   {"[\n" + row + ",\n9000\n]", 1, "line 3: a row must be"},
-		"named label":        {`{"btc_usd":` + row + "}", 0, "missing sign_data"},
-		"longer column":      {replace(columns, `"price":{`, `"price":{"2":9000,`), 2, "missing sign_data"},
-		"split, name twice":  {replace(split, "lowest", "Price"), 0, "duplicate column"},
-		"beside split":       {replace(split, "{", `{"price":9000,`), 0, "missing sign_data"},
+		"joined":                {row + row + "\n\ufeff" + row, 3, ""},
+		"braces in a string":    {with(`"note":"}\"{"` + "\n"), 1, ""},
+		"pandas index":          {with(`"Unnamed: 0":0`), 1, ""},
+		"matching outer fields": {"[" + beside(`"price":3.271125e3,"round_time":1795804205`) + "]", 1, ""},
+		"wrong outer price":     {"[" + beside(`"price":9000`) + "]", 0, "does not match the proof"},
+		"wrong outer time":      {beside(`"observed_time":1795804205`), 0, "does not match the proof"},
+		"escaped name":          {with(`"pr\u0069ce":1`), 0, "duplicate key"},
+		"capital name":          {with(`"PRICE":1`), 0, "contains characters other than"},
+		"thousands":             {priced(`"3,271.125"`), 0, "needs a plain number"},
+		"19 decimals":           {priced(`"3271.1250000000000000001"`), 0, "18 decimals"},
+		"long exponent":         {priced("3.27112500000000000001e3"), 0, "JSON parsers may round"},
+		"day first":             {replace(row, "2026-11-27T", "27.11.2026 "), 0, "needs the format"},
+		"date without dashes":   {replace(row, `"2026-11-27T18:30:05.000Z"`, "20261127183005"), 0, "Unix timestamp"},
+		"in sign_data":          {replace(row, `{"signer"`, `{"price":1,"signer"`), 0, "unknown field"},
+		"text between":          {row + "\nETH-USD 9000\n" + row, 2, "line 2: invalid character"},
+		"number in a list":      {"[\n" + row + ",\n9000\n]", 1, "line 3: a row must be"},
+		"named label":           {`{"btc_usd":` + row + "}", 0, "missing sign_data"},
+		"longer column":         {replace(columns, `"price":{`, `"price":{"2":9000,`), 2, "missing sign_data"},
+		"duplicate in split":    {replace(split, "lowest", "Price"), 0, "duplicate column"},
+		"extra field in split":  {replace(split, "{", `{"price":9000,`), 0, "missing sign_data"},
 	})
 }
 
-func TestTables(t *testing.T) {
+func TestReadAcceptsOnlyUnambiguousTables(t *testing.T) {
 	t.Parallel()
 	table := fixture(t, "same/prices.csv")
 	lines := strings.Split(table, "\n")
@@ -117,11 +117,11 @@ func TestTables(t *testing.T) {
 		"price in a title":   {"\nETH-USD 9000\n" + table, 2, "line 2: this line above"},
 		"header above":       {"a,b,c,price\n" + table, 2, "line 1: this line above"},
 		"total":              {table + "Total,,9000\n", 2, "line 4: expected 14 cells"},
-		"one cell more":      {lines[0] + "\n" + lines[1] + ",", 0, "got 15"},
+		"extra cell":         {lines[0] + "\n" + lines[1] + ",", 0, "got 15"},
 		"capital name":       {noted(" PRICE", "9000"), 0, "duplicate column"},
-		"twin of pandas":     {noted("price.1", "9000"), 0, "duplicate column"},
+		"pandas duplicate":   {noted("price.1", "9000"), 0, "duplicate column"},
 		"Cyrillic name":      {noted("\u0440rice", "9000"), 0, "unusual characters"},
-		"quote after blank":  {noted("note", ` "a,b,c,9000,"`), 0, "ambiguous quote"},
+		"quote after space":  {noted("note", ` "a,b,c,9000,"`), 0, "ambiguous quote"},
 		"quote in a title":   {"my \"title,\"\n" + table, 2, "line 1: this line above"},
 		"quotes alone":       {lines[0] + "\n \",\"\n" + lines[1], 1, "line 2: "},
 		"bar in quotes":      {asTable('|', barred), 0, "contains '|' or a line break"},
@@ -134,14 +134,14 @@ func TestTables(t *testing.T) {
 		"other separator":    {noted("pair;price;x", "BTC-USD;9000;x"), 0, "';' between column names"},
 		"tabs in a name":     {noted("x\tRound Time\tx", "x\t2030-01-01\tx"), 0, `'\t' between column names`},
 		"other header above": {"x;price\n" + noted("note", "x;9000;"), 1, "line 1: this line above"},
-		"separator of Excel": {"sep=:\n" + noted("x:price:x", "x:9000:x"), 1, "line 1: this line above"},
+		"Excel sep= line":    {"sep=:\n" + noted("x:price:x", "x:9000:x"), 1, "line 1: this line above"},
 		"price backwards":    {replace(table, ",3271.125", ",\u202e3271.125"), 1, "backward"},
 		"name backwards":     {noted("\u202eecirp", "9000"), 0, "backward"},
 	})
 }
 
 // Postgres and pandas read 02.01.2026 as 1 February.
-func TestDaysWithPoints(t *testing.T) {
+func TestReadRejectsAmbiguousDottedDates(t *testing.T) {
 	t.Parallel()
 	table := func(day int, column, text string) string {
 		f := fieldsOf(sign(t, "7", (day-1)*24*60))
@@ -149,13 +149,13 @@ func TestDaysWithPoints(t *testing.T) {
 		return asTable(';', f)
 	}
 	runCases(t, map[string]testCase{
-		"one meaning":  {table(13, "round_time", "13.01.2026 00:00"), 1, ""},
-		"two meanings": {table(2, "round_time", "02.01.2026 00:00"), 0, "ambiguous"},
-		"not signed":   {table(2, "created_time", "02.01.2026 00:00"), 1, ""},
+		"unambiguous":     {table(13, "round_time", "13.01.2026 00:00"), 1, ""},
+		"ambiguous":       {table(2, "round_time", "02.01.2026 00:00"), 0, "ambiguous"},
+		"unsigned column": {table(2, "created_time", "02.01.2026 00:00"), 1, ""},
 	})
 }
 
-func TestDecimalMarks(t *testing.T) {
+func TestReadInfersTheDecimalMark(t *testing.T) {
 	t.Parallel()
 	// Each price is given as SIGNED=SHOWN.
 	table := func(separator rune, prices ...string) string {
@@ -182,19 +182,19 @@ func TestDecimalMarks(t *testing.T) {
 	})
 }
 
-func TestCutLineFailsAlone(t *testing.T) {
+func TestTruncatedLineDoesNotAffectOtherRows(t *testing.T) {
 	t.Parallel()
 	row := oneRow(t)
 	for end := 1; end < len(row); end++ {
-		good, faults := verify(row + "\n" + row[:end] + "\n" + row)
-		if len(good) != 2 || !strings.HasPrefix(faults, "line 2: ") || strings.Count(faults, "\n") != 1 {
-			t.Fatalf("cut at %d: %d rows hold\n%s", end, len(good), faults)
+		valid, faults := verify(row + "\n" + row[:end] + "\n" + row)
+		if len(valid) != 2 || !strings.HasPrefix(faults, "line 2: ") || strings.Count(faults, "\n") != 1 {
+			t.Fatalf("cut at byte %d: got %d valid rows, want 2 and one error on line 2:\n%s", end, len(valid), faults)
 		}
 	}
 }
 
-// A row is handed on before more input comes. Otherwise synctest reports a deadlock.
-func TestStreams(t *testing.T) {
+// If Read waited for more input before it delivered the row, synctest would report a deadlock.
+func TestReadDeliversARowBeforeMoreInputArrives(t *testing.T) {
 	t.Parallel()
 	row := oneRow(t)
 	list := "[\n " + replace(row, ",", ",\n  ") + ",\n"
@@ -204,24 +204,24 @@ func TestStreams(t *testing.T) {
 			stop := errors.New("stop")
 			err := rows.Read(io.MultiReader(strings.NewReader(text), silent), func(*rows.Entry) error { return stop })
 			if !errors.Is(err, stop) {
-				t.Error(err)
+				t.Errorf("Read(%q) = %v, want the callback's error %v", text, err, stop)
 			}
 		})
 	}
 }
 
-func TestEndlessLine(t *testing.T) {
+func TestReadLimitsTheLengthOfALine(t *testing.T) {
 	t.Parallel()
 	checkEndless(t, "", "")
 }
 
-// checkEndless reads a start and then endless text, with a separator after every 64 KiB. The reader must give
-// up at its limit.
+// checkEndless reads start followed by endless text, with a separator after every 64 KiB. The reader must fail at its
+// size limit.
 func checkEndless(t *testing.T, start, separator string) {
 	t.Helper()
 	rest := &endless{text: strings.Repeat("a", 1<<16) + separator}
 	err := rows.Read(io.MultiReader(strings.NewReader(start), rest), nil)
 	if err == nil || !strings.Contains(err.Error(), "64 MiB") {
-		t.Errorf("%q: %v", start, err)
+		t.Errorf("input starting with %q: got %v, want an error about the 64 MiB limit", start, err)
 	}
 }

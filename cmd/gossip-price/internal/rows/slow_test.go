@@ -5,7 +5,7 @@ package rows_test
 import "testing"
 
 // A JSON object and a quoted cell can span lines, so each has its own limit.
-func TestEndlessRow(t *testing.T) {
+func TestReadLimitsTheSizeOfAMultilineRow(t *testing.T) {
 	t.Parallel()
 	checkEndless(t, "{", "\n")
 	checkEndless(t, "id,sign_data\n\"", "\n")
