@@ -7,7 +7,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-func TestFormat(t *testing.T) {
+func TestFormatsTimesPluralsAndPercentages(t *testing.T) {
 	t.Parallel()
 	berlin := time.FixedZone("CET", 3600)
 	for want, got := range map[string]string{

@@ -9,7 +9,7 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-func TestWait(t *testing.T) {
+func TestWaitEndsAtTheDurationOrOnCancel(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -20,27 +20,27 @@ func TestWait(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if global.Wait(ctx, time.Minute) || time.Since(began) != time.Second {
-			t.Errorf("waited %v with a context of one second", time.Since(began))
+			t.Errorf("waited %v, want false when the context ends after 1s", time.Since(began))
 		}
 	})
 }
 
-func TestTopic(t *testing.T) {
+func TestTopicIncludesVersionAndNetwork(t *testing.T) {
 	t.Parallel()
 	if topic := global.Topic("main-1", "reports"); topic != "/gossip-price/2/main-1/reports" {
-		t.Errorf("Topic = %s", topic)
+		t.Errorf("Topic = %s, want /gossip-price/2/main-1/reports", topic)
 	}
 }
 
-func TestUntilTick(t *testing.T) {
+func TestUntilTickReturnsTheTimeToTheNextTick(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { // the clock starts at midnight
 		if got := global.UntilTick(3 * time.Second); got != 3*time.Second {
-			t.Errorf("%v at a tick, want the whole period", got)
+			t.Errorf("UntilTick at a tick = %v, want the whole period of 3s", got)
 		}
 		<-time.After(7 * time.Second)
 		if got := global.UntilTick(3 * time.Second); got != 2*time.Second {
-			t.Errorf("%v a second after a tick, want 2s", got)
+			t.Errorf("UntilTick a second after a tick = %v, want 2s", got)
 		}
 	})
 }

@@ -40,7 +40,7 @@ func inUTF16(text string, order binary.ByteOrder) string {
 	return string(file)
 }
 
-func TestText(t *testing.T) {
+func TestTextNormalizesLineEndsAndByteOrderMarks(t *testing.T) {
 	t.Parallel()
 	for file, want := range map[string]string{
 		"":                            "",
@@ -54,12 +54,12 @@ func TestText(t *testing.T) {
 		"\xff\xfe\xff\xfea\x00":       "a",
 	} {
 		if got, err := readText(strings.NewReader(file)); err != nil || got != want {
-			t.Errorf("%q: %q, %v", file, got, err)
+			t.Errorf("%q: got %q (error: %v), want %q", file, got, err, want)
 		}
 	}
 }
 
-func TestTextReadsWhatIsSaved(t *testing.T) {
+func TestTextDecodesEverySupportedEncoding(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.StringMatching(`[a-z#]{2}[a-c,\t\n\nü€😀]*`).Draw(t, "text")
@@ -76,13 +76,13 @@ func TestTextReadsWhatIsSaved(t *testing.T) {
 		}
 		for _, r := range []io.Reader{strings.NewReader(file), iotest.OneByteReader(strings.NewReader(file))} {
 			if got, err := readText(r); err != nil || got != want {
-				t.Fatalf("%.200q, %v", got, err)
+				t.Fatalf("got %.200q (error: %v), want %.200q", got, err, want)
 			}
 		}
 	})
 }
 
-func TestTextRefuses(t *testing.T) {
+func TestTextRejectsBinaryFormatsWithAHint(t *testing.T) {
 	t.Parallel()
 	tar := "a" + strings.Repeat("\x00", 256) + "ustar"
 	for file, want := range map[string]string{
@@ -160,7 +160,7 @@ func TestTextKeepsReadErrors(t *testing.T) {
 	for _, file := range []string{"a", "abc", "a\n", "a\r", "a\r\r"} {
 		_, err := readText(iotest.TimeoutReader(strings.NewReader(file)))
 		if !errors.Is(err, iotest.ErrTimeout) {
-			t.Errorf("%q: %v", file, err)
+			t.Errorf("%q: got %v, want %v", file, err, iotest.ErrTimeout)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func TestTextDoesNotWaitForTheSecondLine(t *testing.T) {
 				t.Fatal(err)
 			}
 			if _, err := text.ReadString('\n'); err != nil {
-				t.Error(err)
+				t.Errorf("%q: got %v, want the first line", line, err)
 			}
 		})
 	}

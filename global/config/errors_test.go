@@ -9,12 +9,12 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-// wrong lists bad values of each variable that is not secret, with a word of the remedy.
-func wrong() map[string]struct {
+// invalidValues lists invalid values for the non-secret settings, each with a phrase that the error must contain.
+func invalidValues() map[string]struct {
 	values []string
 	remedy string
 } {
-	type faults = struct {
+	type entry = struct {
 		values []string
 		remedy string
 	}
@@ -27,7 +27,7 @@ func wrong() map[string]struct {
 		manyPairs[i] = fmt.Sprintf("P%d-USD", i)
 	}
 	duration := []string{"0", "-1", "-5s", "1:30", "ten", "1M", "99999999999999999999", "1e3", "25h"}
-	return map[string]faults{
+	return map[string]entry{
 		"GP_BOOTSTRAP":          {[]string{"maybe", "2"}, "true or false"},
 		"GP_BOOTSTRAPADDR":      {[]string{"/ip4/1.2.3.4/tcp/1", "/p2p/" + peerID, "1.2.3.4:8000", "/ip4/1.2.3.4/tcp/1/p2p/x"}, "peer ID"},
 		"GP_CONNECTIONADDR":     {[]string{"0.0.0.0:8000", "/ip4/1.2.3/tcp/1", "/ip4/1.2.3.4/tcp/70000", "/ip4/1.2.3.4"}, "multiaddr"},
@@ -57,26 +57,26 @@ func wrong() map[string]struct {
 	}
 }
 
-func TestWrongValues(t *testing.T) {
+func TestLoadRejectsInvalidValuesWithARemedy(t *testing.T) {
 	t.Setenv("HOME", home)
-	for name, c := range wrong() {
+	for name, c := range invalidValues() {
 		for _, bad := range c.values {
 			_, err := load(t, map[string]string{name: bad})
 			if !errors.Is(err, config.ErrInvalid) {
-				t.Errorf("%s=%s: %v", name, bad, err)
+				t.Errorf("%s=%s: got %v, want ErrInvalid", name, bad, err)
 				continue
 			}
 			lines := strings.Split(err.Error(), "\n")
 			if len(lines) != 2 || !strings.HasPrefix(lines[1], "  "+name+"=") || !strings.Contains(lines[1], ": want ") ||
 				!strings.Contains(lines[1], c.remedy) {
-				t.Errorf("%s=%s: %q", name, bad, lines)
+				t.Errorf("%s=%s: got %q, want one error that names the setting and says %q", name, bad, lines, c.remedy)
 			}
 		}
 	}
 }
 
-// TestValuesAreNamed: a fault shows the very item of a list that is wrong.
-func TestValuesAreNamed(t *testing.T) {
+// An error quotes the offending value or list item, or shows the corrected form.
+func TestLoadErrorPinpointsTheInvalidValue(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, in := range map[string][2]string{
 		"GP_SIGNERS":            {anvil + ", nonsense ," + anvil2, `: "nonsense" `},
@@ -95,32 +95,31 @@ func TestValuesAreNamed(t *testing.T) {
 	}
 }
 
-// TestAllFaultsAtOnce sets every variable wrong.
-func TestAllFaultsAtOnce(t *testing.T) {
+func TestLoadReportsAllErrorsAtOnce(t *testing.T) {
 	t.Setenv("HOME", home)
 	env := map[string]string{
 		"GP_PRIVATEKEY": "not-" + secretKey, "GP_NETWORKKEY": "not-" + networkKey, "GP_DATABASEURL": "mysql://" + secretPassword,
 		"GP_PAIR": "ETH-USD", "GP_FETCH_PRICE_INTERVAL": "5s",
 	}
-	for name, c := range wrong() {
+	for name, c := range invalidValues() {
 		env[name] = c.values[0]
 	}
 	_, err := load(t, env)
 	if !errors.Is(err, config.ErrInvalid) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want ErrInvalid", err)
 	}
 	for name := range env {
 		if !strings.Contains(err.Error(), "\n  "+name) && !strings.Contains(err.Error(), "\n  Unknown setting "+name+".") {
-			t.Errorf("%s is not named in %v", name, err)
+			t.Errorf("want %s to be named in: %v", name, err)
 		}
 	}
 	if n := strings.Count(err.Error(), "\n"); n != len(env) {
-		t.Errorf("%d faults told, %d there: %v", n, len(env), err)
+		t.Errorf("got %d errors, want %d: %v", n, len(env), err)
 	}
-	noSecrets(t, err.Error())
+	expectNoSecrets(t, err.Error())
 }
 
-func TestUnknownNames(t *testing.T) {
+func TestLoadRejectsUnknownNamesWithASuggestion(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, suggestion := range map[string]string{
 		"GP_PAIR":                 "GP_PAIRS",
@@ -147,20 +146,20 @@ func TestUnknownNames(t *testing.T) {
 		if !errors.Is(err, config.ErrInvalid) || err.Error() != "invalid settings:\n  "+want {
 			t.Errorf("%s: %v, want %s", name, err, want)
 		}
-		noSecrets(t, fmt.Sprint(err))
+		expectNoSecrets(t, fmt.Sprint(err))
 	}
 	_, err := load(t, map[string]string{"GP_PROPOSERS": secretPassword})
-	if !isFault(err, "GP_PROPOSERS: ", "this setting is obsolete: remove it") {
-		t.Errorf("obsolete setting: %v", err)
+	if !isSingleError(err, "GP_PROPOSERS: ", "this setting is obsolete: remove it") {
+		t.Errorf("GP_PROPOSERS: got %v, want one error that calls it obsolete", err)
 	}
-	noSecrets(t, fmt.Sprint(err))
+	expectNoSecrets(t, fmt.Sprint(err))
 	if _, err := load(t, map[string]string{"GPX_PAIRS": "x", "GP": "x", "XGP_PAIRS": "x", "GP_EMPTY": ""}); err != nil {
-		t.Errorf("variables of others: %v", err)
+		t.Errorf("got %v, want unrelated and empty variables to be ignored", err)
 	}
 }
 
-// TestServiceLinks has the variables that Kubernetes gives to each pod for Services called gp and gp-node1.
-func TestServiceLinks(t *testing.T) {
+// Kubernetes sets these variables in every pod if there are Services named gp and gp-node1.
+func TestLoadIgnoresKubernetesServiceVariables(t *testing.T) {
 	t.Setenv("HOME", home)
 	links := make(map[string]string)
 	for _, service := range []string{"GP", "GP_NODE1"} {
@@ -173,20 +172,20 @@ func TestServiceLinks(t *testing.T) {
 		}
 	}
 	if _, err := load(t, links); err != nil {
-		t.Error(err)
+		t.Errorf("got %v, want the Service variables to be ignored", err)
 	}
-	for _, mine := range []string{"GP_PORT", "GP_APIPORT", "GP_NODE1_PORT"} {
-		if _, err := load(t, map[string]string{mine: "9000"}); !errors.Is(err, config.ErrInvalid) {
-			t.Errorf("%s=9000: %v", mine, err)
+	for _, name := range []string{"GP_PORT", "GP_APIPORT", "GP_NODE1_PORT"} {
+		if _, err := load(t, map[string]string{name: "9000"}); !errors.Is(err, config.ErrInvalid) {
+			t.Errorf("%s=9000: got %v, want ErrInvalid", name, err)
 		}
 	}
 }
 
-func TestRelations(t *testing.T) {
+func TestLoadRejectsConflictingSettings(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, c := range map[string]struct {
 		env  map[string]string
-		want string // empty: valid
+		want string // part of the error, or empty if the settings are valid
 	}{
 		"quorum of all": {map[string]string{"GP_SIGNERS": anvil + "," + anvil2, "GP_MINIMUMSIGNERCOUNT": "2"}, ""},
 		"quorum larger than the roster": {
@@ -214,24 +213,25 @@ func TestRelations(t *testing.T) {
 		_, err := load(t, c.env)
 		switch {
 		case c.want == "" && err != nil:
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want no error", name, err)
 		case c.want != "" && (!errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), c.want)):
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
 }
 
-func TestNoHome(t *testing.T) {
+func TestLoadRequiresDataDirWithoutAHome(t *testing.T) {
 	t.Setenv("HOME", "")
 	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), `GP_DATADIR="": this user has no home directory`) {
-		t.Errorf("without a folder: %v", err)
+		t.Errorf("without HOME and GP_DATADIR: got %v, want an error about the home directory", err)
 	}
 	if c := mustLoad(t, map[string]string{"GP_DATADIR": "/data"}); c.KeyPath() != "/data/node.key" {
-		t.Errorf("key file %s", c.KeyPath())
+		t.Errorf("KeyPath = %s, want /data/node.key", c.KeyPath())
 	}
 }
 
-// FuzzLoad sets one variable to anything: Load never panics, names the variable that is at fault, and shows no secret.
+// FuzzLoad sets one variable to an arbitrary value. Load must not panic or reveal a secret, and any error must name the
+// variable.
 func FuzzLoad(f *testing.F) {
 	settings := config.Settings()
 	for i, s := range settings {
@@ -242,23 +242,23 @@ func FuzzLoad(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, i uint, value string) {
 		if strings.ContainsRune(value, 0) {
-			t.Skip("no environment has it")
+			t.Skip("an environment variable can't contain NUL")
 		}
 		t.Setenv("HOME", home)
 		s := settings[i%uint(len(settings))]
 		t.Setenv(s.Name, value)
 		cfg, err := config.Load()
 		if err != nil && !strings.Contains(err.Error(), s.Name) {
-			t.Errorf("%s=%q: %v", s.Name, value, err)
+			t.Errorf("%s=%q: got %v, want an error that names the variable", s.Name, value, err)
 		}
 		text := fmt.Sprint(cfg.Values())
 		if err != nil {
 			text += err.Error()
 		}
 		secret := s.Name == "GP_PRIVATEKEY" || s.Name == "GP_NETWORKKEY"
-		// Digits alone may stand in the text for another reason.
+		// A value that consists only of digits could appear in the text by coincidence.
 		if secret && len(value) > 12 && strings.Trim(value, "0123456789xX") != "" && strings.Contains(text, value) {
-			t.Errorf("%s is shown: %s", s.Name, text)
+			t.Errorf("the value of %s is revealed in: %s", s.Name, text)
 		}
 	})
 }

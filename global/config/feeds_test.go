@@ -68,7 +68,7 @@ func loadFeeds(t *testing.T, text string, variables ...string) (config.Config, e
 	return load(t, env)
 }
 
-func TestFeeds(t *testing.T) {
+func TestFeedsFileLoadsInAnyEncoding(t *testing.T) {
 	t.Setenv("HOME", home)
 	crlf := strings.ReplaceAll(validFeeds, "\n", "\r\n")
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(crlf)
@@ -97,11 +97,11 @@ func TestFeeds(t *testing.T) {
 				t.Errorf("%s: got %s, want %s", encoding, got, want)
 			}
 		}
-		noSecrets(t, fmt.Sprintf("%v %+v %#v %v %v", c, c, c, c.Values(), c.LogAttr()))
+		expectNoSecrets(t, fmt.Sprintf("%v %+v %#v %v %v", c, c, c, c.Values(), c.LogAttr()))
 	}
 }
 
-func TestFeedMistakes(t *testing.T) {
+func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, c := range []struct{ old, replacement, want string }{
 		{"pairs:", "pair:", ":19: pair: unknown key: want one of sources, pairs"},
@@ -183,7 +183,7 @@ func TestFeedMistakes(t *testing.T) {
 		if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.60q: %v\nwant %s", c.replacement, err, c.want)
 		}
-		noSecrets(t, fmt.Sprint(err))
+		expectNoSecrets(t, fmt.Sprint(err))
 	}
 }
 
@@ -213,7 +213,7 @@ func TestFeedAliasesAreBounded(t *testing.T) {
 		fmt.Fprintf(&b, "  A%d-USD: &a%[1]d {<<: *a%d, symbols: {a: *a%[2]d, b: *a%[2]d}}\n", i, i-1)
 	}
 	if _, err := loadFeeds(t, b.String()); strings.Count(fmt.Sprint(err), "\n") != 100 {
-		t.Errorf("%.1000v", err)
+		t.Errorf("got %d errors, want 100: %.1000v", strings.Count(fmt.Sprint(err), "\n"), err)
 	}
 }
 
@@ -232,7 +232,7 @@ func TestAliasesCannotMultiplySecrets(t *testing.T) {
 	}
 }
 
-func TestSecretFileIsReadAgain(t *testing.T) {
+func TestSecretFileIsRereadForEachRequest(t *testing.T) {
 	t.Setenv("HOME", home)
 	path := secretFile(t, "first")
 	c, err := loadFeeds(t, validFeeds, "FUND_TOKEN=", "FUND_TOKEN_FILE="+path)
@@ -251,7 +251,7 @@ func TestSecretFileIsReadAgain(t *testing.T) {
 	expect(os.WriteFile(path, nil, 0o600), "Bearer second")
 }
 
-func TestSourcesWithoutFeeds(t *testing.T) {
+func TestSourcesAreValidatedWithoutAFeedsFile(t *testing.T) {
 	t.Setenv("HOME", home)
 	for sources, want := range map[string]string{
 		"Kraken, binance:usdt":  "[kraken binance:USDT]",
@@ -268,25 +268,25 @@ func TestSourcesWithoutFeeds(t *testing.T) {
 	}
 }
 
-func TestUnusedFeedWarns(t *testing.T) {
+func TestUnusedFeedCausesAWarning(t *testing.T) {
 	t.Setenv("HOME", home)
 	c, err := loadFeeds(t, validFeeds, "GP_PAIRS=ACME-USD,BNB-USD,VETH-USD", "GP_SOURCES=fund-admin,kraken")
 	if got := c.Warnings(); err != nil || len(got) != 1 || !strings.Contains(got[0], "XYZ-USD is unused") {
-		t.Errorf("warnings %q, error %v", got, err)
+		t.Errorf("got the warnings %q (error: %v), want one that XYZ-USD is unused", got, err)
 	}
 }
 
 // Bootstrap nodes, relays and query commands often share a node's env file, but not its feeds or secrets.
 func TestOnlyGossipNodesReadFeeds(t *testing.T) {
 	t.Setenv("HOME", home)
-	env := leastRelay()
+	env := minimalRelayEnv()
 	env["GP_FEEDS"], env["GP_SOURCES"] = "/missing/feeds.yaml", "fund-admin"
-	if _, err := load(t, env); !isFault(err, "GP_FEEDS", "no such file") {
-		t.Errorf("gossip node: %v", err)
+	if _, err := load(t, env); !isSingleError(err, "GP_FEEDS", "no such file") {
+		t.Errorf("gossip node: got %v, want an error about the missing feeds file", err)
 	}
 	_, queryErr := config.LoadWithoutRoster()
 	if err := errors.Join(queryErr, loadRelay(t, env).err); err != nil {
-		t.Error(err)
+		t.Errorf("query command and relay: got %v, want no error", err)
 	}
 	env["GP_BOOTSTRAP"] = "true"
 	mustLoad(t, env)
@@ -298,14 +298,14 @@ func TestFeedsCannotReadSignerCredentials(t *testing.T) {
 		text := strings.ReplaceAll(validFeeds, "FUND_TOKEN", name)
 		c, err := loadFeeds(t, text, name+"=secret")
 		if err != nil {
-			t.Errorf("%s with a local key: %v", name, err)
+			t.Errorf("%s with a local key: got %v, want no error", name, err)
 		}
 		if _, _, err := c.CheckFeeds("feeds.yaml", text); err == nil || !strings.Contains(err.Error(), name+" may give access") {
-			t.Errorf("%s in a shared file: %v", name, err)
+			t.Errorf("%s in a shared file: got %v, want the variable to be rejected", name, err)
 		}
 		_, err = loadFeeds(t, text, name+"=secret", "GP_REMOTEKEY=awskms://node")
 		if err == nil || !strings.Contains(err.Error(), name+" may give access") {
-			t.Errorf("%s with a remote key: %v", name, err)
+			t.Errorf("%s with a remote key: got %v, want the variable to be rejected", name, err)
 		}
 	}
 }

@@ -15,14 +15,14 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-// isFault reports whether an error is one fault of a variable, and has a word in it.
-func isFault(err error, name, word string) bool {
+// isSingleError reports whether err lists exactly one problem, which starts with name and contains word.
+func isSingleError(err error, name, word string) bool {
 	lines := strings.Split(fmt.Sprint(err), "\n  ")
 	isOne := errors.Is(err, config.ErrInvalid) && len(lines) == 2
 	return isOne && strings.HasPrefix(lines[1], name) && strings.Contains(lines[1], word)
 }
 
-// outcome is all that a node and a relay make of an environment.
+// outcome holds the node and relay settings that were loaded from an environment.
 type outcome struct {
 	node  config.Config
 	relay config.Relay
@@ -34,7 +34,7 @@ func (o outcome) equal(other outcome) bool {
 	return sameError && reflect.DeepEqual(o.node, other.node) && reflect.DeepEqual(o.relay, other.relay)
 }
 
-// loadWith reads a copy of an environment in which a variable has another value.
+// loadWith loads a copy of env in which one variable has a different value.
 func loadWith(t *testing.T, env map[string]string, name, value string) outcome {
 	env = maps.Clone(env)
 	env[name] = value
@@ -44,11 +44,11 @@ func loadWith(t *testing.T, env map[string]string, name, value string) outcome {
 func loadRelay(t *testing.T, env map[string]string) outcome {
 	setEnv(t, env)
 	node, relay, err := config.LoadRelay()
-	node.Roster = nil // its function can't be compared; Signers has its members
+	node.Roster = nil // it contains a function, which can't be compared; Signers has the members
 	return outcome{node, relay, err}
 }
 
-func leastRelay() map[string]string {
+func minimalRelayEnv() map[string]string {
 	return map[string]string{
 		"GP_RELAYRPC":           "https://rpc.example",
 		"GP_RELAYCONTRACT":      anvil,
@@ -59,8 +59,8 @@ func leastRelay() map[string]string {
 // examples returns a valid value of every variable of a node and a relay.
 func examples(t *testing.T) map[string]string {
 	writeRoster(t, anvil+"\n")
-	env := everything()
-	maps.Copy(env, leastRelay())
+	env := allSettings()
+	maps.Copy(env, minimalRelayEnv())
 	env["GP_KEYFILE"] = "/run/secrets/key"
 	env["GP_KEYPASSWORD_FILE"] = "/run/secrets/password"
 	env["GP_RELAYKEYFILE"] = "/run/secrets/relay-key"
@@ -78,36 +78,37 @@ func examples(t *testing.T) map[string]string {
 	return env
 }
 
-// A default may depend on other variables, so each variable is tried among few and among many.
-func TestEmptyIsUnset(t *testing.T) {
+// A default may depend on other variables, so each variable is tested in a minimal and in a full environment.
+func TestEmptyVariableCountsAsUnset(t *testing.T) {
 	t.Setenv("HOME", home)
-	many := everything()
-	maps.Copy(many, leastRelay())
+	many := allSettings()
+	maps.Copy(many, minimalRelayEnv())
 	for name := range examples(t) {
-		for _, env := range []map[string]string{leastRelay(), maps.Clone(many)} {
+		for _, env := range []map[string]string{minimalRelayEnv(), maps.Clone(many)} {
 			delete(env, name)
 			unset := loadRelay(t, env)
 			for _, empty := range []string{"", " \r"} {
 				if got := loadWith(t, env, name, empty); !got.equal(unset) {
-					t.Errorf("%s=%q differs from unset: %v, %v", name, empty, got.err, unset.err)
+					t.Errorf("%s=%q loads differently (error: %v) than when unset (error: %v)",
+						name, empty, got.err, unset.err)
 				}
 			}
 		}
 	}
 }
 
-func TestBlanksDoNotMatter(t *testing.T) {
+func TestLoadIgnoresSurroundingWhitespace(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, value := range examples(t) {
-		want := loadWith(t, leastRelay(), name, value)
-		got := loadWith(t, leastRelay(), name, "\ufeff \t"+value+"\u00a0 \r\n")
+		want := loadWith(t, minimalRelayEnv(), name, value)
+		got := loadWith(t, minimalRelayEnv(), name, "\ufeff \t"+value+"\u00a0 \r\n")
 		if got.err != nil || !got.equal(want) {
-			t.Errorf("%s differs with blanks: %v", name, got.err)
+			t.Errorf("%s loads differently with surrounding whitespace (error: %v)", name, got.err)
 		}
 	}
 }
 
-func TestShellSyntaxIsNamed(t *testing.T) {
+func TestLoadErrorNamesUnexpandedShellSyntax(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, value := range examples(t) {
 		for text, cause := range map[string]string{
@@ -117,7 +118,7 @@ func TestShellSyntaxIsNamed(t *testing.T) {
 			"# none yet":      "a comment",
 			"${VALUE}":        "a variable",
 		} {
-			if err := loadWith(t, leastRelay(), name, text).err; !isFault(err, name, cause) {
+			if err := loadWith(t, minimalRelayEnv(), name, text).err; !isSingleError(err, name, cause) {
 				t.Errorf("%s=%s: %v, want %s", name, text, err, cause)
 			}
 		}
@@ -134,22 +135,22 @@ func TestPastedSecretsStayHidden(t *testing.T) {
 			"https://rpc.example/?key=hunter2",
 			"https://rpc.example/v3/" + strings.Repeat("hunter2", 5),
 		} {
-			got := loadWith(t, leastRelay(), name, secret)
-			noSecrets(t, fmt.Sprint(got.err, got.node.Values()))
+			got := loadWith(t, minimalRelayEnv(), name, secret)
+			expectNoSecrets(t, fmt.Sprint(got.err, got.node.Values()))
 		}
 	}
 }
 
-func TestSecretThatWasSavedEmpty(t *testing.T) {
+func TestLoadRejectsASecretThatIsOnlyANewline(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, name := range []string{"GP_NETWORKKEY", "GP_PRIVATEKEY", "GP_SIGNERS", "GP_DATABASEURL"} {
-		if _, err := load(t, map[string]string{name: "\n"}); !isFault(err, name, "only a newline") {
-			t.Errorf("%s: %v", name, err)
+		if _, err := load(t, map[string]string{name: "\n"}); !isSingleError(err, name, "only a newline") {
+			t.Errorf("%s: got %v, want one error that it is only a newline", name, err)
 		}
 	}
 }
 
-func TestTextBesideName(t *testing.T) {
+func TestLoadRejectsStrayTextInAVariableName(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, cause := range map[string]string{
 		"GP_NETWORK ":         "whitespace",
@@ -159,28 +160,28 @@ func TestTextBesideName(t *testing.T) {
 		"GP_NETWORK: hunter2": "colon",
 	} {
 		_, err := load(t, map[string]string{name: "acme"})
-		if !isFault(err, "GP_NETWORK: ", cause) {
-			t.Errorf("%q: %v", name, err)
+		if !isSingleError(err, "GP_NETWORK: ", cause) {
+			t.Errorf("%q: got %v, want one error that mentions %q", name, err, cause)
 		}
-		noSecrets(t, fmt.Sprint(err))
+		expectNoSecrets(t, fmt.Sprint(err))
 	}
 }
 
-// The first release kept the blank, so the key of such a node is in "data ".
-func TestFolderWithBlankIsKept(t *testing.T) {
+// The first release didn't trim trailing spaces, so such a node's key is in the directory "data ".
+func TestExistingPathKeepsItsTrailingSpace(t *testing.T) {
 	t.Setenv("HOME", home)
-	folder := t.TempDir() + "/data "
+	dir := t.TempDir() + "/data "
 	store := t.TempDir() + "/prices.db "
-	if err := errors.Join(os.Mkdir(folder, 0o700), os.WriteFile(store, nil, 0o600)); err != nil {
+	if err := errors.Join(os.Mkdir(dir, 0o700), os.WriteFile(store, nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	c := mustLoad(t, map[string]string{"GP_DATADIR": folder, "GP_DATABASEURL": "sqlite:" + store})
-	if c.DataDir != folder || value(t, c, "GP_DATADIR") != folder || c.StoreURL() != "sqlite:"+store {
-		t.Errorf("folder %q, store %q", c.DataDir, c.StoreURL())
+	c := mustLoad(t, map[string]string{"GP_DATADIR": dir, "GP_DATABASEURL": "sqlite:" + store})
+	if c.DataDir != dir || value(t, c, "GP_DATADIR") != dir || c.StoreURL() != "sqlite:"+store {
+		t.Errorf("got the directory %q and database %q, want %q and %q", c.DataDir, c.StoreURL(), dir, "sqlite:"+store)
 	}
 }
 
-func TestOtherSpellings(t *testing.T) {
+func TestLoadAcceptsAlternativeSpellings(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, test := range []struct{ name, typed, plain string }{
 		{"GP_BOOTSTRAP", "Yes", "true"},
@@ -196,13 +197,13 @@ func TestOtherSpellings(t *testing.T) {
 	} {
 		got := mustLoad(t, map[string]string{test.name: test.typed})
 		want := mustLoad(t, map[string]string{test.name: test.plain})
-		if !reflect.DeepEqual(withoutShown(got), withoutShown(want)) {
-			t.Errorf("%s=%s is not %s", test.name, test.typed, test.plain)
+		if !reflect.DeepEqual(exportedFields(got), exportedFields(want)) {
+			t.Errorf("%s=%s loads differently than %s", test.name, test.typed, test.plain)
 		}
 	}
 }
 
-func TestValuesAreReadAgain(t *testing.T) {
+func TestPrintedValuesLoadToTheSameConfig(t *testing.T) {
 	t.Setenv("HOME", home)
 	forms := []struct{ name, pattern string }{
 		{"GP_NETWORK", `[a-z][a-z0-9-]{0,4}`},
@@ -229,7 +230,7 @@ func TestValuesAreReadAgain(t *testing.T) {
 		}
 		again, err := load(t, env)
 		if err != nil || !reflect.DeepEqual(again, first) {
-			r.Fatalf("%v is read differently: %v", env, err)
+			r.Fatalf("the printed values %v load to a different config (error: %v)", env, err)
 		}
 	})
 }
@@ -243,7 +244,7 @@ func TestHugeValuesGetShortErrors(t *testing.T) {
 	} {
 		_, err := load(t, map[string]string{"GP_ALLOWEDPEERS": text})
 		if message := fmt.Sprint(err); len(message) > 1000 || !strings.Contains(message, cause) {
-			t.Errorf("%.1200s, want %s", message, cause)
+			t.Errorf("got %.1200s, want at most 1000 bytes that mention %q", message, cause)
 		}
 	}
 }
@@ -255,7 +256,7 @@ func BenchmarkInputSigners(b *testing.B) { benchmarkList(b, "GP_SIGNERS", "0x1%0
 // benchmarkList reads a list up to its limit, and beyond it.
 func benchmarkList(b *testing.B, variable, itemFormat string) {
 	b.Helper()
-	run := func(name string, items int, refused bool) {
+	run := func(name string, items int, rejected bool) {
 		b.Run(name, func(b *testing.B) {
 			var list strings.Builder
 			for i := range items {
@@ -263,8 +264,8 @@ func benchmarkList(b *testing.B, variable, itemFormat string) {
 			}
 			b.Setenv(variable, list.String())
 			for b.Loop() {
-				if _, err := config.Load(); (err != nil) != refused {
-					b.Fatal(err)
+				if _, err := config.Load(); (err != nil) != rejected {
+					b.Fatalf("got error %v, want an error: %t", err, rejected)
 				}
 			}
 		})

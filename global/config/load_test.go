@@ -21,7 +21,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// Values of secrets, for looking for them where they must not be. The key is the first public one of Anvil and Hardhat.
+// Tests search output for these secrets. secretKey is the well-known first key of Anvil and Hardhat.
 const (
 	secretKey      = "ac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80"
 	networkKey     = "5ec2e7000000000000000000000000000000000000000000000000005ec2e7ff"
@@ -31,11 +31,11 @@ const (
 	anvil2         = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 )
 
-// home is the folder of the user that the tests run as, so they say.
+// home is the value of HOME in the tests.
 const home = "/home/someone"
 
-// load reads the settings from an environment that has these GP_ variables and no others. Its tests set HOME, and don't
-// run in parallel: a process has one environment.
+// load reads the settings from an environment that has these GP_ variables and no others. Its callers change the
+// process's environment, so they can't run in parallel.
 func load(t *testing.T, env map[string]string) (config.Config, error) {
 	t.Helper()
 	setEnv(t, env)
@@ -66,7 +66,7 @@ func mustLoad(t *testing.T, env map[string]string) config.Config {
 	return c
 }
 
-// value returns what is shown of a setting.
+// value returns a setting's value as it is displayed.
 func value(t *testing.T, c config.Config, name string) string {
 	t.Helper()
 	for _, s := range c.Values() {
@@ -78,8 +78,8 @@ func value(t *testing.T, c config.Config, name string) string {
 	return ""
 }
 
-// withoutShown returns the fields that other packages see.
-func withoutShown(c config.Config) config.Config {
+// exportedFields returns a copy of c with only its exported fields set.
+func exportedFields(c config.Config) config.Config {
 	var visible config.Config
 	from, to := reflect.ValueOf(c), reflect.ValueOf(&visible).Elem()
 	for i := range from.NumField() {
@@ -123,7 +123,7 @@ func defaults() config.Config {
 }
 
 // An empty variable counts as unset, and a program that embeds nodes gets the same defaults.
-func TestDefaults(t *testing.T) {
+func TestLoadReturnsTheDocumentedDefaults(t *testing.T) {
 	t.Setenv("HOME", home)
 	empty := make(map[string]string)
 	for _, s := range config.Settings() {
@@ -132,7 +132,7 @@ func TestDefaults(t *testing.T) {
 	for name, c := range map[string]config.Config{
 		"no variables": mustLoad(t, nil), "empty ones": mustLoad(t, empty), "Default": config.Default(),
 	} {
-		if got := withoutShown(c); !reflect.DeepEqual(got, defaults()) {
+		if got := exportedFields(c); !reflect.DeepEqual(got, defaults()) {
 			t.Errorf("%s: %+v, want %+v", name, got, defaults())
 		}
 		paths := c.KeyPath() + " " + c.JournalPath() + " " + c.StoreURL()
@@ -142,9 +142,9 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-// everything sets each variable to something that is not its default, except for GP_ROSTERFILE and the two
-// that conflict with GP_PRIVATEKEY.
-func everything() map[string]string {
+// allSettings sets each variable to a non-default value, except for GP_ROSTERFILE and those that conflict with
+// GP_PRIVATEKEY.
+func allSettings() map[string]string {
 	return map[string]string{
 		"GP_BOOTSTRAP":          "true",
 		"GP_BOOTSTRAPADDR":      "/dns4/one.example/tcp/8000/p2p/" + peerID + ", /ip4/10.0.0.1/tcp/8000/p2p/" + peerID,
@@ -182,7 +182,7 @@ func everything() map[string]string {
 	}
 }
 
-func TestEverything(t *testing.T) {
+func TestLoadParsesEverySetting(t *testing.T) {
 	t.Setenv("HOME", home)
 	key, err := signing.ParseKey(secretKey)
 	if err != nil {
@@ -233,27 +233,29 @@ func TestEverything(t *testing.T) {
 		LogFormat:          "json",
 		FeedsFile:          "/etc/feeds.yaml",
 	}
-	c := mustLoad(t, everything())
-	if got := withoutShown(c); !reflect.DeepEqual(got, want) {
+	c := mustLoad(t, allSettings())
+	if got := exportedFields(c); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)
 	}
 	if c.StoreURL() != want.DatabaseURL || c.JournalPath() != "/data/my-net-1.db" || !bytes.Equal(c.NetworkKey, shared) {
-		t.Errorf("store %s, journal %s", c.StoreURL(), c.JournalPath())
+		t.Errorf("got the database %s and journal %s, want %s and /data/my-net-1.db",
+			c.StoreURL(), c.JournalPath(), want.DatabaseURL)
 	}
-	env := everything()
+	env := allSettings()
 	delete(env, "GP_PRIVATEKEY")
 	env["GP_KEYFILE"] = "/run/secrets/key"
 	env["GP_KEYPASSWORD_FILE"] = "/run/secrets/password"
 	c = mustLoad(t, env)
 	if c.KeyPath() != "/run/secrets/key" || c.KeyPasswordFile != "/run/secrets/password" || !c.PrivateKey.IsZero() {
-		t.Errorf("key file %s, password file %s, key %s", c.KeyPath(), c.KeyPasswordFile, c.PrivateKey)
+		t.Errorf("got key file %s, password file %s and key %s, want both files in /run/secrets and no key",
+			c.KeyPath(), c.KeyPasswordFile, c.PrivateKey)
 	}
-	if names := len(config.Settings()); names != len(everything())+4 {
-		t.Errorf("%d settings, %d are tried here", names, len(everything())+4)
+	if names := len(config.Settings()); names != len(allSettings())+4 {
+		t.Errorf("there are %d settings, but this test covers %d; add the new ones to allSettings", names, len(allSettings())+4)
 	}
 }
 
-func TestDurations(t *testing.T) {
+func TestIntervalAcceptsSecondsAndUnits(t *testing.T) {
 	t.Setenv("HOME", home)
 	for in, want := range map[string]time.Duration{
 		"1": time.Second, "600": 10 * time.Minute, "10m": 10 * time.Minute, "1m30s": 90 * time.Second, "24h": 24 * time.Hour,
@@ -265,7 +267,7 @@ func TestDurations(t *testing.T) {
 	}
 }
 
-func TestDeviations(t *testing.T) {
+func TestMaxDeviationIsConvertedToPPM(t *testing.T) {
 	t.Setenv("HOME", home)
 	for in, want := range map[string]uint64{
 		"1%": 10_000, "0.0001%": 1, "100%": 1_000_000, "12.5%": 125_000, "0.01%": 100, "001.10%": 11_000,
@@ -276,7 +278,7 @@ func TestDeviations(t *testing.T) {
 	}
 }
 
-func TestManyPairs(t *testing.T) {
+func TestLoadAcceptsAndSortsAThousandPairs(t *testing.T) {
 	t.Setenv("HOME", home)
 	names := make([]string, 1000)
 	for i := range names {
@@ -284,15 +286,14 @@ func TestManyPairs(t *testing.T) {
 	}
 	c := mustLoad(t, map[string]string{"GP_PAIRS": strings.Join(names, ",")})
 	if len(c.Pairs) != len(names) || !slices.IsSorted(c.Pairs) {
-		t.Errorf("%d pairs, sorted: %t", len(c.Pairs), slices.IsSorted(c.Pairs))
+		t.Errorf("got %d pairs (sorted: %t), want %d sorted pairs", len(c.Pairs), slices.IsSorted(c.Pairs), len(names))
 	}
 }
 
-// A stand-in is asked alone, unless sources are named too.
-func TestStandIn(t *testing.T) {
+func TestPriceURLDefaultsToASingleSource(t *testing.T) {
 	t.Setenv("HOME", home)
 	if c := mustLoad(t, map[string]string{"GP_PRICEURL": "http://127.0.0.1:8080"}); len(c.Sources) != 1 {
-		t.Errorf("without GP_SOURCES: %v", c.Sources)
+		t.Errorf("sources without GP_SOURCES = %v, want one", c.Sources)
 	}
 	for sources, want := range map[string][]string{"": {"coinbase"}, "kraken,gemini": {"kraken", "gemini"}} {
 		c := mustLoad(t, map[string]string{"GP_PRICEURL": "http://127.0.0.1:8080", "GP_SOURCES": sources})
@@ -302,17 +303,17 @@ func TestStandIn(t *testing.T) {
 	}
 }
 
-func TestStoreURLs(t *testing.T) {
+func TestDatabaseURLIsPassedOnUnchanged(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, in := range []string{"sqlite:prices.db", "sqlite:/var/lib/p@x.db", "postgresql://db/prices", "postgres:///prices?host=/run"} {
 		if c := mustLoad(t, map[string]string{"GP_DATABASEURL": in}); c.StoreURL() != in {
-			t.Errorf("store %s, want %s", c.StoreURL(), in)
+			t.Errorf("StoreURL = %s, want %s", c.StoreURL(), in)
 		}
 	}
 }
 
-// TestValuesShowDefaults: what is in force is shown, derived or not.
-func TestValuesShowDefaults(t *testing.T) {
+// Values shows the effective value of each setting, whether it is set, a default or derived.
+func TestValuesShowsTheEffectiveSettings(t *testing.T) {
 	t.Setenv("HOME", home)
 	c := mustLoad(t, map[string]string{"GP_FETCHPRICEINTERVAL": "5s"})
 	for i, s := range config.Settings() {
@@ -324,15 +325,15 @@ func TestValuesShowDefaults(t *testing.T) {
 			want = home + "/.gossip-price"
 		}
 		if got.Name != s.Name || got.Value != want || got.Default != s.Default || got.Description != s.Description {
-			t.Errorf("shown %+v, want the value %q", got, want)
+			t.Errorf("got %+v, want %s with the value %q", got, s.Name, want)
 		}
 	}
 }
 
-func TestPairOrder(t *testing.T) {
+func TestPairOrderKeepsTheConfiguredOrder(t *testing.T) {
 	t.Setenv("HOME", home)
 	c := mustLoad(t, map[string]string{"GP_PAIRS": "sol/usd, BTC-USD,ETH-USD"})
 	if got := fmt.Sprint(c.PairOrder(), c.Pairs); got != "[SOL-USD BTC-USD ETH-USD] [BTC-USD ETH-USD SOL-USD]" {
-		t.Error(got)
+		t.Errorf("PairOrder and Pairs = %s, want the configured order and then the sorted order", got)
 	}
 }

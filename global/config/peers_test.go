@@ -24,15 +24,16 @@ func TestAddressWithoutPortIsSkipped(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c, err := load(t, map[string]string{test.name: test.value})
 			if err != nil {
-				t.Fatalf("%s: %v", test.value, err)
+				t.Fatalf("%s: got %v, want no error", test.value, err)
 			}
 			if fmt.Sprint(c.BootstrapAddr) != test.bootstrap || fmt.Sprint(c.ExternalAddr) != test.external {
-				t.Errorf("%s: bootstrap nodes %v, external addresses %v", test.value, c.BootstrapAddr, c.ExternalAddr)
+				t.Errorf("%s: got bootstrap nodes %v and external addresses %v, want %s and %s",
+					test.value, c.BootstrapAddr, c.ExternalAddr, test.bootstrap, test.external)
 			}
 			warnings := c.Warnings()
 			if len(warnings) != 1 || !strings.HasPrefix(warnings[0], test.name) ||
 				!strings.Contains(warnings[0], portless) {
-				t.Errorf("%s: warnings %q", test.value, warnings)
+				t.Errorf("%s: got the warnings %q, want one about %s", test.value, warnings, portless)
 			}
 		})
 	}

@@ -11,11 +11,12 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-func TestRelay(t *testing.T) {
+// A node that shares the relay's environment must ignore the relay's settings, even invalid ones.
+func TestLoadRelayAppliesDefaultsAndValidates(t *testing.T) {
 	t.Setenv("HOME", home)
 	good := map[string]string{"GP_RELAYRPC": "https://rpc.example/" + secretPassword, "GP_RELAYCONTRACT": anvil}
 	if _, err := load(t, good); err != nil {
-		t.Fatalf("a node refuses the settings of a relay: %v", err)
+		t.Fatalf("Load with a relay's settings: got %v, want no error", err)
 	}
 	_, r, err := config.LoadRelay()
 	if err != nil {
@@ -24,7 +25,7 @@ func TestRelay(t *testing.T) {
 	if r.Threshold != 5_000 || r.Heartbeat != time.Hour || r.MaxFee != 50e9 || r.MaxSpend.Cmp(big.NewInt(5e16)) != 0 ||
 		len(r.Nodes) != 1 || len(r.Pairs) != 1 || len(r.Others) != 0 || r.Contract.String() != anvil ||
 		r.KeyPath() != filepath.Join(home, ".gossip-price", "relay.key") {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want the relay's defaults and the contract %s", r, anvil)
 	}
 	for name, values := range map[string][]string{
 		"GP_RELAYNODES":     {"10.0.0.7:9000", ",", "ftp://a", "ftp://me:" + secretPassword + "@a"},
@@ -44,19 +45,19 @@ func TestRelay(t *testing.T) {
 				}
 			}
 			if _, err := load(t, env); err != nil {
-				t.Errorf("a node refuses %s=%s: %v", name, bad, err)
+				t.Errorf("Load with %s=%s: got %v, want no error", name, bad, err)
 			}
 			_, _, err := config.LoadRelay()
 			if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), "\n  "+name+"=") ||
 				strings.Contains(err.Error(), secretPassword) || strings.Count(err.Error(), "\n") != 1 {
-				t.Errorf("%s=%s: %v", name, bad, err)
+				t.Errorf("LoadRelay with %s=%s: got %v, want one error that names it and reveals no secret", name, bad, err)
 			}
 		}
 	}
 }
 
 // A relay often shares a node's environment, and must not spend from the node's key.
-func TestRelayKeyIsSeparate(t *testing.T) {
+func TestRelayNeverUsesTheNodesKeyFile(t *testing.T) {
 	t.Setenv("HOME", home)
 	mustLoad(t, map[string]string{
 		"GP_RELAYRPC": "https://rpc.example", "GP_RELAYCONTRACT": anvil,
@@ -64,12 +65,14 @@ func TestRelayKeyIsSeparate(t *testing.T) {
 	})
 	_, r, err := config.LoadRelay()
 	if err != nil || r.KeyPath() != filepath.Join(home, ".gossip-price", "relay.key") || r.KeyPasswordFile != "" {
-		t.Errorf("key %s, password %q, %v", r.KeyPath(), r.KeyPasswordFile, err)
+		t.Errorf("got key file %s and password file %q (error: %v), want relay.key and none",
+			r.KeyPath(), r.KeyPasswordFile, err)
 	}
 	t.Setenv("GP_RELAYKEYFILE", "/gas.key")
 	t.Setenv("GP_RELAYKEYPASSWORD_FILE", "/gas.password")
 	_, r, err = config.LoadRelay()
 	if err != nil || r.KeyPath() != "/gas.key" || r.KeyPasswordFile != "/gas.password" {
-		t.Errorf("key %s, password %q, %v", r.KeyPath(), r.KeyPasswordFile, err)
+		t.Errorf("got key file %s and password file %q (error: %v), want /gas.key and /gas.password",
+			r.KeyPath(), r.KeyPasswordFile, err)
 	}
 }

@@ -11,12 +11,12 @@ import (
 // loadBoth loads a node's and a relay's settings from the minimum that a relay needs, plus env.
 func loadBoth(t *testing.T, env map[string]string) (config.Config, config.Relay, error) {
 	t.Helper()
-	maps.Copy(env, leastRelay())
+	maps.Copy(env, minimalRelayEnv())
 	_, _ = load(t, env) // sets the environment
 	return config.LoadRelay()
 }
 
-func TestRemoteKeysAreSeparate(t *testing.T) {
+func TestNodeAndRelayHaveSeparateRemoteKeys(t *testing.T) {
 	t.Setenv("HOME", home)
 	const arn = "awskms://arn:aws:kms:eu-west-1:111122223333:key/1234abcd-12ab-34cd-56ef-1234567890ab"
 	c, r, err := loadBoth(t, map[string]string{"GP_REMOTEKEY": " " + arn + "\r", "GP_RELAYKEYFILE": "/gas.key"})

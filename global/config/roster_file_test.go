@@ -10,8 +10,9 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-// A script that edits the list in the folder of 'org new' gets its list. In all other cases the file counts.
-func TestRosterFileBesideList(t *testing.T) {
+// If a script has edited the list in GP_SIGNERS of an 'org new' directory, that list applies. In all other cases
+// GP_ROSTERFILE does.
+func TestRosterFileYieldsOnlyToAnEditedSignerList(t *testing.T) {
 	const third = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
 	path := filepath.Join(t.TempDir(), "roster.txt")
 	if err := os.WriteFile(path, []byte(anvil+"\n"+anvil2+" until=2020-01-01T00:00:00Z\n"), 0o600); err != nil {
@@ -32,19 +33,20 @@ func TestRosterFileBesideList(t *testing.T) {
 		t.Setenv("GP_MINIMUMSIGNERCOUNT", test.quorum)
 		c, err := config.Load()
 		if err != nil || c.SignersFile != test.file || len(c.Signers) != test.members {
-			t.Errorf("%s: file %q, members %v, %v", name, c.SignersFile, c.Signers, err)
+			t.Errorf("%s: got file %q and members %v (error: %v), want %q and %d members",
+				name, c.SignersFile, c.Signers, err, test.file, test.members)
 		}
 		if warns := c.IgnoredRosterFile == path; warns != (test.file == "") {
-			t.Errorf("%s: unused roster %q", name, c.IgnoredRosterFile)
+			t.Errorf("%s: IgnoredRosterFile = %q, want it set: %t", name, c.IgnoredRosterFile, test.file == "")
 		}
 		if warns := strings.Contains(strings.Join(c.Warnings(), ""), path); warns != (test.file == "") {
-			t.Errorf("%s: warnings %q", name, c.Warnings())
+			t.Errorf("%s: got the warnings %q, want one about the roster file: %t", name, c.Warnings(), test.file == "")
 		}
 	}
 }
 
 // GP_ROSTERFILE overrides a file in GP_SIGNERS. That is a conflict only if they are two different files.
-func TestRosterFileBesideFile(t *testing.T) {
+func TestRosterFileOverridesASignersFile(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
 	inForce, other := filepath.Join(dir, "roster.txt"), filepath.Join(dir, "other.txt")
@@ -67,12 +69,13 @@ func TestRosterFileBesideFile(t *testing.T) {
 			"GP_SIGNERS": signers, "GP_ROSTERFILE": inForce, "GP_MINIMUMSIGNERCOUNT": "1",
 		})
 		if c.SignersFile != inForce || c.Signers[0].String() != anvil || c.IgnoredRosterFile != "" {
-			t.Errorf("%s: file %q, members %v, ignored %q", signers, c.SignersFile, c.Signers, c.IgnoredRosterFile)
+			t.Errorf("%s: got file %q, members %v and ignored file %q, want %q, %s and none",
+				signers, c.SignersFile, c.Signers, c.IgnoredRosterFile, inForce, anvil)
 		}
 		text := strings.Join(c.Warnings(), "\n")
 		namesBoth := strings.Contains(text, signers) && strings.Contains(text, inForce)
 		if conflicts && !namesBoth || !conflicts && text != "" {
-			t.Errorf("%s: warnings %q", signers, text)
+			t.Errorf("%s: got the warnings %q, want one that names both files: %t", signers, text, conflicts)
 		}
 	}
 }

@@ -14,17 +14,17 @@ import (
 	"github.com/gossip-price/gossip-price/global/config"
 )
 
-func noSecrets(t *testing.T, shown string) {
+func expectNoSecrets(t *testing.T, shown string) {
 	t.Helper()
 	for _, secret := range []string{secretKey, networkKey, secretPassword, secretKey[:12], networkKey[:12], "hunter2"} {
 		if strings.Contains(strings.ToLower(shown), secret) {
-			t.Errorf("%s is shown in %s", secret, shown)
+			t.Errorf("the secret %s is revealed in: %s", secret, shown)
 		}
 	}
 }
 
-// TestFaultsHideSecrets has values that are nearly right, as a slip of the hand makes them.
-func TestFaultsHideSecrets(t *testing.T) {
+// Each value is a real secret with a typo, so the error must not quote it.
+func TestErrorsHideMistypedSecrets(t *testing.T) {
 	t.Setenv("HOME", home)
 	for name, values := range map[string][]string{
 		"GP_PRIVATEKEY": {secretKey + "0", secretKey[:62], "0x0x" + secretKey},
@@ -41,21 +41,21 @@ func TestFaultsHideSecrets(t *testing.T) {
 	} {
 		for _, in := range values {
 			_, err := load(t, map[string]string{name: in})
-			if !isFault(err, name, fmt.Sprintf("=(hidden, %d characters): ", len(in))) {
-				t.Errorf("%s=%s: %v", name, in, err)
+			if !isSingleError(err, name, fmt.Sprintf("=(hidden, %d characters): ", len(in))) {
+				t.Errorf("%s=%s: got %v, want one error that shows only the value's length", name, in, err)
 				continue
 			}
-			noSecrets(t, err.Error())
+			expectNoSecrets(t, err.Error())
 		}
 	}
 }
 
 func TestValuesHideSecrets(t *testing.T) {
 	t.Setenv("HOME", home)
-	env := everything()
+	env := allSettings()
 	env["GP_PRICEURL"] = "http://me:" + secretPassword + "@mirror/"
 	c := mustLoad(t, env)
-	noSecrets(t, fmt.Sprintf("%v %+v %#v", c.Values(), c.Values(), c.Values()))
+	expectNoSecrets(t, fmt.Sprintf("%v %+v %#v", c.Values(), c.Values(), c.Values()))
 	for name, want := range map[string]string{
 		"GP_PRIVATEKEY":         "(set)",
 		"GP_NETWORKKEY":         "(set)",
@@ -72,7 +72,7 @@ func TestValuesHideSecrets(t *testing.T) {
 	}
 }
 
-func TestRedactURL(t *testing.T) {
+func TestRedactURLHidesOnlyCredentials(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
 		"":                                   "(hidden)",
@@ -95,8 +95,8 @@ func TestRedactURL(t *testing.T) {
 	}
 }
 
-// TestRedactAnyPassword draws passwords, escaped and not, in both places where a URL may have one.
-func TestRedactAnyPassword(t *testing.T) {
+// The test generates passwords, escaped and unescaped, in both places where a URL can have one.
+func TestRedactURLHidesAnyPassword(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		around := rapid.StringMatching(`[-/?#:@%;&=+ a-z0-9\\"'\[\]]{0,6}`)
@@ -109,16 +109,16 @@ func TestRedactAnyPassword(t *testing.T) {
 			"host=db user=me password=" + password,
 		} {
 			if got := config.RedactURL(s); strings.Contains(got, "SECRET") {
-				t.Fatalf("RedactURL(%s) = %s", s, got)
+				t.Fatalf("RedactURL(%s) = %s, want the password hidden", s, got)
 			}
 		}
 	})
 }
 
-// TestPrintedConfigHidesSecrets prints a whole Config in every way that a slip of the hand does.
+// The test prints a whole Config in every way that careless code might.
 func TestPrintedConfigHidesSecrets(t *testing.T) {
 	t.Setenv("HOME", home)
-	env := everything()
+	env := allSettings()
 	env["GP_PRICEURL"] = "http://me:" + secretPassword + "@mirror/"
 	c := mustLoad(t, env)
 	var logged bytes.Buffer
@@ -134,14 +134,14 @@ func TestPrintedConfigHidesSecrets(t *testing.T) {
 		fmt.Sprintf("%+v %#v", struct{ Config config.Config }{c}, struct{ Config *config.Config }{&c}),
 		logged.String(), string(encoded),
 	}
-	numbers := strings.Trim(fmt.Sprint(c.NetworkKey[:4]), "[]") // as %v shows bytes
+	numbers := strings.Trim(fmt.Sprint(c.NetworkKey[:4]), "[]") // how %v prints bytes
 	for _, s := range shown {
-		noSecrets(t, s)
+		expectNoSecrets(t, s)
 		if strings.Contains(s, numbers) {
 			t.Errorf("the network key is shown as numbers in %s", s)
 		}
 	}
 	if got := c.String(); got != "settings of network my-net-1" {
-		t.Errorf("String = %s", got)
+		t.Errorf("String = %q, want only the network's name, my-net-1", got)
 	}
 }

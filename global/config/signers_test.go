@@ -20,7 +20,7 @@ func writeRoster(t *testing.T, text string) {
 	}
 }
 
-func TestSignersFile(t *testing.T) {
+func TestSignersCanNameARosterFile(t *testing.T) {
 	t.Setenv("HOME", home)
 	const members = anvil + "\n" + anvil2 + " until=2020-01-01T00:00Z\n"
 	for text, minimum := range map[string]string{members: "1", members + "quorum=1\n": "31"} {
@@ -28,21 +28,21 @@ func TestSignersFile(t *testing.T) {
 		c := mustLoad(t, map[string]string{"GP_SIGNERS": " roster.txt ", "GP_MINIMUMSIGNERCOUNT": minimum})
 		past := c.Roster.At(time.Unix(0, 0))
 		if c.SignersFile != "roster.txt" || fmt.Sprint(c.Signers) != "["+anvil+"]" {
-			t.Errorf("%q: file %q, signers %v", text, c.SignersFile, c.Signers)
+			t.Errorf("%q: got file %q and signers %v, want roster.txt and [%s]", text, c.SignersFile, c.Signers, anvil)
 		}
 		if len(past.Members) != 2 || past.Quorum != 1 {
-			t.Errorf("%q: in the past %v", text, past)
+			t.Errorf("%q: the roster in 1970 is %v, want 2 members and quorum 1", text, past)
 		}
 	}
 	for _, list := range []string{"", " ", " " + anvil} {
 		c := mustLoad(t, map[string]string{"GP_SIGNERS": list, "GP_MINIMUMSIGNERCOUNT": "1"})
 		if c.SignersFile != "" || c.Roster != nil {
-			t.Errorf("%q is read as a file", list)
+			t.Errorf("GP_SIGNERS=%q was read as the file %q, want a list", list, c.SignersFile)
 		}
 	}
 }
 
-func TestSignersFileFaults(t *testing.T) {
+func TestBadRosterFileFailsOnlyIfItIsLoaded(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, test := range []struct{ path, text, want string }{
 		{"missing.txt", "", `GP_SIGNERS="missing.txt": file not found`},
@@ -56,17 +56,17 @@ func TestSignersFileFaults(t *testing.T) {
 		writeRoster(t, test.text)
 		_, err := load(t, map[string]string{"GP_SIGNERS": test.path})
 		if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%+v: %v", test, err)
+			t.Errorf("%s with %q: got %v, want %q", test.path, test.text, err, test.want)
 		}
 		c, err := config.LoadWithoutRoster()
 		if err != nil || c.SignersFile != test.path {
-			t.Errorf("%+v without the roster: %q, %v", test, c.SignersFile, err)
+			t.Errorf("LoadWithoutRoster: got file %q (error: %v), want %q", c.SignersFile, err, test.path)
 		}
 	}
 }
 
-// keygen prints a key beside its address, so one gets pasted for the other.
-func TestKeyInPlaceOfAddress(t *testing.T) {
+// keygen prints a key next to its address, so the key is easily pasted by mistake.
+func TestKeyPastedAsAnAddressIsNotRevealed(t *testing.T) {
 	t.Setenv("HOME", home)
 	writeRoster(t, secretKey+"\n")
 	for _, name := range []string{"GP_SIGNERS", "GP_RELAYOTHERS", "GP_RELAYCONTRACT"} {
@@ -78,9 +78,9 @@ func TestKeyInPlaceOfAddress(t *testing.T) {
 				_, _, err = config.LoadRelay()
 			}
 			if !strings.Contains(fmt.Sprint(err), name) {
-				t.Fatalf("%s=%s: %v", name, value, err)
+				t.Fatalf("%s=%s: got %v, want an error that names the setting", name, value, err)
 			}
-			noSecrets(t, err.Error())
+			expectNoSecrets(t, err.Error())
 		}
 	}
 }
@@ -97,7 +97,7 @@ func TestRelayGetsSignersFile(t *testing.T) {
 		})
 		_, relay, err := config.LoadRelay()
 		if err != nil || relay.SignersFile != want || relay.MinimumSignerCount != 1 {
-			t.Errorf("%s: %+v, %v", signers, relay, err)
+			t.Errorf("GP_SIGNERS=%s: got %+v (error: %v), want the file %q and quorum 1", signers, relay, err, want)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestSeveralHosts(t *testing.T) {
+func TestDatabaseURLMayListSeveralHosts(t *testing.T) {
 	t.Parallel()
 	for _, hosts := range []string{
 		"db1,db2", "db1:5432,db2:5433", "db1:5432,db2", "[::1]:5432,[::1]:5433", "[::1],[2001:db8::2]",
@@ -14,11 +14,11 @@ func TestSeveralHosts(t *testing.T) {
 		address := "postgres://u:hunter2,%2F@" + hosts + "/db?target_session_attrs=read-write"
 		for _, parse := range []func(string) (string, error){parseStoreURL, parsePostgresURL} {
 			if got, err := parse(address); got != address || err != nil {
-				t.Errorf("%s is read as %q, %v", address, got, err)
+				t.Errorf("parsing %s = %q, %v, want it unchanged", address, got, err)
 			}
 		}
 		if got, want := RedactURL(address), strings.Replace(address, "hunter2,%2F", "xxxxx", 1); got != want {
-			t.Errorf("shown as %s, want %s", got, want)
+			t.Errorf("RedactURL = %s, want %s", got, want)
 		}
 	}
 	for _, address := range []string{
@@ -27,7 +27,8 @@ func TestSeveralHosts(t *testing.T) {
 	} {
 		_, err := parseStoreURL(address)
 		if err == nil || strings.Contains(err.Error()+RedactURL(address), "hunter2") {
-			t.Errorf("%s: %v, shown as %s", address, err, RedactURL(address))
+			t.Errorf("%s: got error %v and the redacted URL %s, want an error and no password in either",
+				address, err, RedactURL(address))
 		}
 	}
 }

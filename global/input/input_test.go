@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// checkForms checks that each text is read as its value, with and without blanks around it.
+// checkForms checks that each text parses to its value, with and without surrounding whitespace.
 func checkForms[T comparable](t *testing.T, parse func(string) (T, error), forms map[string]T) {
 	t.Helper()
 	for form, want := range forms {
@@ -28,7 +28,7 @@ func checkForms[T comparable](t *testing.T, parse func(string) (T, error), forms
 	}
 }
 
-// checkCauses checks that each text is refused by a message with its cause.
+// checkCauses checks that each text is rejected with an error that contains the given cause.
 func checkCauses[T any](t *testing.T, parse func(string) (T, error), causes map[string]string) {
 	t.Helper()
 	for text, cause := range causes {
@@ -37,12 +37,12 @@ func checkCauses[T any](t *testing.T, parse func(string) (T, error), causes map[
 			t.Errorf("%q: %v, %v; want an error with %q", text, got, err, cause)
 		}
 		if errors.Is(err, input.ErrAmbiguous) != strings.Contains(cause, "ambiguous") {
-			t.Errorf("%q: ErrAmbiguous does not fit %v", text, err)
+			t.Errorf("%q: got %v, want ErrAmbiguous: %t", text, err, strings.Contains(cause, "ambiguous"))
 		}
 	}
 }
 
-// reprint turns a parser into a function from a text to the printed form of its value.
+// reprint returns a function that parses a text and formats the result.
 func reprint[T any](parse func(string) (T, error), format func(T) string) func(string) (string, error) {
 	return func(text string) (string, error) {
 		value, err := parse(text)
@@ -54,7 +54,7 @@ func sprint[T any](value T) string { return fmt.Sprint(value) }
 
 func anyInt(text string) (int, error) { return input.Int(text, math.MinInt, math.MaxInt) }
 
-// valueKind is a parser with a text that it reads.
+// valueKind is a parser and a sample of valid input.
 type valueKind struct {
 	sample  string
 	reprint func(string) (string, error)
@@ -79,26 +79,27 @@ func valueKinds() map[string]valueKind {
 	}
 }
 
-// After any slip of the hand, a text is refused with the right form, or its value is printed and read again.
-func TestMistypedValues(t *testing.T) {
+// After a random typo, a value must either be rejected with the expected format, or survive being printed and parsed
+// again.
+func TestMistypedValueIsRejectedOrRoundTrips(t *testing.T) {
 	t.Parallel()
-	slip := rapid.StringOfN(rapid.RuneFrom([]rune("0159 .,:/+-_%'TZesmx\u00a0é")), 0, 2, -1)
+	typo := rapid.StringOfN(rapid.RuneFrom([]rune("0159 .,:/+-_%'TZesmx\u00a0é")), 0, 2, -1)
 	for name, kind := range valueKinds() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			rapid.Check(t, func(t *rapid.T) {
 				from := rapid.IntRange(0, len(kind.sample)).Draw(t, "from")
 				to := rapid.IntRange(from, len(kind.sample)).Draw(t, "to")
-				text := kind.sample[:from] + slip.Draw(t, "slip") + kind.sample[to:]
+				text := kind.sample[:from] + typo.Draw(t, "slip") + kind.sample[to:]
 				printed, err := kind.reprint(text)
 				if err != nil {
 					if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), "want ") {
-						t.Fatalf("%q: %v", text, err)
+						t.Fatalf("%q: got %v, want ErrMalformed with the expected format", text, err)
 					}
 					return
 				}
 				if again, err := kind.reprint(printed); err != nil || again != printed {
-					t.Fatalf("%q is printed as %q, and that is read as %q, %v", text, printed, again, err)
+					t.Fatalf("%q prints as %q, which parses to %q (error: %v), want the same value", text, printed, again, err)
 				}
 			})
 		})
@@ -111,13 +112,13 @@ func TestErrorsDoNotRepeatTheValue(t *testing.T) {
 	for name, kind := range valueKinds() {
 		for _, text := range []string{"hunter2", kind.sample + "?hunter2", strings.Repeat("hunter2", 1000)} {
 			if _, err := kind.reprint(text); err == nil || strings.Contains(err.Error(), "hunter2") {
-				t.Errorf("%s %.40q: %v", name, text, err)
+				t.Errorf("%s %.40q: got %v, want an error that doesn't contain the value", name, text, err)
 			}
 		}
 	}
 }
 
-func TestList(t *testing.T) {
+func TestListSplitsAtCommasAndTrims(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string][]string{
 		" \r\n":      nil,
@@ -133,7 +134,7 @@ func TestList(t *testing.T) {
 	}
 }
 
-func TestWords(t *testing.T) {
+func TestBoolAndPairAcceptCommonSpellings(t *testing.T) {
 	t.Parallel()
 	checkForms(t, input.Bool, map[string]bool{"True": true, "T": true, "yes": true, "0": false, "OFF": false})
 	checkCauses(t, input.Bool, map[string]string{"": "true or false", "2": "true or false"})
@@ -141,7 +142,7 @@ func TestWords(t *testing.T) {
 	checkCauses(t, input.Pair, map[string]string{"ETHUSD": "BASE-QUOTE", "ſol-usd": "BASE-QUOTE"})
 }
 
-func TestHostPort(t *testing.T) {
+func TestHostPortValidatesListenAddresses(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		":0", "localhost:9000", "[::]:65535", "[fe80::1%eth0]:9000", ":http", "localhost:", "[::1]:", ":",

@@ -10,13 +10,13 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-func TestKey(t *testing.T) {
+func TestKeyAcceptsOnly32BytesOfHex(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		key := rapid.SliceOfN(rapid.Byte(), 32, 32).Draw(t, "key")
 		for _, format := range []string{"%x", "%#x\r\n", "\ufeff %#X"} {
 			if got, err := input.Key(fmt.Sprintf(format, key)); !bytes.Equal(got, key) {
-				t.Fatalf("%q: %x, %v", format, got, err)
+				t.Fatalf("format %q: got %x (error: %v), want %x", format, got, err, key)
 			}
 		}
 		for format, cause := range map[string]string{

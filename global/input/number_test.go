@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-func TestDuration(t *testing.T) {
+func TestDurationAcceptsOnlyUnambiguousUnits(t *testing.T) {
 	t.Parallel()
 	checkForms(t, input.Duration, map[string]time.Duration{
 		"600":      10 * time.Minute,
@@ -34,7 +34,7 @@ func TestDuration(t *testing.T) {
 	})
 }
 
-func TestPrintedDurationsAreReadAgain(t *testing.T) {
+func TestPrintedDurationsRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		seconds := rapid.Int64Range(0, math.MaxInt32).Draw(t, "seconds")
@@ -48,7 +48,7 @@ func TestPrintedDurationsAreReadAgain(t *testing.T) {
 	})
 }
 
-func TestInt(t *testing.T) {
+func TestIntAcceptsOnlyWholeNumbersInRange(t *testing.T) {
 	t.Parallel()
 	parse := func(text string) (int, error) { return input.Int(text, 1, 1000) }
 	checkForms(t, parse, map[string]int{"1": 1, "+3": 3, "3.0": 3, "010": 10, "1_000": 1000, "0x10": 16})
@@ -57,7 +57,7 @@ func TestInt(t *testing.T) {
 	}
 }
 
-func TestDecimal(t *testing.T) {
+func TestDecimalNormalizesLocalNumberFormats(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"3270.540", "+03270.54", "3270,54", "3,270.54", "3.270,54", "3 270,54", "3’270.54", "3.27054E+03",
@@ -80,8 +80,8 @@ func TestDecimal(t *testing.T) {
 	checkCauses(t, input.Price, map[string]string{"0": "from 10^-18", "-1": "from 10^-18", "1e20": "below"})
 }
 
-// Package strconv is the independent witness: it prints one number with and without an exponent.
-func TestPrintedNumbersAreReadAgain(t *testing.T) {
+// Package strconv serves as an independent reference: it prints each number with and without an exponent.
+func TestPrintedNumbersRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		number := rapid.Float64Range(1e-18, 1e20).Draw(t, "number")
@@ -96,7 +96,7 @@ func TestPrintedNumbersAreReadAgain(t *testing.T) {
 	})
 }
 
-func TestPercent(t *testing.T) {
+func TestPercentParsesToPartsPerMillion(t *testing.T) {
 	t.Parallel()
 	checkForms(t, input.Percent, map[string]int64{
 		"1%":       10_000,

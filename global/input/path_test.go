@@ -12,13 +12,13 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// namesCause reports whether an error is one of the package, and has a word in it.
+// namesCause reports whether err is an ErrMalformed that mentions cause.
 func namesCause(err error, cause string) bool {
 	return errors.Is(err, global.ErrMalformed) && strings.Contains(err.Error(), cause)
 }
 
-// oddNames returns names that a shell would have changed, each with a word of its error.
-func oddNames() map[string]string {
+// unexpandedNames returns names that a shell would have expanded or unquoted, each with a word of the expected error.
+func unexpandedNames() map[string]string {
 	return map[string]string{
 		`"data"`:       "quote",
 		`'data'`:       "quote",
@@ -42,28 +42,28 @@ func plainPaths() *rapid.Generator[string] {
 	return rapid.StringMatching(`/?([a-zü]{2,4}([ '#~@.,=-][a-z]{2})?\$?/){0,3}[a-z]{1,5}`)
 }
 
-func TestPathMayHaveEscapes(t *testing.T) {
+func TestPathMayContainPercentSigns(t *testing.T) {
 	t.Parallel()
 	checkForms(t, input.Path, map[string]string{"a%C3%A4.db": "a%C3%A4.db", "100%": "100%"})
 }
 
-func TestPathIsReadAgain(t *testing.T) {
+func TestPathTrimsOnlySurroundingWhitespace(t *testing.T) {
 	t.Parallel()
-	blanks := rapid.StringMatching("[ \t\r\n\u00a0]{0,3}")
+	spaces := rapid.StringMatching("[ \t\r\n\u00a0]{0,3}")
 	rapid.Check(t, func(t *rapid.T) {
 		path := plainPaths().Draw(t, "path")
-		got, err := input.Path(blanks.Draw(t, "before") + path + blanks.Draw(t, "after"))
+		got, err := input.Path(spaces.Draw(t, "before") + path + spaces.Draw(t, "after"))
 		if got != path || err != nil {
-			t.Fatalf("%q, %v", got, err)
+			t.Fatalf("got %q (error: %v), want %q", got, err, path)
 		}
 	})
 }
 
-func TestPathNamesCause(t *testing.T) {
+func TestPathRejectsShellSyntaxAndNonPaths(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		plain := plainPaths().Draw(t, "path")
-		for name, cause := range oddNames() {
+		for name, cause := range unexpandedNames() {
 			for _, path := range []string{name + "/" + plain, plain + "/" + name} {
 				if _, err := input.Path(path); !namesCause(err, cause) {
 					t.Fatalf("%q: %v, want %s", path, err, cause)
@@ -78,27 +78,27 @@ func TestPathNamesCause(t *testing.T) {
 		"https://example.com/roster.txt": "URL",
 	} {
 		if _, err := input.Path(path); !namesCause(err, cause) {
-			t.Errorf("%v, want %s", err, cause)
+			t.Errorf("%.40q: got %v, want an error with %q", path, err, cause)
 		}
 	}
 }
 
 func TestPathKeepsNamesThatExist(t *testing.T) {
 	t.Parallel()
-	names := oddNames()
+	names := unexpandedNames()
 	names["data "] = ""
 	for name := range names {
-		folder := t.TempDir() + "/" + name
-		if err := os.Mkdir(folder, 0o700); err != nil {
+		dir := t.TempDir() + "/" + name
+		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		for _, path := range []string{folder, folder + "/new/node.key"} {
+		for _, path := range []string{dir, dir + "/new/node.key"} {
 			if got, err := input.Path(path + "\r\n"); got != path {
-				t.Errorf("%q: %q, %v", path, got, err)
+				t.Errorf("Path(%q) = %q, %v, want it unchanged", path, got, err)
 			}
 		}
-		if _, err := input.Path(folder + "/$USER"); !namesCause(err, "variable") {
-			t.Errorf("a variable below %q: %v", name, err)
+		if _, err := input.Path(dir + "/$USER"); !namesCause(err, "variable") {
+			t.Errorf("$USER inside %q: got %v, want an error about a variable", name, err)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func openTable(text io.Reader) (*input.Table, error) {
 	return input.NewTable(text, func(names []string) bool { return slices.Contains(names, "a") }, 1<<20)
 }
 
-// describeTable returns the titles and names of a table, and its rows with their lines.
+// describeTable returns a table's title lines, its column names, and its rows with their line numbers.
 func describeTable(text io.Reader) (string, error) {
 	table, err := openTable(text)
 	if err != nil {
@@ -38,7 +38,7 @@ func describeTable(text io.Reader) (string, error) {
 	}
 }
 
-func TestTable(t *testing.T) {
+func TestTableDetectsHeaderAndSeparator(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		"a\n1":                            "[] [a] 2:1",
@@ -57,14 +57,14 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// endlessText repeats a text for ever.
+// endlessText is a reader that repeats a text forever.
 type endlessText string
 
 func (e endlessText) Read(p []byte) (int, error) {
 	return copy(p, strings.Repeat(string(e), len(p)/len(e)+1)), nil
 }
 
-func TestTableRefuses(t *testing.T) {
+func TestTableRejectsMalformedOrOversizedInput(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ text, endless, want string }{
 		{"", "", "no header"},
@@ -88,7 +88,7 @@ func TestTableRefuses(t *testing.T) {
 	}
 }
 
-func TestTableReadsWhatIsWritten(t *testing.T) {
+func TestTableReadsWhatEncodingCSVWrites(t *testing.T) {
 	t.Parallel()
 	cell := rapid.StringMatching(`[xü ,;|"\t\n]{0,6}`)
 	rapid.Check(t, func(t *rapid.T) {
@@ -106,21 +106,21 @@ func TestTableReadsWhatIsWritten(t *testing.T) {
 		}
 		got, err := describeTable(strings.NewReader(text.String()))
 		if err != nil || got != strings.Join(want, " ") {
-			t.Fatalf("%q: %q, %v", text.String(), got, err)
+			t.Fatalf("%q: got %q (error: %v), want %q", text.String(), got, err, strings.Join(want, " "))
 		}
 	})
 }
 
-func TestTableLosesNoValue(t *testing.T) {
+func TestTableNeverDropsAValueSilently(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.StringMatching(`a[,|\t]b\n[x ,|"\t\n]{0,30}`).Draw(t, "text")
 		got, err := describeTable(strings.NewReader(text))
 		if err != nil && !strings.HasPrefix(err.Error(), "line ") {
-			t.Fatalf("no line in %v", err)
+			t.Fatalf("got %v, want an error that starts with a line number", err)
 		}
 		if err == nil && strings.Count(got, "x") != strings.Count(text, "x") {
-			t.Fatalf("read %q", got)
+			t.Fatalf("%q was read as %q, want every x to be kept", text, got)
 		}
 	})
 }
@@ -135,7 +135,7 @@ func BenchmarkInputTable(b *testing.B) {
 					_, err = table.Read()
 				}
 				if !errors.Is(err, want) {
-					b.Fatal(err)
+					b.Fatalf("got %v, want %v", err, want)
 				}
 			}
 		})

@@ -13,12 +13,12 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-// december returns a time of December 2026.
+// december returns a time in December 2026.
 func december(day, hour, minute int) time.Time {
 	return time.Date(2026, time.December, day, hour, minute, 0, 0, time.UTC)
 }
 
-func TestTime(t *testing.T) {
+func TestTimeAcceptsOnlyUnambiguousFormats(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"2026-12-23 17:40", "2026-12-23T17:40Z", "2026-12-23t17:40:00z", "2026-12-23 17:40:00 UTC",
@@ -65,7 +65,7 @@ func drawTime(t *rapid.T) time.Time {
 	return time.UnixMilli(rapid.Int64Range(1e12, 4e12).Draw(t, "unix milliseconds")).UTC()
 }
 
-func TestPrintedTimesAreReadAgain(t *testing.T) {
+func TestPrintedTimesRoundTrip(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		exact := drawTime(t)
@@ -92,7 +92,7 @@ func TestPrintedTimesAreReadAgain(t *testing.T) {
 	})
 }
 
-func TestRelativeTimes(t *testing.T) {
+func TestRelativeTimesResolveAgainstNow(t *testing.T) {
 	t.Parallel()
 	now := december(23, 12, 0)
 	before := func(text string) (time.Time, error) { return input.TimeBefore(text, now) }
@@ -111,7 +111,7 @@ func TestRelativeTimes(t *testing.T) {
 	})
 }
 
-func TestRange(t *testing.T) {
+func TestRangeResolvesOpenAndPartialBounds(t *testing.T) {
 	t.Parallel()
 	parse := func(text string) ([2]time.Time, error) {
 		from, to, _ := strings.Cut(text, "..")
@@ -139,7 +139,7 @@ func TestRange(t *testing.T) {
 	})
 }
 
-func TestStart(t *testing.T) {
+func TestStartReadsADurationAsTimeAgo(t *testing.T) {
 	t.Parallel()
 	start := func(text string) (time.Time, error) { return input.Start(text, december(23, 12, 0)) }
 	checkForms(t, start, map[string]time.Time{

@@ -10,13 +10,13 @@ import (
 	"github.com/gossip-price/gossip-price/global/input"
 )
 
-func TestHTTPURL(t *testing.T) {
+func TestHTTPURLAcceptsOnlyOneValidHTTPURL(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"http://node", "HTTPS://[::1]:9000/", "http://:9000", "https://me:p@$s@rpc/v3?key=1", "http://a:80/@b",
 	} {
 		if got, err := input.HTTPURL(" " + text + "\r\n"); got != text {
-			t.Errorf("%q: %q, %v", text, got, err)
+			t.Errorf("HTTPURL(%q) = %q, %v, want it unchanged", text, got, err)
 		}
 	}
 	for text, cause := range map[string]string{
@@ -40,14 +40,14 @@ func TestHTTPURL(t *testing.T) {
 	}
 }
 
-func TestStoreURL(t *testing.T) {
+func TestStoreURLAcceptsOnlySQLiteAndPostgres(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{
 		"sqlite:prices.db", "sqlite:/data/a@b.db", "postgres://", "postgresql://db", "host=/run dbname=prices",
 		"postgres://me:pa$s'w:d@a:1,b:2/prices", "postgres:///prices?host=/run&user=me@corp",
 	} {
 		if got, err := input.StoreURL(" " + text + " \n"); got != text {
-			t.Errorf("%q: %q, %v", text, got, err)
+			t.Errorf("StoreURL(%q) = %q, %v, want it unchanged", text, got, err)
 		}
 	}
 	for text, cause := range map[string]string{
@@ -73,8 +73,8 @@ func TestStoreURL(t *testing.T) {
 	}
 }
 
-// A password that must be escaped gets the hint, and following the hint helps.
-func TestPasswordsInURLs(t *testing.T) {
+// The error says to escape the password, and the escaped URL must then be accepted.
+func TestUnescapedPasswordGetsAWorkingHint(t *testing.T) {
 	t.Parallel()
 	parsers := map[string]func(string) (string, error){"https": input.HTTPURL, "postgres": input.StoreURL}
 	rapid.Check(t, func(t *rapid.T) {
@@ -82,11 +82,11 @@ func TestPasswordsInURLs(t *testing.T) {
 		for scheme, parse := range parsers {
 			_, err := parse(scheme + "://me:" + password + "@host/prices")
 			if !namesCause(err, "must be escaped") || strings.Contains(err.Error(), "SECRET") {
-				t.Fatalf("%s: %v", scheme, err)
+				t.Fatalf("%s: got %v, want a hint to escape the password, without the password", scheme, err)
 			}
 			escaped := scheme + "://" + url.UserPassword("me", password).String() + "@host/prices"
 			if got, err := parse(escaped); got != escaped {
-				t.Fatalf("%s: %q, %v", escaped, got, err)
+				t.Fatalf("%s: got %q (error: %v), want it unchanged", escaped, got, err)
 			}
 		}
 	})

@@ -16,7 +16,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// What Parse and ParseExact take, in the words of the protocol.
+// These are the protocol's grammars for the input of Parse and ParseExact.
 const (
 	grammar = `^[0-9]{1,20}(\.[0-9]{1,30})?$`
 	exact   = `^(0|[1-9][0-9]{0,19})(\.[0-9]{0,17}[1-9])?$`
@@ -24,8 +24,8 @@ const (
 
 const top = "99999999999999999999.999999999999999999"
 
-// TestParseAgainstBig compares Parse and ParseExact with their grammars and with rational numbers.
-func TestParseAgainstBig(t *testing.T) {
+// The reference is the protocol's grammars and math/big's rational numbers.
+func TestParseMatchesGrammarAndBigRat(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		checkParse(t, rapid.OneOf(
@@ -69,11 +69,12 @@ func checkParse(t failer, s string) {
 	same, err := price.ParseExact(s)
 	canonical := want != nil && regexp.MustCompile(exact).MatchString(s)
 	if canonical != (err == nil) || (canonical && (same != got || got.String() != s)) {
-		t.Fatalf("ParseExact(%q) = %s, %v; Parse gives %s", s, same, err, got)
+		t.Fatalf("ParseExact(%q) = %s, %v; Parse gives %s; want the same if the text is canonical (%t), else an error",
+			s, same, err, got, canonical)
 	}
 }
 
-// reference returns price x 10^18, or nil if s is to be refused.
+// reference returns price x 10^18, or nil if s must be rejected.
 func reference(s string) *big.Int {
 	if !regexp.MustCompile(grammar).MatchString(s) {
 		return nil
@@ -104,7 +105,7 @@ func scaled(p price.Price) *big.Int {
 	return new(big.Int).SetBytes(word[:])
 }
 
-// unscaled returns the price of a scaled one.
+// unscaled returns the price n / 10^18.
 func unscaled(t failer, n *big.Int) price.Price {
 	t.Helper()
 	p, err := price.Parse(new(big.Rat).SetFrac(n, power(price.Decimals)).FloatString(price.Decimals))
@@ -131,44 +132,44 @@ func parse(t failer, s string) price.Price {
 	return p
 }
 
-func TestJSON(t *testing.T) {
+func TestPriceRoundTripsAsAJSONString(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		p := prices().Draw(t, "price")
 		out, err := json.Marshal(p)
 		var back price.Price
 		if err != nil || string(out) != `"`+p.String()+`"` || json.Unmarshal(out, &back) != nil || back != p {
-			t.Fatalf("JSON of %s = %s, %v, read as %s", p, out, err, back)
+			t.Fatalf("Marshal(%s) = %s, %v, decoded as %s; want a quoted decimal that round-trips", p, out, err, back)
 		}
 	})
 	p := parse(t, "7")
 	for _, in := range []string{`"NaN"`, `"0"`, `""`, `"-1"`, `3270.54`} {
 		if err := json.Unmarshal([]byte(in), &p); err == nil || p != parse(t, "7") {
-			t.Errorf("Unmarshal(%s) = %s, %v", in, p, err)
+			t.Errorf("Unmarshal(%s) = %s, %v, want an error and the price unchanged at 7", in, p, err)
 		}
 	}
 }
 
-func TestNoPrice(t *testing.T) {
+func TestZeroPriceMeansNoPrice(t *testing.T) {
 	t.Parallel()
 	var none price.Price
 	some := parse(t, "1")
 	if !none.IsZero() || some.IsZero() || none.String() != "0" || none.Word() != [32]byte{} || price.LowerMedian(nil) != none {
-		t.Errorf("no price: %s, %x", none, none.Word())
+		t.Errorf("the zero Price is %s with the word %x; want 0, and IsZero true only for it", none, none.Word())
 	}
 	if text, err := none.MarshalText(); err == nil {
-		t.Errorf("MarshalText of no price = %q", text)
+		t.Errorf("MarshalText of the zero Price = %q, want an error", text)
 	}
 	if none.Within(some, math.MaxUint64) || some.Within(none, math.MaxUint64) || none.Within(none, 0) {
-		t.Error("no price is within a deviation")
+		t.Error("Within = true with a zero Price, want false")
 	}
 	if parts := none.Parts(some, parse(t, "2")); parts != 0 {
-		t.Errorf("Parts of no price = %d", parts)
+		t.Errorf("Parts of the zero Price = %d, want 0", parts)
 	}
 }
 
-// TestWithin has prices on the edge of what is allowed, and one unit beside it.
-func TestWithin(t *testing.T) {
+// The prices are exactly at the allowed deviation, or one unit to either side of it.
+func TestWithinIsExactAtTheBoundary(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		seen := prices().Draw(t, "seen")
@@ -190,7 +191,7 @@ func TestWithin(t *testing.T) {
 	})
 }
 
-func TestParts(t *testing.T) {
+func TestPartsReturnsTheSpreadInPPM(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		price, lowest, highest string
@@ -209,7 +210,7 @@ func TestParts(t *testing.T) {
 	}
 }
 
-func TestLowerMedian(t *testing.T) {
+func TestLowerMedianMatchesASortedReference(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		drawn := rapid.SliceOfN(prices(), 1, 31).Draw(t, "prices")
@@ -224,42 +225,41 @@ func TestLowerMedian(t *testing.T) {
 	})
 }
 
-func TestParsePair(t *testing.T) {
+func TestParsePairMatchesItsGrammar(t *testing.T) {
 	t.Parallel()
 	form := regexp.MustCompile(`^[A-Z0-9]{1,12}-[A-Z0-9]{1,12}$`)
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.OneOf(rapid.StringMatching(`[A-Z0-9]{0,13}-?[A-Z0-9]{0,13}-?`), rapid.StringMatching(`[A-Za-z0-9 \n/-]{0,20}`)).Draw(t, "pair")
 		pair, err := price.ParsePair(s)
 		if form.MatchString(s) != (err == nil) || (err != nil && (!errors.Is(err, global.ErrMalformed) || pair != "")) {
-			t.Fatalf("ParsePair(%q) = %q, %v", s, pair, err)
+			t.Fatalf("ParsePair(%q) = %q, %v, want it accepted: %t", s, pair, err, form.MatchString(s))
 		}
 		if err == nil && pair.Base()+"-"+pair.Quote() != s {
-			t.Fatalf("%s: base %q, quote %q", pair, pair.Base(), pair.Quote())
+			t.Fatalf("got base %q and quote %q, want the two halves of %s", pair.Base(), pair.Quote(), pair)
 		}
 	})
 }
 
-func TestNoAllocation(t *testing.T) { //nolint:paralleltest // testing.AllocsPerRun refuses parallel tests
+func TestParseFormatAndCompareDontAllocate(t *testing.T) { //nolint:paralleltest // testing.AllocsPerRun panics in parallel tests
 	buffer := make([]byte, 0, 64)
 	allocations := testing.AllocsPerRun(100, func() {
 		p, err := price.ParseExact("3280.25")
 		if err != nil || len(p.AppendText(buffer)) != 7 || !p.Within(p, 1) {
-			t.Fatal(p, err)
+			t.Fatalf("ParseExact = %s, %v, want 3280.25", p, err)
 		}
 	})
 	if allocations > 0 {
-		t.Errorf("%v allocations to read, write and compare a price", allocations)
+		t.Errorf("got %v allocations to parse, format and compare a price, want 0", allocations)
 	}
 }
 
-// TestArithmetic compares with exact fractions.
-func TestArithmetic(t *testing.T) {
+func TestMiddleTimesAndInverseMatchExactMath(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		p, q := prices().Draw(t, "p"), prices().Draw(t, "q")
 		sum := new(big.Int).Add(scaled(p), scaled(q))
 		if middle := p.Middle(q); scaled(middle).Cmp(sum.Rsh(sum, 1)) != 0 || middle != q.Middle(p) {
-			t.Errorf("the middle of %s and %s is %s", p, q, middle)
+			t.Errorf("the midpoint of %s and %s = %s, want %s x 10^-18 in either order", p, q, middle, sum)
 		}
 		numerator, denominator := rapid.Uint64().Draw(t, "numerator"), rapid.Uint64Min(1).Draw(t, "denominator")
 		want := new(big.Int).Mul(scaled(p), new(big.Int).SetUint64(numerator))
@@ -268,7 +268,7 @@ func TestArithmetic(t *testing.T) {
 			want.SetInt64(0)
 		}
 		if got := p.Times(numerator, denominator); scaled(got).Cmp(want) != 0 {
-			t.Errorf("%s x %d / %d is %s", p, numerator, denominator, got)
+			t.Errorf("%s x %d / %d = %s, want %s x 10^-18", p, numerator, denominator, got, want)
 		}
 	})
 	for text, want := range map[string]string{
@@ -280,11 +280,11 @@ func TestArithmetic(t *testing.T) {
 		}
 	}
 	if got := (price.Price{}).Inverse(10); !got.IsZero() {
-		t.Errorf("1 / no price = %s", got)
+		t.Errorf("the inverse of the zero Price = %s, want zero", got)
 	}
 }
 
-func TestMulAndDiv(t *testing.T) {
+func TestMulAndDivRoundAndReturnZeroOutOfRange(t *testing.T) {
 	t.Parallel()
 	const tiny = "0.000000000000000001"
 	for operands, want := range map[string]string{

@@ -7,27 +7,27 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-func TestMean(t *testing.T) {
+func TestMeanIsWeightedAndDoesNotOverflow(t *testing.T) {
 	t.Parallel()
 	var mean, other price.Mean
 	if got := mean.Price(12); !got.IsZero() {
-		t.Errorf("the mean of nothing is %s", got)
+		t.Errorf("the mean of no prices = %s, want zero", got)
 	}
 	mean.Add(parse(t, "1"), 1)
 	other.Add(parse(t, "2"), 2)
 	mean.Merge(other)
 	if got := mean.Price(5).String(); got != "1.6667" {
-		t.Errorf("the mean is %s", got)
+		t.Errorf("mean = %s, want 1.6667", got)
 	}
 	largest := parse(t, strings.Repeat("9", 20)+"."+strings.Repeat("9", 18))
 	var large price.Mean
 	large.Add(largest, 1<<63)
 	if got := large.Price(38); got != largest {
-		t.Errorf("the mean of the largest price is %s", got)
+		t.Errorf("the mean of the largest price = %s, want %s", got, largest)
 	}
 }
 
-func TestPercentChange(t *testing.T) {
+func TestPercentChangeRoundsToTheGivenDecimals(t *testing.T) {
 	t.Parallel()
 	for to, want := range map[string]string{
 		"200": "0.00", "199.999": "0.00", "199.99": "-0.01", "200.01": "0.01", "1": "-99.50", "600": "200.00",
@@ -37,11 +37,11 @@ func TestPercentChange(t *testing.T) {
 		}
 	}
 	if got := (price.Price{}).PercentChange(parse(t, "1"), 2); got != "" {
-		t.Errorf("from no price: %q", got)
+		t.Errorf("the change from the zero Price = %q, want an empty string", got)
 	}
 }
 
-func TestFixed(t *testing.T) {
+func TestFixedPadsAndRoundsToTheGivenDecimals(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{"12": "12.00", "0.5": "0.50", "1.25": "1.25", "1.125": "1.13"} {
 		if got := parse(t, text).Fixed(2); got != want {

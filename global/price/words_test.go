@@ -8,8 +8,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// FuzzWords compares the arithmetic on 64-bit words with math/big. The seeds are where words carry and
-// borrow, which random prices hardly hit.
+// FuzzWords compares the arithmetic on 64-bit words with math/big. The seeds cover carries and borrows, which random
+// prices rarely hit.
 func FuzzWords(f *testing.F) {
 	f.Add(uint64(0), uint64(1), uint64(1), uint64(0), uint64(1_000_000))
 	f.Add(uint64(1), uint64(math.MaxUint64), uint64(2), uint64(0), uint64(0))
@@ -40,19 +40,19 @@ func checkWords(t *testing.T, a, b *big.Int, ppm uint64) {
 	p := unscaled(t, a)
 	seen := unscaled(t, b)
 	if back, err := price.ParseExact(p.String()); err != nil || scaled(back).Cmp(a) != 0 {
-		t.Errorf("%s x 10^-18 is written as %s, and read as %s, %v", a, p, back, err)
+		t.Errorf("%s x 10^-18 prints as %s, which parses to %s (error: %v), want the same value", a, p, back, err)
 	}
 	if got := p.Compare(seen); got != a.Cmp(b) {
-		t.Errorf("%s compared with %s: %d", p, seen, got)
+		t.Errorf("%s.Compare(%s) = %d, want %d", p, seen, got, a.Cmp(b))
 	}
 	if sum := new(big.Int).Add(a, b); scaled(p.Middle(seen)).Cmp(sum.Rsh(sum, 1)) != 0 {
-		t.Errorf("the midpoint of %s and %s is %s", p, seen, p.Middle(seen))
+		t.Errorf("the midpoint of %s and %s = %s, want %s x 10^-18", p, seen, p.Middle(seen), sum)
 	}
 	difference := new(big.Int).Sub(a, b)
 	difference.Mul(difference, power(6))
 	allowed := new(big.Int).Mul(b, new(big.Int).SetUint64(ppm))
 	if got := p.Within(seen, ppm); got != (difference.CmpAbs(allowed) <= 0) {
-		t.Errorf("%s within %d ppm of %s: %t", p, ppm, seen, got)
+		t.Errorf("%s within %d ppm of %s = %t, want %t", p, ppm, seen, got, !got)
 	}
 	want := int64(math.MaxInt64)
 	if parts := difference.Quo(difference, b); parts.IsInt64() {

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// BenchmarkFetch fetches 1,000 pairs from a local stand-in, which computes each answer only once.
+// BenchmarkFetch fetches 1,000 pairs from a local mock, which computes each response only once.
 func BenchmarkFetch(b *testing.B) {
 	pairs := make([]price.Pair, 1000)
 	for i := range pairs {
@@ -48,20 +48,20 @@ func BenchmarkFetch(b *testing.B) {
 	}
 }
 
-// cached repeats the first answer of a handler to each request.
+// cached serves the handler's first response to each URL again for all later requests.
 func cached(handler http.Handler) http.HandlerFunc {
 	var mu sync.Mutex
-	answers := map[string]*httptest.ResponseRecorder{}
+	responses := map[string]*httptest.ResponseRecorder{}
 	return func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		if answers[r.RequestURI] == nil {
-			answers[r.RequestURI] = httptest.NewRecorder()
-			handler.ServeHTTP(answers[r.RequestURI], r)
+		if responses[r.RequestURI] == nil {
+			responses[r.RequestURI] = httptest.NewRecorder()
+			handler.ServeHTTP(responses[r.RequestURI], r)
 		}
-		answer := answers[r.RequestURI]
-		maps.Copy(w.Header(), answer.Header())
-		w.WriteHeader(answer.Code)
-		_, _ = w.Write(answer.Body.Bytes())
+		response := responses[r.RequestURI]
+		maps.Copy(w.Header(), response.Header())
+		w.WriteHeader(response.Code)
+		_, _ = w.Write(response.Body.Bytes())
 	}
 }

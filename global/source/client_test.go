@@ -15,14 +15,14 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// dying is a connection whose other end can vanish without a word.
-type dying struct {
+// droppableConn is a connection whose peer can disappear without closing it.
+type droppableConn struct {
 	net.Conn
 	dead   *atomic.Bool
 	closed chan struct{}
 }
 
-func (c dying) Read(b []byte) (int, error) {
+func (c droppableConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if c.dead.Load() {
 		<-c.closed
@@ -31,14 +31,14 @@ func (c dying) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (c dying) Write(b []byte) (int, error) {
+func (c droppableConn) Write(b []byte) (int, error) {
 	if c.dead.Load() {
 		return len(b), nil
 	}
 	return c.Conn.Write(b)
 }
 
-func (c dying) Close() error {
+func (c droppableConn) Close() error {
 	select {
 	case <-c.closed:
 	default:
@@ -47,9 +47,9 @@ func (c dying) Close() error {
 	return c.Conn.Close()
 }
 
-// TestDeadConnections: a kept connection that has died without a word costs no price, and neither it nor one that never
-// came about stays for ever.
-func TestDeadConnections(t *testing.T) {
+// A kept-alive connection that died silently must not cost a price. Both that connection and one whose handshake never
+// completes must eventually be closed.
+func TestDeadConnectionsAreReplacedAndClosed(t *testing.T) {
 	t.Parallel()
 	certified := httptest.NewTLSServer(nil)
 	certificates := certified.TLS.Certificates
@@ -57,13 +57,13 @@ func TestDeadConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := listener{make(chan net.Conn), make(chan struct{})}
 		server := &http.Server{
-			Handler:   answering(200, usd),
+			Handler:   respondWith(200, usd),
 			TLSConfig: &tls.Config{Certificates: certificates, SessionTicketsDisabled: true, MinVersion: tls.VersionTLS13},
 		}
 		go func() { _ = server.ServeTLS(l, "", "") }() // ends with Close
 		market := source.New(source.Config{Sources: []string{"coinbase"}, URL: "https://127.0.0.1", Now: time.Now})
-		var dead *atomic.Bool // of the last connection
-		var all []dying
+		var dead *atomic.Bool // controls the latest connection
+		var all []droppableConn
 		serves := true
 		market.DialWith(func(context.Context, string, string) (net.Conn, error) {
 			near, far := net.Pipe()
@@ -71,7 +71,7 @@ func TestDeadConnections(t *testing.T) {
 				l.conns <- far
 			}
 			dead = new(atomic.Bool)
-			all = append(all, dying{near, dead, make(chan struct{})})
+			all = append(all, droppableConn{near, dead, make(chan struct{})})
 			return all[len(all)-1], nil
 		})
 		fetch := func() error {
@@ -81,13 +81,13 @@ func TestDeadConnections(t *testing.T) {
 		}
 		for _, when := range []string{"at first", "after the connection died"} {
 			if err := fetch(); err != nil {
-				t.Error(when, err)
+				t.Errorf("Fetch %s = %v, want a price", when, err)
 			}
 			dead.Store(true)
 		}
 		serves = false
 		if err := fetch(); err == nil {
-			t.Error("a price without a server")
+			t.Error("Fetch succeeded without a server, want an error")
 		}
 		<-time.After(time.Minute)
 		for i, c := range all {
@@ -98,22 +98,22 @@ func TestDeadConnections(t *testing.T) {
 			}
 		}
 		market.Close()
-		_ = server.Close() // and the bubble fails if a goroutine is left
+		_ = server.Close() // synctest fails the test if a goroutine is left
 	})
 }
 
-// TestExchangeMoves checks that a failing source gets a new connection, and so a new DNS lookup.
-func TestExchangeMoves(t *testing.T) {
+// A new connection means a new DNS lookup, which finds an exchange that has moved to another address.
+func TestFailingSourceGetsANewConnection(t *testing.T) {
 	t.Parallel()
-	for _, old := range []http.HandlerFunc{answering(503, ""), answering(200, "<html>moved")} {
+	for _, old := range []http.HandlerFunc{respondWith(503, ""), respondWith(200, "<html>moved")} {
 		synctest.Test(t, func(t *testing.T) {
 			var served atomic.Int32
-			w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+			w := newTestMarket(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
 				if served.Add(1) > 1 && r.Context().Value(connectionNumber{}) == 1 {
 					old(w, r)
 					return
 				}
-				answering(200, usd)(w, r)
+				respondWith(200, usd)(w, r)
 			})
 			w.expect(t, "ETH-USD", "3280.25")
 			w.expect(t, "ETH-USD", "3280.25")

@@ -16,10 +16,10 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// apiWorld prices ACME-USD from a custom source with the given keys. Its URL, header and body all have a secret.
-func apiWorld(t *testing.T, keys string, handler http.HandlerFunc) *world {
+// newAPIMarket prices ACME-USD from a custom source with the given keys. Its URL and its header contain a secret.
+func newAPIMarket(t *testing.T, keys string, handler http.HandlerFunc) *testMarket {
 	t.Helper()
-	return newWorld(t, withFeeds(t, source.Config{}, `
+	return newTestMarket(t, withFeeds(t, source.Config{}, `
 sources:
   fund: {url: "http://${HOST}.test/nav/{base}?key=${KEY}", headers: {Authorization: "Bearer ${TOKEN}"}, `+keys+`}
 pairs:
@@ -27,14 +27,14 @@ pairs:
 }
 
 // checkNoSecret checks everything that a fetch passes on to logs, checks and the API.
-func (w *world) checkNoSecret(t *testing.T) {
+func (w *testMarket) checkNoSecret(t *testing.T) {
 	t.Helper()
 	if text := fmt.Sprintf("%v %+v %s", w.errs, w.quotes, w.Address()); strings.Contains(text, token[:6]) {
 		t.Errorf("the secret appears in %s", text)
 	}
 }
 
-func TestAPISource(t *testing.T) {
+func TestAPISourceExtractsAndValidatesThePrice(t *testing.T) {
 	t.Parallel()
 	const nav, timed = "price: $.nav", "price: $.nav, time: $.at, max_age: 26h"
 	// The clock of a synctest bubble starts at 2000-01-01, which is 946684800.
@@ -86,7 +86,7 @@ func TestAPISource(t *testing.T) {
 		t.Run(fmt.Sprintf("%s %.60s", c.keys, c.body), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := apiWorld(t, c.keys, func(w http.ResponseWriter, r *http.Request) {
+				w := newAPIMarket(t, c.keys, func(w http.ResponseWriter, r *http.Request) {
 					got := fmt.Sprint(r.Method, " ", r.Host, r.RequestURI, " ", r.Header.Get("Authorization"))
 					if want := strings.ReplaceAll("GET $.test/nav/acme?key=$ Bearer $", "$", token); got != want {
 						t.Errorf("request %s, want %s", got, want)
@@ -100,12 +100,12 @@ func TestAPISource(t *testing.T) {
 	}
 }
 
-func TestAPISourceFailures(t *testing.T) {
+func TestAPISourceReportsHTTPFailuresWithoutSecrets(t *testing.T) {
 	t.Parallel()
 	withHeader := func(name, value string, status int) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set(name, value)
-			answering(status, `{"nav": 1}`)(w, r)
+			respondWith(status, `{"nav": 1}`)(w, r)
 		}
 	}
 	notHTTP := func(w http.ResponseWriter, _ *http.Request) {
@@ -117,8 +117,8 @@ func TestAPISourceFailures(t *testing.T) {
 		handler  http.HandlerFunc
 		requests int
 	}{
-		"status 401":                 {answering(401, token), 1},
-		"fund: status 404":           {answering(404, token), 1},
+		"status 401":                 {respondWith(401, token), 1},
+		"fund: status 404":           {respondWith(404, token), 1},
 		"redirects aren't followed":  {withHeader("Location", "/elsewhere?"+token, 307), 1},
 		"status 429":                 {withHeader("Retry-After", "60", 429), 1},
 		"cached for 1h0m0s":          {withHeader("Age", "3600", 200), 1},
@@ -129,7 +129,7 @@ func TestAPISourceFailures(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := apiWorld(t, "price: $.nav", c.handler)
+				w := newAPIMarket(t, "price: $.nav", c.handler)
 				w.expect(t, "ACME-USD", want)
 				w.checkNoSecret(t)
 				if n := len(w.requests); n != c.requests || strings.Contains(fmt.Sprint(w.requests), "elsewhere") {
@@ -141,7 +141,7 @@ func TestAPISourceFailures(t *testing.T) {
 	t.Run("DNS", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
-			w := apiWorld(t, "price: $.nav", nil)
+			w := newAPIMarket(t, "price: $.nav", nil)
 			w.DialWith(func(_ context.Context, _, address string) (net.Conn, error) {
 				return nil, &net.OpError{Op: "dial", Err: &net.DNSError{Err: "no such host", Name: address}}
 			})
@@ -151,8 +151,8 @@ func TestAPISourceFailures(t *testing.T) {
 	})
 }
 
-// Pairs with the same URL and body share a request. A custom source is live even beside a replay.
-func TestAPISourceBesideReplay(t *testing.T) {
+// Pairs with the same URL and body share a request. A custom source stays live even if the exchanges are replayed.
+func TestAPISourceSharesRequestsAndStaysLive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSources(t, "ETH-USD")
@@ -163,7 +163,7 @@ pairs:
   A-USD: &rates {sources: [rates]}
   B-USD: *rates
   A-EUR: *rates`)
-		w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, c, func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			if r.Host != "rates.test" {
 				s.ServeHTTP(w, r)
@@ -174,16 +174,16 @@ pairs:
 		_, err := w.fetch(t, "ETH-USD", "A-USD", "B-USD", "A-EUR")
 		a := w.quotes["A-USD"]
 		if got := fmt.Sprint(a.Price, w.quotes["B-USD"].Price, w.quotes["A-EUR"].Price); got != "1 2 3" || err != nil || len(w.requests) != 3 {
-			t.Errorf("prices %s from %q: %v", got, w.requests, err)
+			t.Errorf("got the prices %s from the requests %q (error: %v), want 1 2 3 from 3 requests", got, w.requests, err)
 		}
 		if a.Recorded || a.MadeUp || !a.Sources[0].Steady || !w.quotes["ETH-USD"].Recorded {
-			t.Errorf("quotes: %+v", w.quotes)
+			t.Errorf("got %+v, want A-USD to be live and steady, and ETH-USD recorded", w.quotes)
 		}
 	})
 }
 
-// TestContractSource covers faulty RPC servers. test/onchain calls contracts on a real EVM.
-func TestContractSource(t *testing.T) {
+// This test covers faulty RPC servers. test/onchain calls contracts on a real EVM.
+func TestContractSourceRejectsBadRPCResponses(t *testing.T) {
 	t.Parallel()
 	word := func(n int64) string { return fmt.Sprintf(`"result": "0x%064x"`, n) }
 	for want, responses := range map[string]map[string]string{
@@ -205,7 +205,7 @@ func TestContractSource(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				b := newBooks("coinbase kraken: ETH-USD=3000")
-				w := newWorld(t, withFeeds(t, source.Config{}, `
+				w := newTestMarket(t, withFeeds(t, source.Config{}, `
 sources:
   rate: {rpc: "http://rpc.test/${KEY}", chain_id: 1, contract: 0x00000000000000000000000000000000000000aa,
          call: convertToAssets(uint256), args: [1e6], decimals: 6, pair: VETH-ETH, max: 1.3}
@@ -234,7 +234,7 @@ pairs:
 				})
 				w.expect(t, "VETH-USD", want)
 				if _, err := w.fetch(t, "VETH-ETH", "VETH-USD"); (err == nil) != (responses == nil) { // they share the call
-					t.Errorf("with two pairs: %v", err)
+					t.Errorf("with two pairs: got error %v, want success: %t", err, responses == nil)
 				}
 				w.checkNoSecret(t)
 			})
@@ -253,7 +253,7 @@ sources: {api: {url: "http://api.test/rates", price: "$.{BASE}", halt_if: $.halt
 pairs:
   A-USD: {sources: [coinbase, kraken, bitstamp, api], rule: median}
   B-USD: {sources: [api, coinbase, kraken]}`)
-		w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, c, func(w http.ResponseWriter, r *http.Request) {
 			if r.Host == "api.test" {
 				fmt.Fprint(w, body.Load())
 				return
@@ -270,7 +270,7 @@ pairs:
 		b.set("coinbase", "B-USD=1")
 		b.set("kraken", "B-USD=1")
 		if advice := w.Suggest(t.Context(), []price.Quote{w.expect(t, "B-USD", "halted")}); advice["B-USD"] != "" {
-			t.Error(advice)
+			t.Errorf("got the advice %q, want none for a halted pair", advice)
 		}
 	})
 }

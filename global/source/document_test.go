@@ -20,7 +20,7 @@ func expectReadings(t *testing.T, readings []reading) {
 		t.Run(fmt.Sprintf("%s %.60s", c.keys, c.body), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := apiWorld(t, c.keys, answering(http.StatusOK, c.body))
+				w := newAPIMarket(t, c.keys, respondWith(http.StatusOK, c.body))
 				w.expect(t, "ACME-USD", c.want)
 				w.checkNoSecret(t)
 			})
@@ -43,7 +43,7 @@ func TestLongDecimalsAreRoundedOnce(t *testing.T) {
 	})
 }
 
-func TestExponentAndInvert(t *testing.T) {
+func TestAPISourceAppliesExponentAndInvert(t *testing.T) {
 	t.Parallel()
 	const pyth, book = "price: $.p, exponent: $.e", "bid: $.b, ask: $.a, invert: true"
 	expectReadings(t, []reading{
@@ -71,7 +71,7 @@ func TestExponentAndInvert(t *testing.T) {
 }
 
 // The clock of a synctest bubble starts at 2000-01-01, which is 946684800.
-func TestTimeFormats(t *testing.T) {
+func TestAPISourceParsesTimestampFormats(t *testing.T) {
 	t.Parallel()
 	const want = "the price's time is 1999-12-30 05:00:00Z"
 	var readings []reading
@@ -97,7 +97,7 @@ func TestTimeFormats(t *testing.T) {
 }
 
 // A halt must not depend on how the API spells the flag, and only decimal numbers are prices.
-func TestOddValuesGiveNoPrice(t *testing.T) {
+func TestHaltFlagsAndNumbersAreReadByValue(t *testing.T) {
 	t.Parallel()
 	var readings []reading
 	add := func(condition, want string, values ...string) {
@@ -132,7 +132,7 @@ func TestOddValuesGiveNoPrice(t *testing.T) {
 func TestContractOutputIsAnArrayOfWords(t *testing.T) {
 	t.Parallel()
 	const now, chainlink = 946684800, `decimals: 8, price: "$[1]", time: "$[3]", max_age: 25h`
-	round := func(answer, updated int64) []int64 { return []int64{77, answer, updated, updated, 77} }
+	round := func(response, updated int64) []int64 { return []int64{77, response, updated, updated, 77} }
 	for _, c := range []struct {
 		keys  string
 		words []int64
@@ -166,7 +166,7 @@ func TestContractOutputIsAnArrayOfWords(t *testing.T) {
 				}
 				head := map[string]string{"number": "0x10", "timestamp": fmt.Sprintf("%#x", time.Now().Add(-c.lag).Unix())}
 				results := map[string]any{"eth_chainId": "0x1", "eth_getBlockByNumber": head, "eth_call": output}
-				newWorld(t, withFeeds(t, source.Config{}, `
+				newTestMarket(t, withFeeds(t, source.Config{}, `
 sources:
   rate: {rpc: "http://rpc.test", chain_id: 1, contract: 0x00000000000000000000000000000000000000aa,
          call: rate(), pair: A-USD, `+c.keys+`}

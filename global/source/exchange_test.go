@@ -17,9 +17,9 @@ import (
 
 const unknown = "pair not listed"
 
-// answers are what exchanges send for ETH-USD, or ETH-USDT where there are no dollars, and what becomes of it: a price, or
-// a part of the error. SEC and MS stand for the time.
-var answers = map[string][]struct {
+// responses lists what each exchange sends for ETH-USD (or ETH-USDT if it has no USD markets), and the resulting price
+// or part of the error. SEC and MS are placeholders for the time.
+var responses = map[string][]struct {
 	status     int
 	body, want string
 }{
@@ -29,20 +29,20 @@ var answers = map[string][]struct {
 		{200, `{"data":{"currency":"ETH","rates":{"USD":"-1"}}}`, "parse price"},
 		{200, `{"data":{"currency":"ETH","rates":{"USD":"0"}}}`, "parse price"},
 		{200, `{"data":{"currency":"ETH","rates":{"USD":"NaN"}}}`, "parse price"},
-		{200, `{"data":{"currency":"ETH","rates":{"USD":"` + strings.Repeat("0", 1000) + `1e0"}}}`, "parse price"}, // takes long if longer
+		{200, `{"data":{"currency":"ETH","rates":{"USD":"` + strings.Repeat("0", 1000) + `1e0"}}}`, "parse price"}, // a longer number would be slow to parse
 		{200, `{"data":{"currency":"ETH","rates":{"EUR":"2800"}}}`, unknown},
-		{200, `{"data":{"currency":"USD","rates":{"USD":"1","EUR":"0.9"}}}`, "no prices"}, // asked for ETH
+		{200, `{"data":{"currency":"USD","rates":{"USD":"1","EUR":"0.9"}}}`, "no prices"}, // the request was for ETH
 		{200, `{"data":{"rates":{"USD":"3280.25"}}}`, "no prices"},
 		{400, `{"errors":[{"id":"invalid_request","message":"Currency is invalid"}]}`, unknown},
 		{429, `{"errors":[{"id":"rate_limit_exceeded","message":"Too many requests"}]}`, "status 429"},
-		{503, `{"data":{"currency":"ETH","rates":{"USD":"3280.25"}}}`, "status 503"}, // it has the pair
+		{503, `{"data":{"currency":"ETH","rates":{"USD":"3280.25"}}}`, "status 503"}, // the body has a price, but the status counts
 		{500, `{"data":{"currency":"ETH","rates":{"USD":"3280.25"}}}`, "status 500"},
 	},
 	"coinbase-exchange": {
-		// Nobody has traded for a year, but the book is of now.
+		// The last trade was a year ago, but the order book is current.
 		{200, `{"ask":"3280.50","bid":"3280.00","price":"3100","trade_id":123,"time":"2025-10-22T03:13:31.3484Z"}`, "3280.25"},
 		{404, `{"message":"NotFound"}`, unknown},
-		{404, `<html>not found</html>`, "status 404"}, // of a proxy
+		{404, `<html>not found</html>`, "status 404"}, // from a proxy
 		{429, `{"message":"Public rate limit exceeded"}`, "status 429"},
 	},
 	"kraken": {
@@ -59,7 +59,7 @@ var answers = map[string][]struct {
 		{200, `{"timestamp":"1793491079","last":"3270","bid":"3280.00","ask":"3280.50"}`, "stale price from 2026-"},
 		{200, `{"timestamp":"SEC","bid":"3250.00","ask":"3282.60"}`, "are more than 1% apart"},
 		{200, `{"timestamp":"SEC","bid":"3281","ask":"3280"}`, "bid 3281 is above ask 3280"},
-		{200, `{"timestamp":"SEC","bid":"3250.00","ask":"3282.50"}`, "3266.25"}, // 1 %
+		{200, `{"timestamp":"SEC","bid":"3250.00","ask":"3282.50"}`, "3266.25"}, // a spread of exactly 1%
 		{200, `[{"pair":"BTC/USD","timestamp":"SEC","bid":"82748.10","ask":"82748.11"}]`, unknown},
 		{400, `{"status":"error","code":"400.002","reason":"Request rate limit exceeded"}`, "status 400"},
 	},
@@ -123,25 +123,24 @@ var answers = map[string][]struct {
 	},
 }
 
-// TestAnswers reads what each exchange is known to send.
-func TestAnswers(t *testing.T) {
+func TestFetchParsesEachExchangesResponses(t *testing.T) {
 	t.Parallel()
 	for _, name := range source.Names() {
-		for _, c := range answers[name] {
+		for _, c := range responses[name] {
 			t.Run(name+" "+c.want, func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
 					now := time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 					sent := now.Add(-110 * time.Second)
 					body := strings.NewReplacer("SEC", strconv.FormatInt(sent.Unix(), 10), "MS", strconv.FormatInt(sent.UnixMilli(), 10)).Replace(c.body)
-					w := newWorld(t, source.Config{Sources: []string{name}, Now: func() time.Time { return now }}, answering(c.status, body))
+					w := newTestMarket(t, source.Config{Sources: []string{name}, Now: func() time.Time { return now }}, respondWith(c.status, body))
 					pair := price.Pair("ETH-USD")
 					if slices.Index(source.Names(), name) >= slices.Index(source.Names(), "binance") {
 						pair = "ETH-USDT"
 					}
 					_, err := w.fetch(t, pair)
 					if got := w.quotes[pair].Price.String(); got != c.want && (got != "0" || !strings.Contains(fmt.Sprint(err), c.want)) {
-						t.Errorf("%d %s\n%s, %v; want %s", c.status, body, got, err, c.want)
+						t.Errorf("response %d %s\ngot %s (error: %v), want %s", c.status, body, got, err, c.want)
 					}
 				})
 			})
@@ -149,8 +148,9 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-// TestTable asks each exchange for few and for many pairs, and a stand-in answers by the same table.
-func TestTable(t *testing.T) {
+// Each exchange is queried for one, a few and many pairs. The replay server builds its responses from the same table of
+// exchanges as the client.
+func TestEveryExchangeWorksAgainstTheReplay(t *testing.T) {
 	t.Parallel()
 	bases := []string{"ETH", "BTC", "DOGE", "SOL", "USDC", "A", "LONGERNAME"}
 	for _, e := range source.Exchanges() {
@@ -167,19 +167,20 @@ func TestTable(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					w := newWorld(t, source.Config{Sources: []string{e.Name}}, replay.ServeHTTP)
+					w := newTestMarket(t, source.Config{Sources: []string{e.Name}}, replay.ServeHTTP)
 					_, err = w.fetch(t, append(pairs, price.Pair("NONE-"+quote), "ETH-NONE")...)
 					if !strings.Contains(fmt.Sprint(err), unknown) {
-						t.Errorf("Fetch = %v", err)
+						t.Errorf("Fetch = %v, want %q for the unlisted pairs", err, unknown)
 					}
 					for _, pair := range pairs {
 						q, want := w.quotes[pair], replay.Price(pair, time.Now())
 						if !q.Recorded || q.Price != want {
-							t.Errorf("%s: %s, want %s; recorded: %v, %v", pair, q.Price, want, q.Recorded, q.Sources[0].Err)
+							t.Errorf("%s = %s (recorded: %t, error: %v), want the recorded price %s",
+								pair, q.Price, q.Recorded, q.Sources[0].Err, want)
 						}
 					}
 					if e.All.Get != "" && n == len(bases) && len(w.requests) > 2 {
-						t.Errorf("asked %q", w.requests)
+						t.Errorf("got the requests %q, want at most 2 with a bulk call", w.requests)
 					}
 				})
 			})
@@ -187,8 +188,9 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestRules: "four sources, k of them lie together by up to 20 %". The honest ones are up to 0.2 % apart.
-func TestRules(t *testing.T) {
+// Up to two of four sources report the same wrong price, which is off by up to 20%. The honest sources are up to 0.2%
+// apart. Each rule must return a price near the honest ones, or none.
+func TestRulesResistColludingSources(t *testing.T) {
 	t.Parallel()
 	const one = 10_000 // ppm
 	rapid.Check(t, func(t *rapid.T) {
@@ -196,16 +198,16 @@ func TestRules(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		liars := rapid.IntRange(0, 2).Draw(t, "liars")
-		silent := liars == 0 && rapid.Bool().Draw(t, "silent")
-		lie := rapid.Uint64Range(800_000, 1_200_000).Draw(t, "lie")
+		faulty := rapid.IntRange(0, 2).Draw(t, "liars")
+		silent := faulty == 0 && rapid.Bool().Draw(t, "silent")
+		skew := rapid.Uint64Range(800_000, 1_200_000).Draw(t, "lie")
 		prices := make([]price.Price, 4)
 		var honest []price.Price
 		for i, place := range rapid.Permutation([]int{0, 1, 2, 3}).Draw(t, "order") {
 			prices[place] = truth.Times(rapid.Uint64Range(999_000, 1_001_000).Draw(t, "spread"), 1_000_000)
 			switch {
-			case i < liars:
-				prices[place] = truth.Times(lie, 1_000_000)
+			case i < faulty:
+				prices[place] = truth.Times(skew, 1_000_000)
 			case silent && i == 0:
 				prices[place] = price.Price{}
 			default:
@@ -218,26 +220,26 @@ func TestRules(t *testing.T) {
 
 		first := source.First.Decide(prices, 0, one)
 		if !first.IsZero() && (first != prices[0] || !near(first)) {
-			t.Errorf("first of %v: %s", prices, first)
+			t.Errorf("First of %v = %s, want none, or the primary's price if it is near the honest ones", prices, first)
 		}
-		if first.IsZero() && liars == 0 && !prices[0].IsZero() {
-			t.Errorf("first of %v: none", prices)
+		if first.IsZero() && faulty == 0 && !prices[0].IsZero() {
+			t.Errorf("First of %v gave no price, want one because no source is faulty", prices)
 		}
 		median := source.Median.Decide(prices, 0, one)
-		if !median.IsZero() && !near(median) || liars < 2 && !between(median) {
-			t.Errorf("median of %v: %s", prices, median)
+		if !median.IsZero() && !near(median) || faulty < 2 && !between(median) {
+			t.Errorf("Median of %v = %s, want a price within or near %s to %s", prices, median, lowest, highest)
 		}
 		for _, rule := range []source.Rule{source.First, source.Median} {
 			if p := rule.Decide(prices, 4, one); silent && !p.IsZero() {
-				t.Errorf("%s of %v, of which 4 must answer: %s", rule, prices, p)
+				t.Errorf("%s of %v with a minimum of 4 sources = %s, want no price", rule, prices, p)
 			}
 		}
 	})
 }
 
-// TestFirst: "if at least two others agree within GP_MAXDEVIATION and the first is further than that from their median,
-// there is no price".
-func TestFirst(t *testing.T) {
+// If at least two other sources agree within GP_MAXDEVIATION, and the primary is further than that from their median,
+// there is no price.
+func TestFirstRuleVetoesAContradictedPrimary(t *testing.T) {
 	t.Parallel()
 	for prices, want := range map[string]string{
 		"100": "100", "100 105": "100", "100 150": "0", "100 150 200": "0", "100 150 150": "0", "100 101 150": "100", "0 100 100": "0",
@@ -245,7 +247,7 @@ func TestFirst(t *testing.T) {
 	} {
 		var list []price.Price
 		for text := range strings.FieldsSeq(prices) {
-			p, _ := price.Parse(text) // 0 is none
+			p, _ := price.Parse(text) // 0 means no price
 			list = append(list, p)
 		}
 		if got := source.First.Decide(list, 0, 10_000); got.String() != want {
@@ -254,8 +256,8 @@ func TestFirst(t *testing.T) {
 	}
 }
 
-// TestLists reads what exchanges send for all pairs, as recorded ones have it. The second pair is not traded.
-func TestLists(t *testing.T) {
+// The bodies have the shape of recorded bulk responses. Only the first of the requested pairs is listed.
+func TestFetchParsesEachExchangesBulkResponse(t *testing.T) {
 	t.Parallel()
 	for name, body := range map[string]string{
 		"coinbase":  `{"data":{"currency":"USD","rates":{"AED":"3.67","ETH":"0.000304854812895358"}}}`,
@@ -282,20 +284,21 @@ func TestLists(t *testing.T) {
 					pairs = append(pairs, price.Pair(base+quote))
 				}
 				now := func() time.Time { return time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC) }
-				w := newWorld(t, source.Config{Sources: []string{name}, Now: now}, answering(200, body))
+				w := newTestMarket(t, source.Config{Sources: []string{name}, Now: now}, respondWith(200, body))
 				_, err := w.fetch(t, pairs...)
 				if got := w.quotes[pairs[0]].Price.String(); got != "3280.25" || !strings.Contains(err.Error(), unknown) || len(w.requests) != 1 {
-					t.Errorf("%s, %v by %q", got, err, w.requests)
+					t.Errorf("got %s (error: %v) from the requests %q, want 3280.25 and %q from one request",
+						got, err, w.requests, unknown)
 				}
 			})
 		})
 	}
 }
 
-// TestNames: exchanges have names of their own for some coins.
-func TestNames(t *testing.T) {
+// Some exchanges have their own symbols for some coins.
+func TestFetchUsesEachExchangesOwnSymbols(t *testing.T) {
 	t.Parallel()
-	for question, want := range map[string]string{
+	for request, want := range map[string]string{
 		"coinbase DOGE-USD": "/v2/exchange-rates?currency=DOGE", "coinbase-exchange BTC-USD": "/products/BTC-USD/ticker",
 		"kraken BTC-USD": "/0/public/Ticker?pair=XBTUSD", "kraken DOGE-EUR": "/0/public/Ticker?pair=XDGEUR",
 		"bitstamp BTC-USD": "/api/v2/ticker/btcusd/", "gemini ETH-BTC": "/v1/pubticker/ethbtc",
@@ -307,14 +310,14 @@ func TestNames(t *testing.T) {
 		"bitfinex WBTC-USD": "/v2/ticker/tWBTUSD", "bitfinex WBT-USD": "/v2/ticker/t-USD", "bitfinex ATOM-USD": "/v2/ticker/tATOUSD",
 		"binance ETH-USD": "", "okx ETH-EUR": "", "kraken ETH-TRY": "", // the exchange has no such market
 	} {
-		t.Run(question, func(t *testing.T) {
+		t.Run(request, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				name, pair, _ := strings.Cut(question, " ")
-				w := newWorld(t, source.Config{Sources: []string{name}}, answering(400, "invalid"))
+				name, pair, _ := strings.Cut(request, " ")
+				w := newTestMarket(t, source.Config{Sources: []string{name}}, respondWith(400, "invalid"))
 				_, _ = w.fetch(t, price.Pair(pair))
 				if got := strings.Join(slices.Compact(w.requests), " "); got != want {
-					t.Errorf("asked %q, want %q", got, want)
+					t.Errorf("got the requests %q, want %q", got, want)
 				}
 			})
 		})

@@ -13,11 +13,11 @@ import (
 	"github.com/gossip-price/gossip-price/global/price"
 )
 
-// MaxBody is the bound of an answer, in bytes.
+// MaxBody is the size limit of a response, in bytes.
 const MaxBody = maxBody
 
-// DialWith makes m connect by dial, for tests in virtual time: the clock of a bubble does not run while a socket is waited
-// for.
+// DialWith makes m connect through dial. Tests in virtual time need it, because a synctest clock doesn't advance while
+// a goroutine waits on a socket.
 func (m *Market) DialWith(dial func(ctx context.Context, network, addr string) (net.Conn, error)) {
 	m.transport.DialContext = dial
 	m.transport.TLSClientConfig = &tls.Config{InsecureSkipVerify: true} //nolint:gosec // the test certificate is self-signed

@@ -53,7 +53,7 @@ func newBooks(text string) *books {
 	return b
 }
 
-func TestConversion(t *testing.T) {
+func TestConvertedSourcesArePricedThroughALeg(t *testing.T) {
 	t.Parallel()
 	const (
 		usdBooks  = "coinbase kraken bitstamp gemini"
@@ -144,15 +144,15 @@ func TestConversion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, source.Config{Sources: strings.Split(c.sources, ","), Rule: c.rule}, newBooks(c.books).ServeHTTP)
+				w := newTestMarket(t, source.Config{Sources: strings.Split(c.sources, ","), Rule: c.rule}, newBooks(c.books).ServeHTTP)
 				w.expect(t, c.pair, c.want)
 			})
 		})
 	}
 }
 
-// However many sources share a wrong leg, and whichever sources fail, they and one wrong direct book never
-// outvote two direct books that agree. Nor do they make a price of one that most sources contradict.
+// However many sources share a wrong leg, and whichever sources fail, they and one wrong direct book never outvote two
+// direct books that agree. Nor can a price win that most sources contradict.
 func TestWrongLegNeverWins(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
@@ -174,17 +174,17 @@ func TestWrongLegNeverWins(t *testing.T) {
 			slices.Concat(failed, direct(right, count("right", 0, 2)), converted(right, 2), direct(wrong, 1)),
 		} {
 			if got := rule.Combine(rapid.Permutation(results).Draw(t, "order")); got == wrong {
-				t.Errorf("the price is %s", got)
+				t.Errorf("rule %s chose the wrong price %s, want %s or none", rule, got, right)
 			}
 		}
 	})
 }
 
-func TestLegIsNotReused(t *testing.T) {
+func TestLegPriceIsNotReusedAcrossFetches(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newBooks("binance: BNB-USDT=600")
-		w := newWorld(t, source.Config{Sources: []string{"binance:USDT", "kraken"}}, b.ServeHTTP)
+		w := newTestMarket(t, source.Config{Sources: []string{"binance:USDT", "kraken"}}, b.ServeHTTP)
 		for _, step := range [][2]string{{"USDT-USD=1", "600"}, {"down", "no USDT-USD"}, {"", "no USDT-USD"}, {"USDT-USD=0.9", "540"}} {
 			b.set("kraken", step[0])
 			w.expect(t, "BNB-USD", step[1])
@@ -197,7 +197,7 @@ func TestConvertedPriceHasTheOlderTime(t *testing.T) {
 	for _, slow := range []string{"/kraken/", "/binance/"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBooks("binance: BNB-USDT=600; kraken: USDT-USD=0.9")
-			w := newWorld(t, source.Config{Sources: []string{"binance:USDT", "kraken"}}, func(w http.ResponseWriter, r *http.Request) {
+			w := newTestMarket(t, source.Config{Sources: []string{"binance:USDT", "kraken"}}, func(w http.ResponseWriter, r *http.Request) {
 				if strings.HasPrefix(r.URL.Path, slow) {
 					global.Wait(r.Context(), 2*time.Second)
 				}
@@ -207,13 +207,14 @@ func TestConvertedPriceHasTheOlderTime(t *testing.T) {
 			q := w.expect(t, "BNB-USD", "540")
 			c := q.Sources[0].Conversion
 			if parts := fmt.Sprint(c.Pair, " ", c.Price, " ", c.Leg.Pair, " ", c.Leg.Price); parts != "BNB-USDT 600 USDT-USD 0.9" || !q.At.Equal(began) {
-				t.Errorf("%s is slow: the parts are %s, and the time is %s after the start", slow, parts, q.At.Sub(began))
+				t.Errorf("%s is slow: got the parts %s and a time %s after the start, want BNB-USDT 600 USDT-USD 0.9 and 0s",
+					slow, parts, q.At.Sub(began))
 			}
 		})
 	}
 }
 
-func TestEntries(t *testing.T) {
+func TestFeedEntriesOverrideTheDefaultsPerPair(t *testing.T) {
 	t.Parallel()
 	const file = `
 pairs:
@@ -244,14 +245,14 @@ pairs:
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				newWorld(t, withFeeds(t, source.Config{}, file), newBooks(c.books).ServeHTTP).expect(t, c.pair, c.want)
+				newTestMarket(t, withFeeds(t, source.Config{}, file), newBooks(c.books).ServeHTTP).expect(t, c.pair, c.want)
 			})
 		})
 	}
 	t.Run("symbols apply to one pair", func(t *testing.T) {
 		t.Parallel()
 		synctest.Test(t, func(t *testing.T) {
-			w := newWorld(t, withFeeds(t, source.Config{Sources: []string{"coinbase"}}, file), func(w http.ResponseWriter, r *http.Request) {
+			w := newTestMarket(t, withFeeds(t, source.Config{Sources: []string{"coinbase"}}, file), func(w http.ResponseWriter, r *http.Request) {
 				base := r.URL.Query().Get("currency")
 				rates := map[string]string{
 					"RON": `"USD":"0.22"`, "RONIN": `"USD":"0.06"`, "EUR": `"USD":"1.2"`, "USD": `"RON":"4.5"`,
@@ -262,14 +263,14 @@ pairs:
 			w.expect(t, "ETH-RON", "13000") // a quote is the national currency
 			_, err := w.fetch(t, "RON-USD", "RON-EUR", "USD-LEU")
 			if got := fmt.Sprint(w.quotes["RON-USD"].Price, w.quotes["RON-EUR"].Price, w.quotes["USD-LEU"].Price); got != "0.22 0.05 4.5" {
-				t.Errorf("the leu, Ronin and the dollar are %s: %v", got, err)
+				t.Errorf("RON-USD, RON-EUR and USD-LEU = %s (error: %v), want 0.22 0.05 4.5", got, err)
 			}
 		})
 	})
 }
 
-// The bulk calls must find the same asset as the single calls in TestNames.
-func TestAmbiguousSymbolsInBulk(t *testing.T) {
+// The bulk calls must find the same asset as the single calls in TestFetchUsesEachExchangesOwnSymbols.
+func TestBulkCallsResolveAmbiguousSymbols(t *testing.T) {
 	t.Parallel()
 	for name, body := range map[string]string{
 		"coinbase MNT": `{"data":{"currency":"USD","rates":{"MNT":"3500","MANTLE":"0.8"}}}`,
@@ -278,10 +279,10 @@ func TestAmbiguousSymbolsInBulk(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			exchange, base, _ := strings.Cut(name, " ")
-			w := newWorld(t, source.Config{Sources: []string{exchange}}, answering(200, body))
+			w := newTestMarket(t, source.Config{Sources: []string{exchange}}, respondWith(200, body))
 			pair := price.Pair(base + "-USD")
 			if _, _ = w.fetch(t, append(somePairs(5), pair)...); w.quotes[pair].Price.String() != "1.25" {
-				t.Errorf("%s: %+v", name, w.quotes[pair])
+				t.Errorf("%s: got %+v, want the price 1.25", name, w.quotes[pair])
 			}
 		})
 	}
@@ -297,7 +298,7 @@ func TestConversionAddsNoRequests(t *testing.T) {
 	requests := func(sources []string, pairs []price.Pair) (counts []int) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSources(t, slices.Concat([]price.Pair{"ETH-USD", "USDT-USD"}, usd, usdt)...)
-			w := newWorld(t, source.Config{Sources: sources, Rule: source.Median}, s.ServeHTTP)
+			w := newTestMarket(t, source.Config{Sources: sources, Rule: source.Median}, s.ServeHTTP)
 			if _, err := w.fetch(t, pairs...); err != nil {
 				t.Error(err)
 			}
@@ -307,7 +308,7 @@ func TestConversionAddsNoRequests(t *testing.T) {
 				}
 			}
 			for _, name := range exchanges {
-				counts = append(counts, w.asked(name))
+				counts = append(counts, w.requestsTo(name))
 			}
 		})
 		return counts
@@ -316,33 +317,34 @@ func TestConversionAddsNoRequests(t *testing.T) {
 	converted := requests(append(exchanges[:4:4], "binance:USDT", "okx:USDT", "gate:USDT"), usd)
 	t.Logf("requests to %v: %v without conversion, %v with", exchanges, direct, converted)
 	if !slices.Equal(direct, converted) {
-		t.Error("conversion changed the number of requests")
+		t.Errorf("requests with conversion = %v, want %v as without", converted, direct)
 	}
 }
 
-// A source's request limit applies to the legs last, whatever the order of the pairs.
-func TestLegsComeFirst(t *testing.T) {
+// If a source's rate limit doesn't allow requests for all pairs, conversion legs come first, whatever the order of the
+// pairs.
+func TestLegsAreRequestedBeforeOtherPairs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pairs := append(somePairs(20), "BNB-USD")
 		s := newSources(t, append(somePairs(20), "BNB-USDT", "USDT-USD")...)
 		c := withFeeds(t, source.Config{Sources: []string{"coinbase-exchange"}}, "pairs: {BNB-USD: {sources: [binance:USDT]}}")
-		w := newWorld(t, c, s.ServeHTTP)
+		w := newTestMarket(t, c, s.ServeHTTP)
 		if _, _ = w.fetch(t, pairs...); w.quotes["BNB-USD"].Price.IsZero() {
-			t.Errorf("%+v", w.quotes["BNB-USD"])
+			t.Errorf("got %+v, want a price for BNB-USD", w.quotes["BNB-USD"])
 		}
 	})
 }
 
 // A slow source that a pair depends on isn't cut off by other pairs' prices, and a dead one can't hold them up
 // for long.
-func TestSlowSourceOfOnePair(t *testing.T) {
+func TestFetchWaitsBrieflyForAPairsOnlySource(t *testing.T) {
 	t.Parallel()
 	for delay, want := range map[time.Duration]string{2 * time.Second: "2s 600", time.Hour: "5s 0"} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBooks("coinbase: ETH-USD=3000; binance: BNB-USDT=600")
 			c := withFeeds(t, source.Config{Sources: []string{"coinbase"}}, "pairs: {BNB-USDT: {sources: [binance]}}")
-			w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+			w := newTestMarket(t, c, func(w http.ResponseWriter, r *http.Request) {
 				if strings.HasPrefix(r.URL.Path, "/binance/") {
 					global.Wait(r.Context(), delay)
 				}
@@ -357,7 +359,7 @@ func TestSlowSourceOfOnePair(t *testing.T) {
 }
 
 // A fetch waits for a slow source if nothing independent confirms the price.
-func TestSlowSourceCanContradict(t *testing.T) {
+func TestSlowSourceCanVetoAnUnconfirmedPrice(t *testing.T) {
 	t.Parallel()
 	slowKraken := func(b *books) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -369,7 +371,7 @@ func TestSlowSourceCanContradict(t *testing.T) {
 	}
 	synctest.Test(t, func(t *testing.T) {
 		b := newBooks("kraken: COIN-USD=1.12")
-		w := newWorld(t, source.Config{Sources: defaults[:2]}, slowKraken(b))
+		w := newTestMarket(t, source.Config{Sources: defaults[:2]}, slowKraken(b))
 		for _, step := range [][2]string{{"0.00028", "contradicts"}, {"1.12", "1.12"}, {"1120", "contradicts"}} {
 			b.set("coinbase", "COIN-USD="+step[0])
 			w.expect(t, "COIN-USD", step[1])
@@ -378,11 +380,11 @@ func TestSlowSourceCanContradict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := withFeeds(t, source.Config{Sources: []string{"binance:USDT", "okx:USDT", "kraken"}}, "pairs: {USDT-USD: {sources: [gemini]}}")
 		b := newBooks("gemini: USDT-USD=1000; binance okx: BNB-USDT=600; kraken: BNB-USD=600")
-		newWorld(t, c, slowKraken(b)).expect(t, "BNB-USD", "disagree")
+		newTestMarket(t, c, slowKraken(b)).expect(t, "BNB-USD", "disagree")
 	})
 }
 
-func TestSuggest(t *testing.T) {
+func TestSuggestProposesARuleOrAConversion(t *testing.T) {
 	t.Parallel()
 	const leg = "coinbase-exchange kraken bitstamp: USDT-USD=0.9;"
 	const save = "Save this as feeds.yaml, and set GP_FEEDS to its path:\npairs:\n  "
@@ -404,7 +406,7 @@ func TestSuggest(t *testing.T) {
 				if c.sources != "" {
 					sources = strings.Split(c.sources, ",")
 				}
-				w := newWorld(t, source.Config{Sources: sources}, newBooks(c.books).ServeHTTP)
+				w := newTestMarket(t, source.Config{Sources: sources}, newBooks(c.books).ServeHTTP)
 				q := w.expect(t, "XYZ-USD", "no price")
 				if got := w.Suggest(t.Context(), []price.Quote{q})["XYZ-USD"]; got != c.want {
 					t.Errorf("got  %s\nwant %s", got, c.want)
@@ -432,7 +434,7 @@ func TestConvertedQuoteIsNotTheCoin(t *testing.T) {
 				config := withFeeds(t, source.Config{Sources: strings.Split(c.sources, ",")},
 					"pairs:\n  ETH-"+c.quote+": {sources: [kraken:USD, bitstamp:USD], rule: median}\n  "+c.leg)
 				b := newBooks("kraken bitstamp: ETH-USD=3000 " + c.quote + "-USD=0.06")
-				w := newWorld(t, config, func(w http.ResponseWriter, r *http.Request) {
+				w := newTestMarket(t, config, func(w http.ResponseWriter, r *http.Request) {
 					if r.RequestURI == "/coinbase/v2/exchange-rates?currency="+c.quote {
 						fmt.Fprintf(w, `{"data":{"currency":%q,"rates":{"USD":"0.25"}}}`, c.quote)
 						return
@@ -455,7 +457,7 @@ pairs:
   BNB-USD: {sources: [binance:USDT, okx:USDT, gate:USDT, kucoin:USDC, htx:USDC], rule: `+rule+`}
   USDT-USD: {sources: [gemini]}`)
 			b := newBooks("gemini: USDT-USD=0.95; kraken bitstamp: USDC-USD=1; binance okx gate: BNB-USDT=600; kucoin htx: BNB-USDC=600")
-			newWorld(t, c, b.ServeHTTP).expect(t, "BNB-USD", "disagree")
+			newTestMarket(t, c, b.ServeHTTP).expect(t, "BNB-USD", "disagree")
 		})
 	}
 }
@@ -465,7 +467,7 @@ func TestSuggestConvertsWithTheCurrency(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newBooks("kraken bitstamp: XYZ-USD=3000 GEL-USD=0.06; coinbase: GEL-USD=0.25")
-		w := newWorld(t, source.Config{Sources: defaults}, b.ServeHTTP)
+		w := newTestMarket(t, source.Config{Sources: defaults}, b.ServeHTTP)
 		advice := w.Suggest(t.Context(), []price.Quote{w.expect(t, "XYZ-GEL", "no price")})["XYZ-GEL"]
 		if !strings.Contains(advice, "XYZ-GEL at 12000.") {
 			t.Errorf("got the advice %q, want a price of 12000", advice)

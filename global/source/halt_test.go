@@ -72,7 +72,7 @@ func TestPairIsHaltedOnlyIfHaltExplainsMissingPrice(t *testing.T) {
 		t.Run(c.entries, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, withFeeds(t, source.Config{}, haltSources+"  {"+c.entries+"}"), serveMarketStates)
+				w := newTestMarket(t, withFeeds(t, source.Config{}, haltSources+"  {"+c.entries+"}"), serveMarketStates)
 				pair := price.Pair(c.entries[:len("EUR-USD")])
 				_, err := w.fetch(t, pair)
 				got := "failed"
@@ -92,7 +92,7 @@ func TestPairIsHaltedOnlyIfHaltExplainsMissingPrice(t *testing.T) {
 func TestHaltBecomesFailureAfterMaxHalt(t *testing.T) {
 	t.Parallel()
 	const day = 24 * time.Hour
-	expectHalted := func(t *testing.T, w *world, want bool) {
+	expectHalted := func(t *testing.T, w *testMarket, want bool) {
 		t.Helper()
 		_, err := w.fetch(t, "ACME-USD")
 		if got := errors.Is(w.quotes["ACME-USD"].Err, price.ErrHalted); got != want || strings.Contains(err.Error(), "max_halt") == want {
@@ -102,7 +102,7 @@ func TestHaltBecomesFailureAfterMaxHalt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var body atomic.Value
 		body.Store(`{"h": true}`)
-		w := fundWorld(t, "halt_if: $.h", &body)
+		w := newFundMarket(t, "halt_if: $.h", &body)
 		expectHalted(t, w, true)
 		global.Wait(t.Context(), 5*day)
 		expectHalted(t, w, true)
@@ -122,7 +122,7 @@ func TestHaltBecomesFailureAfterMaxHalt(t *testing.T) {
 		global.Wait(t.Context(), 2*day)
 		expectHalted(t, w, true)
 
-		restarted := fundWorld(t, "halt_if: $.h, max_halt: 1d", &body)
+		restarted := newFundMarket(t, "halt_if: $.h, max_halt: 1d", &body)
 		restarted.LastSigned = func(price.Pair) time.Time { return signed }
 		expectHalted(t, restarted, false)
 	})
@@ -133,7 +133,7 @@ func TestRateLimitErrorIsNotAHalt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var body atomic.Value
 		body.Store(`{"status": "error", "message": "rate limit exceeded"}`)
-		w := fundWorld(t, "halt_if: $.status != open, refresh: 1h", &body)
+		w := newFundMarket(t, "halt_if: $.status != open, refresh: 1h", &body)
 		if q := w.expect(t, "ACME-USD", "rate limit"); errors.Is(q.Err, price.ErrHalted) {
 			t.Error("the pair is halted, want a failure")
 		}

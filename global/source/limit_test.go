@@ -20,33 +20,33 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// live answers as s does, but does not say that it is a replay.
+// live responds like s, but without the header that marks a replay.
 func live(s *sources) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		answer := httptest.NewRecorder()
-		s.ServeHTTP(answer, r)
+		response := httptest.NewRecorder()
+		s.ServeHTTP(response, r)
 		maps.Copy(w.Header(), s.header)
-		w.WriteHeader(answer.Code)
-		fmt.Fprint(w, answer.Body)
+		w.WriteHeader(response.Code)
+		fmt.Fprint(w, response.Body)
 	}
 }
 
-// newStandIn returns a market whose GP_PRICEURL is a handler.
-func newStandIn(t *testing.T, names []string, handler http.HandlerFunc) *world {
+// newWithPriceURL returns a market whose GP_PRICEURL points to handler, as with a mock or a proxy.
+func newWithPriceURL(t *testing.T, names []string, handler http.HandlerFunc) *testMarket {
 	t.Helper()
-	return newWorld(t, source.Config{Sources: names}, handler)
+	return newTestMarket(t, source.Config{Sources: names}, handler)
 }
 
-// newExchanges returns a market that takes a handler for the exchanges themselves.
-func newExchanges(t *testing.T, names []string, handler http.HandlerFunc) *world {
+// newExchanges returns a market without GP_PRICEURL, so it treats handler as the real exchanges.
+func newExchanges(t *testing.T, names []string, handler http.HandlerFunc) *testMarket {
 	t.Helper()
-	w := newStandIn(t, names, handler)
+	w := newWithPriceURL(t, names, handler)
 	w.URL = ""
 	return w
 }
 
-// round fetches pairs as a node does in a round of some length, and waits for its end.
-func (w *world) round(t *testing.T, length time.Duration, pairs ...price.Pair) (time.Duration, error) {
+// round fetches pairs as a node does in a round of the given length, and waits for the round to end.
+func (w *testMarket) round(t *testing.T, length time.Duration, pairs ...price.Pair) (time.Duration, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), length*3/4)
 	defer cancel()
@@ -58,8 +58,8 @@ func (w *world) round(t *testing.T, length time.Duration, pairs ...price.Pair) (
 	return took, err
 }
 
-// answered returns the pairs for which source i gave a price in the last fetch.
-func (w *world) answered(i int) (pairs []price.Pair) {
+// pricedBy returns the pairs for which source i gave a price in the last fetch.
+func (w *testMarket) pricedBy(i int) (pairs []price.Pair) {
 	for pair, q := range w.quotes {
 		if q.Sources[i].Err == nil {
 			pairs = append(pairs, pair)
@@ -75,13 +75,13 @@ func somePairs(n int) (pairs []price.Pair) {
 	return pairs
 }
 
-// gemini has that exchange's limit: two requests a second, five more wait, the others are refused.
+// gemini imitates that exchange's rate limit: it serves two requests a second, queues five more and rejects the rest.
 type gemini struct {
 	next http.HandlerFunc
 
-	mu      sync.Mutex
-	free    time.Time
-	refused int
+	mu       sync.Mutex
+	free     time.Time
+	rejected int
 }
 
 func (g *gemini) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -93,7 +93,7 @@ func (g *gemini) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.mu.Lock()
 	wait := max(time.Until(g.free), 0)
 	if wait > 5*step {
-		g.refused++
+		g.rejected++
 		g.mu.Unlock()
 		w.WriteHeader(http.StatusTooManyRequests)
 		return
@@ -104,11 +104,12 @@ func (g *gemini) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.next(w, r)
 }
 
-// Four nodes behind one address get four pairs from every source in each round of 15 s, in time for peers.
-func TestSharedAddress(t *testing.T) {
+// Four nodes share an IP address. In each 15-second round, each must get four pairs from every source, early enough for
+// its peers to accept them.
+func TestNodesSharingAnAddressStayWithinRateLimits(t *testing.T) {
 	t.Parallel()
-	for name, open := range map[string]func(*testing.T, []string, http.HandlerFunc) *world{
-		"the exchanges": newExchanges, "a proxy": newStandIn,
+	for name, open := range map[string]func(*testing.T, []string, http.HandlerFunc) *testMarket{
+		"the exchanges": newExchanges, "a proxy": newWithPriceURL,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -121,33 +122,34 @@ func TestSharedAddress(t *testing.T) {
 					nodes.Go(func() {
 						for range 5 {
 							took, err := w.round(t, 15*time.Second, pairs...)
-							if err != nil || took > 8*time.Second || len(w.errs) > 0 || len(w.answered(3)) != 4 {
-								t.Errorf("after %s gemini gave %s: %v, %v", took, w.answered(3), err, w.errs)
+							if err != nil || took > 8*time.Second || len(w.errs) > 0 || len(w.pricedBy(3)) != 4 {
+								t.Errorf("gemini priced %s in %s (errors: %v, %v), want 4 pairs within 8s",
+									w.pricedBy(3), took, err, w.errs)
 							}
-							if w.asked("kraken") != 1 || w.asked("bitstamp") != 1 || w.asked("coinbase") != 4 {
-								t.Errorf("asked %q", w.requests)
+							if w.requestsTo("kraken") != 1 || w.requestsTo("bitstamp") != 1 || w.requestsTo("coinbase") != 4 {
+								t.Errorf("got the requests %q, want 1 to kraken, 1 to bitstamp and 4 to coinbase", w.requests)
 							}
 						}
 					})
 				}
 				nodes.Wait()
-				if limit.refused > 0 {
-					t.Errorf("%d requests were refused", limit.refused)
+				if limit.rejected > 0 {
+					t.Errorf("%d requests were rejected, want 0", limit.rejected)
 				}
 			})
 		})
 	}
 }
 
-func TestSpreading(t *testing.T) {
+func TestRateLimitedRequestsAreSpreadOverTheRound(t *testing.T) {
 	t.Parallel()
 	const s = time.Second
 	for name, c := range map[string]struct {
 		pairs       int
 		round, skew time.Duration
-		fault       source.Fault // of gemini
+		fault       source.Fault // gemini's fault
 		took        time.Duration
-		answers     int // of gemini
+		responses   int // pairs that gemini prices
 	}{
 		"one pair":                 {1, 30 * s, 5 * s, source.Fault{}, 0, 1},
 		"one pair in short rounds": {1, s, 5 * s, source.Fault{}, 0, 1},
@@ -170,12 +172,14 @@ func TestSpreading(t *testing.T) {
 				w.ClockSkew = c.skew
 				for range 3 {
 					took, err := w.round(t, c.round, pairs...)
-					if err != nil || took != c.took || len(w.answered(3)) != c.answers {
-						t.Errorf("after %s gemini gave %s: %v", took, w.answered(3), err)
+					if err != nil || took != c.took || len(w.pricedBy(3)) != c.responses {
+						t.Errorf("gemini priced %s in %s (error: %v), want %d pairs in %s",
+							w.pricedBy(3), took, err, c.responses, c.took)
 					}
 					last := w.quotes[pairs[c.pairs-1]].Sources[3].Err
-					if errors.Is(last, price.ErrNotAsked) != (c.answers > 0 && c.answers < c.pairs) {
-						t.Errorf("of the last pair it says: %v", last)
+					if errors.Is(last, price.ErrNotAsked) != (c.responses > 0 && c.responses < c.pairs) {
+						t.Errorf("gemini's error for the last pair is %v, want ErrNotAsked only if it priced some pairs but not all",
+							last)
 					}
 				}
 			})
@@ -183,8 +187,9 @@ func TestSpreading(t *testing.T) {
 	}
 }
 
-// A source that can't be asked for all pairs in time gives the open ones in the next attempts.
-func TestNoPairStarves(t *testing.T) {
+// If a source can't be queried for all pairs in one attempt, it is queried for the remaining pairs in the next
+// attempts.
+func TestRateLimitedSourceEventuallyPricesEveryPair(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		open := somePairs(12)
@@ -192,7 +197,7 @@ func TestNoPairStarves(t *testing.T) {
 		var last time.Time
 		w := newExchanges(t, []string{"gemini"}, func(w http.ResponseWriter, r *http.Request) {
 			if time.Since(last) < 2*time.Second {
-				t.Errorf("asked again after %s", time.Since(last))
+				t.Errorf("got requests %s apart, want at least 2s", time.Since(last))
 			}
 			last = time.Now()
 			exchange(w, r)
@@ -200,18 +205,18 @@ func TestNoPairStarves(t *testing.T) {
 		for attempt := range 3 {
 			_, err := w.round(t, 30*time.Second, open...)
 			if errors.Is(err, price.ErrNotAsked) != (attempt < 2) {
-				t.Errorf("attempt %d: %v", attempt, err)
+				t.Errorf("attempt %d: got %v, want ErrNotAsked: %t", attempt, err, attempt < 2)
 			}
 			open = slices.DeleteFunc(open, func(pair price.Pair) bool { return !w.quotes[pair].Price.IsZero() })
 		}
 		if len(open) > 0 {
-			t.Errorf("no price of %s", open)
+			t.Errorf("%s have no price after 3 attempts, want all pairs priced", open)
 		}
 	})
 }
 
-// Of very many pairs, the source with a limit is asked for those that have no price without it.
-func TestUrgentPairFirst(t *testing.T) {
+// With many pairs, a rate-limited source is queried for the pair that would have no price without it.
+func TestRateLimitedSourceServesThePairThatNeedsIt(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pairs := somePairs(20)
@@ -224,8 +229,8 @@ func TestUrgentPairFirst(t *testing.T) {
 			}
 		})
 		w.Minimum = 3
-		if _, err := w.round(t, 30*time.Second, pairs...); err != nil || w.asked("gemini") != 2 {
-			t.Errorf("asked %q: %v", w.requests, err)
+		if _, err := w.round(t, 30*time.Second, pairs...); err != nil || w.requestsTo("gemini") != 2 {
+			t.Errorf("got the requests %q (error: %v), want all prices and 2 requests to gemini", w.requests, err)
 		}
 	})
 }
@@ -237,7 +242,7 @@ func TestMissingPriceComesBeforeUnconfirmed(t *testing.T) {
 		b := newBooks("gemini: GUSD-USD=1")
 		unconfirmed := live(newSources(t, somePairs(7)...))
 		c := withFeeds(t, source.Config{Sources: []string{"coinbase", "gemini"}}, "pairs: {GUSD-USD: {sources: [gemini]}}")
-		w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, c, func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasPrefix(r.URL.Path, "/gemini/") {
 				b.ServeHTTP(w, r)
 			} else {
@@ -272,7 +277,7 @@ func TestRateLimitErrorEnforcesGap(t *testing.T) {
 		var handler http.HandlerFunc
 		w := newExchanges(t, []string{"kraken"}, func(w http.ResponseWriter, r *http.Request) { handler(w, r) })
 		var requests [3]int
-		for i, phase := range []http.HandlerFunc{healthy, answering(200, `{"error":["EGeneral:Too many requests"]}`), healthy} {
+		for i, phase := range []http.HandlerFunc{healthy, respondWith(200, `{"error":["EGeneral:Too many requests"]}`), healthy} {
 			handler = phase
 			for range 20 {
 				_, _ = w.round(t, time.Second, "ETH-USD")
@@ -291,16 +296,16 @@ func TestProxyIsPacedAfterRateLimitError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pairs := somePairs(8)
 		limit := &gemini{next: live(newSources(t, pairs...))}
-		w := newStandIn(t, defaults, limit.ServeHTTP)
+		w := newWithPriceURL(t, defaults, limit.ServeHTTP)
 		for range 5 {
 			_, _ = w.round(t, 15*time.Second, pairs...)
 		}
-		if limit.refused != 2 || len(w.answered(3)) != 4 {
-			t.Errorf("%d requests were rejected and the last round has %s; want 2, and four pairs", limit.refused, w.answered(3))
+		if limit.rejected != 2 || len(w.pricedBy(3)) != 4 {
+			t.Errorf("%d requests were rejected and the last round has %s; want 2, and four pairs", limit.rejected, w.pricedBy(3))
 		}
 		<-time.After(time.Hour)
-		if _, _ = w.round(t, 15*time.Second, pairs...); w.asked("gemini") != len(pairs) {
-			t.Errorf("an hour later: got %d requests, want %d", w.asked("gemini"), len(pairs))
+		if _, _ = w.round(t, 15*time.Second, pairs...); w.requestsTo("gemini") != len(pairs) {
+			t.Errorf("an hour later: got %d requests, want %d", w.requestsTo("gemini"), len(pairs))
 		}
 	})
 }
@@ -311,16 +316,16 @@ func TestRejectingSourceIsBackedOff(t *testing.T) {
 	t.Parallel()
 	const attempt, attempts = 30 * time.Second, 20
 	for name, rejection := range map[string]http.HandlerFunc{
-		"401":                   answering(401, ""),
-		"403":                   answering(403, ""),
-		"429":                   answering(429, ""),
-		"a limit in status 200": answering(200, `{"note": "Our standard API rate limit is 25 requests per day."}`),
+		"401":                   respondWith(401, ""),
+		"403":                   respondWith(403, ""),
+		"429":                   respondWith(429, ""),
+		"a limit in status 200": respondWith(200, `{"note": "Our standard API rate limit is 25 requests per day."}`),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				handler := rejection
-				w := apiWorld(t, "price: $.nav", func(w http.ResponseWriter, r *http.Request) { handler(w, r) })
+				w := newAPIMarket(t, "price: $.nav", func(w http.ResponseWriter, r *http.Request) { handler(w, r) })
 				w.Interval = attempts * attempt
 				var requests [3]int
 				for i := range len(requests) * attempts {
@@ -330,13 +335,13 @@ func TestRejectingSourceIsBackedOff(t *testing.T) {
 				if want := [3]int{6, 1, 1}; requests != want {
 					t.Errorf("requests per round: got %d, want %d", requests, want)
 				}
-				handler = answering(200, `{"nav": 7}`)
+				handler = respondWith(200, `{"nav": 7}`)
 				w.expect(t, "ACME-USD", "7")
 
 				// After a recovery, a single rejection costs one attempt and not the round.
 				handler = rejection
 				_, _ = w.round(t, attempt, "ACME-USD")
-				handler = answering(200, `{"nav": 8}`)
+				handler = respondWith(200, `{"nav": 8}`)
 				w.expect(t, "ACME-USD", "8")
 			})
 		})
@@ -349,7 +354,7 @@ func TestRejectedPairDoesNotPauseSource(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := withFeeds(t, source.Config{Sources: []string{"api"}, Interval: time.Minute},
 			`sources: {api: {url: "http://api.test/{BASE}", price: $.nav}}`)
-		w := newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, c, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/A0" {
 				w.WriteHeader(http.StatusForbidden)
 			}
@@ -365,8 +370,9 @@ func TestRejectedPairDoesNotPauseSource(t *testing.T) {
 	})
 }
 
-// A stand-in loses no price to the limits of the exchanges, even if it knows only the calls for one pair.
-func TestStandIns(t *testing.T) {
+// The exchanges' rate limits must not cost a price when a mock serves GP_PRICEURL, even one that implements only the
+// single-pair calls.
+func TestMockServerIsNotSubjectToRateLimits(t *testing.T) {
 	t.Parallel()
 	pairs := somePairs(4)
 	singles := func(other http.HandlerFunc) func(*sources) http.HandlerFunc {
@@ -384,23 +390,23 @@ func TestStandIns(t *testing.T) {
 		handler func(*sources) http.HandlerFunc
 		round   time.Duration
 	}{
-		"a replay":           {func(s *sources) http.HandlerFunc { return s.ServeHTTP }, time.Minute},
-		"all calls":          {live, 2 * time.Second},
-		"404 for all":        {singles(http.NotFound), 2 * time.Second},
-		"403 for all":        {singles(answering(403, "")), 2 * time.Second},
-		"502 for all":        {singles(answering(502, "")), 2 * time.Second},
-		"a crash for all":    {singles(cut), 2 * time.Second},
-		"unknown for all":    {singles(answering(400, `"EQuery:Unknown pair"`)), 2 * time.Second},
-		"one pair as of all": {singles(live(newSources(t, pairs[0]))), 2 * time.Second},
+		"a replay":               {func(s *sources) http.HandlerFunc { return s.ServeHTTP }, time.Minute},
+		"all calls":              {live, 2 * time.Second},
+		"404 for bulk calls":     {singles(http.NotFound), 2 * time.Second},
+		"403 for bulk calls":     {singles(respondWith(403, "")), 2 * time.Second},
+		"502 for bulk calls":     {singles(respondWith(502, "")), 2 * time.Second},
+		"a crash for bulk calls": {singles(abortConnection), 2 * time.Second},
+		"bulk calls unknown":     {singles(respondWith(400, `"EQuery:Unknown pair"`)), 2 * time.Second},
+		"one pair in bulk":       {singles(live(newSources(t, pairs[0]))), 2 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := newStandIn(t, defaults, c.handler(newSources(t, pairs...)))
+				w := newWithPriceURL(t, defaults, c.handler(newSources(t, pairs...)))
 				w.Minimum = len(defaults)
 				for range 3 {
 					if took, err := w.round(t, c.round, pairs...); took != 0 || err != nil || len(w.errs) > 0 {
-						t.Errorf("after %s: %v, %v", took, err, w.errs)
+						t.Errorf("took %s with the errors %v, %v, want no delay and no error", took, err, w.errs)
 					}
 				}
 			})
@@ -413,7 +419,7 @@ func TestReplacementOfBulkCallIsAwaited(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		one, all := newBooks("kraken: A0-USD=1"), newBooks("kraken: A0-USD=1 A1-USD=2")
-		w := newStandIn(t, []string{"kraken", "gemini"}, func(w http.ResponseWriter, r *http.Request) {
+		w := newWithPriceURL(t, []string{"kraken", "gemini"}, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Has("pair") {
 				global.Wait(r.Context(), 4500*time.Millisecond)
 				all.ServeHTTP(w, r)
@@ -431,27 +437,28 @@ func TestReplacementOfBulkCallIsAwaited(t *testing.T) {
 func TestProxyWithBulkCallGetsOneRequest(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newStandIn(t, []string{"kraken"}, live(newSources(t, somePairs(2)...)))
+		w := newWithPriceURL(t, []string{"kraken"}, live(newSources(t, somePairs(2)...)))
 		if _, _ = w.fetch(t, somePairs(4)...); len(w.requests) != 1 {
 			t.Errorf("got the requests %q, want one", w.requests)
 		}
 	})
 }
 
-// A pair that an exchange lacks costs neither the other pairs nor a request.
-func TestUnknownPairInOneCall(t *testing.T) {
+// A pair that the exchange doesn't list must not affect the other pairs, or cause another request.
+func TestUnlistedPairDoesNotAffectABulkCall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newExchanges(t, []string{"kraken"}, live(newSources(t, "ETH-USD", "BTC-USD")))
 		_, err := w.round(t, time.Minute, "NONE-USD", "ETH-USD", "BTC-USD")
-		if len(w.answered(0)) != 2 || len(w.requests) != 1 || !strings.Contains(fmt.Sprint(err), unknown) {
-			t.Errorf("%s by %q: %v", w.answered(0), w.requests, err)
+		if len(w.pricedBy(0)) != 2 || len(w.requests) != 1 || !strings.Contains(fmt.Sprint(err), unknown) {
+			t.Errorf("priced %s with the requests %q (error: %v), want 2 pairs, 1 request and %q",
+				w.pricedBy(0), w.requests, err, unknown)
 		}
 	})
 }
 
-// A source is left alone for as long as it demands, up to a day, and counts as an error in each round.
-func TestRetryAfter(t *testing.T) {
+// A source gets no requests for as long as it asks, up to a day. Meanwhile it counts as an error in each round.
+func TestFetchHonorsRetryAfter(t *testing.T) {
 	t.Parallel()
 	const round, day = 20 * time.Minute, 24 * time.Hour
 	const date, later = "Mon, 01 Jun 2020 10:00:00 GMT", "Mon, 01 Jun 2020 13:00:00 GMT"
@@ -460,12 +467,12 @@ func TestRetryAfter(t *testing.T) {
 		header http.Header
 		wait   time.Duration
 	}{
-		"seconds":           {http.Header{"Retry-After": {"7200"}}, 2 * time.Hour},
-		"a week":            {http.Header{"Retry-After": {"604800"}}, day},
-		"too many digits":   {http.Header{"Retry-After": {strings.Repeat("9", 40)}}, day},
-		"a date":            {http.Header{"Retry-After": {later}, "Date": {date}}, 3 * time.Hour},
-		"a date far away":   {http.Header{"Retry-After": {later}}, day},
-		"without its clock": {http.Header{"Retry-After": {morning}, "Date": nil}, 5 * time.Hour},
+		"seconds":         {http.Header{"Retry-After": {"7200"}}, 2 * time.Hour},
+		"a week":          {http.Header{"Retry-After": {"604800"}}, day},
+		"too many digits": {http.Header{"Retry-After": {strings.Repeat("9", 40)}}, day},
+		"a date":          {http.Header{"Retry-After": {later}, "Date": {date}}, 3 * time.Hour},
+		"a date far away": {http.Header{"Retry-After": {later}}, day},
+		"no Date header":  {http.Header{"Retry-After": {morning}, "Date": nil}, 5 * time.Hour},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -478,22 +485,22 @@ func TestRetryAfter(t *testing.T) {
 				_, _ = w.round(t, round, pairs...)
 				for range c.wait/round - 1 {
 					took, err := w.round(t, round, pairs...)
-					told := strings.Contains(fmt.Sprint(err), "waiting until 2000-") && strings.Contains(fmt.Sprint(err), "Retry-After")
-					if len(w.requests) > 0 || took > 0 || !told || len(w.errs) != 1 {
-						t.Fatalf("asked %q for %s: %v, %v", w.requests, took, err, w.errs)
+					explained := strings.Contains(fmt.Sprint(err), "waiting until 2000-") && strings.Contains(fmt.Sprint(err), "Retry-After")
+					if len(w.requests) > 0 || took > 0 || !explained || len(w.errs) != 1 {
+						t.Fatalf("got the requests %q in %s (errors: %v, %v), want none, and one error about Retry-After",
+							w.requests, took, err, w.errs)
 					}
 				}
 				clear(s.faults)
 				if _, err := w.round(t, round, pairs...); err != nil {
-					t.Errorf("when it answers again: %v", err)
+					t.Errorf("after the wait: got %v, want all prices", err)
 				}
 			})
 		})
 	}
 }
 
-// A Retry-After that is no time, or a past one, holds nothing back.
-func TestRetryAfterWithoutWait(t *testing.T) {
+func TestInvalidOrPastRetryAfterIsIgnored(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"soon", "-5", "Fri, 31 Dec 1999 23:00:00 GMT"} {
 		synctest.Test(t, func(t *testing.T) {
@@ -503,83 +510,82 @@ func TestRetryAfterWithoutWait(t *testing.T) {
 			w := newExchanges(t, []string{"coinbase"}, live(s))
 			_, _ = w.round(t, 30*time.Second, "ETH-USD")
 			if len(w.requests) < 2 {
-				t.Errorf("%s: asked %q", text, w.requests)
+				t.Errorf("Retry-After %s: got the requests %q, want at least one retry", text, w.requests)
 			}
 		})
 	}
 }
 
-// A source that is down is an error in each round.
-func TestErrorInEachRound(t *testing.T) {
+func TestFailingSourceIsQueriedAndReportedEachRound(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSources(t, "ETH-USD")
 		s.faults["kraken"] = source.Fault{Status: http.StatusBadGateway}
 		w := newExchanges(t, defaults, live(s))
-		asked := 0
+		requests := 0
 		for i := range 20 {
 			_, _ = w.round(t, 10*time.Second, "ETH-USD")
-			asked += w.asked("kraken")
+			requests += w.requestsTo("kraken")
 			if len(w.errs) != 1 || source.CauseOf(w.errs[0]) != source.CauseStatus {
-				t.Errorf("round %d: %v", i, w.errs)
+				t.Errorf("round %d: got the errors %v, want one status error", i, w.errs)
 			}
 		}
-		if asked != 20 {
-			t.Errorf("got %d requests in 20 rounds, want 20", asked)
+		if requests != 20 {
+			t.Errorf("got %d requests in 20 rounds, want 20", requests)
 		}
 	})
 }
 
 // A node that starts late in a round does not send a proxy all its requests at once.
-func TestLateStart(t *testing.T) {
+func TestLateStartDoesNotFloodAProxy(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pairs := somePairs(4)
-		w := newStandIn(t, defaults, live(newSources(t, pairs...)))
+		w := newWithPriceURL(t, defaults, live(newSources(t, pairs...)))
 		w.Interval = 15 * time.Second
-		if _, err := w.round(t, 2*time.Second, pairs...); err != nil || w.asked("gemini") != 1 {
-			t.Errorf("asked %q: %v", w.requests, err)
+		if _, err := w.round(t, 2*time.Second, pairs...); err != nil || w.requestsTo("gemini") != 1 {
+			t.Errorf("got the requests %q (error: %v), want all prices and 1 request to gemini", w.requests, err)
 		}
 	})
 }
 
-// Where prices depend on a source with a limit, a failed or slow request does not cost the other pairs.
-func TestSpreadingOutlastsFaults(t *testing.T) {
+// If prices depend on a rate-limited source, a failed or slow request for one pair must not cost the other pairs.
+func TestPacedRequestsContinueAfterAFailure(t *testing.T) {
 	t.Parallel()
 	const always, slow = 100, 2400 * time.Millisecond
 	for name, c := range map[string]struct {
-		open     func(*testing.T, []string, http.HandlerFunc) *world
+		open     func(*testing.T, []string, http.HandlerFunc) *testMarket
 		source   string
-		pair     string // whose requests fail
+		pair     string // the pair whose requests fail
 		failures int
-		delay    time.Duration // of each answer
-		prices   int           // of four
+		delay    time.Duration // before each response
+		prices   int           // expected, out of four
 	}{
-		"a broken pair":             {newExchanges, "gemini", "a1", always, 0, 3},
-		"a lost request":            {newExchanges, "coinbase-exchange", "a1", 1, 0, 4},
-		"a lost last request":       {newExchanges, "coinbase-exchange", "a3", 1, 0, 4},
-		"slow answers":              {newExchanges, "gemini", "", 0, slow, 4},
-		"a stand-in's broken pair":  {newStandIn, "gemini", "a1", always, 0, 3},
-		"a stand-in's lost request": {newStandIn, "gemini", "a1", 1, 0, 4},
-		"a slow stand-in":           {newStandIn, "gemini", "", 0, slow, 4},
+		"a broken pair":          {newExchanges, "gemini", "a1", always, 0, 3},
+		"a lost request":         {newExchanges, "coinbase-exchange", "a1", 1, 0, 4},
+		"a lost last request":    {newExchanges, "coinbase-exchange", "a3", 1, 0, 4},
+		"slow responses":         {newExchanges, "gemini", "", 0, slow, 4},
+		"a proxy's broken pair":  {newWithPriceURL, "gemini", "a1", always, 0, 3},
+		"a proxy's lost request": {newWithPriceURL, "gemini", "a1", 1, 0, 4},
+		"a slow proxy":           {newWithPriceURL, "gemini", "", 0, slow, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				pairs := somePairs(4)
-				well := live(newSources(t, pairs...))
-				var asked atomic.Int64
+				healthy := live(newSources(t, pairs...))
+				var requests atomic.Int64
 				w := c.open(t, []string{c.source}, func(w http.ResponseWriter, r *http.Request) {
 					global.Wait(r.Context(), c.delay)
-					if strings.Contains(strings.ToLower(r.URL.Path), c.pair) && asked.Add(1) <= int64(c.failures) {
+					if strings.Contains(strings.ToLower(r.URL.Path), c.pair) && requests.Add(1) <= int64(c.failures) {
 						w.WriteHeader(http.StatusBadGateway)
 						return
 					}
-					well(w, r)
+					healthy(w, r)
 				})
 				took, err := w.round(t, 30*time.Second, pairs...)
-				if len(w.answered(0)) != c.prices || took > 8500*time.Millisecond {
-					t.Errorf("after %s it gave %s: %v", took, w.answered(0), err)
+				if len(w.pricedBy(0)) != c.prices || took > 8500*time.Millisecond {
+					t.Errorf("priced %s in %s (error: %v), want %d pairs within 8.5s", w.pricedBy(0), took, err, c.prices)
 				}
 			})
 		})
@@ -592,14 +598,14 @@ func TestSlowProxyKeepsTheGap(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pairs := somePairs(4)
-		answer := live(newSources(t, pairs...))
+		serve := live(newSources(t, pairs...))
 		var mu sync.Mutex
 		var last time.Time
-		w := newStandIn(t, defaults, func(w http.ResponseWriter, r *http.Request) {
+		w := newWithPriceURL(t, defaults, func(w http.ResponseWriter, r *http.Request) {
 			if strings.Contains(r.URL.Path, "/pubticker/") {
 				mu.Lock()
 				if gap := time.Since(last); gap < 2*time.Second {
-					t.Errorf("gemini is asked again after %s", gap)
+					t.Errorf("gemini got requests %s apart, want at least 2s", gap)
 				}
 				isFirst := last.IsZero()
 				last = time.Now()
@@ -607,12 +613,12 @@ func TestSlowProxyKeepsTheGap(t *testing.T) {
 				if !isFirst {
 					global.Wait(r.Context(), 1990*time.Millisecond)
 				}
-				<-time.After(20 * time.Millisecond) // the way there and back
+				<-time.After(20 * time.Millisecond) // the network round trip
 			}
-			answer(w, r)
+			serve(w, r)
 		})
 		if _, err := w.round(t, 15*time.Second, pairs...); err != nil {
-			t.Error(err)
+			t.Errorf("got %v, want all prices", err)
 		}
 	})
 }

@@ -45,21 +45,21 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 }
 
-// world is a market whose exchanges are a handler, in the bubble of a test.
-type world struct {
+// testMarket is a market whose exchanges are served by a handler, inside a synctest bubble.
+type testMarket struct {
 	*source.Market
-	requests []string // by their paths
-	errs     []error  // of the requests, if they had one
+	requests []string // the request URIs of the last fetch
+	errs     []error  // the errors of its failed requests
 	quotes   map[price.Pair]price.Quote
 }
 
 // connectionNumber is the context key for a request's connection, counted from 1.
 type connectionNumber struct{}
 
-// newWorld returns a market of sources, "first" if c has no rule. Prices that are up to 1 % apart agree.
-func newWorld(t *testing.T, c source.Config, handler http.HandlerFunc) *world {
+// newTestMarket returns a market whose rule defaults to "first". Prices that are up to 1% apart agree.
+func newTestMarket(t *testing.T, c source.Config, handler http.HandlerFunc) *testMarket {
 	t.Helper()
-	w := &world{}
+	w := &testMarket{}
 	var mu sync.Mutex // guards w.requests
 	l := listener{make(chan net.Conn), make(chan struct{})}
 	server := &http.Server{Handler: http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
@@ -102,8 +102,8 @@ func newWorld(t *testing.T, c source.Config, handler http.HandlerFunc) *world {
 	return w
 }
 
-// fetch fetches pairs for at most 30 s and returns what it took.
-func (w *world) fetch(t *testing.T, pairs ...price.Pair) (took time.Duration, err error) {
+// fetch fetches pairs with a timeout of 30 s, and returns how long that took.
+func (w *testMarket) fetch(t *testing.T, pairs ...price.Pair) (took time.Duration, err error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
@@ -111,17 +111,18 @@ func (w *world) fetch(t *testing.T, pairs ...price.Pair) (took time.Duration, er
 	began := time.Now()
 	err = w.Fetch(ctx, pairs, func(q price.Quote) { w.quotes[q.Pair] = q })
 	took = time.Since(began)
-	synctest.Wait() // until the server has noticed which requests were given up
+	synctest.Wait() // lets the server notice which requests were canceled
 	if len(w.quotes) != len(pairs) || (err == nil) != !slices.ContainsFunc(pairs, func(pair price.Pair) bool {
 		return w.quotes[pair].Price.IsZero()
 	}) {
-		t.Errorf("%v, but the quotes are %v", err, w.quotes)
+		t.Errorf("Fetch = %v with the quotes %v, want a quote for each pair, and an error exactly if a price is missing",
+			err, w.quotes)
 	}
 	return took, err
 }
 
-// answering answers every request with a status and a body.
-func answering(status int, body string) http.HandlerFunc {
+// respondWith returns a handler that always responds with status and body.
+func respondWith(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)
 		fmt.Fprint(w, body)
@@ -132,8 +133,8 @@ func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
 const usd = `{"data":{"currency":"ETH","rates":{"USD":"3280.25"}}}`
 
-// TestBrokenAnswers covers what can be wrong with any server. Only what may be transient is retried.
-func TestBrokenAnswers(t *testing.T) {
+// These failures can happen with any server. Only those that may be transient are retried.
+func TestFetchClassifiesAndRetriesBrokenResponses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		handler http.HandlerFunc
@@ -141,24 +142,24 @@ func TestBrokenAnswers(t *testing.T) {
 		want    string
 		tries   int
 	}{
-		"500":              {answering(500, "oops"), source.CauseStatus, "status 500 Internal Server Error", 4},
-		"204":              {answering(204, ""), source.CauseStatus, "status 204 No Content", 1},
+		"500":              {respondWith(500, "oops"), source.CauseStatus, "status 500 Internal Server Error", 4},
+		"204":              {respondWith(204, ""), source.CauseStatus, "status 204 No Content", 1},
 		"a redirect":       {http.RedirectHandler("/good", http.StatusFound).ServeHTTP, source.CauseStatus, "status 302 Found", 1},
 		"a hang":           {hang, source.CauseTimeout, "timed out", 2},
 		"a hang half-way":  {hangHalfway, source.CauseTimeout, "timed out", 2},
-		"a cut connection": {cut, source.CauseUnreachable, "coinbase: EOF", 4},
-		"a short answer":   {short, source.CauseUnreachable, "read response: unexpected EOF", 4},
-		"a large body":     {answering(200, strings.Repeat(" ", source.MaxBody+1)), source.CauseMalformed, "larger than 4194304 bytes", 1},
+		"a cut connection": {abortConnection, source.CauseUnreachable, "coinbase: EOF", 4},
+		"a short response": {truncatedResponse, source.CauseUnreachable, "read response: unexpected EOF", 4},
+		"a large body":     {respondWith(200, strings.Repeat(" ", source.MaxBody+1)), source.CauseMalformed, "larger than 4194304 bytes", 1},
 		"a large header":   {largeHeader, source.CauseUnreachable, "header", 4},
-		"HTML":             {answering(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in response "<!DOCTYPE`, 4},
-		"half of it":       {answering(200, usd[:30]), source.CauseMalformed, "no prices", 4},
-		"more than it":     {answering(200, usd+"x"), source.CauseMalformed, "no prices", 4},
-		"null":             {answering(200, "null"), source.CauseMalformed, "no prices", 4},
+		"HTML":             {respondWith(200, "<!DOCTYPE html>"), source.CauseMalformed, `no prices in response "<!DOCTYPE`, 4},
+		"truncated JSON":   {respondWith(200, usd[:30]), source.CauseMalformed, "no prices", 4},
+		"trailing text":    {respondWith(200, usd+"x"), source.CauseMalformed, "no prices", 4},
+		"null":             {respondWith(200, "null"), source.CauseMalformed, "no prices", 4},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, c.handler)
+				w := newTestMarket(t, source.Config{Sources: []string{"coinbase"}}, c.handler)
 				_, err := w.fetch(t, "ETH-USD")
 				if !errors.Is(err, source.ErrSource) || source.CauseOf(err) != c.cause || !strings.Contains(err.Error(), c.want) {
 					t.Errorf("Fetch = %v (%s); want %q (%s)", err, source.CauseOf(err), c.want, c.cause)
@@ -170,7 +171,8 @@ func TestBrokenAnswers(t *testing.T) {
 		})
 	}
 	if cause := source.CauseOf(errors.New("of another kind")); cause != source.CauseOther || len(source.Causes()) != 5 {
-		t.Errorf("causes %v, of another error %s", source.Causes(), cause)
+		t.Errorf("got the causes %v and %s for an unrelated error, want 5 causes and %s",
+			source.Causes(), cause, source.CauseOther)
 	}
 }
 
@@ -180,9 +182,9 @@ func hangHalfway(w http.ResponseWriter, r *http.Request) {
 	hang(w, r)
 }
 
-func cut(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+func abortConnection(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 
-func short(w http.ResponseWriter, _ *http.Request) {
+func truncatedResponse(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Length", "1000")
 	fmt.Fprint(w, usd)
 }
@@ -192,9 +194,9 @@ func largeHeader(w http.ResponseWriter, _ *http.Request) {
 	fmt.Fprint(w, usd)
 }
 
-func TestPrivateAuthority(t *testing.T) {
+func TestUntrustedCertificateErrorNamesTheFix(t *testing.T) {
 	t.Parallel()
-	server := httptest.NewUnstartedServer(answering(200, usd))
+	server := httptest.NewUnstartedServer(respondWith(200, usd))
 	server.Config.ErrorLog = slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo)
 	server.StartTLS()
 	t.Cleanup(server.Close)
@@ -204,16 +206,16 @@ func TestPrivateAuthority(t *testing.T) {
 	})
 	t.Cleanup(market.Close)
 	if err := market.Fetch(ctx, []price.Pair{"ETH-USD"}, func(price.Quote) {}); !strings.Contains(fmt.Sprint(err), "SSL_CERT_FILE") {
-		t.Errorf("Fetch = %v", err)
+		t.Errorf("Fetch = %v, want an error that mentions SSL_CERT_FILE", err)
 	}
 }
 
-// TestProxy fetches from a host that does not exist, by the proxy that the environment names.
-func TestProxy(t *testing.T) { //nolint:paralleltest // a process has one environment
+// The price host doesn't exist, so a fetch can only succeed through the proxy.
+func TestFetchUsesTheProxyFromTheEnvironment(t *testing.T) { //nolint:paralleltest // a process has one environment
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, usd)
 		if r.URL.Host != "prices.invalid" {
-			t.Errorf("the proxy was asked for %s", r.URL)
+			t.Errorf("the proxy got a request for %s, want the host prices.invalid", r.URL)
 		}
 	}))
 	t.Cleanup(proxy.Close)
@@ -237,7 +239,7 @@ func TestProxy(t *testing.T) { //nolint:paralleltest // a process has one enviro
 	}
 }
 
-func TestInvalidHTTPSProxy(t *testing.T) {
+func TestInvalidHTTPSProxyFailsWithoutItsPassword(t *testing.T) {
 	t.Setenv("HTTP_PROXY", "")
 	t.Setenv("HTTPS_PROXY", "http://me:hunter2@a b:1")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -248,6 +250,6 @@ func TestInvalidHTTPSProxy(t *testing.T) {
 	defer market.Close()
 	err := market.Fetch(ctx, []price.Pair{"ETH-USD"}, func(price.Quote) {})
 	if !strings.HasSuffix(fmt.Sprint(err), "HTTPS_PROXY is not a valid URL") || strings.Contains(fmt.Sprint(err), "hunter2") {
-		t.Error(err)
+		t.Errorf("Fetch = %v, want an error about HTTPS_PROXY without the password", err)
 	}
 }

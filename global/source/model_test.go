@@ -27,7 +27,7 @@ type behavior struct {
 
 // simulation is a random configuration, and exchanges whose behavior changes randomly between rounds.
 type simulation struct {
-	*world
+	*testMarket
 	random *rand.Rand
 	names  []string
 	pairs  []price.Pair
@@ -53,7 +53,7 @@ func forEachSeed(t *testing.T, seeds, maxPairs int, test func(*testing.T, *simul
 				}
 				random.Shuffle(4, func(i, j int) { s.names[i+1], s.names[j+1] = s.names[j+1], s.names[i+1] })
 				s.names = s.names[:2+random.IntN(4)]
-				s.world = newExchanges(t, s.names, func(w http.ResponseWriter, r *http.Request) { s.serve(t, w, r) })
+				s.testMarket = newExchanges(t, s.names, func(w http.ResponseWriter, r *http.Request) { s.serve(t, w, r) })
 				s.Rule = oneOf(random, source.First, source.First, source.Median)
 				s.Interval = oneOf(random, 5*time.Second, 15*time.Second, 30*time.Second)
 				test(t, s)
@@ -208,7 +208,7 @@ func TestFetchMatchesReferenceModel(t *testing.T) {
 
 // With any number of pairs and faults, requests keep each exchange's limit and its Retry-After, a rejected request
 // is never repeated within an attempt, and prices are young enough for peers.
-func TestFetchKeepsLimits(t *testing.T) {
+func TestFetchRespectsRateLimitsUnderRandomFaults(t *testing.T) {
 	t.Parallel()
 	forEachSeed(t, 40, 12, func(t *testing.T, s *simulation) {
 		s.ClockSkew = oneOf(s.random, 0, time.Second, 5*time.Second)
@@ -242,7 +242,7 @@ func TestFetchKeepsLimits(t *testing.T) {
 
 // With several pairs, a source that has a bulk call can veto every unconfirmed price, and it takes only that
 // source and the primary to price every pair.
-func TestEveryPairIsChecked(t *testing.T) {
+func TestBulkSourceCanVetoOrConfirmEveryPair(t *testing.T) {
 	t.Parallel()
 	forEachSeed(t, 40, 12, func(t *testing.T, s *simulation) {
 		s.Rule = source.First

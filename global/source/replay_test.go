@@ -20,10 +20,10 @@ import (
 // recording has the prices 1, 2 and 3.
 const recording = "time,close\n2025-11-04T23:11:00Z,1\n2025-11-04T23:12:00Z,2\n2025-11-04T23:14:00+00:00,3\n"
 
-// TestReplay takes each row over a real socket, twice round.
-func TestReplay(t *testing.T) {
+// The test plays the recording twice, over a real socket.
+func TestReplayServesEachRowInALoop(t *testing.T) {
 	t.Parallel()
-	var now time.Time // the test and one request at a time take turns with it
+	var now time.Time // the test and the requests never use it concurrently
 	clock := func() time.Time { return now }
 	pairs := []price.Pair{"ETH-USD", "BTC-USD"}
 	replay, err := source.NewReplay(strings.NewReader(recording), pairs, 10*time.Second, clock)
@@ -50,19 +50,19 @@ func TestReplay(t *testing.T) {
 	w := httptest.NewRecorder()
 	replay.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/kraken/0/public/Time", nil))
 	if w.Code != http.StatusNotFound {
-		t.Errorf("another request has status %d", w.Code)
+		t.Errorf("status for an unknown path = %d, want 404", w.Code)
 	}
 }
 
-// TestFaults: a source lies, one is silent, one has an error; the others don't care.
-func TestFaults(t *testing.T) {
+// One source reports a wrong price, one hangs and one returns an error. The fourth still provides the price.
+func TestReplayInjectsFaultsPerSource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSources(t, "ETH-USD")
 		s.faults["kraken"] = source.Fault{Lie: 30_000}
 		s.faults["bitstamp"] = source.Fault{Silent: true}
 		s.faults["gemini"] = source.Fault{Status: http.StatusUnavailableForLegalReasons}
-		w := newWorld(t, source.Config{Sources: defaults}, s.ServeHTTP)
+		w := newTestMarket(t, source.Config{Sources: defaults}, s.ServeHTTP)
 		_, err := w.fetch(t, "ETH-USD")
 		q := w.quotes["ETH-USD"]
 		want := fmt.Sprint(q.Price.Times(103, 100), " timed out after 5s status 451 Unavailable For Legal Reasons")
@@ -73,21 +73,21 @@ func TestFaults(t *testing.T) {
 	})
 }
 
-func TestNewReplayRefuses(t *testing.T) {
+func TestNewReplayRejectsReadErrorsAndAZeroStep(t *testing.T) {
 	t.Parallel()
 	const header, row = "time,close\n", "2025-11-04T23:11:00Z,3270.54\n"
 	broken := errors.New("broken")
 	csv := io.MultiReader(strings.NewReader(header+row), iotest.ErrReader(broken))
 	if _, err := source.NewReplay(csv, []price.Pair{"ETH-USD"}, time.Second, time.Now); !errors.Is(err, broken) {
-		t.Errorf("NewReplay = %v", err)
+		t.Errorf("NewReplay = %v, want the reader's error %v", err, broken)
 	}
 	if _, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, 0, time.Now); err == nil {
-		t.Error("a step of 0 is taken")
+		t.Error("NewReplay accepted a step of 0, want an error")
 	}
 }
 
 // Synthetic prices are near the asset's real level, and each asset moves differently.
-func TestSyntheticPrices(t *testing.T) {
+func TestSyntheticPricesAreRealisticAndIndependent(t *testing.T) {
 	t.Parallel()
 	replay, err := source.NewReplay(source.Recorded(), []price.Pair{"ETH-USD"}, time.Second, time.Now)
 	if err != nil {
@@ -110,7 +110,7 @@ func TestSyntheticPrices(t *testing.T) {
 		}
 		key := fmt.Sprint(directions[:30])
 		if other, exists := moves[key]; exists && pair.Base() != other.Base() {
-			t.Errorf("%s and %s move in step", pair, other)
+			t.Errorf("%s and %s move in the same directions, want independent prices", pair, other)
 		}
 		moves[key] = pair
 	}

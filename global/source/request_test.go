@@ -15,7 +15,8 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-func TestResponsesThatJqReads(t *testing.T) {
+// A response that jq can read should work here too.
+func TestAPISourceAcceptsSlightlyInvalidJSON(t *testing.T) {
 	t.Parallel()
 	expectReadings(t, []reading{
 		{"price: $.p", "\ufeff" + `{"p": 7}`, "7"},
@@ -32,12 +33,12 @@ func TestResponsesThatJqReads(t *testing.T) {
 	})
 	for status, want := range map[int]string{201: "7", 203: "7", 204: "not JSON"} {
 		synctest.Test(t, func(t *testing.T) {
-			apiWorld(t, "price: $", answering(status, "7")).expect(t, "ACME-USD", want)
+			newAPIMarket(t, "price: $", respondWith(status, "7")).expect(t, "ACME-USD", want)
 		})
 	}
 }
 
-func TestHeadersThatTheClientManages(t *testing.T) {
+func TestConfiguredHeadersDontBreakTheTransport(t *testing.T) {
 	t.Parallel()
 	for headers, want := range map[string]string{
 		`accept-encoding: "deflate, gzip, br"`: "api.test [gzip] []",
@@ -48,7 +49,7 @@ func TestHeadersThatTheClientManages(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := withFeeds(t, source.Config{Sources: []string{"api"}},
 				`sources: {api: {url: "http://api.test/{base}", price: $, headers: {`+headers+`}}}`)
-			newWorld(t, c, func(w http.ResponseWriter, r *http.Request) {
+			newTestMarket(t, c, func(w http.ResponseWriter, r *http.Request) {
 				if got := fmt.Sprint(r.Host, " ", r.Header["Accept-Encoding"], r.Header["Upgrade"]); got != want {
 					t.Errorf("%s: got the host, encoding and upgrade %s, want %s", headers, got, want)
 				}
@@ -69,7 +70,7 @@ func TestRemedyMentionsTheKeyOnlyIfItMayBeWrong(t *testing.T) {
 	t.Parallel()
 	for status, want := range map[int]bool{401: true, 403: true, 500: false, 503: false} {
 		synctest.Test(t, func(t *testing.T) {
-			q := apiWorld(t, "price: $", answering(status, "")).expect(t, "ACME-USD", fmt.Sprint("status ", status))
+			q := newAPIMarket(t, "price: $", respondWith(status, "")).expect(t, "ACME-USD", fmt.Sprint("status ", status))
 			failure, _ := errors.AsType[interface {
 				error
 				Remedy() string
@@ -81,7 +82,7 @@ func TestRemedyMentionsTheKeyOnlyIfItMayBeWrong(t *testing.T) {
 	}
 }
 
-func TestMaxAgeOfAnExchange(t *testing.T) {
+func TestMaxAgeAppliesToABuiltInExchange(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		maxAge         string
@@ -95,7 +96,7 @@ func TestMaxAgeOfAnExchange(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			settings := withFeeds(t, source.Config{Sources: []string{"bitstamp"}}, "sources: {bitstamp: {max_age: "+c.maxAge+"}}")
-			newWorld(t, settings, func(w http.ResponseWriter, _ *http.Request) {
+			newTestMarket(t, settings, func(w http.ResponseWriter, _ *http.Request) {
 				w.Header().Set("Age", fmt.Sprint(c.cached.Seconds()))
 				fmt.Fprintf(w, `{"bid": "7", "ask": "7", "timestamp": "%d"}`, time.Now().Add(-c.quoted).Unix())
 			}).expect(t, "ETH-USD", c.want)
@@ -112,7 +113,7 @@ func TestRotatedSecretIsSent(t *testing.T) {
 		if problems != nil {
 			t.Fatal(problems)
 		}
-		w := newWorld(t, source.Config{Sources: []string{"api"}, Feeds: file}, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, source.Config{Sources: []string{"api"}, Feeds: file}, func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			fmt.Fprint(w, r.URL.Query().Get("k")+r.Header.Get("K")+string(body))
 		})

@@ -14,13 +14,13 @@ import (
 	"github.com/gossip-price/gossip-price/global/source"
 )
 
-// fundWorld prices ACME-USD in 10-minute rounds, from an API that returns the current value of body.
-func fundWorld(t *testing.T, keys string, body *atomic.Value) *world {
+// newFundMarket prices ACME-USD in 10-minute rounds, from an API that returns the current value of body.
+func newFundMarket(t *testing.T, keys string, body *atomic.Value) *testMarket {
 	t.Helper()
 	c := withFeeds(t, source.Config{Interval: 10 * time.Minute}, `
 sources: {fund: {url: "http://api.test/{base}", price: $.p, `+keys+`}}
 pairs: {ACME-USD: {sources: [fund]}}`)
-	return newWorld(t, c, func(w http.ResponseWriter, _ *http.Request) {
+	return newTestMarket(t, c, func(w http.ResponseWriter, _ *http.Request) {
 		if status, isError := body.Load().(int); isError {
 			w.WriteHeader(status)
 		}
@@ -29,7 +29,7 @@ pairs: {ACME-USD: {sources: [fund]}}`)
 }
 
 // requestTimes fetches ACME-USD every 30 s for some time, and returns the times of day at which that sent a request.
-func (w *world) requestTimes(t *testing.T, length time.Duration) string {
+func (w *testMarket) requestTimes(t *testing.T, length time.Duration) string {
 	t.Helper()
 	var times []string
 	for end := time.Now().Add(length); time.Now().Before(end); {
@@ -64,7 +64,7 @@ func TestResponsesAreReusedUntilTheNextRefresh(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var body atomic.Value
 				body.Store(c.body)
-				w := fundWorld(t, c.keys, &body)
+				w := newFundMarket(t, c.keys, &body)
 				global.Wait(t.Context(), 47*time.Minute)
 				if got := w.requestTimes(t, 75*time.Minute); got != c.wantTimes {
 					t.Errorf("requests at %s, want %s", got, c.wantTimes)
@@ -82,7 +82,7 @@ func TestReusedPriceExpiresWithItsResponse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		date := time.Now().Add(-time.Hour).UTC().Format(http.TimeFormat)
-		w := apiWorld(t, "price: $, refresh: 1h, max_age: 62m", func(w http.ResponseWriter, _ *http.Request) {
+		w := newAPIMarket(t, "price: $, refresh: 1h, max_age: 62m", func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Date", date)
 			fmt.Fprint(w, 7)
 		})
@@ -92,10 +92,10 @@ func TestReusedPriceExpiresWithItsResponse(t *testing.T) {
 	})
 }
 
-func TestRefreshBesideSlowSources(t *testing.T) {
+func TestRefreshWorksAlongsideSlowSources(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, withFeeds(t, source.Config{Interval: time.Minute}, `
+		w := newTestMarket(t, withFeeds(t, source.Config{Interval: time.Minute}, `
 sources:
   a: &fast {url: "http://api.test/fast", price: $, pair: A-USD}
   b: *fast
@@ -134,7 +134,7 @@ pairs: {ACME-USD: {sources: [fund]}}`, feeds.Settings{Secret: func(string) (stri
 		if problems != nil {
 			t.Fatal(problems)
 		}
-		w := newWorld(t, source.Config{Feeds: file, Interval: time.Minute}, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, source.Config{Feeds: file, Interval: time.Minute}, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Get("key") != "new" {
 				w.WriteHeader(http.StatusUnauthorized)
 			}
@@ -150,7 +150,7 @@ pairs: {ACME-USD: {sources: [fund]}}`, feeds.Settings{Secret: func(string) (stri
 func TestOneStaleCoinCostsNoExtraRequests(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(t, withFeeds(t, source.Config{Interval: time.Minute}, `
+		w := newTestMarket(t, withFeeds(t, source.Config{Interval: time.Minute}, `
 sources: {api: {url: "http://api.test", price: "$.{BASE}.p", time: "$.{BASE}.at", refresh: 5m, max_age: 7m}}
 pairs: {FAST-USD: {sources: [api]}, SLOW-USD: {sources: [api]}}`), func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `{"FAST": {"p": 1, "at": %d}, "SLOW": {"p": 2, "at": %d}}`,

@@ -43,7 +43,7 @@ func (b *books) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // expect fetches a pair, and checks for the wanted price or else for an error that contains want.
-func (w *world) expect(t *testing.T, pair price.Pair, want string) price.Quote {
+func (w *testMarket) expect(t *testing.T, pair price.Pair, want string) price.Quote {
 	t.Helper()
 	_, err := w.fetch(t, pair)
 	q := w.quotes[pair]
@@ -54,7 +54,7 @@ func (w *world) expect(t *testing.T, pair price.Pair, want string) price.Quote {
 	return q
 }
 
-func TestUnconfirmedPrices(t *testing.T) {
+func TestRulesHandleFewOrDisagreeingSources(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		rule    source.Rule
@@ -85,7 +85,7 @@ func TestUnconfirmedPrices(t *testing.T) {
 					}
 					b.set(defaults[i], strings.TrimSuffix(p, "COIN-USD=-"))
 				}
-				w := newWorld(t, source.Config{Sources: defaults, Rule: c.rule, Minimum: c.minimum}, b.ServeHTTP)
+				w := newTestMarket(t, source.Config{Sources: defaults, Rule: c.rule, Minimum: c.minimum}, b.ServeHTTP)
 				w.expect(t, "COIN-USD", c.want)
 			})
 		})
@@ -97,7 +97,7 @@ func TestContradictionOutlastsOutage(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := &books{markets: map[string]string{"coinbase": "COIN-USD=0.00028"}}
-		w := newWorld(t, source.Config{Sources: defaults}, b.ServeHTTP)
+		w := newTestMarket(t, source.Config{Sources: defaults}, b.ServeHTTP)
 		for _, step := range [][2]string{
 			{"COIN-USD=1.12", "contradicts"},
 			{"down", "contradicted"},
@@ -113,7 +113,7 @@ func TestContradictionOutlastsOutage(t *testing.T) {
 	})
 }
 
-func TestCachedResponses(t *testing.T) {
+func TestFetchRejectsStaleCachedResponses(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		age  string
@@ -130,10 +130,10 @@ func TestCachedResponses(t *testing.T) {
 		t.Run(fmt.Sprint(c.age, " ", c.date), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
-				w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+				w := newTestMarket(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
 					w.Header().Set("Age", c.age)
 					w.Header().Set("Date", time.Now().Add(-c.date).UTC().Format(http.TimeFormat))
-					answering(200, usd)(w, r)
+					respondWith(200, usd)(w, r)
 				})
 				w.expect(t, "ETH-USD", c.want)
 			})
@@ -168,7 +168,7 @@ func TestSharedLegDoesNotLiftVeto(t *testing.T) {
 				c := withFeeds(t, source.Config{Sources: []string{"binance:USDT", "okx:USDT", "kraken"}},
 					"pairs: {USDT-USD: {sources: [gemini]}}")
 				b := newBooks("gemini: USDT-USD=1; binance okx: BNB-USDT=600; kraken: BNB-USD=600")
-				w := newWorld(t, c, b.ServeHTTP)
+				w := newTestMarket(t, c, b.ServeHTTP)
 				for _, step := range steps {
 					b.set(step[0], step[1])
 					w.expect(t, "BNB-USD", step[2])

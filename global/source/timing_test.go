@@ -18,7 +18,7 @@ import (
 
 var defaults = []string{"coinbase", "kraken", "bitstamp", "gemini"}
 
-// sources is a stand-in for the default sources whose faults and delays a test may change between two fetches.
+// sources mocks the default sources. A test may change their faults and delays between fetches.
 type sources struct {
 	*source.Replay
 	delays map[string]time.Duration
@@ -45,8 +45,8 @@ func (s *sources) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.Replay.ServeHTTP(w, r)
 }
 
-// asked returns how many requests went to a source in the last fetch.
-func (w *world) asked(name string) (n int) {
+// requestsTo returns how many requests went to a source in the last fetch.
+func (w *testMarket) requestsTo(name string) (n int) {
 	for _, r := range w.requests {
 		if strings.HasPrefix(r, "/"+name+"/") {
 			n++
@@ -56,22 +56,22 @@ func (w *world) asked(name string) (n int) {
 }
 
 // A hanging source delays a confirmed price by two seconds, and an unconfirmed one by five.
-func TestHowLongFetchWaits(t *testing.T) {
+func TestFetchWaitsALimitedTimeForSlowSources(t *testing.T) {
 	t.Parallel()
 	const ms, never = time.Millisecond, time.Hour
 	for name, c := range map[string]struct {
 		rule   source.Rule
 		delays [4]time.Duration
-		took   time.Duration // of the fetch; never: there is no price
+		took   time.Duration // the fetch's expected duration, or never if it must fail
 	}{
-		"first, all answer":        {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
+		"first, all respond":       {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
 		"first, one is slow":       {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 900 * ms}, 900 * ms},
 		"first, one is silent":     {source.First, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, never}, 2300 * ms},
 		"first, confirmed late":    {source.First, [4]time.Duration{100 * ms, 2500 * ms, never, never}, 4500 * ms},
-		"first, the first is slow": {source.First, [4]time.Duration{900 * ms, 100 * ms, 100 * ms, 100 * ms}, 900 * ms},
-		"first, it is alone":       {source.First, [4]time.Duration{100 * ms, never, never, never}, 5000 * ms},
-		"first, it is silent":      {source.First, [4]time.Duration{never, 100 * ms, 100 * ms, 100 * ms}, never},
-		"median, all answer":       {source.Median, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
+		"first, primary is slow":   {source.First, [4]time.Duration{900 * ms, 100 * ms, 100 * ms, 100 * ms}, 900 * ms},
+		"first, primary is alone":  {source.First, [4]time.Duration{100 * ms, never, never, never}, 5000 * ms},
+		"first, primary is silent": {source.First, [4]time.Duration{never, 100 * ms, 100 * ms, 100 * ms}, never},
+		"median, all respond":      {source.Median, [4]time.Duration{100 * ms, 200 * ms, 300 * ms, 400 * ms}, 400 * ms},
 		"median, one is silent":    {source.Median, [4]time.Duration{never, 800 * ms, 100 * ms, 100 * ms}, 2800 * ms},
 		"median, two are silent":   {source.Median, [4]time.Duration{never, never, 100 * ms, 100 * ms}, never},
 	} {
@@ -79,7 +79,7 @@ func TestHowLongFetchWaits(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				s := newSources(t, "ETH-USD")
-				w := newWorld(t, source.Config{Sources: defaults, Rule: c.rule}, s.ServeHTTP)
+				w := newTestMarket(t, source.Config{Sources: defaults, Rule: c.rule}, s.ServeHTTP)
 				for i, name := range defaults {
 					s.delays[name] = c.delays[i]
 				}
@@ -88,19 +88,19 @@ func TestHowLongFetchWaits(t *testing.T) {
 					t.Errorf("took %s with the error %v, want %s", took, err, c.took)
 				}
 				if at := w.quotes["ETH-USD"].At; err == nil && (at.After(time.Now()) || at.Before(time.Now().Add(-took))) {
-					t.Errorf("the price is of %s, now it is %s", at, time.Now())
+					t.Errorf("the price's time is %s, want one within the %s before %s", at, took, time.Now())
 				}
 			})
 		})
 	}
 }
 
-// TestReason: the end of a fetch does not hide why it has no price.
-func TestReason(t *testing.T) {
+// The first request fails and the retry hangs until the fetch is canceled. The error must still name the first failure.
+func TestCanceledFetchReportsTheEarlierFailure(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var n atomic.Int32
-		w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
 			if n.Add(1) == 1 {
 				w.WriteHeader(http.StatusBadGateway)
 				return
@@ -111,21 +111,21 @@ func TestReason(t *testing.T) {
 		time.AfterFunc(time.Second, cancel)
 		err := w.Fetch(ctx, []price.Pair{"ETH-USD"}, func(price.Quote) {})
 		if !strings.Contains(fmt.Sprint(err), "status 502") || n.Load() < 2 {
-			t.Errorf("after %d requests: %v", n.Load(), err)
+			t.Errorf("got %v after %d requests, want status 502 after at least 2", err, n.Load())
 		}
 	})
 }
 
 // One lost request costs no price if the attempt has time for a retry after the timeout.
-func TestLostRequest(t *testing.T) {
+func TestLostRequestIsRetriedAfterItsTimeout(t *testing.T) {
 	t.Parallel()
 	for _, left := range []time.Duration{11 * time.Second, 22 * time.Second} {
 		t.Run(left.String(), func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				s := newSources(t, "ETH-USD")
-				var n atomic.Int32 // nothing orders the handler of a lost request before the next one
-				w := newWorld(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
+				var n atomic.Int32 // atomic, because the lost request's handler may overlap with the next
+				w := newTestMarket(t, source.Config{Sources: []string{"coinbase"}}, func(w http.ResponseWriter, r *http.Request) {
 					if n.Add(1) == 1 {
 						hang(w, r)
 						return
@@ -137,7 +137,7 @@ func TestLostRequest(t *testing.T) {
 				defer cancel()
 				err := w.Fetch(ctx, []price.Pair{"ETH-USD"}, func(price.Quote) {})
 				if err != nil || n.Load() != 2 {
-					t.Errorf("after %d requests: %v", n.Load(), err)
+					t.Errorf("got error %v after %d requests, want a price after 2", err, n.Load())
 				}
 			})
 		})
@@ -145,7 +145,7 @@ func TestLostRequest(t *testing.T) {
 }
 
 // A transient error of the only other source doesn't keep it from vetoing, even if its limit delays the retry.
-func TestRetryCanVeto(t *testing.T) {
+func TestRetriedSourceCanStillVeto(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newBooks("coinbase: ETH-USD=3000000; kraken: down")
@@ -160,7 +160,7 @@ func TestJumpIsCheckedAfterSlowRounds(t *testing.T) {
 	for _, delay := range []time.Duration{800 * time.Millisecond, 4 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBooks("coinbase kraken bitstamp gemini: ETH-USD=3000")
-			w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+			w := newTestMarket(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
 				if !strings.HasPrefix(r.URL.Path, "/coinbase/") {
 					global.Wait(r.Context(), delay)
 				}
@@ -181,7 +181,7 @@ func TestSlowNetworkHearsAllSources(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		b := newBooks("coinbase kraken: ETH-USD=3000000; bitstamp gemini: ETH-USD=3000")
-		w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
 			position := slices.Index(defaults, strings.Split(r.URL.Path, "/")[1])
 			global.Wait(r.Context(), 3*time.Second+time.Duration(position)*10*time.Millisecond)
 			b.ServeHTTP(w, r)
@@ -196,7 +196,7 @@ func TestJumpIsCheckedAfterShortOutage(t *testing.T) {
 	for _, outage := range []string{"down", ""} {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBooks("coinbase: ETH-USD=3000; kraken:" + outage)
-			w := newWorld(t, source.Config{Sources: defaults[:2]}, b.ServeHTTP)
+			w := newTestMarket(t, source.Config{Sources: defaults[:2]}, b.ServeHTTP)
 			for range 10 {
 				w.expect(t, "ETH-USD", "3000")
 				<-time.After(15 * time.Second)
@@ -208,9 +208,9 @@ func TestJumpIsCheckedAfterShortOutage(t *testing.T) {
 	}
 }
 
-// TestManyPairsWithLiars: two of four sources lie together. Gemini is asked for eight of the pairs only, but the liars
-// win none of the others.
-func TestManyPairsWithLiars(t *testing.T) {
+// Up to two of four sources report the same wrong price. Gemini is queried for only eight of the pairs, but the faulty
+// sources must not win any of the others.
+func TestFaultySourcesWinNoneOfManyPairs(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var pairs []price.Pair
@@ -218,10 +218,10 @@ func TestManyPairsWithLiars(t *testing.T) {
 			pairs = append(pairs, price.Pair(fmt.Sprintf("A%d-USD", i)))
 		}
 		s := newSources(t, pairs...)
-		w := newWorld(t, source.Config{Sources: defaults, Rule: source.Median}, s.ServeHTTP)
-		for liars, want := range map[string]int{"kraken": 8, "kraken bitstamp": 0, "bitstamp gemini": 0} {
+		w := newTestMarket(t, source.Config{Sources: defaults, Rule: source.Median}, s.ServeHTTP)
+		for faulty, want := range map[string]int{"kraken": 8, "kraken bitstamp": 0, "bitstamp gemini": 0} {
 			clear(s.faults)
-			for _, name := range strings.Fields(liars) {
+			for _, name := range strings.Fields(faulty) {
 				s.faults[name] = source.Fault{Lie: 50_000}
 			}
 			_, _ = w.fetch(t, pairs...)
@@ -232,22 +232,22 @@ func TestManyPairsWithLiars(t *testing.T) {
 				}
 				got++
 				if !q.Price.Within(s.Price(pair, time.Now()), 10_000) {
-					t.Errorf("%s lie: %s of %s", liars, q.Price, pair)
+					t.Errorf("with %s faulty: %s is %s, want a price within 1%% of %s",
+						faulty, pair, q.Price, s.Price(pair, time.Now()))
 				}
 			}
 			if got != want {
-				t.Errorf("%s lie: %d prices, want %d", liars, got, want)
+				t.Errorf("with %s faulty: got %d prices, want %d", faulty, got, want)
 			}
 		}
 	})
 }
 
-// TestPartlyBroken: what a source refuses for one pair costs the others nothing.
-func TestPartlyBroken(t *testing.T) {
+func TestFailureOfOnePairDoesNotAffectOthers(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := newSources(t, "ETH-USD", "BTC-USD")
-		w := newWorld(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
+		w := newTestMarket(t, source.Config{Sources: defaults}, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Get("currency") == "BTC" {
 				w.WriteHeader(http.StatusInternalServerError)
 				return
@@ -257,14 +257,14 @@ func TestPartlyBroken(t *testing.T) {
 		for range 20 {
 			took, err := w.fetch(t, "BTC-USD", "ETH-USD")
 			if w.quotes["ETH-USD"].Price.IsZero() || took > 3250*time.Millisecond || !strings.Contains(err.Error(), "BTC-USD: coinbase: status 500") {
-				t.Fatalf("after %s: %v", took, err)
+				t.Fatalf("took %s with the error %v, want ETH-USD within 3.25s and status 500 for BTC-USD", took, err)
 			}
 		}
 	})
 }
 
-// TestManyPairs: 100 pairs take a dozen requests, and about as long as one pair.
-func TestManyPairs(t *testing.T) {
+// Fetching 100 pairs takes at most a dozen requests, and about as long as fetching one pair.
+func TestHundredPairsNeedFewRequests(t *testing.T) {
 	t.Parallel()
 	for _, rule := range []source.Rule{source.First, source.Median} {
 		for _, silent := range defaults[1:] {
@@ -280,10 +280,10 @@ func TestManyPairs(t *testing.T) {
 						s.delays[name] = 300 * time.Millisecond
 					}
 					s.faults[silent] = source.Fault{Silent: true}
-					w := newWorld(t, source.Config{Sources: defaults, Rule: rule}, s.ServeHTTP)
+					w := newTestMarket(t, source.Config{Sources: defaults, Rule: rule}, s.ServeHTTP)
 					took, err := w.fetch(t, pairs...)
 					if took > 2300*time.Millisecond || len(w.requests) > 12 || err != nil {
-						t.Errorf("it took %s and %d requests: %v", took, len(w.requests), err)
+						t.Errorf("took %s and %d requests (error: %v), want at most 2.3s and 12", took, len(w.requests), err)
 					}
 				})
 			})

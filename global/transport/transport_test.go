@@ -38,8 +38,8 @@ func (l pipeListener) Accept() (net.Conn, error) {
 	}
 }
 
-// TestServerMoves points a host name at a new server while the old one keeps its connection open.
-func TestServerMoves(t *testing.T) {
+// The host name starts to point at a new server, while the old one keeps its connection open.
+func TestRenewingFindsAServerThatHasMoved(t *testing.T) {
 	t.Parallel()
 	certified := httptest.NewTLSServer(nil)
 	certificates := certified.TLS.Certificates
@@ -122,8 +122,8 @@ func TestServerMoves(t *testing.T) {
 	}
 }
 
-// A caller that stops waiting for a distant server must get to use the connection next time.
-func TestCancelKeepsConnection(t *testing.T) {
+// The connection takes longer to open than the caller waits. It must still be available for the next request.
+func TestCanceledRequestKeepsItsConnection(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		l := pipeListener{make(chan net.Conn), make(chan struct{})}
@@ -148,7 +148,7 @@ func TestCancelKeepsConnection(t *testing.T) {
 				_ = response.Body.Close()
 			}
 			if (err == nil) != (i > 0) {
-				t.Errorf("request %d: %v", i, err)
+				t.Errorf("request %d: got error %v, want success: %t", i, err, i > 0)
 			}
 			<-time.After(10 * time.Second)
 		}

@@ -20,7 +20,7 @@ func settings(minimum int) feeds.Settings {
 	}
 }
 
-func TestLeg(t *testing.T) {
+func TestLegChoosesPairAndSourcesForAConversion(t *testing.T) {
 	t.Parallel()
 	s := settings(4)
 	file, problems := feeds.Parse("pairs: {USD-GBP: {sources: [kraken, binance:USDT], rule: first}, SOL-JUP: {min: 1}}", s)
@@ -57,16 +57,16 @@ func FuzzParse(f *testing.F) {
 		s := settings(0)
 		file, problems := feeds.Parse(text, s)
 		if (file == nil) == (problems == nil) || (strings.Contains(fmt.Sprint(problems), "hunter2") && !strings.Contains(text, "hunter2")) {
-			t.Fatalf("file %v, problems %v", file, problems)
+			t.Fatalf("got file %v and problems %v, want exactly one of them and no secret", file, problems)
 		}
 		for _, feed := range file.Needed(file.Pairs(), s.Defaults) {
 			if len(feed.Sources) == 0 || feed.Minimum > len(feed.Sources) {
-				t.Errorf("%+v can never have a price", feed)
+				t.Errorf("%+v has too few sources to ever get a price", feed)
 			}
 		}
 		for _, name := range file.Names(nil) {
 			if _, isExchange := s.Exchanges[name]; !isExchange && file.Source(name) == nil {
-				t.Errorf("unknown source %q", name)
+				t.Errorf("the file was accepted with the unknown source %q", name)
 			}
 		}
 	})

@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/global/source/internal/recording"
 )
 
-// read returns the prices of a file in which @1 to @9 stand for days.
+// read returns the prices in a file. In the file, @1 to @9 are shorthand for dates.
 func read(file string) (string, error) {
 	prices, err := recording.Read(strings.NewReader(strings.ReplaceAll(file, "@", "2026-03-0")), "ETH-USD")
 	return strings.Trim(fmt.Sprint(prices), "[]"), err
@@ -30,7 +30,7 @@ func expect(t *testing.T, want string, files ...string) {
 	}
 }
 
-func TestColumns(t *testing.T) {
+func TestReadFindsTheTimeAndPriceColumns(t *testing.T) {
 	t.Parallel()
 	expect(t, "5 6",
 		"round_time,pair,price,created_time,proof\n@2,ETH-USD,6,@3,\"[\"\"0x1\"\"]\"\n@1,ETH-USD,5,@4,[]",
@@ -52,7 +52,7 @@ func TestColumns(t *testing.T) {
 	)
 }
 
-func TestNotes(t *testing.T) {
+func TestReadSkipsTotalsCommentsAndFooters(t *testing.T) {
 	t.Parallel()
 	expect(t, "5 6",
 		"time,close\n@2,6\n@1,5\nTotal 2026,11\n,5.5\nSource: a, b, c",
@@ -62,7 +62,7 @@ func TestNotes(t *testing.T) {
 	)
 }
 
-func TestPairs(t *testing.T) {
+func TestReadSelectsTheRowsOfThePair(t *testing.T) {
 	t.Parallel()
 	expect(t, "5 6",
 		"time,pair,price\n@1,ETH-USDT,4\n@1,ETH-USD,5\n@2,BTC-USD,\n@2,eth/usd,6\nTotal,,15",
@@ -72,7 +72,7 @@ func TestPairs(t *testing.T) {
 	)
 }
 
-func TestOrder(t *testing.T) {
+func TestReadSortsRowsByTime(t *testing.T) {
 	t.Parallel()
 	expect(t, "5 6 7",
 		"date,price\n@2,6\n@1,5\n@3,7",
@@ -103,7 +103,7 @@ func TestOptionalTimesPlayInFileOrder(t *testing.T) {
 	}
 }
 
-func TestDecimalMarks(t *testing.T) {
+func TestReadInfersTheDecimalMark(t *testing.T) {
 	t.Parallel()
 	expect(t, "2100 2100.5",
 		"time;close\n@1;2.100\n@2;2.100,5",
@@ -113,7 +113,7 @@ func TestDecimalMarks(t *testing.T) {
 	)
 }
 
-func TestRefusals(t *testing.T) {
+func TestReadRejectsMalformedOrAmbiguousFiles(t *testing.T) {
 	t.Parallel()
 	for _, test := range [][2]string{
 		{"", "no header"},
@@ -154,12 +154,12 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// drawRows returns rows of a time, a price and a note, and the prices that they mean.
+// drawRows returns rows with a time, a price and a note, and the prices that they represent.
 func drawRows(t *rapid.T) (rows [][]string, prices []string) {
 	layouts := []string{time.RFC3339, time.DateTime, "02.01.2006 15:04", "1/2/2006 3:04 PM", "02/01/06 15:04"}
 	layout := rapid.SampledFrom(layouts).Draw(t, "layout")
 	format := rapid.SampledFrom([]string{"%d%s.%s", "%d%s,%s", "$%d,%s.%s", "%d.%s,%s €"}).Draw(t, "format")
-	at := time.Date(2026, time.January, 31, 0, 0, 0, 0, time.UTC) // tells day from month
+	at := time.Date(2026, time.January, 31, 0, 0, 0, 0, time.UTC) // the 31st shows which field is the day
 	for _, digits := range rapid.SliceOfN(rapid.StringMatching(`\d{3,8}[1-9]`), 1, 20).Draw(t, "digits") {
 		thousands := rapid.IntRange(1, 999).Draw(t, "thousands")
 		cell := fmt.Sprintf(format, thousands, digits[:3], digits[3:])
@@ -170,7 +170,7 @@ func drawRows(t *rapid.T) (rows [][]string, prices []string) {
 	return rows, prices
 }
 
-// drawFile saves rows below a header, with any separator and order of columns.
+// drawFile writes rows as CSV with a header, using a random separator and column order.
 func drawFile(t *rapid.T, rows [][]string) string {
 	var file strings.Builder
 	w := csv.NewWriter(&file)
@@ -185,7 +185,7 @@ func drawFile(t *rapid.T, rows [][]string) string {
 	return file.String()
 }
 
-func TestReadsWhatIsSaved(t *testing.T) {
+func TestReadRoundTripsGeneratedFiles(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		rows, want := drawRows(t)
@@ -197,12 +197,12 @@ func TestReadsWhatIsSaved(t *testing.T) {
 		}
 		file := drawFile(t, rows)
 		if got, err := read(file); err != nil || got != strings.Join(want, " ") {
-			t.Fatalf("%s\n%s, %v", file, got, err)
+			t.Fatalf("got %s (error: %v), want %s from:\n%s", got, err, strings.Join(want, " "), file)
 		}
 	})
 }
 
-func TestRefusalNamesLineAndValue(t *testing.T) {
+func TestReadErrorNamesTheLineAndValue(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		rows, _ := drawRows(t)
@@ -212,7 +212,7 @@ func TestRefusalNamesLineAndValue(t *testing.T) {
 		want := fmt.Sprintf("line %d: %s %q", i+2, []string{"time", "price"}[column], rows[i][column])
 		_, err := read(drawFile(t, rows))
 		if !errors.Is(err, global.ErrMalformed) || !strings.Contains(err.Error(), want) {
-			t.Fatalf("%v, want %s", err, want)
+			t.Fatalf("got %v, want an error with %s", err, want)
 		}
 	})
 }
@@ -224,7 +224,7 @@ func BenchmarkInputRecording(b *testing.B) {
 			for b.Loop() {
 				_, err := recording.Read(strings.NewReader(file), "ETH-USD")
 				if !errors.Is(err, want) {
-					b.Fatal(err)
+					b.Fatalf("got %v, want %v", err, want)
 				}
 			}
 		})
