@@ -117,9 +117,9 @@ func TestReadCommandsDontMixUpNetworks(t *testing.T) {
 		}
 	}
 	for _, command := range []string{"prices", "candles", "pairs"} {
-		expect(t, 0, "3000.5", "showing network acme, the only one", "", command, "--database", one)
+		expect(t, 0, "3000.5", "network acme…only", "", command, "--database", one)
 		expectNoPrice("--network to select one of: acme, test\n", command, "--database", two)
-		expectNoPrice("this database has no prices for network main", command, "--database", one, "--network", "main")
+		expectNoPrice("no prices…network main", command, "--database", one, "--network", "main")
 		expectNoPrice("no prices yet", command, "--database", storeOf(t, nil))
 	}
 	t.Setenv("GP_NETWORK", "main")

@@ -47,8 +47,8 @@ func TestContractCheckPrintsCallsToMatchTheRoster(t *testing.T) {
 	expect(t, 0, "matches the roster", "", "", chain.checkArgs(dir, address, "--owner", chainOwner)...)
 	date := global.RFC3339(time.Now().Add(48 * time.Hour).UTC())
 	for _, step := range []struct{ change, difference string }{
-		{"--add a --remove node1 --at " + date, "from " + date + ", the contract is missing signer a (0x"},
-		{"--quorum 4 --at +24h", "has a quorum of 3 instead of 4"},
+		{"--add a --remove node1 --at " + date, "from " + date + "…missing signer a (0x"},
+		{"--quorum 4 --at +24h", "quorum…3…4"},
 		{"--cancel " + date, "that is not in the roster"},
 	} {
 		changeOrg(t, dir, step.change)
@@ -73,7 +73,7 @@ func TestContractCheckWithholdsUnsafeCalldata(t *testing.T) {
 		dir := newOrgDir(t)
 		address := chain.deploy(dir)
 		changeOrg(t, dir, "--add a --remove node1 "+change)
-		want := "Call 1 and later calls are not printed"
+		want := "Call 1 …not printed"
 		if revoke {
 			data := expect(t, 0, "", "stop the nodes", "", "contract", "revoke", dir, "--stolen", "node1")
 			chain.send(address, data)
@@ -101,7 +101,7 @@ func TestContractCheckReportsMismatchedSettings(t *testing.T) {
 		{chain.checkArgs(dir, address, "--network", "other"), exitFailure, `"acme", not "other"`, ""},
 		{chain.checkArgs(newOrgDir(t), address, "--network", "x", "--json"), exitFailure, `"calls":[]`, ""},
 		{chain.checkArgs(dir, address, "--owner", repeatedAddress(2)), exitFailure, "transferOwnership", ""},
-		{chain.checkArgs(dir, address, "--interval", "1m"), exitFailure, "maxAge is 660 s instead of 120 s", ""},
+		{chain.checkArgs(dir, address, "--interval", "1m"), exitFailure, "maxAge…660 s…120 s", ""},
 		{chain.checkArgs(file, address, "--quorum", "3"), 0, "maxAge was not checked", ""},
 		{chain.checkArgs(dir, feed), exitFailure, "", "is not a GossipPrice"},
 		{chain.checkArgs(dir, repeatedAddress(2)), exitFailure, "", "no contract at"},
@@ -226,7 +226,7 @@ func TestContractRevokeNeverRestoresAStolenKey(t *testing.T) {
 	one := []string{"contract", "revoke", dir, "--stolen", "0x" + memberHex(t, dir, "node1")}
 	expect(t, 0, "", "or add --keep-prices", "", one...)
 
-	data := expect(t, 0, "0x", "Send this configure call immediately", "", append(one, "--keep-prices")...)
+	data := expect(t, 0, "0x", "configure…immediately", "", append(one, "--keep-prices")...)
 	chain.send(chain.deployFirstRelease(dir), data)
 	data += expect(t, 0, "0x", "clears all stored prices", "", revoke...)
 	chain.send(address, data)

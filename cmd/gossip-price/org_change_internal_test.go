@@ -13,9 +13,9 @@ func TestOrgChangeValidatesFlagsAndPrintsSteps(t *testing.T) {
 		code           int
 		stdout, stderr string
 	}{
-		"--add a --remove node1 --quorum 4 --at 2126-12-24T12:00Z": {0, "4 of 4, so one offline or slow node", ""},
+		"--add a --remove node1 --quorum 4 --at 2126-12-24T12:00Z": {0, "4 of 4…offline", ""},
 
-		"--add a --add b --at 2126-12-24T13:01+01:00": {0, "6 members, quorum 5, starting with round 2126", ""},
+		"--add a --add b --at 2126-12-24T13:01+01:00": {0, "6 members…quorum 5…round 2126", ""},
 		"--add a --at 2126-12-24T13:01+01:00":         {0, "By 2126-12-24T12:09:50Z", ""},
 		"--add a --at 2126-12-24 --json":              {0, `"first_round":"2126-12-24T00:00:00Z"`, ""},
 		"--add a --at +1h --plan":                     {0, "Dry run.", ""},
@@ -83,8 +83,8 @@ func TestOrgChangeAccountsForEarlierChanges(t *testing.T) {
 		{"--remove a --add " + partner + " --at 2126-01-01", "quorum was chosen automatically"},
 		{"--remove partner --at 2126-03-01", "stop partner"},
 		{"--add " + partner + "@partner.example --at 2126-04-01", "Start partner"}, // a member line
-		{"--cancel 2126-04-01", "Stop partner if it is running, unless it is still a member"},
-		{"--cancel 2126-03-01", "the owner must cancel it before 2126-03-01"},
+		{"--cancel 2126-04-01", "Stop partner…still a member"},
+		{"--cancel 2126-03-01", "owner…cancel…2126-03-01"},
 	} {
 		expect(t, 0, step.want, "", "", orgChangeArgs(dir, step.flags)...)
 	}
@@ -117,7 +117,7 @@ func TestOrgChangeCancelsByFirstRound(t *testing.T) {
 	dir := newOrgDir(t)
 	expect(t, 0, "round 2126-12-24T12:10:00Z", "", "", orgChangeArgs(dir, "--add a --at 2126-12-24T12:01Z")...)
 	expect(t, exitUsage, "", "no change is scheduled", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:20Z")...)
-	expect(t, 0, "cancels the change scheduled for 2126-12-24T12:01:00Z", "", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:10Z")...)
+	expect(t, 0, "cancels…2126-12-24T12:01:00Z", "", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:10Z")...)
 	expect(t, 0, "", "", "", orgChangeArgs(dir, "--add b --at 2126-12-24T12:03Z")...)
 	expect(t, 0, "", "", "", orgChangeArgs(dir, "--remove node1 --at 2126-12-24T12:07Z")...)
 	expect(t, exitUsage, "", "12:03:00Z and 2126-12-24T12:07:00Z", "", orgChangeArgs(dir, "--cancel 2126-12-24T12:10Z")...)

@@ -120,7 +120,7 @@ func feedsChangeOnlyWhenAccepted(c *consortiumTest) {
 
 func feedsCanBeReplacedLocally(c *consortiumTest) {
 	c.write("own.yaml", "pairs:\n  ACME-USD: {sources: [kraken]}\n")
-	c.run(0, "reads only the feeds file in GP_FEEDS", "org join ../fund --systemd --set GP_FEEDS=own.yaml")
+	c.run(0, "only…feeds file…GP_FEEDS", "org join ../fund --systemd --set GP_FEEDS=own.yaml")
 	if got := c.loadSettings(); got.FeedsFile != "own.yaml" || got.SharedFeeds {
 		c.Errorf("the node reads %s (shared: %t), want own.yaml", got.FeedsFile, got.SharedFeeds)
 	}
@@ -173,7 +173,7 @@ func TestJoinMountsTheNodesLocalFiles(t *testing.T) {
 	c := newConsortium(t)
 	const set = " --set FUND_TOKEN_FILE=../token.txt --set GP_FEEDS=/only/in/the/container.yaml"
 	c.enter("gamma") // releases accept a file that is created later
-	c.run(0, "WARNING: FUND_TOKEN_FILE in node.env names a file that doesn't exist", "org join ../acme"+set)
+	c.run(0, "WARNING: FUND_TOKEN_FILE…node.env…exist", "org join ../acme"+set)
 	c.enter("alpha")
 	c.write("../token.txt", "secret\n")
 	c.write("token.txt", "another secret\n")
@@ -212,7 +212,7 @@ func TestReviewWarnsOfAnUndoneRemovalAndANewInterval(t *testing.T) {
 	}
 	c.write("../acme/roster.txt", outdated)
 	c.run(0, "", "org change ../acme --remove beta --at +3h")
-	c.run(exitFailure, "WARNING: this undoes the removal of beta at ", "org join ../acme")
+	c.run(exitFailure, "WARNING:…undoes…beta", "org join ../acme")
 	c.write("../acme/network.env", c.read("../acme/network.env")+"GP_FETCHPRICEINTERVAL=5m\n")
-	c.run(exitFailure, "don't restart them one at a time", "org join ../acme")
+	c.run(exitFailure, "restart…one at a time", "org join ../acme")
 }

@@ -55,11 +55,11 @@ func (c *consortiumTest) keygen(name, host string) string {
 
 func (c *consortiumTest) enter(party string) { c.Chdir(filepath.Join(c.root, party)) }
 
-// run checks a command's exit code, and that stdout or stderr contains want.
+// run checks a command's exit code, and that stdout or stderr mentions want.
 func (c *consortiumTest) run(code int, want, args string) string {
 	c.Helper()
 	got, stdout, stderr := gp(c.T, "", strings.Fields(args)...)
-	if got != code || !strings.Contains(stdout+stderr, want) {
+	if got != code || !mentions(stdout+stderr, want) {
 		c.Errorf("%s: exit code %d, want %d and %q:\n%s%s", args, got, code, want, stdout, stderr)
 	}
 	return stdout + stderr
@@ -157,7 +157,7 @@ func TestJoinRejectsLocalSettings(t *testing.T) { //nolint:paralleltest // chang
 
 	c.write("../acme/network.env", original)
 	c.write("../acme/roster.txt", strings.Replace(c.read("../acme/roster.txt"), "quorum=3", "quorum=1", 1))
-	c.run(0, "WARNING: the quorum is 1 of 4, which is unsafe", "org join ../acme")
+	c.run(0, "WARNING:…1 of 4…unsafe", "org join ../acme")
 }
 
 func TestJoinLeavesNothingAfterAnError(t *testing.T) { //nolint:paralleltest // changes the working directory
@@ -257,7 +257,7 @@ func TestChangeReachesANodeOnlyOnceAccepted(t *testing.T) { //nolint:paralleltes
 
 	address, _, _ := strings.Cut(strings.TrimPrefix(epsilon, "epsilon="), "@")
 	c.write("../acme/roster.txt", before+address+" # backdated\n")
-	c.run(exitFailure, "WARNING: this changes the members or quorum of past rounds", "org join ../acme")
+	c.run(exitFailure, "WARNING:…past rounds", "org join ../acme")
 }
 
 // Whatever else a received directory contains, 'org change' must neither touch the node's files nor generate a key.
@@ -302,7 +302,7 @@ func TestChangeAccountsForOtherPendingChanges(t *testing.T) { //nolint:parallelt
 	if !strings.Contains(c.read("acme/network.env"), "alpha.example") {
 		t.Error("alpha stopped being a bootstrap node before it left")
 	}
-	c.run(0, "WARNING: fewer than two members will be reachable", "org change acme --remove beta --at"+third)
+	c.run(0, "WARNING:…two members…reachable", "org change acme --remove beta --at"+third)
 }
 
 // The review abbreviates a member's address only if that hides nothing.

@@ -46,10 +46,10 @@ func TestQueueDropsLinesInsteadOfBlocking(t *testing.T) {
 		synctest.Wait()
 		q.Close()
 		text := file.out.String()
-		const note = "gossip-price: dropped 7 lines because the output was blocked\n"
-		if strings.Count(text, "line\n") != capacity || !strings.HasSuffix(text, note) {
+		lastLine := text[strings.LastIndex(strings.TrimSuffix(text, "\n"), "\n")+1:]
+		if strings.Count(text, "line\n") != capacity || !mentions(lastLine, "dropped 7 …\n") {
 			t.Errorf("got %d lines ending in %q, want %d and a note on 7 dropped lines",
-				strings.Count(text, "line\n"), text[max(0, len(text)-80):], capacity)
+				strings.Count(text, "line\n"), lastLine, capacity)
 		}
 	})
 }

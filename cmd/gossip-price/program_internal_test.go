@@ -28,11 +28,17 @@ func gp(t *testing.T, stdin string, args ...string) (code int, stdout, stderr st
 	return code, out.String(), err.String()
 }
 
-// expect runs the program, checks its exit code and that stdout and stderr contain the given text, and returns stdout.
+// mentions reports whether text contains want. In want, "…" matches any text within a line, so that a test can
+// check the facts in a message without depending on its wording.
+func mentions(text, want string) bool {
+	return regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*")).MatchString(text)
+}
+
+// expect runs the program, checks its exit code and that stdout and stderr mention the given text, and returns stdout.
 func expect(t *testing.T, code int, stdout, stderr, stdin string, args ...string) string {
 	t.Helper()
 	got, out, err := gp(t, stdin, args...)
-	if got != code || !strings.Contains(out, stdout) || !strings.Contains(err, stderr) {
+	if got != code || !mentions(out, stdout) || !mentions(err, stderr) {
 		t.Errorf("gossip-price %s: exit code %d, want %d, %q and %q\nstdout: %s\nstderr: %s",
 			strings.Join(args, " "), got, code, stdout, stderr, out, err)
 	}
@@ -61,8 +67,8 @@ func TestCommandsUseTheRightExitCodeAndStream(t *testing.T) {
 		"prices -j":                        {exitUsage, "", "did you mean --json?"},
 		"help wrong":                       {exitUsage, "", `unknown command "wrong"`},
 		"completion bsh":                   {exitUsage, "", "did you mean bash?"},
-		"version more":                     {exitUsage, "", "Run 'gossip-price version --help' for usage"},
-		"prices --limit 0":                 {exitUsage, "", "--limit must be at least 1, got 0"},
+		"version more":                     {exitUsage, "", "gossip-price version --help"},
+		"prices --limit 0":                 {exitUsage, "", "--limit…at least 1…0"},
 		"prices --limit many":              {exitUsage, "", "invalid argument"},
 		"prices --json --csv":              {exitUsage, "", "csv"},
 		"prices --at noon":                 {exitUsage, "", "want a time such as 2026-12-23"},
@@ -71,7 +77,7 @@ func TestCommandsUseTheRightExitCodeAndStream(t *testing.T) {
 		"verify --signers nowhere.txt":     {exitUsage, "", "nowhere.txt"},
 		"verify --signers 0x12":            {exitUsage, "", "line 1"},
 		"why yesterday":                    {exitUsage, "", "is not a round"},
-		"org":                              {exitUsage, "", "missing subcommand, for example 'org new NAME'"},
+		"org":                              {exitUsage, "", "subcommand…org new NAME"},
 		"org nwe":                          {exitUsage, "", "did you mean new?"},
 		"org new":                          {exitUsage, "", "missing argument NAME"},
 		"org new acme more":                {exitUsage, "", `unexpected argument "more"`},
@@ -82,7 +88,7 @@ func TestCommandsUseTheRightExitCodeAndStream(t *testing.T) {
 		"keygen --out a --from b":          {exitUsage, "", "out"},
 		"keygen --from nowhere.key":        {exitFailure, "", "nowhere.key"},
 		"status --url http://[::1]:1":      {exitFailure, "", "cannot reach a node"},
-		"migrate":                          {exitFailure, "", "set GP_DATABASEURL to the owner's URL"},
+		"migrate":                          {exitFailure, "", "GP_DATABASEURL…owner"},
 		"migrate --database sqlite:a.db":   {exitFailure, "", "SQLite needs no migration"},
 		"replay-prices --step 1ms":         {exitUsage, "", "must be at least 1s"},
 		"replay-prices --pair E":           {exitUsage, "", "--pair"},
@@ -164,7 +170,12 @@ func TestConfigHidesPasswordsAndReportsBadSettings(t *testing.T) {
 	if out := expect(t, 0, "GP_SETTLEPERIOD", "", "", "config"); strings.Contains(out, "secret") {
 		t.Errorf("config reveals the database password:\n%s", out)
 	}
-	expect(t, 0, "# How long to wait after", "", "", "config", "--explain")
+	explained := expect(t, 0, "GP_SETTLEPERIOD", "", "", "config", "--explain")
+	for _, s := range config.Settings() {
+		if !strings.Contains(explained, "# "+s.Description+"\n") {
+			t.Errorf("config --explain: want the description of %s in:\n%s", s.Name, explained)
+		}
+	}
 	expect(t, 0, `"GP_SETTLEPERIOD":"7s"`, "", "", "config", "--json")
 	t.Setenv("GP_EXTERNALADDR", "/ip4/10.0.0.7")
 	expect(t, 0, "GP_SETTLEPERIOD", "warning: GP_EXTERNALADDR", "", "config")
@@ -173,7 +184,7 @@ func TestConfigHidesPasswordsAndReportsBadSettings(t *testing.T) {
 	}
 	t.Setenv("GP_PROPOSERS", "4")
 	t.Setenv("GP_SETTLEPERIOD", "soon")
-	expect(t, exitFailure, "", "GP_PROPOSERS: this setting is obsolete", "", "config")
+	expect(t, exitFailure, "", "GP_PROPOSERS…obsolete", "", "config")
 	expect(t, exitFailure, "GP_SETTLEPERIOD", "1 check failing: settings", "", "doctor")
 	expect(t, exitFailure, "", "GP_SETTLEPERIOD", "")
 }
@@ -183,7 +194,13 @@ func TestConfigHidesPasswordsAndReportsBadSettings(t *testing.T) {
 func TestComposePassesEverySettingToTheNodes(t *testing.T) {
 	t.Parallel()
 	compose, example := readFile(t, "../../docker-compose.yaml"), readFile(t, "../../.env.example")
-	fixed := example[strings.Index(example, "but for these"):strings.Index(example, "# Passwords")]
+	// The paragraph that lists the exceptions is the only one that names GP_CONNECTIONADDR.
+	var fixed string
+	for paragraph := range strings.SplitSeq(example, "\n\n") {
+		if strings.Contains(paragraph, "GP_CONNECTIONADDR") {
+			fixed += paragraph + "\n"
+		}
+	}
 	for _, s := range config.Settings() {
 		passed := strings.Contains(compose, "  "+s.Name+": ${"+s.Name+":-")
 		if listed := regexp.MustCompile(s.Name + `\b`).MatchString(fixed); passed == listed {

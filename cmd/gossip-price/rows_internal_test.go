@@ -105,7 +105,7 @@ func TestPricesFiltersByPairTimeAndLimit(t *testing.T) {
 			}
 		})
 	}
-	expect(t, 0, "round", "this database has no prices for network other; use --network", "",
+	expect(t, 0, "round", "no prices…network other…--network", "",
 		"prices", "--network", "other", "--database", url)
 	expect(t, 0, "round", "no prices found\n", "",
 		"prices", "--network", "acme", "--database", url, "--pair", "SOL-USD")

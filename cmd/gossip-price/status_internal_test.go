@@ -148,7 +148,7 @@ func TestWhyExplainsTheSelectedRound(t *testing.T) {
 	expect(t, 0, `{"round":1795804200,`, "", "", "why", "--url", url, "--json")
 	expect(t, 0, "(in progress)", "", "", "why", "--url", url, "0x07")
 	expect(t, exitFailure, "", "has no prices", "", "why", "--url", url, "1700000000")
-	expect(t, exitFailure, "", "SOL-USD is not in the node's GP_PAIRS", "", "why", "--url", url, "1795804260", "--pair", "SOL-USD")
+	expect(t, exitFailure, "", "SOL-USD…GP_PAIRS", "", "why", "--url", url, "1795804260", "--pair", "SOL-USD")
 }
 
 // Each time that why prints can be passed back to it.

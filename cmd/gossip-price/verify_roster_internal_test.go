@@ -54,8 +54,7 @@ func TestVerifyAppliesTheQuorumOfEachRound(t *testing.T) {
 	expect(t, exitFailure, `"quorum":3,"quorums":[3]}`, "", "{}", "verify", "--signers", file, "--json")
 	expect(t, 0, "3 ok", "ignoring --quorum 4", all, "verify", "--signers", file, "--quorum", "4")
 
-	const reason = "3 of the signers are members, want 4 in round 2026-11-27 18:32:00Z; " +
-		"your roster may be out of date\nnetwork acme: 1 checked, 0 ok, 1 failed (quorum 4)"
+	const reason = "3 …members…4 …2026-11-27 18:32:00Z…roster…out of date…\nnetwork acme: 1 checked, 0 ok, 1 failed (quorum 4)"
 	expect(t, exitFailure, reason, "", jsonOf(t, rows[2]), "verify", "--signers", writeRosterText(t, outdated))
 
 	for _, args := range [][]string{

@@ -3,6 +3,8 @@ package config_test
 import (
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -121,6 +123,7 @@ func TestLoadReportsAllErrorsAtOnce(t *testing.T) {
 
 func TestLoadRejectsUnknownNamesWithASuggestion(t *testing.T) {
 	t.Setenv("HOME", home)
+	settingOrPage := regexp.MustCompile(`GP_\w*|docs/\S+\.md`)
 	for name, suggestion := range map[string]string{
 		"GP_PAIR":                 "GP_PAIRS",
 		"GP_PIARS":                "GP_PAIRS",
@@ -138,18 +141,19 @@ func TestLoadRejectsUnknownNamesWithASuggestion(t *testing.T) {
 		"GP_LOGFILE":              "",
 		"GP_SOMETHINGELSE":        "",
 	} {
-		want := "Unknown setting " + name + ". Did you mean " + suggestion + "?"
+		want := []string{name, suggestion}
 		if suggestion == "" {
-			want = "Unknown setting " + name + ". See docs/reference/settings.md."
+			want[1] = "docs/reference/settings.md"
 		}
 		_, err := load(t, map[string]string{name: secretPassword})
-		if !errors.Is(err, config.ErrInvalid) || err.Error() != "invalid settings:\n  "+want {
-			t.Errorf("%s: %v, want %s", name, err, want)
+		got := settingOrPage.FindAllString(fmt.Sprint(err), -1)
+		if !isSingleError(err, "", "Unknown") || !slices.Equal(got, want) {
+			t.Errorf("%s: got %v, want one error about an unknown setting that names only %q", name, err, want)
 		}
 		expectNoSecrets(t, fmt.Sprint(err))
 	}
 	_, err := load(t, map[string]string{"GP_PROPOSERS": secretPassword})
-	if !isSingleError(err, "GP_PROPOSERS: ", "this setting is obsolete: remove it") {
+	if !isSingleError(err, "GP_PROPOSERS: ", "obsolete…remove") {
 		t.Errorf("GP_PROPOSERS: got %v, want one error that calls it obsolete", err)
 	}
 	expectNoSecrets(t, fmt.Sprint(err))
@@ -190,23 +194,23 @@ func TestLoadRejectsConflictingSettings(t *testing.T) {
 		"quorum of all": {map[string]string{"GP_SIGNERS": anvil + "," + anvil2, "GP_MINIMUMSIGNERCOUNT": "2"}, ""},
 		"quorum larger than the roster": {
 			map[string]string{"GP_SIGNERS": anvil + "," + anvil2},
-			`GP_MINIMUMSIGNERCOUNT="3": want at most 2, the number of members in GP_SIGNERS`,
+			`GP_MINIMUMSIGNERCOUNT="3": …at most 2…GP_SIGNERS`,
 		},
 		"QUIC": {map[string]string{"GP_CONNECTIONADDR": "/ip4/0.0.0.0/udp/8000/quic-v1"}, ""},
 		"QUIC with a network key": {map[string]string{
 			"GP_CONNECTIONADDR": "/ip4/0.0.0.0/tcp/1,/ip4/0.0.0.0/udp/8000/quic-v1", "GP_NETWORKKEY": networkKey,
-		}, `GP_CONNECTIONADDR="/ip4/0.0.0.0/udp/8000/quic-v1": GP_NETWORKKEY does not work over UDP or QUIC: want TCP only`},
+		}, `GP_CONNECTIONADDR="/ip4/0.0.0.0/udp/8000/quic-v1": …GP_NETWORKKEY…TCP only`},
 		"WebRTC with a network key": {map[string]string{
 			"GP_CONNECTIONADDR": "/ip4/0.0.0.0/udp/8000/webrtc-direct", "GP_NETWORKKEY": networkKey,
 		}, "want TCP only"},
 		"TCP with a network key": {map[string]string{"GP_NETWORKKEY": networkKey}, ""},
 		"key and key file": {
 			map[string]string{"GP_PRIVATEKEY": secretKey, "GP_KEYFILE": "/key"},
-			`GP_KEYFILE="/key": set GP_KEYFILE or GP_PRIVATEKEY, not both`,
+			`GP_KEYFILE="/key": …GP_PRIVATEKEY…both`,
 		},
 		"key and password": {
 			map[string]string{"GP_PRIVATEKEY": secretKey, "GP_KEYPASSWORD_FILE": "/password"},
-			"GP_PRIVATEKEY is not encrypted: set GP_KEYFILE to a keystore instead",
+			"GP_PRIVATEKEY…encrypted…GP_KEYFILE",
 		},
 		"a roster of one, open": {map[string]string{"GP_SIGNERS": anvil, "GP_MINIMUMSIGNERCOUNT": "1"}, ""},
 	} {
@@ -214,7 +218,7 @@ func TestLoadRejectsConflictingSettings(t *testing.T) {
 		switch {
 		case c.want == "" && err != nil:
 			t.Errorf("%s: got %v, want no error", name, err)
-		case c.want != "" && (!errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), c.want)):
+		case c.want != "" && (!errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), c.want)):
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
@@ -222,7 +226,7 @@ func TestLoadRejectsConflictingSettings(t *testing.T) {
 
 func TestLoadRequiresDataDirWithoutAHome(t *testing.T) {
 	t.Setenv("HOME", "")
-	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), `GP_DATADIR="": this user has no home directory`) {
+	if _, err := load(t, nil); !errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), "GP_DATADIR…home directory") {
 		t.Errorf("without HOME and GP_DATADIR: got %v, want an error about the home directory", err)
 	}
 	if c := mustLoad(t, map[string]string{"GP_DATADIR": "/data"}); c.KeyPath() != "/data/node.key" {

@@ -105,17 +105,17 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, c := range []struct{ old, replacement, want string }{
 		{"pairs:", "pair:", ":19: pair: unknown key: want one of sources, pairs"},
-		{"    rule: median\n    thr", "\trule: median\n    thr", ":25: invalid YAML (found character that cannot start any token): align the keys with spaces, not tabs"},
+		{"    rule: median\n    thr", "\trule: median\n    thr", ":25: invalid YAML…spaces…tabs"},
 		{"pairs:", "---\npairs:", ":19: a second YAML document"},
 		{"  vault:", "  fund-admin:", ":11: sources.fund-admin: already set on line 3"},
-		{"  vault:", "  kraken:", ":11: sources.kraken: there already is a source with this name"},
-		{"  vault:", "  kraken: {max_age: 5m, min: 1}\n  vault:", ":11: sources.kraken: there already is a source with this name: choose another, or set only"},
+		{"  vault:", "  kraken:", ":11: sources.kraken: …already…name"},
+		{"  vault:", "  kraken: {max_age: 5m, min: 1}\n  vault:", ":11: sources.kraken: …already…set only"},
 		{"  vault:", "  kraken: {max_age: 0}\n  vault:", ":11: sources.kraken.max_age: want a duration"},
 		{"https://api", "api", ":4: sources.fund-admin.url: want an http"},
 		{"nav/{base}", "nav/{symbol}", ":4: sources.fund-admin.url: unknown placeholder"},
 		{"nav/{base}", "nav/{base}?key=$KEY", ":4: sources.fund-admin.url: write a variable as ${NAME}"},
 		{"nav/{base}", "nav", ":3: sources.fund-admin: missing key pair"},
-		{"${FUND_TOKEN}", "${OTHER}", ":6: sources.fund-admin.headers: OTHER is unset: set it, or set OTHER_FILE"},
+		{"${FUND_TOKEN}", "${OTHER}", ":6: sources.fund-admin.headers: OTHER …OTHER_FILE"},
 		{"${FUND_TOKEN}", "$FUND_TOKEN", ":6: sources.fund-admin.headers: write a variable as ${NAME}"},
 		{"${FUND_TOKEN}", "${GP_PRIVATEKEY}", "GP_PRIVATEKEY is reserved"},
 		{"Authorization: Bearer ${FUND_TOKEN}", "Authorization Bearer " + secretPassword, ":5: sources.fund-admin.headers: want indented"},
@@ -129,7 +129,7 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 		{"okx:USDT", "okx/USDT", ":24: pairs.bnb/usd.sources: item 3: want a source"},
 		{"    max_age: 26h", "    X-Key:" + secretPassword + ": 1", ":9: sources.fund-admin.?: unknown key"},
 		{"max_age: 26h", `body: '{"key": "$KEY"}'`, ":9: sources.fund-admin.body: write a variable as ${NAME}"},
-		{"okx:USDT", "okx", ":24: pairs.bnb/usd.sources: okx has no USD markets: write okx:USDT"},
+		{"okx:USDT", "okx", ":24: pairs.bnb/usd.sources: okx…USD…okx:USDT"},
 		{"$.data.nav", "data.nav", ":7: sources.fund-admin.price: want a JSONPath"},
 		{"price: $.data.nav", "bid: $.bid", ":3: sources.fund-admin: missing key ask"},
 		{"$.data.halted", "$.s == halted || $.s == closed", ":10: sources.fund-admin.halt_if: want the path of a boolean"},
@@ -137,8 +137,8 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 		{"$.data.halted", "$.s === halted", ":10: sources.fund-admin.halt_if: want"},
 		{"$.data.halted", "$.s == '{BASE}'", ":10: sources.fund-admin.halt_if: want"},
 		{"Authorization: Bearer ${FUND_TOKEN}", "Host: https://api.test/", ":6: sources.fund-admin.headers: want a Host such as"},
-		{"max_age: 26h", "max_age: 26h\n    refresh: 2d", ":9: sources.fund-admin.max_age: a price would expire before the next refresh"},
-		{"halt_if: $.data.halted", "max_halt: 1d", ":10: sources.fund-admin.max_halt: it has no effect without halt_if"},
+		{"max_age: 26h", "max_age: 26h\n    refresh: 2d", ":9: sources.fund-admin.max_age: …expire…refresh"},
+		{"halt_if: $.data.halted", "max_halt: 1d", ":10: sources.fund-admin.max_halt: …halt_if"},
 		{"26h", "daily", ":9: sources.fund-admin.max_age: want a duration"},
 		{"max_age", "maxage", ":9: sources.fund-admin.maxage: unknown key: want one of url,"},
 		{"max_age: 26h", "exponent: 61", ":9: sources.fund-admin.exponent: want a whole number from -60 to 60"},
@@ -153,12 +153,12 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 		{"    chain_id: 1\n", "", ":11: sources.vault: missing key chain_id"},
 		{"0x70997970C5", "0x70997970c5", ":14: sources.vault.contract: the address has a wrong checksum"},
 		{"uint256,", "uint256 shares,", ":15: sources.vault.call: want a signature without parameter names"},
-		{"[1e18, ", "[", ":15: sources.vault.call: the function takes 4 arguments, but args has 3"},
+		{"[1e18, ", "[", ":15: sources.vault.call: …4 arguments…3"},
 		{"[1e18,", "[1.5,", ":16: sources.vault.args: want a whole number"},
-		{"vault:ETH", "vault", ":32: pairs.VETH-USD.sources: vault returns VETH-ETH, not VETH-USD: write vault:ETH"},
+		{"vault:ETH", "vault", ":32: pairs.VETH-USD.sources: …VETH-ETH…VETH-USD…vault:ETH"},
 		{"vault:ETH", "vault:USDT", "vault returns VETH-ETH, not VETH-USDT"},
 		{"vault:ETH", "vault: ETH", ":32: pairs.VETH-USD.sources: want a single value"},
-		{"[fund-admin]", "[fund-admn]", ":21: pairs.ACME-USD.sources: unknown source fund-admn: define it under sources, or use one of fund-admin, vault, "},
+		{"[fund-admin]", "[fund-admn]", ":21: pairs.ACME-USD.sources: unknown source fund-admn…fund-admin, vault, "},
 		{"[fund-admin]", "fund-admin", ":21: pairs.ACME-USD.sources: want a list"},
 		{"[fund-admin]", "[fund-admin:ACME]", "would price ACME in itself"},
 		{"min: 50.0", "max: 50\n    min: 50.0", ":22: pairs.ACME-USD.max: want at least 50.000000000000000001"},
@@ -169,8 +169,8 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 		{"threshold: 1%", "threshold: 0.01", ":29: pairs.XYZ-USD.threshold: missing percent sign"},
 		{"  XYZ-USD", "  BNB-USD", ":27: pairs.BNB-USD: BNB-USD already has an entry"},
 		{"  XYZ-USD", "  XYZUSD", ":27: pairs.XYZUSD: want a pair such as"},
-		{"[coinbase-exchange, kraken, bitstamp]", "[kraken:EUR]", ":24: pairs.bnb/usd.sources: converting from USDT needs USDT-USD, which has no direct source"},
-		{"  ACME-USD:", "  ACME-EUR: {sources: [fund-admin]}\n  ACME-USD:", ":3: sources.fund-admin: it would return the same price for ACME-USD and ACME-EUR: add {QUOTE}"},
+		{"[coinbase-exchange, kraken, bitstamp]", "[kraken:EUR]", ":24: pairs.bnb/usd.sources: …USDT-USD…direct source"},
+		{"  ACME-USD:", "  ACME-EUR: {sources: [fund-admin]}\n  ACME-USD:", ":3: sources.fund-admin: …ACME-USD…ACME-EUR…{QUOTE}"},
 		{validFeeds, "# nothing\n", "feeds.yaml: the file is empty"},
 		{validFeeds, "- a list", "feeds.yaml:1: want indented lines"},
 		{validFeeds, validFeeds + strings.Repeat("# padding\n", 110_000), "file too large: want at most 1024 KiB"},
@@ -180,7 +180,7 @@ func TestFeedErrorsNameTheLineAndKey(t *testing.T) {
 			t.Fatalf("the file doesn't contain %q", c.old)
 		}
 		_, err := loadFeeds(t, strings.Replace(validFeeds, c.old, c.replacement, 1))
-		if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), c.want) {
+		if !errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), c.want) {
 			t.Errorf("%.60q: %v\nwant %s", c.replacement, err, c.want)
 		}
 		expectNoSecrets(t, fmt.Sprint(err))
@@ -255,14 +255,14 @@ func TestSourcesAreValidatedWithoutAFeedsFile(t *testing.T) {
 	t.Setenv("HOME", home)
 	for sources, want := range map[string]string{
 		"Kraken, binance:usdt":  "[kraken binance:USDT]",
-		"binance:USDT":          "GP_SOURCES: converting from USDT needs USDT-USD, which has no direct source",
-		"binance,okx:USDT":      "USDT-USD, which has no direct source",
+		"binance:USDT":          "GP_SOURCES: …USDT-USD…direct source",
+		"binance,okx:USDT":      "USDT-USD…direct source",
 		"kraken,kraken:USDT":    "GP_SOURCES: kraken is listed twice",
 		"kraken,binance:":       "a source and a currency such as binance:USDT",
 		"kraken,fund-admin:USD": "want coinbase, ",
 	} {
 		c, err := load(t, map[string]string{"GP_SOURCES": sources})
-		if got := fmt.Sprint(c.Sources, err); !strings.Contains(got, want) {
+		if got := fmt.Sprint(c.Sources, err); !mentions(got, want) {
 			t.Errorf("GP_SOURCES=%s: %s, want %s", sources, got, want)
 		}
 	}

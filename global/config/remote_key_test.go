@@ -37,11 +37,11 @@ func TestRemoteKeyMistakesCauseOneError(t *testing.T) {
 		"GP_REMOTEKEY=\n":                                          "contains only a newline",
 		"GP_REMOTEKEY=" + secretKey:                                "GP_REMOTEKEY=(hidden, ",
 		"GP_RELAYREMOTEKEY=vault://gas":                            "want awskms://ALIAS, gcpkms://",
-		"GP_KEYFILE=awskms://a":                                    `GP_KEYFILE="awskms://a": this is a remote key: set GP_REMOTEKEY instead`,
+		"GP_KEYFILE=awskms://a":                                    `GP_KEYFILE="awskms://a": …GP_REMOTEKEY`,
 		"GP_PRIVATEKEY=awskms://a":                                 "set GP_REMOTEKEY instead",
 		"GP_RELAYKEYFILE=command:///sign":                          "set GP_RELAYREMOTEKEY instead",
 		"GP_REMOTEKEY=awskms://a GP_PRIVATEKEY=" + secretKey:       "set GP_PRIVATEKEY or GP_REMOTEKEY, not both",
-		"GP_REMOTEKEY=awskms://a GP_PRIVATEKEY_FILE=/key":          "set only one of GP_PRIVATEKEY, GP_PRIVATEKEY_FILE, GP_KEYFILE and GP_REMOTEKEY",
+		"GP_REMOTEKEY=awskms://a GP_PRIVATEKEY_FILE=/key":          "only one…GP_PRIVATEKEY_FILE…GP_REMOTEKEY",
 		"GP_REMOTEKEY=awskms://a GP_KEYFILE=/key":                  "set GP_KEYFILE or GP_REMOTEKEY, not both",
 		"GP_REMOTEKEY=awskms://a GP_KEYPASSWORD_FILE=/p":           "set GP_KEYPASSWORD_FILE or GP_REMOTEKEY, not both",
 		"GP_RELAYREMOTEKEY=awskms://a GP_RELAYKEYFILE=/key":        "set GP_RELAYKEYFILE or GP_RELAYREMOTEKEY, not both",
@@ -53,7 +53,7 @@ func TestRemoteKeyMistakesCauseOneError(t *testing.T) {
 			env[name] = value
 		}
 		_, _, err := loadBoth(t, env)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Count(err.Error(), "\n") != 1 {
+		if err == nil || !mentions(err.Error(), want) || strings.Count(err.Error(), "\n") != 1 {
 			t.Errorf("%q: got %v, want only the error %q", settings, err, want)
 		}
 	}

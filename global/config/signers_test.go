@@ -46,16 +46,16 @@ func TestBadRosterFileFailsOnlyIfItIsLoaded(t *testing.T) {
 	t.Setenv("HOME", home)
 	for _, test := range []struct{ path, text, want string }{
 		{"missing.txt", "", `GP_SIGNERS="missing.txt": file not found`},
-		{anvil[2:], "", anvil[2:] + `": file not found: want a roster file, or comma-separated addresses`},
+		{anvil[2:], "", anvil[2:] + `": …not found…roster file…addresses`},
 		{".", "", "not a regular file"},
 		{"roster.txt", "", "has no addresses"},
 		{"roster.txt", anvil, "missing final newline"},
-		{"roster.txt", anvil + "\n", "the quorum is 3, but the roster has 1 member:"},
+		{"roster.txt", anvil + "\n", "quorum…3…1 member"},
 		{"roster.txt", anvil + " soon\n", `roster.txt: line 1: "soon"`},
 	} {
 		writeRoster(t, test.text)
 		_, err := load(t, map[string]string{"GP_SIGNERS": test.path})
-		if !errors.Is(err, config.ErrInvalid) || !strings.Contains(err.Error(), test.want) {
+		if !errors.Is(err, config.ErrInvalid) || !mentions(err.Error(), test.want) {
 			t.Errorf("%s with %q: got %v, want %q", test.path, test.text, err, test.want)
 		}
 		c, err := config.LoadWithoutRoster()

@@ -261,7 +261,7 @@ pairs:
 			b.ServeHTTP(w, r)
 		})
 		body.Store(`{"error": "rate limit exceeded", "halted": false}`)
-		w.expect(t, "A-USD", "only 2 sources have a price, and 3 are required")
+		w.expect(t, "A-USD", "2 sources…3 …required")
 		body.Store(`{"A": 1, "halted": false}`)
 		w.expect(t, "A-USD", "1")
 

@@ -234,9 +234,9 @@ pairs:
 		want  string
 	}{
 		"own sources":        {leg + "binance okx gate: BNB-USDT=600", "BNB-USD", "540"},
-		"own minimum":        {leg + "binance okx: BNB-USDT=600", "BNB-USD", "only 2 sources have a price, and 3 are required"},
-		"below min":          {leg + "binance okx gate: BNB-USDT=100", "BNB-USD", "90 is below the configured min of 100"},
-		"above max":          {leg + "binance okx gate: BNB-USDT=2000", "BNB-USD", "1800 is above the configured max of 1000"},
+		"own minimum":        {leg + "binance okx: BNB-USDT=600", "BNB-USD", "2 sources…3 …required"},
+		"below min":          {leg + "binance okx gate: BNB-USDT=100", "BNB-USD", "90 …below…min…100"},
+		"above max":          {leg + "binance okx gate: BNB-USDT=2000", "BNB-USD", "1800 …above…max…1000"},
 		"the leg's bounds":   {"coinbase-exchange bitstamp: USDT-USD=0.4; binance okx gate: BNB-USDT=600", "BNB-USD", "no USDT-USD price"},
 		"one hop":            {"bitstamp: USDT-USD=1; coinbase kraken: USDC-USD=1; htx: USDT-USDC=1; binance okx gate: BNB-USDT=600", "BNB-USD", "no USDT-USD price"},
 		"the entry's order":  {"gemini: ETH-USD=3000; kraken: USD-GBP=0.8 GBP-USD=7", "ETH-GBP", "2400"},
@@ -387,12 +387,12 @@ func TestSlowSourceCanVetoAnUnconfirmedPrice(t *testing.T) {
 func TestSuggestProposesARuleOrAConversion(t *testing.T) {
 	t.Parallel()
 	const leg = "coinbase-exchange kraken bitstamp: USDT-USD=0.9;"
-	const save = "Save this as feeds.yaml, and set GP_FEEDS to its path:\npairs:\n  "
+	const save = "feeds.yaml…GP_FEEDS…\npairs:\n  "
 	for name, c := range map[string]struct{ sources, books, want string }{
-		"median": {"", "kraken bitstamp gemini: XYZ-USD=5", "The median rule would price XYZ-USD at 5. Set GP_PRICERULE=median."},
-		"conversion": {"", leg + "binance okx: XYZ-USDT=10; gate: XYZ-USDT=10000; htx: down", "A conversion would price XYZ-USD at 9. " +
+		"median": {"", "kraken bitstamp gemini: XYZ-USD=5", "XYZ-USD at 5.…GP_PRICERULE=median"},
+		"conversion": {"", leg + "binance okx: XYZ-USDT=10; gate: XYZ-USDT=10000; htx: down", "conversion…XYZ-USD at 9.…" +
 			save + "XYZ-USD: {sources: [binance:USDT, okx:USDT], rule: median}"},
-		"conversion and its leg": {"binance,okx", leg + "binance: XYZ-USDT=10", "A conversion would price XYZ-USD at 9. " +
+		"conversion and its leg": {"binance,okx", leg + "binance: XYZ-USDT=10", "conversion…XYZ-USD at 9.…" +
 			save + "XYZ-USD: {sources: [binance:USDT], rule: median}\n  " +
 			"USDT-USD: {sources: [coinbase-exchange, kraken, bitstamp], rule: median}"},
 		"nothing for sources that disagree": {"", leg + "binance: XYZ-USDT=10; okx: XYZ-USDT=20", ""},
@@ -408,7 +408,9 @@ func TestSuggestProposesARuleOrAConversion(t *testing.T) {
 				}
 				w := newTestMarket(t, source.Config{Sources: sources}, newBooks(c.books).ServeHTTP)
 				q := w.expect(t, "XYZ-USD", "no price")
-				if got := w.Suggest(t.Context(), []price.Quote{q})["XYZ-USD"]; got != c.want {
+				got := w.Suggest(t.Context(), []price.Quote{q})["XYZ-USD"]
+				sameLines := strings.Count(got, "\n") == strings.Count(c.want, "\n") // so there is no extra YAML entry
+				if !mentions(got, c.want) || !sameLines || (got == "") != (c.want == "") {
 					t.Errorf("got  %s\nwant %s", got, c.want)
 				}
 			})

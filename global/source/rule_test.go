@@ -3,6 +3,7 @@ package source_test
 import (
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -42,13 +43,19 @@ func (b *books) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	source.ServePrices(w, r, prices)
 }
 
-// expect fetches a pair, and checks for the wanted price or else for an error that contains want.
+// mentions reports whether text contains want. In want, "…" matches any text within a line, so that a test can
+// check the facts in a message without depending on its wording.
+func mentions(text, want string) bool {
+	return regexp.MustCompile(strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*")).MatchString(text)
+}
+
+// expect fetches a pair, and checks for the wanted price or else for an error that mentions want.
 func (w *testMarket) expect(t *testing.T, pair price.Pair, want string) price.Quote {
 	t.Helper()
 	_, err := w.fetch(t, pair)
 	q := w.quotes[pair]
 	_, notAPrice := price.Parse(want)
-	if got := q.Price.String(); got != want && (err == nil || notAPrice == nil || !strings.Contains(err.Error(), want)) {
+	if got := q.Price.String(); got != want && (err == nil || notAPrice == nil || !mentions(err.Error(), want)) {
 		t.Errorf("%s is %s, error %v; want %s\n%+v", pair, got, err, want, q.Sources)
 	}
 	return q
@@ -69,7 +76,7 @@ func TestRulesHandleFewOrDisagreeingSources(t *testing.T) {
 		{source.First, 0, "100 110.01 - -", "contradicts"},
 		{source.First, 0, "100 100.5 100000 -", "100"},
 		{source.First, 0, "100 - - -", "100"},
-		{source.Median, 0, "0.9 - - -", "only 1 source has a price, and 2 are required"},
+		{source.Median, 0, "0.9 - - -", "1 source…2 …required"},
 		{source.Median, 1, "0.9 - - -", "0.9"},
 		{source.Median, 0, "0.9 0.901 - -", "0.9"},
 		{source.Median, 0, "100 100000 - -", "disagree"},

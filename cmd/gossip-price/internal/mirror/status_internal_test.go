@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -64,9 +65,9 @@ func TestPriceCheckShortensALongListOfStalePairs(t *testing.T) {
 		stale = append(stale, fmt.Sprintf("C%d-USD", i))
 	}
 	checks := newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()).checks(nil, time.Now(), stale)
-	const want = "the price is stale for C0-USD, C1-USD, C2-USD, and 7 more"
-	if got := checks[len(checks)-1].Detail; got != want {
-		t.Errorf("got %q, want %q", got, want)
+	got := checks[len(checks)-1].Detail
+	if !regexp.MustCompile(`C0-USD.*C1-USD.*C2-USD.*\b7\b`).MatchString(got) || strings.Count(got, "-USD") != 3 {
+		t.Errorf("got %q, want the first three pairs and a count of the other 7", got)
 	}
 }
 
@@ -99,8 +100,10 @@ func TestPriceCheckNamesAPairOfTheDirectoryThatHasNoPrice(t *testing.T) {
 	s := newService(m, newStatus(slog.New(slog.DiscardHandler), prometheus.NewRegistry()), new(config.Config), store.Pace{})
 	s.timing.Interval = time.Minute
 	s.advance(&consensus.Row{Pair: "ETH-USD", RoundTime: consensus.Time{Time: time.Now()}})
-	const want = "price warning the price is stale for ACME-USD (no price yet) "
-	if got := fmt.Sprint(s.Checks()); !strings.Contains(got, want) {
-		t.Errorf("got %s, want it to contain %q", got, want)
+	checks := s.Checks()
+	check := checks[slices.IndexFunc(checks, func(c health.Check) bool { return c.Name == "price" })]
+	namesPair := regexp.MustCompile(`ACME-USD.*no price`).MatchString(check.Detail)
+	if check.State != health.Warning || !namesPair || strings.Contains(check.Detail, "ETH-USD") {
+		t.Errorf("got %+v, want a warning that only ACME-USD has no price", check)
 	}
 }
