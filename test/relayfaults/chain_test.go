@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"context"
@@ -27,13 +27,13 @@ import (
 const (
 	chainID   = 1337
 	blockTime = time.Second
-	// The chain's fees never move, so each rise of an offer is the relay's own choice.
-	baseFee  = 7 // wei: the least that EIP-1559 leaves
+	// The chain's fees are constant, so any fee increase is the relay's own decision.
+	baseFee  = 7 // in wei; the floor under EIP-1559
 	tip      = params.GWei
 	blockGas = 1_000_000_000
 )
 
-// minerRule returns what goes into a block for a transaction of the pool. Nothing leaves it in the pool.
+// minerRule returns the transactions to mine in place of a pending one. Returning nil leaves it in the pool.
 type minerRule func(*types.Transaction) []*types.Transaction
 
 // minedTransaction is a transaction in a block.
@@ -42,20 +42,20 @@ type minedTransaction struct {
 	reverted bool
 }
 
-// chain is go-ethereum with its EVM, its pool and its JSON-RPC server. The test makes the blocks: unlike the
-// simulated backend, it chooses their times and their transactions.
+// chain is a go-ethereum node with its EVM, transaction pool and JSON-RPC server. The test builds the blocks
+// itself, because the simulated backend can't choose their timestamps and transactions.
 type chain struct {
 	url     string
 	client  *ethclient.Client
 	backend *eth.Ethereum
 
 	mu    sync.Mutex
-	lag   time.Duration // of the blocks' times
+	lag   time.Duration // how far block timestamps are behind the clock
 	rules map[common.Address]minerRule
 	mined map[common.Address][]minedTransaction
 }
 
-// startChain runs a chain until the test ends. Each of the accounts has 1,000 coins.
+// startChain runs a chain until the test ends. Each account starts with 1,000 ETH.
 func startChain(t *testing.T, lag time.Duration, accounts []common.Address) *chain {
 	server, err := node.New(&node.Config{
 		HTTPHost:    "127.0.0.1",
@@ -91,10 +91,10 @@ func startChain(t *testing.T, lag time.Duration, accounts []common.Address) *cha
 func chainSettings(accounts []common.Address) *ethconfig.Config {
 	balances := core.SystemContractAllocs()
 	for _, account := range accounts {
-		balances[account] = types.Account{Balance: coins(1000)}
+		balances[account] = types.Account{Balance: ether(1000)}
 	}
 	forks := *params.AllDevChainProtocolChanges
-	forks.BogotaTime = nil // a fork to come, with other gas prices
+	forks.BogotaTime = nil // a future fork with different gas costs
 	settings := ethconfig.Defaults
 	settings.Genesis = &core.Genesis{
 		Config: &forks, GasLimit: blockGas, BaseFee: big.NewInt(baseFee), Alloc: balances,
@@ -108,7 +108,7 @@ func chainSettings(accounts []common.Address) *ethconfig.Config {
 	return &settings
 }
 
-func coins(n int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(params.Ether)) }
+func ether(n int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(params.Ether)) }
 
 func (c *chain) setLag(lag time.Duration) {
 	c.mu.Lock()
@@ -116,14 +116,14 @@ func (c *chain) setLag(lag time.Duration) {
 	c.lag = lag
 }
 
-// setRule sets what happens to the transactions of a sender. With nil they are mined.
+// setRule sets how a sender's transactions are mined. With a nil rule they are mined normally.
 func (c *chain) setRule(sender common.Address, rule minerRule) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rules[sender] = rule
 }
 
-func (c *chain) minedOf(sender common.Address) []minedTransaction {
+func (c *chain) minedBy(sender common.Address) []minedTransaction {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.mined[sender])
@@ -131,7 +131,7 @@ func (c *chain) minedOf(sender common.Address) []minedTransaction {
 
 func (c *chain) head() *types.Header { return c.backend.BlockChain().CurrentBlock() }
 
-// mineBlock adds a block, unless the last one is of this second.
+// mineBlock adds a block, unless there already is one for the current second.
 func (c *chain) mineBlock(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// longestWait bounds each wait for a condition. Only a test that fails waits so long.
+// longestWait is the timeout for every condition. Only a failing test waits this long.
 const longestWait = 4 * time.Minute
 
 func must(t *testing.T, err error) {
@@ -25,7 +25,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// inBackground runs a function whose context ends with the test.
+// inBackground runs a function in a goroutine, and cancels its context when the test ends.
 func inBackground(t *testing.T, run func(context.Context)) {
 	var running sync.WaitGroup
 	running.Go(func() { run(t.Context()) })
@@ -34,7 +34,7 @@ func inBackground(t *testing.T, run func(context.Context)) {
 
 func freePort(t *testing.T) int { return cluster.FreePortIn(t, 22000, 22499) }
 
-// startProgram runs gossip-price until the test ends, and returns the file of its output.
+// startProgram runs gossip-price until the test ends, and returns the path of its log file.
 func startProgram(t *testing.T, program string, environment []string, arguments ...string) string {
 	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
 	must(t, err)
@@ -49,14 +49,14 @@ func startProgram(t *testing.T, program string, environment []string, arguments 
 	t.Cleanup(func() {
 		_ = process.Wait()
 		if t.Failed() {
-			t.Logf("the end of the output of %s:\n%s", arguments[0], tail(output.Name()))
+			t.Logf("last output of %s:\n%s", arguments[0], tail(output.Name()))
 		}
 	})
 	return output.Name()
 }
 
 func tail(file string) []byte {
-	const most = 3000
+	const limit = 3000
 	content, _ := os.ReadFile(file)
-	return content[max(0, len(content)-most):]
+	return content[max(0, len(content)-limit):]
 }

@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"context"
@@ -25,26 +25,26 @@ import (
 
 const (
 	roundTime = 5 * time.Second
-	batchSize = 8 // pairs of the network
+	batchSize = 8 // the number of pairs in the network
 )
 
-// signedRound is a round of a pair, and when the test saw it signed.
+// signedRound records when the test first saw a pair's round signed.
 type signedRound struct {
 	round uint64
 	seen  time.Time
 }
 
-// network is a devnet. Its prices move by more than the relays' threshold in each round, so each is due.
+// network is a devnet. Its prices move by more than the relays' threshold every round, so every price is due.
 type network struct {
 	url     string
 	name    string
 	signers []common.Address // ascending
 
 	mu     sync.Mutex
-	signed map[string][]signedRound // by pair, the oldest first
+	signed map[string][]signedRound // by pair, oldest first
 }
 
-// pairNames returns the first pairs of a devnet.
+// pairNames returns the first count pairs of a devnet.
 func pairNames(count int) []string {
 	pairs := []string{"ETH-USD"}
 	for i := 1; i < count; i++ {
@@ -59,15 +59,15 @@ func startNetwork(t *testing.T, program string) *network {
 		"--interval", roundTime.String(), "--pairs", strconv.Itoa(batchSize), "--prices", writeRisingPrices(t))
 	n := &network{url: "http://" + address, signed: map[string][]signedRound{}}
 	node := api.NewClient(n.url)
-	var answer struct {
+	var response struct {
 		Network string
 		Members []struct{ Address common.Address }
 	}
-	cluster.Eventually(t, longestWait, "the devnet answers", func() bool {
-		return node.Get(t.Context(), "/v1/network", nil, &answer) == nil
+	cluster.Eventually(t, longestWait, "the devnet responds", func() bool {
+		return node.Get(t.Context(), "/v1/network", nil, &response) == nil
 	})
-	n.name = answer.Network
-	for _, member := range answer.Members {
+	n.name = response.Network
+	for _, member := range response.Members {
 		n.signers = append(n.signers, member.Address)
 	}
 	slices.SortFunc(n.signers, common.Address.Cmp)
@@ -79,7 +79,7 @@ func startNetwork(t *testing.T, program string) *network {
 	return n
 }
 
-// writeRisingPrices writes a recording in which no price comes back for 80 minutes.
+// writeRisingPrices writes a recording in which no price repeats for 80 minutes.
 func writeRisingPrices(t *testing.T) string {
 	var csv strings.Builder
 	csv.WriteString("time,close\n")
@@ -101,7 +101,7 @@ func (n *network) recordRow(row consensus.Row) error {
 	return nil
 }
 
-// firstAfter returns when the first price of a pair was signed that is newer than a round.
+// firstAfter returns when a pair's first price after the given round was signed.
 func (n *network) firstAfter(pair string, round uint64) (seen time.Time, found bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

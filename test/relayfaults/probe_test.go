@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"time"
@@ -10,49 +10,49 @@ import (
 
 const (
 	probeTime = time.Second
-	// A price is on time if it is in the contract so soon after it was signed.
+	// A price is on time if it reaches the contract within this long of being signed.
 	onTime = 12 * time.Second
-	// A relay must be ready once all prices were on time for so long.
+	// A relay must be ready once all prices have been on time for this long.
 	settleTime = 10 * time.Second
-	// A relay must not be ready once a price is missing for so long.
+	// A relay must not be ready once a price has been missing for this long.
 	noticeTime = 2 * time.Minute
-	// A longer gap between two probes may hide a late price: the machine has stalled.
+	// A longer gap between probes means that the machine stalled, which could hide a late price.
 	maxProbeGap = 4 * time.Second
 )
 
-// probe is what a relay says and what its contract has, at one time.
+// probe is a snapshot of a relay's readiness and its contract's state.
 type probe struct {
 	at      time.Time
 	ready   bool
 	round   uint64        // of the contract's oldest price; 0 if a pair has none
 	age     time.Duration // of that price
-	missing time.Duration // since the first price was signed that the contract lacks
-	started bool          // the relay has been ready, at this probe or before
-	// punctual is for how long all prices have been on time, since the relay has started.
+	missing time.Duration // time since the oldest undelivered price was signed
+	started bool          // the relay has been ready at least once
+	// punctual is how long all prices have been on time, counted from when the relay first became ready.
 	punctual time.Duration
 }
 
-// probeUntil probes once a second until a condition holds, and returns these probes.
-func (tr *trial) probeUntil(what string, holds func([]probe) bool) []probe {
+// probeUntil probes once a second until the condition is met, and returns the probes.
+func (tr *trial) probeUntil(what string, done func([]probe) bool) []probe {
 	var probes []probe
 	for end := time.Now().Add(longestWait); ; global.Wait(tr.t.Context(), probeTime) {
 		p := tr.probe()
 		probes = append(probes, p)
 		switch {
 		case p.ready && p.missing > noticeTime:
-			tr.t.Errorf("/readyz is 200, and a price is missing for %s", seconds(p.missing))
+			tr.t.Errorf("/readyz = 200 although a price has been missing for %s, want 503", seconds(p.missing))
 			return probes
-		case holds(probes):
+		case done(probes):
 			return probes
 		case p.at.After(end):
-			tr.t.Errorf("not within %s: %s; ready is %t, and a price is missing for %s",
+			tr.t.Errorf("timed out after %s waiting until %s: ready = %t, price missing for %s",
 				longestWait, what, p.ready, seconds(p.missing))
 			return probes
 		}
 	}
 }
 
-// probe asks the relay before the contract: a price that arrives in between can't make "ready" look wrong.
+// probe queries the relay before the contract, so a price that arrives in between can't make "ready" look wrong.
 func (tr *trial) probe() probe {
 	p := probe{at: time.Now(), ready: tr.relay.isReady(tr.t)}
 	for i, pair := range tr.pairs() {
@@ -69,7 +69,7 @@ func (tr *trial) probe() probe {
 	before := tr.lastProbe
 	p.started = before.started || p.ready
 	gap := p.at.Sub(before.at)
-	if before.started && gap <= maxProbeGap && p.round > 0 && p.missing <= onTime+tr.slower {
+	if before.started && gap <= maxProbeGap && p.round > 0 && p.missing <= onTime+tr.extraDelay {
 		p.punctual = before.punctual + gap
 	}
 	tr.lastProbe = p
@@ -91,11 +91,11 @@ func isReady(p probe) bool { return p.ready }
 
 func isSettled(p probe) bool { return p.punctual >= settleTime }
 
-// isWell reports whether the last probe found a ready relay, and a contract with prices that are on time.
-func isWell(probes []probe) bool { return last(probes).ready && last(probes).punctual > 0 }
+// isHealthy reports whether the relay was ready and its prices were on time at the last probe.
+func isHealthy(probes []probe) bool { return last(probes).ready && last(probes).punctual > 0 }
 
-// sinceFailure returns the probes from the first 503 on that came while a price was missing, and after which
-// no price arrived.
+// sinceFailure returns the probes starting at the first 503 that had a price missing and was not followed by a
+// delivery.
 func sinceFailure(probes []probe) []probe {
 	for i, p := range probes {
 		if !p.ready && p.round == last(probes).round && p.missing > 0 {

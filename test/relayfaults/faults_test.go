@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"encoding/json"
@@ -19,8 +19,8 @@ import (
 	"github.com/gossip-price/gossip-price/global"
 )
 
-// rpcFault answers a call of the relay in place of the chain.
-type rpcFault func(*call) answer
+// rpcFault handles one of the relay's RPC calls instead of the chain.
+type rpcFault func(*call) rpcResponse
 
 const (
 	serverError    = -32000
@@ -29,7 +29,7 @@ const (
 	revertOfGeth   = 3
 )
 
-// page answers each request with the same status. Its text differs each time, as a request id does.
+// page responds to every request with the same status. The body varies, as if it contained a request ID.
 func page(status int, contentType, text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", contentType)
@@ -41,9 +41,9 @@ func page(status int, contentType, text string) http.HandlerFunc {
 	}
 }
 
-// onMethod has a fault for one method. All other calls reach the chain.
+// onMethod applies a fault to one method. All other calls reach the chain.
 func onMethod(method string, fault rpcFault) rpcFault {
-	return func(c *call) answer {
+	return func(c *call) rpcResponse {
 		if c.Method != method {
 			return c.pass()
 		}
@@ -53,17 +53,17 @@ func onMethod(method string, fault rpcFault) rpcFault {
 
 func onSending(fault rpcFault) rpcFault { return onMethod("eth_sendRawTransaction", fault) }
 
-func refusal(code int, message string) rpcFault {
-	return func(c *call) answer { return c.refuse(code, message) }
+func rejection(code int, message string) rpcFault {
+	return func(c *call) rpcResponse { return c.reject(code, message) }
 }
 
 func result(value any) rpcFault {
-	return func(c *call) answer { return c.pretend(value) }
+	return func(c *call) rpcResponse { return c.fakeResult(value) }
 }
 
 func everyOther(fault rpcFault) rpcFault {
 	var calls atomic.Int64
-	return func(c *call) answer {
+	return func(c *call) rpcResponse {
 		if calls.Add(1)%2 == 0 {
 			return c.pass()
 		}
@@ -72,74 +72,74 @@ func everyOther(fault rpcFault) rpcFault {
 }
 
 func delay(by time.Duration) rpcFault {
-	return func(c *call) answer {
-		c.trial.strikes.Add(1)
+	return func(c *call) rpcResponse {
+		c.trial.injections.Add(1)
 		global.Wait(c.ctx, by)
 		return c.pass()
 	}
 }
 
-// lose accepts a transaction that no pool gets.
-func lose(c *call) answer { return c.pretend(c.tx.Hash()) }
+// lose acknowledges a transaction without adding it to the pool.
+func lose(c *call) rpcResponse { return c.fakeResult(c.tx.Hash()) }
 
-// sendTwice is a load balancer that repeats a request, and returns the second answer.
-func sendTwice(c *call) answer {
+// sendTwice simulates a load balancer that retries a request and returns the second response.
+func sendTwice(c *call) rpcResponse {
 	if first := c.pass(); first.Error != nil {
 		return first
 	}
-	return c.refuse(serverError, "already known")
+	return c.reject(serverError, "already known")
 }
 
-// batchGas is too little for all pairs of the network, and enough for half of them.
+// batchGas is enough gas for half of the network's pairs, but not for all of them.
 const batchGas = 170_000
 
-// capFee refuses a transaction as go-ethereum's --rpc.txfeecap does.
-func capFee(c *call) answer {
+// capFee rejects a transaction as go-ethereum's --rpc.txfeecap does.
+func capFee(c *call) rpcResponse {
 	if c.tx.Gas() <= batchGas {
 		return c.pass()
 	}
-	return c.refuse(serverError, "tx fee (1.20 ether) exceeds the configured cap (1.00 ether)")
+	return c.reject(serverError, "tx fee (1.20 ether) exceeds the configured cap (1.00 ether)")
 }
 
-// capGas refuses an estimate as go-ethereum's --rpc.gascap does.
-func capGas(c *call) answer {
+// capGas rejects an estimate as go-ethereum's --rpc.gascap does.
+func capGas(c *call) rpcResponse {
 	a := c.pass()
 	if gas, ok := estimateOf(a); ok && gas > batchGas {
-		return c.refuse(serverError, fmt.Sprintf("gas required exceeds allowance (%d)", batchGas))
+		return c.reject(serverError, fmt.Sprintf("gas required exceeds allowance (%d)", batchGas))
 	}
 	return a
 }
 
-func underestimate(c *call) answer {
+func underestimate(c *call) rpcResponse {
 	a := c.pass()
 	if gas, ok := estimateOf(a); ok {
-		return c.pretend(gas * 95 / 100)
+		return c.fakeResult(gas * 95 / 100)
 	}
 	return a
 }
 
-func estimateOf(a answer) (gas hexutil.Uint64, ok bool) {
+func estimateOf(a rpcResponse) (gas hexutil.Uint64, ok bool) {
 	err := json.Unmarshal(a.Result, &gas)
 	return gas, err == nil
 }
 
-// freezeHead is a chain's node that has stopped to follow the chain. It still passes transactions on.
+// freezeHead simulates an RPC node that has stopped syncing but still forwards transactions.
 func freezeHead() rpcFault {
 	var frozen atomic.Uint64
-	return func(c *call) answer {
+	return func(c *call) rpcResponse {
 		frozen.CompareAndSwap(0, c.trial.chain.head().Number.Uint64())
 		head := hexutil.Uint64(frozen.Load())
 		switch c.Method {
 		case "eth_blockNumber":
-			return c.pretend(head)
+			return c.fakeResult(head)
 		case "eth_getTransactionReceipt":
-			return c.pretend(nil)
+			return c.fakeResult(nil)
 		case "eth_estimateGas":
 			c.Params = []json.RawMessage{c.Params[0], encode(head)}
 		}
 		for i, parameter := range c.Params {
 			if slices.Contains([]string{`"latest"`, `"pending"`}, string(parameter)) {
-				c.trial.strikes.Add(1)
+				c.trial.injections.Add(1)
 				c.Params[i] = encode(head)
 			}
 		}
@@ -147,10 +147,10 @@ func freezeHead() rpcFault {
 	}
 }
 
-// wording turns the data of a revert into the error of some kind of chain node.
-type wording func(data string) rpcError
+// revertFormat turns revert data into the error that a particular Ethereum client returns.
+type revertFormat func(data string) rpcError
 
-// Later versions of Nethermind word a revert as Besu or go-ethereum do.
+// Later versions of Nethermind format a revert as Besu or go-ethereum do.
 func nethermind(data string) rpcError {
 	return rpcError{Code: -32015, Message: "VM execution error.", Data: "Reverted " + data}
 }
@@ -159,10 +159,11 @@ func besu(data string) rpcError {
 	return rpcError{Code: serverError, Message: "Execution reverted", Data: data}
 }
 
-// reword gives reverts in other words. To cause some, another relay is faster with every other price.
-func reword(words wording) rpcFault {
+// reformatReverts returns reverts in another client's format. To provoke reverts, a competing relay delivers every
+// other price first.
+func reformatReverts(format revertFormat) rpcFault {
 	estimate := onMethod("eth_estimateGas", everyOther(overtake()))
-	return func(c *call) answer {
+	return func(c *call) rpcResponse {
 		a := estimate(c)
 		if a.Error == nil || a.Error.Code != revertOfGeth && a.Error.Message != "execution reverted" {
 			return a
@@ -171,15 +172,15 @@ func reword(words wording) rpcFault {
 		if !hasData {
 			data = "0x"
 		}
-		c.trial.strikes.Add(1)
-		return answer{Error: new(words(data))}
+		c.trial.injections.Add(1)
+		return rpcResponse{Error: new(format(data))}
 	}
 }
 
-// overtake brings the prices of an estimate to the contract before the estimate is made.
+// overtake delivers the prices in a gas estimate request to the contract before the estimate runs.
 func overtake() rpcFault {
 	var oneAtATime sync.Mutex
-	return func(c *call) answer {
+	return func(c *call) rpcResponse {
 		oneAtATime.Lock()
 		defer oneAtATime.Unlock()
 		var message struct{ Input hexutil.Bytes }
@@ -193,7 +194,7 @@ func overtake() rpcFault {
 	}
 }
 
-// minerFault returns what goes into a block for a transaction of the relay.
+// minerFault returns the transactions to mine in place of one that the relay sent.
 type minerFault func(*trial, *types.Transaction) []*types.Transaction
 
 func holdAll(*trial, *types.Transaction) []*types.Transaction { return nil }
@@ -206,7 +207,7 @@ func holdCheap(_ *trial, tx *types.Transaction) []*types.Transaction {
 	return []*types.Transaction{tx}
 }
 
-// makeRevert gives the contract other signers for this one transaction, so that no estimate foresees it.
+// makeRevert swaps the contract's signers around this one transaction, so that no estimate predicts the revert.
 func makeRevert(tr *trial, tx *types.Transaction) []*types.Transaction {
 	strangers := []common.Address{{1}, {2}, {3}, {4}}
 	nonce := tr.contract.ownerNonce()

@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"fmt"
@@ -10,31 +10,31 @@ import (
 	"time"
 )
 
-// row is what a trial has seen while its weather lasted.
+// row is what a trial observed while its fault was active.
 type row struct {
 	probes   []probe
 	mined    []minedTransaction
 	offers   []offer
 	warning  string
-	recovery []probe // after the weather, until the relay was well
+	recovery []probe // from the end of the fault until the relay was healthy
 }
 
-// recordRow keeps the probes of the weather, with what the relay has sent and said in it.
+// recordRow stores the probes taken during the fault, along with the relay's transactions and its warning.
 func (tr *trial) recordRow(probes []probe) {
 	offers := filter(tr.offers.all(), func(o offer) bool { return o.at.After(tr.began) })
-	mined := filter(tr.chain.minedOf(tr.payer.address), func(tx minedTransaction) bool {
+	mined := filter(tr.chain.minedBy(tr.payer.address), func(tx minedTransaction) bool {
 		return slices.ContainsFunc(offers, func(o offer) bool { return o.Hash() == tx.Hash() })
 	})
 	tr.row = row{probes: probes, mined: mined, offers: offers, warning: tr.warning()}
 }
 
-// table returns the rows of the trials that ran, in Markdown.
+// table formats the results of the trials that ran as a Markdown table.
 func table(trials []*trial) string {
 	var text strings.Builder
-	text.WriteString("| weather | arrived | paid | said | ready |\n|---|---|---|---|---|\n")
+	text.WriteString("| failure mode | arrived | paid | warning | ready |\n|---|---|---|---|---|\n")
 	for _, tr := range trials {
 		if r := tr.row; len(r.probes) > 0 {
-			cells := []string{tr.name, r.arrived(), r.paid(), r.said(), r.ready()}
+			cells := []string{tr.name, r.arrived(), r.paid(), r.warningCell(), r.ready()}
 			fmt.Fprintf(&text, "| %s |\n", strings.Join(cells, " | "))
 		}
 	}
@@ -55,14 +55,14 @@ func (r row) arrived() string {
 
 func (r row) paid() string {
 	text := fmt.Sprintf("%d of %d sent", len(r.mined), len(r.offers))
-	right, wrong := rises(r.offers)
-	if right+len(wrong) == 0 {
+	justified, unjustified := rises(r.offers)
+	if justified+len(unjustified) == 0 {
 		return text
 	}
-	return fmt.Sprintf("%s; %d rose", text, right+len(wrong))
+	return fmt.Sprintf("%s; %d rose", text, justified+len(unjustified))
 }
 
-func (r row) said() string {
+func (r row) warningCell() string {
 	if r.warning == "" {
 		return ""
 	}
@@ -71,7 +71,7 @@ func (r row) said() string {
 }
 
 func (r row) ready() string {
-	// Until it has seen its first price, a relay is rightly not ready, also in good weather.
+	// Even without a fault, a relay is not ready until it has seen its first price.
 	probes := filter(r.probes, func(p probe) bool { return p.started || !last(r.probes).started })
 	text := fmt.Sprintf("%d %%", 100*len(filter(probes, isReady))/len(probes))
 	if r.recovery == nil {
@@ -80,10 +80,10 @@ func (r row) ready() string {
 	if failed := sinceFailure(r.probes); failed != nil {
 		text += "; 503 after " + seconds(failed[0].at.Sub(r.probes[0].at))
 	}
-	if !isWell(r.recovery) {
-		return text + "; not well again"
+	if !isHealthy(r.recovery) {
+		return text + "; did not recover"
 	}
-	return text + "; well after " + seconds(last(r.recovery).at.Sub(r.recovery[0].at))
+	return text + "; recovered after " + seconds(last(r.recovery).at.Sub(r.recovery[0].at))
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%d s", d.Round(time.Second)/time.Second) }

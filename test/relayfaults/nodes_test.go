@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"bufio"
@@ -16,8 +16,8 @@ type nodeFault int
 
 const (
 	nodesWork nodeFault = iota
-	nodesDown           // connections end, and new ones are refused
-	nodesIdle           // the stream stays alive, without prices: the network has no quorum
+	nodesDown           // open connections close, and new ones fail
+	nodesIdle           // the stream stays open but carries no prices, as without a quorum
 )
 
 // startNodeProxy starts the proxy between the relay and the devnet, and returns its URL.
@@ -28,7 +28,7 @@ func (tr *trial) startNodeProxy() string {
 }
 
 func (tr *trial) hasNodeFault(fault nodeFault) bool {
-	return tr.weatherIsOn.Load() && tr.nodes == fault
+	return tr.faultActive.Load() && tr.nodes == fault
 }
 
 func (tr *trial) serveNode(w http.ResponseWriter, r *http.Request) {
@@ -42,7 +42,7 @@ func (tr *trial) serveNode(w http.ResponseWriter, r *http.Request) {
 	}
 	forwarded, err := http.NewRequestWithContext(r.Context(), r.Method, tr.network.url+r.RequestURI, http.NoBody)
 	if err != nil {
-		tr.t.Errorf("pass %s on to the node: %v", r.RequestURI, err)
+		tr.t.Errorf("forward %s to the node: %v", r.RequestURI, err)
 		return
 	}
 	response, err := http.DefaultClient.Do(forwarded)
@@ -56,17 +56,17 @@ func (tr *trial) serveNode(w http.ResponseWriter, r *http.Request) {
 	tr.copyLines(w, response.Body)
 }
 
-// copyLines passes on what a node sends, as far as the weather allows.
+// copyLines forwards a node's response line by line, applying the active fault.
 func (tr *trial) copyLines(w http.ResponseWriter, body io.Reader) {
 	lines := bufio.NewScanner(body)
 	lines.Buffer(nil, maxBody)
 	for lines.Scan() {
 		switch {
 		case tr.hasNodeFault(nodesDown):
-			tr.strikes.Add(1)
+			tr.injections.Add(1)
 			return
 		case tr.hasNodeFault(nodesIdle) && strings.HasPrefix(lines.Text(), "data:"):
-			tr.strikes.Add(1)
+			tr.injections.Add(1)
 		default:
 			fmt.Fprintln(w, lines.Text())
 			_ = http.NewResponseController(w).Flush()

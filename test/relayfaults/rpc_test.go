@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"bytes"
@@ -17,7 +17,7 @@ import (
 
 const maxBody = 16 << 20
 
-// request is a call of JSON-RPC.
+// request is a JSON-RPC request.
 type request struct {
 	Version string            `json:"jsonrpc"`
 	ID      json.RawMessage   `json:"id"`
@@ -25,8 +25,8 @@ type request struct {
 	Params  []json.RawMessage `json:"params,omitempty"`
 }
 
-// answer is what JSON-RPC answers.
-type answer struct {
+// rpcResponse is a JSON-RPC response.
+type rpcResponse struct {
 	Version string          `json:"jsonrpc"`
 	ID      json.RawMessage `json:"id"`
 	Result  json.RawMessage `json:"result,omitempty"`
@@ -57,10 +57,10 @@ func (tr *trial) startRPC() string {
 func (tr *trial) serveRPC(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBody))
 	if err != nil {
-		return // the relay has gone
+		return // the relay disconnected
 	}
-	if tr.weatherIsOn.Load() && tr.gateway != nil {
-		tr.strikes.Add(1)
+	if tr.faultActive.Load() && tr.gateway != nil {
+		tr.injections.Add(1)
 		tr.gateway(w, r)
 		return
 	}
@@ -70,36 +70,36 @@ func (tr *trial) serveRPC(w http.ResponseWriter, r *http.Request) {
 	}
 	var requests []request
 	if err := json.Unmarshal(body, &requests); err != nil {
-		tr.t.Errorf("the relay sent no JSON-RPC: %v", err)
+		tr.t.Errorf("the relay sent invalid JSON-RPC: %v", err)
 		return
 	}
-	answers := make([]answer, len(requests))
-	var answering sync.WaitGroup
+	responses := make([]rpcResponse, len(requests))
+	var handlers sync.WaitGroup
 	for i, request := range requests {
-		answering.Go(func() { answers[i] = tr.answerRequest(r.Context(), request) })
+		handlers.Go(func() { responses[i] = tr.handleRequest(r.Context(), request) })
 	}
-	answering.Wait()
+	handlers.Wait()
 	w.Header().Set("Content-Type", "application/json")
 	if isBatch {
-		_ = json.NewEncoder(w).Encode(answers)
+		_ = json.NewEncoder(w).Encode(responses)
 		return
 	}
-	_ = json.NewEncoder(w).Encode(answers[0])
+	_ = json.NewEncoder(w).Encode(responses[0])
 }
 
-func (tr *trial) answerRequest(ctx context.Context, r request) answer {
+func (tr *trial) handleRequest(ctx context.Context, r request) rpcResponse {
 	c := &call{request: r, ctx: ctx, trial: tr}
 	if r.Method == "eth_sendRawTransaction" {
 		var raw hexutil.Bytes
 		c.readParameter(0, &raw)
 		c.tx = new(types.Transaction)
 		if err := c.tx.UnmarshalBinary(raw); err != nil {
-			tr.t.Errorf("the relay sent no transaction: %v", err)
+			tr.t.Errorf("the relay sent an invalid transaction: %v", err)
 			return c.pass()
 		}
 	}
 	respond := (*call).pass
-	if tr.weatherIsOn.Load() && tr.rpc != nil {
+	if tr.faultActive.Load() && tr.rpc != nil {
 		respond = tr.rpc
 	}
 	a := respond(c)
@@ -117,45 +117,46 @@ func (c *call) readParameter(index int, value any) {
 	}
 }
 
-// pass returns the answer of the chain. The chain gets the request even if the relay stops waiting.
-func (c *call) pass() answer {
+// pass forwards the call and returns the chain's response. The chain gets the request even if the relay stops
+// waiting.
+func (c *call) pass() rpcResponse {
 	a, err := post(context.WithoutCancel(c.ctx), c.trial.chain.url, c.request)
 	if err != nil {
-		c.trial.t.Errorf("pass %s on to the chain: %v", c.Method, err)
+		c.trial.t.Errorf("forward %s to the chain: %v", c.Method, err)
 	}
 	return a
 }
 
-func post(ctx context.Context, url string, r request) (a answer, err error) {
+func post(ctx context.Context, url string, r request) (a rpcResponse, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestWait)
 	defer cancel()
 	posting, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(encode(r)))
 	if err != nil {
-		return answer{}, err
+		return rpcResponse{}, err
 	}
 	posting.Header.Set("Content-Type", "application/json")
 	response, err := http.DefaultClient.Do(posting)
 	if err != nil {
-		return answer{}, err
+		return rpcResponse{}, err
 	}
 	defer response.Body.Close()
 	err = json.NewDecoder(response.Body).Decode(&a)
 	return a, err
 }
 
-// refuse answers with an error that is not the chain's.
-func (c *call) refuse(code int, message string) answer {
-	c.trial.strikes.Add(1)
-	return answer{Error: &rpcError{Code: code, Message: message}}
+// reject returns an injected error.
+func (c *call) reject(code int, message string) rpcResponse {
+	c.trial.injections.Add(1)
+	return rpcResponse{Error: &rpcError{Code: code, Message: message}}
 }
 
-// pretend answers with a result that is not the chain's.
-func (c *call) pretend(result any) answer {
-	c.trial.strikes.Add(1)
-	return answer{Result: encode(result)}
+// fakeResult returns an injected result.
+func (c *call) fakeResult(result any) rpcResponse {
+	c.trial.injections.Add(1)
+	return rpcResponse{Result: encode(result)}
 }
 
 func encode(value any) json.RawMessage {
-	encoded, _ := json.Marshal(value) // all values of this test can be encoded
+	encoded, _ := json.Marshal(value) // every value in these tests is encodable
 	return encoded
 }

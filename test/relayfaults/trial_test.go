@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"sync/atomic"
@@ -10,23 +10,23 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 )
 
-// trial is one relay with its own contract, in one kind of weather.
+// trial runs one relay, with its own contract, under one failure mode.
 type trial struct {
-	kind
+	failureMode
 	payer   account // the relay's key
-	owner   account // of the contract
+	owner   account // the contract's owner
 	chain   *chain
 	network *network
 
 	t         *testing.T
 	contract  *contract
 	relay     *relay
-	began     time.Time // of the weather
+	began     time.Time // when the fault started
 	lastProbe probe
 	row       row
 
-	weatherIsOn atomic.Bool
-	strikes     atomic.Int64 // how often the weather changed something
+	faultActive atomic.Bool
+	injections  atomic.Int64 // how many times the fault took effect
 	offers      offers
 }
 
@@ -37,50 +37,51 @@ func (tr *trial) pairs() []string {
 	return pairNames(1)
 }
 
-// run takes a relay from good weather into its kind of weather. If that stops the prices, it ends again.
+// run injects the fault and checks the relay's behavior. If the fault blocks delivery, run then removes it and
+// checks that the relay recovers.
 func (tr *trial) run(t *testing.T, program string) {
 	tr.t = t
 	tr.contract = tr.deployContract()
 	if tr.fromStart {
-		tr.beginWeather()
+		tr.startFault()
 		tr.relay = tr.startRelay(program)
 	} else {
 		tr.relay = tr.startRelay(program)
-		tr.probeUntil("prices arrive in good weather", func(probes []probe) bool {
-			return isWell(probes) && isSettled(last(probes))
+		tr.probeUntil("prices arrive before the fault", func(probes []probe) bool {
+			return isHealthy(probes) && isSettled(last(probes))
 		})
-		tr.beginWeather()
+		tr.startFault()
 	}
-	if tr.says == "" {
+	if tr.wantWarning == "" {
 		tr.recordRow(tr.expectPrices())
 	} else {
 		tr.recordRow(tr.expectFailure())
-		tr.endWeather()
-		tr.row.recovery = tr.probeUntil("the relay gets well", isWell)
+		tr.stopFault()
+		tr.row.recovery = tr.probeUntil("the relay recovers", isHealthy)
 	}
 	tr.checkOffers()
 	tr.checkPayments()
 }
 
-func (tr *trial) beginWeather() {
+func (tr *trial) startFault() {
 	tr.began = time.Now()
-	tr.weatherIsOn.Store(true)
+	tr.faultActive.Store(true)
 	if tr.miner != nil {
 		tr.chain.setRule(tr.payer.address, func(tx *types.Transaction) []*types.Transaction {
-			tr.strikes.Add(1)
+			tr.injections.Add(1)
 			return tr.miner(tr, tx)
 		})
 	}
 }
 
-func (tr *trial) endWeather() {
-	tr.weatherIsOn.Store(false)
+func (tr *trial) stopFault() {
+	tr.faultActive.Store(false)
 	tr.chain.setRule(tr.payer.address, nil)
 	if tr.lag > 0 {
 		tr.chain.setLag(0)
 	}
-	if tr.noCoins {
-		payment := types.DynamicFeeTx{To: &tr.payer.address, Value: coins(1)}
+	if tr.unfunded {
+		payment := types.DynamicFeeTx{To: &tr.payer.address, Value: ether(1)}
 		must(tr.t, tr.contract.sendAsOwner(tr.t.Context(), payment))
 	}
 }

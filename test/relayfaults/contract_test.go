@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"cmp"
@@ -25,7 +25,7 @@ import (
 
 const (
 	quorum = uint8(3)
-	// ownerGas is enough for each transaction of an owner.
+	// ownerGas is a gas limit that covers any of the owner's transactions.
 	ownerGas = 10_000_000
 )
 
@@ -41,7 +41,7 @@ func newAccount(t *testing.T) account {
 	return account{key, crypto.PubkeyToAddress(key.PublicKey)}
 }
 
-// contract is a GossipPrice on a chain.
+// contract is a deployed GossipPrice.
 type contract struct {
 	chain   *chain
 	abi     abi.ABI
@@ -79,7 +79,7 @@ func (tr *trial) deployContract() *contract {
 	return c
 }
 
-// signAsOwner completes and signs a transaction that has its nonce.
+// signAsOwner sets the gas fields of a transaction and signs it. The caller sets the nonce.
 func (c *contract) signAsOwner(tx types.DynamicFeeTx) *types.Transaction {
 	tx.Gas = ownerGas
 	tx.GasTipCap = big.NewInt(tip)
@@ -111,11 +111,11 @@ func (c *contract) configuration(t *testing.T, nonce uint64, signers []common.Ad
 	return c.signAsOwner(types.DynamicFeeTx{Nonce: nonce, To: &c.address, Data: data})
 }
 
-// stored returns the round of the contract's price, and when it was observed. Round 0 is no price.
+// stored returns the round and observation time of the contract's price. Round 0 means there is no price.
 func (c *contract) stored(t *testing.T, pair string) (round uint64, observed time.Time) {
 	bound := bind.NewBoundContract(c.address, c.abi, c.chain.client, nil, nil)
 	options := &bind.CallOpts{Context: t.Context()}
-	if _, has := c.abi.Methods["newest"]; has { // its latest is a block behind what a relay has delivered
+	if _, has := c.abi.Methods["newest"]; has { // latest lags one block behind what the relay delivered
 		var entries []struct {
 			Price             *big.Int
 			Round, ObservedAt uint64
@@ -132,7 +132,7 @@ func (c *contract) stored(t *testing.T, pair string) (round uint64, observed tim
 	return price.Round.Uint64(), time.UnixMilli(price.ObservedAt.Int64())
 }
 
-// reportOf returns the prices that a transaction brings.
+// reportOf decodes the report in an update transaction.
 func (c *contract) reportOf(t *testing.T, tx *types.Transaction) contracts.Report {
 	const selector = 4
 	values, err := c.abi.Methods["update"].Inputs.Unpack(tx.Data()[selector:])

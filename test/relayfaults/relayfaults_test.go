@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"os"
@@ -12,13 +12,14 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// TestWeather runs all kinds of weather at once, and logs the table.
-func TestWeather(t *testing.T) {
+// TestRelayHandlesFailureModes runs one relay per failure mode, all at once, and logs a table of the results. Each
+// relay must either keep delivering prices, or report why it can't and then recover.
+func TestRelayHandlesFailureModes(t *testing.T) {
 	t.Parallel()
 	program := programToTest(t)
 	trials := prepareTrials(t, startNetwork(t, program))
 	var running sync.WaitGroup
-	for _, tr := range trials { //nolint:paralleltest // t.Parallel runs one a core, and these mostly wait
+	for _, tr := range trials { //nolint:paralleltest // t.Parallel runs one per core, and these mostly wait
 		running.Go(func() {
 			t.Run(tr.name, func(t *testing.T) { tr.run(t, program) })
 		})
@@ -27,7 +28,7 @@ func TestWeather(t *testing.T) {
 	t.Log("\n" + table(trials))
 }
 
-// programToTest builds gossip-price, unless TEST_PROGRAM has the path of another version.
+// programToTest builds gossip-price, unless TEST_PROGRAM is the path of another build.
 func programToTest(t *testing.T) string {
 	if program := os.Getenv("TEST_PROGRAM"); program != "" {
 		return program
@@ -35,14 +36,15 @@ func programToTest(t *testing.T) string {
 	return cluster.Build(t)
 }
 
-// prepareTrials gives each kind its accounts and its chain. Kinds share a chain unless its clock lags.
+// prepareTrials creates a trial with its own accounts for each failure mode. Trials share one chain, except those
+// that need a lagging clock.
 func prepareTrials(t *testing.T, n *network) (trials []*trial) {
 	var funded []common.Address
-	for _, k := range kinds() {
-		tr := &trial{kind: k, payer: newAccount(t), owner: newAccount(t), network: n}
+	for _, k := range failureModes() {
+		tr := &trial{failureMode: k, payer: newAccount(t), owner: newAccount(t), network: n}
 		trials = append(trials, tr)
 		funded = append(funded, tr.owner.address)
-		if !k.noCoins {
+		if !k.unfunded {
 			funded = append(funded, tr.payer.address)
 		}
 	}

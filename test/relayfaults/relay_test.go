@@ -1,6 +1,6 @@
 //go:build slow
 
-package weather_test
+package relayfaults_test
 
 import (
 	"cmp"
@@ -20,7 +20,7 @@ import (
 
 const heartbeat = 20 * time.Second
 
-// relay is a process of gossip-price relay, as its operator sees it.
+// relay is a gossip-price relay process, observed from outside as an operator would.
 type relay struct {
 	url     string
 	logFile string
@@ -29,12 +29,12 @@ type relay struct {
 
 func (tr *trial) startRelay(program string) *relay {
 	t := tr.t
-	folder := t.TempDir()
+	dir := t.TempDir()
 	key := fmt.Appendf(nil, "%x\n", crypto.FromECDSA(tr.payer.key))
-	must(t, os.WriteFile(filepath.Join(folder, "relay.key"), key, 0o600))
+	must(t, os.WriteFile(filepath.Join(dir, "relay.key"), key, 0o600))
 	address := fmt.Sprint("127.0.0.1:", freePort(t))
 	logFile := startProgram(t, program, []string{
-		"GP_DATADIR=" + folder,
+		"GP_DATADIR=" + dir,
 		"GP_APIADDR=" + address,
 		"GP_LOGFORMAT=json",
 		"GP_PAIRS=" + strings.Join(tr.pairs(), ","),
@@ -69,12 +69,12 @@ func (r *relay) isReady(t *testing.T) bool {
 	status, err := r.status(t, "/readyz")
 	must(t, err)
 	if status != http.StatusOK && status != http.StatusServiceUnavailable {
-		t.Fatalf("/readyz is %d", status)
+		t.Fatalf("/readyz = %d, want 200 or 503", status)
 	}
 	return status == http.StatusOK
 }
 
-// warnings returns what the relay has warned of since a time.
+// warnings returns the warnings and errors that the relay has logged since the given time.
 func (r *relay) warnings(t *testing.T, since time.Time) (texts []string) {
 	content, err := os.ReadFile(r.logFile)
 	must(t, err)
