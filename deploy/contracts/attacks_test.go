@@ -13,10 +13,10 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// target is a contract with four members, of whom three must sign. Two of its keys are strangers'.
+// target is a contract with four members and a quorum of three, plus two keys that are not members.
 type target struct {
 	*contract
-	keys    []signing.Key // ascending: members but for the third and the last
+	keys    []signing.Key // ascending; the third and the last are not members
 	signers []signing.Key // the first three members
 	round   time.Time
 }
@@ -37,23 +37,23 @@ func (c *target) signed(network string, round, observedAt time.Time, by ...signi
 
 func (c *target) honest() *contracts.Report { return c.signed(network, c.round, c.round, c.signers...) }
 
-// refuses brings a report in each way that there is. Nothing may be stored.
-func (c *target) refuses(what string, r *contracts.Report, want string) {
+// expectRejected submits a report to update, read and readMany. Each must revert with want and store nothing.
+func (c *target) expectRejected(what string, r *contracts.Report, want string) {
 	c.t.Helper()
 	pair := r.Prices[0].Pair
 	for method, got := range map[string]string{
-		"update":   c.answer("update", r),
-		"read":     c.answer("read", pair, r),
-		"readMany": c.answer("readMany", []string{pair}, r),
+		"update":   c.result("update", r),
+		"read":     c.result("read", pair, r),
+		"readMany": c.result("readMany", []string{pair}, r),
 	} {
 		if got != want {
-			c.t.Errorf("%s: %s: %s, want %s", what, method, got, want)
+			c.t.Errorf("%s: %s = %s, want %s", what, method, got, want)
 		}
 	}
 	c.expect("[[{0 0 0}]]", "newest", []string{pair})
 }
 
-func TestChangedReports(t *testing.T) {
+func TestContractRejectsTamperedReports(t *testing.T) {
 	t.Parallel()
 	type r = *contracts.Report
 	c := newTarget(t)
@@ -68,7 +68,7 @@ func TestChangedReports(t *testing.T) {
 			"a signer twice":           func(r r) { r.Signatures[2] = r.Signatures[1] },
 			"the last signer twice":    func(r r) { r.Signatures = append(r.Signatures, r.Signatures[2]) },
 			"signers in wrong order":   func(r r) { slices.Reverse(r.Signatures[1:]) },
-			"a signature of nobody":    func(r r) { r.Signatures[0] = contracts.Signature{} },
+			"an empty signature":       func(r r) { r.Signatures[0] = contracts.Signature{} },
 			"signature's other parity": func(r r) { r.Signatures[1].Vs[0] ^= 0x80 },
 			"wrong proof":              func(r r) { r.Proof[0][0]++ },
 			"no proof": func(r r) {
@@ -82,62 +82,62 @@ func TestChangedReports(t *testing.T) {
 		},
 		"TooFewSignatures": {"nobody signed": func(r r) { r.Signatures = nil }},
 		"ZeroPrice":        {"a price of 0": func(r r) { r.Prices[0].Price = new(big.Int) }},
-		"OfTheFuture":      {"a round that the head has no room for": func(r r) { r.Round += 1 << 40 }},
+		"OfTheFuture":      {"a round that overflows its storage field": func(r r) { r.Round += 1 << 40 }},
 	} {
 		for what, change := range changes {
 			changed := c.honest()
 			change(changed)
-			c.refuses(what, changed, want)
+			c.expectRejected(what, changed, want)
 		}
 	}
 	c.expect(done, "update", c.honest())
 }
 
-func TestWrongSigners(t *testing.T) {
+func TestContractRejectsInvalidSignerSets(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
-	by := func(places ...int) *contracts.Report {
+	by := func(indexes ...int) *contracts.Report {
 		var keys []signing.Key
-		for _, i := range places {
+		for _, i := range indexes {
 			keys = append(keys, c.keys[i])
 		}
 		return c.signed(network, c.round, c.round, keys...)
 	}
 	afterLast := by(1, 3, 4)
 	afterLast.Signatures = append(afterLast.Signatures, afterLast.Signatures[2])
-	c.refuses("a signer after the last", afterLast, "NotASigner")
-	c.refuses("a stranger signed", by(0, 2, 4), "NotASigner")
-	c.refuses("a stranger signed last", by(0, 1, 5), "NotASigner")
-	c.refuses("a stranger signed too", by(0, 1, 2, 4), "NotASigner")
-	c.refuses("too few signers", by(0, 1), "TooFewSignatures")
-	c.refuses("another network", c.signed("other", c.round, c.round, c.signers...), "NotASigner")
+	c.expectRejected("a signer after the last", afterLast, "NotASigner")
+	c.expectRejected("a non-member signed", by(0, 2, 4), "NotASigner")
+	c.expectRejected("a non-member signed last", by(0, 1, 5), "NotASigner")
+	c.expectRejected("a non-member signed too", by(0, 1, 2, 4), "NotASigner")
+	c.expectRejected("too few signers", by(0, 1), "TooFewSignatures")
+	c.expectRejected("another network", c.signed("other", c.round, c.round, c.signers...), "NotASigner")
 	c.expect(done, "update", by(0, 1, 3, 4))
 }
 
-func TestWrongTimes(t *testing.T) {
+func TestContractRejectsStaleAndFutureReports(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
 	at := func(round, observedAt time.Time) *contracts.Report {
 		return c.signed(network, round, observedAt, c.signers...)
 	}
 	oldest := c.now.Add(-maxAge)
-	c.refuses("too old", at(c.round, oldest.Add(-time.Millisecond)), "TooOld")
-	c.refuses("round of the future", at(c.now.Add(time.Second), c.round), "OfTheFuture")
-	c.refuses("observed in this second", at(c.round, c.now), "OfTheFuture")
+	c.expectRejected("too old", at(c.round, oldest.Add(-time.Millisecond)), "TooOld")
+	c.expectRejected("future round", at(c.now.Add(time.Second), c.round), "OfTheFuture")
+	c.expectRejected("observed in this second", at(c.round, c.now), "OfTheFuture")
 	c.expect(done, "update", at(c.round, oldest))
 	c.expect(done, "update", at(c.now, c.now.Add(-time.Millisecond)))
 }
 
-// The caller of read says which pair it wants. The report has no say.
-func TestReadOfAnotherPair(t *testing.T) {
+// The caller of read chooses the pair, and the report can't override that.
+func TestContractRejectsReportForAnotherPair(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
 	c.expect("NotASigner", "read", "BTC-USD", c.honest())
 	c.expect("NoPrice", "readMany", []string{"ETH-USD", "BTC-USD"}, c.honest())
 }
 
-// A multiproof of no leaves returns its proof as the root, and the signatures hold for that.
-func TestRootAsProof(t *testing.T) {
+// A multiproof with no leaves returns its proof as the root, so the signatures over that root are valid.
+func TestContractRejectsRootAsProof(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
 	r := c.honest()
@@ -149,18 +149,18 @@ func TestRootAsProof(t *testing.T) {
 	c.expect("NoPrice", "readMany", []string{"ETH-USD"}, r)
 }
 
-func TestChangedMultiproofs(t *testing.T) {
+func TestContractRejectsTamperedMultiproofs(t *testing.T) {
 	t.Parallel()
 	type r = *contracts.Report
 	c := newTarget(t)
 	certificate := certify(t, network, c.round, c.round, prices, c.signers...)
 	for what, change := range map[string]func(r){
-		"flags reordered":  func(r r) { slices.Reverse(r.Flags) },
-		"proof reordered":  func(r r) { slices.Reverse(r.Proof) },
-		"prices reordered": func(r r) { slices.Reverse(r.Prices) },
-		"another's price":  func(r r) { r.Prices[0].Price = r.Prices[1].Price },
-		"a price twice":    func(r r) { r.Prices[1] = r.Prices[0] },
-		"a price more": func(r r) {
+		"flags reordered":      func(r r) { slices.Reverse(r.Flags) },
+		"proof reordered":      func(r r) { slices.Reverse(r.Proof) },
+		"prices reordered":     func(r r) { slices.Reverse(r.Prices) },
+		"another pair's price": func(r r) { r.Prices[0].Price = r.Prices[1].Price },
+		"a price twice":        func(r r) { r.Prices[1] = r.Prices[0] },
+		"an extra price": func(r r) {
 			r.Prices = append(r.Prices, r.Prices[0])
 			r.Flags = append(r.Flags, true)
 		},
@@ -168,10 +168,10 @@ func TestChangedMultiproofs(t *testing.T) {
 		changed := report(t, certificate, "BTC-USD", "SOL-USD")
 		change(changed)
 		if _, err := c.call("update", changed); err == nil {
-			t.Errorf("%s: update takes it", what)
+			t.Errorf("%s: update succeeded, want a revert", what)
 		}
 		if got, err := c.call("readMany", []string{"BTC-USD"}, changed); err == nil {
-			t.Errorf("%s: readMany returns %v", what, got)
+			t.Errorf("%s: readMany = %v, want a revert", what, got)
 		}
 	}
 	c.expect(done, "update", report(t, certificate, "BTC-USD", "SOL-USD"))

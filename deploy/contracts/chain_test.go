@@ -23,21 +23,21 @@ import (
 )
 
 const (
-	// compiledFolder names a folder with compiled contracts that are tested instead of the committed ones.
-	compiledFolder = "TEST_CONTRACTS"
-	// firstRelease has the compiled contracts of the first release.
+	// compiledDirEnv names a directory of compiled contracts to test instead of the committed ones.
+	compiledDirEnv = "TEST_CONTRACTS"
+	// firstRelease is the directory with the first release's compiled contracts.
 	firstRelease = "../../test/released/testdata/64e38eb/contracts"
 
 	blockTime = 12 * time.Second
 )
 
-// chain is go-ethereum's EVM with the rules of Osaka. All transactions are in one block until wait.
+// chain is go-ethereum's EVM under the Osaka rules. Transactions share a block until wait is called.
 type chain struct {
 	t      testing.TB
 	state  *state.StateDB
-	now    time.Time      // of the block
-	sender common.Address // of all transactions
-	folder string         // of the compiled contracts; empty: the committed ones
+	now    time.Time      // the current block's timestamp
+	sender common.Address // sends all transactions
+	dir    string         // holds the compiled contracts; empty means the committed ones
 }
 
 func newChain(t testing.TB) *chain {
@@ -51,20 +51,20 @@ func newChain(t testing.TB) *chain {
 		state:  empty,
 		now:    time.Date(2027, time.January, 1, 0, 0, 0, 0, time.UTC),
 		sender: common.HexToAddress("0x0123456789abcdef0123456789abcdef01234567"),
-		folder: os.Getenv(compiledFolder),
+		dir:    os.Getenv(compiledDirEnv),
 	}
 }
 
-// wait begins a later block.
+// wait starts a new block, d later.
 func (c *chain) wait(d time.Duration) { c.now = c.now.Add(d) }
 
-// receipt is what a transaction did.
+// receipt is the result of a transaction.
 type receipt struct {
 	*core.ExecutionResult
 	logs []*types.Log
 }
 
-// transact runs a whole transaction. Without a receiver it creates a contract.
+// transact executes a transaction. If to is nil, it creates a contract.
 func (c *chain) transact(to *common.Address, data []byte) receipt {
 	c.t.Helper()
 	block := vm.BlockContext{
@@ -92,15 +92,15 @@ func (c *chain) transact(to *common.Address, data []byte) receipt {
 	return receipt{result, c.state.GetLogs(id, 0, common.Hash{}, 0)}
 }
 
-// contract is a contract on a chain.
+// contract is a deployed contract.
 type contract struct {
 	contracts.Contract
 	*chain
 	address common.Address
-	last    receipt // of the last transaction to it
+	last    receipt // from the most recent transaction to this contract
 }
 
-// deploy returns the error of the contract's constructor by its name.
+// deploy creates a contract. If the constructor reverts, the error is a revertError.
 func (c *chain) deploy(name string, args ...any) (*contract, error) {
 	c.t.Helper()
 	created := &contract{
@@ -123,11 +123,11 @@ func (c *chain) compiled(name string) contracts.Contract {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	if c.folder == "" {
+	if c.dir == "" {
 		return compiled
 	}
 	var other contracts.Contract
-	if err := json.Unmarshal([]byte(text(c.t, filepath.Join(c.folder, name+".json"))), &other); err != nil {
+	if err := json.Unmarshal([]byte(text(c.t, filepath.Join(c.dir, name+".json"))), &other); err != nil {
 		c.t.Fatal(err)
 	}
 	return other
@@ -142,12 +142,12 @@ func text(t testing.TB, file string) string {
 	return string(data)
 }
 
-// revertError is what the contract says, by the name of its error.
+// revertError is the name of the custom error that a contract reverted with.
 type revertError string
 
 func (e revertError) Error() string { return string(e) }
 
-// call makes a transaction of a method, and returns what the method returns.
+// call invokes a method in a transaction, and returns the decoded result.
 func (c *contract) call(method string, args ...any) ([]any, error) {
 	c.t.Helper()
 	data, err := c.ABI.Pack(method, args...)
@@ -165,7 +165,7 @@ func (c *contract) call(method string, args ...any) ([]any, error) {
 	return values, nil
 }
 
-// failure returns why the last transaction failed: the contract's own error if it is one.
+// failure returns the last transaction's error, as a revertError if the contract's ABI declares it.
 func (c *contract) failure() error {
 	data := c.last.Revert()
 	if len(data) < 4 {
@@ -178,8 +178,8 @@ func (c *contract) failure() error {
 	return revertError(known.Name)
 }
 
-// answer calls a method, and returns its values or its error as text: "[1 2]", "[]" for none, "NoPrice".
-func (c *contract) answer(method string, args ...any) string {
+// result calls a method and formats its return values or error, such as "[1 2]", "[]" or "NoPrice".
+func (c *contract) result(method string, args ...any) string {
 	c.t.Helper()
 	values, err := c.call(method, args...)
 	if err != nil {
@@ -188,19 +188,19 @@ func (c *contract) answer(method string, args ...any) string {
 	return fmt.Sprint(values)
 }
 
-// done is the answer of a method that returns nothing.
+// done is the result of a successful call that returns nothing.
 const done = "[]"
 
-// expect compares the answer of a method.
+// expect calls a method and checks its formatted result.
 func (c *contract) expect(want, method string, args ...any) {
 	c.t.Helper()
-	if got := c.answer(method, args...); got != want {
-		c.t.Errorf("%s(%.200s): %s, want %s", method, fmt.Sprint(args...), got, want)
+	if got := c.result(method, args...); got != want {
+		c.t.Errorf("%s(%.200s) = %s, want %s", method, fmt.Sprint(args...), got, want)
 	}
 }
 
-// expectEvents compares the events of the last transaction, each as its name and its values that are not
-// indexed. The name of an indexed pair stands between them.
+// expectEvents checks the last transaction's events. Each is formatted as its name, the indexed pair if it has
+// one, and its non-indexed values.
 func (c *contract) expectEvents(want ...string) {
 	c.t.Helper()
 	var got []string

@@ -13,7 +13,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// forks returns the rules of Ethereum by the name of their last fork.
+// forks returns Ethereum's chain configurations, keyed by their latest fork.
 func forks() map[string]params.ChainConfig {
 	osaka := *params.MergedTestChainConfig
 	prague := osaka
@@ -27,7 +27,7 @@ func forks() map[string]params.ChainConfig {
 	}
 }
 
-// deployAndUpdate deploys GossipPrice under some rules, and stores a price.
+// deployAndUpdate deploys GossipPrice under the given rules, and stores a price.
 func deployAndUpdate(t *testing.T, rules params.ChainConfig) error {
 	t.Helper()
 	keys := forge.Keys(t, 4)
@@ -48,21 +48,21 @@ func deployAndUpdate(t *testing.T, rules params.ChainConfig) error {
 	}
 	_, _, err = runtime.Call(address, update, block)
 	if err != nil {
-		t.Errorf("the contract is deployed, but takes no price: %v", err)
+		t.Errorf("update failed after a successful deployment: %v", err)
 	}
 	return nil
 }
 
-// TestForks: the contract needs Cancun and nothing later, as docs/guides/solidity.md says. An older chain
-// must reject the deployment, not the first price.
-func TestForks(t *testing.T) {
+// The contract needs Cancun and nothing later, as docs/guides/solidity.md says. An older chain must reject the
+// deployment, not the first price.
+func TestDeploymentRequiresCancun(t *testing.T) {
 	t.Parallel()
 	for name, rules := range forks() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			err := deployAndUpdate(t, rules)
 			if name != "Shanghai" && err != nil {
-				t.Error(err)
+				t.Errorf("deployment on %s failed: %v", name, err)
 			}
 			var unknown *vm.ErrInvalidOpCode
 			if name == "Shanghai" && !errors.As(err, &unknown) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// sources returns the Solidity files of this folder by their names.
+// sources returns the Solidity files in this directory, by name.
 func sources(t *testing.T) map[string]string {
 	t.Helper()
 	names, err := filepath.Glob("*.sol")
@@ -28,24 +28,24 @@ func sources(t *testing.T) map[string]string {
 	return files
 }
 
-func writeFiles(t *testing.T, folder string, files map[string]string) {
+func writeFiles(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
-	if err := os.MkdirAll(folder, 0o700); err != nil {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
 	for name, content := range files {
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// run runs a command in a folder, and returns what it prints.
-func run(t *testing.T, folder string, stdin []byte, args ...string) []byte {
+// run runs a command in dir, and returns its standard output.
+func run(t *testing.T, dir string, stdin []byte, args ...string) []byte {
 	t.Helper()
 	var stderr bytes.Buffer
 	command := exec.CommandContext(t.Context(), args[0], args[1:]...)
-	command.Dir = folder
+	command.Dir = dir
 	command.Stdin = bytes.NewReader(stdin)
 	command.Stderr = &stderr
 	out, err := command.Output()
@@ -55,59 +55,59 @@ func run(t *testing.T, folder string, stdin []byte, args ...string) []byte {
 	return out
 }
 
-// workshop returns a folder with a script build.js and the packages that it needs.
-func workshop(t *testing.T, build string) string {
+// newBuildDir returns a temporary directory with the given build.js and its npm dependencies.
+func newBuildDir(t *testing.T, build string) string {
 	t.Helper()
-	folder := t.TempDir()
-	writeFiles(t, folder, map[string]string{
+	dir := t.TempDir()
+	writeFiles(t, dir, map[string]string{
 		"build.js":          build,
 		"package.json":      text(t, "package.json"),
 		"package-lock.json": text(t, "package-lock.json"),
 	})
-	run(t, folder, nil, "npm", "ci", "--ignore-scripts", "--silent")
-	return folder
+	run(t, dir, nil, "npm", "ci", "--ignore-scripts", "--silent")
+	return dir
 }
 
-// The committed abi and bytecode are those of the sources, and the examples for integrators compile.
-func TestCompiled(t *testing.T) {
+// The committed ABI and bytecode must match the sources, and the examples in the Solidity guide must compile.
+func TestCommittedBytecodeMatchesSources(t *testing.T) {
 	t.Parallel()
-	folder := workshop(t, text(t, "build.js"))
-	writeFiles(t, folder, sources(t))
+	dir := newBuildDir(t, text(t, "build.js"))
+	writeFiles(t, dir, sources(t))
 	blocks := regexp.MustCompile("(?s)```solidity\n(.*?)```")
 	examples := blocks.FindAllStringSubmatch(text(t, "../../docs/guides/solidity.md"), -1)
 	if len(examples) == 0 {
 		t.Error("docs/guides/solidity.md has no example")
 	}
 	for i, example := range examples {
-		writeFiles(t, folder, map[string]string{fmt.Sprintf("Example%d.sol", i): example[1]})
+		writeFiles(t, dir, map[string]string{fmt.Sprintf("Example%d.sol", i): example[1]})
 	}
-	run(t, folder, nil, "node", "build.js")
+	run(t, dir, nil, "node", "build.js")
 	for _, name := range []string{"GossipPrice.json", "PriceFeed.json"} {
-		if text(t, filepath.Join(folder, name)) != text(t, name) {
-			t.Errorf("%s is of another source. In deploy/contracts: npm ci && node build.js", name)
+		if text(t, filepath.Join(dir, name)) != text(t, name) {
+			t.Errorf("%s does not match the sources; in deploy/contracts, run npm ci && node build.js", name)
 		}
 	}
 }
 
-// An explorer has nothing but solc and what `build.js --input` prints. It must get the committed bytecode.
-func TestInputForExplorers(t *testing.T) {
+// A block explorer has only solc and the output of `build.js --input`, and must get the committed bytecode.
+func TestExplorerInputReproducesBytecode(t *testing.T) {
 	t.Parallel()
-	folder := workshop(t, text(t, "build.js"))
-	writeFiles(t, folder, sources(t))
-	input := run(t, folder, nil, "node", "build.js", "--input")
+	dir := newBuildDir(t, text(t, "build.js"))
+	writeFiles(t, dir, sources(t))
+	input := run(t, dir, nil, "node", "build.js", "--input")
 	const solcAlone = `console.log(require("solc").compile(require("fs").readFileSync(0, "utf8")))`
 	var output struct {
 		Contracts map[string]map[string]struct {
 			EVM struct{ Bytecode struct{ Object string } }
 		}
 	}
-	if err := json.Unmarshal(run(t, folder, input, "node", "-e", solcAlone), &output); err != nil {
+	if err := json.Unmarshal(run(t, dir, input, "node", "-e", solcAlone), &output); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"GossipPrice", "PriceFeed"} {
 		bytecode := output.Contracts[name+".sol"][name].EVM.Bytecode.Object
 		if !strings.Contains(text(t, name+".json"), `"0x`+bytecode+`"`) {
-			t.Errorf("%s gets other bytecode: %.100s", name, bytecode)
+			t.Errorf("%s compiles to %.100s..., want the bytecode in %[1]s.json", name, bytecode)
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// compareWithDocs prints a table, and compares it with a marked section of a page. Keys, times and prices of
-// the tests are fixed, so the figures are the same in each run. UPDATE_DOCS=1 writes the table to the page.
+// compareWithDocs logs a table and compares it with a marked section of a page. The tests use fixed keys, times
+// and prices, so the figures are reproducible. UPDATE_DOCS=1 writes the table to the page.
 func compareWithDocs(t *testing.T, page, section, table string) {
 	t.Helper()
 	t.Log("\n" + table)

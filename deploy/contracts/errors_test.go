@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestErrorTable checks the selectors in the manual's error table against the ABIs, and that the table lists
+// TestErrorTableMatchesContracts checks the selectors in the manual's error table against the ABIs, and that the table lists
 // every error that our own sources declare.
-func TestErrorTable(t *testing.T) {
+func TestErrorTableMatchesContracts(t *testing.T) {
 	t.Parallel()
 	const page = "docs/guides/solidity.md"
 	selectors := map[string]string{}

@@ -15,12 +15,12 @@ import (
 
 func id(round time.Time) *big.Int { return big.NewInt(round.Unix()) }
 
-// roundData returns what latestRoundData answers.
+// roundData returns the expected result of latestRoundData.
 func roundData(answer any, round, observedAt time.Time) string {
 	return fmt.Sprint([]any{round.Unix(), answer, round.Unix(), observedAt.Unix(), round.Unix()})
 }
 
-func TestFeedWithoutPrice(t *testing.T) {
+func TestContractFeedRespondsBeforeFirstPrice(t *testing.T) {
 	t.Parallel()
 	feed := newChain(t).gossipPrice(forge.Keys(t, 4), 3).priceFeed("ETH-USD", 8)
 	for method, want := range map[string]string{
@@ -43,7 +43,7 @@ func TestFeedWithoutPrice(t *testing.T) {
 	feed.expect("[0]", "getTimestamp", id(feed.now))
 }
 
-func TestFeedAnswers(t *testing.T) {
+func TestContractFeedScalesPriceToItsDecimals(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
@@ -73,8 +73,8 @@ func TestFeedAnswers(t *testing.T) {
 	tiny.expect("TooFewDecimals", "latestRoundData")
 }
 
-// Liquity asks for id - 1. That goes back through all 64 prices that a feed pays for.
-func TestFeedGoesBack(t *testing.T) {
+// Liquity requests round id - 1. Doing so repeatedly must reach all 64 prices that a feed keeps.
+func TestContractFeedReturnsEarlierRounds(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 1)
 	c := newChain(t).gossipPrice(keys, 1)
@@ -94,39 +94,40 @@ func TestFeedGoesBack(t *testing.T) {
 	feed.expect("NoDataPresent", "getRoundData", id(rounds[pushed-kept].Add(-time.Second)))
 }
 
-func TestFeedThatCanNotWork(t *testing.T) {
+func TestContractFeedRejectsInvalidArguments(t *testing.T) {
 	t.Parallel()
 	c := newChain(t).gossipPrice(forge.Keys(t, 4), 3)
-	refused := func(want string, address common.Address, pair string, decimals uint8) {
+	expectRejected := func(want string, address common.Address, pair string, decimals uint8) {
 		t.Helper()
 		if _, err := c.deploy("PriceFeed", address, pair, decimals); !errors.Is(err, revertError(want)) {
-			t.Errorf("a feed of %s for %q with %d decimals: %v, want %s", address, pair, decimals, err, want)
+			t.Errorf("deploy PriceFeed(%s, %q, %d): error = %v, want %s", address, pair, decimals, err, want)
 		}
 	}
 	for _, pair := range []string{
 		"", "-", "ETH", "ETH-", "-USD", "ETH/USD", "eth-usd", "ETH-USD ", "ETH--USD", "ETH-USD-X", "ETH–USD",
 		"ABCDEFGHIJKLM-USD", "ETH-ABCDEFGHIJKLM", "A@-B", "A[-B", "A/-B", "A:-B",
 	} {
-		refused("BadPair", c.address, pair, 8)
+		expectRejected("BadPair", c.address, pair, 8)
 	}
-	refused("TooFewDecimals", c.address, "ETH-USD", 19)
-	refused("NotAGossipPrice", common.HexToAddress("0xdead"), "ETH-USD", 8)
-	complaining := common.HexToAddress("0xc0de") // reverts with 32 bytes
-	c.state.SetCode(complaining, []byte{byte(vm.PUSH1), 32, byte(vm.PUSH0), byte(vm.REVERT)}, 0)
-	refused("NotAGossipPrice", complaining, "ETH-USD", 8)
-	refused("NotAGossipPrice", c.priceFeed("AZ09AZ09AZ09-AZ09AZ09AZ09", 8).address, "ETH-USD", 8)
+	expectRejected("TooFewDecimals", c.address, "ETH-USD", 19)
+	expectRejected("NotAGossipPrice", common.HexToAddress("0xdead"), "ETH-USD", 8)
+	reverting := common.HexToAddress("0xc0de") // reverts with 32 bytes
+	c.state.SetCode(reverting, []byte{byte(vm.PUSH1), 32, byte(vm.PUSH0), byte(vm.REVERT)}, 0)
+	expectRejected("NotAGossipPrice", reverting, "ETH-USD", 8)
+	expectRejected("NotAGossipPrice", c.priceFeed("AZ09AZ09AZ09-AZ09AZ09AZ09", 8).address, "ETH-USD", 8)
 }
 
-// A feed of the first release works with today's contract. The other way round, the feed does not deploy.
-func TestFeedsAcrossReleases(t *testing.T) {
+// The first release's feed works with the current contract. The current feed can't be deployed against the first
+// release's contract.
+func TestContractFeedCompatibilityAcrossReleases(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
-	today := c.folder
-	c.folder = firstRelease
+	current := c.dir
+	c.dir = firstRelease
 	oldFeed := c.priceFeed("ETH-USD", 0)
 	oldContract := c.gossipPrice(keys, 3)
-	c.folder = today
+	c.dir = current
 
 	round := c.now
 	c.wait(blockTime)
@@ -135,6 +136,6 @@ func TestFeedsAcrossReleases(t *testing.T) {
 	oldFeed.expect(roundData(3000, round, round), "latestRoundData")
 	_, err := c.deploy("PriceFeed", oldContract.address, "ETH-USD", uint8(8))
 	if !errors.Is(err, revertError("NotAGossipPrice")) {
-		t.Errorf("a feed of a contract of the first release: %v", err)
+		t.Errorf("deploy a feed for the first release's contract: error = %v, want NotAGossipPrice", err)
 	}
 }

@@ -15,11 +15,11 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// fuzzed is a contract whose members change, and reports to make others of.
+// fuzzed is a contract with a scheduled roster change, plus the reports that the fuzzer mutates.
 type fuzzed struct {
 	*contract
 	reports []*contracts.Report
-	signed  map[string]bool // each pair and entry that a quorum of its round has signed
+	signed  map[string]bool // by claim: whether a quorum of that round signed it
 }
 
 func newFuzzed(f *testing.F) *fuzzed {
@@ -30,11 +30,11 @@ func newFuzzed(f *testing.F) *fuzzed {
 	start := c.now
 	c.schedule(after, 3, start.Add(4*time.Second))
 	c.wait(time.Minute)
-	inner := new(contracts.Report) // has what the trees have inside, which may be offered as a proof too
+	inner := new(contracts.Report) // holds leaves and roots, so that the fuzzer can use them as proofs
 	for i, round := range []struct {
 		network string
 		signers []signing.Key
-		holds   bool
+		valid   bool
 	}{
 		{network, before[:3], true},
 		{network, before[:2], false},
@@ -50,10 +50,10 @@ func newFuzzed(f *testing.F) *fuzzed {
 		whole := report(f, certificate, "BTC-USD", "ETH-USD", "SOL-USD")
 		c.reports = append(c.reports, whole, report(f, certificate, "ETH-USD"))
 		for _, p := range whole.Prices {
-			c.signed[claim(p.Pair, p.Price, whole.Round, whole.ObservedAt)] = round.holds
+			c.signed[claim(p.Pair, p.Price, whole.Round, whole.ObservedAt)] = round.valid
 		}
-		if _, err := c.call("readMany", []string{"ETH-USD"}, whole); (err == nil) != round.holds {
-			f.Errorf("report %d: %v", i, err)
+		if _, err := c.call("readMany", []string{"ETH-USD"}, whole); (err == nil) != round.valid {
+			f.Errorf("report %d: error = %v, want valid = %t", i, err, round.valid)
 		}
 		row := certificate.Row(round.network, "ETH-USD")
 		inner.Proof = append(inner.Proof, common.Hash(row.ID), common.Hash(row.Root()))
@@ -77,8 +77,8 @@ func entriesOf(values []any) (entries []contractEntry) {
 	return entries
 }
 
-// FuzzContract makes reports of pieces of others, true and false ones, and brings them one after the other.
-// All that the contract returns or stores must have been signed by a quorum of its round.
+// FuzzContract splices valid and invalid reports together and submits the results in sequence. Anything that the
+// contract returns or stores must have been signed by a quorum of its round.
 func FuzzContract(f *testing.F) {
 	original := newFuzzed(f)
 	for i := range original.reports {
@@ -87,7 +87,7 @@ func FuzzContract(f *testing.F) {
 	f.Fuzz(func(t *testing.T, first byte, changes []byte) {
 		c := original.copyFor(t)
 		r := clone(c.reports[int(first)%len(c.reports)])
-		for change := range slices.Chunk(changes[:min(len(changes), 80)], 4) { // more only takes longer
+		for change := range slices.Chunk(changes[:min(len(changes), 80)], 4) { // longer inputs only take more time
 			if len(change) < 4 {
 				break
 			}
@@ -96,11 +96,11 @@ func FuzzContract(f *testing.F) {
 				mutate(r, other, change[0]%12, int(change[1]), int(change[2]))
 				continue
 			}
-			c.bring(r)
+			c.submit(r)
 			c.wait(time.Duration(change[1]%2) * blockTime)
 			r = clone(other)
 		}
-		c.bring(r)
+		c.submit(r)
 	})
 }
 
@@ -114,8 +114,8 @@ func (c *fuzzed) copyFor(t *testing.T) *fuzzed {
 	return &fuzzed{contract: &contract, reports: c.reports, signed: c.signed}
 }
 
-// bring gives a report to read, readMany and update, and checks what they return and store.
-func (c *fuzzed) bring(r *contracts.Report) {
+// submit passes a report to read, readMany and update, and checks what they return and store.
+func (c *fuzzed) submit(r *contracts.Report) {
 	var pairs []string
 	for _, p := range r.Prices {
 		pairs = append(pairs, p.Pair)
@@ -128,7 +128,7 @@ func (c *fuzzed) bring(r *contracts.Report) {
 			c.mustBeSigned("readMany", pairs[i], e.Price, e.Round, e.ObservedAt)
 		}
 	}
-	_, _ = c.call("update", r) // what it has stored counts, not what it says
+	_, _ = c.call("update", r) // only the stored state matters
 	pairs = append(pairs, "BTC-USD", "ETH-USD", "SOL-USD")
 	values, err := c.call("newest", pairs)
 	if err != nil {
@@ -143,7 +143,7 @@ func (c *fuzzed) bring(r *contracts.Report) {
 
 func (c *fuzzed) mustBeSigned(method, pair string, entry ...any) {
 	if !c.signed[claim(pair, entry...)] {
-		c.t.Errorf("%s returns %s", method, claim(pair, entry...))
+		c.t.Errorf("%s returned %s, which no quorum signed", method, claim(pair, entry...))
 	}
 }
 
@@ -156,7 +156,7 @@ func clone(r *contracts.Report) *contracts.Report {
 	return &c
 }
 
-// mutate changes one thing of a report, or takes it from another one.
+// mutate changes one field of a report, or copies it from another report.
 func mutate(r, other *contracts.Report, what byte, i, j int) {
 	switch what {
 	case 0:
@@ -186,7 +186,7 @@ func mutate(r, other *contracts.Report, what byte, i, j int) {
 	}
 }
 
-// edit deletes an element, exchanges two, or inserts or replaces one by that of another list.
+// edit deletes an element, swaps two, or inserts or substitutes an element from another list.
 func edit[E any](list, other []E, i, j int) []E {
 	how := i % 4
 	i /= 4

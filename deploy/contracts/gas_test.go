@@ -16,9 +16,10 @@ import (
 )
 
 const (
-	// mostForOne is the gas that one price may cost with 3 of 4 signers. Ten at once may cost a third each.
-	mostForOne = 69_000
-	// transactionGas is what each transaction costs.
+	// maxSinglePriceGas is the gas budget for one price with 3 of 4 signers. In a batch of ten, each price gets a
+	// third of it.
+	maxSinglePriceGas = 69_000
+	// transactionGas is the base cost of a transaction.
 	transactionGas = 21_000
 )
 
@@ -40,8 +41,8 @@ func newBench(t *testing.T, members, quorum, pairs int) *bench {
 	return b
 }
 
-// next begins a block, and returns a report of a new round with so many pairs, spread over all.
-// The last members sign, which costs the most.
+// next starts a block and returns a report for a new round, with count pairs spread evenly over all pairs. The
+// last members sign, which is the most expensive case.
 func (b *bench) next(count int) *contracts.Report {
 	var seen strings.Builder
 	var chosen []price.Pair
@@ -57,14 +58,15 @@ func (b *bench) next(count int) *contracts.Report {
 	return report(b.t, certify(b.t, network, round, round, seen.String(), signers...), chosen...)
 }
 
-// first returns the gas of each price of an update.
+// first sends one update and returns its gas per price.
 func (b *bench) first(count int) int {
 	b.expect(done, "update", b.next(count))
 	return int(b.last.UsedGas) / count
 }
 
-// later returns the gas of each price of the dearest of four updates after the first: two turns of the ring.
-func (b *bench) later(count int) (gas int) {
+// steadyState returns the highest gas per price over the four updates after the first, which is two passes through
+// the ring buffer.
+func (b *bench) steadyState(count int) (gas int) {
 	b.first(count)
 	for range 4 {
 		gas = max(gas, b.first(count))
@@ -72,13 +74,13 @@ func (b *bench) later(count int) (gas int) {
 	return gas
 }
 
-// whileScheduled is later, with a change of the roster to come.
+// whileScheduled is steadyState with a roster change pending.
 func (b *bench) whileScheduled(count int) int {
 	b.schedule(b.members, b.quorum, b.now.Add(time.Hour))
-	return b.later(count)
+	return b.steadyState(count)
 }
 
-// repeated returns the gas of an update that another relay has sent before.
+// repeated returns the gas per price of an update that another relay has already sent.
 func (b *bench) repeated(count int) int {
 	r := b.next(count)
 	b.expect(done, "update", r)
@@ -86,7 +88,7 @@ func (b *bench) repeated(count int) int {
 	return int(b.last.UsedGas) / count
 }
 
-// pull returns the gas of each price that a consumer's transaction brings, with its calldata.
+// pull returns the gas per price, including calldata, when a consumer supplies the report.
 func (b *bench) pull(count int) int {
 	b.first(count)
 	r := b.next(count)
@@ -130,22 +132,22 @@ func withCommas(gas int) string {
 	return fmt.Sprintf("%s,%03d", withCommas(gas/1000), gas%1000)
 }
 
-// TestGas prints what prices cost, and compares it with docs/internals/gas.md:
-// go test -run TestGas -v ./deploy/contracts
-func TestGas(t *testing.T) {
+// TestGasPerPriceIsWithinBudget measures the gas per price, and compares the table with docs/internals/gas.md:
+// go test -run TestGasPerPriceIsWithinBudget -v ./deploy/contracts
+func TestGasPerPriceIsWithinBudget(t *testing.T) {
 	t.Parallel()
 	table := "| Update | 3 of 4 signers | 13 of 19 signers |\n|---|---|---|\n"
 	for _, row := range []struct {
 		what         string
 		measure      func(b *bench, count int) int
 		count, pairs int
-		most         int // with 3 of 4 signers; 0: any
+		limit        int // with 3 of 4 signers; 0 means no limit
 	}{
-		{"Single pair", (*bench).later, 1, 1, mostForOne},
-		{"Single pair, roster change scheduled", (*bench).whileScheduled, 1, 1, mostForOne},
-		{"1 of 10 pairs", (*bench).later, 1, 10, mostForOne},
-		{"Batch of 10 pairs", (*bench).later, 10, 10, mostForOne / 3},
-		{"Batch of 30 out of 100 pairs", (*bench).later, 30, 100, mostForOne / 3},
+		{"Single pair", (*bench).steadyState, 1, 1, maxSinglePriceGas},
+		{"Single pair, roster change scheduled", (*bench).whileScheduled, 1, 1, maxSinglePriceGas},
+		{"1 of 10 pairs", (*bench).steadyState, 1, 10, maxSinglePriceGas},
+		{"Batch of 10 pairs", (*bench).steadyState, 10, 10, maxSinglePriceGas / 3},
+		{"Batch of 30 out of 100 pairs", (*bench).steadyState, 30, 100, maxSinglePriceGas / 3},
 		{"First price, without a feed", (*bench).first, 1, 1, 0},
 		{"Duplicate (reverts with `NothingNew`)", (*bench).repeated, 1, 1, 0},
 		{"Caller-supplied: `read`, 1 of 10 pairs", (*bench).pull, 1, 10, 0},
@@ -153,16 +155,16 @@ func TestGas(t *testing.T) {
 	} {
 		few := row.measure(newBench(t, 4, 3, row.pairs), row.count)
 		many := row.measure(newBench(t, 19, 13, row.pairs), row.count)
-		if row.most > 0 && few >= row.most {
-			t.Errorf("%s: %d gas, want less than %d", row.what, few, row.most)
+		if row.limit > 0 && few >= row.limit {
+			t.Errorf("%s: %d gas, want less than %d", row.what, few, row.limit)
 		}
 		table += fmt.Sprintf("| %s | %s | %s |\n", row.what, withCommas(few), withCommas(many))
 	}
 	compareWithDocs(t, "internals/gas.md", "gas", table)
 }
 
-// TestGasOfOtherCalls prints what readers and owners pay.
-func TestGasOfOtherCalls(t *testing.T) {
+// TestGasOfOtherCallsMatchesDocs measures what readers and owners pay.
+func TestGasOfOtherCallsMatchesDocs(t *testing.T) {
 	t.Parallel()
 	table := "| Operation (3 of 4 signers) | Gas |\n|---|---|\n"
 	add := func(what string, gas int) { table += fmt.Sprintf("| %s | %s |\n", what, withCommas(gas)) }

@@ -13,7 +13,7 @@ import (
 
 const notFound = "[false {0 0 0}]"
 
-// stored is a price that the contract has taken.
+// stored is a price that the contract has accepted.
 type stored struct {
 	usd      int64
 	round    time.Time
@@ -22,14 +22,14 @@ type stored struct {
 
 func (s stored) found() string { return "[true {" + entry(s.usd, s.round) + "}]" }
 
-// history is a contract, and a plain list of the prices that it has taken.
+// history pairs a contract with a model of it: a plain list of the prices that it has accepted.
 type history struct {
 	*contract
-	keys   []signing.Key
-	prices []stored  // since the last revoke
-	newest time.Time // the last stored round, even if revoke has cleared it
-	paid   int       // slots
-	sure   int       // how many of the newest prices the contract must have
+	keys    []signing.Key
+	prices  []stored  // since the last revoke
+	newest  time.Time // the last stored round, even if revoke has cleared it
+	paid    int       // history slots paid for
+	minKept int       // how many of the newest prices the contract must still have
 }
 
 func newHistory(t *testing.T) *history {
@@ -38,7 +38,7 @@ func newHistory(t *testing.T) *history {
 	return &history{contract: newChain(t).gossipPrice(keys, 1), keys: keys, paid: 2}
 }
 
-// push stores a price of a round that began some seconds ago, if that is new.
+// push stores a price for the round that started the given time ago, unless that round is not new.
 func (h *history) push(usd int64, ago time.Duration) {
 	h.t.Helper()
 	next := stored{usd: usd, round: h.now.Add(-ago), storedAt: h.now}
@@ -69,14 +69,14 @@ func (h *history) revoke() {
 	h.t.Helper()
 	h.expect(done, "revoke", addressesOf(h.keys), uint8(1), maxAgeArgument)
 	h.prices = nil
-	h.sure = 0
+	h.minKept = 0
 }
 
 func (h *history) tryRound(round time.Time) string {
-	return h.answer("tryRound", "ETH-USD", big.NewInt(round.Unix()))
+	return h.result("tryRound", "ETH-USD", big.NewInt(round.Unix()))
 }
 
-// compare asks for all prices, the newest first, and returns how many the contract has.
+// compare checks the contract's prices against the model, newest first, and returns how many it has kept.
 func (h *history) compare() (kept int) {
 	h.t.Helper()
 	seen := h.prices
@@ -92,7 +92,7 @@ func (h *history) compare() (kept int) {
 	newest := seen[len(seen)-1]
 	h.expect(newest.found(), "tryLatest", "ETH-USD")
 	h.expect(notFound, "tryRound", "ETH-USD", big.NewInt(newest.round.Unix()+1))
-	until := newest.round // the last second that the price stands for
+	until := newest.round // the last second that the price covers
 	for i := len(seen) - 1; i >= 0 && h.tryRound(until) != notFound; i-- {
 		h.expect(seen[i].found(), "tryRound", "ETH-USD", big.NewInt(until.Unix()))
 		h.expect(seen[i].found(), "tryRound", "ETH-USD", big.NewInt(seen[i].round.Unix()))
@@ -103,8 +103,8 @@ func (h *history) compare() (kept int) {
 	return kept
 }
 
-// Whatever is pushed, kept and revoked, the contract has the newest prices without a gap, and no others.
-func TestHistory(t *testing.T) {
+// After any sequence of update, keep and revoke, the contract has exactly the newest prices, without gaps.
+func TestContractHistoryMatchesModel(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(historySeeds) {
 		random := rand.New(rand.NewPCG(seed, 0))
@@ -121,23 +121,24 @@ func TestHistory(t *testing.T) {
 				h.revoke()
 			}
 			kept := h.compare()
-			if kept < h.sure || kept < min(2, len(h.prices)) || kept > h.paid || t.Failed() {
-				t.Fatalf("seed %d, step %d: %d prices are kept, before %d, paid %d", seed, step, kept, h.sure, h.paid)
+			if kept < h.minKept || kept < min(2, len(h.prices)) || kept > h.paid || t.Failed() {
+				t.Fatalf("seed %d, step %d: %d prices kept, want %d to %d and no earlier failure",
+					seed, step, kept, max(h.minKept, min(2, len(h.prices))), h.paid)
 			}
-			h.sure = kept
+			h.minKept = kept
 		}
 	}
 }
 
-// The ring grows to the size that was paid for, and no price has to write to an empty slot.
-func TestKeep(t *testing.T) {
+// The ring buffer grows to the size that was paid for, and no update has to write to an empty slot.
+func TestContractKeepGrowsHistoryAtConstantGas(t *testing.T) {
 	t.Parallel()
 	h := newHistory(t)
 	h.push(1, time.Second)
 	var costs []uint64
 	for _, size := range []int{2, 5, 260} {
 		h.keep(size)
-		for range size + 5 { // the room of before is used up first
+		for range size + 5 { // the existing slots fill up first
 			h.wait(blockTime)
 			h.push(3000, time.Second)
 			costs = append(costs, h.last.UsedGas)
@@ -147,6 +148,6 @@ func TestKeep(t *testing.T) {
 		}
 	}
 	if slices.Max(costs)-slices.Min(costs) > 5_000 { // an empty slot costs 17,100 more
-		t.Errorf("prices cost %v", costs)
+		t.Errorf("gas per update = %v, want a spread of at most 5,000", costs)
 	}
 }

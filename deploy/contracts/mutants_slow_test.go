@@ -14,14 +14,14 @@ import (
 	"testing"
 )
 
-// mutant is a source with one check taken out.
+// mutant describes the removal of one check from a source file.
 type mutant struct {
 	file       string
-	begin, end int // of the check
+	begin, end int // the check's byte offsets
 	by         string
 }
 
-// withoutConditions returns a mutant for each operand of each if: that operand decides nothing in it.
+// withoutConditions returns one mutant per operand of each if condition, with that operand neutralized.
 func withoutConditions(file, source string) (mutants []mutant) {
 	for _, at := range regexp.MustCompile(`\bif \((.+?)\) [a-z_{]`).FindAllStringSubmatchIndex(source, -1) {
 		begin, condition := at[2], source[at[2]:at[3]]
@@ -37,7 +37,7 @@ func withoutConditions(file, source string) (mutants []mutant) {
 	return mutants
 }
 
-// otherChecks returns the checks that are no operand of an if, and what takes each one out.
+// otherChecks maps each check that is not an if condition to the text that disables it.
 func otherChecks() map[string]string {
 	return map[string]string{
 		" onlyOwner":                       "",
@@ -64,63 +64,64 @@ func findMutants(t *testing.T, sources map[string]string) (mutants []mutant) {
 		}
 	}
 	if len(mutants) < 60 || len(unused) > 0 {
-		t.Errorf("%d checks were found, and these were not: %v", len(mutants), unused)
+		t.Errorf("found %d checks, want at least 60; patterns without a match: %v", len(mutants), unused)
 	}
 	return mutants
 }
 
-// failingTest runs compiled tests with the contracts of a folder, and names the first that fails.
-func failingTest(t *testing.T, program, folder string) string {
+// failingTest runs the TestContract tests against the contracts compiled in dir, and returns the name of the first
+// one that fails.
+func failingTest(t *testing.T, program, dir string) string {
 	t.Helper()
-	const ofContracts = "^Test(Changed|Wrong|Read|Root|Only|EachPair|Price|History|Keep|Bad|Bounds|Owner|" +
-		"Configure|Schedule|Former|Revoke|Feed)"
-	flags := []string{"-test.run", ofContracts, "-test.failfast", "-test.short"}
+	const contractTests = "^TestContract"
+	flags := []string{"-test.run", contractTests, "-test.failfast", "-test.short"}
 	tests := exec.CommandContext(t.Context(), program, flags...)
-	tests.Env = append(os.Environ(), compiledFolder+"="+folder)
+	tests.Env = append(os.Environ(), compiledDirEnv+"="+dir)
 	out, err := tests.CombinedOutput()
 	if err == nil {
 		return ""
 	}
 	failed := regexp.MustCompile(`--- FAIL: (.+) \(`).FindSubmatch(out)
 	if failed == nil {
-		t.Fatalf("%v\n%.2000s", err, out)
+		t.Fatalf("the test binary failed without a failing test: %v\n%.2000s", err, out)
 	}
 	return string(failed[1])
 }
 
-// TestEachCheck takes out one check of the contracts at a time. A test must then fail.
-func TestEachCheck(t *testing.T) {
+// TestEachCheckIsCoveredByATest removes one check at a time from the contracts, and expects a test to fail.
+func TestEachCheckIsCoveredByATest(t *testing.T) {
 	t.Parallel()
-	// The optimizer changes no check, and takes most of the time. Warnings are of what was taken out.
+	// The optimizer takes most of the compile time and doesn't affect the checks. Warnings are ignored, because
+	// removing a check causes them.
 	fast := strings.NewReplacer(
 		"viaIR: true", "viaIR: false",
 		"enabled: true", "enabled: false",
 		"output.errors || []", `(output.errors || []).filter((e) => e.severity === "error")`,
 	)
-	root := workshop(t, fast.Replace(text(t, "build.js")))
+	root := newBuildDir(t, fast.Replace(text(t, "build.js")))
 	original := sources(t)
-	delete(original, "MockGossipPrice.sol")                                  // scripts/foundry.sh tests it
-	folders := map[string]string{"nothing": filepath.Join(root, "original")} // by what is taken out
-	writeFiles(t, folders["nothing"], original)
+	delete(original, "MockGossipPrice.sol")                               // scripts/foundry.sh tests it
+	dirs := map[string]string{"nothing": filepath.Join(root, "original")} // keyed by the removed check
+	writeFiles(t, dirs["nothing"], original)
 	for i, m := range findMutants(t, original) {
 		source := original[m.file]
 		line := 1 + strings.Count(source[:m.begin], "\n")
 		what := fmt.Sprintf("%s:%d %q for %q", m.file, line, m.by, source[m.begin:m.end])
-		folders[what] = filepath.Join(root, fmt.Sprint(i))
-		writeFiles(t, folders[what], original)
-		writeFiles(t, folders[what], map[string]string{m.file: source[:m.begin] + m.by + source[m.end:]})
+		dirs[what] = filepath.Join(root, fmt.Sprint(i))
+		writeFiles(t, dirs[what], original)
+		writeFiles(t, dirs[what], map[string]string{m.file: source[:m.begin] + m.by + source[m.end:]})
 	}
-	run(t, root, nil, slices.AppendSeq([]string{"node", "build.js"}, maps.Values(folders))...)
-	// The tests run once for each check. With the race detector of this run they would take minutes more.
+	run(t, root, nil, slices.AppendSeq([]string{"node", "build.js"}, maps.Values(dirs))...)
+	// The tests run once per mutant. Build them separately, because the race detector would add minutes.
 	program := filepath.Join(root, "contracts.test")
 	run(t, ".", nil, "go", "test", "-c", "-buildvcs=false", "-o", program, ".")
-	for what, folder := range folders {
+	for what, dir := range dirs {
 		t.Run(what, func(t *testing.T) {
 			t.Parallel()
-			failing := failingTest(t, program, folder)
+			failing := failingTest(t, program, dir)
 			t.Logf("fails: %s", failing)
 			if (failing == "") != (what == "nothing") {
-				t.Fail()
+				t.Errorf("first failing test = %q, want one if and only if a check was removed", failing)
 			}
 		})
 	}

@@ -38,7 +38,8 @@ func planKeys(t *testing.T) []signing.Key {
 	return keys
 }
 
-// planTerms reads terms such as "3abcd 1h:4abcde": 3 of a to d, and from an hour after noon 4 of a to e.
+// planTerms parses terms such as "3abcd 1h:4abcde", which means 3 of a to d, and then 4 of a to e starting one
+// hour after noon.
 func planTerms(t *testing.T, keys []signing.Key, text string) (terms []contracts.Term) {
 	t.Helper()
 	for word := range strings.FieldsSeq(text) {
@@ -60,7 +61,7 @@ func planTerms(t *testing.T, keys []signing.Key, text string) (terms []contracts
 	return terms
 }
 
-// planRoster returns the roster that has the terms of a text. The members' names are their letters.
+// planRoster builds a roster from terms in the format of planTerms. Each member is named after its letter.
 func planRoster(t *testing.T, keys []signing.Key, text string) *roster.Roster {
 	t.Helper()
 	terms := planTerms(t, keys, text)
@@ -87,7 +88,7 @@ func planRoster(t *testing.T, keys []signing.Key, text string) *roster.Roster {
 	return parsed
 }
 
-// planText returns a plan with letters for addresses, and without the day of noon.
+// planText formats a plan compactly, with letters for addresses and times without the date.
 func planText(keys []signing.Key, plan contracts.Plan) string {
 	lines := slices.Clone(plan.Differences)
 	for _, call := range plan.Calls {
@@ -101,7 +102,7 @@ func planText(keys []signing.Key, plan contracts.Plan) string {
 	return strings.NewReplacer("2027-01-01T", "", ":00Z", "").Replace(text)
 }
 
-func TestPlanWords(t *testing.T) {
+func TestPlanListsDifferencesAndCalls(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
 	for name, c := range map[string]struct {
@@ -112,7 +113,7 @@ func TestPlanWords(t *testing.T) {
 		"equal":                 {contract: "3abcd 1h:4abcde", network: "3abcd 1h:4abcde"},
 		"deployed after a date": {contract: "3bcde", network: "3abcd -1m:3bcde"},
 		"an ended term":         {contract: "2efg -1h:3abcd", network: "3abcd"},
-		"a coming date": {
+		"an upcoming date": {
 			contract: "3abcd", network: "3abcd 1h:3bcde",
 			want: "from 13:00, the contract is missing signer e; it has extra signer a | " +
 				"schedule([b,c,d,e], 3, 1798808400) before 13:00",
@@ -122,7 +123,7 @@ func TestPlanWords(t *testing.T) {
 			want: "the contract has a change scheduled for 13:00 that is not in the roster; after that, it " +
 				"has a quorum of 4 instead of 3 | schedule([a,b,c,d], 3, 1798808400) before 13:00",
 		},
-		"configure drops a right plan": {
+		"configure drops a correct schedule": {
 			contract: "4abcd 1h:4abcde", network: "3abcd 1h:4abcde",
 			want: "for the current round, the contract has a quorum of 4 instead of 3 | " +
 				"configure([a,b,c,d], 3, 120) at once | schedule([a,b,c,d,e], 4, 1798808400) before 13:00",
@@ -132,13 +133,13 @@ func TestPlanWords(t *testing.T) {
 			want: "for the current round, the contract is missing signer e; it has extra signer a | " +
 				"schedule([b,c,d,e], 3, 1798804740) at once",
 		},
-		"strangers of a moment ago": {
+		"wrong signers until a moment ago": {
 			contract: "2efg -1m:3abcd", network: "3abcd",
 			want: "for rounds before 11:59, the contract is missing signers a, b, c, d; " +
 				"it has extra signers e, f, g; " +
 				"it has a quorum of 2 instead of 3 | configure([a,b,c,d], 3, 120) at once",
 		},
-		"a stolen key is out already": {
+		"a stolen key is already revoked": {
 			contract: "3bcde", network: "3abcd 1m:3bcde",
 			want: "for the current round, the contract is missing signer a; it has extra signer e | " +
 				"a key that is removed at 12:01 may be stolen, so no call includes it; " +
@@ -190,7 +191,7 @@ func TestPlanWords(t *testing.T) {
 	}
 }
 
-func TestPlanFirstRelease(t *testing.T) {
+func TestPlanFirstReleaseTimesConfigureCall(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
 	const priced = "once the contract has a price from round "
@@ -216,14 +217,14 @@ func TestPlanFirstRelease(t *testing.T) {
 	}
 }
 
-// owned is a GossipPrice as its owner sees it. It is a bind.ContractCaller.
+// owned is a GossipPrice from its owner's point of view. It implements bind.ContractCaller.
 type owned struct{ *contract }
 
-// newOwned deploys a GossipPrice two days before noon. folder is that of chain.
-func newOwned(t *testing.T, folder string, term roster.Term) owned {
+// newOwned deploys a GossipPrice two days before noon. See chain.dir for the meaning of dir.
+func newOwned(t *testing.T, dir string, term roster.Term) owned {
 	t.Helper()
 	c := newChain(t)
-	c.folder = folder
+	c.dir = dir
 	c.now = planNoon().Add(-48 * time.Hour)
 	created, err := c.deploy("GossipPrice", network, term.Members, uint8(term.Quorum), maxAgeArgument, c.sender)
 	if err != nil {
@@ -267,7 +268,7 @@ func (e owned) plan(goal contracts.Goal) contracts.Plan {
 	return settings.Plan(goal, e.now)
 }
 
-// expectQuorums lets each quorum of a term sign a price of a round, and fails unless the contract takes it.
+// expectQuorums checks that the contract accepts a price for the round from every possible quorum of the term.
 func (e owned) expectQuorums(keys []signing.Key, term roster.Term, round time.Time) {
 	e.t.Helper()
 	e.waitUntil(round.Add(time.Second))
@@ -278,22 +279,22 @@ func (e owned) expectQuorums(keys []signing.Key, term roster.Term, round time.Ti
 				signers = append(signers, key)
 			}
 		}
-		isStranger := func(key signing.Key) bool { return !term.Has(key.Address()) }
-		if len(signers) != term.Quorum || slices.ContainsFunc(signers, isStranger) {
+		isNonMember := func(key signing.Key) bool { return !term.Has(key.Address()) }
+		if len(signers) != term.Quorum || slices.ContainsFunc(signers, isNonMember) {
 			continue
 		}
 		if _, err := e.call("read", "ETH-USD", eth(e.t, 3000, round, signers...)); err != nil {
-			e.t.Fatalf("the round of %s, signed by %07b: %v", round, set, err)
+			e.t.Fatalf("round %s signed by %07b was rejected: %v", round, set, err)
 		}
 	}
 }
 
-// randomTerms returns a text for planTerms, with dates from a day before noon to two years after.
-func randomTerms(random *rand.Rand, most int) string {
+// randomTerms returns input for planTerms, with dates from a day before noon to two years after.
+func randomTerms(random *rand.Rand, maxChanges int) string {
 	choices := strings.Fields("3abcd 4abcd 3bcde 4abcde 2abc 2efg 4cdefg 3defg")
 	minutes := []int{-1440, -3, -1, 0, 1, 2, 3, 10, 20, 30, 40, 50, 60, 70, 1440, 500_000, 600_000, 1_000_000}
 	text := choices[random.IntN(len(choices))]
-	dates := random.Perm(len(minutes))[:random.IntN(most+1)]
+	dates := random.Perm(len(minutes))[:random.IntN(maxChanges+1)]
 	slices.Sort(dates)
 	for _, date := range dates {
 		text += fmt.Sprintf(" %dm:%s", minutes[date], choices[random.IntN(len(choices))])
@@ -301,7 +302,7 @@ func randomTerms(random *rand.Rand, most int) string {
 	return text
 }
 
-// randomContract returns a contract at noon. Its terms are the network's, the first of them, or any.
+// randomContract returns a contract at noon. It has some or all of the wanted terms, and sometimes random ones.
 func randomContract(t *testing.T, random *rand.Rand, keys []signing.Key, wanted string) owned {
 	t.Helper()
 	terms := planTerms(t, keys, wanted)
@@ -317,9 +318,9 @@ func randomContract(t *testing.T, random *rand.Rand, keys []signing.Key, wanted 
 	return e
 }
 
-// For random rosters and contracts, the owner sends each call of one plan at its earliest time. The contract
-// takes the calls, and then each quorum on both sides of each date.
-func TestPlanEndsDifferences(t *testing.T) {
+// For random rosters and contracts, the owner sends each call in the plan at the earliest allowed time. The
+// contract must accept the calls, and then every quorum on both sides of each date.
+func TestFollowingPlanResolvesAllDifferences(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
 	for seed := range uint64(planSeeds) {
@@ -336,14 +337,14 @@ func TestPlanEndsDifferences(t *testing.T) {
 			t.Log(terms, "\n", planText(keys, plan))
 			followPlan(e, keys, goal, plan)
 			e.waitUntil(e.now.Add(time.Hour))
-			for _, call := range e.plan(goal).Calls { // maxAge may have had to wait
+			for _, call := range e.plan(goal).Calls { // the maxAge change may have been deferred
 				if goal.MaxAge == 0 || call.Function != "configure" {
-					t.Fatalf("%s is left", call)
+					t.Fatalf("call %s remains after following the plan, want at most a deferred maxAge change", call)
 				}
 				e.check(e.send(call))
 			}
 			if left := e.plan(goal); len(left.Differences) > 0 {
-				t.Errorf("left: %s", planText(keys, left))
+				t.Errorf("differences remain, want none: %s", planText(keys, left))
 			}
 		})
 	}
@@ -366,7 +367,7 @@ func followPlan(e owned, keys []signing.Key, goal contracts.Goal, plan contracts
 			if calls[0].After.After(e.now.Add(time.Second)) {
 				e.waitUntil(calls[0].After.Add(-time.Second))
 				if e.send(calls[0]) == nil {
-					e.t.Errorf("%s need not wait until %s", calls[0], calls[0].After)
+					e.t.Errorf("%s succeeded a second before %s, want a revert", calls[0], calls[0].After)
 				}
 			}
 			e.waitUntil(calls[0].After)
@@ -375,12 +376,12 @@ func followPlan(e owned, keys []signing.Key, goal contracts.Goal, plan contracts
 		e.expectQuorums(keys, goal.Roster.At(round), round)
 	}
 	if len(calls) > 0 {
-		e.t.Errorf("%s comes after the last date", calls[0])
+		e.t.Errorf("%s is planned after the roster's last date, want no calls left", calls[0])
 	}
 }
 
-// The contract of the first release takes the calls too, and then nothing differs.
-func TestPlanOnFirstRelease(t *testing.T) {
+// The first release's contract accepts the planned calls too, and then matches the roster.
+func TestFollowingPlanUpdatesFirstRelease(t *testing.T) {
 	t.Parallel()
 	keys := planKeys(t)
 	e := newOwned(t, firstRelease, planTerms(t, keys, "2efg")[0].Term)
@@ -391,13 +392,13 @@ func TestPlanOnFirstRelease(t *testing.T) {
 		e.check(e.send(call))
 	}
 	if left := e.plan(goal); len(left.Differences) > 0 {
-		t.Errorf("left: %s", planText(keys, left))
+		t.Errorf("differences remain, want none: %s", planText(keys, left))
 	}
 	e.expectQuorums(keys, goal.Roster.At(planNoon().Add(2*time.Hour)), planNoon().Add(2*time.Hour))
 }
 
-// CheckTerm refuses exactly the terms that the contract refuses.
-func TestCheckTerm(t *testing.T) {
+// CheckTerm must reject exactly the terms that the contract rejects.
+func TestCheckTermAgreesWithContract(t *testing.T) {
 	t.Parallel()
 	e := newOwned(t, "", planTerms(t, planKeys(t), "2abc")[0].Term)
 	members := make([]signing.Address, 49) // the first is the zero address
@@ -407,10 +408,10 @@ func TestCheckTerm(t *testing.T) {
 	lists := [][]signing.Address{nil, members[:4], members[1:2], members[1:6], members[3:], members[2:]}
 	for _, list := range lists {
 		for quorum := range 34 {
-			_, refusal := e.call("configure", list, uint8(quorum), maxAgeArgument)
+			_, revert := e.call("configure", list, uint8(quorum), maxAgeArgument)
 			err := contracts.CheckTerm(roster.Term{Members: list, Quorum: quorum})
-			if (err == nil) != (refusal == nil) {
-				t.Errorf("%d of %d: CheckTerm says %v, the contract %v", quorum, len(list), err, refusal)
+			if (err == nil) != (revert == nil) {
+				t.Errorf("%d of %d: CheckTerm = %v, contract = %v, want them to agree", quorum, len(list), err, revert)
 			}
 		}
 	}

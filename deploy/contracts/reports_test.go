@@ -21,10 +21,10 @@ import (
 const (
 	network = "contract test"
 	maxAge  = 2 * time.Minute
-	// maxAgeArgument is maxAge as the contract takes it.
+	// maxAgeArgument is maxAge in seconds, as the contract expects it.
 	maxAgeArgument = uint32(maxAge / time.Second)
 
-	// prices are those of an observation.
+	// prices is the content of an observation.
 	prices = "BTC-USD 91250\nETH-USD 3280\nSOL-USD 142\n"
 )
 
@@ -38,7 +38,7 @@ func (c *chain) gossipPrice(keys []signing.Key, quorum int) *contract {
 	return created
 }
 
-// priceFeed deploys a PriceFeed of a GossipPrice.
+// priceFeed deploys a PriceFeed that reads from this contract.
 func (c *contract) priceFeed(pair string, decimals uint8) *contract {
 	c.t.Helper()
 	created, err := c.deploy("PriceFeed", c.address, pair, decimals)
@@ -56,7 +56,7 @@ func addressesOf(keys []signing.Key) []common.Address {
 	return list
 }
 
-// certify returns the certificate of a round in which each signer has seen the same prices.
+// certify returns a certificate for a round in which all signers observed the same prices.
 func certify(
 	t testing.TB, network string, round, observedAt time.Time, prices string, signers ...signing.Key,
 ) *consensus.Certificate {
@@ -80,7 +80,7 @@ func certify(
 	return c
 }
 
-// report returns what the contract takes for some pairs of a certificate.
+// report builds the contract's Report argument for some pairs of a certificate.
 func report(t testing.TB, c *consensus.Certificate, pairs ...price.Pair) *contracts.Report {
 	t.Helper()
 	rows := make([]consensus.Row, len(pairs))
@@ -94,17 +94,17 @@ func report(t testing.TB, c *consensus.Certificate, pairs ...price.Pair) *contra
 	return &r
 }
 
-// eth returns the report of a price of ETH-USD that was observed when its round began.
+// eth returns a report of an ETH-USD price that was observed at the start of its round.
 func eth(t testing.TB, usd any, round time.Time, signers ...signing.Key) *contracts.Report {
 	t.Helper()
 	return report(t, certify(t, network, round, round, fmt.Sprintf("ETH-USD %v\n", usd), signers...), "ETH-USD")
 }
 
-// entry returns a price that was observed when its round began, as the contract's answers show it.
+// entry formats a price that was observed at the start of its round, as the contract returns it.
 func entry(usd int64, round time.Time) string {
 	units := new(big.Int).Mul(big.NewInt(usd), big.NewInt(params.Ether))
 	return fmt.Sprint(units, round.Unix(), round.UnixMilli())
 }
 
-// latest returns what the functions latest and read answer for such a price.
+// latest returns the expected result of latest and read for such a price.
 func latest(usd int64, round time.Time) string { return "[" + entry(usd, round) + "]" }

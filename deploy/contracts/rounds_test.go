@@ -8,7 +8,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-func TestOnlyNewerRoundsEnter(t *testing.T) {
+func TestContractStoresOnlyNewerRounds(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
@@ -26,8 +26,8 @@ func TestOnlyNewerRoundsEnter(t *testing.T) {
 	} {
 		certificate := certify(t, network, round.Add(times.round), round.Add(times.observedAt), prices, keys...)
 		r := report(t, certificate, "ETH-USD")
-		if got := c.answer("update", r); got != "NothingNew" {
-			t.Errorf("%s: %s", what, got)
+		if got := c.result("update", r); got != "NothingNew" {
+			t.Errorf("%s: update = %s, want NothingNew", what, got)
 		}
 		c.expect(latest(3280, round), "read", "ETH-USD", r) // never older than what is stored
 	}
@@ -41,8 +41,8 @@ func TestOnlyNewerRoundsEnter(t *testing.T) {
 	c.expect("TooOld", "read", "ETH-USD", eth(t, 3300, next, keys...))
 }
 
-// Pushing a part of a round can't keep the rest out.
-func TestEachPairForItself(t *testing.T) {
+// Pushing some of a round's pairs must not block the others.
+func TestContractUpdatesPairsIndependently(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
@@ -56,7 +56,7 @@ func TestEachPairForItself(t *testing.T) {
 	c.expect(want, "newest", []string{"ETH-USD", "XRP-USD", "BTC-USD"})
 }
 
-func TestPriceCountsFromTheNextBlock(t *testing.T) {
+func TestContractDelaysPriceUntilNextBlock(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
@@ -66,7 +66,7 @@ func TestPriceCountsFromTheNextBlock(t *testing.T) {
 	c.expect("NoPrice", "latest", "ETH-USD")
 	c.expect("[false {0 0 0}]", "tryLatest", "ETH-USD")
 
-	// The lowest and the highest price of a while, in one block: readers see neither.
+	// A recent low and a recent high arrive in the same block. Readers in that block see neither.
 	c.wait(blockTime)
 	low := first.Add(time.Second)
 	high := first.Add(2 * time.Second)
@@ -80,7 +80,7 @@ func TestPriceCountsFromTheNextBlock(t *testing.T) {
 	c.expect(latest(3014, high), "latest", "ETH-USD")
 }
 
-func TestReadMany(t *testing.T) {
+func TestContractReadManyReturnsNewestPerPair(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
@@ -95,8 +95,8 @@ func TestReadMany(t *testing.T) {
 	c.expect("NoPrice", "read", "BTC-USD", all)
 }
 
-// A report that isn't newer than the stored price yields to it only while that price is within maxAge.
-func TestReadNeverExceedsMaxAge(t *testing.T) {
+// If a report isn't newer than the stored price, read returns the stored price only while it is within maxAge.
+func TestContractReadNeverExceedsMaxAge(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	for name, offset := range map[string]time.Duration{"same round": 0, "earlier round": -time.Second} {

@@ -17,7 +17,7 @@ const year = 366 * 24 * time.Hour
 
 func unix(t time.Time) uint64 { return uint64(t.Unix()) }
 
-// term returns a term as the function terms shows it.
+// term formats a term as the contract's terms function returns it.
 func term(from uint64, quorum int, keys []signing.Key) string {
 	return fmt.Sprintf("{%d %d %v}", from, quorum, addressesOf(keys))
 }
@@ -32,7 +32,7 @@ func (c *contract) expectTerms(terms ...string) {
 	c.expect(fmt.Sprint([]any{terms}), "terms")
 }
 
-func TestBadRosters(t *testing.T) {
+func TestContractRejectsInvalidRosters(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 46)
 	c := newChain(t).gossipPrice(keys[:4], 3)
@@ -41,18 +41,18 @@ func TestBadRosters(t *testing.T) {
 		signers []common.Address
 		quorum  uint8
 	}{
-		"nobody":                      {nil, 0},
-		"zero address":                {append([]common.Address{{}}, all[:3]...), 3},
-		"wrong order":                 {[]common.Address{all[0], all[2], all[1]}, 3},
-		"twice":                       {[]common.Address{all[0], all[1], all[1]}, 2},
-		"half":                        {all[:4], 2},
-		"just below two thirds":       {all[:5], 3},
-		"more than there are":         {all[:4], 5},
-		"more than a certificate has": {all, 32},
+		"no signers":                         {nil, 0},
+		"zero address":                       {append([]common.Address{{}}, all[:3]...), 3},
+		"wrong order":                        {[]common.Address{all[0], all[2], all[1]}, 3},
+		"duplicate signer":                   {[]common.Address{all[0], all[1], all[1]}, 2},
+		"half":                               {all[:4], 2},
+		"just below two thirds":              {all[:5], 3},
+		"quorum above the signer count":      {all[:4], 5},
+		"quorum above the certificate limit": {all, 32},
 	} {
 		_, err := c.deploy("GossipPrice", network, bad.signers, bad.quorum, maxAgeArgument, c.sender)
 		if !errors.Is(err, revertError("BadSettings")) {
-			t.Errorf("a contract with %s: %v", what, err)
+			t.Errorf("deploy with %s: error = %v, want BadSettings", what, err)
 		}
 		c.expect("BadSettings", "configure", bad.signers, bad.quorum, maxAgeArgument)
 		c.expect("BadSettings", "revoke", bad.signers, bad.quorum, maxAgeArgument)
@@ -60,13 +60,13 @@ func TestBadRosters(t *testing.T) {
 	}
 	c.expect(done, "configure", all[:3], uint8(2), maxAgeArgument)
 	c.expect(done, "configure", all, uint8(31), maxAgeArgument)
-	for hours := range 7 { // the largest terms fit into the code of a contract
+	for hours := range 7 { // even the largest terms fit within the code size limit
 		c.schedule(keys, 31, c.now.Add(time.Duration(1+hours)*time.Hour))
 	}
 	c.expect("BadSettings", "schedule", all, uint8(31), unix(c.now.Add(8*time.Hour)))
 }
 
-func TestBoundsOfTimes(t *testing.T) {
+func TestContractBoundsMaxAgeAndScheduleDate(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
@@ -87,25 +87,25 @@ func TestBoundsOfTimes(t *testing.T) {
 	}
 }
 
-func TestOwner(t *testing.T) {
+func TestContractRestrictsSettingsToOwner(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)
 	all := addressesOf(keys)
 	c.expect("["+network+"]", "network")
 
-	// A new owner has to accept, so a typing error can't lose the contract.
+	// A new owner has to accept the transfer, so a mistyped address can't lock everyone out.
 	c.expect(done, "transferOwnership", all[0])
 	c.expect(fmt.Sprint([]any{c.sender}), "owner")
 
 	c.sender = all[0]
-	const refused = "OwnableUnauthorizedAccount"
-	c.expect(refused, "configure", all, uint8(4), maxAgeArgument)
-	c.expect(refused, "revoke", all, uint8(4), maxAgeArgument)
-	c.expect(refused, "schedule", all, uint8(4), unix(c.now))
+	const unauthorized = "OwnableUnauthorizedAccount"
+	c.expect(unauthorized, "configure", all, uint8(4), maxAgeArgument)
+	c.expect(unauthorized, "revoke", all, uint8(4), maxAgeArgument)
+	c.expect(unauthorized, "schedule", all, uint8(4), unix(c.now))
 }
 
-func TestConfigure(t *testing.T) {
+func TestContractConfigureReplacesAllTerms(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 6)
 	c := newChain(t).gossipPrice(keys[:4], 3)
@@ -127,32 +127,33 @@ func TestConfigure(t *testing.T) {
 	c.expect(done, "update", eth(t, 3100, second, keys[2:]...))
 }
 
-// All members change at one date. The last price of the old ones comes after it, and is not lost.
-func TestScheduledChange(t *testing.T) {
+// All members are replaced at once. The old members' last price arrives after the date, and is still accepted.
+func TestContractSwitchesSignersOnSchedule(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 9)
-	leaving, coming := keys[:4], keys[4:]
+	leaving, joining := keys[:4], keys[4:]
 	c := newChain(t).gossipPrice(leaving, 3)
 	date := c.now.Add(time.Hour)
 	before := date.Add(-time.Second)
-	c.schedule(coming, 4, date)
-	c.expectEvents(fmt.Sprint("Scheduled ", []any{addressesOf(coming), 4, unix(date)}))
+	c.schedule(joining, 4, date)
+	c.expectEvents(fmt.Sprint("Scheduled ", []any{addressesOf(joining), 4, unix(date)}))
 
 	c.now = before
 	c.expect(fmt.Sprint([]any{addressesOf(leaving), 3, maxAgeArgument}), "settings")
 	c.now = date
-	c.expect(fmt.Sprint([]any{addressesOf(coming), 4, maxAgeArgument}), "settings")
+	c.expect(fmt.Sprint([]any{addressesOf(joining), 4, maxAgeArgument}), "settings")
 
 	c.wait(blockTime)
-	c.expect("NotASigner", "update", eth(t, 1, before, coming...))
+	c.expect("NotASigner", "update", eth(t, 1, before, joining...))
 	c.expect(done, "update", eth(t, 3000, before, leaving[1:]...))
 	c.expect("NotASigner", "update", eth(t, 1, date, leaving...))
-	c.expect("TooFewSignatures", "update", eth(t, 1, date, coming[2:]...))
-	c.expect(done, "update", eth(t, 3100, date, coming[1:]...))
+	c.expect("TooFewSignatures", "update", eth(t, 1, date, joining[2:]...))
+	c.expect(done, "update", eth(t, 3100, date, joining[1:]...))
 }
 
-// Former members may be careless with their keys. Those must not sign an old round with a fresh time.
-func TestFormerMembersExpire(t *testing.T) {
+// Former members may be careless with their keys, so those keys must not be able to sign an old round with a fresh
+// observation time.
+func TestContractExpiresFormerMembers(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 8)
 	c := newChain(t).gossipPrice(keys[:4], 3)
@@ -161,14 +162,14 @@ func TestFormerMembersExpire(t *testing.T) {
 	c.now = date.Add(maxAge - time.Second)
 	fresh := certify(t, network, date.Add(-time.Second), c.now.Add(-time.Second), prices, keys[:4]...)
 	if _, err := c.call("read", "ETH-USD", report(t, fresh, "ETH-USD")); err != nil {
-		t.Errorf("within maxAge of the date: %v", err)
+		t.Errorf("read within maxAge of the change: error = %v, want none", err)
 	}
 	c.wait(time.Second)
 	c.expect("TooOld", "read", "ETH-USD", report(t, fresh, "ETH-USD"))
 	c.expect("TooOld", "update", report(t, fresh, "ETH-USD"))
 }
 
-func TestScheduleReplacesAndForgets(t *testing.T) {
+func TestContractScheduleDropsLaterAndExpiredTerms(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 5)
 	a, b, c, d, e := keys[:1], keys[1:2], keys[2:3], keys[3:4], keys[4:]
@@ -184,7 +185,7 @@ func TestScheduleReplacesAndForgets(t *testing.T) {
 	contract.schedule(e, 1, two)
 	contract.expectTerms(term(0, 1, a), term(unix(one), 1, b), term(unix(two), 1, e))
 
-	contract.now = two.Add(maxAge - time.Second) // prices of b may still come
+	contract.now = two.Add(maxAge - time.Second) // b's prices may still arrive
 	contract.schedule(d, 1, three)
 	contract.expectTerms(term(0, 1, b), term(unix(two), 1, e), term(unix(three), 1, d))
 
@@ -195,8 +196,8 @@ func TestScheduleReplacesAndForgets(t *testing.T) {
 	contract.expectTerms(term(0, 1, c), term(unix(contract.now), 1, a))
 }
 
-// A stolen quorum has signed $1 for the round that runs.
-func TestRevoke(t *testing.T) {
+// An attacker with a quorum of stolen keys has signed a price of $1 for the current round.
+func TestContractRevokeClearsForgedPrices(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 7)
 	stolen, honest := keys[:3], keys[3:]
@@ -229,7 +230,7 @@ func TestRevoke(t *testing.T) {
 }
 
 // The signers that remain are still a quorum, so their old reports are still validly signed.
-func TestRevokeRejectsOlderPrices(t *testing.T) {
+func TestContractRevokeRejectsOlderPrices(t *testing.T) {
 	t.Parallel()
 	keys := forge.Keys(t, 4)
 	c := newChain(t).gossipPrice(keys, 3)

@@ -14,7 +14,7 @@ import (
 	"github.com/gossip-price/gossip-price/test/cluster"
 )
 
-// screen is the output of a program.
+// screen collects a program's output, and is safe for concurrent use.
 type screen struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -32,7 +32,8 @@ func (s *screen) String() string {
 	return s.text.String()
 }
 
-// newProgram returns a program with a home of its own. Each test prefers other ports, from first on.
+// newProgram returns a program with its own home directory. Its preferred ports start at first, which differs
+// between tests.
 func newProgram(t *testing.T, first int) program {
 	home := t.TempDir()
 	return program{
@@ -42,7 +43,7 @@ func newProgram(t *testing.T, first int) program {
 	}
 }
 
-// call runs a program to its end, and returns what it printed.
+// call runs a program to completion, and returns its output.
 func call(t *testing.T, p program, arguments ...string) (string, error) {
 	out := new(screen)
 	p.out = out
@@ -58,7 +59,7 @@ func writeFile(t *testing.T, content string) string {
 	return path
 }
 
-// occupy listens at a port until the test ends.
+// occupy listens on a port until the test ends.
 func occupy(t *testing.T, port int) net.Listener {
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", hostPort(port))
 	if err != nil {
@@ -68,17 +69,17 @@ func occupy(t *testing.T, port int) net.Listener {
 	return listener
 }
 
-func TestHelp(t *testing.T) {
+func TestHelpShowsFlagsAndDefaultPort(t *testing.T) {
 	t.Parallel()
 	for _, flag := range []string{"--help", "-h"} {
 		out, err := call(t, newProgram(t, 22600), flag)
 		if err != nil || !strings.Contains(out, "--prices FILE ") || !strings.Contains(out, "22600") {
-			t.Errorf("%s: %v\n%s", flag, err, out)
+			t.Errorf("%s: error = %v, want help that mentions --prices FILE and port 22600:\n%s", flag, err, out)
 		}
 	}
 }
 
-func TestWrongArguments(t *testing.T) {
+func TestInvalidArgumentsAreUsageErrors(t *testing.T) {
 	t.Parallel()
 	missing := filepath.Join(t.TempDir(), "missing.csv")
 	noPrices := writeFile(t, "time,close\n2025-11-04T23:00:00Z,much\n")
@@ -100,22 +101,22 @@ func TestWrongArguments(t *testing.T) {
 	}
 }
 
-func TestReadWithoutDemo(t *testing.T) {
+func TestReadFailsWhenNoDemoIsRunning(t *testing.T) {
 	t.Parallel()
 	port := cluster.FreePortIn(t, 22640, 22659)
 	_, err := call(t, newProgram(t, port), pair)
 	if !errors.Is(err, errNoDemo) || !strings.Contains(err.Error(), urlOf(port)) {
-		t.Errorf("got %v, want that no demo runs at %s", err, urlOf(port))
+		t.Errorf("error = %v, want errNoDemo with the URL %s", err, urlOf(port))
 	}
 }
 
-func TestPorts(t *testing.T) {
+func TestReservationSkipsPortsInUse(t *testing.T) {
 	t.Parallel()
 	preferred := newProgram(t, 22660).preferred
 	expect := func(r *reservation, when string, want ports) {
 		got, err := r.reserveAll(t.Context(), preferred)
 		if got != want || err != nil {
-			t.Errorf("%s: %v, %v, want %v", when, got, err, want)
+			t.Errorf("%s: ports = %v, %v, want %v", when, got, err, want)
 		}
 	}
 	var first, second reservation
@@ -129,7 +130,7 @@ func TestPorts(t *testing.T) {
 	first.release()
 }
 
-func TestNoFreePort(t *testing.T) {
+func TestNoFreePortErrorNamesRange(t *testing.T) {
 	t.Parallel()
 	p := newProgram(t, 22700)
 	for i := range portsToTry {

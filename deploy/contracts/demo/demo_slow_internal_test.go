@@ -21,7 +21,7 @@ type running struct {
 	stop func()
 }
 
-// start runs a demo whose price is always the same.
+// start runs a demo with a constant price.
 func start(t *testing.T, p program, price string) running {
 	file := writeFile(t, "time,close\n2025-11-04T23:00:00Z,"+price+"\n2025-11-04T23:01:00Z,"+price+"\n")
 	out := new(screen)
@@ -30,7 +30,7 @@ func start(t *testing.T, p program, price string) running {
 	var ended sync.WaitGroup
 	ended.Go(func() {
 		if err := p.run(ctx, []string{"--prices", file}); err != nil {
-			t.Errorf("the demo ended with: %v", err)
+			t.Errorf("the demo failed: %v", err)
 		}
 	})
 	stop := func() {
@@ -62,7 +62,7 @@ func expectPrice(t *testing.T, p program, want string, arguments ...string) {
 	}
 }
 
-func TestTwoDemosAtOnce(t *testing.T) {
+func TestConcurrentDemosServeTheirOwnPrices(t *testing.T) {
 	t.Parallel()
 	p := newProgram(t, 22800)
 	demos := map[string]running{"1234.50": start(t, p, "1234.5"), "777.00": start(t, p, "777")}
@@ -71,7 +71,7 @@ func TestTwoDemosAtOnce(t *testing.T) {
 		expectPrice(t, p, price, arguments...)
 		rpc := arguments[len(arguments)-1]
 		if !strings.Contains(demo.out.String(), rpc+"\nContract:      "+contractAddress().Hex()) {
-			t.Errorf("the demo at %s does not print its RPC and its contract", rpc)
+			t.Errorf("the demo's output is missing its RPC URL %s or its contract address", rpc)
 		}
 		if rpc == urlOf(p.preferred.chain) {
 			expectPrice(t, p, price, pair)
@@ -79,12 +79,12 @@ func TestTwoDemosAtOnce(t *testing.T) {
 	}
 	_, err := call(t, p, "BTC-USD")
 	if err == nil || !strings.Contains(err.Error(), "the contract has no price for BTC-USD") {
-		t.Errorf("a pair that the demo lacks: %v", err)
+		t.Errorf("read BTC-USD: error = %v, want it to say that the contract has no price for the pair", err)
 	}
 }
 
-// The second start has the folder of the first, and a new chain.
-func TestBesideOtherProgramsAndAgain(t *testing.T) {
+// Other programs hold the preferred ports. The second run reuses the first run's directory with a new chain.
+func TestDemoAvoidsBusyPortsAndRestarts(t *testing.T) {
 	t.Parallel()
 	p := newProgram(t, 22850)
 	otherChain := newChain(p.preferred.chain)

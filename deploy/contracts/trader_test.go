@@ -10,17 +10,17 @@ import (
 	"github.com/gossip-price/gossip-price/test/forge"
 )
 
-// gains are what a trader gained round by round, in parts per million.
+// gains holds a trader's profit in each round, in parts per million.
 type gains []int64
 
-// add adds a trade at one price, and its opposite at another one.
+// add records the profit of opening a position at one price and closing it at another.
 func (g *gains) add(first, second *big.Int) {
 	gain := new(big.Int).Sub(second, first)
 	gain.Abs(gain).Mul(gain, big.NewInt(1_000_000)).Div(gain, first)
 	*g = append(*g, gain.Int64())
 }
 
-// String returns cells of a table: how many gains are above 0.3 %, and the greatest.
+// String formats two table cells: how many gains exceed 0.3%, and the largest gain.
 func (g gains) String() string {
 	var above, greatest int64
 	for _, gain := range g {
@@ -33,7 +33,7 @@ func (g gains) String() string {
 	return fmt.Sprintf("%d of %d | %d.%02d%%", above, len(g), hundredths/100, hundredths%100)
 }
 
-// recordedNight returns the prices of a volatile night, one each 10 minutes.
+// recordedNight returns the prices of a volatile night, at 10-minute intervals.
 func recordedNight(t *testing.T) (usd []string) {
 	t.Helper()
 	for line := range strings.Lines(text(t, "../../global/source/eth-usd-coinbase-1m.csv")) {
@@ -45,12 +45,12 @@ func recordedNight(t *testing.T) (usd []string) {
 	return usd
 }
 
-// trade lets a trader push each price of the night, and trade at latest before and after.
-func trade(t *testing.T, folder string) (inOneBlock, inTwoBlocks gains) {
+// trade simulates a trader who pushes each recorded price, and trades at latest just before and after.
+func trade(t *testing.T, dir string) (inOneBlock, inTwoBlocks gains) {
 	t.Helper()
 	keys := forge.Keys(t, 4)
 	chain := newChain(t)
-	chain.folder = folder
+	chain.dir = dir
 	c := chain.gossipPrice(keys, 3)
 	price := func() *big.Int {
 		values, err := c.call("latest", "ETH-USD")
@@ -74,9 +74,10 @@ func trade(t *testing.T, folder string) (inOneBlock, inTwoBlocks gains) {
 	return inOneBlock, inTwoBlocks
 }
 
-// TestChoice prints what a trader gains by pushing prices, and compares it with docs/guides/solidity.md:
-// go test -run TestChoice -v ./deploy/contracts
-func TestChoice(t *testing.T) {
+// TestSameBlockTradeEarnsNothing measures what a trader gains by pushing prices, and compares the table with
+// docs/guides/solidity.md:
+// go test -run TestSameBlockTrade -v ./deploy/contracts
+func TestSameBlockTradeEarnsNothing(t *testing.T) {
 	t.Parallel()
 	released, _ := trade(t, firstRelease)
 	inOneBlock, inTwoBlocks := trade(t, "")
@@ -86,6 +87,6 @@ func TestChoice(t *testing.T) {
 		fmt.Sprintf("| Next block | %s |\n", inTwoBlocks)
 	compareWithDocs(t, "guides/solidity.md", "choice", table)
 	if got := inOneBlock.String(); !strings.HasSuffix(got, "| 0.00%") {
-		t.Errorf("in one block: %s", got)
+		t.Errorf("same-block gains = %s, want a largest profit of 0.00%%", got)
 	}
 }
